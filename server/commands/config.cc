@@ -19,11 +19,11 @@ namespace {
 // writes, until this node has applied them.
 bool SeesItsWrites(LocalCall& call) {
   if (call.session.Owed()) {
-    call.again = Stall::kOrder;
+    call.next = next::Again{Stall::kOrder};
   } else if (call.node.machine().applied() < call.session.position.index) {
-    call.again = Stall::kRoom;
+    call.next = next::Again{Stall::kRoom};
   }
-  return call.again == Stall::kNone;
+  return !std::holds_alternative<next::Again>(call.next);
 }
 
 void Get(LocalCall& call) {
@@ -98,14 +98,14 @@ void Set(LocalCall& call) {
         "is not able to handle the specified number of clients, try with " +
         std::to_string(room));
   }
-  call.carry_as = GroupPart(changed, call.argv);
+  std::vector<std::string> words = GroupPart(changed, call.argv);
   changed.settings = call.node.config().settings;  // keep the settings from the file
   const bool password = changed.requirepass != call.node.config().requirepass;
   call.node.config() = std::move(changed);
   Spread(call.node);
   if (password) TellOfPassword(call.node);
-  if (call.carry_as.empty()) return call.reply.Ok();
-  call.logged_as = store::StoreIndex().Find(store::Opcode::kConfigSet);
+  if (words.empty()) return call.reply.Ok();
+  call.next = next::AtLeader{std::move(words), store::StoreIndex().Find(store::Opcode::kConfigSet)};
 }
 
 void ResetStat(LocalCall& call) {

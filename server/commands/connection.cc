@@ -27,7 +27,7 @@ bool Authenticate(LocalCall& call, std::string_view user, std::string_view passw
   // Without a password, the default user may send any.
   const bool right = secret.empty() || SamePassword(password, secret);
   if (!right || user != kDefaultUser) {
-    call.node.WrongPassword(call.session);
+    call.node.dispatcher().WrongPassword(call.session);
     return false;
   }
   call.session.SetAuthenticated(true, call.node.now().boot_us);
@@ -152,7 +152,7 @@ void Reset(LocalCall& call) {
   session.database = 0;
   session.readonly = false;
   session.reply_mode = ReplyMode::kOn;
-  call.unmute = true;
+  call.next = next::Reply{.unmute = true};
   session.transaction = nullptr;
   call.node.notifications().watchers().Unwatch(session);
   call.node.notifications().pubsub().UnsubscribeAll(session);

@@ -15,7 +15,7 @@ namespace {
 
 // Sends the command to the leader, as RAFT TRANSFER. Waits while there is none.
 void Carry(LocalCall& call, NodeId target) {
-  call.carry_as = {"RAFT", "TRANSFER", std::to_string(target.value())};
+  call.next = next::AtLeader{{"RAFT", "TRANSFER", std::to_string(target.value())}};
 }
 
 void BeginTransfer(LocalCall& call, NodeId target) {
@@ -27,7 +27,7 @@ void BeginTransfer(LocalCall& call, NodeId target) {
   }
   const raft::Core& core = node.member().core();
   const Micros patience = Micros{node.config().indoubt_timeout_ms} * 1000;
-  node.BeginWait(call, node.now().boot_us + patience, [&core](resp::Reply& reply, bool last) {
+  node.waits().Begin(call, node.now().boot_us + patience, [&core](resp::Reply& reply, bool last) {
     if (!core.IsLeader() && core.leader() != NodeId()) {
       reply.Ok();
     } else if (core.IsLeader() && !core.IsTransferring()) {

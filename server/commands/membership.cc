@@ -102,14 +102,14 @@ void Begin(LocalCall& call, const raft::Change& change) {
   const raft::Core& core = call.node.member().core();
   const auto proposed = std::get<raft::Proposed>(result);
   const Micros patience = Micros{call.node.config().indoubt_timeout_ms} * 1000;
-  call.node.BeginWait(call, call.node.now().boot_us + patience,
-                      [&core, proposed](resp::Reply& reply, bool last) {
-                        const std::optional<std::string_view> outcome = OutcomeOf(core, proposed);
-                        if (!outcome && !last) return Wait::Answer::kNotYet;
-                        const std::string_view error = outcome.value_or(kChangeUnknown);
-                        error.empty() ? reply.Ok() : reply.Error(error);
-                        return Wait::Answer::kReplied;
-                      });
+  call.node.waits().Begin(
+      call, call.node.now().boot_us + patience, [&core, proposed](resp::Reply& reply, bool last) {
+        const std::optional<std::string_view> outcome = OutcomeOf(core, proposed);
+        if (!outcome && !last) return Wait::Answer::kNotYet;
+        const std::string_view error = outcome.value_or(kChangeUnknown);
+        error.empty() ? reply.Ok() : reply.Error(error);
+        return Wait::Answer::kReplied;
+      });
 }
 
 // RAFT <verb> id [FORCE]

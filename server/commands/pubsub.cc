@@ -24,7 +24,7 @@ int64_t CountFor(const Session& session, Subject subject) {
 // These replies are messages, so CLIENT REPLY OFF does not hold them back.
 template <Subject kSubject>
 void Subscribe(LocalCall& call) {
-  call.unmute = true;
+  call.next = next::Reply{.unmute = true};
   for (const std::string_view name : call.argv.subspan(1)) {
     call.node.notifications().pubsub().Subscribe(call.session, kSubject, name);
     call.reply.Push(3);
@@ -36,7 +36,7 @@ void Subscribe(LocalCall& call) {
 
 template <Subject kSubject>
 void Unsubscribe(LocalCall& call) {
-  call.unmute = true;
+  call.next = next::Reply{.unmute = true};
   const auto& own = call.session.subscriptions[static_cast<size_t>(kSubject)];
   std::vector<std::string> names(call.argv.begin() + 1, call.argv.end());
   if (names.empty()) names.assign(own.begin(), own.end());

@@ -26,7 +26,7 @@ void Save(LocalCall& call) {
   if (member.core().snapshot().index.value() >= static_cast<uint64_t>(session.asked_for)) {
     return call.reply.Ok();
   }
-  call.again = Stall::kRoom;
+  call.next = next::Again{Stall::kRoom};
 }
 
 void Bgsave(LocalCall& call) {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // MULTI, EXEC, DISCARD, WATCH and UNWATCH. Commands between MULTI and EXEC are queued
-// (Node::Queue). EXEC makes one command of the log from them (store/entry/exec.h).
+// (Dispatcher::Queue). EXEC makes one command of the log from them (store/entry/exec.h).
 #include <algorithm>
 #include <utility>
 
@@ -43,14 +43,14 @@ std::vector<std::string> StepsOf(LocalCall& call, OpenTransaction& transaction,
     }
     std::string bytes;
     resp::Reply reply(&bytes, call.reply.protocol());
-    LocalCall inner{call.node, session, argv, *row, reply, call.sequence, call.mute};
-    inner.in_transaction = true;
+    LocalCall inner{call.node, session, argv, *row, reply, call.sequence, call.mute, true};
     row->local(inner);
-    if (inner.carry_as.empty()) {
+    const auto* const logged = std::get_if<next::AtLeader>(&inner.next);
+    if (logged == nullptr) {
       steps.push_back(store::EncodeReplyStep(bytes));
       continue;
     }
-    const std::vector<std::string_view> carried(inner.carry_as.begin(), inner.carry_as.end());
+    const std::vector<std::string_view> carried(logged->argv.begin(), logged->argv.end());
     steps.push_back(store::EncodeStep(session.database, carried));
     needs_log = true;
   }
@@ -70,12 +70,12 @@ bool IsPaused(const LocalCall& call, const OpenTransaction& transaction) {
 void Exec(LocalCall& call) {
   Session& session = call.session;
   if (session.transaction != nullptr && IsPaused(call, *session.transaction)) {
-    call.again = Stall::kPaused;
+    call.next = next::Again{Stall::kPaused};
     return;
   }
   // With watched keys, this node reads the reply first. It must not take an earlier one for it.
   if (!session.watched.empty() && session.Owed()) {
-    call.again = Stall::kOrder;
+    call.next = next::Again{Stall::kOrder};
     return;
   }
   const std::unique_ptr<OpenTransaction> transaction = std::move(session.transaction);
@@ -118,10 +118,10 @@ void Exec(LocalCall& call) {
                   store::EncodeWatches(call.node.machine().applied(), session.watched)};
   std::move(steps.begin(), steps.end(), std::back_inserter(request.argv));
   if (session.watched.empty()) {
-    call.instead = std::move(request);
+    call.next = next::Instead{std::move(request)};
   } else {
     call.node.blocked().BeginExec(session, std::move(request));
-    call.deferred = true;
+    call.next = next::Later{};
   }
 }
 
@@ -140,17 +140,17 @@ bool IsAtReadPoint(LocalCall& call) {
   if (session.asked_sequence == call.sequence && session.asked_for != 0) return true;
   session.asked_sequence = call.sequence;
   session.asked_for = 0;
-  switch (call.node.AskReadPoint(session)) {
+  switch (call.node.reads().AskReadPoint(session)) {
     case ReadPoints::Answer::kNow:
       return true;
     case ReadPoints::Answer::kLater:
-      call.again = Stall::kOrder;
+      call.next = next::Again{Stall::kOrder};
       return false;
     case ReadPoints::Answer::kUnknown: {
       // A node that has just joined may know its leader, but no read point yet.
       const bool soon = call.node.member().core().leader() != NodeId() &&
                         call.node.neighbours().Retired().empty();
-      call.again = soon ? Stall::kRoom : Stall::kParked;
+      call.next = next::Again{soon ? Stall::kRoom : Stall::kParked};
       return false;
     }
   }
@@ -164,7 +164,7 @@ void Watch(LocalCall& call) {
     return call.reply.Error("ERR WATCH inside MULTI is not allowed");
   }
   if (call.session.kind == PortKind::kCluster && !call.node.member().core().IsLeader()) {
-    call.carry_as.assign(call.argv.begin(), call.argv.end());
+    call.next = next::AtLeader{{call.argv.begin(), call.argv.end()}};
     return;
   }
   if (!IsAtReadPoint(call)) return;

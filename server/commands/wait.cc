@@ -54,8 +54,9 @@ void AskLeader(LocalCall& call, Micros deadline) {
   if (deadline != 0) {
     left_ms = std::max<int64_t>((deadline - call.node.now().boot_us + 999) / 1000, 1);
   }
-  call.carry_as.assign(call.argv.begin(), call.argv.end());
-  call.carry_as.back() = std::to_string(left_ms);
+  std::vector<std::string> argv(call.argv.begin(), call.argv.end());
+  argv.back() = std::to_string(left_ms);
+  call.next = next::AtLeader{std::move(argv)};
 }
 
 void WaitFor(LocalCall& call, size_t wanted, Micros deadline, bool array) {
@@ -73,11 +74,11 @@ void WaitFor(LocalCall& call, size_t wanted, Micros deadline, bool array) {
   const bool patient = !expired && !call.in_transaction;
   if (!core.IsLeader() && patient && !call.node.neighbours().Removed()) {
     if (core.leader() != NodeId()) return AskLeader(call, deadline);
-    call.again = Stall::kRoom;  // there will be a leader soon
+    call.next = next::Again{Stall::kRoom};  // there will be a leader soon
     return;
   }
   if (core.IsLeader() && have < wanted && !call.in_transaction) {
-    return call.node.BeginWait(
+    return call.node.waits().Begin(
         call, deadline, [&core, &session, wanted, array](resp::Reply& reply, bool last) {
           const size_t followers = FollowersAt(core, session.last_write);
           if (followers < wanted && !last) {

@@ -5,92 +5,76 @@
 
 namespace kvorum::server {
 
-void Node::BatchSink::Begin(Batch& batch, Index index) {
+void BatchSink::Begin(Batch& batch, Index index) {
   batch_ = &batch;
   index_ = index;
   next_ = 0;
-  last_end_ = node_.stopwatch().Read();
+  last_end_ = around_.stopwatch().Read();
 }
 
-resp::Reply* Node::BatchSink::Begin(uint32_t command, const store::Origin* /*origin*/) {
+resp::Reply* BatchSink::Begin(uint32_t command, const store::Origin* /*origin*/) {
   if (batch_->waiters.empty()) return nullptr;  // the node's own entry: ProposeOwn
   KV_CHECK(next_ < batch_->waiters.size());
   const Waiter& waiter = batch_->waiters[next_];
   KV_CHECK(waiter.kind == Waiter::Kind::kWrite && waiter.command == command);
-  node_.notifications_.BeforeCommand(*waiter.session, waiter.sequence);
+  notifications_.BeforeCommand(*waiter.session, waiter.sequence);
   output_begin_ = waiter.session->ReplyBuffer().size();
-  if (waiter.mute || waiter.session->closed || !node_.sessions_.TakesReply(*waiter.session))
+  if (waiter.mute || waiter.session->closed || !sessions_.TakesReply(*waiter.session))
     return nullptr;
   reply_ = resp::Reply(&waiter.session->ReplyBuffer(), waiter.protocol);
   return &reply_;
 }
 
-void Node::BatchSink::End(uint32_t command) {
+void BatchSink::End(uint32_t command) {
   if (batch_->waiters.empty()) return;
   const Waiter& waiter = batch_->waiters[next_++];
   Session& session = *waiter.session;
-  const Micros now = node_.stopwatch().Read();
-  if (node_.stats_.IsSlow(now - last_end_)) NoteSlow(waiter, now - last_end_);
+  const Micros now = around_.stopwatch().Read();
+  if (stats_.IsSlow(now - last_end_)) NoteSlow(waiter, now - last_end_);
   session.last_write = index_;
   session.position = {index_, command + 1};
-  CommandStats& stats = node_.stats_.Of(*waiter.row);
-  stats.us.Observe(node_.now().boot_us - batch_->at);
+  CommandStats& stats = stats_.Of(*waiter.row);
+  stats.us.Observe(around_.now().boot_us - batch_->at);
   stats.run_us -= (stats.run_us + 7) / 8;
-  node_.stats_.CountReply(session, *waiter.row, output_begin_);
-  node_.EndReply(session, waiter.sequence);
-  node_.notifications_.AfterCommand(session);
+  stats_.CountReply(session, *waiter.row, output_begin_);
+  replies_.End(session, waiter.sequence);
+  notifications_.AfterCommand(session);
   const size_t first = next_;
   while (next_ < batch_->waiters.size() && batch_->waiters[next_].kind != Waiter::Kind::kWrite) {
     Ride(batch_->waiters[next_++], {index_, command + 1});
   }
-  last_end_ = next_ > first ? node_.stopwatch().Read() : now;
+  last_end_ = next_ > first ? around_.stopwatch().Read() : now;
   // Only now: commands behind the write needed the session's state from before.
-  node_.Release(session, &Session::writes);
-}
-
-// EXEC has shown its commands already.
-int64_t Node::BatchSink::BeforeInner(const Inner& inner) {
-  if (inner.by_script && !node_.notifications_.monitors().empty()) {
-    const store::CommandRow* const row = RowOf(inner);
-    if (row != nullptr) {
-      node_.notifications_.ShowCall(inner.database, *row, inner.argv, node_.WallMicros());
-    }
-  }
-  return node_.stopwatch().Read();
-}
-
-void Node::BatchSink::AfterInner(const Inner& inner, int64_t before, bool failed) {
-  const store::CommandRow* const row = RowOf(inner);
-  if (row != nullptr) node_.stats_.CountInner(*row, node_.stopwatch().Read() - before, failed);
+  replies_.Release(session, &OpenRequests::writes);
 }
 
 // Finds the arguments in the envelope. That is slow, but slow commands are rare.
-void Node::BatchSink::NoteSlow(const Waiter& waiter, Micros took) {
+void BatchSink::NoteSlow(const Waiter& waiter, Micros took) {
   store::EnvelopeReader reader(batch_->envelope.view());
   store::EnvelopeCommand command;
   for (uint32_t i = 0; i <= waiter.command; ++i) KV_CHECK(reader.Next(command));
   command.args[0] = waiter.row->name.substr(0, waiter.row->name.find('|'));
-  node_.stats_.NoteDuration(*waiter.session, *waiter.row, command.args, took);
+  stats_.NoteDuration(*waiter.session, *waiter.row, command.args, took);
 }
 
-void Node::BatchSink::Ride(Waiter& waiter, Position position) {
+void BatchSink::Ride(Waiter& waiter, Position position) {
   Session& session = *waiter.session;
   if (session.closed) return;
   // After the session's last write, a read can be answered later: no reply behind it depends on the
   // order.
-  if (session.writes == 1 && node_.Waits(session, waiter.sequence)) {
-    node_.sessions_.PutBack(session, TakeBack(waiter));
+  if (session.open.writes == 1 && replies_.MustWait(session, waiter.sequence)) {
+    sessions_.PutBack(session, TakeBack(waiter));
     return;
   }
   if (waiter.kind == Waiter::Kind::kBytes) {
     if (!waiter.mute) session.output.append(waiter.bytes);
-    if (waiter.bytes.starts_with('-')) node_.stats_.CountError(session, waiter.bytes);
-    node_.EndReply(session, waiter.sequence);
+    if (waiter.bytes.starts_with('-')) stats_.CountError(session, waiter.bytes);
+    replies_.End(session, waiter.sequence);
     return;
   }
   const std::vector<std::string_view> argv(waiter.argv.begin(), waiter.argv.end());
-  node_.ExecuteRead(session, {argv, waiter.database, waiter.protocol, waiter.mute, waiter.sequence},
-                    *waiter.row, position, node_.machine().log_time());
+  reads_.Execute(session, {argv, waiter.database, waiter.protocol, waiter.mute, waiter.sequence},
+                 *waiter.row, position, around_.machine().log_time());
 }
 
 }  // namespace kvorum::server

@@ -1,18 +1,28 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Writes the replies of a batch to the waiting sessions while it is applied, and runs the commands
-// that were pipelined between its writes. Counts what transactions and scripts call, of reads, too.
+// that were pipelined between its writes.
 #pragma once
 
 #include <cstdint>
 
-#include "server/node/node.h"
+#include "server/node/batch.h"
+#include "server/node/reads.h"
 
 namespace kvorum::server {
 
-class Node::BatchSink final : public store::ReplySink {
+// The node's thread.
+class BatchSink final : public store::ReplySink {
  public:
-  explicit BatchSink(Node& node) : node_(node) {}
+  BatchSink(Surroundings& around, Statistics& stats, Sessions& sessions,
+            Notifications& notifications, Replies& replies, Reads& reads, InnerCounts& inner)
+      : around_(around),
+        stats_(stats),
+        sessions_(sessions),
+        notifications_(notifications),
+        replies_(replies),
+        reads_(reads),
+        inner_(inner) {}
 
   // `index` is the entry's.
   void Begin(Batch& batch, Index index);
@@ -20,17 +30,22 @@ class Node::BatchSink final : public store::ReplySink {
 
   resp::Reply* Begin(uint32_t command, const store::Origin* origin) override;
   void End(uint32_t command) override;
-  int64_t BeforeInner(const Inner& inner) override;
-  void AfterInner(const Inner& inner, int64_t before, bool failed) override;
+  int64_t BeforeInner(const Inner& inner) override { return inner_.BeforeInner(inner); }
+  void AfterInner(const Inner& inner, int64_t before, bool failed) override {
+    inner_.AfterInner(inner, before, failed);
+  }
 
  private:
   void Ride(Waiter& waiter, Position position);
   void NoteSlow(const Waiter& waiter, Micros took);
-  [[nodiscard]] const store::CommandRow* RowOf(const Inner& inner) const {
-    return inner.row != nullptr ? inner.row : node_.index_.FindFor(inner.argv);
-  }
 
-  Node& node_;
+  Surroundings& around_;
+  Statistics& stats_;
+  Sessions& sessions_;
+  Notifications& notifications_;
+  Replies& replies_;
+  Reads& reads_;
+  InnerCounts& inner_;
   Batch* batch_ = nullptr;
   Index index_;
   size_t next_ = 0;

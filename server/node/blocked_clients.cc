@@ -15,6 +15,8 @@ using State = BlockedCommand::State;
 constexpr size_t kMostPassed = 16;
 // An EXEC that has still not learned whether a watched key has changed is refused.
 constexpr int kMostExecs = 16;
+// A chain of BLMOVEs in one entry is not longer, because each move calls the next one.
+constexpr int kMostMovesBehind = 16;
 
 bool IsNull(std::string_view reply) {
   return reply == "*-1\r\n" || reply == "$-1\r\n" || reply == "_\r\n";
@@ -40,8 +42,8 @@ bool IsTrying(const BlockedCommand& command) {
 
 // ---- a command begins ---------------------------------------------------------------------------
 
-BlockedCommand& BlockedClients::Begin(Session& session, const Request& request,
-                                      const store::CommandRow& row, int64_t patience_ms) {
+void BlockedClients::Begin(Session& session, const Request& request, const store::CommandRow& row,
+                           int64_t patience_ms, bool redirected) {
   session.blocked = std::make_unique<BlockedCommand>();
   BlockedCommand& command = *session.blocked;
   command.row = &row;
@@ -56,7 +58,23 @@ BlockedCommand& BlockedClients::Begin(Session& session, const Request& request,
   by_ticket_[command.ticket] = &session;
   for (const store::WatchedKey& key : command.keys) by_key_[key][command.ticket] = &session;
   if (patience_ms != 0) SetDeadline(command, around_.now().boot_us + patience_ms * 1000);
-  return command;
+  around_.machine().Pin(row, command.request.argv, request.database);
+  FindsSomething(command) || redirected ? Try(session) : Wait(session);
+}
+
+bool BlockedClients::DropIfLeft(Session& session) {
+  const bool left = session.hung_up && session.blocked->waited && !session.blocked->exec;
+  if (left) Drop(session);
+  return left;
+}
+
+void BlockedClients::Routed(Session& session, Verdict verdict) {
+  if (session.blocked == nullptr) return;
+  if (verdict == Verdict::kStalled) session.blocked->waited = true;
+  // Nothing behind this command runs before its reply. If it is in the backlog, it tries once more.
+  if (verdict == Verdict::kDone && session.backlog.empty()) {
+    sessions_.SetStall(session, Stall::kWait);
+  }
 }
 
 void BlockedClients::BeginExec(Session& session, OwnedRequest request) {
@@ -190,6 +208,45 @@ Session* BlockedClients::NextFor(const store::WatchedKey& key) const {
     if (++looks == kMostPassed) return nullptr;
   }
   return nullptr;
+}
+
+// Whether a key has what the command waits for. A missing key counts for a reader of a stream
+// group, because it must get an error.
+bool BlockedClients::FindsSomething(const BlockedCommand& command) const {
+  return std::any_of(command.keys.begin(), command.keys.end(), [&](const store::WatchedKey& key) {
+    return around_.machine().Look(key.database, key.key).has_value() ||
+           command.row->waits_for == store::Type::kStream;
+  });
+}
+
+// The write has just joined the open entry. If clients of this node wait for its keys, the first of
+// them joins behind it. If that moves the element on, so does the first one who waits there.
+void BlockedClients::ServeBehind(const Request& request, const store::CommandRow& row,
+                                 const std::function<void(Session&)>& run) {
+  if (empty() || !row.Has(store::kFlagDenyOom)) return;  // it adds nothing
+  if (served_behind_ == kMostMovesBehind) return;        // the others are served when it is applied
+  ++served_behind_;
+  store::KeyList keys;
+  store::KeysOf(row, request.argv, keys);
+  for (const std::string_view key : keys) {
+    Session* const next = NextFor({request.database, std::string(key)});
+    if (next == nullptr) continue;
+    Try(*next);
+    next->blocked->state = BlockedCommand::State::kTryingBehind;
+    run(*next);
+  }
+  --served_behind_;
+}
+
+// Clients of the cluster port are told where the leader is.
+void BlockedClients::Redirect() {
+  if (around_.member().core().leader() == NodeId() || around_.member().core().IsLeader()) return;
+  for (const auto& [id, session] : sessions_.all()) {
+    if (session->blocked != nullptr && session->kind == PortKind::kCluster &&
+        session->blocked->state == BlockedCommand::State::kWaiting) {
+      Try(*session);
+    }
+  }
 }
 
 // ---- read points --------------------------------------------------------------------------------

@@ -16,7 +16,7 @@
 //
 // The leader need not wait until a push is applied: it puts the pop of its own first waiting client
 // right behind the push, into the same entry of the log. So this client is served by one round of
-// the log, and nobody comes between (Node::ServeBehind).
+// the log, and nobody comes between (ServeBehind).
 //
 // A client has at most one pop under way. If one of its keys gets something meanwhile, or a
 // snapshot replaces the state, it tries once more.
@@ -45,6 +45,7 @@
 #include <utility>
 #include <vector>
 
+#include <functional>
 #include "base/time.h"
 #include "server/node/key_watchers.h"
 #include "server/node/session.h"
@@ -105,17 +106,22 @@ class BlockedClients {
       : around_(around), sessions_(sessions), watchers_(watchers), read_points_(read_points) {}
 
   // ---- a command begins ------------------------------------------------------------------------
-  // The session must be owed nothing. `patience_ms` 0: it waits for ever. Call Try or Wait next.
-  BlockedCommand& Begin(Session& session, const Request& request, const store::CommandRow& row,
-                        int64_t patience_ms);
+  // The session must be owed nothing. `patience_ms` 0: it waits for ever. A client that must be
+  // `redirected` is told at once, whatever the keys hold.
+  void Begin(Session& session, const Request& request, const store::CommandRow& row,
+             int64_t patience_ms, bool redirected);
   // The next command of the session is this EXEC.
   void BeginExec(Session& session, OwnedRequest request);
-  void Try(Session& session);
-  void Wait(Session& session);
 
-  // ---- what happens to it
-  // ------------------------------------------------------------------------ The command under way
-  // has a reply. True: it found nothing, and the client goes on waiting.
+  // ---- what happens to it ----------------------------------------------------------------------
+  // The router calls these two around each try. True: the client has left, so nothing is tried.
+  bool DropIfLeft(Session& session);
+  void Routed(Session& session, Verdict verdict);
+  // `run` dispatches the backlog of a session at once.
+  void ServeBehind(const Request& request, const store::CommandRow& row,
+                   const std::function<void(Session&)>& run);
+  void Redirect();
+  // The command under way has a reply. True: it found nothing, and the client goes on waiting.
   bool GoesOnWaiting(Session& session);
   void OnChange(const store::Change& change);
   // A snapshot has replaced the state, so any key may have something.
@@ -125,21 +131,16 @@ class BlockedClients {
   // Call it once a turn, before the member's turn ends.
   void EndExpired();
 
-  // ---- who ends it
-  // ------------------------------------------------------------------------------- For CLIENT
-  // UNBLOCK. A pop under way may still find something. False: the session does not wait.
+  // ---- who ends it -----------------------------------------------------------------------------
+  // For CLIENT UNBLOCK. A pop under way may still find something. False: the session does not wait.
   bool Unblock(Session& session, std::string_view reply);
   // The client has closed its end of the connection.
   void ClientLeft(Session& session);
-  // The same, when its command is about to be sent (once more) and need not be.
-  void Drop(Session& session);
   // The session is closed.
   void Forget(Session& session) { End(session); }
   // This node serves nobody any more.
   void SendAway(std::string_view error);
 
-  // The client that the next push to this key serves. nullptr: none, or its pop is under way.
-  [[nodiscard]] Session* NextFor(const store::WatchedKey& key) const;
   [[nodiscard]] Micros NextDeadline() const;  // the greatest Micros: none
   // EndExpired has something to do now.
   [[nodiscard]] bool WantsTurn() const { return asks_soon_; }
@@ -147,6 +148,12 @@ class BlockedClients {
   [[nodiscard]] bool empty() const { return by_ticket_.empty(); }
 
  private:
+  // The client that the next push to this key serves. nullptr: none, or its pop is under way.
+  [[nodiscard]] Session* NextFor(const store::WatchedKey& key) const;
+  [[nodiscard]] bool FindsSomething(const BlockedCommand& command) const;
+  void Try(Session& session);
+  void Wait(Session& session);
+  void Drop(Session& session);
   void Wake(Session& session);
   // Wakes clients that wait for this key, at most as many as it has elements.
   void Offer(const store::WatchedKey& key);
@@ -162,6 +169,7 @@ class BlockedClients {
   Sessions& sessions_;
   KeyWatchers& watchers_;
   ReadPoints& read_points_;
+  int served_behind_ = 0;  // calls of ServeBehind that have not returned
   uint64_t last_ticket_ = 0;
   std::map<uint64_t, Session*> by_ticket_;
   std::map<store::WatchedKey, std::map<uint64_t, Session*>> by_key_;

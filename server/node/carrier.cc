@@ -79,10 +79,10 @@ void Carrier::Carry(Session& session, const Request& request, bool write, bool b
   pending.leader = leader;
   pending.term = term;
   pending.at = around_.member().answer_clock().At(now);
-  ++session.forwards;
-  session.carried.push_back(sequence);
-  session.forwards_write = write;
-  session.forwards_term = term;
+  ++session.open.forwards;
+  session.open.carried.push_back(sequence);
+  session.open.forwards_write = write;
+  session.open.forwards_term = term;
   outgoing_[leader].sequences.push_back(sequence);
 }
 
@@ -233,7 +233,7 @@ Micros Carrier::NextExpiry(Micros timeout) const {
 // open commands by itself.
 void Carrier::Forget(const Session& session) {
   const bool linked = around_.wire().IsConnected(around_.member().core().leader());
-  if (linked || session.forwards > 0) gone_.push_back(session.id);
+  if (linked || session.open.forwards > 0) gone_.push_back(session.id);
 }
 
 // ---- outcomes ---------------------------------------------------------------------------------
@@ -274,8 +274,8 @@ void Carrier::Deliver(const Sessions& sessions) {
 // Delivers outcomes in the order of the session's requests, up to the first unknown one.
 void Carrier::Deliver(Session& session) {
   size_t done = 0;
-  while (done < session.carried.size()) {
-    const Iterator it = pending_.find(session.carried[done]);
+  while (done < session.open.carried.size()) {
+    const Iterator it = pending_.find(session.open.carried[done]);
     if (it->second.outcome == Outcome::kNone) break;
     if (it->second.outcome == Outcome::kNotExecuted) {
       const Outcome behind = OutcomeBehind(session, done);
@@ -303,16 +303,16 @@ void Carrier::Deliver(Session& session) {
       clients_.CarriedRefused(session, protocol, mute);
     }
   }
-  session.carried.erase(session.carried.begin(),
-                        session.carried.begin() + static_cast<ptrdiff_t>(done));
+  session.open.carried.erase(session.open.carried.begin(),
+                             session.open.carried.begin() + static_cast<ptrdiff_t>(done));
 }
 
 // The outcome of all later commands of the session: kNone if one is still open, kReply if one was
 // or may have been executed, else kNotExecuted.
 Carrier::Outcome Carrier::OutcomeBehind(const Session& session, size_t at) const {
   Outcome all = Outcome::kNotExecuted;
-  for (size_t i = at + 1; i < session.carried.size(); ++i) {
-    const Outcome one = pending_.at(session.carried[i]).outcome;
+  for (size_t i = at + 1; i < session.open.carried.size(); ++i) {
+    const Outcome one = pending_.at(session.open.carried[i]).outcome;
     if (one == Outcome::kNone) return one;
     if (one != Outcome::kNotExecuted) all = Outcome::kReply;
   }
@@ -320,13 +320,13 @@ Carrier::Outcome Carrier::OutcomeBehind(const Session& session, size_t at) const
 }
 
 size_t Carrier::GiveBack(Session& session, size_t from) {
-  for (size_t i = from; i < session.carried.size(); ++i) {
-    const Iterator it = pending_.find(session.carried[i]);
+  for (size_t i = from; i < session.open.carried.size(); ++i) {
+    const Iterator it = pending_.find(session.open.carried[i]);
     Pending pending = std::move(it->second);
     pending_.erase(it);
     clients_.CarriedBack(session, std::move(pending.request));
   }
-  return session.carried.size();
+  return session.open.carried.size();
 }
 
 }  // namespace kvorum::server

@@ -44,18 +44,18 @@ void Guests::TakeOn(NodeId from, const Forward& forward, ForwardedCommand& comma
   Session*& session = sessions_of_[{from, command.client}];
   if (session == nullptr) {
     session = &sessions_.Open(PortKind::kRemote);
-    session->remote_node = from;
-    session->remote_client = command.client;
+    session->remote.node = from;
+    session->remote.client = command.client;
   }
-  if (session->remote_term != forward.term) {
+  if (session->remote.term != forward.term) {
     // The client's node knows that the rest was not executed, and has carried it again.
     session->backlog.clear();
     // This log has all acknowledged writes of this client, even those that other leaders proposed.
     session->last_write = around_.member().core().log().last_index();
   }
-  session->remote_start = forward.start;
-  session->remote_term = forward.term;
-  session->unlinked = false;
+  session->remote.start = forward.start;
+  session->remote.term = forward.term;
+  session->remote.unlinked = false;
   sessions_.PutBack(*session, {.argv = std::move(command.argv),
                                .database = command.database,
                                .protocol = command.protocol,
@@ -82,12 +82,12 @@ void Guests::Dismiss() {
 }
 
 void Guests::Unlink(Session& session) {
-  session.unlinked = true;
+  session.remote.unlinked = true;
   CloseIfUnlinked(session);
 }
 
 void Guests::CloseIfUnlinked(Session& session) {
-  if (session.unlinked && !session.Owed() && session.backlog.empty()) close_(session);
+  if (session.remote.unlinked && !session.Owed() && session.backlog.empty()) close_(session);
 }
 
 // ---- replies ------------------------------------------------------------------------------------
@@ -101,7 +101,7 @@ Guests::Replies& Guests::RepliesFor(NodeId node, uint64_t start) {
 
 void Guests::Reply(const Session& session, ForwardedReply reply) {
   if (session.closed) return;
-  Replies& replies = RepliesFor(session.remote_node, session.remote_start);
+  Replies& replies = RepliesFor(session.remote.node, session.remote.start);
   replies.bytes += reply.bytes.size();
   replies.replies.push_back(std::move(reply));
 }

@@ -39,7 +39,7 @@ class Guests {
   void Dismiss();
   // The session is closed.
   void Forget(const Session& session) {
-    sessions_of_.erase({session.remote_node, session.remote_client});
+    sessions_of_.erase({session.remote.node, session.remote.client});
   }
   // Closes the session of a client whose node has lost the link, when it has nothing left to do.
   void CloseIfUnlinked(Session& session);

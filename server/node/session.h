@@ -6,7 +6,7 @@
 //
 // Replies leave in the order of the requests. So at any time a session has writes in the log, or
 // reads that wait for a read point, or commands carried to the leader, but never a mixture. Other
-// commands wait in `backlog`, or unparsed (server/node/node_dispatch.cc).
+// commands wait in `backlog`, or unparsed (server/node/router.h).
 #pragma once
 
 #include <algorithm>
@@ -94,6 +94,60 @@ enum class Stall : uint8_t {
   kPaused,   // CLIENT PAUSE
 };
 
+// Whether a request has found its place. A stalled one is decided again later.
+enum class Verdict : uint8_t { kDone, kStalled };
+
+// The requests of a session that are under way. Only one of the three kinds is open at a time,
+// because each kind has a queue of its own, and replies must leave in the order of the requests.
+struct OpenRequests {
+  uint32_t writes = 0;        // in batches
+  Term writes_term;           // the term of these batches
+  uint64_t batch = 0;         // the newest of them
+  uint32_t batch_writes = 0;  // of `writes`, how many are in that batch
+  uint32_t batch_reads = 0;   // how many reads ride in it
+
+  uint32_t reads = 0;        // waiting for a read point
+  uint64_t newest_read = 0;  // the sequence of the last of them
+
+  uint32_t forwards = 0;          // carried to the leader
+  std::vector<uint64_t> carried;  // their sequences in the carrier, in order
+  bool forwards_write = false;
+  Term forwards_term;
+
+  [[nodiscard]] bool AreAllIn(uint64_t id) const {
+    return reads == 0 && forwards == 0 && batch_writes == writes && batch == id;
+  }
+  // A write of an older term may still be lost, and must then run before the new one.
+  [[nodiscard]] bool AllowWrite(Term term) const {
+    return reads == 0 && forwards == 0 && (writes == 0 || writes_term == term);
+  }
+  [[nodiscard]] bool AllowRead(uint64_t sequence) const {
+    // This read was put back while later ones wait. Those will be put back, too, behind this one.
+    const bool overtaken = reads > 0 && newest_read > sequence;
+    return writes == 0 && forwards == 0 && !overtaken;
+  }
+  [[nodiscard]] bool AllowForward(bool write, Term term) const {
+    const bool alike = forwards == 0 || (forwards_write == write && forwards_term == term);
+    return writes == 0 && reads == 0 && alike;
+  }
+  void AddWrite(uint64_t id, Term term) {
+    ++writes;
+    if (batch != id) batch_writes = batch_reads = 0;
+    ++batch_writes;
+    batch = id;
+    writes_term = term;
+  }
+};
+
+// A client of another node, whose commands were carried here (server/node/guests.h).
+struct RemoteClient {
+  NodeId node;
+  uint64_t client = 0;    // its id at that node
+  uint64_t start = 0;     // of that node's process
+  Term term;              // of the leader to which its backlog was carried; no other runs it
+  bool unlinked = false;  // its node has lost the link; close it when its backlog is empty
+};
+
 struct BlockedCommand;  // server/node/blocked_clients.h
 struct ClientTracking;  // server/node/tracking.h
 
@@ -141,17 +195,7 @@ struct Session {
   bool no_touch = false;
 
   // ---- open requests --------------------------------------------------------------------------
-  uint32_t writes = 0;            // in batches
-  uint32_t reads = 0;             // waiting for a read point
-  uint64_t newest_read = 0;       // the sequence of the last of them
-  uint32_t forwards = 0;          // carried to the leader
-  std::vector<uint64_t> carried;  // their sequences in the carrier, in order
-  bool forwards_write = false;
-  Term forwards_term;
-  uint64_t batch = 0;                // the newest batch with a write of this session
-  uint32_t open_writes = 0;          // of `writes`, how many are in that batch
-  uint32_t open_reads = 0;           // how many reads ride in it
-  Term writes_term;                  // the term of the batches with its writes
+  OpenRequests open;
   Index last_write;                  // the newest log index of its writes; for WAIT, PUBLISH
   size_t largest_reply = 0;          // recent replies to reads and carried commands; 0: none yet
   Position position;                 // the state that its newest reply shows
@@ -165,9 +209,9 @@ struct Session {
   // For a command that runs again until it can be answered: its sequence, and what it waits for.
   uint64_t asked_sequence = 0;
   int64_t asked_for = 0;
-  bool dirty = false;         // in Node's list to be processed
-  bool has_output = false;    // in Node's list to be flushed
-  bool in_stalled = false;    // in Node's list of stalled ones
+  bool dirty = false;         // in the list to be processed
+  bool has_output = false;    // in the list to be flushed
+  bool in_stalled = false;    // in the list of stalled ones
   bool hung_up = false;       // the client sends no more, but may read
   bool input_ended = false;   // the same, and all that it has sent is in `input`
   bool closing = false;       // accepts no new command; closed when all replies are written
@@ -176,11 +220,7 @@ struct Session {
   bool redirect_owed =
       false;            // this node led and stops, and has not told the client yet who leads now
   bool closed = false;  // the client is gone; freed when nothing refers to it
-  NodeId remote_node;   // kRemote
-  uint64_t remote_client = 0;
-  uint64_t remote_start = 0;
-  Term remote_term;       // the term of the leader to which its backlog was carried
-  bool unlinked = false;  // kRemote: its node has lost the link; close it when its backlog is empty
+  RemoteClient remote;  // kRemote
 
   // ---- for CLIENT LIST ------------------------------------------------------------------------
   Micros last_active = 0;
@@ -205,7 +245,7 @@ struct Session {
   void NoteReply(size_t bytes) {
     largest_reply = std::max(bytes, largest_reply - largest_reply / 64);
   }
-  [[nodiscard]] bool Owed() const { return writes + reads + forwards > 0; }
+  [[nodiscard]] bool Owed() const { return open.writes + open.reads + open.forwards > 0; }
   [[nodiscard]] std::string_view Unparsed() const { return std::string_view(input).substr(parsed); }
   [[nodiscard]] bool HasWork() const {
     return !closed && !kill_now && (!backlog.empty() || (ParsesMore() && parsed < input.size()));

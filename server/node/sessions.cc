@@ -78,6 +78,15 @@ void Sessions::Suspend(Session& session, Stall why) {
   stalled_.push_back(&session);
 }
 
+Verdict Sessions::Stalled(Session& session, Stall why) {
+  if (why == Stall::kOrder) {
+    SetStall(session, why);
+  } else {
+    Suspend(session, why);
+  }
+  return Verdict::kStalled;
+}
+
 void Sessions::Resume(Stall why, const std::function<void(Session&)>& visit) {
   std::erase_if(stalled_, [&](Session* session) {
     if (session->stall != why && !session->closed) return false;

@@ -45,6 +45,8 @@ class Sessions {
   void SetStall(Session& session, Stall why);
   // Stalls the session and adds it to the list for Resume.
   void Suspend(Session& session, Stall why);
+  // The request at hand cannot run now. The next reply ends kOrder, and Resume ends other reasons.
+  Verdict Stalled(Session& session, Stall why);
   // Lets sessions with this reason go on. First calls `visit` for each.
   void Resume(Stall why, const std::function<void(Session&)>& visit);
   // Sessions whose waiting time is over go on, or are told that there is no leader.

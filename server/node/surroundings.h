@@ -33,6 +33,17 @@ class Surroundings {
   [[nodiscard]] Host& host() const { return seams_.host; }
   [[nodiscard]] replica::Stopwatch& stopwatch() const { return seams_.stopwatch; }
   [[nodiscard]] Now now() const { return member_.now(); }
+  // Microseconds since 1970, for TIME. Between two milliseconds of the wall clock, the boot clock
+  // counts.
+  [[nodiscard]] int64_t WallMicros() {
+    const int64_t wall = now().wall_ms * 1000;
+    const int64_t guess = now().boot_us + boot_to_wall_;
+    if (guess >= wall && guess < wall + 1000) return guess;
+    if (guess >= wall + 1000 && guess < wall + 2000)
+      return wall + 999;  // the next millisecond is near
+    boot_to_wall_ = wall - now().boot_us;
+    return wall;
+  }
 
   // Recorded for RAFT EVENTS and the file of events.
   void Happened(replica::Event event) {
@@ -55,6 +66,7 @@ class Surroundings {
   replica::Member& member_;
   NodeSeams seams_;
   EventLog events_;
+  Micros boot_to_wall_ = 0;
 };
 
 }  // namespace kvorum::server

@@ -11,8 +11,11 @@
 #include <cstdint>
 #include <functional>
 
+#include <vector>
 #include "base/time.h"
 #include "resp/reply.h"
+#include "server/node/local_call.h"
+#include "server/node/replies.h"
 #include "server/node/session.h"
 
 namespace kvorum::server {
@@ -30,6 +33,29 @@ struct Wait {
   OwnedRequest request;
   Micros deadline = 0;  // 0: none
   Check check;
+};
+
+// The node's thread.
+class WaitList {
+ public:
+  WaitList(Surroundings& around, Sessions& sessions, Guests& guests, Replies& replies)
+      : around_(around), sessions_(sessions), guests_(guests), replies_(replies) {}
+
+  // The reply comes when `check` writes one.
+  void Begin(store::LocalCall& call, Micros deadline, Wait::Check check);
+  // Once a turn.
+  void Check();
+  // Ends the wait as its deadline would, or with `reply` if that is an error. False: the session
+  // does not wait.
+  bool Unblock(Session& session, std::string_view reply);
+  [[nodiscard]] Micros NextDeadline() const;  // the greatest Micros: none
+
+ private:
+  Surroundings& around_;
+  Sessions& sessions_;
+  Guests& guests_;
+  Replies& replies_;
+  std::vector<Wait> waits_;
 };
 
 }  // namespace kvorum::server

@@ -1,32 +1,31 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Turns the bytes of clients into requests. Each session gets its share of a turn.
+#include "server/node/input.h"
+
 #include <algorithm>
 #include <array>
 #include <utility>
 
 #include "resp/peek.h"
 #include "server/config/limits.h"
-#include "server/node/node.h"
 
 namespace kvorum::server {
 namespace {
 
 // A guess: a client whose last command was a read will read again.
-bool Reads(const Session& session) {
+bool WillRead(const Session& session) {
   return session.last_command != nullptr && session.last_command->route == store::Route::kRead;
 }
 
 }  // namespace
 
-void Node::ProcessSessions() {
+void Input::ProcessSessions() {
   const std::vector<Session*> sessions = sessions_.TakeDirty();
-  budget_.BeginTurn(stopwatch().Read());
+  budget_.BeginTurn(around_.stopwatch().Read());
   size_t done = 0;
   for (; done < sessions.size(); ++done) {
     if (done % store::Machine::kKeysAhead == 0) {
       FetchAhead(std::span(sessions).subspan(done));
-      if (done > 0) budget_.Worked(stopwatch().Read());
+      if (done > 0) budget_.Worked(around_.stopwatch().Read());
     }
     if (budget_.TurnIsOver())
       break;  // stop before a session is visited, because each visit executes something
@@ -37,17 +36,17 @@ void Node::ProcessSessions() {
   sessions_.ReturnDirty(std::span(sessions).subspan(done));
 }
 
-void Node::Process(Session& session) {
+void Input::Process(Session& session) {
   if (session.HasWork()) {
     const bool waited = session.stall == Stall::kOrder;
     if (waited) sessions_.SetStall(session, Stall::kNone);
-    if (!GoesOn(session)) {
+    if (!replies_.GoesOn(session)) {
       // Read more all the same: the client may write all its requests before it reads a reply.
       if (waited) sessions_.MarkOutput(session);
       WaitForLink(session);
       return;
     }
-    session.last_active = now().boot_us;
+    session.last_active = around_.now().boot_us;
     // EXEC puts the command that replaces it into the backlog.
     while (ProcessBacklog(session)) {
       ProcessInput(session);
@@ -64,35 +63,24 @@ void Node::Process(Session& session) {
   }
 }
 
-// A client that does not read its replies gets no more of them, because they would pile up here. It
-// goes on when they are sent.
-bool Node::GoesOn(const Session& session) const {
-  return session.stall != Stall::kWait && TakesMoreReplies(session);
-}
-
-bool Node::TakesMoreReplies(const Session& session) const {
-  return !session.kill_now && session.output.size() < config().output_soft_limit &&
-         (session.kind != PortKind::kRemote || guests_.TakesReplies(session.remote_node));
-}
-
 // A client of this node goes on when its output is sent. A client of another node has no output
 // here, so it waits for the link.
-void Node::WaitForLink(Session& session) {
+void Input::WaitForLink(Session& session) {
   if (session.kind != PortKind::kRemote || !session.HasWork() || session.in_stalled) return;
-  if (!guests_.TakesReplies(session.remote_node)) Stalled(session, Stall::kPeer);
+  if (!guests_.TakesReplies(session.remote.node)) sessions_.Stalled(session, Stall::kPeer);
 }
 
 // True: nothing is left that must run before unparsed input.
-bool Node::ProcessBacklog(Session& session) {
-  while (!session.backlog.empty() && !budget_.ShareIsOver() && GoesOn(session)) {
+bool Input::ProcessBacklog(Session& session) {
+  while (!session.backlog.empty() && !budget_.ShareIsOver() && replies_.GoesOn(session)) {
     budget_.Command();
     OwnedRequest owned = std::move(session.backlog.front());
     session.backlog.pop_front();
     const std::vector<std::string_view> argv(owned.argv.begin(), owned.argv.end());
     const Request request{argv,       owned.database, owned.protocol,
                           owned.mute, owned.sequence, owned.form};
-    const Verdict verdict =
-        owned.argv.empty() ? Deliver(session, request, owned.reply) : Dispatch(session, request);
+    const Verdict verdict = owned.argv.empty() ? router_.Deliver(session, request, owned.reply)
+                                               : dispatcher_.Dispatch(session, request);
     if (verdict == Verdict::kDone) continue;
     const bool dirty =
         std::exchange(session.dirty, true);  // keeps PutBack from adding it to the list
@@ -105,32 +93,34 @@ bool Node::ProcessBacklog(Session& session) {
 
 // Fetches the keys of waiting reads, so that the thread waits for memory once and not for each key.
 // Keys of writes are fetched when they are applied.
-void Node::FetchAhead(std::span<Session* const> sessions) const {
+void Input::FetchAhead(std::span<Session* const> sessions) const {
   std::array<std::string_view, store::Machine::kKeysAhead> keys;
   size_t count = 0;
   for (const Session* session : sessions.first(std::min(sessions.size(), keys.size()))) {
     std::array<std::string_view, 2> next;
     // Pipelines are fetched by the other FetchAhead.
-    const bool one = Reads(*session) && resp::PeekArguments(session->Unparsed(), next) == 1;
+    const bool one = WillRead(*session) && resp::PeekArguments(session->Unparsed(), next) == 1;
     if (one) keys[count++] = next[0];
   }
-  if (count > 1) machine().Prefetch(sessions.front()->database, std::span(keys).first(count));
+  if (count > 1)
+    around_.machine().Prefetch(sessions.front()->database, std::span(keys).first(count));
 }
 
-void Node::FetchAhead(const Session& session) const {
-  if (!Reads(session)) return;
+void Input::FetchAhead(const Session& session) const {
+  if (!WillRead(session)) return;
   std::array<std::string_view, store::Machine::kKeysAhead> keys;
   const size_t count = resp::PeekArguments(session.Unparsed(), keys);
-  if (count > 1) machine().Prefetch(session.database, std::span(keys).first(count));
+  if (count > 1) around_.machine().Prefetch(session.database, std::span(keys).first(count));
 }
 
-void Node::ProcessInput(Session& session) {
-  for (size_t done = 0; !budget_.ShareIsOver() && GoesOn(session) && session.ParsesMore() &&
-                        session.backlog.empty() && session.parsed < session.input.size();
+void Input::ProcessInput(Session& session) {
+  for (size_t done = 0;
+       !budget_.ShareIsOver() && replies_.GoesOn(session) && session.ParsesMore() &&
+       session.backlog.empty() && session.parsed < session.input.size();
        ++done) {
     if (done % store::Machine::kKeysAhead == 0) {
       FetchAhead(session);
-      if (done > 0) budget_.Worked(stopwatch().Read());
+      if (done > 0) budget_.Worked(around_.stopwatch().Read());
     }
     budget_.Command();
     const resp::ParseResult result = session.parser.Next(session.Unparsed());
@@ -147,7 +137,7 @@ void Node::ProcessInput(Session& session) {
     if (session.reply_mode == ReplyMode::kSkip) session.reply_mode = ReplyMode::kOn;
     const Request request{result.argv, session.database, session.protocol, mute,
                           ++session.last_sequence};
-    if (Dispatch(session, request) == Verdict::kDone) continue;
+    if (dispatcher_.Dispatch(session, request) == Verdict::kDone) continue;
     session.backlog.push_back(Own(request));
     break;
   }
@@ -162,20 +152,20 @@ void Node::ProcessInput(Session& session) {
   }
 }
 
-void Node::ProtocolError(Session& session, const resp::ParseResult& result) {
+void Input::ProtocolError(Session& session, const resp::ParseResult& result) {
   stats_.count().protocol_errors.Add();
   session.parsed = session.input.size();
   if (result.kind == resp::ParseResult::Kind::kForeign) {
-    host().Log(Host::Level::kWarning,
-               "Possible SECURITY ATTACK detected. It looks like somebody is sending " +
-                   std::string(result.error) + " to Kvorum. Connection aborted.");
+    around_.host().Log(Host::Level::kWarning,
+                       "Possible SECURITY ATTACK detected. It looks like somebody is sending " +
+                           std::string(result.error) + " to Kvorum. Connection aborted.");
     sessions_.Kill(session);
     return;
   }
   Request request{.protocol = session.protocol, .sequence = ++session.last_sequence};
   std::string bytes;
   resp::Reply(&bytes, session.protocol).Error("ERR " + std::string(result.error));
-  if (Deliver(session, request, bytes) == Verdict::kStalled) {
+  if (router_.Deliver(session, request, bytes) == Verdict::kStalled) {
     OwnedRequest owned = Own(request);
     owned.reply = std::move(bytes);
     session.backlog.push_back(std::move(owned));

@@ -1,18 +1,49 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Writes on their way through the log. All writes of a turn are one entry, and each reply goes to
-// the session that waits for it.
+#include "server/node/batches.h"
+
 #include <algorithm>
 #include <utility>
 
 #include "base/check.h"
+#include "raft/limits.h"
 #include "server/config/limits.h"
-#include "server/node/batch_sink.h"
-#include "server/node/node.h"
 
 namespace kvorum::server {
 
-Node::Waiter& Node::AddWaiter(Session& session, const Request& request, Waiter::Kind kind) {
+void Batches::BeginTurn() {
+  turn_bytes_ = 0;
+  log_has_room_ = around_.member().core().uncommitted_bytes() < raft::kMaxUncommittedBytes / 2;
+}
+
+void Batches::MakeRoom(Micros run_us) {
+  if (writer_.bytes() >= kBatchBytes || open_.run_us + run_us > kBatchUs) ProposeOpen();
+}
+
+void Batches::AddWrite(Session& session, const Request& request, const store::CommandRow& row,
+                       Micros run_us) {
+  const store::Origin origin{session.remote.node, session.remote.start, request.sequence};
+  Waiter& waiter = AddWaiter(session, request, Waiter::Kind::kWrite);
+  waiter.command = writer_.count();
+  waiter.row = &row;
+  writer_.Add(row.opcode, request.database, session.kind == PortKind::kRemote ? &origin : nullptr,
+              request.argv);
+  open_.run_us += run_us;
+  session.open.AddWrite(open_.id, around_.member().core().term());
+}
+
+bool Batches::AddRead(Session& session, const Request& request, const store::CommandRow& row) {
+  const Micros run_us = stats_.Of(row).run_us;
+  const bool long_batch = open_.run_us > 0 && open_.run_us + run_us > kBatchUs;
+  if (session.open.batch_reads >= replies_.Allowed(session) || long_batch) return false;
+  open_.run_us += run_us;
+  ++session.open.batch_reads;
+  Waiter& waiter = AddWaiter(session, request, Waiter::Kind::kRead);
+  waiter.row = &row;
+  waiter.argv.assign(request.argv.begin(), request.argv.end());
+  return true;
+}
+
+Waiter& Batches::AddWaiter(Session& session, const Request& request, Waiter::Kind kind) {
   Waiter& waiter = open_.waiters.emplace_back();
   waiter.kind = kind;
   waiter.mute = request.mute;
@@ -23,30 +54,30 @@ Node::Waiter& Node::AddWaiter(Session& session, const Request& request, Waiter::
   return waiter;
 }
 
-void Node::ProposeOpenBatch() {
+void Batches::ProposeOpen() {
   if (writer_.count() == 0) return;
-  open_.envelope = Payload(writer_.Finish(member_.log_time(), rng_.Next()));
-  open_.at = now().boot_us;
-  open_.term = member_.core().term();
+  open_.envelope = Payload(writer_.Finish(around_.member().log_time(), rng_.Next()));
+  open_.at = around_.now().boot_us;
+  open_.term = around_.member().core().term();
   turn_bytes_ += open_.envelope.size();
   if (turn_bytes_ >= kTurnBytes) log_has_room_ = false;
   const replica::ProposalId id = open_.id;
   batches_.push_back(std::move(open_));
   open_ = Batch{.id = id + 1};
-  if (!member_.Propose(batches_.back().envelope, id)) return;
+  if (!around_.member().Propose(batches_.back().envelope, id)) return;
   log_has_room_ = false;
   Batch refused = std::move(batches_.back());
   batches_.pop_back();
   Requeue(refused);
 }
 
-std::optional<replica::ProposalId> Node::ProposeOwn(store::EnvelopeWriter& writer) {
+std::optional<replica::ProposalId> Batches::ProposeOwn(store::EnvelopeWriter& writer) {
   const replica::ProposalId id = open_.id;
   batches_.push_back({.id = id,
-                      .envelope = Payload(writer.Finish(member_.log_time(), rng_.Next())),
-                      .at = now().boot_us,
-                      .term = member_.core().term()});
-  if (member_.Propose(batches_.back().envelope, id)) {
+                      .envelope = Payload(writer.Finish(around_.member().log_time(), rng_.Next())),
+                      .at = around_.now().boot_us,
+                      .term = around_.member().core().term()});
+  if (around_.member().Propose(batches_.back().envelope, id)) {
     batches_.pop_back();
     return std::nullopt;
   }
@@ -54,18 +85,8 @@ std::optional<replica::ProposalId> Node::ProposeOwn(store::EnvelopeWriter& write
   return id;
 }
 
-// For a command that rides with the batch: a read, or a finished reply.
-OwnedRequest Node::TakeBack(Waiter& waiter) {
-  return {.argv = std::move(waiter.argv),
-          .reply = std::move(waiter.bytes),
-          .database = waiter.database,
-          .protocol = waiter.protocol,
-          .mute = waiter.mute,
-          .sequence = waiter.sequence};
-}
-
 // The commands of a lost batch certainly had no effect, so each is decided again.
-void Node::Requeue(Batch& batch) {
+void Batches::Requeue(Batch& batch) {
   store::EnvelopeReader reader(batch.envelope.view());
   store::EnvelopeCommand command;
   for (Waiter& waiter : batch.waiters) {
@@ -79,33 +100,34 @@ void Node::Requeue(Batch& batch) {
     }
     // The node that carried the command knows from the log that it is lost, and carries it again.
     const bool known_lost =
-        waiter.session->kind == PortKind::kRemote && batch.term != member_.core().term();
+        waiter.session->kind == PortKind::kRemote && batch.term != around_.member().core().term();
     if (known_lost) {
       guests_.Refuse(*waiter.session, waiter.sequence);
     } else {
       sessions_.PutBack(*waiter.session, std::move(request));
     }
-    if (waiter.kind == Waiter::Kind::kWrite) Release(*waiter.session, &Session::writes);
+    if (waiter.kind == Waiter::Kind::kWrite)
+      replies_.Release(*waiter.session, &OpenRequests::writes);
   }
 }
 
-store::ReplySink* Node::Applying(replica::ProposalId id) {
+store::ReplySink* Batches::Applying(replica::ProposalId id) {
   KV_CHECK(!batches_.empty() && batches_.front().id == id);
-  sink_->Begin(batches_.front(), machine().applied() + 1);
-  applying_since_ = stopwatch().Read();
-  return sink_.get();
+  sink_.Begin(batches_.front(), around_.machine().applied() + 1);
+  applying_since_ = around_.stopwatch().Read();
+  return &sink_;
 }
 
-void Node::Applied(replica::ProposalId id) {
+void Batches::Applied(replica::ProposalId id) {
   KV_CHECK(batches_.front().id == id);
-  KV_CHECK(sink_->Done());
-  const Micros took = stopwatch().Read() - applying_since_;
+  KV_CHECK(sink_.Done());
+  const Micros took = around_.stopwatch().Read() - applying_since_;
   if (took > kBatchUs) NoteRun(batches_.front(), took);
   batches_.pop_front();
 }
 
 // It is not known which command took so long. So for a while, entries with any of them are smaller.
-void Node::NoteRun(const Batch& batch, Micros took) {
+void Batches::NoteRun(const Batch& batch, Micros took) {
   if (batch.waiters.empty()) return;  // the node's own entry: ProposeOwn
   const Micros each = took / static_cast<Micros>(batch.waiters.size());
   for (const Waiter& waiter : batch.waiters) {
@@ -115,7 +137,7 @@ void Node::NoteRun(const Batch& batch, Micros took) {
   }
 }
 
-void Node::Lost(replica::ProposalId id, replica::Loss loss) {
+void Batches::Lost(replica::ProposalId id, replica::Loss loss) {
   KV_CHECK(!batches_.empty() && batches_.front().id == id);
   Batch batch = std::move(batches_.front());
   batches_.pop_front();
@@ -137,8 +159,8 @@ void Node::Lost(replica::ProposalId id, replica::Loss loss) {
         reply.Error(kInDoubt);
       }
     }
-    EndReply(session, waiter.sequence);
-    if (waiter.kind == Waiter::Kind::kWrite) Release(session, &Session::writes);
+    replies_.End(session, waiter.sequence);
+    if (waiter.kind == Waiter::Kind::kWrite) replies_.Release(session, &OpenRequests::writes);
   }
 }
 

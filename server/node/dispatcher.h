@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Decides whether a request may run: finds its row, asks the gates, and queues it between MULTI and
+// EXEC. The router then decides where it runs.
+#pragma once
+
+#include <string>
+
+#include "server/node/guess_guard.h"
+#include "server/node/pause.h"
+#include "server/node/router.h"
+
+namespace kvorum::server {
+
+// The node's thread.
+class Dispatcher {
+ public:
+  Dispatcher(Surroundings& around, const store::CommandIndex& index, Statistics& stats,
+             Sessions& sessions, const Neighbours& neighbours, Room& room, Guests& guests,
+             Notifications& notifications, const Pause& pause, Router& router)
+      : around_(around),
+        index_(index),
+        stats_(stats),
+        sessions_(sessions),
+        neighbours_(neighbours),
+        room_(room),
+        guests_(guests),
+        notifications_(notifications),
+        pause_(pause),
+        router_(router) {}
+
+  Verdict Dispatch(Session& session, const Request& request);
+  void WrongPassword(const Session& session) {
+    guesses_.Wrong(session.peer_address, around_.now().boot_us);
+  }
+
+ private:
+  const store::CommandRow* RowOf(const Request& request, resp::Reply& error) const;
+  const char* Gate(const Session& session, const store::CommandRow& row, store::Argv argv) const;
+  // Begins or ends the session's delay. True: the session must wait.
+  bool DelayGuesser(Session& session) const;
+  static bool IsQueued(const Session& session, const Request& request,
+                       const store::CommandRow* row);
+  Verdict Queue(Session& session, const Request& request, const store::CommandRow* row,
+                std::string error);
+
+  Surroundings& around_;
+  const store::CommandIndex& index_;
+  Statistics& stats_;
+  Sessions& sessions_;
+  const Neighbours& neighbours_;
+  Room& room_;
+  Guests& guests_;
+  Notifications& notifications_;
+  const Pause& pause_;
+  Router& router_;
+  GuessGuard guesses_;
+};
+
+}  // namespace kvorum::server

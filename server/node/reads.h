@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Reads. A leader with a lease answers at once. Other reads wait here for a read point
+// (replica/member.h). A follower answers at once if its client accepts old data.
+#pragma once
+
+#include <deque>
+#include <optional>
+#include <utility>
+
+#include "server/node/inner_counts.h"
+#include "server/node/replies.h"
+#include "server/node/turn_budget.h"
+
+namespace kvorum::server {
+
+// The node's thread.
+class Reads final : public ReadPoints {
+ public:
+  Reads(Surroundings& around, Statistics& stats, Sessions& sessions, Notifications& notifications,
+        BlockedClients& blocked, Replies& replies, InnerCounts& inner, TurnBudget& budget)
+      : around_(around),
+        stats_(stats),
+        sessions_(sessions),
+        notifications_(notifications),
+        blocked_(blocked),
+        replies_(replies),
+        inner_(inner),
+        budget_(budget) {}
+
+  // Executes the read on the present state.
+  Verdict RunHere(Session& session, const Request& request, const store::CommandRow& row);
+  // Executes it when the member says that `ticket` is ready.
+  void RunLater(Session& session, const Request& request, const store::CommandRow& row,
+                replica::ReadTicket ticket);
+  // Returns how long it took. Nothing: the read met an overdue key, and has left no trace.
+  std::optional<Micros> Execute(Session& session, const Request& request,
+                                const store::CommandRow& row, Position position, UnixMs time);
+  Answer AskReadPoint(Session& session) override;
+
+  // Serve executes these reads, at the end of this turn and the next ones.
+  void Ready(replica::ReadTicket up_to) { ready_ = up_to; }
+  void Serve();
+  // The waiting reads get no read point here, and are decided again.
+  void Lost();
+  void StateReplaced() { PutBack(ready_); }
+  void EntryApplied() {
+    if (std::exchange(overdue_stalled_, false)) replies_.Resume(Stall::kOverdue);
+  }
+
+  [[nodiscard]] bool HasReady() const { return !reads_.empty() && reads_.front().ticket <= ready_; }
+  [[nodiscard]] bool empty() const { return reads_.empty(); }
+
+ private:
+  struct WaitingRead {
+    replica::ReadTicket ticket;
+    Session* session;
+    const store::CommandRow* row;  // nullptr: no read, but a question (AskReadPoint)
+    OwnedRequest request;
+    Micros at;
+  };
+
+  void PutBack(replica::ReadTicket up_to);
+  void AtReadPoint(Session& session);
+  void FetchForWaiting() const;
+
+  Surroundings& around_;
+  Statistics& stats_;
+  Sessions& sessions_;
+  Notifications& notifications_;
+  BlockedClients& blocked_;
+  Replies& replies_;
+  InnerCounts& inner_;
+  TurnBudget& budget_;
+  std::deque<WaitingRead> reads_;
+  replica::ReadTicket ready_ = 0;  // reads up to this ticket may be served
+  bool overdue_stalled_ = false;   // sessions wait for a time pulse
+};
+
+}  // namespace kvorum::server

@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What follows when a session gets a reply, wherever it was made, and how many replies a session
+// can take.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+
+#include "server/node/blocked_clients.h"
+#include "server/node/guests.h"
+#include "server/node/sessions.h"
+
+namespace kvorum::server {
+
+// The node's thread.
+class Replies {
+ public:
+  Replies(Surroundings& around, Sessions& sessions, Guests& guests, BlockedClients& blocked)
+      : around_(around), sessions_(sessions), guests_(guests), blocked_(blocked) {}
+
+  // The reply to this request stands whole in the session's ReplyBuffer.
+  void End(Session& session, uint64_t sequence);
+  void Release(Session& session, uint32_t OpenRequests::* count);
+  // Lets the sessions go on that are stalled for this reason.
+  void Resume(Stall why);
+
+  [[nodiscard]] bool GoesOn(const Session& session) const;
+  [[nodiscard]] bool MustWait(const Session& session, uint64_t sequence) const;
+  [[nodiscard]] size_t Allowed(const Session& session) const;
+
+ private:
+  [[nodiscard]] bool TakesMore(const Session& session) const;
+
+  Surroundings& around_;
+  Sessions& sessions_;
+  Guests& guests_;
+  BlockedClients& blocked_;
+};
+
+}  // namespace kvorum::server
