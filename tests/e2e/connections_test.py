@@ -100,13 +100,17 @@ class OneNode(unittest.TestCase):
             self.assertEqual(client("CLIENT", "KILL", "ADDR", address, "SKIPME", "no"), 1)
 
     def test_keepalive_probes_after_the_configured_time(self):
+        def seconds_to_probes():
+            # Timer 02 is that of keepalive. A socket shows another one until its last bytes are acknowledged.
+            with open("/proc/net/tcp") as table:
+                rows = [line.split() for line in table]
+            return [int(row[5][3:], 16) / os.sysconf("SC_CLK_TCK") for row in rows
+                    if row[1].endswith(f":{self.node.port:04X}") and row[3] == "01" and row[5].startswith("02:")]
+
         with self.open() as client:
-            shown = subprocess.run(["ss", "-tno", f"sport = :{self.node.port}"], capture_output=True, text=True,
-                                   check=False).stdout
-            if "timer:" not in shown:
-                self.skipTest("ss shows no timers here")
-            client("PING")
-            self.assertRegex(shown, r"keepalive,[34]min")
+            client("CONFIG", "SET", "timeout", "0")
+            left = wait_until(seconds_to_probes, "a timer for probes")
+            self.assertLessEqual(max(left), 300)
 
 
 class Health(unittest.TestCase):
