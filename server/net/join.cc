@@ -74,12 +74,12 @@ std::string KnockAt(const Config& config, const std::string& host, uint16_t port
     return kNoReply;
   }
   switch (handshake.Read(answer)) {
-    case Verdict::kWelcome:
+    case LinkVerdict::kWelcome:
       return {};
-    case Verdict::kStranger:
+    case LinkVerdict::kStranger:
       return "it has another cluster-secret than this node";
-    case Verdict::kYouWereRemoved:
-    case Verdict::kRefused:
+    case LinkVerdict::kYouWereRemoved:
+    case LinkVerdict::kRefused:
       break;
   }
   return "it refuses this node; its log says why";

@@ -203,14 +203,14 @@ bool PeerLinks::Dialled::Hear(std::string_view bytes) {
   heard_ += bytes;
   if (greeted_) {
     if (heard_.size() < DiallerHandshake::kAnswerBytes) return true;
-    const Verdict verdict = handshake_->Read(heard_);
-    if (verdict == Verdict::kWelcome && kind_ == LinkKind::kBeat) {
+    const LinkVerdict verdict = handshake_->Read(heard_);
+    if (verdict == LinkVerdict::kWelcome && kind_ == LinkKind::kBeat) {
       links_.busy_beat_.LinkUp(peer_.id, socket_.native_handle(), handshake_->key());
-    } else if (verdict == Verdict::kWelcome) {
+    } else if (verdict == LinkVerdict::kWelcome) {
       queue_.Begin(handshake_->key());
     }
     Answered(verdict);
-    return verdict == Verdict::kWelcome;
+    return verdict == LinkVerdict::kWelcome;
   }
   if (heard_.size() < DiallerHandshake::kChallengeBytes) return true;
   Hello hello{kind_,
@@ -234,23 +234,23 @@ bool PeerLinks::Dialled::Hear(std::string_view bytes) {
   return !greeting.empty() && sent == greeting.size();
 }
 
-void PeerLinks::Dialled::Answered(Verdict verdict) {
+void PeerLinks::Dialled::Answered(LinkVerdict verdict) {
   handshake_.reset();
   timer_.cancel();
   switch (verdict) {
-    case Verdict::kWelcome: {
+    case LinkVerdict::kWelcome: {
       error_code ignored;
       place_->Worked(socket_.remote_endpoint(ignored));
       connected_ = true;
       complain_at_ = 0;
       return;
     }
-    case Verdict::kYouWereRemoved:
+    case LinkVerdict::kYouWereRemoved:
       return links_.node_->neighbours().ToldRemoved(peer_.id);
-    case Verdict::kRefused:
+    case LinkVerdict::kRefused:
       place_->Failed();
       return Complain("it refuses this node; its log says why");
-    case Verdict::kStranger:
+    case LinkVerdict::kStranger:
       place_->Failed();
       return Complain("it does not have this node's cluster-secret");
   }

@@ -43,7 +43,7 @@ class PeerLinks::Dialled : public std::enable_shared_from_this<Dialled> {
   void WaitRead();
   void OnReadable();
   bool Hear(std::string_view bytes);
-  void Answered(Verdict verdict);
+  void Answered(LinkVerdict verdict);
   void Complain(const std::string& why);
   void Redial();
 

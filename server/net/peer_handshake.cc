@@ -48,7 +48,7 @@ bool Equal(const LinkKey& mine, std::string_view theirs) {
          CRYPTO_memcmp(mine.data(), theirs.data(), mine.size()) == 0;
 }
 
-LinkKey ListenersProof(std::string_view secret, Verdict verdict, std::string said) {
+LinkKey ListenersProof(std::string_view secret, LinkVerdict verdict, std::string said) {
   said.push_back(static_cast<char>(verdict));
   return Hmac(secret, kListenersProof, said);
 }
@@ -131,14 +131,14 @@ std::string DiallerHandshake::Greet(std::string_view challenge, const Hello& hel
   return bytes;
 }
 
-Verdict DiallerHandshake::Read(std::string_view answer) {
-  const auto verdict = static_cast<Verdict>(answer.front());
+LinkVerdict DiallerHandshake::Read(std::string_view answer) {
+  const auto verdict = static_cast<LinkVerdict>(answer.front());
   for (const std::string& secret : secrets_) {
     if (!Equal(ListenersProof(secret, verdict, said_), answer.substr(1))) continue;
     key_ = Hmac(secret, kFrames, said_);
     return verdict;
   }
-  return Verdict::kStranger;
+  return LinkVerdict::kStranger;
 }
 
 // ---- who listens --------------------------------------------------------------------------------
@@ -178,7 +178,7 @@ FrameState ListenerHandshake::Read(std::string_view stream, std::span<const std:
   return FrameState::kReady;
 }
 
-std::string ListenerHandshake::Answer(Verdict verdict) const {
+std::string ListenerHandshake::Answer(LinkVerdict verdict) const {
   std::string answer(1, static_cast<char>(verdict));
   if (proved_) {
     answer += View(ListenersProof(secret_, verdict, said_));

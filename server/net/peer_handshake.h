@@ -59,7 +59,7 @@ struct Hello {
   uint64_t knows_addressee_as = 0;
 };
 
-enum class Verdict : uint8_t {
+enum class LinkVerdict : uint8_t {
   kWelcome = 'W',
   kYouWereRemoved = 'R',  // the dialler was removed from the cluster
   kRefused = 'N',         // the listener's log says why
@@ -82,7 +82,7 @@ class DiallerHandshake {
   // `challenge` has kChallengeBytes. Returns the bytes to send, or "" and why not.
   std::string Greet(std::string_view challenge, const Hello& hello, std::string* why);
   // `answer` has kAnswerBytes. Without a valid proof the verdict is kStranger.
-  Verdict Read(std::string_view answer);
+  LinkVerdict Read(std::string_view answer);
   // Valid after kWelcome.
   [[nodiscard]] const LinkKey& key() const { return key_; }
 
@@ -105,7 +105,7 @@ class ListenerHandshake {
   [[nodiscard]] bool proved() const { return proved_; }
   // Proved with a secret other than "".
   [[nodiscard]] bool secret() const { return !secret_.empty(); }
-  [[nodiscard]] std::string Answer(Verdict verdict) const;
+  [[nodiscard]] std::string Answer(LinkVerdict verdict) const;
   // Valid when proved.
   [[nodiscard]] LinkKey key() const;
 

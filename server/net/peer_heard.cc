@@ -141,10 +141,10 @@ bool PeerLinks::Heard::Greeted(std::string_view stream, size_t* size) {
     Reject(why);
     return false;
   }
-  Verdict verdict = Verdict::kStranger;
+  LinkVerdict verdict = LinkVerdict::kStranger;
   why = handshake_.proved() ? Judge(&verdict) : "somebody who does not have the cluster-secret";
   Answer(verdict);
-  if (verdict != Verdict::kWelcome) {
+  if (verdict != LinkVerdict::kWelcome) {
     Reject(why);
     return false;
   }
@@ -161,8 +161,8 @@ bool PeerLinks::Heard::Greeted(std::string_view stream, size_t* size) {
 }
 
 // Why this hello is not for this node, or not from a member of this cluster. Empty: it is right.
-std::string PeerLinks::Heard::Judge(Verdict* verdict) {
-  *verdict = Verdict::kRefused;
+std::string PeerLinks::Heard::Judge(LinkVerdict* verdict) {
+  *verdict = LinkVerdict::kRefused;
   const std::string sender = "node " + std::to_string(hello_.from.value());
   if (hello_.cluster_id != links_.cluster_id_) return "another cluster's " + sender;
   const bool knocks = hello_.kind == LinkKind::kKnock;
@@ -171,16 +171,16 @@ std::string PeerLinks::Heard::Judge(Verdict* verdict) {
   }
   std::string why;
   if (!knocks && !links_.node_->neighbours().Admits(hello_.from)) {
-    if (links_.node_->neighbours().WasRemoved(hello_.from)) *verdict = Verdict::kYouWereRemoved;
+    if (links_.node_->neighbours().WasRemoved(hello_.from)) *verdict = LinkVerdict::kYouWereRemoved;
     return sender + ", which is no member";
   }
   if (!knocks) why = links_.Meet(hello_, handshake_.secret());
-  if (why.empty()) *verdict = Verdict::kWelcome;
+  if (why.empty()) *verdict = LinkVerdict::kWelcome;
   return why;
 }
 
 // The first bytes of a connection always fit.
-void PeerLinks::Heard::Answer(Verdict verdict) {
+void PeerLinks::Heard::Answer(LinkVerdict verdict) {
   error_code ignored;
   socket_.write_some(boost::asio::buffer(handshake_.Answer(verdict)), ignored);
 }

@@ -38,8 +38,8 @@ class PeerLinks::Heard : public std::enable_shared_from_this<Heard> {
   void OnReadable();
   size_t Consume(std::string_view bytes, const raft::Whole& whole);
   bool Greeted(std::string_view stream, size_t* size);
-  std::string Judge(Verdict* verdict);
-  void Answer(Verdict verdict);
+  std::string Judge(LinkVerdict* verdict);
+  void Answer(LinkVerdict verdict);
   void Reject(std::string_view why);
 
   PeerLinks& links_;

@@ -28,14 +28,14 @@ struct Ends {
       : dialler(of_dialler, DrawNonce()), listener(DrawNonce()), secrets(of_listener) {}
 
   // The dialler's verdict on the answer.
-  Verdict Shake(Verdict verdict = Verdict::kWelcome) {
+  LinkVerdict Shake(LinkVerdict verdict = LinkVerdict::kWelcome) {
     std::string why;
     greeting = dialler.Greet(listener.challenge(), HelloOf(LinkKind::kBulk), &why);
     EXPECT_EQ(why, "");
     size_t size = 0;
     EXPECT_EQ(listener.Read(greeting, secrets, &hello, &size, &why), FrameState::kReady) << why;
     EXPECT_EQ(size, greeting.size());
-    return dialler.Read(listener.Answer(listener.proved() ? verdict : Verdict::kStranger));
+    return dialler.Read(listener.Answer(listener.proved() ? verdict : LinkVerdict::kStranger));
   }
 
   DiallerHandshake dialler;
@@ -47,18 +47,18 @@ struct Ends {
 
 TEST(PeerHandshake, WhoeverKnowsTheSecretIsWelcomeAndGetsTheSameKey) {
   Ends ends({kOld}, {kOld});
-  EXPECT_EQ(ends.Shake(), Verdict::kWelcome);
+  EXPECT_EQ(ends.Shake(), LinkVerdict::kWelcome);
   EXPECT_EQ(ends.dialler.key(), ends.listener.key());
   EXPECT_EQ(ends.hello.from, NodeId(1));
   Ends others({kOld}, {kOld});
-  EXPECT_EQ(others.Shake(), Verdict::kWelcome);
+  EXPECT_EQ(others.Shake(), LinkVerdict::kWelcome);
   EXPECT_NE(ends.dialler.key(), others.dialler.key()) << "each link has its own";
 }
 
 TEST(PeerHandshake, WhoeverDoesNotIsAStrangerToBoth) {
   for (const Secrets& secrets : {Secrets{kNew}, Secrets{""}, Secrets{kNew, ""}}) {
     Ends ends(secrets, {kOld});
-    EXPECT_EQ(ends.Shake(), Verdict::kStranger);
+    EXPECT_EQ(ends.Shake(), LinkVerdict::kStranger);
     EXPECT_FALSE(ends.listener.proved());
   }
 }
@@ -68,25 +68,25 @@ TEST(PeerHandshake, ASecretIsChangedNodeByNode) {
   // gets the new one alone.
   const Secrets steps[] = {{kOld}, {kNew, kOld}, {kNew}};
   for (int step = 0; step < 2; ++step) {
-    EXPECT_EQ(Ends(steps[step], steps[step + 1]).Shake(), Verdict::kWelcome);
-    EXPECT_EQ(Ends(steps[step + 1], steps[step]).Shake(), Verdict::kWelcome);
+    EXPECT_EQ(Ends(steps[step], steps[step + 1]).Shake(), LinkVerdict::kWelcome);
+    EXPECT_EQ(Ends(steps[step + 1], steps[step]).Shake(), LinkVerdict::kWelcome);
   }
-  EXPECT_EQ(Ends(steps[0], steps[2]).Shake(), Verdict::kStranger);
+  EXPECT_EQ(Ends(steps[0], steps[2]).Shake(), LinkVerdict::kStranger);
 }
 
 // "You were removed" makes a node leave the cluster, so only a member may say it.
 TEST(PeerHandshake, AVerdictIsBelievedWithItsProofOnly) {
   Ends ends({kOld}, {kOld});
-  EXPECT_EQ(ends.Shake(Verdict::kYouWereRemoved), Verdict::kYouWereRemoved);
-  std::string forged = ends.listener.Answer(Verdict::kWelcome);
-  forged[0] = static_cast<char>(Verdict::kYouWereRemoved);
-  EXPECT_EQ(ends.dialler.Read(forged), Verdict::kStranger);
-  EXPECT_EQ(ends.dialler.Read("R" + std::string(32, '\0')), Verdict::kStranger);
+  EXPECT_EQ(ends.Shake(LinkVerdict::kYouWereRemoved), LinkVerdict::kYouWereRemoved);
+  std::string forged = ends.listener.Answer(LinkVerdict::kWelcome);
+  forged[0] = static_cast<char>(LinkVerdict::kYouWereRemoved);
+  EXPECT_EQ(ends.dialler.Read(forged), LinkVerdict::kStranger);
+  EXPECT_EQ(ends.dialler.Read("R" + std::string(32, '\0')), LinkVerdict::kStranger);
 }
 
 TEST(PeerHandshake, NothingThatWasSaidOnOneLinkIsGoodForAnother) {
   Ends ends({kOld}, {kOld});
-  EXPECT_EQ(ends.Shake(), Verdict::kWelcome);
+  EXPECT_EQ(ends.Shake(), LinkVerdict::kWelcome);
   Hello hello;
   size_t size = 0;
   std::string why;
