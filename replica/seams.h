@@ -101,4 +101,12 @@ class Clients {
   virtual void Halt(const Status& why) = 0;
 };
 
+struct Seams {
+  LogDisk& disk;
+  Transport& transport;
+  Background& background;
+  Clients& clients;
+  Stopwatch& stopwatch;
+};
+
 }  // namespace kvorum::replica

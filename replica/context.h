@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What all parts of a member work with. The member owns these things, and no part knows the member.
+#pragma once
+
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/time.h"
+#include "raft/core.h"
+#include "raft/limits.h"
+#include "replica/member_stats.h"
+#include "replica/options.h"
+#include "replica/seams.h"
+#include "store/machine.h"
+
+namespace kvorum::replica {
+
+struct Context {
+  const Options& options;
+  raft::Core& core;
+  store::Machine& machine;
+  const Seams& seams;
+  const Now& now;  // of this turn
+  MemberStats& stats;
+
+  // For the event log.
+  void Tell(std::string_view name,
+            std::vector<std::pair<std::string_view, Event::Value>> details) const {
+    seams.clients.Happened({name, core.term(), std::move(details)});
+  }
+  // The follower has answered within an election timeout.
+  [[nodiscard]] bool Hears(const raft::Progress& peer) const {
+    return now.boot_us - peer.last_heard() <= core.election_timeout_us();
+  }
+  // The follower is more than one append behind the commit index.
+  [[nodiscard]] bool Lags(const raft::Progress& peer) const {
+    return peer.match() + raft::kMaxAppendEntries < core.commit();
+  }
+};
+
+}  // namespace kvorum::replica

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// When a leader gives its leadership away (thesis 3.10), and to which follower. There are three
+// reasons: somebody asks for it, the leader is sick (replica/leader_health.h), or another voter has
+// a higher priority.
+#pragma once
+
+#include <string_view>
+
+#include "replica/context.h"
+#include "replica/leader_health.h"
+
+namespace kvorum::replica {
+
+class HandOver {
+ public:
+  HandOver(const Context& member, LeaderHealth& health) : member_(member), health_(health) {}
+
+  // Sets the priority that this member announces, and notes how late a leader's turn is.
+  void TurnBegins();
+  void Elected();
+
+  // `why` is for the event log. False: the core refuses.
+  bool Begin(NodeId target, std::string_view why);
+  // Once a turn, on a leader that serves.
+  void BeginIfSick();
+  void BeginIfWished();
+
+ private:
+  Micros WorkedSinceLastAsked();
+  [[nodiscard]] NodeId WellFollower(LeaderHealth::Sickness sickness) const;
+
+  Context member_;
+  LeaderHealth& health_;
+  Micros worked_us_ = 0;  // processor time of this thread, read at worked_asked_at_
+  Micros worked_asked_at_ = 0;
+  Micros hand_over_from_ = 0;  // a sick leader does not try to hand over before
+  Micros wished_from_ = 0;     // a leader with a lower priority does not try to hand over before
+  Micros sick_until_ = 0;      // this member announces priority 0 until then
+};
+
+}  // namespace kvorum::replica

@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "replica/log_cut.h"
+
+#include <algorithm>
+
+namespace kvorum::replica {
+
+namespace {
+
+// After a snapshot that failed, wait this long before the next try.
+constexpr Micros kSnapshotRetryUs = 1'000'000;
+constexpr Micros kFullDiskRetryUs = 10'000'000;
+// The cost of an entry in the log besides its payload.
+constexpr size_t kEntryOverheadBytes = 64;
+
+size_t LogCost(const raft::Log& log) {
+  return log.bytes() + kEntryOverheadBytes * (log.last_index() - log.base_index());
+}
+
+}  // namespace
+
+LogCut::LogCut(const Context& member, disk::SnapshotStore& snapshots, DiskRoom& disk_room)
+    : member_(member),
+      disk_room_(disk_room),
+      taker_(member.machine, snapshots, member.seams.background,
+             [this](const raft::SnapshotMeta& meta) { OnSnapshotWritten(meta); }),
+      snapshot_tried_at_(member.now.boot_us),
+      applied_at_(member.now.boot_us) {}
+
+void LogCut::Restored() {
+  work_saved_us_ = static_cast<Micros>(member_.stats.apply_us.SumUs());
+  disk_room_.SnapshotBegins();
+}
+
+void LogCut::MaybeTakeSnapshot() {
+  if (taker_.running()) return;
+  if (member_.machine.applied() <= member_.core.snapshot().index) {
+    snapshot_requested_ = false;
+    return;
+  }
+  // A new member that gets the log from its beginning does not know yet who the members are. No
+  // node accepts a snapshot without members.
+  if (member_.core.ConfigurationAt(member_.machine.applied()).voters.empty()) return;
+  const bool rests =
+      taker_.last_failed() && member_.now.boot_us - snapshot_tried_at_ < kSnapshotRetryUs;
+  const std::optional<Micros> quiet = QuietCutAt();
+  const bool worth_it =
+      LogIsLarge() || WorkIsLarge() || DiskNeedsACut() || (quiet && *quiet <= member_.now.boot_us);
+  const bool due = (worth_it || SnapshotSuspect()) && !rests;
+  if (!snapshot_requested_ && !due) return;
+  snapshot_requested_ = false;
+  snapshot_tried_at_ = member_.now.boot_us;
+  work_begun_us_ = static_cast<Micros>(member_.stats.apply_us.SumUs());
+  disk_room_.SnapshotBegins();
+  const Index index = member_.machine.applied();
+  taker_.Begin({index, member_.core.log().TermAt(index), member_.core.ConfigurationAt(index)});
+}
+
+void LogCut::ContinueSnapshot(Micros applied_us) {
+  const auto parts = static_cast<size_t>(1 + applied_us / 1'000);
+  taker_.Step(member_.now.boot_us, std::min(parts, kSnapshotPartsPerTurn));
+}
+
+Micros LogCut::NextWakeup() const {
+  Micros next = taker_.NextWakeup();
+  // After that moment, the next turn decides whether to try again.
+  if (const std::optional<Micros> quiet = QuietCutAt(); quiet && *quiet > member_.now.boot_us) {
+    next = std::min(next, *quiet);
+  }
+  return next;
+}
+
+// Some member is loading a snapshot or the entries behind it. Do not cut the log meanwhile: the
+// member would miss those entries and need another snapshot, again and again under load.
+bool LogCut::SomebodyCatchesUp() const {
+  const raft::Configuration::Ids members = member_.core.configuration().Members();
+  return std::any_of(members.begin(), members.end(), [this](NodeId id) {
+    const raft::Progress* peer = member_.core.ProgressOf(id);
+    return peer != nullptr && member_.Hears(*peer) &&
+           (peer->state() == raft::Progress::State::kSnapshot || member_.Lags(*peer));
+  });
+}
+
+bool LogCut::LogIsLarge() const {
+  const raft::Log& log = member_.core.log();
+  const size_t cost = LogCost(log);
+  const size_t limit =
+      std::max(member_.options.snapshot_log_bytes,
+               member_.machine.MemoryBytes() / 100 * member_.options.snapshot_log_percent);
+  const uint64_t entries = log.last_index() - log.base_index();
+  const auto is_beyond = [&](size_t times) {
+    return cost >= times * limit || entries >= times * member_.options.snapshot_log_entries;
+  };
+  return is_beyond(1) && (is_beyond(kCatchUpLogs) || !SomebodyCatchesUp());
+}
+
+// A few commands that took long cost a restart as much as a large log. The work of a restart
+// counts, too. Otherwise a node that is killed while it repeats work would begin anew each time.
+bool LogCut::WorkIsLarge() const {
+  const Micros worth = std::max(kWorkWorthUs, kWorkPerSnapshot * SnapshotTakes());
+  const Micros work = WorkToRepeat();
+  return work >= worth && (work >= Micros{kCatchUpLogs} * worth || !SomebodyCatchesUp());
+}
+
+// Take a snapshot now, while there is room for it. If the log is small, it frees little, so wait
+// before the next one.
+bool LogCut::DiskNeedsACut() const {
+  if (!disk_room_.is_short()) return false;
+  if (LogCost(member_.core.log()) >= 2 * member_.options.keep_log_bytes) return true;
+  return disk_room_.full() && member_.now.boot_us - snapshot_tried_at_ >= kFullDiskRetryUs;
+}
+
+std::optional<Micros> LogCut::QuietCutAt() const {
+  const bool may = !taker_.running() && member_.machine.applied() > member_.core.snapshot().index;
+  const size_t worth = member_.options.keep_log_bytes + member_.options.snapshot_log_bytes / 4;
+  if (!may || LogCost(member_.core.log()) < worth) return std::nullopt;
+  return applied_at_ + kQuietUs;
+}
+
+void LogCut::OnSnapshotWritten(const raft::SnapshotMeta& meta) {
+  if (meta.index <= member_.core.snapshot().index) return;  // a newer one was installed meanwhile
+  work_saved_us_ = work_begun_us_;
+  const raft::Log& log = member_.core.log();
+  Index keep_from = meta.index;
+  size_t kept = 0;
+  while (keep_from > log.base_index()) {
+    kept += log.At(keep_from).payload.size() + kEntryOverheadBytes;
+    if (kept > (disk_room_.is_short() ? 0 : member_.options.keep_log_bytes) ||
+        keep_from + member_.options.snapshot_log_entries / 4 < meta.index) {
+      break;
+    }
+    keep_from = keep_from - 1;
+  }
+  member_.core.SnapshotSaved(meta, keep_from);
+  member_.Tell("snapshot-written", {{"index", meta.index.value()}});
+  member_.seams.disk.Compact({log.base_index(), log.base_term(), meta.configuration});
+}
+
+}  // namespace kvorum::replica

@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// When a member takes a snapshot, and how much of the log it drops afterwards (thesis 5.1.2).
+// A snapshot is due when somebody asks for it, or when:
+//
+//   - the log is large, or its commands have taken long
+//   - room on the disk is short
+//   - nobody has written for a while, and the log is not small
+//   - followers cannot read the newest snapshot
+#pragma once
+
+#include <optional>
+
+#include "disk/snapshot_store.h"
+#include "replica/context.h"
+#include "replica/disk_room.h"
+#include "replica/limits.h"
+#include "replica/snapshot_taker.h"
+
+namespace kvorum::replica {
+
+class LogCut {
+ public:
+  LogCut(const Context& member, disk::SnapshotStore& snapshots, DiskRoom& disk_room);
+  LogCut(const LogCut&) = delete;
+  LogCut& operator=(const LogCut&) = delete;
+
+  void RequestSnapshot() { snapshot_requested_ = true; }
+  // Followers cannot read the snapshot at `index`: it may be damaged.
+  void Suspect(Index index) { suspect_ = index; }
+  void EntriesApplied() { applied_at_ = member_.now.boot_us; }
+  // The leader's snapshot begins to replace the state; it has replaced the state.
+  void RestoreBegins() { taker_.Abort(); }
+  void Restored();
+
+  // Once a turn, unless a snapshot is being loaded.
+  void MaybeTakeSnapshot();
+  // Once a turn. `applied_us`: how long the entries of this turn took.
+  void ContinueSnapshot(Micros applied_us);
+  [[nodiscard]] Micros NextWakeup() const;
+
+  // A new snapshot in place of a damaged one must contain at least one entry more.
+  [[nodiscard]] bool NeedsEntry() const {
+    return SnapshotSuspect() && member_.machine.applied() == member_.core.snapshot().index;
+  }
+  // replica/member.h describes these two.
+  [[nodiscard]] Micros WorkToRepeat() const {
+    return static_cast<Micros>(member_.stats.apply_us.SumUs()) - work_saved_us_;
+  }
+  [[nodiscard]] Micros SnapshotTakes() const {
+    return static_cast<Micros>(member_.machine.MemoryBytes() / kSnapshotBytesPerUs);
+  }
+  [[nodiscard]] const SnapshotTaker& taker() const { return taker_; }
+
+ private:
+  void OnSnapshotWritten(const raft::SnapshotMeta& meta);
+  [[nodiscard]] bool SnapshotSuspect() const {
+    return suspect_ != Index() && suspect_ == member_.core.snapshot().index;
+  }
+  [[nodiscard]] bool SomebodyCatchesUp() const;
+  [[nodiscard]] bool LogIsLarge() const;
+  [[nodiscard]] bool WorkIsLarge() const;
+  [[nodiscard]] bool DiskNeedsACut() const;
+  // When to cut a log that is not large, because nobody writes. Nothing: it is not worth a
+  // snapshot.
+  [[nodiscard]] std::optional<Micros> QuietCutAt() const;
+
+  Context member_;
+  DiskRoom& disk_room_;
+  SnapshotTaker taker_;
+  Micros work_saved_us_ = 0;  // how long all entries took that the newest snapshot contains
+  Micros work_begun_us_ = 0;  // the same for the snapshot that was begun last
+  bool snapshot_requested_ = false;
+  Micros snapshot_tried_at_;
+  Micros applied_at_;  // when an entry was last applied
+  Index suspect_;
+};
+
+}  // namespace kvorum::replica
