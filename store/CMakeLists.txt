@@ -1,52 +1,62 @@
 kvorum_library(store
   SOURCES
-    strings/bit_offset.cc
-    strings/bitfield.cc
-    strings/bits.cc
     command/call.cc
-    types.cc
-    command/command.cc
-    streams/consumer_groups.cc
-    strings/counters.cc
-    keyspace/database.cc
-    keys/database_commands.cc
     command/decimal.cc
-    keys/dump.cc
-    geo/earth.cc
+    command/description.cc
     command/element_scan.cc
+    command/expiry_time.cc
+    command/glob.cc
+    command/index.cc
+    command/keys.cc
+    command/picks.cc
+    command/syntax.cc
+    command/timeout.cc
     entry/envelope.cc
     entry/evict.cc
-    keyspace/evictor.cc
     entry/exec.cc
-    hashes/expiring_fields.cc
-    keys/expiry.cc
-    command/expiry_time.cc
-    families.cc
     entry/feature.cc
-    hashes/fields_clause.cc
-    keyspace/function_libraries.cc
-    lua/functions.cc
+    families.cc
+    geo/earth.cc
     geo/geo.cc
     geo/geo_options.cc
     geo/geo_search.cc
     geo/geohash.cc
-    command/glob.cc
+    hashes/expiring_fields.cc
+    hashes/fields_clause.cc
     hashes/hash_expiry.cc
     hashes/hash_extended.cc
     hashes/hash_iteration.cc
     hashes/hash_value.cc
     hashes/hashes.cc
-    strings/hyperloglog.cc
-    strings/hyperloglogs.cc
+    hashes/rdb_hash.cc
+    keys/database_commands.cc
+    keys/dump.cc
+    keys/expiry.cc
     keys/iteration.cc
     keys/keys.cc
+    keys/object.cc
+    keys/sort.cc
+    keys/waiting_pops.cc
+    keyspace/database.cc
+    keyspace/evictor.cc
+    keyspace/function_libraries.cc
     keyspace/keyspace.cc
-    strings/lcs.cc
+    keyspace/newcomers.cc
+    keyspace/recent_changes.cc
+    keyspace/record.cc
+    keyspace/script_cache.cc
+    keyspace/settings.cc
+    keyspace/slot.cc
+    keyspace/slot_table.cc
+    keyspace/snapshot_format.cc
+    keyspace/snapshot_reader.cc
+    keyspace/snapshot_writer.cc
     lists/list_edits.cc
     lists/list_moves.cc
     lists/list_value.cc
-    rdb/listpack.cc
     lists/lists.cc
+    lists/rdb_list.cc
+    lua/functions.cc
     lua/lua_bit.cc
     lua/lua_interpreter.cc
     lua/lua_json.cc
@@ -59,38 +69,21 @@ kvorum_library(store
     lua/lua_register.cc
     lua/lua_replies.cc
     lua/lua_struct.cc
-    machine.cc
-    keyspace/newcomers.cc
-    keys/object.cc
-    rdb/packed_entries.cc
-    tree/packed_tree.cc
-    streams/pending_entries.cc
-    command/picks.cc
-    rdb/rdb.cc
-    hashes/rdb_hash.cc
-    lists/rdb_list.cc
-    sets/rdb_set.cc
-    streams/rdb_stream.cc
-    zsets/rdb_zset.cc
-    keyspace/recent_changes.cc
-    keyspace/record.cc
-    tree/record_heap.cc
-    zsets/score_index.cc
     lua/script.cc
-    keyspace/script_cache.cc
     lua/scripts.cc
+    lua/shebang.cc
+    machine.cc
+    rdb/listpack.cc
+    rdb/packed_entries.cc
+    rdb/rdb.cc
+    sets/rdb_set.cc
     sets/set_algebra.cc
     sets/set_picks.cc
     sets/set_value.cc
     sets/sets.cc
-    keyspace/settings.cc
-    lua/shebang.cc
-    keyspace/slot.cc
-    keyspace/slot_table.cc
-    keyspace/snapshot_format.cc
-    keyspace/snapshot_reader.cc
-    keyspace/snapshot_writer.cc
-    keys/sort.cc
+    streams/consumer_groups.cc
+    streams/pending_entries.cc
+    streams/rdb_stream.cc
     streams/stream_groups.cc
     streams/stream_id.cc
     streams/stream_info.cc
@@ -100,11 +93,22 @@ kvorum_library(store
     streams/stream_trim.cc
     streams/stream_value.cc
     streams/streams.cc
+    strings/bit_offset.cc
+    strings/bitfield.cc
+    strings/bits.cc
+    strings/counters.cc
+    strings/hyperloglog.cc
+    strings/hyperloglogs.cc
+    strings/lcs.cc
     strings/string_parts.cc
     strings/strings.cc
-    command/syntax.cc
-    command/timeout.cc
-    keys/waiting_pops.cc
+    tree/packed_tree.cc
+    tree/packed_tree_changes.cc
+    tree/packed_tree_invariants.cc
+    tree/record_heap.cc
+    types.cc
+    zsets/rdb_zset.cc
+    zsets/score_index.cc
     zsets/zadd.cc
     zsets/zset_algebra.cc
     zsets/zset_range.cc

@@ -7,6 +7,7 @@
 
 #include "server/commands/families.h"
 #include "server/commands/local_call.h"
+#include "store/command/description.h"
 #include "store/command/glob.h"
 #include "store/command/syntax.h"
 

@@ -13,6 +13,7 @@
 #include "resp/format.h"
 #include "server/node/node.h"
 #include "store/command/errors.h"
+#include "store/command/index.h"
 
 namespace kvorum::server {
 

@@ -9,6 +9,7 @@
 #include "server/node/guess_guard.h"
 #include "server/node/pause.h"
 #include "server/node/router.h"
+#include "store/command/index.h"
 
 namespace kvorum::server {
 

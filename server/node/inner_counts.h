@@ -7,6 +7,7 @@
 
 #include "server/node/notifications.h"
 #include "server/node/statistics.h"
+#include "store/command/index.h"
 #include "store/command/inner_calls.h"
 
 namespace kvorum::server {

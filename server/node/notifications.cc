@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "server/config/limits.h"
+#include "store/command/description.h"
 
 namespace kvorum::server {
 

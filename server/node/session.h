@@ -25,6 +25,7 @@
 #include "resp/reply.h"
 #include "server/node/peer_message.h"
 #include "store/command/command.h"
+#include "store/command/opcode.h"
 #include "store/entry/exec.h"
 
 namespace kvorum::server {

@@ -5,6 +5,7 @@
 
 #include "server/config/limits.h"
 #include "server/node/session.h"
+#include "store/command/description.h"
 
 namespace kvorum::server {
 

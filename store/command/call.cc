@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "store/command/call.h"
+#include "store/command/index.h"
 
 namespace kvorum::store {
 

@@ -4,6 +4,9 @@
 // request, ACL categories, arity errors and the documentation page follow from rows. No code
 // compares names to find behaviour. A row stands in its family's constexpr table, right behind its
 // handler. A row without docs, arity or (for a write) opcode does not compile.
+//
+// Beside this file: keys.h finds the keys of a request, description.h has the words of COMMAND, and
+// index.h finds a row.
 #pragma once
 
 #include <cstddef>
@@ -13,10 +16,9 @@
 #include <string_view>
 #include <vector>
 
-#include "absl/container/flat_hash_map.h"
 #include "absl/container/inlined_vector.h"
 #include "resp/reply.h"
-#include "store/command/opcode.h"
+#include "store/command/opcode_type.h"
 #include "store/keyspace/feature.h"
 #include "store/keyspace/limits.h"
 #include "store/tree/type.h"
@@ -145,7 +147,7 @@ using KeyUseOf = KeyFlags (*)(Argv argv);
 
 struct CommandRow {
   std::string_view name;  // lower case; "object|encoding" for a subcommand
-  Opcode opcode = Opcode::kNone;
+  Opcode opcode = kNoOpcode;
   // The feature level that brought it. Before that the command does not exist
   // (store/keyspace/feature.h).
   FeatureLevel level = kFirstFeatureLevel;
@@ -207,7 +209,7 @@ constexpr const char* RowFault(const CommandRow& row) {
       row.docs.complexity.empty()) {
     return "docs";
   }
-  if ((row.route == Route::kWrite) != (row.opcode != Opcode::kNone)) return "opcode";
+  if ((row.route == Route::kWrite) != (row.opcode != kNoOpcode)) return "opcode";
   if (static_cast<uint16_t>(row.opcode) >= kFirstOpcodeWithLevel && row.level <= kIfeqLevel) {
     return "level: older nodes do not know this opcode";
   }
@@ -230,65 +232,5 @@ consteval bool ValidRows(const CommandRow (&rows)[N]) {
   }
   return true;
 }
-
-// Appends the flag names of COMMAND and the ACL categories of a row, in Redis's order and spelling
-// ("readonly"; "@read").
-using NameList = absl::InlinedVector<std::string_view, 8>;
-void FlagNames(const CommandRow& row, NameList& out);
-void AclCategories(const CommandRow& row, NameList& out);
-
-// The keys of a request that passed CheckArity. Malformed positions or numbers give none.
-void KeysOf(const CommandRow& row, Argv argv, KeyList& out);
-// How the request uses each of these keys, in the same order.
-using KeyFlagsList = absl::InlinedVector<KeyFlags, 4>;
-void KeyFlagsOf(const CommandRow& row, Argv argv, KeyFlagsList& out);
-// How a command uses its first key, and the others.
-[[nodiscard]] KeyUse KeyUseOfRow(const CommandRow& row);
-// Redis's words for the bits: "RW", "access", "update".
-void KeyFlagNames(KeyFlags flags, NameList& out);
-
-// Whether `row` takes so many arguments.
-[[nodiscard]] bool CheckArity(const CommandRow& row, size_t argc);
-
-// The arguments, with "(redacted)" in place of secrets.
-[[nodiscard]] std::vector<std::string_view> WithoutSecrets(const CommandRow& row, Argv argv);
-
-// Redis's own error texts. Bytes of the client are cut and made harmless.
-void ReplyUnknownCommand(Argv argv, resp::Reply& reply);
-void ReplyUnknownSubcommand(const CommandRow& container, std::string_view word, resp::Reply& reply);
-void ReplyWrongArity(const CommandRow& row, resp::Reply& reply);
-
-// Finds rows by name. It is built once at the start and only read afterwards, so any thread may use
-// it. The rows live in constexpr tables.
-class CommandIndex {
- public:
-  // A name that is there already is a broken invariant.
-  void Add(std::span<const CommandRow> family);
-  // Adds rows that are found by opcode alone.
-  void AddLogOnly(std::span<const CommandRow> rows);
-
-  // Finds a name in any case, without allocation. Subcommands are not found.
-  [[nodiscard]] const CommandRow* Find(std::string_view name) const;
-  [[nodiscard]] static const CommandRow* FindSubcommand(const CommandRow& container,
-                                                        std::string_view word);
-  // nullptr for an unknown opcode.
-  [[nodiscard]] const CommandRow* Find(Opcode opcode) const;
-
-  // The row of this request (for a container, the subcommand's), whatever its number of arguments.
-  [[nodiscard]] const CommandRow* FindFor(Argv argv) const;
-  // The row that runs this request (for a container, the subcommand's). nullptr: the command,
-  // subcommand or number of arguments is wrong, and the error was written.
-  [[nodiscard]] const CommandRow* Resolve(Argv argv, resp::Reply& error) const;
-
-  // In the order they were added.
-  [[nodiscard]] std::span<const CommandRow* const> rows() const { return rows_; }
-
- private:
-  void AddRow(const CommandRow& row);
-
-  std::vector<const CommandRow*> rows_;
-  std::vector<const CommandRow*> by_opcode_;
-  absl::flat_hash_map<std::string_view, const CommandRow*> by_name_;
-};
 
 }  // namespace kvorum::store

@@ -7,6 +7,8 @@
 #include <span>
 
 #include "store/command/command.h"
+#include "store/command/index.h"
+#include "store/command/opcode.h"
 
 namespace kvorum::store {
 

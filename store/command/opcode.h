@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include "store/command/opcode_type.h"
 
 namespace kvorum::store {
 
@@ -140,8 +141,5 @@ enum class Opcode : uint16_t {
 };
 
 inline constexpr uint16_t kOpcodeEnd = 127;  // one past the last
-// Opcodes from this number on are unknown to the first releases. Their rows must name the feature
-// level that brought them (CommandRow::level).
-inline constexpr uint16_t kFirstOpcodeWithLevel = 127;
 
 }  // namespace kvorum::store

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "store/command/command.h"
+#include "store/command/keys.h"
 
 namespace kvorum::store {
 

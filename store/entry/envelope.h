@@ -17,7 +17,7 @@
 #include "base/ids.h"
 #include "base/status.h"
 #include "base/time.h"
-#include "store/command/opcode.h"
+#include "store/command/opcode_type.h"
 
 namespace kvorum::store {
 
@@ -58,7 +58,7 @@ class EnvelopeWriter {
 
 // One command of an envelope; views point into the envelope.
 struct EnvelopeCommand {
-  Opcode opcode = Opcode::kNone;
+  Opcode opcode = kNoOpcode;
   uint8_t database = 0;
   std::optional<Origin> origin;
   // args[0] is empty, for the name; the arguments follow. The vector is used again by the next

@@ -9,6 +9,7 @@
 #include "store/keyspace/key_events.h"
 #include "store/keyspace/recent_changes.h"
 #include "store/keyspace/snapshot_writer.h"
+#include "store/tree/packed_tree.h"
 
 namespace kvorum::store {
 

@@ -8,6 +8,7 @@
 
 #include "base/coding.h"
 #include "store/keyspace/snapshot_format.h"
+#include "store/tree/packed_tree.h"
 
 namespace kvorum::store {
 

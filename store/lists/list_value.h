@@ -18,6 +18,7 @@
 #include <string_view>
 
 #include "store/tree/collection.h"
+#include "store/tree/packed_tree.h"
 
 namespace kvorum::store {
 

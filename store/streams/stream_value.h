@@ -26,6 +26,7 @@
 #include "base/time.h"
 #include "store/streams/stream_id.h"
 #include "store/tree/collection.h"
+#include "store/tree/packed_tree.h"
 
 namespace kvorum::store {
 

@@ -21,11 +21,12 @@
 
 #include "base/coding.h"
 #include "base/time.h"
-#include "store/tree/packed_tree.h"
 #include "store/tree/record_heap.h"
 #include "store/tree/type.h"
 
 namespace kvorum::store {
+
+class PackedTree;
 
 class Collection {
  public:

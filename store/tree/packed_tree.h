@@ -35,6 +35,9 @@
 //
 // A tree does not know its heap. The caller passes the same heap each time, and calls Free before
 // the tree is destroyed. One thread uses it.
+//
+// packed_tree.cc reads a tree, packed_tree_changes.cc changes one, and packed_tree_invariants.cc
+// checks one.
 #pragma once
 
 #include <algorithm>
@@ -151,6 +154,8 @@ class PackedTree {
   struct Children;
   struct Invariants;
 
+  static constexpr size_t InnerBytes(size_t room) { return sizeof(Node) + room * sizeof(Child); }
+  static uint64_t HashOf(std::string_view element);
   static std::string_view ElementAt(const char* place);
   static std::string_view FirstElement(Node* node, size_t height);
   static uint64_t HashOfSequence(Node* node, size_t height);

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "replica/limits.h"
+#include "store/command/opcode.h"
 #include "tests/replica/member_fixture.h"
 
 namespace kvorum::replica {

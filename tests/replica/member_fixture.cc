@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "resp/format.h"
+#include "store/command/opcode.h"
 #include "store/entry/envelope.h"
 
 namespace kvorum::replica {

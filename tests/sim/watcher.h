@@ -33,6 +33,7 @@
 #include "raft/core.h"
 #include "server/node/peer_message.h"
 #include "store/command/command.h"
+#include "store/command/index.h"
 #include "store/keyspace/feature.h"
 #include "tests/check/witness.h"
 #include "tests/sim/report.h"

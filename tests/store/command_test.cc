@@ -9,7 +9,9 @@
 #include <string>
 #include <vector>
 
+#include "store/command/description.h"
 #include "store/command/families.h"
+#include "store/command/keys.h"
 #include "tests/store/printable.h"
 
 namespace kvorum::store {

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/rng.h"
+#include "store/command/opcode.h"
 
 namespace kvorum::store {
 namespace {

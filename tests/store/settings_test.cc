@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "store/command/opcode.h"
 #include "store/entry/envelope.h"
 #include "tests/store/fixture.h"
 

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "base/rng.h"
+#include "store/command/opcode.h"
 #include "store/keyspace/recent_changes.h"
 #include "store/keyspace/snapshot_format.h"
 #include "tests/store/fixture.h"

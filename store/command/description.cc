@@ -1,0 +1,134 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "store/command/description.h"
+
+#include <algorithm>
+
+#include "resp/format.h"
+
+namespace kvorum::store {
+
+namespace {
+
+struct NamedFlag {
+  CommandFlag flag;
+  std::string_view name;
+};
+
+constexpr NamedFlag kFlagNames[] = {
+    {kFlagWrite, "write"},
+    {kFlagReadonly, "readonly"},
+    {kFlagDenyOom, "denyoom"},
+    {kFlagAdmin, "admin"},
+    {kFlagPubsub, "pubsub"},
+    {kFlagNoScript, "noscript"},
+    {kFlagBlocking, "blocking"},
+    {kFlagLoading, "loading"},
+    {kFlagStale, "stale"},
+    {kFlagSkipMonitor, "skip_monitor"},
+    {kFlagSkipSlowlog, "skip_slowlog"},
+    {kFlagAsking, "asking"},
+    {kFlagFast, "fast"},
+    {kFlagNoAuth, "no_auth"},
+    {kFlagMayReplicate, "may_replicate"},
+    {kFlagNoMandatoryKeys, "no_mandatory_keys"},
+    {kFlagMovableKeys, "movablekeys"},
+    {kFlagAllowBusy, "allow_busy"},
+    {kFlagNoMulti, "no_multi"},
+};
+
+struct NamedKeyFlag {
+  KeyFlag flag;
+  std::string_view name;
+};
+
+constexpr NamedKeyFlag kKeyFlagNames[] = {
+    {kKeyRo, "RO"},
+    {kKeyRw, "RW"},
+    {kKeyOw, "OW"},
+    {kKeyRm, "RM"},
+    {kKeyAccess, "access"},
+    {kKeyUpdate, "update"},
+    {kKeyInsert, "insert"},
+    {kKeyDelete, "delete"},
+    {kKeyNotKey, "not_key"},
+    {kKeyIncomplete, "incomplete"},
+    {kKeyVariableFlags, "variable_flags"},
+};
+
+struct GroupCategory {
+  std::string_view group;
+  std::string_view category;
+};
+
+constexpr GroupCategory kGroupCategories[] = {
+    {"generic", "@keyspace"},
+    {"string", "@string"},
+    {"list", "@list"},
+    {"set", "@set"},
+    {"sorted-set", "@sortedset"},
+    {"hash", "@hash"},
+    {"bitmap", "@bitmap"},
+    {"hyperloglog", "@hyperloglog"},
+    {"geo", "@geo"},
+    {"stream", "@stream"},
+    {"pubsub", "@pubsub"},
+    {"transactions", "@transaction"},
+    {"scripting", "@scripting"},
+    {"connection", "@connection"},
+};
+
+}  // namespace
+
+void FlagNames(const CommandRow& row, NameList& out) {
+  for (const NamedFlag& named : kFlagNames) {
+    const bool derived = named.flag == kFlagMovableKeys && row.MovesKeys();
+    if (row.Has(named.flag) || derived) out.push_back(named.name);
+  }
+}
+
+void AclCategories(const CommandRow& row, NameList& out) {
+  for (const GroupCategory& entry : kGroupCategories) {
+    if (entry.group == row.docs.group) out.push_back(entry.category);
+  }
+  const auto add = [&](bool wanted, std::string_view category) {
+    if (wanted && std::find(out.begin(), out.end(), category) == out.end()) {
+      out.push_back(category);
+    }
+  };
+  add(row.Has(kAclKeyspace), "@keyspace");
+  add(row.Has(kAclConnection), "@connection");
+  add(row.Has(kFlagWrite), "@write");
+  add(row.Has(kFlagReadonly), "@read");
+  add(row.Has(kFlagAdmin), "@admin");
+  add(row.Has(kFlagAdmin) || row.Has(kAclDangerous), "@dangerous");
+  add(row.Has(kFlagPubsub), "@pubsub");
+  add(row.Has(kFlagBlocking), "@blocking");
+  add(row.Has(kFlagFast), "@fast");
+  add(!row.Has(kFlagFast), "@slow");
+}
+
+void KeyFlagNames(KeyFlags flags, NameList& out) {
+  for (const NamedKeyFlag& named : kKeyFlagNames) {
+    if ((flags & named.flag) != 0) out.push_back(named.name);
+  }
+}
+
+std::vector<std::string_view> WithoutSecrets(const CommandRow& row, Argv argv) {
+  std::vector<std::string_view> shown(argv.begin(), argv.end());
+  const SecretArguments& secrets = row.secrets;
+  auto from = shown.end();
+  auto to = shown.end();
+  if (!secrets.word.empty()) {
+    const auto word = std::find_if(shown.begin(), shown.end(), [&](std::string_view argument) {
+      return resp::EqualsIgnoreCase(argument, secrets.word);
+    });
+    from = word == shown.end() ? word : word + 1;
+    to = from + std::min<ptrdiff_t>(secrets.count, shown.end() - from);
+  } else if (secrets.from != 0) {
+    from = shown.begin() + std::min<ptrdiff_t>(secrets.from, shown.end() - shown.begin());
+  }
+  std::fill(from, to, "(redacted)");
+  return shown;
+}
+
+}  // namespace kvorum::store

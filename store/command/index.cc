@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "store/command/index.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <string>
+
+#include "base/check.h"
+#include "resp/format.h"
+
+namespace kvorum::store {
+
+namespace {
+
+// As C's "%.*s" would print it: up to the first NUL, at most `limit` bytes.
+std::string_view Printable(std::string_view text, size_t limit) {
+  text = text.substr(0, text.find('\0'));
+  return text.substr(0, limit);
+}
+
+}  // namespace
+
+bool CheckArity(const CommandRow& row, size_t argc) {
+  const auto wanted = static_cast<size_t>(std::abs(row.arity));
+  return row.arity > 0 ? argc == wanted : argc >= wanted;
+}
+
+void ReplyUnknownCommand(Argv argv, resp::Reply& reply) {
+  std::string arguments;
+  for (const std::string_view arg : argv.subspan(1)) {
+    if (arguments.size() >= kErrorEchoBytes) break;
+    const size_t room = kErrorEchoBytes - arguments.size();
+    arguments.append("'").append(Printable(arg, room)).append("' ");
+  }
+  std::string text = "ERR unknown command '";
+  text.append(Printable(argv[0], kErrorEchoBytes));
+  text.append("', with args beginning with: ").append(arguments);
+  reply.Error(text);
+}
+
+void ReplyUnknownSubcommand(const CommandRow& container, std::string_view word,
+                            resp::Reply& reply) {
+  std::string text = "ERR unknown subcommand '";
+  text.append(Printable(word, kErrorEchoBytes)).append("'. Try ");
+  for (const char c : container.name) text.push_back(resp::ToUpper(c));
+  text.append(" HELP.");
+  reply.Error(text);
+}
+
+void ReplyWrongArity(const CommandRow& row, resp::Reply& reply) {
+  std::string text = "ERR wrong number of arguments for '";
+  text.append(row.name).append("' command");
+  reply.Error(text);
+}
+
+void CommandIndex::AddRow(const CommandRow& row) {
+  if (row.subcommand_count == 0) {
+    KV_CHECK_MSG((row.route == Route::kLocal) == (row.local != nullptr), row.name);
+    KV_CHECK_MSG((row.route != Route::kLocal) == (row.handler != nullptr), row.name);
+  }
+  if (row.opcode == kNoOpcode) return;
+  const auto number = static_cast<size_t>(row.opcode);
+  if (by_opcode_.size() <= number) by_opcode_.resize(number + 1);
+  KV_CHECK_MSG(by_opcode_[number] == nullptr, row.name);
+  by_opcode_[number] = &row;
+}
+
+void CommandIndex::Add(std::span<const CommandRow> family) {
+  for (const CommandRow& row : family) {
+    KV_CHECK_MSG(by_name_.emplace(row.name, &row).second, row.name);
+    rows_.push_back(&row);
+    AddRow(row);
+    for (const CommandRow& below : row.subcommands()) AddRow(below);
+  }
+}
+
+void CommandIndex::AddLogOnly(std::span<const CommandRow> rows) {
+  for (const CommandRow& row : rows) AddRow(row);
+}
+
+const CommandRow* CommandIndex::Find(std::string_view name) const {
+  char lower[kMaxCommandNameBytes];
+  if (name.size() > sizeof(lower)) return nullptr;
+  std::transform(name.begin(), name.end(), lower, resp::ToLower);
+  const auto found = by_name_.find(std::string_view(lower, name.size()));
+  return found == by_name_.end() ? nullptr : found->second;
+}
+
+const CommandRow* CommandIndex::FindSubcommand(const CommandRow& container, std::string_view word) {
+  for (const CommandRow& row : container.subcommands()) {
+    if (resp::EqualsIgnoreCase(row.ShortName(), word)) return &row;
+  }
+  return nullptr;
+}
+
+const CommandRow* CommandIndex::Find(Opcode opcode) const {
+  const auto number = static_cast<size_t>(opcode);
+  return number < by_opcode_.size() ? by_opcode_[number] : nullptr;
+}
+
+const CommandRow* CommandIndex::FindFor(Argv argv) const {
+  const CommandRow* const row = Find(argv[0]);
+  if (row == nullptr || row->subcommand_count == 0 || argv.size() == 1) return row;
+  return FindSubcommand(*row, argv[1]);
+}
+
+const CommandRow* CommandIndex::Resolve(Argv argv, resp::Reply& error) const {
+  const CommandRow* row = Find(argv[0]);
+  if (row == nullptr) {
+    ReplyUnknownCommand(argv, error);
+    return nullptr;
+  }
+  if (row->subcommand_count != 0 && argv.size() > 1) {
+    const CommandRow* const below = FindSubcommand(*row, argv[1]);
+    if (below == nullptr) {
+      ReplyUnknownSubcommand(*row, argv[1], error);
+      return nullptr;
+    }
+    row = below;
+  }
+  if (!CheckArity(*row, argv.size())) {
+    ReplyWrongArity(*row, error);
+    return nullptr;
+  }
+  return row;
+}
+
+}  // namespace kvorum::store
