@@ -28,7 +28,7 @@ kvorum_need(LZ4_FOUND liblz4-dev)
 pkg_check_modules(ISAL QUIET IMPORTED_TARGET libisal)
 kvorum_need(ISAL_FOUND libisal-dev)
 
-find_package(OpenSSL 3.0 QUIET COMPONENTS Crypto)
+find_package(OpenSSL 3.0 QUIET COMPONENTS Crypto SSL)
 kvorum_need(OPENSSL_FOUND libssl-dev)
 
 # Lua 5.1 built as C++, so that its errors are exceptions. Static, because all replicas must run the

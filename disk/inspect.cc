@@ -20,11 +20,13 @@ constexpr std::string_view kUsage =
     "       kvorum-tool restore <snapshot file or data directory> <new directory> <node id>\n"
     "                   [--members ID,ID... --cluster-id NUMBER]\n"
     "       kvorum-tool alive                  whether a kvorum-server of this container lives\n"
+    "       kvorum-tool call [--tls] [--cacert FILE] [--cert FILE --key FILE] [--sni NAME]\n"
+    "                   <host:port> <command> [argument ...]\n"
     "       kvorum-tool --version\n"
-    "All but restore only read. restore makes a node that is alone at first. With --members, each "
-    "of\n"
-    "these nodes is made from the same file, with the same line but for its own id.\n"
-    "Exit code 0: intact; 1: damaged or unreadable; 2: usage.\n";
+    "wal and snapshot only read. restore makes a node that is alone at first. With --members,\n"
+    "each of these nodes is made from the same file, with the same line but for its own id.\n"
+    "call sends one command to a running node, with the password in REDISCLI_AUTH.\n"
+    "Exit code 0: intact; 1: damaged, unreadable or an error; 2: usage.\n";
 
 std::string_view TypeName(raft::EntryType type) {
   switch (type) {

@@ -32,7 +32,7 @@ std::string_view Reason(int code) {
   }
 }
 
-bool TryLater() { return errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR; }
+bool TryLater(ssize_t error) { return error == EAGAIN || error == EINTR; }
 
 // An address of either family, and its length.
 struct Endpoint {
@@ -75,7 +75,32 @@ void Close(int& descriptor) {
   if (descriptor >= 0) ::close(std::exchange(descriptor, -1));
 }
 
+class PlainStream final : public HttpStream {
+ public:
+  explicit PlainStream(int socket) : socket_(socket) {}
+
+  ssize_t Receive(std::string& to) override {
+    char buffer[4096];
+    const ssize_t got = ::recv(socket_, buffer, sizeof(buffer), 0);
+    if (got < 0) return -errno;
+    to.append(buffer, static_cast<size_t>(got));
+    return got;
+  }
+  ssize_t Send(std::string_view bytes) override {
+    const ssize_t sent = ::send(socket_, bytes.data(), bytes.size(), MSG_NOSIGNAL);
+    return sent < 0 ? -errno : sent;
+  }
+
+ private:
+  int socket_;
+};
+
 }  // namespace
+
+HttpEndpoint::Connection::~Connection() {
+  stream.reset();  // it may have last words
+  ::close(socket);
+}
 
 HttpEndpoint::~HttpEndpoint() { Stop(); }
 
@@ -142,7 +167,8 @@ void HttpEndpoint::Serve() {
   for (;;) {
     polled = {{stop_[0], POLLIN, 0}, {listener_, POLLIN, 0}};
     for (const Connection& connection : connections_) {
-      const short wanted = connection.reply.empty() ? POLLIN : POLLOUT;
+      const short wanted =
+          connection.reply.empty() && !connection.stream->WantsToWrite() ? POLLIN : POLLOUT;
       polled.push_back({connection.socket, wanted, 0});
     }
     const int look_again_ms = connections_.empty() ? -1 : 1'000;
@@ -156,37 +182,33 @@ void HttpEndpoint::Serve() {
         ++it;
         continue;
       }
-      ::close(it->socket);
       it = connections_.erase(it);
     }
     // Accept a few at a time, so that each new connection is read before it can be the oldest.
     for (size_t i = 0; polled[1].revents != 0 && i < kMaxConnections / 4 && Accept(); ++i) {
     }
   }
-  for (const Connection& connection : connections_) ::close(connection.socket);
   connections_.clear();
 }
 
 bool HttpEndpoint::Accept() {
   const int socket = ::accept4(listener_, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
-  const bool no_descriptors = socket < 0 && !TryLater();
+  const bool no_descriptors = socket < 0 && !TryLater(errno);
   if ((socket >= 0 && connections_.size() == kMaxConnections) ||
       (no_descriptors && !connections_.empty())) {
-    ::close(connections_.front().socket);
     connections_.pop_front();
   } else if (no_descriptors) {
     (void)::poll(nullptr, 0, 100);  // no descriptors: the listener stays ready, so wait a little
   }
-  if (socket >= 0) connections_.push_back({.socket = socket, .request = {}, .reply = {}});
-  return socket >= 0;
+  if (socket < 0) return false;
+  connections_.emplace_back(socket, wrap_ ? wrap_(socket) : std::make_unique<PlainStream>(socket));
+  return true;
 }
 
 bool HttpEndpoint::Read(Connection& connection) const {
-  char buffer[4096];
-  const ssize_t got = ::recv(connection.socket, buffer, sizeof(buffer), 0);
-  if (got <= 0) return got < 0 && TryLater();
   std::string& request = connection.request;
-  request.append(buffer, static_cast<size_t>(got));
+  const ssize_t got = connection.stream->Receive(request);
+  if (got <= 0) return TryLater(-got);
   const bool whole = request.find("\r\n\r\n") != std::string::npos;
   if (!whole) return request.size() <= kMaxRequestBytes;
   connection.reply = Respond(request);
@@ -194,9 +216,8 @@ bool HttpEndpoint::Read(Connection& connection) const {
 }
 
 bool HttpEndpoint::Write(Connection& connection) {
-  const ssize_t sent =
-      ::send(connection.socket, connection.reply.data(), connection.reply.size(), MSG_NOSIGNAL);
-  if (sent < 0) return TryLater();
+  const ssize_t sent = connection.stream->Send(connection.reply);
+  if (sent < 0) return TryLater(-sent);
   connection.reply.erase(0, static_cast<size_t>(sent));
   return !connection.reply.empty();
 }

@@ -17,6 +17,9 @@
 #include <thread>
 #include <vector>
 
+#include <sys/types.h>
+#include <memory>
+#include <utility>
 #include "base/status.h"
 
 namespace kvorum::metrics {
@@ -25,6 +28,17 @@ struct HttpReply {
   int code = 200;
   std::string body;
   std::string type = "text/plain; charset=utf-8";
+};
+
+// The bytes of one connection, in clear. No call waits, and each returns bytes or -errno.
+class HttpStream {
+ public:
+  virtual ~HttpStream() = default;
+  // Appends to `to`. 0: the stream has ended.
+  virtual ssize_t Receive(std::string& to) = 0;
+  virtual ssize_t Send(std::string_view bytes) = 0;
+  // Receive must write something before more can come.
+  [[nodiscard]] virtual bool WantsToWrite() const { return false; }
 };
 
 class HttpEndpoint {
@@ -42,6 +56,9 @@ class HttpEndpoint {
 
   // Call it before Start. The handler runs on the server's thread and must not wait.
   void Handle(const std::string& path, std::function<HttpReply()> handler);
+  // Call it before Start, for HTTPS. A stream borrows its socket.
+  using Wrap = std::function<std::unique_ptr<HttpStream>(int socket)>;
+  void WrapWith(Wrap wrap) { wrap_ = std::move(wrap); }
   // `address` is an IPv4 or IPv6 address, or "@name": an abstract socket of this machine, without a
   // port.
   Status Start(const std::string& address, uint16_t port);
@@ -49,7 +66,12 @@ class HttpEndpoint {
 
  private:
   struct Connection {
-    int socket = -1;
+    Connection(int descriptor, std::unique_ptr<HttpStream> over)
+        : socket(descriptor), stream(std::move(over)) {}
+    ~Connection();
+
+    const int socket;
+    std::unique_ptr<HttpStream> stream;
     std::string request;
     std::string reply;  // what is left to send; not empty once the request is answered
     std::chrono::steady_clock::time_point from = std::chrono::steady_clock::now();
@@ -69,6 +91,7 @@ class HttpEndpoint {
   [[nodiscard]] static bool Write(Connection& connection);
 
   std::map<std::string, std::function<HttpReply()>, std::less<>> handlers_;
+  Wrap wrap_;
   int listener_ = -1;
   int stop_[2] = {-1, -1};             // a pipe: closing its end wakes the thread
   std::list<Connection> connections_;  // the oldest first; only the thread uses it

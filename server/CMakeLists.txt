@@ -1,18 +1,21 @@
 # The subfolders of the server, lowest first. Each may include those before it, but commands/ and
 # net/ do not include each other. tests/tidy/tidy.py checks that.
+add_subdirectory(tls)
 add_subdirectory(config)
 add_subdirectory(node)
 add_subdirectory(commands)
 add_subdirectory(net)
 
-kvorum_library(server SOURCES exporter.cc health.cc start.cc LINK kvorum_commands kvorum_net kvorum_metrics)
+kvorum_library(server
+  SOURCES exporter.cc health.cc start.cc tls_service.cc
+  LINK kvorum_commands kvorum_net kvorum_metrics)
 
 kvorum_program(kvorum-server SOURCES main.cc LINK kvorum_server)
 if(TARGET PkgConfig::JEMALLOC)
   target_link_libraries(kvorum-server PRIVATE PkgConfig::JEMALLOC)
 endif()
 
-kvorum_program(kvorum-tool SOURCES health.cc tool_main.cc LINK kvorum_disk)
+kvorum_program(kvorum-tool SOURCES health.cc tool_call.cc tool_main.cc LINK kvorum_disk kvorum_net)
 
 # --version names the commit: see config/version.h. Only these two files are compiled anew after a
 # commit.

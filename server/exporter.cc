@@ -34,7 +34,9 @@ Exporter::Exporter(const Config& config, const Node& node, const WalThread& wal_
   AddPages();
 }
 
-Status Exporter::Start() {
+Status Exporter::Start(const TlsService& tls) {
+  tls.AddSeries(catalog_);
+  tls.Protect(http_);
   Publish();
   if (config_.metrics_port == 0) return Status::Ok();
   return http_.Start(config_.metrics_bind, config_.metrics_port);
@@ -217,6 +219,8 @@ void Exporter::AddPeer(NodeId peer) {
   const metrics::Labels labels{{kPeerLabel, std::to_string(peer.value())}};
   catalog_.Add("kvorum_peer_connected", "1 while both links to the peer are up.", gauges->connected,
                labels);
+  catalog_.Add("kvorum_peer_encrypted", "1 while the links to the peer are up and encrypted.",
+               gauges->encrypted, labels);
   catalog_.Add("kvorum_peer_round_trip_seconds", "Heartbeat round trip, on the leader.",
                gauges->round_trip_us, labels, 1e-6);
   catalog_.Add("kvorum_peer_inflight_messages", "AppendEntries not acknowledged, on the leader.",
@@ -315,6 +319,7 @@ void Exporter::Publish() {
   FollowPeers();
   for (auto& [id, gauges] : peers_) {
     gauges->connected.Set(links_.IsConnected(id) ? 1 : 0);
+    gauges->encrypted.Set(links_.IsEncrypted(id) ? 1 : 0);
     const raft::Progress* progress = core.ProgressOf(id);
     gauges->round_trip_us.Set(progress == nullptr ? 0 : progress->round_trip());
     gauges->inflight_messages.Set(

@@ -18,6 +18,7 @@
 #include "server/net/reactor_watch.h"
 #include "server/net/wal_thread.h"
 #include "server/node/node.h"
+#include "server/tls_service.h"
 
 namespace kvorum::server {
 
@@ -28,7 +29,7 @@ class Exporter {
            const disk::Wal& wal, const PeerLinks& links, const ReactorWatch& watch,
            const LogLines& lines);
   // Does nothing when metrics-port is 0.
-  Status Start();
+  Status Start(const TlsService& tls);
   void Stop() { http_.Stop(); }
   // Reactor's thread, a few times a second.
   void Publish();
@@ -41,6 +42,7 @@ class Exporter {
     Gauge lag_entries;
     Gauge match_index;
     Gauge connected;
+    Gauge encrypted;
   };
 
   void AddConsensus();

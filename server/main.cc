@@ -38,11 +38,12 @@
 #include "server/net/wal_thread.h"
 #include "server/net/worker_thread.h"
 #include "server/start.h"
+#include "server/tls_service.h"
 #include "store/lua/lua_region.h"
 
 // Tests build a second server with lower feature levels, as the release before.
-#ifndef KVORUM_LEVELS_LESS
-#define KVORUM_LEVELS_LESS 0
+#ifndef KVORUM_LEVEL_KNOWN
+#define KVORUM_LEVEL_KNOWN kvorum::store::kFeatureLevel
 #endif
 
 extern char** environ;
@@ -116,7 +117,11 @@ void Welcome(const Config& config, const Booted& booted) {
 // Clients are sent to the address that the other nodes know.
 void InviteClients(const Config& config) {
   const NodeAddress* self = config.Find(config.node_id);
-  spdlog::info("ready for clients: redis-cli -h {} -p {}", self->host, config.port);
+  const uint16_t plain = config.port != 0 ? config.port : config.proxy_port;
+  const uint16_t tls = config.tls_port != 0 ? config.tls_port : config.tls_proxy_port;
+  if (plain != 0) spdlog::info("ready for clients: redis-cli -h {} -p {}", self->host, plain);
+  if (tls != 0) spdlog::info("ready for clients: redis-cli -h {} -p {} --tls", self->host, tls);
+  if (plain == 0 && tls == 0) spdlog::info("ready for clients: redis-cli -s {}", config.unixsocket);
   const auto local = [](std::string_view host) {
     return IsLoopback(host.substr(host.starts_with('-') ? 1 : 0));
   };
@@ -170,9 +175,9 @@ class Health {
   metrics::HttpEndpoint endpoint_;
 };
 
-int Serve(Config& config, const LogLines& lines, Booted& booted, LoadingDoor& door,
-          Health& health) {
-  Reactor reactor(config, ClusterIdOf(config));
+int Serve(Config& config, const LogLines& lines, Booted& booted, LoadingDoor& door, Health& health,
+          TlsService& tls) {
+  Reactor reactor(config, ClusterIdOf(config), tls.greeter());
   WalThread wal(*booted.wal, {.persisted =
                                   [&reactor](BatchNumber number) {
                                     reactor.Post([&reactor, number] { reactor.Persisted(number); });
@@ -202,11 +207,13 @@ int Serve(Config& config, const LogLines& lines, Booted& booted, LoadingDoor& do
   node.Happened(std::move(starts));
   if (Status status = reactor.Listen(door.HandOver()); !status.ok()) return Fail(status);
   Exporter exporter(config, node, wal, *booted.wal, reactor.links(), reactor.watch(), lines);
-  if (Status status = exporter.Start(); !status.ok()) return Fail(status);
+  if (Status status = exporter.Start(tls); !status.ok()) return Fail(status);
   reactor.OnCron([&] {
     exporter.Publish();
     node.room().LookAtMachine();
+    tls.Tend(worker);
   });
+  reactor.OnHangup([&tls] { tls.RenewSoon(); });
   InviteClients(config);
   TellReady();
   health.Follow(reactor.watch());
@@ -231,6 +238,7 @@ int Main(int argc, char** argv) {
   store::LuaRegion::Get();
   std::set_new_handler(OutOfMemory);
   std::signal(SIGPIPE, SIG_IGN);
+  std::signal(SIGHUP, SIG_IGN);  // until the reactor runs: it announces new files, and ends nothing
   std::signal(SIGTERM, StopWhileStarting);
   std::signal(SIGINT, StopWhileStarting);
   // A name that cannot be resolved now is tried again soon. Waiting ten seconds for it is too long.
@@ -240,11 +248,13 @@ int Main(int argc, char** argv) {
     environment.emplace_back(*variable);
   }
   Config config;
-  config.feature_level_known = kvorum::store::kFeatureLevel - KVORUM_LEVELS_LESS;
+  config.feature_level_known = KVORUM_LEVEL_KNOWN;
   CommandLine line;
   const std::vector<std::string> arguments(argv + 1, argv + argc);
   HideSecrets({argv + 1, argv + argc});
-  const Status loaded = LoadConfig(arguments, environment, &config, &line);
+  Status loaded = LoadConfig(arguments, environment, &config, &line);
+  TlsService tls(config);
+  if (loaded.ok()) loaded = tls.Start();
   if (line.check) {
     std::fputs(Report(line, loaded).c_str(), stdout);
     return loaded.ok() ? 0 : 1;
@@ -269,11 +279,11 @@ int Main(int argc, char** argv) {
   const PidFile pid_file(config.pidfile);
   if (!pid_file.fault().empty()) spdlog::info("pidfile: {}", pid_file.fault());
   Health health;
-  LoadingDoor door;
-  Result<Booted> booted = StartNode(files, config, door);
+  LoadingDoor door(tls.greeter());
+  Result<Booted> booted = StartNode(files, config, door, tls);
   if (!booted.ok()) return Fail(booted.status());
   Welcome(config, booted.value());
-  return Serve(config, *lines.value(), booted.value(), door, health);
+  return Serve(config, *lines.value(), booted.value(), door, health, tls);
 }
 
 }  // namespace

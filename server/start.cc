@@ -49,7 +49,8 @@ Status JoinAgain(disk::Files& files, const Config& config) {
 // Answers probes from the first moment on: the process lives, and does not serve yet.
 class Probes {
  public:
-  Status Start(const Config& config) {
+  Status Start(const Config& config, const TlsService& tls) {
+    tls.Protect(endpoint_);
     endpoint_.Handle("/livez", [] { return metrics::HttpReply{200, "ok\n"}; });
     endpoint_.Handle("/readyz", [] { return metrics::HttpReply{503, "starting\n"}; });
     return config.metrics_port == 0 ? Status::Ok()
@@ -105,10 +106,11 @@ Status AwaitThoseWhoJoin(const Config& config, const raft::Configuration& member
 
 }  // namespace
 
-Result<Booted> StartNode(disk::Files& files, Config& config, LoadingDoor& door) {
+Result<Booted> StartNode(disk::Files& files, Config& config, LoadingDoor& door,
+                         const TlsService& tls) {
   if (Status status = door.Open(config); !status.ok()) return status;
   Probes probes;
-  if (Status status = probes.Start(config); !status.ok()) return status;
+  if (Status status = probes.Start(config, tls); !status.ok()) return status;
   const uint64_t named = ClusterIdOf(config);
   bool returning = false;
   if (Status status = LearnCluster(files, config, &returning); !status.ok()) return status;

@@ -8,12 +8,14 @@
 #include "server/config/boot.h"
 #include "server/config/config.h"
 #include "server/net/loading_door.h"
+#include "server/tls_service.h"
 
 namespace kvorum::server {
 
 // Blocks for as long as the data take to load, or other nodes to answer. Clients get answers at the
 // door meanwhile, and probes get theirs. Fills in what the cluster and the disk say of the
 // configuration.
-Result<Booted> StartNode(disk::Files& files, Config& config, LoadingDoor& door);
+Result<Booted> StartNode(disk::Files& files, Config& config, LoadingDoor& door,
+                         const TlsService& tls);
 
 }  // namespace kvorum::server

@@ -177,3 +177,18 @@ groups:
         annotations:
           summary: "Wall and boot clock of {{ $labels.instance }} disagreed"
           description: "A paused virtual machine or a stepped clock. Reads went to the majority instead of the lease; nothing is wrong."
+
+      - alert: KvorumCertificateExpires
+        expr: kvorum_tls_certificate_expiry_seconds < 7 * 86400 or kvorum_tls_authority_expiry_seconds < 7 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "A certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+          description: "Then clients with TLS cannot connect. INFO tls says which one. Replace its file; no restart is needed."
+
+      - alert: KvorumCertificateNotTaken
+        expr: increase(kvorum_tls_reload_failures_total[5m]) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot use its new certificate files"
+          description: "It serves with the old ones, but would not start again. Its log has the reason."

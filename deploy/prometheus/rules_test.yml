@@ -152,3 +152,17 @@ tests:
             exp_annotations:
               summary: "The clock of b is 1m 30s off"
               description: "Keys expire by the clocks of a majority, so one wrong clock does no harm. A second one would move deadlines. Look at its NTP service."
+
+  - name: a certificate runs out
+    interval: 1m
+    input_series:
+      - {series: 'kvorum_tls_certificate_expiry_seconds{job="kvorum",instance="a"}', values: '605040-60x10'}
+    alert_rule_test:
+      - {alertname: KvorumCertificateExpires, eval_time: 3m}
+      - alertname: KvorumCertificateExpires
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: kvorum, instance: a}
+            exp_annotations:
+              summary: "A certificate of a expires in 6d 23h 59m 0s"
+              description: "Then clients with TLS cannot connect. INFO tls says which one. Replace its file; no restart is needed."

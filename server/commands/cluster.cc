@@ -27,7 +27,8 @@ struct Member {
 
 // The leader first, then the others by id. A follower does not know the logs of the others, so it
 // names the index that a majority certainly has.
-std::vector<Member> MembersOf(Node& node) {
+std::vector<Member> MembersOf(const LocalCall& call) {
+  const Node& node = call.node;
   const raft::Core& core = node.member().core();
   const uint64_t cluster_id = ClusterIdOf(node.config());
   // Before the first leader is known, any member will do, if all nodes name the same one.
@@ -36,8 +37,8 @@ std::vector<Member> MembersOf(Node& node) {
   const NodeId leader = node.last_leader() == NodeId() ? ids.front() : node.last_leader();
   std::vector<Member> members;
   for (const NodeId id : ids) {
-    Member member{id, ClusterNodeName(cluster_id, id), node.neighbours().AddressOf(id),
-                  id == leader};
+    Member member{id, ClusterNodeName(cluster_id, id),
+                  node.neighbours().AddressOf(id, call.session.tls), id == leader};
     const raft::Progress* progress = core.ProgressOf(id);
     const bool self = id == core.id();
     member.connected = self || node.wire().IsConnected(id);
@@ -53,7 +54,7 @@ std::vector<Member> MembersOf(Node& node) {
 }
 
 void Slots(LocalCall& call) {
-  const std::vector<Member> members = MembersOf(call.node);
+  const std::vector<Member> members = MembersOf(call);
   call.reply.Array(1);
   call.reply.Array(2 + members.size());
   call.reply.Integer(0);
@@ -68,7 +69,7 @@ void Slots(LocalCall& call) {
 }
 
 void Shards(LocalCall& call) {
-  const std::vector<Member> members = MembersOf(call.node);
+  const std::vector<Member> members = MembersOf(call);
   call.reply.Array(1);
   call.reply.Map(2);
   call.reply.Bulk("slots");
@@ -78,11 +79,15 @@ void Shards(LocalCall& call) {
   call.reply.Bulk("nodes");
   call.reply.Array(members.size());
   for (const Member& member : members) {
-    call.reply.Map(7);
+    call.reply.Map(call.session.tls ? 8 : 7);
     call.reply.Bulk("id");
     call.reply.Bulk(member.name);
     call.reply.Bulk("port");
     call.reply.Integer(member.address.port);
+    if (call.session.tls) {  // libraries differ in which of the two they read
+      call.reply.Bulk("tls-port");
+      call.reply.Integer(member.address.port);
+    }
     call.reply.Bulk("ip");
     call.reply.Bulk(member.address.host);
     call.reply.Bulk("endpoint");
@@ -112,7 +117,7 @@ std::string LineOf(Node& node, const Member& member, const std::string& leader) 
 }
 
 void Nodes(LocalCall& call) {
-  const std::vector<Member> members = MembersOf(call.node);
+  const std::vector<Member> members = MembersOf(call);
   std::string text;
   for (const Member& member : members) {
     text += LineOf(call.node, member, members.front().name) + "\n";
@@ -121,7 +126,7 @@ void Nodes(LocalCall& call) {
 }
 
 void Replicas(LocalCall& call) {
-  const std::vector<Member> members = MembersOf(call.node);
+  const std::vector<Member> members = MembersOf(call);
   const auto asked = std::find_if(members.begin(), members.end(), [&](const Member& member) {
     return member.name == call.argv[2];
   });
@@ -138,7 +143,7 @@ void Replicas(LocalCall& call) {
 // The links that this node has dialled. Messages from other nodes arrive on links that they have
 // dialled.
 void Links(LocalCall& call) {
-  std::vector<Member> others = MembersOf(call.node);
+  std::vector<Member> others = MembersOf(call);
   const NodeId self = call.node.member().core().id();
   std::erase_if(others,
                 [self](const Member& member) { return member.id == self || !member.connected; });

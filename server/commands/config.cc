@@ -81,6 +81,19 @@ void TellOfPassword(Node& node) {
                                  : "the next start: there is no configuration file"}}});
 }
 
+// Also with the same values, because the files may be new. Returns an error, or "".
+std::string RenewTls(const Node& node, const Config& changed, store::Argv argv) {
+  for (size_t i = 2; i < argv.size(); i += 2) {
+    const std::string name(FindDirective(argv[i])->name);
+    if (!name.starts_with("tls-")) continue;
+    const Status status = node.host().UseTls(changed.tls);
+    if (status.ok()) break;
+    return "ERR CONFIG SET failed (possibly related to argument '" + name +
+           "') - Unable to update TLS configuration: " + status.message();
+  }
+  return {};
+}
+
 void Set(LocalCall& call) {
   if (call.argv.size() % 2 != 0) return store::ReplyWrongArity(call.row, call.reply);
   std::vector<std::pair<std::string_view, std::string_view>> pairs;
@@ -97,6 +110,9 @@ void Set(LocalCall& call) {
         "ERR CONFIG SET failed (possibly related to argument 'maxclients') - The operating system "
         "is not able to handle the specified number of clients, try with " +
         std::to_string(room));
+  }
+  if (const std::string fault = RenewTls(call.node, changed, call.argv); !fault.empty()) {
+    return call.reply.Error(fault);
   }
   std::vector<std::string> words = GroupPart(changed, call.argv);
   changed.settings = call.node.config().settings;  // keep the settings from the file

@@ -45,6 +45,7 @@ class Lines {
 struct Scene {
   const Node& node;
   PortKind kind;
+  bool tls;
   metrics::Process process;
 
   [[nodiscard]] const raft::Core& core() const { return node.member().core(); }
@@ -96,9 +97,10 @@ void Server(const Scene& scene, Lines& lines) {
   lines.Add("process_id", getpid());
   lines.Add("process_supervised", "no");
   lines.Add("run_id", ClusterNodeName(ClusterIdOf(config), config.node_id));
-  lines.Add("tcp_port", scene.sentinel()  ? config.sentinel_port
-                        : scene.cluster() ? config.port
-                                          : config.proxy_port);
+  lines.Add("tcp_port", scene.sentinel() ? config.sentinel_port
+                        : scene.cluster()
+                            ? (scene.tls ? config.tls_port : config.port)
+                            : (scene.tls ? config.tls_proxy_port : config.proxy_port));
   lines.Add("server_time_usec", scene.node.now().wall_ms * 1000);
   lines.Add("uptime_in_seconds", scene.uptime_s());
   lines.Add("uptime_in_days", scene.uptime_s() / 86'400);
@@ -212,7 +214,7 @@ void AddFollowers(const Scene& scene, Lines& lines) {
   for (const NodeId id : scene.core().configuration().Members()) {
     const raft::Progress* progress = scene.core().ProgressOf(id);
     if (progress == nullptr || !scene.node.wire().IsConnected(id)) continue;
-    const Address address = scene.node.neighbours().AddressOf(id);
+    const Address address = scene.node.neighbours().AddressOf(id, scene.tls);
     const Micros lag_s = (scene.node.now().boot_us - progress->last_heard()) / 1'000'000;
     followers.emplace_back("slave" + std::to_string(number++),
                            "ip=" + address.host +
@@ -234,7 +236,7 @@ void Replication(const Scene& scene, Lines& lines) {
   } else {
     const NodeId leader = scene.node.last_leader();
     const bool up = core.leader() != NodeId() && scene.node.wire().IsConnected(core.leader());
-    const Address address = scene.node.neighbours().AddressOf(leader);
+    const Address address = scene.node.neighbours().AddressOf(leader, scene.tls);
     lines.Add("master_host", address.host);
     lines.Add("master_port", address.PortFor(scene.kind));
     lines.Add("master_link_status", up ? "up" : "down");
@@ -340,6 +342,18 @@ void Kvorum(const Scene& scene, Lines& lines) {
   lines.Add("kvorum_indoubt", scene.node.stats().count().indoubt.Get());
 }
 
+void Tls(const Scene& scene, Lines& lines) {
+  const auto add = [&](const std::string& name, const CertificateFacts& certificate) {
+    const int64_t left = certificate.expires_s - scene.node.now().wall_ms / 1000;
+    lines.Add(name + "_serial", certificate.serial.empty() ? "none" : certificate.serial);
+    lines.Add(name + "_expires_in_seconds", std::max<int64_t>(left, 0));
+  };
+  const TlsFacts facts = scene.node.host().TlsInForce();
+  add("tls_server_cert", facts.own);
+  add("tls_client_cert", {});  // nodes show each other no certificate
+  add("tls_ca_cert", facts.authority);
+}
+
 struct Section {
   std::string_view name;
   std::string_view title;
@@ -347,6 +361,7 @@ struct Section {
   void (*write)(const Scene&, Lines&);
 };
 constexpr Section kSections[] = {{"server", "Server", true, Server},
+                                 {"tls", "TLS", false, Tls},
                                  {"clients", "Clients", true, Clients},
                                  {"memory", "Memory", true, Memory},
                                  {"persistence", "Persistence", true, Persistence},
@@ -376,8 +391,9 @@ int64_t LastSaveTime(const Node& node) {
   return node.now().wall_ms / 1000 - (node.now().boot_us - at) / 1'000'000;
 }
 
-std::string InfoText(const Node& node, PortKind kind, std::span<const std::string_view> sections) {
-  const Scene scene{node, kind, metrics::ReadProcess()};
+std::string InfoText(const Node& node, const Session& client,
+                     std::span<const std::string_view> sections) {
+  const Scene scene{node, client.kind, client.tls, metrics::ReadProcess()};
   Lines lines;
   for (const Section& section : kSections) {
     if (!Wanted(section, sections)) continue;

@@ -13,8 +13,9 @@
 namespace kvorum::server {
 
 // `sections`: names in any case, "default", "all", "everything"; empty: the default ones. Unknown
-// names add nothing. `kind`: whether the client sees a cluster or a single server.
-std::string InfoText(const Node& node, PortKind kind, std::span<const std::string_view> sections);
+// names add nothing. The port of `client` decides whether it sees a cluster or a single server.
+std::string InfoText(const Node& node, const Session& client,
+                     std::span<const std::string_view> sections);
 
 // For LASTSAVE: when the newest snapshot since the start was written, or the start itself. Seconds
 // since 1970.

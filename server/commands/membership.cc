@@ -66,7 +66,7 @@ void Refuse(LocalCall& call, ChangeError error) {
   if (error != ChangeError::kNotLeader || leader == NodeId() || leader == core.id()) {
     return call.reply.Error(TextOf(error));
   }
-  const Address address = call.node.neighbours().AddressOf(leader);
+  const Address address = call.node.neighbours().AddressOf(leader, call.session.tls);
   const bool moved =
       call.session.kind == PortKind::kCluster;  // only cluster clients understand MOVED
   call.reply.Error((moved ? "MOVED 0 " : "ERR only the leader changes the members, ask ") +

@@ -208,7 +208,7 @@ void Nodes(LocalCall& call) {
   const raft::Configuration::Ids members = core.configuration().Members();
   call.reply.Array(members.size());
   for (const NodeId id : members) {
-    const Address address = call.node.neighbours().AddressOf(id);
+    const Address address = call.node.neighbours().AddressOf(id, call.session.tls);
     const std::optional<NodeAddress> place = call.node.neighbours().PlaceOf(id);
     const bool self = id == core.id();
     Fields fields(call.reply.protocol());

@@ -68,8 +68,9 @@ std::vector<NodeId> MembersBut(const Node& node, NodeId one) {
 }
 
 // The fields that all kinds of instances have.
-Fields FieldsOf(const Node& node, NodeId id, std::string name, std::string flags) {
-  const Address address = node.neighbours().AddressOf(id);
+Fields FieldsOf(const LocalCall& call, NodeId id, std::string name, std::string flags) {
+  const Node& node = call.node;
+  const Address address = node.neighbours().AddressOf(id, call.session.tls);
   const uint16_t port = address.PortFor(PortKind::kProxy);
   if (name.empty()) name = address.host + ":" + std::to_string(port);
   Fields fields;
@@ -91,7 +92,7 @@ void WriteMaster(LocalCall& call) {
   const Node& node = call.node;
   const raft::Core& core = node.member().core();
   const bool led = core.leader() != NodeId();
-  Fields fields = FieldsOf(node, node.last_leader(), node.config().sentinel_master_name,
+  Fields fields = FieldsOf(call, node.last_leader(), node.config().sentinel_master_name,
                            led ? "master" : "s_down,o_down,master");
   const auto members = static_cast<int64_t>(core.configuration().Members().size());
   fields.Add("info-refresh", 0);
@@ -123,7 +124,7 @@ void GetMasterAddress(LocalCall& call) {
   // A node that has not heard of a leader yet says nothing, so that its clients ask another one.
   const NodeId leader = call.node.last_leader();
   if (!IsOurs(call, call.argv[2]) || leader == NodeId()) return call.reply.NullArray();
-  const Address address = call.node.neighbours().AddressOf(leader);
+  const Address address = call.node.neighbours().AddressOf(leader, call.session.tls);
   call.reply.Array(2);
   call.reply.Bulk(address.host);
   call.reply.BulkInteger(address.PortFor(PortKind::kProxy));
@@ -133,7 +134,7 @@ void Replicas(LocalCall& call) {
   const Node& node = call.node;
   if (!IsOurs(call, call.argv[2])) return call.reply.Error(kErrName);
   const raft::Core& core = node.member().core();
-  const Address master = node.neighbours().AddressOf(node.last_leader());
+  const Address master = node.neighbours().AddressOf(node.last_leader(), call.session.tls);
   const std::vector<NodeId> replicas = MembersBut(node, node.last_leader());
   call.reply.Array(replicas.size());
   for (const NodeId id : replicas) {
@@ -142,7 +143,7 @@ void Replicas(LocalCall& call) {
     const Index offset = id == core.id()       ? core.log().last_index()
                          : progress != nullptr ? progress->match()
                                                : core.commit();
-    Fields fields = FieldsOf(node, id, "", linked ? "slave" : "s_down,slave,disconnected");
+    Fields fields = FieldsOf(call, id, "", linked ? "slave" : "s_down,slave,disconnected");
     fields.Add("info-refresh", 0);
     fields.Add("role-reported", "slave");
     fields.Add("role-reported-time", 0);
@@ -164,7 +165,7 @@ void Sentinels(LocalCall& call) {
   call.reply.Array(others.size());
   for (const NodeId id : others) {
     const char* const flags = IsLinked(node, id) ? "sentinel" : "s_down,sentinel,disconnected";
-    Fields fields = FieldsOf(node, id, ClusterNodeName(ClusterIdOf(node.config()), id), flags);
+    Fields fields = FieldsOf(call, id, ClusterNodeName(ClusterIdOf(node.config()), id), flags);
     // Nodes do not tell each other this port, so it is the same on all of them.
     if (node.config().sentinel_port != 0) fields.Set("port", node.config().sentinel_port);
     fields.Add("last-hello-message", 0);

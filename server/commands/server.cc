@@ -12,7 +12,7 @@ namespace kvorum::server {
 namespace {
 
 void Info(LocalCall& call) {
-  call.reply.Verbatim("txt", InfoText(call.node, call.session.kind, call.argv.subspan(1)));
+  call.reply.Verbatim("txt", InfoText(call.node, call.session, call.argv.subspan(1)));
 }
 
 // ---- ROLE, TIME, SHUTDOWN -----------------------------------------------------------------------
@@ -24,7 +24,7 @@ void WriteReplicas(LocalCall& call, const raft::Core& core) {
   }
   call.reply.Array(replicas.size());
   for (const NodeId id : replicas) {
-    const Address address = call.node.neighbours().AddressOf(id);
+    const Address address = call.node.neighbours().AddressOf(id, call.session.tls);
     call.reply.Array(3);
     call.reply.Bulk(address.host);
     call.reply.BulkInteger(address.PortFor(call.session.kind));
@@ -47,7 +47,8 @@ void Role(LocalCall& call) {
     call.reply.Integer(offset);
     return WriteReplicas(call, core);
   }
-  const Address address = call.node.neighbours().AddressOf(call.node.last_leader());
+  const Address address =
+      call.node.neighbours().AddressOf(call.node.last_leader(), call.session.tls);
   const bool known = core.leader() != NodeId();
   call.reply.Array(5);
   call.reply.Bulk("slave");

@@ -49,6 +49,8 @@ std::string PortFaultOf(const Config& config, const NodeAddress& self) {
   const std::pair<std::string_view, uint16_t> ports[] = {
       {"port", config.port},
       {"proxy-port", config.proxy_port},
+      {"tls-port", config.tls_port},
+      {"tls-proxy-port", config.tls_proxy_port},
       {"sentinel-port", config.sentinel_port},
       {config.raft_port != 0 ? "raft-port" : "the peer port of cluster-nodes",
        config.raft_port != 0 ? config.raft_port : self.peer_port},
@@ -57,7 +59,8 @@ std::string PortFaultOf(const Config& config, const NodeAddress& self) {
     for (size_t j = i + 1; j < std::size(ports); ++j) {
       if (ports[i].second == 0 || ports[i].second != ports[j].second) continue;
       return std::string(ports[i].first) + " and " + std::string(ports[j].first) + " are both " +
-             std::to_string(ports[i].second);
+             std::to_string(ports[i].second) +
+             (i == 0 && ports[j].first == "tls-port" ? ": for TLS alone, write 'port 0'" : "");
     }
   }
   return {};
@@ -120,6 +123,14 @@ bool ShareAPort(const NodeAddress& a, const NodeAddress& b) {
           a.peer_port == b.port);
 }
 
+uint16_t NamedPortOf(const Config& config) {
+  for (const uint16_t port :
+       {config.port, config.tls_port, config.proxy_port, config.tls_proxy_port}) {
+    if (port != 0) return port;
+  }
+  return Config().port;  // an address needs one, though clients of a Unix socket never use it
+}
+
 bool IsLoopback(std::string_view host) {
   return host.starts_with("127.") || host == "localhost" || host == "::1";
 }
@@ -171,9 +182,15 @@ std::string ClusterFaultOf(const Config& config) {
     return "cluster-nodes names " + std::to_string(config.cluster_nodes.size()) +
            " nodes, at most " + std::to_string(raft::kMaxMembers) + " are possible";
   }
-  if (config.port != self->port) {
-    return "port (" + std::to_string(config.port) + ") is not what cluster-nodes says of node " +
-           std::to_string(config.node_id.value()) + " (" + std::to_string(self->port) + ")";
+  if (config.port == 0 && config.tls_port == 0) {
+    if (self->peer_port != 0) return "port is 0: a member of a cluster needs port or tls-port";
+    if (config.proxy_port == 0 && config.tls_proxy_port == 0 && config.unixsocket.empty()) {
+      return "port is 0, and no client could connect: give tls-port or unixsocket";
+    }
+  } else if (config.port != self->port && config.tls_port != self->port) {
+    return (config.port != 0 ? "port (" : "tls-port (") + std::to_string(NamedPortOf(config)) +
+           ") is not what cluster-nodes says of node " + std::to_string(config.node_id.value()) +
+           " (" + std::to_string(self->port) + ")";
   }
   for (const NodeAddress& node : config.cluster_nodes) {
     if (AddressText(node).size() > raft::kMaxAddressBytes) return Quoted(node) + " is too long";

@@ -5,6 +5,8 @@
 //   cluster-nodes = node *( (blank | ",") node )
 //   node          = id "=" host ":" port [ "@" peer-port ]
 //   host          = name | IPv4 | "[" IPv6 "]"
+//
+// The port is the node's `port`, or its tls-port.
 #pragma once
 
 #include <optional>
@@ -37,6 +39,9 @@ std::string PlaceText(const MemberPlace& place);
 // Whether both addresses use one port of one host. The host may be written differently: in
 // capitals, with a final dot, in another form of the address, or as another name of loopback.
 bool ShareAPort(const NodeAddress& a, const NodeAddress& b);
+
+// The port in the address of a node that cluster-nodes does not name.
+uint16_t NamedPortOf(const Config& config);
 
 // Whether only this machine can reach the host.
 bool IsLoopback(std::string_view host);

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "server/tls/settings.h"
 #include "store/keyspace/feature.h"
 #include "store/keyspace/settings.h"
 
@@ -39,20 +40,21 @@ struct SavePoint {
 struct Config {
   // identity and place
   NodeId node_id{1};
-  std::vector<NodeAddress> cluster_nodes;  // sorted by id; one entry for a group of one
-  std::string join;                        // host:port of a member's client port; empty: no joiner
-  uint64_t cluster_id = 0;                 // 0: computed from cluster_nodes' ids
+  std::vector<NodeAddress> cluster_nodes;    // sorted by id; one entry for a group of one
+  std::string join;                          // host:port of a member; empty: no joiner
+  uint64_t cluster_id = 0;                   // 0: computed from cluster_nodes' ids
   std::vector<std::string> cluster_secrets;  // the cluster's secret; two while it is being changed
   std::vector<std::string> cluster_trust;    // networks whose peers need no secret
   std::string dir = "./kvorum-data";
 
   // sockets
   std::vector<std::string> bind{"127.0.0.1", "-::1"};  // '-': no error when not available
-  uint16_t port = 6379;
-  uint16_t proxy_port = 0;    // 0: off
+  uint16_t port = 6379;                                // 0: off
+  uint16_t proxy_port = 0;                             // 0: off
   uint16_t raft_port = 0;     // 0: the peer port that cluster-nodes gives this node
   uint16_t metrics_port = 0;  // 0: off
   std::string metrics_bind = "127.0.0.1";
+  std::optional<bool> metrics_page;  // nothing: if metrics_bind is loopback
   uint32_t maxclients = 10'000;
   uint32_t tcp_backlog = 511;
   uint32_t tcp_keepalive_s = 300;
@@ -79,6 +81,17 @@ struct Config {
   // No directive: this node's data began without the others of cluster-nodes.
   bool began_alone = false;
   std::string sentinel_master_name = "mymaster";
+
+  // encryption
+  uint16_t tls_port = 0;        // 0: off
+  uint16_t tls_proxy_port = 0;  // 0: off
+  uint16_t announce_tls_port = 0;
+  uint16_t announce_tls_proxy_port = 0;
+  bool metrics_tls = false;
+  TlsSettings tls;
+  uint32_t tls_reload_s = 60;  // 0: only when told
+  bool tls_cluster = false;
+  bool tls_replication = false;
 
   // consensus
   uint32_t election_timeout_ms = 150;
@@ -135,6 +148,9 @@ struct Config {
   std::vector<std::string> environment;  // the variables that set directives
   std::set<std::string_view> changed;    // the directives that CONFIG SET has changed
 
+  [[nodiscard]] bool UsesTls() const { return tls_port != 0 || tls_proxy_port != 0 || metrics_tls; }
+  // Whatever the feature level is.
+  [[nodiscard]] bool PeersMustEncrypt() const { return tls_cluster || tls_replication; }
   [[nodiscard]] const NodeAddress* Find(NodeId id) const {
     for (const NodeAddress& node : cluster_nodes) {
       if (node.id == id) return &node;

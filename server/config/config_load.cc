@@ -328,11 +328,12 @@ Status Loader::FinishJoiner() {
   // The same distance as in Redis Cluster.
   constexpr uint32_t kPeerPortAbove = 10'000;
   uint32_t peer_port = config_.raft_port;
-  if (peer_port == 0) peer_port = config_.port + kPeerPortAbove;
+  if (peer_port == 0) peer_port = NamedPortOf(config_) + kPeerPortAbove;
   if (peer_port > UINT16_MAX) {
     return {StatusCode::kInvalid, "raft-port must be given: there is no port 10000 above port"};
   }
-  config_.cluster_nodes = {{config_.node_id, host, config_.port, static_cast<uint16_t>(peer_port)}};
+  config_.cluster_nodes = {
+      {config_.node_id, host, NamedPortOf(config_), static_cast<uint16_t>(peer_port)}};
   return Status::Ok();
 }
 
@@ -342,7 +343,8 @@ Status Loader::Finish() {
   if (!config_.join.empty()) {
     if (Status status = FinishJoiner(); !status.ok()) return status;
   } else if (config_.cluster_nodes.empty()) {
-    config_.cluster_nodes = {{config_.node_id, "127.0.0.1", config_.port, config_.raft_port}};
+    config_.cluster_nodes = {
+        {config_.node_id, "127.0.0.1", NamedPortOf(config_), config_.raft_port}};
   } else if (!Given("node-id")) {
     // If two nodes both believed to be node 1, they would break each other's promises.
     if (config_.cluster_nodes.size() > 1) {

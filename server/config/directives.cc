@@ -15,6 +15,7 @@
 #include "resp/format.h"
 #include "resp/limits.h"
 #include "server/config/cluster_nodes.h"
+#include "server/config/directive_rows.h"
 #include "server/config/peer_trust.h"
 #include "server/config/secrets.h"
 #include "store/keyspace/limits.h"
@@ -28,71 +29,6 @@ constexpr uint64_t kMaxBytes = std::numeric_limits<int64_t>::max();
 constexpr uint64_t kMaxSeconds = 30ULL * 24 * 3600;
 constexpr uint64_t kMaxMillis = 600'000;
 constexpr uint64_t kMaxEntries = 1'000'000'000;
-
-std::optional<uint64_t> ParseNumber(std::string_view text) {
-  uint64_t value = 0;
-  const char* end = text.data() + text.size();
-  const auto [stop, error] = std::from_chars(text.data(), end, value);
-  if (text.empty() || error != std::errc() || stop != end) return std::nullopt;
-  return value;
-}
-
-std::string Between(uint64_t least, uint64_t most) {
-  return store::NotBetween(std::to_string(least), std::to_string(most));
-}
-
-// ---- reading and writing each kind of field; Field is a pointer to a member of Config ----------
-
-template <auto Field>
-using Type = std::remove_reference_t<decltype(std::declval<Config&>().*Field)>;
-
-template <auto Field, uint64_t kLeast, uint64_t kMost>
-std::string SetNumber(Config& config, Words words) {
-  static_assert(kMost <= std::numeric_limits<Type<Field>>::max());
-  const std::optional<uint64_t> value = ParseNumber(words[0]);
-  if (!value && !ParseNumber(words[0].substr(words[0].starts_with('-') ? 1 : 0))) {
-    return "argument couldn't be parsed into an integer";
-  }
-  if (!value || *value < kLeast || *value > kMost) return Between(kLeast, kMost);
-  config.*Field = static_cast<Type<Field>>(*value);
-  return {};
-}
-template <auto Field>
-std::string GetNumber(const Config& config) {
-  return std::to_string(config.*Field);
-}
-
-template <auto Field, uint64_t kLeast, uint64_t kMost>
-std::string SetBytes(Config& config, Words words) {
-  const std::optional<int64_t> value = resp::ParseMemory(words[0]);
-  if (!value) return "argument must be a memory value";
-  const auto bytes = static_cast<uint64_t>(*value);
-  if (bytes < kLeast || bytes > kMost) return Between(kLeast, kMost);
-  config.*Field = bytes;
-  return {};
-}
-
-template <auto Field>
-std::string SetYesNo(Config& config, Words words) {
-  const bool yes = resp::EqualsIgnoreCase(words[0], "yes");
-  if (!yes && !resp::EqualsIgnoreCase(words[0], "no")) return "argument must be 'yes' or 'no'";
-  config.*Field = yes;
-  return {};
-}
-template <auto Field>
-std::string GetYesNo(const Config& config) {
-  return config.*Field ? "yes" : "no";
-}
-
-template <auto Field>
-std::string SetText(Config& config, Words words) {
-  config.*Field = words[0];
-  return {};
-}
-template <auto Field>
-std::string GetText(const Config& config) {
-  return config.*Field;
-}
 
 // ---- directives with a grammar of their own -----------------------------------------------------
 
@@ -223,21 +159,6 @@ std::string SetDatabases(Config& config, Words words) {
   return {};
 }
 
-constexpr bool kRuntime = true;
-
-template <auto Field, uint64_t kLeast, uint64_t kMost>
-constexpr Directive Number(std::string_view name, std::string_view doc, bool runtime = false) {
-  return {name, doc, SetNumber<Field, kLeast, kMost>, GetNumber<Field>, runtime};
-}
-template <auto Field, uint64_t kLeast, uint64_t kMost>
-constexpr Directive Bytes(std::string_view name, std::string_view doc, bool runtime = false) {
-  return {name, doc, SetBytes<Field, kLeast, kMost>, GetNumber<Field>, runtime};
-}
-template <auto Field>
-constexpr Directive Text(std::string_view name, std::string_view doc) {
-  return {name, doc, SetText<Field>, GetText<Field>};
-}
-
 using C = Config;
 
 constexpr Directive kDirectives[] = {
@@ -246,8 +167,8 @@ constexpr Directive kDirectives[] = {
     {"cluster-nodes",
      "All members: 1=host:port@peer-port 2=..., separated by blanks or commas. Empty: one node.",
      SetClusterNodes, GetClusterNodes, false, true},
-    Text<&C::join>("join",
-                   "host:port of any member: this node asks to be taken in at its first start."),
+    Text<&C::join>(
+        "join", "host:peer-port of any member: this node asks to be taken in at its first start."),
     Number<&C::cluster_id, 0, UINT64_MAX>(
         "cluster-id", "A number that the members of one cluster share. 0: made of their ids."),
     {"cluster-secret",
@@ -263,7 +184,7 @@ constexpr Directive kDirectives[] = {
     // sockets
     {"bind", "Addresses to listen on; '-' before one that may be missing.", SetBind, GetBind, false,
      true},
-    Number<&C::port, 1, 65535>("port", "For cluster clients."),
+    Number<&C::port, 0, 65535>("port", "For cluster clients, without TLS. 0: off."),
     Number<&C::proxy_port, 0, 65535>("proxy-port",
                                      "For plain clients: every node serves them. 0: off."),
     Number<&C::raft_port, 0, 65535>("raft-port",
@@ -428,7 +349,8 @@ constexpr Directive kDirectives[] = {
 std::span<const Directive> Directives() {
   static const std::vector<Directive> all = [] {
     std::vector<Directive> built(std::begin(kDirectives), std::end(kDirectives));
-    for (const std::vector<Directive>& more : {GroupDirectives(), RedisDirectives()}) {
+    for (const std::vector<Directive>& more :
+         {TlsDirectives(), GroupDirectives(), RedisDirectives()}) {
       built.insert(built.end(), more.begin(), more.end());
     }
     return built;
@@ -497,6 +419,7 @@ std::string FaultOf(const Config& config) {
     return "min-free-disk must be 0 or at least four times wal-segment-size: the log needs a file "
            "to be cut";
   }
+  if (std::string fault = TlsFaultOf(config); !fault.empty()) return fault;
   return ClusterFaultOf(config);
 }
 

@@ -35,7 +35,8 @@ constexpr Reason kFollowers{Fate::kIgnored,
 constexpr Reason kElections{Fate::kIgnored,
                             "One leader has all slots; see cluster-nodes and election-timeout."};
 constexpr Reason kNoUsers{Fate::kIgnored, "There are no users, only requirepass."};
-constexpr Reason kOnlyTls{Fate::kIgnored, "Only of use with tls-port."};
+constexpr Reason kHandshakes{Fate::kIgnored, "Handshakes have a thread of their own."};
+constexpr Reason kCurves{Fate::kIgnored, "Keys are exchanged on elliptic curves only."};
 constexpr Reason kPeerSecret{Fate::kIgnored, "Nodes know each other by cluster-secret."};
 constexpr Reason kNoSuchType{Fate::kIgnored, "There is no such type of value."};
 constexpr Reason kStop{Fate::kIgnored,
@@ -56,10 +57,6 @@ constexpr Reason kUsers{
     Fate::kRefused,
     "there are no users, and every client could use every command: set requirepass, give it only "
     "to clients that may, and remove this line"};
-constexpr Reason kPlainPeers{
-    Fate::kRefused,
-    "nodes prove to each other that they know cluster-secret, but encrypt nothing: keep the peer "
-    "port inside a network that you trust, and remove this line"};
 
 // The values that a row takes.
 struct Values {
@@ -166,6 +163,7 @@ constexpr Row kRows[] = {
     {"cluster-databases", "1", kNumber, kElections},
     {"cluster-link-sendbuf-limit", "0", kNumber, kElections},
     {"cluster-manual-failover-timeout", "5000", kNumber, kElections},
+    {"cluster-message-gossip-perc", "10", kNumber, kElections},
     {"cluster-migration-barrier", "1", kNumber, kElections},
     {"cluster-node-timeout", "15000", kNumber, kElections},
     {"cluster-preferred-endpoint-type", "ip", kText, kElections},
@@ -178,33 +176,23 @@ constexpr Row kRows[] = {
     {"cluster-slot-stats-enabled", "no", kYesNo, kElections},
     {"slot-migration-max-failover-repl-bytes", "0", kText, kElections},
 
+    {"enable-debug-assert", "no", kYesNo, kNothing},
+
     {"acl-pubsub-default", "resetchannels", kText, kNoUsers},
     {"acllog-max-len", "128", kNumber, kNoUsers},
     {"masterauth", "", kText, kPeerSecret, "primaryauth", true},
     {"masteruser", "", kText, kPeerSecret, "primaryuser"},
 
-    {"cluster-announce-client-tls-port", "0", kNumber, kOnlyTls},
-    {"cluster-announce-tls-port", "0", kNumber, kOnlyTls},
-    {"max-new-tls-connections-per-cycle", "1", kNumber, kOnlyTls},
-    {"tls-auth-clients", "yes", kText, kOnlyTls},
-    {"tls-auth-clients-user", "off", kText, kOnlyTls},
-    {"tls-auto-reload-interval", "0", kNumber, kOnlyTls},
-    {"tls-ca-cert-dir", "", kText, kOnlyTls},
-    {"tls-ca-cert-file", "", kText, kOnlyTls},
-    {"tls-cert-file", "", kText, kOnlyTls},
-    {"tls-ciphers", "", kText, kOnlyTls},
-    {"tls-ciphersuites", "", kText, kOnlyTls},
-    {"tls-client-cert-file", "", kText, kOnlyTls},
-    {"tls-client-key-file", "", kText, kOnlyTls},
-    {"tls-client-key-file-pass", "", kText, kOnlyTls, {}, true},
-    {"tls-dh-params-file", "", kText, kOnlyTls},
-    {"tls-key-file", "", kText, kOnlyTls},
-    {"tls-key-file-pass", "", kText, kOnlyTls, {}, true},
-    {"tls-prefer-server-ciphers", "no", kYesNo, kOnlyTls},
-    {"tls-protocols", "", kText, kOnlyTls},
-    {"tls-session-cache-size", "20480", kNumber, kOnlyTls},
-    {"tls-session-cache-timeout", "300", kNumber, kOnlyTls},
-    {"tls-session-caching", "yes", kYesNo, kOnlyTls},
+    {"cluster-announce-client-tls-port",
+     "0",
+     kNumber,
+     {Fate::kDiffers, "write cluster-announce-tls-port"}},
+    {"max-new-tls-connections-per-cycle", "1", kNumber, kHandshakes},
+    {"tls-auth-clients-user", "off", kText, kNoUsers},
+    {"tls-client-cert-file", "", kText, kPeerSecret},
+    {"tls-client-key-file", "", kText, kPeerSecret},
+    {"tls-client-key-file-pass", "", kText, kPeerSecret, {}, true},
+    {"tls-dh-params-file", "", kText, kCurves},
 
     {"array-slice-size", "4096", kNumber, kNoSuchType},
     {"array-sparse-kmax", "10", kNumber, kNoSuchType},
@@ -351,13 +339,6 @@ constexpr Row kRows[] = {
      "",
      kLines,
      {Fate::kRefused, "there is no separate Sentinel: every node answers its commands"}},
-    {"tls-cluster", "no", kYesNo, kPlainPeers},
-    {"tls-replication", "no", kYesNo, kPlainPeers},
-    {"tls-port",
-     "0",
-     kNumber,
-     {Fate::kRefused,
-      "clients would not be encrypted: put a proxy with TLS before port, and remove this line"}},
 };
 
 bool IsText(const Row& row) { return row.values.most < row.values.least; }

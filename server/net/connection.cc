@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/net/connection.h"
 
-#include <sys/socket.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -12,8 +11,16 @@
 
 namespace kvorum::server {
 
-Connection::Connection(int socket, ClientPoll& poll, Node& node, Session* session, Events events)
-    : socket_(socket), poll_(poll), node_(node), session_(session), events_(std::move(events)) {}
+Connection::Connection(Arrival arrival, ClientPoll& poll, Node& node, Session* session,
+                       Events events)
+    : socket_(arrival.socket),
+      tls_(std::move(arrival.tls)),
+      poll_(poll),
+      node_(node),
+      session_(session),
+      events_(std::move(events)) {
+  session_->input = std::move(arrival.input);
+}
 
 Connection::~Connection() {
   if (!closed_) ::close(socket_);
@@ -25,7 +32,10 @@ Readiness Connection::Wanted() const {
 
 void Connection::Start() {
   told_ = Wanted();
-  if (!poll_.Add(socket_, this, told_)) Close();
+  if (!poll_.Add(socket_, this, told_)) return Close();
+  // No event announces a request that came with the handshake.
+  received_ = static_cast<ssize_t>(session_->input.size());
+  if (received_ > 0) Received();
 }
 
 void Connection::TellPoll() {
@@ -39,11 +49,13 @@ void Connection::TellPoll() {
 
 void Connection::Receive(ReadBuffer& buffer, bool ended, bool urgent) {
   const size_t most = std::min(session_->parser.WantedBytes(), ReadBuffer::kBytes);
-  received_ = buffer.Append(socket_, most, session_->input);
+  received_ = tls_ != nullptr ? tls_->Receive(most, session_->input)
+                              : buffer.Append(socket_, most, session_->input);
+  const ssize_t read = tls_ != nullptr ? tls_->last_read() : received_;
   // The set reports the end of the stream only once, so it must be read, too.
   // A read stops in front of an urgent byte.
-  const bool stopped = urgent && received_ > 0;
-  drained_ = !ended && !stopped && received_ < static_cast<ssize_t>(most) && received_ != -EINTR;
+  const bool stopped = urgent && read > 0;
+  drained_ = !ended && !stopped && read < static_cast<ssize_t>(most) && read != -EINTR;
 }
 
 void Connection::Received() {
@@ -71,6 +83,7 @@ void Connection::Received() {
     return;
   }
   node_.Touch(session_);
+  if (tls_ != nullptr && tls_->ended()) node_.InputEnded(session_);
   TellPoll();
 }
 
@@ -84,9 +97,7 @@ void Connection::Transmit() {
   sent_ = 0;
   const std::string& output = session_->output;
   if (session_->kill_now || writing_ || written_ == output.size()) return;
-  sent_ = ::send(socket_, output.data() + written_, output.size() - written_,
-                 MSG_NOSIGNAL | MSG_DONTWAIT);
-  if (sent_ < 0) sent_ = -errno;
+  sent_ = SendSome(socket_, tls_.get(), std::string_view(output).substr(written_));
 }
 
 void Connection::Writable() {
@@ -113,6 +124,8 @@ void Connection::Transmitted() {
   std::string& output = session_->output;
   writing_ = written_ < output.size();
   if (writing_) {
+    // A channel may stop before the socket is full. Then the set must report the socket again.
+    if (tls_ != nullptr && sent > 0) drained_ = false;
     TransmittedPart();
   } else {
     output.clear();
@@ -170,6 +183,7 @@ void Connection::Close() {
   const std::shared_ptr<Connection> self = shared_from_this();
   events_.input();
   closed_ = true;
+  if (tls_ != nullptr) tls_->SayGoodbye();
   ::close(socket_);  // the socket also leaves the set
   session_->owner = nullptr;
   node_.Closed(session_);

@@ -2,14 +2,15 @@
 //
 // A client's socket and its session. Bytes go straight from the socket into the session's buffer
 // and back, without blocking, and all replies of a turn leave in one write. Receive and Transmit
-// are one system call each. Any thread may call them while the reactor waits. The rest (Received,
-// Transmitted) belongs to the reactor.
+// are one system call each, also with TLS. Any thread may call them while the reactor waits. The
+// rest (Received, Transmitted) belongs to the reactor.
 #pragma once
 
 #include <cstddef>
 #include <functional>
 #include <memory>
 
+#include "server/net/arrival.h"
 #include "server/net/client_poll.h"
 #include "server/net/read_buffer.h"
 #include "server/node/node.h"
@@ -23,8 +24,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
     std::function<void()> input;  // called before bytes are handed in: a turn begins
     std::function<void(const std::shared_ptr<Connection>&)> closed;  // once
   };
-  // Owns the socket, which must not block.
-  Connection(int socket, ClientPoll& poll, Node& node, Session* session, Events events);
+  // Owns the socket.
+  Connection(Arrival arrival, ClientPoll& poll, Node& node, Session* session, Events events);
   ~Connection();
   Connection(const Connection&) = delete;
   Connection& operator=(const Connection&) = delete;
@@ -60,6 +61,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void TransmittedPart();
 
   const int socket_;
+  std::unique_ptr<TlsChannel> tls_;  // null: a plain client
   ClientPoll& poll_;
   Readiness told_;  // the wishes that the set knows
   Node& node_;

@@ -9,8 +9,9 @@
 #include <string>
 #include <thread>
 
-#include "server/net/asker.h"
 #include "server/net/clocks.h"
+#include "server/net/peer_question.h"
+#include "server/net/waiting_door.h"
 
 namespace kvorum::server {
 namespace {
@@ -20,32 +21,27 @@ constexpr std::chrono::milliseconds kReplyPatience{1000};
 constexpr Micros kFirstWordUs = 2'000'000;
 constexpr Micros kNextWordUs = 60'000'000;
 
-// A node that was seen waiting, and refuses questions now, has begun. It could only begin with this
-// one. (Without a password, it speaks to clients of its own machine alone.)
-OtherNode Ask(const Config& config, const NodeAddress& node, const std::set<NodeId>& named,
-              OtherNode before) {
-  std::string why;
-  const std::string reply = AskAt(config, node, {"RAFT", "NODES"}, &why, kReplyPatience);
-  const OtherNode now = ReadOtherNode(reply, config.node_id, named);
-  const bool refuses = reply.starts_with("-DENIED");
-  return refuses && before == OtherNode::kEmpty ? OtherNode::kWithUs : now;
-}
-
-void SayWhatIsAwaited(const Config& config, const std::map<NodeId, OtherNode>& others) {
+void SayWhatIsAwaited(const Config& config, const std::map<NodeId, OtherNode>& others,
+                      const std::string& reasons) {
   std::string silent;
   for (const auto& [id, other] : others) {
     if (other == OtherNode::kSilent) silent += " " + std::to_string(id.value());
   }
   spdlog::warn(
       "waiting to hear from node{}: it may have data that this one lacks. Start it; or, if it will "
-      "not come, begin without it: redis-cli -p {} RAFT BEGIN",
-      silent, config.port);
+      "not come, begin without it: redis-cli -p {} RAFT BEGIN{}",
+      silent,
+      config.port != 0 ? std::to_string(config.port) : std::to_string(config.tls_port) + " --tls",
+      reasons);
 }
 
 }  // namespace
 
 Result<Founding> AwaitOthers(const Config& config, bool has_data, LoadingDoor& door) {
-  door.Say(has_data ? kNodeWithData : kEmptyNode);
+  const std::string_view state = has_data ? kNodeWithData : kEmptyNode;
+  door.Say(state);
+  WaitingDoor peers(config, state);
+  if (Status status = peers.Open(); !status.ok()) return status;
   std::set<NodeId> named;
   std::map<NodeId, OtherNode> others;
   for (const NodeAddress& node : config.cluster_nodes) {
@@ -54,9 +50,14 @@ Result<Founding> AwaitOthers(const Config& config, bool has_data, LoadingDoor& d
   }
   Micros speak_at = BootMicros() + kFirstWordUs;
   for (;;) {
+    std::string reasons;
     for (const NodeAddress& node : config.cluster_nodes) {
-      const auto other = others.find(node.id);
-      if (other != others.end()) other->second = Ask(config, node, named, other->second);
+      if (node.id == config.node_id) continue;
+      const Result<std::string> reply = AskNode(config, node, {"RAFT", "NODES"}, kReplyPatience);
+      others[node.id] =
+          reply.ok() ? ReadOtherNode(reply.value(), config.node_id, named) : OtherNode::kSilent;
+      if (!reply.ok())
+        reasons += fmt::format(" (node {}: {})", node.id.value(), reply.status().message());
     }
     const Founding founding = DecideFounding(has_data, others, door.told_to_begin());
     if (founding.kind == Founding::Kind::kRefuse) {
@@ -67,7 +68,7 @@ Result<Founding> AwaitOthers(const Config& config, bool has_data, LoadingDoor& d
       return founding;
     }
     if (BootMicros() >= speak_at) {
-      SayWhatIsAwaited(config, others);
+      SayWhatIsAwaited(config, others, reasons);
       speak_at = BootMicros() + kNextWordUs;
     }
     std::this_thread::sleep_for(kBetweenQuestions);

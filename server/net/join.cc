@@ -9,19 +9,17 @@
 #include <thread>
 #include <vector>
 
+#include <functional>
 #include "disk/files.h"
 #include "disk/identity.h"
-#include "server/config/boot.h"
 #include "server/config/cluster_nodes.h"
-#include "server/config/peer_trust.h"
-#include "server/net/asker.h"
-#include "server/net/peer_handshake.h"
+#include "server/net/peer_question.h"
 
 namespace kvorum::server {
 namespace {
 
 constexpr int kTries = 150;
-constexpr int kKnocks = 10;  // tries at each member
+constexpr std::chrono::seconds kPatience{10};
 constexpr std::chrono::milliseconds kBetweenTries{200};
 
 std::string FirstLine(const std::string& reply) {
@@ -32,77 +30,70 @@ Status Refused(const std::string& text) {
   return {StatusCode::kInvalid, "this node was not taken in: " + text};
 }
 
-// The address at the end of a MOVED reply. An IPv6 address has no brackets there: clients split at
-// the last colon.
-std::optional<NodeAddress> LeaderIn(std::string_view reply) {
-  std::string text(reply.substr(reply.rfind(' ') + 1));
-  const size_t colon = text.rfind(':');
-  if (text.find(':') != colon && !text.starts_with('[')) {
-    text = "[" + text.substr(0, colon) + "]" + text.substr(colon);
-  }
-  return ParseAddress(NodeId(1), text);
+// The first value of a field in a reply in RESP2 with names and values. Empty: none, or null.
+std::string FieldOf(std::string_view reply, const std::string& name) {
+  const std::string key = "$" + std::to_string(name.size()) + "\r\n" + name + "\r\n";
+  const size_t at = reply.find(key);
+  if (at == std::string_view::npos) return {};
+  reply.remove_prefix(at + key.size());
+  const size_t line = reply.find("\r\n");
+  if (line == std::string_view::npos || reply.starts_with("$-1")) return {};
+  reply.remove_prefix(reply.starts_with('$') ? line + 2 : 1);
+  return std::string(reply.substr(0, reply.find("\r\n")));
 }
 
-// The values that all members have for a field in a reply to RAFT NODES.
-std::vector<std::string> FieldsOf(std::string_view reply, std::string_view name) {
-  std::vector<std::string> values;
-  const std::string key = "\r\n" + std::string(name) + "\r\n$";
-  for (size_t at = reply.find(key); at != std::string_view::npos; at = reply.find(key, at)) {
-    at = reply.find("\r\n", at + key.size()) + 2;
-    const std::string_view value = reply.substr(at, reply.find("\r\n", at) - at);
-    if (value.find(':') != std::string_view::npos) values.emplace_back(value);
-  }
-  return values;
+// In replies an IPv6 address has no brackets: clients split at the last colon.
+uint16_t PortOf(std::string_view address) {
+  const std::string_view digits = address.substr(address.rfind(':') + 1);
+  uint16_t port = 0;
+  std::from_chars(digits.data(), digits.data() + digits.size(), port);
+  return port;
 }
 
-// Returns "" if that member and this node believe each other.
-std::string KnockAt(const Config& config, const std::string& host, uint16_t port) {
-  Asker door;
-  if (std::string why = door.Connect(host, port); !why.empty()) return why;
-  const std::vector<std::string> secrets = SecretsFor(config, door.There());
-  if (secrets.empty()) return TrustFaultOf(config, door.There().to_string());
-  DiallerHandshake handshake(secrets, DrawNonce());
-  std::string challenge;
-  std::string answer;
-  std::string why = kNoReply;
-  if (!door.ReceiveAll(DiallerHandshake::kChallengeBytes, challenge)) return why;
-  const std::string greeting = handshake.Greet(
-      challenge,
-      {.kind = LinkKind::kKnock, .cluster_id = ClusterIdOf(config), .from = config.node_id}, &why);
-  if (greeting.empty()) return why;
-  if (!door.Send(greeting) || !door.ReceiveAll(DiallerHandshake::kAnswerBytes, answer)) {
-    return kNoReply;
+// Asks the member that `join` names where the leader is.
+Result<NodeAddress> FindLeader(const Config& config) {
+  Result<NodeAddress> member = SortPort(*ParseAddress(NodeId(1), config.join), kPatience);
+  if (!member.ok()) return member;
+  const Result<std::string> asked = AskNode(config, member.value(), {"RAFT", "NODES"}, kPatience);
+  if (!asked.ok()) return asked.status();
+  const std::string& reply = asked.value();
+  if (reply.starts_with("-LOADING")) return Status(StatusCode::kBusy, FirstLine(reply).substr(1));
+  if (reply.starts_with('-')) {
+    return Status(StatusCode::kInvalid, FirstLine(reply).substr(1) +
+                                            " (join needs no password if it names the peer port)");
   }
-  switch (handshake.Read(answer)) {
-    case LinkVerdict::kWelcome:
-      return {};
-    case LinkVerdict::kStranger:
-      return "it has another cluster-secret than this node";
-    case LinkVerdict::kYouWereRemoved:
-    case LinkVerdict::kRefused:
-      break;
+  constexpr std::string_view kId = "$2\r\nid\r\n";
+  for (size_t at = reply.find(kId); at != std::string::npos; at = reply.find(kId, at + 1)) {
+    const std::string_view row = std::string_view(reply).substr(at);
+    if (FieldOf(row, "role") != "leader") continue;
+    const std::string peer = FieldOf(row, "peer_address");
+    if (peer.empty()) {
+      return Status(StatusCode::kInvalid,
+                    "it listens for no peers: give it a peer port with cluster-nodes or raft-port");
+    }
+    return NodeAddress{NodeId(), peer.substr(0, peer.rfind(':')), PortOf(FieldOf(row, "address")),
+                       PortOf(peer)};
   }
-  return "it refuses this node; its log says why";
+  return Status(StatusCode::kBusy, "it knows no leader");
+}
+
+// Repeats a step, each time with the present leader, until it works or fails for good (kInvalid).
+Status WithLeader(const Config& config, const std::function<Status(const NodeAddress&)>& step) {
+  Status status;
+  for (int i = 0; i < kTries && status.code() != StatusCode::kInvalid; ++i) {
+    if (i > 0) std::this_thread::sleep_for(kBetweenTries);
+    const Result<NodeAddress> leader = FindLeader(config);
+    status = leader.ok() ? step(leader.value()) : leader.status();
+    if (status.ok()) return status;
+  }
+  return Refused(status.message() + " (asked at " + config.join + ")");
 }
 
 }  // namespace
 
 Status Knock(const Config& config) {
-  const NodeAddress member = *ParseAddress(NodeId(1), config.join);
-  std::string why;
-  for (int i = 0; i < kKnocks; ++i) {
-    if (i > 0) std::this_thread::sleep_for(kBetweenTries);
-    const std::string reply = AskAt(config, member, {"RAFT", "NODES"}, &why);
-    for (const std::string& peer : FieldsOf(reply, "peer_address")) {
-      const size_t colon = peer.rfind(':');
-      uint16_t port = 0;
-      std::from_chars(peer.data() + colon + 1, peer.data() + peer.size(), port);
-      const std::string fault = KnockAt(config, peer.substr(0, colon), port);
-      if (fault.empty()) return Status::Ok();
-      why = std::string(peer).append(": ").append(fault);
-    }
-  }
-  return Refused("no member can be spoken to (" + why + ")");
+  return WithLeader(config,
+                    [&](const NodeAddress& leader) { return KnockAt(config, leader, kPatience); });
 }
 
 Status LearnCluster(disk::Files& files, Config& config, bool* returning) {
@@ -114,58 +105,50 @@ Status LearnCluster(disk::Files& files, Config& config, bool* returning) {
     return Status::Ok();
   }
   if (config.cluster_id != 0 || config.join.empty()) return Status::Ok();
-  const NodeAddress member = *ParseAddress(NodeId(1), config.join);
-  std::string why;
-  for (int i = 0; i < kTries; ++i) {
-    if (i > 0) std::this_thread::sleep_for(kBetweenTries);
-    const std::string reply = AskAt(config, member, {"RAFT", "INFO"}, &why);
-    if (reply.starts_with("-")) return Refused(FirstLine(reply).substr(1));
-    const std::string id = FieldOf(reply, "cluster_id");
-    const auto [end, error] = std::from_chars(id.data(), id.data() + id.size(), config.cluster_id);
-    if (!id.empty() && error == std::errc()) return Status::Ok();
-  }
-  return Refused(config.join + " does not answer: " + why);
+  return WithLeader(config, [&](const NodeAddress& leader) {
+    const Result<std::string> reply = AskNode(config, leader, {"RAFT", "INFO"}, kPatience);
+    if (!reply.ok()) return reply.status();
+    const std::string id = FieldOf(reply.value(), "cluster_id");
+    std::from_chars(id.data(), id.data() + id.size(), config.cluster_id);
+    return config.cluster_id != 0 ? Status::Ok()
+                                  : Status(StatusCode::kBusy, FirstLine(reply.value()));
+  });
 }
 
 JoinAnswer AskToJoin(const Config& config, uint64_t incarnation, bool again) {
-  const NodeAddress member = *ParseAddress(NodeId(1), config.join);
-  const std::vector<std::string> request = {"RAFT",
-                                            "ADD",
-                                            std::to_string(config.node_id.value()),
-                                            AddressText(*config.Find(config.node_id)),
-                                            "LEVEL",
-                                            std::to_string(config.feature_level_known),
-                                            "INCARNATION",
-                                            disk::Hex16(incarnation)};
-  size_t words = request.size();  // older releases understand fewer of them
-  NodeAddress at = member;
-  std::string why;
-  for (int i = 0; i < kTries; ++i) {
-    const std::vector<std::string> argv(request.begin(),
-                                        request.begin() + static_cast<ptrdiff_t>(words));
-    const std::string reply = FirstLine(AskAt(config, at, argv, &why));
-    if (reply.starts_with("+OK")) return {};
-    if (reply.starts_with("-MOVED ") || reply.starts_with("-ERR only the leader")) {
-      const std::optional<NodeAddress> leader = LeaderIn(reply);
-      if (leader) at = *leader;
-      if (i % 5 != 4) continue;  // a few tries at once, then with pauses
-    } else if (words == 8 && reply.starts_with("-ERR syntax error")) {
-      words = 6;  // for a release that does not compare data directories
-    } else if (words == 6 && reply.starts_with("-ERR wrong number of arguments")) {
-      words = 4;  // for a release without feature levels
-    } else if (reply.starts_with("-ERR this id is a member already") && words < 8 && again) {
-      return {};
-    } else if (reply.starts_with("-ERR") || reply.starts_with("-NO") ||
-               reply.starts_with("-WRONG") || reply.starts_with("-DENIED")) {
-      return {Refused(reply.substr(1)), true};
-    } else {
-      again |= reply.starts_with("-INDOUBT") || why == kNoReply;  // this try may have succeeded
-      at = member;  // the last leader is gone, or cannot say yes now
+  std::vector<std::string> request = {"RAFT",
+                                      "ADD",
+                                      std::to_string(config.node_id.value()),
+                                      AddressText(*config.Find(config.node_id)),
+                                      "LEVEL",
+                                      std::to_string(config.feature_level_known),
+                                      "INCARNATION",
+                                      disk::Hex16(incarnation)};
+  JoinAnswer answer;
+  answer.status = WithLeader(config, [&](const NodeAddress& leader) {
+    const Result<std::string> asked = AskNode(config, leader, request, kPatience);
+    if (!asked.ok()) {
+      again |= asked.status().code() != StatusCode::kIo;  // this try may have succeeded
+      return asked.status();
     }
-    if (!reply.empty()) why = reply.substr(1);
-    std::this_thread::sleep_for(kBetweenTries);
-  }
-  return {Refused(why), false};
+    const std::string reply = FirstLine(asked.value());
+    const size_t words = request.size();  // older releases understand fewer of them
+    if (reply.starts_with("+OK")) return Status::Ok();
+    if (words == 8 && reply.starts_with("-ERR syntax error")) {
+      request.resize(6);  // for a release that does not compare data directories
+    } else if (words == 6 && reply.starts_with("-ERR wrong number of arguments")) {
+      request.resize(4);  // for a release without feature levels
+    } else if (reply.starts_with("-ERR this id is a member already") && words < 8 && again) {
+      return Status::Ok();
+    } else {
+      answer.refused = reply.starts_with("-ERR") || reply.starts_with("-NO") ||
+                       reply.starts_with("-WRONG") || reply.starts_with("-DENIED");
+    }
+    again |= reply.starts_with("-INDOUBT");
+    return Status(answer.refused ? StatusCode::kInvalid : StatusCode::kBusy,
+                  reply.substr(reply.empty() ? 0 : 1));
+  });
+  return answer;
 }
 
 }  // namespace kvorum::server

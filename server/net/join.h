@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// How a new node joins. It asks a member over its client port, like any client, for the cluster's
-// id, and to be added (RAFT ADD). This blocks, and runs before the loop.
+// How a new node joins. It asks a member for the cluster's id, and the leader to be added
+// (server/net/peer_question.h). This blocks, and runs before the loop.
 #pragma once
 
 #include "base/status.h"
@@ -21,10 +21,9 @@ Status Knock(const Config& config);
 
 // Sends RAFT ADD for this node. Follows a member's word to the leader, and tries again while the
 // answer is "not now". If the id is a member already, that must be this node with this data
-// directory
-// (`incarnation`). Otherwise its disk was lost, and it must not take part under an id that may have
-// voted. Older members cannot compare the directories, so there the node itself must know that it
-// has asked before (`again`).
+// directory (`incarnation`). Otherwise its disk was lost, and it must not take part under an id
+// that may have voted. Older members cannot compare the directories, so there the node itself must
+// know that it has asked before (`again`).
 struct JoinAnswer {
   Status status;
   bool refused = false;  // for sure; otherwise the cluster may have taken it in

@@ -5,11 +5,13 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/ip/v6_only.hpp>
 #include <boost/asio/local/stream_protocol.hpp>
 #include <cstring>
 #include <utility>
+#include "server/config/cluster_nodes.h"
 
 namespace kvorum::server {
 
@@ -25,6 +27,13 @@ Endpoint As(const ClientSocket::endpoint_type& any) {
   endpoint.resize(any.size());
   std::memcpy(endpoint.data(), any.data(), any.size());
   return endpoint;
+}
+
+bool ReadEnd(int (*ask)(int, sockaddr*, socklen_t*), int socket, ClientSocket::endpoint_type& end) {
+  auto size = static_cast<socklen_t>(end.capacity());
+  if (ask(socket, end.data(), &size) != 0) return false;
+  end.resize(size);
+  return true;
 }
 
 std::string AddressText(const tcp::endpoint& endpoint) {
@@ -93,12 +102,50 @@ Result<ClientAcceptor> ListenOnFile(boost::asio::io_context& context, const Conf
   return Status(StatusCode::kBusy, "cannot listen on " + path + ": " + error.message());
 }
 
-std::optional<ClientPlace> PlaceOf(const ClientSocket& socket) {
+Status ListenForPeers(const Config& config, tcp::acceptor& acceptor, std::string* note) {
+  const NodeAddress* self = config.Find(config.node_id);
+  const uint16_t port = config.raft_port != 0 ? config.raft_port : self->peer_port;
+  const bool everywhere = std::ranges::any_of(
+      config.bind, [](const std::string& one) { return one == "*" || one == "0.0.0.0"; });
+  const std::string host = everywhere ? "0.0.0.0" : self->host;
   error_code error;
-  const auto remote = socket.remote_endpoint(error);
-  if (error) return std::nullopt;
-  const auto local = socket.local_endpoint(error);
-  if (error) return std::nullopt;
+  tcp::resolver resolver(acceptor.get_executor());
+  const auto found =
+      resolver.resolve(host, std::to_string(port),
+                       tcp::resolver::passive | tcp::resolver::address_configured, error);
+  tcp::endpoint endpoint =
+      !error && !found.empty() ? found.begin()->endpoint() : tcp::endpoint(tcp::v4(), port);
+  // Debian's /etc/hosts gives the machine's own name an address of loopback.
+  if (endpoint.address().is_loopback() && !IsLoopback(host)) {
+    *note = "this machine takes its own name " + host + " for " + endpoint.address().to_string() +
+            ", which no other node reaches: peers are heard on all addresses";
+    endpoint = tcp::endpoint(tcp::v4(), port);
+  }
+  acceptor.open(endpoint.protocol(), error);
+  if (!error) acceptor.set_option(tcp::acceptor::reuse_address(true), error);
+  if (!error) acceptor.bind(endpoint, error);
+  if (!error) acceptor.listen(128, error);
+  if (!error) return Status::Ok();
+  return {StatusCode::kBusy, "cannot listen for peers on " + host + ":" + std::to_string(port) +
+                                 ": " + error.message()};
+}
+
+ClientSocket Adopt(boost::asio::io_context& context, int descriptor) {
+  int family = AF_INET;
+  socklen_t size = sizeof(family);
+  (void)::getsockopt(descriptor, SOL_SOCKET, SO_DOMAIN, &family, &size);
+  ClientSocket socket(context);
+  error_code error;
+  socket.assign({family, 0}, descriptor, error);
+  if (error) ::close(descriptor);
+  return socket;
+}
+
+std::optional<ClientPlace> PlaceOf(int socket) {
+  ClientSocket::endpoint_type remote;
+  ClientSocket::endpoint_type local;
+  if (!ReadEnd(::getpeername, socket, remote) || !ReadEnd(::getsockname, socket, local))
+    return std::nullopt;
   if (local.protocol().family() == AF_UNIX) {  // The client's end has no name.
     const std::string name = As<Local::endpoint>(local).path() + ":0";
     return ClientPlace{.remote = name, .local = name, .on_this_machine = true};

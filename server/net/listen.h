@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Opens the doors for clients: ports on all addresses of the directive bind, and a Unix socket.
+// Opens the doors for clients (ports on all addresses of bind, and a Unix socket) and for peers.
 #pragma once
 
 #include <boost/asio/basic_socket_acceptor.hpp>
@@ -10,8 +10,10 @@
 #include <string>
 #include <vector>
 
+#include <boost/asio/ip/tcp.hpp>
 #include "base/status.h"
 #include "server/config/config.h"
+#include "server/net/arrival.h"
 #include "server/node/session.h"
 
 namespace kvorum::server {
@@ -20,15 +22,16 @@ namespace kvorum::server {
 using ClientAcceptor = boost::asio::basic_socket_acceptor<boost::asio::generic::stream_protocol>;
 using ClientSocket = boost::asio::generic::stream_protocol::socket;
 
-// An open socket on its way from one event loop to another.
-struct MovingSocket {
+// Open sockets on their way from one event loop to another.
+struct MovingAcceptor {
   boost::asio::generic::stream_protocol protocol;
   int descriptor;
   PortKind kind;
+  bool tls;
 };
 struct MovingSockets {
-  std::vector<MovingSocket> acceptors;
-  std::vector<MovingSocket> clients;
+  std::vector<MovingAcceptor> acceptors;
+  std::vector<Arrival> clients;
 };
 
 // One socket for each address. An address with '-' before it may be missing on this machine.
@@ -38,12 +41,19 @@ Result<std::vector<ClientAcceptor>> ListenForClients(boost::asio::io_context& co
 // At the path of the directive unixsocket. What a dead server has left there is replaced.
 Result<ClientAcceptor> ListenOnFile(boost::asio::io_context& context, const Config& config);
 
+// At this node's peer port. `note`: something about the address that people should know.
+Status ListenForPeers(const Config& config, boost::asio::ip::tcp::acceptor& acceptor,
+                      std::string* note);
+
+// Gives a connected socket to an event loop. The result is closed if the loop has no room for it.
+ClientSocket Adopt(boost::asio::io_context& context, int descriptor);
+
 struct ClientPlace {
   std::string remote;  // "127.0.0.1:50000", "[::1]:50000", "/run/kvorum.sock:0"
   std::string local;
   bool on_this_machine = false;
 };
 // Nothing if the client has gone.
-std::optional<ClientPlace> PlaceOf(const ClientSocket& socket);
+std::optional<ClientPlace> PlaceOf(int socket);
 
 }  // namespace kvorum::server

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/net/loading_door.h"
 
-#include <boost/asio/buffer.hpp>
 #include <boost/asio/post.hpp>
-#include <boost/asio/write.hpp>
 #include <chrono>
 #include <optional>
+#include <tuple>
 #include <utility>
 
 #include "resp/format.h"
@@ -28,11 +27,17 @@ LoadingDoor::~LoadingDoor() {
 
 Status LoadingDoor::Open(const Config& config) {
   password_ = config.requirepass;
-  for (const auto& [port, kind] :
-       {std::pair(config.port, PortKind::kCluster), std::pair(config.proxy_port, PortKind::kProxy),
-        std::pair(config.sentinel_port, PortKind::kSentinel)}) {
+  if (config.UsesTls())
+    desk_.emplace(context_, greeter_, [this](Arrival arrival) { Arrived(std::move(arrival)); });
+  const std::tuple<uint16_t, PortKind, bool> ports[] = {
+      {config.port, PortKind::kCluster, false},
+      {config.proxy_port, PortKind::kProxy, false},
+      {config.tls_port, PortKind::kCluster, true},
+      {config.tls_proxy_port, PortKind::kProxy, true},
+      {config.sentinel_port, PortKind::kSentinel, config.port == 0 && config.tls_port != 0}};
+  for (const auto& [port, kind, tls] : ports) {
     if (port == 0) continue;
-    if (Status status = OpenPort(config, port, kind); !status.ok()) return status;
+    if (Status status = OpenPort(config, port, kind, tls); !status.ok()) return status;
   }
   if (!config.unixsocket.empty()) {
     auto acceptor = ListenOnFile(context_, config);
@@ -47,10 +52,11 @@ Status LoadingDoor::Open(const Config& config) {
   return Status::Ok();
 }
 
-Status LoadingDoor::OpenPort(const Config& config, uint16_t port, PortKind kind) {
+Status LoadingDoor::OpenPort(const Config& config, uint16_t port, PortKind kind, bool tls) {
   auto acceptors = ListenForClients(context_, config, port);
   if (!acceptors.ok()) return acceptors.status();
-  for (ClientAcceptor& acceptor : acceptors.value()) doors_.push_back({std::move(acceptor), kind});
+  for (ClientAcceptor& acceptor : acceptors.value())
+    doors_.push_back({std::move(acceptor), kind, tls});
   return Status::Ok();
 }
 
@@ -64,17 +70,20 @@ MovingSockets LoadingDoor::HandOver() {
   (void)finished_.get_future().wait_for(kSendPatience);
   context_.stop();
   thread_.join();
+  desk_.reset();
   MovingSockets sockets;
   for (Door& door : doors_) {
     const auto protocol = door.acceptor.local_endpoint().protocol();
-    sockets.acceptors.push_back({protocol, door.acceptor.release(), door.kind});
+    sockets.acceptors.push_back({protocol, door.acceptor.release(), door.kind, door.tls});
   }
   for (const std::shared_ptr<Client>& client : clients_) {
     // With half a command or half a reply on the way, only a new connection helps.
-    if (!client->input.empty() || !client->output.empty()) continue;
-    error_code gone;
-    const auto protocol = client->socket.local_endpoint(gone).protocol();
-    if (!gone) sockets.clients.push_back({protocol, client->socket.release(), client->kind});
+    if (!client->input.empty() || !client->output.empty()) {
+      error_code ignored;
+      client->socket.close(ignored);
+      continue;
+    }
+    sockets.clients.push_back({client->socket.release(), client->kind, std::move(client->tls)});
   }
   clients_.clear();
   doors_.clear();
@@ -85,6 +94,7 @@ MovingSockets LoadingDoor::HandOver() {
 // end.
 void LoadingDoor::Finish() {
   finishing_ = true;
+  if (desk_) desk_->Stop();
   error_code ignored;
   for (Door& door : doors_) door.acceptor.cancel(ignored);
   for (const std::shared_ptr<Client>& client : clients_) {
@@ -94,36 +104,44 @@ void LoadingDoor::Finish() {
 
 void LoadingDoor::Accept(Door& door) {
   door.acceptor.async_accept([this, &door](const error_code& error, ClientSocket socket) {
-    if (!error) {
-      if (clients_.size() == kMostClients) {
-        error_code ignored;
-        clients_.front()->socket.close(ignored);
-        clients_.erase(clients_.begin());
-      }
-      clients_.push_back(std::make_shared<Client>(std::move(socket), door.kind));
-      const std::optional<ClientPlace> place = PlaceOf(clients_.back()->socket);
-      clients_.back()->trusted = password_.empty() && place && place->on_this_machine;
-      Read(clients_.back());
+    if (!error && door.tls) {
+      desk_->Greet(std::move(socket), door.kind, kMostClients);
+    } else if (!error) {
+      Arrived({socket.release(), door.kind});
     }
     if (!finishing_) Accept(door);
   });
 }
 
+void LoadingDoor::Arrived(Arrival arrival) {
+  const auto client = std::make_shared<Client>(Adopt(context_, arrival.socket), arrival.kind);
+  const std::optional<ClientPlace> place = PlaceOf(client->socket.native_handle());
+  if (!place) return;
+  if (clients_.size() == kMostClients) {
+    error_code ignored;
+    clients_.front()->socket.close(ignored);
+    clients_.erase(clients_.begin());
+  }
+  client->tls = std::move(arrival.tls);
+  client->input = std::move(arrival.input);
+  client->trusted = password_.empty() && place->on_this_machine;
+  clients_.push_back(client);
+  Answer(client);
+}
+
 void LoadingDoor::Read(const std::shared_ptr<Client>& client) {
   if (finishing_) return;
-  const size_t had = client->input.size();
-  client->input.resize(had + kReadBytes);
-  client->socket.async_read_some(boost::asio::buffer(client->input.data() + had, kReadBytes),
-                                 [this, client, had](const error_code& error, size_t got) {
-                                   client->input.resize(had + got);
-                                   if (finishing_ && error == boost::asio::error::operation_aborted)
-                                     return;
-                                   if (error) {
-                                     std::erase(clients_, client);
-                                   } else {
-                                     Answer(client);
-                                   }
-                                 });
+  client->socket.async_wait(ClientSocket::wait_read, [this, client](const error_code& /*error*/) {
+    if (finishing_ || !client->socket.is_open()) return;
+    const ssize_t got = client->tls != nullptr ? client->tls->Receive(kReadBytes, client->input)
+                                               : buffer_.Append(client->socket.native_handle(),
+                                                                kReadBytes, client->input);
+    if (got == 0 || ReadBuffer::Failed(got)) {
+      std::erase(clients_, client);
+    } else {
+      Answer(client);
+    }
+  });
 }
 
 std::string_view LoadingDoor::ReplyTo(std::span<const std::string_view> argv, Client& client) {
@@ -158,15 +176,20 @@ void LoadingDoor::Answer(const std::shared_ptr<Client>& client) {
   }
   client->input.erase(0, parsed);
   if (client->output.empty()) return Read(client);
-  boost::asio::async_write(client->socket, boost::asio::buffer(client->output),
-                           [this, client](const error_code& error, size_t /*sent*/) {
-                             if (error) {
-                               std::erase(clients_, client);
-                             } else {
-                               client->output.clear();
-                               Read(client);
-                             }
-                           });
+  Write(client);
+}
+
+void LoadingDoor::Write(const std::shared_ptr<Client>& client) {
+  const ssize_t sent = SendSome(client->socket.native_handle(), client->tls.get(), client->output);
+  if (ReadBuffer::Failed(sent)) {
+    std::erase(clients_, client);
+    return;
+  }
+  if (sent > 0) client->output.erase(0, static_cast<size_t>(sent));
+  if (client->output.empty()) return Read(client);
+  client->socket.async_wait(ClientSocket::wait_write, [this, client](const error_code& /*error*/) {
+    if (client->socket.is_open()) Write(client);
+  });
 }
 
 }  // namespace kvorum::server

@@ -20,10 +20,13 @@
 #include <utility>
 #include <vector>
 
+#include <optional>
 #include "base/status.h"
 #include "resp/parser.h"
 #include "server/config/config.h"
 #include "server/net/listen.h"
+#include "server/net/read_buffer.h"
+#include "server/net/tls_desk.h"
 
 namespace kvorum::server {
 
@@ -34,7 +37,7 @@ class LoadingDoor {
   // The most connections at a time; a new one takes the place of the oldest.
   static constexpr size_t kMostClients = 1024;
 
-  LoadingDoor() = default;
+  explicit LoadingDoor(TlsGreeter& greeter) : greeter_(greeter) {}
   ~LoadingDoor();
   LoadingDoor(const LoadingDoor&) = delete;
   LoadingDoor& operator=(const LoadingDoor&) = delete;
@@ -53,6 +56,7 @@ class LoadingDoor {
     Client(ClientSocket&& from, PortKind at) : socket(std::move(from)), kind(at) {}
     ClientSocket socket;
     const PortKind kind;
+    std::unique_ptr<TlsChannel> tls;  // null: a plain client
     resp::Parser parser{resp::ParserLimits{.authenticated = false}};
     std::string input;
     std::string output;    // being sent
@@ -62,19 +66,25 @@ class LoadingDoor {
   struct Door {
     ClientAcceptor acceptor;
     PortKind kind;
+    bool tls = false;
   };
 
-  Status OpenPort(const Config& config, uint16_t port, PortKind kind);
+  Status OpenPort(const Config& config, uint16_t port, PortKind kind, bool tls);
   void Accept(Door& door);
+  void Arrived(Arrival arrival);
   void Finish();
   void Read(const std::shared_ptr<Client>& client);
   void Answer(const std::shared_ptr<Client>& client);
+  void Write(const std::shared_ptr<Client>& client);
   std::string_view ReplyTo(std::span<const std::string_view> argv, Client& client);
 
   std::string_view reply_ = kLoading;
   std::string password_;
   std::atomic<bool> told_to_begin_ = false;
   boost::asio::io_context context_{1};
+  TlsGreeter& greeter_;
+  std::optional<TlsDesk> desk_;
+  ReadBuffer buffer_;
   bool finishing_ = false;
   std::vector<Door> doors_;
   std::vector<std::shared_ptr<Client>> clients_;  // the oldest first

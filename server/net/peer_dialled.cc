@@ -165,7 +165,10 @@ void PeerLinks::Dialled::Greet() {
     Complain(error ? error.message() : "there is no cluster-secret for peers on other machines");
     return Reset();
   }
-  handshake_.emplace(secrets, DrawNonce());
+  // An offer has no room to prove all of several secrets for encryption. So a listener that demands
+  // encryption may refuse it, before this node knows the feature level.
+  const bool demands = links_.DemandsEncryption() || (offer_refused_ && secrets.size() > 1);
+  handshake_.emplace(secrets, demands ? Encryption::kDemanded : Encryption::kOffered);
   greeted_ = false;
   heard_.clear();
   timer_.expires_after(kHandshakePatience);
@@ -204,10 +207,10 @@ bool PeerLinks::Dialled::Hear(std::string_view bytes) {
   if (greeted_) {
     if (heard_.size() < DiallerHandshake::kAnswerBytes) return true;
     const LinkVerdict verdict = handshake_->Read(heard_);
-    if (verdict == LinkVerdict::kWelcome && kind_ == LinkKind::kBeat) {
-      links_.busy_beat_.LinkUp(peer_.id, socket_.native_handle(), handshake_->key());
-    } else if (verdict == LinkVerdict::kWelcome) {
-      queue_.Begin(handshake_->key());
+    if (verdict == LinkVerdict::kWelcome) {
+      const LinkKey& key = handshake_->keys().forth;
+      if (!key.encrypts && links_.DemandsEncryption()) return false;  // the level has just risen
+      Welcomed(key);
     }
     Answered(verdict);
     return verdict == LinkVerdict::kWelcome;
@@ -234,7 +237,17 @@ bool PeerLinks::Dialled::Hear(std::string_view bytes) {
   return !greeting.empty() && sent == greeting.size();
 }
 
+void PeerLinks::Dialled::Welcomed(const LinkKey& key) {
+  encrypted_ = key.encrypts;
+  if (kind_ == LinkKind::kBeat)
+    return links_.busy_beat_.LinkUp(peer_.id, socket_.native_handle(), key);
+  queue_.Begin(key);
+  // Every release that encrypts knows this message.
+  if (encrypted_) queue_.Push(links_.node_->neighbours().TlsPortsOf(links_.config_.node_id));
+}
+
 void PeerLinks::Dialled::Answered(LinkVerdict verdict) {
+  offer_refused_ = verdict == LinkVerdict::kRefused;
   handshake_.reset();
   timer_.cancel();
   switch (verdict) {
@@ -252,7 +265,8 @@ void PeerLinks::Dialled::Answered(LinkVerdict verdict) {
       return Complain("it refuses this node; its log says why");
     case LinkVerdict::kStranger:
       place_->Failed();
-      return Complain("it does not have this node's cluster-secret");
+      return Complain(std::string("it does not have this node's cluster-secret") +
+                      (links_.DemandsEncryption() ? ", or its release cannot encrypt" : ""));
   }
 }
 

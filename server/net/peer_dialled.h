@@ -33,6 +33,7 @@ class PeerLinks::Dialled : public std::enable_shared_from_this<Dialled> {
   void Stop();
 
   [[nodiscard]] bool connected() const { return connected_; }
+  [[nodiscard]] bool in_clear() const { return connected_ && !encrypted_; }
   void Reset();  // ends the connection, and dials again
   [[nodiscard]] size_t queued() const { return queue_.bytes(); }
 
@@ -43,6 +44,7 @@ class PeerLinks::Dialled : public std::enable_shared_from_this<Dialled> {
   void WaitRead();
   void OnReadable();
   bool Hear(std::string_view bytes);
+  void Welcomed(const LinkKey& key);
   void Answered(LinkVerdict verdict);
   void Complain(const std::string& why);
   void Redial();
@@ -64,6 +66,8 @@ class PeerLinks::Dialled : public std::enable_shared_from_this<Dialled> {
       0;  // no complaint before this time; 0: nothing has failed since it was connected
   bool connecting_ = false;
   bool connected_ = false;
+  bool encrypted_ = false;
+  bool offer_refused_ = false;  // the next handshake demands encryption
   bool writing_ = false;
   bool stopped_ = false;
 };

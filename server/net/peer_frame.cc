@@ -29,6 +29,7 @@ enum class Kind : uint8_t {
   kFeatureAbility = 8,
   kKeyUses = 9,
   kBusyLeader = 10,
+  kTlsPorts = 11,
 };
 
 // Fills in the header of the bytes behind `at` and adds the tag. The tag also covers payloads that
@@ -38,14 +39,26 @@ void Seal(std::string& out, size_t at, std::span<const raft::LeftOut> left_out, 
   for (const raft::LeftOut& part : left_out) length += part.payload.size();
   PatchU32(out, at, static_cast<uint32_t>(length));
   PatchU32(out, at + 4, Crc32c(0, std::string_view(out).substr(at, 4)));
+  seal.Add(std::string_view(out).substr(at, kHeaderBytes));
+  at += kHeaderBytes;
   for (const raft::LeftOut& part : left_out) {
     seal.Add(std::string_view(out).substr(at, part.at - at));
     seal.Add(part.payload.view());
     at = part.at;
   }
-  seal.Add(std::string_view(out).substr(at));
-  const FrameSeal::Tag tag = seal.Finish();
+  const FrameSeal::Tag tag = seal.Finish(std::span(out).subspan(at));
   out.append(tag.data(), tag.size());
+}
+
+// Makes room for all entries at once. Otherwise the tag behind a huge value would move the value.
+void ReserveFor(const PeerMessage& message, std::string& out) {
+  constexpr size_t kAroundPayloadBytes = 128;
+  const auto* append = std::get_if<raft::Append>(std::get_if<raft::Message>(&message));
+  if (append == nullptr) return;
+  size_t bytes = out.size();
+  for (const raft::Entry& entry : append->entries)
+    bytes += entry.payload.size() + kAroundPayloadBytes;
+  out.reserve(bytes);
 }
 
 // Reads the header of the body that begins here.
@@ -127,6 +140,11 @@ struct PutMessage {
     PutU64(out, m.term.value());
     PutU64(out, m.commit.value());
   }
+  void operator()(const TlsPorts& m) const {
+    PutU8(out, static_cast<uint8_t>(Kind::kTlsPorts));
+    PutU16(out, m.port);
+    PutU16(out, m.proxy_port);
+  }
   void operator()(const StateDigest& m) const {
     PutU8(out, static_cast<uint8_t>(Kind::kStateDigest));
     PutVarint(out, m.index.value());
@@ -200,24 +218,27 @@ bool GetKeyUses(Reader& in, KeyUses* m) {
   return in.Done();
 }
 
+bool GetRaft(std::string_view bytes, const raft::Whole& whole, PeerMessage* message) {
+  std::optional<raft::Message> raft = raft::Decode(bytes, whole);
+  if (!raft) return false;
+  // Hostile entries must not get into a log, so they are checked first.
+  if (const auto* append = std::get_if<raft::Append>(&*raft)) {
+    for (const raft::Entry& entry : append->entries) {
+      if (entry.type == raft::EntryType::kBatch &&
+          !store::EnvelopeReader::Validate(entry.payload.view()).ok()) {
+        return false;
+      }
+    }
+  }
+  *message = std::move(*raft);
+  return true;
+}
+
 bool GetMessage(std::string_view body, const raft::Whole& whole, PeerMessage* message) {
   Reader in(body.substr(1));
   switch (static_cast<Kind>(body.front())) {
-    case Kind::kRaft: {
-      std::optional<raft::Message> raft = raft::Decode(body.substr(1), whole);
-      if (!raft) return false;
-      // Hostile entries must not get into a log, so they are checked first.
-      if (const auto* append = std::get_if<raft::Append>(&*raft)) {
-        for (const raft::Entry& entry : append->entries) {
-          if (entry.type == raft::EntryType::kBatch &&
-              !store::EnvelopeReader::Validate(entry.payload.view()).ok()) {
-            return false;
-          }
-        }
-      }
-      *message = std::move(*raft);
-      return true;
-    }
+    case Kind::kRaft:
+      return GetRaft(body.substr(1), whole, message);
     case Kind::kForward: {
       Forward forward;
       if (!GetForward(in, &forward)) return false;
@@ -259,6 +280,9 @@ bool GetMessage(std::string_view body, const raft::Whole& whole, PeerMessage* me
       *message = digest;
       return true;
     }
+    case Kind::kTlsPorts:
+      *message = TlsPorts{in.U16(), in.U16()};
+      return in.Done();
     case Kind::kBusy:
       *message = Busy{};
       return in.Done();
@@ -275,6 +299,10 @@ bool GetMessage(std::string_view body, const raft::Whole& whole, PeerMessage* me
 
 void EncodeFrame(const PeerMessage& message, FrameSeal& seal, std::string& out,
                  std::vector<raft::LeftOut>* left_out) {
+  if (seal.encrypts()) {
+    left_out = nullptr;
+    ReserveFor(message, out);
+  }
   const size_t at = out.size();
   const size_t before = left_out == nullptr ? 0 : left_out->size();
   out.append(kHeaderBytes, '\0');
@@ -299,19 +327,35 @@ size_t FrameBytes(std::string_view stream) {
   return kHeaderBytes + length + FrameSeal::kTagBytes;
 }
 
-FrameState DecodeFrame(std::string_view stream, const raft::Whole& whole, FrameSeal& seal,
-                       PeerMessage* message, size_t* size, std::string* why) {
+std::string SealedFrame(std::string_view body, FrameSeal& seal) {
+  std::string frame(kHeaderBytes, '\0');
+  frame += body;
+  Seal(frame, 0, {}, seal);
+  return frame;
+}
+
+FrameState OpenFrame(std::span<char> stream, FrameSeal& seal, std::string_view* body, size_t* size,
+                     std::string* why) {
+  const std::string_view bytes(stream.data(), stream.size());
   size_t length = 0;
-  const FrameState state = ReadHeader(stream, &length, why);
+  const FrameState state = ReadHeader(bytes, &length, why);
   if (state != FrameState::kReady) return state;
   *size = kHeaderBytes + length + FrameSeal::kTagBytes;
-  if (stream.size() < *size) return FrameState::kNeedMore;
-  seal.Add(stream.substr(0, kHeaderBytes + length));
-  if (!seal.FinishMatches(stream.substr(kHeaderBytes + length, FrameSeal::kTagBytes))) {
+  if (bytes.size() < *size) return FrameState::kNeedMore;
+  if (!seal.Open(bytes.substr(0, kHeaderBytes), stream.subspan(kHeaderBytes, length),
+                 bytes.substr(kHeaderBytes + length, FrameSeal::kTagBytes))) {
     *why = "a frame whose tag is wrong";
     return FrameState::kBroken;
   }
-  const std::string_view body = stream.substr(kHeaderBytes, length);
+  *body = bytes.substr(kHeaderBytes, length);
+  return FrameState::kReady;
+}
+
+FrameState DecodeFrame(std::span<char> stream, const raft::Whole& whole, FrameSeal& seal,
+                       PeerMessage* message, size_t* size, std::string* why) {
+  std::string_view body;
+  const FrameState state = OpenFrame(stream, seal, &body, size, why);
+  if (state != FrameState::kReady) return state;
   if (!GetMessage(body, whole, message)) {
     *why = "a malformed message of kind " + std::to_string(static_cast<uint8_t>(body.front()));
     return FrameState::kBroken;

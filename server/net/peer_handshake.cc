@@ -4,7 +4,6 @@
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
-#include <openssl/rand.h>
 
 #include <algorithm>
 
@@ -19,38 +18,63 @@ constexpr size_t kHeadBytes = 4 + 2;     // magic, version
 constexpr size_t kMaxHelloBytes = 1024;  // of its body
 constexpr size_t kMaxHostBytes = 255;
 constexpr size_t kMaxProofs = 3;  // two secrets, and the proof for peers that need none
-constexpr size_t kProofBytes = sizeof(LinkKey);
+using Digest = std::array<unsigned char, 32>;
+constexpr size_t kProofBytes = sizeof(Digest);
+constexpr size_t kShareBytes = sizeof(KeyShare::Bytes);
+constexpr char kWelcomeEncrypted = 'E';
 constexpr NodeId kLastNodeId{uint64_t{1} << 62};  // as in raft/codec.cc
 
 // The purpose of an HMAC. So no proof can be used for another purpose.
-constexpr char kDiallersProof = 'D';
+constexpr char kPlainProof = 'D';
+constexpr char kEncryptingProof = 'E';
 constexpr char kListenersProof = 'L';
-constexpr char kFrames = 'F';
+constexpr char kPlainFrames = 'F';
+constexpr char kFramesForth = 'X';
+constexpr char kFramesBack = 'Y';
 
-LinkKey Hmac(std::string_view secret, char purpose, std::string_view said) {
+Digest Hmac(std::string_view secret, char purpose, std::string_view said) {
   std::string all(1, purpose);
   all += said;
-  LinkKey result{};
+  Digest result{};
   unsigned int size = 0;
   KV_CHECK(HMAC(EVP_sha256(), secret.data(), static_cast<int>(secret.size()),
                 reinterpret_cast<const unsigned char*>(all.data()), all.size(), result.data(),
                 &size) != nullptr);
   KV_CHECK(size == result.size());
+  OPENSSL_cleanse(all.data(), all.size());
   return result;
 }
 
-std::string_view View(const LinkKey& proof) {
+std::string_view View(const Digest& proof) {
   return {reinterpret_cast<const char*>(proof.data()), proof.size()};
 }
 
-bool Equal(const LinkKey& mine, std::string_view theirs) {
+bool Equal(const Digest& mine, std::string_view theirs) {
   return theirs.size() == mine.size() &&
          CRYPTO_memcmp(mine.data(), theirs.data(), mine.size()) == 0;
 }
 
-LinkKey ListenersProof(std::string_view secret, LinkVerdict verdict, std::string said) {
-  said.push_back(static_cast<char>(verdict));
-  return Hmac(secret, kListenersProof, said);
+bool IsAmong(const Digest& mine, std::string_view proofs) {
+  for (; !proofs.empty(); proofs.remove_prefix(kProofBytes)) {
+    if (Equal(mine, proofs.substr(0, kProofBytes))) return true;
+  }
+  return false;
+}
+
+LinkKeys PlainKeys(std::string_view secret, std::string_view said) {
+  return {.forth = {Hmac(secret, kPlainFrames, said)}};
+}
+
+std::optional<LinkKeys> EncryptingKeys(std::string_view secret, std::string said,
+                                       const KeyShare& mine, std::string_view theirs) {
+  std::optional<KeyShare::Bytes> shared = mine.SharedWith(theirs);
+  if (!shared) return std::nullopt;
+  said.append(shared->data(), shared->size());
+  const LinkKeys keys{{Hmac(secret, kFramesForth, said), true},
+                      {Hmac(secret, kFramesBack, said), true}};
+  OPENSSL_cleanse(said.data(), said.size());
+  OPENSSL_cleanse(shared->data(), shared->size());
+  return keys;
 }
 
 void PutHead(std::string& out) {
@@ -69,9 +93,8 @@ std::string FaultOfHead(std::string_view stream) {
          std::to_string(kPeerProtocolVersion);
 }
 
-std::string BodyOf(const Hello& hello, const Nonce& nonce) {
-  std::string body;
-  body.append(nonce.data(), nonce.size());
+std::string BodyOf(const Hello& hello, const KeyShare& share) {
+  std::string body(share.public_key());
   PutU8(body, static_cast<uint8_t>(hello.kind));
   PutU64(body, hello.cluster_id);
   PutU64(body, hello.from.value());
@@ -87,7 +110,7 @@ std::string BodyOf(const Hello& hello, const Nonce& nonce) {
 
 bool GetBody(std::string_view body, Hello* hello) {
   Reader in(body);
-  in.Take(sizeof(Nonce));
+  in.Take(kShareBytes);
   const uint8_t kind = in.U8();
   hello->kind = static_cast<LinkKind>(kind);
   hello->cluster_id = in.U64();
@@ -99,18 +122,12 @@ bool GetBody(std::string_view body, Hello* hello) {
   hello->peer_port = in.U16();
   hello->proxy_port = in.U16();
   hello->host = std::string(in.String());
-  return in.Done() && kind >= 1 && kind <= 4 &&
-         (hello->incarnation == 0) == (hello->kind == LinkKind::kKnock) &&
+  const bool stays = hello->kind != LinkKind::kKnock && hello->kind != LinkKind::kQuestion;
+  return in.Done() && kind >= 1 && kind <= 5 && (hello->incarnation != 0) == stays &&
          std::max(hello->from, hello->to) <= kLastNodeId && hello->host.size() <= kMaxHostBytes;
 }
 
 }  // namespace
-
-Nonce DrawNonce() {
-  Nonce nonce{};
-  KV_CHECK(RAND_bytes(reinterpret_cast<unsigned char*>(nonce.data()), nonce.size()) == 1);
-  return nonce;
-}
 
 // ---- who dials ----------------------------------------------------------------------------------
 
@@ -120,32 +137,47 @@ std::string DiallerHandshake::Greet(std::string_view challenge, const Hello& hel
   if (!why->empty()) return {};
   std::string bytes;
   PutHead(bytes);
-  const std::string body = BodyOf(hello, nonce_);
+  const std::string body = BodyOf(hello, share_);
   PutU16(bytes, static_cast<uint16_t>(body.size()));
   bytes += body;
   said_.assign(challenge);
   said_ += bytes;
   KV_CHECK(!secrets_.empty() && secrets_.size() <= kMaxProofs);
-  PutU8(bytes, static_cast<uint8_t>(secrets_.size()));
-  for (const std::string& secret : secrets_) bytes += View(Hmac(secret, kDiallersProof, said_));
-  return bytes;
+  std::string proofs;
+  if (encryption_ == Encryption::kOffered) {
+    for (const std::string& secret : secrets_) proofs += View(Hmac(secret, kPlainProof, said_));
+  }
+  for (const std::string& secret : secrets_) proofs += View(Hmac(secret, kEncryptingProof, said_));
+  const size_t count = std::min(proofs.size() / kProofBytes, kMaxProofs);
+  PutU8(bytes, static_cast<uint8_t>(count));
+  return bytes.append(proofs, 0, count * kProofBytes);
 }
 
 LinkVerdict DiallerHandshake::Read(std::string_view answer) {
-  const auto verdict = static_cast<LinkVerdict>(answer.front());
-  for (const std::string& secret : secrets_) {
-    if (!Equal(ListenersProof(secret, verdict, said_), answer.substr(1))) continue;
-    key_ = Hmac(secret, kFrames, said_);
-    return verdict;
+  const char verdict = answer.front();
+  const auto secret = std::ranges::find_if(secrets_, [&](const std::string& one) {
+    return Equal(Hmac(one, kListenersProof, said_ + verdict), answer.substr(1));
+  });
+  if (secret == secrets_.end()) return LinkVerdict::kStranger;
+  if (verdict == static_cast<char>(LinkVerdict::kYouWereRemoved))
+    return LinkVerdict::kYouWereRemoved;
+  std::optional<LinkKeys> keys;
+  if (verdict == kWelcomeEncrypted) {
+    keys = EncryptingKeys(*secret, said_, share_, said_.substr(kHeadBytes, kShareBytes));
+  } else if (verdict == static_cast<char>(LinkVerdict::kWelcome) &&
+             encryption_ == Encryption::kOffered) {
+    keys = PlainKeys(*secret, said_);
   }
-  return LinkVerdict::kStranger;
+  if (!keys) return LinkVerdict::kRefused;
+  keys_ = *keys;
+  return LinkVerdict::kWelcome;
 }
 
 // ---- who listens --------------------------------------------------------------------------------
 
-ListenerHandshake::ListenerHandshake(const Nonce& nonce) {
+ListenerHandshake::ListenerHandshake() {
   PutHead(said_);
-  said_.append(nonce.data(), nonce.size());
+  said_ += share_.public_key();
 }
 
 FrameState ListenerHandshake::Read(std::string_view stream, std::span<const std::string> secrets,
@@ -168,29 +200,26 @@ FrameState ListenerHandshake::Read(std::string_view stream, std::span<const std:
   *size = proofs + 1 + count * kProofBytes;
   if (stream.size() < *size) return FrameState::kNeedMore;
   said_ += stream.substr(0, proofs);
-  for (const std::string& secret : secrets) {
-    const LinkKey proof = Hmac(secret, kDiallersProof, said_);
-    for (size_t i = 0; i < count && !proved_; ++i) {
-      proved_ = Equal(proof, stream.substr(proofs + 1 + i * kProofBytes, kProofBytes));
-      if (proved_) secret_ = secret;
+  const std::string_view given = stream.substr(proofs + 1, count * kProofBytes);
+  const std::string_view theirs = stream.substr(kHeadBytes + 2, kShareBytes);
+  for (const char purpose : {kEncryptingProof, kPlainProof}) {
+    for (const std::string& secret : secrets) {
+      if (!IsAmong(Hmac(secret, purpose, said_), given)) continue;
+      secret_ = secret;
+      keys_ = purpose == kPlainProof ? PlainKeys(secret, said_)
+                                     : EncryptingKeys(secret, said_, share_, theirs);
+      return FrameState::kReady;
     }
   }
   return FrameState::kReady;
 }
 
 std::string ListenerHandshake::Answer(LinkVerdict verdict) const {
-  std::string answer(1, static_cast<char>(verdict));
-  if (proved_) {
-    answer += View(ListenersProof(secret_, verdict, said_));
-  } else {
-    answer.append(kProofBytes, '\0');
-  }
+  if (!proved()) return static_cast<char>(LinkVerdict::kStranger) + std::string(kProofBytes, '\0');
+  const bool encrypted = verdict == LinkVerdict::kWelcome && keys_->forth.encrypts;
+  std::string answer(1, encrypted ? kWelcomeEncrypted : static_cast<char>(verdict));
+  answer += View(Hmac(secret_, kListenersProof, said_ + answer));
   return answer;
-}
-
-LinkKey ListenerHandshake::key() const {
-  KV_CHECK(proved_);
-  return Hmac(secret_, kFrames, said_);
 }
 
 }  // namespace kvorum::server

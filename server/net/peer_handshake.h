@@ -3,52 +3,53 @@
 // Two nodes prove to each other that they belong together before they believe anything else (bytes:
 // docs/formats/peer.md).
 //
-//   listener  ->  challenge   a random number
-//   dialler   ->  hello       who it is, whom it means, a random number of its own; a proof
+//   listener  ->  challenge   a new public key (server/net/key_share.h)
+//   dialler   ->  hello       who it is, whom it means, a new public key; a proof
 //   listener  ->  answer      its verdict; a proof
-//   dialler   ->  frames      sealed with a key that only the two can know
+//   dialler   ->  frames      encrypted with a key that only the two can know
 //
 // A proof is an HMAC-SHA-256, with the cluster's secret, over everything that was said so far: both
-// random numbers, both ids, the kind of link. Its first byte is the direction, so neither end can
+// public keys, both ids, the kind of link. Its first byte is the direction, so neither end can
 // send back what it has received. The secret itself never travels. The dialler proves first. So a
 // stranger that only asks learns nothing that it could try passwords against.
 //
 // A node may have two secrets while they are being changed. A dialler sends a proof for each, and
 // the listener answers with the first that it knows.
 //
-// These are values only, without socket or clock. Random numbers are arguments.
+// Release 0.2.0 cannot encrypt, and takes the public keys for random numbers. A dialler that may
+// meet it sends proofs of two kinds, and the listener's verdict says which kind it has understood.
+//
+// These are values only, without socket or clock.
 #pragma once
 
-#include <array>
 #include <cstdint>
 #include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include <optional>
 #include "base/ids.h"
+#include "server/net/key_share.h"
 #include "server/net/peer_seal.h"
 
 namespace kvorum::server {
 
 inline constexpr uint16_t kPeerProtocolVersion = 4;
 
-using Nonce = std::array<char, 32>;
-// Random bytes from the system.
-Nonce DrawNonce();
-
 enum class LinkKind : uint8_t {
-  kControl = 1,  // votes, heartbeats, acknowledgements: small, never behind large messages
-  kBulk = 2,     // entries, snapshots, carried commands
-  kKnock = 3,    // no messages: a new node checks whether it belongs here, and hangs up
-  kBeat = 4,     // only Busy, from another thread
+  kControl = 1,   // votes, heartbeats, acknowledgements: small, never behind large messages
+  kBulk = 2,      // entries, snapshots, carried commands
+  kKnock = 3,     // no messages: a new node checks whether it belongs here, and hangs up
+  kBeat = 4,      // only Busy, from another thread
+  kQuestion = 5,  // one frame in each direction (server/net/peer_question.h)
 };
 
 struct Hello {
   LinkKind kind = LinkKind::kControl;
   uint64_t cluster_id = 0;
   NodeId from;
-  NodeId to;         // 0 in a knock: any listener
+  NodeId to;         // 0 in a knock or a question: any listener
   std::string host;  // where clients reach the sender
   uint16_t port = 0;
   uint16_t peer_port = 0;   // where members reach the sender, on the same host
@@ -60,7 +61,7 @@ struct Hello {
 };
 
 enum class LinkVerdict : uint8_t {
-  kWelcome = 'W',
+  kWelcome = 'W',         // travels as 'E' if the link is encrypted
   kYouWereRemoved = 'R',  // the dialler was removed from the cluster
   kRefused = 'N',         // the listener's log says why
   kStranger =
@@ -70,49 +71,59 @@ enum class LinkVerdict : uint8_t {
 // The state of the first frame in a stream.
 enum class FrameState : uint8_t { kNeedMore, kReady, kBroken };
 
+enum class Encryption : uint8_t { kOffered, kDemanded };
+
+// The keys of a link's two directions. Only the answer to a question travels back.
+struct LinkKeys {
+  LinkKey forth;
+  LinkKey back;
+};
+
 class DiallerHandshake {
  public:
-  static constexpr size_t kChallengeBytes = 4 + 2 + sizeof(Nonce);
+  static constexpr size_t kChallengeBytes = 4 + 2 + sizeof(KeyShare::Bytes);
   static constexpr size_t kAnswerBytes = 1 + 32;
 
   // `secrets` has at least one.
-  DiallerHandshake(std::span<const std::string> secrets, const Nonce& nonce)
-      : secrets_(secrets.begin(), secrets.end()), nonce_(nonce) {}
+  DiallerHandshake(std::span<const std::string> secrets, Encryption encryption)
+      : secrets_(secrets.begin(), secrets.end()), encryption_(encryption) {}
 
   // `challenge` has kChallengeBytes. Returns the bytes to send, or "" and why not.
   std::string Greet(std::string_view challenge, const Hello& hello, std::string* why);
   // `answer` has kAnswerBytes. Without a valid proof the verdict is kStranger.
   LinkVerdict Read(std::string_view answer);
   // Valid after kWelcome.
-  [[nodiscard]] const LinkKey& key() const { return key_; }
+  [[nodiscard]] const LinkKeys& keys() const { return keys_; }
 
  private:
   std::vector<std::string> secrets_;
-  Nonce nonce_;
+  Encryption encryption_;
+  KeyShare share_;
   std::string said_;  // by both sides, so far
-  LinkKey key_{};
+  LinkKeys keys_;
 };
 
 class ListenerHandshake {
  public:
-  explicit ListenerHandshake(const Nonce& nonce);
+  ListenerHandshake();
 
   [[nodiscard]] const std::string& challenge() const { return said_; }
   // `size`: the bytes used when ready. `why` says what is wrong with a broken stream. Believe
   // `hello` only if proved().
   FrameState Read(std::string_view stream, std::span<const std::string> secrets, Hello* hello,
                   size_t* size, std::string* why);
-  [[nodiscard]] bool proved() const { return proved_; }
+  [[nodiscard]] bool proved() const { return keys_.has_value(); }
   // Proved with a secret other than "".
   [[nodiscard]] bool secret() const { return !secret_.empty(); }
   [[nodiscard]] std::string Answer(LinkVerdict verdict) const;
   // Valid when proved.
-  [[nodiscard]] LinkKey key() const;
+  [[nodiscard]] const LinkKeys& keys() const { return *keys_; }
 
  private:
   std::string said_;  // by both sides, so far
   std::string secret_;
-  bool proved_ = false;
+  KeyShare share_;
+  std::optional<LinkKeys> keys_;
 };
 
 }  // namespace kvorum::server

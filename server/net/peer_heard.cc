@@ -11,6 +11,7 @@
 #include "server/config/peer_trust.h"
 #include "server/net/clocks.h"
 #include "server/net/peer_frame.h"
+#include "server/net/peer_question.h"
 
 namespace kvorum::server {
 
@@ -34,7 +35,7 @@ void SetTcpOption(tcp::socket& socket, int option, int value) {
 }  // namespace
 
 PeerLinks::Heard::Heard(PeerLinks& links, tcp::socket socket)
-    : links_(links), socket_(std::move(socket)), timer_(links.context_), handshake_(DrawNonce()) {}
+    : links_(links), socket_(std::move(socket)), timer_(links.context_) {}
 
 void PeerLinks::Heard::Start() {
   error_code error;
@@ -50,10 +51,11 @@ void PeerLinks::Heard::Start() {
     return Reject("there is no cluster-secret, and " + there.address().to_string() +
                   " is another machine");
   }
-  socket_.write_some(boost::asio::buffer(handshake_.challenge()), error);
+  handshake_.emplace();
+  socket_.write_some(boost::asio::buffer(handshake_->challenge()), error);
   timer_.expires_after(kHelloPatience);
   timer_.async_wait([self = shared_from_this()](const error_code& failed) {
-    if (!failed && !self->greeted()) self->Reject("no hello in time");
+    if (!failed && !self->greeted() && self->question_ == nullptr) self->Reject("no hello in time");
   });
   WaitRead();
 }
@@ -64,6 +66,10 @@ void PeerLinks::Heard::Close() {
   timer_.cancel();
   error_code ignored;
   socket_.close(ignored);
+  if (question_ != nullptr && !links_.stopped_) {
+    links_.ensure_turn_();
+    links_.node_->Closed(std::exchange(question_, nullptr));
+  }
   if (greeted() && !links_.stopped_) {
     links_.reconcile_ = true;
     links_.ensure_turn_();
@@ -99,50 +105,79 @@ void PeerLinks::Heard::OnReadable() {
     links_.stats_.bytes_received.Add(static_cast<uint64_t>(got));
     heard_at_ = ReadClocks();
     inbox_.Deliver(
-        [this](std::string_view bytes, const raft::Whole& whole) { return Consume(bytes, whole); });
+        [this](std::span<char> bytes, const raft::Whole& whole) { return Consume(bytes, whole); });
   }
   if (!closed_) WaitRead();
 }
 
 // How many of these bytes were whole frames.
-size_t PeerLinks::Heard::Consume(std::string_view bytes, const raft::Whole& whole) {
+size_t PeerLinks::Heard::Consume(std::span<char> bytes, const raft::Whole& whole) {
   size_t used = 0;
-  std::string why;
   while (!closed_) {
     size_t size = 0;
-    const std::string_view rest = bytes.substr(used);
-    if (!greeted()) {
-      if (!Greeted(rest, &size)) break;
-    } else {
-      PeerMessage message;
-      const FrameState state = DecodeFrame(rest, whole, *seal_, &message, &size, &why);
-      if (state == FrameState::kNeedMore) break;
-      if (state == FrameState::kBroken) {
-        Reject(why);
-        break;
-      }
-      if (!links_.node_->OnPeer(hello_.from, std::move(message), heard_at_)) {
-        Reject("node " + std::to_string(hello_.from.value()) +
-               " speaks of a term or an index that cannot be");
-        break;
-      }
-    }
+    const std::span<char> rest = bytes.subspan(used);
+    const bool took = greeted() ? TookMessage(rest, whole, &size)
+                      : back_   ? TookQuestion(rest, &size)
+                                : Greeted({rest.data(), rest.size()}, &size);
+    if (!took) break;
     used += size;
   }
   return used;
 }
 
+bool PeerLinks::Heard::TookMessage(std::span<char> stream, const raft::Whole& whole, size_t* size) {
+  PeerMessage message;
+  std::string why;
+  const FrameState state = DecodeFrame(stream, whole, *seal_, &message, size, &why);
+  if (state == FrameState::kBroken) Reject(why);
+  if (state != FrameState::kReady) return false;
+  if (links_.node_->OnPeer(hello_.from, std::move(message), heard_at_)) return true;
+  Reject("node " + std::to_string(hello_.from.value()) +
+         " speaks of a term or an index that cannot be");
+  return false;
+}
+
+bool PeerLinks::Heard::TookQuestion(std::span<char> stream, size_t* size) {
+  std::string_view request;
+  std::string why = "a question that a node does not ask";
+  const FrameState state = OpenFrame(stream, *seal_, &request, size, &why);
+  if (state == FrameState::kNeedMore) return false;
+  if (state == FrameState::kBroken || question_ != nullptr || !IsPeerQuestion(request)) {
+    Reject(why);
+    return false;
+  }
+  // The cluster's secret takes the place of a password.
+  Node& node = *links_.node_;
+  question_ = node.Open(PortKind::kCluster);
+  question_->SetAuthenticated(true, node.now().boot_us);
+  question_->peer_address = "node-" + std::to_string(hello_.from.value()) + ":0";
+  question_->input = request;
+  node.Touch(question_);
+  links_.questions_.push_back(shared_from_this());
+  return true;
+}
+
+// The first bytes of a connection always fit.
+void PeerLinks::Heard::ReplyIfReady() {
+  if (closed_) return;
+  if (question_->kill_now) return Close();
+  if (question_->output.empty()) return;
+  error_code ignored;
+  socket_.write_some(boost::asio::buffer(SealedFrame(question_->output, *back_)), ignored);
+  Close();
+}
+
 // Whether a valid hello has come. Any other dialler has been sent away.
 bool PeerLinks::Heard::Greeted(std::string_view stream, size_t* size) {
   std::string why;
-  const FrameState state = handshake_.Read(stream, secrets_, &hello_, size, &why);
+  const FrameState state = handshake_->Read(stream, secrets_, &hello_, size, &why);
   if (state == FrameState::kNeedMore) return false;
   if (state == FrameState::kBroken) {
     Reject(why);
     return false;
   }
   LinkVerdict verdict = LinkVerdict::kStranger;
-  why = handshake_.proved() ? Judge(&verdict) : "somebody who does not have the cluster-secret";
+  why = handshake_->proved() ? Judge(&verdict) : "somebody who does not have the cluster-secret";
   Answer(verdict);
   if (verdict != LinkVerdict::kWelcome) {
     Reject(why);
@@ -152,8 +187,11 @@ bool PeerLinks::Heard::Greeted(std::string_view stream, size_t* size) {
     Close();
     return false;
   }
-  seal_.emplace(handshake_.key());
+  seal_.emplace(handshake_->keys().forth);
+  if (hello_.kind == LinkKind::kQuestion) back_.emplace(handshake_->keys().back);
+  handshake_.reset();
   inbox_.BeginFrames();
+  if (back_) return true;
   timer_.cancel();
   links_.node_->neighbours().Announced(hello_.from, {hello_.host, hello_.port, hello_.proxy_port});
   if (hello_.kind != LinkKind::kBeat) links_.Visited(hello_.from, shared_from_this());
@@ -164,6 +202,12 @@ bool PeerLinks::Heard::Greeted(std::string_view stream, size_t* size) {
 std::string PeerLinks::Heard::Judge(LinkVerdict* verdict) {
   *verdict = LinkVerdict::kRefused;
   const std::string sender = "node " + std::to_string(hello_.from.value());
+  const bool encrypts = handshake_->keys().forth.encrypts;
+  if (hello_.kind == LinkKind::kQuestion) {  // its sender may not know the cluster's id yet
+    if (!encrypts) return sender + ", which asks without encryption";
+    *verdict = LinkVerdict::kWelcome;
+    return {};
+  }
   if (hello_.cluster_id != links_.cluster_id_) return "another cluster's " + sender;
   const bool knocks = hello_.kind == LinkKind::kKnock;
   if (hello_.to != links_.config_.node_id && !(knocks && hello_.to == NodeId())) {
@@ -174,7 +218,12 @@ std::string PeerLinks::Heard::Judge(LinkVerdict* verdict) {
     if (links_.node_->neighbours().WasRemoved(hello_.from)) *verdict = LinkVerdict::kYouWereRemoved;
     return sender + ", which is no member";
   }
-  if (!knocks) why = links_.Meet(hello_, handshake_.secret());
+  // A knock carries nothing. RAFT ADD then tells an older release which one it needs.
+  if (!knocks && !encrypts && links_.DemandsEncryption()) {
+    return sender + ", which does not encrypt: that needs Kvorum " +
+           std::string(store::ReleaseOf(store::kEncryptedLevel)) + " or newer";
+  }
+  if (!knocks) why = links_.Meet(hello_, handshake_->secret());
   if (why.empty()) *verdict = LinkVerdict::kWelcome;
   return why;
 }
@@ -182,7 +231,7 @@ std::string PeerLinks::Heard::Judge(LinkVerdict* verdict) {
 // The first bytes of a connection always fit.
 void PeerLinks::Heard::Answer(LinkVerdict verdict) {
   error_code ignored;
-  socket_.write_some(boost::asio::buffer(handshake_.Answer(verdict)), ignored);
+  socket_.write_some(boost::asio::buffer(handshake_->Answer(verdict)), ignored);
 }
 
 void PeerLinks::Heard::Reject(std::string_view why) {

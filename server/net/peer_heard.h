@@ -12,6 +12,7 @@
 #include <string>
 #include <string_view>
 
+#include <span>
 #include "server/net/peer_handshake.h"
 #include "server/net/peer_inbox.h"
 #include "server/net/peer_links.h"
@@ -27,8 +28,12 @@ class PeerLinks::Heard : public std::enable_shared_from_this<Heard> {
   // Closes a link on which a frame has begun and nothing has come for a long time.
   void CloseIfStuck(Micros now);
 
+  // On a link for a question: sends the reply when the node has it. Call it after each turn.
+  void ReplyIfReady();
+
   // The dialler has proved to be a member, and said which one.
-  [[nodiscard]] bool greeted() const { return seal_.has_value(); }
+  [[nodiscard]] bool greeted() const { return seal_.has_value() && !back_; }
+  [[nodiscard]] bool in_clear() const { return greeted() && !seal_->encrypts(); }
   [[nodiscard]] bool closed() const { return closed_; }
   [[nodiscard]] NodeId from() const { return hello_.from; }
   [[nodiscard]] const Hello& hello() const { return hello_; }
@@ -36,7 +41,9 @@ class PeerLinks::Heard : public std::enable_shared_from_this<Heard> {
  private:
   void WaitRead();
   void OnReadable();
-  size_t Consume(std::string_view bytes, const raft::Whole& whole);
+  size_t Consume(std::span<char> bytes, const raft::Whole& whole);
+  bool TookMessage(std::span<char> stream, const raft::Whole& whole, size_t* size);
+  bool TookQuestion(std::span<char> stream, size_t* size);
   bool Greeted(std::string_view stream, size_t* size);
   std::string Judge(LinkVerdict* verdict);
   void Answer(LinkVerdict verdict);
@@ -45,9 +52,11 @@ class PeerLinks::Heard : public std::enable_shared_from_this<Heard> {
   PeerLinks& links_;
   boost::asio::ip::tcp::socket socket_;
   boost::asio::steady_timer timer_;
-  ListenerHandshake handshake_;
+  std::optional<ListenerHandshake> handshake_;  // until the dialler is welcome
   std::vector<std::string> secrets_;
   std::optional<FrameSeal> seal_;
+  std::optional<FrameSeal> back_;  // only on a link for a question
+  Session* question_ = nullptr;    // executes it
   PeerInbox inbox_;
   Hello hello_;
   Now heard_at_;  // when bytes were last read

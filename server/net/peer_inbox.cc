@@ -27,24 +27,25 @@ ssize_t PeerInbox::Read(int socket, ReadBuffer& buffer) {
 void PeerInbox::Deliver(const Consume& consume) {
   if (frame_ != nullptr) {
     if (arrived_ < frame_bytes_) return;
+    const std::span<char> frame(frame_.get(), frame_bytes_);
     const raft::Whole whole{std::exchange(frame_, nullptr), std::exchange(frame_bytes_, 0)};
     arrived_ = 0;
-    if (consume({whole.bytes.get(), whole.size}, whole) != whole.size) return;  // broken
+    if (consume(frame, whole) != whole.size) return;  // broken
   }
   if (beginning_.empty()) {
-    Keep(bytes_.substr(consume(bytes_, {})));
+    Keep(bytes_.subspan(consume(bytes_, {})));
     return;
   }
-  beginning_.append(bytes_);
-  const std::string all = std::exchange(beginning_, {});
-  Keep(std::string_view(all).substr(consume(all, {})));
+  beginning_.append(bytes_.data(), bytes_.size());
+  std::string all = std::exchange(beginning_, {});
+  Keep(std::span(all).subspan(consume(all, {})));
 }
 
-void PeerInbox::Keep(std::string_view rest) {
-  frame_bytes_ = framed_ ? FrameBytes(rest) : 0;
+void PeerInbox::Keep(std::span<char> rest) {
+  frame_bytes_ = framed_ ? FrameBytes({rest.data(), rest.size()}) : 0;
   if (frame_bytes_ <= rest.size()) {  // the size is not known, or the link has broken
     frame_bytes_ = 0;
-    beginning_.assign(rest);
+    beginning_.assign(rest.data(), rest.size());
     return;
   }
   frame_ = std::make_shared_for_overwrite<char[]>(frame_bytes_);

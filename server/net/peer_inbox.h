@@ -8,8 +8,8 @@
 #include <cstddef>
 #include <functional>
 #include <memory>
+#include <span>
 #include <string>
-#include <string_view>
 
 #include "raft/codec.h"
 #include "server/net/read_buffer.h"
@@ -21,7 +21,7 @@ class PeerInbox {
  public:
   // Returns how many of the bytes were whole frames and are finished with. `whole` is as in
   // DecodeFrame.
-  using Consume = std::function<size_t(std::string_view bytes, const raft::Whole& whole)>;
+  using Consume = std::function<size_t(std::span<char> bytes, const raft::Whole& whole)>;
 
   // From now on there are frames, each with its size in front. Before that, there is a hello.
   void BeginFrames() { framed_ = true; }
@@ -34,11 +34,11 @@ class PeerInbox {
   [[nodiscard]] bool Begun() const { return frame_ != nullptr || !beginning_.empty(); }
 
  private:
-  void Keep(std::string_view rest);
+  void Keep(std::span<char> rest);
 
   bool framed_ = false;
 
-  std::string_view bytes_;         // of the last Read, behind the frame
+  std::span<char> bytes_;          // of the last Read, behind the frame
   std::string beginning_;          // of a frame whose size is not known yet
   std::shared_ptr<char[]> frame_;  // of a frame whose size is known
   size_t frame_bytes_ = 0;

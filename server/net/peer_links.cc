@@ -5,9 +5,9 @@
 #include <chrono>
 #include <utility>
 
-#include "server/config/cluster_nodes.h"
 #include "server/config/limits.h"
 #include "server/net/clocks.h"
+#include "server/net/listen.h"
 #include "server/net/peer_dialled.h"
 #include "server/net/peer_heard.h"
 
@@ -31,34 +31,14 @@ PeerLinks::PeerLinks(boost::asio::io_context& context, ReadBuffer& read_buffer,
 
 PeerLinks::~PeerLinks() { lookups_->Close(); }
 
-Status PeerLinks::Start(const std::string& host, uint16_t port, const Address& self) {
+Status PeerLinks::Start(const Address& self) {
   self_ = self;
-  const NodeAddress* named = config_.Find(config_.node_id);
-  peer_port_ = named != nullptr && named->peer_port != 0 ? named->peer_port : port;
-  if (port == 0) return Status::Ok();
-  error_code error;
-  tcp::resolver resolver(context_);
-  const auto found =
-      resolver.resolve(host, std::to_string(port),
-                       tcp::resolver::passive | tcp::resolver::address_configured, error);
-  tcp::endpoint endpoint =
-      !error && !found.empty() ? found.begin()->endpoint() : tcp::endpoint(tcp::v4(), port);
-  // Debian's /etc/hosts gives the machine's own name an address of loopback.
-  if (endpoint.address().is_loopback() && !IsLoopback(host)) {
-    host_.Log(Host::Level::kNotice, "this machine takes its own name " + host + " for " +
-                                        endpoint.address().to_string() +
-                                        ", which no other node reaches: peers are heard on all "
-                                        "addresses");
-    endpoint = tcp::endpoint(tcp::v4(), port);
-  }
-  acceptor_.open(endpoint.protocol(), error);
-  if (!error) acceptor_.set_option(tcp::acceptor::reuse_address(true), error);
-  if (!error) acceptor_.bind(endpoint, error);
-  if (!error) acceptor_.listen(128, error);
-  if (error) {
-    return {StatusCode::kBusy, "cannot listen for peers on " + host + ":" + std::to_string(port) +
-                                   ": " + error.message()};
-  }
+  const uint16_t named = config_.Find(config_.node_id)->peer_port;
+  peer_port_ = named != 0 ? named : config_.raft_port;
+  if (peer_port_ == 0) return Status::Ok();
+  std::string note;
+  if (Status status = ListenForPeers(config_, acceptor_, &note); !status.ok()) return status;
+  if (!note.empty()) host_.Log(Host::Level::kNotice, note);
   Accept();
   return Status::Ok();
 }
@@ -222,7 +202,35 @@ void PeerLinks::SendNow() {
   }
 }
 
+bool PeerLinks::DemandsEncryption() const {
+  return config_.PeersMustEncrypt() || node_->machine().feature_level() >= store::kEncryptedLevel;
+}
+
+bool PeerLinks::IsEncrypted(NodeId to) const {
+  return IsConnected(to) && std::ranges::none_of(dialled_.at(to).links, &Dialled::in_clear);
+}
+
+void PeerLinks::EndLinksInClear() {
+  for (auto& [id, speaking] : dialled_) {
+    for (const std::shared_ptr<Dialled>& link : speaking.links) {
+      if (link->in_clear()) link->Reset();
+    }
+  }
+  for (const std::weak_ptr<Heard>& weak : std::vector(heard_)) {
+    const std::shared_ptr<Heard> heard = weak.lock();
+    if (heard != nullptr && heard->in_clear()) heard->Close();
+  }
+}
+
 void PeerLinks::EndTurn() {
+  if (!demanded_ && DemandsEncryption()) {
+    demanded_ = true;
+    EndLinksInClear();
+  }
+  std::erase_if(questions_, [](const std::shared_ptr<Heard>& heard) {
+    heard->ReplyIfReady();
+    return heard->closed();
+  });
   if (reconcile_ && !stopped_) Reconcile();
   for (auto& [id, speaking] : dialled_) {
     for (const std::shared_ptr<Dialled>& link : speaking.links) link->Flush();

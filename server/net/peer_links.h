@@ -57,8 +57,8 @@ class PeerLinks final : public PeerWire {
     node_ = node;
     acquaintances_ = acquaintances;
   }
-  // Listens, unless the port is 0. `self` is what this node tells the others about itself.
-  Status Start(const std::string& host, uint16_t port, const Address& self);
+  // Listens, if this node has a peer port. `self` is what it tells the others about itself.
+  Status Start(const Address& self);
   // Dials new peers, and hangs up on those that are gone or no longer admitted. Call it between
   // turns.
   void SetPeers(std::vector<NodeAddress> peers);
@@ -72,6 +72,8 @@ class PeerLinks final : public PeerWire {
   void CloseStuck(Micros now);
   // Call it once a turn: writes the messages of the turn, and hangs up where that failed.
   void EndTurn();
+  // Whether this node speaks to that peer, and only over encrypted links.
+  [[nodiscard]] bool IsEncrypted(NodeId to) const;
   [[nodiscard]] const Stats& stats() const { return stats_; }
   [[nodiscard]] BusyBeat& busy_beat() { return busy_beat_; }
 
@@ -81,6 +83,8 @@ class PeerLinks final : public PeerWire {
   friend class Dialled;
   friend class Heard;
 
+  [[nodiscard]] bool DemandsEncryption() const;
+  void EndLinksInClear();
   void Accept();
   void MakeRoomForStranger();
   void OnReset(NodeId peer);
@@ -123,6 +127,8 @@ class PeerLinks final : public PeerWire {
   BusyBeat busy_beat_;
   std::map<NodeId, Speaking> dialled_;
   std::vector<std::weak_ptr<Heard>> heard_;
+  std::vector<std::shared_ptr<Heard>> questions_;  // those that wait for their reply
+  bool demanded_ = false;                          // encryption, at the end of the last turn
   Stats stats_;
   bool stopped_ = false;
 };

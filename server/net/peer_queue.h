@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The bytes that wait to be sent to a peer, in order. Large payloads stay where they are, shared
-// with the log. All else is in one string.
+// The bytes that wait to be sent to a peer, in order. An encrypted link has all of them in one
+// string. On another link, large payloads stay where they are, shared with the log.
 #pragma once
 
 #include <boost/asio/buffer.hpp>

@@ -8,8 +8,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <boost/asio/buffer.hpp>
-#include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/post.hpp>
 #include <chrono>
 #include <csignal>
@@ -31,6 +29,9 @@ constexpr Micros kHandlersUs = 5'000;
 constexpr Micros kCronUs = 250'000;
 constexpr Micros kDrainPatienceUs = 5'000'000;
 constexpr Micros kRepeatedLogUs = 60'000'000;
+
+// So many clients above maxclients get a handshake, to be told that there are too many.
+constexpr size_t kSpareHandshakes = 16;
 
 constexpr uint32_t kMostIdleSeconds = 32'767;  // the kernel takes no more
 
@@ -57,13 +58,13 @@ void KeepAlive(int socket, uint32_t seconds) {
 
 }  // namespace
 
-Reactor::Reactor(Config& config, uint64_t cluster_id)
+Reactor::Reactor(Config& config, uint64_t cluster_id, TlsGreeter& greeter)
     : config_(config),
       signals_(context_),
       io_threads_(config.io_threads),
       read_buffers_(io_threads_.size()),
-      links_(context_, read_buffers_.front(), config, cluster_id, *this, [this] { EnsureTurn(); }) {
-}
+      links_(context_, read_buffers_.front(), config, cluster_id, *this, [this] { EnsureTurn(); }),
+      greeter_(greeter) {}
 
 Reactor::~Reactor() = default;
 
@@ -201,24 +202,18 @@ void Reactor::CloseOverdue() {
 
 // ---- sockets ----------------------------------------------------------------------------------
 
-Status Reactor::Listen(const MovingSockets& sockets) {
+Status Reactor::Listen(MovingSockets sockets) {
   EnsureTurn();
-  for (const MovingSocket& client : sockets.clients) {
-    Accepted(ClientSocket(context_, client.protocol, client.descriptor), client.kind);
-  }
-  for (const MovingSocket& socket : sockets.acceptors) {
+  if (config_.UsesTls())
+    desk_.emplace(context_, greeter_, [this](Arrival arrival) { Arrived(std::move(arrival)); });
+  for (Arrival& client : sockets.clients) Arrived(std::move(client));
+  for (const MovingAcceptor& socket : sockets.acceptors) {
     listeners_.push_back(std::make_unique<Listener>(
         Listener{ClientAcceptor(context_, socket.protocol, socket.descriptor), socket.kind,
-                 boost::asio::steady_timer(context_)}));
+                 socket.tls, boost::asio::steady_timer(context_)}));
     Accept(*listeners_.back());
   }
-  const NodeAddress* self = config_.Find(config_.node_id);
-  const uint16_t peer_port = config_.raft_port != 0 ? config_.raft_port : self->peer_port;
-  const bool everywhere =
-      std::find(config_.bind.begin(), config_.bind.end(), "*") != config_.bind.end() ||
-      std::find(config_.bind.begin(), config_.bind.end(), "0.0.0.0") != config_.bind.end();
-  return links_.Start(everywhere ? "0.0.0.0" : self->host, peer_port,
-                      node_->neighbours().AddressOf(config_.node_id));
+  return links_.Start(node_->neighbours().AddressOf(config_.node_id, /*tls=*/false));
 }
 
 void Reactor::Accept(Listener& listener) {
@@ -226,7 +221,7 @@ void Reactor::Accept(Listener& listener) {
     if (error == boost::asio::error::operation_aborted) return;
     EnsureTurn();
     if (!error) {
-      Accepted(std::move(socket), listener.kind);
+      Accepted(std::move(socket), listener);
       return Accept(listener);
     }
     listener.pause.expires_after(std::chrono::microseconds(kAcceptPauseUs));
@@ -236,7 +231,7 @@ void Reactor::Accept(Listener& listener) {
   });
 }
 
-bool Reactor::Admit(ClientSocket& socket, const ClientPlace& place) {
+bool Reactor::Admit(const Arrival& arrival, const ClientPlace& place) {
   std::string_view refusal;
   if (connections_.size() >= config_.maxclients) refusal = kTooManyClients;
   if (config_.protected_mode && config_.requirepass.empty() && !place.on_this_machine) {
@@ -244,31 +239,43 @@ bool Reactor::Admit(ClientSocket& socket, const ClientPlace& place) {
   }
   if (refusal.empty()) return true;
   node_->stats().count().connections_rejected.Add();
-  error_code ignored;
-  socket.write_some(boost::asio::buffer(refusal), ignored);
-  socket.shutdown(ClientSocket::shutdown_both, ignored);
+  (void)SendSome(arrival.socket, arrival.tls.get(), refusal);
+  if (arrival.tls != nullptr) arrival.tls->SayGoodbye();
+  (void)::shutdown(arrival.socket, SHUT_RDWR);
   Log(Level::kVerbose, "refused a connection from " + place.remote);
   return false;
 }
 
-void Reactor::Accepted(ClientSocket socket, PortKind kind) {
-  const std::optional<ClientPlace> place = PlaceOf(socket);
-  if (!place || drain_until_ != 0) return;
-  error_code error;
-  socket.non_blocking(true, error);
+void Reactor::Accepted(ClientSocket socket, const Listener& listener) {
+  if (!listener.tls) return Arrived({socket.release(), listener.kind});
+  // Handshakes count as clients, so that they cannot take the descriptors that the log needs.
+  const size_t free =
+      config_.maxclients - std::min<size_t>(config_.maxclients, connections_.size());
+  if (!desk_->Greet(std::move(socket), listener.kind, free + kSpareHandshakes)) {
+    node_->stats().count().connections_rejected.Add();
+  }
+}
+
+void Reactor::Arrived(Arrival arrival) {
+  EnsureTurn();
+  const int descriptor = arrival.socket;
+  const std::optional<ClientPlace> place = PlaceOf(descriptor);
+  if (!place || drain_until_ != 0 || !Admit(arrival, *place)) {
+    ::close(descriptor);
+    return;
+  }
   // A Unix socket refuses the options of TCP, and does not need them.
-  socket.set_option(boost::asio::ip::tcp::no_delay(true), error);
-  if (config_.tcp_keepalive_s != 0) KeepAlive(socket.native_handle(), config_.tcp_keepalive_s);
-  if (!Admit(socket, *place)) return;
-  const int descriptor = socket.release(error);  // from now on Asio does not own it
-  if (error) return;
-  Session* session = node_->Open(kind);
+  const int on = 1;
+  (void)::setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
+  if (config_.tcp_keepalive_s != 0) KeepAlive(descriptor, config_.tcp_keepalive_s);
+  Session* session = node_->Open(arrival.kind);
+  session->tls = arrival.tls != nullptr;
   session->peer_address = place->remote;
   session->local_address = place->local;
   session->from_loopback = place->on_this_machine;
   session->socket = descriptor;
   auto connection = std::make_shared<Connection>(
-      descriptor, poll_, *node_, session,
+      std::move(arrival), poll_, *node_, session,
       Connection::Events{
           .input = [this] { EnsureTurn(); },
           .closed = [this](const std::shared_ptr<Connection>& gone) { connections_.erase(gone); }});
@@ -289,6 +296,7 @@ void Reactor::WatchSignals() {
     EnsureTurn();
     if (number == SIGHUP) {  // this line creates the file again, if it was renamed
       Log(Level::kNotice, "received SIGHUP: the log goes on in the file of its name");
+      hangup_();
       return WatchSignals();
     }
     Log(Level::kNotice,
@@ -318,6 +326,12 @@ bool Reactor::DrainFinished() const {
                        return connection->session()->output.empty();
                      });
 }
+
+Status Reactor::UseTls(const TlsSettings& settings) {
+  return config_.UsesTls() ? greeter_.certificates().Use(settings) : Status::Ok();
+}
+
+TlsFacts Reactor::TlsInForce() const { return greeter_.certificates().facts(); }
 
 void Reactor::Halt(const Status& why) {
   Log(Level::kWarning, "this node stops: " + why.message());

@@ -17,6 +17,7 @@
 #include <unordered_set>
 #include <vector>
 
+#include <optional>
 #include "server/net/client_poll.h"
 #include "server/net/connection.h"
 #include "server/net/io_threads.h"
@@ -24,13 +25,14 @@
 #include "server/net/log_lines.h"
 #include "server/net/peer_links.h"
 #include "server/net/reactor_watch.h"
+#include "server/net/tls_desk.h"
 #include "server/node/node.h"
 
 namespace kvorum::server {
 
 class Reactor final : public Host {
  public:
-  Reactor(Config& config, uint64_t cluster_id);
+  Reactor(Config& config, uint64_t cluster_id, TlsGreeter& greeter);
   ~Reactor() override;
 
   // Calls a function on the reactor's thread, inside a turn. Any thread.
@@ -46,7 +48,7 @@ class Reactor final : public Host {
     links_.SetNode(node, acquaintances);
   }
   // Goes on with the sockets of the loading door.
-  Status Listen(const MovingSockets& sockets);
+  Status Listen(MovingSockets sockets);
   // Serves until a signal or SHUTDOWN has drained the node. Returns the process's exit code.
   int Run();
 
@@ -55,9 +57,13 @@ class Reactor final : public Host {
   void Log(Level level, std::string_view line) override;
   void SetLogLevel(std::string_view loglevel) override { server::SetLogLevel(loglevel); }
   void Record(std::string_view line) override { record_(line); }
+  Status UseTls(const TlsSettings& settings) override;
+  [[nodiscard]] TlsFacts TlsInForce() const override;
 
   // Called a few times a second, on the reactor's thread.
   void OnCron(std::function<void()> cron) { cron_ = std::move(cron); }
+  // Called at SIGHUP, on the reactor's thread.
+  void OnHangup(std::function<void()> hangup) { hangup_ = std::move(hangup); }
   // Takes the lines for the file of events, on the reactor's thread.
   void OnRecord(std::function<void(std::string_view)> record) { record_ = std::move(record); }
   // Any thread.
@@ -71,6 +77,7 @@ class Reactor final : public Host {
   struct Listener {
     ClientAcceptor acceptor;
     PortKind kind;
+    bool tls;
     boost::asio::steady_timer pause;  // after an error: no descriptors, for example
   };
 
@@ -82,8 +89,9 @@ class Reactor final : public Host {
   void Cron();
   void CloseOverdue();
   void Accept(Listener& listener);
-  void Accepted(ClientSocket socket, PortKind kind);
-  bool Admit(ClientSocket& socket, const ClientPlace& place);
+  void Accepted(ClientSocket socket, const Listener& listener);
+  void Arrived(Arrival arrival);
+  bool Admit(const Arrival& arrival, const ClientPlace& place);
   void WatchSignals();
   [[nodiscard]] bool DrainFinished() const;
 
@@ -95,6 +103,8 @@ class Reactor final : public Host {
   PeerLinks links_;
   Node* node_ = nullptr;
   std::vector<std::unique_ptr<Listener>> listeners_;
+  TlsGreeter& greeter_;
+  std::optional<TlsDesk> desk_;
   ClientPoll poll_{context_};
   std::unordered_set<std::shared_ptr<Connection>> connections_;
   struct ReadyClient {
@@ -105,6 +115,7 @@ class Reactor final : public Host {
   std::vector<ReadyClient> ready_;
   std::vector<std::shared_ptr<Connection>> owed_;
   std::function<void()> cron_;
+  std::function<void()> hangup_ = [] {};
   std::function<void(std::string_view)> record_ = [](std::string_view) {};
   bool in_turn_ = false;
   bool halted_ = false;

@@ -14,7 +14,6 @@
 #include <memory>
 #include <span>
 #include <string>
-#include <string_view>
 
 namespace kvorum::server {
 
@@ -25,11 +24,11 @@ class ReadBuffer {
 
   // Reads once, at most `most` bytes, without waiting. Returns how many; 0 at the end of the
   // stream; or -errno. `bytes` is valid until the next read with this buffer.
-  ssize_t Read(int socket, size_t most, std::string_view& bytes) {
+  ssize_t Read(int socket, size_t most, std::span<char>& bytes) {
     return Read(socket, {}, most, bytes);
   }
   // The same, but fills `room` first. `bytes` has what came after that.
-  ssize_t Read(int socket, std::span<char> room, size_t most, std::string_view& bytes) {
+  ssize_t Read(int socket, std::span<char> room, size_t most, std::span<char>& bytes) {
     iovec pieces[] = {{room.data(), room.size()}, {bytes_.get(), std::min(most, kBytes)}};
     msghdr message = {};
     message.msg_iov = pieces;
@@ -41,9 +40,9 @@ class ReadBuffer {
   }
   // The same, and appends the bytes to `to`.
   ssize_t Append(int socket, size_t most, std::string& to) {
-    std::string_view bytes;
+    std::span<char> bytes;
     const ssize_t got = Read(socket, most, bytes);
-    to.append(bytes);
+    to.append(bytes.data(), bytes.size());
     return got;
   }
 

@@ -19,11 +19,32 @@ void List(std::string& text, std::string_view name, const raft::Configuration::I
 
 // ---- where they are -----------------------------------------------------------------------------
 
-Address Neighbours::AddressOf(NodeId id) const {
+Address Neighbours::AddressOf(NodeId id, bool tls) const {
+  Address address = PlainAddressOf(id);
+  if (!tls) return address;
+  const TlsPorts ports = TlsPortsOf(id);
+  if (ports.port != 0) address.port = ports.port;
+  address.proxy_port = ports.proxy_port;
+  return address;
+}
+
+TlsPorts Neighbours::TlsPortsOf(NodeId id) const {
+  const Config& config = around_.config();
+  if (id == config.node_id) {
+    return {config.announce_tls_port != 0 ? config.announce_tls_port : config.tls_port,
+            config.announce_tls_proxy_port != 0 ? config.announce_tls_proxy_port
+                                                : config.tls_proxy_port};
+  }
+  const auto told = tls_ports_.find(id);
+  return told == tls_ports_.end() ? TlsPorts() : told->second;
+}
+
+Address Neighbours::PlainAddressOf(NodeId id) const {
   const Config& config = around_.config();
   if (id == config.node_id) {
     const NodeAddress* self = config.Find(id);
     Address address{self->host, self->port, config.proxy_port};
+    if (self->port == config.tls_port && config.port != 0) address.port = config.port;
     if (!config.cluster_announce_ip.empty()) address.host = config.cluster_announce_ip;
     if (!config.cluster_announce_hostname.empty()) {
       address.host = config.cluster_announce_hostname;

@@ -41,9 +41,13 @@ class Neighbours {
 
   // ---- where they are ---------------------------------------------------------------------------
   // The address for clients: what the node says itself, or else what cluster-nodes says.
-  [[nodiscard]] Address AddressOf(NodeId id) const;
+  // It has the ports of the client's kind, with or without `tls`, as far as the node has such
+  // ports.
+  [[nodiscard]] Address AddressOf(NodeId id, bool tls) const;
+  [[nodiscard]] TlsPorts TlsPortsOf(NodeId id) const;
   // A peer tells its address for clients.
   void Announced(NodeId peer, Address address) { announced_[peer] = std::move(address); }
+  void AnnouncedTls(NodeId peer, TlsPorts ports) { tls_ports_[peer] = ports; }
   // The address for this node: what cluster-nodes says, or else the newest configuration with that
   // node.
   [[nodiscard]] std::optional<NodeAddress> PlaceOf(NodeId id) const;
@@ -78,6 +82,7 @@ class Neighbours {
   [[nodiscard]] bool IsMasterFor(PortKind kind) const;
 
  private:
+  [[nodiscard]] Address PlainAddressOf(NodeId id) const;
   void LearnPlaces();
   void ReportMembers();
   void ReportLoss();
@@ -97,6 +102,7 @@ class Neighbours {
   Surroundings& around_;
   std::map<NodeId, NodeAddress> places_;  // all members since the start
   std::map<NodeId, Address> announced_;
+  std::map<NodeId, TlsPorts> tls_ports_;
   Index seen_configuration_;
   std::optional<PeersStamp> peers_stamp_;
   Micros removed_at_ = 0;  // 0: not removed

@@ -197,6 +197,8 @@ bool Node::OnPeer(NodeId from, PeerMessage message, Now arrived) {
     member_.PeerCan(from, ability->level);
   } else if (auto* uses = std::get_if<KeyUses>(&message)) {
     uses_.OnKeyUses(from, *uses);
+  } else if (const auto* ports = std::get_if<TlsPorts>(&message)) {
+    neighbours_.AnnouncedTls(from, *ports);
   } else if (const auto* busy = std::get_if<Busy>(&message)) {
     member_.PeerBusy(from, busy->term, busy->commit);
   } else {

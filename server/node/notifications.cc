@@ -43,13 +43,18 @@ void Notifications::Deliver() {
 
 void Notifications::TellSwitch(NodeId from, NodeId to) {
   if (from == NodeId() || from == to) return;
-  std::string text = around_.config().sentinel_master_name;
-  for (const NodeId id : {from, to}) {
-    const Address address = neighbours_.AddressOf(id);
-    text += " " + address.host + " " + std::to_string(address.PortFor(PortKind::kProxy));
-  }
-  pubsub_.Publish(
-      {.seen = around_.machine().applied(), .channel = "+switch-master", .text = std::move(text)});
+  const auto text_for = [&](bool tls) {
+    std::string text = around_.config().sentinel_master_name;
+    for (const NodeId id : {from, to}) {
+      const Address address = neighbours_.AddressOf(id, tls);
+      text += " " + address.host + " " + std::to_string(address.PortFor(PortKind::kProxy));
+    }
+    return text;
+  };
+  pubsub_.Publish({.seen = around_.machine().applied(),
+                   .channel = "+switch-master",
+                   .text = text_for(false),
+                   .tls_text = text_for(true)});
 }
 
 // ---- changes ------------------------------------------------------------------------------------

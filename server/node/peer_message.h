@@ -80,6 +80,7 @@ struct Published {
   bool shard = false;  // SPUBLISH
   std::string channel;
   std::string text;
+  std::string tls_text = {};  // not empty: for subscribers with TLS instead. Stays on this node
 };
 
 // A node's report for a full cache (server/node/use_exchange.h).
@@ -96,7 +97,13 @@ struct Busy {
   Index commit;
 };
 
+// Where clients with TLS reach the sender. 0: nowhere. The first message of an encrypted link.
+struct TlsPorts {
+  uint16_t port = 0;
+  uint16_t proxy_port = 0;
+};
+
 using PeerMessage = std::variant<raft::Message, Forward, ForwardReply, ForwardClose, StateDigest,
-                                 FeatureAbility, Published, KeyUses, Busy>;
+                                 FeatureAbility, Published, KeyUses, Busy, TlsPorts>;
 
 }  // namespace kvorum::server

@@ -88,17 +88,19 @@ void PubSub::Flush(Index applied, const Deliver& deliver) {
 void PubSub::Hand(const Published& message, std::string_view pattern,
                   const Subscription& subscription, const Deliver& deliver) {
   const bool matched = subscription.pattern.has_value();
-  // The bytes are made once for each protocol, not for each client.
-  std::array<std::string, 2> bytes;
+  // The bytes are made once for each protocol and text, not for each client.
+  std::array<std::string, 4> bytes;
   for (const auto& [id, session] : subscription.sessions) {
-    std::string& text = bytes[session->protocol == resp::Protocol::kResp3 ? 1 : 0];
+    const bool tls = session->tls && !message.tls_text.empty();
+    std::string& text =
+        bytes[(session->protocol == resp::Protocol::kResp3 ? 1 : 0) + (tls ? 2 : 0)];
     if (text.empty()) {
       resp::Reply reply(&text, session->protocol);
       reply.Push(matched ? 4 : 3);
       reply.Bulk(matched ? "pmessage" : message.shard ? "smessage" : "message");
       if (matched) reply.Bulk(pattern);
       reply.Bulk(message.channel);
-      reply.Bulk(message.text);
+      reply.Bulk(tls ? message.tls_text : message.text);
     }
     deliver(*session, text);
   }

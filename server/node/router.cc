@@ -183,7 +183,7 @@ std::optional<std::string> Router::Redirection(const Session& session, const sto
   if (session.kind != PortKind::kCluster || core.IsLeader() || core.leader() == NodeId()) {
     return std::nullopt;
   }
-  const Address address = neighbours_.AddressOf(core.leader());
+  const Address address = neighbours_.AddressOf(core.leader(), session.tls);
   store::KeyList keys;
   store::KeysOf(row, argv, keys);
   if (keys.empty() || address.host.empty()) return std::nullopt;

@@ -12,6 +12,7 @@
 #include "base/ids.h"
 #include "base/status.h"
 #include "replica/member.h"
+#include "server/config/config.h"
 #include "server/node/peer_message.h"
 #include "store/command/command.h"
 
@@ -44,6 +45,10 @@ class Host {
   virtual void SetLogLevel(std::string_view loglevel) = 0;
   // Writes a line to the file of events (server/node/event_log.h). The line has no end.
   virtual void Record(std::string_view line) = 0;
+  // Reads the certificates of these settings, and puts both in force. After an error the old ones
+  // stay. A host without ports for TLS has nothing to do.
+  virtual Status UseTls(const TlsSettings& /*settings*/) { return Status::Ok(); }
+  [[nodiscard]] virtual TlsFacts TlsInForce() const { return {}; }
 };
 
 // The families of commands that the node answers without the log (server/commands/families.h).

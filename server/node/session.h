@@ -164,6 +164,7 @@ struct Session {
   PortKind kind = PortKind::kCluster;
   std::string peer_address;  // "127.0.0.1:50000"
   std::string local_address;
+  bool tls = false;
   bool from_loopback = true;
   int socket = -1;  // for CLIENT LIST
   Micros opened_at = 0;

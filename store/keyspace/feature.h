@@ -39,6 +39,7 @@ inline constexpr Feature kFeatures[] = {
     {1, "0.1.0", "all there was before there were levels"},
     {2, "0.2.0", "SET ... IFEQ value; the level in snapshots"},
     {3, "0.3.0", "results that 0.2.0 had wrong; see kCorrectedLevel"},
+    {4, "0.3.0", "links between nodes must be encrypted"},
 };
 
 inline constexpr FeatureLevel kFirstFeatureLevel = 1;
@@ -46,6 +47,8 @@ inline constexpr FeatureLevel kIfeqLevel = 2;
 // From this level on, some commands give the results of Redis that differed before. Each handler
 // that asks for it says what differs.
 inline constexpr FeatureLevel kCorrectedLevel = 3;
+// From this level on, every member can encrypt. So nodes refuse links that are not encrypted.
+inline constexpr FeatureLevel kEncryptedLevel = 4;
 // The highest level that this release supports.
 inline constexpr FeatureLevel kFeatureLevel = std::size(kFeatures);
 inline constexpr size_t kMaxReleaseBytes = 32;

@@ -55,9 +55,9 @@ add_test(NAME founding_test COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_
   $<TARGET_FILE:kvorum-server> $<TARGET_FILE:kvorum-tool>)
 set_tests_properties(founding_test PROPERTIES TIMEOUT 300 LABELS e2e)
 
-# The same server, but it does not know the newest feature level. recipes_test upgrades from it.
+# The same server, with the feature level of the release before. recipes_test upgrades from it.
 kvorum_program(kvorum-server-older SOURCES ${PROJECT_SOURCE_DIR}/server/main.cc LINK kvorum_server)
-target_compile_definitions(kvorum-server-older PRIVATE KVORUM_LEVELS_LESS=1)
+target_compile_definitions(kvorum-server-older PRIVATE KVORUM_LEVEL_KNOWN=2)
 
 # What released commits have built and written lies beside the repository. Without it these two tests
 # are skipped, and say so.
@@ -111,6 +111,13 @@ set_tests_properties(proxy_port_test PROPERTIES TIMEOUT 300 LABELS e2e RUN_SERIA
 add_test(NAME unix_socket_test COMMAND Python3::Interpreter
   ${CMAKE_CURRENT_SOURCE_DIR}/unix_socket_test.py $<TARGET_FILE:kvorum-server>)
 set_tests_properties(unix_socket_test PROPERTIES TIMEOUT 300 LABELS e2e RUN_SERIAL ON)
+
+# Clients with TLS, and what travels between nodes.
+foreach(name tls_test tls_cluster_test)
+  add_test(NAME ${name} COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/${name}.py
+    ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+  set_tests_properties(${name} PROPERTIES TIMEOUT 300 LABELS e2e RUN_SERIAL ON)
+endforeach()
 
 # Sockets of clients, and starts that take long.
 add_test(NAME connections_test COMMAND Python3::Interpreter

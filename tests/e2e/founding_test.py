@@ -121,6 +121,13 @@ class Founding(unittest.TestCase):
         cluster.wait_for_leader()
         wait_until(lambda: clients[-1]("PING") == "PONG", "the newest client kept its connection")
 
+    def test_a_node_with_another_secret_is_named(self):
+        cluster = self.three()
+        cluster.start(2, "--cluster-secret", "not-what-the-others-know")
+        wait_until(lambda: "waiting to hear" in cluster.log_tail(2), "it listens")
+        cluster.start(1)
+        wait_until(lambda: "node 2: it has another cluster-secret" in cluster.log_tail(1), "it says why")
+
     def test_a_missing_machine_is_waited_for_until_somebody_says_that_it_will_not_come(self):
         cluster = self.three()
         cluster.start(1)

@@ -28,6 +28,7 @@ import urllib.request
 
 PATIENCE_S = 30.0  # for work of about a second, on a busy machine
 SECRET = "what-all-nodes-of-a-test-know"
+LEVEL = 4  # the newest feature level
 PR_SET_PDEATHSIG = 1
 _libc = ctypes.CDLL(None, use_errno=True)
 _given_out = set()
@@ -92,9 +93,12 @@ class Client:
     connection. After an OSError, it is unknown whether the command was executed.
     """
 
-    def __init__(self, port, host="127.0.0.1", timeout=10.0):
+    def __init__(self, port, host="127.0.0.1", timeout=10.0, tls=None, session=None):
+        """`tls`: an ssl.SSLContext. `session`: one of its sessions, to be resumed."""
         self.socket = socket.create_connection((host, port), timeout)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        if tls:
+            self.socket = tls.wrap_socket(self.socket, server_hostname=host, session=session)
         self.stream = self.socket.makefile("rb")
 
     def __enter__(self):

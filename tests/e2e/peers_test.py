@@ -13,8 +13,8 @@ import time
 import unittest
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from kvorum_cluster import SECRET, Client, Cluster, ReplyError, free_port, wait_until  # noqa: E402
-from kvorum_peer import BULK, CONTROL, KNOCK, MAX, Peer, crc32c, header, hello, raft  # noqa: E402
+from kvorum_cluster import LEVEL, SECRET, Client, Cluster, ReplyError, free_port, wait_until  # noqa: E402
+from kvorum_peer import BULK, CONTROL, KNOCK, MAX, QUESTION, Peer, crc32c, header, hello, raft  # noqa: E402
 
 SERVER = sys.argv.pop(1)
 CLUSTER_ID = 4711
@@ -85,7 +85,7 @@ class PeerPort(unittest.TestCase):
         """A link whose sender the node takes for the leader."""
         peer = self.peer()
         self.addCleanup(peer.__exit__)
-        self.assertEqual(peer.greet(link, CLUSTER_ID, self.leader, self.follower, disk=self.disk), "W")
+        self.assertEqual(peer.greet(link, CLUSTER_ID, self.leader, self.follower, disk=self.disk), "E")
         return peer
 
     def test_line_56_clients_on_the_peer_port(self):
@@ -110,15 +110,33 @@ class PeerPort(unittest.TestCase):
                 ("itself", "N", hello(1, CLUSTER_ID, self.follower, self.follower), {}),
                 ("nobody", "N", hello(1, CLUSTER_ID, 0, self.follower), {}),
                 ("highest", "", hello(1, CLUSTER_ID, MAX, self.follower), {}),
-                ("link", "", hello(5, CLUSTER_ID, *pair, disk=self.disk), {}),
+                ("link", "", hello(6, CLUSTER_ID, *pair, disk=self.disk), {}),
                 ("left over", "", good + b"x", {}),
                 ("cut", "", good[:-1], {}),
                 ("long", "", good, {"length": 1025}),
                 ("no length", "", good, {"length": 0}),
-                ("knock", "W", hello(KNOCK, CLUSTER_ID, 9, 0, disk=0), {})):
+                ("knock", "E", hello(KNOCK, CLUSTER_ID, 9, 0, disk=0), {})):
             with self.subTest(what), self.peer() as peer:
                 self.assertEqual(peer.shake(body, **more), expected)
                 self.assertTrue(peer.closed())
+
+    def test_a_link_without_encryption_is_refused(self):
+        wait_until(lambda: self.metric(self.follower, "kvorum_feature_level") == LEVEL, "the level has risen")
+        good = hello(CONTROL, CLUSTER_ID, self.leader, self.follower, disk=self.disk)
+        with self.peer() as peer:
+            self.assertEqual(peer.shake(good, purpose=b"D"), "N")
+        with self.peer() as peer:  # with this public key, everybody would know the shared one
+            self.assertEqual(peer.shake(bytes(32) + good[32:]), "S")
+
+    def test_only_the_questions_of_a_new_node_are_answered(self):
+        nodes, flush = Client.encode(["RAFT", "NODES"]), Client.encode(["FLUSHALL"])
+        for request in (nodes, flush, nodes + flush, nodes[:-1], Client.encode(["RAFT", "LOG"])):
+            with self.peer() as peer:
+                self.assertEqual(peer.greet(QUESTION, 0, 9, 0, disk=0), "E")
+                peer.say(request)
+                if request == nodes:
+                    self.assertTrue(peer.reply().startswith(b"*3\r\n"))
+                self.assertRaises(ConnectionError, peer.reply)
 
     def test_strangers_are_not_heard(self):
         """Strangers know everything except the secret."""
@@ -233,7 +251,6 @@ class PeerPort(unittest.TestCase):
         rejected = lambda: self.metric(self.follower, "kvorum_peer_rejected_total")  # noqa: E731
         at_first = rejected()
         others.start(lost)
-        wait_until(lambda: others.client(lost)("RAFT", "BEGIN") == "OK", "it begins alone")
         wait_until(lambda: rejected() > at_first + 2, "it was refused")
         time.sleep(1.0)
         self.assertLess(rejected() - at_first, 100)

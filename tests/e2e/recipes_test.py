@@ -14,7 +14,7 @@ import sys
 import tempfile
 import unittest
 
-from kvorum_cluster import Client, ReplyError, die_with_parent, free_port, wait_until
+from kvorum_cluster import LEVEL, Client, ReplyError, die_with_parent, free_port, wait_until
 
 BINARIES = SOURCE = None
 
@@ -58,10 +58,11 @@ class Recipes(unittest.TestCase):
         return self.machines[host]
 
     def here(self, word):
-        """Translates host:6379@16379 or host:6379 of the document to this machine."""
+        """Translates host:6379@16379, host:6379 or host:16379 of the document to this machine."""
         def place(match):
             machine = self.machine(match[1])
             return f"127.0.0.1:{machine.port}" + (f"@{machine.peer_port}" if match[2] else "")
+        word = re.sub(r"(kv\d)\.example:16379", lambda match: f"127.0.0.1:{self.machine(match[1]).peer_port}", word)
         return re.sub(r"(kv\d)\.example:6379(@16379)?", place, word)
 
     def run_line(self, line):
@@ -173,7 +174,7 @@ class Recipes(unittest.TestCase):
         for line in lines:
             self.assertEqual(levels(), [2, 2, 2])
             self.assertEqual(self.run_line(line), "OK")
-        wait_until(lambda: levels() == [3, 3, 3], "the level is raised")
+        wait_until(lambda: levels() == [LEVEL] * 3, "the level is raised")
         self.kept()
 
     def test_what_happened(self):

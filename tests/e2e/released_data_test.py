@@ -14,10 +14,9 @@ import sys
 import tempfile
 import unittest
 
-from kvorum_cluster import Cluster, wait_until
+from kvorum_cluster import LEVEL, Cluster, wait_until
 
 SERVER = RELEASED = None
-LEVEL = 3  # the newest level
 # What "three" was written with.
 SECRET = "0123456789abcdef0123456789abcdef"
 # The commits, and the feature level of their data.

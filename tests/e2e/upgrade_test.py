@@ -7,16 +7,17 @@ the level rises, and is refused afterwards. In the end every acknowledged write 
 """
 import lzma
 import os
+import re
 import subprocess
 import sys
 import tempfile
 import time
 import unittest
 
-from kvorum_cluster import SECRET, Cluster, Node, Writer, wait_until
+from kvorum_cluster import LEVEL, SECRET, Cluster, Node, Writer, wait_until
 
 NEW = OLD = PACKED = None
-LEVEL, RELEASE = 3, "0.3.0"  # the newest level, and the release that brought it
+OLD_LEVEL, RELEASE = 2, "0.3.0"  # the released server's level, and the release with the newest one
 
 # Commands whose results level 3 has corrected. Nodes of both releases must come to the same state.
 BIG = 2 ** 56
@@ -80,6 +81,13 @@ class Mixed(Cluster):
             return leader and self.info(number)[b"applied_index"] + 50 >= self.info(leader)[b"applied_index"]
         except OSError:
             return False
+
+    def all_encrypt(self):
+        try:
+            pages = "".join(self.page(number)[1] for number in self.nodes)
+        except OSError:
+            return False
+        return len(re.findall(r"^kvorum_peer_encrypted\S+ 1$", pages, re.M)) == 6
 
     def levels(self):
         """The levels that nodes report. A release without levels reports none."""
@@ -156,7 +164,7 @@ class Upgrade(unittest.TestCase):
             for number in order:
                 self.assertEqual(cluster.trimmed(), {0})
                 cluster.runs_corrected()
-                cluster.stays_at(LEVEL - 1, 0.3)
+                cluster.stays_at(OLD_LEVEL, 0.3)
                 cluster.run(number, NEW)
             cluster.wait_for_level(LEVEL)
             self.assertEqual(cluster.trimmed(), {1})
@@ -169,12 +177,12 @@ class Upgrade(unittest.TestCase):
             writer.stop(at_least=101)
 
     def test_held_back_taken_back_and_let_go(self):
-        hold = ("--feature-level-max", str(LEVEL - 1))
+        hold = ("--feature-level-max", str(OLD_LEVEL))
         with Mixed(OLD) as cluster:
             writer = cluster.start_under_load()
             for number in cluster.nodes:
                 cluster.run(number, NEW, *hold)
-            cluster.stays_at(LEVEL - 1)
+            cluster.stays_at(OLD_LEVEL)
             self.assertEqual(cluster.trimmed(), {0})
             # The older release must read snapshots of the newer one.
             for number in cluster.nodes:
@@ -185,13 +193,40 @@ class Upgrade(unittest.TestCase):
             for number in cluster.nodes:
                 cluster.run(number, NEW, *hold)
             for number in cluster.nodes:
-                cluster.stays_at(LEVEL - 1, 0.5)
+                cluster.stays_at(OLD_LEVEL, 0.5)
                 with cluster.client(number) as client:
                     self.assertEqual(client("CONFIG", "SET", "feature-level-max", 0), "OK")
             cluster.wait_for_level(LEVEL)
             self.assertEqual(cluster.trimmed(), {1})
             self.told_by_metrics_and_events(cluster)
             writer.stop(at_least=101)
+
+    def test_the_secret_is_changed_during_the_upgrade(self):
+        """The level rises while node 3 knows only the old secret, which the others have second."""
+        new = "what-all-nodes-of-a-test-will-know"
+        both = ("--cluster-secret", new, SECRET)
+        with Mixed(OLD) as cluster:
+            writer = cluster.start_under_load()
+            cluster.run(1, OLD, *both)
+            cluster.run(2, NEW, *both)
+            cluster.run(3, NEW)
+            cluster.run(1, NEW, *both)
+            cluster.wait_for_level(LEVEL)
+            wait_until(cluster.all_encrypt, "all links are encrypted")
+            cluster.run(3, NEW, *both)
+            for number in cluster.nodes:
+                cluster.run(number, NEW, "--cluster-secret", new)
+            wait_until(cluster.all_encrypt, "all links are encrypted")
+            writer.stop()
+
+    def test_with_tls_cluster_a_node_refuses_the_older_release_at_once(self):
+        with Mixed(OLD) as cluster:
+            cluster.start_all()
+            cluster.wait_for_level(OLD_LEVEL)
+            cluster.terminate(3)
+            cluster.runs[3] = (NEW, ("--tls-cluster", "yes"))
+            cluster.start(3)
+            wait_until(lambda: "which does not encrypt" in cluster.log_tail(3), "it says why")
 
     def told_by_metrics_and_events(self, cluster):
         for number in cluster.nodes:
@@ -214,6 +249,7 @@ class Upgrade(unittest.TestCase):
             self.assertIn("a node is not taken in", cluster.log_tail(leader, 50))
             # A member of an older release stops and names the release that it needs.
             victim = cluster.wait_for_follower()
+            cluster.snapshot(victim)
             cluster.terminate(victim)
             cluster.runs[victim] = (OLD, ())
             cluster.start(victim)
@@ -248,7 +284,7 @@ class Upgrade(unittest.TestCase):
                      str(node.proxy_port), "--raft-port", str(node.peer_port), "--join",
                      f"127.0.0.1:{member.port}", "--cluster-secret", SECRET], stdout=log, stderr=log)
             wait_until(lambda: node.running and self.is_voter(cluster, 4), "node 4 becomes a voter")
-            self.assertEqual(cluster.info(4)[b"feature_level"], LEVEL - 1)
+            self.assertEqual(cluster.info(4)[b"feature_level"], OLD_LEVEL)
 
     def is_voter(self, cluster, number):
         try:

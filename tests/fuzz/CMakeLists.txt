@@ -24,9 +24,10 @@ kvorum_fuzz(snapshot SOURCES snapshot.cc LINK kvorum_memory_files kvorum_replica
 # Messages from peers: the only input of server/ that needs no socket.
 add_library(kvorum_peer_bytes STATIC
   ${PROJECT_SOURCE_DIR}/server/net/peer_frame.cc ${PROJECT_SOURCE_DIR}/server/net/peer_handshake.cc
-  ${PROJECT_SOURCE_DIR}/server/net/peer_seal.cc)
+  ${PROJECT_SOURCE_DIR}/server/net/peer_seal.cc ${PROJECT_SOURCE_DIR}/server/net/key_share.cc)
 target_link_libraries(kvorum_peer_bytes PUBLIC kvorum_raft kvorum_store OpenSSL::Crypto kvorum_options)
 kvorum_fuzz(peer SOURCES peer_core.cc peer.cc LINK kvorum_peer_bytes)
+kvorum_fuzz(tls SOURCES tls.cc LINK kvorum_tls)
 kvorum_fuzz(entry SOURCES entry.cc LINK kvorum_store)
 kvorum_fuzz(commands SOURCES commands.cc LINK kvorum_side_by_side)
 

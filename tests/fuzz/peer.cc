@@ -9,8 +9,6 @@
 #include <string>
 
 #include "base/check.h"
-#include "base/coding.h"
-#include "base/crc32c.h"
 #include "server/net/peer_frame.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/fuzz/peer_core.h"
@@ -21,9 +19,9 @@ namespace {
 
 using server::FrameState;
 
-constexpr server::LinkKey kKey{7};
+constexpr server::LinkKey kKey{{7}, true};
 
-void CheckFrame(std::string_view stream) {
+void CheckFrame(std::string stream) {
   server::PeerMessage message;
   size_t size = 0;
   std::string why;
@@ -38,7 +36,8 @@ void CheckFrame(std::string_view stream) {
   server::PeerMessage again;
   size_t again_size = 0;
   server::FrameSeal in(kKey);
-  KV_CHECK(DecodeFrame(bytes, {}, in, &again, &again_size, &why) == FrameState::kReady);
+  std::string opened = bytes;
+  KV_CHECK(DecodeFrame(opened, {}, in, &again, &again_size, &why) == FrameState::kReady);
   KV_CHECK(again_size == bytes.size() && again.index() == message.index());
   KV_CHECK(LinkFor(again) == LinkFor(message));
   std::string twice;
@@ -47,13 +46,13 @@ void CheckFrame(std::string_view stream) {
   KV_CHECK(twice == bytes);
   for (const size_t cut : {size_t{0}, size_t{7}, size_t{8}, size / 2, size - 1}) {
     if (cut >= size) continue;
-    KV_CHECK(DecodeFrame(stream.substr(0, cut), {}, in, &again, &again_size, &why) ==
+    KV_CHECK(DecodeFrame(std::span(stream).first(cut), {}, in, &again, &again_size, &why) ==
              FrameState::kNeedMore);
   }
 }
 
 void CheckHello(std::string_view stream) {
-  server::ListenerHandshake listener({});
+  server::ListenerHandshake listener;
   server::Hello hello;
   size_t size = 0;
   std::string why;
@@ -65,14 +64,8 @@ void CheckHello(std::string_view stream) {
 }
 
 std::string Sealed(std::string_view body) {
-  std::string stream;
-  PutU32(stream, static_cast<uint32_t>(body.size()));
-  PutU32(stream, Crc32c(0, stream));
-  stream.append(body);
   server::FrameSeal seal(kKey);
-  seal.Add(stream);
-  const server::FrameSeal::Tag tag = seal.Finish();
-  return stream.append(tag.data(), tag.size());
+  return SealedFrame(body, seal);
 }
 
 }  // namespace
@@ -81,7 +74,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   model::ByteChoices in(View(data, size));
   switch (in.Below(4)) {
     case 0:
-      CheckFrame(in.rest());
+      CheckFrame(std::string(in.rest()));
       CheckHello(in.rest());
       break;
     case 1:

@@ -130,7 +130,7 @@ Inputs Peer() {
   const std::string secret = "a secret";
   std::string why;
   inputs.push_back(std::string(1, '\0') + server::DiallerHandshake({&secret, 1}, {})
-                                              .Greet(server::ListenerHandshake({}).challenge(),
+                                              .Greet(server::ListenerHandshake().challenge(),
                                                      {server::LinkKind::kBulk, 77, NodeId(1),
                                                       NodeId(2), "host", 7000, 17000, 5, 6},
                                                      &why));
@@ -165,6 +165,7 @@ int main(int argc, char** argv) {
   kvorum::fuzz::Write(root / "wal", kvorum::fuzz::Choices(8, 4, 120));
   kvorum::fuzz::Write(root / "snapshot", kvorum::fuzz::Choices(4, 6, 150));
   kvorum::fuzz::Write(root / "peer", kvorum::fuzz::Peer());
+  kvorum::fuzz::Write(root / "tls", kvorum::fuzz::Choices(2, 12, 300));
   kvorum::fuzz::Write(root / "entry", kvorum::fuzz::Entry());
   kvorum::fuzz::Write(root / "commands", kvorum::fuzz::Choices(1, 16, 400));
   return 0;

@@ -65,11 +65,11 @@ TEST_F(ConfigLoad, ErrorsNameFileAndLine) {
   EXPECT_EQ(LoadFile("port abc\n"),
             "a.conf:1: 'port abc': argument couldn't be parsed into an integer");
   EXPECT_EQ(LoadFile("port 0\n"),
-            "a.conf:1: 'port 0': argument must be between 1 and 65535 inclusive");
+            "port is 0, and no client could connect: give tls-port or unixsocket");
   EXPECT_EQ(LoadFile("port 65536\n"),
-            "a.conf:1: 'port 65536': argument must be between 1 and 65535 inclusive");
+            "a.conf:1: 'port 65536': argument must be between 0 and 65535 inclusive");
   EXPECT_EQ(LoadFile("port -1\n"),
-            "a.conf:1: 'port -1': argument must be between 1 and 65535 inclusive");
+            "a.conf:1: 'port -1': argument must be between 0 and 65535 inclusive");
   EXPECT_EQ(LoadFile("port\n"), "a.conf:1: 'port' needs a value");
   EXPECT_EQ(LoadFile("port 1 2\n"), "a.conf:1: 'port' takes one value");
   EXPECT_EQ(LoadFile("dir \"x\n"), "a.conf:1: unbalanced quotes");
@@ -80,6 +80,21 @@ TEST_F(ConfigLoad, ErrorsNameFileAndLine) {
                                "following: noeviction, allkeys-lru, "));
   EXPECT_EQ(Load({(folder_ / "missing.conf").string()}), "missing.conf: cannot be read");
   EXPECT_EQ(Load({folder_.string() + "/."}), ".: is a directory");
+}
+
+TEST_F(ConfigLoad, PortsWithTls) {
+  const std::string files = "tls-cert-file c\ntls-key-file k\ntls-auth-clients no\n";
+  EXPECT_EQ(LoadFile("tls-port 6380\n"), "TLS needs tls-cert-file and tls-key-file");
+  EXPECT_EQ(LoadFile(files + "tls-port 6379\n"),
+            "port and tls-port are both 6379: for TLS alone, write 'port 0'");
+  EXPECT_EQ(LoadFile(files + "port 0\ntls-port 6379\n"), "ok");
+  EXPECT_EQ(LoadFile(files + "port 0\ntls-port 6380\ncluster-nodes 1=localhost:6379\n"),
+            "tls-port (6380) is not what cluster-nodes says of node 1 (6379)");
+  EXPECT_EQ(LoadFile("port 0\nunixsocket s\n"), "ok");
+  EXPECT_EQ(LoadFile("port 0\nunixsocket s\nraft-port 1\n"),
+            "port is 0: a member of a cluster needs port or tls-port");
+  EXPECT_NE(LoadFile(files + "tls-port 6380\ntls-auth-clients optional\n"), "ok");
+  EXPECT_NE(LoadFile("tls-protocols \"TLSv1.1 TLSv1.2\"\n"), "ok");
 }
 
 TEST_F(ConfigLoad, PasswordsAreNotRepeated) {

@@ -338,7 +338,8 @@ TEST_F(Group, MembersAreChangedAtTheLeader) {
 // A node that was killed before it heard that it was taken in.
 TEST_F(Group, ANodeWithTheSameDataDirectoryMayAskAgain) {
   group_.Advance(1'000'000);  // the feature level rises
-  const std::string add = "RAFT ADD 4 10.0.0.4:7004@17004 LEVEL 3 INCARNATION 00000000000000";
+  const std::string add = "RAFT ADD 4 10.0.0.4:7004@17004 LEVEL " +
+                          std::to_string(store::kFeatureLevel) + " INCARNATION 00000000000000";
   EXPECT_EQ(Ask(leader_, add + "07"), "+OK\r\n");
   EXPECT_EQ(Ask(leader_, add + "07"), "+OK\r\n");
   EXPECT_TRUE(Ask(leader_, add + "08").starts_with("-ERR this id is a member already"));

@@ -24,8 +24,9 @@ Hello HelloOf(LinkKind kind) {
 }
 
 struct Ends {
-  Ends(const Secrets& of_dialler, const Secrets& of_listener)
-      : dialler(of_dialler, DrawNonce()), listener(DrawNonce()), secrets(of_listener) {}
+  Ends(const Secrets& of_dialler, const Secrets& of_listener,
+       Encryption encryption = Encryption::kOffered)
+      : dialler(of_dialler, encryption), secrets(of_listener) {}
 
   // The dialler's verdict on the answer.
   LinkVerdict Shake(LinkVerdict verdict = LinkVerdict::kWelcome) {
@@ -48,11 +49,11 @@ struct Ends {
 TEST(PeerHandshake, WhoeverKnowsTheSecretIsWelcomeAndGetsTheSameKey) {
   Ends ends({kOld}, {kOld});
   EXPECT_EQ(ends.Shake(), LinkVerdict::kWelcome);
-  EXPECT_EQ(ends.dialler.key(), ends.listener.key());
+  EXPECT_EQ(ends.dialler.keys().forth, ends.listener.keys().forth);
   EXPECT_EQ(ends.hello.from, NodeId(1));
   Ends others({kOld}, {kOld});
   EXPECT_EQ(others.Shake(), LinkVerdict::kWelcome);
-  EXPECT_NE(ends.dialler.key(), others.dialler.key()) << "each link has its own";
+  EXPECT_NE(ends.dialler.keys().forth, others.dialler.keys().forth) << "each link has its own";
 }
 
 TEST(PeerHandshake, WhoeverDoesNotIsAStrangerToBoth) {
@@ -74,6 +75,26 @@ TEST(PeerHandshake, ASecretIsChangedNodeByNode) {
   EXPECT_EQ(Ends(steps[0], steps[2]).Shake(), LinkVerdict::kStranger);
 }
 
+TEST(PeerHandshake, EncryptionThatIsDemandedWorksWithEverySecret) {
+  for (const std::string& known : {kNew, kOld, std::string()}) {
+    Ends ends({kNew, kOld, ""}, {known}, Encryption::kDemanded);
+    ASSERT_EQ(ends.Shake(), LinkVerdict::kWelcome);
+    EXPECT_TRUE(ends.dialler.keys().forth.encrypts);
+    EXPECT_EQ(ends.dialler.keys().forth, ends.listener.keys().forth);
+    EXPECT_EQ(ends.dialler.keys().back, ends.listener.keys().back);
+    EXPECT_NE(ends.dialler.keys().back, ends.dialler.keys().forth);
+  }
+}
+
+TEST(PeerHandshake, AnOfferOfEncryptionHasRoomForTheFirstSecret) {
+  for (const std::string& known : {kNew, kOld}) {
+    Ends ends({kNew, kOld}, {known});
+    ASSERT_EQ(ends.Shake(), LinkVerdict::kWelcome);
+    EXPECT_EQ(ends.dialler.keys().forth, ends.listener.keys().forth);
+    EXPECT_EQ(ends.dialler.keys().forth.encrypts, known == kNew);
+  }
+}
+
 // "You were removed" makes a node leave the cluster, so only a member may say it.
 TEST(PeerHandshake, AVerdictIsBelievedWithItsProofOnly) {
   Ends ends({kOld}, {kOld});
@@ -90,14 +111,14 @@ TEST(PeerHandshake, NothingThatWasSaidOnOneLinkIsGoodForAnother) {
   Hello hello;
   size_t size = 0;
   std::string why;
-  ListenerHandshake later(DrawNonce());
+  ListenerHandshake later;
   EXPECT_EQ(later.Read(ends.greeting, ends.secrets, &hello, &size, &why), FrameState::kReady);
   EXPECT_FALSE(later.proved()) << "a greeting that was overheard";
   // An attacker in between turns a bulk link into a control link, or changes an id.
   for (size_t at = 8; at < ends.greeting.size(); ++at) {
     std::string changed = ends.greeting;
     changed[at] = static_cast<char>(changed[at] ^ 1);
-    ListenerHandshake listener = ListenerHandshake(Nonce{});
+    ListenerHandshake listener;
     Ends again({kOld}, {kOld});
     if (listener.Read(changed, ends.secrets, &hello, &size, &why) == FrameState::kReady) {
       EXPECT_FALSE(listener.proved()) << at;

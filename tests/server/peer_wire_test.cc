@@ -49,10 +49,11 @@ std::vector<PeerMessage> Messages(Rng& rng) {
   return messages;
 }
 
-constexpr LinkKey kKey{1, 2, 3};
+constexpr LinkKey kKey{{1, 2, 3}, true};
+constexpr LinkKey kClearKey{{1, 2, 3}, false};
 
-std::string Plain(const std::vector<PeerMessage>& messages) {
-  FrameSeal seal(kKey);
+std::string Frames(const std::vector<PeerMessage>& messages, const LinkKey& key = kKey) {
+  FrameSeal seal(key);
   std::string bytes;
   for (const PeerMessage& message : messages) EncodeFrame(message, seal, bytes);
   return bytes;
@@ -63,7 +64,8 @@ TEST(PeerWire, AQueueGivesTheBytesOfItsMessagesInOrder) {
   for (int round = 0; round < 20; ++round) {
     const std::vector<PeerMessage> messages = Messages(rng);
     PeerQueue queue;
-    queue.Begin(kKey);
+    const LinkKey& key = round % 2 == 0 ? kKey : kClearKey;
+    queue.Begin(key);
     std::string sent;
     size_t next = 0;
     while (next < messages.size() || queue.bytes() > 0) {
@@ -82,15 +84,15 @@ TEST(PeerWire, AQueueGivesTheBytesOfItsMessagesInOrder) {
       sent.append(offered, 0, taken);
       queue.Sent(taken);
     }
-    ASSERT_TRUE(sent == Plain(messages)) << "round " << round;
+    ASSERT_TRUE(sent == Frames(messages, key)) << "round " << round;
   }
 }
 
-TEST(PeerWire, ALargePayloadIsSentFromWhereItLies) {
+TEST(PeerWire, WithoutEncryptionALargePayloadIsSentFromWhereItLies) {
   raft::Append append{.term = Term(3), .prev_term = Term(3)};
   append.entries = {BatchOf(1, 100'000), BatchOf(2, 10)};
   PeerQueue queue;
-  queue.Begin(kKey);
+  queue.Begin(kClearKey);
   queue.Push(raft::Message(append));
   const std::string_view large = append.entries[0].payload.view();
   EXPECT_TRUE(std::ranges::any_of(queue.Front(), [&](const auto& piece) {
@@ -116,7 +118,7 @@ TEST(PeerWire, AnInboxTakesMessagesHoweverTheyArrive) {
   for (int round = 0; round < 20; ++round) {
     const std::vector<PeerMessage> messages = Messages(rng);
     constexpr std::string_view kGreeting = "something before the frames";
-    const std::string stream = std::string(kGreeting) + Plain(messages);
+    const std::string stream = std::string(kGreeting) + Frames(messages);
     FrameSeal seal(kKey);
 
     Pipe pipe;
@@ -124,13 +126,13 @@ TEST(PeerWire, AnInboxTakesMessagesHoweverTheyArrive) {
     std::vector<PeerMessage> arrived;
     bool greeted = false;
     size_t shared = 0;
-    const auto consume = [&](std::string_view bytes, const raft::Whole& whole) {
+    const auto consume = [&](std::span<char> bytes, const raft::Whole& whole) {
       size_t used = 0;
       std::string why;
       for (;;) {
         size_t size = kGreeting.size();
         PeerMessage message;
-        const std::string_view rest = bytes.substr(used);
+        const std::span<char> rest = bytes.subspan(used);
         const FrameState greeting = rest.size() < size ? FrameState::kNeedMore : FrameState::kReady;
         const FrameState state =
             greeted ? DecodeFrame(rest, whole, seal, &message, &size, &why) : greeting;
@@ -153,12 +155,12 @@ TEST(PeerWire, AnInboxTakesMessagesHoweverTheyArrive) {
       at += n;
       while (inbox.Read(pipe.ends[1], buffer) > 0) inbox.Deliver(consume);
     }
-    ASSERT_TRUE(Plain(arrived) == Plain(messages)) << "round " << round;
+    ASSERT_TRUE(Frames(arrived) == Frames(messages)) << "round " << round;
     EXPECT_GT(shared, 0U);
   }
 }
 
-std::string OneFrame() { return Plain({raft::Message(raft::Heartbeat{.term = Term(3)})}); }
+std::string OneFrame() { return Frames({raft::Message(raft::Heartbeat{.term = Term(3)})}); }
 
 TEST(PeerWire, AFrameThatIsTooLargeHasNoSize) {
   const std::string frame = OneFrame();
@@ -185,7 +187,7 @@ TEST(PeerWire, AFlippedBitIsNoticedAtOnce) {
 // An older release knows only the empty message, so that is what it must get.
 TEST(PeerWire, ABusyNodeSaysMoreOnlyAsALeader) {
   const auto body = [](const Busy& busy) {
-    return Plain({busy}).substr(8, Plain({busy}).size() - 8 - FrameSeal::kTagBytes);
+    return Frames({busy}, kClearKey).substr(8, Frames({busy}).size() - 8 - FrameSeal::kTagBytes);
   };
   EXPECT_EQ(body({}), "\x07");
   EXPECT_EQ(body({Term(3), Index(9)}), std::string("\x0a\3\0\0\0\0\0\0\0\x09\0\0\0\0\0\0\0", 17));
@@ -194,21 +196,40 @@ TEST(PeerWire, ABusyNodeSaysMoreOnlyAsALeader) {
     PeerMessage message;
     size_t size = 0;
     std::string why;
-    ASSERT_EQ(DecodeFrame(Plain({busy}), {}, seal, &message, &size, &why), FrameState::kReady);
+    std::string frame = Frames({busy});
+    ASSERT_EQ(DecodeFrame(frame, {}, seal, &message, &size, &why), FrameState::kReady);
     EXPECT_EQ(std::get<Busy>(message).term, busy.term);
     EXPECT_EQ(std::get<Busy>(message).commit, busy.commit);
   }
 }
 
+TEST(PeerWire, BothEndsChangeTheKeyAfterTheSameBytes) {
+  const std::string text(40, 'x');
+  FrameSeal sender(kKey, 100);
+  FrameSeal receiver(kKey, 100);
+  FrameSeal unchanged(kKey);
+  for (int i = 0; i < 10; ++i) {
+    std::string frame = SealedFrame(text, sender);
+    EXPECT_EQ(frame.find(text), std::string::npos);
+    EXPECT_EQ(frame == SealedFrame(text, unchanged), i < 3);
+    std::string_view body;
+    size_t size = 0;
+    std::string why;
+    ASSERT_EQ(OpenFrame(frame, receiver, &body, &size, &why), FrameState::kReady);
+    EXPECT_EQ(body, text);
+  }
+}
+
 TEST(PeerWire, OnlyTheNextFrameOfThisLinkIsTaken) {
   const std::string frame = OneFrame();
-  const std::string two = Plain({raft::Message(raft::Heartbeat{.term = Term(3)}),
-                                 raft::Message(raft::Heartbeat{.term = Term(4)})});
+  const std::string two = Frames({raft::Message(raft::Heartbeat{.term = Term(3)}),
+                                  raft::Message(raft::Heartbeat{.term = Term(4)})});
   PeerMessage message;
   size_t size = 0;
   std::string why;
   const auto take = [&](FrameSeal& seal, std::string_view bytes) {
-    return DecodeFrame(bytes, {}, seal, &message, &size, &why);
+    std::string copy(bytes);
+    return DecodeFrame(copy, {}, seal, &message, &size, &why);
   };
   FrameSeal seal(kKey);
   EXPECT_EQ(take(seal, frame), FrameState::kReady);
@@ -216,7 +237,7 @@ TEST(PeerWire, OnlyTheNextFrameOfThisLinkIsTaken) {
   FrameSeal behind(kKey);
   EXPECT_EQ(take(behind, std::string_view(two).substr(frame.size())), FrameState::kBroken)
       << "one was left out";
-  FrameSeal other(LinkKey{3, 2, 1});
+  FrameSeal other(LinkKey{{3, 2, 1}, true});
   EXPECT_EQ(take(other, frame), FrameState::kBroken) << "another link's";
 }
 

@@ -202,7 +202,7 @@ TEST_F(RedisConfig, ValuesThatOnlyRedisHas) {
 TEST_F(RedisConfig, WhatIsRefused) {
   for (const char* line :
        {"rename-command CONFIG \"\"", "user bob on >secret ~* +@all", "aclfile /etc/users.acl",
-        "tls-port 6380", "tls-cluster yes", "slaveof 10.0.0.1 6379", "sentinel monitor m 1 2 3"}) {
+        "slaveof 10.0.0.1 6379", "sentinel monitor m 1 2 3"}) {
     const std::string answer = LoadFile(std::string(line) + "\n");
     EXPECT_TRUE(answer.starts_with("a.conf:1: '")) << line << ": " << answer;
     EXPECT_EQ(answer.find("secret ~"), std::string::npos) << answer;

@@ -48,14 +48,16 @@ ARROWS = {
     "store/tree": of_store(),
     "replica": (("base", "raft", "disk", "store"), ("resp/reply.h",)),
     "metrics": (("base",), ()),
-    "server/config": (("base", "resp", "raft", "disk", "store"), ("replica/limits.h",)),
+    "server/tls": (("base",), ()),
+    "server/config": (("base", "resp", "raft", "disk", "store"),
+                      ("replica/limits.h", "server/tls/settings.h")),
     "server/node": (("base", "resp", "raft", "disk", "store", "replica", "server/config"), ()),
     "server/commands": (("base", "resp", "raft", "disk", "store", "replica", "server/config",
                          "server/node"), ("metrics/process.h",)),
     "server/net": (("base", "resp", "raft", "disk", "store", "replica", "server/config",
-                    "server/node"), ()),
+                    "server/node", "server/tls"), ()),
     "server": (("base", "resp", "raft", "disk", "store", "replica", "metrics", "server/config",
-                "server/node", "server/commands", "server/net"), ()),
+                "server/node", "server/commands", "server/net", "server/tls"), ()),
 }
 # Libraries, and the folders that may include them.
 LIBRARIES = (
@@ -64,7 +66,7 @@ LIBRARIES = (
     (re.compile(r"^boost/asio/ip/(address|network)"), ("server/config", "server/net")),
     (re.compile(r"^boost/asio(?!/ip/(address|network))"), ("server/net",)),
     (re.compile(r"^boost/beast"), ()),
-    (re.compile(r"^openssl/"), ("server/net", "store")),
+    (re.compile(r"^openssl/"), ("server/net", "server/tls", "store")),
     (re.compile(r"^spdlog/"), ("server", "server/net")),
     (re.compile(r"^absl/strings/"), ()),
 )

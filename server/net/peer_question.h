@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What a node asks others before it is a member: RAFT NODES, RAFT INFO and RAFT ADD. A question
+// goes to the peer port, over an encrypted link of its own. So it needs the cluster's secret, and
+// neither a password nor a certificate. This blocks, and runs before the loop.
+//
+// Release 0.2.0 hangs up on such a link. It is asked at its client port, with requirepass.
+#pragma once
+
+#include <chrono>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/status.h"
+#include "server/config/config.h"
+
+namespace kvorum::server {
+
+// Whether these bytes are exactly one request that may come over the peer port.
+[[nodiscard]] bool IsPeerQuestion(std::string_view request);
+
+// Returns the reply in RESP2. A port of `node` is 0 if it is not known. After an error kInvalid it
+// is of no use to ask again. After kIo the question has not arrived.
+Result<std::string> AskNode(const Config& config, const NodeAddress& node,
+                            const std::vector<std::string>& argv,
+                            std::chrono::milliseconds patience);
+
+// Whether that node and this one believe each other, and have the same cluster id.
+Status KnockAt(const Config& config, const NodeAddress& node, std::chrono::milliseconds patience);
+
+// Finds out whether the only port of `node` is for clients or for peers, and puts it in its place.
+Result<NodeAddress> SortPort(NodeAddress node, std::chrono::milliseconds patience);
+
+}  // namespace kvorum::server

@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// An event loop's side of the greeter: new sockets go there, and come back as clients.
+#pragma once
+
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/posix/stream_descriptor.hpp>
+#include <functional>
+#include <utility>
+
+#include "server/net/listen.h"
+#include "server/net/tls_greeter.h"
+
+namespace kvorum::server {
+
+// The loop's thread only. Handshakes that are under way when a desk ends arrive at the next one.
+class TlsDesk {
+ public:
+  // The greeter must have been started.
+  TlsDesk(boost::asio::io_context& context, TlsGreeter& greeter,
+          std::function<void(Arrival)> arrived)
+      : greeter_(greeter), bell_(context, greeter.bell()), arrived_(std::move(arrived)) {
+    Listen();
+  }
+  ~TlsDesk() { Stop(); }
+  TlsDesk(const TlsDesk&) = delete;
+  TlsDesk& operator=(const TlsDesk&) = delete;
+
+  // False: the greeter holds `room` sockets already, so this one was closed.
+  bool Greet(ClientSocket socket, PortKind kind, size_t room) {
+    if (greeter_.held() >= room) return false;
+    greeter_.Greet(socket.release(), kind);
+    return true;
+  }
+  void Stop() { (void)bell_.release(); }
+
+ private:
+  void Listen() {
+    bell_.async_wait(boost::asio::posix::descriptor_base::wait_read,
+                     [this](const boost::system::error_code& error) {
+                       if (error || !bell_.is_open()) return;
+                       for (Arrival& arrival : greeter_.TakeGreeted()) arrived_(std::move(arrival));
+                       Listen();
+                     });
+  }
+
+  TlsGreeter& greeter_;
+  boost::asio::posix::stream_descriptor bell_;  // borrowed
+  std::function<void(Arrival)> arrived_;
+};
+
+}  // namespace kvorum::server

@@ -1,0 +1,176 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/net/tls_greeter.h"
+
+#include <netdb.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <sys/epoll.h>
+#include <sys/eventfd.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <array>
+#include <cerrno>
+#include <utility>
+
+#include "server/net/clocks.h"
+#include "server/net/thread_name.h"
+
+namespace kvorum::server {
+namespace {
+
+constexpr int kNiceness = 10;
+constexpr Micros kPatienceUs = 5'000'000;
+constexpr int kLookEveryMs = 250;
+constexpr Micros kComplainEveryUs = 60'000'000;
+constexpr size_t kMostComplaints = 64;
+constexpr size_t kReadBytes = size_t{16} << 10;
+constexpr int kEvents = 256;
+constexpr uint64_t kWake = 0;  // in the place of a guest's number
+
+bool Watch(int set, int descriptor, uint32_t events, uint64_t number) {
+  epoll_event event{.events = events, .data = {.u64 = number}};
+  return ::epoll_ctl(set, EPOLL_CTL_ADD, descriptor, &event) == 0;
+}
+
+void Silence(int bell) {
+  eventfd_t ignored = 0;
+  (void)::eventfd_read(bell, &ignored);
+}
+
+std::string HostOf(int socket) {
+  sockaddr_storage storage{};
+  auto* const address = reinterpret_cast<sockaddr*>(&storage);
+  socklen_t size = sizeof(storage);
+  std::array<char, NI_MAXHOST> text{'?'};
+  if (::getpeername(socket, address, &size) == 0) {
+    (void)::getnameinfo(address, size, text.data(), text.size(), nullptr, 0, NI_NUMERICHOST);
+  }
+  return text.data();
+}
+
+}  // namespace
+
+TlsGreeter::~TlsGreeter() {
+  if (thread_.joinable()) {
+    stop_ = true;
+    (void)::eventfd_write(wake_, 1);
+    thread_.join();
+  }
+  for (const Arrival& arrival : new_) ::close(arrival.socket);
+  for (const Arrival& arrival : greeted_) ::close(arrival.socket);
+  for (const auto& [number, guest] : guests_) ::close(guest.arrival.socket);
+  for (const int descriptor : {set_, wake_, bell_}) {
+    if (descriptor >= 0) ::close(descriptor);
+  }
+}
+
+Status TlsGreeter::Start() {
+  set_ = ::epoll_create1(EPOLL_CLOEXEC);
+  wake_ = ::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+  bell_ = ::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+  if (bell_ < 0 || !Watch(set_, wake_, EPOLLIN, kWake))
+    return {StatusCode::kIo, "no descriptors are left for TLS (ulimit -n)"};
+  thread_ = std::thread([this] { Loop(); });
+  return Status::Ok();
+}
+
+void TlsGreeter::Greet(int socket, PortKind kind) {
+  ++held_;
+  {
+    const std::lock_guard lock(mutex_);
+    new_.push_back({socket, kind});
+  }
+  (void)::eventfd_write(wake_, 1);
+}
+
+std::vector<Arrival> TlsGreeter::TakeGreeted() {
+  Silence(bell_);
+  const std::lock_guard lock(mutex_);
+  held_ -= greeted_.size();
+  return std::exchange(greeted_, {});
+}
+
+std::vector<std::string> TlsGreeter::TakeComplaints() {
+  const std::lock_guard lock(mutex_);
+  return std::exchange(complaints_, {});
+}
+
+void TlsGreeter::Loop() {
+  NameThread("kvorum-tls");
+  [[maybe_unused]] const int niceness = ::nice(kNiceness);  // on Linux, of this thread alone
+  std::array<epoll_event, kEvents> events{};
+  while (!stop_) {
+    const int wait_ms = !ready_.empty() ? 0 : guests_.empty() ? -1 : kLookEveryMs;
+    const int count = ::epoll_wait(set_, events.data(), kEvents, wait_ms);
+    for (int i = 0; i < count; ++i) ready_.insert(uint64_t{events[i].data.u64});
+    if (ready_.erase(kWake) > 0) Admit();
+    if (!ready_.empty()) Step(*ready_.rbegin());
+    const Micros late = BootMicros() - kPatienceUs;
+    while (!guests_.empty() && guests_.begin()->second.since < late) {
+      Drop(guests_.begin()->first, "the handshake was not finished in time");
+    }
+  }
+}
+
+void TlsGreeter::Admit() {
+  Silence(wake_);
+  std::vector<Arrival> arrivals;
+  {
+    const std::lock_guard lock(mutex_);
+    arrivals.swap(new_);
+  }
+  for (Arrival& arrival : arrivals) {
+    const int socket = arrival.socket;
+    const int on = 1;
+    (void)::setsockopt(socket, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
+    const uint64_t number = ++last_number_;
+    guests_[number] = {std::move(arrival), HostOf(socket), BootMicros()};
+    if (!Watch(set_, socket, EPOLLIN | EPOLLOUT | EPOLLET, number)) Drop(number, "no memory");
+  }
+}
+
+void TlsGreeter::Step(uint64_t number) {
+  Arrival& arrival = guests_.at(number).arrival;
+  if (arrival.tls == nullptr)
+    arrival.tls = TlsChannel::FromClient(certificates_.context(), arrival.socket);
+  TlsChannel& tls = *arrival.tls;
+  const ssize_t got = tls.Receive(kReadBytes, arrival.input);
+  if (got <= 0 && got != -EAGAIN) return Drop(number, tls.fault());
+  // A client of TLS 1.2 waits for the server's last flight before it sends a request.
+  if (!tls.established() || (tls.has_unsent() && arrival.input.empty())) {
+    if (tls.last_read() < 0) ready_.erase(number);
+    return;
+  }
+  (void)::epoll_ctl(set_, EPOLL_CTL_DEL, arrival.socket, nullptr);
+  handshakes_.Add();
+  {
+    const std::lock_guard lock(mutex_);
+    greeted_.push_back(std::move(arrival));
+  }
+  (void)::eventfd_write(bell_, 1);
+  ready_.erase(number);
+  guests_.erase(number);
+}
+
+// `why` is empty for a client that has just left, as the probe of a load balancer does.
+void TlsGreeter::Drop(uint64_t number, const std::string& why) {
+  const Guest& guest = guests_.at(number);
+  if (!why.empty()) {
+    failures_.Add();
+    const Micros now = BootMicros();
+    const auto [last, first] = complained_at_.try_emplace(why, now);
+    if (first || now - last->second >= kComplainEveryUs) {
+      last->second = now;
+      std::string line = "TLS client at " + guest.address + " refused: " + why;
+      const std::lock_guard lock(mutex_);
+      if (complaints_.size() < kMostComplaints) complaints_.push_back(std::move(line));
+    }
+  }
+  ::close(guest.arrival.socket);
+  --held_;
+  ready_.erase(number);
+  guests_.erase(number);
+}
+
+}  // namespace kvorum::server

@@ -1,0 +1,3 @@
+kvorum_library(tls
+  SOURCES certificates.cc channel.cc context.cc files.cc
+  LINK kvorum_base OpenSSL::SSL OpenSSL::Crypto)

@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// TLS on a socket, with the system calls of a plain one: one read for what has arrived, one write
+// for the replies. OpenSSL never sees the socket. It reads from and writes to buffers of the
+// calling thread.
+//
+//   Receive   socket -> the thread's buffer -> OpenSSL -> the caller's string
+//   Send      the caller's bytes -> OpenSSL -> the thread's buffer -> socket
+//                                                                  -> unsent_, if the socket is
+//                                                                  full
+//
+// Receive decrypts all that it has read. OpenSSL then keeps at most a part of a record, whose rest
+// wakes the caller. So an edge-triggered set needs no special case. Decision: 0017.
+#pragma once
+
+#include <openssl/types.h>
+#include <sys/types.h>
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "server/tls/context.h"
+
+namespace kvorum::server {
+
+// The names in a certificate that one of the authorities has signed.
+struct CertificateNames {
+  std::string common_name;        // empty if the subject has none, or several
+  std::vector<std::string> uris;  // among the subject's alternative names
+};
+
+// Borrows its socket, and never waits for it. One thread at a time.
+class TlsChannel {
+ public:
+  static std::unique_ptr<TlsChannel> FromClient(const TlsContext& context, int socket);
+  // Asks for no certificate. Its sessions cannot be resumed with FromClient.
+  static std::unique_ptr<TlsChannel> FromAnybody(const TlsContext& context, int socket);
+  // The server's certificate must be for `name`, a host name or an address.
+  static std::unique_ptr<TlsChannel> ToServer(const TlsContext& context, int socket,
+                                              const std::string& name);
+  ~TlsChannel();
+  TlsChannel(const TlsChannel&) = delete;
+  TlsChannel& operator=(const TlsChannel&) = delete;
+
+  // Reads once, at most `most` bytes, goes on with the handshake, and appends the data to `to`.
+  // Returns how many bytes it has appended; 0 at the end of the stream; or -errno. -EAGAIN also
+  // stands for records without data, and -EPROTO for a fault().
+  ssize_t Receive(size_t most, std::string& to);
+  // Returns how many of the bytes have left, or -errno. The next call must begin with the others:
+  // some of them may be encrypted already. It may stop before the socket is full.
+  ssize_t Send(std::string_view bytes);
+  // Tells the other end that nothing was cut off, if the socket takes it at once.
+  void SayGoodbye();
+
+  [[nodiscard]] bool established() const { return established_; }
+  // What the last Receive has read from the socket: bytes, 0 or -errno.
+  [[nodiscard]] ssize_t last_read() const { return last_read_; }
+  // The other end has said goodbye, maybe right behind data. The socket need not report anything.
+  [[nodiscard]] bool ended() const { return ended_; }
+  // The socket was full. The next Receive or Send goes on.
+  [[nodiscard]] bool has_unsent() const { return !unsent_.empty(); }
+  // Why the channel has failed, for people. No byte of the other end is in it.
+  [[nodiscard]] const std::string& fault() const { return fault_; }
+  // Nothing: the other end has shown no certificate.
+  [[nodiscard]] std::optional<CertificateNames> PeerNames() const;
+
+ private:
+  TlsChannel(const TlsContext& context, int socket);
+  static BIO* NewBio(TlsChannel* channel);
+
+  void Handshake();
+  void Decrypt(std::string& to);
+  void Stopped(int result);
+  int Flush();
+
+  SSL* const ssl_;
+  const int socket_;
+  std::string_view incoming_;  // during Receive: what OpenSSL has not taken yet
+  std::string unsent_;
+  size_t owed_ = 0;  // bytes of the caller that are encrypted, and not reported as sent
+  ssize_t last_read_ = 0;
+  std::string fault_;
+  bool heard_ = false;  // any byte
+  bool established_ = false;
+  bool ended_ = false;
+};
+
+// Sends through `tls`, or without it if it is null. Returns the same as TlsChannel::Send.
+ssize_t SendSome(int socket, TlsChannel* tls, std::string_view bytes);
+
+}  // namespace kvorum::server

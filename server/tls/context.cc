@@ -1,0 +1,198 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/tls/context.h"
+
+#include <openssl/pem.h>
+#include <openssl/ssl.h>
+
+#include <algorithm>
+#include <ctime>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/time_text.h"
+#include "server/tls/openssl.h"
+
+namespace kvorum::server {
+namespace {
+
+using Certificate = Owned<X509, X509_free>;
+
+// Named here, because a system's openssl.cnf may prefer P-384, which costs eight times as much.
+constexpr const char* kGroups = "X25519:P-256:P-384";
+constexpr const char* kCiphers = "ECDHE+AESGCM:ECDHE+CHACHA20";
+
+Status Wrong(const std::string& what, const std::string& why) {
+  ERR_clear_error();
+  return {StatusCode::kInvalid, what + ": " + why};
+}
+
+Owned<BIO, BIO_free> ReaderOf(const std::string& bytes) {
+  return Owned<BIO, BIO_free>(BIO_new_mem_buf(bytes.data(), static_cast<int>(bytes.size())));
+}
+
+// Without this function, OpenSSL would ask at the terminal.
+int GivePassword(char* to, int room, int /*writing*/, void* password) {
+  if (password == nullptr) return -1;
+  return static_cast<int>(static_cast<std::string_view*>(password)->copy(to, room));
+}
+
+int64_t SecondsOf(const ASN1_TIME* time) {
+  std::tm parts{};
+  return ASN1_TIME_to_tm(time, &parts) == 1 ? ::timegm(&parts) : 0;
+}
+
+CertificateFacts FactsOf(const X509* certificate) {
+  const Owned<BIGNUM, BN_free> number(
+      ASN1_INTEGER_to_BN(X509_get0_serialNumber(certificate), nullptr));
+  char* const digits = BN_bn2hex(number.get());
+  KV_CHECK(digits != nullptr);
+  CertificateFacts facts{digits, SecondsOf(X509_get0_notAfter(certificate))};
+  OPENSSL_free(digits);
+  return facts;
+}
+
+// Empty: the certificate is valid now.
+std::string TimeFaultOf(const X509* certificate) {
+  const int64_t now = std::time(nullptr);
+  const int64_t from = SecondsOf(X509_get0_notBefore(certificate));
+  const int64_t until = SecondsOf(X509_get0_notAfter(certificate));
+  if (now < from) return "the certificate is not valid before " + TimeText(from * 1000);
+  if (now > until) return "the certificate has expired at " + TimeText(until * 1000);
+  return {};
+}
+
+Result<std::vector<Certificate>> CertificatesIn(const std::string& path, const std::string& bytes) {
+  const auto reader = ReaderOf(bytes);
+  std::vector<Certificate> all;
+  while (X509* const one = PEM_read_bio_X509_AUX(reader.get(), nullptr, GivePassword, nullptr))
+    all.emplace_back(one);
+  if (ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE) {
+    return Wrong(path, "a certificate is damaged or cut off");
+  }
+  ERR_clear_error();
+  if (all.empty()) return Wrong(path, "there is no certificate in PEM format");
+  return all;
+}
+
+Status UseChain(SSL_CTX* context, const std::string& path, const std::string& bytes,
+                CertificateFacts* facts) {
+  const auto chain = CertificatesIn(path, bytes);
+  if (!chain.ok()) return chain.status();
+  X509* const own = chain.value().front().get();
+  if (const std::string why = TimeFaultOf(own); !why.empty()) return Wrong(path, why);
+  if (SSL_CTX_use_certificate(context, own) != 1) return Wrong(path, TakeOpensslError());
+  *facts = FactsOf(own);
+  for (const Certificate& link : chain.value()) {
+    if (link.get() == own) continue;
+    if (SSL_CTX_add1_chain_cert(context, link.get()) != 1) return Wrong(path, TakeOpensslError());
+    facts->expires_s = std::min(facts->expires_s, FactsOf(link.get()).expires_s);
+  }
+  return Status::Ok();
+}
+
+Status UseKey(SSL_CTX* context, const TlsSettings& settings, const std::string& bytes) {
+  std::string_view password = settings.key_file_pass;
+  const Owned<EVP_PKEY, EVP_PKEY_free> key(
+      PEM_read_bio_PrivateKey(ReaderOf(bytes).get(), nullptr, GivePassword, &password));
+  if (key == nullptr) {
+    const bool locked = bytes.find("ENCRYPTED") != std::string::npos;
+    return Wrong(settings.key_file,
+                 locked ? "the key is encrypted, and tls-key-file-pass does not open it"
+                        : "there is no whole private key in PEM format");
+  }
+  if (X509_check_private_key(SSL_CTX_get0_certificate(context), key.get()) != 1 ||
+      SSL_CTX_use_PrivateKey(context, key.get()) != 1) {
+    return Wrong(settings.key_file,
+                 "the key does not fit the certificate in " + settings.cert_file);
+  }
+  return Status::Ok();
+}
+
+// Bundles keep authorities that have expired. So one valid authority is enough.
+Status UseAuthorities(SSL_CTX* context, const TlsFiles& files, CertificateFacts* first) {
+  Status invalid;
+  for (const auto& [path, bytes] : files.authorities) {
+    const auto all = CertificatesIn(path, bytes);
+    if (!all.ok()) return all.status();
+    for (const Certificate& one : all.value()) {
+      if (X509_STORE_add_cert(SSL_CTX_get_cert_store(context), one.get()) != 1)
+        return Wrong(path, TakeOpensslError());
+      const CertificateFacts facts = FactsOf(one.get());
+      if (const std::string why = TimeFaultOf(one.get()); !why.empty()) {
+        invalid = Wrong(path, why);
+      } else if (first->serial.empty() || facts.expires_s < first->expires_s) {
+        *first = facts;
+      }
+    }
+  }
+  return first->serial.empty() ? invalid : Status::Ok();
+}
+
+Status UseOptions(SSL_CTX* context, const TlsSettings& settings) {
+  SSL_CTX_set_min_proto_version(context,
+                                settings.protocols == "TLSv1.3" ? TLS1_3_VERSION : TLS1_2_VERSION);
+  SSL_CTX_set_max_proto_version(context,
+                                settings.protocols == "TLSv1.2" ? TLS1_2_VERSION : TLS1_3_VERSION);
+  SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION);
+  SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS);  // a quiet client costs a third then
+  if (SSL_CTX_set1_groups_list(context, kGroups) != 1) return Wrong(kGroups, TakeOpensslError());
+  if (SSL_CTX_set_cipher_list(
+          context, settings.ciphers.empty() ? kCiphers : settings.ciphers.c_str()) != 1) {
+    return Wrong("tls-ciphers", TakeOpensslError());
+  }
+  if (!settings.ciphersuites.empty() &&
+      SSL_CTX_set_ciphersuites(context, settings.ciphersuites.c_str()) != 1) {
+    return Wrong("tls-ciphersuites", TakeOpensslError());
+  }
+  return Status::Ok();
+}
+
+void UseServerOptions(SSL_CTX* context, const TlsSettings& settings) {
+  int verify = settings.auth_clients == ClientAuth::kNo ? SSL_VERIFY_NONE : SSL_VERIFY_PEER;
+  if (settings.auth_clients == ClientAuth::kYes) verify |= SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
+  SSL_CTX_set_verify(context, verify, nullptr);
+  if (settings.prefer_server_ciphers) SSL_CTX_set_options(context, SSL_OP_CIPHER_SERVER_PREFERENCE);
+  if (!settings.session_caching) SSL_CTX_set_options(context, SSL_OP_NO_TICKET);
+  SSL_CTX_set_num_tickets(context, settings.session_caching ? 1 : 0);
+  SSL_CTX_set_session_cache_mode(
+      context, settings.session_caching ? SSL_SESS_CACHE_SERVER : SSL_SESS_CACHE_OFF);
+  SSL_CTX_sess_set_cache_size(context, settings.session_cache_size);
+  SSL_CTX_set_timeout(context, settings.session_cache_timeout_s);
+}
+
+}  // namespace
+
+TlsContext::TlsContext() : context_(SSL_CTX_new(TLS_method()), SSL_CTX_free) {
+  KV_CHECK(context_ != nullptr);
+}
+
+Status TlsContext::Fill(const TlsSettings& settings, const TlsFiles& files) {
+  Status status = UseOptions(get(), settings);
+  if (!settings.cert_file.empty()) {
+    if (status.ok()) status = UseChain(get(), settings.cert_file, files.chain, &facts_.own);
+    if (status.ok()) status = UseKey(get(), settings, files.key);
+  }
+  if (status.ok()) status = UseAuthorities(get(), files, &facts_.authority);
+  ERR_clear_error();
+  return status;
+}
+
+Result<TlsContext> TlsContext::ForServer(const TlsSettings& settings, const TlsFiles& files) {
+  TlsContext context;
+  if (Status status = context.Fill(settings, files); !status.ok()) return status;
+  UseServerOptions(context.get(), settings);
+  return context;
+}
+
+Result<TlsContext> TlsContext::ForClient(const TlsSettings& settings) {
+  const Result<TlsFiles> files = ReadTlsFiles(settings);
+  if (!files.ok()) return files.status();
+  TlsContext context;
+  if (Status status = context.Fill(settings, files.value()); !status.ok()) return status;
+  if (files.value().authorities.empty()) SSL_CTX_set_default_verify_paths(context.get());
+  SSL_CTX_set_verify(context.get(), SSL_VERIFY_PEER, nullptr);
+  return context;
+}
+
+}  // namespace kvorum::server

@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What a TLS context is made of, and what people want to know of it. Plain values, without OpenSSL.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+namespace kvorum::server {
+
+// Whether a client must show a certificate.
+enum class ClientAuth : uint8_t { kNo, kOptional, kYes };
+
+// The directives of the same names, with tls- before them.
+struct TlsSettings {
+  std::string cert_file;
+  std::string key_file;
+  std::string key_file_pass;
+  std::string ca_cert_file;
+  std::string ca_cert_dir;
+  ClientAuth auth_clients = ClientAuth::kYes;
+  std::string protocols;     // "TLSv1.2", "TLSv1.3" or both; empty: both
+  std::string ciphers;       // of TLS 1.2; empty: those with ECDHE and AEAD
+  std::string ciphersuites;  // of TLS 1.3; empty: OpenSSL's
+  bool prefer_server_ciphers = false;
+  bool session_caching = true;
+  uint32_t session_cache_size = 20'480;
+  uint32_t session_cache_timeout_s = 300;
+};
+
+struct CertificateFacts {
+  std::string serial;     // hexadecimal; empty: there is no such certificate
+  int64_t expires_s = 0;  // since 1970
+};
+
+struct TlsFacts {
+  CertificateFacts own;        // it expires with the first certificate of its chain
+  CertificateFacts authority;  // the one that expires first
+};
+
+}  // namespace kvorum::server

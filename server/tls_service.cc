@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/tls_service.h"
+
+#include <spdlog/spdlog.h>
+
+#include <ctime>
+#include <memory>
+
+#include <limits>
+#include "base/time_text.h"
+#include "server/net/clocks.h"
+
+namespace kvorum::server {
+namespace {
+
+class HttpsStream final : public metrics::HttpStream {
+ public:
+  HttpsStream(const TlsContext& context, int socket)
+      : channel_(TlsChannel::FromAnybody(context, socket)) {}
+  ~HttpsStream() override { channel_->SayGoodbye(); }
+
+  ssize_t Receive(std::string& to) override {
+    return channel_->Receive(metrics::HttpEndpoint::kMaxRequestBytes, to);
+  }
+  ssize_t Send(std::string_view bytes) override { return channel_->Send(bytes); }
+  [[nodiscard]] bool WantsToWrite() const override { return channel_->has_unsent(); }
+
+ private:
+  std::unique_ptr<TlsChannel> channel_;
+};
+
+double SecondsLeft(const CertificateFacts& certificate) {
+  if (certificate.serial.empty()) return std::numeric_limits<double>::infinity();
+  return static_cast<double>(certificate.expires_s - std::time(nullptr));
+}
+
+}  // namespace
+
+Status TlsService::Start() {
+  if (!config_.UsesTls()) return Status::Ok();
+  looked_at_ = BootMicros();
+  const Status status = certificates_.Use(config_.tls);
+  return status.ok() ? greeter_.Start() : Status(status.code(), "TLS: " + status.message());
+}
+
+void TlsService::Protect(metrics::HttpEndpoint& endpoint) const {
+  if (!config_.metrics_tls) return;
+  endpoint.WrapWith([this](int socket) {
+    return std::make_unique<HttpsStream>(certificates_.context(), socket);
+  });
+}
+
+void TlsService::AddSeries(metrics::Catalog& catalog) const {
+  catalog.AddGauge(
+      "kvorum_tls_certificate_expiry_seconds",
+      "Until this node's certificate, or one of its chain, expires. Infinite without one.",
+      [this] { return SecondsLeft(certificates_.facts().own); });
+  catalog.AddGauge(
+      "kvorum_tls_authority_expiry_seconds",
+      "Until the first authority for clients' certificates expires. Infinite without one.",
+      [this] { return SecondsLeft(certificates_.facts().authority); });
+  catalog.Add("kvorum_tls_reloads_total", "Times that changed certificates were taken.",
+              certificates_.renewals());
+  catalog.Add("kvorum_tls_reload_failures_total",
+              "Times that changed certificates could not be used.", certificates_.failures());
+  catalog.Add("kvorum_tls_handshakes_total", "Handshakes with clients that were finished.",
+              greeter_.handshakes());
+  catalog.Add("kvorum_tls_handshake_failures_total",
+              "Handshakes with clients that were refused or took too long.", greeter_.failures());
+  catalog.AddGauge("kvorum_tls_handshakes_pending", "Clients in the middle of a handshake.",
+                   [this] { return static_cast<double>(greeter_.held()); });
+}
+
+void TlsService::Tend(WorkerThread& worker) {
+  if (!config_.UsesTls()) return;
+  for (const std::string& line : greeter_.TakeComplaints()) spdlog::warn("{}", line);
+  const Micros now = BootMicros();
+  const Micros every = Micros{config_.tls_reload_s} * 1'000'000;
+  const bool due = told_to_renew_ || (every != 0 && now - looked_at_ >= every);
+  if (!due || renewing_) return;
+  looked_at_ = now;
+  told_to_renew_ = false;
+  renewing_ = true;
+  const auto renewal = std::make_shared<Certificates::Renewal>();
+  worker.Run([this, renewal] { *renewal = certificates_.Renew(); },
+             [this, renewal] {
+               renewing_ = false;
+               Report(*renewal);
+             });
+}
+
+// The first words are Valkey's, for those who search logs for them.
+void TlsService::Report(const Certificates::Renewal& renewal) const {
+  if (renewal.renewed) {
+    const CertificateFacts own = certificates_.facts().own;
+    spdlog::info("TLS materials reloaded successfully: certificate {}, valid until {}", own.serial,
+                 TimeText(own.expires_s * 1000));
+  } else if (!renewal.fault.empty()) {
+    spdlog::warn("TLS materials not reloaded, the old ones stay in force: {}", renewal.fault);
+  } else {
+    spdlog::debug("TLS materials unchanged");
+  }
+}
+
+}  // namespace kvorum::server

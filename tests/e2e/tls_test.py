@@ -1,0 +1,207 @@
+# SPDX-License-Identifier: Apache-2.0
+"""tls_test.py <bin folder>
+
+One node with TLS: the bytes of a connection, who is refused, and certificates that change.
+"""
+import contextlib
+import os
+import re
+import shutil
+import signal
+import socket
+import ssl
+import subprocess
+import sys
+import threading
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+from kvorum_cluster import PATIENCE_S, Client, ReplyError, wait_until
+from kvorum_tls import Authority, Pair, TlsCluster
+
+BIN = Path(sys.argv.pop(1))
+VERSIONS = (ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3)
+
+
+class OneNode(unittest.TestCase):
+    def setUp(self) -> None:
+        self.cluster = self.enterContext(
+            TlsCluster(BIN / "kvorum-server", nodes=1, options=["--metrics-tls", "yes", "--io-threads", "2"]))
+        self.cluster.wait_for_leader()
+        self.node = self.cluster.nodes[1]
+        self.authority = self.cluster.authority
+        self.client = self.connect(self.cluster.context)
+
+    def connect(self, context: ssl.SSLContext | None, session: ssl.SSLSession | None = None) -> Client:
+        return self.enterContext(Client(self.node.port, timeout=PATIENCE_S, tls=context, session=session))
+
+    def refused(self, context: ssl.SSLContext | None, session: ssl.SSLSession | None = None) -> None:
+        with self.assertRaises((ConnectionError, ssl.SSLError)):
+            self.connect(context, session)("PING")
+
+    def logged(self, text: str) -> int:
+        return wait_until(lambda: self.cluster.log_tail(1, 1000).count(text), f"the log says: {text}")
+
+    def scrape(self, context: ssl.SSLContext) -> tuple[str, ssl.SSLSession]:
+        with Client(self.node.metrics_port, timeout=PATIENCE_S, tls=context) as https:
+            https.socket.sendall(b"GET /metrics HTTP/1.1\r\n\r\n")
+            return https.stream.read().decode(), https.socket.session
+
+    def metric(self, name: str) -> float:
+        return float(re.findall(rf"^{name} (\S+)$", self.scrape(self.authority.context())[0], re.M)[0])
+
+
+class Bytes(OneNode):
+    def test_values_of_all_sizes_arrive_before_the_connection_ends(self) -> None:
+        for version in VERSIONS:
+            context = self.authority.context(self.cluster.user)
+            context.maximum_version = version
+            client = self.connect(context)
+            values = [os.urandom(size) for size in (0, 16_384, 262_145, 9 << 20)]
+            client.pipeline([("SET", i, value) for i, value in enumerate(values)])
+            replies = client.pipeline([("GET", i) for i in range(len(values))] + [("QUIT",)])
+            self.assertTrue(replies == [*values, "OK"])
+
+    def test_last_flight_request_and_goodbye_in_one_piece(self) -> None:
+        raw = self.connect(None)
+        incoming, outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
+        tls = self.cluster.context.wrap_bio(incoming, outgoing, server_hostname="127.0.0.1")
+        while True:
+            with contextlib.suppress(ssl.SSLWantReadError):
+                tls.do_handshake()
+                break
+            raw.socket.sendall(outgoing.read())
+            self.assertTrue(incoming.write(raw.socket.recv(1 << 16)))
+        tls.write(b"INCR n\r\n")
+        with contextlib.suppress(ssl.SSLWantReadError):
+            tls.unwrap()
+        raw.socket.sendall(outgoing.read())
+        incoming.write(raw.stream.read())
+        self.assertEqual(tls.read(), b":1\r\n")
+
+    def test_handshakes_that_stop_half_way_keep_nobody_out_and_are_dropped(self) -> None:
+        halves = [self.connect(None) for _ in range(200)]
+        for half in halves:
+            half.socket.sendall(b"\x16\x03\x01\x02")
+        self.assertEqual(self.connect(self.cluster.context)("PING"), "PONG")
+        self.assertEqual({half.stream.read() for half in halves}, {b""})
+        self.logged("not finished in time")
+
+    def test_a_forged_record_ends_that_connection_alone(self) -> None:
+        other = self.connect(self.cluster.context)
+        other("PING")
+        socket.socket.sendall(other.socket, b"\x17\x03\x03\x00\x20" + bytes(32))
+        self.assertRaises((ConnectionError, ssl.SSLError), other.read)
+        self.assertEqual(self.client("PING"), "PONG")
+
+    def test_the_tool(self) -> None:
+        def call(*options: str) -> tuple[int, str]:
+            done = subprocess.run([BIN / "kvorum-tool", "call", *options, f"127.0.0.1:{self.node.port}",
+                                   "MGET", "a", "b"], capture_output=True, text=True, env={"REDISCLI_AUTH": "word"})
+            return done.returncode, done.stdout + done.stderr
+        self.client("SET", "b", "x" * 100_000)
+        self.client("CONFIG", "SET", "requirepass", "word")
+        trust = ("--cacert", self.authority.cert)
+        own = ("--cert", self.cluster.user.cert, "--key", self.cluster.user.key)
+        self.assertEqual(call(*trust, *own), (0, "\n" + "x" * 100_000 + "\n"))
+        self.assertIn("hostname mismatch", call(*trust, *own, "--sni", "another.example")[1])
+        self.assertIn("certificate verify failed", call(*own)[1])
+        self.assertEqual([call(*trust)[0], call()[0], call("--nonsense")[0]], [1, 1, 2])
+
+
+class Refusals(OneNode):
+    def test_each_reason_is_logged_once(self) -> None:
+        context = self.authority.context
+        reasons = {
+            "it does not speak TLS": None,
+            "peer did not return a certificate": context(),
+            "certificate has expired": context(self.authority.issue("old", years=(2020, 2021))),
+            "unable to get local issuer": context(Authority(self.cluster.folder).issue("user"))}
+        for wrong in [*reasons.values()] * 3:
+            self.refused(wrong)
+        for reason in reasons:
+            self.assertEqual(self.logged(reason), 1)
+        wait_until(lambda: self.metric("kvorum_tls_handshake_failures_total") >= 12, "all are counted")
+
+    def test_too_many_clients_are_told_so(self) -> None:
+        self.client("CONFIG", "SET", "maxclients", 1)
+        self.assertIn("max number of clients", str(self.connect(self.cluster.context).read()))
+
+    def test_a_session_of_the_metrics_port_opens_no_other_port(self) -> None:
+        for version in VERSIONS:
+            context = self.authority.context()
+            context.maximum_version = version
+            self.refused(context, self.scrape(context)[1])
+
+    def test_sessions_are_resumed_until_the_authority_changes(self) -> None:
+        self.client("PING")
+        session = self.client.socket.session
+        self.assertTrue(self.connect(self.cluster.context, session).socket.session_reused)
+        other = Authority(self.cluster.folder)
+        self.client("CONFIG", "SET", "tls-ca-cert-file", "", "tls-ca-cert-dir", other.folder,
+                    "tls-session-caching", "no")
+        self.refused(self.cluster.context, session)
+        context = self.authority.context(other.issue("user"))
+        first = self.connect(context)
+        first("PING")
+        self.assertFalse(self.connect(context, first.socket.session).socket.session_reused)
+
+
+class Files(OneNode):
+    def shown_name(self) -> str:
+        with self.cluster.client(1) as client:
+            self.assertEqual(client("PING"), "PONG")
+            return client.socket.getpeercert()["subject"][0][0][1]
+
+    def test_wrong_files_are_refused_at_the_start_and_later(self) -> None:
+        own = self.cluster.own
+        cut, locked = Path(self.cluster.folder, "cut"), os.path.join(self.cluster.folder, "locked")
+        cut.write_text(Path(own.cert).read_text() + Path(self.authority.cert).read_text()[:200])
+        self.authority.openssl("pkey", "-in", own.key, "-out", locked, "-aes256", "-passout", "pass:1234")
+        for reason, pair in {
+                "has expired at 2021": self.authority.issue("old", years=(2020, 2021)),
+                "not valid before 2119": self.authority.issue("early", years=(2119, 2120)),
+                "does not fit": Pair(own.cert, self.cluster.user.key),
+                "no certificate in PEM": Pair(own.key, own.cert),
+                "cut off": Pair(str(cut), own.key),
+                "tls-key-file-pass does not open it": Pair(own.cert, locked),
+                "No such file": Pair(own.cert, own.key + "x")}.items():
+            with self.assertRaisesRegex(ReplyError, reason):
+                self.client("CONFIG", "SET", "tls-cert-file", pair.cert, "tls-key-file", pair.key)
+            start = subprocess.run(self.cluster.arguments(1) + self.authority.options(pair), capture_output=True)
+            self.assertEqual(start.returncode, 1)
+            self.assertIn(reason, start.stderr.decode())
+        self.assertEqual(self.shown_name(), "node")
+        self.assertEqual(self.client("CONFIG", "SET", "tls-key-file", locked, "tls-key-file-pass", "1234"), "OK")
+
+    def test_certificates_change_under_load(self) -> None:
+        ending = threading.Event()
+
+        def load() -> None:
+            with self.cluster.client(1) as writer:
+                while not ending.wait(0.005):
+                    writer("INCR", self.shown_name())
+        loading = self.enterContext(ThreadPoolExecutor()).submit(load)
+        self.addCleanup(ending.set)
+        own, second = self.cluster.own, self.authority.issue("second", years=(2020, 2100))
+        left = self.metric("kvorum_tls_certificate_expiry_seconds")
+        shutil.copy(second.cert, own.cert)
+        self.cluster.signal(1, signal.SIGHUP)
+        self.logged("the old ones stay in force")
+        self.assertEqual(self.shown_name(), "node")
+        self.assertGreater(self.metric("kvorum_tls_reload_failures_total"), 0)
+        shutil.copy(second.key, own.key)
+        self.cluster.signal(1, signal.SIGHUP)
+        wait_until(lambda: self.client("GET", "second"), "SIGHUP brings the second certificate")
+        self.assertLess(self.metric("kvorum_tls_certificate_expiry_seconds"), left - 19 * 365 * 86_400)
+        self.client("CONFIG", "SET", "tls-auto-reload-interval", 1)
+        for new, old in zip(self.authority.issue("third"), own, strict=True):
+            shutil.copy(new, old)
+        wait_until(lambda: self.client("GET", "third"), "the third one comes by itself")
+        ending.set()
+        loading.result()
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
