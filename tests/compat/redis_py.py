@@ -10,15 +10,17 @@ from redis.cluster import ClusterNode, RedisCluster
 from redis.sentinel import Sentinel
 
 mode, port = sys.argv[1], int(sys.argv[2])
+tls = {"ssl": True, "ssl_ca_certs": sys.argv[3]} if sys.argv[3:] else {}
 logging.disable()  # the library logs a traceback for each lost node
 
 
 def connect():
     if mode == "cluster":
-        return RedisCluster(startup_nodes=[ClusterNode("127.0.0.1", port)])
+        return RedisCluster(startup_nodes=[ClusterNode("127.0.0.1", port)], **tls)
     if mode == "sentinel":
-        return Sentinel([("127.0.0.1", port)], socket_timeout=2).master_for("mymaster")
-    return redis.Redis(port=port)
+        return Sentinel([("127.0.0.1", port)], socket_timeout=2, sentinel_kwargs=tls or None,
+                        **tls).master_for("mymaster")
+    return redis.Redis(port=port, **tls)
 
 
 client = connect()
@@ -51,7 +53,7 @@ def listen():
     # reconnects.)
     while not heard.is_set():
         def subscribe():
-            messages = (redis.Redis(port=port) if mode == "cluster" else connect()).pubsub()
+            messages = (redis.Redis(port=port, **tls) if mode == "cluster" else connect()).pubsub()
             messages.subscribe("compat:news")
             for message in messages.listen():
                 if message["type"] == "message":
@@ -104,7 +106,7 @@ check(int(client.get("compat:seq")) >= acknowledged, "the last write")
 client.rpush("compat:queue", "job")
 check(popped.wait(5), "the client that waits for a list got nothing")
 for _ in range(50):
-    client.publish("compat:news", "hello") if mode != "cluster" else redis.Redis(port=port).publish("compat:news", "hello")
+    client.publish("compat:news", "hello") if mode != "cluster" else redis.Redis(port=port, **tls).publish("compat:news", "hello")
     if heard.wait(0.1):
         break
 check(heard.is_set(), "the subscriber heard nothing")

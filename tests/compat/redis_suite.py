@@ -1,13 +1,13 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Runs the tests that Redis 7.0 ships with against Kvorum.
+"""Runs the tests that Redis 7.0 ships with, and some of the newest Valkey's, against Kvorum.
 
     redis_suite.py --server build/release/bin/kvorum-server [unit ...]
 
 The tests come from the distribution's source package. Each unit gets a new node. Tests in
-redis_suite_differences.txt are left out; the file has the reasons. So are tests that need DEBUG, a
-replica of Redis's own kind, or a server that the suite starts itself. Exit code 1: a test failed, or
-a unit did not come to its end.
+redis_suite_differences.txt are left out; the file has the reasons. So are tests that need DEBUG or a
+replica of Redis's own kind, and those of Redis that start a server. Exit code 1: a test failed, or
+a unit did not come to its end. The units' outputs stay in build/redis-suite.
 """
 import argparse
 import glob
@@ -29,30 +29,33 @@ UNITS = ("type/string", "type/incr", "type/list", "type/list-2", "type/list-3", 
          "tracking")
 SOURCES = ("deb-src http://deb.debian.org/debian bookworm main\n"
            "deb-src http://deb.debian.org/debian-security bookworm-security main\n")
+# Units of Valkey that start their servers themselves, and their options.
+VALKEY_UNITS = {"tls": ["--tls"]}
+VALKEY_SOURCES = "deb-src [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] http://deb.debian.org/debian sid main\n"
 LEFT_OUT = "-needs:debug -needs:repl -slow"
 DEADLINE_S = 300
 
 
-def fetch(folder):
-    """The folder with Redis's source. Its list of packages is not the machine's."""
-    found = glob.glob(os.path.join(folder, "redis-7*/"))
+def fetch(folder, package, source_lines):
+    """The folder with the package's source. Its list of packages is not the machine's."""
+    folder = os.path.abspath(os.path.join(folder, package))
+    found = glob.glob(os.path.join(folder, f"{package}-*/"))
     if found:
         return found[0]
     lists = os.path.join(folder, "lists")
     os.makedirs(os.path.join(lists, "partial"), exist_ok=True)
     sources = os.path.join(folder, "sources.list")
     with open(sources, "w") as file:
-        file.write(SOURCES)
+        file.write(source_lines)
     apt = ["apt-get", "-q", "-o", f"Dir::Etc::sourcelist={sources}", "-o", "Dir::Etc::sourceparts=-", "-o",
            f"Dir::State::lists={lists}"]
     subprocess.run([*apt, "update"], check=True, stdout=subprocess.DEVNULL)
-    subprocess.run([*apt, "source", "--download-only", "redis"], cwd=folder, check=True, stdout=subprocess.DEVNULL)
-    subprocess.run(["tar", "xf", *glob.glob(os.path.join(folder, "redis_7*.orig.tar.gz"))], cwd=folder, check=True)
-    suite = glob.glob(os.path.join(folder, "redis-7*/"))[0]
-    for program in ("redis-cli", "redis-benchmark", "redis-server"):
-        link = os.path.join(suite, "src", program)
-        if not os.path.exists(link):
-            os.symlink(shutil.which(program) or "/bin/false", link)
+    subprocess.run([*apt, "source", "--download-only", package], cwd=folder, check=True, stdout=subprocess.DEVNULL)
+    subprocess.run(["tar", "xf", *glob.glob(os.path.join(folder, "*.orig.tar.gz"))], cwd=folder, check=True)
+    suite = glob.glob(os.path.join(folder, f"{package}-*/"))[0]
+    for program in ("cli", "benchmark"):
+        os.symlink(shutil.which(f"redis-{program}") or "/bin/false", os.path.join(suite, "src", f"{package}-{program}"))
+    os.symlink(os.path.join(HERE, "as_valkey.sh"), os.path.join(suite, "src", f"{package}-server"))
     return suite
 
 
@@ -67,42 +70,59 @@ def differences():
     return meant
 
 
-def run(suite, server, unit, left_out):
-    """The number of passed tests, the names of the failed ones, and whether the unit came to its end."""
+def run_of_redis(folder, server, unit, left_out):
+    suite = fetch(folder, "redis", SOURCES)
     # In memory: the tests make ten thousands of writes, one after the other.
     memory = "/dev/shm" if os.path.isdir("/dev/shm") else None
-    with tempfile.TemporaryDirectory(dir=memory) as folder, Cluster(server, nodes=1, folder=folder) as cluster:
+    with tempfile.TemporaryDirectory(dir=memory) as data, Cluster(server, nodes=1, folder=data) as cluster:
         cluster.wait_for_leader()
-        command = ["./runtest", "--host", "127.0.0.1", "--port", str(cluster.nodes[1].port), "--baseport",
-                   str(free_port()), "--singledb", "--ignore-encoding", "--ignore-digest", "--no-latency", "--durable",
-                   "--tags", LEFT_OUT, "--single", f"unit/{unit}"]
-        for test in left_out:
-            command += ["--skiptest", test]
-        with subprocess.Popen(command, cwd=suite, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                              stderr=subprocess.STDOUT, start_new_session=True) as tests:
-            try:
-                output = tests.communicate(timeout=DEADLINE_S)[0]
-            except subprocess.TimeoutExpired:
-                os.killpg(tests.pid, 9)
-                output = tests.communicate()[0]
+        return run(suite, server, unit, left_out, ["--host", "127.0.0.1", "--port", str(cluster.nodes[1].port)])
+
+
+def run_of_valkey(folder, server, unit, left_out):
+    suite = fetch(folder, "valkey", VALKEY_SOURCES)
+    if not os.path.exists(os.path.join(suite, "tests/tls/valkey.dh")):
+        # The script would search a prime for minutes. A published one does as well.
+        os.makedirs(os.path.join(suite, "tests/tls"), exist_ok=True)
+        subprocess.run("openssl genpkey -genparam -algorithm DH -pkeyopt group:ffdhe2048 -out tests/tls/valkey.dh"
+                       " && utils/gen-test-certs.sh", shell=True, cwd=suite, check=True, capture_output=True)
+    return run(suite, server, unit, left_out, ["--clients", "1", *VALKEY_UNITS[unit]])
+
+
+def run(suite, server, unit, left_out, options):
+    """The number of passed tests, the names of the failed ones, and whether the unit came to its end."""
+    command = ["./runtest", *options, "--baseport", str(free_port()), "--singledb", "--ignore-encoding",
+               "--ignore-digest", "--no-latency", "--durable", "--tags", LEFT_OUT, "--single", f"unit/{unit}"]
+    for test in left_out:
+        command += ["--skiptest", test]
+    with subprocess.Popen(command, cwd=suite, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                          stderr=subprocess.STDOUT, start_new_session=True,
+                          env={**os.environ, "SUITE_SERVER": os.path.abspath(server)}) as tests:
+        try:
+            output = tests.communicate(timeout=DEADLINE_S)[0]
+        except subprocess.TimeoutExpired:
+            os.killpg(tests.pid, 9)
+            output = tests.communicate()[0]
+    with open(os.path.join(suite, "..", unit.replace("/", "-") + ".log"), "wb") as log:
+        log.write(output)
     text = re.sub(r"\x1b\[[0-9;]*m", "", output.decode(errors="replace"))
-    return (len(re.findall(r"^\[ok\]", text, re.M)), re.findall(r"^\[err\]: (.*) in tests/", text, re.M),
+    return (len(re.findall(r"^\[ok\]", text, re.M)), re.findall(r"^\[err\]: (.*?)(?: in tests/.*)?$", text, re.M),
             "done]" in text)
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--server", required=True)
-    parser.add_argument("units", nargs="*", help="; ".join(UNITS))
+    parser.add_argument("units", nargs="*", help="; ".join([*UNITS, *VALKEY_UNITS]))
     arguments = parser.parse_args()
     folder = os.path.join(ROOT, "build", "redis-suite")
     os.makedirs(folder, exist_ok=True)
-    suite = fetch(folder)
     meant = differences()
     wrong = 0
-    for unit in arguments.units or UNITS:
+    for unit in arguments.units or [*UNITS, *VALKEY_UNITS]:
         left_out = meant.get(unit, [])
-        passed, failed, ended = run(suite, arguments.server, unit, left_out)
+        run_unit = run_of_valkey if unit in VALKEY_UNITS else run_of_redis
+        passed, failed, ended = run_unit(folder, arguments.server, unit, left_out)
         wrong += len(failed) + (not ended)
         print(f"{unit}: {passed} passed, {len(failed)} failed, {len(left_out)} left out"
               f"{'' if ended else ', and it did not end'}", flush=True)

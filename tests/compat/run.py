@@ -22,6 +22,7 @@ import time
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "..", "e2e"))
 from kvorum_cluster import Cluster  # noqa: E402
+from kvorum_tls import TlsCluster  # noqa: E402
 
 DEADLINE_S = 60
 
@@ -71,6 +72,7 @@ def redis_rs(folder):
 
 CLIENTS = {
     "redis-py": ("", lambda _: ["/usr/bin/python3", os.path.join(HERE, "redis_py.py")]),
+    "redis-cli": ("", lambda _: ["bash", os.path.join(HERE, "redis_cli.sh")]),
     "ioredis": node("ioredis"),
     "node-redis": node("node-redis"),
     "go-redis": ("go-redis", go_redis),
@@ -94,6 +96,8 @@ LIBRARIES = {
 
 # In one mode, these programs ask a node for the leader, as they would ask Redis Sentinel.
 BY_SENTINEL = ["redis-py", "ioredis", "go-redis", "jedis", "redis-rs"]
+# These also run against nodes that speak TLS alone. Their third argument is then the authority's file.
+WITH_TLS = ["redis-cli", "redis-py", "ioredis", "go-redis", "jedis"]
 
 
 def prepare(name, scratch):
@@ -113,12 +117,14 @@ def end_all(process):
 
 def run_client(command, mode, server):
     """Runs one client against a new cluster. The leader is killed a second after READY."""
-    with Cluster(server, nodes=3) as cluster:
+    mode, _, tls = mode.partition("+")
+    with TlsCluster(server, options=["--tls-auth-clients", "no"]) if tls else Cluster(server) as cluster:
+        authority = [cluster.authority.cert] if tls else []
         leader = cluster.wait_for_leader()
         follower = next(n for n in cluster.nodes if n != leader)
         node = cluster.nodes[follower]
         port = node.proxy_port if mode == "plain" else node.port
-        process = subprocess.Popen(command + [mode, str(port)], stdout=subprocess.PIPE, text=True,
+        process = subprocess.Popen(command + [mode, str(port), *authority], stdout=subprocess.PIPE, text=True,
                                    start_new_session=True)
         watchdog = threading.Timer(DEADLINE_S, end_all, [process])
         watchdog.start()
@@ -162,11 +168,12 @@ def main():
             benchmark = name == "redis-benchmark"
             command = None if benchmark else prepare(name, scratch)
             modes = ["cluster", "plain"] + ["sentinel"] * (name in BY_SENTINEL)
+            modes += [mode + "+tls" for mode in modes if name in WITH_TLS]
             for mode in modes if name in CLIENTS else ["plain"]:
                 good, what = (run_redis_benchmark(arguments.server) if benchmark
                               else run_client(command, mode, arguments.server))
                 failed += not good
-                print(f"{'ok' if good else 'FAILED':7} {name:16} {mode:8} {what}", flush=True)
+                print(f"{'ok' if good else 'FAILED':7} {name:16} {mode:12} {what}", flush=True)
     return 1 if failed else 0
 
 

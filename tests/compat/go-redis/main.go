@@ -4,6 +4,8 @@ package main
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"fmt"
 	"os"
 	"strconv"
@@ -19,15 +21,26 @@ func check(condition bool, what string) {
 	}
 }
 
+// Nil: without TLS.
+func trust() *tls.Config {
+	if len(os.Args) < 4 {
+		return nil
+	}
+	authority, err := os.ReadFile(os.Args[3])
+	pool := x509.NewCertPool()
+	check(err == nil && pool.AppendCertsFromPEM(authority), "the authority")
+	return &tls.Config{RootCAs: pool}
+}
+
 func connect() redis.UniversalClient {
 	address := "127.0.0.1:" + os.Args[2]
 	switch os.Args[1] {
 	case "cluster":
-		return redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{address}})
+		return redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{address}, TLSConfig: trust()})
 	case "sentinel":
-		return redis.NewFailoverClient(&redis.FailoverOptions{MasterName: "mymaster", SentinelAddrs: []string{address}})
+		return redis.NewFailoverClient(&redis.FailoverOptions{MasterName: "mymaster", SentinelAddrs: []string{address}, TLSConfig: trust()})
 	}
-	return redis.NewClient(&redis.Options{Addr: address})
+	return redis.NewClient(&redis.Options{Addr: address, TLSConfig: trust()})
 }
 
 // Waits for a list while the leader is killed. Asks again after losing its connection.

@@ -1,14 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 // ../README.md says what every client does here.
+import { readFileSync } from "node:fs";
 import Redis from "ioredis";
 
 const [mode, port] = [process.argv[2], Number(process.argv[3])];
 const node = { host: "127.0.0.1", port };
+const tls = process.argv[4] && { ca: readFileSync(process.argv[4]) };
+const sentinel = { sentinels: [node], name: "mymaster", sentinelTLS: tls, enableTLSForSentinelMode: !!tls };
 const connect = () => {
   const fresh =
     mode === "cluster"
-      ? new Redis.Cluster([node])
-      : new Redis(mode === "sentinel" ? { sentinels: [node], name: "mymaster" } : node);
+      ? new Redis.Cluster([node], { redisOptions: { tls } })
+      : new Redis({ ...(mode === "sentinel" ? sentinel : node), tls });
   fresh.on("error", () => {});
   return fresh;
 };

@@ -1,9 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 // ../../../../README.md says what every client does here.
+import java.io.FileInputStream;
+import java.security.KeyStore;
+import java.security.cert.CertificateFactory;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.TrustManagerFactory;
 import redis.clients.jedis.AbstractPipeline;
 import redis.clients.jedis.HostAndPort;
 import redis.clients.jedis.JedisCluster;
@@ -24,10 +29,24 @@ public class Client {
     }
   }
 
+  static DefaultJedisClientConfig config = DefaultJedisClientConfig.builder().build();
+
+  static void useTls(String authority) throws Exception {
+    KeyStore store = KeyStore.getInstance(KeyStore.getDefaultType());
+    store.load(null);
+    try (FileInputStream file = new FileInputStream(authority)) {
+      store.setCertificateEntry("ca", CertificateFactory.getInstance("X.509").generateCertificate(file));
+    }
+    TrustManagerFactory trust = TrustManagerFactory.getInstance("PKIX");
+    trust.init(store);
+    SSLContext context = SSLContext.getInstance("TLS");
+    context.init(null, trust.getTrustManagers(), null);
+    config = DefaultJedisClientConfig.builder().ssl(true).sslSocketFactory(context.getSocketFactory()).build();
+  }
+
   static UnifiedJedis connect(String mode, HostAndPort node) {
-    if (mode.equals("cluster")) return new JedisCluster(Set.of(node));
-    if (mode.equals("plain")) return new JedisPooled(node.getHost(), node.getPort());
-    DefaultJedisClientConfig config = DefaultJedisClientConfig.builder().build();
+    if (mode.equals("cluster")) return new JedisCluster(Set.of(node), config);
+    if (mode.equals("plain")) return new JedisPooled(node, config);
     return new JedisSentineled("mymaster", config, Set.of(node), config);
   }
 
@@ -66,6 +85,7 @@ public class Client {
 
   public static void main(String[] arguments) throws Exception {
     HostAndPort node = new HostAndPort("127.0.0.1", Integer.parseInt(arguments[1]));
+    if (arguments.length > 2) useTls(arguments[2]);
     boolean cluster = arguments[0].equals("cluster");
     UnifiedJedis client = connect(arguments[0], node);
     check(client.set("compat:k", "v\u0000\r\n").equals("OK"), "set");
