@@ -7,6 +7,7 @@ many times: A B C, C B A. Other work on the machine lasts longer than that, so i
 alike. Each round gives a ratio to the first system. Prints the median and the middle half.
 
   benchmark/run in_turn --loads get-50x16 redis7-none kvorum-3 path/to/kvorum-server
+  benchmark/run in_turn --loads rb-get-50,rb-set-50 valkey-always-tls kvorum-1-tls kvorum-3-tls
 """
 import argparse
 import os
@@ -15,7 +16,7 @@ import sys
 
 import newer_servers
 from measure import in_rounds, Measure, scripts, shapes
-from peers import Peer, kvorum, peers
+from peers import Peer, kvorum, peers, tls_peers
 from side_by_side import ROOT
 
 FIGURES = ("per_s", "p50", "p99", "cpu")
@@ -43,7 +44,7 @@ def parse(argv):
     arguments.loads = [known[name] for name in arguments.loads.split(",")]
     # Without a download: the newest Redis and Valkey are there if side_by_side.py has fetched them.
     newer = newer_servers.find(os.path.join(arguments.folder, newer_servers.SUITE))
-    by_name = {peer.name: peer for peer in peers(arguments.bin, newer)}
+    by_name = {peer.name: peer for peer in peers(arguments.bin, newer) + tls_peers(arguments.bin, newer)}
     chosen = []
     for name in arguments.systems:
         if name not in by_name and not os.access(name, os.X_OK):

@@ -120,7 +120,9 @@ class Measure:
     def figure(self, system, shape):
         """None if the system cannot get this load. Only kvorum-bench sends a command behind a write,
         and a command that blocks its connection makes a pipeline useless. The roofline knows only
-        SET and GET."""
+        SET and GET. Only redis-benchmark speaks TLS."""
+        if system.tls_ports and shape.generator != "redis-benchmark":
+            return None
         if system.after and (shape.generator != "kvorum-bench" or "--pipeline" in shape.argv):
             return None
         if shape.generator == "kvorum-rounds":
@@ -158,7 +160,10 @@ class Measure:
             ask(system.port, "SCRIPT", "LOAD", shape.text)
             requests = shape.requests or requests
         cpu = system.cpu_seconds()
-        argv = ["redis-benchmark", "-p", system.port, "-d", VALUE_BYTES, "-r", self.keys, "-n", requests,
+        port = [system.port]
+        if system.tls_ports:
+            port = [system.tls_ports[system.port], "--tls", "--cacert", system.authority.cert]
+        argv = ["redis-benchmark", "-p", *port, "-d", VALUE_BYTES, "-r", self.keys, "-n", requests,
                 "--csv", *shape.argv]
         done = subprocess.run([str(word) for word in argv], capture_output=True, text=True)
         cpu = system.cpu_seconds() - cpu

@@ -12,6 +12,7 @@ import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests", "e2e"))
 from kvorum_cluster import Client, ReplyError, die_with_parent, free_port, wait_until  # noqa: E402
+from kvorum_tls import Authority  # noqa: E402
 
 PAGE_BYTES = os.sysconf("SC_PAGE_SIZE")
 TICKS_PER_S = os.sysconf("SC_CLK_TCK")
@@ -47,6 +48,15 @@ class System:
         self.serving = None
         self.after = None
         self.knows_all = True
+        self.authority = None
+        self.tls_ports = {}  # by the plain port of the same process
+
+    def tls_options(self, port):
+        """For the process with that plain port: a second port, with TLS."""
+        self.authority = self.authority or Authority(self.folder)
+        self.tls_ports[port] = free_port()
+        return ["--tls-port", self.tls_ports[port], "--tls-auth-clients", "no",
+                *self.authority.options(self.authority.issue("server"))]
 
     def start(self, argv):
         self.commands.append([str(word) for word in argv])
@@ -120,13 +130,13 @@ def started(make):
     return start
 
 
-def kvorum(binary, nodes, *extra):
+def kvorum(binary, nodes, *extra, tls=False):
     def make(system):
         ports = {i: (free_port(), free_port()) for i in range(1, nodes + 1)}
         members = " ".join(f"{i}=127.0.0.1:{port}@{peer}" for i, (port, peer) in ports.items())
         for i in ports:
             system.start([binary, "--node-id", i, "--cluster-nodes", members, "--dir", "data",
-                          *SECRET, *extra])
+                          *SECRET, *extra, *(system.tls_options(ports[i][0]) if tls else ())])
 
         def leader():
             for port, _ in ports.values():
@@ -164,13 +174,13 @@ def roofline(binary):
     return started(make)
 
 
-def redis(command, *extra, replicas=0, after=None):
+def redis(command, *extra, replicas=0, after=None, tls=False):
     """redis-server or valkey-server, alone or with synchronized replicas."""
     def make(system):
         port = free_port()
         system.after = after
         common = ["--save", "", "--dir", ".", "--repl-diskless-sync-delay", "0", *extra]
-        system.start([*command, "--port", port, *common])
+        system.start([*command, "--port", port, *common, *(system.tls_options(port) if tls else ())])
         system.serve(lambda: port if ask(port, "PING") == "PONG" else None)
         for _ in range(replicas):
             system.start([*command, "--port", free_port(), "--replicaof", f"127.0.0.1 {port}", *common])
@@ -200,6 +210,15 @@ class Peer:
 
 ALWAYS = ("--appendonly", "yes", "--appendfsync", "always")
 EVERYSEC = ("--appendonly", "yes", "--appendfsync", "everysec")
+
+
+def tls_peers(bin_folder, newer):
+    """For in_turn.py: systems that get the loads of redis-benchmark over TLS."""
+    server = os.path.join(os.path.abspath(bin_folder), "kvorum-server")
+    rows = [Peer("kvorum-1-tls", "Kvorum, 1 node, TLS", "on the disk", kvorum(server, 1, tls=True)),
+            Peer("kvorum-3-tls", "Kvorum, 3 nodes, TLS", "on 2 of 3 disks", kvorum(server, 3, tls=True))]
+    return rows + [Peer(f"{name}-always-tls", f"{name}, always, TLS", "on the disk", redis(command, *ALWAYS, tls=True))
+                   for name, command in {"redis7": ["redis-server"], **newer}.items()]
 
 
 def peers(bin_folder, newer):
