@@ -128,8 +128,8 @@ std::string HttpEndpoint::Respond(std::string_view request) const {
   std::string text = "HTTP/1.1 " + std::to_string(reply.code) + " ";
   text.append(Reason(reply.code));
   text += "\r\nContent-Type: " + reply.type +
-          "\r\nContent-Length: " + std::to_string(reply.body.size()) +
-          "\r\nConnection: close\r\n\r\n";
+          "\r\nContent-Length: " + std::to_string(reply.body.size()) + "\r\nConnection: close\r\n" +
+          reply.headers + "\r\n";
   if (method != "HEAD") text += reply.body;
   return text;
 }

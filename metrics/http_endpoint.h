@@ -28,6 +28,7 @@ struct HttpReply {
   int code = 200;
   std::string body;
   std::string type = "text/plain; charset=utf-8";
+  std::string headers = {};  // more lines, each with its "\r\n"
 };
 
 // The bytes of one connection, in clear. No call waits, and each returns bytes or -errno.

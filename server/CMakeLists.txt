@@ -7,8 +7,19 @@ add_subdirectory(commands)
 add_subdirectory(net)
 
 kvorum_library(server
-  SOURCES exporter.cc health.cc start.cc tls_service.cc
+  SOURCES exporter.cc health.cc start.cc status_page.cc tls_service.cc
   LINK kvorum_commands kvorum_net kvorum_metrics)
+
+# The page is a part of the program.
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS status_page.html)
+file(READ status_page.html STATUS_PAGE_HTML)
+file(CONFIGURE OUTPUT generated/server/status_page_html.h @ONLY CONTENT [[
+#pragma once
+#include <string_view>
+inline constexpr std::string_view kStatusPageHtml = R"html(@STATUS_PAGE_HTML@)html";
+]])
+set_source_files_properties(status_page.cc PROPERTIES
+  INCLUDE_DIRECTORIES ${CMAKE_CURRENT_BINARY_DIR}/generated)
 
 kvorum_program(kvorum-server SOURCES main.cc LINK kvorum_server)
 if(TARGET PkgConfig::JEMALLOC)

@@ -291,6 +291,7 @@ void Exporter::Publish() {
   const bool reaches =
       core.leader() != NodeId() && !core.IsLeader() && links_.IsConnected(core.leader());
   ready_.Set(member.Serves() || reaches ? 1 : 0);
+  page_.Publish(ready_.Get() != 0);
   commit_index_.Set(signed_value(core.commit().value()));
   applied_index_.Set(signed_value(member.applied().value()));
   last_index_.Set(signed_value(core.log().last_index().value()));

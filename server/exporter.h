@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The series that a node exports, and its HTTP pages: /metrics, /livez, /readyz, /version.
+// The series that a node exports, and its HTTP pages: /metrics, /livez, /readyz, /version, and the
+// one for people (server/status_page.h).
 //
 // Counters are read where they are. Other values (role, term, indexes, progress of peers) are
 // copied into gauges by Publish, on the reactor's thread.
@@ -18,6 +19,7 @@
 #include "server/net/reactor_watch.h"
 #include "server/net/wal_thread.h"
 #include "server/node/node.h"
+#include "server/status_page.h"
 #include "server/tls_service.h"
 
 namespace kvorum::server {
@@ -63,6 +65,7 @@ class Exporter {
   const LogLines& lines_;
   metrics::Catalog catalog_;
   metrics::HttpEndpoint http_;
+  StatusPage page_{node_, wal_thread_.sync_us(), http_};
 
   Gauge role_;  // 0 follower, 1 candidate, 2 leader
   Gauge is_leader_;

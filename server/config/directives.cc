@@ -90,6 +90,17 @@ std::string SetProxyRole(Config& config, Words words) {
 }
 std::string GetProxyRole(const Config& config) { return config.proxy_role_any ? "any" : "leader"; }
 
+std::string SetMetricsPage(Config& config, Words words) {
+  config.metrics_page.reset();
+  if (resp::EqualsIgnoreCase(words[0], "auto") ||
+      SetYesNo<&Config::metrics_page>(config, words).empty())
+    return {};
+  return "argument(s) must be one of the following: auto, yes, no";
+}
+std::string GetMetricsPage(const Config& config) {
+  return !config.metrics_page ? "auto" : *config.metrics_page ? "yes" : "no";
+}
+
 std::string SetUnixSocket(Config& config, Words words) {
   if (words[0].size() >= sizeof(sockaddr_un::sun_path)) return "argument is too long for a socket";
   config.unixsocket = words[0];
@@ -191,6 +202,9 @@ constexpr Directive kDirectives[] = {
                                     "Where members listen for each other. 0: as in cluster-nodes."),
     Number<&C::metrics_port, 0, 65535>("metrics-port", "Prometheus metrics by HTTP. 0: off."),
     Text<&C::metrics_bind>("metrics-bind", "The address that metrics-port listens on."),
+    {"metrics-page",
+     "A page for people at metrics-port; it shows addresses. auto: if metrics-bind is loopback.",
+     SetMetricsPage, GetMetricsPage},
     Number<&C::maxclients, 1, 1'000'000>("maxclients", "Connections at a time.", kRuntime),
     Number<&C::tcp_backlog, 1, 65535>("tcp-backlog", "Connections waiting to be accepted."),
     Number<&C::io_threads, 1, 128>(

@@ -5,31 +5,9 @@
 
 #include "base/time_text.h"
 #include "server/config/limits.h"
+#include "server/node/json_text.h"
 
 namespace kvorum::server {
-namespace {
-
-// Texts may contain anything, because error messages do.
-void AppendJsonText(std::string_view text, std::string& out) {
-  constexpr std::string_view kHex = "0123456789abcdef";
-  out += '"';
-  for (const char c : text) {
-    const auto byte = static_cast<unsigned char>(c);
-    if (c == '"' || c == '\\') {
-      out += '\\';
-      out += c;
-    } else if (byte < 0x20 || byte >= 0x7F) {
-      out += "\\u00";
-      out += kHex[byte >> 4];
-      out += kHex[byte & 0xF];
-    } else {
-      out += c;
-    }
-  }
-  out += '"';
-}
-
-}  // namespace
 
 const EventLog::Recorded& EventLog::Add(UnixMs at, replica::Event event) {
   if (recent_.size() == kEventsKept) recent_.pop_front();

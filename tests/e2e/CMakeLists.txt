@@ -119,6 +119,11 @@ foreach(name tls_test tls_cluster_test)
   set_tests_properties(${name} PROPERTIES TIMEOUT 300 LABELS e2e RUN_SERIAL ON)
 endforeach()
 
+# The page for people at the metrics port.
+add_test(NAME status_page_test COMMAND Python3::Interpreter
+  ${CMAKE_CURRENT_SOURCE_DIR}/status_page_test.py $<TARGET_FILE:kvorum-server>)
+set_tests_properties(status_page_test PROPERTIES TIMEOUT 300 LABELS e2e RUN_SERIAL ON)
+
 # Sockets of clients, and starts that take long.
 add_test(NAME connections_test COMMAND Python3::Interpreter
   ${CMAKE_CURRENT_SOURCE_DIR}/connections_test.py $<TARGET_FILE:kvorum-server>)

@@ -195,7 +195,7 @@ class ObservabilityTest(unittest.TestCase):
             status, body, kind = self.cluster.page(number, "/version")
             self.assertEqual((status, kind), (200, "application/json"))
             self.assertEqual(set(json.loads(body)), {"version", "redis_version"})
-            for path in ("/", "/metric", "/metrics/", "/etc/passwd"):
+            for path in ("/metric", "/metrics/", "/etc/passwd"):
                 self.assertEqual(self.cluster.page(number, path)[0], 404, path)
             for method in ("POST", "PUT", "DELETE"):
                 self.assertEqual(self.cluster.page(number, "/metrics", method)[0], 405, method)
