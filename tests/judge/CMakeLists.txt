@@ -5,7 +5,7 @@ target_include_directories(kvorum_judge_clock PRIVATE ${PROJECT_SOURCE_DIR})
 target_compile_options(kvorum_judge_clock PRIVATE -Wall -Wextra -Werror)
 
 kvorum_program(kvorum-judge
-  SOURCES arguments.cc judge.cc main.cc redis.cc reply.cc scripts.cc syntax.cc table.cc
+  SOURCES arguments.cc judge.cc main.cc redis.cc release.cc reply.cc scripts.cc syntax.cc table.cc
   LINK kvorum_store_fixture)
 kvorum_knows_source_dir(main.cc)
 set_source_files_properties(redis.cc PROPERTIES

@@ -42,9 +42,9 @@ RawReplies PlayToKvorum(const Sequence& sequence) {
 bool DependsOnData(std::string_view redis) {
   constexpr std::string_view kNothingThere[] = {":0\r\n",  ":-1\r\n", "*0\r\n", "$-1\r\n",
                                                 "*-1\r\n", "~0\r\n",  "%0\r\n", "_\r\n"};
-  constexpr std::string_view kFaults[] = {"-WRONGTYPE", "-NOGROUP", "-ERR could not decode",
-                                          "-ERR no such key",
-                                          "-ERR The XGROUP subcommand requires"};
+  constexpr std::string_view kFaults[] = {
+      "-WRONGTYPE",       "-NOGROUP",     "-ERR could not decode",
+      "-ERR no such key", "-ERR member ", "-ERR The XGROUP subcommand requires"};
   return std::ranges::find(kNothingThere, redis) != std::end(kNothingThere) ||
          std::ranges::any_of(kFaults, [&](std::string_view f) { return redis.starts_with(f); });
 }

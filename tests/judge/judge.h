@@ -22,7 +22,8 @@ struct Difference {
 
 class Judge {
  public:
-  explicit Judge(const Differences& differences) : differences_(differences) {}
+  Judge(const Differences& differences, const Release& release)
+      : differences_(differences), redis_(release.program) {}
 
   // Returns the first difference that is not meant. Changes `sequence` as Redis::Play says.
   std::optional<Difference> Compare(Sequence& sequence);

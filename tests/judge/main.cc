@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// kvorum-judge: Kvorum's commands beside those of redis-server 7.0. README.md says how to use it.
+// kvorum-judge: Kvorum's commands beside those of Redis or Valkey. README.md says how to use it.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -22,12 +22,13 @@
 namespace kvorum::judge {
 namespace {
 
-// ctest understands this exit code as "there is no such redis-server here".
+// ctest understands this exit code as "there is no server here".
 constexpr int kSkipped = 77;
 constexpr size_t kMostReported = 10;
 
 struct Options {
   bool scripts = false;
+  std::string server;  // empty: the one that is installed
   std::vector<std::string> families;
   uint64_t first_seed = 1;
   uint64_t seeds = 1000;
@@ -51,7 +52,7 @@ class Findings : public testing::EmptyTestEventListener {
 
 [[noreturn]] void Usage() {
   std::cerr << "kvorum-judge [--family hashes,lists] [--seeds 1000] [--first-seed 1] [--commands "
-               "150]\nkvorum-judge --scripts\n";
+               "150] [--server path]\nkvorum-judge --scripts [--server path]\n";
   std::exit(2);
 }
 
@@ -65,6 +66,10 @@ Options Parse(int argc, char** argv) {
     }
     if (++i == argc) Usage();
     const std::string_view value = argv[i];
+    if (name == "--server") {
+      options.server = value;
+      continue;
+    }
     if (name == "--family") {
       std::istringstream words{std::string(value)};
       for (std::string word; std::getline(words, word, ',');) options.families.push_back(word);
@@ -119,14 +124,16 @@ size_t JudgeSeeds(Judge& judge, const Table& table, const Differences& differenc
 
 int Main(int argc, char** argv) {
   const Options options = Parse(argc, argv);
-  if (!Redis::Installed()) {
-    std::cout << "skipped: there is no redis-server 7.0\n";
-    return kSkipped;
+  const auto release = options.server.empty() ? Release::Installed() : Release::Of(options.server);
+  if (!release) {
+    std::cout << "found no redis-server or valkey-server of version 7 or newer\n";
+    return options.server.empty() ? kSkipped : 2;
   }
+  std::cout << "beside " << release->Name() << "\n";
   const std::string folder = std::string(KVORUM_SOURCE_DIR) + "/tests/judge";
-  const Differences differences(folder + "/differences.txt");
+  const Differences differences(folder + "/differences.txt", *release);
   Table table(folder + "/commands");
-  Judge judge(differences);
+  Judge judge(differences, *release);
   if (!options.families.empty() && !table.Choose(options.families)) {
     std::cerr << "there is no such family in " << folder << "/commands\n";
     return 2;

@@ -11,7 +11,6 @@
 
 #include <array>
 #include <chrono>
-#include <cstdio>
 #include <cstdlib>
 #include <cstring>
 #include <filesystem>
@@ -24,7 +23,6 @@ namespace kvorum::judge {
 
 namespace {
 
-constexpr std::string_view kRelease = "v=7.0.";
 // The databases that arguments.cc uses.
 constexpr int kDatabases = 3;
 constexpr size_t kMostTogether = 64;
@@ -48,16 +46,7 @@ int64_t* MapClock(const std::string& path) {
 
 }  // namespace
 
-bool Redis::Installed() {
-  FILE* const out = popen("redis-server --version 2>/dev/null", "r");
-  if (out == nullptr) return false;
-  std::array<char, 200> line{};
-  const size_t size = std::fread(line.data(), 1, line.size(), out);
-  pclose(out);
-  return std::string_view(line.data(), size).find(kRelease) != std::string_view::npos;
-}
-
-Redis::Redis() {
+Redis::Redis(const std::string& program) {
   std::string folder = std::filesystem::temp_directory_path() / "kvorum-judge-XXXXXX";
   KV_CHECK(mkdtemp(folder.data()) != nullptr);
   folder_ = folder;
@@ -70,8 +59,9 @@ Redis::Redis() {
   if (pid_ == 0) {
     setenv("LD_PRELOAD", KVORUM_JUDGE_SHIM, 1);
     setenv(kClockVariable, (folder_ + "/clock").c_str(), 1);
-    execlp("redis-server", "redis-server", "--port", "0", "--unixsocket", socket.c_str(), "--save",
-           "", "--dir", folder_.c_str(), "--logfile", log.c_str(), static_cast<char*>(nullptr));
+    execlp(program.c_str(), program.c_str(), "--port", "0", "--unixsocket", socket.c_str(),
+           "--save", "", "--dir", folder_.c_str(), "--logfile", log.c_str(),
+           static_cast<char*>(nullptr));
     _exit(127);
   }
   Connect();
@@ -133,6 +123,17 @@ bool Redis::Knows(std::string_view name) {
   return Ask({"COMMAND", "INFO", std::string(name)}).starts_with("*1\r\n*1");
 }
 
+// Valkey 9.1 does not read the wall clock for each command. So wait until the server has seen it.
+void Redis::SetClock(int64_t ms) {
+  constexpr const char* kScript =
+      "local t = redis.call('TIME') return t[1] * 1000 + math.floor(t[2] / 1000)";
+  constexpr int kTries = 100'000;
+  *clock_ = ms;
+  for (int i = 0; Ask({"EVAL", kScript, "0"}) != ":" + std::to_string(ms) + "\r\n"; ++i) {
+    KV_CHECK_MSG(i < kTries, "the server does not follow the judge's clock");
+  }
+}
+
 bool Redis::Settle() {
   // SCAN removes expired keys.
   static const std::string kScript =
@@ -157,9 +158,9 @@ void Redis::Between(Step& step, int64_t& database) {
       database = step.number;
       break;
     case Step::Kind::kAdvance:
-      *clock_ += step.number;
+      SetClock(*clock_ + step.number);
       while (Settle() || *clock_ % 1000 == 0) {
-        *clock_ += kTickMs;
+        SetClock(*clock_ + kTickMs);
         step.number += kTickMs;
       }
   }
@@ -169,7 +170,7 @@ void Redis::Between(Step& step, int64_t& database) {
 RawReplies Redis::Play(Sequence& sequence) {
   Ask({"FLUSHALL"});
   Ask({"FUNCTION", "FLUSH"});
-  *clock_ = kFirstMs;
+  SetClock(kFirstMs);
   Ask({"HELLO", "2"});
   Ask({"SELECT", "0"});
   RawReplies replies(sequence.size());

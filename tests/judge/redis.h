@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The distribution's redis-server in a temporary folder, behind a Unix socket, with a clock that
+// A redis-server or valkey-server in a temporary folder, behind a Unix socket, with a clock that
 // the judge controls (clock.h).
 #pragma once
 
@@ -16,10 +16,7 @@ namespace kvorum::judge {
 
 class Redis {
  public:
-  // Whether the right release of redis-server is installed.
-  static bool Installed();
-
-  Redis();
+  explicit Redis(const std::string& program);
   ~Redis();
   Redis(const Redis&) = delete;
   Redis& operator=(const Redis&) = delete;
@@ -36,6 +33,7 @@ class Redis {
   void Send(std::string_view bytes);
   std::string Receive();
   std::string Ask(const std::vector<std::string>& command);
+  void SetClock(int64_t ms);
   // Removes expired keys, which DBSIZE would still count. True: a key's deadline is now.
   bool Settle();
   void Between(Step& step, int64_t& database);

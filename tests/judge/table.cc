@@ -18,6 +18,7 @@ namespace {
 
 constexpr std::string_view kLast = "finally ";
 constexpr std::string_view kSays = "says ";
+constexpr std::string_view kBeside = "beside ";
 
 struct Promise {
   std::string_view text;
@@ -70,9 +71,17 @@ std::string Small(std::string_view text) {
 
 }  // namespace
 
-Differences::Differences(const std::string& path) {
+Differences::Differences(const std::string& path, const Release& release) {
+  bool holds = true;
   for (const auto& [pattern, reason] : Lines(path)) {
+    if (pattern.starts_with(kBeside)) {
+      const std::optional<bool> named = release.IsIn(pattern.substr(kBeside.size()));
+      if (!named) Refuse(path, pattern, "name releases as in 'redis >= 7.4, valkey < 9.0'");
+      holds = *named;
+      continue;
+    }
     if (reason.empty()) Refuse(path, pattern, "a difference needs a reason behind ' ;'");
+    if (!holds) continue;
     if (pattern.starts_with(kSays)) {
       errors_.emplace_back(pattern.substr(kSays.size()));
     } else {

@@ -11,6 +11,7 @@
 
 #include "base/rng.h"
 #include "store/command/glob.h"
+#include "tests/judge/release.h"
 #include "tests/judge/sequence.h"
 #include "tests/judge/syntax.h"
 
@@ -21,7 +22,8 @@ using IsKnown = std::function<bool(std::string_view name)>;
 
 class Differences {
  public:
-  explicit Differences(const std::string& path);
+  // Reads the lines that hold for this release.
+  Differences(const std::string& path, const Release& release);
   // Whether this command, or the script with this name, is in the list.
   [[nodiscard]] bool Meant(const Words& command) const;
   // Whether Redis words this error of Kvorum's differently.
