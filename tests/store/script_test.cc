@@ -96,24 +96,23 @@ std::vector<std::filesystem::path> Scripts() {
   return paths;
 }
 
-TEST(Scripts, RepliesAreAsWritten) {
-  const bool rewrite = std::getenv("KVORUM_REWRITE") != nullptr;
-  const auto scripts = Scripts();
-  ASSERT_FALSE(scripts.empty());
-  for (const auto& path : scripts) {
-    SCOPED_TRACE(path.filename().string());
-    std::ifstream file(path);
-    std::stringstream text;
-    text << file.rdbuf();
-    const std::string expected = text.str();
-    const std::string seen = Rewrite(text);
-    if (rewrite) {
-      std::ofstream(path) << seen;
-    } else {
-      EXPECT_EQ(seen, expected);
-    }
+class Script : public testing::TestWithParam<std::filesystem::path> {};
+
+TEST_P(Script, RepliesAreAsWritten) {
+  std::stringstream text;
+  text << std::ifstream(GetParam()).rdbuf();
+  const std::string expected = text.str();
+  const std::string seen = Rewrite(text);
+  if (std::getenv("KVORUM_REWRITE") != nullptr) {
+    std::ofstream(GetParam()) << seen;
+  } else {
+    EXPECT_EQ(seen, expected);
   }
 }
+
+// --gtest_filter='*/hashes' runs hashes.txt alone.
+INSTANTIATE_TEST_SUITE_P(Scripts, Script, testing::ValuesIn(Scripts()),
+                         [](const auto& one) { return one.param.stem().string(); });
 
 }  // namespace
 }  // namespace kvorum::store
