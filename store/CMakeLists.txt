@@ -18,6 +18,7 @@ kvorum_library(store
     families.cc
     geo/earth.cc
     geo/geo.cc
+    geo/geo_finder.cc
     geo/geo_options.cc
     geo/geo_search.cc
     geo/geohash.cc
@@ -78,6 +79,8 @@ kvorum_library(store
     rdb/rdb.cc
     sets/rdb_set.cc
     sets/set_algebra.cc
+    sets/set_builder.cc
+    sets/set_merge.cc
     sets/set_picks.cc
     sets/set_value.cc
     sets/sets.cc
@@ -94,6 +97,7 @@ kvorum_library(store
     streams/stream_value.cc
     streams/streams.cc
     strings/bit_offset.cc
+    strings/bit_operation.cc
     strings/bitfield.cc
     strings/bits.cc
     strings/counters.cc
@@ -106,11 +110,13 @@ kvorum_library(store
     tree/packed_tree_changes.cc
     tree/packed_tree_invariants.cc
     tree/record_heap.cc
+    tree/tree_builder.cc
     types.cc
     zsets/rdb_zset.cc
     zsets/score_index.cc
     zsets/zadd.cc
     zsets/zset_algebra.cc
+    zsets/zset_join.cc
     zsets/zset_range.cc
     zsets/zset_ranges.cc
     zsets/zset_removals.cc
@@ -122,6 +128,7 @@ kvorum_library(store
     absl::btree
     absl::flat_hash_map
     absl::flat_hash_set
+    absl::function_ref
     absl::inlined_vector
     PkgConfig::XXHASH
     OpenSSL::Crypto
@@ -132,5 +139,5 @@ set_source_files_properties(lua/lua_math.cc PROPERTIES COMPILE_OPTIONS -ffp-cont
 target_link_options(kvorum_store INTERFACE -Wl,--wrap=pow)
 # Sums and products of scores and positions are part of the state. With a fused multiply-add, one
 # processor would round once and another twice.
-set_source_files_properties(geo/earth.cc geo/geohash.cc geo/geo_search.cc strings/hyperloglog.cc zsets/zadd.cc zsets/zset_algebra.cc
+set_source_files_properties(geo/earth.cc geo/geohash.cc geo/geo_finder.cc geo/geo_search.cc strings/hyperloglog.cc zsets/zadd.cc zsets/zset_join.cc
   PROPERTIES COMPILE_OPTIONS -ffp-contract=off)

@@ -79,6 +79,7 @@ bool Glob::SymbolMatches(const Symbol& symbol, char c) const {
 }
 
 bool Glob::PieceMatchesAt(const Piece& piece, std::string_view text, size_t at) const {
+  if (piece.is_plain) return piece.plain.empty() || text.substr(at).starts_with(piece.plain);
   for (size_t i = 0; i < piece.symbols.size(); ++i) {
     if (!SymbolMatches(piece.symbols[i], text[at + i])) return false;
   }
@@ -88,6 +89,16 @@ bool Glob::PieceMatchesAt(const Piece& piece, std::string_view text, size_t at) 
 size_t Glob::FindPiece(const Piece& piece, std::string_view text, size_t from, size_t end) const {
   const size_t size = piece.symbols.size();
   if (size == 0) return from;
+  // memmem prepares a table for each call. That costs more than the search in a usual key.
+  constexpr size_t kShortTextBytes = 64;
+  if (piece.is_plain && end - from <= kShortTextBytes) {
+    for (size_t at = from; at + size <= end; ++at) {
+      const int ends_differ =
+          (text[at] ^ piece.plain.front()) | (text[at + size - 1] ^ piece.plain.back());
+      if (ends_differ == 0 && (size <= 2 || PieceMatchesAt(piece, text, at))) return at;
+    }
+    return std::string_view::npos;
+  }
   if (piece.is_plain) {
     const void* const found = memmem(text.data() + from, end - from, piece.plain.data(), size);
     if (found == nullptr) return std::string_view::npos;

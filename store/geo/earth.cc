@@ -18,8 +18,8 @@ double Sine(double x) {
 }
 
 double Cosine(double x) {
-  // std::remainder is exact.
-  double angle = std::abs(std::remainder(x, 2 * kPi));
+  // std::remainder is exact, and changes no small angle.
+  double angle = std::abs(std::abs(x) <= kPi ? x : std::remainder(x, 2 * kPi));
   const bool negative = angle > kPi / 2;
   if (negative) angle = kPi - angle;
   const double square = angle * angle;
@@ -41,7 +41,8 @@ double Distance(double latitude, double other) {
   return kEarthRadius * std::abs(ToRadians(other) - ToRadians(latitude));
 }
 
-// The haversine formula.
+// The haversine formula. Its sixty divisions make it slower than with a C library. Products with
+// reciprocals would change the last bits of stored distances.
 double Distance(const Position& a, const Position& b) {
   const double v = Sine((ToRadians(b.longitude) - ToRadians(a.longitude)) / 2);
   if (v == 0) return Distance(a.latitude, b.latitude);

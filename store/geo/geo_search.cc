@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// GEOSEARCH, GEOSEARCHSTORE and their older forms GEORADIUS and GEORADIUSBYMEMBER. At most nine
-// cells cover the shape. Each cell is a range of scores, and only members in these ranges are
-// measured.
+// GEOSEARCH, GEOSEARCHSTORE and their older forms GEORADIUS and GEORADIUSBYMEMBER.
 #include <algorithm>
 #include <optional>
 #include <string>
@@ -11,6 +9,7 @@
 #include "store/command/call.h"
 #include "store/command/families.h"
 #include "store/command/new_value.h"
+#include "store/geo/geo_finder.h"
 #include "store/geo/geo_options.h"
 #include "store/geo/geohash.h"
 #include "store/keyspace/key_events.h"
@@ -196,47 +195,33 @@ class Parser {
   std::string error_;
 };
 
-struct Found {
-  std::string_view element;
-  Position position;
-  double distance = 0;  // metres
-};
-
-std::vector<Found> Search(const ZsetValue& zset, const Query& query) {
-  std::vector<Found> found;
-  const auto most = static_cast<size_t>(query.any ? query.count : INT64_MAX);
-  for (const GeoCell& cell : CellsOf(query.shape)) {
-    const size_t first = zset.CountBelow(cell.FirstScore(), false);
-    const double end = cell.EndScore();
-    for (auto at = zset.At(first); !at.AtEnd() && ScoreOf(*at) < end; at.Next()) {
-      if (found.size() == most) return found;
-      Found one{*at, GeoCell::FromScore(ScoreOf(*at)).Center()};
-      if (query.shape.Contains(one.position, one.distance)) found.push_back(one);
-    }
-  }
-  return found;
+std::vector<GeoMatch> Search(const ZsetValue& zset, const Query& query) {
+  const auto count = static_cast<size_t>(query.count);
+  if (query.any) return FindInShape(zset, query.shape, count);
+  if (count > 0 && query.order != Order::kFarthest) return FindNearest(zset, query.shape, count);
+  return FindInShape(zset, query.shape, SIZE_MAX);
 }
 
 // Members at equal distances stay in the order in which they were found.
-void SortAndCut(const Query& query, std::vector<Found>& found) {
+void SortAndCut(const Query& query, std::vector<GeoMatch>& found) {
   const bool cuts = query.count > 0 && !query.any;
   if (query.order == Order::kFarthest) {
     std::stable_sort(found.begin(), found.end(),
-                     [](const Found& a, const Found& b) { return a.distance > b.distance; });
+                     [](const GeoMatch& a, const GeoMatch& b) { return a.distance > b.distance; });
   } else if (query.order == Order::kNearest || cuts) {
     std::stable_sort(found.begin(), found.end(),
-                     [](const Found& a, const Found& b) { return a.distance < b.distance; });
+                     [](const GeoMatch& a, const GeoMatch& b) { return a.distance < b.distance; });
   }
   if (cuts && found.size() > static_cast<size_t>(query.count)) {
     found.resize(static_cast<size_t>(query.count));
   }
 }
 
-void ReplyFound(Call& call, const Query& query, const std::vector<Found>& found) {
+void ReplyFound(Call& call, const Query& query, const std::vector<GeoMatch>& found) {
   const size_t more = static_cast<size_t>(query.with_distance) + (query.with_hash ? 1 : 0) +
                       (query.with_position ? 1 : 0);
   call.reply.Array(found.size());
-  for (const Found& one : found) {
+  for (const GeoMatch& one : found) {
     if (more > 0) call.reply.Array(1 + more);
     call.reply.Bulk(ZsetValue::NameOf(one.element));
     if (query.with_distance) ReplyDistance(call.reply, one.distance / query.unit);
@@ -245,12 +230,16 @@ void ReplyFound(Call& call, const Query& query, const std::vector<Found>& found)
   }
 }
 
-void StoreFound(Call& call, const Query& query, const std::vector<Found>& found, Form form) {
-  auto result = MakeValue<ZsetValue>(call);
-  for (const Found& one : found) {
+void StoreFound(Call& call, const Query& query, const std::vector<GeoMatch>& found, Form form) {
+  std::vector<ScoredMember> members;
+  members.reserve(found.size());
+  for (const GeoMatch& one : found) {
     const double score = query.store_distance ? one.distance / query.unit : ScoreOf(one.element);
-    result->Add(ZsetValue::NameOf(one.element), score);
+    members.push_back({ZsetValue::NameOf(one.element), score});
   }
+  SortByScore(members);
+  auto result = MakeValue<ZsetValue>(call);
+  result->Fill(members);
   call.reply.Integer(static_cast<int64_t>(result->size()));
   StoreValue(call, *query.store, std::move(result),
              form == Form::kSearchStore ? events::kGeosearchstore : events::kGeoradiusstore);
@@ -262,7 +251,7 @@ void Geosearch(Call& call) {
   if (!Parser(call.argv, kForm, kMayStore, query).Parse(call.reply)) return;
   const ZsetValue* zset = nullptr;
   if (!call.Want(query.key, zset)) return;
-  std::vector<Found> found;
+  std::vector<GeoMatch> found;
   if (zset != nullptr) {
     if (query.member.has_value()) {
       const auto at = zset->Find(*query.member);

@@ -37,6 +37,15 @@ class GeoCell {
   [[nodiscard]] double EndScore() const;
   [[nodiscard]] uint64_t bits() const;
 
+  [[nodiscard]] unsigned steps() const { return steps_; }
+  // One of the four cells within this one, 0 to 3 in the order of their scores.
+  [[nodiscard]] GeoCell Quarter(uint32_t number) const {
+    GeoCell quarter;
+    quarter.east_ = 2 * east_ + number / 2;
+    quarter.north_ = 2 * north_ + number % 2;
+    quarter.steps_ = steps_ + 1;
+    return quarter;
+  }
   // The neighbour of this cell. East of the last cell comes the first one.
   [[nodiscard]] GeoCell Moved(int east, int north) const;
   // Adds this cell, and the positions exactly at a border beside it, unless they are there.

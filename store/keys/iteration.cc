@@ -15,6 +15,9 @@
 #include <string_view>
 #include <vector>
 
+#include <array>
+#include <span>
+#include <utility>
 #include "store/command/call.h"
 #include "store/command/element_scan.h"
 #include "store/command/families.h"
@@ -78,45 +81,57 @@ void ReplyKeys(Call& call, std::vector<std::string_view>& keys) {
   for (const std::string_view key : keys) call.reply.Bulk(key);
 }
 
+// Adds the keys that fit from `position` on, and returns where to go on. COUNT limits the keys that
+// are looked at, not the keys that fit.
+Database::Position CollectKeys(const Call& call, const ScanOptions& scan,
+                               Database::Position position, std::vector<std::string_view>& keys) {
+  const Database* const db = call.Db();
+  if (db == nullptr || db->size() == 0) return {kSlots, 0};
+  // Records lie anywhere in memory. So many are fetched together, before the first one is read.
+  constexpr size_t kFetchedTogether = 128;
+  std::array<const Record*, kFetchedTogether> records;
+  size_t fetched = 0;
+  const auto read = [&] {
+    for (const Record* const record : std::span(records).first(std::exchange(fetched, 0))) {
+      if (scan.match && !scan.match->Matches(record->key())) continue;
+      if (scan.type && !resp::EqualsIgnoreCase(TypeName(record->type()), *scan.type)) continue;
+      if (!record->ExpiredAt(call.now())) keys.push_back(record->key());
+    }
+  };
+  int64_t seen = 0;
+  const bool whole_slots = IsSameEverywhere(call);
+  while (!position.AtEnd() && (seen < scan.count || (whole_slots && position.hash != 0))) {
+    // Where slots have few keys, the wait for their pages counts, too.
+    constexpr uint32_t kSlotsAhead = 8;
+    if (position.hash == 0) db->PrefetchPages({position.slot + kSlotsAhead}, 0);
+    db->VisitPage(position, [&](const Record* record) {
+      ++seen;
+      __builtin_prefetch(record);
+      records[fetched++] = record;
+      if (fetched == records.size()) read();
+    });
+  }
+  read();
+  return position;
+}
+
 void Scan(Call& call) {
   ScanOptions scan;
   if (!ParseScan(call.argv, call.reply, scan)) return;
   std::vector<std::string_view> keys;
-  Database::Position position{kSlots, 0};
-  if (const Database* const db = call.Db()) {
-    position = FromCursor(scan.cursor);
-    // COUNT limits the keys that are looked at, not the keys that match.
-    int64_t seen = 0;
-    const bool whole_slots = IsSameEverywhere(call);
-    while (!position.AtEnd() && (seen < scan.count || (whole_slots && position.hash != 0))) {
-      db->VisitPage(position, [&](const Record* record) {
-        ++seen;
-        if (record->ExpiredAt(call.now())) return;
-        if (scan.type.has_value() &&
-            !resp::EqualsIgnoreCase(TypeName(record->type()), *scan.type)) {
-          return;
-        }
-        if (scan.match.has_value() && !scan.match->Matches(record->key())) return;
-        keys.push_back(record->key());
-      });
-    }
-  }
+  const Database::Position position = CollectKeys(call, scan, FromCursor(scan.cursor), keys);
   char digits[resp::kIntegerChars];
   call.reply.Array(2);
   call.reply.Bulk(resp::FormatUnsigned(ToCursor(position), digits));
   ReplyKeys(call, keys);
 }
 
+// KEYS passes all 16384 slots, however few keys there are. That costs some ten microseconds.
 void Keys(Call& call) {
-  const Glob pattern(call.Arg(1));
-  const bool all = pattern.MatchesAll();
+  ScanOptions scan{.count = INT64_MAX, .match = Glob(call.Arg(1))};
+  if (scan.match->MatchesAll()) scan.match.reset();
   std::vector<std::string_view> keys;
-  if (const Database* const db = call.Db()) {
-    db->ForEach([&](const Record* record) {
-      if (record->ExpiredAt(call.now())) return;
-      if (all || pattern.Matches(record->key())) keys.push_back(record->key());
-    });
-  }
+  CollectKeys(call, scan, {}, keys);
   ReplyKeys(call, keys);
 }
 

@@ -125,78 +125,103 @@ std::optional<double> NumberOf(std::string_view text) {
   return text.empty() ? std::optional<double>(0) : resp::ParseDouble(text);
 }
 
-// False: some weight is no number.
-bool Weigh(Call& call, const SortOptions& sort, std::vector<Item>& items) {
-  bool numbers = true;
-  for (Item& item : items) {
-    const auto take = [&](std::string_view weight) {
-      if (sort.alpha) {
-        if (sort.by.has_value()) item.text = weight;
-        return;
-      }
-      const auto number = NumberOf(weight);
-      numbers = numbers && number.has_value();
-      item.number = number.value_or(0);
-    };
-    if (sort.by.has_value()) {
-      sort.by->Read(call, item.element, take);
-    } else {
-      take(item.element);
+// False: the weight is no number.
+bool Weigh(Call& call, const SortOptions& sort, Item& item) {
+  bool valid = true;
+  const auto take = [&](std::string_view weight) {
+    if (sort.alpha) {
+      if (sort.by.has_value()) item.text = weight;
+      return;
     }
-  }
-  return numbers;
-}
-
-std::string_view Whole(std::string_view element) { return element; }
-
-// Adds the elements of the key in their own order.
-template <class Value>
-void AddElements(const Record& record, std::string_view (*name_of)(std::string_view),
-                 std::vector<Item>& items) {
-  const auto& value = *static_cast<const Value*>(record.collection());
-  items.reserve(value.size());
-  for (auto at = value.Begin(); !at.AtEnd(); at.Next()) items.push_back({name_of(*at)});
-}
-
-// False: an error was written.
-bool Sort(Call& call, SortOptions& sort, std::vector<Item>& items) {
-  const Record* const record = call.Lookup(call.Arg(1));
-  if (record == nullptr) return true;
-  if (record->type() == Type::kList) {
-    AddElements<ListValue>(*record, Whole, items);
-  } else if (record->type() == Type::kSet) {
-    AddElements<SetValue>(*record, Whole, items);
-  } else if (record->type() == Type::kZset) {
-    AddElements<ZsetValue>(*record, ZsetValue::NameOf, items);
+    const auto number = NumberOf(weight);
+    valid = number.has_value();
+    item.number = number.value_or(0);
+  };
+  if (sort.by.has_value()) {
+    sort.by->Read(call, item.element, take);
   } else {
-    call.reply.Error(kErrWrongType);
-    return false;
+    take(item.element);
   }
-  if (sort.keeps_order) {
-    if (record->type() != Type::kSet) {
-      if (sort.descending) std::reverse(items.begin(), items.end());
-      return true;
-    }
-    // As in Redis, the elements of a set are sorted if they are stored, and for scripts: there from
-    // kCorrectedLevel on.
-    const bool for_script = call.in_script() && call.feature_level() >= kCorrectedLevel;
-    if (!sort.store.has_value() && !for_script) return true;
-    sort.alpha = true;
-    sort.by.reset();
-  }
-  if (!Weigh(call, sort, items)) {
-    call.reply.Error("ERR One or more scores can't be converted into double");
-    return false;
-  }
-  const auto before = [](const Item& a, const Item& b) {
+  return valid;
+}
+
+// Visits `count` elements of a list, a set or a sorted set in their own order, from number `first`.
+template <class Visit>
+void VisitElements(const Record& record, size_t first, size_t count, const Visit& visit) {
+  const Collection* const value = record.collection();
+  const Type type = record.type();
+  auto at = type == Type::kList  ? static_cast<const ListValue*>(value)->At(first)
+            : type == Type::kSet ? static_cast<const SetValue*>(value)->At(first)
+                                 : static_cast<const ZsetValue*>(value)->At(first);
+  for (; count > 0; --count, at.Next()) visit(type == Type::kZset ? ZsetValue::NameOf(*at) : *at);
+}
+
+// Finds the items within LIMIT, in order. It holds about twice as many items as LIMIT reaches, and
+// drops the worse half when there are more. False: some weight is no number.
+bool SelectSorted(Call& call, const SortOptions& sort, const Record& record,
+                  std::vector<Item>& items) {
+  const auto ascends = [](const Item& a, const Item& b) {
     if (a.number != b.number) return a.number < b.number;
     if (a.text != b.text) return a.text < b.text;
     return a.element < b.element;
   };
-  std::sort(items.begin(), items.end(), [&](const Item& a, const Item& b) {
-    return sort.descending ? before(b, a) : before(a, b);
+  const auto before = [&](const Item& a, const Item& b) {
+    return sort.descending ? ascends(b, a) : ascends(a, b);
+  };
+  const size_t size = record.collection()->size();
+  const size_t wanted = sort.First(size) + sort.Count(size);
+  const size_t most = 2 * wanted + 64;
+  std::optional<Item> best_dropped;
+  const auto drop = [&] {
+    std::ranges::nth_element(items, items.begin() + static_cast<ptrdiff_t>(wanted), before);
+    best_dropped = std::move(items[wanted]);
+    items.resize(wanted);
+  };
+  items.reserve(std::min(size, most));
+  bool numbers = true;
+  VisitElements(record, 0, size, [&](std::string_view element) {
+    Item item{element};
+    numbers = Weigh(call, sort, item) && numbers;
+    if (best_dropped && !before(item, *best_dropped)) return;
+    items.push_back(std::move(item));
+    if (items.size() == most) drop();
   });
+  if (!numbers) return false;
+  if (items.size() > wanted) drop();
+  const auto first = items.begin() + static_cast<ptrdiff_t>(sort.First(size));
+  if (first != items.begin()) std::ranges::nth_element(items, first, before);
+  items.erase(items.begin(), first);
+  std::ranges::sort(items, before);
   return true;
+}
+
+// Finds the items of the result. False: an error was written.
+bool Sort(Call& call, SortOptions& sort, std::vector<Item>& items) {
+  const Record* const record = call.Lookup(call.Arg(1));
+  if (record == nullptr) return true;
+  const bool is_set = record->type() == Type::kSet;
+  if (!is_set && record->type() != Type::kList && record->type() != Type::kZset) {
+    call.reply.Error(kErrWrongType);
+    return false;
+  }
+  // As in Redis, the elements of a set are sorted if they are stored, and for scripts: there from
+  // kCorrectedLevel on.
+  const bool for_script = call.in_script() && call.feature_level() >= kCorrectedLevel;
+  if (sort.keeps_order && is_set && (sort.store.has_value() || for_script)) {
+    sort.alpha = true;
+    sort.by.reset();
+  } else if (sort.keeps_order) {
+    const size_t size = record->collection()->size();
+    const size_t count = sort.Count(size);
+    const bool backwards = sort.descending && !is_set;
+    const size_t first = backwards ? size - sort.First(size) - count : sort.First(size);
+    VisitElements(*record, first, count, [&](std::string_view one) { items.push_back({one}); });
+    if (backwards) std::ranges::reverse(items);
+    return true;
+  }
+  if (SelectSorted(call, sort, *record, items)) return true;
+  call.reply.Error("ERR One or more scores can't be converted into double");
+  return false;
 }
 
 void Reply(Call& call, const SortOptions& sort, std::span<const Item> items) {
@@ -238,9 +263,7 @@ void SortCommand(Call& call) {
   if (!sort.store.has_value() && !call.reply.wanted()) return;
   std::vector<Item> items;
   if (!Sort(call, sort, items)) return;
-  const auto chosen =
-      std::span<const Item>(items).subspan(sort.First(items.size()), sort.Count(items.size()));
-  sort.store.has_value() ? Store(call, sort, chosen) : Reply(call, sort, chosen);
+  sort.store.has_value() ? Store(call, sort, items) : Reply(call, sort, items);
 }
 
 // The key behind STORE. If there are several, the last one counts.

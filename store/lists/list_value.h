@@ -79,7 +79,7 @@ class ListValue final : public CollectionOf<ListValue> {
   // Counts modulo 2^62, so a subtraction is the addition of the complement.
   void CountEntries(size_t more) { entry_bytes_ = (entry_bytes_ + more) & ((1ULL << 62) - 1); }
 
-  PackedTree elements_;
+  [[no_unique_address]] PackedTree elements_;
   // The bytes of a listpack's entries, if it had all elements.
   uint64_t entry_bytes_ : 62 = 0;
   uint64_t quicklist_ : 1 = 0;

@@ -8,15 +8,15 @@
 #include <algorithm>
 #include <vector>
 
-#include "absl/container/flat_hash_set.h"
 #include "absl/container/inlined_vector.h"
 #include "store/command/call.h"
 #include "store/command/families.h"
 #include "store/command/new_value.h"
 #include "store/command/options.h"
 #include "store/keyspace/key_events.h"
+#include "store/sets/set_builder.h"
+#include "store/sets/set_merge.h"
 #include "store/sets/set_value.h"
-#include "store/tree/shapes.h"
 
 namespace kvorum::store {
 
@@ -24,90 +24,47 @@ namespace {
 
 enum class Operation : uint8_t { kInter, kUnion, kDiff };
 
-// Null stands for a missing key.
 using Sets = absl::InlinedVector<const SetValue*, 8>;
-using Members = std::vector<std::string_view>;
 
-// False: one of the keys holds another type, and the error was written.
-bool FindSets(Call& call, Argv keys, Sets& sets) {
+// Finds the sets that count for the result. The first one gives its order. There are none if a
+// missing key makes the result empty. False: a key holds another type, and the error was written.
+bool FindSets(Call& call, Operation operation, Argv keys, Sets& sets) {
+  bool empty = false;
   for (const std::string_view key : keys) {
-    sets.push_back(nullptr);
-    if (!call.Want(key, sets.back())) return false;
+    const SetValue* set = nullptr;
+    if (!call.Want(key, set)) return false;
+    if (set != nullptr) {
+      sets.push_back(set);
+    } else if (operation == Operation::kInter || (operation == Operation::kDiff && sets.empty())) {
+      empty = true;
+    }
+  }
+  if (empty) sets.clear();
+  if (operation == Operation::kInter) {
+    std::ranges::stable_sort(sets, {}, [](const SetValue* set) { return set->size(); });
   }
   return true;
 }
 
-// Visits all members until take(member) returns false.
-template <class Take>
-void VisitMembers(const SetValue* set, const Take& take) {
-  if (set == nullptr) return;
-  for (auto at = set->Begin(); !at.AtEnd(); at.Next()) {
-    if (!take(*at)) return;
+void Combine(Operation operation, SetSpan sets, TakeMember take) {
+  if (sets.empty()) return;
+  switch (operation) {
+    case Operation::kInter:
+      return Intersect(*sets[0], sets.subspan(1), take);
+    case Operation::kDiff:
+      return Subtract(*sets[0], sets.subspan(1), take);
+    case Operation::kUnion:
+      return Unite(sets, take);
   }
-}
-
-template <class Take>
-void Intersect(Sets& sets, const Take& take) {
-  if (std::find(sets.begin(), sets.end(), nullptr) != sets.end()) return;
-  std::stable_sort(sets.begin(), sets.end(),
-                   [](const SetValue* a, const SetValue* b) { return a->size() < b->size(); });
-  VisitMembers(sets[0], [&](std::string_view member) {
-    const bool in_all = std::all_of(sets.begin() + 1, sets.end(), [&](const SetValue* other) {
-      return other == sets[0] || other->Contains(member);
-    });
-    return !in_all || take(member);
-  });
-}
-
-template <class Take>
-void Subtract(const Sets& sets, const Take& take) {
-  VisitMembers(sets[0], [&](std::string_view member) {
-    const bool in_another = std::any_of(sets.begin() + 1, sets.end(), [&](const SetValue* other) {
-      return other != nullptr && other->Contains(member);
-    });
-    return in_another || take(member);
-  });
-}
-
-// A union passes a member once for each set that has it.
-template <Operation kOperation, class Take>
-void Combine(Sets& sets, const Take& take) {
-  if constexpr (kOperation == Operation::kInter) {
-    Intersect(sets, take);
-  } else if constexpr (kOperation == Operation::kDiff) {
-    Subtract(sets, take);
-  } else {
-    for (const SetValue* const set : sets) VisitMembers(set, take);
-  }
-}
-
-// Gives the members the order of a new set to which they were added: integers ascend until another
-// member comes.
-void OrderAsAdded(Members& members) {
-  struct Number {
-    int64_t value;
-    std::string_view member;
-  };
-  std::vector<Number> numbers;
-  for (const std::string_view member : members) {
-    const auto value = resp::ParseInteger(member);
-    if (!value.has_value()) break;
-    numbers.push_back({*value, member});
-  }
-  if (numbers.size() > kSetMaxIntsetEntries) return;
-  std::sort(numbers.begin(), numbers.end(),
-            [](const Number& a, const Number& b) { return a.value < b.value; });
-  for (size_t i = 0; i < numbers.size(); ++i) members[i] = numbers[i].member;
 }
 
 template <Operation kOperation>
 void ReplyCombined(Call& call) {
   Sets sets;
-  if (!FindSets(call, call.argv.subspan(1), sets)) return;
-  Members members;
-  absl::flat_hash_set<std::string_view> seen;
-  Combine<kOperation>(sets, [&](std::string_view member) {
-    if (kOperation != Operation::kUnion || seen.insert(member).second) members.push_back(member);
+  if (!FindSets(call, kOperation, call.argv.subspan(1), sets)) return;
+  std::vector<std::string_view> members;
+  Combine(kOperation, sets, [&](std::string_view member) {
+    members.push_back(member);
     return true;
   });
   if (kOperation != Operation::kInter) OrderAsAdded(members);
@@ -118,12 +75,19 @@ void ReplyCombined(Call& call) {
 template <Operation kOperation>
 void StoreCombined(Call& call, const KeyEvent& event) {
   Sets sets;
-  if (!FindSets(call, call.argv.subspan(2), sets)) return;
+  if (!FindSets(call, kOperation, call.argv.subspan(2), sets)) return;
   auto result = MakeValue<SetValue>(call);
-  Combine<kOperation>(sets, [&](std::string_view member) {
-    result->Add(member);
-    return true;
-  });
+  if (kOperation == Operation::kUnion) {
+    UniteInto(sets, *result);
+  } else if (!sets.empty()) {
+    const bool hashed = sets[0]->shape() == SetValue::Shape::kHashtable;
+    SetBuilder builder(*result, hashed ? SetBuilder::Arrival::kByHash : SetBuilder::Arrival::kAny);
+    Combine(kOperation, sets, [&](std::string_view member) {
+      builder.Add(member);
+      return true;
+    });
+    builder.Finish();
+  }
   call.reply.Integer(static_cast<int64_t>(result->size()));
   StoreValue(call, call.Arg(1), std::move(result), event);
 }
@@ -154,9 +118,10 @@ void Sintercard(Call& call) {
   }
   if (!options.Finish(call.reply)) return;
   Sets sets;
-  if (!FindSets(call, call.argv.subspan(2, static_cast<size_t>(keys)), sets)) return;
+  if (!FindSets(call, Operation::kInter, call.argv.subspan(2, static_cast<size_t>(keys)), sets))
+    return;
   int64_t members = 0;
-  Intersect(sets, [&](std::string_view) { return ++members != limit; });
+  Combine(Operation::kInter, sets, [&](std::string_view) { return ++members != limit; });
   call.reply.Integer(members);
 }
 

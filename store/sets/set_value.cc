@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "store/sets/set_value.h"
 
+#include <algorithm>
 #include "resp/format.h"
 #include "store/tree/shapes.h"
 
@@ -22,18 +23,25 @@ uint64_t SetValue::Fingerprint() const {
   return members_.Fingerprint() * 3 + static_cast<uint64_t>(shape_);
 }
 
-size_t SetValue::RankOf(int64_t number) const {
-  size_t first = 0;
-  size_t end = size();
-  while (first < end) {
-    const size_t middle = (first + end) / 2;
-    if (*resp::ParseInteger(*At(middle)) < number) {
-      first = middle + 1;
-    } else {
-      end = middle;
-    }
-  }
-  return first;
+// Each integer has one text, so texts can be compared: by sign, by length, then digit by digit.
+SetValue::Cursor SetValue::SeekInteger(std::string_view integer) const {
+  const auto nearer_to_zero = [](std::string_view a, std::string_view b) {
+    if (a.size() != b.size()) return a.size() < b.size();
+    const auto [left, right] = std::mismatch(a.begin(), a.end(), b.begin());
+    return left != a.end() && *left < *right;
+  };
+  const bool negative = integer[0] == '-';
+  return members_.tree().SeekInSequence([&](std::string_view member) {
+    if ((member[0] == '-') != negative) return !negative;
+    return negative ? nearer_to_zero(integer, member) : nearer_to_zero(member, integer);
+  });
+}
+
+SetValue::Cursor SetValue::Find(std::string_view member) const {
+  if (shape_ != Shape::kIntset || member.empty()) return members_.Find(member);
+  // A text that is no integer leads to some place, and is not found there.
+  const Cursor at = SeekInteger(member);
+  return at.AtEnd() || *at == member ? at : PackedTree().Begin();
 }
 
 void SetValue::MakeHashtable() {
@@ -44,7 +52,7 @@ void SetValue::MakeHashtable() {
 void SetValue::AddToIntset(std::string_view member) {
   const auto number = resp::ParseInteger(member);
   if (number.has_value()) {
-    members_.AddAt(heap(), RankOf(*number), member);
+    members_.AddAt(heap(), SeekInteger(member), member);
     if (size() > kSetMaxIntsetEntries) MakeHashtable();
     return;
   }
@@ -71,7 +79,7 @@ bool SetValue::Add(std::string_view member) {
 }
 
 bool SetValue::Remove(std::string_view member) {
-  const Cursor at = members_.Find(member);
+  const Cursor at = Find(member);
   if (at.AtEnd()) return false;
   Erase(at);
   return true;
@@ -101,7 +109,7 @@ bool SetValue::Load(std::string_view part) {
   return ForEachSaved(part, [&](std::string_view member) {
     if (shape_ == Shape::kIntset) {
       const auto number = resp::ParseInteger(member);
-      if (!number.has_value() || RankOf(*number) != size()) return false;
+      if (!number.has_value() || !SeekInteger(member).AtEnd()) return false;
     }
     return members_.Load(heap(), member);
   });

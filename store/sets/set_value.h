@@ -24,10 +24,11 @@ class SetValue final : public CollectionOf<SetValue> {
  public:
   static constexpr Type kType = Type::kSet;
   using Cursor = PackedTree::Cursor;
+  // Persisted in snapshots: append-only.
+  enum class Shape : uint8_t { kIntset = 0, kListpack = 1, kHashtable = 2 };
 
-  [[nodiscard]] bool Contains(std::string_view member) const {
-    return !members_.Find(member).AtEnd();
-  }
+  [[nodiscard]] Shape shape() const { return shape_; }
+  [[nodiscard]] bool Contains(std::string_view member) const { return !Find(member).AtEnd(); }
   // All members: for (auto at = set.Begin(); !at.AtEnd(); at.Next()) ... *at
   [[nodiscard]] Cursor Begin() const { return members_.tree().Begin(); }
   [[nodiscard]] Cursor At(size_t rank) const { return members_.tree().At(rank); }
@@ -59,15 +60,18 @@ class SetValue final : public CollectionOf<SetValue> {
   void FreeTrees() { members_.Free(heap()); }
 
  private:
-  // Persisted in snapshots: append-only.
-  enum class Shape : uint8_t { kIntset = 0, kListpack = 1, kHashtable = 2 };
+  friend class SetBuilder;
+  friend class SetWalk;
+  using Members = NameTree<NameOf>;
 
-  // The rank at which an integer is or belongs in an intset.
-  [[nodiscard]] size_t RankOf(int64_t number) const;
+  // Returns the end if the member is not there.
+  [[nodiscard]] Cursor Find(std::string_view member) const;
+  // The place at which an integer is or belongs in an intset.
+  [[nodiscard]] Cursor SeekInteger(std::string_view integer) const;
   void AddToIntset(std::string_view member);
   void MakeHashtable();
 
-  NameTree<NameOf> members_;
+  [[no_unique_address]] Members members_;
   Shape shape_ = Shape::kIntset;
   bool loading_ = false;
 };

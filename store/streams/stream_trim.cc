@@ -54,8 +54,7 @@ size_t InWholeNodes(const StreamValue& stream, size_t count, size_t max_entries,
   size_t whole = 0;
   size_t seen = 0;
   size_t bytes = 0;
-  stream.ForEach({}, StreamId::Max(), false, [&](const StreamValue::Entry& entry) {
-    const size_t size = entry.fields.size();
+  stream.ForEachSize([&](size_t size) {
     if (seen > whole && (seen - whole >= max_entries || bytes + size >= max_bytes)) {
       whole = seen;
       bytes = 0;

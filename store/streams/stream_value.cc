@@ -11,23 +11,77 @@
 
 namespace kvorum::store {
 
-// The bytes of an entry: ms, sequence, the number of fields and values, then these, each with its
-// length. Numbers are varints, so an id takes seven bytes.
-StreamValue::Entry StreamValue::EntryOf(std::string_view element) {
+namespace {
+
+// A shorter stream saves too little by usual names.
+constexpr size_t kUsualFromEntries = 3;
+// Share copies the usual names, and must stay cheap.
+constexpr size_t kMostUsualBytes = 1024;
+
+uint64_t HashOf(std::string_view full) { return XXH3_64bits(full.data(), full.size()); }
+
+StreamId IdOf(std::string_view element) {
+  Reader reader(element);
+  return {reader.Varint(), reader.Varint()};
+}
+
+}  // namespace
+
+// The full form of an entry: ms, sequence, the number of names and values, then these, each with
+// its length. Numbers are varints, so an id takes seven bytes. With the usual names, the number is
+// 0 and only values follow.
+StreamValue::Entry StreamValue::EntryOf(std::string_view element) const {
   Reader reader(element);
   Entry entry;
   entry.id.ms = reader.Varint();
   entry.id.sequence = reader.Varint();
   entry.field_count = static_cast<size_t>(reader.Varint());
   entry.fields = reader.Take(reader.remaining());
+  if (entry.field_count == 0) {
+    Reader usual(usual_);
+    entry.field_count = static_cast<size_t>(usual.Varint());
+    entry.names = usual.Take(usual.remaining());
+  }
   return entry;
+}
+
+std::string_view StreamValue::FullForm(std::string_view element, std::string& room) const {
+  const Entry entry = EntryOf(element);
+  if (entry.names.empty()) return element;
+  room.clear();
+  PutVarint(room, entry.id.ms);
+  PutVarint(room, entry.id.sequence);
+  PutVarint(room, entry.field_count);
+  ForEachField(entry, [&](std::string_view text) { PutString(room, text); });
+  return room;
+}
+
+void StreamValue::AppendFull(std::string_view full) {
+  entries_sum_ += HashOf(full);
+  if (entries_.empty()) usual_.clear();
+  const Entry entry = EntryOf(full);
+  std::string names;
+  PutVarint(names, entry.field_count);
+  std::string values;
+  values.reserve(full.size());
+  PutVarint(values, entry.id.ms);
+  PutVarint(values, entry.id.sequence);
+  PutVarint(values, 0);
+  size_t number = 0;
+  ForEachField(entry,
+               [&](std::string_view text) { PutString(number++ % 2 == 0 ? names : values, text); });
+  if (usual_.empty() && names.size() <= kMostUsualBytes && size() >= kUsualFromEntries)
+    usual_ = names;
+  // A foreign snapshot may have numbers with needless bytes. FullForm would not bring those back.
+  const bool exact = names.size() + values.size() == full.size() + 1;
+  entries_.Append(heap(), EntryKey, exact && names == usual_ ? values : full);
 }
 
 uint64_t StreamValue::EntryKey(std::string_view element) { return Reader(element).Varint(); }
 
 PackedTree::Cursor StreamValue::SeekEntry(StreamId id) const {
   return entries_.Seek(EntryKey, id.ms,
-                       [id](std::string_view element) { return EntryOf(element).id < id; });
+                       [id](std::string_view element) { return IdOf(element) < id; });
 }
 
 // The tree must not be empty.
@@ -47,7 +101,7 @@ void StreamValue::Append(StreamId id, const std::vector<std::string_view>& field
   PutVarint(element, id.sequence);
   PutVarint(element, fields.size());
   for (const std::string_view field : fields) PutString(element, field);
-  entries_.Append(heap(), EntryKey, element);
+  AppendFull(element);
   last_id_ = id;
   ++entries_added_;
 }
@@ -61,6 +115,8 @@ std::optional<StreamValue::Entry> StreamValue::Find(StreamId id) const {
 bool StreamValue::Delete(StreamId id) {
   const PackedTree::Cursor at = SeekEntry(id);
   if (at.AtEnd() || EntryOf(*at).id != id) return false;
+  std::string room;
+  entries_sum_ -= HashOf(FullForm(*at, room));
   entries_.Erase(heap(), EntryKey, at);
   max_deleted_id_ = std::max(max_deleted_id_, id);
   return true;
@@ -68,7 +124,12 @@ bool StreamValue::Delete(StreamId id) {
 
 size_t StreamValue::CountBefore(StreamId id) const { return entries_.RankOf(SeekEntry(id)); }
 
-void StreamValue::Trim(size_t count) { entries_.EraseRange(heap(), EntryKey, 0, count); }
+void StreamValue::Trim(size_t count) {
+  std::string room;
+  auto at = entries_.Begin();
+  for (size_t i = 0; i < count; ++i, at.Next()) entries_sum_ -= HashOf(FullForm(*at, room));
+  entries_.EraseRange(heap(), EntryKey, 0, count);
+}
 
 void StreamValue::SetLastId(StreamId last, std::optional<uint64_t> entries_added,
                             std::optional<StreamId> max_deleted) {
@@ -80,7 +141,7 @@ void StreamValue::SetLastId(StreamId last, std::optional<uint64_t> entries_added
 // ---- Collection -------------------------------------------------------------------------------
 
 size_t StreamValue::MemoryBytes() const {
-  size_t bytes = sizeof(*this);
+  size_t bytes = sizeof(*this) + usual_.size();
   for (const PackedTree* const tree : Trees()) bytes += tree->MemoryBytes();
   return bytes;
 }
@@ -97,7 +158,7 @@ uint64_t StreamValue::Fingerprint() const {
   uint64_t sum = XXH3_64bits(numbers.data(), numbers.size());
   uint64_t factor = 1;
   for (const PackedTree* const tree : Trees()) {
-    sum += tree->Fingerprint(EntryKey) * factor;
+    sum += (tree == &entries_ ? entries_sum_ : tree->Fingerprint(EntryKey)) * factor;
     factor = factor * 2 + 1;
   }
   return sum;
@@ -109,6 +170,8 @@ void StreamValue::ShareTo(StreamValue& copy) {
   copy.consumers_ = consumers_.Share(heap());
   copy.pending_ = pending_.Share(heap());
   copy.owned_ = owned_.Share(heap());
+  copy.usual_ = usual_;
+  copy.entries_sum_ = entries_sum_;
   copy.last_id_ = last_id_;
   copy.max_deleted_id_ = max_deleted_id_;
   copy.entries_added_ = entries_added_;
@@ -127,6 +190,20 @@ constexpr unsigned kTreeShift = 56;
 constexpr uint64_t kElementMask = (uint64_t{1} << kTreeShift) - 1;
 }  // namespace
 
+// Like SaveTree.
+uint64_t StreamValue::SaveEntries(uint64_t from, size_t budget, std::string& out) const {
+  std::string room;
+  const size_t end = out.size() + budget;
+  for (auto at = entries_.At(from); !at.AtEnd();) {
+    PutString(out, FullForm(*at, room));
+    at.Next();
+    ++from;
+    // At least one element: otherwise the next part would begin at the same place.
+    if (out.size() >= end && !at.AtEnd()) return from;
+  }
+  return kSaved;
+}
+
 // A part is the number of a tree and some of its elements. The first part begins with the stream's
 // own numbers.
 uint64_t StreamValue::Save(uint64_t from, size_t budget, std::string& out) const {
@@ -141,7 +218,8 @@ uint64_t StreamValue::Save(uint64_t from, size_t budget, std::string& out) const
   const uint64_t tree = from >> kTreeShift;
   PutU8(out, static_cast<uint8_t>(tree));
   // owned_ is not saved: loading makes it again from the pending entries.
-  const uint64_t next = SaveTree(*Trees()[tree], from & kElementMask, budget, out);
+  const uint64_t next = tree == 0 ? SaveEntries(from, budget, out)
+                                  : SaveTree(*Trees()[tree], from & kElementMask, budget, out);
   if (next != kSaved) return tree << kTreeShift | next;
   return tree + 1 == kSavedTrees ? kSaved : (tree + 1) << kTreeShift;
 }
@@ -183,7 +261,7 @@ bool StreamValue::LoadEntry(std::string_view element) {
   for (uint64_t i = 0; i < count && reader.ok(); ++i) reader.String();
   if (!reader.Done() || count == 0 || count % 2 != 0 || id > last_id_) return false;
   if (!entries_.empty() && EntryOf(Last(entries_)).id >= id) return false;
-  entries_.Append(heap(), EntryKey, element);
+  AppendFull(element);
   return true;
 }
 

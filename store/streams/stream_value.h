@@ -12,6 +12,10 @@
 //
 // Groups and consumers have numbers that are never used again within a stream. Replies list them in
 // the order of their names, as Redis does.
+//
+// Most entries of a stream have the same names. The stream keeps these *usual names* once, and such
+// entries hold only their values. This is no part of the state: snapshots and the fingerprint have
+// every entry in its full form.
 #pragma once
 
 #include <array>
@@ -38,6 +42,7 @@ class StreamValue final : public CollectionOf<StreamValue> {
     StreamId id;
     std::string_view fields;  // packed: see ForEachField
     size_t field_count = 0;   // fields and values together
+    std::string_view names;   // packed. If not empty, `fields` has only the values
   };
   struct Group {
     std::string name;
@@ -70,6 +75,10 @@ class StreamValue final : public CollectionOf<StreamValue> {
   // Visits entries from `first` to `last` in order (or backwards) until visit(entry) is false.
   template <class Visit>
   void ForEach(StreamId first, StreamId last, bool backwards, const Visit& visit) const;
+  // Calls visit(bytes of all names and values, with their lengths) from the first entry on, until
+  // it is false. Faster than ForEach.
+  template <class Visit>
+  void ForEachSize(const Visit& visit) const;
   [[nodiscard]] std::optional<Entry> Find(StreamId id) const;
   bool Delete(StreamId id);
   // How many entries have a smaller id.
@@ -147,7 +156,12 @@ class StreamValue final : public CollectionOf<StreamValue> {
   bool LoadNamed(PackedTree& tree, std::string_view element);
   bool LoadPending(std::string_view element);
 
-  static Entry EntryOf(std::string_view element);
+  [[nodiscard]] Entry EntryOf(std::string_view element) const;
+  // Adds an entry that has its full form.
+  void AppendFull(std::string_view full);
+  // The full form of an element. It may be a view into `room`.
+  [[nodiscard]] std::string_view FullForm(std::string_view element, std::string& room) const;
+  uint64_t SaveEntries(uint64_t from, size_t budget, std::string& out) const;
   static uint64_t EntryKey(std::string_view element);
   static Place PlaceOf(std::string_view element);
   static uint64_t PlaceKey(const Place& place);
@@ -179,6 +193,9 @@ class StreamValue final : public CollectionOf<StreamValue> {
   PackedTree consumers_;
   PackedTree pending_;
   PackedTree owned_;
+  // The usual names: the number of names and values, then the names. Empty: there are none.
+  std::string usual_;
+  uint64_t entries_sum_ = 0;  // of the hashes of all entries in their full form
   StreamId last_id_;
   StreamId max_deleted_id_;
   uint64_t entries_added_ = 0;
@@ -190,7 +207,31 @@ class StreamValue final : public CollectionOf<StreamValue> {
 template <class Visit>
 void ForEachField(const StreamValue::Entry& entry, const Visit& visit) {
   Reader reader(entry.fields);
-  for (size_t i = 0; i < entry.field_count; ++i) visit(reader.String());
+  Reader usual(entry.names);
+  Reader& names = entry.names.empty() ? reader : usual;
+  for (size_t i = 0; i < entry.field_count; i += 2) {
+    visit(names.String());
+    visit(reader.String());
+  }
+}
+
+template <class Visit>
+void StreamValue::ForEachSize(const Visit& visit) const {
+  Reader usual(usual_);
+  usual.Varint();
+  for (auto at = entries_.Begin(); !at.AtEnd(); at.Next()) {
+    const std::string_view element = *at;
+    size_t head = 0;
+    const auto pass_number = [&] {
+      while (static_cast<uint8_t>(element[head]) >= 0x80) ++head;
+      ++head;
+    };
+    pass_number();
+    pass_number();
+    const size_t names = element[head] == 0 ? usual.remaining() : 0;
+    pass_number();
+    if (!visit(element.size() - head + names)) return;
+  }
 }
 
 template <class Visit>

@@ -4,15 +4,16 @@
 // the first byte.
 #include <algorithm>
 #include <bit>
-#include <cstring>
-#include <string>
 #include <vector>
 
+#include <memory>
 #include "store/command/call.h"
 #include "store/command/families.h"
 #include "store/command/options.h"
 #include "store/keyspace/key_events.h"
 #include "store/strings/bit_offset.h"
+#include "store/strings/bit_operation.h"
+#include "store/strings/vectors.h"
 
 namespace kvorum::store {
 
@@ -109,25 +110,14 @@ struct BitRange {
   }
 };
 
-int64_t CountBits(std::string_view bytes) {
-  int64_t count = 0;
-  size_t at = 0;
-  for (; at + 8 <= bytes.size(); at += 8) {
-    uint64_t word = 0;
-    std::memcpy(&word, bytes.data() + at, sizeof(word));
-    count += std::popcount(word);
-  }
-  for (; at < bytes.size(); ++at) count += std::popcount(static_cast<uint8_t>(bytes[at]));
-  return count;
-}
-
 int64_t CountBits(std::string_view text, const BitRange& range) {
   const auto first = static_cast<size_t>(range.start / 8);
   const auto last = static_cast<size_t>(range.end / 8);
   const unsigned before = static_cast<uint8_t>(text[first]) & ~(0xFFU >> (range.start % 8));
   const unsigned behind = static_cast<uint8_t>(text[last]) & (0x7FU >> (range.end % 8));
-  return CountBits(text.substr(first, last - first + 1)) - std::popcount(before) -
-         std::popcount(behind);
+  const uint64_t ones =
+      WithWidestVectors([&] { return CountOnes(text.substr(first, last - first + 1)); });
+  return static_cast<int64_t>(ones) - std::popcount(before) - std::popcount(behind);
 }
 
 void Bitcount(Call& call) {
@@ -146,9 +136,8 @@ int64_t FindBit(std::string_view text, bool bit, const BitRange& range) {
   const char none = bit ? '\0' : '\xFF';
   for (int64_t at = range.start; at <= range.end; ++at) {
     if (at % 8 == 0) {
-      const size_t byte = text.find_first_not_of(none, static_cast<size_t>(at / 8));
-      if (byte == std::string_view::npos) return -1;
-      at = static_cast<int64_t>(8 * byte);
+      const std::string_view rest = text.substr(at / 8, range.end / 8 - at / 8 + 1);
+      at += 8 * static_cast<int64_t>(WithWidestVectors([&] { return CountLeading(rest, none); }));
       if (at > range.end) return -1;
     }
     if (BitAt(text, static_cast<uint64_t>(at)) == bit) return at;
@@ -177,9 +166,6 @@ void Bitpos(Call& call) {
 }
 
 // ---- BITOP --------------------------------------------------------------------------------------
-
-// The last four are Redis 8.2's. DIFF, DIFF1 and ANDOR compare the first key with all others.
-enum class BitOperation : uint8_t { kAnd, kOr, kXor, kNot, kDiff, kDiff1, kAndor, kOne };
 
 struct BitOperationName {
   std::string_view name;
@@ -221,81 +207,6 @@ bool CheckBitop(Argv argv, FeatureLevel /*level*/, resp::Reply& error) {
   return ParseBitop(argv, error, operation);
 }
 
-// Combines byte by byte. A shorter `with` counts as filled with zeroes.
-template <class Combine>
-void Fold(std::string& into, std::string_view with, Combine combine) {
-  const size_t common = std::min(into.size(), with.size());
-  const auto at = [&](size_t i) { return static_cast<uint8_t>(into[i]); };
-  for (size_t i = 0; i < common; ++i) {
-    into[i] = static_cast<char>(combine(at(i), static_cast<uint8_t>(with[i])));
-  }
-  for (size_t i = common; i < into.size(); ++i) {
-    into[i] = static_cast<char>(combine(at(i), uint8_t{0}));
-  }
-}
-
-constexpr auto kAnd = [](uint8_t a, uint8_t b) { return a & b; };
-constexpr auto kOr = [](uint8_t a, uint8_t b) { return a | b; };
-constexpr auto kXor = [](uint8_t a, uint8_t b) { return a ^ b; };
-constexpr auto kAndNot = [](uint8_t a, uint8_t b) { return a & ~b; };
-constexpr auto kNotAnd = [](uint8_t a, uint8_t b) { return ~a & b; };
-constexpr auto kNot = [](uint8_t a, uint8_t /*b*/) { return ~a; };
-
-// The bits that are set in exactly one source.
-std::string InOne(std::span<const std::string_view> sources, size_t size) {
-  std::string any(size, '\0');
-  std::string several(size, '\0');
-  for (const std::string_view source : sources) {
-    std::string both = any;
-    Fold(both, source, kAnd);
-    Fold(several, both, kOr);
-    Fold(any, source, kOr);
-  }
-  Fold(any, several, kAndNot);
-  return any;
-}
-
-std::string Combined(BitOperation operation, std::span<const std::string_view> sources,
-                     size_t size) {
-  if (operation == BitOperation::kOne) return InOne(sources, size);
-  std::string result(sources[0]);
-  result.resize(size);
-  const auto fold_others = [&](std::string& into, auto combine) {
-    for (const std::string_view source : sources.subspan(1)) Fold(into, source, combine);
-  };
-  std::string others;
-  if (operation >= BitOperation::kDiff) {
-    others.resize(size);
-    fold_others(others, kOr);
-  }
-  switch (operation) {
-    case BitOperation::kAnd:
-      fold_others(result, kAnd);
-      break;
-    case BitOperation::kOr:
-      fold_others(result, kOr);
-      break;
-    case BitOperation::kXor:
-      fold_others(result, kXor);
-      break;
-    case BitOperation::kNot:
-      Fold(result, {}, kNot);
-      break;
-    case BitOperation::kDiff:
-      Fold(result, others, kAndNot);
-      break;
-    case BitOperation::kDiff1:
-      Fold(result, others, kNotAnd);
-      break;
-    case BitOperation::kAndor:
-      Fold(result, others, kAnd);
-      break;
-    case BitOperation::kOne:
-      break;
-  }
-  return result;
-}
-
 void Bitop(Call& call) {
   BitOperation operation = BitOperation::kAnd;
   if (!ParseBitop(call.argv, call.reply, operation)) return;
@@ -312,8 +223,9 @@ void Bitop(Call& call) {
   if (size == 0) {
     call.Remove(target);
   } else {
-    const std::string result = Combined(operation, sources, size);
-    call.WritableDb().Set(target, {Encoding::kRaw, result, 0}, std::nullopt);
+    const auto result = std::make_unique_for_overwrite<char[]>(size);
+    CombineBits(operation, sources, {result.get(), size});
+    call.WritableDb().Set(target, {Encoding::kRaw, {result.get(), size}, 0}, std::nullopt);
     call.Report(events::kSet, target);
   }
   call.reply.Integer(static_cast<int64_t>(size));

@@ -7,6 +7,8 @@
 #include <cstring>
 #include <limits>
 
+#include <utility>
+#include "store/strings/vectors.h"
 #include "store/tree/shapes.h"
 
 namespace kvorum::store {
@@ -71,6 +73,67 @@ void SetDense(char* registers, size_t index, uint8_t value) {
   if (shift > 8 - kRegisterBits) {
     put(byte + 1, kMostValue >> (8 - shift), unsigned{value} >> (8 - shift));
   }
+}
+
+// Raises `registers` to those of a dense string. Six bytes of it become eight registers.
+[[gnu::always_inline]] inline void MergeDense(const char* bytes, uint8_t* __restrict registers) {
+  // Each word begins two bytes early, so the last one ends with the string.
+  const auto word_at = [bytes](size_t index) {
+    uint64_t word = 0;
+    std::memcpy(&word, bytes + kHeaderBytes - 2 + index / 8 * kRegisterBits, sizeof(word));
+    return word;
+  };
+  for (size_t i = 0; i < HyperLogLog::kRegisters; i += kVectorBytes) {
+    WordVector v = {word_at(i), word_at(i + 8), word_at(i + 16), word_at(i + 24)};
+    v = (v >> 16 & 0x0000000000FFFFFFU) | (v >> 8 & 0x00FFFFFF00000000U);
+    v = (v & 0x00000FFF00000FFFU) | (v << 4 & 0x0FFF00000FFF0000U);
+    v = (v & 0x003F003F003F003FU) | (v << 2 & 0x3F003F003F003F00U);
+    uint8_t own[kVectorBytes];
+    std::memcpy(own, &v, kVectorBytes);
+    for (size_t k = 0; k < kVectorBytes; ++k) registers[i + k] = std::max(registers[i + k], own[k]);
+  }
+}
+
+// The opposite. Writes two bytes more than the registers need.
+[[gnu::always_inline]] inline void PackDense(const uint8_t* registers, char* out) {
+  for (size_t i = 0; i < HyperLogLog::kRegisters; i += kVectorBytes) {
+    WordVector v;
+    std::memcpy(&v, registers + i, kVectorBytes);
+    v = (v & 0x003F003F003F003FU) | (v & 0x3F003F003F003F00U) >> 2;
+    v = (v & 0x00000FFF00000FFFU) | (v & 0x0FFF00000FFF0000U) >> 4;
+    v = (v & 0x0000000000FFFFFFU) | (v & 0x00FFFFFF00000000U) >> 8;
+    for (size_t lane = 0; lane < 4; ++lane, out += kRegisterBits) {
+      const uint64_t word = v[lane];
+      std::memcpy(out, &word, sizeof(word));
+    }
+  }
+}
+
+// How many registers have each value. Few values occur, so one pass of vectors for each of them is
+// faster than one increment for each register.
+[[gnu::always_inline]] inline std::array<int, kMostValue + 1> CountValues(
+    const HyperLogLog::Registers& registers) {
+  constexpr size_t kLanes = 128;
+  static_assert(HyperLogLog::kRegisters / kLanes <= UINT8_MAX);
+  uint8_t value = kMostValue;
+  for (const uint8_t one : registers) value = std::min(value, one);
+  std::array<int, kMostValue + 1> with_value{};
+  for (int left = HyperLogLog::kRegisters; left > 0; left -= with_value[value++]) {
+    std::array<uint8_t, kLanes> counts{};
+    for (size_t at = 0; at < registers.size(); at += kLanes) {
+      for (size_t i = 0; i < kLanes; ++i)
+        counts[i] = static_cast<uint8_t>(counts[i] + (registers[at + i] == value ? 1 : 0));
+    }
+    for (const uint8_t count : counts) with_value[value] += count;
+  }
+  return with_value;
+}
+
+// The register that an element chooses, and its value for that register.
+std::pair<size_t, uint8_t> RegisterOf(std::string_view element) {
+  const uint64_t hash = HashOf(element);
+  const uint64_t rest = hash >> kIndexBits | uint64_t{1} << kValueBits;
+  return {hash % HyperLogLog::kRegisters, static_cast<uint8_t>(std::countr_zero(rest) + 1)};
 }
 
 // Equal registers of the sparse form.
@@ -147,19 +210,17 @@ bool HyperLogLog::IsDense(std::string_view bytes) { return bytes[kFormAt] == kDe
 
 bool HyperLogLog::Merge(std::string_view bytes, Registers& registers) {
   if (IsDense(bytes)) {
-    bytes.remove_prefix(kHeaderBytes);
-    for (size_t i = 0; i < kRegisters; ++i) {
-      registers[i] = std::max(registers[i], DenseAt(bytes, i));
-    }
+    WithWidestVectors([&] { MergeDense(bytes.data(), registers.data()); });
     return true;
   }
   size_t index = 0;
   for (size_t at = kHeaderBytes; at < bytes.size();) {
     const Run run = RunAt(bytes, at);
     if (run.length == 0 || run.length > kRegisters - index) return false;
-    for (const size_t end = index + run.length; index < end; ++index) {
-      registers[index] = std::max(registers[index], run.value);
+    for (size_t i = index; run.value > 0 && i < index + run.length; ++i) {
+      registers[i] = std::max(registers[i], run.value);
     }
+    index += run.length;
     at += run.bytes;
   }
   return index == kRegisters;
@@ -168,8 +229,7 @@ bool HyperLogLog::Merge(std::string_view bytes, Registers& registers) {
 uint64_t HyperLogLog::Estimate(const Registers& registers) {
   constexpr double kAlpha = 0.721347520444481703680;  // 1 / (2 ln 2)
   constexpr double kAll = kRegisters;
-  std::array<int, kMostValue + 1> with_value{};
-  for (const uint8_t value : registers) ++with_value[value];
+  const auto with_value = WithWidestVectors([&] { return CountValues(registers); });
   double sum = kAll * Tau((kAll - with_value[kValueBits + 1]) / kAll);
   for (size_t value = kValueBits; value >= 1; --value) sum = (sum + with_value[value]) * 0.5;
   sum += kAll * Sigma(with_value[0] / kAll);
@@ -187,10 +247,14 @@ void HyperLogLog::ForgetEstimate() {
       static_cast<char>(static_cast<uint8_t>(bytes_[kHeaderBytes - 1]) | kEstimateInvalid);
 }
 
+bool HyperLogLog::DenseCovers(std::string_view bytes, std::string_view element) {
+  const auto [index, value] = RegisterOf(element);
+  return DenseAt(bytes.substr(kHeaderBytes), index) >= value;
+}
+
 HyperLogLog::Outcome HyperLogLog::Add(std::string_view element) {
-  const uint64_t hash = HashOf(element);
-  const uint64_t rest = hash >> kIndexBits | uint64_t{1} << kValueBits;
-  return Raise(hash % kRegisters, static_cast<uint8_t>(std::countr_zero(rest) + 1));
+  const auto [index, value] = RegisterOf(element);
+  return Raise(index, value);
 }
 
 HyperLogLog::Outcome HyperLogLog::Raise(size_t index, uint8_t value) {
@@ -250,11 +314,15 @@ bool HyperLogLog::MakeDense() {
   if (IsDense(bytes_)) return true;
   Registers registers{};
   if (!Merge(bytes_, registers)) return false;
-  bytes_.resize(kHeaderBytes);
-  bytes_[kFormAt] = kDense;
-  bytes_.resize(kDenseBytes);
-  for (size_t i = 0; i < kRegisters; ++i) SetDense(bytes_.data() + kHeaderBytes, i, registers[i]);
+  AssignDense(registers);
   return true;
+}
+
+void HyperLogLog::AssignDense(const Registers& registers) {
+  bytes_[kFormAt] = kDense;
+  bytes_.resize(kDenseBytes + 2);
+  WithWidestVectors([&] { PackDense(registers.data(), bytes_.data() + kHeaderBytes); });
+  bytes_.resize(kDenseBytes);
 }
 
 }  // namespace kvorum::store

@@ -37,6 +37,8 @@ class HyperLogLog {
   // Checks what can be checked without reading the registers.
   static bool LooksValid(std::string_view bytes);
   static bool IsDense(std::string_view bytes);
+  // Whether Add would leave these dense `bytes` as they are.
+  static bool DenseCovers(std::string_view bytes, std::string_view element);
   // Raises each of `registers` to the one in `bytes`, which must pass LooksValid. False: malformed.
   static bool Merge(std::string_view bytes, Registers& registers);
   static uint64_t Estimate(const Registers& registers);
@@ -49,11 +51,13 @@ class HyperLogLog {
   Outcome Add(std::string_view element);
   // Raises one register to `value`.
   Outcome Raise(size_t index, uint8_t value);
-  // False: malformed.
-  bool MakeDense();
+  // Takes the dense form, with these registers.
+  void AssignDense(const Registers& registers);
   void ForgetEstimate();
 
  private:
+  // False: malformed.
+  bool MakeDense();
   Outcome RaiseSparse(size_t index, uint8_t value);
   void JoinRuns(size_t at);
 

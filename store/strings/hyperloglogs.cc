@@ -3,7 +3,9 @@
 // Commands on HyperLogLogs, which are strings: PFADD, PFCOUNT, PFMERGE.
 //
 // PFCOUNT only reads. Redis writes the new estimate into the string. Here that would be a write to
-// the log for each count.
+// the log for each count. PFADD cannot keep the estimate either, because the bytes of the string
+// are replicated state. So each PFCOUNT reads all registers, which takes some microseconds.
+#include <algorithm>
 #include "store/command/call.h"
 #include "store/command/families.h"
 #include "store/keyspace/key_events.h"
@@ -39,6 +41,11 @@ void Pfadd(Call& call) {
   Digits digits;
   std::string_view text;
   if (!WantHyperLogLog(call, record, digits, text)) return;
+  // Most elements change no register of a large count. Then the string is not copied.
+  const auto covered = [&](std::string_view one) { return HyperLogLog::DenseCovers(text, one); };
+  if (record != nullptr && HyperLogLog::IsDense(text) &&
+      std::ranges::all_of(call.argv.subspan(2), covered))
+    return call.reply.Integer(0);
   HyperLogLog value = record == nullptr ? HyperLogLog() : HyperLogLog(text);
   bool changed = record == nullptr;
   for (const std::string_view element : call.argv.subspan(2)) {
@@ -88,9 +95,12 @@ void Pfmerge(Call& call) {
   const Record* const record = call.FindForWrite(call.Arg(1));
   Digits digits;
   HyperLogLog value = record == nullptr ? HyperLogLog() : HyperLogLog(record->Text(digits));
-  if (dense) value.MakeDense();
-  for (size_t i = 0; i < registers.size(); ++i) {
-    if (registers[i] > 0) value.Raise(i, registers[i]);
+  if (dense) {
+    value.AssignDense(registers);
+  } else {
+    for (size_t i = 0; i < registers.size(); ++i) {
+      if (registers[i] > 0) value.Raise(i, registers[i]);
+    }
   }
   Store(call, record, value);
   call.reply.Ok();

@@ -26,6 +26,16 @@ class NameTree {
  public:
   using Cursor = PackedTree::Cursor;
 
+  // 63 bits, because some clients read a cursor as a signed number.
+  static uint64_t HashOf(std::string_view name) {
+    return XXH3_64bits(name.data(), name.size()) >> 1;
+  }
+  static uint64_t KeyOf(std::string_view element) { return HashOf(kNameOf(element)); }
+
+  NameTree() = default;
+  // Takes over a tree: one that is sorted by KeyOf if `hashed`, otherwise a sequence.
+  NameTree(const PackedTree& tree, bool hashed) : tree_(tree), hashed_(hashed) {}
+
   [[nodiscard]] const PackedTree& tree() const { return tree_; }
   [[nodiscard]] bool hashed() const { return hashed_; }
   [[nodiscard]] size_t size() const { return tree_.size(); }
@@ -43,15 +53,19 @@ class NameTree {
     while (!at.AtEnd() && !is(*at)) at.Next();
     return at;
   }
+  // For a hashed tree: the first element that does not come before `name`, which has this hash.
+  [[nodiscard]] Cursor Seek(uint64_t hash, std::string_view name) const {
+    return tree_.Seek(KeyOf, hash, IsBefore{name});
+  }
 
   // `name` must not be there yet, and must be the name of `element`.
   void Add(RecordHeap& heap, std::string_view name, std::string_view element) {
     if (!hashed_) return tree_.Append(heap, key(), element);
-    tree_.Insert(heap, KeyOf, tree_.Seek(KeyOf, HashOf(name), IsBefore{name}), element);
+    tree_.Insert(heap, KeyOf, Seek(HashOf(name), name), element);
   }
-  // For a tree that is not hashed: inserts before element number `rank`.
-  void AddAt(RecordHeap& heap, size_t rank, std::string_view element) {
-    tree_.Insert(heap, PackedTree::kSequence, tree_.At(rank), element);
+  // For a tree that is not hashed: inserts before the cursor.
+  void AddAt(RecordHeap& heap, const Cursor& at, std::string_view element) {
+    tree_.Insert(heap, PackedTree::kSequence, at, element);
   }
   // Replaces an element by another one with the same name.
   void Replace(RecordHeap& heap, const Cursor& at, std::string_view element) {
@@ -137,18 +151,13 @@ class NameTree {
   }
 
  private:
-  // 63 bits, because some clients read a cursor as a signed number.
-  static uint64_t HashOf(std::string_view name) {
-    return XXH3_64bits(name.data(), name.size()) >> 1;
-  }
-  static uint64_t KeyOf(std::string_view element) { return HashOf(kNameOf(element)); }
   struct IsBefore {
     std::string_view name;
     bool operator()(std::string_view element) const { return kNameOf(element) < name; }
   };
   [[nodiscard]] PackedTree::Key key() const { return hashed_ ? KeyOf : PackedTree::kSequence; }
 
-  PackedTree tree_;
+  [[no_unique_address]] PackedTree tree_;
   bool hashed_ = false;
 };
 

@@ -38,7 +38,7 @@ PackedTree::Cursor PackedTree::At(size_t rank) const {
   for (size_t level = 0; level < height_; ++level) {
     auto* const inner = static_cast<Inner*>(node);
     const uint64_t* const counts = inner->counts();
-    uint32_t index = 0;
+    uint32_t index = rank == SIZE_MAX ? inner->count - 1U : 0;
     // The end is behind the last element of the last leaf.
     for (; index + 1U < inner->count && rank >= counts[index]; ++index) rank -= counts[index];
     cursor.path_[level] = {inner, index};
@@ -72,6 +72,10 @@ bool PackedTree::Cursor::AtBegin() const {
 }
 
 void PackedTree::Cursor::Skip(size_t index) {
+  if (index == leaf_->count) {
+    place_ = leaf_->end();
+    index_ = leaf_->count;
+  }
   for (; index_ < index; ++index_) {
     const std::string_view element = ElementAt(place_);
     place_ = element.data() + element.size();
@@ -83,6 +87,8 @@ void PackedTree::Cursor::NextLeaf() {
     Step& step = path_[level];
     if (step.index + 1U == step.node->count) continue;
     Node* node = step.node->children()[++step.index];
+    // A walk goes on, and the next leaf lies anywhere in memory.
+    if (step.index + 1U < step.node->count) Prefetch(step.node->children()[step.index + 1]);
     while (++level < height_) {
       path_[level] = {static_cast<Inner*>(node), 0};
       node = path_[level].node->children()[0];

@@ -30,8 +30,9 @@
 // Why not a hash table for each collection: it needs a second structure for ranks and random picks,
 // its order depends on its history, and it cannot be shared (docs/decisions/0011-trees.md).
 //
-// Half of the time of a search is the wait for the leaf. A search without branches is no faster,
-// nor is one that fetches the next node or the whole leaf ahead.
+// Half of the time of a search in a large tree is the wait for the leaf. With equal keys, a tenth
+// of a command is the wait for first elements. Their first bytes beside each key would make every
+// inner node a third larger, and would not separate names that begin alike ("member:1234").
 //
 // A tree does not know its heap. The caller passes the same heap each time, and calls Free before
 // the tree is destroyed. One thread uses it.
@@ -68,6 +69,8 @@ class PackedTree {
 
   // The place of an element, or the end. Invalid after any change of its tree.
   class Cursor;
+  // Makes a tree of elements that come in order (store/tree/tree_builder.h).
+  class Builder;
 
   [[nodiscard]] bool empty() const { return root_ == nullptr; }
   [[nodiscard]] size_t size() const;
@@ -88,6 +91,10 @@ class PackedTree {
   // asked about. Faster than Seek.
   template <class Before, class Is>
   [[nodiscard]] Cursor Find(Key key_of, uint64_t key, const Before& before, const Is& is) const;
+  // For a sequence that its owner keeps in order: the first element for which before(element) is
+  // false.
+  template <class Before>
+  [[nodiscard]] Cursor SeekInSequence(const Before& before) const;
 
   // --- Changes. `element` may be a view into the tree.
   // Inserts before the cursor's element; at the end, behind the last one.
@@ -96,9 +103,7 @@ class PackedTree {
   }
   void Append(RecordHeap& heap, Key key_of, std::string_view element);
   // The new element must belong at the same place as the old one.
-  void Replace(RecordHeap& heap, Key key_of, const Cursor& at, std::string_view element) {
-    Splice(heap, key_of, at, 1, &element);
-  }
+  void Replace(RecordHeap& heap, Key key_of, const Cursor& at, std::string_view element);
   void Erase(RecordHeap& heap, Key key_of, const Cursor& at) {
     Splice(heap, key_of, at, 1, nullptr);
   }
@@ -155,6 +160,13 @@ class PackedTree {
   struct Invariants;
 
   static constexpr size_t InnerBytes(size_t room) { return sizeof(Node) + room * sizeof(Child); }
+  // Asks the processor to fetch a whole leaf, without waiting.
+  static void Prefetch(const Node* leaf) {
+    constexpr size_t kLineBytes = 64;
+    for (size_t at = 0; at < kLeafBytes; at += kLineBytes) {
+      __builtin_prefetch(reinterpret_cast<const char*>(leaf) + at);
+    }
+  }
   static uint64_t HashOf(std::string_view element);
   static std::string_view ElementAt(const char* place);
   static std::string_view FirstElement(Node* node, size_t height);
@@ -193,13 +205,14 @@ class PackedTree {
   // Takes away one owner. The last one frees the leaf.
   void ReleaseLeaf(RecordHeap& heap, Node* leaf);
   void FreeInner(RecordHeap& heap, Inner* node);
-  // Counts modulo 2^56, so a subtraction is the addition of the complement.
-  void CountBytes(size_t more) { bytes_ = (bytes_ + more) & ((uint64_t{1} << 56) - 1); }
+  // Counts modulo 2^44, so a subtraction is the addition of the complement.
+  void CountBytes(size_t more) { bytes_ = (bytes_ + more) & ((uint64_t{1} << 44) - 1); }
 
   Node* root_ = nullptr;  // a Leaf when height_ is 0, otherwise an Inner
   uint64_t sum_ = 0;      // the sum of the hashes of a sorted tree's elements
-  uint64_t bytes_ : 56 = 0;
-  uint64_t height_ : 8 = 0;  // levels of inner nodes
+  // These leave two bytes free. An owner with [[no_unique_address]] keeps its flags there.
+  uint64_t bytes_ : 44 = 0;
+  uint64_t height_ : 4 = 0;  // levels of inner nodes
 };
 
 class PackedTree::Cursor {
@@ -224,6 +237,22 @@ class PackedTree::Cursor {
     leaf_ = static_cast<const Leaf*>(leaf);
     place_ = leaf_->begin();
     index_ = 0;
+  }
+  // Moves on while before(element) is true, at most to the first element of the next leaf.
+  template <class Before>
+  void PassInLeaf(const Before& before) {
+    if (leaf_ == nullptr) return;
+    // Local copies stay in registers.
+    const char* place = place_;
+    uint32_t index = index_;
+    for (const uint32_t count = leaf_->count; index < count; ++index) {
+      const std::string_view element = ElementAt(place);
+      if (!before(element)) break;
+      place = element.data() + element.size();
+    }
+    place_ = place;
+    index_ = index;
+    if (index == leaf_->count) NextLeaf();
   }
   void NextLeaf();
   void PreviousLeaf();
@@ -252,11 +281,22 @@ template <class Before>
 uint32_t PackedTree::ChildFor(Inner& node, size_t height, Key key_of, uint64_t key,
                               const Before& before) {
   const uint64_t* const keys = node.keys();
-  auto first = static_cast<uint32_t>(std::lower_bound(keys + 1, keys + node.count, key) - keys);
+  // Counts the smaller keys, first one in each cache line. So no load waits for another one.
+  constexpr uint32_t kKeysInLine = 8;
+  uint32_t line = 0;
+  for (uint32_t i = kKeysInLine; i < node.count; i += kKeysInLine)
+    line += keys[i] < key ? kKeysInLine : 0;
+  __builtin_prefetch(static_cast<const void*>(node.children() + line));
+  uint32_t first = line + 1;
+  const uint32_t line_end = std::min<uint32_t>(line + kKeysInLine, node.count);
+  for (uint32_t i = line + 1; i < line_end; ++i) first += keys[i] < key ? 1 : 0;
   if (first == node.count || keys[first] != key) return first - 1;
   auto end = static_cast<uint32_t>(std::upper_bound(keys + first, keys + node.count, key) - keys);
   while (first < end) {
     const uint32_t middle = (first + end) / 2;
+    // One of these two is compared next.
+    __builtin_prefetch(node.children()[(first + middle) / 2]);
+    __builtin_prefetch(node.children()[(middle + end) / 2]);
     const std::string_view element = FirstElement(node.children()[middle], height);
     if (key_of(element) == key && before(element)) {
       first = middle + 1;
@@ -277,6 +317,7 @@ PackedTree::Cursor PackedTree::LeafFor(Key key_of, uint64_t key, const Before& b
     cursor.path_[level] = {inner, index};
     node = inner->children()[index];
   }
+  if (height_ > 1) Prefetch(node);
   if (node != nullptr) cursor.Enter(node);
   return cursor;
 }
@@ -284,13 +325,10 @@ PackedTree::Cursor PackedTree::LeafFor(Key key_of, uint64_t key, const Before& b
 template <class Before>
 PackedTree::Cursor PackedTree::Seek(Key key_of, uint64_t key, const Before& before) const {
   Cursor cursor = LeafFor(key_of, key, before);
-  const Leaf* const leaf = cursor.leaf_;
-  while (!cursor.AtEnd() && cursor.leaf_ == leaf) {
-    const std::string_view element = *cursor;
+  cursor.PassInLeaf([&](std::string_view element) {
     const uint64_t its_key = key_of(element);
-    if (its_key > key || (its_key == key && !before(element))) break;
-    cursor.Next();
-  }
+    return its_key < key || (its_key == key && before(element));
+  });
   return cursor;
 }
 
@@ -305,7 +343,26 @@ PackedTree::Cursor PackedTree::Find(Key key_of, uint64_t key, const Before& befo
     if (is(element)) return cursor;
     cursor.place_ = element.data() + element.size();
   }
-  return Cursor(*this);
+  cursor.leaf_ = nullptr;
+  return cursor;
+}
+
+template <class Before>
+PackedTree::Cursor PackedTree::SeekInSequence(const Before& before) const {
+  Cursor cursor(*this);
+  Node* node = root_;
+  for (size_t level = 0; level < height_; ++level) {
+    auto* const inner = static_cast<Inner*>(node);
+    Node** const children = inner->children();
+    Node** const behind = std::partition_point(
+        children + 1, children + inner->count,
+        [&](Node* child) { return before(FirstElement(child, height_ - level - 1)); });
+    cursor.path_[level] = {inner, static_cast<uint32_t>(behind - children - 1)};
+    node = behind[-1];
+  }
+  if (node != nullptr) cursor.Enter(node);
+  cursor.PassInLeaf(before);
+  return cursor;
 }
 
 }  // namespace kvorum::store

@@ -183,6 +183,25 @@ void PackedTree::Append(RecordHeap& heap, Key key_of, std::string_view element) 
   Splice(heap, key_of, At(SIZE_MAX), 0, &element);
 }
 
+void PackedTree::Replace(RecordHeap& heap, Key key_of, const Cursor& at, std::string_view element) {
+  // An element of the same size is overwritten, unless another tree sees it.
+  const std::string_view old = *at;
+  const auto path = std::span(at.path_).first(height_);
+  const bool shared = at.leaf_->owners > 1 || std::ranges::any_of(path, [](const Step& step) {
+                        return step.node->owners > 1;
+                      });
+  if (shared || old.empty() || old.size() != element.size() ||
+      (key_of != kSequence && key_of(old) != key_of(element))) {
+    return Splice(heap, key_of, at, 1, &element);
+  }
+  if (key_of == kSequence) {
+    for (const Step& step : path) step.node->keys()[step.index] = 0;
+  } else {
+    sum_ += HashOf(element) - HashOf(old);
+  }
+  std::memmove(const_cast<char*>(old.data()), element.data(), element.size());
+}
+
 void PackedTree::EraseRange(RecordHeap& heap, Key key_of, size_t first, size_t count) {
   while (count > 0) {
     const Cursor at = At(first);
@@ -284,7 +303,7 @@ void PackedTree::Cut(RecordHeap& heap, Key key_of, const Parts& parts, size_t fr
 
 void PackedTree::SetRoot(RecordHeap& heap, Key key_of, std::span<const Child> nodes,
                          size_t height) {
-  height_ = height & 0xFF;
+  height_ = height & 0xF;
   if (nodes.empty()) {
     root_ = nullptr;
     height_ = 0;

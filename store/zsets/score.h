@@ -16,6 +16,11 @@
 
 namespace kvorum::store {
 
+struct ScoredMember {
+  std::string_view member;
+  double score = 0;
+};
+
 inline constexpr unsigned kShortScore = 9;
 
 // A number that orders scores: less for a lower score. 0 and -0 are equal, and -0 is never stored.

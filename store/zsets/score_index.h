@@ -18,6 +18,8 @@
 #include <string>
 #include <string_view>
 
+#include <span>
+#include <vector>
 #include "store/tree/packed_tree.h"
 #include "store/zsets/score.h"
 
@@ -41,8 +43,13 @@ class ScoreIndex {
     return tree_.Seek(HashIn, hash, [](std::string_view) { return false; });
   }
 
+  // Fills an empty index. named[i]: the entry of members[i] is named.
+  void Fill(RecordHeap& heap, std::span<const ScoredMember> members,
+            const std::vector<bool>& named);
   // An element is a score and a member.
   void Add(RecordHeap& heap, std::string_view element, bool named);
+  // Like Erase of `old` and Add of `element`. Both have the same member.
+  void Replace(RecordHeap& heap, std::string_view old, std::string_view element, bool named);
   void Erase(RecordHeap& heap, std::string_view element);
 
   [[nodiscard]] size_t MemoryBytes() const { return sizeof(*this) + tree_.MemoryBytes(); }

@@ -27,8 +27,7 @@ Outcome AddMember(ZsetValue& zset, const ZaddOptions& add, std::string_view memb
   if (std::isnan(score)) return Outcome::kNotANumber;
   if ((add.lt && score >= old) || (add.gt && score <= old)) return Outcome::kRefused;
   if (score == old) return Outcome::kSame;
-  zset.Erase(at);
-  zset.Add(member, score);
+  zset.Rescore(at, score);
   return Outcome::kUpdated;
 }
 

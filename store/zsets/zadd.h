@@ -8,13 +8,9 @@
 #include "absl/container/inlined_vector.h"
 #include "store/command/call.h"
 #include "store/command/options.h"
+#include "store/zsets/score.h"
 
 namespace kvorum::store {
-
-struct ScoredMember {
-  std::string_view member;
-  double score = 0;
-};
 
 struct ZaddOptions {
   bool nx = false;    // only new members

@@ -2,14 +2,8 @@
 //
 // Unions, intersections and differences of sorted sets, as replies and stored. Sets are accepted,
 // too: each member then has the score 1.
-//
-// Sums depend on the order of addition. It is Redis's order: from the smallest input to the
-// largest, and equal ones as they were named.
-#include <algorithm>
-#include <cmath>
 #include <vector>
 
-#include "absl/container/flat_hash_map.h"
 #include "absl/container/inlined_vector.h"
 #include "store/command/call.h"
 #include "store/command/families.h"
@@ -18,7 +12,7 @@
 #include "store/keyspace/key_events.h"
 #include "store/sets/set_value.h"
 #include "store/zsets/scored_reply.h"
-#include "store/zsets/zadd.h"
+#include "store/zsets/zset_join.h"
 #include "store/zsets/zset_value.h"
 
 namespace kvorum::store {
@@ -26,57 +20,9 @@ namespace kvorum::store {
 namespace {
 
 enum class Operation : uint8_t { kUnion, kInter, kDiff };
-enum class Aggregate : uint8_t { kSum, kMin, kMax };
 enum class Form : uint8_t { kReply, kStore, kCard };
 
-class Input {
- public:
-  double weight = 1;
-
-  // False: the key holds another type, and the error was written.
-  bool Find(Call& call, std::string_view key) {
-    const Record* const record = call.Lookup(key);
-    if (record != nullptr && record->type() == Type::kSet) return call.WantFrom(record, set_);
-    return call.WantFrom(record, zset_);
-  }
-  [[nodiscard]] bool IsSameKey(const Input& other) const {
-    return set_ == other.set_ && zset_ == other.zset_;
-  }
-  [[nodiscard]] size_t size() const {
-    if (set_ != nullptr) return set_->size();
-    return zset_ == nullptr ? 0 : zset_->size();
-  }
-  // False: the member is not there.
-  bool Score(std::string_view member, double& score) const {
-    if (set_ != nullptr) {
-      score = 1;
-      return set_->Contains(member);
-    }
-    if (zset_ == nullptr) return false;
-    const auto at = zset_->Find(member);
-    if (at.AtEnd()) return false;
-    score = ScoreOf(*at);
-    return true;
-  }
-  // Visits all members until visit(member, score) returns false.
-  template <class Visit>
-  void ForEach(const Visit& visit) const {
-    if (set_ != nullptr) {
-      for (auto at = set_->Begin(); !at.AtEnd() && visit(*at, 1.0); at.Next()) {
-      }
-    } else if (zset_ != nullptr) {
-      for (auto at = zset_->Begin(); !at.AtEnd(); at.Next()) {
-        if (!visit(ZsetValue::NameOf(*at), ScoreOf(*at))) return;
-      }
-    }
-  }
-
- private:
-  const SetValue* set_ = nullptr;
-  const ZsetValue* zset_ = nullptr;
-};
-
-using Inputs = absl::InlinedVector<Input, 4>;
+using Inputs = absl::InlinedVector<ScoredInput, 4>;
 using Result = std::vector<ScoredMember>;
 
 struct Combination {
@@ -140,79 +86,13 @@ bool Parse(Argv argv, resp::Reply& reply, std::string_view command, Combination&
 bool FindInputs(Call& call, const Combination& wanted, Inputs& inputs) {
   inputs.resize(wanted.keys.size());
   for (size_t i = 0; i < inputs.size(); ++i) {
-    if (!inputs[i].Find(call, wanted.keys[i])) return false;
+    const Record* const record = call.Lookup(wanted.keys[i]);
+    const bool is_set = record != nullptr && record->type() == Type::kSet;
+    if (!(is_set ? call.WantFrom(record, inputs[i].set) : call.WantFrom(record, inputs[i].zset)))
+      return false;
     inputs[i].weight = wanted.weights[i];
   }
   return true;
-}
-
-void SortBySize(Inputs& inputs) {
-  std::stable_sort(inputs.begin(), inputs.end(),
-                   [](const Input& a, const Input& b) { return a.size() < b.size(); });
-}
-
-double Weighted(const Input& input, double score) {
-  const double weighted = input.weight * score;
-  return std::isnan(weighted) ? 0 : weighted;
-}
-
-void Combine(Aggregate aggregate, double more, double& score) {
-  switch (aggregate) {
-    case Aggregate::kSum:
-      score += more;
-      // The sum of +infinity and -infinity is 0, as in Redis.
-      if (std::isnan(score)) score = 0;
-      return;
-    case Aggregate::kMin:
-      score = std::min(score, more);
-      return;
-    case Aggregate::kMax:
-      score = std::max(score, more);
-      return;
-  }
-}
-
-template <class Take>
-void Intersect(Inputs& inputs, Aggregate aggregate, const Take& take) {
-  SortBySize(inputs);
-  inputs[0].ForEach([&](std::string_view member, double own) {
-    double score = Weighted(inputs[0], own);
-    for (size_t i = 1; i < inputs.size(); ++i) {
-      double other = own;
-      if (!inputs[i].IsSameKey(inputs[0]) && !inputs[i].Score(member, other)) return true;
-      // NaN (infinity times 0) changes no minimum or maximum, and makes a sum 0.
-      Combine(aggregate, inputs[i].weight * other, score);
-    }
-    return take(member, score);
-  });
-}
-
-void Unite(Inputs& inputs, Aggregate aggregate, Result& result) {
-  SortBySize(inputs);
-  absl::flat_hash_map<std::string_view, size_t> places;
-  for (const Input& input : inputs) {
-    input.ForEach([&](std::string_view member, double own) {
-      const double score = Weighted(input, own);
-      const auto [place, is_new] = places.try_emplace(member, result.size());
-      if (is_new) {
-        result.push_back({member, score});
-      } else {
-        Combine(aggregate, score, result[place->second].score);
-      }
-      return true;
-    });
-  }
-}
-
-void Subtract(const Inputs& inputs, Result& result) {
-  inputs[0].ForEach([&](std::string_view member, double score) {
-    const bool in_another = std::any_of(inputs.begin() + 1, inputs.end(), [&](const Input& other) {
-      double ignored = 0;
-      return other.Score(member, ignored);
-    });
-    if (!in_another) result.push_back({member, score});
-    return true;
-  });
 }
 
 // False: the error was written. The result has the order of a sorted set.
@@ -224,18 +104,13 @@ bool Compute(Call& call, Combination& wanted, Result& result) {
     return false;
   }
   if constexpr (kOperation == Operation::kUnion) {
-    Unite(inputs, wanted.aggregate, result);
+    result = UnionOf(inputs, wanted.aggregate);
   } else if constexpr (kOperation == Operation::kDiff) {
-    Subtract(inputs, result);
+    result = DifferenceOf(inputs);
   } else {
-    Intersect(inputs, wanted.aggregate, [&](std::string_view member, double score) {
-      result.push_back({member, score});
-      return true;
-    });
+    result = IntersectionOf(inputs, wanted.aggregate);
   }
-  std::sort(result.begin(), result.end(), [](const ScoredMember& a, const ScoredMember& b) {
-    return a.score != b.score ? a.score < b.score : a.member < b.member;
-  });
+  SortByScore(result);
   return true;
 }
 
@@ -257,7 +132,7 @@ void StoreCombined(Call& call) {
   Result result;
   if (!Compute<kOperation, Form::kStore>(call, wanted, result)) return;
   auto zset = MakeValue<ZsetValue>(call);
-  for (const ScoredMember& one : result) zset->Add(one.member, one.score);
+  zset->Fill(result);
   call.reply.Integer(static_cast<int64_t>(zset->size()));
   StoreValue(call, call.Arg(1), std::move(zset), *kEvents[static_cast<int>(kOperation)]);
 }
@@ -276,10 +151,8 @@ void Zintercard(Call& call) {
       !FindInputs(call, wanted, inputs)) {
     return;
   }
-  int64_t members = 0;
-  Intersect(inputs, wanted.aggregate,
-            [&](std::string_view, double) { return ++members != wanted.limit; });
-  call.reply.Integer(members);
+  const size_t limit = wanted.limit == 0 ? SIZE_MAX : static_cast<size_t>(wanted.limit);
+  call.reply.Integer(static_cast<int64_t>(CountCommon(inputs, limit)));
 }
 
 constexpr std::string_view kUnionCost =

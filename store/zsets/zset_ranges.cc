@@ -3,6 +3,7 @@
 // Commands that read a range of a sorted set: ZRANGE, and the older ones that ZRANGE can replace.
 #include <algorithm>
 
+#include <vector>
 #include "store/command/call.h"
 #include "store/command/families.h"
 #include "store/command/new_value.h"
@@ -127,10 +128,13 @@ void Zrangestore(Call& call) {
   auto result = MakeValue<ZsetValue>(call);
   if (zset != nullptr) {
     const Ranks ranks = query.In(*zset);
+    std::vector<ScoredMember> members(ranks.size());
     auto at = zset->At(ranks.first);
-    for (size_t i = 0; i < ranks.size(); ++i, at.Next()) {
-      result->Add(ZsetValue::NameOf(*at), ScoreOf(*at));
+    for (ScoredMember& one : members) {
+      one = {ZsetValue::NameOf(*at), ScoreOf(*at)};
+      at.Next();
     }
+    result->Fill(members);
   }
   call.reply.Integer(static_cast<int64_t>(result->size()));
   StoreValue(call, call.Arg(1), std::move(result), events::kZrangestore);

@@ -6,9 +6,21 @@
 #include <ranges>
 
 #include "base/check.h"
+#include "store/tree/key_sort.h"
 #include "store/tree/shapes.h"
+#include "store/tree/tree_builder.h"
 
 namespace kvorum::store {
+
+void SortByScore(std::vector<ScoredMember>& members) {
+  const auto key_of = [&](size_t i) { return OrderOf(members[i].score); };
+  const auto before = [&](size_t a, size_t b) { return members[a].member < members[b].member; };
+  const std::vector<Keyed> order = OrderByKey(members.size(), key_of, before);
+  std::vector<ScoredMember> sorted;
+  sorted.reserve(members.size());
+  for (const Keyed& one : order) sorted.push_back(members[one.number]);
+  members.swap(sorted);
+}
 
 ZsetValue::Cursor ZsetValue::Find(std::string_view member) const {
   const auto is = [member](std::string_view element) { return NameOf(element) == member; };
@@ -24,6 +36,22 @@ ZsetValue::Cursor ZsetValue::Find(std::string_view member) const {
     if (!found.AtEnd()) return found;
   }
   return elements_.At(SIZE_MAX);
+}
+
+std::optional<double> ZsetValue::Score(std::string_view member) const {
+  if (index_ == nullptr) {
+    const Cursor at = Find(member);
+    return at.AtEnd() ? std::nullopt : std::optional(ScoreOf(*at));
+  }
+  const auto is = [member](std::string_view element) { return NameOf(element) == member; };
+  const uint64_t hash = ScoreIndex::HashOf(member);
+  for (Cursor at = index_->Seek(hash); !at.AtEnd() && ScoreIndex::HashIn(*at) == hash; at.Next()) {
+    const std::string_view element = ScoreIndex::ElementIn(*at);
+    if (ScoreIndex::IsNamed(*at) && is(element)) return ScoreOf(element);
+    const Cursor found = elements_.Find(KeyOf, KeyOf(element), IsBefore{member}, is);
+    if (!found.AtEnd()) return ScoreOf(*found);
+  }
+  return std::nullopt;
 }
 
 size_t ZsetValue::CountBelow(double score, bool or_equal) const {
@@ -71,7 +99,7 @@ size_t ZsetValue::CountEqual(const Cursor& at, std::string_view element) const {
   return CountBelow(score, true) - CountBelow(score, false);
 }
 
-void ZsetValue::Insert(const Cursor& at, std::string_view element) {
+void ZsetValue::Insert(const Cursor& at, std::string_view element, std::string_view old) {
   if (index_ != nullptr) {
     const size_t equal = CountEqual(at, element);
     if (equal == kMostUnnamed) {
@@ -81,9 +109,36 @@ void ZsetValue::Insert(const Cursor& at, std::string_view element) {
         index_->Add(heap(), *one, true);
       }
     }
-    index_->Add(heap(), element, equal >= kMostUnnamed);
+    const bool named = equal >= kMostUnnamed;
+    old.empty() ? index_->Add(heap(), element, named)
+                : index_->Replace(heap(), old, element, named);
   }
   elements_.Insert(heap(), KeyOf, at, element);
+}
+
+void ZsetValue::Fill(std::span<const ScoredMember> members) {
+  KV_CHECK(empty() && index_ == nullptr);
+  PackedTree::Builder builder(heap(), KeyOf);
+  bool small = members.size() <= kZsetMaxListpackEntries;
+  std::string score;
+  for (size_t i = 0; i < members.size(); ++i) {
+    constexpr size_t kAhead = 16;
+    if (i + kAhead < members.size()) __builtin_prefetch(members[i + kAhead].member.data());
+    score.clear();
+    AppendScore(score, members[i].score);
+    builder.Add(score, members[i].member);
+    small = small && members[i].member.size() <= kZsetMaxListpackValueBytes;
+  }
+  elements_ = builder.Finish();
+  if (small) return;
+  std::vector<bool> named(members.size());
+  for (size_t first = 0, end = 0; first < members.size(); first = end) {
+    while (end < members.size() && members[end].score == members[first].score) ++end;
+    if (end - first > kMostUnnamed)
+      std::fill_n(named.begin() + static_cast<ptrdiff_t>(first), end - first, true);
+  }
+  index_ = new (heap().Allocate(sizeof(ScoreIndex))) ScoreIndex();
+  index_->Fill(heap(), members, named);
 }
 
 void ZsetValue::Add(std::string_view member, double score) {
@@ -100,12 +155,21 @@ void ZsetValue::Add(std::string_view member, double score) {
 bool ZsetValue::Set(std::string_view member, double score) {
   const Cursor at = Find(member);
   const bool there = !at.AtEnd();
-  if (there) {
-    if (ScoreOf(*at) == score) return false;
-    Erase(at);
+  if (!there) {
+    Add(member, score);
+  } else if (ScoreOf(*at) != score) {
+    Rescore(at, score);
   }
-  Add(member, score);
   return !there;
+}
+
+void ZsetValue::Rescore(const Cursor& at, double score) {
+  const std::string old(*at);
+  std::string element;
+  AppendScore(element, score);
+  element.append(NameOf(old));
+  elements_.Erase(heap(), KeyOf, at);
+  Insert(Seek(element), element, old);
 }
 
 void ZsetValue::Erase(const Cursor& at) {
@@ -189,6 +253,7 @@ void ZsetValue::CheckInvariants() const {
   size_t scanned = 0;
   for (Cursor at = Begin(); !at.AtEnd(); at.Next()) {
     KV_CHECK(RankOf(Find(NameOf(*at))) == RankOf(at));
+    KV_CHECK(Score(NameOf(*at)) == ScoreOf(*at));
   }
   Scan(0, SIZE_MAX, [&](std::string_view element) {
     KV_CHECK(*Find(NameOf(element)) == element);

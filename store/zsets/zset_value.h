@@ -7,6 +7,10 @@
 //   skiplist   all others: an index leads from a member to its score (store/zsets/score_index.h)
 //
 // The names are Redis's. A sorted set goes from the first to the second and never back.
+//
+// An index entry without a name proves nothing, so ZSCORE descends both trees, and a new score
+// copies two leaves. Valkey follows and moves pointers instead. It is faster at that while all fits
+// into the processor's cache, and needs a third more memory.
 #pragma once
 
 #include <cstddef>
@@ -15,11 +19,16 @@
 #include <string_view>
 #include <vector>
 
+#include <optional>
+#include <span>
 #include "store/tree/collection.h"
 #include "store/zsets/score.h"
 #include "store/zsets/score_index.h"
 
 namespace kvorum::store {
+
+// Gives the members the order of a sorted set.
+void SortByScore(std::vector<ScoredMember>& members);
 
 class ZsetValue final : public CollectionOf<ZsetValue> {
  public:
@@ -38,16 +47,23 @@ class ZsetValue final : public CollectionOf<ZsetValue> {
   [[nodiscard]] size_t RankOf(const Cursor& at) const { return elements_.RankOf(at); }
   // Returns the end if the member is not there.
   [[nodiscard]] Cursor Find(std::string_view member) const;
+  // Nothing: the member is not there. Often faster than Find.
+  [[nodiscard]] std::optional<double> Score(std::string_view member) const;
   // How many elements have a lower score; with `or_equal`, a lower or equal one.
   [[nodiscard]] size_t CountBelow(double score, bool or_equal) const;
   // How many members are less (with `or_equal`, or equal). Has a meaning only if all scores are
   // equal.
   [[nodiscard]] size_t CountBefore(std::string_view member, bool or_equal) const;
 
+  // Fills an empty sorted set with different members that are in its order (SortByScore). The
+  // content is the same as after Add for each.
+  void Fill(std::span<const ScoredMember> members);
   // The member must not be there.
   void Add(std::string_view member, double score);
   // True: it was not there.
   bool Set(std::string_view member, double score);
+  // Gives the member at the cursor another score.
+  void Rescore(const Cursor& at, double score);
   void Erase(const Cursor& at);
   void EraseRange(size_t first, size_t count);
 
@@ -90,7 +106,8 @@ class ZsetValue final : public CollectionOf<ZsetValue> {
   [[nodiscard]] Cursor Seek(std::string_view element) const {
     return elements_.Seek(KeyOf, KeyOf(element), IsBefore{NameOf(element)});
   }
-  void Insert(const Cursor& at, std::string_view element);
+  // `old`: the index still has this element of the same member.
+  void Insert(const Cursor& at, std::string_view element, std::string_view old = {});
   // How many elements have the score of `element`, which is or belongs at `at`.
   [[nodiscard]] size_t CountEqual(const Cursor& at, std::string_view element) const;
   // Adds the elements of an index entry to `same_hash`, except those that are there already.

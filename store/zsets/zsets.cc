@@ -86,9 +86,8 @@ void Zcard(Call& call) {
 
 void ReplyScore(Call& call, const ZsetValue* zset, std::string_view member) {
   if (zset == nullptr) return call.reply.Null();
-  const auto at = zset->Find(member);
-  if (at.AtEnd()) return call.reply.Null();
-  call.reply.Double(ScoreOf(*at));
+  const std::optional<double> score = zset->Score(member);
+  score ? call.reply.Double(*score) : call.reply.Null();
 }
 
 void Zscore(Call& call) {

@@ -4,6 +4,7 @@ kvorum_library(store_fixture
 
 kvorum_test(store_test
   SOURCES
+    algebra_test.cc
     bad_inputs_test.cc
     command_test.cc
     decimal_test.cc
@@ -13,6 +14,7 @@ kvorum_test(store_test
     evictor_test.cc
     exec_test.cc
     expiry_test.cc
+    fast_paths_test.cc
     feature_test.cc
     function_test.cc
     glob_test.cc

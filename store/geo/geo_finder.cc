@@ -1,0 +1,141 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "store/geo/geo_finder.h"
+
+#include <algorithm>
+#include <cmath>
+#include <utility>
+
+namespace kvorum::store {
+
+namespace {
+
+// No two positions are so far apart, in metres.
+constexpr double kEverywhere = 4 * kEarthRadius;
+
+// No position in the shape is further from its center. The metre more covers rounding.
+double ReachOf(const GeoShape& shape) {
+  return std::min(kEverywhere,
+                  1 + (shape.is_box ? (shape.width + shape.height) / 2 : shape.radius));
+}
+
+// The latitudes and longitudes that a circle spans. It only saves work, so it errs on the wide
+// side.
+class Window {
+ public:
+  Window(const Position& center, double radius) : center_(center) {
+    const double angle = (radius + 1) / kEarthRadius * 1.001;
+    latitudes_ = ToDegrees(angle);
+    // A circle around a pole spans all longitudes.
+    if (std::abs(center.latitude) + latitudes_ > kPoleLatitude - 1) return;
+    longitudes_ = ToDegrees(Arcsine(Sine(angle) / Cosine(ToRadians(center.latitude))));
+  }
+
+  [[nodiscard]] bool Has(const Position& position) const { return IsNear(position, 0, 0); }
+  [[nodiscard]] bool Touches(const GeoCell& cell) const { return IsNear(cell, 0.5); }
+  [[nodiscard]] bool Covers(const GeoCell& cell) const { return IsNear(cell, -0.5); }
+
+ private:
+  // Whether the position would be in a window that is so many degrees wider on each side.
+  [[nodiscard]] bool IsNear(const Position& position, double east, double north) const {
+    const double apart = std::abs(position.longitude - center_.longitude);
+    return std::abs(position.latitude - center_.latitude) <= latitudes_ + north &&
+           std::min(apart, 2 * kMostLongitude - apart) <= longitudes_ + east;
+  }
+  [[nodiscard]] bool IsNear(const GeoCell& cell, double sides) const {
+    const auto [min, max] = cell.bounds();
+    return IsNear(cell.Center(), sides * (max.longitude - min.longitude),
+                  sides * (max.latitude - min.latitude));
+  }
+
+  Position center_;
+  double latitudes_;
+  double longitudes_ = 2 * kMostLongitude;
+};
+
+// A cell, and the ranks of its members.
+struct CellRange {
+  GeoCell cell;
+  size_t first;
+  size_t end;
+};
+using CellRanges = absl::InlinedVector<CellRange, 9>;
+
+CellRanges RangesOf(const ZsetValue& zset, const GeoShape& shape) {
+  CellRanges ranges;
+  for (const GeoCell& cell : CellsOf(shape)) {
+    ranges.push_back(
+        {cell, zset.CountBelow(cell.FirstScore(), false), zset.CountBelow(cell.EndScore(), false)});
+  }
+  return ranges;
+}
+
+// One search, for the first `most` members that are in the shape and within `reach` of its center.
+class Finder {
+ public:
+  Finder(const ZsetValue& zset, const GeoShape& shape, double reach, size_t most)
+      : zset_(zset), shape_(shape), reach_(reach), most_(most), window_(shape.center, reach) {}
+
+  std::vector<GeoMatch> Search(const CellRanges& ranges) && {
+    for (const CellRange& range : ranges) Visit(range);
+    return std::move(found_);
+  }
+
+ private:
+  // Reading so many members costs less than finding the borders of four quarters.
+  static constexpr size_t kFewMembers = 64;
+  // Beyond the map's border, a double cannot hold the first score of each smallest cell.
+  static constexpr unsigned kMostSteps = GeoCell::kMostSteps - 2;
+
+  void Visit(const CellRange& range) {
+    const GeoCell& cell = range.cell;
+    if (range.first == range.end || found_.size() == most_ || !window_.Touches(cell)) return;
+    if (range.end - range.first <= kFewMembers || cell.steps() >= kMostSteps ||
+        window_.Covers(cell))
+      return Measure(range);
+    size_t first = range.first;
+    for (uint32_t number = 0; number < 4; ++number) {
+      const GeoCell quarter = cell.Quarter(number);
+      const size_t end = number == 3 ? range.end : zset_.CountBelow(quarter.EndScore(), false);
+      Visit({quarter, first, end});
+      first = end;
+    }
+  }
+  void Measure(const CellRange& range) {
+    auto at = zset_.At(range.first);
+    for (size_t rank = range.first; rank < range.end && found_.size() < most_; ++rank, at.Next()) {
+      GeoMatch one{*at, GeoCell::FromScore(ScoreOf(*at)).Center()};
+      if (!window_.Has(one.position) || !shape_.Contains(one.position, one.distance)) continue;
+      if (one.distance <= reach_) found_.push_back(one);
+    }
+  }
+
+  const ZsetValue& zset_;
+  const GeoShape& shape_;
+  double reach_;
+  size_t most_;
+  Window window_;
+  std::vector<GeoMatch> found_;
+};
+
+}  // namespace
+
+std::vector<GeoMatch> FindInShape(const ZsetValue& zset, const GeoShape& shape, size_t most) {
+  return Finder(zset, shape, ReachOf(shape), most).Search(RangesOf(zset, shape));
+}
+
+// Begins with a circle that would hold enough members if they were spread evenly, and doubles it.
+std::vector<GeoMatch> FindNearest(const ZsetValue& zset, const GeoShape& shape, size_t count) {
+  constexpr double kCellsPerShape = 4;  // in area, roughly
+  const CellRanges ranges = RangesOf(zset, shape);
+  size_t members = 1;
+  for (const CellRange& range : ranges) members += range.end - range.first;
+  double share =
+      std::sqrt(kCellsPerShape * static_cast<double>(count) / static_cast<double>(members));
+  for (; share < 0.5; share *= 2) {
+    auto found = Finder(zset, shape, share * ReachOf(shape), SIZE_MAX).Search(ranges);
+    if (found.size() >= count) return found;
+  }
+  return Finder(zset, shape, ReachOf(shape), SIZE_MAX).Search(ranges);
+}
+
+}  // namespace kvorum::store
