@@ -2,7 +2,7 @@
 # Every target installs its missing Debian or Ubuntu packages (with sudo when not root) and prints what
 # it does. The logic is in scripts/.
 .DEFAULT_GOAL := help
-.PHONY: help help-tests help-bench build install package cluster cluster-stop check test ci format lint asan asan-all tsan chaos-scenarios bench bench-check bench-turns bench-large bench-cache bench-full bench-soak bench-types bench-members failover compat redis-suite campaign mutants fuzz chaos clean
+.PHONY: help help-tests help-bench build install package cluster cluster-stop check test ci format lint asan asan-all tsan chaos-scenarios bench bench-check bench-turns bench-large bench-cache bench-full bench-soak bench-types bench-commands bench-members failover compat redis-suite campaign mutants fuzz chaos clean
 # These variables are for the scripts: sizes of campaign, mutants, fuzz and chaos.
 export SEEDS FIRST SCENARIOS COURSE FUZZ CHAOS CHAOS_SEED
 .NOTPARALLEL:
@@ -93,6 +93,10 @@ bench-soak:     ##bench the memory of a full cache for an hour, with replicas th
 bench-types:    ##bench hashes, lists, sets, sorted sets and streams, compared with Redis: memory and speed
 	@scripts/install-packages build bench
 	@benchmark/run by_type $(ARGS)
+
+bench-commands: ##bench each family of commands on small and large data, compared with the newest Valkey: ARGS="--only sets"
+	@scripts/install-packages build bench
+	@benchmark/run by_command $(ARGS)
 
 bench-members:  ##bench one node grows to three and five, and one is replaced, while clients write: ARGS="--rate 5000"
 	@scripts/install-packages build bench

@@ -28,6 +28,8 @@ MEMORY = (
     ("member of a large set, 16", 16, 1, ("sadd", "set", "mbr:__rand_int__")),
     ("member of a large sorted set, 20 + score", 28, 1,
      ("zadd", "zset", "__rand_int__", "member__:__rand_int__")),
+    ("member of a sorted set of ten, 9 + score, its key included", 12, 10,
+     ("zadd", "ten:__rand_int__", *(word for i in range(10) for word in (str(i), f"member:{i:02}")))),
     ("element of a list, 32", 32, 1, ("rpush", "list", VALUE)),
     ("entry of a stream, two fields", 43, 1,
      ("xadd", "stream", "*", "name", "n:__rand_int__", "text", "t:__rand_int__")),
