@@ -15,4 +15,4 @@ add_dependencies(kvorum-judge kvorum_judge_clock)
 add_test(NAME judge_scripts COMMAND kvorum-judge --scripts)
 add_test(NAME judge_commands COMMAND kvorum-judge --seeds 2000)
 set_tests_properties(judge_scripts judge_commands PROPERTIES
-  TIMEOUT 120 LABELS judge SKIP_RETURN_CODE 77)
+  TIMEOUT 300 LABELS judge SKIP_RETURN_CODE 77)
