@@ -79,7 +79,10 @@ bool Glob::SymbolMatches(const Symbol& symbol, char c) const {
 }
 
 bool Glob::PieceMatchesAt(const Piece& piece, std::string_view text, size_t at) const {
-  if (piece.is_plain) return piece.plain.empty() || text.substr(at).starts_with(piece.plain);
+  // For fewer bytes, the call of memcmp costs more than the loop.
+  constexpr size_t kLongPieceBytes = 5;
+  if (piece.is_plain && piece.plain.size() >= kLongPieceBytes)
+    return text.substr(at).starts_with(piece.plain);
   for (size_t i = 0; i < piece.symbols.size(); ++i) {
     if (!SymbolMatches(piece.symbols[i], text[at + i])) return false;
   }

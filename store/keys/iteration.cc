@@ -98,12 +98,15 @@ Database::Position CollectKeys(const Call& call, const ScanOptions& scan,
       if (!record->ExpiredAt(call.now())) keys.push_back(record->key());
     }
   };
+  // A walk over many keys also waits for their pages. A short one loses more than it gains by
+  // fetching them ahead.
+  constexpr size_t kManyKeys = 50'000;
+  constexpr uint32_t kSlotsAhead = 8;
+  const bool pages_ahead = std::min(db->size(), static_cast<size_t>(scan.count)) >= kManyKeys;
   int64_t seen = 0;
   const bool whole_slots = IsSameEverywhere(call);
   while (!position.AtEnd() && (seen < scan.count || (whole_slots && position.hash != 0))) {
-    // Where slots have few keys, the wait for their pages counts, too.
-    constexpr uint32_t kSlotsAhead = 8;
-    if (position.hash == 0) db->PrefetchPages({position.slot + kSlotsAhead}, 0);
+    if (pages_ahead && position.hash == 0) db->PrefetchPages({position.slot + kSlotsAhead}, 0);
     db->VisitPage(position, [&](const Record* record) {
       ++seen;
       __builtin_prefetch(record);
