@@ -19,7 +19,6 @@
 namespace kvorum::server {
 namespace {
 
-constexpr int kNiceness = 10;
 constexpr Micros kPatienceUs = 5'000'000;
 constexpr int kLookEveryMs = 250;
 constexpr Micros kComplainEveryUs = 60'000'000;
@@ -98,7 +97,6 @@ std::vector<std::string> TlsGreeter::TakeComplaints() {
 
 void TlsGreeter::Loop() {
   NameThread("kvorum-tls");
-  [[maybe_unused]] const int niceness = ::nice(kNiceness);  // on Linux, of this thread alone
   std::array<epoll_event, kEvents> events{};
   while (!stop_) {
     const int wait_ms = !ready_.empty() ? 0 : guests_.empty() ? -1 : kLookEveryMs;

@@ -2,10 +2,12 @@
 //
 // The thread that shakes hands with TLS clients. A handshake costs as much as a hundred requests,
 // and after a change of leader all clients come at once. So the reactor hands each new socket over,
-// and gets it back when requests can be read. The thread has a low priority.
+// and gets it back when requests can be read.
 //
 // The newest client is served first. In a long queue the oldest have given up already, and serving
 // them would make the others give up, too.
+//
+// The thread has the usual priority. With a lower one, clients of a busy machine would not get in.
 #pragma once
 
 #include <atomic>

@@ -70,7 +70,8 @@ class Clusters(unittest.TestCase):
         self.assertEqual(early("INCR", "n"), 1)
 
     def test_a_node_joins_without_password_or_certificate(self) -> None:
-        cluster = self.enterContext(TlsCluster(SERVER, options=["--requirepass", "unknown to the new node"]))
+        options = ["--requirepass", "unknown to the new node", "--election-timeout", "1000"]
+        cluster = self.enterContext(TlsCluster(SERVER, options=options))
         member = cluster.nodes[2]
         new = self.enterContext(Cluster(SERVER, nodes=1, options=[
             "--node-id", 4, "--raft-port", free_port(), "--join", f"127.0.0.1:{member.peer_port}"]))
