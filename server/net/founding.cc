@@ -5,6 +5,7 @@
 
 #include <chrono>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <thread>
@@ -48,7 +49,8 @@ Result<Founding> AwaitOthers(const Config& config, bool has_data, LoadingDoor& d
     named.insert(node.id);
     if (node.id != config.node_id) others[node.id] = OtherNode::kSilent;
   }
-  Micros speak_at = BootMicros() + kFirstWordUs;
+  Micros said_at = BootMicros();
+  std::optional<std::string> said;
   for (;;) {
     std::string reasons;
     for (const NodeAddress& node : config.cluster_nodes) {
@@ -67,9 +69,10 @@ Result<Founding> AwaitOthers(const Config& config, bool has_data, LoadingDoor& d
       door.Say(kLoading);
       return founding;
     }
-    if (BootMicros() >= speak_at) {
+    if (BootMicros() - said_at >= (said == reasons ? kNextWordUs : kFirstWordUs)) {
       SayWhatIsAwaited(config, others, reasons);
-      speak_at = BootMicros() + kNextWordUs;
+      said_at = BootMicros();
+      said = reasons;
     }
     std::this_thread::sleep_for(kBetweenQuestions);
   }

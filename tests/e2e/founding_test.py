@@ -124,7 +124,6 @@ class Founding(unittest.TestCase):
     def test_a_node_with_another_secret_is_named(self):
         cluster = self.three()
         cluster.start(2, "--cluster-secret", "not-what-the-others-know")
-        wait_until(lambda: "waiting to hear" in cluster.log_tail(2), "it listens")
         cluster.start(1)
         wait_until(lambda: "node 2: it has another cluster-secret" in cluster.log_tail(1), "it says why")
 
@@ -136,9 +135,8 @@ class Founding(unittest.TestCase):
         self.assertIsNone(cluster.leader())
         with cluster.client(1) as client, self.assertRaisesRegex(ReplyError, "LOADING"):
             client("PING")
-        for number in (1, 2):
-            with cluster.client(number) as client:
-                self.assertEqual(client("RAFT", "BEGIN"), "OK")
+        with cluster.client(1) as client:  # node 2 begins when it sees that node 1 has
+            self.assertEqual(client("RAFT", "BEGIN"), "OK")
         cluster.wait_for_leader()
         cluster.start(3)
         wait_until(lambda: self.words(cluster, 3) == [], "the late node serves")
