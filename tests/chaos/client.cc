@@ -12,7 +12,8 @@ namespace {
 
 constexpr std::array kReads = {"GET", "MGET", "EXISTS", "STRLEN", "GETRANGE", "TYPE"};
 // Replies that mean "certainly not executed".
-constexpr std::array kRefusals = {"MOVED ", "CLUSTERDOWN ", "READONLY ", "MISCONF ", "OOM "};
+constexpr std::array kRefusals = {"MOVED ",   "CLUSTERDOWN ", "READONLY ",
+                                  "MISCONF ", "OOM ",         "LOADING "};
 
 template <class List>
 bool StartsWithOne(std::string_view text, const List& list) {
