@@ -161,6 +161,8 @@ void Exporter::AddClients() {
   catalog_.Add("kvorum_forwards_pending", "Carried commands without an outcome yet.",
                carried_pending_);
   catalog_.Add("kvorum_indoubt_total", "Writes whose outcome could not be learned.", stats.indoubt);
+  catalog_.Add("kvorum_access_denied_total",
+               "Wrong passwords, and commands that their user may not run.", stats.denied_total);
   catalog_.Add("kvorum_commands_processed_total", "Commands that passed the gates.",
                stats.commands);
   catalog_.Add("kvorum_received_bytes_total", "Bytes received from clients.", stats.bytes_in);

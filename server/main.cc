@@ -28,6 +28,7 @@
 #include "server/config/old_data.h"
 #include "server/config/secrets.h"
 #include "server/config/supervisor.h"
+#include "server/config/user_files.h"
 #include "server/config/version.h"
 #include "server/exporter.h"
 #include "server/health.h"
@@ -233,6 +234,12 @@ void StopWhileStarting(int /*signal*/) {
   std::_Exit(0);
 }
 
+Status LoadUsers(Config& config) {
+  Result<store::UserFile> users = ReadUsers(config, AllCommands(LocalFamilies()));
+  if (users.ok()) config.users = users.value();
+  return users.status();
+}
+
 int Main(int argc, char** argv) {
   // Scripts run at fixed addresses. Later, other mappings may have taken them.
   store::LuaRegion::Get();
@@ -255,6 +262,7 @@ int Main(int argc, char** argv) {
   Status loaded = LoadConfig(arguments, environment, &config, &line);
   TlsService tls(config);
   if (loaded.ok()) loaded = tls.Start();
+  if (loaded.ok()) loaded = LoadUsers(config);
   if (line.check) {
     std::fputs(Report(line, loaded).c_str(), stdout);
     return loaded.ok() ? 0 : 1;

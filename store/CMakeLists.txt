@@ -122,6 +122,13 @@ kvorum_library(store
     zsets/zset_removals.cc
     zsets/zset_value.cc
     zsets/zsets.cc
+    entry/as_user.cc
+    keyspace/user_table.cc
+    users/denial.cc
+    users/selector.cc
+    users/selector_rules.cc
+    users/user.cc
+    users/user_changes.cc
   LINK
     kvorum_base
     kvorum_resp

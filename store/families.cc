@@ -24,7 +24,8 @@ std::span<const std::span<const CommandRow>> StoreFamilies() {
 }
 
 std::span<const std::span<const CommandRow>> LogOnlyFamilies() {
-  static const std::array families = {FeatureCommands(), TransactionCommands(), EvictionCommands()};
+  static const std::array families = {FeatureCommands(), TransactionCommands(), EvictionCommands(),
+                                      UserCommands(), AsUserCommands()};
   return families;
 }
 

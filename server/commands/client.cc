@@ -7,6 +7,7 @@
 #include "server/commands/families.h"
 #include "server/commands/local_call.h"
 #include "server/commands/tracking.h"
+#include "server/node/client_line.h"
 #include "store/command/options.h"
 
 namespace kvorum::server {
@@ -26,66 +27,9 @@ std::vector<Session*> VisibleSessions(const Node& node) {
   return sessions;
 }
 
-std::string Flags(const Node& node, const Session& session) {
-  std::string flags;
-  if (node.notifications().monitors().Has(session)) flags += 'O';
-  if (session.SubscriptionCount() > 0) flags += 'P';
-  if (session.transaction != nullptr) flags += 'x';
-  if (session.stall == Stall::kWait) flags += 'b';
-  if (const ClientTracking* const tracking = session.tracking.get()) {
-    flags += 't';
-    if (tracking->broken) flags += 'R';
-    if (tracking->mode == ClientTracking::Mode::kBroadcast) flags += 'B';
-  }
-  if (session.watch_broken) flags += 'd';
-  if (session.closing) flags += session.kill_now ? 'A' : 'c';
-  if (session.readonly) flags += 'r';
-  if (session.no_evict) flags += 'e';
-  if (session.no_touch) flags += 'T';
-  return flags.empty() ? "N" : flags;
-}
-
 std::string Describe(const Node& node, const Session& session) {
-  const Micros now = node.now().boot_us;
-  const auto number = [](auto value) { return std::to_string(value); };
-  const size_t unparsed = session.input.size() - session.parsed;
-  const size_t room = session.input.capacity() - session.input.size();
-  const size_t total = sizeof(Session) + session.input.capacity() + session.output.capacity();
-  std::string line = "id=" + number(session.id);
-  const auto add = [&line](std::string_view name, std::string_view value) {
-    line.append(" ").append(name).append("=").append(value);
-  };
-  add("addr", session.peer_address);
-  add("laddr", session.local_address);
-  add("fd", number(session.socket));
-  add("name", session.name);
-  add("age", number((now - session.opened_at) / 1'000'000));
-  add("idle", number((now - session.last_active) / 1'000'000));
-  add("flags", Flags(node, session));
-  add("db", number(unsigned{session.database}));
-  add("sub", number(session.subscriptions[static_cast<size_t>(Subject::kChannel)].size()));
-  add("psub", number(session.subscriptions[static_cast<size_t>(Subject::kPattern)].size()));
-  add("ssub", number(session.subscriptions[static_cast<size_t>(Subject::kShardChannel)].size()));
-  const OpenTransaction* const transaction = session.transaction.get();
-  add("multi", transaction == nullptr ? "-1" : number(transaction->queued.size()));
-  add("qbuf", number(unparsed));
-  add("qbuf-free", number(room));
-  add("argv-mem", "0");
-  add("multi-mem", number(transaction == nullptr ? 0 : transaction->bytes));
-  add("rbs", number(session.output.capacity()));
-  add("rbp", number(session.output.capacity()));
-  add("obl", number(session.output.size()));
-  add("oll", "0");
-  add("omem", number(session.output.size()));
-  add("tot-mem", number(total));
-  add("events", session.output.empty() ? "r" : "rw");
-  add("cmd", session.last_command == nullptr ? "NULL" : session.last_command->name);
-  add("user", "default");
-  add("redir", session.tracking == nullptr ? "-1" : number(session.tracking->redirect));
-  add("resp", number(static_cast<int>(session.protocol)));
-  add("lib-name", session.library_name);
-  add("lib-ver", session.library_version);
-  return line + "\n";
+  return ClientLine(session, node.notifications().monitors().Has(session), node.now().boot_us) +
+         "\n";
 }
 
 // The type in Redis's sense. Other nodes are not clients here, so no client is a master or a
@@ -162,10 +106,12 @@ struct KillFilter {
   std::optional<std::string_view> address;
   std::optional<std::string_view> local_address;
   std::optional<std::string_view> type;
+  std::optional<std::string_view> user;
   bool skip_me = true;
 
   [[nodiscard]] bool Matches(const Session& session) const {
     return (!type || TypeOf(session) == *type) && (!id || session.id == *id) &&
+           (!user || session.login.name == *user) &&
            (!address || session.peer_address == *address) &&
            (!local_address || session.local_address == *local_address);
   }
@@ -187,7 +133,8 @@ bool ParseKill(LocalCall& call, KillFilter& filter) {
       if (options.ok() && !ParseType(call, word, filter.type)) return false;
     } else if (options.Is("user")) {
       const std::string_view user = options.Argument();
-      if (options.ok() && user != "default") {
+      filter.user = user;
+      if (options.ok() && !call.node.access().table().users.contains(user)) {
         call.reply.Error("ERR No such user '" + std::string(user.substr(0, 128)) + "'");
         return false;
       }

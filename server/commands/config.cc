@@ -52,22 +52,26 @@ void Spread(Node& node) {
   node.member().SetIndoubtTimeout(Micros{config.indoubt_timeout_ms} * 1000);
   node.stats().slow_log().Trim(config.slowlog_max_len);
   node.host().SetLogLevel(config.loglevel);
-  if (!config.requirepass.empty()) return;
+  if (!node.access().IsOpen()) return;
   // Without a password all clients count as authenticated: they could not send one.
   for (const auto& [id, session] : node.sessions().all()) {
-    session->SetAuthenticated(true, node.now().boot_us);
+    if (!session->authenticated && session->kind != PortKind::kRemote)
+      node.access().Welcome(*session);
   }
 }
 
 // The settings of the group in this request, in a form that every release reads. Empty: none.
-std::vector<std::string> GroupPart(const Config& changed, store::Argv argv) {
+// Once the group has users, the password of `default` is one of them.
+std::vector<std::string> GroupPart(const Config& changed, store::Argv argv, bool has_users) {
   std::vector<std::string> words;
   for (size_t i = 2; i < argv.size(); i += 2) {
     const Directive* const directive = FindDirective(argv[i]);
-    if (!directive->setting) continue;
+    const bool password = has_users && directive->name == store::kRequirepass;
+    if (!directive->setting && !password) continue;
     if (words.empty()) words = {"config", "set"};
     words.emplace_back(directive->name);
-    words.push_back(directive->get(changed));
+    const std::string value = directive->get(changed);
+    words.push_back(password && !value.empty() ? store::HashPassword(value) : value);
   }
   return words;
 }
@@ -114,12 +118,13 @@ void Set(LocalCall& call) {
   if (const std::string fault = RenewTls(call.node, changed, call.argv); !fault.empty()) {
     return call.reply.Error(fault);
   }
-  std::vector<std::string> words = GroupPart(changed, call.argv);
+  const bool has_users = call.node.access().table().exists();
+  std::vector<std::string> words = GroupPart(changed, call.argv, has_users);
   changed.settings = call.node.config().settings;  // keep the settings from the file
   const bool password = changed.requirepass != call.node.config().requirepass;
   call.node.config() = std::move(changed);
   Spread(call.node);
-  if (password) TellOfPassword(call.node);
+  if (password && !has_users) TellOfPassword(call.node);
   if (words.empty()) return call.reply.Ok();
   call.next = next::AtLeader{std::move(words), store::StoreIndex().Find(store::Opcode::kConfigSet)};
 }
@@ -133,6 +138,8 @@ void Rewrite(LocalCall& call) {
   if (!SeesItsWrites(call)) return;
   const Status status = ConfigRewrite(call.node.config(), call.node.machine().settings());
   if (!status.ok()) return call.reply.Error("ERR " + status.message());
+  if (call.node.config().changed.contains(store::kRequirepass))
+    call.node.user_file().FileHasPassword(call.node.config().requirepass);
   call.reply.Ok();
 }
 
@@ -167,7 +174,9 @@ constexpr CommandRow kConfigRows[] = {
      .syntax = "parameter value [parameter value ...]",
      .tips = "request_policy:all_nodes response_policy:all_succeeded",
      .local = Set,
-     .secrets = {.word = "requirepass", .count = 1}},
+     .secrets = {.word = "requirepass masterauth primaryauth cluster-secret user tls-key-file-pass "
+                         "tls-client-key-file-pass",
+                 .count = 1}},
     {.name = "config|resetstat",
      .arity = 2,
      .flags = kFlagsAdmin,

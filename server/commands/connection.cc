@@ -8,30 +8,27 @@
 namespace kvorum::server {
 namespace {
 
-constexpr std::string_view kDefaultUser = "default";
 constexpr std::string_view kErrWrongPassword =
     "WRONGPASS invalid username-password pair or user is disabled.";
 
-// The time depends on the length of the given password, never on how much of it is right.
-bool SamePassword(std::string_view given, std::string_view secret) {
-  volatile unsigned difference = given.size() == secret.size() ? 0 : 1;
-  for (size_t i = 0; i < given.size(); ++i) {
-    const auto expected = static_cast<unsigned char>(secret[i % secret.size()]);
-    difference = difference | (static_cast<unsigned char>(given[i]) ^ expected);
-  }
-  return difference == 0;
-}
-
+// False: the error was written, or the command runs again.
 bool Authenticate(LocalCall& call, std::string_view user, std::string_view password) {
-  const std::string& secret = call.node.config().requirepass;
-  // Without a password, the default user may send any.
-  const bool right = secret.empty() || SamePassword(password, secret);
-  if (!right || user != kDefaultUser) {
-    call.node.dispatcher().WrongPassword(call.session);
+  Session& session = call.session;
+  Access& access = call.node.access();
+  // Without users the password is this node's own, and no other node is asked.
+  if (!access.table().exists() && access.LogIn(session, user, password)) return true;
+  if (!call.in_transaction && call.node.dispatcher().AskForNewestUsers(session, call.sequence)) {
+    call.next = next::Again{Stall::kOrder};
     return false;
   }
-  call.session.SetAuthenticated(true, call.node.now().boot_us);
-  return true;
+  if (access.LogIn(session, user, password)) {
+    if (session.users_fresh == call.sequence) session.Confirm();
+    return true;
+  }
+  call.node.dispatcher().WrongPassword(session);
+  access.NoteWrongPassword(session, user);
+  call.reply.Error(kErrWrongPassword);
+  return false;
 }
 
 void Ping(LocalCall& call) {
@@ -55,14 +52,18 @@ void Quit(LocalCall& call) {
 
 void Auth(LocalCall& call) {
   if (call.argv.size() > 3) return call.reply.Error(store::kErrSyntax);
-  if (call.argv.size() == 2 && call.node.config().requirepass.empty()) {
+  if (call.argv.size() == 2 && call.node.access().IsOpen()) {
+    if (!call.in_transaction &&
+        call.node.dispatcher().AskForNewestUsers(call.session, call.sequence)) {
+      call.next = next::Again{Stall::kOrder};
+      return;
+    }
     return call.reply.Error(
         "ERR AUTH <password> called without any password configured for the default user. Are you "
         "sure your configuration is correct?");
   }
-  const std::string_view user = call.argv.size() == 3 ? call.argv[1] : kDefaultUser;
-  if (!Authenticate(call, user, call.argv.back())) return call.reply.Error(kErrWrongPassword);
-  call.reply.Ok();
+  const std::string_view user = call.argv.size() == 3 ? call.argv[1] : store::kDefaultUser;
+  if (Authenticate(call, user, call.argv.back())) call.reply.Ok();
 }
 
 void WriteHello(LocalCall& call) {
@@ -130,7 +131,7 @@ void Hello(LocalCall& call) {
   if (!ParseHello(call, options)) return;
   if (options.credentials &&
       !Authenticate(call, options.credentials->first, options.credentials->second)) {
-    return call.reply.Error(kErrWrongPassword);
+    return;
   }
   if (!call.session.authenticated) {
     return call.reply.Error(
@@ -161,7 +162,7 @@ void Reset(LocalCall& call) {
   session.name.clear();
   session.no_evict = false;
   session.no_touch = false;
-  session.SetAuthenticated(call.node.config().requirepass.empty(), call.node.now().boot_us);
+  call.node.access().Welcome(session);
   call.reply.SetProtocol(resp::Protocol::kResp2);
   call.reply.Simple("RESET");
 }
@@ -200,7 +201,7 @@ constexpr CommandRow kRows[] = {
      .local = Quit},
     {.name = "auth",
      .arity = -2,
-     .flags = kFlagsHandshake,
+     .flags = kFlagsHandshake | store::kFlagInOrder,
      .docs = {"Authenticates the connection.", "1.0.0", "connection",
               "O(N) where N is the length "
               "of the password"},
@@ -209,14 +210,15 @@ constexpr CommandRow kRows[] = {
      .secrets = {.from = 1}},
     {.name = "hello",
      .arity = -1,
-     .flags = kFlagsHandshake | store::kFlagNoMulti,
+     .flags = kFlagsHandshake | store::kFlagNoMulti | store::kFlagInOrder,
      .docs = {"Handshakes with the Redis server.", "6.0.0", "connection", "O(1)"},
      .syntax = "[protover [AUTH username password] [SETNAME clientname]]",
      .local = Hello,
      .secrets = {.word = "auth", .count = 2}},
     {.name = "reset",
      .arity = 1,
-     .flags = kFlagsHandshake | store::kFlagEndsMulti | store::kFlagWhileSubscribed,
+     .flags = kFlagsHandshake | store::kFlagEndsMulti | store::kFlagWhileSubscribed |
+              store::kFlagInOrder,
      .docs = {"Resets the connection.", "6.2.0", "connection", "O(1)"},
      .local = Reset},
     {.name = "select",
@@ -224,7 +226,8 @@ constexpr CommandRow kRows[] = {
      .flags = store::kFlagLoading | store::kFlagStale | store::kFlagFast,
      .docs = {"Changes the selected database.", "1.0.0", "connection", "O(1)"},
      .syntax = "index",
-     .local = Select},
+     .local = Select,
+     .reach = store::Reach::kNamedDatabases},
 };
 static_assert(store::ValidRows(kRows));
 

@@ -6,11 +6,11 @@
 namespace kvorum::server {
 
 CommandFamilies LocalFamilies() {
-  static const std::array<std::span<const store::CommandRow>, 15> families = {
+  static const std::array<std::span<const store::CommandRow>, 16> families = {
       ConnectionCommands(), ClientCommands(),  IntrospectionCommands(), ServerCommands(),
       ClusterCommands(),    RaftCommands(),    WaitCommands(),          TransactionCommands(),
       PubsubCommands(),     ConfigCommands(),  SlownessCommands(),      MemoryCommands(),
-      SnapshotCommands(),   MonitorCommands(), SentinelCommands()};
+      SnapshotCommands(),   MonitorCommands(), SentinelCommands(),      AclCommands()};
   return families;
 }
 

@@ -189,6 +189,9 @@ void Stats(const Scene& scene, Lines& lines) {
   lines.Add("instantaneous_input_kbps", Fixed(rates.bytes_in / 1024));
   lines.Add("instantaneous_output_kbps", Fixed(rates.bytes_out / 1024));
   lines.Add("total_error_replies", stats.error_replies.Get() - base.error_replies);
+  constexpr std::string_view kDenied[] = {"db", "cmd", "key", "channel", "auth"};
+  for (size_t i = 0; i < std::size(kDenied); ++i)
+    lines.Add("acl_access_denied_" + std::string(kDenied[i]), stats.denied[i].Get());
   lines.Add("total_net_input_bytes", stats.bytes_in.Get() - base.bytes_in);
   lines.Add("total_net_output_bytes", stats.bytes_out.Get() - base.bytes_out);
   lines.Add("rejected_connections", stats.connections_rejected.Get() - base.connections_rejected);

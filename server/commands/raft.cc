@@ -8,6 +8,7 @@
 #include "server/commands/subcommands.h"
 #include "server/config/boot.h"
 #include "server/config/limits.h"
+#include "store/command/description.h"
 #include "store/entry/envelope.h"
 
 namespace kvorum::server {
@@ -296,6 +297,7 @@ void WriteEntry(LocalCall& call, const raft::Entry& entry) {
   store::EnvelopeCommand command;
   while (count < kRaftLogCommands && reader.Next(command)) {
     const CommandRow* row = call.node.commands().Find(command.opcode);
+    if (row != nullptr) command.args = store::WithoutSecrets(*row, command.args);
     WriteCommand(writer, row == nullptr ? std::string_view("?") : row->name, command);
     ++count;
   }
@@ -398,7 +400,8 @@ constexpr CommandRow kSubcommands[] = {
      .docs = {"Returns the last entries of the log.", "7.2.0", "raft",
               "O(N) where N is the number of entries"},
      .syntax = "[count]",
-     .local = Log},
+     .local = Log,
+     .reach = store::Reach::kAllKeys},
     {.name = "raft|snapshot",
      .arity = 2,
      .flags = kFlagsAdmin,
@@ -412,7 +415,7 @@ constexpr CommandRow kSubcommands[] = {
      .local = RaftDigest},
     {.name = "raft|events",
      .arity = -2,
-     .flags = kFlagsLocal | store::kAclDangerous,
+     .flags = kFlagsLocal | store::kAclDangerous | store::kAclAdmin,
      .docs = {"Returns what happened to the group, as this member saw it.", "7.2.0", "raft",
               "O(N) where N is the number of events"},
      .syntax = "[count]",

@@ -70,7 +70,7 @@ constexpr CommandRow kRows[] = {
      .local = Bgrewriteaof},
     {.name = "lastsave",
      .arity = 1,
-     .flags = store::kFlagLoading | store::kFlagStale | store::kFlagFast,
+     .flags = store::kFlagLoading | store::kFlagStale | store::kFlagFast | store::kAclAdmin,
      .docs = {"Get the UNIX time stamp of the last successful save to disk.", "1.0.0", "server",
               "O(1)"},
      .tips = "nondeterministic_output",

@@ -20,6 +20,7 @@ void Multi(LocalCall& call) {
   }
   call.session.transaction = std::make_unique<OpenTransaction>();
   call.session.transaction->from = call.sequence;
+  call.session.transaction->database = call.session.database;
   call.reply.Ok();
 }
 
@@ -44,7 +45,12 @@ std::vector<std::string> StepsOf(LocalCall& call, OpenTransaction& transaction,
     std::string bytes;
     resp::Reply reply(&bytes, call.reply.protocol());
     LocalCall inner{call.node, session, argv, *row, reply, call.sequence, call.mute, true};
-    row->local(inner);
+    if (const auto denial = Access::Check(session, *row, {argv, session.database})) {
+      call.node.access().Refuse(session, *denial, "multi");
+      reply.Error(denial->ErrorInExec());
+    } else {
+      row->local(inner);
+    }
     const auto* const logged = std::get_if<next::AtLeader>(&inner.next);
     if (logged == nullptr) {
       steps.push_back(store::EncodeReplyStep(bytes));
@@ -74,7 +80,10 @@ void Exec(LocalCall& call) {
     return;
   }
   // With watched keys, this node reads the reply first. It must not take an earlier one for it.
-  if (!session.watched.empty() && session.Owed()) {
+  const bool admin = session.transaction != nullptr && session.transaction->has_admin &&
+                     call.node.access().table().exists();
+  if ((!session.watched.empty() && session.Owed()) ||
+      (admin && call.node.dispatcher().AskForNewestUsers(session, call.sequence))) {
     call.next = next::Again{Stall::kOrder};
     return;
   }

@@ -93,6 +93,15 @@ struct Config {
   bool tls_cluster = false;
   bool tls_replication = false;
 
+  // users
+  std::vector<std::vector<std::string>> user_lines;  // of each `user`: a name and its rules
+  std::string aclfile;
+  bool acl_all_channels = false;         // acl-pubsub-default
+  std::string certificate_user = "off";  // tls-auth-clients-user: off, CN or URI
+  uint64_t acllog_max_len = 128;
+  // No directive: the rules of user_lines or aclfile by name (server/config/user_files.h).
+  std::map<std::string, std::string> users;
+
   // consensus
   uint32_t election_timeout_ms = 150;
   uint32_t election_timeout_max_ms = 0;  // 0: ten times election_timeout_ms

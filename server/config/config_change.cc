@@ -183,6 +183,23 @@ std::string Rewritten(std::string_view text, std::map<const Directive*, std::str
   return out;
 }
 
+Status ReplaceFile(const std::filesystem::path& path, std::string_view text,
+                   const std::function<Status(const std::string& draft)>& check) {
+  disk::PosixFiles folder(path.parent_path().string());
+  const std::string name = path.filename().string();
+  const std::string unfinished = name + std::string(kUnfinished);
+  const std::string new_path = path.string() + std::string(kUnfinished);
+  Status status = Write(folder, unfinished, text);
+  if (status.ok()) status = check(new_path);
+  if (status.ok()) {
+    LetSameReaders(path.string(), new_path);
+    status = folder.Rename(unfinished, name);
+  }
+  if (status.ok()) status = folder.SyncDir("");
+  if (!status.ok()) (void)folder.Remove(unfinished);
+  return status;
+}
+
 // The main thread writes and syncs this small file itself. CONFIG REWRITE is rare, and its reply
 // must mean that the file is there.
 Status ConfigRewrite(const Config& config, const store::Settings& settings) {
@@ -201,19 +218,10 @@ Status ConfigRewrite(const Config& config, const store::Settings& settings) {
     const Directive* const directive = FindDirective(name);
     lines[directive] = LineOf(*directive, ValueOf(*directive, config, settings));
   }
-  disk::PosixFiles folder(path.parent_path().string());
-  const std::string name = path.filename().string();
-  const std::string unfinished = name + std::string(kUnfinished);
-  const std::string new_path = path.string() + std::string(kUnfinished);
-  Status status = Write(folder, unfinished, Rewritten(text.str(), std::move(lines)));
-  if (status.ok()) status = SurvivesRestart(config, new_path);
-  if (status.ok()) {
-    LetSameReaders(path.string(), new_path);
-    status = folder.Rename(unfinished, name);
-  }
-  if (status.ok()) status = folder.SyncDir("");
+  Status status =
+      ReplaceFile(path, Rewritten(text.str(), std::move(lines)),
+                  [&](const std::string& draft) { return SurvivesRestart(config, draft); });
   if (status.ok()) return status;
-  (void)folder.Remove(unfinished);
   return {StatusCode::kInvalid, "Rewriting config file: " + status.message()};
 }
 

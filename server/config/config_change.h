@@ -10,6 +10,8 @@
 #include <utility>
 #include <vector>
 
+#include <filesystem>
+#include <functional>
 #include "base/status.h"
 #include "server/config/config.h"
 #include "server/config/directives.h"
@@ -31,5 +33,9 @@ Status ConfigRewrite(const Config& config, const store::Settings& settings);
 
 // The text of a configuration file with new lines for some directives.
 std::string Rewritten(std::string_view text, std::map<const Directive*, std::string> lines);
+
+// Gives a file a new content, whole or not at all. `check` may look at the draft first.
+Status ReplaceFile(const std::filesystem::path& path, std::string_view text,
+                   const std::function<Status(const std::string& draft)>& check);
 
 }  // namespace kvorum::server

@@ -170,6 +170,35 @@ std::string SetDatabases(Config& config, Words words) {
   return {};
 }
 
+// ReadUsers checks the rules, when all directives are known.
+std::string AddUserLine(Config& config, Words words) {
+  if (!words[0].empty()) config.user_lines.emplace_back(words.begin(), words.end());
+  return {};
+}
+// The lines may have passwords. ACL LIST shows the users.
+std::string GetNothing(const Config& /*config*/) { return {}; }
+
+std::string SetChannelsDefault(Config& config, Words words) {
+  const bool all = resp::EqualsIgnoreCase(words[0], "allchannels");
+  if (!all && !resp::EqualsIgnoreCase(words[0], "resetchannels")) {
+    return "argument(s) must be one of the following: allchannels, resetchannels";
+  }
+  config.acl_all_channels = all;
+  return {};
+}
+std::string GetChannelsDefault(const Config& config) {
+  return config.acl_all_channels ? "allchannels" : "resetchannels";
+}
+
+std::string SetCertificateUser(Config& config, Words words) {
+  for (const std::string_view field : {"off", "CN", "URI"}) {
+    if (!resp::EqualsIgnoreCase(words[0], field)) continue;
+    config.certificate_user = field;
+    return {};
+  }
+  return "argument(s) must be one of the following: off, CN, URI";
+}
+
 using C = Config;
 
 constexpr Directive kDirectives[] = {
@@ -222,6 +251,21 @@ constexpr Directive kDirectives[] = {
      GetText<&C::requirepass>, kRuntime, false, true},
     {"requirepass-file", "A file to read requirepass from.", SetRequirepassFile,
      GetText<&C::requirepass_file>},
+    {.name = "user",
+     .doc = "A user: its name and its rules, as in ACL SETUSER. One line for each.",
+     .set = AddUserLine,
+     .get = GetNothing,
+     .list = true,
+     .secret = true,
+     .adds = true},
+    Text<&C::aclfile>("aclfile", "A file of user lines, for ACL LOAD and ACL SAVE. Empty: none."),
+    {"acl-pubsub-default", "The channels of a new user: resetchannels or allchannels.",
+     SetChannelsDefault, GetChannelsDefault, kRuntime},
+    {"tls-auth-clients-user",
+     "A client is the user that its certificate names here: off, CN or URI.", SetCertificateUser,
+     GetText<&C::certificate_user>, kRuntime},
+    Number<&C::acllog_max_len, 0, kMaxBytes>("acllog-max-len", "ACL LOG keeps so many refusals.",
+                                             kRuntime),
     {"protected-mode", "Without a password, only this machine's clients.",
      SetYesNo<&C::protected_mode>, GetYesNo<&C::protected_mode>, kRuntime},
     Bytes<&C::proto_max_bulk_len, kMiB, resp::kMaxBulkBytes>(

@@ -34,7 +34,6 @@ constexpr Reason kFollowers{Fate::kIgnored,
                             "Followers take the leader's log (heartbeat-interval, snapshot-rate)."};
 constexpr Reason kElections{Fate::kIgnored,
                             "One leader has all slots; see cluster-nodes and election-timeout."};
-constexpr Reason kNoUsers{Fate::kIgnored, "There are no users, only requirepass."};
 constexpr Reason kHandshakes{Fate::kIgnored, "Handshakes have a thread of their own."};
 constexpr Reason kCurves{Fate::kIgnored, "Keys are exchanged on elliptic curves only."};
 constexpr Reason kPeerSecret{Fate::kIgnored, "Nodes know each other by cluster-secret."};
@@ -53,10 +52,6 @@ constexpr Reason kAnnounce{Fate::kDiffers, "write cluster-announce-ip and cluste
 constexpr Reason kPeerPort{Fate::kDiffers, "the port for other nodes is raft-port"};
 constexpr Reason kSyslog{Fate::kDiffers, "lines go to logfile, or to standard output"};
 constexpr Reason kNoSocket{Fate::kDiffers, "clients connect to port"};
-constexpr Reason kUsers{
-    Fate::kRefused,
-    "there are no users, and every client could use every command: set requirepass, give it only "
-    "to clients that may, and remove this line"};
 
 // The values that a row takes.
 struct Values {
@@ -178,8 +173,6 @@ constexpr Row kRows[] = {
 
     {"enable-debug-assert", "no", kYesNo, kNothing},
 
-    {"acl-pubsub-default", "resetchannels", kText, kNoUsers},
-    {"acllog-max-len", "128", kNumber, kNoUsers},
     {"masterauth", "", kText, kPeerSecret, "primaryauth", true},
     {"masteruser", "", kText, kPeerSecret, "primaryuser"},
 
@@ -188,7 +181,6 @@ constexpr Row kRows[] = {
      kNumber,
      {Fate::kDiffers, "write cluster-announce-tls-port"}},
     {"max-new-tls-connections-per-cycle", "1", kNumber, kHandshakes},
-    {"tls-auth-clients-user", "off", kText, kNoUsers},
     {"tls-client-cert-file", "", kText, kPeerSecret},
     {"tls-client-key-file", "", kText, kPeerSecret},
     {"tls-client-key-file-pass", "", kText, kPeerSecret, {}, true},
@@ -319,7 +311,6 @@ constexpr Row kRows[] = {
     {"socket-mark-id", "0", kNumber, {Fate::kDiffers, "connections get no mark"}},
     {"syslog-enabled", "no", kYesNo, kSyslog},
 
-    {"aclfile", "", kText, kUsers},
     {"rename-command",
      "",
      kLines,
@@ -390,38 +381,6 @@ std::vector<Directive> AllOf(std::index_sequence<kAt...> /*all*/) {
 
 std::string Accept(Config& /*config*/, Words /*words*/) { return {}; }
 
-// Redis writes the line of the user "default" into each file that it rewrites. With every right, it
-// is what clients are here anyway, if it needs the password that requirepass names.
-std::string SetUser(Config& config, Words words) {
-  constexpr std::string_view kRights[] = {"on",
-                                          "sanitize-payload",
-                                          "skip-sanitize-payload",
-                                          "~*",
-                                          "allkeys",
-                                          "&*",
-                                          "allchannels",
-                                          "+@all",
-                                          "alldbs",
-                                          "allcommands"};
-  bool password = false;
-  bool open = false;
-  bool all = !words.empty() && words[0] == "default";
-  for (const std::string_view rule : words.subspan(words.empty() ? 0 : 1)) {
-    const bool known = std::find(std::begin(kRights), std::end(kRights), rule) != std::end(kRights);
-    open = open || rule == "nopass";
-    password = password || rule.starts_with('#') || rule.starts_with('>');
-    all = all && (known || rule == "nopass" || rule.starts_with('#') || rule.starts_with('>'));
-  }
-  const bool same = all && (open ? config.requirepass.empty() && !password
-                                 : password && !config.requirepass.empty());
-  config.knobs["user"] = same ? Joined(words) : "";
-  return {};
-}
-std::string GetUser(const Config& config) {
-  const auto found = config.knobs.find("user");
-  return found == config.knobs.end() ? "" : found->second;
-}
-
 // The limits of this server in Redis's form.
 std::string GetOutputLimits(const Config& config) {
   const std::string limits = std::to_string(config.output_hard_limit) + " " +
@@ -443,15 +402,6 @@ std::vector<Directive> RedisDirectives() {
                  .adds = true,
                  .fate = Fate::kDiffers,
                  .why = "all clients have output-hard-limit and output-soft-limit"});
-  all.push_back({.name = "user",
-                 .doc = "Has no effect here.",
-                 .set = SetUser,
-                 .get = GetUser,
-                 .list = true,
-                 .secret = true,
-                 .adds = true,
-                 .fate = kUsers.fate,
-                 .why = kUsers.why});
   return all;
 }
 

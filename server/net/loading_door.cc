@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "resp/format.h"
+#include "server/config/user_files.h"
 
 namespace kvorum::server {
 
@@ -26,7 +27,8 @@ LoadingDoor::~LoadingDoor() {
 }
 
 Status LoadingDoor::Open(const Config& config) {
-  password_ = config.requirepass;
+  config_ = config;
+  open_ = IsAdministrator(config, "default", std::nullopt);
   if (config.UsesTls())
     desk_.emplace(context_, greeter_, [this](Arrival arrival) { Arrived(std::move(arrival)); });
   const std::tuple<uint16_t, PortKind, bool> ports[] = {
@@ -124,7 +126,7 @@ void LoadingDoor::Arrived(Arrival arrival) {
   }
   client->tls = std::move(arrival.tls);
   client->input = std::move(arrival.input);
-  client->trusted = password_.empty() && place->on_this_machine;
+  client->trusted = open_ && place->on_this_machine;
   clients_.push_back(client);
   Answer(client);
 }
@@ -145,16 +147,16 @@ void LoadingDoor::Read(const std::shared_ptr<Client>& client) {
 }
 
 std::string_view LoadingDoor::ReplyTo(std::span<const std::string_view> argv, Client& client) {
-  if (argv.size() == 2 && resp::EqualsIgnoreCase(argv[0], "auth") && !password_.empty() &&
-      argv[1] == password_) {
+  if ((argv.size() == 2 || argv.size() == 3) && resp::EqualsIgnoreCase(argv[0], "auth") &&
+      IsAdministrator(config_, argv.size() == 3 ? argv[1] : "default", argv.back())) {
     client.trusted = true;
   }
   const bool begin = argv.size() == 2 && resp::EqualsIgnoreCase(argv[0], "raft") &&
                      resp::EqualsIgnoreCase(argv[1], "begin");
   if (!begin) return reply_;
   if (!client.trusted) {
-    return password_.empty() ? "-DENIED RAFT BEGIN is for clients of this machine\r\n"
-                             : "-NOAUTH Authentication required.\r\n";
+    return open_ ? "-DENIED RAFT BEGIN is for clients of this machine\r\n"
+                 : "-NOAUTH Authentication required.\r\n";
   }
   told_to_begin_ = true;
   return "+OK\r\n";

@@ -79,7 +79,8 @@ class LoadingDoor {
   std::string_view ReplyTo(std::span<const std::string_view> argv, Client& client);
 
   std::string_view reply_ = kLoading;
-  std::string password_;
+  Config config_;      // a copy, because the start changes the original
+  bool open_ = false;  // no password is needed
   std::atomic<bool> told_to_begin_ = false;
   boost::asio::io_context context_{1};
   TlsGreeter& greeter_;

@@ -30,6 +30,7 @@ enum class Kind : uint8_t {
   kKeyUses = 9,
   kBusyLeader = 10,
   kTlsPorts = 11,
+  kForwardWithLogins = 12,
 };
 
 // Fills in the header of the bytes behind `at` and adds the tag. The tag also covers payloads that
@@ -86,7 +87,7 @@ struct PutMessage {
     raft::Encode(m, out, left_out);
   }
   void operator()(const Forward& m) const {
-    PutU8(out, static_cast<uint8_t>(Kind::kForward));
+    PutU8(out, static_cast<uint8_t>(m.has_logins ? Kind::kForwardWithLogins : Kind::kForward));
     PutU64(out, m.term.value());
     PutU8(out, m.repeated ? 1 : 0);
     PutU64(out, m.start);
@@ -99,6 +100,7 @@ struct PutMessage {
       PutVarint(out, static_cast<uint64_t>(command.form));
       PutVarint(out, command.argv.size());
       for (const std::string& arg : command.argv) PutString(out, arg);
+      if (m.has_logins) PutString(out, command.login);
     }
   }
   void operator()(const ForwardReply& m) const {
@@ -176,6 +178,7 @@ bool GetForward(Reader& in, Forward* m) {
     command.protocol = static_cast<resp::Protocol>(protocol);
     command.form = static_cast<store::Opcode>(form);
     for (uint64_t a = 0; in.ok() && a < args; ++a) command.argv.emplace_back(in.String());
+    if (m->has_logins) command.login = in.String();
     m->commands.push_back(std::move(command));
   }
   return in.Done();
@@ -239,8 +242,9 @@ bool GetMessage(std::string_view body, const raft::Whole& whole, PeerMessage* me
   switch (static_cast<Kind>(body.front())) {
     case Kind::kRaft:
       return GetRaft(body.substr(1), whole, message);
-    case Kind::kForward: {
-      Forward forward;
+    case Kind::kForward:
+    case Kind::kForwardWithLogins: {
+      Forward forward{.has_logins = static_cast<Kind>(body.front()) != Kind::kForward};
       if (!GetForward(in, &forward)) return false;
       *message = std::move(forward);
       return true;

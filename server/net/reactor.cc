@@ -56,6 +56,17 @@ void KeepAlive(int socket, uint32_t seconds) {
   (void)::setsockopt(socket, IPPROTO_TCP, TCP_KEEPCNT, &probes, sizeof(probes));
 }
 
+// A certificate that names no user leaves the client as any other new one.
+void LogInByCertificate(Node& node, Session& session, const TlsChannel& channel) {
+  const std::string& field = node.config().certificate_user;
+  if (field == "off") return;
+  const std::optional<CertificateNames> names = channel.PeerNames();
+  if (!names) return;
+  for (const std::string& name : field == "CN" ? std::vector{names->common_name} : names->uris) {
+    if (node.access().LogInByCertificate(session, name)) return;
+  }
+}
+
 }  // namespace
 
 Reactor::Reactor(Config& config, uint64_t cluster_id, TlsGreeter& greeter)
@@ -234,7 +245,7 @@ void Reactor::Accept(Listener& listener) {
 bool Reactor::Admit(const Arrival& arrival, const ClientPlace& place) {
   std::string_view refusal;
   if (connections_.size() >= config_.maxclients) refusal = kTooManyClients;
-  if (config_.protected_mode && config_.requirepass.empty() && !place.on_this_machine) {
+  if (config_.protected_mode && !place.on_this_machine && node_->access().IsOpen()) {
     refusal = kProtectedMode;
   }
   if (refusal.empty()) return true;
@@ -274,6 +285,7 @@ void Reactor::Arrived(Arrival arrival) {
   session->local_address = place->local;
   session->from_loopback = place->on_this_machine;
   session->socket = descriptor;
+  if (session->tls) LogInByCertificate(*node_, *session, *arrival.tls);
   auto connection = std::make_shared<Connection>(
       std::move(arrival), poll_, *node_, session,
       Connection::Events{

@@ -35,6 +35,7 @@ struct Batch {
   std::vector<Waiter> waiters;
   Micros at = 0;
   Term term;
+  bool changes_users = false;
   Micros run_us = 0;  // expected time of all its commands
 };
 

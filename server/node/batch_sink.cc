@@ -2,6 +2,7 @@
 #include "server/node/batch_sink.h"
 
 #include "base/check.h"
+#include "store/entry/as_user.h"
 
 namespace kvorum::server {
 
@@ -18,6 +19,7 @@ resp::Reply* BatchSink::Begin(uint32_t command, const store::Origin* /*origin*/)
   const Waiter& waiter = batch_->waiters[next_];
   KV_CHECK(waiter.kind == Waiter::Kind::kWrite && waiter.command == command);
   notifications_.BeforeCommand(*waiter.session, waiter.sequence);
+  inner_.RunFor(*waiter.session);
   output_begin_ = waiter.session->ReplyBuffer().size();
   if (waiter.mute || waiter.session->closed || !sessions_.TakesReply(*waiter.session))
     return nullptr;
@@ -32,6 +34,7 @@ void BatchSink::End(uint32_t command) {
   const Micros now = around_.stopwatch().Read();
   if (stats_.IsSlow(now - last_end_)) NoteSlow(waiter, now - last_end_);
   session.last_write = index_;
+  session.Confirm();
   session.position = {index_, command + 1};
   CommandStats& stats = stats_.Of(*waiter.row);
   stats.us.Observe(around_.now().boot_us - batch_->at);
@@ -53,6 +56,7 @@ void BatchSink::NoteSlow(const Waiter& waiter, Micros took) {
   store::EnvelopeReader reader(batch_->envelope.view());
   store::EnvelopeCommand command;
   for (uint32_t i = 0; i <= waiter.command; ++i) KV_CHECK(reader.Next(command));
+  store::LookThroughAs(command);
   command.args[0] = waiter.row->name.substr(0, waiter.row->name.find('|'));
   stats_.NoteDuration(*waiter.session, *waiter.row, command.args, took);
 }

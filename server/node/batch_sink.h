@@ -34,6 +34,9 @@ class BatchSink final : public store::ReplySink {
   void AfterInner(const Inner& inner, int64_t before, bool failed) override {
     inner_.AfterInner(inner, before, failed);
   }
+  void InnerDenied(const store::Denial& denial, bool by_script) override {
+    inner_.InnerDenied(denial, by_script);
+  }
 
  private:
   void Ride(Waiter& waiter, Position position);

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "raft/limits.h"
 #include "server/config/limits.h"
+#include "store/entry/as_user.h"
 
 namespace kvorum::server {
 
@@ -25,8 +26,14 @@ void Batches::AddWrite(Session& session, const Request& request, const store::Co
   Waiter& waiter = AddWaiter(session, request, Waiter::Kind::kWrite);
   waiter.command = writer_.count();
   waiter.row = &row;
-  writer_.Add(row.opcode, request.database, session.kind == PortKind::kRemote ? &origin : nullptr,
-              request.argv);
+  const store::Origin* const carried = session.kind == PortKind::kRemote ? &origin : nullptr;
+  if (session.login.limits != nullptr && row.reach == store::Reach::kKnownWhenRun) {
+    store::AddAsUser(writer_, session.login.name, row.opcode, request.database, carried,
+                     request.argv);
+  } else {
+    writer_.Add(row.opcode, request.database, carried, request.argv);
+  }
+  if (store::MayChangeUsers(row, request.argv)) open_.changes_users = true;
   open_.run_us += run_us;
   session.open.AddWrite(open_.id, around_.member().core().term());
 }
@@ -64,7 +71,11 @@ void Batches::ProposeOpen() {
   const replica::ProposalId id = open_.id;
   batches_.push_back(std::move(open_));
   open_ = Batch{.id = id + 1};
-  if (!around_.member().Propose(batches_.back().envelope, id)) return;
+  if (!around_.member().Propose(batches_.back().envelope, id)) {
+    if (batches_.back().changes_users)
+      users_change_ = {batches_.back().term, around_.member().core().log().last_index()};
+    return;
+  }
   log_has_room_ = false;
   Batch refused = std::move(batches_.back());
   batches_.pop_back();
@@ -93,6 +104,7 @@ void Batches::Requeue(Batch& batch) {
     OwnedRequest request = TakeBack(waiter);
     if (waiter.kind == Waiter::Kind::kWrite) {
       KV_CHECK(reader.Next(command));
+      store::LookThroughAs(command);
       // For "config|set" only the first word: the second is an argument.
       request.argv.emplace_back(waiter.row->name.substr(0, waiter.row->name.find('|')));
       request.argv.insert(request.argv.end(), command.args.begin() + 1, command.args.end());

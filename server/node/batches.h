@@ -46,6 +46,13 @@ class Batches final : public OwnEntries {
     if (!session.Owed()) return Order::kDirect;
     return session.open.AreAllIn(open_.id) ? Order::kRide : Order::kWait;
   }
+  // Leader only. Whether the log may hold a change of users that is not applied. No write is
+  // admitted meanwhile, because its user may have lost the right by then.
+  [[nodiscard]] bool UsersMayChange() const {
+    return open_.changes_users || !around_.member().KnowsFeatureLevel() ||
+           (users_change_.term == around_.member().core().term() &&
+            users_change_.index > around_.machine().applied());
+  }
   // Proposes the open batch if a command that takes `run_us` does not fit into it.
   void MakeRoom(Micros run_us);
   void AddWrite(Session& session, const Request& request, const store::CommandRow& row,
@@ -79,6 +86,7 @@ class Batches final : public OwnEntries {
   Replies& replies_;
   BatchSink& sink_;
   Rng rng_;
+  raft::Proposed users_change_;  // the newest entry that may change users
   store::EnvelopeWriter writer_;
   Batch open_{.id = 1};        // its id is that of the next proposal
   std::deque<Batch> batches_;  // proposed; id ascends

@@ -11,6 +11,7 @@ void CarriedReplies::CarriedReply(Session& session, std::string_view bytes, bool
   session.position = position;
   // For WAIT, if this node leads by then: it must wait for everything that the client has seen.
   session.last_write = std::max(session.last_write, position.index);
+  if (position.index != Index()) session.Confirm();
   session.NoteReply(bytes.size());
   if (bytes.starts_with('-')) stats_.CountError(session, bytes);
   if (!session.closed && !mute && sessions_.TakesReply(session)) {

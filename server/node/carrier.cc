@@ -7,6 +7,7 @@
 
 #include "server/config/limits.h"
 #include "store/entry/envelope.h"
+#include "store/users/user.h"
 
 namespace kvorum::server {
 
@@ -60,7 +61,8 @@ ForwardedCommand Carrier::Encode(uint64_t sequence, const Pending& pending) cons
           .database = pending.request.database,
           .protocol = pending.request.protocol,
           .form = pending.request.form,
-          .argv = pending.request.argv};
+          .argv = pending.request.argv,
+          .login = pending.login};
 }
 
 void Carrier::Carry(Session& session, const Request& request, bool write, bool blocking,
@@ -74,6 +76,7 @@ void Carrier::Carry(Session& session, const Request& request, bool write, bool b
   pending.request.mute = request.mute;
   pending.request.sequence = request.sequence;
   pending.request.form = request.form;
+  pending.login = session.login.Encode();
   pending.write = write;
   pending.blocking = blocking;
   pending.leader = leader;
@@ -109,7 +112,8 @@ void Carrier::Send() {
 void Carrier::SendTo(NodeId leader, Outgoing& outgoing) {
   std::deque<uint64_t>& sequences = outgoing.sequences;
   while (!sequences.empty() && around_.wire().QueuedBytes(leader) < kCarriedBytes) {
-    Forward forward{.start = start_};
+    Forward forward{.start = start_,
+                    .has_logins = around_.machine().feature_level() >= store::kUsersLevel};
     for (size_t bytes = 0; !sequences.empty() && bytes < kCarriedMessageBytes;
          sequences.pop_front()) {
       const Iterator it = FindOpen(sequences.front());
@@ -121,6 +125,8 @@ void Carrier::SendTo(NodeId leader, Outgoing& outgoing) {
       } else if (forward.term != it->second.term || forward.repeated != repeated) {
         break;
       }
+      // Another user than `default` gets here only if the log has users, applied or not.
+      if (it->second.session->login.name != store::kDefaultUser) forward.has_logins = true;
       forward.commands.push_back(Encode(sequences.front(), it->second));
       for (const std::string& argument : it->second.request.argv) bytes += argument.size();
     }

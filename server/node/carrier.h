@@ -114,6 +114,7 @@ class Carrier {
   struct Pending {
     Session* session;
     OwnedRequest request;
+    std::string login;
     bool write = false;
     bool blocking = false;
     NodeId leader;

@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "resp/format.h"
 #include "server/config/limits.h"
 
 namespace kvorum::server {
@@ -42,6 +43,7 @@ Verdict Dispatcher::Dispatch(Session& session, const Request& request) {
     return refused;
   }
   session.last_command = row;
+  if (const std::optional<Verdict> refused = CheckUser(session, request, *row)) return *refused;
   if (const char* refusal = Gate(session, *row, request.argv)) {
     stats_.Of(*row).rejected.Add();
     const bool whole = row->opcode == store::Opcode::kExec;
@@ -61,8 +63,8 @@ Verdict Dispatcher::Dispatch(Session& session, const Request& request) {
     }
     return refused;
   }
-  if (!session.authenticated && DelayGuesser(session))
-    return sessions_.Stalled(session, Stall::kHeld);
+  const bool may_guess = !session.authenticated || row->Has(store::kFlagNoAuth);
+  if (may_guess && DelayGuesser(session)) return sessions_.Stalled(session, Stall::kHeld);
   // EXEC has asked already, before it ran the first command: one of them may begin a pause.
   const bool asked = request.form == store::ExecRow().opcode;
   if (!asked && pause_.Holds(session, *row, request.argv))
@@ -84,11 +86,50 @@ Verdict Dispatcher::Dispatch(Session& session, const Request& request) {
   return verdict;
 }
 
+// Without a leader this node's table decides, because operators must get in then.
+bool Dispatcher::AskForNewestUsers(Session& session, uint64_t sequence) {
+  if (session.Owed()) return true;
+  if (std::exchange(session.users_asked, sequence) == sequence) return false;
+  const ReadPoints::Answer answer = reads_.AskReadPoint(session);
+  if (answer == ReadPoints::Answer::kNow) session.users_fresh = sequence;
+  return answer == ReadPoints::Answer::kLater;
+}
+
+std::optional<Verdict> Dispatcher::CheckUser(Session& session, const Request& request,
+                                             const store::CommandRow& row) {
+  const bool local = row.route == store::Route::kLocal;
+  // Only this node knows the user so far. ACL must not found the table before the file does.
+  if (access_.AwaitsUsers() && session.authenticated && !session.login.name.empty()) {
+    const bool unknown =
+        session.login.limits != nullptr || session.login.name != store::kDefaultUser;
+    const bool acl = row.Has(store::kFlagSeesUsers);
+    if (acl || (unknown && (!local || row.Has(store::kFlagBlocking))))
+      return router_.AwaitUsers(session, request);
+  }
+  if (!local && session.authenticated && session.login.limits == nullptr) return std::nullopt;
+  const std::optional<store::Denial> denial =
+      session.authenticated ? Access::Check(session, row, request) : std::nullopt;
+  const bool dangerous =
+      local && session.authenticated && row.Has(store::kFlagAdmin) && access_.table().exists();
+  // A refusal by an outdated table would be wrong, too. A guest's node has accepted its login.
+  const bool doubtful = denial || (!session.authenticated && session.kind == PortKind::kRemote);
+  const bool acl = row.Has(store::kFlagSeesUsers) && session.authenticated;
+  if ((doubtful || dangerous || acl) && session.blocked == nullptr &&
+      AskForNewestUsers(session, request.sequence)) {
+    return sessions_.Stalled(session, Stall::kOrder);
+  }
+  if (!denial) return std::nullopt;
+  stats_.Of(row).rejected.Add();
+  const std::string error = access_.Refuse(session, *denial, "toplevel");
+  if (session.transaction != nullptr) session.transaction->refused = true;
+  return router_.Refuse(session, request, error);
+}
+
 // All reasons to refuse a command before its arguments are looked at. Returns the error text.
 const char* Dispatcher::Gate(const Session& session, const store::CommandRow& row,
                              store::Argv argv) const {
   if (!session.authenticated && !row.Has(store::kFlagNoAuth)) {
-    return "NOAUTH Authentication required.";
+    return kNoAuth.data();
   }
   // Tools take whoever answers SENTINEL for a Sentinel, and show no data there. So a port of its
   // own for it makes the others plain servers.
@@ -147,7 +188,13 @@ Verdict Dispatcher::Queue(Session& session, const Request& request, const store:
   if (row != nullptr) {
     const char* const refusal = Gate(session, *row, request.argv);
     const std::optional<std::string> moved = router_.Redirection(session, *row, request.argv);
-    if (refusal != nullptr) {
+    const std::optional<store::Denial> denial =
+        Access::Check(session, *row, {request.argv, transaction.database});
+    if (denial && AskForNewestUsers(session, request.sequence))
+      return sessions_.Stalled(session, Stall::kOrder);
+    if (denial) {
+      reply.Error(access_.Refuse(session, *denial, "multi"));
+    } else if (refusal != nullptr) {
       reply.Error(refusal);
     } else if (row->Has(store::kFlagNoMulti)) {
       reply.Error("ERR Command not allowed inside a transaction");
@@ -167,6 +214,12 @@ Verdict Dispatcher::Queue(Session& session, const Request& request, const store:
   if (verdict == Verdict::kStalled) return verdict;  // the command is decided again later
   if (queued) {
     transaction.bytes += bytes;
+    if (row->route == store::Route::kLocal && row->reach == store::Reach::kNamedDatabases) {
+      const int64_t number = resp::ParseInteger(request.argv[1]).value_or(-1);
+      if (number >= 0 && number < store::kDatabases)
+        transaction.database = static_cast<uint8_t>(number);
+    }
+    if (row->Has(store::kFlagAdmin)) transaction.has_admin = true;
     transaction.queued.emplace_back(request.argv.begin(), request.argv.end());
   } else {
     transaction.refused = true;

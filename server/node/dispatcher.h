@@ -18,7 +18,8 @@ class Dispatcher {
  public:
   Dispatcher(Surroundings& around, const store::CommandIndex& index, Statistics& stats,
              Sessions& sessions, const Neighbours& neighbours, Room& room, Guests& guests,
-             Notifications& notifications, const Pause& pause, Router& router)
+             Notifications& notifications, const Pause& pause, Access& access, Reads& reads,
+             Router& router)
       : around_(around),
         index_(index),
         stats_(stats),
@@ -28,16 +29,23 @@ class Dispatcher {
         guests_(guests),
         notifications_(notifications),
         pause_(pause),
+        access_(access),
+        reads_(reads),
         router_(router) {}
 
   Verdict Dispatch(Session& session, const Request& request);
   void WrongPassword(const Session& session) {
     guesses_.Wrong(session.peer_address, around_.now().boot_us);
   }
+  // Asks for a read point, once for each request. True: the request must wait for it.
+  bool AskForNewestUsers(Session& session, uint64_t sequence);
 
  private:
   const store::CommandRow* RowOf(const Request& request, resp::Reply& error) const;
   const char* Gate(const Session& session, const store::CommandRow& row, store::Argv argv) const;
+  // Nothing: the request may run, as far as its user is concerned.
+  std::optional<Verdict> CheckUser(Session& session, const Request& request,
+                                   const store::CommandRow& row);
   // Begins or ends the session's delay. True: the session must wait.
   bool DelayGuesser(Session& session) const;
   static bool IsQueued(const Session& session, const Request& request,
@@ -54,6 +62,8 @@ class Dispatcher {
   Guests& guests_;
   Notifications& notifications_;
   const Pause& pause_;
+  Access& access_;
+  Reads& reads_;
   Router& router_;
   GuessGuard guesses_;
 };

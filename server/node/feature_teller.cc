@@ -14,6 +14,11 @@ store::FeatureLevel FeatureTeller::Can() const {
   return most == 0 ? known : std::min<store::FeatureLevel>(known, most);
 }
 
+bool FeatureTeller::MayRiseSoon(store::FeatureLevel level) const {
+  const Micros patience = Micros{around_.config().election_park_timeout_ms} * 1000;
+  return Can() >= level && around_.now().boot_us - started_at_ < patience;
+}
+
 void FeatureTeller::Tell() {
   const store::FeatureLevel can = Can();
   around_.member().SetFeatureCan(can);

@@ -18,11 +18,13 @@ namespace kvorum::server {
 // The node's thread.
 class FeatureTeller {
  public:
-  explicit FeatureTeller(Surroundings& around) : around_(around) {}
+  FeatureTeller(Surroundings& around, Micros now) : around_(around), started_at_(now) {}
 
   // The highest level that this node may be raised to: its release's, or a lower one
   // (feature-level-max).
   [[nodiscard]] store::FeatureLevel Can() const;
+  // In the first seconds of a node, its leader may be about to raise the level to this one.
+  [[nodiscard]] bool MayRiseSoon(store::FeatureLevel level) const;
   // Once a turn.
   void Tell();
   [[nodiscard]] Micros NextTelling() const;  // the greatest Micros: none
@@ -33,6 +35,7 @@ class FeatureTeller {
 
  private:
   Surroundings& around_;
+  Micros started_at_;
   struct Told {
     store::FeatureLevel level = 0;
     NodeId to;

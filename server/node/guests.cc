@@ -56,6 +56,8 @@ void Guests::TakeOn(NodeId from, const Forward& forward, ForwardedCommand& comma
   session->remote.start = forward.start;
   session->remote.term = forward.term;
   session->remote.unlinked = false;
+  access_.TakeOver(*session,
+                   forward.has_logins ? std::optional(std::move(command.login)) : std::nullopt);
   sessions_.PutBack(*session, {.argv = std::move(command.argv),
                                .database = command.database,
                                .protocol = command.protocol,

@@ -15,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "server/node/access.h"
 #include "server/node/sessions.h"
 #include "server/node/surroundings.h"
 
@@ -24,8 +25,9 @@ namespace kvorum::server {
 class Guests {
  public:
   // `close`: ends a session as if its client had hung up.
-  Guests(Surroundings& around, Sessions& sessions, std::function<void(Session&)> close)
-      : around_(around), sessions_(sessions), close_(std::move(close)) {}
+  Guests(Surroundings& around, Sessions& sessions, Access& access,
+         std::function<void(Session&)> close)
+      : around_(around), sessions_(sessions), access_(access), close_(std::move(close)) {}
 
   // Commands from a node.
   void OnForward(NodeId from, Forward forward);
@@ -75,6 +77,7 @@ class Guests {
 
   Surroundings& around_;
   Sessions& sessions_;
+  Access& access_;
   std::function<void(Session&)> close_;
   std::map<NodeId, Replies> replies_;
   // By node and the number that the node gave its client.

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 
+#include "server/node/access.h"
 #include "server/node/notifications.h"
 #include "server/node/statistics.h"
 #include "store/command/index.h"
@@ -16,11 +17,20 @@ namespace kvorum::server {
 class InnerCounts final : public store::InnerCalls {
  public:
   InnerCounts(Surroundings& around, const store::CommandIndex& index, Statistics& stats,
-              Notifications& notifications)
-      : around_(around), index_(index), stats_(stats), notifications_(notifications) {}
+              Notifications& notifications, Access& access)
+      : around_(around),
+        index_(index),
+        stats_(stats),
+        notifications_(notifications),
+        access_(access) {}
 
   int64_t BeforeInner(const Inner& inner) override;
   void AfterInner(const Inner& inner, int64_t before, bool failed) override;
+  void InnerDenied(const store::Denial& denial, bool by_script) override {
+    access_.Refuse(*session_, denial, by_script ? "lua" : "multi");
+  }
+  // The client whose command runs next.
+  void RunFor(const Session& session) { session_ = &session; }
 
  private:
   [[nodiscard]] const store::CommandRow* RowOf(const Inner& inner) const {
@@ -31,6 +41,8 @@ class InnerCounts final : public store::InnerCalls {
   const store::CommandIndex& index_;
   Statistics& stats_;
   Notifications& notifications_;
+  Access& access_;
+  const Session* session_ = nullptr;
 };
 
 }  // namespace kvorum::server

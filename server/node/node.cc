@@ -34,22 +34,32 @@ replica::Options MemberOptions(const Config& config, uint64_t start, uint64_t se
 
 }  // namespace
 
+store::CommandIndex AllCommands(CommandFamilies local) {
+  store::CommandIndex index = store::StoreIndex();
+  for (const std::span<const store::CommandRow> family : local) index.Add(family);
+  return index;
+}
+
 Node::Node(Config& config, raft::Restart restart, store::Machine& machine,
            disk::SnapshotStore& snapshots, const NodeSeams& seams, uint64_t start, uint64_t seed,
            Now now)
     : Surroundings(config, machine, member_, seams),
+      index_(AllCommands(seams.commands)),
       stats_(*this, now.boot_us),
       sessions_(*this, stats_.count()),
-      reads_(*this, stats_, sessions_, notifications_, blocked_, replies_, inner_, budget_),
+      reads_(*this, stats_, sessions_, notifications_, access_, blocked_, replies_, inner_,
+             budget_),
       batches_(*this, stats_, sessions_, guests_, replies_, sink_, seed),
       neighbours_(*this),
-      feature_(*this),
+      feature_(*this, now.boot_us),
       settings_(*this, batches_),
       save_points_(*this, now.boot_us),
       uses_(*this, neighbours_),
       room_(*this, batches_, uses_),
-      guests_(*this, sessions_, [this](Session& session) { Closed(&session); }),
+      guests_(*this, sessions_, access_, [this](Session& session) { Closed(&session); }),
       notifications_(*this, neighbours_, sessions_),
+      access_(*this, index_, stats_, sessions_, notifications_.monitors(), restart),
+      user_file_(*this, sessions_),
       watch_(*this),
       blocked_(*this, sessions_, notifications_.watchers(), reads_),
       replies_(*this, sessions_, guests_, blocked_),
@@ -57,22 +67,19 @@ Node::Node(Config& config, raft::Restart restart, store::Machine& machine,
       carrier_(*this, carried_, start),
       waits_(*this, sessions_, guests_, replies_),
       farewell_(*this, sessions_, neighbours_, blocked_),
-      inner_(*this, index_, stats_, notifications_),
+      inner_(*this, index_, stats_, notifications_, access_),
       sink_(*this, stats_, sessions_, notifications_, replies_, reads_, inner_),
-      router_(*this, *this, stats_, sessions_, neighbours_, room_, guests_, carrier_, blocked_,
-              replies_, reads_, batches_, farewell_, budget_,
+      router_(*this, *this, stats_, sessions_, access_, neighbours_, room_, guests_, carrier_,
+              blocked_, replies_, reads_, batches_, farewell_, budget_,
               [this](Session& session) { input_.ProcessBacklog(session); }),
       dispatcher_(*this, index_, stats_, sessions_, neighbours_, room_, guests_, notifications_,
-                  pause_, router_),
+                  pause_, access_, reads_, router_),
       input_(*this, stats_, sessions_, guests_, replies_, router_, dispatcher_, budget_),
       member_(MemberOptions(config, start, seed), std::move(restart), machine, snapshots,
               {seams.disk, *this, seams.background, *this, seams.stopwatch}, now) {
-  for (const std::span<const store::CommandRow> family : store::StoreFamilies()) index_.Add(family);
   for (const std::span<const store::CommandRow> family : store::LogOnlyFamilies()) {
-    index_.AddLogOnly(family);
     for (const store::CommandRow& row : family) stats_.AddCommand(row);
   }
-  for (const std::span<const store::CommandRow> family : seams.commands) index_.Add(family);
   for (const store::CommandRow* row : index_.rows()) {
     stats_.AddCommand(*row);
     for (const store::CommandRow& subcommand : row->subcommands()) stats_.AddCommand(subcommand);
@@ -130,6 +137,7 @@ void Node::EndTurn(Now time) {
     replies_.Resume(Stall::kParked);
     if (!neighbours_.Retired().empty()) farewell_.SendAway();
   }
+  user_file_.TellIfDue();
   notifications_.Deliver();
   guests_.SendReplies();
   sessions_.FreeClosed();
@@ -142,6 +150,12 @@ Micros Node::NextWakeup() const {
 }
 
 // ---- sessions ---------------------------------------------------------------------------------
+
+Session* Node::Open(PortKind kind) {
+  Session& session = sessions_.Open(kind);
+  access_.Welcome(session);
+  return &session;
+}
 
 void Node::Touch(Session* session) {
   if (session->HasWork()) sessions_.MarkDirty(*session);
@@ -223,6 +237,8 @@ void Node::OnLinkReset(NodeId peer) {
 
 void Node::EntryApplied(Index index) {
   watch_.EntryApplied(index);
+  access_.EntryApplied();
+  router_.EntryApplied();
   reads_.EntryApplied();
   if (!machine().changes().wanted()) return;
   notifications_.EntryApplied();
@@ -235,6 +251,8 @@ void Node::EntryApplied(Index index) {
 
 void Node::StateReplaced() {
   notifications_.StateReplaced();  // before any reply from the new state
+  access_.Follow();
+  router_.EntryApplied();
   reads_.StateReplaced();
   carrier_.StateReplaced();
   watch_.Forget();

@@ -27,9 +27,13 @@
 #include "server/node/input.h"
 #include "server/node/save_points.h"
 #include "server/node/use_exchange.h"
+#include "server/node/user_file_teller.h"
 #include "server/node/wait_list.h"
 
 namespace kvorum::server {
+
+// The commands of the store, and these local ones.
+store::CommandIndex AllCommands(CommandFamilies local);
 
 class Node final : public Surroundings, private replica::Clients, private replica::Transport {
  public:
@@ -52,7 +56,7 @@ class Node final : public Surroundings, private replica::Clients, private replic
   [[nodiscard]] Micros NextWakeup() const;
 
   // ---- clients --------------------------------------------------------------------------------
-  Session* Open(PortKind kind) { return &sessions_.Open(kind); }
+  Session* Open(PortKind kind);
   // Bytes were appended to session->input, or output was written and has room again.
   void Touch(Session* session);
   // The client sends no more. Its commands are executed and answered, then the session is closed. A
@@ -96,6 +100,8 @@ class Node final : public Surroundings, private replica::Clients, private replic
   [[nodiscard]] const ConsistencyWatch& watch() const { return watch_; }
   [[nodiscard]] BlockedClients& blocked() { return blocked_; }
   [[nodiscard]] const BlockedClients& blocked() const { return blocked_; }
+  [[nodiscard]] Access& access() { return access_; }
+  [[nodiscard]] UserFileTeller& user_file() { return user_file_; }
   [[nodiscard]] Reads& reads() { return reads_; }
   [[nodiscard]] WaitList& waits() { return waits_; }
   [[nodiscard]] Dispatcher& dispatcher() { return dispatcher_; }
@@ -145,6 +151,8 @@ class Node final : public Surroundings, private replica::Clients, private replic
   Room room_;
   Guests guests_;
   Notifications notifications_;
+  Access access_;
+  UserFileTeller user_file_;
   ConsistencyWatch watch_;
   BlockedClients blocked_;
   Replies replies_;

@@ -25,6 +25,7 @@ struct ForwardedCommand {
   resp::Protocol protocol = resp::Protocol::kResp2;
   store::Opcode form = store::Opcode::kNone;  // not kNone: the command, whatever argv[0] says
   std::vector<std::string> argv;
+  std::string login{};  // Login::Encode
 };
 // `term` is that of the leader that is meant. A leader of another term refuses. `repeated`: these
 // commands were sent before over a link that broke, so a refusal would no longer mean "not
@@ -34,6 +35,7 @@ struct Forward {
   bool repeated = false;
   uint64_t start = 0;
   std::vector<ForwardedCommand> commands;
+  bool has_logins = false;  // without them, the clients are `default`
 };
 
 // The state that a reply shows: behind the first `rank` commands of the entry at `index`.

@@ -19,6 +19,7 @@ Verdict Reads::RunHere(Session& session, const Request& request, const store::Co
   const std::optional<Micros> took =
       Execute(session, request, row, {around_.machine().applied()}, around_.member().log_time());
   if (!took.has_value()) {
+    if (row.route == store::Route::kWrite) return Verdict::kStalled;  // the router proposes it
     overdue_stalled_ = true;
     return sessions_.Stalled(session, Stall::kOverdue);
   }
@@ -29,29 +30,48 @@ Verdict Reads::RunHere(Session& session, const Request& request, const store::Co
   return Verdict::kDone;
 }
 
+// The user may have lost the right while the read waited.
+bool Reads::RefuseIfDenied(Session& session, const Request& request, const store::CommandRow& row) {
+  access_.Follow();
+  if (session.authenticated && session.login.limits == nullptr) return false;
+  const std::optional<store::Denial> denial = Access::Check(session, row, request);
+  if (session.authenticated && !denial) return false;
+  std::string bytes;
+  resp::Reply(&bytes, request.protocol)
+      .Error(session.authenticated ? access_.Refuse(session, *denial, "toplevel")
+                                   : std::string(kNoAuth));
+  stats_.CountError(session, bytes);
+  if (!request.mute) session.ReplyBuffer().append(bytes);
+  replies_.End(session, request.sequence);
+  return true;
+}
+
 // Runs a read on this node's state. On a follower, only for clients that accept old data.
 std::optional<Micros> Reads::Execute(Session& session, const Request& request,
                                      const store::CommandRow& row, Position position, UnixMs time) {
-  if (!sessions_.TakesReply(session)) return 0;
+  if (!sessions_.TakesReply(session) || RefuseIfDenied(session, request, row)) return 0;
   const Micros started = around_.stopwatch().Read();
   notifications_.BeforeCommand(session, request.sequence);
   std::string& output = session.ReplyBuffer();
   resp::Reply reply =
       request.mute ? resp::Reply::Discard() : resp::Reply(&output, request.protocol);
   const size_t before = output.size();
-  const bool exact =
-      around_.machine().Read(row, request.argv, request.database, time, reply, &inner_);
+  inner_.RunFor(session);
+  const bool exact = around_.machine().Read(row, request.argv, request.database, time, reply,
+                                            &inner_, session.login.limits.get());
   const Micros ended = around_.stopwatch().Read();
   budget_.Worked(ended);
   if (!exact && (!session.readonly || around_.member().core().IsLeader())) {
     output.resize(before);
     around_.machine().reads().Forget();
-    around_.member().MetOverdue();
+    row.route == store::Route::kWrite ? scripts_.NeededLog(request.argv[1])
+                                      : around_.member().MetOverdue();
     return std::nullopt;
   }
   stats_.CountReply(session, row, before);
   budget_.Replied(output.size() - before);
   session.position = position;
+  if (!session.readonly) session.Confirm();
   replies_.End(session, request.sequence);
   notifications_.AfterCommand(session);
   return ended - started;
@@ -87,6 +107,8 @@ ReadPoints::Answer Reads::AskReadPoint(Session& session) {
 
 // The session's command runs again, and sees that the point is there.
 void Reads::AtReadPoint(Session& session) {
+  session.Confirm();
+  session.users_fresh = session.users_asked;
   if (session.blocked != nullptr) {
     blocked_.AtReadPoint(session);
   } else {

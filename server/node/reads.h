@@ -10,6 +10,7 @@
 
 #include "server/node/inner_counts.h"
 #include "server/node/replies.h"
+#include "server/node/script_hints.h"
 #include "server/node/turn_budget.h"
 
 namespace kvorum::server {
@@ -18,11 +19,13 @@ namespace kvorum::server {
 class Reads final : public ReadPoints {
  public:
   Reads(Surroundings& around, Statistics& stats, Sessions& sessions, Notifications& notifications,
-        BlockedClients& blocked, Replies& replies, InnerCounts& inner, TurnBudget& budget)
+        Access& access, BlockedClients& blocked, Replies& replies, InnerCounts& inner,
+        TurnBudget& budget)
       : around_(around),
         stats_(stats),
         sessions_(sessions),
         notifications_(notifications),
+        access_(access),
         blocked_(blocked),
         replies_(replies),
         inner_(inner),
@@ -33,9 +36,15 @@ class Reads final : public ReadPoints {
   // Executes it when the member says that `ticket` is ready.
   void RunLater(Session& session, const Request& request, const store::CommandRow& row,
                 replica::ReadTicket ticket);
-  // Returns how long it took. Nothing: the read met an overdue key, and has left no trace.
+  // Returns how long it took. Nothing: the read met an overdue key, or is a script that needs the
+  // log. It has left no trace.
   std::optional<Micros> Execute(Session& session, const Request& request,
                                 const store::CommandRow& row, Position position, UnixMs time);
+  // Whether this write is a script that will probably only read. Monitors would see the calls of a
+  // failed try twice.
+  bool TryAsRead(const store::CommandRow& row, store::Argv argv) {
+    return store::IsScript(row) && notifications_.monitors().empty() && scripts_.TryAsRead(argv[1]);
+  }
   Answer AskReadPoint(Session& session) override;
 
   // Serve executes these reads, at the end of this turn and the next ones.
@@ -62,16 +71,19 @@ class Reads final : public ReadPoints {
 
   void PutBack(replica::ReadTicket up_to);
   void AtReadPoint(Session& session);
+  bool RefuseIfDenied(Session& session, const Request& request, const store::CommandRow& row);
   void FetchForWaiting() const;
 
   Surroundings& around_;
   Statistics& stats_;
   Sessions& sessions_;
   Notifications& notifications_;
+  Access& access_;
   BlockedClients& blocked_;
   Replies& replies_;
   InnerCounts& inner_;
   TurnBudget& budget_;
+  ScriptHints scripts_;
   std::deque<WaitingRead> reads_;
   replica::ReadTicket ready_ = 0;  // reads up to this ticket may be served
   bool overdue_stalled_ = false;   // sessions wait for a time pulse

@@ -18,7 +18,42 @@ Verdict Router::Run(Session& session, const Request& request, const store::Comma
     case store::Route::kWrite:
       break;
   }
-  return RunWrite(session, request, row);
+  const bool read = row.reach == store::Reach::kKnownWhenRun && RanAsRead(session, request, row);
+  return read ? Verdict::kDone : RunWrite(session, request, row);
+}
+
+// A script is tried only at its client's node, and only behind other reads. Behind a write it would
+// ride in the batch, and could not become a write any more. Carried as a read, it would be sent
+// again when the leader falls, and might be executed twice.
+bool Router::RanAsRead(Session& session, const Request& request, const store::CommandRow& row) {
+  const bool here = session.kind == PortKind::kProxy ||
+                    (session.kind == PortKind::kCluster && around_.member().core().IsLeader());
+  if (!here || session.readonly || !neighbours_.Retired().empty() ||
+      !session.open.AllowRead(request.sequence) || room_.MustWait(row, request.argv) ||
+      !reads_.TryAsRead(row, request.argv)) {
+    return false;
+  }
+  const replica::ReadStart start = around_.member().StartRead();
+  if (const auto* later = std::get_if<replica::ReadLater>(&start)) {
+    reads_.RunLater(session, request, row, later->ticket);
+    return true;
+  }
+  return std::holds_alternative<replica::ReadNow>(start) && !session.Owed() &&
+         reads_.RunHere(session, request, row) == Verdict::kDone;
+}
+
+Verdict Router::AwaitUsers(Session& session, const Request& request) {
+  users_awaited_ = true;
+  return Park(session, request);
+}
+
+void Router::EntryApplied() {
+  if (!std::exchange(users_awaited_, false)) return;
+  // The next wait of these sessions gets its full time again.
+  if (around_.member().KnowsFeatureLevel() && !access_.AwaitsUsers()) {
+    for (const auto& [id, session] : sessions_.all()) session->parked_at = 0;
+  }
+  replies_.Resume(Stall::kParked);
 }
 
 // A command that may wait comes here each time that it is tried.
@@ -93,7 +128,13 @@ Verdict Router::RunLocal(Session& session, const Request& request, const store::
   }
   if (const auto* carried = std::get_if<next::AtLeader>(&call.next)) {
     const std::vector<std::string_view> argv(carried->argv.begin(), carried->argv.end());
-    const Request other{argv, request.database, request.protocol, request.mute, request.sequence};
+    const Request other{
+        argv,
+        request.database,
+        request.protocol,
+        request.mute,
+        request.sequence,
+        carried->logged_as != nullptr ? carried->logged_as->opcode : store::kNoOpcode};
     return carried->logged_as != nullptr ? RunWrite(session, other, *carried->logged_as)
                                          : Elsewhere(session, other, row);
   }
@@ -155,12 +196,11 @@ Verdict Router::RunWrite(Session& session, const Request& request, const store::
     return Elsewhere(session, request, row);
   }
   if (!session.open.AllowWrite(core.term())) return sessions_.Stalled(session, Stall::kOrder);
+  if (batches_.UsersMayChange()) return AwaitUsers(session, request);
   if (around_.machine().feature_level() < around_.machine().options().level_known) {
     std::string error;
     resp::Reply reply(&error, request.protocol);
     if (IsTooNew(row, request, reply)) {
-      // A raise by an earlier leader may not be applied here yet: try again next turn.
-      if (!around_.member().KnowsFeatureLevel()) return sessions_.Stalled(session, Stall::kRoom);
       return Deliver(session, request, error);
     }
   }

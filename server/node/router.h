@@ -28,13 +28,15 @@ namespace kvorum::server {
 class Router {
  public:
   Router(Node& node, Surroundings& around, Statistics& stats, Sessions& sessions,
-         const Neighbours& neighbours, Room& room, Guests& guests, Carrier& carrier,
-         BlockedClients& blocked, Replies& replies, Reads& reads, Batches& batches,
-         Farewell& farewell, TurnBudget& budget, std::function<void(Session&)> run_backlog)
+         const Access& access, const Neighbours& neighbours, Room& room, Guests& guests,
+         Carrier& carrier, BlockedClients& blocked, Replies& replies, Reads& reads,
+         Batches& batches, Farewell& farewell, TurnBudget& budget,
+         std::function<void(Session&)> run_backlog)
       : node_(node),
         around_(around),
         stats_(stats),
         sessions_(sessions),
+        access_(access),
         neighbours_(neighbours),
         room_(room),
         guests_(guests),
@@ -52,6 +54,9 @@ class Router {
   // Answers the request with these bytes, or with this error, behind all earlier replies.
   Verdict Deliver(Session& session, const Request& request, std::string_view bytes);
   Verdict Refuse(Session& session, const Request& request, std::string_view error);
+  // Parks the request until the next entry is applied.
+  Verdict AwaitUsers(Session& session, const Request& request);
+  void EntryApplied();
   [[nodiscard]] std::optional<std::string> Redirection(const Session& session,
                                                        const store::CommandRow& row,
                                                        store::Argv argv) const;
@@ -59,6 +64,7 @@ class Router {
  private:
   Verdict RunLocal(Session& session, const Request& request, const store::CommandRow& row);
   Verdict RunRead(Session& session, const Request& request, const store::CommandRow& row);
+  bool RanAsRead(Session& session, const Request& request, const store::CommandRow& row);
   Verdict RunWrite(Session& session, const Request& request, const store::CommandRow& row);
   Verdict Elsewhere(Session& session, const Request& request, const store::CommandRow& row);
   Verdict Park(Session& session, const Request& request);
@@ -69,6 +75,7 @@ class Router {
   Surroundings& around_;
   Statistics& stats_;
   Sessions& sessions_;
+  const Access& access_;
   const Neighbours& neighbours_;
   Room& room_;
   Guests& guests_;
@@ -79,6 +86,7 @@ class Router {
   Batches& batches_;
   Farewell& farewell_;
   TurnBudget& budget_;
+  bool users_awaited_ = false;
   std::function<void(Session&)> run_backlog_;  // for BlockedClients::ServeBehind
 };
 

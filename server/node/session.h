@@ -19,10 +19,12 @@
 #include <string_view>
 #include <vector>
 
+#include <optional>
 #include "base/ids.h"
 #include "base/time.h"
 #include "resp/parser.h"
 #include "resp/reply.h"
+#include "server/node/login.h"
 #include "server/node/peer_message.h"
 #include "store/command/command.h"
 #include "store/command/opcode.h"
@@ -76,9 +78,11 @@ enum class ReplyMode : uint8_t { kOn, kOff, kSkip };
 
 // Between MULTI and EXEC (server/commands/transactions.cc).
 struct OpenTransaction {
-  uint64_t from = 0;     // the sequence of its MULTI
-  bool refused = false;  // a command was refused, so EXEC executes nothing
-  size_t bytes = 0;      // of the arguments
+  uint64_t from = 0;       // the sequence of its MULTI
+  bool refused = false;    // a command was refused, so EXEC executes nothing
+  uint8_t database = 0;    // behind the SELECTs that are queued
+  bool has_admin = false;  // a command of administrators is queued
+  size_t bytes = 0;        // of the arguments
   std::vector<std::vector<std::string>> queued;
 };
 
@@ -143,9 +147,10 @@ struct OpenRequests {
 // A client of another node, whose commands were carried here (server/node/guests.h).
 struct RemoteClient {
   NodeId node;
-  uint64_t client = 0;    // its id at that node
-  uint64_t start = 0;     // of that node's process
-  Term term;              // of the leader to which its backlog was carried; no other runs it
+  uint64_t client = 0;  // its id at that node
+  uint64_t start = 0;   // of that node's process
+  Term term;            // of the leader to which its backlog was carried; no other runs it
+  std::optional<std::string> login;  // as that node has sent it last
   bool unlinked = false;  // its node has lost the link; close it when its backlog is empty
 };
 
@@ -182,6 +187,7 @@ struct Session {
   resp::Protocol protocol = resp::Protocol::kResp2;
   uint8_t database = 0;
   bool authenticated = false;
+  Login login;
   bool readonly = false;
   ReplyMode reply_mode = ReplyMode::kOn;
   std::unique_ptr<OpenTransaction> transaction;
@@ -211,6 +217,10 @@ struct Session {
   // For a command that runs again until it can be answered: its sequence, and what it waits for.
   uint64_t asked_sequence = 0;
   int64_t asked_for = 0;
+  // The last request that has asked for a read point before its rights were judged, and the last
+  // one that has got it.
+  uint64_t users_asked = 0;
+  uint64_t users_fresh = 0;
   bool dirty = false;         // in the list to be processed
   bool has_output = false;    // in the list to be flushed
   bool in_stalled = false;    // in the list of stalled ones
@@ -241,6 +251,10 @@ struct Session {
     resp::ParserLimits limits = parser.limits();
     limits.authenticated = yes;
     parser.SetLimits(limits);
+  }
+  // This node's state was new at some moment since the session has logged in.
+  void Confirm() {
+    if (authenticated && !login.confirmed) login.Confirm();
   }
   // Where the reply to the present command goes.
   std::string& ReplyBuffer();

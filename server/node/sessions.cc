@@ -17,12 +17,10 @@ Session& Sessions::Open(PortKind kind) {
   session->id = ++last_id_;
   session->kind = kind;
   session->opened_at = session->stranger_since = session->last_active = now;
-  session->authenticated = config.requirepass.empty() || kind == PortKind::kRemote;
   resp::ParserLimits limits;
   limits.max_bulk_bytes = config.proto_max_bulk_len;
   limits.max_argument_bytes_total =
       std::clamp(2 * limits.max_bulk_bytes, resp::kDefaultRequestBytes, kMaxRequestBytes);
-  limits.authenticated = session->authenticated;
   session->parser.SetLimits(limits);
   if (kind != PortKind::kRemote) {
     count_.connections.Add(1);
@@ -155,7 +153,7 @@ bool Sessions::TakesReply(Session& session) {
 }
 
 void Sessions::Push(Session& session, std::string_view bytes) {
-  if (session.closed || !TakesReply(session)) return;
+  if (session.closed || !session.authenticated || !TakesReply(session)) return;
   session.output.append(bytes);
   MarkOutput(session);
 }

@@ -27,14 +27,16 @@ struct NodeCounters {
   Gauge connections;
   Counter connections_total;
   Counter connections_rejected;
-  Gauge parked;               // sessions
-  Counter parked_total;       // times a session was parked
-  Counter park_timeouts;      // CLUSTERDOWN
-  Counter redirected;         // MOVED
-  Counter forwarded;          // commands carried to the leader
-  Counter forwards_resent;    // carried again after a leader died
-  Counter forwards_from_log;  // whose reply came from this node's log
-  Counter indoubt;            // INDOUBT
+  Gauge parked;                   // sessions
+  Counter parked_total;           // times a session was parked
+  Counter park_timeouts;          // CLUSTERDOWN
+  Counter redirected;             // MOVED
+  Counter forwarded;              // commands carried to the leader
+  Counter forwards_resent;        // carried again after a leader died
+  Counter forwards_from_log;      // whose reply came from this node's log
+  Counter indoubt;                // INDOUBT
+  std::array<Counter, 5> denied;  // by store::Denial::Reason
+  Counter denied_total;
   Counter commands;
   Counter error_replies;
   Counter protocol_errors;

@@ -26,8 +26,8 @@ void Call::RunInner(const InnerCalls::Inner& inner, uint64_t number, resp::Reply
   const CommandRow& row = *inner.row;
   KV_CHECK(row_.route == Route::kWrite || row.route == Route::kRead);
   // A read has no seed (ArbitraryNumber).
-  const uint64_t seed =
-      row_.route == Route::kWrite ? Rng(scene_.seed + number).Next() | 1 : scene_.seed;
+  const bool in_log = row_.route == Route::kWrite && context_.needs_log == nullptr;
+  const uint64_t seed = in_log ? Rng(scene_.seed + number).Next() | 1 : scene_.seed;
   const Scene scene{inner.database, scene_.display_now, seed, inner.by_script};
   InnerCalls* const listener = context_.inner;
   const int64_t before = listener == nullptr ? 0 : listener->BeforeInner(inner);

@@ -72,6 +72,9 @@ class Call {
     // but not yet by the log.
     bool* met_overdue = nullptr;
     InnerCalls* inner = nullptr;  // may be null
+    const User* user = nullptr;   // null: no limits
+    // Not null: a script that may write is tried as a read. Set when that is not enough.
+    bool* needs_log = nullptr;
   };
   // Where and when this command runs.
   struct Scene {
@@ -224,7 +227,20 @@ class Call {
     return context_.keyspace.recent().ChangedSince(since, number, key);
   }
 
+  // --- Rights, for rows with Reach::kKnownWhenRun. Null: the user has no limits.
+  [[nodiscard]] const User* user() const { return context_.user; }
+  void LimitTo(const User& user) { context_.user = &user; }
+  void NoteDenied(const Denial& denial, bool by_script) const {
+    if (context_.inner != nullptr) context_.inner->InnerDenied(denial, by_script);
+  }
+
   // --- For scripts.
+  // Ask before each change. True: this call is tried as a read. It must end, and its reply is
+  // dropped.
+  [[nodiscard]] bool GivesUpAsRead() const {
+    if (context_.needs_log != nullptr) *context_.needs_log = true;
+    return context_.needs_log != nullptr;
+  }
   [[nodiscard]] const std::string* FindScript(std::string_view name) const {
     return context_.keyspace.scripts().Find(name);
   }

@@ -72,8 +72,8 @@ struct MovableKeys {
 // Arguments that MONITOR and SLOWLOG hide: `count` of them behind a word, or all from a position
 // on.
 struct SecretArguments {
-  int from = 0;  // 0: none
-  std::string_view word = {};
+  int from = 0;                // 0: none
+  std::string_view word = {};  // or several, with blanks between them
   int count = 0;
 };
 
@@ -111,10 +111,29 @@ enum CommandFlag : uint32_t {
   kFlagEndsMulti = 1U << 19,
   kFlagInOrder = 1U << 20,
   kFlagWhileSubscribed = 1U << 21,
+  // Nor these two: a local command whose reply depends on the users; a write that may change them.
+  kFlagSeesUsers = 1U << 22,
+  kFlagChangesUsers = 1U << 23,
 
   kAclKeyspace = 1U << 24,
   kAclDangerous = 1U << 25,
   kAclConnection = 1U << 26,
+  kAclAdmin = 1U << 27,
+  kAclNoData = 1U << 28,       // neither @read nor @write, whatever its route
+  kAclCollections = 1U << 29,  // @set, @sortedset and @list instead of its group
+};
+
+// What a request touches beside its keys. A user needs the right for that, too.
+enum class Reach : uint8_t {
+  kKeys,
+  kFirstChannel,
+  kChannels,
+  kChannelPatterns,
+  kNamedDatabases,  // its arguments, and not the session's
+  kOtherDatabase,   // a number behind its keys
+  kAllDatabases,
+  kAllKeys,       // it reads all data
+  kKnownWhenRun,  // the handler asks Call::user()
 };
 
 // Where a command that can wait (BLPOP) has its timeout. In the log such a command never waits: it
@@ -179,6 +198,7 @@ struct CommandRow {
   // A container (OBJECT) has rows below it and needs no handler of its own.
   const CommandRow* subcommand_rows = nullptr;
   size_t subcommand_count = 0;
+  Reach reach = Reach::kKeys;
 
   [[nodiscard]] constexpr std::span<const CommandRow> subcommands() const {
     return {subcommand_rows, subcommand_count};

@@ -87,8 +87,10 @@ void FlagNames(const CommandRow& row, NameList& out) {
 }
 
 void AclCategories(const CommandRow& row, NameList& out) {
+  if (row.subcommand_count != 0 && row.local == nullptr) return out.push_back("@slow");
+  if (row.Has(kAclCollections)) out.insert(out.end(), {"@set", "@sortedset", "@list"});
   for (const GroupCategory& entry : kGroupCategories) {
-    if (entry.group == row.docs.group) out.push_back(entry.category);
+    if (entry.group == row.docs.group && !row.Has(kAclCollections)) out.push_back(entry.category);
   }
   const auto add = [&](bool wanted, std::string_view category) {
     if (wanted && std::find(out.begin(), out.end(), category) == out.end()) {
@@ -97,10 +99,11 @@ void AclCategories(const CommandRow& row, NameList& out) {
   };
   add(row.Has(kAclKeyspace), "@keyspace");
   add(row.Has(kAclConnection), "@connection");
-  add(row.Has(kFlagWrite), "@write");
-  add(row.Has(kFlagReadonly), "@read");
-  add(row.Has(kFlagAdmin), "@admin");
-  add(row.Has(kFlagAdmin) || row.Has(kAclDangerous), "@dangerous");
+  add(row.Has(kFlagWrite) && !row.Has(kAclNoData), "@write");
+  add(row.Has(kFlagReadonly) && !row.Has(kAclNoData), "@read");
+  const bool admin = row.Has(kFlagAdmin) || row.Has(kAclAdmin);
+  add(admin, "@admin");
+  add(admin || row.Has(kAclDangerous), "@dangerous");
   add(row.Has(kFlagPubsub), "@pubsub");
   add(row.Has(kFlagBlocking), "@blocking");
   add(row.Has(kFlagFast), "@fast");
@@ -116,18 +119,17 @@ void KeyFlagNames(KeyFlags flags, NameList& out) {
 std::vector<std::string_view> WithoutSecrets(const CommandRow& row, Argv argv) {
   std::vector<std::string_view> shown(argv.begin(), argv.end());
   const SecretArguments& secrets = row.secrets;
-  auto from = shown.end();
-  auto to = shown.end();
-  if (!secrets.word.empty()) {
-    const auto word = std::find_if(shown.begin(), shown.end(), [&](std::string_view argument) {
-      return resp::EqualsIgnoreCase(argument, secrets.word);
-    });
-    from = word == shown.end() ? word : word + 1;
-    to = from + std::min<ptrdiff_t>(secrets.count, shown.end() - from);
-  } else if (secrets.from != 0) {
-    from = shown.begin() + std::min<ptrdiff_t>(secrets.from, shown.end() - shown.begin());
+  const auto hide = [&](size_t from, size_t count) {
+    for (size_t i = from; i < std::min(from + count, shown.size()); ++i) shown[i] = "(redacted)";
+  };
+  if (secrets.from != 0) hide(secrets.from, shown.size());
+  for (std::string_view words = secrets.word; !words.empty();) {
+    const std::string_view word = words.substr(0, words.find(' '));
+    words.remove_prefix(std::min(word.size() + 1, words.size()));
+    for (size_t i = 1; i < argv.size(); ++i) {
+      if (resp::EqualsIgnoreCase(argv[i], word)) hide(i + 1, secrets.count);
+    }
   }
-  std::fill(from, to, "(redacted)");
   return shown;
 }
 

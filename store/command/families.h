@@ -57,6 +57,8 @@ std::span<const CommandRow> GeoSearchCommands();      // geo_search.cc
 
 // Commands that only entries hold. Clients cannot name them: they are found by opcode alone.
 std::span<const std::span<const CommandRow>> LogOnlyFamilies();
+std::span<const CommandRow> UserCommands();         // user_changes.cc
+std::span<const CommandRow> AsUserCommands();       // as_user.cc
 std::span<const CommandRow> FeatureCommands();      // feature.cc
 std::span<const CommandRow> TransactionCommands();  // exec.cc
 std::span<const CommandRow> EvictionCommands();     // evict.cc

@@ -10,6 +10,8 @@
 
 namespace kvorum::store {
 
+struct Denial;  // store/users/denial.h
+
 class InnerCalls {
  public:
   virtual ~InnerCalls() = default;
@@ -23,6 +25,8 @@ class InnerCalls {
   // Returns a number that AfterInner gets back.
   virtual int64_t BeforeInner(const Inner& /*inner*/) { return 0; }
   virtual void AfterInner(const Inner& /*inner*/, int64_t /*before*/, bool /*failed*/) {}
+  // The user may not run a command.
+  virtual void InnerDenied(const Denial& /*denial*/, bool /*by_script*/) {}
 };
 
 }  // namespace kvorum::store

@@ -29,9 +29,14 @@ void CountedKeys(size_t count_at, Argv argv, KeyList& out) {
   out.insert(out.end(), keys.begin(), keys.end());
 }
 
+// The value of an option may equal the word. Rights would then be checked for the wrong keys.
 void KeysBehindWord(const MovableKeys& keys, Argv argv, KeyList& out) {
-  for (auto i = static_cast<size_t>(keys.word_from); i < argv.size(); ++i) {
-    if (!resp::EqualsIgnoreCase(argv[i], keys.word)) continue;
+  for (size_t i = 1; i < argv.size(); ++i) {
+    const auto is = [&](std::string_view word) { return resp::EqualsIgnoreCase(argv[i], word); };
+    if (!is(keys.word)) {
+      i += is("group") ? 2 : is("count") || is("block") ? 1 : 0;
+      continue;
+    }
     const Argv behind = argv.subspan(i + 1);
     if (behind.size() % 2 != 0) return;
     out.insert(out.end(), behind.begin(),

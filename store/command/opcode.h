@@ -138,8 +138,14 @@ enum class Opcode : uint16_t {
   kFunctionFlush = 124,
   kFunctionRestore = 125,
   kShortOfMemory = 126,  // written by the leader alone
+  kAs = 127,             // store/entry/as_user.h
+  kAclSetuser = 128,     // these five: store/users/user_changes.h
+  kAclDeluser = 129,
+  kAclLoad = 130,
+  kAclSave = 131,
+  kAclStart = 132,
 };
 
-inline constexpr uint16_t kOpcodeEnd = 127;  // one past the last
+inline constexpr uint16_t kOpcodeEnd = 133;  // one past the last
 
 }  // namespace kvorum::store

@@ -4,8 +4,10 @@
 #include <algorithm>
 
 #include "base/coding.h"
+#include "resp/format.h"
 #include "store/command/call.h"
 #include "store/command/families.h"
+#include "store/users/user.h"
 
 namespace kvorum::store {
 
@@ -43,8 +45,16 @@ void RunStep(Call& call, std::string_view bytes, uint64_t number,
   if (IsReplyStep(bytes)) return call.reply.Raw(bytes.substr(1));
   uint8_t database = 0;
   if (!DecodeStep(bytes, database, argv)) return call.reply.Error(kErrStep);
-  const CommandRow* const row = StoreIndex().Resolve(argv, call.reply);
-  if (row != nullptr) call.RunInner({row, argv, database, false}, number, call.reply);
+  const CommandRow* row = call.feature_level() >= kUsersLevel ? AdminStepRow(argv) : nullptr;
+  if (row == nullptr) row = StoreIndex().Resolve(argv, call.reply);
+  if (row == nullptr) return;
+  if (call.user() != nullptr) {
+    if (const std::optional<Denial> denial = call.user()->Check(*row, argv, database)) {
+      call.NoteDenied(*denial, /*by_script=*/false);
+      return call.reply.Error(denial->ErrorInExec());
+    }
+  }
+  call.RunInner({row, argv, database, false}, number, call.reply);
 }
 
 void Exec(Call& call) {
@@ -68,7 +78,8 @@ constexpr CommandRow kRows[] = {
      .keys = {1, 1, 1},
      .docs = {"Executes all commands in a transaction.", "1.2.0", "transactions",
               "Depends on commands in the transaction"},
-     .handler = Exec},
+     .handler = Exec,
+     .reach = Reach::kKnownWhenRun},
 };
 static_assert(ValidRows(kRows));
 
@@ -87,17 +98,35 @@ bool AnyOf(const CommandRow& row, Argv argv, Is is) {
   return std::any_of(argv.begin() + 3, argv.end(), [&](std::string_view bytes) {
     if (IsReplyStep(bytes) || !DecodeStep(bytes, database, step)) return false;
     resp::Reply ignored = resp::Reply::Discard();
-    const CommandRow* const inner = StoreIndex().Resolve(step, ignored);
+    const CommandRow* inner = StoreIndex().Resolve(step, ignored);
+    if (inner == nullptr) inner = AdminStepRow(step);
     return inner != nullptr && is(*inner);
   });
 }
+
+}  // namespace
 
 bool IsScript(const CommandRow& row) {
   return row.opcode == Opcode::kEval || row.opcode == Opcode::kEvalsha ||
          row.opcode == Opcode::kFcall;
 }
 
-}  // namespace
+const CommandRow* AdminStepRow(Argv argv) {
+  if (argv.size() < 2) return nullptr;
+  for (const std::span<const CommandRow> family : {FeatureCommands(), UserCommands()}) {
+    for (const CommandRow& row : family) {
+      if (row.Has(kFlagAdmin) && resp::EqualsIgnoreCase(argv[1], row.ShortName()) &&
+          resp::EqualsIgnoreCase(argv[0], row.name.substr(0, row.name.find('|'))) &&
+          CheckArity(row, argv.size()))
+        return &row;
+    }
+  }
+  return nullptr;
+}
+
+bool MayChangeUsers(const CommandRow& row, Argv argv) {
+  return AnyOf(row, argv, [](const CommandRow& one) { return one.Has(kFlagChangesUsers); });
+}
 
 bool NeedsMemory(const CommandRow& row, Argv argv) {
   return AnyOf(row, argv, [](const CommandRow& one) { return one.Has(kFlagDenyOom); });

@@ -49,10 +49,16 @@ std::string EncodeReplyStep(std::string_view reply);
 bool NeedsMemory(const CommandRow& row, Argv argv);
 // Whether it may add data. That is also true for scripts, of which nobody knows what they will do.
 bool MayAddData(const CommandRow& row, Argv argv);
+// Whether the row is EVAL, EVALSHA or FCALL.
+bool IsScript(const CommandRow& row);
 // Whether it runs a script that may write.
 bool RunsScript(const CommandRow& row, Argv argv);
 // Whether CLIENT PAUSE ... WRITE holds the command, or one within EXEC.
 bool MayChange(const CommandRow& row, Argv argv);
+bool MayChangeUsers(const CommandRow& row, Argv argv);
+
+// The row of a step that CONFIG SET or ACL has written. nullptr: it is another step.
+const CommandRow* AdminStepRow(Argv argv);
 
 // The one row of the family TransactionCommands (store/command/families.h).
 const CommandRow& ExecRow();

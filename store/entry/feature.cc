@@ -10,6 +10,7 @@
 #include "store/command/families.h"
 #include "store/entry/envelope.h"
 #include "store/keyspace/settings.h"
+#include "store/users/user_changes.h"
 
 namespace kvorum::store {
 
@@ -41,6 +42,7 @@ void ChangeSettings(Call& call) {
   const bool founds = resp::EqualsIgnoreCase(call.Arg(1), "found");
   std::vector<std::pair<Setting, int64_t>> changes;
   for (size_t i = 2; i < call.argc(); i += 2) {
+    if (call.Arg(i) == kRequirepass && call.feature_level() >= kUsersLevel) continue;
     const SettingRow* const row = FindSetting(call.Arg(i));
     int64_t value = 0;
     if (row == nullptr || i + 1 == call.argc() ||
@@ -54,7 +56,7 @@ void ChangeSettings(Call& call) {
   for (const auto& [setting, value] : changes) {
     if (!founds || !settings.IsSet(setting)) settings.Set(setting, value);
   }
-  call.reply.Ok();
+  ChangeUsers(call.WritableKeyspace().users(), Opcode::kConfigSet, call.argv, call.reply);
 }
 
 constexpr CommandRow kRows[] = {
@@ -70,9 +72,10 @@ constexpr CommandRow kRows[] = {
      .opcode = Opcode::kConfigSet,
      .arity = -4,
      .route = Route::kWrite,
-     .flags = kFlagWrite,
+     .flags = kFlagWrite | kFlagAdmin | kFlagChangesUsers,
      .docs = {"Sets what all nodes share.", "2.0.0", "server", "O(N)"},
-     .handler = ChangeSettings},
+     .handler = ChangeSettings,
+     .secrets = {.word = kRequirepass, .count = 1}},
 };
 static_assert(ValidRows(kRows));
 

@@ -80,7 +80,8 @@ constexpr CommandRow kRows[] = {
      .syntax = "[ASYNC | SYNC]",
      .tips = "request_policy:all_shards response_policy:all_succeeded",
      .handler = Flushall,
-     .check = CheckFlush},
+     .check = CheckFlush,
+     .reach = Reach::kAllDatabases},
     {.name = "swapdb",
      .opcode = Opcode::kSwapdb,
      .arity = 3,
@@ -89,7 +90,8 @@ constexpr CommandRow kRows[] = {
      .docs = {"Swaps two Redis databases.", "4.0.0", "server", "O(1)"},
      .syntax = "index1 index2",
      .handler = Swapdb,
-     .check = CheckSwapdb},
+     .check = CheckSwapdb,
+     .reach = Reach::kNamedDatabases},
 };
 static_assert(ValidRows(kRows));
 

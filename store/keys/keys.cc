@@ -222,7 +222,8 @@ constexpr CommandRow kRows[] = {
               "string values."},
      .syntax = "source destination [DB destination-db] [REPLACE]",
      .handler = Copy,
-     .check = CheckCopy},
+     .check = CheckCopy,
+     .reach = Reach::kOtherDatabase},
     {.name = "move",
      .opcode = Opcode::kMove,
      .arity = 3,
@@ -233,7 +234,8 @@ constexpr CommandRow kRows[] = {
      .docs = {"Moves a key to another database.", "1.0.0", "generic", "O(1)"},
      .syntax = "key db",
      .handler = Move,
-     .check = CheckMove},
+     .check = CheckMove,
+     .reach = Reach::kOtherDatabase},
 };
 static_assert(ValidRows(kRows));
 

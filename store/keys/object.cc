@@ -121,7 +121,7 @@ constexpr CommandRow kSubcommands[] = {
     {.name = "object|help",
      .arity = 2,
      .route = Route::kRead,
-     .flags = kFlagReadonly | kFlagLoading | kFlagStale,
+     .flags = kFlagReadonly | kFlagLoading | kFlagStale | kAclNoData,
      .docs = {"Returns helpful text about the different subcommands.", "6.2.0", "generic", "O(1)"},
      .handler = Help},
 };

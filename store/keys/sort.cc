@@ -15,6 +15,7 @@
 #include "store/keyspace/key_events.h"
 #include "store/lists/list_value.h"
 #include "store/sets/set_value.h"
+#include "store/users/user.h"
 #include "store/zsets/zset_value.h"
 
 namespace kvorum::store {
@@ -260,6 +261,14 @@ template <bool kMayStore>
 void SortCommand(Call& call) {
   SortOptions sort;
   if (!ParseSort(call.argv, kMayStore, call.reply, sort)) return;
+  if (call.user() != nullptr &&
+      !call.user()->ReadsAllKeys(call.row(), call.argv, call.database())) {
+    const bool by = sort.by.has_value() && sort.by->HasPlace();
+    if (by || !sort.get.empty()) {
+      return call.reply.Error(std::string(by ? "ERR BY" : "ERR GET") +
+                              " option of SORT denied due to insufficient ACL permissions.");
+    }
+  }
   if (!sort.store.has_value() && !call.reply.wanted()) return;
   std::vector<Item> items;
   if (!Sort(call, sort, items)) return;
@@ -290,7 +299,7 @@ constexpr CommandRow kRows[] = {
      .opcode = Opcode::kSort,
      .arity = -2,
      .route = Route::kWrite,
-     .flags = kFlagWrite | kFlagDenyOom | kAclDangerous,
+     .flags = kFlagWrite | kFlagDenyOom | kAclDangerous | kAclCollections,
      .keys = {1, 1, 1},
      .key_use = {kKeyRo | kKeyAccess, kKeyOw | kKeyUpdate},
      .find_keys = FindStoreKey,
@@ -300,18 +309,20 @@ constexpr CommandRow kRows[] = {
      .syntax = "key [BY pattern] [LIMIT offset count] [GET pattern [GET pattern ...]] [ASC | DESC] "
                "[ALPHA] [STORE destination]",
      .handler = SortCommand<true>,
-     .check = CheckSort},
+     .check = CheckSort,
+     .reach = Reach::kKnownWhenRun},
     {.name = "sort_ro",
      .arity = -2,
      .route = Route::kRead,
-     .flags = kFlagReadonly | kAclDangerous,
+     .flags = kFlagReadonly | kAclDangerous | kAclCollections,
      .keys = {1, 1, 1},
      .find_keys = FindNoMoreKeys,
      .docs = {"Returns the sorted elements of a list, a set, or a sorted set.", "7.0.0", "generic",
               kComplexity},
      .syntax = "key [BY pattern] [LIMIT offset count] [GET pattern [GET pattern ...]] [ASC | DESC] "
                "[ALPHA]",
-     .handler = SortCommand<false>},
+     .handler = SortCommand<false>,
+     .reach = Reach::kKnownWhenRun},
 };
 static_assert(ValidRows(kRows));
 

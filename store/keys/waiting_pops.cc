@@ -82,6 +82,7 @@ constexpr CommandRow kRows[] = {
      .route = Route::kWrite,
      .flags = kFlags,
      .keys = {1, -2, 1},
+     .key_use = {kKeyRw | kKeyAccess | kKeyDelete},
      .docs = {"Removes and returns the first element in a list. Blocks until an element is "
               "available otherwise. Deletes the list if the last element was popped.",
               "2.0.0", "list", "O(N) where N is the number of provided keys."},
@@ -96,6 +97,7 @@ constexpr CommandRow kRows[] = {
      .route = Route::kWrite,
      .flags = kFlags,
      .keys = {1, -2, 1},
+     .key_use = {kKeyRw | kKeyAccess | kKeyDelete},
      .docs = {"Removes and returns the last element in a list. Blocks until an element is "
               "available otherwise. Deletes the list if the last element was popped.",
               "2.0.0", "list", "O(N) where N is the number of provided keys."},
@@ -109,6 +111,7 @@ constexpr CommandRow kRows[] = {
      .arity = -5,
      .route = Route::kWrite,
      .flags = kFlags | kFlagMovableKeys,
+     .key_use = {kKeyRw | kKeyAccess | kKeyDelete},
      .movable_keys = {.count_at = 2},
      .docs = {"Pops the first element from one of multiple lists. Blocks until an element is "
               "available otherwise. Deletes the list if the last element was popped.",
@@ -126,6 +129,7 @@ constexpr CommandRow kRows[] = {
      .route = Route::kWrite,
      .flags = kFlags | kFlagDenyOom,
      .keys = {1, 2, 1},
+     .key_use = {kKeyRw | kKeyAccess | kKeyDelete, kKeyRw | kKeyInsert},
      .docs = {"Pops an element from a list, pushes it to another list and returns it. Blocks until "
               "an element is available otherwise. Deletes the list if the last element was moved.",
               "6.2.0", "list", "O(1)"},
@@ -140,6 +144,7 @@ constexpr CommandRow kRows[] = {
      .route = Route::kWrite,
      .flags = kFlags | kFlagDenyOom,
      .keys = {1, 2, 1},
+     .key_use = {kKeyRw | kKeyAccess | kKeyDelete, kKeyRw | kKeyInsert},
      .docs = {"Pops an element from a list, pushes it to another list and returns it. Block until "
               "an element is available otherwise. Deletes the list if the last element was popped.",
               "2.2.0", "list", "O(1)"},
@@ -154,6 +159,7 @@ constexpr CommandRow kRows[] = {
      .route = Route::kWrite,
      .flags = kFlags | kFlagFast,
      .keys = {1, -2, 1},
+     .key_use = {kKeyRw | kKeyAccess | kKeyDelete},
      .docs = {"Removes and returns the member with the lowest score from one or more sorted sets. "
               "Blocks until a member is available otherwise. Deletes the sorted set if the last "
               "element was popped.",
@@ -169,6 +175,7 @@ constexpr CommandRow kRows[] = {
      .route = Route::kWrite,
      .flags = kFlags | kFlagFast,
      .keys = {1, -2, 1},
+     .key_use = {kKeyRw | kKeyAccess | kKeyDelete},
      .docs = {"Removes and returns the member with the highest score from one or more sorted sets. "
               "Blocks until a member is available otherwise. Deletes the sorted set if the last "
               "element was popped.",
@@ -183,6 +190,7 @@ constexpr CommandRow kRows[] = {
      .arity = -5,
      .route = Route::kWrite,
      .flags = kFlags | kFlagMovableKeys,
+     .key_use = {kKeyRw | kKeyAccess | kKeyDelete},
      .movable_keys = {.count_at = 2},
      .docs = {"Removes and returns a member by score from one or more sorted sets. Blocks until a "
               "member is available otherwise. Deletes the sorted set if the last element was "

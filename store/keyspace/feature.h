@@ -40,6 +40,7 @@ inline constexpr Feature kFeatures[] = {
     {2, "0.2.0", "SET ... IFEQ value; the level in snapshots"},
     {3, "0.3.0", "results that 0.2.0 had wrong; see kCorrectedLevel"},
     {4, "0.3.0", "links between nodes must be encrypted"},
+    {5, "0.3.0", "users"},
 };
 
 inline constexpr FeatureLevel kFirstFeatureLevel = 1;
@@ -49,6 +50,7 @@ inline constexpr FeatureLevel kIfeqLevel = 2;
 inline constexpr FeatureLevel kCorrectedLevel = 3;
 // From this level on, every member can encrypt. So nodes refuse links that are not encrypted.
 inline constexpr FeatureLevel kEncryptedLevel = 4;
+inline constexpr FeatureLevel kUsersLevel = 5;
 // The highest level that this release supports.
 inline constexpr FeatureLevel kFeatureLevel = std::size(kFeatures);
 inline constexpr size_t kMaxReleaseBytes = 32;

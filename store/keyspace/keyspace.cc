@@ -140,6 +140,7 @@ uint64_t Keyspace::DigestOfSlots(uint32_t first, uint32_t count) const {
   // compared.
   if (feature_level_ > kFirstFeatureLevel) PutFixed(bytes, feature_level_);
   AppendSnapshotSettings(bytes, settings_);
+  if (users_.exists()) users_.Save(bytes);
   uint64_t digest = XXH3_64bits(bytes.data(), bytes.size());
   for (size_t i = 0; i < databases_.size(); ++i) {
     if (databases_[i] == nullptr) continue;

@@ -22,6 +22,7 @@
 #include "store/keyspace/settings.h"
 #include "store/keyspace/slot.h"
 #include "store/keyspace/snapshot_writer.h"
+#include "store/keyspace/user_table.h"
 
 namespace kvorum::store {
 
@@ -70,12 +71,14 @@ class Keyspace {
   }
   [[nodiscard]] ScriptCache& scripts() { return scripts_; }
   [[nodiscard]] FunctionLibraries& functions() { return functions_; }
+  [[nodiscard]] UserTable& users() { return users_; }
   SnapshotWriter& snapshot() { return snapshot_; }
   [[nodiscard]] const SnapshotWriter& snapshot() const { return snapshot_; }
   void BeginSnapshot() {
     snapshot_.Begin(databases_, log_time_, feature_level_, settings_, recent_, scripts_,
                     functions_);
     if (short_of_memory_) snapshot_.Mark(SnapshotKind::kShortOfMemory);
+    if (users_.exists()) snapshot_.Add(SnapshotKind::kUsers, users_);
   }
 
   // Takes over all databases of `old`, to free them in slices.
@@ -109,6 +112,7 @@ class Keyspace {
   UnixMs log_time_ = 0;
   FeatureLevel feature_level_ = kFirstFeatureLevel;
   Settings settings_;
+  UserTable users_;
   bool short_of_memory_ = false;
 };
 

@@ -2,7 +2,7 @@
 //
 // The bytes of a snapshot's records (docs/formats/snapshot-records.md):
 //
-//   stream  = header setting* recent scripts functions? short? (record | part)* end
+//   stream  = header setting* recent scripts functions? short? users? (record | part)* end
 //   each    = kind u8, body length varint, body
 //
 // A string is one record. A collection is a record without a value, and one or more parts behind
@@ -37,6 +37,7 @@ enum class SnapshotKind : uint8_t {
   kSetting = 8,
   kFunctions = 9,
   kShortOfMemory = 10,
+  kUsers = 11,
 };
 
 struct SnapshotHeader {

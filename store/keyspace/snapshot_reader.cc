@@ -103,6 +103,9 @@ Status SnapshotReader::TakeFrame(uint8_t kind, std::string_view body) {
       if (state_ != State::kRecords || !body.empty()) return Corrupt("bad mark");
       keyspace_->SetShortOfMemory(true);
       return Status::Ok();
+    case SnapshotKind::kUsers:
+      if (state_ != State::kRecords || !keyspace_->users().Load(body)) return Corrupt("bad users");
+      return Status::Ok();
     case SnapshotKind::kPart:
     case SnapshotKind::kLastPart:
       return TakePart(body, static_cast<SnapshotKind>(kind) == SnapshotKind::kLastPart);

@@ -66,6 +66,10 @@ class SnapshotWriter {
 
   // Call it right after Begin. Adds a frame without a body.
   void Mark(SnapshotKind kind) { AppendSnapshotMark(side_, kind); }
+  template <class State>
+  void Add(SnapshotKind kind, const State& state) {
+    AppendSnapshotState(side_, kind, state);
+  }
 
   // Counted over all snapshots.
   [[nodiscard]] uint64_t saved_by_writes() const { return saved_by_writes_; }

@@ -11,6 +11,7 @@
 #include "store/keyspace/script_cache.h"
 #include "store/lua/lua_meter.h"
 #include "store/lua/lua_replies.h"
+#include "store/users/user.h"
 
 namespace kvorum::store {
 
@@ -55,6 +56,30 @@ void Select(std::string_view number, resp::Reply& reply) {
   reply.Ok();
 }
 
+// pcall cannot catch this for long: the meter throws again at the next instruction.
+void StopIfTriedAsRead() {
+  if (ScriptRun::current->call.GivesUpAsRead()) LuaMeter::Charge(LuaMeter::kBudget + 1);
+}
+
+// What rights need to know of the commands of RunOwn.
+constexpr CommandRow kOwnRows[] = {
+    {.name = "time", .arity = 1, .flags = kFlagFast},
+    {.name = "ping", .arity = -1, .flags = kFlagFast | kAclConnection},
+    {.name = "echo", .arity = 2, .flags = kFlagFast | kAclConnection},
+    {.name = "select",
+     .arity = 2,
+     .flags = kFlagFast | kAclConnection,
+     .reach = Reach::kNamedDatabases},
+    {.name = "publish",
+     .arity = 3,
+     .flags = kFlagFast | kFlagPubsub,
+     .reach = Reach::kFirstChannel},
+    {.name = "spublish",
+     .arity = 3,
+     .flags = kFlagFast | kFlagPubsub,
+     .reach = Reach::kFirstChannel},
+};
+
 // Commands without any state, which scripts may call all the same.
 bool RunOwn(const std::vector<std::string>& words, resp::Reply& reply) {
   ScriptRun& run = *ScriptRun::current;
@@ -62,6 +87,7 @@ bool RunOwn(const std::vector<std::string>& words, resp::Reply& reply) {
     return resp::EqualsIgnoreCase(words[0], name) && words.size() == count;
   };
   if (is("time", 1)) {
+    if (run.may_write) StopIfTriedAsRead();  // only the log can promise a later time to each call
     const int64_t us = run.may_write ? run.call.NextTime() : run.call.display_now() * 1000;
     reply.Array(2);
     reply.BulkInteger(us / 1'000'000);
@@ -75,6 +101,7 @@ bool RunOwn(const std::vector<std::string>& words, resp::Reply& reply) {
   } else if (is("publish", 3) || is("spublish", 3)) {
     // A read runs on one node, and only the subscribers of that node would get the message.
     if (!run.may_write) return reply.Error(kErrReadOnly), true;
+    StopIfTriedAsRead();
     // Each node delivers the message when it has applied this entry. How many clients get it
     // differs between nodes, so the reply is 0 everywhere.
     run.call.Publish(words[1], words[2], is("spublish", 3));
@@ -91,10 +118,29 @@ const CommandRow* RowOf(const std::vector<std::string_view>& argv) {
   return argv.size() < 2 ? nullptr : CommandIndex::FindSubcommand(*row, argv[1]);
 }
 
+const CommandRow* RowForRights(const std::vector<std::string_view>& argv) {
+  for (const CommandRow& row : kOwnRows) {
+    if (resp::EqualsIgnoreCase(argv[0], row.name)) return &row;
+  }
+  return RowOf(argv);
+}
+
+std::optional<Denial> DenialOf(const std::vector<std::string_view>& argv) {
+  const ScriptRun& run = *ScriptRun::current;
+  if (run.call.user() == nullptr) return std::nullopt;
+  const CommandRow* const row = RowForRights(argv);
+  if (row == nullptr || !CheckArity(*row, argv.size())) return std::nullopt;
+  return run.call.user()->Check(*row, argv, run.database);
+}
+
 void RunCommandOf(const std::vector<std::string>& words, resp::Reply& reply) {
   ScriptRun& run = *ScriptRun::current;
   const std::vector<std::string_view> argv(words.begin(), words.end());
   const uint8_t database = run.database;
+  if (const std::optional<Denial> denial = DenialOf(argv)) {
+    run.call.NoteDenied(*denial, /*by_script=*/true);
+    return reply.Error("ERR ACL failure in script: " + denial->Text(run.call.user()->name()));
+  }
   if (RunOwn(words, reply)) return run.call.NoteInner({nullptr, argv, database, true});
   const CommandRow* const row = RowOf(argv);
   if (row == nullptr) return reply.Error("ERR Unknown Redis command called from script");
@@ -108,6 +154,7 @@ void RunCommandOf(const std::vector<std::string>& words, resp::Reply& reply) {
   if (row->Has(kFlagDenyOom) && !run.may_grow) {
     return reply.Error("OOM command not allowed when used memory > 'maxmemory'.");
   }
+  if (row->route == Route::kWrite) StopIfTriedAsRead();
   run.may_grow |= row->route == Route::kWrite;
   run.call.RunInner({row, argv, database, true}, ++run.calls, reply);
 }
@@ -182,15 +229,16 @@ int SetRepl(lua_State* lua) {
                     "REPL_NONE.");
 }
 
-// There is one user, and it may do everything.
 int AclCheckCommand(lua_State* lua) {
   if (lua_gettop(lua) == 0) return RaiseError(lua, kErrNoArguments);
   const std::vector<std::string> words = Words(lua);
   if (words.empty()) return RaiseError(lua, kErrArgumentTypes);
-  if (RowOf({words.begin(), words.end()}) == nullptr) {
+  const std::vector<std::string_view> argv(words.begin(), words.end());
+  const bool knows_own = ScriptRun::current->call.feature_level() >= kUsersLevel;
+  if ((knows_own ? RowForRights(argv) : RowOf(argv)) == nullptr) {
     return RaiseError(lua, "ERR Invalid command passed to redis.acl_check_cmd()");
   }
-  lua_pushboolean(lua, 1);
+  lua_pushboolean(lua, DenialOf(argv) ? 0 : 1);
   return 1;
 }
 

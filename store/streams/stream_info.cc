@@ -242,7 +242,7 @@ constexpr CommandRow kSubcommands[] = {
     {.name = "xinfo|help",
      .arity = 2,
      .route = Route::kRead,
-     .flags = kFlagReadonly | kFlagLoading | kFlagStale,
+     .flags = kFlagReadonly | kFlagLoading | kFlagStale | kAclNoData,
      .docs = {"Returns helpful text about the different subcommands.", "5.0.0", "stream", "O(1)"},
      .handler = Help},
 };

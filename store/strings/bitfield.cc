@@ -206,6 +206,14 @@ void Bitfield(Call& call) {
   if (changed) call.Report(events::kSetbit, key);
 }
 
+KeyFlags UseOfBitfield(Argv argv) {
+  for (const std::string_view word : argv.subspan(2)) {
+    if (resp::EqualsIgnoreCase(word, "set") || resp::EqualsIgnoreCase(word, "incrby"))
+      return kKeyRw | kKeyAccess | kKeyUpdate;
+  }
+  return kKeyRo | kKeyAccess;
+}
+
 constexpr CommandRow kRows[] = {
     {.name = "bitfield",
      .opcode = Opcode::kBitfield,
@@ -214,6 +222,7 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagWrite | kFlagDenyOom,
      .keys = {1, 1, 1},
      .key_use = {kKeyRw | kKeyAccess | kKeyUpdate},
+     .key_use_of = UseOfBitfield,
      .docs = {"Performs arbitrary bitfield integer operations on strings.", "3.2.0", "bitmap",
               "O(1) for each subcommand specified"},
      .syntax = "key [<GET encoding offset | [OVERFLOW <WRAP | SAT | FAIL>] <SET encoding offset "

@@ -15,6 +15,12 @@ namespace {
 
 using model::Model;
 
+// A script that only reads may run behind a whole entry, as reads do. If it should have written,
+// the model writes, and later replies differ.
+bool RanAsRead(const Op& op) {
+  return IsRead(op) || (op.argv.front() == "EVAL" && op.rank == UINT32_MAX);
+}
+
 // By place in the log. Reads of the same state are ordered by invocation.
 std::vector<const Op*> InLogOrder(const History& history) {
   std::vector<const Op*> ops;
@@ -22,8 +28,8 @@ std::vector<const Op*> InLogOrder(const History& history) {
     if (op.Known() && op.position != Index()) ops.push_back(&op);
   }
   std::sort(ops.begin(), ops.end(), [](const Op* a, const Op* b) {
-    return std::tuple(a->position, a->rank, IsRead(*a), a->invoked) <
-           std::tuple(b->position, b->rank, IsRead(*b), b->invoked);
+    return std::tuple(a->position, a->rank, RanAsRead(*a), a->invoked) <
+           std::tuple(b->position, b->rank, RanAsRead(*b), b->invoked);
   });
   return ops;
 }
@@ -81,7 +87,7 @@ class Replay {
   std::string ReadsBefore(Index index) {
     while (Head() != nullptr && Head()->position < index) {
       const Op& op = *ops_[next_++];
-      if (!IsRead(op)) return "acknowledged, but not in the log: " + Describe(op) + "\n";
+      if (!RanAsRead(op)) return "acknowledged, but not in the log: " + Describe(op) + "\n";
       if (!SameReply(op, model_, time_)) return Wrong(op);
     }
     return {};
@@ -95,7 +101,8 @@ class Replay {
     }
     const std::vector<Before> before = ValuesBefore(command);
     if (ChangesDatabase(command)) changed_[{0, kWatchedKey}] = index;
-    const bool claimed = op != nullptr && op->position == index && op->rank == rank && !IsRead(*op);
+    const bool claimed =
+        op != nullptr && op->position == index && op->rank == rank && !RanAsRead(*op);
     if (claimed) {
       ++next_;
       if (op->argv != command.argv || op->database != command.database) {
@@ -113,7 +120,7 @@ class Replay {
       if (ValueOf(one.database, one.key) != one.value) changed_[{one.database, one.key}] = index;
     }
     while (Head() != nullptr && Head()->position == index && Head()->rank == rank &&
-           IsRead(*Head())) {
+           RanAsRead(*Head())) {
       const Op& read = *ops_[next_++];
       if (!SameReply(read, model_, time_)) return Wrong(read);
     }

@@ -97,6 +97,11 @@ add_test(NAME long_commands_test COMMAND Python3::Interpreter
   ${CMAKE_CURRENT_SOURCE_DIR}/long_commands_test.py $<TARGET_FILE:kvorum-server>)
 set_tests_properties(long_commands_test PROPERTIES TIMEOUT 300 LABELS e2e RUN_SERIAL ON)
 
+# Users through restarts, edited files and lost passwords.
+add_test(NAME users_test COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/users_test.py
+  $<TARGET_FILE:kvorum-server>)
+set_tests_properties(users_test PROPERTIES TIMEOUT 300 LABELS e2e RUN_SERIAL ON)
+
 # All processes stand still, and locks hold.
 add_test(NAME pauses_test COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/pauses_test.py
   $<TARGET_FILE:kvorum-server>)

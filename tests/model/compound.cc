@@ -23,6 +23,7 @@ namespace {
 
 // One command of a transaction or a script.
 std::string Inner(const Run& run, const std::vector<std::string>& step) {
+  if (step.front() == "acl" || step.front() == "ACL") return "+OK\r\n";  // the model has no users
   const Command* const command = FindCommand(step);
   KV_CHECK(command != nullptr && TakesThatMany(*command, step.size()));
   return command->run({step, run.databases, run.number, run.now, run.display, run.max_string_bytes,
@@ -43,6 +44,7 @@ std::string Eval(const Run& run) {
   if (run[1] == kReleaseLock) {
     return run.Text(run[3]) == Bulk(run[4]) ? Inner(run, {"DEL", run[3]}) : Integer(0);
   }
+  if (run[1] == kCallArguments) return Inner(run, {run.argv.begin() + 3, run.argv.end()});
   if (run[1] == kCountJob) {
     Inner(run, {"INCR", run[3]});
     return Inner(run, {"RPUSH", run[4], run[5]});

@@ -44,6 +44,7 @@ struct Value {
 };
 
 // The scripts of the workloads. The model knows no others.
+inline constexpr std::string_view kCallArguments = "return redis.call(unpack(ARGV))";
 // Deletes a key if it still has this value.
 inline constexpr std::string_view kReleaseLock =
     "if redis.call('GET', KEYS[1]) == ARGV[1] then return redis.call('DEL', KEYS[1]) end return 0";

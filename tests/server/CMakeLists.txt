@@ -5,9 +5,9 @@ kvorum_test(server_test
     event_log_test.cc eviction_test.cc feature_test.cc founding_test.cc group_test.cc
     io_threads_test.cc local_commands_test.cc log_lines_test.cc machine_memory_test.cc
     monitor_test.cc node_fixture.cc old_data_test.cc peer_handshake_test.cc peer_place_test.cc
-    peer_wire_test.cc pipeline_test.cc pubsub_test.cc reactor_watch_test.cc redis_config_test.cc
-    script_test.cc secrets_test.cc sentinel_test.cc time_test.cc tracking_test.cc
-    transactions_test.cc turn_test.cc waiting_test.cc
+    peer_wire_test.cc pipeline_test.cc pubsub_test.cc reactor_watch_test.cc reading_scripts_test.cc
+    redis_config_test.cc script_test.cc secrets_test.cc sentinel_test.cc time_test.cc
+    tracking_test.cc transactions_test.cc turn_test.cc users_test.cc waiting_test.cc
   LINK kvorum_server kvorum_memory_files
   PRECOMPILED <tests/server/node_fixture.h>)
-kvorum_knows_source_dir(configuration_page_test.cc script_test.cc)
+kvorum_knows_source_dir(configuration_page_test.cc script_test.cc users_test.cc)

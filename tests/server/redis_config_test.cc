@@ -5,6 +5,8 @@
 #include <vector>
 
 #include "server/config/directives.h"
+#include "server/config/user_files.h"
+#include "store/command/families.h"
 #include "tests/server/config_fixture.h"
 
 namespace kvorum::server {
@@ -201,11 +203,9 @@ TEST_F(RedisConfig, ValuesThatOnlyRedisHas) {
 // Each would let in more clients than before, or lose the data that clients expect.
 TEST_F(RedisConfig, WhatIsRefused) {
   for (const char* line :
-       {"rename-command CONFIG \"\"", "user bob on >secret ~* +@all", "aclfile /etc/users.acl",
-        "slaveof 10.0.0.1 6379", "sentinel monitor m 1 2 3"}) {
+       {"rename-command CONFIG \"\"", "slaveof 10.0.0.1 6379", "sentinel monitor m 1 2 3"}) {
     const std::string answer = LoadFile(std::string(line) + "\n");
     EXPECT_TRUE(answer.starts_with("a.conf:1: '")) << line << ": " << answer;
-    EXPECT_EQ(answer.find("secret ~"), std::string::npos) << answer;
   }
   for (const char* line : {"aclfile \"\"", "tls-port 0", "tls-cluster no", "replicaof no one"}) {
     EXPECT_EQ(LoadFile(std::string(line) + "\n"), "ok") << line;
@@ -218,13 +218,18 @@ TEST_F(RedisConfig, WhatIsRefused) {
 // CONFIG REWRITE of Redis adds the user "default" to each file.
 TEST_F(RedisConfig, TheUserThatRedisWrites) {
   const std::string open = "user default on nopass sanitize-payload ~* &* +@all\n";
-  const std::string closed = "user default on sanitize-payload #ba7816bf ~* &* alldbs +@all\n";
-  EXPECT_EQ(LoadFile(open), "ok");
-  EXPECT_EQ(LoadFile("requirepass abc\n" + closed), "ok");
-  EXPECT_NE(LoadFile(closed), "ok") << "nobody knows the password behind the hash";
-  EXPECT_NE(LoadFile("requirepass abc\n" + open), "ok") << "two opinions";
-  EXPECT_NE(LoadFile("user default on nopass ~app:* +@all\n"), "ok");
-  EXPECT_NE(LoadFile("user bob on nopass ~* +@all\n" + open), "ok") << "bob's line counts, too";
+  const std::string closed =
+      "user default on sanitize-payload #" + std::string(64, 'a') + " ~* &* alldbs +@all\n";
+  const auto users = [this](const std::string& text) {
+    EXPECT_EQ(LoadFile(text), "ok");
+    const Result<store::UserFile> read = ReadUsers(config_, store::StoreIndex());
+    return read.ok() ? read.value().size() : 0;
+  };
+  EXPECT_EQ(users(open), 1U);
+  EXPECT_EQ(users("requirepass abc\n" + closed), 1U);
+  EXPECT_EQ(users("requirepass abc\n" + open), 0U) << "two opinions";
+  EXPECT_EQ(users(open + closed), 0U) << "two opinions";
+  EXPECT_EQ(users("user bob on nopass ~* +@all\n" + open), 2U);
 }
 
 TEST_F(RedisConfig, AReportForPeople) {

@@ -21,6 +21,7 @@ kvorum_library(simulator
     scenarios_storage.cc
     scenarios_time.cc
     scenarios_upgrades.cc
+    scenarios_users.cc
     scenarios_waiting.cc
     scenarios_work.cc
     sim_client.cc

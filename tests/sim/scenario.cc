@@ -10,7 +10,8 @@ std::vector<Scenario> AllScenarios() {
   for (const std::span<const Scenario> group :
        {ElectionScenarios(), ReplicationScenarios(), SnapshotScenarios(), StorageScenarios(),
         ClientScenarios(), LeaseScenarios(), MembershipScenarios(), ReadScenarios(),
-        UpgradeScenarios(), TimeScenarios(), WaitingScenarios(), WorkScenarios()}) {
+        UpgradeScenarios(), TimeScenarios(), WaitingScenarios(), WorkScenarios(),
+        UserScenarios()}) {
     all.insert(all.end(), group.begin(), group.end());
   }
   std::sort(all.begin(), all.end(),

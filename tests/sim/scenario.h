@@ -29,6 +29,7 @@ std::span<const Scenario> ReadScenarios();
 std::span<const Scenario> UpgradeScenarios();
 std::span<const Scenario> TimeScenarios();
 std::span<const Scenario> WaitingScenarios();
+std::span<const Scenario> UserScenarios();
 std::span<const Scenario> WorkScenarios();
 
 // All of them, by number.

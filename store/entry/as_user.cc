@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "store/entry/as_user.h"
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "resp/format.h"
+#include "store/command/call.h"
+#include "store/command/families.h"
+#include "store/command/index.h"
+#include "store/command/opcode.h"
+#include "store/entry/exec.h"
+#include "store/users/user.h"
+#include "store/users/user_changes.h"
+
+namespace kvorum::store {
+namespace {
+
+constexpr size_t kOpcodeAt = 2;
+
+// nullptr: malformed.
+const CommandRow* RowInside(Argv argv) {
+  const int64_t number = resp::ParseInteger(argv[kOpcodeAt]).value_or(0);
+  const CommandRow* const row = StoreIndex().Find(static_cast<Opcode>(number));
+  const bool fits = row != nullptr && row->reach == Reach::kKnownWhenRun &&
+                    CheckArity(*row, argv.size() - kOpcodeAt);
+  return fits ? row : nullptr;
+}
+
+void As(Call& call) {
+  const CommandRow* const row = RowInside(call.argv);
+  if (row == nullptr) return call.reply.Error(kErrSyntax);
+  const std::shared_ptr<const User> user = FindUser(call.WritableKeyspace().users(), call.Arg(1));
+  if (user == nullptr) return call.reply.Error("NOAUTH Authentication required.");
+  std::vector<std::string_view> argv(call.argv.begin() + kOpcodeAt, call.argv.end());
+  argv[0] = row->name;
+  call.LimitTo(*user);
+  call.RunAs(*row, argv);
+}
+
+constexpr CommandRow kRows[] = {
+    {.name = "as",
+     .opcode = Opcode::kAs,
+     .level = kUsersLevel,
+     .arity = -3,
+     .route = Route::kWrite,
+     .flags = kFlagWrite,
+     .docs = {"Runs a command with the rights of a user.", "7.2.0", "server", "O(1)"},
+     .handler = As},
+};
+static_assert(ValidRows(kRows));
+
+}  // namespace
+
+std::span<const CommandRow> AsUserCommands() { return kRows; }
+
+void AddAsUser(EnvelopeWriter& writer, std::string_view user, Opcode opcode, uint8_t database,
+               const Origin* origin, Argv argv) {
+  const std::string number = std::to_string(static_cast<int>(opcode));
+  std::vector<std::string_view> outer{kRows[0].name, user, number};
+  outer.insert(outer.end(), argv.begin() + 1, argv.end());
+  writer.Add(Opcode::kAs, database, origin, outer);
+}
+
+void LookThroughAs(EnvelopeCommand& command) {
+  if (command.opcode != Opcode::kAs) return;
+  const CommandRow* const row = RowInside(command.args);
+  if (row == nullptr) return;
+  command.opcode = row->opcode;
+  command.args.erase(command.args.begin() + 1, command.args.begin() + 1 + kOpcodeAt);
+}
+
+void ForeseeUsers(std::string_view envelope, UserTable& table) {
+  resp::Reply ignored = resp::Reply::Discard();
+  const auto foresee = [&](const CommandRow* row, Argv argv) {
+    if (row != nullptr && row->Has(kFlagChangesUsers))
+      ChangeUsers(table, row->opcode, argv, ignored);
+  };
+  EnvelopeReader reader(envelope);
+  std::vector<std::string_view> step;
+  for (EnvelopeCommand command; reader.Next(command);) {
+    LookThroughAs(command);
+    foresee(StoreIndex().Find(command.opcode), command.args);
+    if (command.opcode != Opcode::kExec) continue;
+    for (const std::string_view bytes : Argv(command.args).subspan(kExecWatchesAt + 1)) {
+      uint8_t database = 0;
+      if (DecodeStep(bytes, database, step)) foresee(AdminStepRow(step), step);
+    }
+  }
+}
+
+}  // namespace kvorum::store

@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What a script calls is known only where it runs: on every replica. So the script or transaction
+// of a user with limits enters the log inside a command that names the user:
+//
+//   as  user opcode argument...
+//
+// All other commands are checked before they are proposed, and so are those of users without
+// limits.
+#pragma once
+
+#include <string_view>
+
+#include "store/command/command.h"
+#include "store/entry/envelope.h"
+#include "store/keyspace/user_table.h"
+
+namespace kvorum::store {
+
+// As EnvelopeWriter::Add, inside `as`.
+void AddAsUser(EnvelopeWriter& writer, std::string_view user, Opcode opcode, uint8_t database,
+               const Origin* origin, Argv argv);
+// Replaces an `as` by the command inside it. Leaves other commands as they are.
+void LookThroughAs(EnvelopeCommand& command);
+
+// Does to `table` what the entry will do to the users, and executes nothing else.
+void ForeseeUsers(std::string_view envelope, UserTable& table);
+
+}  // namespace kvorum::store

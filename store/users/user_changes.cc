@@ -1,0 +1,177 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "store/users/user_changes.h"
+
+#include <xxhash.h>
+#include <algorithm>
+#include <utility>
+
+#include "resp/format.h"
+#include "store/command/call.h"
+#include "store/command/families.h"
+#include "store/command/index.h"
+#include "store/command/opcode.h"
+#include "store/users/user.h"
+
+namespace kvorum::store {
+namespace {
+
+void Put(UserTable& table, std::string_view name, std::string rules) {
+  const auto [at, is_new] = table.users.try_emplace(std::string(name));
+  if (is_new && name != kDefaultUser) at->second.serial = table.version;
+  at->second = {at->second.serial, std::move(rules)};
+}
+
+void BeginChange(UserTable& table) {
+  if (++table.version == 1) Put(table, kDefaultUser, FirstDefaultRules());
+}
+
+// All or nothing. Returns the error, or "".
+std::string SetUser(UserTable& table, std::string_view name, Argv rules, bool all_channels) {
+  const std::shared_ptr<const User> old = FindUser(table, name);
+  User user = old != nullptr ? *old : User(name, 0, all_channels);
+  std::string fault = user.Apply(rules, {.all_channels = all_channels});
+  if (fault.empty()) Put(table, name, user.Text());
+  return fault;
+}
+
+void SetDefaultPassword(UserTable& table, std::string_view hash) {
+  const std::string rules = hash.empty() ? "nopass" : "resetpass #" + std::string(hash);
+  (void)SetUser(table, kDefaultUser, WordsOf(rules), false);
+}
+
+void DeleteUsers(UserTable& table, Argv names, resp::Reply& reply) {
+  if (std::ranges::count(names, kDefaultUser) > 0)
+    return reply.Error("ERR The 'default' user cannot be removed");
+  size_t deleted = 0;
+  for (const std::string_view name : names) deleted += table.users.erase(std::string(name));
+  reply.Integer(static_cast<int64_t>(deleted));
+}
+
+// A line that was removed never opens `default`: it keeps its rules and its password.
+void ApplyEdits(UserTable& table, const UserTable::FileHashes& before, const UserFile& file) {
+  for (const auto& [name, hash] : before) {
+    if (!file.contains(name) && name != kDefaultUser) table.users.erase(name);
+  }
+  for (const auto& [name, hash] : HashesOf(file)) {
+    const auto old = before.find(name);
+    if (old != before.end() && old->second == hash) continue;
+    if (!name.empty()) {
+      Put(table, name, file.at(name));
+    } else if (!FindUser(table, kDefaultUser)->HasPassword(kNodePassword)) {
+      SetDefaultPassword(table, file.at(name));
+    }
+  }
+}
+
+void TakeFile(UserTable& table, Opcode opcode, Argv argv) {
+  const auto node = static_cast<uint64_t>(resp::ParseInteger(argv[2]).value_or(0));
+  UserFile file;
+  for (size_t i = 3; i + 1 < argv.size(); i += 2) file.emplace(argv[i], argv[i + 1]);
+  const auto before = table.files.find(node);
+  if (opcode == Opcode::kAclLoad || (opcode == Opcode::kAclStart && table.version == 1)) {
+    ReplaceUsers(table, file);
+  } else if (opcode == Opcode::kAclStart && before != table.files.end()) {
+    ApplyEdits(table, before->second, file);
+  }
+  table.files[node] = HashesOf(file);
+}
+
+void Change(Call& call) {
+  ChangeUsers(call.WritableKeyspace().users(), call.row().opcode, call.argv, call.reply);
+}
+
+constexpr CommandRow kRows[] = {
+    {.name = "acl|setuser",
+     .opcode = Opcode::kAclSetuser,
+     .level = kUsersLevel,
+     .arity = -4,
+     .route = Route::kWrite,
+     .flags = kFlagWrite | kFlagAdmin | kFlagChangesUsers,
+     .docs = {"Creates or changes a user.", "6.0.0", "server", "O(N)"},
+     .handler = Change,
+     .secrets = {.from = 2}},
+    {.name = "acl|deluser",
+     .opcode = Opcode::kAclDeluser,
+     .level = kUsersLevel,
+     .arity = -3,
+     .route = Route::kWrite,
+     .flags = kFlagWrite | kFlagAdmin | kFlagChangesUsers,
+     .docs = {"Deletes users.", "6.0.0", "server", "O(N)"},
+     .handler = Change,
+     .secrets = {.from = 2}},
+    {.name = "acl|load",
+     .opcode = Opcode::kAclLoad,
+     .level = kUsersLevel,
+     .arity = -3,
+     .route = Route::kWrite,
+     .flags = kFlagWrite | kFlagAdmin | kFlagChangesUsers,
+     .docs = {"Replaces all users.", "6.0.0", "server", "O(N)"},
+     .handler = Change,
+     .secrets = {.from = 2}},
+    {.name = "acl|save",
+     .opcode = Opcode::kAclSave,
+     .level = kUsersLevel,
+     .arity = -3,
+     .route = Route::kWrite,
+     .flags = kFlagWrite | kFlagAdmin | kFlagChangesUsers,
+     .docs = {"Notes the users of a node's file.", "6.0.0", "server", "O(N)"},
+     .handler = Change,
+     .secrets = {.from = 2}},
+    {.name = "acl|start",
+     .opcode = Opcode::kAclStart,
+     .level = kUsersLevel,
+     .arity = -3,
+     .route = Route::kWrite,
+     .flags = kFlagWrite | kFlagAdmin | kFlagChangesUsers,
+     .docs = {"Applies what was edited in a node's file.", "6.0.0", "server", "O(N)"},
+     .handler = Change,
+     .secrets = {.from = 2}},
+};
+static_assert(ValidRows(kRows));
+
+}  // namespace
+
+std::span<const CommandRow> UserCommands() { return kRows; }
+
+UserTable::FileHashes HashesOf(const UserFile& file) {
+  UserTable::FileHashes hashes;
+  for (const auto& [name, rules] : file) hashes[name] = XXH3_64bits(rules.data(), rules.size());
+  return hashes;
+}
+
+std::vector<std::string> FileCommand(Opcode opcode, uint64_t node, const UserFile& file) {
+  std::vector<std::string> argv{"acl", std::string(StoreIndex().Find(opcode)->ShortName()),
+                                std::to_string(static_cast<int64_t>(node))};
+  for (const auto& [name, rules] : file) argv.insert(argv.end(), {name, rules});
+  return argv;
+}
+
+void ReplaceUsers(UserTable& table, const UserFile& file) {
+  std::erase_if(table.users, [&](const auto& user) { return !file.contains(user.first); });
+  Put(table, kDefaultUser, FirstDefaultRules());
+  for (const auto& [name, rules] : file) {
+    if (!name.empty()) Put(table, name, rules);
+  }
+}
+
+void ChangeUsers(UserTable& table, Opcode opcode, Argv argv, resp::Reply& reply) {
+  if (opcode == Opcode::kConfigSet) {
+    for (size_t i = 2; i + 1 < argv.size(); i += 2) {
+      if (argv[i] != kRequirepass) continue;
+      BeginChange(table);
+      SetDefaultPassword(table, argv[i + 1]);
+    }
+    return reply.Ok();
+  }
+  BeginChange(table);
+  if (opcode == Opcode::kAclDeluser) return DeleteUsers(table, argv.subspan(2), reply);
+  if (opcode == Opcode::kAclSetuser) {
+    const std::string fault = SetUser(table, argv[3], argv.subspan(4), argv[2] == "allchannels");
+    if (!fault.empty()) return reply.Error("ERR " + fault);
+  } else {
+    TakeFile(table, opcode, argv);
+  }
+  reply.Ok();
+}
+
+}  // namespace kvorum::store

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The commands of the log that change users. Clients cannot send them: their node checks the rules
+// and hashes the passwords first (server/commands/acl.cc).
+//
+//   acl setuser   allchannels|resetchannels name rule...
+//   acl deluser   name...
+//   acl load      FILE     the file's users replace the table
+//   acl save      FILE     only notes what the node's file says now
+//   acl start     FILE     applies the lines that differ from that note
+//   config set    ... requirepass hash ...
+//
+//   FILE = node (name rules)...    the name "" has the hash of requirepass as its rules
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "resp/reply.h"
+#include "store/command/command.h"
+#include "store/keyspace/user_table.h"
+
+namespace kvorum::store {
+
+// The users that a node's configuration names: their rules by name, as in FILE.
+using UserFile = std::map<std::string, std::string>;
+
+[[nodiscard]] UserTable::FileHashes HashesOf(const UserFile& file);
+// The command for one of kAclLoad, kAclSave and kAclStart.
+[[nodiscard]] std::vector<std::string> FileCommand(Opcode opcode, uint64_t node,
+                                                   const UserFile& file);
+// Makes the table hold the users of this file, and `default`.
+void ReplaceUsers(UserTable& table, const UserFile& file);
+
+inline constexpr std::string_view kRequirepass = "requirepass";
+// Executes what a command of the log does to users, if anything.
+void ChangeUsers(UserTable& table, Opcode opcode, Argv argv, resp::Reply& reply);
+
+}  // namespace kvorum::store

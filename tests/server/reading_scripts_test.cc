@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Scripts that only read take the way of reads.
+#include "tests/server/three_nodes.h"
+
+namespace kvorum::server {
+namespace {
+
+class ReadingScripts : public ThreeNodes {
+ protected:
+  Index Last() { return group.at(leader).node().member().core().log().last_index(); }
+};
+
+TEST_F(ReadingScripts, NeedNoEntryFromTheSecondCallOn) {
+  const std::string get = "EVAL \"return redis.call('get', 'k')\" 0";
+  for (const uint64_t id : {leader, follower}) {
+    const Client client = At(id);
+    client(get);
+    At(leader)("SET k " + std::to_string(id));
+    const Index before = Last();
+    EXPECT_EQ(client(get), "$1\r\n" + std::to_string(id) + "\r\n");
+    EXPECT_EQ(Last(), before);
+  }
+}
+
+TEST_F(ReadingScripts, WriteOnceAndInOrderEvenInsidePcall) {
+  const std::string script =
+      "EVAL \"if ARGV[1] then return (pcall(redis.pcall, 'incr', 'n')) end return 0\" 0";
+  for (const uint64_t id : {leader, follower}) {
+    const Client client = At(id);
+    client("DEL n\n" + script);
+    EXPECT_EQ(client(script), ":0\r\n");
+    EXPECT_EQ(client("EXISTS n\n" + script + " write\nGET n\nINCR n"),
+              ":0\r\n:1\r\n$1\r\n1\r\n:2\r\n");
+  }
+}
+
+TEST_F(ReadingScripts, AreRememberedAgainAfterAFlush) {
+  const Client client = At(follower);
+  client("EVAL \"return 1\" 0\nSCRIPT FLUSH");
+  client("EVAL \"return 1\" 0");
+  EXPECT_EQ(At(leader)("EVALSHA e0e1f9fabfc9d4800c877a703b823ac0578ff8db 0"), ":1\r\n");
+}
+
+TEST_F(ReadingScripts, SeeTimeGoOn) {
+  const Client client = At(leader);
+  const std::string time = "EVAL \"return redis.call('time')\" 0";
+  client(time);
+  const std::string before = client(time);
+  EXPECT_NE(client(time), before);
+}
+
+}  // namespace
+
+}  // namespace kvorum::server
