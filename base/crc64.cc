@@ -8,9 +8,9 @@
 namespace kvorum {
 
 // ISA-L inverts the value before and after; Redis does not.
-uint64_t Crc64Jones(std::string_view bytes) {
-  const uint64_t crc = crc64_jones_refl(
-      ~uint64_t{0}, reinterpret_cast<const unsigned char*>(bytes.data()), bytes.size());
+uint64_t Crc64Jones(std::string_view bytes, uint64_t before) {
+  const uint64_t crc =
+      crc64_jones_refl(~before, reinterpret_cast<const unsigned char*>(bytes.data()), bytes.size());
   LeaveVectorRegisters();
   return ~crc;
 }

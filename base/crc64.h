@@ -9,7 +9,7 @@
 
 namespace kvorum {
 
-// For "123456789" it is e9c6d914c4b8d9ca. Any thread.
-uint64_t Crc64Jones(std::string_view bytes);
+// For "123456789" it is e9c6d914c4b8d9ca. `before`: the checksum of earlier bytes. Any thread.
+uint64_t Crc64Jones(std::string_view bytes, uint64_t before = 0);
 
 }  // namespace kvorum

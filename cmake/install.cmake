@@ -14,6 +14,7 @@ install(FILES ${MANUAL_DIR}/kvorum-server.1 ${MANUAL_DIR}/kvorum-tool.1 DESTINAT
 install(FILES ${MANUAL_DIR}/kvorum.conf.5 DESTINATION share/man/man5)
 # The folders as in the repository, so that the pages' links work.
 install(FILES README.md CHANGELOG.md LICENSE DESTINATION share/doc/kvorum)
+install(PROGRAMS scripts/move-from-redis DESTINATION share/kvorum)
 install(DIRECTORY docs DESTINATION share/doc/kvorum)
 install(DIRECTORY deploy/grafana deploy/kubernetes deploy/prometheus DESTINATION share/doc/kvorum/deploy)
 install(FILES deploy/README.md deploy/kvorum.conf DESTINATION share/doc/kvorum/deploy)

@@ -160,6 +160,14 @@ void Exporter::AddClients() {
                "Parts of the state in which nodes differed at one log index.", watch.divergences);
   catalog_.Add("kvorum_forwards_pending", "Carried commands without an outcome yet.",
                carried_pending_);
+  catalog_.Add("kvorum_import_stage", "0: no import, 1: copying, 2: following, 3: failed.",
+               import_stage_);
+  catalog_.Add("kvorum_import_trouble", "1: the import has failed, or has no link.",
+               import_trouble_);
+  catalog_.Add("kvorum_import_offset_bytes", "How far the copy or the stream is applied.",
+               import_offset_);
+  catalog_.Add("kvorum_import_lag_bytes", "Imported bytes on their way through the log.",
+               import_lag_);
   catalog_.Add("kvorum_indoubt_total", "Writes whose outcome could not be learned.", stats.indoubt);
   catalog_.Add("kvorum_access_denied_total",
                "Wrong passwords, and commands that their user may not run.", stats.denied_total);
@@ -292,7 +300,7 @@ void Exporter::Publish() {
   // Ready: this node serves, or it can reach the leader.
   const bool reaches =
       core.leader() != NodeId() && !core.IsLeader() && links_.IsConnected(core.leader());
-  ready_.Set(member.Serves() || reaches ? 1 : 0);
+  ready_.Set((member.Serves() || reaches) && !node_.machine().import().hides_data() ? 1 : 0);
   page_.Publish(ready_.Get() != 0);
   commit_index_.Set(signed_value(core.commit().value()));
   applied_index_.Set(signed_value(member.applied().value()));
@@ -317,6 +325,11 @@ void Exporter::Publish() {
   }
   keys_.Set(signed_value(keys));
   expiring_keys_.Set(signed_value(expiring));
+  const store::ImportState& import = node_.machine().import();
+  import_stage_.Set(static_cast<int64_t>(import.stage));
+  import_trouble_.Set(import.trouble.empty() ? 0 : 1);
+  import_offset_.Set(signed_value(import.offset));
+  import_lag_.Set(signed_value(node_.importer().LagBytes()));
   carried_pending_.Set(signed_value(node_.carrier().pending()));
   FollowCommands();
   FollowPeers();

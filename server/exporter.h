@@ -89,6 +89,10 @@ class Exporter {
   Gauge keys_;
   Gauge expiring_keys_;
   Gauge carried_pending_;
+  Gauge import_stage_;
+  Gauge import_trouble_;
+  Gauge import_offset_;
+  Gauge import_lag_;
   std::map<NodeId, std::unique_ptr<PeerGauges>> peers_;
   std::set<const store::CommandRow*> commands_;  // those with a series
 };

@@ -36,6 +36,7 @@
 #include "server/net/event_file.h"
 #include "server/net/log_lines.h"
 #include "server/net/reactor.h"
+#include "server/net/source_thread.h"
 #include "server/net/wal_thread.h"
 #include "server/net/worker_thread.h"
 #include "server/start.h"
@@ -188,12 +189,13 @@ int Serve(Config& config, const LogLines& lines, Booted& booted, LoadingDoor& do
   EventFile event_file(event_files);
   WorkerThread worker(
       [&reactor](std::function<void()> function) { reactor.Post(std::move(function)); });
+  SourceThread source(config, [&reactor] { reactor.Post([] {}); });
   BootStopwatch stopwatch;
   const uint64_t seed = Entropy();
   const uint64_t start = static_cast<uint64_t>(ReadClocks().wall_ms) << 20 | (Entropy() & 0xFFFFF);
   Node node(config, std::move(booted.restart), *booted.machine, *booted.snapshots,
-            {wal, worker, stopwatch, reactor.links(), reactor, LocalFamilies()}, start, seed,
-            ReadClocks());
+            {wal, worker, stopwatch, reactor.links(), reactor, LocalFamilies(), &source}, start,
+            seed, ReadClocks());
   reactor.SetNode(&node, &*booted.acquaintances);
   reactor.OnRecord([&](std::string_view line) {
     event_file.Add(line);
@@ -283,7 +285,7 @@ int Main(int argc, char** argv) {
   MakeRoomForClients(config);
   config.machine_memory = MachineMemory();
   disk::PosixFiles files(config.dir);
-  if (Status status = NoOldData(files, config); !status.ok()) return Fail(status);
+  if (Status status = FindOldData(files, config); !status.ok()) return Fail(status);
   const PidFile pid_file(config.pidfile);
   if (!pid_file.fault().empty()) spdlog::info("pidfile: {}", pid_file.fault());
   Health health;

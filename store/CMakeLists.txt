@@ -129,6 +129,8 @@ kvorum_library(store
     users/selector_rules.cc
     users/user.cc
     users/user_changes.cc
+    entry/import.cc
+    keyspace/import_state.cc
   LINK
     kvorum_base
     kvorum_resp

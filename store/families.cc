@@ -19,13 +19,13 @@ std::span<const std::span<const CommandRow>> StoreFamilies() {
       HyperLogLogCommands(),   SortCommands(),        DumpCommands(),
       SetPickCommands(),       SetAlgebraCommands(),  ZsetCommands(),
       ZsetRangeCommands(),     ZsetRemovalCommands(), ZsetAlgebraCommands(),
-      GeoCommands(),           GeoSearchCommands()};
+      GeoCommands(),           GeoSearchCommands(),   ReplicaOfCommands()};
   return families;
 }
 
 std::span<const std::span<const CommandRow>> LogOnlyFamilies() {
   static const std::array families = {FeatureCommands(), TransactionCommands(), EvictionCommands(),
-                                      UserCommands(), AsUserCommands()};
+                                      UserCommands(),    AsUserCommands(),      ImportCommands()};
   return families;
 }
 

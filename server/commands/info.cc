@@ -161,7 +161,8 @@ void Memory(const Scene& scene, Lines& lines) {
 
 void Persistence(const Scene& scene, Lines& lines) {
   const replica::SnapshotTaker& taker = scene.node.member().taker();
-  lines.Add("loading", 0);
+  lines.Add("loading",
+            scene.node.machine().import().stage == store::ImportState::Stage::kCopying ? 1 : 0);
   lines.Add("async_loading", scene.node.member().restoring() ? 1 : 0);
   lines.Add("rdb_changes_since_last_save",
             scene.node.member().applied() -
@@ -229,7 +230,33 @@ void AddFollowers(const Scene& scene, Lines& lines) {
   for (const auto& [name, value] : followers) lines.Add(name, value);
 }
 
+// While the cluster follows a server, each node describes itself as that server's replica.
+void AddSource(const Scene& scene, const store::ImportState& import, Lines& lines) {
+  const bool follows = import.stage == store::ImportState::Stage::kFollowing;
+  const UnixMs silence = std::max<UnixMs>(scene.node.member().log_time() - import.piece_at, 0);
+  lines.Add("role", "slave");
+  lines.Add("master_host", import.source);
+  lines.Add("master_port", import.port);
+  lines.Add("master_link_status", import.linked() ? "up" : "down");
+  lines.Add("master_last_io_seconds_ago", import.piece_at == 0 ? -1 : silence / 1000);
+  lines.Add("master_sync_in_progress", !follows && import.trouble.empty() ? 1 : 0);
+  lines.Add("slave_repl_offset", follows ? import.offset : 0);
+  lines.Add("slave_priority", 0);  // so that no Sentinel of the source promotes it
+  lines.Add("slave_read_only", 1);
+  lines.Add("connected_slaves", 0);
+  lines.Add("master_replid", import.stream_id);
+  lines.Add("master_repl_offset", follows ? import.offset : 0);
+}
+
 void Replication(const Scene& scene, Lines& lines) {
+  const store::ImportState& import = scene.node.machine().import();
+  if (import.active()) {
+    lines.Add("import_stage", import.StageName());
+    lines.Add("import_offset", import.offset);
+    lines.Add("import_lag_bytes", scene.node.importer().LagBytes());
+    if (!import.trouble.empty()) lines.Add("import_error", import.trouble);
+  }
+  if (import.from_server()) return AddSource(scene, import, lines);
   const raft::Core& core = scene.core();
   const Index last = core.log().last_index();
   const bool master = scene.node.neighbours().IsMasterFor(scene.kind);

@@ -39,6 +39,14 @@ void Role(LocalCall& call) {
     call.reply.Array(1);
     return call.reply.Bulk(call.node.config().sentinel_master_name);
   }
+  if (const store::ImportState& import = call.node.machine().import(); import.from_server()) {
+    call.reply.Array(5);
+    call.reply.Bulk("slave");
+    call.reply.Bulk(import.source);
+    call.reply.Integer(import.port);
+    call.reply.Bulk(import.linked() ? "connected" : import.trouble.empty() ? "sync" : "connect");
+    return call.reply.Integer(import.hides_data() ? -1 : static_cast<int64_t>(import.offset));
+  }
   const raft::Core& core = call.node.member().core();
   const auto offset = static_cast<int64_t>(core.log().last_index().value());
   if (call.node.neighbours().IsMasterFor(call.session.kind)) {

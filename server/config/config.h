@@ -102,6 +102,14 @@ struct Config {
   // No directive: the rules of user_lines or aclfile by name (server/config/user_files.h).
   std::map<std::string, std::string> users;
 
+  // data of Redis
+  std::string import_path;  // empty: no files to import
+  std::string masteruser;
+  std::string masterauth;
+  std::string tls_client_cert_file;  // empty: the server's certificate and key
+  std::string tls_client_key_file;
+  std::string tls_client_key_file_pass;
+
   // consensus
   uint32_t election_timeout_ms = 150;
   uint32_t election_timeout_max_ms = 0;  // 0: ten times election_timeout_ms

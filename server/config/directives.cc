@@ -306,6 +306,32 @@ constexpr Directive kDirectives[] = {
     Text<&C::sentinel_master_name>("sentinel-master-name",
                                    "The name under which SENTINEL knows this cluster."),
 
+    // data of Redis
+    Text<&C::import_path>(
+        "import", "An RDB file, an AOF or its folder, for an empty cluster. Imported once."),
+    {.name = "masteruser",
+     .doc = "The user at the server of REPLICAOF.",
+     .set = SetText<&C::masteruser>,
+     .get = GetText<&C::masteruser>,
+     .runtime = true,
+     .old_name = "primaryuser"},
+    {.name = "masterauth",
+     .doc = "And its password.",
+     .set = SetText<&C::masterauth>,
+     .get = GetText<&C::masterauth>,
+     .runtime = true,
+     .secret = true,
+     .old_name = "primaryauth"},
+    Text<&C::tls_client_cert_file>(
+        "tls-client-cert-file", "The certificate for that server. Empty: tls-cert-file.", kRuntime),
+    Text<&C::tls_client_key_file>("tls-client-key-file", "Its key.", kRuntime),
+    {.name = "tls-client-key-file-pass",
+     .doc = "The password of that key.",
+     .set = SetText<&C::tls_client_key_file_pass>,
+     .get = GetText<&C::tls_client_key_file_pass>,
+     .runtime = true,
+     .secret = true},
+
     // consensus
     Number<&C::election_timeout_ms, 10, kMaxMillis>(
         "election-timeout",

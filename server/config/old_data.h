@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Data of Redis in the folder of a new node. If the node started empty beside them, its clients
-// would find no keys, and nobody would know why.
+// A node never starts empty beside the data of Redis, because they would seem to be lost.
 #pragma once
 
 #include "base/status.h"
@@ -10,7 +9,9 @@
 
 namespace kvorum::server {
 
-// kInvalid, with what to do, if the folder has data of Redis and none of Kvorum.
-Status NoOldData(disk::Files& files, const Config& config);
+// Sets config.import_path for a single node that has begun beside such data. A new node of a
+// cluster is refused instead, unless `import` is given: each machine may have the file of an old
+// replica.
+Status FindOldData(disk::Files& files, Config& config);
 
 }  // namespace kvorum::server

@@ -36,14 +36,12 @@ constexpr Reason kElections{Fate::kIgnored,
                             "One leader has all slots; see cluster-nodes and election-timeout."};
 constexpr Reason kHandshakes{Fate::kIgnored, "Handshakes have a thread of their own."};
 constexpr Reason kCurves{Fate::kIgnored, "Keys are exchanged on elliptic curves only."};
-constexpr Reason kPeerSecret{Fate::kIgnored, "Nodes know each other by cluster-secret."};
 constexpr Reason kNoSuchType{Fate::kIgnored, "There is no such type of value."};
 constexpr Reason kStop{Fate::kIgnored,
                        "A node that stops hands over the leadership, and its log has every write."};
 constexpr Reason kTitle{Fate::kIgnored, "The process keeps its name."};
 constexpr Reason kNothing{Fate::kIgnored, "There is nothing like it here."};
-constexpr Reason kOldData{Fate::kTaken,
-                          "A new node does not start beside data of Redis with this name."};
+constexpr Reason kOldData{Fate::kTaken, "A new node imports data of Redis with this name."};
 
 // ---- what differs, and what is refused ---------------------------------------------------------
 
@@ -173,17 +171,11 @@ constexpr Row kRows[] = {
 
     {"enable-debug-assert", "no", kYesNo, kNothing},
 
-    {"masterauth", "", kText, kPeerSecret, "primaryauth", true},
-    {"masteruser", "", kText, kPeerSecret, "primaryuser"},
-
     {"cluster-announce-client-tls-port",
      "0",
      kNumber,
      {Fate::kDiffers, "write cluster-announce-tls-port"}},
     {"max-new-tls-connections-per-cycle", "1", kNumber, kHandshakes},
-    {"tls-client-cert-file", "", kText, kPeerSecret},
-    {"tls-client-key-file", "", kText, kPeerSecret},
-    {"tls-client-key-file-pass", "", kText, kPeerSecret, {}, true},
     {"tls-dh-params-file", "", kText, kCurves},
 
     {"array-slice-size", "4096", kNumber, kNoSuchType},
@@ -323,8 +315,8 @@ constexpr Row kRows[] = {
      "",
      kText,
      {Fate::kRefused,
-      "this node would start without the data of that server: see \"Data of Redis\" in "
-      "docs/configuration.md. To add a node to a cluster of Kvorum, write join"},
+      "remove this line, and send REPLICAOF to the running cluster: see docs/moving-in.md. To add "
+      "a node to a cluster of Kvorum, write join"},
      "slaveof"},
     {"sentinel",
      "",

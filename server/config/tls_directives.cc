@@ -96,7 +96,7 @@ constexpr Directive kDirectives[] = {
     YesNo<&C::tls_cluster>(
         "tls-cluster",
         "Links between nodes must be encrypted at any feature level. Needs no certificate."),
-    YesNo<&C::tls_replication>("tls-replication", "The same as tls-cluster."),
+    YesNo<&C::tls_replication>("tls-replication", "REPLICAOF uses TLS. Includes tls-cluster."),
 };
 
 }  // namespace

@@ -44,6 +44,8 @@ Verdict Dispatcher::Dispatch(Session& session, const Request& request) {
   }
   session.last_command = row;
   if (const std::optional<Verdict> refused = CheckUser(session, request, *row)) return *refused;
+  if (importer_.AwaitsLog() && row->route != store::Route::kLocal && !row->Has(store::kFlagAdmin))
+    return router_.AwaitEntry(session, request);
   if (const char* refusal = Gate(session, *row, request.argv)) {
     stats_.Of(*row).rejected.Add();
     const bool whole = row->opcode == store::Opcode::kExec;
@@ -104,7 +106,7 @@ std::optional<Verdict> Dispatcher::CheckUser(Session& session, const Request& re
         session.login.limits != nullptr || session.login.name != store::kDefaultUser;
     const bool acl = row.Has(store::kFlagSeesUsers);
     if (acl || (unknown && (!local || row.Has(store::kFlagBlocking))))
-      return router_.AwaitUsers(session, request);
+      return router_.AwaitEntry(session, request);
   }
   if (!local && session.authenticated && session.login.limits == nullptr) return std::nullopt;
   const std::optional<store::Denial> denial =

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "server/node/guess_guard.h"
+#include "server/node/importer.h"
 #include "server/node/pause.h"
 #include "server/node/router.h"
 #include "store/command/index.h"
@@ -19,7 +20,7 @@ class Dispatcher {
   Dispatcher(Surroundings& around, const store::CommandIndex& index, Statistics& stats,
              Sessions& sessions, const Neighbours& neighbours, Room& room, Guests& guests,
              Notifications& notifications, const Pause& pause, Access& access, Reads& reads,
-             Router& router)
+             const Importer& importer, Router& router)
       : around_(around),
         index_(index),
         stats_(stats),
@@ -31,6 +32,7 @@ class Dispatcher {
         pause_(pause),
         access_(access),
         reads_(reads),
+        importer_(importer),
         router_(router) {}
 
   Verdict Dispatch(Session& session, const Request& request);
@@ -64,6 +66,7 @@ class Dispatcher {
   const Pause& pause_;
   Access& access_;
   Reads& reads_;
+  const Importer& importer_;
   Router& router_;
   GuessGuard guesses_;
 };

@@ -60,6 +60,7 @@ Node::Node(Config& config, raft::Restart restart, store::Machine& machine,
       notifications_(*this, neighbours_, sessions_),
       access_(*this, index_, stats_, sessions_, notifications_.monitors(), restart),
       user_file_(*this, sessions_),
+      importer_(*this, sessions_, batches_, room_, seams.source),
       watch_(*this),
       blocked_(*this, sessions_, notifications_.watchers(), reads_),
       replies_(*this, sessions_, guests_, blocked_),
@@ -73,7 +74,7 @@ Node::Node(Config& config, raft::Restart restart, store::Machine& machine,
               blocked_, replies_, reads_, batches_, farewell_, budget_,
               [this](Session& session) { input_.ProcessBacklog(session); }),
       dispatcher_(*this, index_, stats_, sessions_, neighbours_, room_, guests_, notifications_,
-                  pause_, access_, reads_, router_),
+                  pause_, access_, reads_, importer_, router_),
       input_(*this, stats_, sessions_, guests_, replies_, router_, dispatcher_, budget_),
       member_(MemberOptions(config, start, seed), std::move(restart), machine, snapshots,
               {seams.disk, *this, seams.background, *this, seams.stopwatch}, now) {
@@ -115,6 +116,9 @@ void Node::EndTurn(Now time) {
   machine().changes().Listen(notifications_.listens() || !blocked_.empty());
   batches_.ProposeOpen();
   settings_.Found();
+  const bool awaited = importer_.AwaitsLog();
+  importer_.Tend();
+  if (awaited && !importer_.AwaitsLog()) router_.EntryApplied();
   room_.EvictIfFull();
   room_.TellShortOfMemory();
   if (draining()) {

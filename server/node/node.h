@@ -51,7 +51,8 @@ class Node final : public Surroundings, private replica::Clients, private replic
   void EndTurn(Now time);
   [[nodiscard]] bool WantsTurn() const {
     return sessions_.has_dirty() || reads_.HasReady() || member_.WantsTurn() ||
-           notifications_.Due() || room_.WantsTurn() || blocked_.WantsTurn();
+           notifications_.Due() || room_.WantsTurn() || blocked_.WantsTurn() ||
+           importer_.WantsTurn();
   }
   [[nodiscard]] Micros NextWakeup() const;
 
@@ -102,6 +103,7 @@ class Node final : public Surroundings, private replica::Clients, private replic
   [[nodiscard]] const BlockedClients& blocked() const { return blocked_; }
   [[nodiscard]] Access& access() { return access_; }
   [[nodiscard]] UserFileTeller& user_file() { return user_file_; }
+  [[nodiscard]] const Importer& importer() const { return importer_; }
   [[nodiscard]] Reads& reads() { return reads_; }
   [[nodiscard]] WaitList& waits() { return waits_; }
   [[nodiscard]] Dispatcher& dispatcher() { return dispatcher_; }
@@ -153,6 +155,7 @@ class Node final : public Surroundings, private replica::Clients, private replic
   Notifications notifications_;
   Access access_;
   UserFileTeller user_file_;
+  Importer importer_;
   ConsistencyWatch watch_;
   BlockedClients blocked_;
   Replies replies_;

@@ -38,7 +38,7 @@ size_t Room::UsedBytes() const {
 }
 
 bool Room::IsAboveMaxmemory() const {
-  const uint64_t most = Limit();
+  const uint64_t most = LimitInForce();
   return most != 0 && UsedBytes() > most;
 }
 
@@ -58,7 +58,7 @@ bool Room::WantsTurn() const {
 
 // Entries under way count, too.
 bool Room::IsCrowded() const {
-  const uint64_t most = Limit();
+  const uint64_t most = LimitInForce();
   if (most == 0) return false;
   const size_t under_way = around_.member().core().uncommitted_bytes();
   if (around_.machine().MemoryBytes() + under_way <= most + most / kMostOvershoot) return false;

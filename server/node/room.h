@@ -46,8 +46,14 @@ class Room {
   void LookAtMachine();
   void SetDiskFull(bool full);
   [[nodiscard]] bool disk_full() const { return disk_full_; }
+  [[nodiscard]] bool lacks_memory() const { return lacks_memory_; }
 
  private:
+  // The limit does not hold during an import, because the source decides what is evicted.
+  [[nodiscard]] uint64_t LimitInForce() const {
+    const uint64_t limit = Limit();
+    return limit != 0 && around_.machine().import().active() ? 0 : limit;
+  }
   [[nodiscard]] size_t UsedBytes() const;
   [[nodiscard]] bool IsAboveMaxmemory() const;
   [[nodiscard]] bool IsCrowded() const;

@@ -42,13 +42,13 @@ bool Router::RanAsRead(Session& session, const Request& request, const store::Co
          reads_.RunHere(session, request, row) == Verdict::kDone;
 }
 
-Verdict Router::AwaitUsers(Session& session, const Request& request) {
-  users_awaited_ = true;
+Verdict Router::AwaitEntry(Session& session, const Request& request) {
+  entry_awaited_ = true;
   return Park(session, request);
 }
 
 void Router::EntryApplied() {
-  if (!std::exchange(users_awaited_, false)) return;
+  if (!std::exchange(entry_awaited_, false)) return;
   // The next wait of these sessions gets its full time again.
   if (around_.member().KnowsFeatureLevel() && !access_.AwaitsUsers()) {
     for (const auto& [id, session] : sessions_.all()) session->parked_at = 0;
@@ -196,11 +196,13 @@ Verdict Router::RunWrite(Session& session, const Request& request, const store::
     return Elsewhere(session, request, row);
   }
   if (!session.open.AllowWrite(core.term())) return sessions_.Stalled(session, Stall::kOrder);
-  if (batches_.UsersMayChange()) return AwaitUsers(session, request);
+  if (batches_.UsersMayChange()) return AwaitEntry(session, request);
   if (around_.machine().feature_level() < around_.machine().options().level_known) {
     std::string error;
     resp::Reply reply(&error, request.protocol);
     if (IsTooNew(row, request, reply)) {
+      if (around_.member().FeatureDemanded() > around_.machine().feature_level())
+        return AwaitEntry(session, request);
       return Deliver(session, request, error);
     }
   }

@@ -55,7 +55,7 @@ class Router {
   Verdict Deliver(Session& session, const Request& request, std::string_view bytes);
   Verdict Refuse(Session& session, const Request& request, std::string_view error);
   // Parks the request until the next entry is applied.
-  Verdict AwaitUsers(Session& session, const Request& request);
+  Verdict AwaitEntry(Session& session, const Request& request);
   void EntryApplied();
   [[nodiscard]] std::optional<std::string> Redirection(const Session& session,
                                                        const store::CommandRow& row,
@@ -86,7 +86,7 @@ class Router {
   Batches& batches_;
   Farewell& farewell_;
   TurnBudget& budget_;
-  bool users_awaited_ = false;
+  bool entry_awaited_ = false;
   std::function<void(Session&)> run_backlog_;  // for BlockedClients::ServeBehind
 };
 

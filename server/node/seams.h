@@ -9,12 +9,14 @@
 #include <span>
 #include <string_view>
 
+#include <optional>
 #include "base/ids.h"
 #include "base/status.h"
 #include "replica/member.h"
 #include "server/config/config.h"
 #include "server/node/peer_message.h"
 #include "store/command/command.h"
+#include "store/entry/import.h"
 
 namespace kvorum::server {
 
@@ -51,6 +53,19 @@ class Host {
   [[nodiscard]] virtual TlsFacts TlsInForce() const { return {}; }
 };
 
+// Reads files or a server for the importer. No call waits.
+class ImportSource {
+ public:
+  virtual ~ImportSource() = default;
+  // False: the last reading has not ended yet.
+  virtual bool Start(const store::ImportState& from) = 0;
+  // Drops the pieces that were not taken.
+  virtual void Stop() = 0;
+  // A new piece begins a turn of the node.
+  virtual std::optional<store::ImportPiece> Take() = 0;
+  virtual void Applied(uint64_t offset) = 0;
+};
+
 // The families of commands that the node answers without the log (server/commands/families.h).
 using CommandFamilies = std::span<const std::span<const store::CommandRow>>;
 
@@ -62,6 +77,7 @@ struct NodeSeams {
   PeerWire& wire;
   Host& host;
   CommandFamilies commands;
+  ImportSource* source = nullptr;
 };
 
 }  // namespace kvorum::server

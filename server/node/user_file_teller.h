@@ -3,14 +3,11 @@
 // Tells the log which users this node's files name (store/users/user_changes.h). The first file
 // founds the table. Later, a line counts if it was edited since this node last told its files. A
 // file that only differs from the table changes nothing, so a restart brings no deleted user back.
-//
-// The teller is a client of its own node. So a follower's command reaches the leader like any
-// other.
 #pragma once
 
 #include <optional>
 
-#include "server/node/sessions.h"
+#include "server/node/own_client.h"
 #include "store/users/user_changes.h"
 
 namespace kvorum::server {
@@ -30,12 +27,10 @@ class UserFileTeller {
   void NameDifferences() const;
 
   Surroundings& around_;
-  Sessions& sessions_;
-  Session client_;
+  OwnClient client_;
   store::UserFile file_;
   store::UserFile told_;              // in the last command
   std::optional<store::Opcode> due_;  // nothing: the log has it
-  Micros tell_at_ = 0;
 };
 
 }  // namespace kvorum::server

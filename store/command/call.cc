@@ -4,11 +4,24 @@
 
 namespace kvorum::store {
 
+std::string ImportRefusal(const ImportState& import, const CommandRow& row) {
+  if (!import.active() || row.Has(kFlagLoading) || row.Has(kFlagAdmin)) return {};
+  if (import.stage == ImportState::Stage::kFailed)
+    return "MASTERDOWN The import has failed: " + import.trouble;
+  if (import.hides_data()) return "LOADING Redis is loading the dataset in memory";
+  const bool writes = row.route == Route::kWrite && !row.Has(kAclNoData);
+  return writes ? "READONLY You can't write against a read only replica." : "";
+}
+
 void RunCommand(const Call::Context& context, const CommandRow& row, Argv argv,
                 const Call::Scene& scene, resp::Reply& reply) {
   // An older release beside this one does not know this command. Both must come to the same state,
   // so it stays unknown until its level is in force.
   if (row.level > context.level) return ReplyUnknownCommand(argv, reply);
+  if (context.keyspace.import().active() && !context.imports) {
+    const std::string refusal = ImportRefusal(context.keyspace.import(), row);
+    if (!refusal.empty()) return reply.Error(refusal);
+  }
   reply.SetLongNumbers(Call::LongNumbersAt(context.level));
   context.reads.Running(row, argv);
   Call call(context, row, argv, scene, reply);

@@ -75,6 +75,7 @@ class Call {
     const User* user = nullptr;   // null: no limits
     // Not null: a script that may write is tried as a read. Set when that is not enough.
     bool* needs_log = nullptr;
+    bool imports = false;  // the command is the import's own
   };
   // Where and when this command runs.
   struct Scene {
@@ -111,9 +112,11 @@ class Call {
   }
   [[nodiscard]] bool in_script() const { return scene_.in_script; }
 
-  // The log's time. Keys expire by it.
-  [[nodiscard]] UnixMs now() const { return context_.keyspace.log_time(); }
-  // The time from which TTL counts. In a write it equals now().
+  // Keys expire by this time. It is the log's, but during an import, when nothing expires.
+  [[nodiscard]] UnixMs now() const { return context_.keyspace.expiry_time(); }
+  // New deadlines count from this time, and streams note it.
+  [[nodiscard]] UnixMs log_time() const { return context_.keyspace.log_time(); }
+  // The time from which TTL counts. In a write it equals log_time().
   [[nodiscard]] UnixMs display_now() const { return scene_.display_now; }
   // The same random numbers on every replica. Writes only.
   [[nodiscard]] Rng Random() const { return Rng(scene_.seed); }
@@ -130,7 +133,7 @@ class Call {
   }
   // Since when a key without hits was not used.
   [[nodiscard]] UnixMs idle_since() const {
-    return scene_.seed == 0 ? context_.keyspace.newcomers().turn_began() : now();
+    return scene_.seed == 0 ? context_.keyspace.newcomers().turn_began() : log_time();
   }
 
   // --- Reads. Null when absent or expired.
@@ -221,6 +224,8 @@ class Call {
     if (context_.inner == nullptr) return;
     context_.inner->AfterInner(inner, context_.inner->BeforeInner(inner), false);
   }
+  // The commands inside this one run although an import is active.
+  void PassImport() { context_.imports = true; }
   // For EXEC: whether a watched key has changed since the entry `since`.
   [[nodiscard]] RecentChanges::Changed ChangedSince(Index since, uint8_t number,
                                                     std::string_view key) const {
@@ -247,7 +252,7 @@ class Call {
   [[nodiscard]] const FunctionLibraries& functions() const { return context_.keyspace.functions(); }
   [[nodiscard]] bool short_of_memory() const { return context_.keyspace.short_of_memory(); }
   // The log's time in microseconds, later for each call. Writes only.
-  int64_t NextTime() { return WritableKeyspace().scripts().NextTime(now()); }
+  int64_t NextTime() { return WritableKeyspace().scripts().NextTime(log_time()); }
   // Sends a message to the subscribers of every node, in the order of the log.
   void Publish(std::string_view channel, std::string_view text, bool shard) {
     context_.keyspace.recent().Published(channel, text, shard);
@@ -291,6 +296,9 @@ class Call {
   const CommandRow& row_;
   Scene scene_;
 };
+
+// The error for a command that must not run because of the import, or "".
+[[nodiscard]] std::string ImportRefusal(const ImportState& import, const CommandRow& row);
 
 // The only way to run a command on the machine: from an entry, for a read, and inside EXEC.
 void RunCommand(const Call::Context& context, const CommandRow& row, Argv argv,

@@ -45,6 +45,7 @@ std::span<const CommandRow> BitfieldCommands();       // bitfield.cc
 std::span<const CommandRow> LcsCommands();            // lcs.cc
 std::span<const CommandRow> HyperLogLogCommands();    // hyperloglogs.cc
 std::span<const CommandRow> SortCommands();           // sort.cc
+std::span<const CommandRow> ReplicaOfCommands();      // import.cc
 std::span<const CommandRow> DumpCommands();           // dump.cc: DUMP, RESTORE
 std::span<const CommandRow> SetPickCommands();        // set_picks.cc: SPOP, SRANDMEMBER
 std::span<const CommandRow> SetAlgebraCommands();     // set_algebra.cc: SINTER, SUNION, SDIFF, ...
@@ -57,6 +58,7 @@ std::span<const CommandRow> GeoSearchCommands();      // geo_search.cc
 
 // Commands that only entries hold. Clients cannot name them: they are found by opcode alone.
 std::span<const std::span<const CommandRow>> LogOnlyFamilies();
+std::span<const CommandRow> ImportCommands();       // import.cc
 std::span<const CommandRow> UserCommands();         // user_changes.cc
 std::span<const CommandRow> AsUserCommands();       // as_user.cc
 std::span<const CommandRow> FeatureCommands();      // feature.cc

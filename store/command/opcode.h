@@ -144,8 +144,12 @@ enum class Opcode : uint16_t {
   kAclLoad = 130,
   kAclSave = 131,
   kAclStart = 132,
+  kReplicaof = 133,  // these four: store/entry/import.h
+  kSlaveof = 134,
+  kImportFiles = 135,
+  kImport = 136,
 };
 
-inline constexpr uint16_t kOpcodeEnd = 133;  // one past the last
+inline constexpr uint16_t kOpcodeEnd = 137;  // one past the last
 
 }  // namespace kvorum::store

@@ -45,7 +45,7 @@ constexpr CommandRow kRows[] = {
      .level = kUsersLevel,
      .arity = -3,
      .route = Route::kWrite,
-     .flags = kFlagWrite,
+     .flags = kFlagWrite | kFlagLoading,
      .docs = {"Runs a command with the rights of a user.", "7.2.0", "server", "O(1)"},
      .handler = As},
 };

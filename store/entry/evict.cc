@@ -55,7 +55,7 @@ constexpr CommandRow kRows[] = {
      .opcode = Opcode::kShortOfMemory,
      .arity = 2,
      .route = Route::kWrite,
-     .flags = kFlagWrite,
+     .flags = kFlagWrite | kFlagLoading,
      .docs = {"Tells scripts whether memory is short. Proposed by the leader alone.", "7.2.0",
               "server", "O(1)"},
      .handler = ShortOfMemory},

@@ -64,7 +64,7 @@ constexpr CommandRow kRows[] = {
      .opcode = Opcode::kRaiseFeatureLevel,
      .arity = 3,
      .route = Route::kWrite,
-     .flags = kFlagWrite,
+     .flags = kFlagWrite | kFlagLoading,
      .docs = {"Raises the feature level. Proposed by the leader alone.", "7.2.0", "server", "O(1)"},
      .handler = Raise},
     // The part of CONFIG SET that belongs to the group (server/commands/config.cc).

@@ -53,7 +53,7 @@ bool CheckHexpire(Argv argv, FeatureLevel /*level*/, resp::Reply& error) {
 template <const HexpireForm& kForm>
 void Hexpire(Call& call) {
   HexpireOptions hexpire;
-  if (!ParseHexpire(kForm, call.argv, call.now(), call.reply, hexpire)) return;
+  if (!ParseHexpire(kForm, call.argv, call.log_time(), call.reply, hexpire)) return;
   Edited<HashValue> hash;
   if (!call.Edit(call.Arg(1), hash)) return;
   const bool at_once = hexpire.deadline <= call.now();

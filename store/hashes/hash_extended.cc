@@ -42,7 +42,7 @@ bool CheckHgetex(Argv argv, FeatureLevel /*level*/, resp::Reply& error) {
 
 void Hgetex(Call& call) {
   HgetexOptions hgetex;
-  if (!ParseHgetex(call.argv, call.now(), call.reply, hgetex)) return;
+  if (!ParseHgetex(call.argv, call.log_time(), call.reply, hgetex)) return;
   Edited<HashValue> hash;
   if (!call.Edit(call.Arg(1), hash)) return;
   const bool at_once = hgetex.deadline.has_value() && *hgetex.deadline <= call.now();
@@ -137,7 +137,7 @@ void SetFields(Call& call, const HsetexOptions& hsetex, HashValue& hash) {
 
 void Hsetex(Call& call) {
   HsetexOptions hsetex;
-  if (!ParseHsetex(call.argv, call.now(), call.reply, hsetex)) return;
+  if (!ParseHsetex(call.argv, call.log_time(), call.reply, hsetex)) return;
   Edited<HashValue> hash;
   if (!call.Edit(call.Arg(1), hash)) return;
   if (!Allows(hsetex, hash ? &*hash : nullptr, call.now())) return call.reply.Integer(0);

@@ -37,6 +37,25 @@ bool AddPacked(PackedEntries::Format format, std::string_view bytes, bool deadli
   return entries.Done();
 }
 
+// count u8 | (size, name, size, unused u8, value, unused bytes)* | 255
+bool AddZipmap(std::string_view bytes, HashValue& hash) {
+  constexpr uint8_t kLongSize = 254;
+  Reader in(bytes);
+  const auto size = [&in] {
+    const uint8_t first = in.U8();
+    return first == kLongSize ? in.U32() : uint32_t{first};
+  };
+  for (in.U8(); in.remaining() > 1;) {
+    const std::string_view name = in.Take(size());
+    const uint32_t value_size = size();
+    const uint8_t unused = in.U8();
+    const std::string_view value = in.Take(value_size);
+    in.Take(unused);
+    if (!in.ok() || !Add({name, value, std::nullopt}, hash)) return false;
+  }
+  return in.U8() == UINT8_MAX && in.Done();
+}
+
 bool LoadOfRedis(RdbReader& in, HashValue& hash) {
   const UnixMs first = in.raw().Fixed<UnixMs>();
   std::string name_room;
@@ -75,6 +94,7 @@ bool LoadRdb(RdbType type, RdbReader& in, HashValue& hash) {
   if (type == RdbType::kHashListpack) {
     return AddPacked(Format::kListpack, in.String(name_room), false, hash);
   }
+  if (type == RdbType::kHashZipmap) return AddZipmap(in.String(name_room), hash);
   if (type == RdbType::kHashZiplist) {
     return AddPacked(Format::kZiplist, in.String(name_room), false, hash);
   }

@@ -105,13 +105,14 @@ Record* LoadCollection(Call& call, RdbType type, RdbReader& in, std::optional<Un
 
 // Whether a payload of this version means this type here.
 bool IsKnown(RdbType type, uint16_t version, FeatureLevel level) {
+  const bool later = type == RdbType::kHashZipmap || type >= RdbType::kStreamWithProducers;
+  if (later && level < kImportLevel) return false;
   if (level < kCorrectedLevel) return type <= RdbType::kHashWithDeadlines;
-  const bool of_valkey = version >= kRdbVersionOfValkey;
-  return type < RdbType::kHashWithDeadlines || (type == RdbType::kHashWithDeadlines) == of_valkey;
+  return MeansTheSameHere(type, version);
 }
 
 Record* LoadValue(Call& call, const RdbPayload& payload, std::optional<UnixMs> deadline) {
-  RdbReader in(payload.bytes);
+  RdbReader in(payload.bytes, call.feature_level());
   const auto type = static_cast<RdbType>(in.raw().U8());
   if (!IsKnown(type, payload.version, call.feature_level())) return nullptr;
   switch (type) {
@@ -132,6 +133,7 @@ Record* LoadValue(Call& call, const RdbPayload& payload, std::optional<UnixMs> d
     case RdbType::kSetListpack:
       return LoadCollection<SetValue>(call, type, in, deadline);
     case RdbType::kHash:
+    case RdbType::kHashZipmap:
     case RdbType::kHashZiplist:
     case RdbType::kHashListpack:
     case RdbType::kHashWithDeadlines:
@@ -146,6 +148,8 @@ Record* LoadValue(Call& call, const RdbPayload& payload, std::optional<UnixMs> d
     case RdbType::kStreamListpacks:
     case RdbType::kStreamListpacks2:
     case RdbType::kStreamListpacks3:
+    case RdbType::kStreamWithProducers:
+    case RdbType::kStreamWithReleased:
       return LoadCollection<StreamValue>(call, type, in, deadline);
   }
   return nullptr;
@@ -167,7 +171,7 @@ void Restore(Call& call) {
   std::optional<UnixMs> deadline;
   if (*ttl > 0) {
     deadline = ttl;
-    if (!restore.absolute && __builtin_add_overflow(*ttl, call.now(), &*deadline)) {
+    if (!restore.absolute && __builtin_add_overflow(*ttl, call.log_time(), &*deadline)) {
       deadline = INT64_MAX;
     }
   }

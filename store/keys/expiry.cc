@@ -66,7 +66,7 @@ bool CheckExpire(Argv argv, FeatureLevel /*level*/, resp::Reply& error) {
 template <const ExpireForm& kForm>
 void Expire(Call& call) {
   ExpireOptions expire;
-  if (!ParseExpire(kForm, call.argv, call.now(), call.reply, expire)) return;
+  if (!ParseExpire(kForm, call.argv, call.log_time(), call.reply, expire)) return;
   const std::string_view key = call.Arg(1);
   const Record* const record = call.FindForWrite(key);
   if (record == nullptr || !expire.condition.Allows(record->deadline(), expire.deadline)) {

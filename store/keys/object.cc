@@ -47,7 +47,7 @@ void Idletime(Call& call) {
   }
   const Record::Use use = call.UseOf(*record);
   const bool idle = use.hits == 0 && !use.newcomer && call.idle_since() != 0;
-  call.reply.Integer(idle ? (call.now() - call.idle_since()) / 1000 : 0);
+  call.reply.Integer(idle ? (call.log_time() - call.idle_since()) / 1000 : 0);
 }
 
 // A value always belongs to one key.

@@ -41,6 +41,7 @@ inline constexpr Feature kFeatures[] = {
     {3, "0.3.0", "results that 0.2.0 had wrong; see kCorrectedLevel"},
     {4, "0.3.0", "links between nodes must be encrypted"},
     {5, "0.3.0", "users"},
+    {6, "0.3.0", "imports; RESTORE of zipmaps and of streams of Redis 8.6"},
 };
 
 inline constexpr FeatureLevel kFirstFeatureLevel = 1;
@@ -51,6 +52,7 @@ inline constexpr FeatureLevel kCorrectedLevel = 3;
 // From this level on, every member can encrypt. So nodes refuse links that are not encrypted.
 inline constexpr FeatureLevel kEncryptedLevel = 4;
 inline constexpr FeatureLevel kUsersLevel = 5;
+inline constexpr FeatureLevel kImportLevel = 6;
 // The highest level that this release supports.
 inline constexpr FeatureLevel kFeatureLevel = std::size(kFeatures);
 inline constexpr size_t kMaxReleaseBytes = 32;

@@ -59,6 +59,7 @@ void Keyspace::Swap(size_t a, size_t b) {
 }
 
 Database* Keyspace::EarliestDeadline() const {
+  if (import_.active()) return nullptr;
   Database* first = nullptr;
   for (const auto& database : databases_) {
     if (database == nullptr || !database->next_deadline().has_value()) continue;
@@ -141,6 +142,7 @@ uint64_t Keyspace::DigestOfSlots(uint32_t first, uint32_t count) const {
   if (feature_level_ > kFirstFeatureLevel) PutFixed(bytes, feature_level_);
   AppendSnapshotSettings(bytes, settings_);
   if (users_.exists()) users_.Save(bytes);
+  if (import_.run != 0) import_.Save(bytes);
   uint64_t digest = XXH3_64bits(bytes.data(), bytes.size());
   for (size_t i = 0; i < databases_.size(); ++i) {
     if (databases_[i] == nullptr) continue;

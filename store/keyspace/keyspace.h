@@ -16,6 +16,7 @@
 #include "store/keyspace/database.h"
 #include "store/keyspace/feature.h"
 #include "store/keyspace/function_libraries.h"
+#include "store/keyspace/import_state.h"
 #include "store/keyspace/newcomers.h"
 #include "store/keyspace/recent_changes.h"
 #include "store/keyspace/script_cache.h"
@@ -45,6 +46,8 @@ class Keyspace {
   void Swap(size_t a, size_t b);
 
   [[nodiscard]] UnixMs log_time() const { return log_time_; }
+  // A deadline up to this time has passed. During an import none has.
+  [[nodiscard]] UnixMs expiry_time() const { return import_.active() ? 0 : log_time_; }
   // The time always goes forward. It goes back only when no expired key is left over. A key is gone
   // because it was removed, not because the clock never goes back. So no key returns that was seen
   // as gone.
@@ -72,6 +75,7 @@ class Keyspace {
   [[nodiscard]] ScriptCache& scripts() { return scripts_; }
   [[nodiscard]] FunctionLibraries& functions() { return functions_; }
   [[nodiscard]] UserTable& users() { return users_; }
+  [[nodiscard]] ImportState& import() { return import_; }
   SnapshotWriter& snapshot() { return snapshot_; }
   [[nodiscard]] const SnapshotWriter& snapshot() const { return snapshot_; }
   void BeginSnapshot() {
@@ -79,6 +83,7 @@ class Keyspace {
                     functions_);
     if (short_of_memory_) snapshot_.Mark(SnapshotKind::kShortOfMemory);
     if (users_.exists()) snapshot_.Add(SnapshotKind::kUsers, users_);
+    if (import_.run != 0) snapshot_.Add(SnapshotKind::kImport, import_);
   }
 
   // Takes over all databases of `old`, to free them in slices.
@@ -113,6 +118,7 @@ class Keyspace {
   FeatureLevel feature_level_ = kFirstFeatureLevel;
   Settings settings_;
   UserTable users_;
+  ImportState import_;
   bool short_of_memory_ = false;
 };
 

@@ -2,7 +2,7 @@
 //
 // The bytes of a snapshot's records (docs/formats/snapshot-records.md):
 //
-//   stream  = header setting* recent scripts functions? short? users? (record | part)* end
+//   stream  = header setting* recent scripts functions? short? users? import? (record | part)* end
 //   each    = kind u8, body length varint, body
 //
 // A string is one record. A collection is a record without a value, and one or more parts behind
@@ -38,6 +38,7 @@ enum class SnapshotKind : uint8_t {
   kFunctions = 9,
   kShortOfMemory = 10,
   kUsers = 11,
+  kImport = 12,
 };
 
 struct SnapshotHeader {

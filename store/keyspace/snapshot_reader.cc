@@ -106,6 +106,10 @@ Status SnapshotReader::TakeFrame(uint8_t kind, std::string_view body) {
     case SnapshotKind::kUsers:
       if (state_ != State::kRecords || !keyspace_->users().Load(body)) return Corrupt("bad users");
       return Status::Ok();
+    case SnapshotKind::kImport:
+      if (state_ != State::kRecords || !keyspace_->import().Load(body))
+        return Corrupt("bad import");
+      return Status::Ok();
     case SnapshotKind::kPart:
     case SnapshotKind::kLastPart:
       return TakePart(body, static_cast<SnapshotKind>(kind) == SnapshotKind::kLastPart);

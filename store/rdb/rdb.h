@@ -7,8 +7,7 @@
 //
 // Every Redis since 7.0 can read what is written here, because these are the oldest, plain forms.
 // Only a hash whose fields have deadlines needs Valkey 9.0. RESTORE reads what Redis up to 8.8 and
-// Valkey 9.1 write, and the older ziplists, but for types that do not exist here and the streams of
-// Redis 8.6 and newer.
+// Valkey 9.1 write, and the older ziplists, but for types that do not exist here.
 #pragma once
 
 #include <cstddef>
@@ -37,6 +36,7 @@ enum class RdbType : uint8_t {
   kZset = 3,
   kHash = 4,
   kZset2 = 5,
+  kHashZipmap = 9,
   kListZiplist = 10,
   kSetIntset = 11,
   kZsetZiplist = 12,
@@ -53,11 +53,18 @@ enum class RdbType : uint8_t {
   // Redis's, from 7.4 on.
   kHashWithDeadlinesOfRedis = 24,
   kHashListpackWithDeadlines = 25,
+  kStreamWithProducers = 26,
+  kStreamWithReleased = 27,
 };
 
 // DUMP and FUNCTION DUMP end with the version and a CRC-64 of everything before.
 inline constexpr uint16_t kRdbVersion = 10;  // Redis 7.0
 inline constexpr uint16_t kRdbVersionOfValkey = 80;
+// Whether RdbType says what the number means in a file or payload of this version.
+[[nodiscard]] constexpr bool MeansTheSameHere(RdbType type, uint16_t version) {
+  const bool of_valkey = version >= kRdbVersionOfValkey;
+  return type < RdbType::kHashWithDeadlines || (type == RdbType::kHashWithDeadlines) == of_valkey;
+}
 void PutRdbFooter(std::string& out, uint16_t version);
 struct RdbPayload {
   std::string_view bytes;  // without the footer
@@ -75,8 +82,10 @@ void PutRdbString(std::string& out, std::string_view text);
 // Keeps its first error, as Reader does.
 class RdbReader {
  public:
-  explicit RdbReader(std::string_view in) : in_(in) {}
+  explicit RdbReader(std::string_view in, FeatureLevel level = kFeatureLevel)
+      : in_(in), level_(level) {}
 
+  [[nodiscard]] FeatureLevel level() const { return level_; }
   // For parts that are neither a length nor a string.
   Reader& raw() { return in_; }
   uint64_t Length();
@@ -93,6 +102,7 @@ class RdbReader {
   std::string_view Compressed(std::string& room);
 
   Reader in_;
+  FeatureLevel level_;
 };
 
 // Decompresses LZF (Marc Lehmann's liblzf). False: malformed, or not exactly `size` bytes.

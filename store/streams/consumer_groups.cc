@@ -120,7 +120,7 @@ void Createconsumer(Call& call) {
   const std::optional<StreamValue::Group> group = EditGroup(call, stream);
   if (!group) return;
   if (stream->FindConsumer(*group, call.Arg(4))) return call.reply.Integer(0);
-  stream->AddConsumer(*group, call.Arg(4), call.now());
+  stream->AddConsumer(*group, call.Arg(4), call.log_time());
   call.Report(events::kXgroupCreateconsumer, call.Arg(2));
   call.reply.Integer(1);
 }

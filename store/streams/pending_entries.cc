@@ -180,10 +180,10 @@ bool CheckXclaim(Argv argv, FeatureLevel /*level*/, resp::Reply& error) {
 StreamValue::Consumer Claimer(Call& call, StreamValue& stream, const StreamValue::Group& group) {
   std::optional<StreamValue::Consumer> consumer = stream.FindConsumer(group, call.Arg(3));
   if (!consumer) {
-    consumer = stream.AddConsumer(group, call.Arg(3), call.now());
+    consumer = stream.AddConsumer(group, call.Arg(3), call.log_time());
     call.Report(events::kXgroupCreateconsumer, call.Arg(1));
   }
-  consumer->seen = call.now();
+  consumer->seen = call.log_time();
   return *consumer;
 }
 
@@ -207,10 +207,10 @@ void Xclaim(Call& call) {
     stream->SaveGroup(*group);
   }
   StreamValue::Consumer consumer = Claimer(call, *stream, *group);
-  UnixMs delivered = call.now();
-  if (options.idle) delivered = call.now() - *options.idle;
+  UnixMs delivered = call.log_time();
+  if (options.idle) delivered = call.log_time() - *options.idle;
   if (options.time) delivered = *options.time;
-  if (delivered < 0 || delivered > call.now()) delivered = call.now();
+  if (delivered < 0 || delivered > call.log_time()) delivered = call.log_time();
   std::vector<StreamId> claimed;
   for (const StreamId id : options.ids) {
     std::optional<StreamValue::Pending> pending = stream->FindPending(*group, id);
@@ -220,7 +220,7 @@ void Xclaim(Call& call) {
       continue;
     }
     if (!pending && !options.force) continue;
-    if (pending && call.now() - pending->delivered < options.min_idle) continue;
+    if (pending && call.log_time() - pending->delivered < options.min_idle) continue;
     StreamValue::Pending claim = pending.value_or(StreamValue::Pending{id, 0, 0, 0});
     claim.consumer = consumer.number;
     claim.delivered = delivered;
@@ -230,7 +230,7 @@ void Xclaim(Call& call) {
       ++claim.deliveries;
     }
     stream->SavePending(*group, claim);
-    consumer.active = call.now();
+    consumer.active = call.log_time();
     claimed.push_back(id);
   }
   stream->SaveConsumer(*group, consumer);
@@ -306,12 +306,12 @@ void Xautoclaim(Call& call) {
       deleted.push_back(pending.id);
       continue;
     }
-    if (call.now() - pending.delivered < options.min_idle) continue;
+    if (call.log_time() - pending.delivered < options.min_idle) continue;
     pending.consumer = consumer.number;
-    pending.delivered = call.now();
+    pending.delivered = call.log_time();
     if (!options.just_id) ++pending.deliveries;
     stream->SavePending(*group, pending);
-    consumer.active = call.now();
+    consumer.active = call.log_time();
     claimed.push_back(pending.id);
   }
   stream->SaveConsumer(*group, consumer);

@@ -214,16 +214,11 @@ class BlockReader {
   bool ok_ = true;
 };
 
-bool LoadConsumer(RdbType type, RdbReader& in, const StreamValue::Group& group,
-                  std::map<StreamId, StreamValue::Pending>& pending, StreamValue& stream) {
-  std::string room;
-  const std::string name(in.String(room));
-  const auto seen = in.raw().Fixed<UnixMs>();
-  if (!in.ok() || stream.FindConsumer(group, name).has_value()) return false;
-  StreamValue::Consumer consumer = stream.AddConsumer(group, name, seen);
-  consumer.active = type == RdbType::kStreamListpacks3 ? in.raw().Fixed<UnixMs>() : seen;
-  stream.SaveConsumer(group, consumer);
-  for (uint64_t left = in.Length(); left > 0; --left) {
+// Moves `count` entries from `pending` to the consumer.
+bool GiveEntries(RdbReader& in, uint64_t count, const StreamValue::Group& group,
+                 const StreamValue::Consumer& consumer,
+                 std::map<StreamId, StreamValue::Pending>& pending, StreamValue& stream) {
+  for (uint64_t left = count; left > 0; --left) {
     const auto owned = pending.find(TakeId(in.raw()));
     if (!in.ok() || owned == pending.end()) return false;
     owned->second.consumer = consumer.number;
@@ -231,6 +226,34 @@ bool LoadConsumer(RdbType type, RdbReader& in, const StreamValue::Group& group,
     pending.erase(owned);
   }
   return in.ok();
+}
+
+// XADD has no IDMP here, so the ids that producers have used lately are not needed.
+void SkipProducers(RdbReader& in) {
+  std::string room;
+  in.Length();  // how long ids are kept
+  in.Length();  // and how many
+  for (uint64_t producers = in.Length(); producers > 0 && in.ok(); --producers) {
+    in.String(room);
+    for (uint64_t ids = in.Length(); ids > 0 && in.ok(); --ids) {
+      in.String(room);
+      TakeIdAsLengths(in);
+    }
+  }
+  in.Length();  // how many were added
+  in.Length();  // and how many came twice
+}
+
+bool LoadConsumer(RdbType type, RdbReader& in, const StreamValue::Group& group,
+                  std::map<StreamId, StreamValue::Pending>& pending, StreamValue& stream) {
+  std::string room;
+  const std::string name(in.String(room));
+  const auto seen = in.raw().Fixed<UnixMs>();
+  if (!in.ok() || stream.FindConsumer(group, name).has_value()) return false;
+  StreamValue::Consumer consumer = stream.AddConsumer(group, name, seen);
+  consumer.active = type >= RdbType::kStreamListpacks3 ? in.raw().Fixed<UnixMs>() : seen;
+  stream.SaveConsumer(group, consumer);
+  return GiveEntries(in, in.Length(), group, consumer, pending, stream);
 }
 
 bool LoadGroup(RdbType type, RdbReader& in, StreamValue& stream) {
@@ -251,6 +274,12 @@ bool LoadGroup(RdbType type, RdbReader& in, StreamValue& stream) {
   }
   for (uint64_t left = in.Length(); left > 0; --left) {
     if (!LoadConsumer(type, in, group, pending, stream)) return false;
+  }
+  // Entries that XNACK has released. Redis's XPENDING shows them with an empty name, too.
+  if (const uint64_t released = type >= RdbType::kStreamWithReleased ? in.Length() : 0) {
+    const auto known = stream.FindConsumer(group, "");
+    const StreamValue::Consumer nobody = known ? *known : stream.AddConsumer(group, "", 0);
+    if (!GiveEntries(in, released, group, nobody, pending, stream)) return false;
   }
   // Each pending entry must belong to a consumer.
   return in.ok() && pending.empty();
@@ -283,8 +312,12 @@ bool LoadRdb(RdbType type, RdbReader& in, StreamValue& stream) {
   }
   const uint64_t size = in.Length();
   const StreamId last = TakeIdAsLengths(in);
-  if (!in.ok() || size != stream.size() || last < stream.last_id()) return false;
-  uint64_t added = size;
+  // There are files of Redis 5 whose length counts deleted entries.
+  const bool may_be_more = type == RdbType::kStreamListpacks && in.level() >= kImportLevel;
+  if (!in.ok() || (may_be_more ? size < stream.size() : size != stream.size()) ||
+      last < stream.last_id())
+    return false;
+  uint64_t added = stream.size();
   StreamId max_deleted;
   if (type != RdbType::kStreamListpacks) {
     TakeIdAsLengths(in);  // the first id, which is also in the entries
@@ -295,6 +328,7 @@ bool LoadRdb(RdbType type, RdbReader& in, StreamValue& stream) {
   for (uint64_t left = in.Length(); left > 0; --left) {
     if (!LoadGroup(type, in, stream)) return false;
   }
+  if (type >= RdbType::kStreamWithProducers) SkipProducers(in);
   return in.ok();
 }
 

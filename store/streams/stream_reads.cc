@@ -186,11 +186,11 @@ void ReadNew(Call& call, const ReadOptions& read, StreamValue& stream, StreamVal
   std::vector<StreamId> ids;
   ids.reserve(entries.size());
   for (const StreamValue::Entry& entry : entries) ids.push_back(entry.id);
-  consumer.active = call.now();
+  consumer.active = call.log_time();
   stream.SaveGroup(group);
   if (read.noack) return;
   for (const StreamId id : ids) {
-    stream.SavePending(group, {id, consumer.number, call.now(), 1});
+    stream.SavePending(group, {id, consumer.number, call.log_time(), 1});
   }
 }
 
@@ -211,7 +211,7 @@ void ReadHistory(Call& call, const ReadOptions& read, StreamValue& stream,
   for (StreamValue::Pending& pending : history) {
     if (const auto entry = stream.Find(pending.id)) {
       ReplyEntry(part, *entry);
-      pending.delivered = call.now();
+      pending.delivered = call.log_time();
       ++pending.deliveries;
     } else {
       part.Array(2);
@@ -249,10 +249,10 @@ void Xreadgroup(Call& call) {
     StreamValue::Group group = *stream->FindGroup(*read.group);
     std::optional<StreamValue::Consumer> consumer = stream->FindConsumer(group, read.consumer);
     if (!consumer) {
-      consumer = stream->AddConsumer(group, read.consumer, call.now());
+      consumer = stream->AddConsumer(group, read.consumer, call.log_time());
       call.Report(events::kXgroupCreateconsumer, key);
     }
-    consumer->seen = call.now();
+    consumer->seen = call.log_time();
     if (from == kNew) {
       ReadNew(call, read, *stream, group, *consumer, key, replies);
     } else {

@@ -72,7 +72,7 @@ std::optional<StreamId> NewId(Call& call, const AddOptions& add, StreamId last) 
   }
   std::optional<StreamId> id = add.id;
   if (add.auto_ms) {
-    const auto now = static_cast<uint64_t>(call.now());
+    const auto now = static_cast<uint64_t>(call.log_time());
     id = now > last.ms ? StreamId{now, 0} : last.Next();
   } else if (add.auto_sequence && add.id.ms == last.ms) {
     id->sequence = last.sequence + 1;

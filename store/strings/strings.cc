@@ -94,7 +94,8 @@ KeyFlags SetsOrReads(Argv argv) {
 void Set(Call& call) {
   StringOptions set;
   std::optional<UnixMs> deadline;
-  if (!ParseSet(call.argv, call.feature_level(), call.now(), call.reply, set, deadline)) return;
+  if (!ParseSet(call.argv, call.feature_level(), call.log_time(), call.reply, set, deadline))
+    return;
   const std::string_view key = call.Arg(1);
   const Record* const old = set.get ? call.LookupForWrite(key) : call.FindForWrite(key);
   if ((set.get || set.ifeq.has_value()) && !call.WantString(old)) return;
@@ -129,7 +130,7 @@ bool CheckSetex(Argv argv, FeatureLevel /*level*/, resp::Reply& error) {
 template <bool kSeconds>
 void Setex(Call& call) {
   UnixMs deadline = 0;
-  if (!ResolveSetex(call.argv, kSeconds, call.now(), call.reply, deadline)) return;
+  if (!ResolveSetex(call.argv, kSeconds, call.log_time(), call.reply, deadline)) return;
   SetUntil(call, call.Arg(1), Record::Encode(call.Arg(3)), deadline);
   call.reply.Ok();
 }
@@ -181,7 +182,7 @@ void Getex(Call& call) {
   if (!call.WantString(record)) return;
   if (record == nullptr) return call.reply.Null();
   std::optional<UnixMs> deadline;
-  if (!getex.Finish(options, "getex", call.now(), call.reply, deadline)) return;
+  if (!getex.Finish(options, "getex", call.log_time(), call.reply, deadline)) return;
   ReplyText(call, record);
   if (getex.persist && record->has_deadline()) {
     call.WritableDb().SetDeadline(key, std::nullopt);
@@ -284,7 +285,7 @@ void KeysOfMsetex(Argv argv, KeyList& keys) {
 void Msetex(Call& call) {
   MsetexOptions msetex;
   std::optional<UnixMs> deadline;
-  if (!ParseMsetex(call.argv, call.now(), call.reply, msetex, deadline)) return;
+  if (!ParseMsetex(call.argv, call.log_time(), call.reply, msetex, deadline)) return;
   // Look at all keys before one is set.
   for (size_t i = 0; i < msetex.pairs.size(); i += 2) {
     const bool there = call.FindForWrite(msetex.pairs[i]) != nullptr;

@@ -30,7 +30,7 @@ UNITS = ("type/string", "type/incr", "type/list", "type/list-2", "type/list-3", 
 SOURCES = ("deb-src http://deb.debian.org/debian bookworm main\n"
            "deb-src http://deb.debian.org/debian-security bookworm-security main\n")
 # Units of Valkey that start their servers themselves, and their options.
-VALKEY_UNITS = {"tls": ["--tls"], "acl": [], "acl-v2": []}
+VALKEY_UNITS = {"tls": ["--tls"], "acl": ["--tags", "-repl"], "acl-v2": []}
 VALKEY_SOURCES = "deb-src [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] http://deb.debian.org/debian sid main\n"
 LEFT_OUT = "-needs:debug -needs:repl -slow"
 DEADLINE_S = 300

@@ -102,6 +102,16 @@ add_test(NAME users_test COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR
   $<TARGET_FILE:kvorum-server>)
 set_tests_properties(users_test PROPERTIES TIMEOUT 300 LABELS e2e RUN_SERIAL ON)
 
+# The refusals of users, beside those of Redis.
+add_test(NAME judge_rights COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/tests/judge/rights_test.py
+  $<TARGET_FILE:kvorum-server>)
+set_tests_properties(judge_rights PROPERTIES TIMEOUT 300 LABELS judge)
+
+# Data of a real Redis move in.
+add_test(NAME import_test COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/import_test.py
+  $<TARGET_FILE:kvorum-server>)
+set_tests_properties(import_test PROPERTIES TIMEOUT 300 LABELS e2e RUN_SERIAL ON)
+
 # All processes stand still, and locks hold.
 add_test(NAME pauses_test COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/pauses_test.py
   $<TARGET_FILE:kvorum-server>)

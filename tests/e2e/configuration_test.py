@@ -128,9 +128,10 @@ class FromRedis(InAFolder):
         old("HSET", "hash", "field", "value")
         old("SAVE")
         data = "--port", str(self.port), "--dir"
-        self.assertIn("has data of Redis (dump.rdb)", self.refusal(*data, self.folder))
+        self.assertIn("has data of Redis (dump.rdb)", self.refusal(*data, self.folder, "--node-id", "2", "--join",
+                                                                   f"127.0.0.1:{old_port}"))
         self.assertEqual(sorted(os.listdir(self.folder)), ["dump.rdb", "log"], "nothing was begun")
-        # The recipe of docs/configuration.md.
+        # Redis's MIGRATE works, too.
         self.start(*data, self.path("new"))
         new = self.answers()
         recipe = (f"redis-cli -p {old_port} --scan | while read -r key; do redis-cli -p {old_port} "

@@ -28,6 +28,7 @@ add_library(kvorum_peer_bytes STATIC
 target_link_libraries(kvorum_peer_bytes PUBLIC kvorum_raft kvorum_store OpenSSL::Crypto kvorum_options)
 kvorum_fuzz(peer SOURCES peer_core.cc peer.cc LINK kvorum_peer_bytes)
 kvorum_fuzz(tls SOURCES tls.cc LINK kvorum_tls)
+kvorum_fuzz(import SOURCES import.cc LINK kvorum_import)
 kvorum_fuzz(entry SOURCES entry.cc LINK kvorum_store)
 kvorum_fuzz(commands SOURCES commands.cc LINK kvorum_side_by_side)
 

@@ -13,29 +13,32 @@ namespace kvorum::server {
 namespace {
 
 // A node that started empty beside the data of Redis would look as if these were lost.
-TEST(OldData, ANewNodeDoesNotStartBesideThem) {
-  for (const char* const name : {"dump.rdb", "appendonlydir", "appendonly.aof"}) {
-    disk::MemoryFiles files;
-    EXPECT_TRUE(NoOldData(files, Config()).ok());
+TEST(OldData, AreImportedByASingleNodeThatBeganBesideThem) {
+  disk::MemoryFiles files;
+  for (const std::string name : {"dump.rdb", "appendonly.aof", "appendonlydir"}) {
     ASSERT_TRUE(files.Open(name, disk::OpenMode::kCreate).ok());
-    const Status status = NoOldData(files, Config());
-    EXPECT_TRUE(
-        status.message().starts_with("./kvorum-data has data of Redis (" + std::string(name) + ")"))
-        << status.message();
-    // The node has begun: these are only old files.
+    Config config;
+    EXPECT_TRUE(FindOldData(files, config).ok());
+    EXPECT_EQ(config.import_path, "./kvorum-data/" + name);
     ASSERT_TRUE(disk::EnsureIdentity(files, "", {1, NodeId(1), 1}).ok());
-    EXPECT_TRUE(NoOldData(files, Config()).ok());
   }
 }
 
-TEST(OldData, MayHaveAnotherName) {
+TEST(OldData, KeepANewNodeOfAClusterFromStarting) {
   disk::MemoryFiles files;
   ASSERT_TRUE(files.Open("mine.rdb", disk::OpenMode::kCreate).ok());
   Config config;
-  EXPECT_TRUE(NoOldData(files, config).ok());
+  config.cluster_nodes.resize(3);
+  EXPECT_TRUE(FindOldData(files, config).ok());
   const std::string_view name = "mine.rdb";
   EXPECT_EQ(FindDirective("dbfilename")->set(config, {&name, 1}), "");
-  EXPECT_FALSE(NoOldData(files, config).ok());
+  EXPECT_TRUE(FindOldData(files, config)
+                  .message()
+                  .starts_with("./kvorum-data has data of Redis (mine.rdb)"));
+  // The node has begun without them: these are only old files.
+  ASSERT_TRUE(disk::EnsureIdentity(files, "", {1, NodeId(1), 1}).ok());
+  EXPECT_TRUE(FindOldData(files, config).ok());
+  EXPECT_EQ(config.import_path, "");
 }
 
 }  // namespace

@@ -52,11 +52,12 @@ ARROWS = {
     "server/tls": (("base",), ()),
     "server/config": (("base", "resp", "raft", "disk", "store"),
                       ("replica/limits.h", "server/tls/settings.h")),
+    "server/import": (("base", "resp", "store"), ()),
     "server/node": (("base", "resp", "raft", "disk", "store", "replica", "server/config"), ()),
     "server/commands": (("base", "resp", "raft", "disk", "store", "replica", "server/config",
                          "server/node"), ("metrics/process.h",)),
     "server/net": (("base", "resp", "raft", "disk", "store", "replica", "server/config",
-                    "server/node", "server/tls"), ()),
+                    "server/node", "server/tls", "server/import"), ()),
     "server": (("base", "resp", "raft", "disk", "store", "replica", "metrics", "server/config",
                 "server/node", "server/commands", "server/net", "server/tls"), ()),
 }

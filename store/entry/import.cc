@@ -1,0 +1,237 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "store/entry/import.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "resp/format.h"
+#include "store/command/call.h"
+#include "store/command/families.h"
+#include "store/command/index.h"
+#include "store/command/opcode.h"
+#include "store/entry/exec.h"
+
+namespace kvorum::store {
+namespace {
+
+using Stage = ImportState::Stage;
+using Kind = ImportPiece::Kind;
+
+constexpr size_t kMostTroubleBytes = 600;
+constexpr size_t kMostHostBytes = 255;
+constexpr std::string_view kErrHasData =
+    "ERR this cluster has keys or functions, and an import would delete them: send FLUSHALL and "
+    "FUNCTION FLUSH first";
+
+bool HasData(Keyspace& keyspace) {
+  for (int number = 0; number < keyspace.databases(); ++number) {
+    const Database* const database = keyspace.Get(number);
+    if (database != nullptr && database->size() > 0) return true;
+  }
+  return !keyspace.functions().all().empty();
+}
+
+void RemoveData(Call& call) {
+  constexpr std::string_view kCommands[][2] = {{"flushall", "async"}, {"function", "flush"}};
+  resp::Reply ignored = resp::Reply::Discard();
+  call.PassImport();
+  for (const Argv argv : kCommands)
+    call.RunInner({StoreIndex().FindFor(argv), argv, 0, false}, 0, ignored);
+}
+
+void BeginRun(ImportState& state, Stage stage) {
+  state = {.stage = stage, .run = state.run + 1, .files_done = state.files_done};
+}
+
+void Follow(Call& call, ImportState& state) {
+  const std::string_view host = call.Arg(1);
+  const int64_t port = resp::ParseInteger(call.Arg(2)).value_or(0);
+  if (port < 1 || port > UINT16_MAX) return call.reply.Error("ERR Invalid master port");
+  if (host.empty() || host != PlainLine(host, kMostHostBytes))
+    return call.reply.Error("ERR Invalid master host");
+  if (!state.active() && HasData(call.WritableKeyspace())) return call.reply.Error(kErrHasData);
+  if (state.stage != Stage::kFailed && state.source == host && state.port == port) {
+    return call.reply.Simple("OK Already connected to specified master");
+  }
+  if (state.stage == Stage::kFollowing) {
+    ++state.run;  // the source's successor may go on with the same stream
+    state.trouble = "not connected yet";
+  } else {
+    BeginRun(state, Stage::kCopying);
+  }
+  state.source = host;
+  state.port = static_cast<uint16_t>(port);
+  call.reply.Ok();
+}
+
+void ReplicaOf(Call& call) {
+  ImportState& state = call.WritableKeyspace().import();
+  const bool aborts = call.argc() == 2 && resp::EqualsIgnoreCase(call.Arg(1), "abort");
+  if (!aborts && call.argc() != 3) return ReplyWrongArity(call.row(), call.reply);
+  if (!aborts &&
+      !(resp::EqualsIgnoreCase(call.Arg(1), "no") && resp::EqualsIgnoreCase(call.Arg(2), "one")))
+    return Follow(call, state);
+  if (!state.active()) return call.reply.Ok();
+  if (aborts) RemoveData(call);
+  if (state.hides_data() && HasData(call.WritableKeyspace())) {
+    return call.reply.Error(
+        "ERR only a part of the data has come: see INFO replication. REPLICAOF ABORT deletes it");
+  }
+  BeginRun(state, Stage::kNone);
+  call.reply.Ok();
+}
+
+void ImportFiles(Call& call) {
+  ImportState& state = call.WritableKeyspace().import();
+  if (state.files_done) return call.reply.Ok();
+  const uint64_t node = resp::ParseUnsigned(call.Arg(1)).value_or(0);
+  if (state.from_server() || (state.stage == Stage::kCopying && state.node != node))
+    return call.reply.Error("ERR another import is under way");
+  if (!state.active() && HasData(call.WritableKeyspace())) return call.reply.Error(kErrHasData);
+  BeginRun(state, Stage::kCopying);
+  state.node = node;
+  state.source = call.Arg(2);
+  call.reply.Ok();
+}
+
+void RunImported(Call& call, uint8_t database, Argv argv, uint64_t place, resp::Reply& reply) {
+  const bool shard = resp::EqualsIgnoreCase(argv[0], "spublish");
+  if (argv.size() == 3 && (shard || resp::EqualsIgnoreCase(argv[0], "publish")))
+    return call.Publish(argv[1], argv[2], shard);
+  const CommandRow* const row = StoreIndex().FindFor(argv);
+  if (row == nullptr || row->Has(kFlagAdmin) || row->level > call.feature_level())
+    return reply.Error("unknown command");
+  if (!CheckArity(*row, argv.size())) return ReplyWrongArity(*row, reply);
+  call.RunInner({row, argv, database, false}, place, reply);
+}
+
+// Stops at the first step that fails, and returns why. No step is ever skipped.
+std::string RunSteps(Call& call, std::string_view where) {
+  call.PassImport();
+  std::vector<std::string_view> argv;
+  std::string bytes;
+  for (Reader steps(call.Arg(2)); !steps.Done();) {
+    const uint64_t place = steps.Varint();
+    uint8_t database = 0;
+    if (!DecodeStep(steps.String(), database, argv)) return "a malformed piece";
+    bytes.clear();
+    resp::Reply reply(&bytes, resp::Protocol::kResp2);
+    RunImported(call, database, argv, place, reply);
+    if (!bytes.starts_with('-')) continue;
+    return std::string(where) + ", byte " + std::to_string(place) + ": " + PlainLine(argv[0]) +
+           " '" + PlainLine(argv.size() > 1 ? argv[1] : "") +
+           "': " + bytes.substr(1, bytes.size() - 3);
+  }
+  return {};
+}
+
+void ApplyPiece(Call& call) {
+  call.reply.Ok();
+  ImportState& state = call.WritableKeyspace().import();
+  Reader head(call.Arg(1));
+  const bool next = head.Varint() == state.run && head.Varint() == state.pieces;
+  const auto kind = static_cast<Kind>(head.U8());
+  const uint64_t offset = head.Varint();
+  const uint8_t database = head.U8();
+  const std::string_view text = head.String();
+  if (!next || !head.Done() || database >= kDatabases || !state.active() ||
+      state.stage == Stage::kFailed)
+    return;
+  ++state.pieces;
+  if (kind == Kind::kEnd) {
+    state.files_done = true;
+    return BeginRun(state, Stage::kNone);
+  }
+  if (kind == Kind::kBegin) RemoveData(call);
+  const bool bad_news = kind == Kind::kLinkLost || kind == Kind::kFailure;
+  const bool streams = kind == Kind::kStream;
+  state.trouble =
+      PlainLine(bad_news ? std::string(text) : RunSteps(call, streams ? "the stream" : text),
+                kMostTroubleBytes);
+  if (kind == Kind::kLinkLost) return;
+  if (bad_news || !state.trouble.empty()) {
+    state.stage = Stage::kFailed;
+    return;
+  }
+  state.stage = streams ? Stage::kFollowing : Stage::kCopying;
+  state.stream_id = PlainLine(streams ? text : "");
+  state.offset = offset;
+  state.database = database;
+  state.piece_at = call.log_time();
+}
+
+constexpr uint32_t kFlagsImport =
+    kFlagWrite | kFlagAdmin | kFlagNoScript | kFlagNoMulti | kFlagLoading | kAclNoData;
+
+constexpr CommandRow kRows[] = {
+    {.name = "replicaof",
+     .opcode = Opcode::kReplicaof,
+     .level = kImportLevel,
+     .arity = -2,
+     .route = Route::kWrite,
+     .flags = kFlagsImport,
+     .docs = {"Makes the cluster follow a Redis server, or ends that.", "5.0.0", "server", "O(1)"},
+     .syntax = "<host port | NO ONE | ABORT>",
+     .handler = ReplicaOf},
+    {.name = "slaveof",
+     .opcode = Opcode::kSlaveof,
+     .level = kImportLevel,
+     .arity = -2,
+     .route = Route::kWrite,
+     .flags = kFlagsImport,
+     .docs = {"The old name of REPLICAOF.", "1.0.0", "server", "O(1)"},
+     .syntax = "<host port | NO ONE | ABORT>",
+     .handler = ReplicaOf},
+};
+static_assert(ValidRows(kRows));
+
+constexpr CommandRow kPieceRows[] = {
+    {.name = "import-files",
+     .opcode = Opcode::kImportFiles,
+     .level = kImportLevel,
+     .arity = 3,
+     .route = Route::kWrite,
+     .flags = kFlagsImport,
+     .docs = {"Begins the import of files of a node.", "7.2.0", "server", "O(1)"},
+     .handler = ImportFiles},
+    {.name = "import",
+     .opcode = Opcode::kImport,
+     .level = kImportLevel,
+     .arity = 3,
+     .route = Route::kWrite,
+     .flags = kFlagsImport,
+     .docs = {"Applies a piece of imported data.", "7.2.0", "server", "O(1)"},
+     .handler = ApplyPiece},
+};
+static_assert(ValidRows(kPieceRows));
+
+}  // namespace
+
+std::span<const CommandRow> ReplicaOfCommands() { return kRows; }
+std::span<const CommandRow> ImportCommands() { return kPieceRows; }
+
+void ImportPiece::AddTo(EnvelopeWriter& writer, uint64_t run, uint64_t number) const {
+  std::string head;
+  PutVarint(head, run);
+  PutVarint(head, number);
+  PutU8(head, static_cast<uint8_t>(kind));
+  PutVarint(head, offset);
+  PutU8(head, database);
+  PutString(head, text);
+  const std::string_view argv[] = {"import", head, steps};
+  writer.Add(Opcode::kImport, 0, nullptr, argv);
+}
+
+void AppendImportStep(std::string& steps, uint64_t place, uint8_t database, Argv argv) {
+  PutVarint(steps, place);
+  PutString(steps, EncodeStep(database, argv));
+}
+
+std::string PlainLine(std::string_view bytes, size_t most) {
+  std::string line(bytes.substr(0, most));
+  std::ranges::replace_if(line, [](char c) { return c < ' ' || c > '~'; }, '?');
+  return line;
+}
+
+}  // namespace kvorum::store

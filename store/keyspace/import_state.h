@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// How far data of Redis have come in (store/entry/import.h). This is replicated state, and it
+// changes in the same command as the data. So a new leader goes on at the right byte.
+//
+//   kNone -> kCopying -> kFollowing -> kNone      a server, until REPLICAOF NO ONE
+//   kNone -> kCopying -> kNone                    files
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "base/time.h"
+
+namespace kvorum::store {
+
+struct ImportState {
+  // Append-only.
+  enum class Stage : uint8_t {
+    kNone,
+    kCopying,    // the data are not whole: clients get none
+    kFollowing,  // clients read
+    kFailed,     // clients get none
+  };
+
+  Stage stage = Stage::kNone;
+  uint64_t run = 0;     // changes with the source; 0: there never was an import
+  uint64_t pieces = 0;  // of this run
+  std::string source;   // a host, or a path at `node`
+  uint16_t port = 0;    // 0: files
+  uint64_t node = 0;
+  std::string stream_id;    // kFollowing: the source's replication id
+  uint64_t offset = 0;      // in that stream; kCopying: the bytes so far
+  uint8_t database = 0;     // the one that the stream has selected there
+  UnixMs piece_at = 0;      // when the last data came
+  std::string trouble;      // why the import has failed, or the link is down
+  bool files_done = false;  // files are imported once
+
+  [[nodiscard]] bool active() const { return stage != Stage::kNone; }
+  [[nodiscard]] bool from_server() const { return active() && port != 0; }
+  [[nodiscard]] bool linked() const { return stage == Stage::kFollowing && trouble.empty(); }
+  [[nodiscard]] bool hides_data() const {
+    return stage == Stage::kCopying || stage == Stage::kFailed;
+  }
+  [[nodiscard]] std::string_view StageName() const {
+    constexpr std::string_view kNames[] = {"none", "copying", "following", "failed"};
+    return kNames[static_cast<size_t>(stage)];
+  }
+
+  void Save(std::string& out) const;
+  [[nodiscard]] bool Load(std::string_view bytes);
+};
+
+}  // namespace kvorum::store
