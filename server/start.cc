@@ -104,6 +104,20 @@ Status AwaitThoseWhoJoin(const Config& config, const raft::Configuration& member
   return AwaitOthers(asked, /*has_data=*/true, door).status();
 }
 
+Status Take(StartStep step, disk::Files& files, Config& config, const raft::Configuration& members,
+            LoadingDoor& door) {
+  if (step == StartStep::kServe) return Status::Ok();
+  if (step == StartStep::kAwaitJoiners) return AwaitThoseWhoJoin(config, members, door);
+  if (step == StartStep::kAskOthers) {
+    if (Status status = FoundOrJoin(files, config, door); !status.ok()) return status;
+  }
+  if (step != StartStep::kRefuse && !config.join.empty()) return JoinAgain(files, config);
+  return {StatusCode::kInvalid,
+          config.dir +
+              " belongs to a cluster that began with other members than cluster-nodes names, and "
+              "nothing in it says who they are by now: name them, or the cluster-id"};
+}
+
 }  // namespace
 
 Result<Booted> StartNode(disk::Files& files, Config& config, LoadingDoor& door,
@@ -133,28 +147,15 @@ Result<Booted> StartNode(disk::Files& files, Config& config, LoadingDoor& door,
   // The node has written entries, and no other node was ever there to acknowledge them.
   config.began_alone = members.empty() && has_entries && names_others &&
                        !booted.value().acquaintances->MetOthers(config.node_id);
-  if (returning && members.empty() && !has_entries && config.join.empty() &&
-      named != ClusterIdOf(config)) {
-    // The node was killed before it heard who the members are.
-    if (Status status = FoundOrJoin(files, config, door); !status.ok()) return status;
-  }
-  // The members are in the log, and cluster-nodes may have changed since the first start. But while
-  // the log does not have them yet, only this line names them. A wrong line could then make one
-  // member begin a new cluster.
-  if (returning && config.join.empty() && named != ClusterIdOf(config) && members.empty() &&
-      !config.began_alone) {
-    return Status(StatusCode::kInvalid,
-                  config.dir +
-                      " belongs to a cluster that began with other members than cluster-nodes "
-                      "names, and nothing in it says who they are by now: name them, or the "
-                      "cluster-id");
-  }
-  if (!config.join.empty() && returning && members.empty()) {
-    if (Status status = JoinAgain(files, config); !status.ok()) return status;
-  }
-  if (names_others && (members.IsSoleVoter(config.node_id) || config.began_alone)) {
-    if (Status status = AwaitThoseWhoJoin(config, members, door); !status.ok()) return status;
-  }
+  const StartStep step =
+      DecideStart({.returning = returning,
+                   .joins = !config.join.empty(),
+                   .names_others = names_others,
+                   .other_cluster = named != ClusterIdOf(config),
+                   .knows_members = !members.empty(),
+                   .has_entries = has_entries,
+                   .alone = members.IsSoleVoter(config.node_id) || config.began_alone});
+  if (Status status = Take(step, files, config, members, door); !status.ok()) return status;
   return booted;
 }
 

@@ -178,4 +178,12 @@ Result<Booted> Boot(disk::Files& files, const Config& config, uint64_t random,
   return booted;
 }
 
+StartStep DecideStart(const StartFacts& facts) {
+  if (facts.names_others && facts.alone) return StartStep::kAwaitJoiners;
+  if (!facts.returning || facts.knows_members) return StartStep::kServe;
+  if (facts.joins) return StartStep::kJoinAgain;
+  if (!facts.other_cluster) return StartStep::kServe;
+  return facts.has_entries ? StartStep::kRefuse : StartStep::kAskOthers;
+}
+
 }  // namespace kvorum::server

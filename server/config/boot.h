@@ -41,4 +41,24 @@ Result<Booted> Boot(
     disk::Files& files, const Config& config, uint64_t random,
     const std::function<void(uint64_t bytes)>& loaded = [](uint64_t) {});
 
+// What decides how a node goes on when it has loaded its data.
+struct StartFacts {
+  bool returning = false;      // its directory had an identity before this start
+  bool joins = false;          // `join` is given
+  bool names_others = false;   // it does not join, and cluster-nodes has other nodes
+  bool other_cluster = false;  // the directory is not of the cluster that cluster-nodes would begin
+  bool knows_members = false;  // the log or the snapshot names them
+  bool has_entries = false;
+  bool alone = false;  // it is the only voter of its data
+};
+
+enum class StartStep : uint8_t {
+  kServe,
+  kJoinAgain,     // it was killed before it heard who the members are
+  kAskOthers,     // the same, but only cluster-nodes says where to join
+  kAwaitJoiners,  // the others must be empty, and will join it
+  kRefuse,        // a wrong cluster-nodes could make it begin a second cluster
+};
+StartStep DecideStart(const StartFacts& facts);
+
 }  // namespace kvorum::server

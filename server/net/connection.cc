@@ -78,7 +78,8 @@ void Connection::Received() {
   const size_t most =
       session_->authenticated ? node_.config().client_query_buffer_limit : kStrangerInputBytes;
   if (waiting > most) {
-    node_.host().Log(Host::Level::kWarning, "Closing client that reached max query buffer length");
+    node_.host().LogRarely(Host::Nuisance::kTooMuchInput,
+                           "Closing client that reached max query buffer length");
     Close();
     return;
   }
@@ -149,8 +150,8 @@ void Connection::TransmittedPart() {
   }
   // The limits for authenticated clients are in Node::TakesReply and output-soft-seconds.
   if (!session_->authenticated && output.size() - written_ > kStrangerOutputBytes) {
-    node_.host().Log(Host::Level::kWarning,
-                     "Closing client that does not read its replies (output buffer limit)");
+    node_.host().LogRarely(Host::Nuisance::kUnreadReplies,
+                           "Closing client that does not read its replies (output buffer limit)");
     Close();
     return;
   }

@@ -237,7 +237,7 @@ void PeerLinks::Heard::Answer(LinkVerdict verdict) {
 
 void PeerLinks::Heard::Reject(std::string_view why) {
   links_.stats_.rejected.Add();
-  links_.host_.Log(Host::Level::kWarning, "peer link refused: " + std::string(why));
+  links_.host_.LogRarely(Host::Nuisance::kRefusedLink, "peer link refused: " + std::string(why));
   Close();
 }
 

@@ -350,15 +350,15 @@ void Reactor::Halt(const Status& why) {
   halted_ = true;
 }
 
+void Reactor::LogRarely(Nuisance kind, std::string_view line) {
+  const Micros now = BootMicros();
+  Micros& last = logged_at_[kind];
+  if (last != 0 && now - last < kRepeatedLogUs) return;
+  last = now;
+  Log(Level::kWarning, line);
+}
+
 void Reactor::Log(Level level, std::string_view line) {
-  // Strangers can cause these messages at will, so they are logged rarely.
-  for (size_t kind = 0; kind < kStrangersLines.size(); ++kind) {
-    if (!line.starts_with(kStrangersLines[kind])) continue;
-    const Micros now = BootMicros();
-    Micros& last = strangers_logged_at_[kind];
-    if (last != 0 && now - last < kRepeatedLogUs) return;
-    last = now;
-  }
   switch (level) {
     case Level::kDebug:
       spdlog::debug("{}", line);

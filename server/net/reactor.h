@@ -6,12 +6,12 @@
 // and write clients' sockets.
 #pragma once
 
-#include <array>
 #include <atomic>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/signal_set.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <unordered_set>
@@ -54,6 +54,7 @@ class Reactor final : public Host {
 
   void Halt(const Status& why) override;
   void RequestShutdown() override;
+  void LogRarely(Nuisance kind, std::string_view line) override;
   void Log(Level level, std::string_view line) override;
   void SetLogLevel(std::string_view loglevel) override { server::SetLogLevel(loglevel); }
   void Record(std::string_view line) override { record_(line); }
@@ -70,10 +71,6 @@ class Reactor final : public Host {
   [[nodiscard]] const ReactorWatch& watch() const { return watch_; }
 
  private:
-  static constexpr std::array<std::string_view, 4> kStrangersLines = {
-      "Possible SECURITY ATTACK", "peer link refused",
-      "Closing client that reached max query buffer", "Closing client that does not read"};
-
   struct Listener {
     ClientAcceptor acceptor;
     PortKind kind;
@@ -121,7 +118,7 @@ class Reactor final : public Host {
   bool halted_ = false;
   Micros drain_until_ = 0;  // 0: not draining
   Micros next_cron_ = 0;
-  std::array<Micros, kStrangersLines.size()> strangers_logged_at_{};
+  std::map<Nuisance, Micros> logged_at_;
   ReactorWatch watch_;  // last: its thread uses the links
 };
 

@@ -156,9 +156,10 @@ void Input::ProtocolError(Session& session, const resp::ParseResult& result) {
   stats_.count().protocol_errors.Add();
   session.parsed = session.input.size();
   if (result.kind == resp::ParseResult::Kind::kForeign) {
-    around_.host().Log(Host::Level::kWarning,
-                       "Possible SECURITY ATTACK detected. It looks like somebody is sending " +
-                           std::string(result.error) + " to Kvorum. Connection aborted.");
+    around_.host().LogRarely(
+        Host::Nuisance::kForeignProtocol,
+        "Possible SECURITY ATTACK detected. It looks like somebody is sending " +
+            std::string(result.error) + " to Kvorum. Connection aborted.");
     sessions_.Kill(session);
     return;
   }

@@ -145,8 +145,8 @@ void Sessions::Flush(const std::function<void(Session&)>& flush) {
 bool Sessions::TakesReply(Session& session) {
   if (session.output.size() <= around_.config().output_hard_limit) return true;
   if (!session.kill_now) {
-    around_.host().Log(Host::Level::kWarning,
-                       "Closing client that does not read its replies (output buffer limit)");
+    around_.host().LogRarely(Host::Nuisance::kUnreadReplies,
+                             "Closing client that does not read its replies (output buffer limit)");
   }
   Kill(session);
   return false;

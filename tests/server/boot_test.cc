@@ -36,5 +36,25 @@ TEST(Boot, ANodeThatHadALogDoesNotBeginAnother) {
   }
 }
 
+TEST(Boot, HowANodeGoesOn) {
+  using enum StartStep;
+  constexpr std::pair<StartFacts, StartStep> kCases[] = {
+      {{}, kServe},
+      {{.joins = true, .other_cluster = true}, kServe},
+      {{.returning = true, .knows_members = true, .alone = true}, kServe},
+      {{.returning = true, .names_others = true, .has_entries = true}, kServe},
+      {{.returning = true, .names_others = true, .other_cluster = true, .knows_members = true},
+       kServe},
+      {{.returning = true, .joins = true, .knows_members = true}, kServe},
+      {{.returning = true, .joins = true}, kJoinAgain},
+      {{.returning = true, .names_others = true, .other_cluster = true}, kAskOthers},
+      {{.returning = true, .other_cluster = true, .has_entries = true}, kRefuse},
+      {{.returning = true, .names_others = true, .other_cluster = true, .alone = true},
+       kAwaitJoiners},
+  };
+  for (size_t i = 0; i < std::size(kCases); ++i)
+    EXPECT_EQ(DecideStart(kCases[i].first), kCases[i].second) << "case " << i;
+}
+
 }  // namespace
 }  // namespace kvorum::server
