@@ -14,6 +14,7 @@
 #include "store/command/options.h"
 #include "store/keyspace/function_libraries.h"
 #include "store/lua/lua_interpreter.h"
+#include "store/lua/lua_libraries.h"
 #include "store/lua/lua_meter.h"
 #include "store/lua/script.h"
 #include "store/lua/shebang.h"
@@ -119,7 +120,8 @@ bool ParseLoad(Argv argv, resp::Reply& reply, bool& replace, FunctionLibrary& li
   return ReadLibrary(argv.back(), reply, library);
 }
 
-bool CheckLoad(Argv argv, FeatureLevel /*level*/, resp::Reply& error) {
+bool CheckLoad(Argv argv, FeatureLevel level, resp::Reply& error) {
+  SetLuaLevel(level);
   bool replace = false;
   FunctionLibrary library;
   return ParseLoad(argv, error, replace, library);
@@ -128,6 +130,7 @@ bool CheckLoad(Argv argv, FeatureLevel /*level*/, resp::Reply& error) {
 void Load(Call& call) {
   bool replace = false;
   FunctionLibrary library;
+  SetLuaLevel(call.feature_level());
   if (!ParseLoad(call.argv, call.reply, replace, library)) return;
   const std::string name = library.name;
   LuaMeter::Begin();
@@ -232,6 +235,7 @@ void Restore(Call& call) {
   if (!ParseRestore(call.argv, call.feature_level(), call.reply, policy, bytes)) return;
   FunctionLibraries restored;
   LuaMeter::Begin();
+  SetLuaLevel(call.feature_level());
   if (!ReadDump(bytes, call.reply, restored)) return;
   FunctionLibraries libraries;
   if (policy != Policy::kFlush) libraries = call.functions();

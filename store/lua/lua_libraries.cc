@@ -83,9 +83,17 @@ int Clock(lua_State* lua) {
   return 1;
 }
 
+// `server` is no real global, because that would move addresses that scripts of older levels see.
+bool knows_server = false;
+
 int NewGlobal(lua_State* lua) { return luaL_error(lua, "Attempt to modify a readonly table"); }
 int NoGlobal(lua_State* lua) {
   const char* const name = lua_isstring(lua, 2) != 0 ? lua_tostring(lua, 2) : "?";
+  if (knows_server && std::string_view(name) == "server" && lua_istable(lua, 1)) {
+    lua_pushliteral(lua, "redis");
+    lua_rawget(lua, 1);
+    if (!lua_isnil(lua, -1)) return 1;
+  }
   return luaL_error(lua, "Script attempted to access nonexistent global variable '%s'", name);
 }
 
@@ -147,5 +155,7 @@ void ProtectTable(lua_State* lua) {
   lua_setfield(lua, -2, "__metatable");
   lua_setmetatable(lua, -2);
 }
+
+void SetLuaLevel(FeatureLevel level) { knows_server = level >= kImportLevel; }
 
 }  // namespace kvorum::store

@@ -11,6 +11,7 @@
 // Lua is built as C++: its errors are exceptions, and objects on the way are destroyed.
 #include <lua5.1/lua.hpp>
 
+#include "store/keyspace/feature.h"
 #include "store/lua/lua_region.h"
 
 namespace kvorum::store {
@@ -39,5 +40,9 @@ inline std::string_view TextAt(lua_State* lua, int at) {
   const char* const text = luaL_checklstring(lua, at, &size);
   return {text, size};
 }
+
+// Call it before Lua runs. From kImportLevel on, `server` is a second name of `redis`, as in
+// Valkey.
+void SetLuaLevel(FeatureLevel level);
 
 }  // namespace kvorum::store

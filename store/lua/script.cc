@@ -129,6 +129,7 @@ void Run(ScriptRun& run, const What& what, lua_CFunction start, std::string_view
 }  // namespace
 
 void RunScript(Call& call, const Script& script) {
+  SetLuaLevel(call.feature_level());
   ScriptRun run{.call = call, .database = call.database()};
   if (!Permit(call, script.flags, script.read_only, run)) return;
   if (!LuaInterpreter::Get().LoadScript(script.name, script.code, call.reply)) return;
@@ -140,6 +141,7 @@ bool CompileScript(std::string_view code, const std::string& name, resp::Reply& 
 }
 
 void RunFunction(Call& call, const FunctionCall& function) {
+  SetLuaLevel(call.feature_level());
   ScriptRun run{.call = call, .database = call.database()};
   if (!Permit(call, function.function.flags, function.read_only, run)) return;
   if (!LuaInterpreter::Get().LoadLibrary(function.library, call.reply)) return;

@@ -167,5 +167,19 @@ TEST(Feature, ASnapshotOfALaterReleaseIsRefusedByName) {
   EXPECT_EQ(Load(machine, odd, Index(1)).code(), StatusCode::kCorrupt);
 }
 
+TEST(ServerInLua, IsKnownFromItsLevelOn) {
+  Store store({}, kImportLevel - 1);
+  const Words script{"EVAL", "return server.call('incr', 'n')", "0"};
+  const Words load{"FUNCTION", "LOAD",
+                   "#!lua name=l\nserver.register_function('f', function() return "
+                   "server.call('incr', 'n') end)"};
+  EXPECT_TRUE(store.Bytes(script).starts_with("-ERR"));
+  EXPECT_TRUE(store.Bytes(load).starts_with("-ERR"));
+  store.RaiseFeatureLevel(kImportLevel);
+  EXPECT_EQ(store.Bytes(script), ":1\r\n");
+  store.Bytes(load);
+  EXPECT_EQ(store.Bytes({"FCALL", "f", "0"}), ":2\r\n");
+}
+
 }  // namespace
 }  // namespace kvorum::store
