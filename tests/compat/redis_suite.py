@@ -33,6 +33,8 @@ SOURCES = ("deb-src http://deb.debian.org/debian bookworm main\n"
 VALKEY_UNITS = {"tls": ["--tls"], "acl": ["--tags", "-repl"], "acl-v2": []}
 VALKEY_SOURCES = "deb-src [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] http://deb.debian.org/debian sid main\n"
 LEFT_OUT = "-needs:debug -needs:repl -slow"
+# These differ, and still run, because later tests need what they set up.
+PREPARE_OTHERS = ("Test various odd commands for key permissions",)
 DEADLINE_S = 300
 
 
@@ -94,7 +96,8 @@ def run(suite, server, unit, left_out, options):
     command = ["./runtest", *options, "--baseport", str(free_port()), "--singledb", "--ignore-encoding",
                "--ignore-digest", "--no-latency", "--durable", "--tags", LEFT_OUT, "--single", f"unit/{unit}"]
     for test in left_out:
-        command += ["--skiptest", test]
+        if test not in PREPARE_OTHERS:
+            command += ["--skiptest", test]
     with subprocess.Popen(command, cwd=suite, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                           stderr=subprocess.STDOUT, start_new_session=True,
                           env={**os.environ, "SUITE_SERVER": os.path.abspath(server)}) as tests:
@@ -123,6 +126,7 @@ def main():
         left_out = meant.get(unit, [])
         run_unit = run_of_valkey if unit in VALKEY_UNITS else run_of_redis
         passed, failed, ended = run_unit(folder, arguments.server, unit, left_out)
+        failed = [test for test in failed if test not in left_out]
         wrong += len(failed) + (not ended)
         print(f"{unit}: {passed} passed, {len(failed)} failed, {len(left_out)} left out"
               f"{'' if ended else ', and it did not end'}", flush=True)
