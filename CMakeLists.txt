@@ -13,6 +13,7 @@ option(KVORUM_BENCHMARKS "Build the benchmarks" ON)
 option(KVORUM_FUZZ "Build the libFuzzer targets of tests/fuzz (clang only)" OFF)
 set(KVORUM_SANITIZE "" CACHE STRING "Sanitizers, for example address,undefined or thread")
 
+include(cmake/units.cmake)
 include(cmake/compile.cmake)
 include(cmake/dependencies.cmake)
 include(cmake/precompiled.cmake)

@@ -13,3 +13,10 @@ if [[ -z "${KVORUM_COMPILER_LAUNCHER+set}" ]] && command -v ccache >/dev/null; t
   export KVORUM_COMPILER_LAUNCHER="env;CCACHE_SLOPPINESS=pch_defines,time_macros;ccache"
 fi
 JOBS="${JOBS:-$(nproc)}"
+
+# Writes compile_commands.json with a command for each source, for editors and clang-tidy. A build
+# has commands for whole units (cmake/units.cmake).
+describe_sources() {
+  cmake --preset release -B build/sources -DKVORUM_UNITS=OFF -DCMAKE_DISABLE_PRECOMPILE_HEADERS=ON >/dev/null
+  ln -sfn build/sources/compile_commands.json compile_commands.json
+}

@@ -67,6 +67,13 @@ def changed_lines(commit: str) -> dict[str, list[list[int]]]:
     return lines
 
 
+def sources_in(path: pathlib.Path, root: pathlib.Path) -> list[str]:
+    """The source itself, or those of a unit (cmake/units.cmake)."""
+    if path.parent.name != "Unity":
+        return [str(path.relative_to(root))]
+    return [str(pathlib.Path(name.decode()).relative_to(root)) for name in INCLUDE.findall(path.read_bytes())]
+
+
 def check(source, build, line_filter):
     begun = time.monotonic()
     # The stable_sort of libstdc++ 12 uses functions that it calls deprecated itself.
@@ -89,7 +96,8 @@ def main():
     options = parser.parse_args()
     lines = changed_lines(options.since) if options.since else {}
     line_filter = [] if not options.since else ["--line-filter=" + json.dumps(
-        [{"name": name, "lines": changed} for name, changed in sorted(lines.items())])]
+        [{"name": name, "lines": changed} for name, changed in sorted(lines.items())]),
+        "--header-filter=.*"]
 
     root = pathlib.Path.cwd()
     cache = pathlib.Path(options.cache)
@@ -105,10 +113,11 @@ def main():
         if not path.is_file() or root not in path.parents:
             continue
         source = str(path.relative_to(root))
-        ours = source in lines if options.since else source.split("/")[0] in FOLDERS
-        if not ours or (options.files and source not in options.files):
+        ours = [name for name in sources_in(path, root)
+                if (name in lines if options.since else name.split("/")[0] in FOLDERS)]
+        if not ours or (options.files and not set(ours) & set(options.files)):
             continue
-        stamp = cache / stamps.of(source, entry["command"] + "".join(line_filter))
+        stamp = cache / stamps.of(source, entry["command"] + (options.since or ""))
         if stamp.exists():
             skipped += 1
         else:

@@ -1,3 +1,4 @@
+list(APPEND KVORUM_COMMON_NAMES Help kFlagsAdmin)
 kvorum_library(commands
   SOURCES
     acl.cc client.cc cluster.cc config.cc connection.cc digest.cc events.cc families.cc info.cc

@@ -26,7 +26,7 @@ void Exists(Call& call) {
   call.reply.Integer(found);
 }
 
-void Type(Call& call) {
+void TypeOfKey(Call& call) {
   const Record* const record = call.Lookup(call.Arg(1));
   call.reply.Simple(record == nullptr ? "none" : TypeName(record->type()));
 }
@@ -188,7 +188,7 @@ constexpr CommandRow kRows[] = {
      .key_use = {kKeyRo},
      .docs = {"Determines the type of value stored at a key.", "1.0.0", "generic", "O(1)"},
      .syntax = "key",
-     .handler = Type},
+     .handler = TypeOfKey},
     {.name = "rename",
      .opcode = Opcode::kRename,
      .arity = 3,

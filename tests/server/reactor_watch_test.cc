@@ -11,22 +11,21 @@
 namespace kvorum::server {
 namespace {
 
-using Finding = ReactorWatch::Finding;
-
 TEST(ReactorWatch, TellsALongCommandFromAThreadThatStandsStill) {
   ReactorWatch watch;
   watch.TurnBegins(BootMicros());
-  EXPECT_EQ(watch.Look(), Finding::kTurns);
+  EXPECT_EQ(watch.Look(), ReactorWatch::Finding::kTurns);
   // The thread has not finished a turn since.
   watch.TurnBegins(BootMicros() - kTurnsAtLeastUs);
-  EXPECT_EQ(watch.Look(), Finding::kHangs) << "not long enough to be killed for it";
+  EXPECT_EQ(watch.Look(), ReactorWatch::Finding::kHangs) << "not long enough to be killed for it";
   watch.TurnBegins(BootMicros() - kStandsStillUs);
-  EXPECT_EQ(watch.Look(), Finding::kStandsStill);
+  EXPECT_EQ(watch.Look(), ReactorWatch::Finding::kStandsStill);
   // Start() counts as a sign of work.
   watch.Start({}, [] {});
-  EXPECT_EQ(watch.Look(), Finding::kIsBusy) << "it serves again when the command is done";
+  EXPECT_EQ(watch.Look(), ReactorWatch::Finding::kIsBusy)
+      << "it serves again when the command is done";
   watch.TurnBegins(BootMicros() - ReactorWatch::Options().busy_most);
-  EXPECT_EQ(watch.Look(), Finding::kHangs) << "an endless command is a failure";
+  EXPECT_EQ(watch.Look(), ReactorWatch::Finding::kHangs) << "an endless command is a failure";
 }
 
 }  // namespace

@@ -26,7 +26,6 @@ kvorum_test(store_test
     machine_test.cc
     model_test.cc
     packed_tree_test.cc
-    printable.cc
     random_picks_test.cc
     record_heap_test.cc
     record_test.cc

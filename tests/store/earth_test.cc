@@ -16,15 +16,15 @@
 namespace kvorum::store {
 namespace {
 
-constexpr double kStep = 1e-4;
+constexpr double kAngleStep = 1e-4;
 
 TEST(Earth, FunctionsAreTheCLibrarysButForTheLastDigits) {
-  for (double x = -kPi; x <= kPi; x += kStep) {
+  for (double x = -kPi; x <= kPi; x += kAngleStep) {
     ASSERT_NEAR(Sine(x), std::sin(x), 4e-16) << x;
     ASSERT_NEAR(Cosine(x), std::cos(x), 4e-16) << x;
     ASSERT_NEAR(Cosine(10 * x), std::cos(10 * x), 4e-15) << x;
   }
-  for (double y = 0; y <= 1; y += kStep) {
+  for (double y = 0; y <= 1; y += kAngleStep) {
     // Relative, because short distances are asked more often than long ones.
     ASSERT_NEAR(Arcsine(y) / std::asin(y + 1e-300), y == 0 ? 0 : 1, 2e-15) << y;
   }

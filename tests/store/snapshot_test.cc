@@ -148,8 +148,8 @@ TEST(Snapshot, ABudgetIsKeptButForOneRecord) {
 TEST(Snapshot, GoldenBytes) {
   Machine machine;
   EnvelopeWriter writer;
-  using Views = std::vector<std::string_view>;
-  writer.Add(Opcode::kSet, 2, nullptr, Views{"SET", "k", "v", "PXAT", "256"});
+  writer.Add(Opcode::kSet, 2, nullptr,
+             std::vector<std::string_view>{"SET", "k", "v", "PXAT", "256"});
   machine.Apply(Index(1), writer.Finish(5, 1), nullptr);
   const unsigned char expected[] = {
       // header
