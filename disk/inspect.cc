@@ -19,13 +19,21 @@ constexpr std::string_view kUsage =
     "       kvorum-tool snapshot info <file or dir>\n"
     "       kvorum-tool restore <snapshot file or data directory> <new directory> <node id>\n"
     "                   [--members ID,ID... --cluster-id NUMBER]\n"
+    "       kvorum-tool backup <host:port> <file> [--rate BYTES]\n"
+    "       kvorum-tool restore <backup or data directory> --to <host:port>\n"
+    "                   [--match PATTERN] [--index PLACE] [--replace]\n"
+    "       kvorum-tool export <backup or data directory> <RDB file>\n"
+    "                   [--match PATTERN] [--index PLACE] [--for redis|valkey]\n"
+    "       kvorum-tool log <data directory> [--match TEXT]\n"
     "       kvorum-tool alive                  whether a kvorum-server of this container lives\n"
     "       kvorum-tool call [--tls] [--cacert FILE] [--cert FILE --key FILE] [--sni NAME]\n"
-    "                   <host:port> <command> [argument ...]\n"
+    "                   [--user NAME] <host:port> <command> [argument ...]\n"
     "       kvorum-tool --version\n"
     "wal and snapshot only read. restore makes a node that is alone at first. With --members,\n"
     "each of these nodes is made from the same file, with the same line but for its own id.\n"
     "call sends one command to a running node, with the password in REDISCLI_AUTH.\n"
+    "backup and restore --to take the options of call, too. --index means the state right\n"
+    "before that place, as log prints it.\n"
     "Exit code 0: intact; 1: damaged, unreadable or an error; 2: usage.\n";
 
 std::string_view TypeName(raft::EntryType type) {

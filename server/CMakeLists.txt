@@ -6,6 +6,7 @@ add_subdirectory(import)
 add_subdirectory(node)
 add_subdirectory(commands)
 add_subdirectory(net)
+add_subdirectory(tool)
 
 kvorum_library(server
   SOURCES exporter.cc health.cc start.cc status_page.cc tls_service.cc
@@ -27,7 +28,7 @@ if(TARGET PkgConfig::JEMALLOC)
   target_link_libraries(kvorum-server PRIVATE PkgConfig::JEMALLOC)
 endif()
 
-kvorum_program(kvorum-tool SOURCES health.cc tool_call.cc tool_main.cc LINK kvorum_disk kvorum_net)
+kvorum_program(kvorum-tool SOURCES health.cc tool_main.cc LINK kvorum_tool)
 
 # --version names the commit: see config/version.h. Only these two files are compiled anew after a
 # commit.

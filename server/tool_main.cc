@@ -1,18 +1,68 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // kvorum-tool: reads the files of a node that is not running (disk/inspect.h), asks whether a
-// server lives (server/health.h), and sends it a command (server/tool_call.h).
+// server lives (server/health.h), takes backups and gives data out (server/tool/commands.h).
 #include <iostream>
 #include <string>
 #include <vector>
 
-#include <cstdlib>
+#include <algorithm>
+#include <optional>
 #include <span>
 #include "disk/inspect.h"
 #include "disk/posix_files.h"
 #include "server/config/version.h"
 #include "server/health.h"
-#include "server/tool_call.h"
+#include "server/tool/commands.h"
+#include "server/tool/remote.h"
+#include "store/lua/lua_region.h"
+
+namespace kvorum::server {
+namespace {
+
+struct ToolCommand {
+  std::string_view name;
+  size_t words;
+  std::string_view options;
+  bool remote;
+  Status (*run)(const ToolArguments&);
+};
+
+constexpr ToolCommand kCommands[] = {
+    {"call", 2, "", true, CallNode},
+    {"backup", 2, "--rate= ", true, TakeBackup},
+    {"restore", 1, "--to= --match= --index= --replace ", true, RestoreKeys},
+    {"export", 2, "--match= --index= --for= ", false, ExportRdb},
+    {"log", 1, "--match= ", false, ListCommands},
+};
+
+// The exit code. Nothing: the command is one of disk/inspect.h.
+std::optional<int> RunOwnCommand(std::span<const std::string> line) {
+  if (line.empty()) return std::nullopt;
+  const ToolCommand* const command = std::ranges::find(kCommands, line[0], &ToolCommand::name);
+  if (command == std::end(kCommands) ||
+      (command->run == RestoreKeys && std::ranges::count(line, "--to") == 0))
+    return std::nullopt;
+  const bool passes_on = command->run == CallNode;
+  const auto parsed = ToolArguments::Parse(
+      line.subspan(1), std::string(command->options).append(command->remote ? kRemoteOptions : ""),
+      passes_on ? 1 : SIZE_MAX);
+  const size_t words = parsed.ok() ? parsed.value().words.size() : 0;
+  if (passes_on ? words < command->words : words != command->words) {
+    std::cerr << "kvorum-tool: "
+              << (parsed.ok() ? "wrong number of arguments" : parsed.status().message())
+              << "; try --help\n";
+    return 2;
+  }
+  // Scripts in a log run at fixed addresses. Later, other mappings may have taken them.
+  if (!passes_on) store::LuaRegion::Get();
+  const Status status = command->run(parsed.value());
+  if (!status.ok()) std::cerr << "kvorum-tool: " << status.message() << '\n';
+  return status.ok() ? 0 : 1;
+}
+
+}  // namespace
+}  // namespace kvorum::server
 
 int main(int argc, char** argv) {
   const std::vector<std::string> arguments(argv + (argc > 0 ? 1 : 0), argv + argc);
@@ -26,10 +76,7 @@ int main(int argc, char** argv) {
     if (code != 0) std::cerr << "kvorum-tool: " << why << '\n';
     return code;
   }
-  if (!arguments.empty() && arguments[0] == "call") {
-    return kvorum::server::RunCall(std::span(arguments).subspan(1), std::getenv("REDISCLI_AUTH"),
-                                   std::cout, std::cerr);
-  }
+  if (const std::optional<int> code = kvorum::server::RunOwnCommand(arguments)) return *code;
   kvorum::disk::PosixFiles files("");
   return kvorum::disk::RunTool(files, arguments, std::cout, std::cerr);
 }

@@ -1,8 +1,8 @@
 list(APPEND KVORUM_COMMON_NAMES Help kFlagsAdmin)
 kvorum_library(commands
   SOURCES
-    acl.cc client.cc cluster.cc config.cc connection.cc digest.cc events.cc families.cc info.cc
-    introspection.cc leadership.cc membership.cc memory.cc monitor.cc pubsub.cc raft.cc sentinel.cc
-    server.cc slowness.cc snapshots.cc tracking.cc transactions.cc wait.cc
+    acl.cc backup.cc client.cc cluster.cc config.cc connection.cc digest.cc events.cc families.cc
+    info.cc introspection.cc leadership.cc membership.cc memory.cc monitor.cc pubsub.cc raft.cc
+    sentinel.cc server.cc slowness.cc snapshots.cc tracking.cc transactions.cc wait.cc
   LINK kvorum_node kvorum_metrics
   PRECOMPILED <server/commands/local_call.h>)

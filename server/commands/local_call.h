@@ -59,6 +59,30 @@ inline std::optional<size_t> CountArgument(LocalCall& call, size_t by_default, s
   return std::min(static_cast<size_t>(*asked), most);
 }
 
+// Whether this node has applied all that was acknowledged before the command. It asks if it does
+// not know, and then the command runs again.
+inline bool IsAtReadPoint(LocalCall& call) {
+  Session& session = call.session;
+  if (session.asked_sequence == call.sequence && session.asked_for != 0) return true;
+  session.asked_sequence = call.sequence;
+  session.asked_for = 0;
+  switch (call.node.reads().AskReadPoint(session)) {
+    case ReadPoints::Answer::kNow:
+      return true;
+    case ReadPoints::Answer::kLater:
+      call.next = next::Again{Stall::kOrder};
+      return false;
+    case ReadPoints::Answer::kUnknown: {
+      // A node that has just joined may know its leader, but no read point yet.
+      const bool soon = call.node.member().core().leader() != NodeId() &&
+                        call.node.neighbours().Retired().empty();
+      call.next = next::Again{soon ? Stall::kRoom : Stall::kParked};
+      return false;
+    }
+  }
+  return false;
+}
+
 // Whether a client may use this as its name, its library's or the like. CLIENT LIST shows it, and
 // separates fields by blanks and lines.
 inline bool IsPlainName(std::string_view text) {

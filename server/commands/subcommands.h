@@ -17,6 +17,7 @@ void RaftDemote(store::LocalCall& call);
 // finished, and a node that does not know any members yet.
 std::string_view MembershipOf(const raft::Core& core, NodeId id);
 
+void RaftBackup(store::LocalCall& call);
 void RaftDigest(store::LocalCall& call);
 void RaftEvents(store::LocalCall& call);
 void RaftTransfer(store::LocalCall& call);

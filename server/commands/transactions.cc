@@ -142,30 +142,6 @@ void Discard(LocalCall& call) {
   call.reply.Ok();
 }
 
-// Whether this node has applied all that was acknowledged before the command. It asks if it does
-// not know, and then the command runs again.
-bool IsAtReadPoint(LocalCall& call) {
-  Session& session = call.session;
-  if (session.asked_sequence == call.sequence && session.asked_for != 0) return true;
-  session.asked_sequence = call.sequence;
-  session.asked_for = 0;
-  switch (call.node.reads().AskReadPoint(session)) {
-    case ReadPoints::Answer::kNow:
-      return true;
-    case ReadPoints::Answer::kLater:
-      call.next = next::Again{Stall::kOrder};
-      return false;
-    case ReadPoints::Answer::kUnknown: {
-      // A node that has just joined may know its leader, but no read point yet.
-      const bool soon = call.node.member().core().leader() != NodeId() &&
-                        call.node.neighbours().Retired().empty();
-      call.next = next::Again{soon ? Stall::kRoom : Stall::kParked};
-      return false;
-    }
-  }
-  return false;
-}
-
 // Only the leader, or a node that carries commands to it, can tell later whether the keys changed.
 // Writes that were acknowledged before WATCH must not break it, so this node applies them first.
 void Watch(LocalCall& call) {

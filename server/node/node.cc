@@ -44,6 +44,8 @@ Node::Node(Config& config, raft::Restart restart, store::Machine& machine,
            disk::SnapshotStore& snapshots, const NodeSeams& seams, uint64_t start, uint64_t seed,
            Now now)
     : Surroundings(config, machine, member_, seams),
+      snapshots_(snapshots),
+      background_(seams.background),
       index_(AllCommands(seams.commands)),
       stats_(*this, now.boot_us),
       sessions_(*this, stats_.count()),

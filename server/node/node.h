@@ -118,6 +118,10 @@ class Node final : public Surroundings, private replica::Clients, private replic
     return blocked_.Unblock(session, reply) || waits_.Unblock(session, reply);
   }
   void EndPause();
+  // Runs `work` on the thread that owns the snapshot files, and then `done` in a turn.
+  void WithSnapshots(std::function<void(disk::SnapshotStore&)> work, std::function<void()> done) {
+    background_.Run([this, work = std::move(work)] { work(snapshots_); }, std::move(done));
+  }
 
  private:
   void TellTime(Now time);
@@ -139,6 +143,8 @@ class Node final : public Surroundings, private replica::Clients, private replic
   }
   void SendNow() override { wire().SendNow(); }
 
+  disk::SnapshotStore& snapshots_;
+  replica::Background& background_;
   // The parts keep references to each other, and use none of them in their constructors.
   store::CommandIndex index_;
   Statistics stats_;

@@ -112,6 +112,11 @@ add_test(NAME import_test COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DI
   $<TARGET_FILE:kvorum-server>)
 set_tests_properties(import_test PROPERTIES TIMEOUT 300 LABELS e2e RUN_SERIAL ON)
 
+# Backups over the network, and files for Redis.
+add_test(NAME backup_test COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/backup_test.py
+  $<TARGET_FILE:kvorum-server>)
+set_tests_properties(backup_test PROPERTIES TIMEOUT 300 LABELS e2e RUN_SERIAL ON)
+
 # All processes stand still, and locks hold.
 add_test(NAME pauses_test COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/pauses_test.py
   $<TARGET_FILE:kvorum-server>)

@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// RAFT BACKUP, for kvorum-tool. The client asks for each part, so it decides the speed, and the
+// node keeps nothing for it.
+//
+//   RAFT BACKUP                     index and term of a snapshot with all that was acknowledged
+//   RAFT BACKUP index term offset   the size of its file, and bytes from there; none at the end
+#include <memory>
+
+#include "disk/snapshot_store.h"
+#include "server/commands/subcommands.h"
+
+namespace kvorum::server {
+namespace {
+
+constexpr uint64_t kPartBytes = uint64_t{1} << 20;
+
+void BeginBackup(LocalCall& call) {
+  if (!IsAtReadPoint(call)) return;
+  if (call.node.machine().import().hides_data())
+    return call.reply.Error("ERR only a part of an import has come");
+  replica::Member& member = call.node.member();
+  call.node.waits().Begin(
+      call, 0,
+      [&member, wanted = member.applied(), began = false](resp::Reply& reply, bool last) mutable {
+        const raft::SnapshotMeta& snapshot = member.core().snapshot();
+        if (snapshot.index >= wanted) {
+          reply.Array(2);
+          reply.Integer(static_cast<int64_t>(snapshot.index.value()));
+          reply.Integer(static_cast<int64_t>(snapshot.term.value()));
+          return Wait::Answer::kReplied;
+        }
+        const bool running = member.taker().running();
+        if (last || (began && !running && member.taker().last_failed())) {
+          reply.Error("ERR the snapshot could not be written: see the log");
+          return Wait::Answer::kReplied;
+        }
+        began = began || running;
+        if (!running) member.RequestSnapshot();
+        return Wait::Answer::kNotYet;
+      });
+}
+
+struct BackupPart {
+  Status status;
+  uint64_t file_bytes = 0;
+  std::string bytes;
+  bool done = false;  // the node's thread sets it, and reads the rest only then
+};
+
+void SendPart(LocalCall& call, const raft::SnapshotMeta& meta, uint64_t offset) {
+  const auto part = std::make_shared<BackupPart>();
+  call.node.WithSnapshots(
+      [part, meta, offset](disk::SnapshotStore& snapshots) {
+        const Result<uint64_t> size = snapshots.FileBytes(meta);
+        part->file_bytes = size.ok() ? size.value() : 0;
+        part->status = offset < part->file_bytes
+                           ? snapshots.ReadRaw(meta, offset, kPartBytes, part->bytes)
+                           : size.status();
+      },
+      [part] { part->done = true; });
+  call.node.waits().Begin(call, 0, [part](resp::Reply& reply, bool last) {
+    if (!part->done && !last) return Wait::Answer::kNotYet;
+    if (!part->done || !part->status.ok()) {
+      reply.Error(
+          "ERR this snapshot cannot be read, or two newer ones have replaced it: take the backup "
+          "faster");
+      return Wait::Answer::kReplied;
+    }
+    reply.Array(2);
+    reply.Integer(static_cast<int64_t>(part->file_bytes));
+    reply.Bulk(part->bytes);
+    return Wait::Answer::kReplied;
+  });
+}
+
+}  // namespace
+
+void RaftBackup(LocalCall& call) {
+  if (call.argv.size() == 2) return BeginBackup(call);
+  if (call.argv.size() != 5) return store::ReplyWrongArity(call.row, call.reply);
+  const std::optional<uint64_t> index = resp::ParseUnsigned(call.argv[2]);
+  const std::optional<uint64_t> term = resp::ParseUnsigned(call.argv[3]);
+  const std::optional<uint64_t> offset = resp::ParseUnsigned(call.argv[4]);
+  if (!index || !term || !offset) return call.reply.Error(store::kErrNotInteger);
+  SendPart(call, {.index = Index(*index), .term = Term(*term)}, *offset);
+}
+
+}  // namespace kvorum::server

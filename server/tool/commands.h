@@ -1,0 +1,17 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Commands of kvorum-tool (docs/backups.md). Results go to standard output, progress to standard
+// error. The number of words was checked.
+#pragma once
+
+#include "server/tool/arguments.h"
+
+namespace kvorum::server {
+
+Status CallNode(const ToolArguments& arguments);      // call host:port command...
+Status TakeBackup(const ToolArguments& arguments);    // backup host:port FILE
+Status RestoreKeys(const ToolArguments& arguments);   // restore SOURCE --to host:port
+Status ExportRdb(const ToolArguments& arguments);     // export SOURCE FILE
+Status ListCommands(const ToolArguments& arguments);  // log DIR
+
+}  // namespace kvorum::server

@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The keys of a state that a tool has loaded, in the form of DUMP. Its clock stands still.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "store/machine.h"
+#include "store/rdb/rdb.h"
+
+namespace kvorum::server {
+
+struct DumpedKey {
+  uint8_t database = 0;
+  std::string name;
+  UnixMs deadline = 0;  // 0: none
+  store::RdbType type = store::RdbType::kString;
+  std::string value;  // behind the type, without the footer
+};
+
+// By database. The first error of `visit` ends it.
+Status VisitKeys(store::Machine& machine, const std::string& pattern,
+                 const std::function<Status(DumpedKey&)>& visit);
+// The records of all functions in an RDB file.
+std::string DumpFunctions(store::Machine& machine);
+
+// For a key of RdbType::kHashWithDeadlines. Makes the deadlines of its fields later, and gives it
+// that type or kHashWithDeadlinesOfRedis.
+void RewriteDeadlines(DumpedKey& key, UnixMs later, store::RdbType type);
+
+}  // namespace kvorum::server

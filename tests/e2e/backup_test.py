@@ -1,0 +1,112 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Backups over the network, keys that come back, and files for Redis.
+
+Usage: backup_test.py <kvorum-server> [unittest arguments]"""
+import os
+import subprocess
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+from kvorum_cluster import Cluster, wait_until
+from redis_server import Redis, content, differences, fill, info
+
+SERVER = sys.argv.pop(1)
+TOOL = Path(SERVER).resolve().with_name("kvorum-tool")
+
+
+class Backups(unittest.TestCase):
+    def setUp(self):
+        self.cluster = self.enterContext(Cluster(SERVER))
+        self.follower = self.cluster.wait_for_follower()
+        self.address = f"127.0.0.1:{self.cluster.nodes[self.follower].port}"
+        self.client = self.enterContext(self.cluster.client(self.follower, proxy=True, timeout=60))
+        self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.file = self.folder / "backup"
+
+    def tool(self, *arguments, code=0):
+        run = subprocess.run([TOOL, *arguments], capture_output=True, text=True, timeout=120, check=False)
+        self.assertEqual(run.returncode, code, run.stderr)
+        return run.stdout + run.stderr
+
+    def test_keys_come_back_beside_newer_writes_with_the_time_that_they_had_left(self):
+        self.client.pipeline([("MSET", "cart:1", "old", "cart:2", "old", "other", 1), ("EXPIRE", "cart:2", 1000),
+                              ("HSETEX", "cart:h", "EX", 1000, "FIELDS", 1, "f", 1)])
+        deadlines = [("PEXPIRETIME", "cart:2"), ("HPEXPIRETIME", "cart:h", "FIELDS", 1, "f")]
+        before = self.client.pipeline(deadlines)
+        self.assertIn("4 keys", self.tool("backup", self.address, self.file))
+        self.client.pipeline([("FLUSHALL",), ("SET", "cart:1", "new")])
+        restore = "restore", self.file, "--to", self.address, "--match", "cart:*"
+        self.assertIn("2 keys restored, 1 exist", self.tool(*restore))
+        self.assertEqual(self.client("MGET", "cart:1", "cart:2", "other"), [b"new", b"old", None])
+        for later, earlier in zip(self.client.pipeline(deadlines), before, strict=True):
+            self.assertGreater(later, earlier)
+        self.tool(*restore, "--replace")
+        self.assertEqual(self.client("GET", "cart:1"), b"old")
+        self.file.write_bytes(self.file.read_bytes()[:-1])
+        self.tool(*restore, code=1)
+
+    def test_a_backup_survives_the_death_of_any_node(self):
+        self.client.pipeline([("SET", i, os.urandom(100_000)) for i in range(30)])
+        draft = self.folder / "backup.partial"
+        for number, node in self.cluster.nodes.items():
+            wait_until(lambda: all(self.cluster.page(n, "/readyz")[0] == 200 for n in self.cluster.nodes), "all nodes")
+            other = self.cluster.nodes[node.number % 3 + 1]
+            with subprocess.Popen([TOOL, "backup", f"127.0.0.1:{other.port}", self.file, "--rate", "4mb"],
+                                  stdout=subprocess.PIPE, text=True) as tool:
+                wait_until(lambda: draft.exists() or tool.poll() is not None, "the beginning")
+                self.cluster.kill(number)
+                self.assertIn("30 keys", tool.communicate()[0])
+            self.cluster.start(number)
+        self.tool("restore", self.file, self.folder / "new", "1")
+
+    def test_a_user_who_may_not_read_all_keys_gets_none(self):
+        self.client("ACL", "SETUSER", "some", "on", "nopass", "+raft|backup", "+raft|nodes", "~app:*")
+        self.assertIn("NOPERM", self.tool("backup", self.address, self.file, "--user", "some", code=1))
+        self.assertEqual(list(self.folder.iterdir()), [])
+        self.client("ACL", "SETUSER", "some", "%R~*")
+        self.tool("backup", self.address, self.file, "--user", "some")
+
+    def test_a_flushall_in_the_middle_of_an_entry_is_undone(self):
+        self.client.pipeline([("SET", "a", 1), ("GET", "a"), ("SAVE",)])
+        self.client.pipeline([("EVAL", "redis.call('incr', 'a')", 0), ("SET", "b", 1), ("FLUSHALL",), ("SET", "c", 1),
+                              ("SET", "d", 1), ("DEL", "d"), ("WAIT", 2, 0)])
+        data = self.cluster.nodes[self.follower].dir
+        self.assertIn("stop it first", self.tool("log", data, code=1))
+        self.cluster.kill(self.follower)
+        place, _, *command = self.tool("log", data, "--match", "FLUSHALL").split()
+        self.assertEqual(command, ["db0", "flushall"])
+        leader = self.cluster.wait_for_leader()
+        self.tool("restore", data, "--index", place, "--to", f"127.0.0.1:{self.cluster.nodes[leader].port}")
+        with self.cluster.client(leader, proxy=True) as client:
+            self.assertEqual(client("MGET", "a", "b", "c", "d"), [b"2", b"1", b"1", None])
+        self.assertIn("the log ends", self.tool("export", data, self.file, "--index", "99999", code=1))
+
+    def test_redis_loads_an_export(self):
+        fill(self.client, 200)
+        export = "export", self.file, self.folder / "dump.rdb"
+        self.tool("backup", self.address, self.file)
+        self.assertIn("--for redis", self.tool(*export, code=1))
+        for reader in ("redis", "valkey"):
+            self.tool(*export, "--for", reader)
+            with Cluster(SERVER, nodes=1, options=("--import", str(export[-1]))) as other:
+                wait_until(lambda: "import: ended" in other.log_tail(1), "the import")
+                with other.client(1) as client:
+                    self.assertEqual(differences(client, self.client), [])
+        with Redis() as redis:
+            options = ("--for", info(redis, "server").get("server_name", "redis"))
+            if redis("COMMAND", "INFO", "hpexpire") == [None]:
+                options = ()
+                for database, key in content(self.client).keys() - {"functions"}:
+                    if key.startswith(b"h:") and int(key[2:]) % 5 == 0:
+                        self.client.pipeline([("SELECT", database), ("DEL", key)])
+                self.tool("backup", self.address, self.file)
+        self.tool(*export, *options)
+        with Redis("--dir", self.folder, "--sanitize-dump-payload", "yes") as redis:
+            self.assertEqual(differences(redis.client, self.client), [])
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
