@@ -108,9 +108,10 @@ failover:       ##bench how long clients wait when the leader dies, compared wit
 	@python3 benchmark/failover.py --trials $(or $(TRIALS),20)
 
 compat:         ##tests client libraries, queues, locks and limiters; needs their package registries
-	@scripts/install-packages compat
+	@scripts/install-packages compat bench
 	@scripts/build release server
 	@python3 tests/compat/run.py --server build/release/bin/kvorum-server
+	@python3 tests/compat/with_newer_servers.py build/release/bin/kvorum-server
 
 redis-suite:    ##tests Redis's own tests against Kvorum; fetches them from the distribution's source package
 	@scripts/install-packages build suite

@@ -63,6 +63,7 @@ class Script(Shape):
 def scripts():
     """For in_turn.py only: the roofline and etcd run no scripts."""
     return [
+        Script("script-get", "script of a GET, 50 clients", "return redis.call('GET', KEYS[1])", "x"),
         Script("script-get-set", "script of a GET and a SET, 50 clients",
                "local old = redis.call('GET', KEYS[1]) redis.call('SET', KEYS[1], ARGV[1]) return old",
                "x" * VALUE_BYTES),

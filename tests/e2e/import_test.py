@@ -205,7 +205,8 @@ class Live(Journey):
             client("REPLICAOF", *door.getsockname())
             first, whole = resp("SELECT 2", "INCR n"), resp("MULTI", "INCR n", "INCR n", "EXEC")
             copy = b"\n+FULLRESYNC id 100\r\n\n$%d\r\n" % len(EMPTY_RDB) + EMPTY_RDB
-            for asked, answer in (("? -1", copy + first + whole[:-2]), (f"id {101 + len(first)}", b"+CONTINUE\r\n" + whole)):
+            for asked, answer in (("? -1", copy + first + whole[:-2]),
+                                  (f"id {101 + len(first)}", b"+CONTINUE\r\n" + whole)):
                 link = self.enterContext(door.accept()[0])
                 while b"PSYNC" not in (request := link.recv(1000)):
                     link.sendall(b"-ERR too old for that\r\n")
