@@ -22,8 +22,6 @@ std::vector<Session*> VisibleSessions(const Node& node) {
   for (const auto& [id, session] : node.sessions().all()) {
     if (session->kind != PortKind::kRemote && !session->closed) sessions.push_back(session.get());
   }
-  std::sort(sessions.begin(), sessions.end(),
-            [](const Session* a, const Session* b) { return a->id < b->id; });
   return sessions;
 }
 

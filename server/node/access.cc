@@ -132,7 +132,6 @@ void Access::Renew() {
   followed_ = around_.machine().users().version;
   // A leader is the first to apply its own change. So all its clients have logged in before it.
   const bool own_change = core.IsLeader() && led_term_ == core.term();
-  std::vector<Session*> lost;
   for (const auto& [id, session] : sessions_.all()) {
     const bool remote = session->kind == PortKind::kRemote;
     if (session->closing && !session->authenticated) continue;
@@ -146,10 +145,7 @@ void Access::Renew() {
     // A client that has sent no password yet may be about to.
     const bool may_log_in = session->login.proof.empty() && !Listens(*session);
     const bool stays = admitted ? MayListen(*session) : may_log_in;
-    if (!remote && !session->closed && !stays) lost.push_back(session.get());
-  }
-  std::ranges::sort(lost, {}, &Session::id);
-  for (Session* const session : lost) {
+    if (remote || session->closed || stays) continue;
     // A write that is under way gets its reply first.
 
     session->SetAuthenticated(false, around_.now().boot_us);

@@ -9,11 +9,11 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <span>
 #include <vector>
 
-#include "absl/container/flat_hash_map.h"
 #include "server/node/session.h"
 #include "server/node/statistics.h"
 #include "server/node/surroundings.h"
@@ -23,7 +23,8 @@ namespace kvorum::server {
 // The node's thread.
 class Sessions {
  public:
-  using All = absl::flat_hash_map<uint64_t, std::unique_ptr<Session>>;
+  // By id: the order in which clients are woken or sent away must be the same in every run.
+  using All = std::map<uint64_t, std::unique_ptr<Session>>;
 
   Sessions(Surroundings& around, NodeCounters& count) : around_(around), count_(count) {}
 
