@@ -11,6 +11,7 @@
 #include "server/config/descriptors.h"
 #include "server/config/directives.h"
 #include "store/command/families.h"
+#include "store/command/opcode.h"
 
 namespace kvorum::server {
 namespace {

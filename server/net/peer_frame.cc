@@ -9,6 +9,7 @@
 #include "base/crc32c.h"
 #include "raft/codec.h"
 #include "server/config/limits.h"
+#include "store/command/opcode.h"
 #include "store/entry/envelope.h"
 #include "store/keyspace/limits.h"
 

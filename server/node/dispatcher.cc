@@ -6,12 +6,13 @@
 
 #include "resp/format.h"
 #include "server/config/limits.h"
+#include "store/command/opcode.h"
 
 namespace kvorum::server {
 
 // nullptr: the error was written.
 const store::CommandRow* Dispatcher::RowOf(const Request& request, resp::Reply& error) const {
-  if (request.form == store::Opcode::kNone) return index_.Resolve(request.argv, error);
+  if (request.form == store::kNoOpcode) return index_.Resolve(request.argv, error);
   const store::CommandRow* const row = index_.Find(request.form);
   if (row != nullptr && store::CheckArity(*row, request.argv.size())) return row;
   store::ReplyUnknownCommand(request.argv, error);
@@ -175,7 +176,7 @@ bool Dispatcher::DelayGuesser(Session& session) const {
 // transaction.
 bool Dispatcher::IsQueued(const Session& session, const Request& request,
                           const store::CommandRow* row) {
-  return session.transaction != nullptr && request.form == store::Opcode::kNone &&
+  return session.transaction != nullptr && request.form == store::kNoOpcode &&
          request.sequence > session.transaction->from &&
          (row == nullptr || !row->Has(store::kFlagEndsMulti));
 }

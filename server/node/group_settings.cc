@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "store/command/opcode.h"
 #include "store/keyspace/settings.h"
 
 namespace kvorum::server {

@@ -12,7 +12,7 @@
 #include "base/ids.h"
 #include "raft/messages.h"
 #include "resp/reply.h"
-#include "store/command/opcode.h"
+#include "store/command/opcode_type.h"
 
 namespace kvorum::server {
 
@@ -23,7 +23,7 @@ struct ForwardedCommand {
   uint64_t client = 0;  // commands of one client are executed in order
   uint8_t database = 0;
   resp::Protocol protocol = resp::Protocol::kResp2;
-  store::Opcode form = store::Opcode::kNone;  // not kNone: the command, whatever argv[0] says
+  store::Opcode form = store::kNoOpcode;  // if given: the command, whatever argv[0] says
   std::vector<std::string> argv;
   std::string login{};  // Login::Encode
 };

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "server/config/limits.h"
+#include "store/command/opcode.h"
 #include "store/entry/exec.h"
 
 namespace kvorum::server {

@@ -27,7 +27,7 @@
 #include "server/node/login.h"
 #include "server/node/peer_message.h"
 #include "store/command/command.h"
-#include "store/command/opcode.h"
+#include "store/command/opcode_type.h"
 #include "store/entry/exec.h"
 
 namespace kvorum::server {
@@ -47,7 +47,7 @@ struct Request {
   bool mute = false;      // CLIENT REPLY OFF or SKIP
   uint64_t sequence = 0;  // ascends in a session; for a carried command, the sequence at its origin
   // For requests that a node writes itself, such as EXEC: the command, whatever argv[0] says.
-  store::Opcode form = store::Opcode::kNone;
+  store::Opcode form = store::kNoOpcode;
 };
 
 // A request that outlives the bytes it came in. Without argv: the bytes of a reply that must wait
@@ -59,7 +59,7 @@ struct OwnedRequest {
   resp::Protocol protocol = resp::Protocol::kResp2;
   bool mute = false;
   uint64_t sequence = 0;
-  store::Opcode form = store::Opcode::kNone;
+  store::Opcode form = store::kNoOpcode;
 };
 
 OwnedRequest Own(const Request& request);

@@ -10,6 +10,7 @@
 
 #include "base/check.h"
 #include "store/command/families.h"
+#include "store/command/opcode.h"
 #include "store/entry/envelope.h"
 #include "store/machine.h"
 #include "tests/fuzz/fuzz.h"

@@ -17,6 +17,7 @@
 #include "disk/snapshot_store.h"
 #include "replica/snapshot_inbox.h"
 #include "store/command/families.h"
+#include "store/command/opcode.h"
 #include "store/keyspace/snapshot_format.h"
 #include "store/machine.h"
 #include "tests/disk/memory_files.h"

@@ -9,6 +9,7 @@
 
 #include "server/commands/families.h"
 #include "server/net/peer_frame.h"
+#include "store/command/opcode.h"
 #include "tests/server/node_fixture.h"
 
 namespace kvorum::server {

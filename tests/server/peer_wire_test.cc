@@ -16,6 +16,7 @@
 #include "server/net/peer_frame.h"
 #include "server/net/peer_inbox.h"
 #include "server/net/peer_queue.h"
+#include "store/command/opcode.h"
 #include "store/entry/envelope.h"
 
 namespace kvorum::server {

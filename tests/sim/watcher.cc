@@ -12,6 +12,7 @@
 #include "replica/limits.h"
 #include "resp/format.h"
 #include "store/command/families.h"
+#include "store/command/opcode.h"
 #include "store/entry/envelope.h"
 #include "store/entry/exec.h"
 #include "tests/sim/sim_node.h"
