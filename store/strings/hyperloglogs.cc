@@ -72,15 +72,31 @@ bool MergeAll(Call& call, HyperLogLog::Registers& registers, bool& dense) {
   return true;
 }
 
+// Redis stores the estimate in the key, but a read must not change the state. So recent values are
+// remembered beside it. Comparing the bytes is much faster than reading the registers.
+void CountOneKey(Call& call, std::string_view text) {
+  struct Counted {
+    std::string bytes;
+    uint64_t estimate = 0;
+  };
+  static std::array<Counted, 64> recent;
+  Counted& counted = recent[std::hash<std::string_view>()(call.Arg(1)) % recent.size()];
+  if (counted.bytes != text) {
+    HyperLogLog::Registers registers{};
+    if (!HyperLogLog::Merge(text, registers)) return call.reply.Error(kErrMalformed);
+    counted = {std::string(text), HyperLogLog::Estimate(registers)};
+  }
+  call.reply.Integer(static_cast<int64_t>(counted.estimate));
+}
+
 void Pfcount(Call& call) {
-  uint64_t estimate = 0;
   if (call.argc() == 2) {
     Digits digits;
     std::string_view text;
-    if (!WantHyperLogLog(call, call.Find(call.Arg(1)), digits, text)) return;
-    if (!text.empty() && HyperLogLog::KeptEstimate(text, estimate)) {
-      return call.reply.Integer(static_cast<int64_t>(estimate));
-    }
+    if (!WantHyperLogLog(call, call.Lookup(call.Arg(1)), digits, text)) return;
+    uint64_t estimate = 0;
+    if (!text.empty() && !HyperLogLog::KeptEstimate(text, estimate)) return CountOneKey(call, text);
+    return call.reply.Integer(static_cast<int64_t>(estimate));
   }
   HyperLogLog::Registers registers{};
   bool dense = false;
