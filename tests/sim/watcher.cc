@@ -542,6 +542,7 @@ void Watcher::Record(const raft::Entry& entry) {
     std::string name(row.substr(0, row.find('|')));
     for (char& c : name) c = c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
     copy.argv.push_back(std::move(name));
+    if (command.opcode == store::Opcode::kAs) continue;  // the model has no users
     if (command.opcode == store::Opcode::kExec) {
       Unpack(command, copy);
       continue;
