@@ -60,7 +60,7 @@ def wait_until(condition, what, patience=PATIENCE_S, pause=0.02):
             if error.word != "LOADING":
                 raise
             value = None
-        except ConnectionRefusedError:
+        except (ConnectionRefusedError, ConnectionResetError, urllib.error.URLError):
             value = None
         if value:
             return value
@@ -237,6 +237,7 @@ class Node:
         self.dir = os.path.join(folder, f"node-{number}")
         self.log = os.path.join(folder, f"node-{number}.log")
         self.process = None
+        self.starts_at = None  # where its log says whether it has finished its start
 
     @property
     def running(self):
@@ -294,6 +295,7 @@ class Cluster:
         assert not node.running, f"node {number} runs already"
         os.makedirs(node.dir, exist_ok=True)
         with open(node.log, "ab") as log:
+            node.starts_at = os.path.getsize(node.log)
             node.process = subprocess.Popen(
                 self.arguments(number) + list(more), stdin=subprocess.DEVNULL, stdout=log,
                 stderr=subprocess.STDOUT, start_new_session=True, preexec_fn=die_with_parent)
@@ -375,7 +377,20 @@ class Cluster:
         return None
 
     def wait_for_leader(self, patience=PATIENCE_S):
+        wait_until(self.leader, "a leader that serves", patience)
+        self.finish_starts()
         return wait_until(self.leader, "a leader that serves", patience)
+
+    def finish_starts(self):
+        """Two nodes can elect a leader while the third still says LOADING. Some nodes never get further."""
+        deadline = time.monotonic() + 5
+        for node in list(self.nodes.values()):
+            starts_at, node.starts_at = node.starts_at, None
+            while starts_at is not None and node.running and time.monotonic() < deadline and os.path.isfile(node.log):
+                with open(node.log, "rb") as log:
+                    if b"ready for clients" in log.read()[starts_at:]:
+                        break
+                time.sleep(0.01)
 
     def wait_for_follower(self, patience=PATIENCE_S):
         """A running node that is connected to the leader."""
@@ -392,6 +407,7 @@ class Cluster:
                 except (OSError, ReplyError):
                     continue
             return None
+        self.finish_starts()
         return wait_until(follower, "a follower of the leader", patience)
 
 
