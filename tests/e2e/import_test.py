@@ -20,6 +20,8 @@ from redis_server import Redis, content, differences, fill, info
 SERVER = sys.argv.pop(1)
 ROOT = Path(__file__).resolve().parents[2]
 OTHERS = ROOT.parent / "shared" / "rdb"
+# Some releases of Redis refuse these.
+FLAWED = ("zipmap_big_len.rdb", "stream_listpacks_1.rdb")
 KEYS = 2000
 EMPTY_RDB = b"REDIS0009\xff" + bytes(8)
 
@@ -105,7 +107,7 @@ class Files(Journey):
         for path in sorted([*OTHERS.rglob("*.rdb"), *OTHERS.rglob("*.aof")]):
             with self.subTest(path.name), Cluster(SERVER, nodes=1, options=("--import", str(path))) as cluster:
                 client = self.loaded(cluster)
-                redis_reads = path.read_bytes()[:9] <= b"REDIS0010" and path.name != "zipmap_big_len.rdb"
+                redis_reads = path.read_bytes()[:9] <= b"REDIS0010" and path.name not in FLAWED
                 if redis_reads and path.suffix == ".rdb":
                     with Redis("--dir", path.parent, "--dbfilename", path.name) as redis:
                         self.assertEqual(differences(redis.client, client), [])
