@@ -129,7 +129,6 @@ void Scan(Call& call) {
   ReplyKeys(call, keys);
 }
 
-// KEYS passes all 16384 slots, however few keys there are. That costs some ten microseconds.
 void Keys(Call& call) {
   ScanOptions scan{.count = INT64_MAX, .match = Glob(call.Arg(1))};
   if (scan.match->MatchesAll()) scan.match.reset();

@@ -179,7 +179,10 @@ class Database {
       position.slot = kSlots;
       return;
     }
-    while (!position.AtEnd() && (*slots_)[position.slot].empty()) NextSlot(position);
+    while (!position.AtEnd() && (*slots_)[position.slot].empty()) {
+      if (in_group_[position.slot / kSlotsInGroup] == 0) position.slot |= kSlotsInGroup - 1;
+      NextSlot(position);
+    }
     if (position.AtEnd()) return;
     position.hash = (*slots_)[position.slot].VisitPage(position.hash, visit);
     if (position.hash == 0) NextSlot(position);
@@ -188,7 +191,7 @@ class Database {
     ++position.slot;
     position.hash = 0;
   }
-  // So many slots are counted together, so that SlotAt looks at few of them.
+  // So many slots are counted together, so that SlotAt and a walk look at few of them.
   static constexpr uint32_t kSlotsInGroup = 128;
 
   SlotTable& TableFor(std::string_view key);
