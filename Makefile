@@ -30,7 +30,7 @@ install:        ## programs, configuration, unit, manual: PREFIX= DESTDIR=
 package:        ## a Debian package: build/kvorum_*.deb
 	@scripts/package
 
-cluster:        ## three nodes on this machine, data in ./kvorum-data
+cluster:        ## three nodes on this machine, data in ./kvorum-data; TLS=1 for TLS
 	@scripts/build release server
 	@scripts/cluster start
 

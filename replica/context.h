@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What all parts of a member work with. The member owns these things, and no part knows the member.
+// The things that all parts of a member use. The member owns these things, and no part knows the
+// member.
 #pragma once
 
 #include <string_view>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a group member counts, for the metrics.
+// The counters of a group member, for the metrics.
 #pragma once
 
 #include "base/stats.h"

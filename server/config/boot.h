@@ -41,7 +41,7 @@ Result<Booted> Boot(
     disk::Files& files, const Config& config, uint64_t random,
     const std::function<void(uint64_t bytes)>& loaded = [](uint64_t) {});
 
-// What decides how a node goes on when it has loaded its data.
+// These facts decide how a node goes on when it has loaded its data.
 struct StartFacts {
   bool returning = false;      // its directory had an identity before this start
   bool joins = false;          // `join` is given

@@ -15,7 +15,7 @@ namespace {
 
 using store::RdbType;
 
-// What may stand in place of a type.
+// These bytes may stand in place of a type.
 enum class Mark : uint8_t {
   kModuleValueOld = 6,
   kModuleValue = 7,
@@ -224,7 +224,7 @@ class RdbFile {
     SkipLengths(2);
   }
 
-  // What a module keeps beside its keys. Redis 8 writes some even if nobody has used a module.
+  // Data of a module beside its keys. Redis 8 writes some even if nobody has used a module.
   void SkipModuleData() {
     constexpr std::string_view kFields = "llfts";  // by their number, from 1
     SkipLengths(1);

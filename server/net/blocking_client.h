@@ -39,7 +39,7 @@ class BlockingClient {
   // Waits for more bytes, and appends them to input(). kBusy: none came in time. kNotFound: the
   // other end has closed the connection.
   Status Receive();
-  // What was received. The caller removes what it has used.
+  // The received bytes. The caller removes what it has used.
   [[nodiscard]] std::string& input() { return input_; }
   // Receives until there are `size` bytes, and removes them from input().
   Result<std::string> Take(size_t size);

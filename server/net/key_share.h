@@ -21,7 +21,7 @@ class KeyShare {
   KeyShare();
 
   [[nodiscard]] std::string_view public_key() const { return {public_.data(), public_.size()}; }
-  // What both ends compute. Nothing: `theirs` is a point with which everybody knows the result.
+  // The shared secret. Nothing: `theirs` is a point with which everybody knows the result.
   [[nodiscard]] std::optional<Bytes> SharedWith(std::string_view theirs) const;
 
  private:

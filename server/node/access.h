@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Who may log in at this node, and what each session may do. The users are state of the log
+// Logins at this node, and the rights of each of its sessions. The users are state of the log
 // (store/keyspace/user_table.h), and this node's copy may be outdated. So the state that executes a
 // command also decides whether it may run:
 //

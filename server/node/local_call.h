@@ -14,7 +14,7 @@ namespace kvorum::server {
 
 class Node;
 
-// What happens to a local command when its handler has returned.
+// The next step of a local command when its handler has returned.
 namespace next {
 
 // The handler has written the reply.

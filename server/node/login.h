@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Who a client is, and how it has shown that (server/node/access.h).
+// A client's user, and the client's proof for it (server/node/access.h).
 #pragma once
 
 #include <cstdint>

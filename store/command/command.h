@@ -123,7 +123,7 @@ enum CommandFlag : uint32_t {
   kAclCollections = 1U << 29,  // @set, @sortedset and @list instead of its group
 };
 
-// What a request touches beside its keys. A user needs the right for that, too.
+// The things that a request touches beside its keys. A user needs the right for them, too.
 enum class Reach : uint8_t {
   kKeys,
   kFirstChannel,

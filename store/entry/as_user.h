@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a script calls is known only where it runs: on every replica. So the script or transaction
+// A script's calls are known only where it runs: on every replica. So the script or transaction
 // of a user with limits enters the log inside a command that names the user:
 //
 //   as  user opcode argument...

@@ -61,7 +61,7 @@ void StopIfTriedAsRead() {
   if (ScriptRun::current->call.GivesUpAsRead()) LuaMeter::Charge(LuaMeter::kBudget + 1);
 }
 
-// What rights need to know of the commands of RunOwn.
+// The commands of RunOwn, as far as the check of rights needs them.
 constexpr CommandRow kOwnRows[] = {
     {.name = "time", .arity = 1, .flags = kFlagFast},
     {.name = "ping", .arity = -1, .flags = kFlagFast | kAclConnection},

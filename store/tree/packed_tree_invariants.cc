@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What holds in every PackedTree. Tests check it after their changes.
+// The invariants of every PackedTree. Tests check them after their changes.
 
 #include "base/check.h"
 #include "store/tree/packed_tree.h"
