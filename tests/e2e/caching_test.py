@@ -16,7 +16,7 @@ NAME = "mymaster"
 
 def master(client):
     """(host, port) of the leader, as Sentinel tells it."""
-    host, port = client("SENTINEL", "GET-MASTER-ADDR-BY-NAME", NAME)
+    host, port = client("SENTINEL", "GET-MASTER-ADDR-BY-NAME", NAME) or (b"", 0)
     return host.decode(), int(port)
 
 

@@ -382,13 +382,14 @@ class Cluster:
         return wait_until(self.leader, "a leader that serves", patience)
 
     def finish_starts(self):
-        """Two nodes can elect a leader while the third still says LOADING. Some nodes never get further."""
+        """Two nodes can elect a leader while the third still starts. Gives each new process some time to hear
+        of the leader. In some tests a node never does."""
         deadline = time.monotonic() + 5
         for node in list(self.nodes.values()):
             starts_at, node.starts_at = node.starts_at, None
             while starts_at is not None and node.running and time.monotonic() < deadline and os.path.isfile(node.log):
                 with open(node.log, "rb") as log:
-                    if b"ready for clients" in log.read()[starts_at:]:
+                    if b" leads" in log.read()[starts_at:]:
                         break
                 time.sleep(0.01)
 
