@@ -11,10 +11,12 @@ kvorum_library(store
     command/picks.cc
     command/syntax.cc
     command/timeout.cc
+    effects.cc
     entry/envelope.cc
     entry/evict.cc
     entry/exec.cc
     entry/feature.cc
+    entry/replication.cc
     families.cc
     geo/earth.cc
     geo/geo.cc
@@ -36,6 +38,7 @@ kvorum_library(store
     keys/iteration.cc
     keys/keys.cc
     keys/object.cc
+    keys/rdb_writer.cc
     keys/sort.cc
     keys/waiting_pops.cc
     keyspace/database.cc
@@ -45,6 +48,7 @@ kvorum_library(store
     keyspace/newcomers.cc
     keyspace/recent_changes.cc
     keyspace/record.cc
+    keyspace/replication_stream.cc
     keyspace/script_cache.cc
     keyspace/settings.cc
     keyspace/slot.cc

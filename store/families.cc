@@ -24,8 +24,9 @@ std::span<const std::span<const CommandRow>> StoreFamilies() {
 }
 
 std::span<const std::span<const CommandRow>> LogOnlyFamilies() {
-  static const std::array families = {FeatureCommands(), TransactionCommands(), EvictionCommands(),
-                                      UserCommands(),    AsUserCommands(),      ImportCommands()};
+  static const std::array families = {
+      FeatureCommands(), TransactionCommands(), EvictionCommands(),   UserCommands(),
+      AsUserCommands(),  ImportCommands(),      ReplicationCommands()};
   return families;
 }
 

@@ -25,6 +25,7 @@ void RunCommand(const Call::Context& context, const CommandRow& row, Argv argv,
   reply.SetLongNumbers(Call::LongNumbersAt(context.level));
   context.reads.Running(row, argv);
   Call call(context, row, argv, scene, reply);
+  if (row.effect > Effect::kOwn && call.replicates()) return call.RunWithEffect();
   row.handler(call);
 }
 
@@ -61,8 +62,11 @@ const Record* Call::FindForWriteIn(size_t number, std::string_view key) {
     context_.stats.expired_keys.Add();
   }
   WritableDb(number).Remove(key);
-  if (fields) Report(events::kHexpired, static_cast<uint8_t>(number), key);
-  Report(fields ? events::kDel : events::kExpired, static_cast<uint8_t>(number), key);
+  // The expiry is no change by the command itself, so it does not pass Report.
+  const auto in = static_cast<uint8_t>(number);
+  if (fields) context_.keyspace.recent().Happened(in, key, events::kHexpired);
+  context_.keyspace.recent().Happened(in, key, fields ? events::kDel : events::kExpired);
+  context_.keyspace.replication().Add(in, {"DEL", key});
   return nullptr;
 }
 

@@ -9,6 +9,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <initializer_list>
 #include <memory>
 #include <optional>
 #include <string_view>
@@ -112,7 +113,8 @@ class Call {
   }
   [[nodiscard]] bool in_script() const { return scene_.in_script; }
 
-  // Keys expire by this time. It is the log's, but during an import, when nothing expires.
+  // Keys expire by this time. It is the log's, but during an import or a hold, when nothing
+  // expires.
   [[nodiscard]] UnixMs now() const { return context_.keyspace.expiry_time(); }
   // New deadlines count from this time, and streams note it.
   [[nodiscard]] UnixMs log_time() const { return context_.keyspace.log_time(); }
@@ -259,11 +261,24 @@ class Call {
   }
 
   // Reports what happened to a key, in Redis's words (store/keyspace/key_events.h). A client that
-  // watches the key sees a change of a collection only if it is reported.
+  // watches the key sees a change of a collection only if it is reported. So do replicas. `key`
+  // must be valid until the command ends.
   void Report(const KeyEvent& event, std::string_view key) { Report(event, database(), key); }
   void Report(const KeyEvent& event, uint8_t number, std::string_view key) {
     context_.keyspace.recent().Happened(number, key, event);
+    if (reported_ != nullptr && (reported_->empty() || reported_->back() != key))
+      reported_->push_back(key);
   }
+
+  // --- For rows with Effect::kOwn. Ask replicates() before work that only serves replicas.
+  [[nodiscard]] bool replicates() const { return context_.keyspace.replication().on(); }
+  void Replicate(Argv command) {
+    if (replicates()) context_.keyspace.replication().Add(database(), command);
+  }
+  void Replicate(std::initializer_list<std::string_view> command) { Replicate(Argv(command)); }
+  void ReplicateRequest();
+  // Runs the handler, and adds the row's effect to the stream (store/effects.cc).
+  void RunWithEffect();
 
   // False: the record is there and holds no string, and the error was written.
   bool WantString(const Record* record) {
@@ -295,6 +310,7 @@ class Call {
   Context context_;
   const CommandRow& row_;
   Scene scene_;
+  KeyList* reported_ = nullptr;  // within RunWithEffect
 };
 
 // The error for a command that must not run because of the import, or "".

@@ -30,6 +30,19 @@ using Argv = std::span<const std::string_view>;
 // Where a command runs: on the client's own node alone, at a read point, or through the log.
 enum class Route : uint8_t { kLocal, kRead, kWrite };
 
+// The commands that replicas get for a write (store/effects.cc). Redis 7.0 must come to the same
+// data with them, at any later time. The bytes are replicated behaviour: a change needs a level.
+enum class Effect : uint8_t {
+  kUnset,
+  kNone,      // the write changes no data, or only through commands inside it
+  kOwn,       // the handler calls Call::Replicate
+  kAsItIs,    // the request, if the handler has reported a change
+  kValue,     // the whole value of each reported key: for results that Redis may compute otherwise
+  kDeadline,  // the deadline of the reported key
+  kField,     // the value and deadline of the field behind the key
+  kFields,    // the same for each field behind FIELDS
+};
+
 // Keys at fixed places, as COMMAND reports them: positions in argv. `last` may count from the end
 // (-1). `first` 0: none.
 struct KeySpec {
@@ -172,7 +185,8 @@ struct CommandRow {
   FeatureLevel level = kFirstFeatureLevel;
   int arity = 0;  // counts the name (and the subcommand); negative: at least that many
   Route route = Route::kLocal;
-  uint32_t flags = 0;  // CommandFlag bits
+  Effect effect = Effect::kUnset;  // kWrite
+  uint32_t flags = 0;              // CommandFlag bits
   KeySpec keys;
   KeyUse key_use = {};
   MovableKeys movable_keys = {};
@@ -234,6 +248,7 @@ constexpr const char* RowFault(const CommandRow& row) {
     return "level: older nodes do not know this opcode";
   }
   if ((row.route == Route::kWrite) != row.Has(kFlagWrite)) return "write flag";
+  if ((row.route == Route::kWrite) != (row.effect != Effect::kUnset)) return "effect";
   if (row.keys.first != 0 && row.keys.step == 0) return "key step";
   int open = 0;
   for (const char c : row.syntax) {

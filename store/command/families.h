@@ -64,6 +64,7 @@ std::span<const CommandRow> AsUserCommands();       // as_user.cc
 std::span<const CommandRow> FeatureCommands();      // feature.cc
 std::span<const CommandRow> TransactionCommands();  // exec.cc
 std::span<const CommandRow> EvictionCommands();     // evict.cc
+std::span<const CommandRow> ReplicationCommands();  // replication.cc
 
 // An index of all commands, built on first use.
 const CommandIndex& StoreIndex();

@@ -148,8 +148,11 @@ enum class Opcode : uint16_t {
   kSlaveof = 134,
   kImportFiles = 135,
   kImport = 136,
+  kKeepStream = 137,  // these three: store/entry/replication.cc
+  kEndStream = 138,
+  kResumeExpiry = 139,
 };
 
-inline constexpr uint16_t kOpcodeEnd = 137;  // one past the last
+inline constexpr uint16_t kOpcodeEnd = 140;  // one past the last
 
 }  // namespace kvorum::store

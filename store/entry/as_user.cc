@@ -45,6 +45,7 @@ constexpr CommandRow kRows[] = {
      .level = kUsersLevel,
      .arity = -3,
      .route = Route::kWrite,
+     .effect = Effect::kNone,
      .flags = kFlagWrite | kFlagLoading,
      .docs = {"Runs a command with the rights of a user.", "7.2.0", "server", "O(1)"},
      .handler = As},

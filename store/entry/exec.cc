@@ -74,6 +74,7 @@ constexpr CommandRow kRows[] = {
      .opcode = Opcode::kExec,
      .arity = -3,
      .route = Route::kWrite,
+     .effect = Effect::kNone,
      .flags = kFlagWrite | kFlagLoading,
      .keys = {1, 1, 1},
      .docs = {"Executes all commands in a transaction.", "1.2.0", "transactions",

@@ -108,6 +108,7 @@ constexpr CommandRow kRows[] = {
      .opcode = Opcode::kGeoadd,
      .arity = -5,
      .route = Route::kWrite,
+     .effect = Effect::kAsItIs,
      .flags = kFlagWrite | kFlagDenyOom,
      .keys = {1, 1, 1},
      .key_use = {kKeyRw | kKeyUpdate},

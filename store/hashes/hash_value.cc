@@ -101,6 +101,11 @@ size_t HashValue::RemoveFirstExpired(size_t limit) {
   return removed;
 }
 
+void HashValue::ListFirstExpired(size_t limit, std::vector<std::string_view>& names) const {
+  const size_t count = std::min(limit, CountExpired(NextDeadline().value_or(0)));
+  for (size_t rank = 0; rank < count; ++rank) names.push_back(expiring_->At(rank).name);
+}
+
 // ---- the hash as a whole ------------------------------------------------------------------------
 
 void HashValue::ShareTo(HashValue& copy) {

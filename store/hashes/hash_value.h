@@ -70,6 +70,7 @@ class HashValue final : public CollectionOf<HashValue> {
     return expiring_ != nullptr && SizeAt(now) == 0;
   }
   size_t RemoveFirstExpired(size_t limit) override;
+  void ListFirstExpired(size_t limit, std::vector<std::string_view>& names) const override;
   uint64_t Save(uint64_t from, size_t budget, std::string& out) const override;
   bool Load(std::string_view part) override;
   bool FinishLoad() override;

@@ -25,6 +25,7 @@ bool CheckFlush(Argv argv, FeatureLevel /*level*/, resp::Reply& error) {
 void Flushdb(Call& call) {
   if (!CheckFlush(call.argv, call.feature_level(), call.reply)) return;
   call.WritableKeyspace().Drop(call.database());
+  call.ReplicateRequest();
   call.reply.Ok();
 }
 
@@ -33,6 +34,7 @@ void Flushall(Call& call) {
   for (int i = 0; i < call.databases(); ++i) {
     call.WritableKeyspace().Drop(static_cast<size_t>(i));
   }
+  call.ReplicateRequest();
   call.reply.Ok();
 }
 
@@ -57,6 +59,7 @@ void Swapdb(Call& call) {
   int64_t b = 0;
   if (!ParseSwapdb(call.argv, call.databases(), call.reply, a, b)) return;
   call.WritableKeyspace().Swap(static_cast<size_t>(a), static_cast<size_t>(b));
+  call.ReplicateRequest();
   call.reply.Ok();
 }
 
@@ -65,6 +68,7 @@ constexpr CommandRow kRows[] = {
      .opcode = Opcode::kFlushdb,
      .arity = -1,
      .route = Route::kWrite,
+     .effect = Effect::kOwn,
      .flags = kFlagWrite | kAclKeyspace | kAclDangerous,
      .docs = {"Remove all keys from the current database.", "1.0.0", "server", "O(1)"},
      .syntax = "[ASYNC | SYNC]",
@@ -75,6 +79,7 @@ constexpr CommandRow kRows[] = {
      .opcode = Opcode::kFlushall,
      .arity = -1,
      .route = Route::kWrite,
+     .effect = Effect::kOwn,
      .flags = kFlagWrite | kAclKeyspace | kAclDangerous,
      .docs = {"Removes all keys from all databases.", "1.0.0", "server", "O(1)"},
      .syntax = "[ASYNC | SYNC]",
@@ -86,6 +91,7 @@ constexpr CommandRow kRows[] = {
      .opcode = Opcode::kSwapdb,
      .arity = 3,
      .route = Route::kWrite,
+     .effect = Effect::kOwn,
      .flags = kFlagWrite | kFlagFast | kAclKeyspace | kAclDangerous,
      .docs = {"Swaps two Redis databases.", "4.0.0", "server", "O(1)"},
      .syntax = "index1 index2",

@@ -24,32 +24,11 @@ namespace kvorum::store {
 
 namespace {
 
-void SaveValue(const Record& record, UnixMs now, std::string& out) {
-  const Collection* const content = record.collection();
-  switch (record.type()) {
-    case Type::kString: {
-      Digits digits;
-      PutU8(out, static_cast<uint8_t>(RdbType::kString));
-      return PutRdbString(out, record.Text(digits));
-    }
-    case Type::kList:
-      return SaveRdb(*static_cast<const ListValue*>(content), out);
-    case Type::kSet:
-      return SaveRdb(*static_cast<const SetValue*>(content), out);
-    case Type::kHash:
-      return SaveRdb(*static_cast<const HashValue*>(content), now, out);
-    case Type::kStream:
-      return SaveRdb(*static_cast<const StreamValue*>(content), out);
-    case Type::kZset:
-      return SaveRdb(*static_cast<const ZsetValue*>(content), out);
-  }
-}
-
 void Dump(Call& call) {
   const Record* const record = call.Lookup(call.Arg(1));
   if (record == nullptr) return call.reply.Null();
   std::string out;
-  SaveValue(*record, call.now(), out);
+  SaveRdb(*record, call.now(), out);
   const bool new_form = out.front() == static_cast<char>(RdbType::kHashWithDeadlines);
   PutRdbFooter(out, new_form ? kRdbVersionOfValkey : kRdbVersion);
   call.reply.Bulk(out);
@@ -210,6 +189,7 @@ constexpr CommandRow kRows[] = {
      .opcode = Opcode::kRestore,
      .arity = -4,
      .route = Route::kWrite,
+     .effect = Effect::kValue,
      .flags = kFlagWrite | kFlagDenyOom | kAclDangerous,
      .keys = {1, 1, 1},
      .key_use = {kKeyOw | kKeyUpdate},
@@ -222,6 +202,7 @@ constexpr CommandRow kRows[] = {
      .opcode = Opcode::kRestoreAsking,
      .arity = -4,
      .route = Route::kWrite,
+     .effect = Effect::kValue,
      .flags = kFlagWrite | kFlagDenyOom | kFlagAsking | kAclDangerous | kAclKeyspace,
      .keys = {1, 1, 1},
      .key_use = {kKeyOw | kKeyUpdate},
@@ -234,6 +215,27 @@ constexpr CommandRow kRows[] = {
 static_assert(ValidRows(kRows));
 
 }  // namespace
+
+void SaveRdb(const Record& record, UnixMs now, std::string& out) {
+  const Collection* const content = record.collection();
+  switch (record.type()) {
+    case Type::kString: {
+      Digits digits;
+      PutU8(out, static_cast<uint8_t>(RdbType::kString));
+      return PutRdbString(out, record.Text(digits));
+    }
+    case Type::kList:
+      return SaveRdb(*static_cast<const ListValue*>(content), out);
+    case Type::kSet:
+      return SaveRdb(*static_cast<const SetValue*>(content), out);
+    case Type::kHash:
+      return SaveRdb(*static_cast<const HashValue*>(content), now, out);
+    case Type::kStream:
+      return SaveRdb(*static_cast<const StreamValue*>(content), out);
+    case Type::kZset:
+      return SaveRdb(*static_cast<const ZsetValue*>(content), out);
+  }
+}
 
 std::span<const CommandRow> DumpCommands() { return kRows; }
 

@@ -299,6 +299,7 @@ constexpr CommandRow kRows[] = {
      .opcode = Opcode::kSort,
      .arity = -2,
      .route = Route::kWrite,
+     .effect = Effect::kValue,
      .flags = kFlagWrite | kFlagDenyOom | kAclDangerous | kAclCollections,
      .keys = {1, 1, 1},
      .key_use = {kKeyRo | kKeyAccess, kKeyOw | kKeyUpdate},

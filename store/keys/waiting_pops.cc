@@ -26,6 +26,7 @@ void PopFirst(Call& call) {
     call.reply.Bulk(key);
     call.reply.Bulk(list->Last(kEnd));
     list->Pop(kEnd);
+    call.Replicate({kEnd == ListEnd::kLeft ? "LPOP" : "RPOP", key});
     return call.Report(PopEvent(kEnd), key);
   }
   call.reply.NullArray();
@@ -39,6 +40,7 @@ void PopFirstScored(Call& call) {
     if (!zset) continue;
     call.reply.Array(3);
     call.reply.Bulk(key);
+    call.Replicate({kMax ? "ZPOPMAX" : "ZPOPMIN", key});
     return PopOne(call, key, zset, kMax);
   }
   call.reply.NullArray();
@@ -80,6 +82,7 @@ constexpr CommandRow kRows[] = {
      .opcode = Opcode::kBlpop,
      .arity = -3,
      .route = Route::kWrite,
+     .effect = Effect::kOwn,
      .flags = kFlags,
      .keys = {1, -2, 1},
      .key_use = {kKeyRw | kKeyAccess | kKeyDelete},
@@ -95,6 +98,7 @@ constexpr CommandRow kRows[] = {
      .opcode = Opcode::kBrpop,
      .arity = -3,
      .route = Route::kWrite,
+     .effect = Effect::kOwn,
      .flags = kFlags,
      .keys = {1, -2, 1},
      .key_use = {kKeyRw | kKeyAccess | kKeyDelete},
@@ -110,6 +114,7 @@ constexpr CommandRow kRows[] = {
      .opcode = Opcode::kBlmpop,
      .arity = -5,
      .route = Route::kWrite,
+     .effect = Effect::kNone,
      .flags = kFlags | kFlagMovableKeys,
      .key_use = {kKeyRw | kKeyAccess | kKeyDelete},
      .movable_keys = {.count_at = 2},
@@ -127,6 +132,7 @@ constexpr CommandRow kRows[] = {
      .opcode = Opcode::kBlmove,
      .arity = 6,
      .route = Route::kWrite,
+     .effect = Effect::kNone,
      .flags = kFlags | kFlagDenyOom,
      .keys = {1, 2, 1},
      .key_use = {kKeyRw | kKeyAccess | kKeyDelete, kKeyRw | kKeyInsert},
@@ -142,6 +148,7 @@ constexpr CommandRow kRows[] = {
      .opcode = Opcode::kBrpoplpush,
      .arity = 4,
      .route = Route::kWrite,
+     .effect = Effect::kNone,
      .flags = kFlags | kFlagDenyOom,
      .keys = {1, 2, 1},
      .key_use = {kKeyRw | kKeyAccess | kKeyDelete, kKeyRw | kKeyInsert},
@@ -157,6 +164,7 @@ constexpr CommandRow kRows[] = {
      .opcode = Opcode::kBzpopmin,
      .arity = -3,
      .route = Route::kWrite,
+     .effect = Effect::kOwn,
      .flags = kFlags | kFlagFast,
      .keys = {1, -2, 1},
      .key_use = {kKeyRw | kKeyAccess | kKeyDelete},
@@ -173,6 +181,7 @@ constexpr CommandRow kRows[] = {
      .opcode = Opcode::kBzpopmax,
      .arity = -3,
      .route = Route::kWrite,
+     .effect = Effect::kOwn,
      .flags = kFlags | kFlagFast,
      .keys = {1, -2, 1},
      .key_use = {kKeyRw | kKeyAccess | kKeyDelete},
@@ -189,6 +198,7 @@ constexpr CommandRow kRows[] = {
      .opcode = Opcode::kBzmpop,
      .arity = -5,
      .route = Route::kWrite,
+     .effect = Effect::kNone,
      .flags = kFlags | kFlagMovableKeys,
      .key_use = {kKeyRw | kKeyAccess | kKeyDelete},
      .movable_keys = {.count_at = 2},

@@ -221,11 +221,13 @@ std::optional<UnixMs> Database::next_deadline() const {
   return next;
 }
 
+bool Database::ElementsExpireFirst() const {
+  return !element_deadlines_.empty() &&
+         (deadlines_.empty() || Earlier()(*element_deadlines_.begin(), *deadlines_.begin()));
+}
+
 Expired Database::RemoveFirstExpired(size_t limit) {
-  const bool elements =
-      !element_deadlines_.empty() &&
-      (deadlines_.empty() || Earlier()(*element_deadlines_.begin(), *deadlines_.begin()));
-  if (elements) {
+  if (ElementsExpireFirst()) {
     Record* const record = element_deadlines_.begin()->record;
     BeginEdit(record);
     const size_t removed = record->collection()->RemoveFirstExpired(limit);

@@ -102,6 +102,11 @@ class Database {
   // Removes the first in the order of (deadline, key, element), the key itself before its elements.
   // That is one key, or all elements of one collection with the same deadline, at most `limit`.
   Expired RemoveFirstExpired(size_t limit);
+  // The record that RemoveFirstExpired will change.
+  [[nodiscard]] const Record& FirstToExpire() const {
+    return *(ElementsExpireFirst() ? element_deadlines_ : deadlines_).begin()->record;
+  }
+  [[nodiscard]] bool has_element_deadlines() const { return !element_deadlines_.empty(); }
 
   [[nodiscard]] size_t size() const { return count_; }
   [[nodiscard]] size_t with_deadline() const { return deadlines_.size(); }
@@ -210,6 +215,7 @@ class Database {
   void Attach(Record* record);
   void ForgetElementDeadline(Record* record);
   void NoteElementDeadline(Record* record);
+  [[nodiscard]] bool ElementsExpireFirst() const;
   // Adds a record whose key is not there yet. `table` is its slot's.
   void Add(SlotTable& table, Record* record, uint64_t hash,
            SlotTable::Arrival arrival = SlotTable::Arrival::kAny);

@@ -42,6 +42,7 @@ inline constexpr Feature kFeatures[] = {
     {4, "0.3.0", "links between nodes must be encrypted"},
     {5, "0.3.0", "users"},
     {6, "0.3.0", "imports; RESTORE of zipmaps and of streams of Redis 8.6"},
+    {7, "0.3.0", "the stream for replicas; held expiry"},
 };
 
 inline constexpr FeatureLevel kFirstFeatureLevel = 1;
@@ -53,6 +54,7 @@ inline constexpr FeatureLevel kCorrectedLevel = 3;
 inline constexpr FeatureLevel kEncryptedLevel = 4;
 inline constexpr FeatureLevel kUsersLevel = 5;
 inline constexpr FeatureLevel kImportLevel = 6;
+inline constexpr FeatureLevel kReplicasLevel = 7;
 // The highest level that this release supports.
 inline constexpr FeatureLevel kFeatureLevel = std::size(kFeatures);
 inline constexpr size_t kMaxReleaseBytes = 32;

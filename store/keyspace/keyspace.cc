@@ -59,7 +59,7 @@ void Keyspace::Swap(size_t a, size_t b) {
 }
 
 Database* Keyspace::EarliestDeadline() const {
-  if (import_.active()) return nullptr;
+  if (!expires()) return nullptr;
   Database* first = nullptr;
   for (const auto& database : databases_) {
     if (database == nullptr || !database->next_deadline().has_value()) continue;
@@ -83,11 +83,22 @@ void Keyspace::AdvanceTime(UnixMs time) {
   log_time_ = time;
 }
 
+// A replica removes nothing by itself. It is told what Database::RemoveFirstExpired will remove.
+void Keyspace::ReplicateExpiry(const Database& database, size_t limit) {
+  const Record& record = database.FirstToExpire();
+  const bool whole = record.deadline() == database.next_deadline();
+  std::vector<std::string_view> argv{whole ? "DEL" : "HDEL", record.key()};
+  if (!whole) record.collection()->ListFirstExpired(limit, argv);
+  replication_.Add(database.number(), argv);
+  replication_.EndCommand();
+}
+
 Expired Keyspace::RemoveExpired(size_t limit) {
   Expired removed;
   while (removed.keys + removed.fields < limit) {
     Database* const first = EarliestDeadline();
     if (first == nullptr || *first->next_deadline() > log_time_) break;
+    if (replication_.on()) ReplicateExpiry(*first, limit - removed.keys - removed.fields);
     const Expired one = first->RemoveFirstExpired(limit - removed.keys - removed.fields);
     removed.keys += one.keys;
     removed.fields += one.fields;
@@ -143,6 +154,8 @@ uint64_t Keyspace::DigestOfSlots(uint32_t first, uint32_t count) const {
   AppendSnapshotSettings(bytes, settings_);
   if (users_.exists()) users_.Save(bytes);
   if (import_.run != 0) import_.Save(bytes);
+  if (replication_.on()) replication_.Save(bytes);
+  if (hold_.active()) hold_.Save(bytes);
   uint64_t digest = XXH3_64bits(bytes.data(), bytes.size());
   for (size_t i = 0; i < databases_.size(); ++i) {
     if (databases_[i] == nullptr) continue;

@@ -14,11 +14,13 @@
 
 #include "base/time.h"
 #include "store/keyspace/database.h"
+#include "store/keyspace/expiry_hold.h"
 #include "store/keyspace/feature.h"
 #include "store/keyspace/function_libraries.h"
 #include "store/keyspace/import_state.h"
 #include "store/keyspace/newcomers.h"
 #include "store/keyspace/recent_changes.h"
+#include "store/keyspace/replication_stream.h"
 #include "store/keyspace/script_cache.h"
 #include "store/keyspace/settings.h"
 #include "store/keyspace/slot.h"
@@ -47,7 +49,11 @@ class Keyspace {
 
   [[nodiscard]] UnixMs log_time() const { return log_time_; }
   // A deadline up to this time has passed. During an import none has.
-  [[nodiscard]] UnixMs expiry_time() const { return import_.active() ? 0 : log_time_; }
+  [[nodiscard]] UnixMs expiry_time() const {
+    if (import_.active()) return 0;
+    return hold_.active() ? hold_.at : log_time_;
+  }
+  [[nodiscard]] bool expires() const { return !import_.active() && !hold_.active(); }
   // The time always goes forward. It goes back only when no expired key is left over. A key is gone
   // because it was removed, not because the clock never goes back. So no key returns that was seen
   // as gone.
@@ -76,6 +82,8 @@ class Keyspace {
   [[nodiscard]] FunctionLibraries& functions() { return functions_; }
   [[nodiscard]] UserTable& users() { return users_; }
   [[nodiscard]] ImportState& import() { return import_; }
+  [[nodiscard]] ReplicationStream& replication() { return replication_; }
+  [[nodiscard]] ExpiryHold& hold() { return hold_; }
   SnapshotWriter& snapshot() { return snapshot_; }
   [[nodiscard]] const SnapshotWriter& snapshot() const { return snapshot_; }
   void BeginSnapshot() {
@@ -84,6 +92,8 @@ class Keyspace {
     if (short_of_memory_) snapshot_.Mark(SnapshotKind::kShortOfMemory);
     if (users_.exists()) snapshot_.Add(SnapshotKind::kUsers, users_);
     if (import_.run != 0) snapshot_.Add(SnapshotKind::kImport, import_);
+    if (replication_.on()) snapshot_.Add(SnapshotKind::kReplication, replication_);
+    if (hold_.active()) snapshot_.Add(SnapshotKind::kExpiryHold, hold_);
   }
 
   // Takes over all databases of `old`, to free them in slices.
@@ -104,6 +114,7 @@ class Keyspace {
  private:
   // The database with the earliest deadline. Among equal ones, the one with the lowest number.
   [[nodiscard]] Database* EarliestDeadline() const;
+  void ReplicateExpiry(const Database& database, size_t limit);
 
   // These members stand before the databases, which refer to them.
   RecentChanges recent_;
@@ -119,6 +130,8 @@ class Keyspace {
   Settings settings_;
   UserTable users_;
   ImportState import_;
+  ExpiryHold hold_;
+  ReplicationStream replication_;
   bool short_of_memory_ = false;
 };
 

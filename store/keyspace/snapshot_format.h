@@ -2,7 +2,8 @@
 //
 // The bytes of a snapshot's records (docs/formats/snapshot-records.md):
 //
-//   stream  = header setting* recent scripts functions? short? users? import? (record | part)* end
+//   stream  = header setting* recent scripts functions? short? users? import? replication? hold?
+//             (record | part)* end
 //   each    = kind u8, body length varint, body
 //
 // A string is one record. A collection is a record without a value, and one or more parts behind
@@ -39,6 +40,8 @@ enum class SnapshotKind : uint8_t {
   kShortOfMemory = 10,
   kUsers = 11,
   kImport = 12,
+  kReplication = 13,
+  kExpiryHold = 14,
 };
 
 struct SnapshotHeader {

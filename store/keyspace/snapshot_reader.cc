@@ -85,31 +85,23 @@ Status SnapshotReader::TakeFrame(uint8_t kind, std::string_view body) {
       if (state_ != State::kRecords) return Corrupt("record before the header");
       return TakeRecord(body);
     case SnapshotKind::kRecent:
-      if (state_ != State::kRecords || !keyspace_->recent().Load(body)) {
-        return Corrupt("bad recent changes");
-      }
-      return Status::Ok();
+      return TakeState(keyspace_->recent(), body, "bad recent changes");
     case SnapshotKind::kScripts:
-      if (state_ != State::kRecords || !keyspace_->scripts().Load(body)) {
-        return Corrupt("bad scripts");
-      }
-      return Status::Ok();
+      return TakeState(keyspace_->scripts(), body, "bad scripts");
     case SnapshotKind::kFunctions:
-      if (state_ != State::kRecords || !keyspace_->functions().Load(body)) {
-        return Corrupt("bad functions");
-      }
-      return Status::Ok();
+      return TakeState(keyspace_->functions(), body, "bad functions");
     case SnapshotKind::kShortOfMemory:
       if (state_ != State::kRecords || !body.empty()) return Corrupt("bad mark");
       keyspace_->SetShortOfMemory(true);
       return Status::Ok();
     case SnapshotKind::kUsers:
-      if (state_ != State::kRecords || !keyspace_->users().Load(body)) return Corrupt("bad users");
-      return Status::Ok();
+      return TakeState(keyspace_->users(), body, "bad users");
     case SnapshotKind::kImport:
-      if (state_ != State::kRecords || !keyspace_->import().Load(body))
-        return Corrupt("bad import");
-      return Status::Ok();
+      return TakeState(keyspace_->import(), body, "bad import");
+    case SnapshotKind::kReplication:
+      return TakeState(keyspace_->replication(), body, "bad stream for replicas");
+    case SnapshotKind::kExpiryHold:
+      return TakeState(keyspace_->hold(), body, "bad hold of expiry");
     case SnapshotKind::kPart:
     case SnapshotKind::kLastPart:
       return TakePart(body, static_cast<SnapshotKind>(kind) == SnapshotKind::kLastPart);
@@ -152,7 +144,11 @@ Status SnapshotReader::TakePart(std::string_view body, bool last) {
 }
 
 Status SnapshotReader::Add(Database& database, Record* record) {
-  if (!database.Load(record)) {
+  if (divert_) {
+    divert_(database.number(), *record);
+    Record::Free(database.heap(), record);
+    keyspace_->FreeSome(SIZE_MAX);
+  } else if (!database.Load(record)) {
     Record::Free(database.heap(), record);
     return Corrupt("key appears twice");
   }

@@ -9,9 +9,11 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "base/status.h"
 #include "store/keyspace/keyspace.h"
@@ -31,6 +33,10 @@ class SnapshotReader {
   SnapshotReader& operator=(const SnapshotReader&) = delete;
   ~SnapshotReader();
 
+  // Each whole record goes to `visit`, and not into the keyspace. So only one is in memory.
+  using Visit = std::function<void(uint8_t database, const Record& record)>;
+  void Divert(Visit visit) { divert_ = std::move(visit); }
+
   // After an error all later calls fail, too. kCorrupt; or kInvalid: an unknown feature level.
   Status Chunk(std::string_view bytes);
   // The whole keyspace, if the stream ended as it should.
@@ -42,6 +48,10 @@ class SnapshotReader {
   // Removes whole frames from the front of `bytes`.
   Status TakeFrames(std::string_view& bytes);
   Status TakeFrame(uint8_t kind, std::string_view body);
+  template <class Part>
+  Status TakeState(Part& part, std::string_view body, std::string_view fault) {
+    return state_ == State::kRecords && part.Load(body) ? Status::Ok() : Corrupt(fault);
+  }
   Status TakeRecord(std::string_view body);
   Status TakePart(std::string_view body, bool last);
   Status Add(Database& database, Record* record);
@@ -60,6 +70,7 @@ class SnapshotReader {
   uint64_t records_ = 0;
   uint64_t offset_ = 0;  // of the frame, for messages
   Status failed_;
+  Visit divert_;
 };
 
 }  // namespace kvorum::store

@@ -24,9 +24,6 @@ namespace kvorum::store {
 
 namespace {
 
-// The byte before each library in FUNCTION DUMP.
-constexpr uint8_t kRdbFunction = 245;
-
 // ---- calls -------------------------------------------------------------------------------------
 
 // The keys of "fcall function numkeys key ... argument ...".
@@ -136,11 +133,13 @@ void Load(Call& call) {
   LuaMeter::Begin();
   const std::string error =
       RunAndAdd(call.WritableKeyspace().functions(), std::move(library), replace);
+  if (error.empty()) call.ReplicateRequest();
   error.empty() ? call.reply.Bulk(name) : call.reply.Error(error);
 }
 
 void Delete(Call& call) {
   const bool known = call.WritableKeyspace().functions().Remove(call.Arg(2));
+  if (known) call.ReplicateRequest();
   known ? call.reply.Ok() : call.reply.Error("ERR Library not found");
 }
 
@@ -157,6 +156,7 @@ bool CheckFlush(Argv argv, FeatureLevel /*level*/, resp::Reply& error) {
 void Flush(Call& call) {
   if (!CheckFlush(call.argv, call.feature_level(), call.reply)) return;
   call.WritableKeyspace().functions() = {};
+  call.ReplicateRequest();
   call.reply.Ok();
 }
 
@@ -242,6 +242,10 @@ void Restore(Call& call) {
   const std::string error = Join(libraries, restored, policy == Policy::kReplace);
   if (!error.empty()) return call.reply.Error(error);
   call.WritableKeyspace().functions() = std::move(libraries);
+  // A replica may be too old for the dump's version.
+  call.Replicate({"FUNCTION", "FLUSH"});
+  for (const auto& [name, library] : call.functions().all())
+    call.Replicate({"FUNCTION", "LOAD", library->text});
   call.reply.Ok();
 }
 
@@ -360,6 +364,7 @@ constexpr CommandRow kSubcommands[] = {
      .opcode = Opcode::kFunctionLoad,
      .arity = -3,
      .route = Route::kWrite,
+     .effect = Effect::kOwn,
      .flags = kFlagsChange | kFlagDenyOom,
      .docs = {"Creates a library.", "7.0.0", "scripting",
               "O(1) (considering compilation time is redundant)"},
@@ -371,6 +376,7 @@ constexpr CommandRow kSubcommands[] = {
      .opcode = Opcode::kFunctionDelete,
      .arity = 3,
      .route = Route::kWrite,
+     .effect = Effect::kOwn,
      .flags = kFlagsChange,
      .docs = {"Deletes a library and its functions.", "7.0.0", "scripting", "O(1)"},
      .syntax = "library-name",
@@ -380,6 +386,7 @@ constexpr CommandRow kSubcommands[] = {
      .opcode = Opcode::kFunctionFlush,
      .arity = -2,
      .route = Route::kWrite,
+     .effect = Effect::kOwn,
      .flags = kFlagsChange,
      .docs = {"Deletes all libraries and functions.", "7.0.0", "scripting",
               "O(N) where N is the number of functions deleted"},
@@ -398,6 +405,7 @@ constexpr CommandRow kSubcommands[] = {
      .opcode = Opcode::kFunctionRestore,
      .arity = -3,
      .route = Route::kWrite,
+     .effect = Effect::kOwn,
      .flags = kFlagsChange | kFlagDenyOom,
      .docs = {"Restores all libraries from a payload.", "7.0.0", "scripting",
               "O(N) where N is the number of functions on the payload"},
@@ -447,6 +455,7 @@ constexpr CommandRow kRows[] = {
      .opcode = Opcode::kFcall,
      .arity = -3,
      .route = Route::kWrite,
+     .effect = Effect::kNone,
      .flags = kFlagWrite | kFlagNoScript | kFlagStale | kFlagSkipMonitor | kFlagNoMandatoryKeys |
               kAclNoData,
      .key_use = {kKeyRw | kKeyAccess | kKeyUpdate},

@@ -24,6 +24,7 @@ namespace kvorum::store {
 
 class HashValue;
 class ListValue;
+class Record;
 class SetValue;
 class StreamValue;
 class ZsetValue;
@@ -56,6 +57,11 @@ enum class RdbType : uint8_t {
   kStreamWithProducers = 26,
   kStreamWithReleased = 27,
 };
+
+// A library of functions follows this byte.
+inline constexpr uint8_t kRdbFunction = 245;
+// Redis takes no later deadline for a field. It lies in the year 4199.
+inline constexpr UnixMs kLastFieldDeadlineOfRedis = (UnixMs{1} << 46) - 1;
 
 // DUMP and FUNCTION DUMP end with the version and a CRC-64 of everything before.
 inline constexpr uint16_t kRdbVersion = 10;  // Redis 7.0
@@ -120,5 +126,7 @@ void SaveRdb(const StreamValue& stream, std::string& out);
 bool LoadRdb(RdbType type, RdbReader& in, StreamValue& stream);
 void SaveRdb(const ZsetValue& zset, std::string& out);
 bool LoadRdb(RdbType type, RdbReader& in, ZsetValue& zset);
+// The value of any record (store/keys/dump.cc).
+void SaveRdb(const Record& record, UnixMs now, std::string& out);
 
 }  // namespace kvorum::store

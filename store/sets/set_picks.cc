@@ -29,6 +29,11 @@ void Spop(Call& call) {
   if (call.reply.wanted()) {
     for (const uint64_t rank : ranks) call.reply.Bulk(*set->At(rank));
   }
+  if (call.replicates()) {
+    std::vector<std::string_view> removal{"SREM", call.Arg(1)};
+    for (const uint64_t rank : ranks) removal.push_back(*set->At(rank));
+    call.Replicate(removal);
+  }
   call.Report(events::kSpop, call.Arg(1));
   if (ranks.size() == set->size()) {
     set.End();
@@ -61,6 +66,7 @@ constexpr CommandRow kRows[] = {
      .opcode = Opcode::kSpop,
      .arity = -2,
      .route = Route::kWrite,
+     .effect = Effect::kOwn,
      .flags = kFlagWrite | kFlagFast,
      .keys = {1, 1, 1},
      .key_use = {kKeyRw | kKeyAccess | kKeyDelete},

@@ -174,6 +174,7 @@ void Xack(Call& call) {
   for (const std::string_view text : call.argv.subspan(3)) {
     acknowledged += stream->RemovePending(*group, *StreamId::Parse(text, 0)) ? 1 : 0;
   }
+  if (acknowledged > 0) call.ReplicateRequest();
   call.reply.Integer(acknowledged);
 }
 
@@ -182,6 +183,7 @@ constexpr CommandRow kSubcommands[] = {
      .opcode = Opcode::kXgroupCreate,
      .arity = -5,
      .route = Route::kWrite,
+     .effect = Effect::kAsItIs,
      .flags = kFlagWrite | kFlagDenyOom,
      .keys = {2, 2, 1},
      .key_use = {kKeyRw | kKeyInsert},
@@ -193,6 +195,7 @@ constexpr CommandRow kSubcommands[] = {
      .opcode = Opcode::kXgroupSetid,
      .arity = -5,
      .route = Route::kWrite,
+     .effect = Effect::kAsItIs,
      .flags = kFlagWrite,
      .keys = {2, 2, 1},
      .docs = {"Sets the last-delivered ID of a consumer group.", "5.0.0", "stream", "O(log N)"},
@@ -203,6 +206,7 @@ constexpr CommandRow kSubcommands[] = {
      .opcode = Opcode::kXgroupDestroy,
      .arity = 4,
      .route = Route::kWrite,
+     .effect = Effect::kAsItIs,
      .flags = kFlagWrite,
      .keys = {2, 2, 1},
      .key_use = {kKeyRw | kKeyDelete},
@@ -215,6 +219,7 @@ constexpr CommandRow kSubcommands[] = {
      .opcode = Opcode::kXgroupCreateconsumer,
      .arity = 5,
      .route = Route::kWrite,
+     .effect = Effect::kAsItIs,
      .flags = kFlagWrite | kFlagDenyOom,
      .keys = {2, 2, 1},
      .key_use = {kKeyRw | kKeyInsert},
@@ -225,6 +230,7 @@ constexpr CommandRow kSubcommands[] = {
      .opcode = Opcode::kXgroupDelconsumer,
      .arity = 5,
      .route = Route::kWrite,
+     .effect = Effect::kAsItIs,
      .flags = kFlagWrite,
      .keys = {2, 2, 1},
      .key_use = {kKeyRw | kKeyDelete},
@@ -253,6 +259,7 @@ constexpr CommandRow kRows[] = {
      .opcode = Opcode::kXack,
      .arity = -4,
      .route = Route::kWrite,
+     .effect = Effect::kOwn,
      .flags = kFlagWrite | kFlagFast,
      .keys = {1, 1, 1},
      .docs = {"Returns the number of messages that were successfully acknowledged by the consumer "

@@ -11,6 +11,7 @@
 #include "store/command/families.h"
 #include "store/command/options.h"
 #include "store/keyspace/key_events.h"
+#include "store/streams/group_effects.h"
 #include "store/streams/stream_replies.h"
 #include "store/streams/stream_value.h"
 
@@ -182,9 +183,16 @@ StreamValue::Consumer Claimer(Call& call, StreamValue& stream, const StreamValue
   if (!consumer) {
     consumer = stream.AddConsumer(group, call.Arg(3), call.log_time());
     call.Report(events::kXgroupCreateconsumer, call.Arg(1));
+    call.Replicate({"XGROUP", "CREATECONSUMER", call.Arg(1), group.name, consumer->name});
   }
   consumer->seen = call.log_time();
   return *consumer;
+}
+
+// The entry was deleted, so no consumer can work on it.
+void DropPending(Call& call, StreamValue& stream, const StreamValue::Group& group, StreamId id) {
+  stream.RemovePending(group, id);
+  if (call.replicates()) call.Replicate({"XACK", call.Arg(1), group.name, id.Text()});
 }
 
 void ReplyClaimed(Call& call, const StreamValue& stream, const std::vector<StreamId>& claimed,
@@ -205,6 +213,7 @@ void Xclaim(Call& call) {
   if (options.last_id && *options.last_id > group->last_delivered) {
     group->last_delivered = *options.last_id;
     stream->SaveGroup(*group);
+    ReplicatePosition(call, call.Arg(1), *group);
   }
   StreamValue::Consumer consumer = Claimer(call, *stream, *group);
   UnixMs delivered = call.log_time();
@@ -215,8 +224,7 @@ void Xclaim(Call& call) {
   for (const StreamId id : options.ids) {
     std::optional<StreamValue::Pending> pending = stream->FindPending(*group, id);
     if (!stream->Find(id)) {
-      if (pending)
-        stream->RemovePending(*group, id);  // it was deleted, so no consumer can work on it
+      if (pending) DropPending(call, *stream, *group, id);
       continue;
     }
     if (!pending && !options.force) continue;
@@ -230,6 +238,7 @@ void Xclaim(Call& call) {
       ++claim.deliveries;
     }
     stream->SavePending(*group, claim);
+    ReplicatePending(call, call.Arg(1), *group, consumer, claim);
     consumer.active = call.log_time();
     claimed.push_back(id);
   }
@@ -302,7 +311,7 @@ void Xautoclaim(Call& call) {
       break;
     }
     if (!stream->Find(pending.id)) {
-      stream->RemovePending(*group, pending.id);
+      DropPending(call, *stream, *group, pending.id);
       deleted.push_back(pending.id);
       continue;
     }
@@ -311,6 +320,7 @@ void Xautoclaim(Call& call) {
     pending.delivered = call.log_time();
     if (!options.just_id) ++pending.deliveries;
     stream->SavePending(*group, pending);
+    ReplicatePending(call, call.Arg(1), *group, consumer, pending);
     consumer.active = call.log_time();
     claimed.push_back(pending.id);
   }
@@ -338,6 +348,7 @@ constexpr CommandRow kRows[] = {
      .opcode = Opcode::kXclaim,
      .arity = -6,
      .route = Route::kWrite,
+     .effect = Effect::kOwn,
      .flags = kFlagWrite | kFlagFast,
      .keys = {1, 1, 1},
      .docs = {"Changes, or acquires, ownership of a message in a consumer group, as if the message "
@@ -352,6 +363,7 @@ constexpr CommandRow kRows[] = {
      .opcode = Opcode::kXautoclaim,
      .arity = -6,
      .route = Route::kWrite,
+     .effect = Effect::kOwn,
      .flags = kFlagWrite | kFlagFast,
      .keys = {1, 1, 1},
      .key_use = {kKeyRw | kKeyDelete},

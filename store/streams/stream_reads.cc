@@ -11,6 +11,7 @@
 #include "store/command/options.h"
 #include "store/command/timeout.h"
 #include "store/keyspace/key_events.h"
+#include "store/streams/group_effects.h"
 #include "store/streams/stream_replies.h"
 #include "store/streams/stream_value.h"
 
@@ -188,9 +189,12 @@ void ReadNew(Call& call, const ReadOptions& read, StreamValue& stream, StreamVal
   for (const StreamValue::Entry& entry : entries) ids.push_back(entry.id);
   consumer.active = call.log_time();
   stream.SaveGroup(group);
+  ReplicatePosition(call, key, group);
   if (read.noack) return;
   for (const StreamId id : ids) {
-    stream.SavePending(group, {id, consumer.number, call.log_time(), 1});
+    const StreamValue::Pending pending{id, consumer.number, call.log_time(), 1};
+    stream.SavePending(group, pending);
+    ReplicatePending(call, key, group, consumer, pending);
   }
 }
 
@@ -220,6 +224,7 @@ void ReadHistory(Call& call, const ReadOptions& read, StreamValue& stream,
       continue;
     }
     stream.SavePending(group, pending);
+    ReplicatePending(call, key, group, consumer, pending);
   }
 }
 
@@ -251,6 +256,7 @@ void Xreadgroup(Call& call) {
     if (!consumer) {
       consumer = stream->AddConsumer(group, read.consumer, call.log_time());
       call.Report(events::kXgroupCreateconsumer, key);
+      call.Replicate({"XGROUP", "CREATECONSUMER", key, group.name, read.consumer});
     }
     consumer->seen = call.log_time();
     if (from == kNew) {
@@ -289,6 +295,7 @@ constexpr CommandRow kRows[] = {
      .opcode = Opcode::kXreadgroup,
      .arity = -7,
      .route = Route::kWrite,
+     .effect = Effect::kOwn,
      .flags = kFlagWrite | kFlagBlocking | kFlagMovableKeys,
      .key_use = {kKeyRo | kKeyAccess},
      .movable_keys = {.word = "streams", .word_from = 4},

@@ -83,6 +83,12 @@ std::optional<StreamId> NewId(Call& call, const AddOptions& add, StreamId last) 
   return std::nullopt;
 }
 
+void ReportTrim(Call& call, const StreamValue& stream) {
+  call.Report(events::kXtrim, call.Arg(1));
+  if (call.replicates())
+    call.Replicate({"XTRIM", call.Arg(1), "MAXLEN", std::to_string(stream.size())});
+}
+
 void Xadd(Call& call) {
   AddOptions add;
   if (!ParseAdd(call.argv, call.reply, add)) return;
@@ -97,7 +103,13 @@ void Xadd(Call& call) {
   stream->Append(*id,
                  {call.argv.begin() + static_cast<ptrdiff_t>(add.fields_from), call.argv.end()});
   call.Report(events::kXadd, key);
-  if (add.trim.given() && add.trim.Apply(call, *stream) > 0) call.Report(events::kXtrim, key);
+  if (call.replicates()) {
+    const std::string text = id->Text();
+    std::vector<std::string_view> command{"XADD", key, text};
+    for (const std::string_view word : call.argv.subspan(add.fields_from)) command.push_back(word);
+    call.Replicate(command);
+  }
+  if (add.trim.given() && add.trim.Apply(call, *stream) > 0) ReportTrim(call, *stream);
   ReplyId(call.reply, *id);
 }
 
@@ -176,7 +188,7 @@ void Xtrim(Call& call) {
   Edited<StreamValue> stream;
   if (!call.Edit(call.Arg(1), stream)) return;
   const size_t trimmed = stream ? trim.Apply(call, *stream) : 0;
-  if (trimmed > 0) call.Report(events::kXtrim, call.Arg(1));
+  if (trimmed > 0) ReportTrim(call, *stream);
   call.reply.Integer(static_cast<int64_t>(trimmed));
 }
 
@@ -249,6 +261,7 @@ constexpr CommandRow kRows[] = {
      .opcode = Opcode::kXadd,
      .arity = -5,
      .route = Route::kWrite,
+     .effect = Effect::kOwn,
      .flags = kFlagWrite | kFlagDenyOom | kFlagFast,
      .keys = {1, 1, 1},
      .docs = {"Appends a new message to a stream. Creates the key if it doesn't exist.", "5.0.0",
@@ -291,6 +304,7 @@ constexpr CommandRow kRows[] = {
      .opcode = Opcode::kXdel,
      .arity = -3,
      .route = Route::kWrite,
+     .effect = Effect::kAsItIs,
      .flags = kFlagWrite | kFlagFast,
      .keys = {1, 1, 1},
      .key_use = {kKeyRw | kKeyDelete},
@@ -303,6 +317,7 @@ constexpr CommandRow kRows[] = {
      .opcode = Opcode::kXtrim,
      .arity = -4,
      .route = Route::kWrite,
+     .effect = Effect::kOwn,
      .flags = kFlagWrite,
      .keys = {1, 1, 1},
      .key_use = {kKeyRw | kKeyDelete},
@@ -316,6 +331,7 @@ constexpr CommandRow kRows[] = {
      .opcode = Opcode::kXsetid,
      .arity = -3,
      .route = Route::kWrite,
+     .effect = Effect::kAsItIs,
      .flags = kFlagWrite | kFlagDenyOom | kFlagFast,
      .keys = {1, 1, 1},
      .docs = {"An internal command for replicating stream values.", "5.0.0", "stream", "O(1)"},

@@ -219,6 +219,7 @@ constexpr CommandRow kRows[] = {
      .opcode = Opcode::kBitfield,
      .arity = -2,
      .route = Route::kWrite,
+     .effect = Effect::kAsItIs,
      .flags = kFlagWrite | kFlagDenyOom,
      .keys = {1, 1, 1},
      .key_use = {kKeyRw | kKeyAccess | kKeyUpdate},

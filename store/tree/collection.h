@@ -18,6 +18,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/coding.h"
 #include "base/time.h"
@@ -54,6 +55,8 @@ class Collection {
   // Removes the elements with the earliest deadline, in the order of their names, at most `limit`.
   // Returns how many.
   virtual size_t RemoveFirstExpired(size_t /*limit*/) { return 0; }
+  // Appends the names of these elements.
+  virtual void ListFirstExpired(size_t /*limit*/, std::vector<std::string_view>& /*names*/) const {}
 
   // Another collection with the same content, in O(1). The caller gives it to a record or calls
   // Free.

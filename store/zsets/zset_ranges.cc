@@ -221,6 +221,7 @@ constexpr CommandRow kRows[] = {
      .opcode = Opcode::kZrangestore,
      .arity = -5,
      .route = Route::kWrite,
+     .effect = Effect::kValue,
      .flags = kFlagWrite | kFlagDenyOom,
      .keys = {1, 2, 1},
      .key_use = {kKeyOw | kKeyUpdate, kKeyRo | kKeyAccess},

@@ -5,7 +5,8 @@ target_include_directories(kvorum_judge_clock PRIVATE ${PROJECT_SOURCE_DIR})
 target_compile_options(kvorum_judge_clock PRIVATE -Wall -Wextra -Werror)
 
 kvorum_program(kvorum-judge
-  SOURCES arguments.cc judge.cc main.cc redis.cc release.cc reply.cc scripts.cc syntax.cc table.cc
+  SOURCES arguments.cc effects.cc judge.cc main.cc redis.cc release.cc reply.cc scripts.cc
+          syntax.cc table.cc
   LINK kvorum_store_fixture)
 kvorum_knows_source_dir(main.cc)
 set_source_files_properties(redis.cc PROPERTIES
@@ -14,5 +15,6 @@ add_dependencies(kvorum-judge kvorum_judge_clock)
 
 add_test(NAME judge_scripts COMMAND kvorum-judge --scripts)
 add_test(NAME judge_commands COMMAND kvorum-judge --seeds 2000)
-set_tests_properties(judge_scripts judge_commands PROPERTIES
+add_test(NAME judge_effects COMMAND kvorum-judge --effects --seeds 300)
+set_tests_properties(judge_scripts judge_commands judge_effects PROPERTIES
   TIMEOUT 300 LABELS judge SKIP_RETURN_CODE 77)

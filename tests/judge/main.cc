@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "store/command/families.h"
+#include "tests/judge/effects.h"
 #include "tests/judge/judge.h"
 #include "tests/judge/scripts.h"
 #include "tests/judge/table.h"
@@ -28,6 +29,7 @@ constexpr size_t kMostReported = 10;
 
 struct Options {
   bool scripts = false;
+  bool effects = false;
   std::string server;  // empty: the one that is installed
   std::vector<std::string> families;
   uint64_t first_seed = 1;
@@ -52,7 +54,7 @@ class Findings : public testing::EmptyTestEventListener {
 
 [[noreturn]] void Usage() {
   std::cerr << "kvorum-judge [--family hashes,lists] [--seeds 1000] [--first-seed 1] [--commands "
-               "150] [--server path]\nkvorum-judge --scripts [--server path]\n";
+               "150] [--effects] [--server path]\nkvorum-judge --scripts [--server path]\n";
   std::exit(2);
 }
 
@@ -60,8 +62,8 @@ Options Parse(int argc, char** argv) {
   Options options;
   for (int i = 1; i < argc; ++i) {
     const std::string_view name = argv[i];
-    if (name == "--scripts") {
-      options.scripts = true;
+    if (name == "--scripts" || name == "--effects") {
+      (name == "--scripts" ? options.scripts : options.effects) = true;
       continue;
     }
     if (++i == argc) Usage();
@@ -92,6 +94,15 @@ void Report(std::string_view title, const Sequence& sequence, const Difference& 
   std::cout << "  redis:  " << store::Quoted(difference.redis) << std::endl;
 }
 
+void ReportEffects(Redis& redis, uint64_t seed, Sequence sequence) {
+  for (auto at = std::ssize(sequence); at-- > 0;) {
+    Sequence without = sequence;
+    without.erase(without.begin() + at);
+    if (!CompareEffects(redis, without).empty()) sequence = std::move(without);
+  }
+  std::cout << "\nseed " << seed << "\n" << ToText(sequence) << CompareEffects(redis, sequence);
+}
+
 size_t JudgeScripts(Judge& judge, const Table& table, const Differences& differences) {
   const std::string folder = std::string(KVORUM_SOURCE_DIR) + "/tests/scripts/store";
   size_t found = 0;
@@ -110,6 +121,11 @@ size_t JudgeSeeds(Judge& judge, const Table& table, const Differences& differenc
   std::set<std::string> reported;
   for (uint64_t seed = options.first_seed; seed < options.first_seed + options.seeds; ++seed) {
     Sequence sequence = table.Draw(seed, options.commands, differences);
+    if (options.effects) {
+      if (CompareEffects(judge.redis(), sequence).empty()) continue;
+      ReportEffects(judge.redis(), seed, std::move(sequence));
+      return 1;
+    }
     auto difference = judge.Compare(sequence);
     if (!difference) continue;
     // Report one difference for each command: many seeds show the same fault.

@@ -58,6 +58,7 @@ Redis::Redis(const std::string& program) {
   KV_CHECK(pid_ >= 0);
   if (pid_ == 0) {
     setenv("LD_PRELOAD", KVORUM_JUDGE_SHIM, 1);
+    setenv("LC_ALL", "C", 1);  // Lua and SORT compare texts by the locale
     setenv(kClockVariable, (folder_ + "/clock").c_str(), 1);
     execlp(program.c_str(), program.c_str(), "--port", "0", "--unixsocket", socket.c_str(),
            "--save", "", "--dir", folder_.c_str(), "--logfile", log.c_str(),

@@ -29,6 +29,7 @@ kvorum_test(store_test
     random_picks_test.cc
     record_heap_test.cc
     record_test.cc
+    replication_test.cc
     scan_test.cc
     script_test.cc
     settings_test.cc

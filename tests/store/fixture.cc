@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "resp/parser.h"
 #include "resp/quoted.h"
 #include "store/command/families.h"
 #include "tests/store/printable.h"
@@ -90,6 +91,11 @@ void Store::Configure(std::string_view setting, std::string_view value) {
   Pulse();
 }
 
+void Store::Log(Opcode opcode, const Words& words) {
+  writer_.Add(opcode, 0, nullptr, std::vector<std::string_view>(words.begin(), words.end()));
+  Pulse();
+}
+
 void Store::Pulse() {
   const std::string envelope = writer_.Finish(now_, 0);
   machine_->Apply(machine_->applied() + 1, envelope, nullptr);
@@ -106,6 +112,24 @@ void Store::Reload() {
   EXPECT_TRUE(Load(*loaded, stream, machine_->applied()).ok());
   EXPECT_EQ(loaded->Digest(), machine_->Digest());
   machine_ = std::move(loaded);
+}
+
+std::vector<Words> EffectsFrom(const Machine& machine, uint64_t offset) {
+  const ReplicationStream& stream = machine.replication();
+  std::string bytes;
+  while (offset + bytes.size() < stream.offset()) bytes += stream.BytesAt(offset + bytes.size());
+  std::vector<Words> commands;
+  resp::Parser parser;
+  resp::ParserLimits limits;
+  limits.authenticated = true;
+  parser.SetLimits(limits);
+  for (std::string_view rest = bytes; !rest.empty();) {
+    const resp::ParseResult next = parser.Next(rest);
+    KV_CHECK(next.kind == resp::ParseResult::Kind::kCommand);
+    commands.emplace_back(next.argv.begin(), next.argv.end());
+    rest.remove_prefix(next.consumed);
+  }
+  return commands;
 }
 
 std::string TakeSnapshot(Machine& machine, size_t budget_bytes) {

@@ -53,6 +53,8 @@ class Store {
   void Configure(std::string_view setting, std::string_view value);
   // An entry without commands.
   void Pulse();
+  // A command that no client can name.
+  void Log(Opcode opcode, const Words& words);
   void RaiseFeatureLevel(FeatureLevel level);
 
   [[nodiscard]] UnixMs now() const { return now_; }
@@ -77,6 +79,9 @@ class Store {
   resp::Protocol protocol_ = resp::Protocol::kResp2;
   EnvelopeWriter writer_;
 };
+
+// The commands in the stream for replicas, from an offset on.
+std::vector<Words> EffectsFrom(const Machine& machine, uint64_t offset);
 
 // The whole snapshot of `machine`, as one stream.
 std::string TakeSnapshot(Machine& machine, size_t budget_bytes = 1000);
