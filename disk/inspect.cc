@@ -17,14 +17,14 @@ constexpr std::string_view kUsage =
     "usage: kvorum-tool wal dump <dir> [--from INDEX] [--limit LINES]\n"
     "       kvorum-tool wal verify <dir>\n"
     "       kvorum-tool snapshot info <file or dir>\n"
-    "       kvorum-tool restore <snapshot file or data directory> <new directory> <node id>\n"
-    "                   [--members ID,ID... --cluster-id NUMBER]\n"
+    "       kvorum-tool restore <source> <new directory> <node id> [MOMENT]\n"
+    "                   [--members ID,ID... --cluster-id NUMBER] [--hold-expiry] [--reset-users]\n"
     "       kvorum-tool backup <host:port> <file> [--rate BYTES]\n"
-    "       kvorum-tool restore <backup or data directory> --to <host:port>\n"
-    "                   [--match PATTERN] [--index PLACE] [--replace]\n"
-    "       kvorum-tool export <backup or data directory> <RDB file>\n"
-    "                   [--match PATTERN] [--index PLACE] [--for redis|valkey]\n"
-    "       kvorum-tool log <data directory> [--match TEXT]\n"
+    "       kvorum-tool restore <source> --to <host:port>\n"
+    "                   [--match PATTERN] [MOMENT] [--replace]\n"
+    "       kvorum-tool export <source> <RDB file>\n"
+    "                   [--match PATTERN] [MOMENT] [--for redis|valkey]\n"
+    "       kvorum-tool log <archive or data directory> [--match TEXT] [--history NAME]\n"
     "       kvorum-tool alive                  whether a kvorum-server of this container lives\n"
     "       kvorum-tool call [--tls] [--cacert FILE] [--cert FILE --key FILE] [--sni NAME]\n"
     "                   [--user NAME] <host:port> <command> [argument ...]\n"
@@ -32,8 +32,10 @@ constexpr std::string_view kUsage =
     "wal and snapshot only read. restore makes a node that is alone at first. With --members,\n"
     "each of these nodes is made from the same file, with the same line but for its own id.\n"
     "call sends one command to a running node, with the password in REDISCLI_AUTH.\n"
-    "backup and restore --to take the options of call, too. --index means the state right\n"
-    "before that place, as log prints it.\n"
+    "backup and restore --to take the options of call, too.\n"
+    "A source is a backup, an archive, or the data directory of a node that does not run.\n"
+    "MOMENT is --index PLACE or --before TIME: the state right before it, as log prints both.\n"
+    "--history NAME chooses among the clusters in one archive.\n"
     "Exit code 0: intact; 1: damaged, unreadable or an error; 2: usage.\n";
 
 std::string_view TypeName(raft::EntryType type) {
@@ -246,10 +248,16 @@ Status SnapshotInfo(Files& files, const std::string& path, std::ostream& out) {
 namespace {
 
 Status RestoreAndTell(Files& files, const std::string& source, const std::string& target,
-                      uint64_t node, const Members& members, std::ostream& out) {
+                      uint64_t node, const Members& members, const StateMaker& make,
+                      std::ostream& out) {
   const uint64_t cluster = members.cluster_id == 0 ? Entropy() | 1 : members.cluster_id;
-  const auto restored =
-      Restore(files, source, target, {cluster, NodeId(node), Entropy() | 1}, members.voters);
+  Result<std::optional<MadeState>> made = std::optional<MadeState>();
+  // A target that Restore will refuse is not worth a long load.
+  const auto there = files.List(target);
+  if (make && (!there.ok() || there.value().empty())) made = make(cluster, members.voters.size());
+  if (!made.ok()) return made.status();
+  const auto restored = Restore(files, source, target, {cluster, NodeId(node), Entropy() | 1},
+                                members.voters, made.value() ? &*made.value() : nullptr);
   if (!restored.ok()) return restored.status();
   out << "node " << node << " of a new cluster, " << Hex16(restored.value().cluster_id)
       << ", with everything up to index " << restored.value().index.value()
@@ -263,7 +271,7 @@ Status RestoreAndTell(Files& files, const std::string& source, const std::string
 }  // namespace
 
 int RunTool(Files& files, const std::vector<std::string>& arguments, std::ostream& out,
-            std::ostream& err) {
+            std::ostream& err, const StateMaker& make) {
   if (arguments == std::vector<std::string>{"--help"}) {
     out << kUsage;
     return 0;
@@ -287,7 +295,7 @@ int RunTool(Files& files, const std::vector<std::string>& arguments, std::ostrea
   if (dump) s = DumpWal(files, path, options, out);
   if (verify) s = VerifyWal(files, path, out);
   if (info) s = SnapshotInfo(files, path, out);
-  if (restore) s = RestoreAndTell(files, action, path, node, members, out);
+  if (restore) s = RestoreAndTell(files, action, path, node, members, make, out);
   if (s.ok()) return 0;
   err << "kvorum-tool: " << s.message() << '\n';
   return 1;

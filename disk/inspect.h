@@ -6,14 +6,22 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <optional>
 #include <ostream>
 #include <string>
 #include <vector>
 
 #include "base/status.h"
 #include "disk/files.h"
+#include "disk/restore.h"
 
 namespace kvorum::disk {
+
+// For restore. Makes the first state of a cluster with this id and so many named members. Nothing:
+// the source's files are copied as they are.
+using StateMaker =
+    std::function<Result<std::optional<MadeState>>(uint64_t cluster, size_t members)>;
 
 struct DumpOptions {
   uint64_t from_index = 0;      // entries below this index are left out
@@ -33,6 +41,6 @@ Status SnapshotInfo(Files& files, const std::string& path, std::ostream& out);
 // The whole program. `arguments` are without its own name. Returns the exit code: 0, 1 (the files
 // are damaged or unreadable; `err` says why), 2 (usage).
 int RunTool(Files& files, const std::vector<std::string>& arguments, std::ostream& out,
-            std::ostream& err);
+            std::ostream& err, const StateMaker& make = {});
 
 }  // namespace kvorum::disk

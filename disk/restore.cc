@@ -35,6 +35,20 @@ Result<raft::SnapshotMeta> Copy(Files& files, const std::string& path,
   return meta;
 }
 
+Result<raft::SnapshotMeta> WriteMade(const MadeState& made, const raft::Configuration& members,
+                                     SnapshotStore& store) {
+  raft::SnapshotMeta meta{made.index, Term(1), members};
+  auto writer = store.Create(meta);
+  if (!writer.ok()) return writer.status();
+  for (bool more = true; more;) {
+    std::string bytes;
+    more = made.next(bytes);
+    if (Status status = writer.value()->Add(bytes); !status.ok()) return status;
+  }
+  if (Status status = writer.value()->Finish(); !status.ok()) return status;
+  return meta;
+}
+
 // Copies the newest snapshot of a directory that is intact and that the log continues. Index 0:
 // there is none, and the log begins at 1.
 Result<raft::SnapshotMeta> CopyNewest(Files& files, const std::string& dir, const LogContents& log,
@@ -80,7 +94,8 @@ raft::Save LogBehind(const raft::SnapshotMeta& snapshot, LogContents log,
 }  // namespace
 
 Result<Restored> Restore(Files& files, const std::string& source, const std::string& target,
-                         const Identity& identity, raft::Configuration::Ids voters) {
+                         const Identity& identity, raft::Configuration::Ids voters,
+                         const MadeState* made) {
   if (voters.empty()) voters = {identity.node};
   std::sort(voters.begin(), voters.end());
   if (!raft::Configuration::Has(voters, identity.node)) {
@@ -97,7 +112,9 @@ Result<Restored> Restore(Files& files, const std::string& source, const std::str
   if (!store.ok()) return store.status();
   LogContents log;
   Result<raft::SnapshotMeta> snapshot = raft::SnapshotMeta();
-  if (files.List(source).ok()) {
+  if (made != nullptr) {
+    snapshot = WriteMade(*made, members, *store.value());
+  } else if (files.List(source).ok()) {
     const Result<std::optional<Identity>> owner = ReadIdentity(files, source);
     if (!owner.ok()) return owner.status();
     if (!owner.value()) return Status(StatusCode::kInvalid, source + ": no data directory");

@@ -12,6 +12,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 
 #include "base/ids.h"
@@ -27,10 +28,18 @@ struct Restored {
   Index index;  // the last entry that the new node has
 };
 
+// A state that the caller has made of the source, in place of the source's own files.
+struct MadeState {
+  Index index;
+  // Appends the next bytes of its snapshot. False: they are the last ones.
+  std::function<bool(std::string&)> next;
+};
+
 // `source` is only read. `target` must be empty or missing. The identity is written last: without
 // it, a directory that was left half made is no node.
 // `voters`: the members that begin together; none: this node alone.
 Result<Restored> Restore(Files& files, const std::string& source, const std::string& target,
-                         const Identity& identity, raft::Configuration::Ids voters = {});
+                         const Identity& identity, raft::Configuration::Ids voters = {},
+                         const MadeState* made = nullptr);
 
 }  // namespace kvorum::disk

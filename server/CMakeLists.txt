@@ -3,14 +3,15 @@
 add_subdirectory(tls)
 add_subdirectory(config)
 add_subdirectory(import)
+add_subdirectory(archive)
 add_subdirectory(node)
 add_subdirectory(commands)
 add_subdirectory(net)
 add_subdirectory(tool)
 
 kvorum_library(server
-  SOURCES exporter.cc health.cc start.cc status_page.cc tls_service.cc
-  LINK kvorum_commands kvorum_net kvorum_metrics)
+  SOURCES archive_service.cc exporter.cc health.cc start.cc status_page.cc tls_service.cc
+  LINK kvorum_archive kvorum_commands kvorum_net kvorum_metrics)
 
 # The page is a part of the program.
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS status_page.html)

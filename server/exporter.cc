@@ -30,11 +30,13 @@ Exporter::Exporter(const Config& config, const Node& node, const WalThread& wal_
   AddConsensus();
   AddDisk();
   AddClients();
+  AddReplicas();
   AddPeers();
   AddPages();
 }
 
-Status Exporter::Start(const TlsService& tls) {
+Status Exporter::Start(const TlsService& tls, const ArchiveService& archive) {
+  archive.AddSeries(catalog_);
   tls.AddSeries(catalog_);
   tls.Protect(http_);
   Publish();
@@ -180,6 +182,7 @@ void Exporter::AddClients() {
   catalog_.Add("kvorum_protocol_errors_total", "Streams that were no RESP.", stats.protocol_errors);
   catalog_.Add("kvorum_keys", "Keys, expired ones that were not removed yet included.", keys_);
   catalog_.Add("kvorum_expiring_keys", "Keys with a time to live.", expiring_keys_);
+  catalog_.Add("kvorum_expiry_held", "1: no key expires until RAFT RESUME-EXPIRY.", expiry_held_);
   catalog_.Add("kvorum_store_bytes", "Bytes of keys, values and tables, as asked of the allocator.",
                store_bytes_);
   const store::MachineStats& machine = node_.machine().stats();
@@ -189,6 +192,20 @@ void Exporter::AddClients() {
                machine.evicted_keys);
   catalog_.Add("kvorum_keyspace_hits_total", "Reads that found their key.", machine.keyspace_hits);
   catalog_.Add("kvorum_keyspace_misses_total", "Reads that did not.", machine.keyspace_misses);
+}
+
+void Exporter::AddReplicas() {
+  const ReplicaLinks::Stats& stats = node_.replicas().stats();
+  catalog_.Add("kvorum_stream_replicas", "Clients that follow this node by PSYNC or SYNC.",
+               stats.connected);
+  catalog_.Add("kvorum_stream_offset_bytes", "Length of the stream for replicas; 0: it is off.",
+               stats.offset);
+  catalog_.Add("kvorum_stream_syncs_total", "Replicas that began to follow.", stats.full_syncs,
+               {{"kind", "full"}});
+  catalog_.Add("kvorum_stream_syncs_total", "Replicas that began to follow.", stats.partial_syncs,
+               {{"kind", "partial"}});
+  catalog_.Add("kvorum_stream_hang_ups_total", "Replicas that were refused or hung up on.",
+               stats.hung_up);
 }
 
 // A command gets a series with its first call, because most are never called.
@@ -330,6 +347,7 @@ void Exporter::Publish() {
   import_trouble_.Set(import.trouble.empty() ? 0 : 1);
   import_offset_.Set(signed_value(import.offset));
   import_lag_.Set(signed_value(node_.importer().LagBytes()));
+  expiry_held_.Set(machine.holds_expiry() ? 1 : 0);
   carried_pending_.Set(signed_value(node_.carrier().pending()));
   FollowCommands();
   FollowPeers();

@@ -14,6 +14,7 @@
 #include "disk/wal.h"
 #include "metrics/catalog.h"
 #include "metrics/http_endpoint.h"
+#include "server/archive_service.h"
 #include "server/net/log_lines.h"
 #include "server/net/peer_links.h"
 #include "server/net/reactor_watch.h"
@@ -31,7 +32,7 @@ class Exporter {
            const disk::Wal& wal, const PeerLinks& links, const ReactorWatch& watch,
            const LogLines& lines);
   // Does nothing when metrics-port is 0.
-  Status Start(const TlsService& tls);
+  Status Start(const TlsService& tls, const ArchiveService& archive);
   void Stop() { http_.Stop(); }
   // Reactor's thread, a few times a second.
   void Publish();
@@ -50,6 +51,7 @@ class Exporter {
   void AddConsensus();
   void AddDisk();
   void AddClients();
+  void AddReplicas();
   void AddPeers();
   void AddPeer(NodeId peer);
   void FollowPeers();
@@ -93,6 +95,7 @@ class Exporter {
   Gauge import_trouble_;
   Gauge import_offset_;
   Gauge import_lag_;
+  Gauge expiry_held_;
   std::map<NodeId, std::unique_ptr<PeerGauges>> peers_;
   std::set<const store::CommandRow*> commands_;  // those with a series
 };

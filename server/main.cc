@@ -19,6 +19,7 @@
 #include "base/entropy.h"
 #include "disk/posix_files.h"
 #include "metrics/http_endpoint.h"
+#include "server/archive_service.h"
 #include "server/commands/families.h"
 #include "server/config/boot.h"
 #include "server/config/cluster_nodes.h"
@@ -191,12 +192,15 @@ int Serve(Config& config, const LogLines& lines, Booted& booted, LoadingDoor& do
       [&reactor](std::function<void()> function) { reactor.Post(std::move(function)); });
   SourceThread source(config, [&reactor] { reactor.Post([] {}); });
   BootStopwatch stopwatch;
+  ArchiveService archive(config);
   const uint64_t seed = Entropy();
   const uint64_t start = static_cast<uint64_t>(ReadClocks().wall_ms) << 20 | (Entropy() & 0xFFFFF);
   Node node(config, std::move(booted.restart), *booted.machine, *booted.snapshots,
-            {wal, worker, stopwatch, reactor.links(), reactor, LocalFamilies(), &source}, start,
-            seed, ReadClocks());
+            {wal, worker, stopwatch, reactor.links(), reactor, LocalFamilies(), &source,
+             archive.IfWanted()},
+            start, seed, ReadClocks());
   reactor.SetNode(&node, &*booted.acquaintances);
+  archive.Start(node);
   reactor.OnRecord([&](std::string_view line) {
     event_file.Add(line);
     worker.Run([&event_file] { (void)event_file.Write(); }, [] {});
@@ -210,11 +214,12 @@ int Serve(Config& config, const LogLines& lines, Booted& booted, LoadingDoor& do
   node.Happened(std::move(starts));
   if (Status status = reactor.Listen(door.HandOver()); !status.ok()) return Fail(status);
   Exporter exporter(config, node, wal, *booted.wal, reactor.links(), reactor.watch(), lines);
-  if (Status status = exporter.Start(tls); !status.ok()) return Fail(status);
+  if (Status status = exporter.Start(tls, archive); !status.ok()) return Fail(status);
   reactor.OnCron([&] {
     exporter.Publish();
     node.room().LookAtMachine();
     tls.Tend(worker);
+    archive.Tend();
   });
   reactor.OnHangup([&tls] { tls.RenewSoon(); });
   InviteClients(config);

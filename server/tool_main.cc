@@ -31,18 +31,28 @@ struct ToolCommand {
 constexpr ToolCommand kCommands[] = {
     {"call", 2, "", true, CallNode},
     {"backup", 2, "--rate= ", true, TakeBackup},
-    {"restore", 1, "--to= --match= --index= --replace ", true, RestoreKeys},
-    {"export", 2, "--match= --index= --for= ", false, ExportRdb},
-    {"log", 1, "--match= ", false, ListCommands},
+    {"restore", 1, "--to= --match= --index= --before= --history= --replace ", true, RestoreKeys},
+    {"export", 2, "--match= --index= --before= --history= --for= ", false, ExportRdb},
+    {"log", 1, "--match= --history= ", false, ListCommands},
 };
+
+// Nothing: the line is wrong, and disk/inspect.h prints the usage.
+std::optional<int> RunRestore(std::span<const std::string> line) {
+  const auto parsed = ToolArguments::Parse(
+      line, "--members= --cluster-id= --index= --before= --history= --hold-expiry --reset-users ",
+      SIZE_MAX);
+  if (!parsed.ok() || parsed.value().words.size() != 3) return std::nullopt;
+  store::LuaRegion::Get();
+  return BeginCluster(parsed.value());
+}
 
 // The exit code. Nothing: the command is one of disk/inspect.h.
 std::optional<int> RunOwnCommand(std::span<const std::string> line) {
   if (line.empty()) return std::nullopt;
   const ToolCommand* const command = std::ranges::find(kCommands, line[0], &ToolCommand::name);
-  if (command == std::end(kCommands) ||
-      (command->run == RestoreKeys && std::ranges::count(line, "--to") == 0))
-    return std::nullopt;
+  if (command == std::end(kCommands)) return std::nullopt;
+  if (command->run == RestoreKeys && std::ranges::count(line, "--to") == 0)
+    return RunRestore(line.subspan(1));
   const bool passes_on = command->run == CallNode;
   const auto parsed = ToolArguments::Parse(
       line.subspan(1), std::string(command->options).append(command->remote ? kRemoteOptions : ""),

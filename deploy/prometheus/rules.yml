@@ -192,3 +192,35 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot use its new certificate files"
           description: "It serves with the old ones, but would not start again. Its log has the reason."
+
+      - alert: KvorumArchiveFails
+        expr: kvorum_archive_trouble == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has trouble with its archive"
+          description: "Writes go on. archive_error in INFO persistence says why."
+
+      - alert: KvorumArchiveHasGap
+        expr: delta(kvorum_archive_gaps[1h]) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The archive of {{ $labels.instance }} has a new gap"
+          description: "Moments in it cannot be restored. The node's log names the entries."
+
+      - alert: KvorumExpiryHeld
+        expr: kvorum_expiry_held == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "No key expires at {{ $labels.instance }}"
+          description: "The cluster was restored. Send RAFT RESUME-EXPIRY before clients come."
+
+      - alert: KvorumReplicaCannotFollow
+        expr: increase(kvorum_stream_hang_ups_total[10m]) > 3
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} hangs up on a replica again and again"
+          description: "stream_last_error in INFO replication says why."

@@ -166,3 +166,59 @@ tests:
             exp_annotations:
               summary: "A certificate of a expires in 6d 23h 59m 0s"
               description: "Then clients with TLS cannot connect. INFO tls says which one. Replace its file; no restart is needed."
+
+  - name: a node has trouble with its archive
+    interval: 1m
+    input_series:
+      - {series: 'kvorum_archive_trouble{job="kvorum",instance="a"}', values: '0x4 1x30'}
+    alert_rule_test:
+      - {alertname: KvorumArchiveFails, eval_time: 4m}
+      - alertname: KvorumArchiveFails
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: kvorum, instance: a}
+            exp_annotations:
+              summary: "a has trouble with its archive"
+              description: "Writes go on. archive_error in INFO persistence says why."
+
+  - name: the archive of a node has a new gap
+    interval: 1m
+    input_series:
+      - {series: 'kvorum_archive_gaps{job="kvorum",instance="a"}', values: '0x4 1x30'}
+    alert_rule_test:
+      - {alertname: KvorumArchiveHasGap, eval_time: 4m}
+      - alertname: KvorumArchiveHasGap
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: kvorum, instance: a}
+            exp_annotations:
+              summary: "The archive of a has a new gap"
+              description: "Moments in it cannot be restored. The node's log names the entries."
+
+  - name: no key expires at a node
+    interval: 1m
+    input_series:
+      - {series: 'kvorum_expiry_held{job="kvorum",instance="a"}', values: '0x4 1x30'}
+    alert_rule_test:
+      - {alertname: KvorumExpiryHeld, eval_time: 4m}
+      - alertname: KvorumExpiryHeld
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: kvorum, instance: a}
+            exp_annotations:
+              summary: "No key expires at a"
+              description: "The cluster was restored. Send RAFT RESUME-EXPIRY before clients come."
+
+  - name: a node hangs up on a replica again and again
+    interval: 1m
+    input_series:
+      - {series: 'kvorum_stream_hang_ups_total{job="kvorum",instance="a"}', values: '0x4 0+60x30'}
+    alert_rule_test:
+      - {alertname: KvorumReplicaCannotFollow, eval_time: 4m}
+      - alertname: KvorumReplicaCannotFollow
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: kvorum, instance: a}
+            exp_annotations:
+              summary: "a hangs up on a replica again and again"
+              description: "stream_last_error in INFO replication says why."

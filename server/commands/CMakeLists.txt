@@ -4,5 +4,6 @@ kvorum_library(commands
     acl.cc backup.cc client.cc cluster.cc config.cc connection.cc digest.cc events.cc families.cc
     info.cc introspection.cc leadership.cc membership.cc memory.cc monitor.cc pubsub.cc raft.cc
     sentinel.cc server.cc slowness.cc snapshots.cc tracking.cc transactions.cc wait.cc
+    replication.cc
   LINK kvorum_node kvorum_metrics
   PRECOMPILED <server/commands/local_call.h>)

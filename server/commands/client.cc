@@ -30,16 +30,16 @@ std::string Describe(const Node& node, const Session& session) {
          "\n";
 }
 
-// The type in Redis's sense. Other nodes are not clients here, so no client is a master or a
-// replica.
+// The type in Redis's sense. Other nodes are not clients here, so no client is a master.
 std::string_view TypeOf(const Session& session) {
+  if (session.replica.follows_by != nullptr) return "replica";
   return session.SubscriptionCount() > 0 ? "pubsub" : "normal";
 }
 
 bool ParseType(LocalCall& call, std::string_view word, std::optional<std::string_view>& wanted) {
   for (const std::string_view type : {"normal", "master", "slave", "replica", "pubsub"}) {
     if (!resp::EqualsIgnoreCase(word, type)) continue;
-    wanted = type;
+    wanted = type == "slave" ? "replica" : type;
     return true;
   }
   call.reply.Error("ERR Unknown client type '" + std::string(word.substr(0, 128)) + "'");

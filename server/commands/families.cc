@@ -6,11 +6,12 @@
 namespace kvorum::server {
 
 CommandFamilies LocalFamilies() {
-  static const std::array<std::span<const store::CommandRow>, 16> families = {
+  static const std::array<std::span<const store::CommandRow>, 17> families = {
       ConnectionCommands(), ClientCommands(),  IntrospectionCommands(), ServerCommands(),
       ClusterCommands(),    RaftCommands(),    WaitCommands(),          TransactionCommands(),
       PubsubCommands(),     ConfigCommands(),  SlownessCommands(),      MemoryCommands(),
-      SnapshotCommands(),   MonitorCommands(), SentinelCommands(),      AclCommands()};
+      SnapshotCommands(),   MonitorCommands(), SentinelCommands(),      AclCommands(),
+      ReplicaCommands()};
   return families;
 }
 

@@ -177,6 +177,14 @@ void Persistence(const Scene& scene, Lines& lines) {
   lines.Add("aof_last_bgrewrite_status", taker.last_failed() ? "err" : "ok");
   lines.Add("aof_last_write_status", scene.node.room().disk_full() ? "err" : "ok");
   lines.Add("aof_current_size", scene.core().log().bytes());
+  if (scene.node.machine().holds_expiry()) lines.Add("expiry_held", 1);
+  if (scene.node.archive() == nullptr) return;
+  const EntryArchive::Facts& archive = scene.node.archive()->facts();
+  lines.Add("archive_index", archive.index);
+  lines.Add("archive_oldest_time", archive.oldest / 1000);
+  lines.Add("archive_bytes", archive.bytes);
+  lines.Add("archive_gaps", archive.gaps);
+  if (!archive.trouble.empty()) lines.Add("archive_error", archive.trouble);
 }
 
 void Stats(const Scene& scene, Lines& lines) {
@@ -196,6 +204,8 @@ void Stats(const Scene& scene, Lines& lines) {
   lines.Add("total_net_input_bytes", stats.bytes_in.Get() - base.bytes_in);
   lines.Add("total_net_output_bytes", stats.bytes_out.Get() - base.bytes_out);
   lines.Add("rejected_connections", stats.connections_rejected.Get() - base.connections_rejected);
+  lines.Add("sync_full", scene.node.replicas().stats().full_syncs.Get());
+  lines.Add("sync_partial_ok", scene.node.replicas().stats().partial_syncs.Get());
   lines.Add("expired_keys", machine.expired_keys.Get() - base.expired_keys);
   lines.Add("expired_fields", machine.expired_fields.Get() - base.expired_fields);
   lines.Add("evicted_keys", machine.evicted_keys.Get() - base.evicted_keys);
@@ -248,7 +258,23 @@ void AddSource(const Scene& scene, const store::ImportState& import, Lines& line
   lines.Add("master_repl_offset", follows ? import.offset : 0);
 }
 
+// Redis's own fields describe the members and the log, so the stream has fields of its own.
+void AddReplicas(const Scene& scene, Lines& lines) {
+  const ReplicaLinks& replicas = scene.node.replicas();
+  if (replicas.HasStream()) {
+    const store::ReplicationStream& stream = scene.node.machine().replication();
+    lines.Add("stream_id", stream.id());
+    lines.Add("stream_offset", stream.offset());
+    lines.Add("stream_backlog_bytes", stream.offset() - stream.first());
+  }
+  size_t number = 0;
+  for (const std::string& line : replicas.Describe())
+    lines.Add("stream_replica" + std::to_string(number++), line);
+  if (!replicas.last_trouble().empty()) lines.Add("stream_last_error", replicas.last_trouble());
+}
+
 void Replication(const Scene& scene, Lines& lines) {
+  AddReplicas(scene, lines);
   const store::ImportState& import = scene.node.machine().import();
   if (import.active()) {
     lines.Add("import_stage", import.StageName());

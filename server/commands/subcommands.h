@@ -18,6 +18,8 @@ void RaftDemote(store::LocalCall& call);
 std::string_view MembershipOf(const raft::Core& core, NodeId id);
 
 void RaftBackup(store::LocalCall& call);
+void RaftEndStream(store::LocalCall& call);
+void RaftResumeExpiry(store::LocalCall& call);
 void RaftDigest(store::LocalCall& call);
 void RaftEvents(store::LocalCall& call);
 void RaftTransfer(store::LocalCall& call);

@@ -3,4 +3,5 @@ kvorum_library(config
     boot.cc cluster_nodes.cc config_change.cc config_load.cc config_report.cc descriptors.cc
     directives.cc founding.cc group_directives.cc machine_memory.cc old_data.cc peer_trust.cc
     redis_directives.cc secrets.cc supervisor.cc tls_directives.cc user_files.cc
+    backup_directives.cc
   LINK kvorum_store kvorum_disk kvorum_raft kvorum_resp kvorum_base kvorum_asio)

@@ -18,6 +18,7 @@
 #include "server/tls/settings.h"
 #include "store/keyspace/feature.h"
 #include "store/keyspace/settings.h"
+#include "store/rdb/rdb_form.h"
 
 namespace kvorum::server {
 
@@ -109,6 +110,18 @@ struct Config {
   std::string tls_client_cert_file;  // empty: the server's certificate and key
   std::string tls_client_key_file;
   std::string tls_client_key_file_pass;
+
+  // replicas that follow by PSYNC
+  uint64_t repl_backlog_bytes = 64ULL << 20;
+  uint64_t repl_backlog_ttl_s = 3'600;  // 0: for ever
+  uint64_t repl_ping_period_s = 10;
+  store::RdbForm repl_rdb_form = store::RdbForm::kCommon;  // for replicas that tell no version
+
+  // the archive
+  std::string archive_dir;  // empty: none
+  uint32_t archive_interval_ms = 5'000;
+  uint32_t archive_max_age_s = 7 * 86'400;
+  uint64_t archive_max_bytes = 10ULL << 30;
 
   // consensus
   uint32_t election_timeout_ms = 150;

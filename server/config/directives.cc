@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <filesystem>
 #include <iterator>
 #include <limits>
 #include <optional>
@@ -434,7 +435,7 @@ std::span<const Directive> Directives() {
   static const std::vector<Directive> all = [] {
     std::vector<Directive> built(std::begin(kDirectives), std::end(kDirectives));
     for (const std::vector<Directive>& more :
-         {TlsDirectives(), GroupDirectives(), RedisDirectives()}) {
+         {TlsDirectives(), BackupDirectives(), GroupDirectives(), RedisDirectives()}) {
       built.insert(built.end(), more.begin(), more.end());
     }
     return built;
@@ -486,6 +487,11 @@ std::string FaultOf(const Config& config) {
            " ms)";
   }
   // If these limits were nearly equal, one would always be reached with the other.
+  if (!config.archive_dir.empty() &&
+      std::filesystem::absolute(config.archive_dir + "/").lexically_normal() ==
+          std::filesystem::absolute(config.dir + "/").lexically_normal()) {
+    return "archive-dir must be another folder than dir";
+  }
   if (config.output_soft_limit > config.output_hard_limit) {
     return "output-soft-limit must not exceed output-hard-limit";
   }

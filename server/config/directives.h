@@ -53,6 +53,8 @@ std::span<const Directive> Directives();
 // Those about encryption, and an error in them as a whole or "" (tls_directives.cc).
 std::vector<Directive> TlsDirectives();
 std::string TlsFaultOf(const Config& config);
+// Those about the archive and about replicas (backup_directives.cc).
+std::vector<Directive> BackupDirectives();
 // Settings of the group (group_directives.cc).
 std::vector<Directive> GroupDirectives();
 // Directives of Redis that Kvorum has no use for, or solves differently (redis_directives.cc).

@@ -5,6 +5,6 @@ kvorum_library(node
     group_settings.cc guests.cc importer.cc inner_counts.cc input.cc key_watchers.cc login.cc
     monitors.cc neighbours.cc node.cc notifications.cc pubsub.cc reads.cc replies.cc room.cc
     router.cc save_points.cc session.cc sessions.cc slow_log.cc statistics.cc tracking.cc
-    use_exchange.cc user_file_teller.cc wait_list.cc
+    use_exchange.cc user_file_teller.cc wait_list.cc rdb_copy.cc replica_links.cc
   LINK kvorum_config kvorum_replica kvorum_store kvorum_disk kvorum_raft kvorum_resp kvorum_base
   PRECOMPILED <server/node/surroundings.h>)

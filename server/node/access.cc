@@ -156,7 +156,8 @@ void Access::Renew() {
 }
 
 bool Access::Listens(const Session& session) const {
-  return session.SubscriptionCount() > 0 || session.tracking != nullptr || monitors_.Has(session);
+  return session.SubscriptionCount() > 0 || session.tracking != nullptr || monitors_.Has(session) ||
+         session.replica.follows_by != nullptr;
 }
 
 bool Access::MayListen(const Session& session) const {
@@ -167,6 +168,8 @@ bool Access::MayListen(const Session& session) const {
       if (!user->AllowsChannel(name, subject == Subject::kPattern)) return false;
     }
   }
+  const store::CommandRow* const sync = session.replica.follows_by;
+  if (sync != nullptr && user->Check(*sync, {&sync->name, 1}, session.database)) return false;
   constexpr std::string_view kMonitor[] = {"monitor"};
   return !monitors_.Has(session) ||
          !user->Check(*index_.Find(kMonitor[0]), kMonitor, session.database);

@@ -9,6 +9,7 @@ namespace {
 std::string Flags(const Session& session, bool monitors) {
   std::string flags;
   if (monitors) flags += 'O';
+  if (session.replica.follows_by != nullptr) flags += 'S';
   if (session.SubscriptionCount() > 0) flags += 'P';
   if (session.transaction != nullptr) flags += 'x';
   if (session.stall == Stall::kWait) flags += 'b';

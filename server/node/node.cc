@@ -63,6 +63,7 @@ Node::Node(Config& config, raft::Restart restart, store::Machine& machine,
       access_(*this, index_, stats_, sessions_, notifications_.monitors(), restart),
       user_file_(*this, sessions_),
       importer_(*this, sessions_, batches_, room_, seams.source),
+      replicas_(*this, sessions_, snapshots, seams.background),
       watch_(*this),
       blocked_(*this, sessions_, notifications_.watchers(), reads_),
       replies_(*this, sessions_, guests_, blocked_),
@@ -144,6 +145,7 @@ void Node::EndTurn(Now time) {
     if (!neighbours_.Retired().empty()) farewell_.SendAway();
   }
   user_file_.TellIfDue();
+  replicas_.Tend(neighbours_.Retired());
   notifications_.Deliver();
   guests_.SendReplies();
   sessions_.FreeClosed();
@@ -243,6 +245,7 @@ void Node::OnLinkReset(NodeId peer) {
 
 void Node::EntryApplied(Index index) {
   watch_.EntryApplied(index);
+  if (archive() != nullptr) archive()->Add(member_.core().log().At(index));
   access_.EntryApplied();
   router_.EntryApplied();
   reads_.EntryApplied();

@@ -25,6 +25,7 @@
 #include "server/node/feature_teller.h"
 #include "server/node/group_settings.h"
 #include "server/node/input.h"
+#include "server/node/replica_links.h"
 #include "server/node/save_points.h"
 #include "server/node/use_exchange.h"
 #include "server/node/user_file_teller.h"
@@ -52,7 +53,7 @@ class Node final : public Surroundings, private replica::Clients, private replic
   [[nodiscard]] bool WantsTurn() const {
     return sessions_.has_dirty() || reads_.HasReady() || member_.WantsTurn() ||
            notifications_.Due() || room_.WantsTurn() || blocked_.WantsTurn() ||
-           importer_.WantsTurn();
+           importer_.WantsTurn() || replicas_.WantsTurn();
   }
   [[nodiscard]] Micros NextWakeup() const;
 
@@ -104,6 +105,8 @@ class Node final : public Surroundings, private replica::Clients, private replic
   [[nodiscard]] Access& access() { return access_; }
   [[nodiscard]] UserFileTeller& user_file() { return user_file_; }
   [[nodiscard]] const Importer& importer() const { return importer_; }
+  [[nodiscard]] ReplicaLinks& replicas() { return replicas_; }
+  [[nodiscard]] const ReplicaLinks& replicas() const { return replicas_; }
   [[nodiscard]] Reads& reads() { return reads_; }
   [[nodiscard]] WaitList& waits() { return waits_; }
   [[nodiscard]] Dispatcher& dispatcher() { return dispatcher_; }
@@ -162,6 +165,7 @@ class Node final : public Surroundings, private replica::Clients, private replic
   Access access_;
   UserFileTeller user_file_;
   Importer importer_;
+  ReplicaLinks replicas_;
   ConsistencyWatch watch_;
   BlockedClients blocked_;
   Replies replies_;

@@ -10,6 +10,7 @@
 
 #include "base/time.h"
 #include "server/node/session.h"
+#include "store/command/opcode.h"
 #include "store/entry/exec.h"
 
 namespace kvorum::server {
@@ -33,6 +34,7 @@ class Pause {
   [[nodiscard]] bool Holds(const Session& session, const store::CommandRow& row,
                            store::Argv argv) const {
     if (until_ == kNever || session.kind == PortKind::kRemote) return false;
+    if (row.opcode == store::Opcode::kKeepStream) return false;  // replicas need their pings
     if (store::MayChange(row, argv)) return true;
     return !writes_only_ && !(row.route == store::Route::kLocal && row.Has(store::kFlagAdmin));
   }

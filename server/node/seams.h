@@ -69,6 +69,22 @@ class ImportSource {
   virtual void Applied(uint64_t offset) = 0;
 };
 
+// Keeps committed entries outside of the data directory. No call waits.
+class EntryArchive {
+ public:
+  struct Facts {
+    Index index;        // the newest entry in the archive
+    UnixMs oldest = 0;  // the archive reaches back at least to this time
+    uint64_t bytes = 0;
+    size_t gaps = 0;
+    std::string trouble;
+  };
+
+  virtual ~EntryArchive() = default;
+  virtual void Add(const raft::Entry& entry) = 0;
+  [[nodiscard]] virtual const Facts& facts() const = 0;
+};
+
 // The families of commands that the node answers without the log (server/commands/families.h).
 using CommandFamilies = std::span<const std::span<const store::CommandRow>>;
 
@@ -81,6 +97,7 @@ struct NodeSeams {
   Host& host;
   CommandFamilies commands;
   ImportSource* source = nullptr;
+  EntryArchive* archive = nullptr;
 };
 
 }  // namespace kvorum::server

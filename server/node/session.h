@@ -29,6 +29,7 @@
 #include "store/command/command.h"
 #include "store/command/opcode_type.h"
 #include "store/entry/exec.h"
+#include "store/rdb/rdb_form.h"
 
 namespace kvorum::server {
 
@@ -154,6 +155,17 @@ struct RemoteClient {
   bool unlinked = false;  // its node has lost the link; close it when its backlog is empty
 };
 
+// A client's words in REPLCONF (server/node/replica_links.h).
+struct ReplicaTraits {
+  const store::CommandRow* follows_by = nullptr;  // PSYNC or SYNC; null: the client is no replica
+  uint64_t acknowledged = 0;
+  uint16_t port = 0;
+  std::optional<store::RdbForm> form;  // nothing: the client has told no version
+  bool psync2 = false;
+  bool rdb_only = false;
+  bool functions_only = false;
+};
+
 struct BlockedCommand;  // server/node/blocked_clients.h
 struct ClientTracking;  // server/node/tracking.h
 
@@ -201,6 +213,7 @@ struct Session {
   std::string library_version;
   bool no_evict = false;
   bool no_touch = false;
+  ReplicaTraits replica;
 
   // ---- open requests --------------------------------------------------------------------------
   OpenRequests open;

@@ -32,6 +32,7 @@ class Surroundings {
   [[nodiscard]] PeerWire& wire() const { return seams_.wire; }
   [[nodiscard]] Host& host() const { return seams_.host; }
   [[nodiscard]] replica::Stopwatch& stopwatch() const { return seams_.stopwatch; }
+  [[nodiscard]] EntryArchive* archive() const { return seams_.archive; }  // may be null
   [[nodiscard]] Now now() const { return member_.now(); }
   // Microseconds since 1970, for TIME. Between two milliseconds of the wall clock, the boot clock
   // counts.

@@ -13,5 +13,7 @@ Status TakeBackup(const ToolArguments& arguments);    // backup host:port FILE
 Status RestoreKeys(const ToolArguments& arguments);   // restore SOURCE --to host:port
 Status ExportRdb(const ToolArguments& arguments);     // export SOURCE FILE
 Status ListCommands(const ToolArguments& arguments);  // log DIR
+// restore SOURCE DIR ID. Prints its own errors, and returns the exit code.
+int BeginCluster(const ToolArguments& arguments);
 
 }  // namespace kvorum::server

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <iostream>
+#include <optional>
 
 #include "base/time_text.h"
 #include "disk/identity.h"
@@ -12,6 +13,7 @@
 #include "disk/snapshot_store.h"
 #include "disk/wal.h"
 #include "resp/format.h"
+#include "server/tool/archive_reader.h"
 #include "server/tool/commands.h"
 #include "store/command/description.h"
 #include "store/command/families.h"
@@ -37,7 +39,7 @@ struct StoppedNode {
 Status ReadNode(disk::Files& files, const std::string& dir, StoppedNode& node) {
   const auto owner = disk::ReadIdentity(files, dir);
   if (!owner.ok()) return owner.status();
-  if (!owner.value()) return {StatusCode::kInvalid, dir + ": no data directory"};
+  if (!owner.value()) return {StatusCode::kInvalid, dir + ": no data directory, and no archive"};
   node.cluster_id = owner.value()->cluster_id;
   auto lock = disk::LockDirectory(files, dir);
   if (lock.status().code() == StatusCode::kBusy)
@@ -104,6 +106,7 @@ Status ApplyFirst(store::Machine& machine, const raft::Entry& entry, uint64_t co
     writer.Add(command.opcode, command.database, nullptr, command.args);
   }
   machine.Apply(entry.index, writer.Finish(reader.log_time(), reader.seed()), nullptr);
+  machine.replication().DropBefore(machine.replication().offset());
   return Status::Ok();
 }
 
@@ -133,57 +136,167 @@ std::vector<std::string> LinesOf(store::EnvelopeCommand& command) {
   return lines;
 }
 
-}  // namespace
+// The state right before a command.
+struct Moment {
+  static constexpr Index kEnd{UINT64_MAX};
 
-Loaded LoadState(const std::string& path, const std::string& before) {
-  disk::PosixFiles files("");
-  if (!files.List(path).ok()) {
-    if (before.empty()) return LoadSnapshot(files, path);
-    return Status(StatusCode::kInvalid,
-                  "--index needs a data directory: a backup has only one moment");
+  Index entry = kEnd;
+  uint64_t command = 1;
+  std::optional<UnixMs> time;  // --before: `entry` is still to be found
+
+  [[nodiscard]] uint64_t CommandsOf(Index index) const {
+    return index == entry ? command - 1 : UINT64_MAX;
   }
-  const size_t dot = before.find('.');
-  const Index end(before.empty() ? UINT64_MAX
-                                 : resp::ParseUnsigned(before.substr(0, dot)).value_or(0));
-  const uint64_t command =
-      dot == std::string::npos ? 1 : resp::ParseUnsigned(before.substr(dot + 1)).value_or(0);
-  if (end == Index() || command == 0)
-    return Status(StatusCode::kInvalid,
-                  "--index takes a place as 'kvorum-tool log' prints it, such as 17.2");
+  // By the time of the next entry, keys may have expired that were there at `time`.
+  [[nodiscard]] Index LastEntry() const { return time ? entry - 1 : entry; }
+  void Found(const raft::Entry& first) {
+    entry = first.index;
+    std::cerr << "the first entry from " << TimeText(*time) << " (UTC) on is " << entry.value()
+              << ", at " << TimeText(TimeOfEntry(first)) << "; --index chooses another\n";
+  }
+};
+
+Result<Moment> MomentIn(const ToolArguments& arguments) {
+  Moment moment;
+  if (arguments.options.contains("--before")) {
+    moment.time = ParseTime(arguments.Option("--before"));
+    if (!moment.time)
+      return Status(
+          StatusCode::kInvalid,
+          "--before takes a time such as '2026-12-23 10:41:07Z' or 2026-12-23T11:41:07.113+01:00");
+  }
+  if (!arguments.options.contains("--index")) return moment;
+  if (moment.time) return Status(StatusCode::kInvalid, "give --index or --before, not both");
+  const std::string place = arguments.Option("--index");
+  const size_t dot = place.find('.');
+  moment.entry = Index(resp::ParseUnsigned(place.substr(0, dot)).value_or(0));
+  if (dot != std::string::npos)
+    moment.command = resp::ParseUnsigned(place.substr(dot + 1)).value_or(0);
+  if (moment.entry != Index() && moment.entry != Moment::kEnd && moment.command != 0) return moment;
+  return Status(StatusCode::kInvalid,
+                "--index takes a place as 'kvorum-tool log' prints it, such as 17.2");
+}
+
+Status EndsAt(const std::string& path, Index last) {
+  return {StatusCode::kNotFound, path + ": the log ends at " + std::to_string(last.value())};
+}
+
+Loaded LoadFromNode(disk::Files& files, const std::string& path, Moment moment) {
   StoppedNode node;
   if (Status status = ReadNode(files, path, node); !status.ok()) return status;
-  Loaded loaded = LoadBase(files, disk::JoinPath(path, "snapshots"), node, end);
+  if (moment.time) {
+    const auto& entries = node.log.entries;
+    const auto first = std::ranges::find_if(
+        entries, [&](const raft::Entry& entry) { return TimeOfEntry(entry) >= *moment.time; });
+    if (first == entries.end())
+      return Status(StatusCode::kNotFound, path + ": no entry is so late");
+    if (node.log.base.index != Index() && std::none_of(entries.begin(), first, TimeOfEntry))
+      return Status(StatusCode::kNotFound,
+                    path + ": the log was cut, and begins at " + TimeText(TimeOfEntry(*first)));
+    moment.Found(*first);
+  }
+  Loaded loaded = LoadBase(files, disk::JoinPath(path, "snapshots"), node, moment.entry);
   if (!loaded.ok()) return loaded;
   store::Machine& machine = *loaded.value();
   for (const raft::Entry& entry : node.log.entries) {
-    if (entry.index <= machine.applied() || entry.index > end) continue;
-    if (Status status = ApplyFirst(machine, entry, entry.index == end ? command - 1 : UINT64_MAX);
-        !status.ok())
+    if (entry.index <= machine.applied() || entry.index > moment.LastEntry()) continue;
+    if (Status status = ApplyFirst(machine, entry, moment.CommandsOf(entry.index)); !status.ok())
       return status;
   }
-  if (before.empty() || machine.applied() == end) return loaded;
-  return Status(StatusCode::kNotFound,
-                path + ": the log ends at " + std::to_string(machine.applied().value()));
+  if (moment.entry == Moment::kEnd || machine.applied() == moment.LastEntry()) return loaded;
+  return EndsAt(path, machine.applied());
+}
+
+Loaded LoadFromArchive(disk::Files& files, const std::string& path, ArchiveReader& archive,
+                       Moment moment) {
+  if (moment.time) {
+    const Result<raft::Entry> first = archive.FirstFrom(*moment.time);
+    if (!first.ok()) return first.status();
+    moment.Found(first.value());
+  }
+  const ArchiveListing& listing = archive.listing();
+  Index last = moment.entry == Moment::kEnd ? listing.Last() : moment.LastEntry();
+  // The state before an entry does not need that entry.
+  if (last == moment.entry && moment.command == 1 && listing.LogWith(last) == nullptr &&
+      last > Index(1))
+    last = last - 1;
+  if (last > listing.Last()) return EndsAt(path, listing.Last());
+  std::unique_ptr<store::Machine> machine = MachineOf(archive.history().cluster);
+  for (size_t i = listing.snapshots.size(); i-- > 0 && machine->applied() == Index();) {
+    if (listing.snapshots[i].last >= moment.entry) continue;
+    Loaded loaded = LoadSnapshot(files, disk::JoinPath(path, listing.snapshots[i].Name()));
+    if (loaded.ok() && loaded.value()->applied() == listing.snapshots[i].last) {
+      machine = std::move(loaded).value();
+    } else {
+      std::cerr << "passing over "
+                << (loaded.ok() ? "a renamed snapshot" : loaded.status().message()) << '\n';
+    }
+  }
+  Status status = archive.Visit(machine->applied() + 1, last, [&](const raft::Entry& entry) {
+    return ApplyFirst(*machine, entry, moment.CommandsOf(entry.index));
+  });
+  if (!status.ok()) return status;
+  return machine;
+}
+
+Status PrintCommands(const raft::Entry& entry, const store::Glob& wanted) {
+  if (entry.type != raft::EntryType::kBatch) return Status::Ok();
+  if (Status status = store::EnvelopeReader::Validate(entry.payload.view()); !status.ok())
+    return status;
+  store::EnvelopeReader reader(entry.payload.view());
+  store::EnvelopeCommand command;
+  for (int number = 1; reader.Next(command); ++number) {
+    for (const std::string& line : LinesOf(command)) {
+      if (!wanted.Matches(store::LowerCase(line))) continue;
+      std::cout << entry.index.value() << '.' << number << ' ' << TimeText(reader.log_time()) << ' '
+                << line << '\n';
+    }
+  }
+  return Status::Ok();
+}
+
+// A damaged file does not hide the commands behind it.
+Status PrintArchive(ArchiveReader& archive, const store::Glob& wanted) {
+  for (const auto& [first, last] : archive.listing().Gaps())
+    std::cerr << "entries " << first.value() << " to " << last.value() << " are missing\n";
+  Status result;
+  Index reached;
+  for (const ArchiveFile& log : std::vector(archive.listing().logs)) {
+    Status status =
+        archive.Visit(std::max(log.first, reached + 1), log.last,
+                      [&](const raft::Entry& entry) { return PrintCommands(entry, wanted); });
+    if (result.ok()) result = std::move(status);
+    reached = std::max(reached, log.last);
+  }
+  return result;
+}
+
+}  // namespace
+
+Loaded LoadState(const std::string& path, const ToolArguments& arguments) {
+  const Result<Moment> moment = MomentIn(arguments);
+  if (!moment.ok()) return moment.status();
+  disk::PosixFiles files("");
+  auto archive = ArchiveReader::Open(files, path, arguments.Option("--history"));
+  if (!archive.ok()) return archive.status();
+  if (archive.value()) return LoadFromArchive(files, path, *archive.value(), moment.value());
+  if (files.List(path).ok()) return LoadFromNode(files, path, moment.value());
+  if (moment.value().entry == Moment::kEnd && !moment.value().time)
+    return LoadSnapshot(files, path);
+  return Status(StatusCode::kInvalid,
+                path + " is no archive and no data directory, which --index and --before need");
 }
 
 Status ListCommands(const ToolArguments& arguments) {
   disk::PosixFiles files("");
+  const store::Glob wanted("*" + store::LowerCase(arguments.Option("--match")) + "*");
+  auto archive = ArchiveReader::Open(files, arguments.words[0], arguments.Option("--history"));
+  if (!archive.ok()) return archive.status();
+  if (archive.value()) return PrintArchive(*archive.value(), wanted);
   StoppedNode node;
   if (Status status = ReadNode(files, arguments.words[0], node); !status.ok()) return status;
-  const store::Glob wanted("*" + store::LowerCase(arguments.Option("--match")) + "*");
   for (const raft::Entry& entry : node.log.entries) {
-    if (entry.type != raft::EntryType::kBatch) continue;
-    if (Status status = store::EnvelopeReader::Validate(entry.payload.view()); !status.ok())
-      return status;
-    store::EnvelopeReader reader(entry.payload.view());
-    store::EnvelopeCommand command;
-    for (int number = 1; reader.Next(command); ++number) {
-      for (const std::string& line : LinesOf(command)) {
-        if (!wanted.Matches(store::LowerCase(line))) continue;
-        std::cout << entry.index.value() << '.' << number << ' ' << TimeText(reader.log_time())
-                  << ' ' << line << '\n';
-      }
-    }
+    if (Status status = PrintCommands(entry, wanted); !status.ok()) return status;
   }
   return Status::Ok();
 }

@@ -93,14 +93,15 @@ class KeySender {
 }  // namespace
 
 Status RestoreKeys(const ToolArguments& arguments) {
-  const auto state = LoadState(arguments.words[0], arguments.Option("--index"));
+  const auto state = LoadState(arguments.words[0], arguments);
   if (!state.ok()) return state.status();
-  const UnixMs then = state.value()->log_time();
+  const store::Machine& machine = *state.value();
+  const bool held = machine.holds_expiry() && !machine.import().active();
+  const UnixMs then = held ? machine.expiry_time() : machine.log_time();
   KeySender sender(arguments);
   Status status = VisitKeys(*state.value(), arguments.Option("--match", "*"), [&](DumpedKey& key) {
     const bool field_deadlines = key.type == store::RdbType::kHashWithDeadlines;
-    if (field_deadlines)
-      RewriteDeadlines(key, std::max<UnixMs>(ReadClocks().wall_ms - then, 0), key.type);
+    if (field_deadlines) RewriteDeadlines(key, std::max<UnixMs>(ReadClocks().wall_ms - then, 0));
     std::string dump = static_cast<char>(key.type) + key.value;
     store::PutRdbFooter(dump, field_deadlines ? store::kRdbVersionOfValkey : store::kRdbVersion);
     const UnixMs left = key.deadline == 0 ? 0 : std::max<UnixMs>(key.deadline - then, 1);

@@ -50,35 +50,19 @@ Status VisitKeys(store::Machine& machine, const std::string& pattern,
   return Status::Ok();
 }
 
-std::string DumpFunctions(store::Machine& machine) {
-  return WithoutFooter(ReadFrom(machine, 0, {"function", "dump"})[0]);
-}
-
-// store/hashes/rdb_hash.cc reads both forms.
-void RewriteDeadlines(DumpedKey& key, UnixMs later, store::RdbType type) {
-  std::vector<std::pair<std::string, UnixMs>> fields;  // name and value in RDB; -1: no deadline
-  UnixMs first = INT64_MAX;
+void RewriteDeadlines(DumpedKey& key, UnixMs later) {
+  std::string value;
   std::string room;
   store::RdbReader in(key.value);
-  for (uint64_t left = in.Length(); left > 0; --left) {
-    auto& [bytes, deadline] = fields.emplace_back();
-    store::PutRdbString(bytes, in.String(room));
-    store::PutRdbString(bytes, in.String(room));
-    deadline = in.raw().Fixed<UnixMs>();
-    if (deadline < 0) continue;
-    deadline += std::min(later, INT64_MAX - deadline);
-    first = std::min(first, deadline);
+  const uint64_t fields = in.Length();
+  store::PutRdbLength(value, fields);
+  for (uint64_t i = 0; i < fields; ++i) {
+    store::PutRdbString(value, in.String(room));
+    store::PutRdbString(value, in.String(room));
+    const auto deadline = in.raw().Fixed<UnixMs>();  // -1: none
+    PutFixed(value, deadline < 0 ? deadline : deadline + std::min(later, INT64_MAX - deadline));
   }
-  key.type = first == INT64_MAX ? store::RdbType::kHash : type;
-  key.value.clear();
-  const bool of_redis = key.type == store::RdbType::kHashWithDeadlinesOfRedis;
-  if (of_redis) PutFixed(key.value, first);
-  store::PutRdbLength(key.value, fields.size());
-  for (const auto& [bytes, deadline] : fields) {
-    if (of_redis) store::PutRdbLength(key.value, deadline < 0 ? 0 : deadline - first + 1);
-    key.value += bytes;
-    if (key.type == store::RdbType::kHashWithDeadlines) PutFixed(key.value, deadline);
-  }
+  key.value = std::move(value);
 }
 
 }  // namespace kvorum::server

@@ -23,11 +23,8 @@ struct DumpedKey {
 // By database. The first error of `visit` ends it.
 Status VisitKeys(store::Machine& machine, const std::string& pattern,
                  const std::function<Status(DumpedKey&)>& visit);
-// The records of all functions in an RDB file.
-std::string DumpFunctions(store::Machine& machine);
 
-// For a key of RdbType::kHashWithDeadlines. Makes the deadlines of its fields later, and gives it
-// that type or kHashWithDeadlinesOfRedis.
-void RewriteDeadlines(DumpedKey& key, UnixMs later, store::RdbType type);
+// For a key of RdbType::kHashWithDeadlines. Makes the deadlines of its fields later.
+void RewriteDeadlines(DumpedKey& key, UnixMs later);
 
 }  // namespace kvorum::server

@@ -27,8 +27,7 @@ constexpr std::string_view kForeignCommands =
     "cluster|forget cluster|meet cluster|replicate cluster|reset cluster|saveconfig "
     "cluster|set-config-epoch cluster|setslot cluster|slot-stats clusterscan commandlog "
     "commandlog|get commandlog|help commandlog|len commandlog|reset debug failover lolwut migrate "
-    "module|load module|loadex module|unload pfdebug pfselftest psync replconf "
-    "script|show sync ";
+    "module|load module|loadex module|unload pfdebug pfselftest script|show ";
 
 bool IsForeign(std::string_view name) {
   return kForeignCommands.find(" " + std::string(name) + " ") != std::string_view::npos;

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Imports, exports and the refusals of users, beside the newest Redis and Valkey.
+"""Imports, exports, replicas and the refusals of users, beside the newest Redis and Valkey.
 
 Usage: with_newer_servers.py <kvorum-server> [another redis-server ...]"""
 import os
@@ -31,7 +31,11 @@ def main():
             if run.returncode:
                 print(run.stderr)
                 failed = 1
-    return failed
+    # The distribution's Redis and these servers follow one cluster together.
+    replicas = subprocess.run(
+        [sys.executable, ROOT / "tests/e2e/replicas_test.py", sys.argv[1]], check=False,
+        env={**os.environ, "MORE_SERVERS": "\n".join(servers), "FAULTS": "24"})
+    return failed or replicas.returncode
 
 
 if __name__ == "__main__":

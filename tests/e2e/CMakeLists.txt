@@ -117,6 +117,13 @@ add_test(NAME backup_test COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DI
   $<TARGET_FILE:kvorum-server>)
 set_tests_properties(backup_test PROPERTIES TIMEOUT 300 LABELS e2e RUN_SERIAL ON)
 
+# A way back to any moment, and real Redis servers that follow.
+foreach(name archive_test replicas_test)
+  add_test(NAME ${name} COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/${name}.py
+    $<TARGET_FILE:kvorum-server>)
+  set_tests_properties(${name} PROPERTIES TIMEOUT 300 LABELS e2e RUN_SERIAL ON)
+endforeach()
+
 # All processes stand still, and locks hold.
 add_test(NAME pauses_test COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/pauses_test.py
   $<TARGET_FILE:kvorum-server>)

@@ -16,7 +16,8 @@ LIBRARY = "#!lua name=lib\nredis.register_function('one', function() return 1 en
 class Redis:
     """Call it with a command."""
 
-    def __init__(self, *options):
+    def __init__(self, *options, command=COMMAND):
+        self.command = command
         self.options = [str(option) for option in options]
         self.port = free_port()
 
@@ -24,7 +25,8 @@ class Redis:
         self.temporary = tempfile.TemporaryDirectory()
         self.folder = self.temporary.name
         self.process = subprocess.Popen(
-            [*COMMAND, "--port", str(self.port), "--bind", "127.0.0.1", "--dir", self.folder, "--save", "",
+            [*self.command, "--port", str(self.port), "--bind", "127.0.0.1",
+             "--dir", self.folder, "--save", "",
              "--repl-diskless-sync-delay", "0", *self.options], stdout=subprocess.DEVNULL, preexec_fn=die_with_parent)
         self.client = wait_until(lambda: Client(self.port, timeout=60), "Redis's port")
         wait_until(lambda: self("PING"), "Redis")
@@ -44,9 +46,9 @@ def info(client, section="replication"):
     return dict(line.split(":", 1) for line in client("INFO", section).decode().splitlines() if ":" in line)
 
 
-def fill(client, count, prefix=""):
+def fill(client, count, prefix="", field_deadlines=True):
     """So many keys of each type, small and large, in two databases."""
-    field_deadlines = client("COMMAND", "INFO", "hpexpire") != [None]
+    field_deadlines = field_deadlines and client("COMMAND", "INFO", "hpexpire") != [None]
     for i in range(count):
         words = [n if i % 2 else f"word-{n}" * (1 + i % 13) for n in range(600 if i % 97 == 0 else 1 + i % 5)]
         text, items, members, fields, scores, stream, count_of = (f"{prefix}{kind}:{i}" for kind in "tlshzxp")

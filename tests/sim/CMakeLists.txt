@@ -16,6 +16,7 @@ kvorum_library(simulator
     scenarios_leases.cc
     scenarios_membership.cc
     scenarios_reads.cc
+    scenarios_replicas.cc
     scenarios_replication.cc
     scenarios_snapshots.cc
     scenarios_storage.cc

@@ -10,8 +10,8 @@ std::vector<Scenario> AllScenarios() {
   for (const std::span<const Scenario> group :
        {ElectionScenarios(), ReplicationScenarios(), SnapshotScenarios(), StorageScenarios(),
         ClientScenarios(), LeaseScenarios(), MembershipScenarios(), ReadScenarios(),
-        UpgradeScenarios(), TimeScenarios(), WaitingScenarios(), WorkScenarios(),
-        UserScenarios()}) {
+        UpgradeScenarios(), TimeScenarios(), WaitingScenarios(), WorkScenarios(), UserScenarios(),
+        ReplicaScenarios()}) {
     all.insert(all.end(), group.begin(), group.end());
   }
   std::sort(all.begin(), all.end(),

@@ -52,15 +52,18 @@ ARROWS = {
     "server/tls": (("base",), ()),
     "server/config": (("base", "resp", "raft", "disk", "store"),
                       ("replica/limits.h", "server/tls/settings.h")),
+    "server/archive": (("base", "raft", "disk", "store"), ()),
     "server/import": (("base", "resp", "store"), ()),
     "server/node": (("base", "resp", "raft", "disk", "store", "replica", "server/config"), ()),
     "server/commands": (("base", "resp", "raft", "disk", "store", "replica", "server/config",
                          "server/node"), ("metrics/process.h",)),
     "server/net": (("base", "resp", "raft", "disk", "store", "replica", "server/config",
                     "server/node", "server/tls", "server/import"), ()),
-    "server/tool": (("base", "resp", "raft", "disk", "store", "server/config", "server/net"), ()),
+    "server/tool": (("base", "resp", "raft", "disk", "store", "server/config", "server/net",
+                     "server/archive"), ()),
     "server": (("base", "resp", "raft", "disk", "store", "replica", "metrics", "server/config",
-                "server/node", "server/commands", "server/net", "server/tls", "server/tool"), ()),
+                "server/node", "server/commands", "server/net", "server/tls", "server/tool",
+                "server/archive"), ()),
 }
 # Libraries, and the folders that may include them.
 LIBRARIES = (

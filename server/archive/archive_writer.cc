@@ -1,0 +1,257 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/archive/archive_writer.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace kvorum::server {
+namespace {
+
+constexpr size_t kArchiveLogBytes = size_t{16} << 20;
+// A smaller log is written again with the next entries. So a quiet cluster makes few files.
+constexpr uint64_t kSmallLogBytes = uint64_t{256} << 10;
+
+// Another node may have been faster.
+Status UnlessGone(Status status) {
+  return status.code() == StatusCode::kNotFound ? Status::Ok() : std::move(status);
+}
+
+}  // namespace
+
+const ArchiveWriter::Outcome& ArchiveWriter::Round(std::vector<raft::Entry>& entries,
+                                                   const Rules& rules) {
+  rules_ = rules;
+  outcome_.wanted_snapshot = Index();
+  Status status = files_.MakeDir(dir_);
+  if (status.ok()) status = Look();
+  if (const auto marked = files_.Exists(ConflictPath()); marked.ok() && marked.value())
+    status = Conflict();
+  std::span<const raft::Entry> rest = entries;
+  while (status.ok() && !rest.empty()) status = AddSome(rest);
+  entries.erase(entries.begin(), entries.end() - std::ssize(rest));
+  if (status.ok()) status = copy_ ? ContinueCopy() : BeginCopy(WantedSnapshot());
+  if (!status.ok()) copy_.reset();
+  if (!copy_) (void)files_.Remove(DraftOf("snap"));
+  if (status.code() == StatusCode::kNoSpace) (void)Prune();
+  if (status.ok()) status = Prune();
+  outcome_.status = std::move(status);
+  outcome_.goes_on = copy_.has_value();
+  outcome_.last = listing_.Last();
+  outcome_.bytes = BytesFrom(Index());
+  outcome_.gaps = listing_.Gaps();
+  const ArchiveFile* const start = listing_.LogWith(Index(1));
+  outcome_.oldest = listing_.snapshots.empty() ? 0 : listing_.snapshots.front().time;
+  if (start != nullptr && (outcome_.oldest == 0 || start->time < outcome_.oldest))
+    outcome_.oldest = start->time;
+  return outcome_;
+}
+
+Status ArchiveWriter::Look() {
+  auto all = ListArchive(files_, dir_);
+  if (!all.ok()) return all.status();
+  ArchiveListing& listing = all.value()[history_];
+  decltype(sizes_) sizes;
+  for (const auto* kind : {&listing.snapshots, &listing.logs}) {
+    for (const ArchiveFile& file : *kind) {
+      uint64_t& size = sizes[{file.first, file.last}];
+      size = sizes_[{file.first, file.last}];
+      if (size != 0) continue;
+      const auto opened = files_.Open(PathOf(file), disk::OpenMode::kRead);
+      const Result<uint64_t> found = opened.ok() ? opened.value()->Size() : opened.status();
+      if (Status status = UnlessGone(found.status()); !status.ok()) return status;
+      size = found.ok() ? found.value() : 0;
+    }
+  }
+  listing_ = std::move(listing);
+  sizes_ = std::move(sizes);
+  return Status::Ok();
+}
+
+uint64_t ArchiveWriter::BytesFrom(Index index) const {
+  uint64_t bytes = 0;
+  for (const ArchiveFile& file : listing_.snapshots) bytes += file.last >= index ? SizeOf(file) : 0;
+  for (const ArchiveFile& file : listing_.logs) bytes += file.last > index ? SizeOf(file) : 0;
+  return bytes;
+}
+
+Status ArchiveWriter::Prune() {
+  Index keep;  // the oldest snapshot that stays
+  for (const ArchiveFile& snapshot : listing_.snapshots) {
+    if (rules_.now - snapshot.time >= rules_.max_age_ms || BytesFrom(keep) > rules_.max_bytes)
+      keep = snapshot.last;
+  }
+  std::vector<ArchiveFile> old;
+  for (const ArchiveFile& file : listing_.snapshots) {
+    if (file.last < keep) old.push_back(file);
+  }
+  Index reached = keep;
+  const std::vector<ArchiveFile>& logs = listing_.logs;
+  for (size_t i = 0; i < logs.size(); ++i) {
+    const bool longer_follows = i + 1 < logs.size() && logs[i + 1].first == logs[i].first;
+    if (longer_follows || logs[i].last <= reached) old.push_back(logs[i]);
+    reached = std::max(reached, logs[i].last);
+  }
+  // Another node may not have synced the name of the file that replaces these.
+  Status status = old.empty() ? Status::Ok() : files_.SyncDir(dir_);
+  for (const ArchiveFile& file : old) {
+    if (status.ok()) status = UnlessGone(files_.Remove(PathOf(file)));
+  }
+  if (status.ok() && !old.empty()) status = Look();
+  if (!status.ok() || listing_.snapshots.empty() ||
+      SizeOf(listing_.snapshots.back()) <= rules_.max_bytes / 3)
+    return status;
+  return {StatusCode::kInvalid,
+          "archive-max-size is less than three snapshots, so the archive hardly reaches back"};
+}
+
+Status ArchiveWriter::AddSome(std::span<const raft::Entry>& entries) {
+  if (const ArchiveFile* file = listing_.LogWith(entries.front().index))
+    return Compare(*file, entries);
+  Index pruned = listing_.snapshots.empty() ? Index() : listing_.snapshots.front().last;
+  if (!listing_.logs.empty()) pruned = std::min(pruned, listing_.logs.front().first - 1);
+  if (entries.front().index > pruned) return WriteLog(entries);
+  for (; !entries.empty() && entries.front().index <= pruned; entries = entries.subspan(1)) {
+    if (TimeOfEntry(entries.front()) > listing_.snapshots.back().time) return Conflict();
+  }
+  return Status::Ok();
+}
+
+// Two clusters with the same node ids have the same cluster id. Their entries must not mix.
+Status ArchiveWriter::Compare(const ArchiveFile& file, std::span<const raft::Entry>& entries) {
+  const auto there = ReadArchiveLog(files_, dir_, file);
+  if (there.status().code() == StatusCode::kNotFound) {
+    const ArchiveFile gone = file;
+    const Status status = Look();
+    const ArchiveFile* const next = listing_.LogWith(entries.front().index);
+    return next != nullptr && next->Name() == gone.Name() ? there.status() : status;
+  }
+  // Under another name a damaged file is a gap, and a new snapshot follows a gap.
+  if (there.status().code() == StatusCode::kCorrupt)
+    (void)files_.Rename(PathOf(file), PathOf(file) + ".damaged");
+  if (!there.ok()) return there.status();
+  for (; !entries.empty() && entries.front().index <= file.last; entries = entries.subspan(1)) {
+    if (entries.front() != there.value()[entries.front().index - file.first]) return Conflict();
+  }
+  return Status::Ok();
+}
+
+// The mark outlives this process. Later entries lie behind the other history's end, and would fit.
+Status ArchiveWriter::Conflict() {
+  (void)files_.Open(ConflictPath(), disk::OpenMode::kCreate);
+  return {StatusCode::kInvalid, dir_ +
+                                    " has entries of another cluster with the same id: move all "
+                                    "its files away, or choose another archive-dir"};
+}
+
+Status ArchiveWriter::WriteLog(std::span<const raft::Entry>& entries) {
+  const Index first = entries.front().index;
+  std::vector<raft::Entry> content;
+  const ArchiveFile* const before = listing_.LogWith(first - 1);
+  // A log does not grow past a snapshot, so that it can go with its generation.
+  const bool has_cut =
+      before != nullptr &&
+      std::ranges::any_of(listing_.snapshots, [before](const ArchiveFile& snapshot) {
+        return snapshot.last >= before->first && snapshot.last <= before->last;
+      });
+  if (before != nullptr && SizeOf(*before) < kSmallLogBytes && !has_cut) {
+    auto read = ReadArchiveLog(files_, dir_, *before);
+    if (read.status().code() == StatusCode::kCorrupt) return Compare(*before, entries);
+    if (read.ok()) content = std::move(read).value();
+  }
+  const auto behind = std::ranges::upper_bound(listing_.logs, first, {}, &ArchiveFile::first);
+  const size_t most = behind == listing_.logs.end()
+                          ? entries.size()
+                          : std::min<size_t>(entries.size(), behind->first - first);
+  size_t count = 0;
+  for (size_t bytes = 0;
+       count < most && bytes < kArchiveLogBytes && entries[count].index == first + count; ++count) {
+    content.push_back(entries[count]);
+    bytes += entries[count].payload.size();
+  }
+  const ArchiveFile file = ArchiveLogOf(history_, content);
+  const std::string bytes = EncodeArchiveLog(file, content);
+  if (Status status = CheckRoom(bytes.size()); !status.ok()) return status;
+  const auto draft = files_.Open(DraftOf("log"), disk::OpenMode::kCreate);
+  Status status = draft.ok() ? draft.value()->Write(0, bytes) : draft.status();
+  if (status.ok()) status = draft.value()->SyncData();
+  if (status.ok()) status = Publish(DraftOf("log"), file);
+  if (status.ok()) entries = entries.subspan(count);
+  if (!status.ok()) (void)files_.Remove(DraftOf("log"));
+  return status;
+}
+
+// The least index of the next snapshot. 0: none is due.
+Index ArchiveWriter::WantedSnapshot() const {
+  if (listing_.logs.empty()) return {};
+  const ArchiveFile* const newest =
+      listing_.snapshots.empty() ? nullptr : &listing_.snapshots.back();
+  const std::vector<ArchiveListing::Gap> gaps = listing_.Gaps();
+  const Index missing = gaps.empty() ? listing_.logs.front().first - 1 : gaps.back().last;
+  if (newest == nullptr || newest->last < missing) return std::max(missing, Index(1));
+  if (newest->last == listing_.Last()) return {};
+  const int generations = rules_.leads ? 4 : 3;
+  const bool due = BytesFrom(newest->last) - SizeOf(*newest) >= rules_.max_bytes / generations ||
+                   rules_.now - newest->time >= rules_.max_age_ms / generations;
+  if (!due) return {};
+  return due_ > newest->last ? due_ : listing_.Last();
+}
+
+Status ArchiveWriter::BeginCopy(Index wanted) {
+  due_ = wanted;
+  if (wanted == Index()) return Status::Ok();
+  wanted = std::max(wanted, damaged_ + 1);
+  const auto names = files_.List(snapshots_);
+  if (!names.ok()) return names.status();
+  raft::SnapshotMeta newest;
+  for (const std::string& name : names.value()) (void)disk::ParseSnapshotName(name, &newest);
+  if (newest.index < wanted) outcome_.wanted_snapshot = wanted;
+  // The entries up to the snapshot come first. Otherwise they would look like a gap.
+  if (newest.index < wanted || newest.index > listing_.Last()) return Status::Ok();
+  auto from = disk::SnapshotReader::OpenFile(
+      files_, disk::JoinPath(snapshots_, disk::SnapshotName(newest)));
+  if (from.status().code() == StatusCode::kCorrupt) damaged_ = newest.index;
+  if (!from.ok()) return UnlessGone(from.status());
+  if (Status status = CheckRoom(from.value()->file_bytes()); !status.ok()) return status;
+  auto to = files_.Open(DraftOf("snap"), disk::OpenMode::kCreate);
+  if (!to.ok()) return to.status();
+  copy_.emplace(std::move(from).value(), std::move(to).value());
+  return Status::Ok();
+}
+
+Status ArchiveWriter::ContinueCopy() {
+  const Index index = copy_->index();
+  // Another node has copied a snapshot meanwhile.
+  if (WantedSnapshot() == Index()) {
+    copy_.reset();
+    return Status::Ok();
+  }
+  const Result<bool> more = copy_->Step();
+  if (more.status().code() == StatusCode::kCorrupt) damaged_ = index;
+  if (!more.ok() || more.value()) return more.status();
+  copy_.reset();
+  UnixMs time = rules_.now;
+  for (const ArchiveFile& log : listing_.logs) time = std::max(time, log.time);
+  return Publish(DraftOf("snap"), {history_, Index(), index, time});
+}
+
+Status ArchiveWriter::CheckRoom(uint64_t bytes) {
+  const Result<uint64_t> free = files_.FreeBytes(dir_);
+  if (!free.ok() || free.value() >= bytes + rules_.leave_free) return free.status();
+  return {StatusCode::kNoSpace,
+          dir_ + (rules_.leave_free == 0
+                      ? " is full"
+                      : " is full: the node needs the rest of this disk for its own data")};
+}
+
+Status ArchiveWriter::Publish(const std::string& draft, const ArchiveFile& file) {
+  Status status = files_.Rename(draft, PathOf(file));
+  if (status.ok()) status = files_.SyncDir(dir_);
+  return status.ok() ? Look() : status;
+}
+
+std::string ArchiveWriter::DraftOf(std::string_view kind) const {
+  return disk::JoinPath(dir_, history_.Name() + "-node" + std::to_string(node_.value()) + "." +
+                                  std::string(kind) + ".tmp");
+}
+
+}  // namespace kvorum::server

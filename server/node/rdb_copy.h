@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A snapshot file as a replica gets it: "$length", then an RDB file.
+//
+// The snapshot is read twice. The first pass finds the length, any damage, and the oldest form that
+// holds the data. So no temporary file is needed, and a replica never gets half of a bad copy.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "disk/snapshot_store.h"
+#include "store/keys/rdb_writer.h"
+
+namespace kvorum::server {
+
+// The thread that owns the snapshot files.
+class RdbCopy {
+ public:
+  RdbCopy(raft::SnapshotMeta snapshot, store::RdbForm form, bool with_keys)
+      : snapshot_(std::move(snapshot)), form_(form), with_keys_(with_keys) {}
+
+  // Does a few milliseconds of work, and appends bytes, if there are any yet. False: the last ones.
+  Result<bool> Step(disk::SnapshotStore& snapshots, std::string& out);
+
+ private:
+  raft::SnapshotMeta snapshot_;
+  store::RdbForm form_;
+  bool with_keys_;
+  bool measured_ = false;
+  uint64_t length_ = 0;
+  std::unique_ptr<disk::SnapshotReader> reader_;
+  std::unique_ptr<store::RdbWriter> writer_;
+};
+
+}  // namespace kvorum::server
