@@ -85,6 +85,7 @@ LIBRARIES = {
     "bullmq": node("libraries/node", "bullmq.js"),
     "celery": python("celery_tasks.py"),
     "django-redis": python("django_cache.py"),
+    "ioredis-users": node("ioredis", "users.js"),
     "laravel": debian("libraries/laravel", "/usr/bin/php", "client.php",
                       "php-cli", "php-redis", "php-illuminate-cache", "php-illuminate-events",
                       "php-illuminate-queue", "php-illuminate-redis"),
