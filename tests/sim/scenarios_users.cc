@@ -123,6 +123,9 @@ void LoginAtAnOutdatedNode(Lab& lab) {  // 141
   Caller app(lab, behind);
   app.Send("AUTH app old\n" + std::string(kRequests[lab.rng.Below(std::size(kRequests))]));
   lab.Run(4'000'000);
+  // The node may have refused the first request for want of a leader. Now it has one.
+  app.Send(kRequests[lab.rng.Below(std::size(kRequests))]);
+  lab.Run(500'000);
   lab.Expect(app.Heard("+OK") && !app.Heard("secret"), "the old password reads nothing");
   lab.Expect(AskOnce(lab, "GETDEL n").starts_with("$6\r\nsecret"),
              "the old password writes nothing");
