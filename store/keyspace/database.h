@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -184,29 +185,36 @@ class Database {
       position.slot = kSlots;
       return;
     }
-    while (!position.AtEnd() && (*slots_)[position.slot].empty()) {
-      if (in_group_[position.slot / kSlotsInGroup] == 0) position.slot |= kSlotsInGroup - 1;
-      NextSlot(position);
-    }
+    if (!position.AtEnd() && (*slots_)[position.slot].empty())
+      position = {OccupiedFrom(position.slot)};
     if (position.AtEnd()) return;
     position.hash = (*slots_)[position.slot].VisitPage(position.hash, visit);
     if (position.hash == 0) NextSlot(position);
+  }
+  // The first slot with keys from `slot` on, or kSlots.
+  [[nodiscard]] uint32_t OccupiedFrom(uint32_t slot) const {
+    uint32_t word = slot / 64;
+    uint64_t bits = occupied_[word] & (UINT64_MAX << (slot % 64));
+    while (bits == 0 && ++word < occupied_.size()) bits = occupied_[word];
+    return bits == 0 ? kSlots : word * 64 + std::countr_zero(bits);
   }
   static void NextSlot(Position& position) {
     ++position.slot;
     position.hash = 0;
   }
-  // So many slots are counted together, so that SlotAt and a walk look at few of them.
+  // So many slots are counted together, so that SlotAt looks at few of them.
   static constexpr uint32_t kSlotsInGroup = 128;
 
   SlotTable& TableFor(std::string_view key);
   void KeyCame(uint32_t slot) {
     ++count_;
     ++in_group_[slot / kSlotsInGroup];
+    occupied_[slot / 64] |= uint64_t{1} << (slot % 64);
   }
   void KeyWent(uint32_t slot) {
     --count_;
     --in_group_[slot / kSlotsInGroup];
+    if ((*slots_)[slot].empty()) occupied_[slot / 64] &= ~(uint64_t{1} << (slot % 64));
   }
   [[nodiscard]] Record** Place(std::string_view key, uint64_t hash) const;
   // Before a change: lets the snapshot save the record, and takes it out of index and counts.
@@ -233,6 +241,7 @@ class Database {
   std::array<uint32_t, kSlots / kSlotsInGroup> in_group_{};  // keys
   size_t record_bytes_ = 0;
   uint32_t freed_slots_ = 0;
+  std::array<uint64_t, kSlots / 64> occupied_{};  // a bit for each slot that has keys
 };
 
 }  // namespace kvorum::store
