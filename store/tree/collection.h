@@ -8,6 +8,10 @@
 // Handlers read one through Call::Want and change one through Call::Edit (store/command/call.h).
 // Those tell the snapshot, count the memory and remove a collection that has become empty.
 //
+// A small collection has up to 56 bytes beside its elements: the record's pointer, this object, and
+// the header of a leaf. Valkey has a pointer and a header only. A record that pointed at the leaf
+// itself would need a second form of each type, without a fingerprint in O(1).
+//
 // A new type is a class that derives from CollectionOf<itself>, a number in store/keyspace/record.h
 // and a line in store/types.cc.
 #pragma once

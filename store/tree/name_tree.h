@@ -47,11 +47,9 @@ class NameTree {
 
   // Returns the end if the name is not there.
   [[nodiscard]] Cursor Find(std::string_view name) const {
-    const auto is = [name](std::string_view element) { return kNameOf(element) == name; };
+    const auto is = [name](std::string_view element) { return SameName(kNameOf(element), name); };
     if (hashed_) return tree_.Find(KeyOf, HashOf(name), IsBefore{name}, is);
-    Cursor at = tree_.Begin();
-    while (!at.AtEnd() && !is(*at)) at.Next();
-    return at;
+    return tree_.FindFromFront(is);
   }
   // For a hashed tree: the first element that does not come before `name`, which has this hash.
   [[nodiscard]] Cursor Seek(uint64_t hash, std::string_view name) const {

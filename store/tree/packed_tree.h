@@ -30,9 +30,10 @@
 // Why not a hash table for each collection: it needs a second structure for ranks and random picks,
 // its order depends on its history, and it cannot be shared (docs/decisions/0011-trees.md).
 //
-// Half of the time of a search in a large tree is the wait for the leaf. With equal keys, a tenth
-// of a command is the wait for first elements. Their first bytes beside each key would make every
-// inner node a third larger, and would not separate names that begin alike ("member:1234").
+// Half of the time of a search in a large tree is the wait for the leaf. With equal keys, a search
+// would also wait for each first element that it compares. So an inner node with equal keys can
+// keep the beginnings of these elements (KeepBeginnings). A search fills them in, and a change
+// clears them.
 //
 // A tree does not know its heap. The caller passes the same heap each time, and calls Free before
 // the tree is destroyed. One thread uses it.
@@ -77,6 +78,11 @@ class PackedTree {
   // The bytes of all nodes, as asked of the heap. A node with two owners counts for both.
   [[nodiscard]] size_t MemoryBytes() const { return bytes_; }
 
+  // New inner nodes with equal keys get room for the beginnings of their children. A search uses
+  // them if its `before` has the method Suffices(beginning). True means that `before` and the key
+  // give the same for all elements with this beginning.
+  void KeepBeginnings() { keeps_beginnings_ = 1; }
+
   // --- Positions.
   [[nodiscard]] Cursor Begin() const;
   // The element number `rank`, or the end.
@@ -96,13 +102,18 @@ class PackedTree {
   template <class Before>
   [[nodiscard]] Cursor SeekInSequence(const Before& before) const;
 
+  // The first element for which is(element) is true, or the end. O(n).
+  template <class Is>
+  [[nodiscard]] Cursor FindFromFront(const Is& is) const;
+
   // --- Changes. `element` may be a view into the tree.
   // Inserts before the cursor's element; at the end, behind the last one.
   void Insert(RecordHeap& heap, Key key_of, const Cursor& at, std::string_view element) {
     Splice(heap, key_of, at, 0, &element);
   }
   void Append(RecordHeap& heap, Key key_of, std::string_view element);
-  // The new element must belong at the same place as the old one.
+  // The new element must belong at the same place as the old one. Its key may differ only if
+  // the cursor is InsideLeaf.
   void Replace(RecordHeap& heap, Key key_of, const Cursor& at, std::string_view element);
   void Erase(RecordHeap& heap, Key key_of, const Cursor& at) {
     Splice(heap, key_of, at, 1, nullptr);
@@ -139,11 +150,23 @@ class PackedTree {
     [[nodiscard]] const char* begin() const { return reinterpret_cast<const char*>(this + 1); }
     [[nodiscard]] const char* end() const { return begin() + size; }
   };
+  // The first bytes of a child's first element.
+  struct Beginning {
+    std::array<char, 15> bytes;
+    uint8_t size;  // 0: not known
+
+    [[nodiscard]] std::string_view view() const { return {bytes.data(), size}; }
+  };
+  // A flag in the size of an inner node.
+  static constexpr uint32_t kHasBeginnings = 1U << 8;
   // The keys lie together, because a search reads little else.
   struct Inner : Node {
     uint64_t* keys() { return reinterpret_cast<uint64_t*>(this + 1); }
-    uint64_t* counts() { return keys() + size; }
-    Node** children() { return reinterpret_cast<Node**>(counts() + size); }
+    uint64_t* counts() { return keys() + room(); }
+    Node** children() { return reinterpret_cast<Node**>(counts() + room()); }
+    Beginning* beginnings() { return reinterpret_cast<Beginning*>(children() + room()); }
+    [[nodiscard]] uint32_t room() const { return size % kHasBeginnings; }
+    [[nodiscard]] bool has_beginnings() const { return size >= kHasBeginnings; }
   };
   struct Child {
     uint64_t key;
@@ -159,7 +182,10 @@ class PackedTree {
   struct Children;
   struct Invariants;
 
-  static constexpr size_t InnerBytes(size_t room) { return sizeof(Node) + room * sizeof(Child); }
+  static constexpr size_t InnerBytes(uint32_t size) {
+    const size_t each = sizeof(Child) + (size >= kHasBeginnings ? sizeof(Beginning) : 0);
+    return sizeof(Node) + size % kHasBeginnings * each;
+  }
   // Asks the processor to fetch a whole leaf, without waiting.
   static void Prefetch(const Node* leaf) {
     constexpr size_t kLineBytes = 64;
@@ -172,6 +198,12 @@ class PackedTree {
   static std::string_view FirstElement(Node* node, size_t height);
   static uint64_t HashOfSequence(Node* node, size_t height);
 
+  // The first element of child number `index`, or a beginning of it that suffices for `before`.
+  template <class Before>
+  static std::string_view Separator(Inner& node, uint32_t index, size_t height,
+                                    const Before& before);
+  // The last child on the path may have another first element now.
+  static void ForgetBeginnings(std::span<const Step> path);
   // The number of the child of `node` in which the sought element is or belongs. The children have
   // `height` levels below them.
   template <class Before>
@@ -205,18 +237,33 @@ class PackedTree {
   // Takes away one owner. The last one frees the leaf.
   void ReleaseLeaf(RecordHeap& heap, Node* leaf);
   void FreeInner(RecordHeap& heap, Inner* node);
-  // Counts modulo 2^44, so a subtraction is the addition of the complement.
-  void CountBytes(size_t more) { bytes_ = (bytes_ + more) & ((uint64_t{1} << 44) - 1); }
+  // Counts modulo 2^43, so a subtraction is the addition of the complement.
+  void CountBytes(size_t more) { bytes_ = (bytes_ + more) & ((uint64_t{1} << 43) - 1); }
 
   Node* root_ = nullptr;  // a Leaf when height_ is 0, otherwise an Inner
   uint64_t sum_ = 0;      // the sum of the hashes of a sorted tree's elements
   // These leave two bytes free. An owner with [[no_unique_address]] keeps its flags there.
-  uint64_t bytes_ : 44 = 0;
+  uint64_t bytes_ : 43 = 0;
+  uint64_t keeps_beginnings_ : 1 = 0;
   uint64_t height_ : 4 = 0;  // levels of inner nodes
 };
 
 class PackedTree::Cursor {
  public:
+  // A path is mostly short, so its unused steps are neither cleared nor copied.
+  Cursor(const Cursor& other) { *this = other; }
+  Cursor& operator=(const Cursor& other) {
+    if (this == &other) return *this;
+    leaf_ = other.leaf_;
+    place_ = other.place_;
+    index_ = other.index_;
+    height_ = other.height_;
+    std::copy_n(other.path_.begin(), height_, path_.begin());
+    return *this;
+  }
+
+  // Whether both neighbours of the element are in its leaf.
+  [[nodiscard]] bool InsideLeaf() const { return index_ > 0 && index_ + 1 < leaf_->count; }
   [[nodiscard]] bool AtEnd() const { return leaf_ == nullptr || index_ == leaf_->count; }
   [[nodiscard]] bool AtBegin() const;
   // Must not be at the end. Valid until the tree changes.
@@ -238,10 +285,11 @@ class PackedTree::Cursor {
     place_ = leaf_->begin();
     index_ = 0;
   }
-  // Moves on while before(element) is true, at most to the first element of the next leaf.
+  // Moves on while before(element) is true, at most to the first element of the next leaf. True:
+  // `before` has stopped the cursor.
   template <class Before>
-  void PassInLeaf(const Before& before) {
-    if (leaf_ == nullptr) return;
+  [[gnu::always_inline]] bool PassInLeaf(const Before& before) {
+    if (leaf_ == nullptr) return false;
     // Local copies stay in registers.
     const char* place = place_;
     uint32_t index = index_;
@@ -252,7 +300,9 @@ class PackedTree::Cursor {
     }
     place_ = place;
     index_ = index;
-    if (index == leaf_->count) NextLeaf();
+    if (index < leaf_->count) return true;
+    NextLeaf();
+    return false;
   }
   void NextLeaf();
   void PreviousLeaf();
@@ -263,7 +313,7 @@ class PackedTree::Cursor {
   const char* place_ = nullptr;  // where the element's length stands
   uint32_t index_ = 0;           // of the element in the leaf
   uint32_t height_;
-  std::array<Step, kMaxHeight> path_{};
+  std::array<Step, kMaxHeight> path_;
 };
 
 inline std::string_view PackedTree::ElementAt(const char* place) {
@@ -275,6 +325,22 @@ inline std::string_view PackedTree::ElementAt(const char* place) {
     length |= size_t{byte & 0x7FU} << shift;
     if (byte < 0x80) return {place, length};
   }
+}
+
+template <class Before>
+std::string_view PackedTree::Separator(Inner& node, uint32_t index, size_t height,
+                                       const Before& before) {
+  if constexpr (requires { before.Suffices(std::string_view()); }) {
+    if (node.has_beginnings()) {
+      Beginning& kept = node.beginnings()[index];
+      if (kept.size == 0) {
+        const std::string_view first = FirstElement(node.children()[index], height);
+        kept.size = static_cast<uint8_t>(first.copy(kept.bytes.data(), kept.bytes.size()));
+      }
+      if (kept.size < kept.bytes.size() || before.Suffices(kept.view())) return kept.view();
+    }
+  }
+  return FirstElement(node.children()[index], height);
 }
 
 template <class Before>
@@ -297,7 +363,7 @@ uint32_t PackedTree::ChildFor(Inner& node, size_t height, Key key_of, uint64_t k
     // One of these two is compared next.
     __builtin_prefetch(node.children()[(first + middle) / 2]);
     __builtin_prefetch(node.children()[(middle + end) / 2]);
-    const std::string_view element = FirstElement(node.children()[middle], height);
+    const std::string_view element = Separator(node, middle, height, before);
     if (key_of(element) == key && before(element)) {
       first = middle + 1;
     } else {
@@ -322,8 +388,10 @@ PackedTree::Cursor PackedTree::LeafFor(Key key_of, uint64_t key, const Before& b
   return cursor;
 }
 
+// Inlined, so that key_of is not called through a pointer for each element.
 template <class Before>
-PackedTree::Cursor PackedTree::Seek(Key key_of, uint64_t key, const Before& before) const {
+[[gnu::always_inline]] inline PackedTree::Cursor PackedTree::Seek(Key key_of, uint64_t key,
+                                                                  const Before& before) const {
   Cursor cursor = LeafFor(key_of, key, before);
   cursor.PassInLeaf([&](std::string_view element) {
     const uint64_t its_key = key_of(element);
@@ -335,8 +403,14 @@ PackedTree::Cursor PackedTree::Seek(Key key_of, uint64_t key, const Before& befo
 template <class Before, class Is>
 PackedTree::Cursor PackedTree::Find(Key key_of, uint64_t key, const Before& before,
                                     const Is& is) const {
-  Cursor cursor = LeafFor(key_of, key,
-                          [&](std::string_view element) { return before(element) || is(element); });
+  // Inherits Suffices, if `before` has it.
+  struct NotBehind : Before {
+    const Is& is_sought;
+    bool operator()(std::string_view element) const {
+      return Before::operator()(element) || is_sought(element);
+    }
+  };
+  Cursor cursor = LeafFor(key_of, key, NotBehind{before, is});
   if (cursor.leaf_ == nullptr) return cursor;
   for (; cursor.index_ < cursor.leaf_->count; ++cursor.index_) {
     const std::string_view element = *cursor;
@@ -363,6 +437,20 @@ PackedTree::Cursor PackedTree::SeekInSequence(const Before& before) const {
   if (node != nullptr) cursor.Enter(node);
   cursor.PassInLeaf(before);
   return cursor;
+}
+
+template <class Is>
+PackedTree::Cursor PackedTree::FindFromFront(const Is& is) const {
+  Cursor cursor = Begin();
+  while (!cursor.AtEnd()) {
+    if (cursor.PassInLeaf([&](std::string_view element) { return !is(element); })) break;
+  }
+  return cursor;
+}
+
+// Like ==. Names in one collection often begin alike, so the last byte saves most calls of memcmp.
+inline bool SameName(std::string_view a, std::string_view b) {
+  return a.size() == b.size() && (a.empty() || (a.back() == b.back() && a == b));
 }
 
 }  // namespace kvorum::store

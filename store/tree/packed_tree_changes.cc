@@ -118,11 +118,15 @@ struct PackedTree::Children {
 PackedTree::Child PackedTree::MakeInner(RecordHeap& heap, Key key_of,
                                         std::span<const Child> children) {
   const uint32_t room = *std::lower_bound(std::begin(kRooms), std::end(kRooms), children.size());
-  auto* const node = new (heap.Allocate(InnerBytes(room))) Inner();
-  CountBytes(InnerBytes(room));
+  const bool beginnings = keeps_beginnings_ != 0 &&
+                          std::ranges::adjacent_find(children, {}, &Child::key) != children.end();
+  const uint32_t size = room + (beginnings ? kHasBeginnings : 0);
+  auto* const node = new (heap.Allocate(InnerBytes(size))) Inner();
+  CountBytes(InnerBytes(size));
   node->owners = 1;
   node->count = static_cast<uint16_t>(children.size());
-  node->size = room;
+  node->size = size;
+  if (beginnings) std::fill_n(node->beginnings(), room, Beginning{});
   uint64_t elements = 0;
   for (size_t i = 0; i < children.size(); ++i) {
     node->keys()[i] = children[i].key;
@@ -131,6 +135,14 @@ PackedTree::Child PackedTree::MakeInner(RecordHeap& heap, Key key_of,
     elements += children[i].count;
   }
   return {key_of == kSequence ? 0 : children.front().key, elements, node};
+}
+
+void PackedTree::ForgetBeginnings(std::span<const Step> path) {
+  for (size_t level = path.size(); level-- > 0;) {
+    const Step& step = path[level];
+    if (step.node->has_beginnings()) step.node->beginnings()[step.index].size = 0;
+    if (step.index > 0) return;
+  }
 }
 
 void PackedTree::FreeInner(RecordHeap& heap, Inner* node) {
@@ -191,13 +203,14 @@ void PackedTree::Replace(RecordHeap& heap, Key key_of, const Cursor& at, std::st
                         return step.node->owners > 1;
                       });
   if (shared || old.empty() || old.size() != element.size() ||
-      (key_of != kSequence && key_of(old) != key_of(element))) {
+      (key_of != kSequence && !at.InsideLeaf() && key_of(old) != key_of(element))) {
     return Splice(heap, key_of, at, 1, &element);
   }
   if (key_of == kSequence) {
     for (const Step& step : path) step.node->keys()[step.index] = 0;
   } else {
     sum_ += HashOf(element) - HashOf(old);
+    ForgetBeginnings(path);
   }
   std::memmove(const_cast<char*>(old.data()), element.data(), element.size());
 }
@@ -325,6 +338,7 @@ void PackedTree::SetRoot(RecordHeap& heap, Key key_of, std::span<const Child> no
 
 // The usual change: only the content of one leaf is new.
 void PackedTree::ReplaceChild(Key key_of, Cursor& path, size_t level, const Child& with) {
+  ForgetBeginnings(std::span(path.path_).first(level + 1));
   Step step = path.path_[level];
   const uint64_t more = with.count - step.node->counts()[step.index];  // modulo 2^64
   step.node->keys()[step.index] = with.key;

@@ -19,7 +19,7 @@ struct PackedTree::Invariants {
     KV_CHECK(node->owners > 0 && node->count > 0);
     if (height == 0) return CheckLeaf(*static_cast<Leaf*>(node));
     auto* const inner = static_cast<Inner*>(node);
-    KV_CHECK(inner->count <= inner->size && inner->size <= kFanout);
+    KV_CHECK(inner->count <= inner->room() && inner->room() <= kFanout);
     bytes += InnerBytes(inner->size);
     size_t elements = 0;
     for (uint32_t i = 0; i < inner->count; ++i) {
@@ -30,6 +30,11 @@ struct PackedTree::Invariants {
         KV_CHECK(key <= key_of(FirstElement(child, height - 1)));
       } else {
         KV_CHECK(key == 0 || key == HashOfSequence(child, height - 1));
+      }
+      if (inner->has_beginnings()) {
+        const Beginning& kept = inner->beginnings()[i];
+        KV_CHECK(kept.size == 0 ||
+                 kept.view() == FirstElement(child, height - 1).substr(0, kept.bytes.size()));
       }
       const size_t below = Check(child, height - 1);
       KV_CHECK(below == inner->counts()[i]);

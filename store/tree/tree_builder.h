@@ -18,6 +18,7 @@ class PackedTree::Builder {
   Builder(const Builder&) = delete;
   Builder& operator=(const Builder&) = delete;
 
+  void KeepBeginnings() { tree_.KeepBeginnings(); }
   // The next element is `head` followed by `rest`.
   void Add(std::string_view head, std::string_view rest = {});
   // Call it exactly once. The caller owns the tree.

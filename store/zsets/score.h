@@ -11,6 +11,7 @@
 #include <bit>
 #include <cstddef>
 #include <cstdint>
+#include <cstring>
 #include <string>
 #include <string_view>
 
@@ -40,7 +41,12 @@ inline double ScoreOf(std::string_view element) {
   const auto first = static_cast<uint8_t>(element[0]);
   if (first >= kShortScore) return first - kShortScore;
   uint64_t bits = 0;
-  for (size_t i = first; i > 0; --i) bits = (bits << 8) | static_cast<uint8_t>(element[i]);
+  if (element.size() > sizeof(bits)) {
+    // The shift below drops the bytes of the member.
+    std::memcpy(&bits, element.data() + 1, sizeof(bits));
+  } else {
+    for (size_t i = first; i > 0; --i) bits = (bits << 8) | static_cast<uint8_t>(element[i]);
+  }
   return std::bit_cast<double>(bits << (64 - 8 * first));
 }
 

@@ -23,12 +23,8 @@ void SortByScore(std::vector<ScoredMember>& members) {
 }
 
 ZsetValue::Cursor ZsetValue::Find(std::string_view member) const {
-  const auto is = [member](std::string_view element) { return NameOf(element) == member; };
-  if (index_ == nullptr) {
-    Cursor at = Begin();
-    while (!at.AtEnd() && !is(*at)) at.Next();
-    return at;
-  }
+  const auto is = [member](std::string_view element) { return SameName(NameOf(element), member); };
+  if (index_ == nullptr) return elements_.FindFromFront(is);
   const uint64_t hash = ScoreIndex::HashOf(member);
   for (Cursor at = index_->Seek(hash); !at.AtEnd() && ScoreIndex::HashIn(*at) == hash; at.Next()) {
     const uint64_t key = KeyOf(ScoreIndex::ElementIn(*at));
@@ -43,7 +39,7 @@ std::optional<double> ZsetValue::Score(std::string_view member) const {
     const Cursor at = Find(member);
     return at.AtEnd() ? std::nullopt : std::optional(ScoreOf(*at));
   }
-  const auto is = [member](std::string_view element) { return NameOf(element) == member; };
+  const auto is = [member](std::string_view element) { return SameName(NameOf(element), member); };
   const uint64_t hash = ScoreIndex::HashOf(member);
   for (Cursor at = index_->Seek(hash); !at.AtEnd() && ScoreIndex::HashIn(*at) == hash; at.Next()) {
     const std::string_view element = ScoreIndex::ElementIn(*at);
@@ -55,16 +51,17 @@ std::optional<double> ZsetValue::Score(std::string_view member) const {
 }
 
 size_t ZsetValue::CountBelow(double score, bool or_equal) const {
-  return elements_.RankOf(
-      elements_.Seek(KeyOf, OrderOf(score), [or_equal](std::string_view) { return or_equal; }));
+  struct AnyMember {
+    bool before;
+    bool operator()(std::string_view /*element*/) const { return before; }
+    static bool Suffices(std::string_view /*beginning*/) { return true; }
+  };
+  return elements_.RankOf(elements_.Seek(KeyOf, OrderOf(score), AnyMember{or_equal}));
 }
 
 size_t ZsetValue::CountBefore(std::string_view member, bool or_equal) const {
   if (empty()) return 0;
-  const auto before = [&](std::string_view element) {
-    const int order = NameOf(element).compare(member);
-    return order < 0 || (order == 0 && or_equal);
-  };
+  const IsBefore before{member, or_equal};
   const uint64_t first = KeyOf(*Begin());
   if (KeyOf(*elements_.At(size() - 1)) == first) {
     return elements_.RankOf(elements_.Seek(KeyOf, first, before));
@@ -77,6 +74,7 @@ size_t ZsetValue::CountBefore(std::string_view member, bool or_equal) const {
 }
 
 void ZsetValue::MakeIndex() {
+  elements_.KeepBeginnings();
   index_ = new (heap().Allocate(sizeof(ScoreIndex))) ScoreIndex();
   for (Cursor at = Begin(); !at.AtEnd(); at.Next()) index_->Add(heap(), *at, true);
 }
@@ -129,6 +127,7 @@ void ZsetValue::Fill(std::span<const ScoredMember> members) {
     builder.Add(score, members[i].member);
     small = small && members[i].member.size() <= kZsetMaxListpackValueBytes;
   }
+  if (!small) builder.KeepBeginnings();
   elements_ = builder.Finish();
   if (small) return;
   std::vector<bool> named(members.size());
@@ -163,11 +162,23 @@ bool ZsetValue::Set(std::string_view member, double score) {
   return !there;
 }
 
+bool ZsetValue::KeepsPlace(const Cursor& at, uint64_t key) {
+  const uint64_t old = KeyOf(*at);
+  if (!at.InsideLeaf() || key == old) return false;
+  Cursor neighbour = at;
+  key > old ? neighbour.Next() : neighbour.Previous();
+  return key > old ? key < KeyOf(*neighbour) : key > KeyOf(*neighbour);
+}
+
 void ZsetValue::Rescore(const Cursor& at, double score) {
-  const std::string old(*at);
   std::string element;
   AppendScore(element, score);
-  element.append(NameOf(old));
+  element.append(NameOf(*at));
+  if (KeepsPlace(at, OrderOf(score))) {
+    if (index_ != nullptr) index_->Replace(heap(), *at, element, false);
+    return elements_.Replace(heap(), KeyOf, at, element);
+  }
+  const std::string old(*at);
   elements_.Erase(heap(), KeyOf, at);
   Insert(Seek(element), element, old);
 }

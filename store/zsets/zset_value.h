@@ -8,7 +8,7 @@
 //
 // The names are Redis's. A sorted set goes from the first to the second and never back.
 //
-// An index entry without a name proves nothing, so ZSCORE descends both trees, and a new score
+// An index entry without a name proves nothing, so ZSCORE descends both trees, and a new rank
 // copies two leaves. Valkey follows and moves pointers instead. It is faster at that while all fits
 // into the processor's cache, and needs a third more memory.
 #pragma once
@@ -101,11 +101,21 @@ class ZsetValue final : public CollectionOf<ZsetValue> {
   static uint64_t KeyOf(std::string_view element) { return OrderOf(ScoreOf(element)); }
   struct IsBefore {
     std::string_view member;
-    bool operator()(std::string_view element) const { return NameOf(element) < member; }
+    bool or_equal = false;
+    bool operator()(std::string_view element) const {
+      const int order = NameOf(element).compare(member);
+      return order < 0 || (order == 0 && or_equal);
+    }
+    [[nodiscard]] bool Suffices(std::string_view beginning) const {
+      return !member.starts_with(NameOf(beginning));
+    }
   };
   [[nodiscard]] Cursor Seek(std::string_view element) const {
     return elements_.Seek(KeyOf, KeyOf(element), IsBefore{NameOf(element)});
   }
+  // Whether the element at the cursor stays between its neighbours with this key, and equals
+  // neither.
+  static bool KeepsPlace(const Cursor& at, uint64_t key);
   // `old`: the index still has this element of the same member.
   void Insert(const Cursor& at, std::string_view element, std::string_view old = {});
   // How many elements have the score of `element`, which is or belongs at `at`.

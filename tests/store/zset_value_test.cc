@@ -131,6 +131,37 @@ TEST(ZsetValue, HoldsWhatAMapHolds) {
   }
 }
 
+// Members differ before, at and behind the end of the beginning that an inner node keeps.
+TEST(ZsetValue, BeginningsOfEqualScoresFollowEveryChange) {
+  Rng rng(6);
+  Pair pair;
+  for (int round = 0; round < 6; ++round) {
+    auto* const copy = static_cast<ZsetValue*>(pair.zset->Share());
+    for (int step = 0; step < 5000; ++step) {
+      const std::string member = std::string(rng.Below(18), 'm') + std::to_string(rng.Below(400));
+      if (rng.OneIn(round < 3 ? 9 : 1, 10)) {
+        pair.Set(member, rng.OneIn(1, 4) ? 0.1 : 0);
+      } else {
+        pair.Erase(member);
+      }
+    }
+    pair.Check();
+    copy->CheckInvariants();
+    copy->Free();
+  }
+}
+
+TEST(ZsetValue, SmallStepsOfScoresKeepTheOrder) {
+  Rng rng(7);
+  Pair pair;
+  for (int i = 0; i < 500; ++i) pair.Set(std::to_string(i), 3 * i);
+  for (int step = 1; step <= 10'000; ++step) {
+    const std::string member = std::to_string(rng.Below(500));
+    pair.Set(member, pair.model[member] + static_cast<double>(rng.Between(-3, 3)));
+    if (step % 500 == 0) pair.Check();
+  }
+}
+
 // A scan follows the hash of members, so a changed score hides none.
 TEST(ZsetValue, AScanGivesEachMemberOnceWhateverItsScoreBecomes) {
   for (const uint64_t scores : {1U, 1000U}) {
