@@ -5,6 +5,9 @@
 // The members of a reply stand in the order in which Redis replies for small sets. A union or
 // difference has the order of a new set to which they were added, an intersection that of the
 // smallest set.
+//
+// With tiny sets, most of a command's time is outside this file. Its keys are parsed, written to
+// the log, read from there, and looked up.
 #include <algorithm>
 #include <vector>
 
@@ -41,7 +44,8 @@ bool FindSets(Call& call, Operation operation, Argv keys, Sets& sets) {
   }
   if (empty) sets.clear();
   if (operation == Operation::kInter) {
-    std::ranges::stable_sort(sets, {}, [](const SetValue* set) { return set->size(); });
+    const auto size_of = [](const SetValue* set) { return set->size(); };
+    if (!std::ranges::is_sorted(sets, {}, size_of)) std::ranges::stable_sort(sets, {}, size_of);
   }
   return true;
 }

@@ -24,9 +24,8 @@ class Probe {
       : set_(&set),
         same_order_(set.shape() == asking.shape() && set.shape() != Shape::kListpack),
         walk_(set) {
-    // A small set is searched from the front. For more questions than this, a table pays.
-    constexpr size_t kFewQuestions = 16;
-    if (same_order_ || set.shape() == Shape::kHashtable || asking.size() <= kFewQuestions) return;
+    // A small set would be searched from the front for each question.
+    if (same_order_ || set.shape() == Shape::kHashtable) return;
     table_.reserve(set.size());
     for (auto at = set.Begin(); !at.AtEnd(); at.Next()) table_.insert(*at);
   }
@@ -46,7 +45,7 @@ class Probe {
 // Passes on the members of `first` for which each other set gives the answer `wanted`.
 void Filter(const SetValue& first, SetSpan others, bool wanted, TakeMember take) {
   // For so few members, searches cost less than probes.
-  constexpr size_t kFewMembers = 8;
+  constexpr size_t kFewMembers = 16;
   if (first.size() <= kFewMembers) {
     for (auto at = first.Begin(); !at.AtEnd(); at.Next()) {
       const auto agrees = [&](const SetValue* set) { return set->Contains(*at) == wanted; };
