@@ -118,7 +118,7 @@ bool CheckSort(Argv argv, FeatureLevel /*level*/, resp::Reply& error) {
 
 struct Item {
   std::string_view element;
-  double number = 0;
+  uint64_t order = 0;               // of the number, or of the first bytes of the text
   std::optional<std::string> text;  // with ALPHA and BY
 };
 
@@ -126,17 +126,26 @@ std::optional<double> NumberOf(std::string_view text) {
   return text.empty() ? std::optional<double>(0) : resp::ParseDouble(text);
 }
 
+// The first eight bytes as a number. A text with a smaller number comes first.
+uint64_t OrderOfText(std::string_view text) {
+  uint64_t bytes = 0;
+  text.copy(reinterpret_cast<char*>(&bytes), sizeof(bytes));
+  return __builtin_bswap64(bytes);
+}
+
 // False: the weight is no number.
 bool Weigh(Call& call, const SortOptions& sort, Item& item) {
   bool valid = true;
+  if (!sort.alpha) item.order = OrderOf(0);  // without a weight
   const auto take = [&](std::string_view weight) {
     if (sort.alpha) {
       if (sort.by.has_value()) item.text = weight;
+      item.order = OrderOfText(weight);
       return;
     }
     const auto number = NumberOf(weight);
     valid = number.has_value();
-    item.number = number.value_or(0);
+    item.order = OrderOf(number.value_or(0));
   };
   if (sort.by.has_value()) {
     sort.by->Read(call, item.element, take);
@@ -162,7 +171,7 @@ void VisitElements(const Record& record, size_t first, size_t count, const Visit
 bool SelectSorted(Call& call, const SortOptions& sort, const Record& record,
                   std::vector<Item>& items) {
   const auto ascends = [](const Item& a, const Item& b) {
-    if (a.number != b.number) return a.number < b.number;
+    if (a.order != b.order) return a.order < b.order;
     if (a.text != b.text) return a.text < b.text;
     return a.element < b.element;
   };
