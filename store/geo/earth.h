@@ -6,6 +6,9 @@
 // 754 defines to the last bit.
 #pragma once
 
+#include <array>
+#include <cstddef>
+
 namespace kvorum::store {
 
 inline constexpr double kPi = 3.14159265358979323846;
@@ -27,6 +30,10 @@ struct Position {
 
 // Along a great circle, in metres.
 double Distance(const Position& a, const Position& b);
+// Distance(from, to[i]) for each i, with the same bits. The processor computes them side by side.
+inline constexpr size_t kDistancesAtOnce = 4;
+std::array<double, kDistancesAtOnce> Distances(const Position& from,
+                                               const std::array<Position, kDistancesAtOnce>& to);
 // Along a meridian.
 double Distance(double latitude, double other);
 

@@ -2,6 +2,7 @@
 #include "store/geo/geo_finder.h"
 
 #include <algorithm>
+#include <array>
 #include <cmath>
 #include <utility>
 
@@ -27,7 +28,9 @@ class Window {
     latitudes_ = ToDegrees(angle);
     // A circle around a pole spans all longitudes.
     if (std::abs(center.latitude) + latitudes_ > kPoleLatitude - 1) return;
-    longitudes_ = ToDegrees(Arcsine(Sine(angle) / Cosine(ToRadians(center.latitude))));
+    // An angle lies between its sine and its tangent. These bounds save two series.
+    const double sine = angle / Cosine(ToRadians(center.latitude));
+    longitudes_ = sine < 0.8 ? ToDegrees(sine / std::sqrt(1 - sine * sine)) : kMostLongitude / 2;
   }
 
   [[nodiscard]] bool Has(const Position& position) const { return IsNear(position, 0, 0); }
@@ -77,6 +80,7 @@ class Finder {
 
   std::vector<GeoMatch> Search(const CellRanges& ranges) && {
     for (const CellRange& range : ranges) Visit(range);
+    MeasureWaiting();
     return std::move(found_);
   }
 
@@ -104,9 +108,27 @@ class Finder {
     auto at = zset_.At(range.first);
     for (size_t rank = range.first; rank < range.end && found_.size() < most_; ++rank, at.Next()) {
       GeoMatch one{*at, GeoCell::FromScore(ScoreOf(*at)).Center()};
-      if (!window_.Has(one.position) || !shape_.Contains(one.position, one.distance)) continue;
-      if (one.distance <= reach_) found_.push_back(one);
+      if (!window_.Has(one.position)) continue;
+      if (shape_.is_box) {
+        if (shape_.Contains(one.position, one.distance)) Keep(one);
+        continue;
+      }
+      elements_[waiting_] = one.element;
+      positions_[waiting_] = one.position;
+      if (++waiting_ == kDistancesAtOnce) MeasureWaiting();
     }
+  }
+  void MeasureWaiting() {
+    std::array<double, kDistancesAtOnce> distances{};
+    if (waiting_ == 1) distances[0] = Distance(shape_.center, positions_[0]);
+    if (waiting_ > 1) distances = Distances(shape_.center, positions_);
+    for (size_t i = 0; i < waiting_; ++i) {
+      if (distances[i] <= shape_.radius) Keep({elements_[i], positions_[i], distances[i]});
+    }
+    waiting_ = 0;
+  }
+  void Keep(const GeoMatch& match) {
+    if (match.distance <= reach_ && found_.size() < most_) found_.push_back(match);
   }
 
   const ZsetValue& zset_;
@@ -115,6 +137,10 @@ class Finder {
   size_t most_;
   Window window_;
   std::vector<GeoMatch> found_;
+  // Members near a circle wait here, because several distances are computed at once.
+  std::array<std::string_view, kDistancesAtOnce> elements_;
+  std::array<Position, kDistancesAtOnce> positions_;
+  size_t waiting_ = 0;
 };
 
 }  // namespace

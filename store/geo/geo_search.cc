@@ -204,6 +204,7 @@ std::vector<GeoMatch> Search(const ZsetValue& zset, const Query& query) {
 
 // Members at equal distances stay in the order in which they were found.
 void SortAndCut(const Query& query, std::vector<GeoMatch>& found) {
+  if (found.size() < 2) return;
   const bool cuts = query.count > 0 && !query.any;
   if (query.order == Order::kFarthest) {
     std::stable_sort(found.begin(), found.end(),

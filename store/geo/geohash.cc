@@ -39,7 +39,10 @@ uint32_t Halve(double value, double most, unsigned steps) {
 }
 
 double Border(double cell, double most, unsigned steps) {
-  return -most + cell / static_cast<double>(uint64_t{1} << steps) * (2 * most);
+  // The divisor is a constant power of two, so the compiler multiplies, and nothing is rounded.
+  const double share =
+      static_cast<double>(1U << (GeoCell::kMostSteps - steps)) / (1U << GeoCell::kMostSteps);
+  return -most + cell * share * (2 * most);
 }
 
 // How many halvings leave cells that are at least as large as the range.

@@ -46,6 +46,9 @@ TEST(Earth, DistancesHaveTheSameBitsEverywhere) {
     const Position a{degrees(180), degrees(85)};
     const Position b{degrees(180), degrees(85)};
     const double distance = Distance(a, b);
+    const Position north{a.longitude, b.latitude};
+    ASSERT_EQ(Distances(a, {b, a, north, b}),
+              (std::array{distance, 0.0, Distance(a, north), distance}));
     hash = XXH3_64bits_withSeed(&distance, sizeof(distance), hash);
   }
   EXPECT_EQ(hash, 9446121282123905706U);
