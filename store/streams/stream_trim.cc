@@ -51,6 +51,10 @@ constexpr int64_t kNodesByDefault = 100;  // without LIMIT
 
 // How many entries the nodes have that lie within the first `count` entries.
 size_t InWholeNodes(const StreamValue& stream, size_t count, size_t max_entries, size_t max_bytes) {
+  // Most calls of XADD end here: the first node reaches beyond these entries.
+  if (count < max_entries && stream.most_entry_bytes() < max_bytes / (count + 1) &&
+      count < stream.size())
+    return 0;
   size_t whole = 0;
   size_t seen = 0;
   size_t bytes = 0;

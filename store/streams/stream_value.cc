@@ -60,6 +60,7 @@ void StreamValue::AppendFull(std::string_view full) {
   entries_sum_ += HashOf(full);
   if (entries_.empty()) usual_.clear();
   const Entry entry = EntryOf(full);
+  most_entry_bytes_ = std::max(most_entry_bytes_, static_cast<uint32_t>(entry.fields.size()));
   std::string names;
   PutVarint(names, entry.field_count);
   std::string values;
@@ -96,7 +97,9 @@ StreamId StreamValue::first_id() const {
 }
 
 void StreamValue::Append(StreamId id, const std::vector<std::string_view>& fields) {
+  constexpr size_t kUsualEntryBytes = 127;
   std::string element;
+  element.reserve(kUsualEntryBytes);
   PutVarint(element, id.ms);
   PutVarint(element, id.sequence);
   PutVarint(element, fields.size());
@@ -171,6 +174,7 @@ void StreamValue::ShareTo(StreamValue& copy) {
   copy.pending_ = pending_.Share(heap());
   copy.owned_ = owned_.Share(heap());
   copy.usual_ = usual_;
+  copy.most_entry_bytes_ = most_entry_bytes_;
   copy.entries_sum_ = entries_sum_;
   copy.last_id_ = last_id_;
   copy.max_deleted_id_ = max_deleted_id_;

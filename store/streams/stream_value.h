@@ -79,6 +79,8 @@ class StreamValue final : public CollectionOf<StreamValue> {
   // it is false. Faster than ForEach.
   template <class Visit>
   void ForEachSize(const Visit& visit) const;
+  // ForEachSize gives no larger size. The bound depends on the node, so it may only save work.
+  [[nodiscard]] size_t most_entry_bytes() const { return most_entry_bytes_; }
   [[nodiscard]] std::optional<Entry> Find(StreamId id) const;
   bool Delete(StreamId id);
   // How many entries have a smaller id.
@@ -201,6 +203,7 @@ class StreamValue final : public CollectionOf<StreamValue> {
   uint64_t entries_added_ = 0;
   uint32_t last_number_ = 0;         // the last one given to a group or consumer
   std::optional<uint32_t> loading_;  // the tree of the last elements that were loaded
+  uint32_t most_entry_bytes_ = 0;
 };
 
 // Calls visit(text) for each name and value.

@@ -89,6 +89,8 @@ void ReportTrim(Call& call, const StreamValue& stream) {
     call.Replicate({"XTRIM", call.Arg(1), "MAXLEN", std::to_string(stream.size())});
 }
 
+// The words of XADD are parsed before the log and behind it. The entry is encoded twice: in full
+// for the fingerprint, and without its usual names for the tree. Valkey does each of these once.
 void Xadd(Call& call) {
   AddOptions add;
   if (!ParseAdd(call.argv, call.reply, add)) return;
