@@ -109,6 +109,36 @@ void SetDense(char* registers, size_t index, uint8_t value) {
   }
 }
 
+// Registers and vectors begin together again after so many bytes.
+constexpr size_t kBlockBytes = 3 * kVectorBytes;
+// For each word of a block: the top bits of the registers that lie in that word alone.
+constexpr auto kTopBits = [] {
+  std::array<uint64_t, kBlockBytes / 8> words{};
+  for (size_t bit = 0; bit < 8 * kBlockBytes; bit += kRegisterBits) {
+    const size_t top = bit % 64 + kRegisterBits - 1;
+    if (top < 64) words[bit / 64] |= uint64_t{1} << top;
+  }
+  return words;
+}();
+
+// Raises the packed registers of a block, except those that lie in two words.
+[[gnu::always_inline]] inline void RaiseBlock(char* own, const char* other) {
+  for (size_t at = 0; at < kBlockBytes; at += kVectorBytes) {
+    WordVector a;
+    WordVector b;
+    WordVector tops;
+    std::memcpy(&a, own + at, kVectorBytes);
+    std::memcpy(&b, other + at, kVectorBytes);
+    std::memcpy(&tops, &kTopBits[at / 8], kVectorBytes);
+    const WordVector lows = tops - (tops >> (kRegisterBits - 1));
+    // The average of b and the complement of a has its top bit set where b is greater.
+    const WordVector only_b = ~a & b & (tops | lows);
+    const WordVector greater = (only_b + (~((a ^ b) >> 1) & lows)) & tops;
+    a ^= (a ^ b) & ((greater << 1) - (greater >> (kRegisterBits - 1)));
+    std::memcpy(own + at, &a, kVectorBytes);
+  }
+}
+
 // How many registers have each value. Few values occur, so one pass of vectors for each of them is
 // faster than one increment for each register.
 [[gnu::always_inline]] inline std::array<int, kMostValue + 1> CountValues(
@@ -316,6 +346,21 @@ bool HyperLogLog::MakeDense() {
   if (!Merge(bytes_, registers)) return false;
   AssignDense(registers);
   return true;
+}
+
+void HyperLogLog::RaiseDense(std::string_view other) {
+  WithWidestVectors([&] {
+    char* const own = bytes_.data();
+    const char* const from = other.data();
+    for (size_t at = kHeaderBytes; at < kDenseBytes; at += kBlockBytes)
+      RaiseBlock(own + at, from + at);
+    // The second pass is moved by four registers, so its words contain the remaining ones.
+    constexpr size_t kMovedBytes = 3;
+    for (size_t at = kHeaderBytes; at < kDenseBytes; at += kBlockBytes) {
+      const size_t moved = at == kHeaderBytes ? at + kMovedBytes : at - kMovedBytes;
+      RaiseBlock(own + moved, from + moved);
+    }
+  });
 }
 
 void HyperLogLog::AssignDense(const Registers& registers) {

@@ -53,6 +53,8 @@ class HyperLogLog {
   Outcome Raise(size_t index, uint8_t value);
   // Takes the dense form, with these registers.
   void AssignDense(const Registers& registers);
+  // Raises each register to the one in `other`. Both values are dense.
+  void RaiseDense(std::string_view other);
   void ForgetEstimate();
 
  private:

@@ -4,8 +4,11 @@
 //
 // PFCOUNT only reads. Redis writes the new estimate into the string. Here that would be a write to
 // the log for each count. PFADD cannot keep the estimate either, because the bytes of the string
-// are replicated state. So each PFCOUNT reads all registers, which takes some microseconds.
+// are replicated state.
 #include <algorithm>
+#include <cstring>
+
+#include "absl/container/inlined_vector.h"
 #include "store/command/call.h"
 #include "store/command/families.h"
 #include "store/keyspace/key_events.h"
@@ -57,15 +60,28 @@ void Pfadd(Call& call) {
   call.reply.Integer(changed ? 1 : 0);
 }
 
-// The union of all keys from argv[1] on. False: an error was written.
-bool MergeAll(Call& call, HyperLogLog::Registers& registers, bool& dense) {
-  for (const std::string_view key : call.argv.subspan(1)) {
-    Digits digits;
+// The values of all keys from argv[1] on.
+struct Counts {
+  std::string_view first;  // empty: the key is missing
+  absl::InlinedVector<std::string_view, 4> dense;
+  bool any_sparse = false;
+  HyperLogLog::Registers registers{};  // the union of the sparse values
+};
+
+// False: an error was written.
+bool FindCounts(Call& call, Counts& counts) {
+  for (size_t i = 1; i < call.argc(); ++i) {
+    Digits digits;  // no valid value is a view into these
     std::string_view text;
-    if (!WantHyperLogLog(call, call.Lookup(key), digits, text)) return false;
+    if (!WantHyperLogLog(call, call.Lookup(call.Arg(i)), digits, text)) return false;
     if (text.empty()) continue;
-    dense = dense || HyperLogLog::IsDense(text);
-    if (HyperLogLog::Merge(text, registers)) continue;
+    if (i == 1) counts.first = text;
+    if (HyperLogLog::IsDense(text)) {
+      counts.dense.push_back(text);
+      continue;
+    }
+    counts.any_sparse = true;
+    if (HyperLogLog::Merge(text, counts.registers)) continue;
     call.reply.Error(kErrMalformed);
     return false;
   }
@@ -98,27 +114,39 @@ void Pfcount(Call& call) {
     if (!text.empty() && !HyperLogLog::KeptEstimate(text, estimate)) return CountOneKey(call, text);
     return call.reply.Integer(static_cast<int64_t>(estimate));
   }
-  HyperLogLog::Registers registers{};
-  bool dense = false;
-  if (!MergeAll(call, registers, dense)) return;
-  call.reply.Integer(static_cast<int64_t>(HyperLogLog::Estimate(registers)));
+  Counts counts;
+  if (!FindCounts(call, counts)) return;
+  for (const std::string_view text : counts.dense) HyperLogLog::Merge(text, counts.registers);
+  call.reply.Integer(static_cast<int64_t>(HyperLogLog::Estimate(counts.registers)));
 }
 
-void Pfmerge(Call& call) {
-  HyperLogLog::Registers registers{};
-  bool dense = false;
-  if (!MergeAll(call, registers, dense)) return;
-  const Record* const record = call.FindForWrite(call.Arg(1));
-  Digits digits;
-  HyperLogLog value = record == nullptr ? HyperLogLog() : HyperLogLog(record->Text(digits));
-  if (dense) {
-    value.AssignDense(registers);
-  } else {
-    for (size_t i = 0; i < registers.size(); ++i) {
-      if (registers[i] > 0) value.Raise(i, registers[i]);
+// Raise searches a sparse value from its front, so it gets only the registers that grow.
+void RaiseSparse(HyperLogLog& value, const HyperLogLog::Registers& registers) {
+  constexpr size_t kComparedAtOnce = 128;
+  HyperLogLog::Registers own{};
+  HyperLogLog::Merge(value.bytes(), own);
+  for (size_t first = 0; first < own.size(); first += kComparedAtOnce) {
+    if (std::memcmp(&own[first], &registers[first], kComparedAtOnce) == 0) continue;
+    for (size_t i = first; i < first + kComparedAtOnce; ++i) {
+      if (registers[i] > own[i]) value.Raise(i, registers[i]);
     }
   }
-  Store(call, record, value);
+}
+
+// A dense source takes two passes, because registers cross the borders of words. A single pass
+// needs a shuffle of bytes, which plain x86-64 lacks. The result is also copied twice.
+void Pfmerge(Call& call) {
+  Counts counts;
+  if (!FindCounts(call, counts)) return;
+  HyperLogLog value = counts.first.empty() ? HyperLogLog() : HyperLogLog(counts.first);
+  if (counts.dense.empty()) {
+    RaiseSparse(value, counts.registers);
+  } else {
+    const bool anew = counts.any_sparse || counts.first.empty();
+    if (anew) value.AssignDense(counts.registers);
+    for (size_t i = anew ? 0 : 1; i < counts.dense.size(); ++i) value.RaiseDense(counts.dense[i]);
+  }
+  Store(call, call.FindForWrite(call.Arg(1)), value);
   call.reply.Ok();
 }
 

@@ -76,6 +76,31 @@ TEST(FastPaths, DenseRegistersArePackedAsOneByOne) {
   EXPECT_EQ(read, registers);
 }
 
+TEST(FastPaths, PackedRegistersAreRaisedAsOneByOne) {
+  Rng rng(1);
+  for (int round = 0; round < 20; ++round) {
+    HyperLogLog values[2];
+    HyperLogLog expected;
+    for (HyperLogLog& value : values) {
+      for (size_t i = 0; i < HyperLogLog::kRegisters; ++i) {
+        const auto number = static_cast<uint8_t>(rng.Below(64));
+        value.Raise(i, number);
+        expected.Raise(i, number);
+      }
+    }
+    values[0].RaiseDense(values[1].bytes());
+    ASSERT_EQ(values[0].bytes(), expected.bytes());
+  }
+}
+
+TEST(FastPaths, ACopyOfAStreamIsTrimmedByTheBytesOfItsEntries) {
+  Store store;
+  for (int i = 0; i < 10; ++i) store.Run({"XADD", "a", "*", "name", std::string(1500, 'x')});
+  store.Run({"COPY", "a", "b"});
+  EXPECT_EQ(store.Bytes({"XTRIM", "b", "MAXLEN", "~", "9"}), ":0\r\n");
+  EXPECT_EQ(store.Bytes({"XTRIM", "b", "MAXLEN", "~", "8"}), ":2\r\n");
+}
+
 std::vector<std::string_view> MeasureAll(const ZsetValue& zset, const GeoShape& shape,
                                          double reach) {
   std::vector<std::string_view> found;
