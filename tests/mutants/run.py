@@ -19,6 +19,7 @@ import plant
 
 SCENARIO_SEEDS = 50
 TWINS_SEEDS = 200
+FIRST_SEEDS = 3
 
 
 class Finding:
@@ -46,13 +47,15 @@ def judge(code, stderr, stdout=""):
     return Finding(seeds[-1] if seeds else "-", how.strip())
 
 
-def simulate(simulator, mutant, seeds, scenario=None):
+def simulate(simulator, mutant, seeds, scenario=None, few=False):
     environment = dict(os.environ, KVORUM_MUTANT=mutant)
     command = [simulator, "--seeds", str(seeds), "--first-seed", "1"]
     if scenario is not None:
-        command = [simulator, "--seeds", str(SCENARIO_SEEDS), "--scenario", scenario]
+        command = [simulator, "--seeds", str(FIRST_SEEDS if few else SCENARIO_SEEDS),
+                   "--scenario", scenario]
     if scenario == "twins":
-        command = [os.path.join(os.path.dirname(simulator), "kvorum-twins"), "--seeds", str(TWINS_SEEDS)]
+        command = [os.path.join(os.path.dirname(simulator), "kvorum-twins"), "--seeds",
+                   str(FIRST_SEEDS if few else TWINS_SEEDS)]
     started = time.monotonic()
     try:
         done = subprocess.run(command, env=environment, capture_output=True, text=True, errors="replace",
@@ -62,6 +65,12 @@ def simulate(simulator, mutant, seeds, scenario=None):
         text = (late.stderr or b"").decode(errors="replace")
         seeds_seen = re.findall(r"\bseed (\d+)\b", text)
         return Finding(seeds_seen[-1] if seeds_seen else "-", "did not end within an hour"), -1, 3600.0
+
+
+def search(simulator: str, mutant: str, seeds: int, scenario: str | None) -> tuple:
+    """Like simulate. Few seeds come first, because all scenarios of one number run in turn."""
+    first = simulate(simulator, mutant, seeds, scenario, few=True)
+    return first if first[0] or scenario is None else simulate(simulator, mutant, seeds, scenario)
 
 
 def row(mutant, finding, seconds):
@@ -103,7 +112,7 @@ def main():
     rows = {}
     missed = []
     with concurrent.futures.ThreadPoolExecutor(arguments.jobs) as pool:
-        runs = {pool.submit(simulate, arguments.simulator, mutant.id, arguments.seeds, mutant.scenario): mutant
+        runs = {pool.submit(search, arguments.simulator, mutant.id, arguments.seeds, mutant.scenario): mutant
                 for mutant in mutants}
         for done in concurrent.futures.as_completed(runs):
             mutant = runs[done]
