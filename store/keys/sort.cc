@@ -4,6 +4,7 @@
 // bytes, and texts are compared as bytes, whatever the locale.
 #include <algorithm>
 #include <compare>
+#include <cstring>
 #include <optional>
 #include <string>
 #include <vector>
@@ -129,7 +130,12 @@ std::optional<double> NumberOf(std::string_view text) {
 // The first eight bytes as a number. A text with a smaller number comes first.
 uint64_t OrderOfText(std::string_view text) {
   uint64_t bytes = 0;
-  text.copy(reinterpret_cast<char*>(&bytes), sizeof(bytes));
+  if (text.size() >= sizeof(bytes)) {
+    std::memcpy(&bytes, text.data(), sizeof(bytes));
+  } else {
+    for (size_t i = 0; i < text.size(); ++i)
+      bytes |= uint64_t{static_cast<uint8_t>(text[i])} << (8 * i);
+  }
   return __builtin_bswap64(bytes);
 }
 
