@@ -133,8 +133,6 @@ void RaiseSparse(HyperLogLog& value, const HyperLogLog::Registers& registers) {
   }
 }
 
-// A dense source takes two passes, because registers cross the borders of words. A single pass
-// needs a shuffle of bytes, which plain x86-64 lacks. The result is also copied twice.
 void Pfmerge(Call& call) {
   Counts counts;
   if (!FindCounts(call, counts)) return;
