@@ -21,7 +21,25 @@ void WallClocks(Lab& lab) {  // 84
     }
     lab.Run(lab.Random(1'000, 60'000));
   }
-  lab.Expect(lab.leader() == leader && lab.term() == term, "elections do not look at wall clocks");
+  // The leader may not serve yet, because it compares clocks after a jump.
+  const bool leads = lab.node(leader).node().member().core().IsLeader();
+  lab.Expect(leads && lab.term() == term, "elections do not look at wall clocks");
+}
+
+// The leader's clock has passed a deadline, but the log cannot follow. Another leader might still
+// find the key.
+void ReadOfAnOverdueKey(Lab& lab) {  // 87
+  const NodeId leader = lab.Begin();
+  lab.Run(100'000);
+  lab.Ask(leader, {"SET", "probe", lab.Unique(), "PX", "50"});
+  lab.Tap([](NodeId, NodeId, server::PeerMessage& message) {
+    const auto* raft = std::get_if<raft::Message>(&message);
+    return raft == nullptr || !std::holds_alternative<raft::Append>(*raft);
+  });
+  lab.Run(60'000);
+  const std::string reply = lab.Raw(leader, PortKind::kCluster, "GET probe\r\n", 20'000);
+  lab.Expect(reply != "$-1\r\n", "only the log ends a key");
+  lab.Untap();
 }
 
 void DriftingClocks(Lab& lab) {  // 85
@@ -213,6 +231,7 @@ constexpr Scenario kScenarios[] = {
     {85, "clocks drift by 20 % either way, leases on", DriftingClocks},
     {86, "random stalls of up to 5 s", RandomStalls},
     {86, "a leader whose turns are late again and again", StarvedLeader},
+    {87, "a read of a key whose end is not committed", ReadOfAnOverdueKey},
     {87, "expiry around failovers", ExpiryAroundFailover},
     {88, "a refusal means that nothing happened", RefusalsMeanNothingHappened},
     {89, "pipelines over changes of leader", Pipelines},

@@ -251,6 +251,17 @@ void PausedMachine(Lab& lab) {  // 107
   }
 }
 
+// The pause is too short to make the leader compare wall clocks again. It must still end the lease.
+void BrieflyPausedMachine(Lab& lab) {  // 107
+  LongLeases(lab);
+  lab.plan.delay_most_us = 300;
+  const NodeId leader = lab.Begin();
+  KeepReading(lab, leader, 100'000);
+  lab.Isolate(leader);
+  lab.node(leader).PauseMachine(40'000);
+  KeepReading(lab, leader, 100'000);
+}
+
 void DeposedWithWritesInFlight(Lab& lab) {  // 108
   lab.plan.delay_most_us = 500;
   lab.Begin();
@@ -328,6 +339,31 @@ void CarriedOverLostLinks(Lab& lab) {  // 109
   }
   lab.Run(2'500'000);  // longer than any outcome stays unknown
   lab.Expect(lab.world().figures().unknown == 0, "every outcome is learnt");
+}
+
+// A full link loses its commands and comes back. In one turn, the follower learns of that and gives
+// its leader up. The commands that waited for room must not overtake the lost ones.
+void CarriedBehindALostCommand(Lab& lab) {  // 109
+  lab.plan.delay_most_us = 300;
+  lab.plan.narrow_links = true;
+  lab.plan.snapshot_log_bytes = 1 << 20;  // outcomes cannot be found in a snapshot
+  const NodeId leader = lab.Begin();
+  const NodeId follower = lab.Others(leader)[0];
+  lab.Run(100'000);
+  lab.network().Cut(follower, leader);
+  for (int i = 0; i < 4; ++i) {
+    SimClient& client = lab.Client();
+    client.Use(follower, PortKind::kProxy);
+    client.Ask({"APPEND", "key", lab.Unique()});
+    lab.Run(1'000);
+  }
+  lab.Fault(FaultKind::kPause, follower, 4'000);
+  lab.network().Reset(leader, follower, 0);
+  lab.network().Heal();
+  lab.Run(3'000);
+  lab.node(follower).PeerUnreachable(leader);
+  lab.Run(2'500'000);
+  lab.Expect(lab.world().figures().unknown == 0, "the lost commands have an outcome");
 }
 
 // `from` asks for no votes, and `to` hears of no commit beyond `last`.
@@ -504,9 +540,11 @@ constexpr Scenario kScenarios[] = {
     {104, "both followers see it at once", EvidenceAtBoth},
     {105, "leadership handed on with lease reads in flight", TransferUnderReads},
     {106, "every lease lapses", EveryLeaseLapses},
+    {107, "a short pause of the machine ends a lease, too", BrieflyPausedMachine},
     {107, "a paused machine whose boot clock stood still", PausedMachine},
     {108, "deposed with 100 writes in flight", DeposedWithWritesInFlight},
     {109, "carried commands through a kill at every step", CarriedThroughAKill},
+    {109, "a carried command waits for one that was lost", CarriedBehindALostCommand},
     {109, "carried commands over links that break", CarriedOverLostLinks},
     {110, "a carried command delayed past two elections", DelayedForward},
     {110, "elected again, not knowing what became of a carried command", ElectedAgainUnknowing},

@@ -42,6 +42,52 @@ void ReadsBeforeALongLogIsApplied(Lab& lab) {  // 3
   lab.Run(lab.ET(2));
 }
 
+// Several large entries are committed at once. A read comes while the leader applies them.
+void ReadsBehindLargeWrites(Lab& lab) {  // 3
+  lab.plan.snapshot_log_bytes = 64 << 20;
+  lab.plan.segment_bytes = 1 << 20;
+  lab.plan.lease_reads = true;
+  lab.plan.delay_most_us = 25;
+  lab.plan.sync_most_us = 300;
+  const NodeId leader = lab.Begin();
+  lab.Run(100'000);
+  for (const NodeId id : lab.Others(leader)) lab.Fault(FaultKind::kPause, id, 2'000);
+  for (int i = 0; i < 16; ++i) {
+    SimClient& client = lab.Client();
+    client.Use(leader, PortKind::kProxy);
+    client.Ask({"SET", "large", std::string(270'000, 'x') + lab.Unique()});
+    lab.Run(100);
+  }
+  lab.Fault(FaultKind::kPause, leader, 2'000);
+  const replica::Member& member = lab.node(leader).node().member();
+  // The steps of Until are longer than a turn.
+  for (int us = 0; us < 20'000 && lab.world().watcher().committed() <= member.applied(); ++us)
+    lab.Run(1);
+  lab.Fault(FaultKind::kPause, leader, 200);
+  ReadProbe(lab, leader);
+  lab.Run(20'000);
+}
+
+// Rounds begin anew in each term. An answer to a late heartbeat must not pass for one of this term.
+void HeartbeatOfAnOlderTerm(Lab& lab) {  // 6
+  const NodeId leader = lab.Begin();
+  const NodeId follower = lab.Others(leader)[0];
+  raft::Heartbeat late;
+  late.term = lab.term();
+  late.round = Round(1'000'000);
+  lab.MakeLeader(follower);
+  lab.MakeLeader(leader);
+  lab.Run(100'000);
+  lab.Tap([&](NodeId, NodeId, server::PeerMessage& message) {
+    const auto* reply = std::get_if<raft::HeartbeatReply>(std::get_if<raft::Message>(&message));
+    lab.Expect(reply == nullptr || reply->round != late.round, "no answer names the old round");
+    return true;
+  });
+  lab.network().Inject(leader, follower, raft::Message(late), 0);
+  lab.Run(20'000);
+  lab.Untap();
+}
+
 // A leader was deposed and does not know it yet. Answers to an old round are still under way when a
 // new read comes. They confirm only earlier reads.
 void ReadBehindAnOldRound(Lab& lab) {  // 6
@@ -210,7 +256,9 @@ void NobodyWrites(Lab& lab) {  // 87
 }
 
 constexpr Scenario kScenarios[] = {
+    {3, "reads while large writes are applied", ReadsBehindLargeWrites},
     {3, "reads while a long log is applied", ReadsBeforeALongLogIsApplied},
+    {6, "a heartbeat of an older term", HeartbeatOfAnOlderTerm},
     {6, "a read behind a round whose answers are still on their way", ReadBehindAnOldRound},
     {6, "answers to a former term of whoever leads again", AnswersToAFormerTerm},
     {6, "reads at followers, questions and answers lost, doubled and late", ReadsAtFollowers},

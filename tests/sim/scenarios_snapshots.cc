@@ -137,6 +137,19 @@ void StalePieces(Lab& lab) {  // 57
   }
 }
 
+void PieceOfADeposedLeader(Lab& lab) {  // 57
+  const NodeId deposed = lab.Begin();
+  raft::InstallSnapshot piece;
+  piece.term = lab.term();
+  const NodeId leader = lab.Others(deposed)[0];
+  lab.MakeLeader(leader);
+  lab.Run(100'000);
+  for (const NodeId id : lab.Others(deposed))
+    lab.network().Inject(deposed, id, raft::Message(piece), 0);
+  lab.Run(20'000);
+  lab.Expect(lab.leader() == leader, "the new leader stays");
+}
+
 void TrafficWhileLoading(Lab& lab) {  // 58
   const NodeId leader = BeginLarge(lab);
   lab.plan.think_most_us = 2'000;
@@ -284,6 +297,31 @@ void InstalledOverWhatIsBeingSaved(Lab& lab) {  // 60
   lab.Run(3'000'000);
 }
 
+// The followers get a write, but its leader hears no more of it until a snapshot covers it. The
+// deposed leader must not send that write to the new one.
+void ProposedAcrossASnapshot(Lab& lab) {  // 63
+  lab.plan.keep_log_bytes = 512;
+  lab.plan.delay_most_us = 300;
+  lab.plan.sync_most_us = 300;
+  const NodeId old = lab.Begin();
+  lab.Run(100'000);
+  for (const NodeId id : lab.Others(old)) lab.network().Cut(id, old);
+  SimClient& client = lab.Client();
+  client.Use(old, PortKind::kProxy);
+  client.Ask({"APPEND", "key", lab.Unique()});
+  lab.Run(3'000);
+  lab.Isolate(old);
+  const auto other = [&] { return lab.leader() != NodeId() && lab.leader() != old; };
+  if (!lab.Until(other, lab.ET(20))) return lab.Expect(false, "another leader");
+  const NodeId leader = lab.leader();
+  for (int i = 0; i < 5; ++i)
+    lab.Ask(leader, {"SET", "probe", std::string(2'000, 'x') + lab.Unique()});
+  RequestSnapshot(lab, leader);
+  lab.Run(60'000);
+  lab.network().Heal();
+  lab.Run(1'000'000);
+}
+
 void CarriedAcrossASnapshot(Lab& lab) {  // 63
   lab.plan.snapshot_log_bytes = 2 << 10;
   lab.plan.keep_log_bytes = 512;
@@ -309,6 +347,7 @@ constexpr Scenario kScenarios[] = {
     {54, "crash at every step of installing one", CrashWhileInstalling},
     {55, "term and vote survive compaction", VotesSurviveCompaction},
     {56, "pieces lost, doubled, leaders changed, two at once", LossyTransfer},
+    {57, "a piece of a deposed leader wins no follower", PieceOfADeposedLeader},
     {57, "pieces of an old snapshot", StalePieces},
     {58, "messages while a snapshot is loaded", TrafficWhileLoading},
     {59, "damaged pieces", DamagedPieces},
@@ -317,6 +356,7 @@ constexpr Scenario kScenarios[] = {
     {61, "no space for a snapshot", NoSpaceForASnapshot},
     {62, "replay and load give equal states", ReplayEqualsLoad},
     {62, "changes behind the cut of a long snapshot", ChangesBehindTheCut},
+    {63, "a proposal that an installed snapshot covers", ProposedAcrossASnapshot},
     {63, "carried commands across an installed snapshot", CarriedAcrossASnapshot},
 };
 
