@@ -112,7 +112,8 @@ def main():
     rows = {}
     missed = []
     with concurrent.futures.ThreadPoolExecutor(arguments.jobs) as pool:
-        runs = {pool.submit(search, arguments.simulator, mutant.id, arguments.seeds, mutant.scenario): mutant
+        runs = {pool.submit(search, arguments.simulator, mutant.id, arguments.seeds,
+                            mutant.scenario): mutant
                 for mutant in mutants}
         for done in concurrent.futures.as_completed(runs):
             mutant = runs[done]
