@@ -48,6 +48,8 @@ class Strong {
 using Term = Strong<struct TermTag>;      // Raft term; 0 = before the first election
 using Index = Strong<struct IndexTag>;    // log position; the first entry is 1, 0 = none
 using NodeId = Strong<struct NodeIdTag>;  // member of the cluster; 0 = nobody
+// The name of a group's log (raft/group.h). 0: the log with which a cluster of one group began.
+using Branch = Strong<struct BranchTag>;
 using GroupId = Strong<struct GroupIdTag, uint32_t>;  // a Raft group of this node
 using BatchNumber = Strong<struct BatchNumberTag>;    // a save for the disk, from 1 upward
 using ReadId = Strong<struct ReadIdTag>;  // a round trip for linearizable reads, ascending

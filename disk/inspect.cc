@@ -60,6 +60,9 @@ void PrintVoters(const raft::SnapshotMeta& meta, std::ostream& out) {
   list("voters", c.voters);
   if (c.IsJoint()) list("old voters", c.old_voters);
   if (!c.learners.empty()) list("learners", c.learners);
+  if (c.group.InUse())
+    out << " group " << Hex16(c.group.branch.value()) << " slots " << c.group.slots.Text();
+  if (c.group.division) out << " closed " << c.group.division->range.Text();
 }
 
 void PrintRecord(const std::string& file, uint64_t batch, const Record& record, std::ostream& out) {

@@ -15,13 +15,21 @@
 namespace kvorum::disk {
 namespace {
 
+// A restored group keeps its slots: with all of them, it would answer null for the keys of other
+// groups. An open division ends, because its founders are no members any more.
+raft::Configuration InGroup(raft::Configuration members, raft::Group group) {
+  group.division.reset();
+  members.group = std::move(group);
+  return members;
+}
+
 // Copies a snapshot into the new store. Returns what it was, with the new members.
 Result<raft::SnapshotMeta> Copy(Files& files, const std::string& path,
                                 const raft::Configuration& members, SnapshotStore& store) {
   auto reader = SnapshotReader::OpenFile(files, path);
   if (!reader.ok()) return reader.status();
   raft::SnapshotMeta meta = reader.value()->meta();
-  meta.configuration = members;
+  meta.configuration = InGroup(members, meta.configuration.group);
   auto writer = store.Create(meta);
   if (!writer.ok()) return writer.status();
   std::string chunk;
@@ -37,7 +45,7 @@ Result<raft::SnapshotMeta> Copy(Files& files, const std::string& path,
 
 Result<raft::SnapshotMeta> WriteMade(const MadeState& made, const raft::Configuration& members,
                                      SnapshotStore& store) {
-  raft::SnapshotMeta meta{made.index, Term(1), members};
+  raft::SnapshotMeta meta{made.index, Term(1), InGroup(members, made.group)};
   auto writer = store.Create(meta);
   if (!writer.ok()) return writer.status();
   for (bool more = true; more;) {
@@ -78,14 +86,17 @@ raft::Save LogBehind(const raft::SnapshotMeta& snapshot, LogContents log,
   if (Replaces(snapshot, log.base, log.entries)) log.entries.clear();
   Index last = snapshot.index;
   Term term = std::max(snapshot.term, log.vote.hard_state.term);
+  raft::Configuration newest = snapshot.configuration;
   for (raft::Entry& entry : log.entries) {
     if (entry.index <= snapshot.index) continue;
+    if (entry.type == raft::EntryType::kConfig)
+      newest = raft::DecodeConfiguration(entry.payload.view()).value_or(newest);
     last = entry.index;
     term = std::max(term, entry.term);
     save.entries.push_back(std::move(entry));
   }
   std::string members;
-  raft::EncodeConfiguration(configuration, members);
+  raft::EncodeConfiguration(InGroup(configuration, newest.group), members);
   save.entries.push_back({term, last + 1, raft::EntryType::kConfig, Payload(std::move(members))});
   save.hard_state = {term, NodeId()};
   return save;

@@ -33,6 +33,7 @@ struct MadeState {
   Index index;
   // Appends the next bytes of its snapshot. False: they are the last ones.
   std::function<bool(std::string&)> next;
+  raft::Group group{};
 };
 
 // `source` is only read. `target` must be empty or missing. The identity is written last: without

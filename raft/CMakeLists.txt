@@ -1,3 +1,5 @@
 kvorum_library(raft
-  SOURCES codec.cc core.cc election.cc invariants.cc log.cc membership.cc progress.cc reads.cc replication.cc
+  SOURCES
+    codec.cc core.cc division.cc election.cc invariants.cc log.cc membership.cc progress.cc reads.cc
+    replication.cc
   LINK kvorum_base)

@@ -24,6 +24,7 @@
 
 #include "base/coding.h"
 #include "base/ids.h"
+#include "raft/group.h"
 #include "raft/limits.h"
 
 namespace kvorum::raft {
@@ -41,6 +42,7 @@ struct Configuration {
   // "host:port@cport" of the members, for the transport. The core does not read them. Some may be
   // missing.
   std::map<NodeId, std::string> addresses;
+  Group group;
 
   Configuration() = default;
   // NOLINTNEXTLINE(google-explicit-constructor): a plain list of voters is a configuration
@@ -86,14 +88,16 @@ struct Configuration {
 };
 
 inline constexpr uint8_t kConfigurationVersion = 1;
+// Written only where the group is in use, because older releases cannot read it.
+inline constexpr uint8_t kConfigurationWithGroup = 2;
 
 // Room for a list of ids, five times, and an address for every member.
 inline constexpr size_t kMaxConfigurationBytes =
-    64 + kMaxMembers * (5 * sizeof(uint64_t) + 2 + kMaxAddressBytes);
+    64 + kMaxGroupBytes + kMaxMembers * (5 * sizeof(uint64_t) + 2 + kMaxAddressBytes);
 
 inline void EncodeConfiguration(const Configuration& configuration, std::string& out) {
   const Configuration& c = configuration;
-  PutU8(out, kConfigurationVersion);
+  PutU8(out, c.group.InUse() ? kConfigurationWithGroup : kConfigurationVersion);
   for (const Configuration::Ids* ids : {&c.voters, &c.old_voters, &c.learners, &c.joining}) {
     PutVarint(out, ids->size());
     for (const NodeId id : *ids) PutU64(out, id.value());
@@ -104,6 +108,7 @@ inline void EncodeConfiguration(const Configuration& configuration, std::string&
     PutU64(out, id.value());
     PutString(out, address);
   }
+  if (c.group.InUse()) PutGroup(out, c.group);
 }
 
 // The rules for a configuration that comes from outside.
@@ -128,14 +133,16 @@ inline bool IsValid(const Configuration& configuration) {
   for (const auto& [id, address] : c.addresses) {
     if (!Configuration::Has(members, id) || address.size() > kMaxAddressBytes) return false;
   }
-  return true;
+  return IsValid(c.group, c.learners);
 }
 
 // Decodes all of `bytes`, or nothing. Hostile bytes are refused before anything is allocated.
 inline std::optional<Configuration> DecodeConfiguration(std::string_view bytes) {
   Reader in(bytes);
   Configuration c;
-  if (bytes.size() > kMaxConfigurationBytes || in.U8() != kConfigurationVersion) {
+  const uint8_t version = in.U8();
+  if (bytes.size() > kMaxConfigurationBytes ||
+      (version != kConfigurationVersion && version != kConfigurationWithGroup)) {
     return std::nullopt;
   }
   for (Configuration::Ids* ids : {&c.voters, &c.old_voters, &c.learners, &c.joining}) {
@@ -151,6 +158,7 @@ inline std::optional<Configuration> DecodeConfiguration(std::string_view bytes) 
     if (!c.addresses.empty() && id <= c.addresses.rbegin()->first) return std::nullopt;
     c.addresses.emplace(id, in.String());
   }
+  if (version == kConfigurationWithGroup) c.group = ReadGroup(in);
   if (!in.Done() || !IsValid(c)) return std::nullopt;
   return c;
 }

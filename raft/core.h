@@ -114,8 +114,9 @@ struct Change {
   };
   Kind kind = Kind::kAdd;
   NodeId id;
-  std::string address;  // kAdd
-  bool force = false;   // even if the new voters could not elect anybody now
+  std::string address;         // kAdd
+  bool force = false;          // even if the new voters could not elect anybody now
+  bool stays_learner = false;  // kAdd
 };
 enum class ChangeError : uint8_t {
   kNotLeader,
@@ -134,6 +135,8 @@ enum class ChangeError : uint8_t {
   kLags,        // kPromote: the learner does not keep up
   kLastVoter,   // no voter would be left
   kQuorum,      // too few of the new voters are known to be alive
+  kNotFounder,  // a division: a founder must be a learner that stays one
+  kBadRange,    // a division: the group lacks the range, or would keep no slot or too many ranges
 };
 using ChangeResult = std::variant<Proposed, ChangeError>;
 
@@ -205,6 +208,19 @@ class Core {
   // configuration; when that is committed, the leader of the day proposes the second step by
   // itself.
   ChangeResult ProposeChange(const Change& change);
+  // A division (raft/division.cc). ProposeCut begins it, unless CutRefusal has a reason against
+  // that. `founders` are sorted.
+  [[nodiscard]] std::optional<ChangeError> CutRefusal(const Configuration::Ids& founders,
+                                                      SlotRange range) const;
+  ChangeResult ProposeCut(const Configuration::Ids& founders, SlotRange range);
+  // This member leads, and the cut is committed. Only then may the next three be called.
+  [[nodiscard]] bool MayDecideDivision() const;
+  [[nodiscard]] bool FoundersHaveCut() const;
+  void ProposeGive();
+  void ProposeKeep();
+  // The group of this branch exists. True: this member was waiting to found it, and is its voter
+  // now.
+  bool Found(Branch branch);
   // The node's clocks disagree about how much time has passed. Rounds that were sent before now
   // give no lease.
   void DropLease();
@@ -393,10 +409,12 @@ class Core {
 
   // membership.cc
   void AppendConfiguration(const Configuration& next);
+  void AppendOwn(Term term, const Configuration& next);
   void NoteEntry(const Entry& entry);
   void TruncateFrom(Index index);
   void ForgetOldConfigurations();
   void SyncPeers(Leader& leader);
+  [[nodiscard]] std::optional<ChangeError> ChangeRefusal() const;
   void AdvanceChange();
   void StepDownRemoved(const Leader& leader);
   void TickMembership(Leader& leader);
@@ -414,6 +432,9 @@ class Core {
     });
   }
 
+  // division.cc
+  [[nodiscard]] Index LastIndexFor(NodeId peer) const;
+
   // reads.cc
   void AdvanceRounds(Leader& leader);
   void ResolveReads(Leader& leader, Output& out);
@@ -429,6 +450,7 @@ class Core {
   Rng rng_;
   Micros timeout_us_;  // the election timeout in force
   Micros now_;
+  Micros started_at_ = now_;
   UnixMs wall_ms_ = 0;
   UnixMs log_ms_ = 0;
   HardState hard_state_;

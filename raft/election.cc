@@ -178,6 +178,10 @@ void Core::BecomeLeader() {
   uncommitted_bytes_ = log_.BytesAfter(commit_);
   stats_.elections_won.Add();
   stats_.leader_changes.Add();
+  // A group that begins with a part of the slots says so in its first entry, because nodes that
+  // join later have only the log.
+  if (log_.last_index() == Index() && configuration().group.InUse())
+    return AppendOwn(hard_state_.term, configuration());
   log_.Append({hard_state_.term, log_.last_index() + 1, EntryType::kNoop, Payload()});
 }
 

@@ -89,7 +89,7 @@ void InvariantChecker::CheckLeader(const Core& core) {
   // 4.3: this leader changes members step by step. Each step is committed before the next one
   // begins, and none begins before an entry of the leader's term is committed (the bug of 2015).
   const auto& configurations = core.configurations_;
-  if (configurations.back().index >= leader.term_start) {
+  if (configurations.back().index > leader.term_start) {
     KV_CHECK(core.commit() >= leader.term_start);
     KV_CHECK(configurations.size() < 2 ||
              core.commit() >= configurations[configurations.size() - 2].index);

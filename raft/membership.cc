@@ -86,14 +86,20 @@ void Core::ForgetOldConfigurations() {
 
 // ---- changing it ----------------------------------------------------------------------------
 
-ChangeResult Core::ProposeChange(const Change& change) {
-  auto* leader = std::get_if<Leader>(&role_);
+std::optional<ChangeError> Core::ChangeRefusal() const {
+  const auto* leader = std::get_if<Leader>(&role_);
   if (leader == nullptr) return ChangeError::kNotLeader;
   if (leader->transfer) return ChangeError::kTransferring;
   if (commit_ < leader->term_start) return ChangeError::kNotReady;
   if (configuration().IsJoint() || configuration_index() > commit_) {
     return ChangeError::kInProgress;
   }
+  if (configuration().group.division) return ChangeError::kInProgress;
+  return std::nullopt;
+}
+
+ChangeResult Core::ProposeChange(const Change& change) {
+  if (const std::optional<ChangeError> error = ChangeRefusal()) return *error;
   Configuration next = configuration();
   if (const std::optional<ChangeError> error = Apply(change, next)) return *error;
   if (next.IsJoint() && !change.force && !QuorumSeemsAlive(next.voters)) {
@@ -123,7 +129,7 @@ std::optional<ChangeError> Core::Apply(const Change& change, Configuration& next
       }
       if (next.Members().size() >= kMaxMembers) return ChangeError::kTooMany;
       Insert(next.learners, id);
-      Insert(next.joining, id);
+      if (!change.stays_learner) Insert(next.joining, id);
       next.addresses[id] = change.address;
       return std::nullopt;
     case Change::Kind::kRemove:
@@ -163,13 +169,17 @@ bool Core::QuorumSeemsAlive(const Configuration::Ids& voters) const {
   return alive >= Majority(voters.size());
 }
 
-void Core::AppendConfiguration(const Configuration& next) {
+void Core::AppendOwn(Term term, const Configuration& next) {
   std::string bytes;
   EncodeConfiguration(next, bytes);
   uncommitted_bytes_ += bytes.size();
-  Entry entry{hard_state_.term, log_.last_index() + 1, EntryType::kConfig, Payload(bytes)};
+  Entry entry{term, log_.last_index() + 1, EntryType::kConfig, Payload(bytes)};
   NoteEntry(entry);
   log_.Append(std::move(entry));
+}
+
+void Core::AppendConfiguration(const Configuration& next) {
+  AppendOwn(hard_state_.term, next);
   SyncPeers(std::get<Leader>(role_));
 }
 

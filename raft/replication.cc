@@ -287,13 +287,15 @@ Round Core::StampRound(Leader& leader) {
 
 void Core::SendAppends(Leader& leader, Peer& peer, Output& out) {
   Progress& progress = peer.progress;
+  const Index limit = LastIndexFor(peer.id);
   while (progress.CanSend()) {
     const bool probe = progress.state() == Progress::State::kProbe;
-    if (!probe && progress.next() > log_.last_index()) return;
+    if (!probe && progress.next() > limit) return;
     const Index prev = progress.next() - 1;
     if (prev < log_.base_index()) {
       KV_CHECK(snapshot_.index >= log_.base_index());
-      if (now_ - progress.last_heard() > timeout_us_) {  // it may be dead for good
+      const bool away = now_ - progress.last_heard() > timeout_us_;  // it may be dead for good
+      if (away || snapshot_.index > limit) {
         progress.BecomeProbe();
         progress.Sent(prev, 0, now_);  // look again when a probe would be due
         return;
@@ -310,8 +312,9 @@ void Core::SendAppends(Leader& leader, Peer& peer, Output& out) {
                   .prev_mark = prev > log_.base_index() ? MarkOf(log_.At(prev)) : 0};
     // A member that does not answer gets probes without entries.
     const bool silent = now_ - progress.last_heard() > 2 * options_.heartbeat_us;
-    if (!(probe && silent)) {
-      log_.Slice(progress.next(), kMaxAppendEntries, kMaxAppendBytes, append.entries);
+    if (!(probe && silent) && prev < limit) {
+      const size_t most = std::min<size_t>(kMaxAppendEntries, limit - prev);
+      log_.Slice(progress.next(), most, kMaxAppendBytes, append.entries);
     }
     size_t bytes = 0;
     for (const Entry& entry : append.entries) bytes += entry.payload.size();
@@ -375,7 +378,7 @@ void Core::TakeLeader(Leader& leader, Output& out) {
   bool appends = false;
   for (const Peer& p : leader.peers) {
     appends |= p.progress.CanSend() && (p.progress.state() == Progress::State::kProbe ||
-                                        p.progress.next() <= log_.last_index());
+                                        p.progress.next() <= LastIndexFor(p.id));
   }
   if (heartbeats || unsent_reads || appends) StampRound(leader);
   for (PendingRead& read : leader.reads) {

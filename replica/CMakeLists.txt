@@ -1,6 +1,7 @@
 kvorum_library(replica
   SOURCES
     disk_room.cc
+    divider.cc
     feature_poll.cc
     hand_over.cc
     leader_health.cc

@@ -68,6 +68,7 @@ void Member::BeginTurn(Now now) {
 
 void Member::EndTurn() {
   MaybeRaiseFeature();
+  divider_.DecideIfDue();
   if (proposals_.empty()) time_.ProposePulse(cut_.NeedsEntry());
   if (Serves()) hand_over_.BeginIfSick();
   if (Serves()) hand_over_.BeginIfWished();
@@ -90,7 +91,7 @@ void Member::EndTurn() {
 
 bool Member::WantsTurn() const {
   const bool backlog = !restoring() && !halted_ && machine_.applied() < core_.commit();
-  return backlog || housekeeping_ || taker().WantsTurn();
+  return backlog || housekeeping_ || taker().WantsTurn() || divider_.WantsTurn();
 }
 
 Micros Member::NextWakeup() const {
@@ -155,6 +156,15 @@ void Member::PeerBusy(NodeId peer, Term term, Index commit) {
     answer_clock_.PeerIsBusy();
   }
   if (commit != Index()) LearnCommit(peer, term, commit);
+}
+
+// Indexes and terms behind the cut mean something else from now on.
+bool Member::Found(Branch branch) {
+  if (!core_.Found(branch)) return false;
+  durable_.clear();
+  after_turn_.clear();
+  reads_.LoseAll();
+  return true;
 }
 
 void Member::Persisted(BatchNumber number) {
@@ -335,7 +345,7 @@ bool Member::ApplyEntry(const raft::Entry& entry) {
   const std::optional<ProposalId> ours = proposals_.TakeCommitted(entry.index);
   if (entry.type != raft::EntryType::kBatch) {
     KV_CHECK(!ours);
-    machine_.ApplyNoop(entry.index);
+    ApplyWithoutCommands(machine_, entry);
   } else if (ours) {
     machine_.Apply(entry.index, entry.payload.view(), seams_.clients.Applying(*ours));
     seams_.clients.Applied(*ours);

@@ -15,7 +15,7 @@
 // One thread calls everything.
 //
 // The member keeps the order of a turn. Its parts keep the rules: Proposals, ReadPoints,
-// TimeKeeper, HandOver, LogCut and Restore.
+// TimeKeeper, HandOver, Divider, LogCut and Restore.
 #pragma once
 
 #include <deque>
@@ -31,6 +31,7 @@
 #include "replica/answer_clock.h"
 #include "replica/context.h"
 #include "replica/disk_room.h"
+#include "replica/divider.h"
 #include "replica/feature_poll.h"
 #include "replica/hand_over.h"
 #include "replica/leader_health.h"
@@ -87,6 +88,11 @@ class Member {
   raft::ChangeResult ProposeChange(const raft::Change& change) {
     return core_.ProposeChange(change);
   }
+  // See raft::Core for both.
+  raft::ChangeResult ProposeCut(const raft::Configuration::Ids& founders, SlotRange range) {
+    return core_.ProposeCut(founders, range);
+  }
+  bool Found(Branch branch);
   // `why` is for the event log.
   bool TransferLeadership(NodeId target, std::string_view why = "asked") {
     return hand_over_.Begin(target, why);
@@ -186,6 +192,7 @@ class Member {
   Proposals proposals_{context_, answer_clock_};
   ReadPoints reads_{context_};
   TimeKeeper time_{context_};
+  Divider divider_{context_};
   HandOver hand_over_{context_, health_};
   LogCut cut_;
   Restore restore_;

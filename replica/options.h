@@ -24,6 +24,7 @@ struct Options {
   uint64_t snapshot_rate = 0;           // to followers, bytes a second; 0: no limit
   size_t keep_log_bytes = 16ULL << 20;  // kept behind a snapshot for slow followers
   Micros indoubt_timeout_us = 5'000'000;
+  Micros division_timeout_us = 2'000'000;  // so long a leader waits for founders
   // The highest feature level that this member may be raised to. 1: it proposes no raise.
   store::FeatureLevel feature_can = store::kFirstFeatureLevel;
   uint64_t life = 1;  // a different number after each start

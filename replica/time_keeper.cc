@@ -84,7 +84,10 @@ void TimeKeeper::NameWrongClocks() {
 // When a key's deadline passes and nobody writes, an empty entry brings the log's time forward.
 std::optional<Micros> TimeKeeper::PulseDueAt() const {
   const std::optional<UnixMs> deadline = member_.machine.next_deadline();
-  if (!deadline || !member_.core.IsReadyLeader() || !KnowsTime()) return std::nullopt;
+  if (!member_.core.IsReadyLeader() || !KnowsTime()) return std::nullopt;
+  // Each entry removes some keys of another group.
+  if (member_.machine.group().sweeps()) return member_.now.boot_us;
+  if (!deadline) return std::nullopt;
   // The last entry had no room for all expired keys.
   if (*deadline <= member_.machine.log_time()) return member_.now.boot_us;
   const UnixMs away_ms = std::clamp<UnixMs>(*deadline - log_time(), 0, 3'600'000);

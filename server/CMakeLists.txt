@@ -10,7 +10,8 @@ add_subdirectory(net)
 add_subdirectory(tool)
 
 kvorum_library(server
-  SOURCES archive_service.cc exporter.cc health.cc start.cc status_page.cc tls_service.cc
+  SOURCES archive_service.cc exporter.cc group_metrics.cc health.cc start.cc status_page.cc
+    tls_service.cc
   LINK kvorum_archive kvorum_commands kvorum_net kvorum_metrics)
 
 # The page is a part of the program.

@@ -103,7 +103,8 @@ ArchiveService::~ArchiveService() {
 
 // The history of the entry that the node has applied last.
 History ArchiveService::HistoryNow() const {
-  return {.cluster = ClusterIdOf(config_), .branch = 0};
+  const Branch branch = node_ == nullptr ? Branch() : node_->machine().group().own.branch;
+  return {.cluster = ClusterIdOf(config_), .branch = branch.value()};
 }
 
 void ArchiveService::Start(Node& node) {

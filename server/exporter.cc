@@ -348,6 +348,7 @@ void Exporter::Publish() {
   import_offset_.Set(signed_value(import.offset));
   import_lag_.Set(signed_value(node_.importer().LagBytes()));
   expiry_held_.Set(machine.holds_expiry() ? 1 : 0);
+  groups_.Publish();
   carried_pending_.Set(signed_value(node_.carrier().pending()));
   FollowCommands();
   FollowPeers();

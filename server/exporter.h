@@ -15,6 +15,7 @@
 #include "metrics/catalog.h"
 #include "metrics/http_endpoint.h"
 #include "server/archive_service.h"
+#include "server/group_metrics.h"
 #include "server/net/log_lines.h"
 #include "server/net/peer_links.h"
 #include "server/net/reactor_watch.h"
@@ -66,6 +67,7 @@ class Exporter {
   const ReactorWatch& watch_;
   const LogLines& lines_;
   metrics::Catalog catalog_;
+  GroupMetrics groups_{node_, catalog_};
   metrics::HttpEndpoint http_;
   StatusPage page_{node_, wal_thread_.sync_us(), http_};
 

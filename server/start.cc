@@ -104,6 +104,18 @@ Status AwaitThoseWhoJoin(const Config& config, const raft::Configuration& member
   return AwaitOthers(asked, /*has_data=*/true, door).status();
 }
 
+// Other groups would serve slots whose keys are here.
+Status CheckFirstGroups(const Config& config, const raft::Configuration& members,
+                        bool has_entries) {
+  const bool has_data = has_entries || !members.empty();
+  if (config.first_groups.empty() || !has_data || members.group.branch != Branch())
+    return Status::Ok();
+  return {StatusCode::kInvalid,
+          config.dir +
+              " has data of a cluster that began as one group: write cluster-nodes in place of "
+              "cluster-group. RAFT DIVIDE makes more groups"};
+}
+
 Status Take(StartStep step, disk::Files& files, Config& config, const raft::Configuration& members,
             LoadingDoor& door) {
   if (step == StartStep::kServe) return Status::Ok();
@@ -144,6 +156,7 @@ Result<Booted> StartNode(disk::Files& files, Config& config, LoadingDoor& door,
   const raft::Restart& restart = booted.value().restart;
   const raft::Configuration members = MembersOnDisk(restart);
   const bool has_entries = !restart.entries.empty();
+  if (Status status = CheckFirstGroups(config, members, has_entries); !status.ok()) return status;
   // The node has written entries, and no other node was ever there to acknowledge them.
   config.began_alone = members.empty() && has_entries && names_others &&
                        !booted.value().acquaintances->MetOthers(config.node_id);
@@ -154,7 +167,8 @@ Result<Booted> StartNode(disk::Files& files, Config& config, LoadingDoor& door,
                    .other_cluster = named != ClusterIdOf(config),
                    .knows_members = !members.empty(),
                    .has_entries = has_entries,
-                   .alone = members.IsSoleVoter(config.node_id) || config.began_alone});
+                   .alone = (members.IsSoleVoter(config.node_id) && !members.group.InUse()) ||
+                            config.began_alone});
   if (Status status = Take(step, files, config, members, door); !status.ok()) return status;
   return booted;
 }

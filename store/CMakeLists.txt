@@ -17,6 +17,8 @@ kvorum_library(store
     entry/exec.cc
     entry/feature.cc
     entry/replication.cc
+    entry/note_group.cc
+    entry/slot_use.cc
     families.cc
     geo/earth.cc
     geo/geo.cc
@@ -44,6 +46,7 @@ kvorum_library(store
     keyspace/database.cc
     keyspace/evictor.cc
     keyspace/function_libraries.cc
+    keyspace/group_state.cc
     keyspace/keyspace.cc
     keyspace/newcomers.cc
     keyspace/recent_changes.cc

@@ -25,8 +25,8 @@ std::span<const std::span<const CommandRow>> StoreFamilies() {
 
 std::span<const std::span<const CommandRow>> LogOnlyFamilies() {
   static const std::array families = {
-      FeatureCommands(), TransactionCommands(), EvictionCommands(),   UserCommands(),
-      AsUserCommands(),  ImportCommands(),      ReplicationCommands()};
+      FeatureCommands(), TransactionCommands(), EvictionCommands(),    UserCommands(),
+      AsUserCommands(),  ImportCommands(),      ReplicationCommands(), GroupNoteCommands()};
   return families;
 }
 

@@ -1,9 +1,9 @@
 list(APPEND KVORUM_COMMON_NAMES Help kFlagsAdmin)
 kvorum_library(commands
   SOURCES
-    acl.cc backup.cc client.cc cluster.cc config.cc connection.cc digest.cc events.cc families.cc
-    info.cc introspection.cc leadership.cc membership.cc memory.cc monitor.cc pubsub.cc raft.cc
-    sentinel.cc server.cc slowness.cc snapshots.cc tracking.cc transactions.cc wait.cc
-    replication.cc
+    acl.cc backup.cc client.cc cluster.cc config.cc connection.cc digest.cc divide.cc events.cc
+    families.cc info.cc introspection.cc leadership.cc membership.cc memory.cc monitor.cc pubsub.cc
+    raft.cc replication.cc sentinel.cc server.cc shards.cc slowness.cc snapshots.cc tracking.cc
+    transactions.cc wait.cc
   LINK kvorum_node kvorum_metrics
   PRECOMPILED <server/commands/local_call.h>)

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// CLUSTER: one shard with all slots. The leader is its master, and the other nodes are its
-// replicas. All nodes give the same answers, because clients compare them. During an election they
-// go on naming the last leader, because clients give up when they are told of no master.
+// CLUSTER: each group is a shard (server/commands/shards.h).
 #include <vector>
 
+#include <map>
 #include "server/commands/families.h"
 #include "server/commands/local_call.h"
+#include "server/commands/shards.h"
 #include "server/commands/subcommands.h"
 #include "server/config/boot.h"
 #include "store/keyspace/slot.h"
@@ -16,69 +16,39 @@ namespace {
 
 constexpr int64_t kLastSlot = store::kSlots - 1;
 
-struct Member {
-  NodeId id;
-  std::string name;  // 40 hex digits
-  Address address;
-  bool leads = false;
-  bool connected = true;
-  Index offset;
-};
-
-// The leader first, then the others by id. A follower does not know the logs of the others, so it
-// names the index that a majority certainly has.
-std::vector<Member> MembersOf(const LocalCall& call) {
-  const Node& node = call.node;
-  const raft::Core& core = node.member().core();
-  const uint64_t cluster_id = ClusterIdOf(node.config());
-  // Before the first leader is known, any member will do, if all nodes name the same one.
-  raft::Configuration::Ids ids = core.configuration().Members();
-  if (ids.empty()) ids = {core.id()};  // this node joins, and has not heard from the leader yet
-  const NodeId leader = node.last_leader() == NodeId() ? ids.front() : node.last_leader();
-  std::vector<Member> members;
-  for (const NodeId id : ids) {
-    Member member{id, ClusterNodeName(cluster_id, id),
-                  node.neighbours().AddressOf(id, call.session.tls), id == leader};
-    const raft::Progress* progress = core.ProgressOf(id);
-    const bool self = id == core.id();
-    member.connected = self || node.wire().IsConnected(id);
-    member.offset = self                  ? core.log().last_index()
-                    : progress != nullptr ? progress->match()
-                                          : core.commit();
-    members.push_back(std::move(member));
-  }
-  const auto first = std::find_if(members.begin(), members.end(),
-                                  [](const Member& member) { return member.leads; });
-  if (first != members.end()) std::rotate(members.begin(), first, first + 1);
-  return members;
-}
-
 void Slots(LocalCall& call) {
-  const std::vector<Member> members = MembersOf(call);
-  call.reply.Array(1);
-  call.reply.Array(2 + members.size());
-  call.reply.Integer(0);
-  call.reply.Integer(kLastSlot);
-  for (const Member& member : members) {
-    call.reply.Array(4);
-    call.reply.Bulk(member.address.host);
-    call.reply.Integer(member.address.port);
-    call.reply.Bulk(member.name);
-    call.reply.Map(0);  // other names of the host
+  const std::vector<Shard> shards = ShardsOf(call);
+  std::map<uint16_t, std::pair<uint16_t, const Shard*>> ranges;
+  for (const Shard& shard : shards) {
+    for (const SlotRange range : shard.slots.ranges) ranges[range.first] = {range.last, &shard};
+  }
+  call.reply.Array(ranges.size());
+  for (const auto& [first, rest] : ranges) {
+    const auto& [last, shard] = rest;
+    call.reply.Array(2 + shard->members.size());
+    call.reply.Integer(first);
+    call.reply.Integer(last);
+    for (const Shard::Member& member : shard->members) {
+      call.reply.Array(4);
+      call.reply.Bulk(member.address.host);
+      call.reply.Integer(member.address.port);
+      call.reply.Bulk(member.name);
+      call.reply.Map(0);  // other names of the host
+    }
   }
 }
 
-void Shards(LocalCall& call) {
-  const std::vector<Member> members = MembersOf(call);
-  call.reply.Array(1);
+void ReplyShard(LocalCall& call, const Shard& shard) {
   call.reply.Map(2);
   call.reply.Bulk("slots");
-  call.reply.Array(2);
-  call.reply.Integer(0);
-  call.reply.Integer(kLastSlot);
+  call.reply.Array(2 * shard.slots.ranges.size());
+  for (const SlotRange range : shard.slots.ranges) {
+    call.reply.Integer(range.first);
+    call.reply.Integer(range.last);
+  }
   call.reply.Bulk("nodes");
-  call.reply.Array(members.size());
-  for (const Member& member : members) {
+  call.reply.Array(shard.members.size());
+  for (const Shard::Member& member : shard.members) {
     call.reply.Map(call.session.tls ? 8 : 7);
     call.reply.Bulk("id");
     call.reply.Bulk(member.name);
@@ -101,54 +71,62 @@ void Shards(LocalCall& call) {
   }
 }
 
+void Shards(LocalCall& call) {
+  const std::vector<Shard> shards = ShardsOf(call);
+  call.reply.Array(shards.size());
+  for (const Shard& shard : shards) ReplyShard(call, shard);
+}
+
 // One line of CLUSTER NODES, without its end.
-std::string LineOf(Node& node, const Member& member, const std::string& leader) {
+std::string LineOf(Node& node, const Shard::Member& member, const Shard& shard) {
   const raft::Core& core = node.member().core();
   const std::optional<NodeAddress> place = node.neighbours().PlaceOf(member.id);
   const uint16_t peer_port = place ? place->peer_port : 0;
   std::string text = member.name + " " + member.address.host + ":" +
                      std::to_string(member.address.port) + "@" + std::to_string(peer_port) + " ";
   if (member.id == core.id()) text += "myself,";
-  text += member.leads ? "master -" : "slave " + leader;
-  text += " 0 0 " + std::to_string(core.term().value()) +
+  text += member.leads ? "master -" : "slave " + shard.members.front().name;
+  text += " 0 0 " + std::to_string(shard.term.value()) +
           (member.connected ? " connected" : " disconnected");
-  if (member.leads) text += " 0-" + std::to_string(kLastSlot);
+  if (member.leads) text += " " + shard.slots.Text();
   return text;
 }
 
 void Nodes(LocalCall& call) {
-  const std::vector<Member> members = MembersOf(call);
   std::string text;
-  for (const Member& member : members) {
-    text += LineOf(call.node, member, members.front().name) + "\n";
+  for (const Shard& shard : ShardsOf(call)) {
+    for (const Shard::Member& member : shard.members)
+      text += LineOf(call.node, member, shard) + "\n";
   }
   call.reply.Verbatim("txt", text);
 }
 
 void Replicas(LocalCall& call) {
-  const std::vector<Member> members = MembersOf(call);
-  const auto asked = std::find_if(members.begin(), members.end(), [&](const Member& member) {
-    return member.name == call.argv[2];
-  });
-  if (asked == members.end()) {
-    return call.reply.Error("ERR Unknown node " + std::string(call.argv[2]));
+  for (const Shard& shard : ShardsOf(call)) {
+    const auto asked = std::ranges::find(shard.members, call.argv[2], &Shard::Member::name);
+    if (asked == shard.members.end()) continue;
+    if (!asked->leads) return call.reply.Error("ERR The specified node is not a master");
+    call.reply.Array(shard.members.size() - 1);
+    for (const Shard::Member& member : shard.members) {
+      if (!member.leads) call.reply.Bulk(LineOf(call.node, member, shard));
+    }
+    return;
   }
-  if (!asked->leads) return call.reply.Error("ERR The specified node is not a master");
-  call.reply.Array(members.size() - 1);
-  for (const Member& member : members) {
-    if (!member.leads) call.reply.Bulk(LineOf(call.node, member, asked->name));
-  }
+  call.reply.Error("ERR Unknown node " + std::string(call.argv[2]));
 }
 
 // The links that this node has dialled. Messages from other nodes arrive on links that they have
 // dialled.
 void Links(LocalCall& call) {
-  std::vector<Member> others = MembersOf(call);
+  std::vector<Shard::Member> others;
+  for (const Shard& shard : ShardsOf(call))
+    others.insert(others.end(), shard.members.begin(), shard.members.end());
   const NodeId self = call.node.member().core().id();
-  std::erase_if(others,
-                [self](const Member& member) { return member.id == self || !member.connected; });
+  std::erase_if(others, [self](const Shard::Member& member) {
+    return member.id == self || !member.connected;
+  });
   call.reply.Array(others.size());
-  for (const Member& member : others) {
+  for (const Shard::Member& member : others) {
     call.reply.Map(4);
     call.reply.Bulk("direction");
     call.reply.Bulk("to");
@@ -164,16 +142,29 @@ void Links(LocalCall& call) {
 void Info(LocalCall& call) {
   const raft::Core& core = call.node.member().core();
   const bool ok = call.node.last_leader() != NodeId();
-  const std::string slots = std::to_string(store::kSlots);
-  const std::string epoch = std::to_string(core.term().value());
+  const std::vector<Shard> shards = ShardsOf(call);
+  size_t slots = 0;
+  size_t failing = 0;
+  size_t nodes = 0;
+  Term newest;
+  for (const Shard& shard : shards) {
+    slots += shard.slots.size();
+    if (!shard.own && !shard.up) failing += shard.slots.size();
+    nodes += shard.members.size();
+    newest = std::max(newest, shard.term);
+  }
   std::string text = std::string("cluster_state:") + (ok ? "ok" : "fail") + "\r\n";
-  text += "cluster_slots_assigned:" + slots + "\r\n";
-  text += "cluster_slots_ok:" + slots + "\r\n";
-  text += "cluster_slots_pfail:0\r\ncluster_slots_fail:0\r\n";
-  text += "cluster_known_nodes:" + std::to_string(core.configuration().Members().size()) + "\r\n";
-  text += "cluster_size:1\r\n";
-  text += "cluster_current_epoch:" + epoch + "\r\n";
-  text += "cluster_my_epoch:" + epoch + "\r\n";
+  const auto add = [&text](const std::string& name, uint64_t value) {
+    text += "cluster_" + name + ":" + std::to_string(value) + "\r\n";
+  };
+  add("slots_assigned", slots);
+  add("slots_ok", slots - failing);
+  add("slots_pfail", failing);
+  add("slots_fail", 0);
+  add("known_nodes", nodes);
+  add("size", shards.size());
+  add("current_epoch", newest.value());
+  add("my_epoch", core.term().value());
   text += "cluster_stats_messages_sent:0\r\ncluster_stats_messages_received:0\r\n";
   text += "total_cluster_links_buffer_limit_exceeded:0\r\n";
   call.reply.Verbatim("txt", text);
@@ -184,9 +175,10 @@ void MyId(LocalCall& call) {
   call.reply.Bulk(ClusterNodeName(ClusterIdOf(config), config.node_id));
 }
 
-// There is one shard. Its name belongs to no node.
+// A shard's name belongs to no node.
 void MyShardId(LocalCall& call) {
-  call.reply.Bulk(ClusterNodeName(ClusterIdOf(call.node.config()), NodeId()));
+  call.reply.Bulk(ClusterNodeName(
+      ClusterIdOf(call.node.config()) ^ call.node.groups().branch().value(), NodeId()));
 }
 
 void KeySlot(LocalCall& call) { call.reply.Integer(store::SlotOf(call.argv[2])); }
@@ -253,7 +245,7 @@ void Readwrite(LocalCall& call) {
   call.reply.Ok();
 }
 
-// No slot ever moves, so no client is sent here by ASK. The command does no harm.
+// A slot moves in one step, so no client is sent here by ASK. The command does no harm.
 void Asking(LocalCall& call) { call.reply.Ok(); }
 
 constexpr CommandRow kSubcommands[] = {

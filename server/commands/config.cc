@@ -21,7 +21,7 @@ namespace {
 bool SeesItsWrites(LocalCall& call) {
   if (call.session.Owed()) {
     call.next = next::Again{Stall::kOrder};
-  } else if (call.node.machine().applied() < call.session.position.index) {
+  } else if (call.node.machine().applied() < call.session.last_write) {
     call.next = next::Again{Stall::kRoom};
   }
   return !std::holds_alternative<next::Again>(call.next);
@@ -56,8 +56,7 @@ void Spread(Node& node) {
   if (!node.access().IsOpen()) return;
   // Without a password all clients count as authenticated: they could not send one.
   for (const auto& [id, session] : node.sessions().all()) {
-    if (!session->authenticated && session->kind != PortKind::kRemote)
-      node.access().Welcome(*session);
+    if (!session->authenticated && !session->IsRemote()) node.access().Welcome(*session);
   }
 }
 

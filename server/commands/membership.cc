@@ -51,6 +51,12 @@ std::string_view TextOf(ChangeError error) {
       return "ERR this node is a voter already";
     case ChangeError::kLags:
       return "ERR this learner does not keep up with the log yet; FORCE promotes it nevertheless";
+    case ChangeError::kNotFounder:
+      return "ERR each founder must be a learner of this group that stays one: start it with "
+             "'learner yes', or use RAFT DEMOTE";
+    case ChangeError::kBadRange:
+      return "ERR this group must have all these slots, and keep others in at most 16 ranges: see "
+             "RAFT GROUPS";
     case ChangeError::kLastVoter:
       return "ERR the last voter cannot go";
     case ChangeError::kQuorum:
@@ -58,19 +64,6 @@ std::string_view TextOf(ChangeError error) {
              "does it nevertheless";
   }
   return "ERR";
-}
-
-void Refuse(LocalCall& call, ChangeError error) {
-  const raft::Core& core = call.node.member().core();
-  const NodeId leader = core.leader();
-  if (error != ChangeError::kNotLeader || leader == NodeId() || leader == core.id()) {
-    return call.reply.Error(TextOf(error));
-  }
-  const Address address = call.node.neighbours().AddressOf(leader, call.session.tls);
-  const bool moved =
-      call.session.kind == PortKind::kCluster;  // only cluster clients understand MOVED
-  call.reply.Error((moved ? "MOVED 0 " : "ERR only the leader changes the members, ask ") +
-                   address.host + ":" + std::to_string(address.port));
 }
 
 std::optional<NodeId> IdArgument(LocalCall& call) {
@@ -98,7 +91,7 @@ std::optional<std::string_view> OutcomeOf(const raft::Core& core, const raft::Pr
 
 void Begin(LocalCall& call, const raft::Change& change) {
   const raft::ChangeResult result = call.node.member().ProposeChange(change);
-  if (const auto* error = std::get_if<ChangeError>(&result)) return Refuse(call, *error);
+  if (const auto* error = std::get_if<ChangeError>(&result)) return RefuseChange(call, *error);
   const raft::Core& core = call.node.member().core();
   const auto proposed = std::get<raft::Proposed>(result);
   const Micros patience = Micros{call.node.config().indoubt_timeout_ms} * 1000;
@@ -131,6 +124,7 @@ namespace {
 struct AddOptions {
   std::optional<store::FeatureLevel> level;
   uint64_t incarnation = 0;  // 0: not told
+  bool learner = false;
 };
 
 bool ParseAddOptions(LocalCall& call, AddOptions& parsed) {
@@ -139,6 +133,8 @@ bool ParseAddOptions(LocalCall& call, AddOptions& parsed) {
     if (options.Is("level")) {
       const int64_t level = options.Integer("ERR value is not an integer or out of range");
       parsed.level = static_cast<store::FeatureLevel>(std::clamp<int64_t>(level, 0, UINT16_MAX));
+    } else if (options.Is("learner")) {
+      parsed.learner = true;
     } else if (options.Is("incarnation")) {
       if (!disk::ParseHex16(options.Argument(), &parsed.incarnation)) options.Syntax();
     } else {
@@ -146,6 +142,18 @@ bool ParseAddOptions(LocalCall& call, AddOptions& parsed) {
     }
   }
   return options.Finish(call.reply);
+}
+
+// Ids and addresses are unique in the whole cluster.
+std::optional<ChangeError> ClashWithOtherGroups(const GroupMap& groups, const NodeAddress& node) {
+  for (const auto& [id, far] : groups.far_nodes()) {
+    if (id == node.id) return ChangeError::kMember;
+    if (far.place && ShareAPort(*far.place, node)) return ChangeError::kAddressTaken;
+  }
+  for (const auto& [branch, record] : groups.records()) {
+    if (node.id <= record.removed_up_to) return ChangeError::kRemovedId;
+  }
+  return std::nullopt;
 }
 
 // A node that was killed while it joined asks again. It is a member already, with this very data
@@ -162,14 +170,27 @@ bool IsSameNode(const raft::Core& core, NodeId id, uint64_t incarnation) {
 
 }  // namespace
 
-// RAFT ADD id address [LEVEL n] [INCARNATION hex]
+void RefuseChange(LocalCall& call, ChangeError error) {
+  const raft::Core& core = call.node.member().core();
+  const NodeId leader = core.leader();
+  if (error != ChangeError::kNotLeader || leader == NodeId() || leader == core.id()) {
+    return call.reply.Error(TextOf(error));
+  }
+  const Address address = call.node.neighbours().AddressOf(leader, call.session.tls);
+  const bool moved =
+      call.session.kind == PortKind::kCluster;  // only cluster clients understand MOVED
+  call.reply.Error((moved ? "MOVED 0 " : "ERR only the leader changes the members, ask ") +
+                   address.host + ":" + std::to_string(address.port));
+}
+
+// RAFT ADD id address [LEVEL n] [INCARNATION hex] [LEARNER]
 void RaftAdd(LocalCall& call) {
   AddOptions options;
   if (!ParseAddOptions(call, options)) return;
   const std::optional<NodeId> id = IdArgument(call);
   if (!id) return;
   const std::optional<NodeAddress> address = ParseAddress(*id, call.argv[3]);
-  if (!address || address->peer_port == 0) return Refuse(call, ChangeError::kBadAddress);
+  if (!address || address->peer_port == 0) return RefuseChange(call, ChangeError::kBadAddress);
   const std::optional<NodeAddress> self =
       call.node.neighbours().PlaceOf(call.node.config().node_id);
   if (!self || self->peer_port == 0) {
@@ -182,13 +203,15 @@ void RaftAdd(LocalCall& call) {
   const raft::Configuration& configuration = member.core().configuration();
   if (member.core().IsLeader() && !configuration.Contains(*id) &&
       *id > configuration.removed_up_to) {
-    if (!member.KnowsFeatureLevel()) return Refuse(call, ChangeError::kNotReady);
+    if (!member.KnowsFeatureLevel()) return RefuseChange(call, ChangeError::kNotReady);
+    if (const auto error = ClashWithOtherGroups(call.node.groups(), *address))
+      return RefuseChange(call, *error);
     const std::string why = call.node.feature().RefusalOf(*id, options.level);
     if (!why.empty()) return call.reply.Error("ERR " + why);
     for (const auto& [other, text] : configuration.addresses) {
       const std::optional<MemberPlace> taken = ParsePlace(other, text);
       if (taken && ShareAPort(taken->address, *address)) {
-        return Refuse(call, ChangeError::kAddressTaken);
+        return RefuseChange(call, ChangeError::kAddressTaken);
       }
     }
   }
@@ -198,7 +221,10 @@ void RaftAdd(LocalCall& call) {
   // Older releases cannot read a place with an incarnation.
   const bool all_read_it = call.node.machine().feature_level() >= store::kCorrectedLevel;
   const MemberPlace place{*address, all_read_it ? options.incarnation : 0};
-  Begin(call, {.kind = raft::Change::Kind::kAdd, .id = *id, .address = PlaceText(place)});
+  Begin(call, {.kind = raft::Change::Kind::kAdd,
+               .id = *id,
+               .address = PlaceText(place),
+               .stays_learner = options.learner});
 }
 
 void RaftRemove(LocalCall& call) { Alter(call, raft::Change::Kind::kRemove); }

@@ -3,7 +3,9 @@
 // RAFT: what this member knows of the group, its log and itself.
 #include <vector>
 
+#include "disk/files.h"
 #include "server/commands/families.h"
+#include "server/commands/fields.h"
 #include "server/commands/local_call.h"
 #include "server/commands/subcommands.h"
 #include "server/config/boot.h"
@@ -38,49 +40,7 @@ std::string_view StateName(raft::Progress::State state) {
   return "unknown";
 }
 
-template <class Number>
-int64_t Signed(Number number) {
-  return static_cast<int64_t>(number);
-}
-template <class Tag, class Rep>
-int64_t Signed(Strong<Tag, Rep> number) {
-  return static_cast<int64_t>(number.value());
-}
-
 // ---- RAFT INFO --------------------------------------------------------------------------------
-
-// Collects the pairs of a map, because their number stands before them.
-class Fields {
- public:
-  explicit Fields(resp::Protocol protocol) : protocol_(protocol) {}
-
-  template <class Value>
-  void Add(std::string_view name, const Value& value) {
-    if constexpr (std::is_convertible_v<Value, std::string_view>) {
-      Writer(name).Bulk(value);
-    } else {
-      Writer(name).Integer(Signed(value));
-    }
-  }
-  void AddBool(std::string_view name, bool value) { Writer(name).Integer(value ? 1 : 0); }
-  void AddNull(std::string_view name) { Writer(name).Null(); }
-  void WriteTo(resp::Reply& reply) const {
-    reply.Map(count_);
-    reply.Raw(bytes_);
-  }
-
- private:
-  resp::Reply Writer(std::string_view name) {
-    ++count_;
-    resp::Reply reply(&bytes_, protocol_);
-    reply.Bulk(name);
-    return reply;
-  }
-
-  resp::Protocol protocol_;
-  std::string bytes_;
-  size_t count_ = 0;
-};
 
 // How old a follower's answers after READONLY may be: the entries that it knows to be committed and
 // has not applied, and the time since it last heard the leader.
@@ -92,6 +52,17 @@ void AddReadLag(Fields& fields, const replica::Member& member) {
   } else {
     fields.Add("lag_ms", (member.now().boot_us - core.heard_at()) / 1000);
   }
+}
+
+void AddGroup(Fields& fields, const Node& node) {
+  const store::GroupState& group = node.machine().group();
+  fields.Add("group", disk::Hex16(node.groups().branch().value()));
+  fields.Add("groups", std::max<size_t>(node.groups().records().size(), 1));
+  fields.Add("slots", group.own.slots.Text());
+  fields.Add("closed_slots", group.child ? group.child->slots.Text() : "none");
+  fields.AddBool("removes_moved_keys", group.sweeps());
+  fields.Add("cross_slot_commands", node.stats().count().several_slots.Get());
+  fields.Add("cross_slot_scripts", node.machine().stats().undeclared_slots.Get());
 }
 
 void Info(LocalCall& call) {
@@ -156,6 +127,7 @@ void Info(LocalCall& call) {
   fields.Add("elections_started", core.stats().elections_started.Get());
   fields.Add("elections_won", core.stats().elections_won.Get());
   fields.Add("leader_changes", core.stats().leader_changes.Get());
+  AddGroup(fields, call.node);
   fields.WriteTo(call.reply);
 }
 
@@ -336,7 +308,7 @@ void Help(LocalCall& call) {
       "    Return what this member knows of itself, its log and its leader.",
       "LOG [<count>]",
       "    Return the last <count> entries of the log (default: 10), oldest first.",
-      "ADD <id> <host:port@peer-port> [LEVEL <feature-level>]",
+      "ADD <id> <host:port@peer-port> [LEVEL <feature-level>] [LEARNER]",
       "    Take a new node in, as a learner that is promoted by itself when it keeps up.",
       "DEMOTE <id> [FORCE]",
       "    Make a learner of a voter.",
@@ -344,6 +316,10 @@ void Help(LocalCall& call) {
       "    Make a voter of a learner.",
       "REMOVE <id> [FORCE]",
       "    Remove a node for good: its id is never used again.",
+      "DIVIDE <id> [<id> ...] (SLOTS <first> <last> | KEYS <percent>%) [DRYRUN] [FORCE]",
+      "    Make a new group of these learners, and give it a range of slots.",
+      "GROUPS",
+      "    Return all groups of the cluster with their slots, nodes and leaders.",
       "NODES",
       "    Return the members and, on the leader, how far each has come.",
       "BACKUP [<index> <term> <offset>]",
@@ -378,7 +354,7 @@ constexpr CommandRow kSubcommands[] = {
      .arity = -4,
      .flags = kFlagsAdmin | store::kFlagBlocking | store::kFlagNoMulti,
      .docs = {"Takes a new node in.", "7.2.0", "raft", "O(N) where N is the number of members"},
-     .syntax = "node host:port@peer-port [LEVEL level:integer] [INCARNATION incarnation]",
+     .syntax = "node host:port@peer-port [LEVEL level:integer] [INCARNATION incarnation] [LEARNER]",
      .local = RaftAdd},
     {.name = "raft|remove",
      .arity = -3,
@@ -400,6 +376,19 @@ constexpr CommandRow kSubcommands[] = {
               "O(N) where N is the number of members"},
      .syntax = "node [FORCE]",
      .local = RaftDemote},
+    {.name = "raft|divide",
+     .arity = -5,
+     .flags = kFlagsAdmin | store::kFlagBlocking | store::kFlagNoMulti,
+     .docs = {"Makes a new group of learners, and gives it a range of slots.", "7.2.0", "raft",
+              "O(N) where N is the number of slots"},
+     .syntax = "node [node ...] <SLOTS first:integer last:integer | KEYS percent> [DRYRUN] [FORCE]",
+     .local = RaftDivide},
+    {.name = "raft|groups",
+     .arity = 2,
+     .flags = kFlagsLocal | store::kAclDangerous,
+     .docs = {"Returns the groups of the cluster.", "7.2.0", "raft",
+              "O(N) where N is the number of nodes"},
+     .local = RaftGroups},
     {.name = "raft|log",
      .arity = -2,
      .flags = kFlagsAdmin,

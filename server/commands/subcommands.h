@@ -17,6 +17,11 @@ void RaftDemote(store::LocalCall& call);
 // finished, and a node that does not know any members yet.
 std::string_view MembershipOf(const raft::Core& core, NodeId id);
 
+// Replies with the error, or names the leader.
+void RefuseChange(store::LocalCall& call, raft::ChangeError error);
+
+void RaftDivide(store::LocalCall& call);
+void RaftGroups(store::LocalCall& call);
 void RaftBackup(store::LocalCall& call);
 void RaftEndStream(store::LocalCall& call);
 void RaftResumeExpiry(store::LocalCall& call);

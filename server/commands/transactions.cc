@@ -73,6 +73,28 @@ bool IsPaused(const LocalCall& call, const OpenTransaction& transaction) {
                      });
 }
 
+// Asked before any command of the transaction runs.
+bool CrossesSlots(LocalCall& call, const OpenTransaction& transaction) {
+  if (!call.node.HasGroups() && !call.node.config().strict_slots) return false;
+  store::SlotUse use;
+  for (const std::vector<std::string>& queued : transaction.queued) {
+    const std::vector<std::string_view> argv(queued.begin(), queued.end());
+    use.Add(*call.node.commands().FindFor(argv), argv);
+  }
+  for (const auto* all : {&call.session.watched, &call.session.across.watched}) {
+    for (const store::WatchedKey& watched : *all) use.Add(watched.key);
+  }
+  return use.several && call.node.slots().RefusesSeveral(call.session, call.sequence);
+}
+
+// The argument of EXEC with the watches. Keys of another group are watched by its log alone.
+std::string TakeWatches(LocalCall& call) {
+  AcrossGroups& across = call.session.across;
+  if (across.watched.empty())
+    return store::EncodeWatches(call.node.machine().applied(), call.session.watched);
+  return store::EncodeWatches(across.watched_at, std::exchange(across.watched, {}));
+}
+
 void Exec(LocalCall& call) {
   Session& session = call.session;
   if (session.transaction != nullptr && IsPaused(call, *session.transaction)) {
@@ -96,18 +118,21 @@ void Exec(LocalCall& call) {
   }
   KeyWatchers& watchers = call.node.notifications().watchers();
   const bool broken = session.watch_broken;
-  if (transaction->refused || broken) watchers.Unwatch(session);
+  const bool crosses = !transaction->refused && CrossesSlots(call, *transaction);
+  if (transaction->refused || broken || crosses) watchers.Unwatch(session);
   if (transaction->refused) {
     return call.reply.Error("EXECABORT Transaction discarded because of previous errors.");
   }
+  if (crosses) return call.reply.Error(store::kCrossSlot);
   if (broken) return call.reply.NullArray();
   const uint8_t database = session.database;
   std::string first_key;
-  bool needs_log = false;
+  bool needs_log = !session.across.watched.empty();
   std::vector<std::string> steps = StepsOf(call, *transaction, first_key, needs_log);
   // The database must be known now, for the next command. But whether the watched keys have changed
   // is known only later.
-  if (session.database != database && !session.watched.empty()) {
+  if (session.database != database &&
+      !(session.watched.empty() && session.across.watched.empty())) {
     session.database = database;
     watchers.Unwatch(session);
     return call.reply.Error("EXECABORT SELECT within a transaction that has watched keys");
@@ -123,8 +148,7 @@ void Exec(LocalCall& call) {
                        .mute = call.mute,
                        .sequence = call.sequence,
                        .form = store::ExecRow().opcode};
-  request.argv = {std::string(store::ExecRow().name), std::move(first_key),
-                  store::EncodeWatches(call.node.machine().applied(), session.watched)};
+  request.argv = {std::string(store::ExecRow().name), std::move(first_key), TakeWatches(call)};
   std::move(steps.begin(), steps.end(), std::back_inserter(request.argv));
   if (session.watched.empty()) {
     call.next = next::Instead{std::move(request)};
@@ -153,6 +177,11 @@ void Watch(LocalCall& call) {
     return;
   }
   if (!IsAtReadPoint(call)) return;
+  // The client's own node notes the keys, and this position (server/node/relay.h).
+  if (call.session.IsRemote()) {
+    call.session.position = {call.node.machine().applied()};
+    return call.reply.Ok();
+  }
   KeyWatchers& watchers = call.node.notifications().watchers();
   for (const std::string_view key : call.argv.subspan(1)) {
     watchers.Watch(call.session, call.session.database, key);

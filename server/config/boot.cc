@@ -8,6 +8,7 @@
 #include "base/coding.h"
 #include "base/rng.h"
 #include "disk/identity.h"
+#include "server/config/first_groups.h"
 
 namespace kvorum::server {
 namespace {
@@ -92,6 +93,7 @@ Result<std::unique_ptr<disk::Wal>> OpenLog(disk::Files& files, const disk::WalOp
 
 uint64_t ClusterIdOf(const Config& config) {
   if (config.cluster_id != 0) return config.cluster_id;
+  if (!config.first_groups.empty()) return FirstRecordsOf(config).begin()->first.value();
   uint64_t hash = 0x6B766F72756D;  // "kvorum"
   for (const NodeAddress& node : config.cluster_nodes) hash = Mix(hash, node.id.value());
   return hash == 0 ? 1 : hash;

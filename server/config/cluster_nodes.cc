@@ -11,6 +11,7 @@
 #include "disk/files.h"
 #include "raft/limits.h"
 #include "resp/format.h"
+#include "server/config/first_groups.h"
 #include "server/config/peer_trust.h"
 
 namespace kvorum::server {
@@ -138,6 +139,7 @@ bool IsLoopback(std::string_view host) {
 raft::Configuration BootstrapOf(const Config& config) {
   raft::Configuration bootstrap;
   if (!config.join.empty()) return bootstrap;
+  bootstrap.group = FirstGroupOf(config);
   for (const NodeAddress& node : config.cluster_nodes) {
     if (config.began_alone && node.id != config.node_id) continue;
     bootstrap.voters.push_back(node.id);

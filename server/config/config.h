@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "base/slots.h"
 #include "server/tls/settings.h"
 #include "store/keyspace/feature.h"
 #include "store/keyspace/settings.h"
@@ -32,6 +33,12 @@ struct NodeAddress {
   friend bool operator==(const NodeAddress&, const NodeAddress&) = default;
 };
 
+// One line of `cluster-group`.
+struct FirstGroup {
+  SlotRange slots;
+  std::vector<NodeAddress> nodes;  // sorted by id
+};
+
 // A snapshot is due after so many seconds if there were so many changes.
 struct SavePoint {
   uint32_t seconds = 0;
@@ -47,6 +54,12 @@ struct Config {
   std::vector<std::string> cluster_secrets;  // the cluster's secret; two while it is being changed
   std::vector<std::string> cluster_trust;    // networks whose peers need no secret
   std::string dir = "./kvorum-data";
+
+  // several groups
+  std::vector<FirstGroup> first_groups;  // sorted by slots; empty: the cluster begins as one group
+  bool learner = false;                  // this node joins as a learner that stays one
+  bool strict_slots = false;
+  uint32_t division_timeout_ms = 2'000;
 
   // sockets
   std::vector<std::string> bind{"127.0.0.1", "-::1"};  // '-': no error when not available

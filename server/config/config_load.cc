@@ -15,6 +15,7 @@
 #include "resp/format.h"
 #include "resp/quoted.h"
 #include "server/config/cluster_nodes.h"
+#include "server/config/first_groups.h"
 #include "server/config/peer_trust.h"
 
 namespace kvorum::server {
@@ -340,8 +341,14 @@ Status Loader::FinishJoiner() {
 // Sets values that depend on other directives, and checks the whole.
 Status Loader::Finish() {
   if (Status status = Faults(); !status.ok()) return status;
+  if (config_.learner && config_.join.empty())
+    return {StatusCode::kInvalid, "learner needs join: the first members of a group are voters"};
   if (!config_.join.empty()) {
+    config_.first_groups.clear();  // the leader tells this node of all groups
     if (Status status = FinishJoiner(); !status.ok()) return status;
+  } else if (!config_.first_groups.empty()) {
+    const std::string fault = Given("node-id") ? ChooseOwnGroup(config_) : "node-id must be given";
+    if (!fault.empty()) return {StatusCode::kInvalid, "cluster-group: " + fault};
   } else if (config_.cluster_nodes.empty()) {
     config_.cluster_nodes = {
         {config_.node_id, "127.0.0.1", NamedPortOf(config_), config_.raft_port}};

@@ -12,6 +12,8 @@ namespace {
 
 // Besides clients: peer links, files, listeners and scrapers.
 constexpr rlim_t kOthers = kPeersHeard + 128;
+// Links to the nodes of other groups. They are asked for, but no client is refused for their sake.
+constexpr rlim_t kForGroups = 1024;
 
 }  // namespace
 
@@ -19,8 +21,8 @@ uint32_t RoomForClients(uint32_t wanted) {
   rlimit limit = {};
   if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return wanted;
   const rlim_t needed = kOthers + wanted;
-  if (limit.rlim_cur < needed && limit.rlim_cur < limit.rlim_max) {
-    const rlimit raised = {std::min(needed, limit.rlim_max), limit.rlim_max};
+  if (limit.rlim_cur < needed + kForGroups && limit.rlim_cur < limit.rlim_max) {
+    const rlimit raised = {std::min(needed + kForGroups, limit.rlim_max), limit.rlim_max};
     if (::setrlimit(RLIMIT_NOFILE, &raised) == 0) limit = raised;
   }
   if (limit.rlim_cur >= needed) return wanted;

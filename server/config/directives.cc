@@ -17,6 +17,7 @@
 #include "resp/limits.h"
 #include "server/config/cluster_nodes.h"
 #include "server/config/directive_rows.h"
+#include "server/config/first_groups.h"
 #include "server/config/peer_trust.h"
 #include "server/config/secrets.h"
 #include "store/keyspace/limits.h"
@@ -210,6 +211,21 @@ constexpr Directive kDirectives[] = {
      SetClusterNodes, GetClusterNodes, false, true},
     Text<&C::join>(
         "join", "host:peer-port of any member: this node asks to be taken in at its first start."),
+    YesNo<&C::learner>("learner",
+                       "With join: this node stays a learner, so that it can found a group."),
+    {.name = "cluster-group",
+     .doc = "In place of cluster-nodes, one line for each first group: 0-8191 "
+            "1=host:port@peer-port ...",
+     .set = SetFirstGroups,
+     .get = GetFirstGroups,
+     .list = true,
+     .adds = true},
+    Number<&C::division_timeout_ms, 1, 600'000>(
+        "division-timeout",
+        "Milliseconds for which slots stay closed while RAFT DIVIDE waits for a founder."),
+    YesNo<&C::strict_slots>(
+        "cluster-strict-slots",
+        "Keys of several slots get CROSSSLOT, as they do when there are several groups.", kRuntime),
     Number<&C::cluster_id, 0, UINT64_MAX>(
         "cluster-id", "A number that the members of one cluster share. 0: made of their ids."),
     {"cluster-secret",

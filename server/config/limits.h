@@ -98,6 +98,8 @@ inline constexpr Micros kStandsStillUs = 10'000'000;
 
 // Links to this node, strangers included. Descriptors are needed for clients and the log.
 inline constexpr size_t kPeersHeard = 128;
+// So many more are allowed for each node that this one speaks to.
+inline constexpr size_t kLinksPerPeer = 3;
 // Links whose other end has not yet proved that it belongs here.
 inline constexpr size_t kStrangersHeard = 64;
 // After a failed accept (no descriptors, for example) the node waits before the next one.

@@ -33,7 +33,7 @@ constexpr Reason kLog{Fate::kIgnored,
 constexpr Reason kFollowers{Fate::kIgnored,
                             "Followers take the leader's log (heartbeat-interval, snapshot-rate)."};
 constexpr Reason kElections{Fate::kIgnored,
-                            "One leader has all slots; see cluster-nodes and election-timeout."};
+                            "Raft does this; see cluster-nodes, RAFT DIVIDE, election-timeout."};
 constexpr Reason kHandshakes{Fate::kIgnored, "Handshakes have a thread of their own."};
 constexpr Reason kCurves{Fate::kIgnored, "Keys are exchanged on elliptic curves only."};
 constexpr Reason kNoSuchType{Fate::kIgnored, "There is no such type of value."};

@@ -124,6 +124,7 @@ JoinAnswer AskToJoin(const Config& config, uint64_t incarnation, bool again) {
                                       std::to_string(config.feature_level_known),
                                       "INCARNATION",
                                       disk::Hex16(incarnation)};
+  if (config.learner) request.emplace_back("LEARNER");
   JoinAnswer answer;
   answer.status = WithLeader(config, [&](const NodeAddress& leader) {
     const Result<std::string> asked = AskNode(config, leader, request, kPatience);

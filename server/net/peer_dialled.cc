@@ -70,6 +70,8 @@ void PeerLinks::Dialled::Send(const PeerMessage& message) {
     links_.stats_.dropped.Add();
     return;
   }
+  const Branch branch = links_.node_->groups().branch();
+  if (std::exchange(branch_, branch) != branch) queue_.Push(OnBranch{branch});
   queue_.Push(message);
 }
 
@@ -242,6 +244,7 @@ void PeerLinks::Dialled::Welcomed(const LinkKey& key) {
   if (kind_ == LinkKind::kBeat)
     return links_.busy_beat_.LinkUp(peer_.id, socket_.native_handle(), key);
   queue_.Begin(key);
+  branch_ = Branch();
   // Every release that encrypts knows this message.
   if (encrypted_) queue_.Push(links_.node_->neighbours().TlsPortsOf(links_.config_.node_id));
 }

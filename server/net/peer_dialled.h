@@ -60,6 +60,7 @@ class PeerLinks::Dialled : public std::enable_shared_from_this<Dialled> {
   std::string heard_;                          // received so far of the awaited part
   bool greeted_ = false;  // waiting for the answer, no longer for the challenge
   PeerQueue queue_;
+  Branch branch_;      // as the other end knows it
   uint64_t life_ = 0;  // operations of an earlier socket are ignored
   Micros connected_at_ = 0;
   Micros complain_at_ =

@@ -32,6 +32,11 @@ enum class Kind : uint8_t {
   kBusyLeader = 10,
   kTlsPorts = 11,
   kForwardWithLogins = 12,
+  kOnBranch = 13,
+  kGroupNews = 14,
+  kRelayed = 15,
+  kRelayLeft = 16,
+  kRelayReplies = 17,
 };
 
 // Fills in the header of the bytes behind `at` and adds the tag. The tag also covers payloads that
@@ -89,6 +94,13 @@ struct PutMessage {
   }
   void operator()(const Forward& m) const {
     PutU8(out, static_cast<uint8_t>(m.has_logins ? Kind::kForwardWithLogins : Kind::kForward));
+    PutCommands(m);
+  }
+  void operator()(const Relayed& m) const {
+    PutU8(out, static_cast<uint8_t>(Kind::kRelayed));
+    PutCommands(m.forward);
+  }
+  void PutCommands(const Forward& m) const {
     PutU64(out, m.term.value());
     PutU8(out, m.repeated ? 1 : 0);
     PutU64(out, m.start);
@@ -147,6 +159,34 @@ struct PutMessage {
     PutU8(out, static_cast<uint8_t>(Kind::kTlsPorts));
     PutU16(out, m.port);
     PutU16(out, m.proxy_port);
+  }
+  void operator()(const OnBranch& m) const {
+    PutU8(out, static_cast<uint8_t>(Kind::kOnBranch));
+    PutU64(out, m.branch.value());
+  }
+  void operator()(const GroupNews& m) const {
+    PutU8(out, static_cast<uint8_t>(Kind::kGroupNews));
+    PutVarint(out, m.term.value());
+    PutVarint(out, m.leader.value());
+    PutU8(out, m.hosts ? 1 : 0);
+    for (const uint64_t hash : m.shared) PutU64(out, hash);
+    for (const store::GroupRecord& record : m.records) record.Save(out);
+  }
+  void operator()(const RelayLeft& m) const {
+    PutU8(out, static_cast<uint8_t>(Kind::kRelayLeft));
+    PutU64(out, m.start);
+    PutVarint(out, m.visit);
+  }
+  void operator()(const RelayReplies& m) const {
+    PutU8(out, static_cast<uint8_t>(Kind::kRelayReplies));
+    for (const RelayedReply& reply : m.replies) {
+      PutU64(out, reply.start);
+      for (const uint64_t number : {reply.visit, reply.before, reply.count}) PutVarint(out, number);
+      PutU8(out, reply.last ? 1 : 0);
+      PutVarint(out, reply.position.index.value());
+      PutU32(out, reply.position.rank);
+      PutString(out, reply.bytes);
+    }
   }
   void operator()(const StateDigest& m) const {
     PutU8(out, static_cast<uint8_t>(Kind::kStateDigest));
@@ -219,6 +259,36 @@ bool GetKeyUses(Reader& in, KeyUses* m) {
   const uint64_t count = in.Varint();
   if (!in.ok() || count > in.remaining() / sizeof(uint64_t)) return false;
   for (uint64_t i = 0; i < count; ++i) m->keys.push_back(in.U64());
+  return in.Done();
+}
+
+// The messages of a cluster with several groups.
+bool GetBetweenGroups(Kind kind, Reader& in, PeerMessage* message) {
+  if (kind == Kind::kRelayed)
+    return GetForward(in, &message->emplace<Relayed>(Relayed{{.has_logins = true}}).forward);
+  if (kind == Kind::kOnBranch) {
+    *message = OnBranch{Branch(in.U64())};
+  } else if (kind == Kind::kRelayLeft) {
+    *message = RelayLeft{in.U64(), in.Varint()};
+  } else if (kind == Kind::kGroupNews) {
+    GroupNews news{
+        Term(in.Varint()), NodeId(in.Varint()), in.U8() != 0, {in.U64(), in.U64(), in.U64()}, {}};
+    while (in.ok() && in.remaining() > 0) news.records.push_back(store::GroupRecord::Load(in));
+    *message = std::move(news);
+  } else if (kind == Kind::kRelayReplies) {
+    RelayReplies& all = message->emplace<RelayReplies>();
+    while (in.ok() && in.remaining() > 0) {
+      all.replies.push_back({in.U64(),
+                             in.Varint(),
+                             in.Varint(),
+                             in.Varint(),
+                             in.U8() != 0,
+                             {Index(in.Varint()), in.U32()},
+                             std::string(in.String())});
+    }
+  } else {
+    return false;
+  }
   return in.Done();
 }
 
@@ -296,8 +366,9 @@ bool GetMessage(std::string_view body, const raft::Whole& whole, PeerMessage* me
       *message = Busy{term, Index(in.U64())};
       return in.Done() && term != Term();
     }
+    default:
+      return GetBetweenGroups(static_cast<Kind>(body.front()), in, message);
   }
-  return false;
 }
 
 }  // namespace

@@ -131,7 +131,8 @@ bool PeerLinks::Heard::TookMessage(std::span<char> stream, const raft::Whole& wh
   const FrameState state = DecodeFrame(stream, whole, *seal_, &message, size, &why);
   if (state == FrameState::kBroken) Reject(why);
   if (state != FrameState::kReady) return false;
-  if (links_.node_->OnPeer(hello_.from, std::move(message), heard_at_)) return true;
+  if (const auto* on = std::get_if<OnBranch>(&message)) branch_ = on->branch;
+  if (links_.node_->OnPeer(hello_.from, std::move(message), heard_at_, branch_)) return true;
   Reject("node " + std::to_string(hello_.from.value()) +
          " speaks of a term or an index that cannot be");
   return false;

@@ -59,7 +59,8 @@ class PeerLinks::Heard : public std::enable_shared_from_this<Heard> {
   Session* question_ = nullptr;    // executes it
   PeerInbox inbox_;
   Hello hello_;
-  Now heard_at_;  // when bytes were last read
+  Branch branch_;  // of the dialler
+  Now heard_at_;   // when bytes were last read
   bool closed_ = false;
 };
 

@@ -125,7 +125,7 @@ void PeerLinks::Accept() {
   acceptor_.async_accept([this](const error_code& error, tcp::socket socket) {
     if (stopped_ || error == boost::asio::error::operation_aborted) return;
     MakeRoomForStranger();
-    if (!error && heard_.size() < kPeersHeard) {
+    if (!error && heard_.size() < kPeersHeard + kLinksPerPeer * peers_.size()) {
       auto heard = std::make_shared<Heard>(*this, std::move(socket));
       heard_.push_back(heard);
       heard->Start();

@@ -144,7 +144,7 @@ void Reactor::FinishTurn() {
   EnsureTurn();
   node_->EndTurn(ReadClocks());
   links_.EndTurn();
-  if (node_->neighbours().PeersChanged()) links_.SetPeers(node_->neighbours().Peers());
+  if (node_->neighbours().PeersChanged()) links_.SetPeers(node_->neighbours().PeersOfAllGroups());
   WriteReplies();
   in_turn_ = false;
   watch_.TurnEnds();

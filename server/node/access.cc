@@ -133,7 +133,7 @@ void Access::Renew() {
   // A leader is the first to apply its own change. So all its clients have logged in before it.
   const bool own_change = core.IsLeader() && led_term_ == core.term();
   for (const auto& [id, session] : sessions_.all()) {
-    const bool remote = session->kind == PortKind::kRemote;
+    const bool remote = session->IsRemote() || session->across.only;
     if (session->closing && !session->authenticated) continue;
     if (!session->authenticated && !remote) {
       Welcome(*session);

@@ -340,6 +340,13 @@ void BlockedClients::Drop(Session& session) {
   End(session);
 }
 
+void BlockedClients::DecideAnew(Session& session) {
+  OwnedRequest request = session.blocked->request;
+  request.mute = session.blocked->mute;
+  sessions_.PutBack(session, std::move(request));
+  End(session);
+}
+
 void BlockedClients::SendAway(std::string_view error) {
   std::vector<Session*> waiting;
   for (const auto& [ticket, session] : by_ticket_) {

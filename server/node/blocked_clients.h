@@ -138,6 +138,8 @@ class BlockedClients {
   void ClientLeft(Session& session);
   // The session is closed.
   void Forget(Session& session) { End(session); }
+  // The key has moved to another group. The command begins anew, with its whole time.
+  void DecideAnew(Session& session);
   // This node serves nobody any more.
   void SendAway(std::string_view error);
 

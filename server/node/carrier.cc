@@ -140,8 +140,15 @@ void Carrier::OnReply(NodeId from, ForwardReply reply) {
   for (ForwardedReply& one : reply.replies) {
     const Iterator it = FindOpen(one.sequence);
     if (it == pending_.end() || it->second.leader != from) continue;
+    const bool other_group = it->second.term == kOtherGroup;
+    if (other_group) one.position = {};
     if (one.refused) {
-      refused_term_ = std::max(refused_term_, it->second.term);
+      it->second.sent_back = one.position.index != Index();
+      if (it->second.sent_back) {
+        slots_at_ = {it->second.term, one.position.index};
+      } else if (!other_group) {
+        refused_term_ = std::max(refused_term_, it->second.term);
+      }
       it->second.outcome = Outcome::kNotExecuted;
     } else if (it->second.write && it->second.session->tracking != nullptr &&
                one.position.index > around_.machine().applied()) {
@@ -191,6 +198,18 @@ void Carrier::TermApplied(Term term) {
 
 void Carrier::StateReplaced() {
   Settle(Outcome::kUnknown, [](const Pending&) { return true; });
+}
+
+void Carrier::LeftGroup() {
+  outgoing_.clear();
+  slots_at_ = {};
+  for (auto& [sequence, pending] : pending_) {
+    pending.term = kOtherGroup;
+    pending.position = {};
+    pending.session->open.forwards_term = kOtherGroup;
+  }
+  Settle(Outcome::kNotExecuted,
+         [](const Pending& pending) { return !pending.write || pending.answered; });
 }
 
 void Carrier::Expire(Micros timeout) {
@@ -326,6 +345,9 @@ Carrier::Outcome Carrier::OutcomeBehind(const Session& session, size_t at) const
 }
 
 size_t Carrier::GiveBack(Session& session, size_t from) {
+  // Nothing of this client is under way now, so the leader may forget that it refuses the client.
+  const Pending& last = pending_.at(session.open.carried.back());
+  if (last.sent_back) around_.wire().SendToPeer(last.leader, ForwardClose{session.id});
   for (size_t i = from; i < session.open.carried.size(); ++i) {
     const Iterator it = pending_.find(session.open.carried[i]);
     Pending pending = std::move(it->second);

@@ -93,6 +93,9 @@ class Carrier {
   store::ReplySink* Watch();
   void TermApplied(Term term);
   void StateReplaced();
+  // This node has founded a group. Its log no longer tells what becomes of pending writes, but
+  // their leader may still answer.
+  void LeftGroup();
   // Ends commands that have waited too long for their outcome.
   void Expire(Micros timeout);
   // The boot time at which to call Expire again.
@@ -101,6 +104,11 @@ class Carrier {
   void Forget(const Session& session);
   // Whether the leader of this term has refused: then wait for the next one.
   [[nodiscard]] bool Refused(Term term) const { return term == refused_term_; }
+  // The leader has refused a slot, and this node has not applied the reason yet.
+  [[nodiscard]] bool LacksSlots() const {
+    return slots_at_.term == around_.member().core().term() &&
+           around_.machine().applied() < slots_at_.index;
+  }
   [[nodiscard]] size_t pending() const { return pending_.size(); }
   [[nodiscard]] uint64_t start() const { return start_; }
 
@@ -117,6 +125,7 @@ class Carrier {
     std::string login;
     bool write = false;
     bool blocking = false;
+    bool sent_back = false;  // refused for its slot
     NodeId leader;
     Term term;
     Micros at = 0;           // as replica/answer_clock.h shows it
@@ -128,6 +137,8 @@ class Carrier {
                             // applied the command yet
   };
   class LogWatcher;
+  // The term of commands that went to the leader of a group that this node has left.
+  static constexpr Term kOtherGroup = Term::Max();
   using Iterator = std::map<uint64_t, Pending>::iterator;
   using Sessions = std::vector<Session*>;  // sessions for which an outcome has arrived
 
@@ -160,6 +171,7 @@ class Carrier {
   uint64_t start_;
   uint64_t last_sequence_ = 0;
   Term refused_term_;
+  raft::Proposed slots_at_;
   Index looked_to_;                      // FindCommitted has looked at the entries up to here
   std::map<uint64_t, Pending> pending_;  // by sequence
   std::map<NodeId, Outgoing> outgoing_;

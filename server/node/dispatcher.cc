@@ -45,6 +45,7 @@ Verdict Dispatcher::Dispatch(Session& session, const Request& request) {
   }
   session.last_command = row;
   if (const std::optional<Verdict> refused = CheckUser(session, request, *row)) return *refused;
+  if (const std::optional<Verdict> taken = slots_.Pass(session, request, *row)) return *taken;
   if (importer_.AwaitsLog() && row->route != store::Route::kLocal && !row->Has(store::kFlagAdmin))
     return router_.AwaitEntry(session, request);
   if (const char* refusal = Gate(session, *row, request.argv)) {
@@ -115,7 +116,7 @@ std::optional<Verdict> Dispatcher::CheckUser(Session& session, const Request& re
   const bool dangerous =
       local && session.authenticated && row.Has(store::kFlagAdmin) && access_.table().exists();
   // A refusal by an outdated table would be wrong, too. A guest's node has accepted its login.
-  const bool doubtful = denial || (!session.authenticated && session.kind == PortKind::kRemote);
+  const bool doubtful = denial || (!session.authenticated && session.IsRemote());
   const bool acl = row.Has(store::kFlagSeesUsers) && session.authenticated;
   if ((doubtful || dangerous || acl) && session.blocked == nullptr &&
       AskForNewestUsers(session, request.sequence)) {
@@ -189,6 +190,7 @@ Verdict Dispatcher::Queue(Session& session, const Request& request, const store:
   size_t bytes = 0;
   for (const std::string_view argument : request.argv) bytes += argument.size();
   if (row != nullptr) {
+    const std::optional<std::string> elsewhere = slots_.Queue(session, request, *row);
     const char* const refusal = Gate(session, *row, request.argv);
     const std::optional<std::string> moved = router_.Redirection(session, *row, request.argv);
     const std::optional<store::Denial> denial =
@@ -197,7 +199,9 @@ Verdict Dispatcher::Queue(Session& session, const Request& request, const store:
       return sessions_.Stalled(session, Stall::kOrder);
     if (denial) {
       reply.Error(access_.Refuse(session, *denial, "multi"));
-    } else if (refusal != nullptr) {
+    } else if (elsewhere && !elsewhere->empty()) {
+      reply.Error(*elsewhere);
+    } else if (refusal != nullptr && !elsewhere) {
       reply.Error(refusal);
     } else if (row->Has(store::kFlagNoMulti)) {
       reply.Error("ERR Command not allowed inside a transaction");

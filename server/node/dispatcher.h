@@ -10,6 +10,7 @@
 #include "server/node/importer.h"
 #include "server/node/pause.h"
 #include "server/node/router.h"
+#include "server/node/slot_gate.h"
 #include "store/command/index.h"
 
 namespace kvorum::server {
@@ -20,7 +21,7 @@ class Dispatcher {
   Dispatcher(Surroundings& around, const store::CommandIndex& index, Statistics& stats,
              Sessions& sessions, const Neighbours& neighbours, Room& room, Guests& guests,
              Notifications& notifications, const Pause& pause, Access& access, Reads& reads,
-             const Importer& importer, Router& router)
+             const Importer& importer, Router& router, SlotGate& slots)
       : around_(around),
         index_(index),
         stats_(stats),
@@ -33,7 +34,8 @@ class Dispatcher {
         access_(access),
         reads_(reads),
         importer_(importer),
-        router_(router) {}
+        router_(router),
+        slots_(slots) {}
 
   Verdict Dispatch(Session& session, const Request& request);
   void WrongPassword(const Session& session) {
@@ -68,6 +70,7 @@ class Dispatcher {
   Reads& reads_;
   const Importer& importer_;
   Router& router_;
+  SlotGate& slots_;
   GuessGuard guesses_;
 };
 

@@ -50,6 +50,7 @@ void Guests::TakeOn(NodeId from, const Forward& forward, ForwardedCommand& comma
   if (session->remote.term != forward.term) {
     // The client's node knows that the rest was not executed, and has carried it again.
     session->backlog.clear();
+    session->remote.sent_back = false;
     // This log has all acknowledged writes of this client, even those that other leaders proposed.
     session->last_write = around_.member().core().log().last_index();
   }
@@ -83,6 +84,13 @@ void Guests::Dismiss() {
   }
 }
 
+void Guests::DismissFormerMembers() {
+  for (const auto& [node, progress] : progress_) {
+    if (around_.member().core().configuration().Contains(node)) continue;
+    VisitAll(node, [this](Session& session) { Unlink(session); });
+  }
+}
+
 void Guests::Unlink(Session& session) {
   session.remote.unlinked = true;
   CloseIfUnlinked(session);
@@ -106,6 +114,12 @@ void Guests::Reply(const Session& session, ForwardedReply reply) {
   Replies& replies = RepliesFor(session.remote.node, session.remote.start);
   replies.bytes += reply.bytes.size();
   replies.replies.push_back(std::move(reply));
+}
+
+void Guests::SendBack(Session& session, uint64_t sequence) {
+  session.remote.sent_back = true;
+  const Index slots_at = around_.member().core().configuration_index();
+  Reply(session, {.sequence = sequence, .refused = true, .position = {slots_at}});
 }
 
 bool Guests::TakesReplies(NodeId node) const {

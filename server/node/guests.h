@@ -51,6 +51,10 @@ class Guests {
   void Refuse(const Session& session, uint64_t sequence) {
     Reply(session, {.sequence = sequence, .refused = true});
   }
+  // The same, because this group does not serve the command's slot.
+  void SendBack(Session& session, uint64_t sequence);
+  // Ends the sessions of nodes that have gone to another group.
+  void DismissFormerMembers();
   // Whether the node has room for more replies.
   [[nodiscard]] bool TakesReplies(NodeId node) const;
   // Call it once a turn. Replies that the link does not accept yet stay here and are counted.

@@ -23,6 +23,7 @@ void KeyWatchers::Unwatch(Session& session) {
     if (it->second.empty()) sessions_.erase(it);
   }
   session.watched.clear();
+  session.across.watched.clear();
   session.watch_broken = false;
 }
 

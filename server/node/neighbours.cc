@@ -61,6 +61,8 @@ Address Neighbours::PlainAddressOf(NodeId id) const {
 
 std::optional<NodeAddress> Neighbours::PlaceOf(NodeId id) const {
   if (const NodeAddress* node = around_.config().Find(id)) return *node;
+  const auto far = groups_.far_nodes().find(id);
+  if (far != groups_.far_nodes().end()) return far->second.place;
   const auto found = places_.find(id);
   return found == places_.end() ? std::nullopt : std::optional<NodeAddress>(found->second);
 }
@@ -100,10 +102,29 @@ std::vector<NodeId> Neighbours::ConnectedPeers() const {
   return connected;
 }
 
+std::vector<NodeAddress> Neighbours::PeersOfAllGroups() const {
+  std::vector<NodeAddress> peers = Peers();
+  for (const auto& [id, far] : groups_.far_nodes()) {
+    const std::optional<NodeAddress> place = PlaceOf(id);
+    if (place && !FarewellOver() && std::ranges::count(peers, id, &NodeAddress::id) == 0)
+      peers.push_back(*place);
+  }
+  return peers;
+}
+
+std::vector<NodeId> Neighbours::ConnectedInAllGroups() const {
+  std::vector<NodeId> connected = ConnectedPeers();
+  std::erase_if(connected, [this](NodeId id) { return groups_.far_nodes().contains(id); });
+  for (const auto& [id, far] : groups_.far_nodes()) {
+    if (around_.wire().IsConnected(id)) connected.push_back(id);
+  }
+  return connected;
+}
+
 bool Neighbours::PeersChanged() {
   const raft::Core& core = around_.member().core();
   const PeersStamp stamp{core.configuration_index(), core.configuration_index() <= core.commit(),
-                         FarewellOver(), core.progress_count()};
+                         FarewellOver(), core.progress_count(), groups_.version()};
   if (peers_stamp_ == stamp) return false;
   peers_stamp_ = stamp;
   return true;
@@ -117,6 +138,8 @@ bool Neighbours::WasRemoved(NodeId id) const {
   // Only the committed configuration counts: a node that leaves may lead until then.
   const raft::Core& core = around_.member().core();
   const raft::Configuration& committed = core.ConfigurationAt(core.commit());
+  // The node may have gone to another group. The map knows that when the division is applied.
+  if (groups_.far_nodes().contains(id) || committed.group.epoch != groups_.epoch()) return false;
   return id != NodeId() && id <= committed.removed_up_to && !committed.Contains(id) &&
          core.ProgressOf(id) == nullptr;
 }
@@ -153,6 +176,17 @@ Result<std::string> Neighbours::Meet(disk::Acquaintances& met, NodeId other, uin
 }
 
 // ---- this node among them ----------------------------------------------------------------------
+
+// A node of another group may just not have heard of this one yet.
+void Neighbours::ToldRemoved(NodeId by) {
+  const raft::Core& core = around_.member().core();
+  const raft::Configuration& members = core.configuration();
+  const bool one_group =
+      !members.group.InUse() && groups_.records().empty() && groups_.branch() == Branch();
+  const bool knows_its_group = members.Contains(core.id()) || core.IsRemoved();
+  if (knows_its_group && (one_group || (members.Contains(by) && !groups_.far_nodes().contains(by))))
+    removed_says_ = by;
+}
 
 bool Neighbours::Removed() const {
   if (removed_says_ != NodeId()) return true;

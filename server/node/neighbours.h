@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "disk/acquaintances.h"
+#include "server/node/group_map.h"
 #include "server/node/session.h"
 #include "server/node/surroundings.h"
 
@@ -33,7 +34,7 @@ struct Address {
 // The node's thread.
 class Neighbours {
  public:
-  explicit Neighbours(Surroundings& around) : around_(around) {}
+  Neighbours(Surroundings& around, const GroupMap& groups) : around_(around), groups_(groups) {}
 
   // Call it once a turn. Learns from the newest configuration, and reports changes. True: clients
   // that wait for a leader should try again.
@@ -57,6 +58,9 @@ class Neighbours {
   [[nodiscard]] std::vector<NodeAddress> Peers() const;
   // Those of them that a message reaches now.
   [[nodiscard]] std::vector<NodeId> ConnectedPeers() const;
+  // The same two, with the nodes of other groups.
+  [[nodiscard]] std::vector<NodeAddress> PeersOfAllGroups() const;
+  [[nodiscard]] std::vector<NodeId> ConnectedInAllGroups() const;
   // Whether Peers() may have changed since the last call.
   bool PeersChanged();
   // Whether this node listens to another one. A stranger may belong to a configuration that is not
@@ -73,7 +77,7 @@ class Neighbours {
   // ---- this node among them --------------------------------------------------------------------
   // A member says that this node was removed. It happened while this node was down, and now nobody
   // sends it the log that says so.
-  void ToldRemoved(NodeId by) { removed_says_ = by; }
+  void ToldRemoved(NodeId by);
   [[nodiscard]] bool Removed() const;
   // Why this node no longer serves clients, as an error for them. Empty: it does.
   [[nodiscard]] std::string_view Retired() const;
@@ -96,10 +100,12 @@ class Neighbours {
     bool committed = false;
     bool farewell_over = false;
     size_t told = 0;
+    uint64_t groups = 0;
     friend bool operator==(const PeersStamp&, const PeersStamp&) = default;
   };
 
   Surroundings& around_;
+  const GroupMap& groups_;
   std::map<NodeId, NodeAddress> places_;  // all members since the start
   std::map<NodeId, Address> announced_;
   std::map<NodeId, TlsPorts> tls_ports_;

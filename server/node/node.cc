@@ -29,6 +29,7 @@ replica::Options MemberOptions(const Config& config, uint64_t start, uint64_t se
   options.snapshot_rate = config.snapshot_rate;
   options.keep_log_bytes = config.keep_log_bytes;
   options.indoubt_timeout_us = Micros{config.indoubt_timeout_ms} * 1000;
+  options.division_timeout_us = Micros{config.division_timeout_ms} * 1000;
   return options;
 }
 
@@ -52,7 +53,9 @@ Node::Node(Config& config, raft::Restart restart, store::Machine& machine,
       reads_(*this, stats_, sessions_, notifications_, access_, blocked_, replies_, inner_,
              budget_),
       batches_(*this, stats_, sessions_, guests_, replies_, sink_, seed),
-      neighbours_(*this),
+      groups_(*this),
+      group_teller_(*this, groups_, batches_),
+      neighbours_(*this, groups_),
       feature_(*this, now.boot_us),
       settings_(*this, batches_),
       save_points_(*this, now.boot_us),
@@ -76,8 +79,16 @@ Node::Node(Config& config, raft::Restart restart, store::Machine& machine,
       router_(*this, *this, stats_, sessions_, access_, neighbours_, room_, guests_, carrier_,
               blocked_, replies_, reads_, batches_, farewell_, budget_,
               [this](Session& session) { input_.ProcessBacklog(session); }),
+      relay_(*this, stats_, sessions_, groups_, replies_, carried_, carrier_),
+      relay_host_(
+          *this, sessions_, access_, blocked_, [this](Session& session) { InputEnded(&session); },
+          [this](Session& session) { Closed(&session); }),
+      every_group_(*this, sessions_, groups_, waits_,
+                   [this](Session& session) { Closed(&session); }),
+      slots_(*this, stats_, groups_, neighbours_, guests_, blocked_, relay_, every_group_, router_),
+      parting_(*this, sessions_, groups_, guests_, notifications_, blocked_, replies_, carrier_),
       dispatcher_(*this, index_, stats_, sessions_, neighbours_, room_, guests_, notifications_,
-                  pause_, access_, reads_, importer_, router_),
+                  pause_, access_, reads_, importer_, router_, slots_),
       input_(*this, stats_, sessions_, guests_, replies_, router_, dispatcher_, budget_),
       member_(MemberOptions(config, start, seed), std::move(restart), machine, snapshots,
               {seams.disk, *this, seams.background, *this, seams.stopwatch}, now) {
@@ -89,6 +100,7 @@ Node::Node(Config& config, raft::Restart restart, store::Machine& machine,
     for (const store::CommandRow& subcommand : row->subcommands()) stats_.AddCommand(subcommand);
   }
   member_.SetFeatureCan(feature_.Can());
+  groups_.FollowLog();
   neighbours_.Look();
 }
 
@@ -116,9 +128,11 @@ void Node::EndTurn(Now time) {
   sessions_.ResumeExpired();
   if (now().boot_us >= pause_.until()) EndPause();
   input_.ProcessSessions();
-  machine().changes().Listen(notifications_.listens() || !blocked_.empty());
+  machine().changes().Listen(notifications_.listens() || !blocked_.empty(),
+                             /*messages=*/HasGroups());
   batches_.ProposeOpen();
   settings_.Found();
+  group_teller_.NoteInLog();
   const bool awaited = importer_.AwaitsLog();
   importer_.Tend();
   if (awaited && !importer_.AwaitsLog()) router_.EntryApplied();
@@ -131,10 +145,12 @@ void Node::EndTurn(Now time) {
   }
   stats_.Sample();
   carrier_.Send();
+  relay_.Send();
   feature_.Tell();
   uses_.TellIfDue();
   blocked_.EndExpired();
   member_.EndTurn();
+  parting_.FollowLog();
   reads_.Serve();
   carrier_.Expire(Micros{config().indoubt_timeout_ms} * 1000);
   if (member_.disk_room().IsStale()) room_.LookAtMachine();
@@ -148,13 +164,26 @@ void Node::EndTurn(Now time) {
   replicas_.Tend(neighbours_.Retired());
   notifications_.Deliver();
   guests_.SendReplies();
+  TendGroups();
   sessions_.FreeClosed();
+}
+
+void Node::TendGroups() {
+  slots_.NoticeScripts();
+  if (group_teller_.Tell(draining())) {
+    relay_.GiveUpSilent();
+    replies_.Resume(Stall::kParked);
+  }
+  every_group_.CloseFinished();
+  if (draining()) relay_host_.Drain();
+  relay_host_.SendReplies();
 }
 
 Micros Node::NextWakeup() const {
   return std::min({member_.NextWakeup(), sessions_.NextExpiry(), feature_.NextTelling(),
                    carrier_.NextExpiry(Micros{config().indoubt_timeout_ms} * 1000),
-                   blocked_.NextDeadline(), waits_.NextDeadline(), pause_.until()});
+                   blocked_.NextDeadline(), waits_.NextDeadline(), pause_.until(),
+                   group_teller_.NextTelling()});
 }
 
 // ---- sessions ---------------------------------------------------------------------------------
@@ -178,6 +207,7 @@ void Node::InputEnded(Session* session) {
 void Node::HungUp(Session* session) {
   session->hung_up = true;
   if (session->blocked != nullptr) blocked_.ClientLeft(*session);
+  relay_.HungUp(*session);
 }
 
 void Node::Closed(Session* session) {
@@ -185,6 +215,7 @@ void Node::Closed(Session* session) {
   session->closed = true;
   notifications_.Forget(*session);
   if (session->blocked != nullptr) blocked_.Forget(*session);
+  relay_.Forget(*session);
   farewell_.PayRedirect(*session);
   if (session->kind == PortKind::kRemote) {
     guests_.Forget(*session);
@@ -202,29 +233,51 @@ void Node::EndPause() {
 
 // ---- peers --------------------------------------------------------------------------------------
 
-bool Node::OnPeer(NodeId from, PeerMessage message, Now arrived) {
+bool Node::OnPeer(NodeId from, PeerMessage message, Now arrived, Branch branch) {
   TellTime(arrived);
+  if (std::holds_alternative<raft::Message>(message)) groups_.AdoptIfNew(branch);
+  if (branch != groups_.branch()) parting_.HeardOf(branch);
+  const bool own_group = branch == groups_.branch();
+  if (auto* reply = std::get_if<ForwardReply>(&message)) {
+    carrier_.OnReply(from, std::move(*reply));
+  } else if (auto* published = std::get_if<Published>(&message)) {
+    if (!own_group) published->seen = Index();
+    notifications_.pubsub().Publish(std::move(*published));
+  } else if (const auto* ports = std::get_if<TlsPorts>(&message)) {
+    neighbours_.AnnouncedTls(from, *ports);
+  } else if (const auto* busy = std::get_if<Busy>(&message)) {
+    member_.PeerBusy(from, busy->term, busy->commit);
+    groups_.Heard(from);
+  } else if (const auto* news = std::get_if<GroupNews>(&message)) {
+    for (const store::GroupRecord& record : news->records) parting_.HeardOf(record.branch);
+    if (groups_.OnNews(from, branch, *news)) replies_.Resume(Stall::kParked);
+  } else if (auto* relayed = std::get_if<Relayed>(&message)) {
+    relay_host_.OnCommands(from, std::move(relayed->forward));
+  } else if (const auto* left = std::get_if<RelayLeft>(&message)) {
+    relay_host_.OnLeft(from, *left);
+  } else if (auto* replies = std::get_if<RelayReplies>(&message)) {
+    relay_.OnReplies(from, std::move(*replies));
+  } else if (own_group) {
+    return OnMember(from, std::move(message));
+  }
+  return true;
+}
+
+// Terms and indexes of these messages mean nothing in another group's log.
+bool Node::OnMember(NodeId from, PeerMessage message) {
   if (auto* raft = std::get_if<raft::Message>(&message)) {
     return member_.Receive(from, std::move(*raft));
   }
   if (auto* forward = std::get_if<Forward>(&message)) {
     guests_.OnForward(from, std::move(*forward));
-  } else if (auto* reply = std::get_if<ForwardReply>(&message)) {
-    carrier_.OnReply(from, std::move(*reply));
   } else if (auto* digest = std::get_if<StateDigest>(&message)) {
     watch_.OnDigest(from, *digest);
-  } else if (auto* published = std::get_if<Published>(&message)) {
-    notifications_.pubsub().Publish(std::move(*published));
   } else if (auto* ability = std::get_if<FeatureAbility>(&message)) {
     member_.PeerCan(from, ability->level);
   } else if (auto* uses = std::get_if<KeyUses>(&message)) {
     uses_.OnKeyUses(from, *uses);
-  } else if (const auto* ports = std::get_if<TlsPorts>(&message)) {
-    neighbours_.AnnouncedTls(from, *ports);
-  } else if (const auto* busy = std::get_if<Busy>(&message)) {
-    member_.PeerBusy(from, busy->term, busy->commit);
-  } else {
-    guests_.OnClose(from, std::get<ForwardClose>(message).client);
+  } else if (const auto* close = std::get_if<ForwardClose>(&message)) {
+    guests_.OnClose(from, close->client);
   }
   return true;
 }
@@ -239,6 +292,9 @@ void Node::OnLinkReset(NodeId peer) {
   member_.PeerLost(peer);
   carrier_.OnLinkReset(peer);
   guests_.OnLinkReset(peer);
+  group_teller_.OnLinkReset(peer);
+  relay_.OnLinkReset(peer);
+  relay_host_.OnLinkReset(peer);
 }
 
 // ---- what the member tells ----------------------------------------------------------------------
@@ -279,6 +335,7 @@ void Node::LeadershipChanged() {
   blocked_.Redirect();
   replies_.Resume(Stall::kOverdue);
   if (!core.IsLeader()) guests_.Dismiss();
+  if (core.IsLeader()) relay_host_.Elected();
   std::string line = "term " + std::to_string(core.term().value());
   if (core.leader() == NodeId()) {
     line += ", no leader known";
@@ -293,8 +350,9 @@ void Node::LeadershipChanged() {
 }
 
 bool Node::Drained() const {
-  return farewell_.IsOver() && save_points_.SavedForStop() && batches_.empty() && reads_.empty() &&
-         carrier_.pending() == 0 && !sessions_.has_dirty();
+  return farewell_.IsOver() && relay_host_.Drained() && save_points_.SavedForStop() &&
+         batches_.empty() && reads_.empty() && carrier_.pending() + relay_.pending() == 0 &&
+         !sessions_.has_dirty();
 }
 
 }  // namespace kvorum::server

@@ -9,6 +9,8 @@
 //                                  |-> Batches -> the log -> BatchSink ----------|
 //                                  '-> Carrier -> the leader's Guests -----------'
 //
+// With several groups, the dispatcher asks the SlotGate first. It may give a command to the Relay.
+//
 // The node is the conductor: it knows the order of a turn, and which part gets which message. Each
 // part names in its constructor the other parts that it uses.
 //
@@ -24,9 +26,13 @@
 #include "server/node/consistency_watch.h"
 #include "server/node/feature_teller.h"
 #include "server/node/group_settings.h"
+#include "server/node/group_teller.h"
 #include "server/node/input.h"
+#include "server/node/parting.h"
+#include "server/node/relay_host.h"
 #include "server/node/replica_links.h"
 #include "server/node/save_points.h"
+#include "server/node/slot_gate.h"
 #include "server/node/use_exchange.h"
 #include "server/node/user_file_teller.h"
 #include "server/node/wait_list.h"
@@ -72,7 +78,8 @@ class Node final : public Surroundings, private replica::Clients, private replic
   // ---- peers, disk ----------------------------------------------------------------------------
   // `arrived` must not be earlier than the message itself, because a promise to a leader counts
   // from it. False: the message cannot be true and was ignored.
-  bool OnPeer(NodeId from, PeerMessage message, Now arrived);
+  // `branch` is the sender's.
+  bool OnPeer(NodeId from, PeerMessage message, Now arrived, Branch branch = {});
   void OnLinkReset(NodeId peer);
   // What to tell the peers if the rest of this turn takes long.
   [[nodiscard]] Busy WhenBusy() const;
@@ -111,6 +118,9 @@ class Node final : public Surroundings, private replica::Clients, private replic
   [[nodiscard]] WaitList& waits() { return waits_; }
   [[nodiscard]] Dispatcher& dispatcher() { return dispatcher_; }
   [[nodiscard]] Pause& pause() { return pause_; }
+  [[nodiscard]] const GroupMap& groups() const { return groups_; }
+  [[nodiscard]] const GroupTeller& group_teller() const { return group_teller_; }
+  [[nodiscard]] SlotGate& slots() { return slots_; }
 
   // ---- for local commands -----------------------------------------------------------------------
   // The last known leader; 0: none since the start.
@@ -121,6 +131,11 @@ class Node final : public Surroundings, private replica::Clients, private replic
     return blocked_.Unblock(session, reply) || waits_.Unblock(session, reply);
   }
   void EndPause();
+  // The writes that have passed the slot gate go before the cut.
+  raft::ChangeResult ProposeCut(const raft::Configuration::Ids& founders, SlotRange range) {
+    batches_.ProposeOpen();
+    return member_.ProposeCut(founders, range);
+  }
   // Runs `work` on the thread that owns the snapshot files, and then `done` in a turn.
   void WithSnapshots(std::function<void(disk::SnapshotStore&)> work, std::function<void()> done) {
     background_.Run([this, work = std::move(work)] { work(snapshots_); }, std::move(done));
@@ -128,6 +143,8 @@ class Node final : public Surroundings, private replica::Clients, private replic
 
  private:
   void TellTime(Now time);
+  bool OnMember(NodeId from, PeerMessage message);
+  void TendGroups();
 
   // replica::Clients, Transport
   store::ReplySink* Applying(replica::ProposalId id) override { return batches_.Applying(id); }
@@ -154,6 +171,8 @@ class Node final : public Surroundings, private replica::Clients, private replic
   Sessions sessions_;
   Reads reads_;
   Batches batches_;
+  GroupMap groups_;
+  GroupTeller group_teller_;
   Neighbours neighbours_;
   FeatureTeller feature_;
   GroupSettings settings_;
@@ -178,6 +197,11 @@ class Node final : public Surroundings, private replica::Clients, private replic
   Pause pause_;
   TurnBudget budget_;
   Router router_;
+  Relay relay_;
+  RelayHost relay_host_;
+  EveryGroup every_group_;
+  SlotGate slots_;
+  Parting parting_;
   Dispatcher dispatcher_;
   Input input_;
   NodeId last_leader_;

@@ -6,6 +6,7 @@
 
 #include "server/config/limits.h"
 #include "store/command/description.h"
+#include "store/keyspace/slot.h"
 
 namespace kvorum::server {
 
@@ -21,18 +22,24 @@ Notifications::Notifications(Surroundings& around, const Neighbours& neighbours,
 // ---- messages -----------------------------------------------------------------------------------
 
 size_t Notifications::Publish(const Session& publisher, Published message) {
-  return Publish(std::max(around_.machine().applied(), publisher.last_write), std::move(message));
+  const bool all_groups = !message.shard;
+  return Publish(std::max(around_.machine().applied(), publisher.last_write), std::move(message),
+                 all_groups);
 }
 
 // `seen`: the newest entry that its receivers must find applied.
-size_t Notifications::Publish(Index seen, Published message) {
+size_t Notifications::Publish(Index seen, Published message, bool all_groups) {
   message.seen = seen;
-  PeerWire& wire = around_.wire();
-  for (const NodeId peer : neighbours_.ConnectedPeers()) {
-    // At most once: if a node's link is full, it misses messages, like a slow client.
-    if (wire.QueuedBytes(peer) < kPublishedBytes) wire.SendToPeer(peer, message);
+  for (const NodeId peer :
+       all_groups ? neighbours_.ConnectedInAllGroups() : neighbours_.ConnectedPeers()) {
+    Send(peer, message);
   }
   return pubsub_.Publish(std::move(message));
+}
+
+// At most once: if a node's link is full, it misses messages, like a slow client.
+void Notifications::Send(NodeId to, const Published& message) {
+  if (around_.wire().QueuedBytes(to) < kPublishedBytes) around_.wire().SendToPeer(to, message);
 }
 
 void Notifications::Deliver() {
@@ -78,17 +85,45 @@ std::vector<Published> Notifications::MessagesOf(uint8_t database, std::string k
 // Each node tells only its own subscribers.
 void Notifications::OnChange(store::Change& change, Index index) {
   if (change.message) {  // a script has published it
-    pubsub_.PublishOfEntry(
-        {index, change.shard, std::move(change.key), std::move(*change.message)});
-    return;
+    Published message{index, change.shard, std::move(change.key), std::move(*change.message)};
+    // The leader that has proposed the entry tells the other groups.
+    const raft::Core& core = around_.member().core();
+    if (around_.HasGroups() && !message.shard && core.IsLeader() &&
+        around_.member().KnowsFeatureLevel()) {
+      for (const NodeId peer : neighbours_.ConnectedInAllGroups()) {
+        if (!core.configuration().Contains(peer)) Send(peer, message);
+      }
+    }
+    return pubsub_.PublishOfEntry(std::move(message));
   }
-  if (change.event != nullptr) {
+  // A key of another group may expire here before it is removed.
+  const store::GroupState& group = around_.machine().group();
+  if (change.event != nullptr &&
+      (!group.sweeps() || group.own.slots.Has(store::SlotOf(change.key)))) {
     for (Published& message : MessagesOf(change.database, change.key, *change.event)) {
       message.seen = index;
       pubsub_.PublishOfEntry(std::move(message));
     }
   }
   watchers_.OnChange(change);
+}
+
+void Notifications::Divided() {
+  StateReplaced();
+  for (const auto& [id, session] : sessions_.all()) {
+    const auto& channels = session->subscriptions[static_cast<size_t>(Subject::kShardChannel)];
+    for (const std::string& channel : std::vector(channels.begin(), channels.end())) {
+      if (around_.machine().group().own.slots.Has(store::SlotOf(channel))) continue;
+      pubsub_.Unsubscribe(*session, Subject::kShardChannel, channel);
+      std::string bytes;
+      resp::Reply reply(&bytes, session->protocol);
+      reply.Push(3);
+      reply.Bulk("sunsubscribe");
+      reply.Bulk(channel);
+      reply.Integer(static_cast<int64_t>(channels.size()));
+      sessions_.Push(*session, bytes);
+    }
+  }
 }
 
 void Notifications::StateReplaced() {
@@ -121,7 +156,7 @@ void Notifications::TellMisses() {
   for (store::ReadFeed::Miss& miss : machine.reads().TakeMisses()) {
     for (Published& message :
          MessagesOf(miss.database, std::move(miss.key), store::events::kKeymiss)) {
-      Publish(machine.applied(), std::move(message));
+      Publish(machine.applied(), std::move(message), /*all_groups=*/false);
     }
   }
 }

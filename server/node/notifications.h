@@ -54,6 +54,8 @@ class Notifications {
   void OnChange(store::Change& change, Index index);
   // A snapshot has replaced the state, so the single changes are not known.
   void StateReplaced();
+  // The group has lost slots. This node hears of their keys and shard channels no more.
+  void Divided();
 
   // ---- commands --------------------------------------------------------------------------------
   // Call these around each command of a client that runs against the keyspace here: the first
@@ -77,7 +79,8 @@ class Notifications {
  private:
   void Show(std::string_view address, uint8_t database, const store::CommandRow& row,
             store::Argv argv, int64_t at_us);
-  size_t Publish(Index seen, Published message);
+  size_t Publish(Index seen, Published message, bool all_groups);
+  void Send(NodeId to, const Published& message);
   // The messages on the key's channel and on the event's. notify-keyspace-events decides whether
   // there are both, one or none.
   [[nodiscard]] std::vector<Published> MessagesOf(uint8_t database, std::string key,

@@ -9,10 +9,12 @@
 #include <variant>
 #include <vector>
 
+#include <array>
 #include "base/ids.h"
 #include "raft/messages.h"
 #include "resp/reply.h"
 #include "store/command/opcode_type.h"
+#include "store/keyspace/group_state.h"
 
 namespace kvorum::server {
 
@@ -45,7 +47,9 @@ struct Position {
   uint32_t rank = kWhole;
 };
 
-// refused: certainly not executed, now or later.
+// refused: certainly not executed, now or later. A refusal with a position is about the slots of
+// this client alone: its node must apply that entry, and close the client (ForwardClose), before it
+// sends more for it.
 struct ForwardedReply {
   uint64_t sequence = 0;
   bool refused = false;
@@ -105,7 +109,54 @@ struct TlsPorts {
   uint16_t proxy_port = 0;
 };
 
+// All later messages on this link come from that branch. A link begins on branch 0.
+struct OnBranch {
+  Branch branch;
+};
+
+// For the nodes of other groups (server/node/group_teller.h).
+struct GroupNews {
+  using Shared = std::array<uint64_t, 3>;  // hashes of users, functions and settings
+
+  Term term;
+  NodeId leader;       // 0: none is known
+  bool hosts = false;  // the sender is a voter that knows a leader, and does not stop
+  Shared shared{};
+  std::vector<store::GroupRecord> records;  // empty: as before
+};
+
+// Commands for another group (server/node/relay.h). A command's `client` is a visit, and the
+// sequences of each visit count from 1.
+struct Relayed {
+  Forward forward;
+};
+
+// The client of this visit sends no more.
+struct RelayLeft {
+  uint64_t start = 0;
+  uint64_t visit = 0;
+};
+
+// The replies to `count` commands of a visit.
+struct RelayedReply {
+  uint64_t start = 0;
+  uint64_t visit = 0;
+  uint64_t before = 0;  // so many replies of the visit were sent earlier
+  uint64_t count = 0;
+  bool last = false;  // the visit is over; its other commands may have been executed
+  Position position;
+  std::string bytes;
+};
+
+// A host's reply to a command that has waited for a key, and should go on waiting at another host.
+inline constexpr std::string_view kWaitElsewhere = "-TRYAGAIN wait at another node\r\n";
+
+struct RelayReplies {
+  std::vector<RelayedReply> replies;
+};
+
 using PeerMessage = std::variant<raft::Message, Forward, ForwardReply, ForwardClose, StateDigest,
-                                 FeatureAbility, Published, KeyUses, Busy, TlsPorts>;
+                                 FeatureAbility, Published, KeyUses, Busy, TlsPorts, OnBranch,
+                                 GroupNews, Relayed, RelayLeft, RelayReplies>;
 
 }  // namespace kvorum::server

@@ -49,6 +49,10 @@ class PubSub {
   size_t Publish(Published message);
   // Delivers what the entry `event.seen`, which was just applied, tells.
   void PublishOfEntry(Published event);
+  // The log has forked at `cut`. The entries behind it, for which messages wait, never come.
+  void Forked(Index cut) {
+    for (Published& message : messages_) message.seen = std::min(message.seen, cut);
+  }
   // Calls deliver(session, bytes) for all messages that may be delivered at `applied`.
   using Deliver = std::function<void(Session& session, std::string_view bytes)>;
   void Flush(Index applied, const Deliver& deliver);

@@ -5,6 +5,7 @@
 #include <array>
 #include <limits>
 #include <utility>
+#include "store/entry/slot_use.h"
 
 namespace kvorum::server {
 
@@ -116,6 +117,17 @@ void Reads::AtReadPoint(Session& session) {
   }
 }
 
+// A division may have taken the slot while the read waited.
+bool Reads::LostItsSlot(const WaitingRead& read) const {
+  const store::GroupState& group = around_.machine().group();
+  if (!group.InUse()) return false;
+  store::SlotUse use;
+  use.Add(*read.row,
+          std::vector<std::string_view>(read.request.argv.begin(), read.request.argv.end()));
+  return use.several || (use.slot && !group.Serves(*use.slot)) ||
+         (use.whole_database && read.session->kind == PortKind::kProxy);
+}
+
 void Reads::Serve() {
   if (!HasReady()) return;
   budget_.BeginTurn(around_.stopwatch().Read());
@@ -137,7 +149,7 @@ void Reads::Serve() {
     served = &session;
     WaitingRead read = std::move(reads_.front());
     reads_.pop_front();
-    if (!session.closed && waits) {
+    if (!session.closed && (waits || LostItsSlot(read))) {
       sessions_.PutBack(session, std::move(read.request));
     } else if (!session.closed) {
       const std::vector<std::string_view> argv(read.request.argv.begin(), read.request.argv.end());

@@ -73,6 +73,7 @@ class Reads final : public ReadPoints {
   void AtReadPoint(Session& session);
   bool RefuseIfDenied(Session& session, const Request& request, const store::CommandRow& row);
   void FetchForWaiting() const;
+  [[nodiscard]] bool LostItsSlot(const WaitingRead& read) const;
 
   Surroundings& around_;
   Statistics& stats_;

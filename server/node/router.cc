@@ -135,6 +135,11 @@ Verdict Router::RunLocal(Session& session, const Request& request, const store::
         request.mute,
         request.sequence,
         carried->logged_as != nullptr ? carried->logged_as->opcode : store::kNoOpcode};
+    // The slot gate must see this write, too.
+    if (carried->logged_as != nullptr && around_.HasGroups()) {
+      sessions_.PutBack(session, Own(other));
+      return Verdict::kDone;
+    }
     return carried->logged_as != nullptr ? RunWrite(session, other, *carried->logged_as)
                                          : Elsewhere(session, other, row);
   }
@@ -229,8 +234,11 @@ std::optional<std::string> Router::Redirection(const Session& session, const sto
   store::KeyList keys;
   store::KeysOf(row, argv, keys);
   if (keys.empty() || address.host.empty()) return std::nullopt;
-  return "MOVED " + std::to_string(store::SlotOf(keys.front())) + " " + address.host + ":" +
-         std::to_string(address.port);
+  // A transaction without keys names the empty one, and that may belong to another group.
+  const SlotSet& own = core.configuration().group.slots;
+  const uint16_t slot = store::SlotOf(keys.front());
+  return "MOVED " + std::to_string(own.Has(slot) ? slot : own.ranges.front().first) + " " +
+         address.host + ":" + std::to_string(address.port);
 }
 
 // This node cannot serve the command. Another one can, or none for now.
@@ -259,6 +267,7 @@ Verdict Router::Elsewhere(Session& session, const Request& request, const store:
     return sessions_.Stalled(session, Stall::kOrder);
   }
   if (carrier_.Refused(core.term())) return Park(session, request);
+  if (carrier_.LacksSlots()) return AwaitEntry(session, request);
   stats_.count().forwarded.Add();
   carrier_.Carry(session, request, write, row.Has(store::kFlagBlocking), leader, core.term(),
                  around_.now().boot_us);

@@ -54,6 +54,8 @@ class Router {
   // Answers the request with these bytes, or with this error, behind all earlier replies.
   Verdict Deliver(Session& session, const Request& request, std::string_view bytes);
   Verdict Refuse(Session& session, const Request& request, std::string_view error);
+  // The request waits for a leader, or gets CLUSTERDOWN when that takes too long.
+  Verdict Park(Session& session, const Request& request);
   // Parks the request until the next entry is applied.
   Verdict AwaitEntry(Session& session, const Request& request);
   void EntryApplied();
@@ -67,7 +69,6 @@ class Router {
   bool RanAsRead(Session& session, const Request& request, const store::CommandRow& row);
   Verdict RunWrite(Session& session, const Request& request, const store::CommandRow& row);
   Verdict Elsewhere(Session& session, const Request& request, const store::CommandRow& row);
-  Verdict Park(Session& session, const Request& request);
   [[nodiscard]] bool IsTooNew(const store::CommandRow& row, const Request& request,
                               resp::Reply& error) const;
 

@@ -19,6 +19,7 @@
 #include <string_view>
 #include <vector>
 
+#include <map>
 #include <optional>
 #include "base/ids.h"
 #include "base/time.h"
@@ -145,14 +146,27 @@ struct OpenRequests {
   }
 };
 
-// A client of another node, whose commands were carried here (server/node/guests.h).
+// A client of another node, whose commands were carried here (server/node/guests.h) or relayed
+// (server/node/relay_host.h).
 struct RemoteClient {
   NodeId node;
   uint64_t client = 0;  // its id at that node
   uint64_t start = 0;   // of that node's process
   Term term;            // of the leader to which its backlog was carried; no other runs it
   std::optional<std::string> login;  // as that node has sent it last
-  bool unlinked = false;  // its node has lost the link; close it when its backlog is empty
+  bool unlinked = false;   // its node has lost the link; close it when its backlog is empty
+  bool sent_back = false;  // a command was refused for its slot, so no later one may run
+};
+
+// A session's dealings with other groups.
+struct AcrossGroups {
+  std::map<NodeId, uint64_t> visits;  // by host (server/node/relay.h)
+  // Keys of another group, and the entry of that group's log from which on they are watched.
+  std::vector<store::WatchedKey> watched;
+  Index watched_at;
+  std::optional<Branch> only;  // the session works for server/node/every_group.h, in this group
+  bool waits = false;          // for a closed slot, or for another group
+  uint64_t counted = 0;        // the last request that was counted for using several slots
 };
 
 // A client's words in REPLCONF (server/node/replica_links.h).
@@ -245,7 +259,8 @@ struct Session {
   bool redirect_owed =
       false;            // this node led and stops, and has not told the client yet who leads now
   bool closed = false;  // the client is gone; freed when nothing refers to it
-  RemoteClient remote;  // kRemote
+  RemoteClient remote;
+  AcrossGroups across;
 
   // ---- for CLIENT LIST ------------------------------------------------------------------------
   Micros last_active = 0;
@@ -257,6 +272,8 @@ struct Session {
   [[nodiscard]] size_t SubscriptionCount() const {
     return subscriptions[0].size() + subscriptions[1].size() + subscriptions[2].size();
   }
+  // The client is connected to another node, and logs in there.
+  [[nodiscard]] bool IsRemote() const { return remote.node != NodeId(); }
   // Also sets the parser's limits, and starts the time that a stranger has.
   void SetAuthenticated(bool yes, Micros now) {
     if (authenticated && !yes) stranger_since = now;

@@ -130,7 +130,7 @@ Micros Sessions::NextExpiry() const {
 void Sessions::MarkOutput(Session& session) {
   if (session.has_output || session.kind == PortKind::kRemote) return;
   session.has_output = true;
-  outputs_.push_back(&session);
+  (session.IsRemote() ? relayed_outputs_ : outputs_).push_back(&session);
 }
 
 void Sessions::Flush(const std::function<void(Session&)>& flush) {

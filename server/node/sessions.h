@@ -58,6 +58,8 @@ class Sessions {
   void MarkOutput(Session& session);
   // Calls `flush` for each that was marked.
   void Flush(const std::function<void(Session&)>& flush);
+  // Marked sessions of relayed clients. Flush does not see them.
+  [[nodiscard]] std::vector<Session*> TakeRelayed() { return std::exchange(relayed_outputs_, {}); }
   // False: the client does not read its replies, and is closed.
   [[nodiscard]] bool TakesReply(Session& session);
   // Adds bytes between two replies: a message, an invalidation, a line of MONITOR.
@@ -80,6 +82,7 @@ class Sessions {
   std::vector<Session*> dirty_;
   std::vector<Session*> stalled_;
   std::vector<Session*> outputs_;
+  std::vector<Session*> relayed_outputs_;
   std::vector<Session*> closed_;
 };
 

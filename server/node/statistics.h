@@ -35,6 +35,8 @@ struct NodeCounters {
   Counter forwards_resent;        // carried again after a leader died
   Counter forwards_from_log;      // whose reply came from this node's log
   Counter indoubt;                // INDOUBT
+  Counter relayed;                // commands sent to another group
+  Counter several_slots;          // requests with keys of several slots, refused or not
   std::array<Counter, 5> denied;  // by store::Denial::Reason
   Counter denied_total;
   Counter commands;

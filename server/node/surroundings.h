@@ -34,6 +34,10 @@ class Surroundings {
   [[nodiscard]] replica::Stopwatch& stopwatch() const { return seams_.stopwatch; }
   [[nodiscard]] EntryArchive* archive() const { return seams_.archive; }  // may be null
   [[nodiscard]] Now now() const { return member_.now(); }
+  // Whether the cluster has several groups, or is about to.
+  [[nodiscard]] bool HasGroups() const {
+    return member_.core().configuration().group.InUse() || machine_.group().InUse();
+  }
   // Microseconds since 1970, for TIME. Between two milliseconds of the wall clock, the boot clock
   // counts.
   [[nodiscard]] int64_t WallMicros() {

@@ -14,10 +14,14 @@ void WaitList::Begin(store::LocalCall& call, Micros deadline, Wait::Check check)
                        .protocol = session.protocol,
                        .mute = call.mute,
                        .sequence = call.sequence};
+  Begin(session, std::move(request), deadline, std::move(check));
+  call.next = next::Later{};
+}
+
+void WaitList::Begin(Session& session, OwnedRequest request, Micros deadline, Wait::Check check) {
   waits_.push_back({&session, std::move(request), deadline, std::move(check)});
   sessions_.SetStall(session, Stall::kWait);
   ++session.open.reads;  // so nothing of this session runs meanwhile
-  call.next = next::Later{};
 }
 
 void WaitList::Check() {

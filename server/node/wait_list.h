@@ -43,6 +43,7 @@ class WaitList {
 
   // The reply comes when `check` writes one.
   void Begin(store::LocalCall& call, Micros deadline, Wait::Check check);
+  void Begin(Session& session, OwnedRequest request, Micros deadline, Wait::Check check);
   // Once a turn.
   void Check();
   // Ends the wait as its deadline would, or with `reply` if that is an error. False: the session

@@ -12,6 +12,7 @@
 #include "disk/snapshot_format.h"
 #include "disk/snapshot_store.h"
 #include "disk/wal.h"
+#include "replica/divider.h"
 #include "resp/format.h"
 #include "server/tool/archive_reader.h"
 #include "server/tool/commands.h"
@@ -94,7 +95,9 @@ Loaded LoadBase(disk::Files& files, const std::string& dir, StoppedNode& node, I
 
 Status ApplyFirst(store::Machine& machine, const raft::Entry& entry, uint64_t count) {
   if (entry.type != raft::EntryType::kBatch) {
-    machine.ApplyNoop(entry.index);
+    if (entry.type == raft::EntryType::kConfig && !raft::DecodeConfiguration(entry.payload.view()))
+      return {StatusCode::kCorrupt, "a configuration in the log makes no sense"};
+    replica::ApplyWithoutCommands(machine, entry);
     return Status::Ok();
   }
   if (Status status = machine.DemandOf(entry.payload.view()); !status.ok()) return status;

@@ -72,9 +72,11 @@ int BeginCluster(const ToolArguments& arguments) {
     machine = std::move(state).value();
     if (machine == nullptr) return {std::nullopt};
     machine->BeginSnapshot();
+    const store::GroupRecord& own = machine->group().own;
     return std::optional(disk::MadeState{
         std::max(machine->applied(), Index(1)),
-        [&machine](std::string& out) { return machine->SnapshotStep(kStepBytes, out); }});
+        [&machine](std::string& out) { return machine->SnapshotStep(kStepBytes, out); },
+        {own.branch, own.epoch, own.slots, std::nullopt}});
   };
   const int code = disk::RunTool(files, line, std::cout, std::cerr, make);
   if (code != 0 || machine == nullptr) return code;

@@ -46,7 +46,7 @@ class KeySender {
  private:
   static constexpr size_t kMostRequests = 500;
   static constexpr size_t kMostBytes = size_t{1} << 20;
-  static constexpr int kMostRedirections = 10;
+  static constexpr int kMostRedirections = 10 + store::kMaxGroups;
 
   // Keeps the requests that were redirected.
   Status SendAll() {

@@ -1,8 +1,33 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "store/command/call.h"
 #include "store/command/index.h"
+#include "store/command/keys.h"
+#include "store/command/opcode.h"
+#include "store/keyspace/slot.h"
 
 namespace kvorum::store {
+namespace {
+
+// Nodes send no request here whose keys this group does not serve (server/node/slot_gate.h). But
+// the keys of a script are known only now. Returns the error, or "".
+std::string_view GroupRefusal(const GroupState& group, const CommandRow& row, Argv argv,
+                              bool in_script) {
+  if (row.Has(kFlagOneGroup))
+    return "ERR this command is not allowed in a cluster of several groups";
+  const bool writes = row.route == Route::kWrite;
+  if (writes && group.child && row.Has(kFlagWholeDatabase))
+    return "ERR this group divides right now";
+  if (!(writes || in_script) || row.opcode == Opcode::kExec || row.opcode == Opcode::kEvict)
+    return {};
+  KeyList keys;
+  KeysOf(row, argv, keys);
+  const auto served = [&](std::string_view key) { return group.Serves(SlotOf(key)); };
+  if (std::ranges::all_of(keys, served)) return {};
+  return in_script ? "ERR Script attempted to access a non local key in a cluster node"
+                   : "ERR this group does not serve the slot of this key";
+}
+
+}  // namespace
 
 std::string ImportRefusal(const ImportState& import, const CommandRow& row) {
   if (!import.active() || row.Has(kFlagLoading) || row.Has(kFlagAdmin)) return {};
@@ -22,6 +47,10 @@ void RunCommand(const Call::Context& context, const CommandRow& row, Argv argv,
     const std::string refusal = ImportRefusal(context.keyspace.import(), row);
     if (!refusal.empty()) return reply.Error(refusal);
   }
+  if (const GroupState& group = context.keyspace.group(); group.InUse()) {
+    const std::string_view refusal = GroupRefusal(group, row, argv, scene.in_script);
+    if (!refusal.empty()) return reply.Error(refusal);
+  }
   reply.SetLongNumbers(Call::LongNumbersAt(context.level));
   context.reads.Running(row, argv);
   Call call(context, row, argv, scene, reply);
@@ -36,6 +65,18 @@ void Call::RunAs(const CommandRow& row, Argv arguments) {
   RunCommand(context_, row, arguments, scene, reply);
 }
 
+// A script names the number of its keys, and then the keys. Keys with different hash tags share a
+// slot only by chance.
+void Call::CompareSlots(const InnerCalls::Inner& inner) {
+  const bool declares = argc() > 3 && Arg(2) != "0";
+  KeyList keys;
+  KeysOf(*inner.row, inner.argv, keys);
+  for (const std::string_view key : keys) {
+    const bool same = declares && (key == Arg(3) || HashTag(key) == HashTag(Arg(3)));
+    if (!same) return NoteUndeclaredSlot();
+  }
+}
+
 void Call::RunInner(const InnerCalls::Inner& inner, uint64_t number, resp::Reply& reply_to) {
   const CommandRow& row = *inner.row;
   KV_CHECK(row_.route == Route::kWrite || row.route == Route::kRead);
@@ -43,6 +84,7 @@ void Call::RunInner(const InnerCalls::Inner& inner, uint64_t number, resp::Reply
   const bool in_log = row_.route == Route::kWrite && context_.needs_log == nullptr;
   const uint64_t seed = in_log ? Rng(scene_.seed + number).Next() | 1 : scene_.seed;
   const Scene scene{inner.database, scene_.display_now, seed, inner.by_script};
+  if (inner.by_script && !undeclared_slot_) CompareSlots(inner);
   InnerCalls* const listener = context_.inner;
   const int64_t before = listener == nullptr ? 0 : listener->BeforeInner(inner);
   const size_t begin = reply_to.size();

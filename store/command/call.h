@@ -234,6 +234,14 @@ class Call {
     return context_.keyspace.recent().ChangedSince(since, number, key);
   }
 
+  // --- Groups.
+
+  [[nodiscard]] const GroupState& group() const { return context_.keyspace.group(); }
+  // This command uses a key that may lie in another slot than those of its request.
+  void NoteUndeclaredSlot() {
+    if (!std::exchange(undeclared_slot_, true)) context_.stats.undeclared_slots.Add();
+  }
+
   // --- Rights, for rows with Reach::kKnownWhenRun. Null: the user has no limits.
   [[nodiscard]] const User* user() const { return context_.user; }
   void LimitTo(const User& user) { context_.user = &user; }
@@ -293,6 +301,7 @@ class Call {
     reply.Error(kErrWrongType);
     return false;
   }
+  void CompareSlots(const InnerCalls::Inner& inner);
   const Record* Create(std::string_view key, Type type);
   const Record* Counted(const Record* record, std::string_view key) {
     (record != nullptr ? context_.stats.keyspace_hits : context_.stats.keyspace_misses).Add();
@@ -311,6 +320,7 @@ class Call {
   const CommandRow& row_;
   Scene scene_;
   KeyList* reported_ = nullptr;  // within RunWithEffect
+  bool undeclared_slot_ = false;
 };
 
 // The error for a command that must not run because of the import, or "".

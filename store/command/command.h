@@ -134,6 +134,10 @@ enum CommandFlag : uint32_t {
   kAclAdmin = 1U << 27,
   kAclNoData = 1U << 28,       // neither @read nor @write, whatever its route
   kAclCollections = 1U << 29,  // @set, @sortedset and @list instead of its group
+  // COMMAND does not show these two. Each group has only a part of what the first one is about. The
+  // second is refused when there are several groups.
+  kFlagWholeDatabase = 1U << 30,
+  kFlagOneGroup = 1U << 31,
 };
 
 // The things that a request touches beside its keys. A user needs the right for them, too.

@@ -65,6 +65,7 @@ std::span<const CommandRow> FeatureCommands();      // feature.cc
 std::span<const CommandRow> TransactionCommands();  // exec.cc
 std::span<const CommandRow> EvictionCommands();     // evict.cc
 std::span<const CommandRow> ReplicationCommands();  // replication.cc
+std::span<const CommandRow> GroupNoteCommands();    // note_group.cc
 
 // An index of all commands, built on first use.
 const CommandIndex& StoreIndex();

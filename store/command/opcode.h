@@ -151,8 +151,9 @@ enum class Opcode : uint16_t {
   kKeepStream = 137,  // these three: store/entry/replication.cc
   kEndStream = 138,
   kResumeExpiry = 139,
+  kNoteGroup = 140,  // written by the leader alone
 };
 
-inline constexpr uint16_t kOpcodeEnd = 140;  // one past the last
+inline constexpr uint16_t kOpcodeEnd = 141;  // one past the last
 
 }  // namespace kvorum::store

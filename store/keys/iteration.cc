@@ -23,6 +23,7 @@
 #include "store/command/families.h"
 #include "store/command/glob.h"
 #include "store/command/options.h"
+#include "store/keyspace/slot.h"
 
 namespace kvorum::store {
 
@@ -75,6 +76,13 @@ bool IsSameEverywhere(const Call& call) {
   return call.in_script() && call.feature_level() >= kCorrectedLevel;
 }
 
+// False: the key has expired or belongs to another group, and waits to be removed.
+bool IsVisible(const Call& call, const Record& record) {
+  const GroupState& group = call.group();
+  return !record.ExpiredAt(call.now()) &&
+         (!group.sweeps() || group.own.slots.Has(SlotOf(record.key())));
+}
+
 void ReplyKeys(Call& call, std::vector<std::string_view>& keys) {
   if (IsSameEverywhere(call)) std::sort(keys.begin(), keys.end());
   call.reply.Array(keys.size());
@@ -95,7 +103,7 @@ Database::Position CollectKeys(const Call& call, const ScanOptions& scan,
     for (const Record* const record : std::span(records).first(std::exchange(fetched, 0))) {
       if (scan.match && !scan.match->Matches(record->key())) continue;
       if (scan.type && !resp::EqualsIgnoreCase(TypeName(record->type()), *scan.type)) continue;
-      if (!record->ExpiredAt(call.now())) keys.push_back(record->key());
+      if (IsVisible(call, *record)) keys.push_back(record->key());
     }
   };
   // A walk over many keys also waits for their pages. A short one loses more than it gains by
@@ -149,7 +157,7 @@ void RandomkeyByPlace(Call& call) {
       Database::Position position = from;
       while (!position.AtEnd() && keys.empty()) {
         db->VisitPage(position, [&](const Record* record) {
-          if (!record->ExpiredAt(call.now())) keys.push_back(record->key());
+          if (IsVisible(call, *record)) keys.push_back(record->key());
         });
       }
     }
@@ -188,27 +196,31 @@ void Randomkey(Call& call) {
     size_t rank = call.ArbitraryNumber() % db->size();
     const uint32_t slot = db->SlotAt(rank);
     const Record* const record = KeyInSlot(call, *db, slot, rank);
-    if (!record->ExpiredAt(call.now())) return call.reply.Bulk(record->key());
+    if (IsVisible(call, *record)) return call.reply.Bulk(record->key());
   }
   // Nearly all keys have expired, and were not removed yet.
   std::optional<std::string_view> first;
   db->ForEach([&](const Record* record) {
     const bool before = !first || record->key() < *first;
-    if (before && !record->ExpiredAt(call.now())) first = record->key();
+    if (before && IsVisible(call, *record)) first = record->key();
   });
   first ? call.reply.Bulk(*first) : call.reply.Null();
 }
 
 // Like Redis, counts keys that have expired and were not removed yet.
 void Dbsize(Call& call) {
-  call.reply.Integer(call.Db() == nullptr ? 0 : static_cast<int64_t>(call.Db()->size()));
+  size_t keys = call.Db() == nullptr ? 0 : call.Db()->size();
+  for (uint16_t slot = call.group().sweep; slot < kSlots && keys > 0; ++slot) {
+    if (!call.group().own.slots.Has(slot)) keys -= call.Db()->CountInSlot(slot);
+  }
+  call.reply.Integer(static_cast<int64_t>(keys));
 }
 
 constexpr CommandRow kRows[] = {
     {.name = "scan",
      .arity = -2,
      .route = Route::kRead,
-     .flags = kFlagReadonly,
+     .flags = kFlagReadonly | kFlagWholeDatabase,
      .docs = {"Iterates over the key names in the database.", "2.8.0", "generic",
               "O(1) for every call. O(N) for a complete iteration."},
      .syntax = "cursor [MATCH pattern] [COUNT count] [TYPE type]",
@@ -217,7 +229,7 @@ constexpr CommandRow kRows[] = {
     {.name = "keys",
      .arity = 2,
      .route = Route::kRead,
-     .flags = kFlagReadonly | kAclDangerous,
+     .flags = kFlagReadonly | kAclDangerous | kFlagWholeDatabase,
      .docs = {"Returns all key names that match a pattern.", "1.0.0", "generic",
               "O(N) with N being the number of keys in the database."},
      .syntax = "pattern",
@@ -226,14 +238,14 @@ constexpr CommandRow kRows[] = {
     {.name = "randomkey",
      .arity = 1,
      .route = Route::kRead,
-     .flags = kFlagReadonly,
+     .flags = kFlagReadonly | kFlagWholeDatabase,
      .docs = {"Returns a random key name from the database.", "1.0.0", "generic", "O(1)"},
      .tips = "request_policy:all_shards nondeterministic_output",
      .handler = Randomkey},
     {.name = "dbsize",
      .arity = 1,
      .route = Route::kRead,
-     .flags = kFlagReadonly | kFlagFast | kAclKeyspace,
+     .flags = kFlagReadonly | kFlagFast | kAclKeyspace | kFlagWholeDatabase,
      .docs = {"Returns the number of keys in the database.", "1.0.0", "server", "O(1)"},
      .tips = "request_policy:all_shards response_policy:agg_sum",
      .handler = Dbsize},

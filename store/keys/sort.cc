@@ -14,6 +14,7 @@
 #include "store/command/options.h"
 #include "store/hashes/hash_value.h"
 #include "store/keyspace/key_events.h"
+#include "store/keyspace/slot.h"
 #include "store/lists/list_value.h"
 #include "store/sets/set_value.h"
 #include "store/users/user.h"
@@ -272,6 +273,30 @@ void Store(Call& call, const SortOptions& sort, std::span<const Item> items) {
   call.Report(events::kSortstore, key);
 }
 
+// The keys of a pattern lie in the slot of the sorted key only if both have the same hash tag.
+// False: the error was written.
+bool MayUsePatterns(Call& call) {
+  for (size_t i = 2; i + 1 < call.argc(); ++i) {
+    const auto is = [&](std::string_view word) {
+      return resp::EqualsIgnoreCase(call.Arg(i), word);
+    };
+    const bool by = is("by");
+    const bool store = is("store");
+    if (!by && !store && !is("get")) continue;
+    const std::string_view pattern = call.Arg(++i);
+    const std::string_view fixed = pattern.substr(0, pattern.find('*'));
+    const bool tagged = HashTag(fixed) != fixed && HashTag(fixed) == HashTag(call.Arg(1));
+    if (store || fixed == pattern || tagged) continue;
+    call.NoteUndeclaredSlot();
+    if (!call.group().InUse()) break;
+    call.reply.Error(std::string(by ? "ERR BY" : "ERR GET") +
+                     " option of SORT denied in Cluster mode when keys formed by the pattern may "
+                     "be in different slots.");
+    return false;
+  }
+  return true;
+}
+
 template <bool kMayStore>
 void SortCommand(Call& call) {
   SortOptions sort;
@@ -284,6 +309,7 @@ void SortCommand(Call& call) {
                               " option of SORT denied due to insufficient ACL permissions.");
     }
   }
+  if (!MayUsePatterns(call)) return;
   if (!sort.store.has_value() && !call.reply.wanted()) return;
   std::vector<Item> items;
   if (!Sort(call, sort, items)) return;

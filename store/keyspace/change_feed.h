@@ -38,13 +38,15 @@ struct Change {
 
 class ChangeFeed {
  public:
-  void Listen(bool wanted) {
+  // `messages`: the messages of scripts are wanted, even if the changes are not.
+  void Listen(bool wanted, bool messages = false) {
+    messages_ = messages;
     wanted_ = wanted;
     if (wanted) return;
     changes_ = {};
     peeked_ = 0;
   }
-  [[nodiscard]] bool wanted() const { return wanted_; }
+  [[nodiscard]] bool wanted() const { return wanted_ || messages_; }
 
   void KeyChanged(uint8_t database, std::string_view key) {
     if (wanted_) changes_.push_back({database, std::string(key)});
@@ -57,7 +59,7 @@ class ChangeFeed {
   }
 
   void Published(std::string_view channel, std::string_view text, bool shard) {
-    if (!wanted_) return;
+    if (!wanted_ && !messages_) return;
     Change& change = changes_.emplace_back();
     change.key = channel;
     change.message = text;
@@ -78,6 +80,7 @@ class ChangeFeed {
 
  private:
   bool wanted_ = false;
+  bool messages_ = false;
   std::vector<Change> changes_;
   size_t peeked_ = 0;
 };

@@ -73,8 +73,12 @@ void Database::PrefetchPages(Position position, size_t pages) const {
 uint16_t Database::epoch() const { return shared_.snapshot->epoch(); }
 
 void Database::Detach(Record* record) {
-  shared_.snapshot->BeforeChange(*this, record);
+  DetachSilently(record);
   shared_.recent->KeyChanged(number_, record->key());
+}
+
+void Database::DetachSilently(Record* record) {
+  shared_.snapshot->BeforeChange(*this, record);
   record_bytes_ -= record->AllocatedBytes();
   if (const auto at = record->deadline()) {
     deadlines_.erase(Deadline{*at, record});
@@ -175,6 +179,19 @@ bool Database::Remove(std::string_view key) {
   KeyWent(slot);
   Record::Free(*shared_.heap, record);
   return true;
+}
+
+size_t Database::RemoveSlot(uint16_t slot) {
+  if (CountInSlot(slot) == 0) return 0;
+  std::vector<Record*> records;
+  ForEachInSlots(slot, slot + 1, [&](Record* record) { records.push_back(record); });
+  for (Record* const record : records) {
+    DetachSilently(record);
+    KeyWent(slot);
+    Record::Free(*shared_.heap, record);
+  }
+  (*slots_)[slot].Clear();
+  return records.size();
 }
 
 Record* Database::MoveOut(std::string_view key, std::string_view new_key) {

@@ -77,6 +77,8 @@ class Database {
   Record* MoveOut(std::string_view key, std::string_view new_key);
   // False: it was not there.
   bool Remove(std::string_view key);
+  // Tells no listener, because the keys live on in another group. Returns how many there were.
+  size_t RemoveSlot(uint16_t slot);
   // The key must be there.
   void SetDeadline(std::string_view key, std::optional<UnixMs> deadline);
   // The key must be there and hold a string. Makes it a raw string of `size` bytes, not shorter
@@ -219,6 +221,7 @@ class Database {
   [[nodiscard]] Record** Place(std::string_view key, uint64_t hash) const;
   // Before a change: lets the snapshot save the record, and takes it out of index and counts.
   void Detach(Record* record);
+  void DetachSilently(Record* record);
   // After the change: puts it back into index and counts.
   void Attach(Record* record);
   void ForgetElementDeadline(Record* record);

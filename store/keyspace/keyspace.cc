@@ -106,6 +106,16 @@ Expired Keyspace::RemoveExpired(size_t limit) {
   return removed;
 }
 
+// Whole slots, because the order of keys within a slot differs between replicas.
+void Keyspace::Sweep(size_t limit) {
+  for (size_t removed = 0; group_.sweeps() && removed < limit; ++group_.sweep) {
+    if (group_.own.slots.Has(group_.sweep)) continue;
+    for (const auto& database : databases_) {
+      if (database != nullptr) removed += database->RemoveSlot(group_.sweep);
+    }
+  }
+}
+
 void Keyspace::Inherit(Keyspace& old) {
   old.snapshot_.Abort();
   for (auto* from : {&old.databases_, &old.dropped_}) {
@@ -153,6 +163,7 @@ uint64_t Keyspace::DigestOfSlots(uint32_t first, uint32_t count) const {
   if (feature_level_ > kFirstFeatureLevel) PutFixed(bytes, feature_level_);
   AppendSnapshotSettings(bytes, settings_);
   if (users_.exists()) users_.Save(bytes);
+  if (group_.InUse()) group_.Save(bytes);
   if (import_.run != 0) import_.Save(bytes);
   if (replication_.on()) replication_.Save(bytes);
   if (hold_.active()) hold_.Save(bytes);

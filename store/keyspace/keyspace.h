@@ -17,6 +17,7 @@
 #include "store/keyspace/expiry_hold.h"
 #include "store/keyspace/feature.h"
 #include "store/keyspace/function_libraries.h"
+#include "store/keyspace/group_state.h"
 #include "store/keyspace/import_state.h"
 #include "store/keyspace/newcomers.h"
 #include "store/keyspace/recent_changes.h"
@@ -71,6 +72,8 @@ class Keyspace {
   // Removes keys and fields whose deadline has come, at most `limit`, in the order of (deadline,
   // database, key, field). Returns how many.
   Expired RemoveExpired(size_t limit);
+  // Removes keys of other groups, slot by slot, until `limit` are gone.
+  void Sweep(size_t limit);
 
   [[nodiscard]] RecentChanges& recent() { return recent_; }
   [[nodiscard]] Newcomers& newcomers() { return newcomers_; }
@@ -81,6 +84,7 @@ class Keyspace {
   [[nodiscard]] ScriptCache& scripts() { return scripts_; }
   [[nodiscard]] FunctionLibraries& functions() { return functions_; }
   [[nodiscard]] UserTable& users() { return users_; }
+  [[nodiscard]] GroupState& group() { return group_; }
   [[nodiscard]] ImportState& import() { return import_; }
   [[nodiscard]] ReplicationStream& replication() { return replication_; }
   [[nodiscard]] ExpiryHold& hold() { return hold_; }
@@ -91,6 +95,7 @@ class Keyspace {
                     functions_);
     if (short_of_memory_) snapshot_.Mark(SnapshotKind::kShortOfMemory);
     if (users_.exists()) snapshot_.Add(SnapshotKind::kUsers, users_);
+    if (group_.InUse()) snapshot_.Add(SnapshotKind::kGroup, group_);
     if (import_.run != 0) snapshot_.Add(SnapshotKind::kImport, import_);
     if (replication_.on()) snapshot_.Add(SnapshotKind::kReplication, replication_);
     if (hold_.active()) snapshot_.Add(SnapshotKind::kExpiryHold, hold_);
@@ -129,6 +134,7 @@ class Keyspace {
   FeatureLevel feature_level_ = kFirstFeatureLevel;
   Settings settings_;
   UserTable users_;
+  GroupState group_;
   ImportState import_;
   ExpiryHold hold_;
   ReplicationStream replication_;

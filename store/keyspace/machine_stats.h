@@ -15,7 +15,8 @@ struct MachineStats {
   Counter expired_keys;
   Counter expired_fields;  // of hashes
   Counter evicted_keys;
-  Counter snapshots;                // completed
+  Counter undeclared_slots;  // scripts and SORTs that used a key outside the slot of their request
+  Counter snapshots;         // completed
   Counter snapshot_copied_records;  // serialized early, because a write was about to change them
 };
 

@@ -2,7 +2,8 @@
 //
 // The bytes of a snapshot's records (docs/formats/snapshot-records.md):
 //
-//   stream  = header setting* recent scripts functions? short? users? import? replication? hold?
+//   stream  = header setting* recent scripts functions? short? users? group? import? replication?
+//   hold?
 //             (record | part)* end
 //   each    = kind u8, body length varint, body
 //
@@ -42,6 +43,7 @@ enum class SnapshotKind : uint8_t {
   kImport = 12,
   kReplication = 13,
   kExpiryHold = 14,
+  kGroup = 15,
 };
 
 struct SnapshotHeader {

@@ -102,6 +102,9 @@ Status SnapshotReader::TakeFrame(uint8_t kind, std::string_view body) {
       return TakeState(keyspace_->replication(), body, "bad stream for replicas");
     case SnapshotKind::kExpiryHold:
       return TakeState(keyspace_->hold(), body, "bad hold of expiry");
+    case SnapshotKind::kGroup:
+      if (state_ != State::kRecords || !keyspace_->group().Load(body)) return Corrupt("bad group");
+      return Status::Ok();
     case SnapshotKind::kPart:
     case SnapshotKind::kLastPart:
       return TakePart(body, static_cast<SnapshotKind>(kind) == SnapshotKind::kLastPart);

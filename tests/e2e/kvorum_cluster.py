@@ -28,7 +28,7 @@ import urllib.request
 
 PATIENCE_S = 30.0  # for work of about a second, on a busy machine
 SECRET = "what-all-nodes-of-a-test-know"
-LEVEL = 7  # the newest feature level
+LEVEL = 8  # the newest feature level
 PR_SET_PDEATHSIG = 1
 _libc = ctypes.CDLL(None, use_errno=True)
 _given_out = set()

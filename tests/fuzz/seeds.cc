@@ -119,6 +119,11 @@ Inputs Peer() {
   messages.emplace_back(server::ForwardClose{5});
   messages.emplace_back(server::FeatureAbility{2});
   messages.emplace_back(server::StateDigest{Index(128), 0x0123456789abcdefULL, true});
+  messages.emplace_back(
+      server::GroupNews{.records = {{.epoch = 1, .members = {{NodeId(2), "a:1@2"}}}}});
+  forward.has_logins = true;
+  messages.emplace_back(server::Relayed{forward});
+  messages.emplace_back(server::RelayReplies{{{.visit = 2, .count = 1, .bytes = "+OK\r\n"}}});
   Inputs inputs;
   for (const server::PeerMessage& message : messages) {
     std::string frame;

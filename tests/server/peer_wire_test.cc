@@ -104,6 +104,38 @@ TEST(PeerWire, WithoutEncryptionALargePayloadIsSentFromWhereItLies) {
   EXPECT_TRUE(queue.Front().empty());
 }
 
+TEST(PeerWire, MessagesBetweenGroupsHaveTheseBytes) {
+  using namespace std::string_literals;
+  const auto eight = [](char low) { return low + std::string(7, '\0'); };
+  const store::GroupRecord record{Branch(9), 1, Index(5), {{{1, 2}}}, NodeId(), {{NodeId(2), "y"}}};
+  const ForwardedCommand command{.sequence = 1, .client = 3, .argv = {"X"}, .login = "u"};
+  const std::pair<PeerMessage, std::string> golden[] = {
+      {OnBranch{Branch(9)}, "\x0d" + eight(9)},
+      {GroupNews{Term(4), NodeId(2), true, {1, 2, 3}, {record}},
+       "\x0e\4\2\1" + eight(1) + eight(2) + eight(3) + eight(9) + "\1\5\1\1\0\2\0\0\1\2\1y"s},
+      {Relayed{{.start = 7, .commands = {command}, .has_logins = true}},
+       "\x0f" + eight(0) + '\0' + eight(7) + "\1\1\3\0\2\0\1\1X\1u"s},
+      {RelayLeft{7, 3}, "\x10" + eight(7) + "\3"},
+      {RelayReplies{{{7, 3, 4, 1, true, {Index(5), 6}, "r"}}},
+       "\x11" + eight(7) + "\3\4\1\1\5\6\0\0\0\1r"s}};
+  for (const auto& [message, body] : golden) {
+    for (const size_t cut : {0, 1}) {
+      FrameSeal writer(kKey);
+      FrameSeal reader(kKey);
+      const std::string frame = SealedFrame(body.substr(0, body.size() - cut), writer);
+      std::string stream = frame;
+      PeerMessage read;
+      size_t size = 0;
+      std::string why;
+      EXPECT_EQ(DecodeFrame(stream, {}, reader, &read, &size, &why),
+                cut == 0 ? FrameState::kReady : FrameState::kBroken);
+      if (cut > 0) continue;
+      EXPECT_EQ(Frames({message}), frame);
+      EXPECT_EQ(Frames({read}), frame);
+    }
+  }
+}
+
 struct Pipe {
   Pipe() { EXPECT_EQ(::socketpair(AF_UNIX, SOCK_STREAM, 0, ends), 0); }
   ~Pipe() {

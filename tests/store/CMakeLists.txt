@@ -18,6 +18,7 @@ kvorum_test(store_test
     feature_test.cc
     function_test.cc
     glob_test.cc
+    group_test.cc
     hash_test.cc
     list_test.cc
     lua_holes_test.cc

@@ -96,6 +96,11 @@ void Store::Log(Opcode opcode, const Words& words) {
   Pulse();
 }
 
+void Store::ApplyGroup(const GroupRecord& own, const std::optional<GroupRecord>& child) {
+  for (Machine* const one : {machine_.get(), follower_.get()})
+    one->ApplyGroup(one->applied() + 1, own, child);
+}
+
 void Store::Pulse() {
   const std::string envelope = writer_.Finish(now_, 0);
   machine_->Apply(machine_->applied() + 1, envelope, nullptr);

@@ -55,6 +55,8 @@ class Store {
   void Pulse();
   // A command that no client can name.
   void Log(Opcode opcode, const Words& words);
+  // A configuration of the log.
+  void ApplyGroup(const GroupRecord& own, const std::optional<GroupRecord>& child = {});
   void RaiseFeatureLevel(FeatureLevel level);
 
   [[nodiscard]] UnixMs now() const { return now_; }

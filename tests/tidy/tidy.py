@@ -59,7 +59,7 @@ ARROWS = {
                          "server/node"), ("metrics/process.h",)),
     "server/net": (("base", "resp", "raft", "disk", "store", "replica", "server/config",
                     "server/node", "server/tls", "server/import"), ()),
-    "server/tool": (("base", "resp", "raft", "disk", "store", "server/config", "server/net",
+    "server/tool": (("base", "resp", "raft", "disk", "store", "replica", "server/config", "server/net",
                      "server/archive"), ()),
     "server": (("base", "resp", "raft", "disk", "store", "replica", "metrics", "server/config",
                 "server/node", "server/commands", "server/net", "server/tls", "server/tool",

@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The hash slots of a group, as ranges.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "base/coding.h"
+
+namespace kvorum {
+
+inline constexpr uint16_t kLastHashSlot = 16383;
+// A group's slots stand in the header of each log file, so they must be few ranges.
+inline constexpr size_t kMaxSlotRanges = 16;
+
+struct SlotRange {
+  uint16_t first = 0;
+  uint16_t last = kLastHashSlot;
+
+  [[nodiscard]] bool Has(uint32_t slot) const { return slot >= first && slot <= last; }
+  [[nodiscard]] bool IsValid() const { return first <= last && last <= kLastHashSlot; }
+  [[nodiscard]] size_t size() const { return size_t{last} - first + 1; }
+  // As CLUSTER NODES writes it.
+  [[nodiscard]] std::string Text() const {
+    return std::to_string(first) + (first == last ? "" : "-" + std::to_string(last));
+  }
+  friend bool operator==(const SlotRange&, const SlotRange&) = default;
+};
+
+// All slots, unless others are given.
+struct SlotSet {
+  std::vector<SlotRange> ranges{SlotRange()};  // ascending
+
+  [[nodiscard]] bool Has(uint32_t slot) const {
+    return std::ranges::any_of(ranges, [slot](SlotRange range) { return range.Has(slot); });
+  }
+  [[nodiscard]] bool Covers(SlotRange part) const {
+    return part.IsValid() && std::ranges::any_of(ranges, [part](SlotRange range) {
+             return range.Has(part.first) && range.Has(part.last);
+           });
+  }
+  // The set must cover `part`.
+  [[nodiscard]] SlotSet Without(SlotRange part) const {
+    std::vector<SlotRange> rest;
+    for (const SlotRange range : ranges) {
+      if (!range.Has(part.first)) {
+        rest.push_back(range);
+        continue;
+      }
+      if (range.first < part.first)
+        rest.push_back({range.first, static_cast<uint16_t>(part.first - 1)});
+      if (part.last < range.last)
+        rest.push_back({static_cast<uint16_t>(part.last + 1), range.last});
+    }
+    return {rest};
+  }
+  [[nodiscard]] bool IsValid() const {
+    const auto overlap = [](SlotRange a, SlotRange b) { return a.last >= b.first; };
+    return !ranges.empty() && ranges.size() <= kMaxSlotRanges &&
+           std::ranges::all_of(ranges, &SlotRange::IsValid) &&
+           std::ranges::adjacent_find(ranges, overlap) == ranges.end();
+  }
+  [[nodiscard]] size_t size() const {
+    size_t slots = 0;
+    for (const SlotRange range : ranges) slots += range.size();
+    return slots;
+  }
+  [[nodiscard]] std::string Text() const {
+    std::string text;
+    for (const SlotRange range : ranges) text += (text.empty() ? "" : " ") + range.Text();
+    return text;
+  }
+
+  void Save(std::string& out) const {
+    PutU8(out, static_cast<uint8_t>(ranges.size()));
+    for (const SlotRange range : ranges) {
+      PutU16(out, range.first);
+      PutU16(out, range.last);
+    }
+  }
+  // Fails the reader if the ranges are not valid.
+  void Load(Reader& in) {
+    ranges.resize(in.U8());
+    for (SlotRange& range : ranges) range = {in.U16(), in.U16()};
+    if (!IsValid()) in.Fail();
+  }
+  friend bool operator==(const SlotSet&, const SlotSet&) = default;
+};
+
+}  // namespace kvorum

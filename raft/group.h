@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The place of a group in a cluster of several, as a part of its configuration. raft/division.cc
+// has the protocol that changes it.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/ids.h"
+#include "base/rng.h"
+#include "base/slots.h"
+#include "raft/limits.h"
+
+namespace kvorum::raft {
+
+// A division that is not decided. Nobody serves its range.
+struct Division {
+  Index cut;      // the entry that began the division
+  Branch branch;  // of the new group
+  SlotRange range;
+  std::vector<NodeId> founders;  // sorted; learners
+
+  friend bool operator==(const Division&, const Division&) = default;
+};
+
+struct Group {
+  Branch branch;
+  // Grows with each division, in both groups. So a slot's later owner has the higher epoch. 0: the
+  // cluster has one group.
+  uint64_t epoch = 0;
+  SlotSet slots;  // with the range of an open division
+  std::optional<Division> division;
+
+  // False: the group is the only one, and does not divide.
+  [[nodiscard]] bool InUse() const { return epoch != 0 || division.has_value(); }
+  [[nodiscard]] bool Serves(uint32_t slot) const {
+    return slots.Has(slot) && !(division && division->range.Has(slot));
+  }
+  [[nodiscard]] bool IsFounder(NodeId id) const {
+    return division && std::ranges::binary_search(division->founders, id);
+  }
+  friend bool operator==(const Group&, const Group&) = default;
+};
+
+// Without the founders' ids.
+inline constexpr size_t kMaxGroupBytes = 40 + 4 * kMaxSlotRanges;
+
+// The name of the log that forks at this entry. Never 0.
+inline Branch BranchBehind(Branch parent, Index cut, Term term) {
+  uint64_t hash = parent.value();
+  for (const uint64_t part : {cut.value(), term.value()})
+    hash = Rng(Rng(hash).Next() ^ part).Next();
+  return Branch(hash | 1);
+}
+
+inline void PutGroup(std::string& out, const Group& group) {
+  PutU64(out, group.branch.value());
+  PutU64(out, group.epoch);
+  group.slots.Save(out);
+  if (!group.division) return PutU8(out, 0);
+  const Division& division = *group.division;
+  PutU8(out, static_cast<uint8_t>(division.founders.size()));
+  for (const NodeId id : division.founders) PutU64(out, id.value());
+  PutU64(out, division.cut.value());
+  PutU64(out, division.branch.value());
+  PutU16(out, division.range.first);
+  PutU16(out, division.range.last);
+}
+
+inline Group ReadGroup(Reader& in) {
+  Group group{.branch = Branch(in.U64()), .epoch = in.U64()};
+  group.slots.Load(in);
+  std::vector<NodeId> founders(in.U8());
+  for (NodeId& id : founders) id = NodeId(in.U64());
+  if (!founders.empty()) {
+    group.division =
+        Division{Index(in.U64()), Branch(in.U64()), {in.U16(), in.U16()}, std::move(founders)};
+  }
+  if (!group.InUse()) in.Fail();
+  return group;
+}
+
+// `learners` are sorted.
+inline bool IsValid(const Group& group, const std::vector<NodeId>& learners) {
+  if (!group.slots.IsValid()) return false;
+  if (group.epoch == 0 && (group.branch != Branch() || !group.slots.Covers({}))) return false;
+  if (!group.division) return true;
+  const Division& division = *group.division;
+  return group.slots.Covers(division.range) && group.slots.Without(division.range).IsValid() &&
+         !division.founders.empty() && std::ranges::is_sorted(division.founders) &&
+         std::ranges::includes(learners, division.founders) && division.branch != group.branch;
+}
+
+}  // namespace kvorum::raft

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "replica/divider.h"
+
+#include "base/check.h"
+
+namespace kvorum::replica {
+
+void ApplyWithoutCommands(store::Machine& machine, const raft::Entry& entry) {
+  if (entry.type != raft::EntryType::kConfig) return machine.ApplyNoop(entry.index);
+  std::optional<raft::Configuration> next = raft::DecodeConfiguration(entry.payload.view());
+  KV_CHECK_MSG(next.has_value(), "a configuration in the log makes no sense");
+  const auto record_of = [&](Branch branch, uint64_t epoch, const SlotSet& slots,
+                             const raft::Configuration::Ids& members) {
+    store::GroupRecord record{branch, epoch, entry.index, slots, next->removed_up_to, {}};
+    for (const NodeId id : members) record.members[id] = next->addresses[id];
+    return record;
+  };
+  const raft::Group& group = next->group;
+  std::optional<store::GroupRecord> child;
+  if (const std::optional<raft::Division>& division = group.division) {
+    child = record_of(division->branch, group.epoch + 1, {{division->range}}, division->founders);
+  }
+  machine.ApplyGroup(entry.index,
+                     record_of(group.branch, group.epoch, group.slots, next->Members()),
+                     std::move(child));
+}
+
+// The cut must be applied, because an import may have begun right before it.
+bool Divider::MayDecide() const {
+  return member_.core.MayDecideDivision() &&
+         member_.machine.applied() >= member_.core.configuration_index();
+}
+
+void Divider::DecideIfDue() {
+  if (!MayDecide()) return waits_since_.reset();
+  if (!waits_since_) waits_since_ = member_.now.boot_us;
+  raft::Core& core = member_.core;
+  const bool imports = member_.machine.import().active();
+  if (!imports && core.FoundersHaveCut()) {
+    core.ProposeGive();
+  } else if (imports ||
+             member_.now.boot_us - *waits_since_ >= member_.options.division_timeout_us) {
+    member_.Tell("division-given-up",
+                 {{"why", imports ? "an import runs" : "a founder lacks the cut"}});
+    core.ProposeKeep();
+  }
+}
+
+}  // namespace kvorum::replica

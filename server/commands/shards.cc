@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/commands/shards.h"
+
+#include <algorithm>
+
+#include "disk/files.h"
+#include "server/commands/fields.h"
+#include "server/commands/subcommands.h"
+#include "server/config/boot.h"
+
+namespace kvorum::server {
+namespace {
+
+Shard::Member& AddMember(const LocalCall& call, Shard& shard, NodeId id, NodeId master) {
+  const Node& node = call.node;
+  return *shard.members.insert(id == master ? shard.members.begin() : shard.members.end(),
+                               {id, ClusterNodeName(ClusterIdOf(node.config()), id),
+                                node.neighbours().AddressOf(id, call.session.tls), id == master,
+                                id == node.config().node_id || node.wire().IsConnected(id)});
+}
+
+// A follower does not know the logs of the others, so it names the index that a majority certainly
+// has.
+Shard OwnShard(const LocalCall& call) {
+  const Node& node = call.node;
+  const raft::Core& core = node.member().core();
+  const GroupMap& groups = node.groups();
+  Shard shard{groups.branch(), {}, core.term(), true, core.leader() != NodeId()};
+  raft::Configuration::Ids ids = core.configuration().Members();
+  // Founders stay in the list until the map has them, because clients refuse nodes that they do not
+  // know.
+  if (const std::optional<store::GroupRecord>& child = node.machine().group().child;
+      child && child->branch != shard.branch) {
+    for (const auto& [id, address] : child->members) {
+      if (!core.configuration().Contains(id)) ids.push_back(id);
+    }
+  }
+  std::erase_if(ids, [&](NodeId id) { return groups.far_nodes().contains(id); });
+  if (ids.empty()) ids = {core.id()};  // this node joins, and has not heard from the leader yet
+  // Before the first leader is known, any member will do, if all nodes name the same one.
+  const NodeId master =
+      std::ranges::count(ids, node.last_leader()) > 0 ? node.last_leader() : ids.front();
+  for (const NodeId id : ids) {
+    const raft::Progress* progress = core.ProgressOf(id);
+    AddMember(call, shard, id, master).offset = id == core.id()       ? core.log().last_index()
+                                                : progress != nullptr ? progress->match()
+                                                                      : core.commit();
+  }
+  return shard;
+}
+
+Shard FarShard(const LocalCall& call, const store::GroupRecord& group) {
+  const GroupMap& groups = call.node.groups();
+  Shard shard{group.branch, {}, groups.LeadershipOf(group.branch).term, false, groups.IsUp(group)};
+  const NodeId master = groups.MasterOf(group);
+  for (const auto& [id, address] : group.members)
+    AddMember(call, shard, id, master).offset = group.version;
+  return shard;
+}
+
+// An older record may still claim slots of a newer one.
+SlotSet SlotsOf(const GroupMap& groups, const store::GroupRecord& group) {
+  std::vector<SlotRange> ranges;
+  for (const SlotRange claimed : group.slots.ranges) {
+    for (uint16_t slot = claimed.first; slot <= claimed.last; ++slot) {
+      if (groups.OwnerOf(slot) != &group) continue;
+      if (ranges.empty() || ranges.back().last + 1 != slot) ranges.push_back({slot, slot});
+      ranges.back().last = slot;
+    }
+  }
+  return {ranges};
+}
+
+}  // namespace
+
+std::vector<Shard> ShardsOf(const LocalCall& call) {
+  const GroupMap& groups = call.node.groups();
+  if (groups.records().empty()) return {OwnShard(call)};
+  std::vector<Shard> shards;
+  for (const auto& [branch, group] : groups.records()) {
+    Shard shard = branch == groups.branch() ? OwnShard(call) : FarShard(call, group);
+    shard.slots = SlotsOf(groups, group);
+    if (!shard.slots.ranges.empty()) shards.push_back(std::move(shard));
+  }
+  std::ranges::sort(shards, {},
+                    [](const Shard& shard) { return shard.slots.ranges.front().first; });
+  return shards;
+}
+
+void RaftGroups(LocalCall& call) {
+  const std::vector<Shard> shards = ShardsOf(call);
+  call.reply.Array(shards.size());
+  for (const Shard& shard : shards) {
+    std::string nodes;
+    for (const Shard::Member& member : shard.members)
+      nodes += (nodes.empty() ? "" : " ") + std::to_string(member.id.value());
+    const Shard::Member& master = shard.members.front();
+    const std::string differences = call.node.group_teller().DifferencesOf(shard.branch);
+    Fields fields(call.reply.protocol());
+    fields.Add("group", disk::Hex16(shard.branch.value()));
+    fields.Add("slots", shard.slots.Text());
+    fields.AddBool("own", shard.own);
+    fields.Add("nodes", nodes);
+    fields.Add("leader", shard.up ? master.id : NodeId());
+    fields.Add("address", master.address.host + ":" + std::to_string(master.address.port));
+    fields.Add("differs_in", differences.empty() ? "nothing" : differences);
+    fields.WriteTo(call.reply);
+  }
+}
+
+}  // namespace kvorum::server

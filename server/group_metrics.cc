@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/group_metrics.h"
+
+#include <algorithm>
+
+namespace kvorum::server {
+
+GroupMetrics::GroupMetrics(const Node& node, metrics::Catalog& catalog) : node_(node) {
+  catalog.Add("kvorum_group_first_slot",
+              "The lowest slot of this node's group. It tells groups apart.", first_slot_);
+  catalog.Add("kvorum_group_slots", "Slots of this node's group.", slots_);
+  catalog.Add("kvorum_group_closed_slots", "Slots that wait for the end of a division.", closed_);
+  catalog.Add("kvorum_groups", "Groups of the cluster.", groups_);
+  catalog.Add("kvorum_groups_down",
+              "Other groups that this node does not reach, or that have no leader.", down_);
+  catalog.Add("kvorum_groups_differing", "Other groups with other users, functions or settings.",
+              differing_);
+  const NodeCounters& count = node.stats().count();
+  catalog.Add("kvorum_relayed_total", "Commands sent to another group.", count.relayed);
+  catalog.Add("kvorum_cross_slot_commands_total",
+              "Requests with keys of several slots, refused or not.", count.several_slots);
+  catalog.Add("kvorum_cross_slot_scripts_total",
+              "Scripts and SORTs that used a key outside the slot of their request.",
+              node.machine().stats().undeclared_slots);
+}
+
+void GroupMetrics::Publish() {
+  const store::GroupState& state = node_.machine().group();
+  const GroupMap& map = node_.groups();
+  first_slot_.Set(state.own.slots.ranges.front().first);
+  slots_.Set(static_cast<int64_t>(state.own.slots.size()));
+  closed_.Set(state.child ? static_cast<int64_t>(state.child->slots.size()) : 0);
+  groups_.Set(std::max<int64_t>(std::ssize(map.records()), 1));
+  down_.Set(std::ranges::count_if(map.records(), [&](const auto& one) {
+    return one.first != map.branch() && !map.IsUp(one.second);
+  }));
+  differing_.Set(std::ranges::count_if(map.records(), [&](const auto& one) {
+    return !node_.group_teller().DifferencesOf(one.first).empty();
+  }));
+}
+
+}  // namespace kvorum::server
