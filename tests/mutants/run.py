@@ -20,6 +20,7 @@ import plant
 SCENARIO_SEEDS = 50
 TWINS_SEEDS = 200
 FIRST_SEEDS = 3
+GROUPS_SEEDS = 900
 
 
 class Finding:
@@ -53,6 +54,8 @@ def simulate(simulator, mutant, seeds, scenario=None, few=False):
     if scenario is not None:
         command = [simulator, "--seeds", str(FIRST_SEEDS if few else SCENARIO_SEEDS),
                    "--scenario", scenario]
+    if scenario == "groups":
+        command = [simulator, "--groups", "--seeds", str(FIRST_SEEDS if few else GROUPS_SEEDS)]
     if scenario == "twins":
         command = [os.path.join(os.path.dirname(simulator), "kvorum-twins"), "--seeds",
                    str(FIRST_SEEDS if few else TWINS_SEEDS)]

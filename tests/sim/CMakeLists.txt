@@ -2,6 +2,7 @@ kvorum_library(simulator
   SOURCES
     campaign.cc
     course.cc
+    growth.cc
     lab.cc
     listener.cc
     minimize.cc
@@ -13,6 +14,7 @@ kvorum_library(simulator
     scenario.cc
     scenarios_clients.cc
     scenarios_elections.cc
+    scenarios_groups.cc
     scenarios_leases.cc
     scenarios_membership.cc
     scenarios_reads.cc
@@ -29,6 +31,7 @@ kvorum_library(simulator
     sim_node.cc
     sim_process.cc
     watcher.cc
+    watcher_groups.cc
     workload.cc
     world.cc
   LINK
@@ -47,7 +50,8 @@ kvorum_program(kvorum-sim SOURCES sim_main.cc LINK kvorum_simulator)
 add_test(NAME sim_thousand_seeds COMMAND kvorum-sim --seeds 1000)
 set_tests_properties(sim_thousand_seeds PROPERTIES TIMEOUT 1200 LABELS sim)
 add_test(NAME sim_scenarios COMMAND kvorum-sim --scenario all --seeds 3)
+add_test(NAME sim_groups COMMAND kvorum-sim --groups --seeds 500)
 add_test(NAME sim_course COMMAND kvorum-sim --course all --seeds 2)
-set_tests_properties(sim_scenarios sim_course PROPERTIES TIMEOUT 600 LABELS sim)
+set_tests_properties(sim_scenarios sim_groups sim_course PROPERTIES TIMEOUT 600 LABELS sim)
 
 kvorum_test(sim_test SOURCES sim_test.cc LINK kvorum_simulator)

@@ -30,7 +30,7 @@ Cuts AllLinksOf(const std::vector<NodeId>& ids, NodeId node) {
 
 void Nemesis::Do(const Fault& fault) {
   Fault now = fault;
-  const NodeId leader = world_.Leader();
+  const NodeId leader = world_.Leader(world_.SomeGroup(fault.dice >> 32));
   switch (fault.kind) {
     case FaultKind::kKillLeader:
     case FaultKind::kPauseLeader:
@@ -136,6 +136,7 @@ void Nemesis::Processes(const Fault& fault) {
 // no more. That holds for every configuration that some node has, committed or not. It also holds
 // for the first one, or nodes with lost disks could begin a new cluster.
 bool Nemesis::MayLose(NodeId node) const {
+  if (!world_.plan().divisions.empty()) return false;  // any node may become a whole group
   const auto survives = [&](const raft::Configuration::Ids& voters) {
     size_t lost = 0;
     for (const NodeId id : voters) lost += id == node || world_.watcher().IsDamaged(id) ? 1 : 0;
@@ -157,10 +158,10 @@ bool Nemesis::DisksAreLost() const {
                      [&](NodeId id) { return world_.watcher().IsDamaged(id); });
 }
 
-void Nemesis::Change(raft::Change change, int tries) {
-  const NodeId leader = world_.Leader();
-  const auto again = [this, change, tries] {
-    if (tries > 0 && !stopped_) Later(60'000, [=, this] { Change(change, tries - 1); });
+void Nemesis::Change(Branch branch, raft::Change change, int tries) {
+  const NodeId leader = world_.Leader(branch);
+  const auto again = [this, branch, change, tries] {
+    if (tries > 0 && !stopped_) Later(60'000, [=, this] { Change(branch, change, tries - 1); });
   };
   if (leader == NodeId()) return again();
   SimNode& node = world_.node(leader);
@@ -187,24 +188,27 @@ void Nemesis::Members(const Fault& fault) {
   constexpr int kTries = 20;
   constexpr size_t kMostNodes = 11;
   Rng rng(fault.dice);
-  const auto add = [this] {
+  const Branch branch = world_.SomeGroup(fault.dice >> 32);
+  const auto add = [this, branch] {
     if (world_.Ids().size() >= kMostNodes) return;
-    const NodeId id = world_.AddNode();
+    const NodeId id = world_.AddNode(branch);
     world_.node(id).Start();
     const std::string name = "node" + std::to_string(id.value());
-    Change({.kind = raft::Change::Kind::kAdd,
+    Change(branch,
+           {.kind = raft::Change::Kind::kAdd,
             .id = id,
             .address = name + ":" + std::to_string(7000 + id.value()) + "@" +
                        std::to_string(17000 + id.value())},
            kTries);
   };
-  const std::vector<NodeId> members = world_.Members().Members();
+  const std::vector<NodeId> members = world_.Members(branch).Members();
   const NodeId one = members[rng.Below(members.size())];
   switch (fault.kind) {
     case FaultKind::kAddNode:
       return add();
     case FaultKind::kRemoveNode:
-      return Change({.kind = raft::Change::Kind::kRemove, .id = one, .force = rng.OneIn(1, 8)},
+      return Change(branch,
+                    {.kind = raft::Change::Kind::kRemove, .id = one, .force = rng.OneIn(1, 8)},
                     kTries);
     case FaultKind::kReplaceNode:
       if (members.size() < 3) return;
@@ -215,11 +219,12 @@ void Nemesis::Members(const Fault& fault) {
         world_.node(one).files().Restore(*disk::MemoryFiles().Save());
         world_.node(one).Start();
       }
-      Change({.kind = raft::Change::Kind::kRemove, .id = one}, kTries);
+      Change(branch, {.kind = raft::Change::Kind::kRemove, .id = one}, kTries);
       return add();
     case FaultKind::kDemoteNode: {
-      const bool learner = world_.Members().IsLearner(one);
-      return Change({.kind = learner ? raft::Change::Kind::kPromote : raft::Change::Kind::kDemote,
+      const bool learner = world_.Members(branch).IsLearner(one);
+      return Change(branch,
+                    {.kind = learner ? raft::Change::Kind::kPromote : raft::Change::Kind::kDemote,
                      .id = one,
                      .force = rng.OneIn(1, 8)},
                     kTries);

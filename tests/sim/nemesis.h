@@ -28,8 +28,8 @@ class Nemesis {
   void Links(const Fault& fault);
   void Disk(const Fault& fault);
   void Members(const Fault& fault);
-  // Asks the present leader until it agrees or refuses for good.
-  void Change(raft::Change change, int tries);
+  // Asks the group's present leader until it agrees or refuses for good.
+  void Change(Branch branch, raft::Change change, int tries);
   [[nodiscard]] bool MayLose(NodeId node) const;
   [[nodiscard]] bool DisksAreLost() const;
   void Kill(NodeId id, bool power, uint64_t dice, Micros down);

@@ -50,17 +50,18 @@ Micros Network::ClientDelay() {
 void Network::Send(NodeId from, NodeId to, server::PeerMessage message) {
   if (!links_.contains({from, to})) return;
   ++world_.figures().messages;
-  world_.watcher().Sent(from, to, message);
+  const Branch branch = world_.node(from).node().groups().branch();
+  world_.watcher(branch).Sent(from, to, message);
   if (tap_ && !tap_(from, to, message)) return;
   if (!Between(from, to).up) return;
   if (std::holds_alternative<raft::Message>(message) ||
       std::holds_alternative<server::Busy>(message)) {
-    return SendLossy(from, to, message);
+    return SendLossy(from, to, {branch, std::move(message)});
   }
   Link& link = links_[{from, to}];
   Micros due = world_.events().now() + Delay(link);
   if (!link.in_order.empty()) due = std::max(due, link.in_order.back().due);
-  link.in_order.push_back({due, std::move(message)});
+  link.in_order.push_back({due, {branch, std::move(message)}});
   if (!std::exchange(link.pumping, true)) {
     world_.events().At(due, [this, key = Key(from, to)] { Pump(key); });
   }
@@ -68,37 +69,37 @@ void Network::Send(NodeId from, NodeId to, server::PeerMessage message) {
 
 void Network::Inject(NodeId from, NodeId to, server::PeerMessage message, Micros delay) {
   world_.events().After(delay, [this, from, to, message = std::move(message)]() mutable {
-    Deliver(from, to, std::move(message));
+    Deliver(from, to, {Branch(), std::move(message)});
   });
 }
 
-void Network::SendLossy(NodeId from, NodeId to, const server::PeerMessage& message) {
+void Network::SendLossy(NodeId from, NodeId to, const Letter& letter) {
   Link& link = links_[{from, to}];
   const Plan& plan = world_.plan();
   const int loss = link.loss_percent >= 0 ? link.loss_percent : plan.loss_percent;
   const int copies = link.rng.OneIn(static_cast<uint64_t>(plan.duplicate_percent), 100) ? 2 : 1;
   for (int i = 0; i < copies; ++i) {
     if (link.rng.OneIn(static_cast<uint64_t>(loss), 100)) continue;
-    world_.events().After(Delay(link), [this, from, to, message] { Deliver(from, to, message); });
+    world_.events().After(Delay(link), [this, from, to, letter] { Deliver(from, to, letter); });
   }
 }
 
-void Network::Deliver(NodeId from, NodeId to, server::PeerMessage message) {
+void Network::Deliver(NodeId from, NodeId to, Letter letter) {
   Link& link = links_[{from, to}];
   if (link.cuts > 0) return;
   if (link.clogs > 0) {
-    link.clogged.push_back(std::move(message));
+    link.clogged.push_back(std::move(letter));
     return;
   }
-  world_.node(to).Deliver(from, std::move(message));
+  world_.node(to).Deliver(from, letter.branch, std::move(letter.message));
 }
 
 void Network::Open(NodeId from, NodeId to) {
   Link& link = links_[{from, to}];
   if (--link.clogs > 0) return;
-  for (server::PeerMessage& message : std::exchange(link.clogged, {})) {
-    world_.events().After(Delay(link), [this, from, to, message = std::move(message)]() mutable {
-      Deliver(from, to, std::move(message));
+  for (Letter& letter : std::exchange(link.clogged, {})) {
+    world_.events().After(Delay(link), [this, from, to, letter = std::move(letter)]() mutable {
+      Deliver(from, to, std::move(letter));
     });
   }
 }
@@ -109,9 +110,9 @@ void Network::Pump(Key key) {
   const Micros now = world_.events().now();
   while (!link.in_order.empty() && link.in_order.front().due <= now && link.cuts == 0 &&
          link.clogs == 0) {
-    server::PeerMessage message = std::move(link.in_order.front().message);
+    Letter letter = std::move(link.in_order.front().letter);
     link.in_order.pop_front();
-    world_.node(key.second).Deliver(key.first, std::move(message));
+    world_.node(key.second).Deliver(key.first, letter.branch, std::move(letter.message));
   }
   // A node that waits for room looks again, as after a write to a socket.
   SimNode& sender = world_.node(key.first);

@@ -72,9 +72,13 @@ class Network {
   void Lose(NodeId from, NodeId to, int percent) { links_[{from, to}].loss_percent = percent; }
 
  private:
+  struct Letter {
+    Branch branch;  // of the sender
+    server::PeerMessage message;
+  };
   struct InOrder {
     Micros due;
-    server::PeerMessage message;
+    Letter letter;
   };
   struct Link {  // one direction
     Rng rng{0};
@@ -82,7 +86,7 @@ class Network {
     int clogs = 0;
     int loss_percent = -1;  // -1: the plan's
     Micros extra = 0;
-    std::vector<server::PeerMessage> clogged;
+    std::vector<Letter> clogged;
     std::deque<InOrder> in_order;
     bool pumping = false;
   };
@@ -97,8 +101,8 @@ class Network {
   [[nodiscard]] static Key Sorted(NodeId a, NodeId b) { return {std::min(a, b), std::max(a, b)}; }
   Pair& Between(NodeId a, NodeId b) { return pairs_[Sorted(a, b)]; }
   Micros Delay(Link& link);
-  void SendLossy(NodeId from, NodeId to, const server::PeerMessage& message);
-  void Deliver(NodeId from, NodeId to, server::PeerMessage message);
+  void SendLossy(NodeId from, NodeId to, const Letter& letter);
+  void Deliver(NodeId from, NodeId to, Letter letter);
   void Pump(Key key);
   void Break(NodeId a, NodeId b, bool silent);
   void Tell(NodeId node, NodeId peer);

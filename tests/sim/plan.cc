@@ -147,6 +147,25 @@ Plan Plan::Swarm(uint64_t seed) {
   return plan;
 }
 
+Plan Plan::Growing(uint64_t seed) {
+  Rng rng(seed ^ 0x67726f77);
+  Plan plan = Swarm(seed);
+  plan.nodes = std::min(plan.nodes, rng.OneIn(1, 8) ? 5 : 3);
+  plan.chaos_us = rng.Between(700'000, 2'000'000);
+  plan.majority_us = 0;
+  plan.quiet_us = 100'000;
+  plan.think_most_us = rng.OneIn(1, 8) ? 4'000 : 40'000;
+  plan.listeners = 0;  // their copies know one log only
+  plan.upgrades = plan.upgrades && rng.OneIn(1, 8);
+  plan.release = plan.upgrades ? Release::kOld : Release::kNew;
+  if (rng.OneIn(1, 3)) plan.keep_log_bytes = 0;
+  plan.division_ms = static_cast<uint32_t>(rng.Between(1, rng.OneIn(1, 2) ? 10 : 500));
+  plan.divisions = {rng.Between(0, plan.chaos_us / 3)};
+  while (rng.OneIn(1, 2)) plan.divisions.push_back(rng.Between(plan.chaos_us / 4, plan.chaos_us));
+  plan.faults = MakeSchedule(plan);
+  return plan;
+}
+
 std::vector<Fault> MakeSchedule(const Plan& plan) {
   Rng rng(plan.seed ^ 0x6e656d);
   const auto nodes = static_cast<uint64_t>(plan.nodes);
@@ -176,7 +195,7 @@ std::vector<Fault> MakeSchedule(const Plan& plan) {
   }
   // How many damaged disks a cluster survives is only known while its size stays the same.
   const auto churns = [](const Fault& fault) { return fault.kind >= FaultKind::kAddNode; };
-  if (std::any_of(faults.begin(), faults.end(), churns)) {
+  if (!plan.divisions.empty() || std::any_of(faults.begin(), faults.end(), churns)) {
     std::erase_if(faults, [](const Fault& fault) { return fault.kind == FaultKind::kRot; });
   }
   std::sort(faults.begin(), faults.end(), [](const Fault& a, const Fault& b) {

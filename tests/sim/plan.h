@@ -121,6 +121,7 @@ struct Plan {
   uint32_t election_ms = 150;
   uint32_t election_most = 1;  // times election_ms
   uint32_t heartbeat_ms = 40;
+  uint32_t division_ms = 500;
   uint64_t segment_bytes = 32 << 10;
   uint64_t snapshot_log_bytes = 16 << 10;
   uint64_t keep_log_bytes = 4 << 10;
@@ -130,14 +131,17 @@ struct Plan {
   bool equal_timeouts = false;  // every node draws the same random numbers
   int skew_percent = 10;  // how much clocks differ from true time, either way; within the bound
 
-  Micros chaos_us = 6'000'000;   // the time with faults
-  Micros majority_us = 300'000;  // how long a healed majority serves alone
-  Micros quiet_us = 400'000;     // all is healed, and clients go on
-  std::vector<Fault> faults;     // by time
+  Micros chaos_us = 6'000'000;    // the time with faults
+  Micros majority_us = 300'000;   // how long a healed majority serves alone
+  Micros quiet_us = 400'000;      // all is healed, and clients go on
+  std::vector<Fault> faults;      // by time
+  std::vector<Micros> divisions;  // when a group gets learners, and divides (growth.h)
   bool trace = false;
 
   // A plan with random properties.
   static Plan Swarm(uint64_t seed);
+  // The same with groups that divide.
+  static Plan Growing(uint64_t seed);
   // A plan without faults.
   static Plan Calm(uint64_t seed, int nodes);
 };

@@ -51,6 +51,14 @@ constexpr const char* kMarkNames[] = {
     "message heard",
     "copy invalidated",
     "expiry heard",
+    "slots given",
+    "slots kept",
+    "division decided by another leader",
+    "founder down at the decision",
+    "new group divided again",
+    "founding lost in a crash",
+    "command sent back",
+    "command relayed",
 };
 static_assert(std::size(kMarkNames) == kMarks);
 
@@ -114,9 +122,10 @@ uint64_t EnoughSeeds(Mark mark) {
   return mark == Mark::kTornTail || mark == Mark::kOlderTermWon ? 10'000 : 1000;
 }
 
-std::string MissingMarks(const Figures& figures) {
+std::string MissingMarks(const Figures& figures, bool groups) {
   std::string missing;
   for (size_t i = 0; i < kMarks; ++i) {
+    if ((static_cast<Mark>(i) >= Mark::kSlotsGiven) != groups) continue;
     if (figures.marks[i] != 0 || figures.seeds < EnoughSeeds(static_cast<Mark>(i))) continue;
     missing += std::string(missing.empty() ? "" : ", ") + kMarkNames[i];
   }

@@ -59,6 +59,15 @@ enum class Mark : uint8_t {
   kMessageHeard,        // a subscriber checked a message against its copies
   kCopyInvalidated,     // a client with CLIENT TRACKING dropped a copy
   kExpiryHeard,         // a subscriber heard that a key had expired
+  // Only where groups divide.
+  kSlotsGiven,
+  kSlotsKept,
+  kDecidedByAnother,  // another leader than that of the cut
+  kFounderDown,       // while GIVE was committed
+  kChildDivided,
+  kFoundLost,  // a crash took FOUND, and the node was a founder again
+  kSentBack,   // the leader refused a carried command for its slot
+  kRelayed,
   kCount,
 };
 constexpr size_t kMarks = static_cast<size_t>(Mark::kCount);
@@ -97,6 +106,6 @@ struct Report {
 // For people. `seconds` of real time, in `jobs` processes.
 std::string Describe(const Figures& figures, double seconds, int jobs);
 // The marks that so many seeds should have reached and did not, in one line. Empty: none.
-std::string MissingMarks(const Figures& figures);
+std::string MissingMarks(const Figures& figures, bool groups = false);
 
 }  // namespace kvorum::sim

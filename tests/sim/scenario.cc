@@ -8,10 +8,10 @@ namespace kvorum::sim {
 std::vector<Scenario> AllScenarios() {
   std::vector<Scenario> all;
   for (const std::span<const Scenario> group :
-       {ElectionScenarios(), ReplicationScenarios(), SnapshotScenarios(), StorageScenarios(),
-        ClientScenarios(), LeaseScenarios(), MembershipScenarios(), ReadScenarios(),
-        UpgradeScenarios(), TimeScenarios(), WaitingScenarios(), WorkScenarios(), UserScenarios(),
-        ReplicaScenarios()}) {
+       {GroupScenarios(), ElectionScenarios(), ReplicationScenarios(), SnapshotScenarios(),
+        StorageScenarios(), ClientScenarios(), LeaseScenarios(), MembershipScenarios(),
+        ReadScenarios(), UpgradeScenarios(), TimeScenarios(), WaitingScenarios(), WorkScenarios(),
+        UserScenarios(), ReplicaScenarios()}) {
     all.insert(all.end(), group.begin(), group.end());
   }
   std::sort(all.begin(), all.end(),

@@ -85,7 +85,8 @@ SimClient::Pending SimClient::Begin(std::vector<std::string> argv) const {
   pending.op.argv = std::move(argv);
   pending.op.client = number_;
   pending.op.invoked = world_.events().now();
-  pending.committed = world_.watcher().committed();
+  pending.owner = world_.OwnerOf(pending.op.argv);
+  pending.committed = world_.watcher(pending.owner).committed();
   return pending;
 }
 
@@ -119,7 +120,7 @@ bool SimClient::Connect() {
   if (connection_ != 0) return true;
   if (!chosen_) {
     // Mostly choose a member, because many nodes may never have become one.
-    const std::vector<NodeId> known = rng_.OneIn(1, 4) ? world_.Ids() : world_.Members().Members();
+    const std::vector<NodeId> known = rng_.OneIn(1, 4) ? world_.Ids() : world_.MembersOfAllGroups();
     node_ = known[rng_.Below(known.size())];
     kind_ = rng_.OneIn(1, 2) ? server::PortKind::kProxy : server::PortKind::kCluster;
   }
@@ -197,7 +198,7 @@ void SimClient::Drop() {
 void SimClient::OnTimeout(uint64_t attempt) {
   if (attempt != attempt_ || sent_.empty()) return;
   // A node that was removed serves nobody.
-  if (world_.WellFor(kWellUs) && world_.Members().Contains(node_)) {
+  if (world_.WellFor(kWellUs) && std::ranges::count(world_.MembersOfAllGroups(), node_) > 0) {
     world_.Fail(check::Describe(sent_.front().op) + " has no reply, although all is well" +
                 world_.States());
   }
@@ -255,7 +256,9 @@ void SimClient::OneReply(const std::string& reply, server::Position position) {
   if (Refused(reply)) {
     if (sent_.size() + again_.size() > 0) world_.watcher().Hit(Mark::kPipelineSplit);
     pending.op.chain = 0;  // later commands may have been executed
-    again_.push_back(std::move(pending));
+                           // The node that MOVED names may not have the keys of the other commands.
+    const bool next = sent_.empty() && world_.HasDivided();
+    again_.insert(next ? again_.begin() : again_.end(), std::move(pending));
     return;
   }
   // The client's own node answers an EXEC whose key has changed.
@@ -265,7 +268,8 @@ void SimClient::OneReply(const std::string& reply, server::Position position) {
   pending.op.rank = position.rank;
   // Stricter than any client could notice: an answer must cover everything that was committed
   // before the question.
-  if (position.index != Index() && position.index < pending.committed) {
+  if (position.index != Index() && position.index < pending.committed &&
+      world_.OwnerOf(pending.op.argv) == pending.owner) {
     world_.Fail(check::Describe(pending.op) + " is answered from index " +
                 std::to_string(position.index.value()) + ", but " +
                 std::to_string(pending.committed.value()) + " was committed when it was asked");

@@ -42,6 +42,7 @@ class SimClient {
   struct Pending {
     check::Op op;
     int attempts = 0;
+    Branch owner;     // of its key, when the command was sent
     Index committed;  // known anywhere when the command was sent
     size_t owed = 1;  // replies: a transaction gets several
     std::vector<std::string> replies;

@@ -26,8 +26,16 @@ struct Arguments {
   bool trace = false;
   bool minimize = false;
   bool list = false;
+  bool groups = false;
   std::string scenario;
   std::string course;
+
+  [[nodiscard]] Plan Draw(uint64_t from) const {
+    return groups ? Plan::Growing(from) : Plan::Swarm(from);
+  }
+  [[nodiscard]] const char* Program() const {
+    return groups ? "kvorum-sim --groups" : "kvorum-sim";
+  }
 };
 
 int Usage() {
@@ -38,6 +46,7 @@ int Usage() {
       "kvorum-sim --seed N --minimize                  finds the faults that a failing run needs\n"
       "kvorum-sim --seeds COUNT | --campaign SECONDS [--first-seed S] [--jobs N]\n"
       "                                                runs many; stops at the first that fails\n"
+      "kvorum-sim --groups ...                         the same three with groups that divide\n"
       "kvorum-sim --scenario N|all [--seeds COUNT] [--trace]\n"
       "                                                the scripted fault scenarios, by number\n"
       "kvorum-sim --course NAME|all [--seeds COUNT]    the course simulator's scenarios, scored\n"
@@ -67,6 +76,10 @@ bool Parse(int argc, char** argv, Arguments* arguments) {
     }
     if (option == "--minimize") {
       arguments->minimize = true;
+      continue;
+    }
+    if (option == "--groups") {
+      arguments->groups = true;
       continue;
     }
     if (option == "--list") {
@@ -103,7 +116,7 @@ bool Parse(int argc, char** argv, Arguments* arguments) {
 }
 
 Plan PlanOf(const Arguments& arguments) {
-  Plan plan = Plan::Swarm(arguments.seed);
+  Plan plan = arguments.Draw(arguments.seed);
   plan.trace = arguments.trace;
   if (!arguments.some) return plan;
   std::vector<Fault> some;
@@ -147,24 +160,24 @@ int Minimize(const Arguments& arguments) {
     std::printf("%4zu %s\n", at, fault.Text().c_str());
     numbers += (numbers.empty() ? "" : ",") + std::to_string(at++);
   }
-  std::printf("replay: kvorum-sim --seed %llu --trace --only '%s'\n",
+  std::printf("replay: %s --seed %llu --trace --only '%s'\n", arguments.Program(),
               static_cast<unsigned long long>(arguments.seed), numbers.c_str());
   return 1;
 }
 
 int RunMany(const Arguments& arguments) {
-  const CampaignResult result =
-      RunCampaign(arguments.campaign, [](uint64_t seed) { return World(Plan::Swarm(seed)).Run(); });
+  const CampaignResult result = RunCampaign(
+      arguments.campaign, [&](uint64_t seed) { return World(arguments.Draw(seed)).Run(); });
   if (!result.ok) {
     const auto seed = static_cast<unsigned long long>(result.failed_seed);
-    std::fprintf(stderr, "seed %llu failed: %.6000s\nreplay: kvorum-sim --seed %llu --trace\n",
-                 seed, result.failure.c_str(), seed);
+    std::fprintf(stderr, "seed %llu failed: %.6000s\nreplay: %s --seed %llu --trace\n", seed,
+                 result.failure.c_str(), arguments.Program(), seed);
     return 1;
   }
   std::fputs(Describe(result.figures, result.seconds, arguments.campaign.jobs).c_str(), stdout);
   // The same seeds give the same hash with every compiler, optimized or not.
   std::printf("trace hash %016llx\n", static_cast<unsigned long long>(result.trace_hash));
-  const std::string missing = MissingMarks(result.figures);
+  const std::string missing = MissingMarks(result.figures, arguments.groups);
   if (missing.empty()) return 0;
   std::fprintf(stderr, "these states never came up, so they were not tested: %s\n",
                missing.c_str());

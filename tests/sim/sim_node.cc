@@ -72,6 +72,7 @@ SimNode::SimNode(World& world, NodeId id, uint64_t seed)
   config_.election_timeout_max_ms = plan.election_ms * plan.election_most;
   config_.heartbeat_interval_ms = plan.heartbeat_ms;
   config_.election_park_timeout_ms = 800;
+  config_.division_timeout_ms = plan.division_ms;
   config_.indoubt_timeout_ms = 2'000;
   config_.min_free_disk_bytes = 64 << 10;
   // Later nodes are new releases: an older one would not be added once the level is raised.
@@ -172,7 +173,7 @@ void SimNode::Start() {
       *process.booted.snapshots,
       server::NodeSeams{process, process, process, process, process, server::LocalFamilies()},
       life_, world_.plan().equal_timeouts ? 1 : disk_rng_.Next(), Clocks());
-  world_.watcher().Booted(*this, restart);
+  world_.WatcherOf(id_).Booted(*this, restart);
   world_.network().Started(id_);
   Kick(turn_rng_.Between(0, kBootMostUs));
   process.Later(0, [this, life = life_] { Cron(life); });
@@ -181,7 +182,7 @@ void SimNode::Start() {
 void SimNode::Die(disk::CrashMode mode, bool silent) {
   if (!alive()) return;
   CollectFigures();
-  world_.watcher().Crashed(id_);
+  world_.WatcherOf(id_).Crashed(id_);
   files_.StopAtChange(1);  // destructors must not reach the disk
   std::vector<std::function<void()>> closed;
   closed.reserve(process_->clients.size());
@@ -388,7 +389,7 @@ void SimNode::EndTurn(uint64_t life) {
   SimProcess& process = *process_;
   process.node->EndTurn(Clocks());
   process.invariants.Check(process.node->member().core());
-  world_.watcher().TurnEnded(*this);
+  world_.WatcherOf(id_).TurnEnded(*this);
   // The commands have done their work at once, but it ends now for nobody else.
   if (const Micros works = process.TakeWork(); works > 0) {
     Work(works);
@@ -452,6 +453,7 @@ void SimNode::CollectFigures() {
   if (node.stats().count().forwards_from_log.Get() > 0) watcher.Hit(Mark::kCarriedByLog);
   if (node.stats().count().forwards_resent.Get() > 0) watcher.Hit(Mark::kCarriedAgain);
   if (node.stats().count().parked_total.Get() > 0) watcher.Hit(Mark::kParked);
+  if (node.stats().count().relayed.Get() > 0) watcher.Hit(Mark::kRelayed);
   if (member.pulses_proposed.Get() > 0) watcher.Hit(Mark::kExpiredByPulse);
   if (member.leases_dropped.Get() > 0) watcher.Hit(Mark::kLeaseDropped);
   if (node.member().taker().stats().taken.Get() > 0) watcher.Hit(Mark::kSnapshotTaken);
@@ -462,11 +464,11 @@ void SimNode::CollectFigures() {
 
 // ---- inputs -----------------------------------------------------------------------------------
 
-void SimNode::Deliver(NodeId from, server::PeerMessage message) {
+void SimNode::Deliver(NodeId from, Branch branch, server::PeerMessage message) {
   if (!alive()) return;
-  world_.watcher().Delivered(from, id_, message);
-  Input([this, from, message = std::move(message)]() mutable {
-    process_->node->OnPeer(from, std::move(message), Clocks());
+  world_.watcher(branch).Delivered(from, id_, message);
+  Input([this, from, branch, message = std::move(message)]() mutable {
+    process_->node->OnPeer(from, std::move(message), Clocks(), branch);
   });
 }
 

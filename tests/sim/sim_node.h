@@ -92,7 +92,7 @@ class SimNode {
   // ---- inputs -----------------------------------------------------------------------------------
   // Runs within the present turn, or within the next one.
   void Input(std::function<void()> input);
-  void Deliver(NodeId from, server::PeerMessage message);
+  void Deliver(NodeId from, Branch branch, server::PeerMessage message);
   // The greeting of two nodes that connect. False: this node refuses the connection.
   bool Meet(NodeId peer, uint64_t incarnation, uint64_t knows_this_as);
   void LinkReset(NodeId peer);

@@ -78,7 +78,7 @@ Status SimProcess::Carry(const DiskItem& item) {
 
 void SimProcess::SyncDisk() {
   if (const Status status = booted.wal->Sync(); !status.ok()) return DiskFailed(status);
-  owner_.world().watcher().Synced(owner_.id(), std::exchange(unsynced_, {}));
+  owner_.world().WatcherOf(owner_.id()).Synced(owner_.id(), std::exchange(unsynced_, {}));
   if (const BatchNumber newest = std::exchange(written_, BatchNumber()); newest != BatchNumber()) {
     owner_.Input([this, newest] { node->Persisted(newest); });
   }

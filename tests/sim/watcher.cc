@@ -114,8 +114,13 @@ void Watcher::ExpectDurable(NodeId voter, Term term, NodeId candidate) {
 }
 
 void Watcher::Sent(NodeId from, NodeId to, const server::PeerMessage& message) {
+  if (const auto* answer = std::get_if<server::ForwardReply>(&message)) {
+    const server::ForwardedReply& last = answer->replies.back();
+    if (last.refused && last.position.index != Index()) Hit(Mark::kSentBack);
+  }
   const auto* raft = std::get_if<raft::Message>(&message);
   if (raft == nullptr) return;
+  ExpectNothingBehindCut(from, to, *raft);
   if (const auto* vote = std::get_if<raft::Vote>(raft)) {
     if (vote->transfer) {
       transfers_.insert({from, vote->term});
@@ -503,6 +508,8 @@ void Watcher::SeeCommit(NodeId node, const raft::Core& core) {
     committed_terms_[i] = term;
     committed_in_[i] = core.term();
     Record(log.At(i));
+    SeeDecision(core, log.At(i));
+    SeeSlots(log.At(i));
     ++world_.figures().entries;
   }
   committed_ = std::max(committed_, core.commit());

@@ -14,6 +14,8 @@
 //   feature level        raised by a log only when every member of the configuration in force there
 //                        can do it; no committed command needs a higher level than that in force
 //   knowledge            everything that a leader believes of a peer was said by it in this term
+//   divisions            one watcher for each group; slots are given only when the cut is on the
+//                        platters of all founders; no committed command has a key of a closed slot
 //   leases               a read by lease is within the lease, and no member votes before the end of
 //                        all leases that it has answered: in true time, which no node can read
 //
@@ -46,6 +48,10 @@ class SimNode;
 class Watcher {
  public:
   explicit Watcher(World& world);
+  // For a new group. Its log is that of `parent` up to the cut.
+  Watcher(const Watcher& parent, Index cut);
+  // The node has changed its group.
+  void TakeOver(NodeId node, Watcher& from);
 
   // ---- events -----------------------------------------------------------------------------------
   void Booted(SimNode& node, const raft::Restart& restart);
@@ -116,6 +122,9 @@ class Watcher {
   void SeeRole(SimNode& node, Life& life, const raft::Core& core);
   void SeeLeader(NodeId node, const raft::Core& core);
   void SeeCommit(NodeId node, const raft::Core& core);
+  void SeeDecision(const raft::Core& core, const raft::Entry& entry);
+  void ExpectNothingBehindCut(NodeId from, NodeId to, const raft::Message& message);
+  void SeeSlots(const raft::Entry& entry);
   void SeeApplied(SimNode& node, Life& life);
   void SeeCounters(SimNode& node, Life& life);
   [[nodiscard]] bool OnQuorum(const raft::Core& core, Index index) const;
@@ -151,6 +160,7 @@ class Watcher {
   Index committed_;
   std::map<std::pair<Index, Term>, raft::Configuration> configurations_;
   Index committed_configuration_;
+  raft::Group group_;  // as of committed_
   bool membership_changed_ = false;
   std::map<Index, uint64_t> digests_;
   check::CommittedLog log_;

@@ -237,6 +237,16 @@ Words Wild(Rng& rng) {
   return words;
 }
 
+// The first key becomes the hash tag of the others.
+Words InOneSlot(Words words) {
+  const Words keys = model::Model::KeysOf(words).keys;
+  for (std::string& word : words) {
+    if (word != keys.front() && std::ranges::count(keys, word) > 0)
+      word.insert(0, "{" + keys.front() + "}");
+  }
+  return words;
+}
+
 constexpr std::string_view kWorks = "works ";
 
 }  // namespace
@@ -265,6 +275,7 @@ std::string Encode(const Words& argv) {
 Words DrawOperation(Rng& rng, Mix mix, int keys, const std::string& unique) {
   Draw draw(rng, keys, unique);
   if (mix == Mix::kCache) return draw.Cached();
+  if (mix == Mix::kSlots) return InOneSlot(DrawOperation(rng, Mix::kExpiry, keys, unique));
   if (mix == Mix::kWild && rng.OneIn(2, 3)) return Wild(rng);
   if (mix != Mix::kPlain && rng.OneIn(1, 3)) return draw.Expiring();
   const uint64_t dice = rng.Below(100);

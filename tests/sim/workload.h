@@ -18,6 +18,7 @@ enum class Mix : uint8_t {
   kExpiry,  // the same, and keys with deadlines
   kWild,    // every data command with every option
   kCache,   // single keys whose values always change when they are written
+  kSlots,   // as kExpiry, and the keys of each command share a slot
 };
 
 // `unique`: a text for a value that is used only here.

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "replica/limits.h"
+#include "store/keyspace/slot.h"
 #include "tests/check/linearizability.h"
 #include "tests/check/witness.h"
 #include "tests/model/model.h"
@@ -56,8 +57,9 @@ check::History WithoutTime(const check::History& history) {
 }  // namespace
 
 World::World(const Plan& plan)
-    : plan_(plan), rng_(plan.seed ^ 0x776f726c), watcher_(*this), nemesis_(*this) {
+    : plan_(plan), rng_(plan.seed ^ 0x776f726c), nemesis_(*this), growth_(*this) {
   for (int i = 1; i <= plan.nodes; ++i) ids_.emplace_back(static_cast<uint64_t>(i));
+  groups_.push_back({Branch(), {}, ids_, std::make_unique<Watcher>(*this)});
   network_ = std::make_unique<Network>(*this);
   for (const NodeId id : ids_) {
     nodes_.push_back(std::make_unique<SimNode>(*this, id, plan.seed * 1000 + id.value()));
@@ -80,12 +82,13 @@ void World::Fail(const std::string& what) {
   Trace("FAILED: " + what);
 }
 
-NodeId World::Leader() const {
+NodeId World::Leader(Branch branch) const {
   NodeId leader;
   Term term;
   for (const NodeId id : ids_) {
     if (!node(id).alive()) continue;
     const replica::Member& member = node(id).node().member();
+    if (member.core().configuration().group.branch != branch) continue;
     if (member.Serves() && member.core().term() >= term) {
       leader = id;
       term = member.core().term();
@@ -94,30 +97,84 @@ NodeId World::Leader() const {
   return leader;
 }
 
+// ---- groups -----------------------------------------------------------------------------------
+
+const World::Group& World::GroupOf(Branch branch) const {
+  const auto found = std::ranges::find(groups_, branch, &Group::branch);
+  KV_CHECK_MSG(found != groups_.end(), "a group was founded whose slots were never given");
+  return *found;
+}
+
+void World::AddGroup(const Watcher& parent, const raft::Division& division) {
+  Trace("a new group has the slots " + division.range.Text());
+  groups_.push_back({division.branch, division.range, division.founders,
+                     std::make_unique<Watcher>(parent, division.cut)});
+}
+
+Watcher& World::WatcherOf(NodeId id) {
+  Branch& home = homes_[id];
+  const raft::Configuration& members = node(id).node().member().core().configuration();
+  if (members.group.branch != home && members.Contains(id)) {
+    if (members.group.IsFounder(id)) watcher().Hit(Mark::kFoundLost);
+    watcher(members.group.branch).TakeOver(id, watcher(home));
+    home = members.group.branch;
+  }
+  return watcher(home);
+}
+
+Branch World::OwnerOf(const std::vector<std::string>& argv) const {
+  if (groups_.size() == 1) return {};
+  const uint16_t slot = store::SlotOf(model::Model::KeysOf(argv).keys.at(0));
+  return std::find_if(groups_.rbegin(), groups_.rend(),
+                      [slot](const Group& group) { return group.slots.Has(slot); })
+      ->branch;
+}
+
+raft::Configuration::Ids World::MembersOfAllGroups() const {
+  raft::Configuration::Ids all;
+  for (const Group& group : groups_)
+    std::ranges::copy(Members(group.branch).Members(), std::back_inserter(all));
+  return all;
+}
+
+// Whether the node would send clients to the leader of each other group, also after a restart.
+bool World::KnowsAllGroups(const SimNode& one) const {
+  const server::GroupMap& map = one.node().groups();
+  const store::GroupRecords& noted = one.node().machine().group().others;
+  return std::ranges::all_of(groups_, [&](const Group& group) {
+    if (group.branch == map.branch()) return true;
+    const NodeId leader = Leader(group.branch);
+    if (leader == NodeId()) return false;
+    const store::GroupRecord& truth = node(leader).node().machine().group().own;
+    const store::GroupRecord* const known = map.OwnerOf(truth.slots.ranges.front().first);
+    return known != nullptr && *known == truth && map.MasterOf(truth) == leader &&
+           !store::IsNews(noted, truth);
+  });
+}
+
 // ---- pieces -----------------------------------------------------------------------------------
 
 void World::StartNodes() {
   for (const NodeId id : ids_) node(id).Start();
 }
 
-NodeId World::AddNode() {
+NodeId World::AddNode(Branch branch) {
   const NodeId id(ids_.size() + 1);
   ids_.push_back(id);
+  homes_[id] = branch;
   network_->Added(id);
   nodes_.push_back(std::make_unique<SimNode>(*this, id, plan_.seed * 1000 + id.value()));
   return id;
 }
 
-raft::Configuration World::Members() const {
-  raft::Configuration newest;
-  for (const NodeId id : ids_) {
-    if (id.value() <= static_cast<uint64_t>(plan_.nodes)) newest.voters.push_back(id);
-  }
+raft::Configuration World::Members(Branch branch) const {
+  raft::Configuration newest(GroupOf(branch).voters);
   Index index;
   for (const NodeId id : ids_) {
     if (!node(id).alive()) continue;
     const raft::Core& core = node(id).node().member().core();
     if (core.configuration_index() <= index || core.configuration_index() > core.commit()) continue;
+    if (core.configuration().group.branch != branch) continue;
     index = core.configuration_index();
     newest = core.configuration();
   }
@@ -187,17 +244,18 @@ bool World::MayBeRaised() const {
   });
 }
 
-bool World::Converged() const {
+bool World::Converged(Branch branch) const {
   std::optional<Index> applied;
   bool leader = false;
-  const raft::Configuration members = Members();
-  if (members.IsJoint()) return false;
+  const raft::Configuration members = Members(branch);
+  if (members.IsJoint() || members.group.division) return false;
   const bool raised = MayBeRaised();
   for (const NodeId id : ids_) {
     if (node(id).halted() || !members.Contains(id)) continue;
     if (!node(id).alive()) return false;
     const replica::Member& member = node(id).node().member();
     leader |= member.Serves();
+    if (node(id).node().machine().group().sweeps() || !KnowsAllGroups(node(id))) return false;
     if (raised && node(id).node().machine().feature_level() != store::kFeatureLevel) return false;
     if (!applied) applied = member.applied();
     if (member.applied() != *applied || member.core().commit() != *applied ||
@@ -205,13 +263,17 @@ bool World::Converged() const {
       return false;
     }
   }
+  return leader;
+}
+
+bool World::Converged() const {
   for (const auto& client : clients_) {
     if (!client->idle()) return false;
   }
   for (const auto& listener : listeners_) {
     if (!listener->idle()) return false;
   }
-  return leader;
+  return std::ranges::all_of(groups_, [this](const Group& one) { return Converged(one.branch); });
 }
 
 std::string World::States() const {
@@ -274,21 +336,25 @@ void World::HearLastMessages(Micros patience) {
 
 // ---- judgement --------------------------------------------------------------------------------
 
-void World::CheckHistory() {
-  std::string fault = check::CheckOnce(watcher_.log(), history_);
+void World::CheckHistory(const Group& group) {
+  // The group's log has all commands on its keys, also those from before it began.
+  const check::CommittedLog& log = group.watcher->log();
+  check::History history = history_;
+  std::erase_if(history, [&](const check::Op& op) { return OwnerOf(op.argv) != group.branch; });
+  std::string fault = check::CheckOnce(log, history_);
   if (!fault.empty()) return Fail(fault);
-  fault = check::CheckWitness(watcher_.log(), history_);
+  fault = check::CheckWitness(log, history);
   if (!fault.empty()) return Fail("not linearizable in the order of the log: " + fault);
-  for (const check::Op& op : history_) {
+  for (const check::Op& op : history) {
     if (op.Known() && op.position != Index()) ++figures().witnessed;
   }
   // The search knows no evictions: they stand in the log alone.
   if (plan_.seed % kSearchEvery != 0 || plan_.full_cache) return;
-  const bool everything = std::any_of(history_.begin(), history_.end(), [](const check::Op& op) {
+  const bool everything = std::any_of(history.begin(), history.end(), [](const check::Op& op) {
     return model::Model::KeysOf(op.argv).everything;
   });
-  check::History plain = WithoutTime(history_);
-  check::FindPositions(watcher_.log(), plain);
+  check::History plain = WithoutTime(history);
+  check::FindPositions(log, plain);
   // A write that is not in the log did not happen. So leave it out: that is one of the possible
   // orders.
   std::erase_if(plain, [](const check::Op& op) {
@@ -296,7 +362,7 @@ void World::CheckHistory() {
     return !op.Known() && unique && op.position == Index();
   });
   // If time, or a command on all keys, ties everything together, the log is the better judge.
-  if (everything || plain.size() * 2 < history_.size()) return;
+  if (everything || plain.size() * 2 < history.size()) return;
   const check::Finding finding = check::CheckLinearizable(plain, kSearchBudget);
   if (finding.verdict == check::Verdict::kNot) return Fail("not linearizable: " + finding.why);
   // Many pipelined writes without an outcome have more orders than can be tried. The witness has
@@ -306,10 +372,9 @@ void World::CheckHistory() {
   figure += plain.size();
 }
 
-void World::CheckEverything() {
-  if (!report_.ok) return;
+void World::CheckStates(Branch branch) {
   std::optional<uint64_t> digest;
-  const raft::Configuration members = Members();
+  const raft::Configuration members = Members(branch);
   for (const NodeId id : ids_) {
     if (!node(id).alive() || !members.Contains(id)) continue;
     const uint64_t mine = node(id).Digest();
@@ -319,7 +384,13 @@ void World::CheckEverything() {
       return Fail("clients have gone, and a node still serves them:" + ghosts);
     }
   }
-  CheckHistory();
+}
+
+void World::CheckEverything() {
+  for (const Group& group : groups_) {
+    if (report_.ok) CheckStates(group.branch);
+    if (report_.ok) CheckHistory(group);
+  }
 }
 
 Report World::Finish() {
@@ -337,7 +408,9 @@ void World::Chaos() {
   for (const Fault& fault : plan_.faults) {
     events_.At(fault.at, [this, fault] { nemesis_.Do(fault); });
   }
+  for (const Micros at : plan_.divisions) events_.At(at, [this] { growth_.Begin(); });
   RunFor(plan_.chaos_us);
+  growth_.Stop();
   nemesis_.Stop();
 }
 
@@ -345,13 +418,13 @@ void World::Chaos() {
 void World::MajorityServes() {
   std::vector<NodeId> healthy;
   for (const NodeId id : ids_) {
-    if (!watcher_.IsDamaged(id)) healthy.push_back(id);
+    if (!watcher().IsDamaged(id)) healthy.push_back(id);
   }
   for (size_t i = healthy.size(); i > 1; --i) {
     std::swap(healthy[i - 1], healthy[rng_.Below(i)]);
   }
   // If members come and go, it is not clear which majority counts, so heal all.
-  if (!watcher_.membership_changed()) {
+  if (!watcher().membership_changed()) {
     const auto voters = static_cast<size_t>(plan_.nodes);
     std::erase_if(healthy, [voters](NodeId id) { return id.value() > voters; });
     healthy.resize(std::min(healthy.size(), voters / 2 + 1));
@@ -378,7 +451,9 @@ void World::MajorityServes() {
   }
   Trace("a majority is mended:" + names);
   const auto serves = [&] {
-    return std::find(healthy.begin(), healthy.end(), Leader()) != healthy.end();
+    return std::ranges::all_of(groups_, [&](const Group& group) {
+      return std::ranges::count(healthy, Leader(group.branch)) > 0;
+    });
   };
   // Ten election timeouts, the time of long turns, and a second in which a leader whose clock
   // differs from others waits for those that are missing (docs/decisions/0012-the-logs-time.md).
@@ -392,7 +467,7 @@ void World::MajorityServes() {
 Report World::Run() {
   StartNodes();
   constexpr Mix kMixes[] = {Mix::kPlain, Mix::kPlain, Mix::kExpiry, Mix::kWild};
-  const Mix mix = kMixes[rng_.Below(std::size(kMixes))];
+  const Mix mix = !plan_.divisions.empty() ? Mix::kSlots : kMixes[rng_.Below(std::size(kMixes))];
   for (int i = 0; i < plan_.clients; ++i) {
     AddClient(plan_.full_cache ? Mix::kCache : mix).Start();
   }

@@ -24,11 +24,13 @@
 #include <string>
 #include <vector>
 
+#include <deque>
 #include "base/check.h"
 #include "base/rng.h"
 #include "raft/configuration.h"
 #include "tests/check/history.h"
 #include "tests/sim/event_queue.h"
+#include "tests/sim/growth.h"
 #include "tests/sim/nemesis.h"
 #include "tests/sim/network.h"
 #include "tests/sim/plan.h"
@@ -55,7 +57,7 @@ class World {
   // ---- pieces -----------------------------------------------------------------------------------
   void StartNodes();
   // A machine with an empty disk that is no member. It is not started.
-  NodeId AddNode();
+  NodeId AddNode(Branch branch = {});
   SimClient& AddClient(Mix mix = Mix::kPlain);
   // Runs for so long, or until something has failed.
   void RunFor(Micros length);
@@ -79,15 +81,30 @@ class World {
   [[nodiscard]] EventQueue& events() { return events_; }
   [[nodiscard]] const EventQueue& events() const { return events_; }
   [[nodiscard]] Network& network() { return *network_; }
-  [[nodiscard]] Watcher& watcher() { return watcher_; }
+  [[nodiscard]] Watcher& watcher(Branch branch = {}) { return *GroupOf(branch).watcher; }
+  // That of the node's present group.
+  Watcher& WatcherOf(NodeId id);
   [[nodiscard]] Nemesis& nemesis() { return nemesis_; }
   [[nodiscard]] Figures& figures() { return report_.figures; }
   [[nodiscard]] const std::vector<NodeId>& Ids() const { return ids_; }
   [[nodiscard]] SimNode& node(NodeId id) const { return *nodes_.at(id.value() - 1); }
   // The newest committed configuration of any running node.
-  [[nodiscard]] raft::Configuration Members() const;
+  [[nodiscard]] raft::Configuration Members(Branch branch = {}) const;
   // The serving leader of the highest term, or 0.
-  [[nodiscard]] NodeId Leader() const;
+  [[nodiscard]] NodeId Leader(Branch branch = {}) const;
+  // A group exists from the moment at which its GIVE is committed.
+  void AddGroup(const Watcher& parent, const raft::Division& division);
+  [[nodiscard]] Branch SomeGroup(uint64_t dice) const {
+    return groups_[dice % groups_.size()].branch;
+  }
+  [[nodiscard]] bool HasDivided() const { return groups_.size() > 1; }
+  [[nodiscard]] bool HasFounded(NodeId id) const {
+    return std::ranges::any_of(
+        groups_, [id](const Group& group) { return raft::Configuration::Has(group.voters, id); });
+  }
+  // The group that has the first key of this command now.
+  [[nodiscard]] Branch OwnerOf(const std::vector<std::string>& argv) const;
+  [[nodiscard]] raft::Configuration::Ids MembersOfAllGroups() const;
   [[nodiscard]] const std::vector<std::unique_ptr<Listener>>& listeners() const {
     return listeners_;
   }
@@ -100,20 +117,34 @@ class World {
   [[nodiscard]] bool failed() const { return !report_.ok; }
 
  private:
+  // As it began.
+  struct Group {
+    Branch branch;
+    SlotRange slots;
+    raft::Configuration::Ids voters;
+    std::unique_ptr<Watcher> watcher;
+  };
+
+  [[nodiscard]] const Group& GroupOf(Branch branch) const;
+  [[nodiscard]] bool Converged(Branch branch) const;
+  [[nodiscard]] bool KnowsAllGroups(const SimNode& one) const;
+  void CheckStates(Branch branch);
   void Chaos();
   void FinishUpgrade();
   void HearLastMessages(Micros patience);
   void MajorityServes();
   [[nodiscard]] bool MayBeRaised() const;
   [[nodiscard]] bool Converged() const;
-  void CheckHistory();
+  void CheckHistory(const Group& group);
 
   Plan plan_;
   EventQueue events_;
   std::vector<NodeId> ids_;
   Rng rng_;
-  Watcher watcher_;
+  std::deque<Group> groups_;  // the oldest first
+  std::map<NodeId, Branch> homes_;
   Nemesis nemesis_;
+  Growth growth_;
   std::unique_ptr<Network> network_;
   std::vector<std::unique_ptr<SimNode>> nodes_;
   std::vector<std::unique_ptr<SimClient>> clients_;

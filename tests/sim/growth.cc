@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tests/sim/growth.h"
+
+#include "tests/sim/operator.h"
+#include "tests/sim/sim_node.h"
+#include "tests/sim/world.h"
+
+namespace kvorum::sim {
+
+Growth::Growth(World& world) : world_(world), rng_(world.plan().seed ^ 0x646976) {}
+
+void Growth::Begin() {
+  constexpr size_t kMostMachines = 12;
+  const Branch branch = world_.SomeGroup(rng_.Next());
+  raft::Configuration::Ids founders(rng_.OneIn(1, 4) ? 1 + rng_.Below(2) : 3);
+  if (stopped_ || world_.Ids().size() + founders.size() > kMostMachines) return;
+  for (NodeId& id : founders) {
+    id = world_.AddNode(branch);
+    world_.node(id).Start();
+  }
+  Try(branch, founders);
+}
+
+void Growth::Try(Branch branch, const raft::Configuration::Ids& founders) {
+  if (stopped_ || world_.HasFounded(founders.front())) return;
+  world_.events().After(rng_.Between(2'000, 40'000), [=, this] { Try(branch, founders); });
+  const NodeId leader = world_.Leader(branch);
+  if (leader == NodeId()) return;
+  world_.node(leader).Input([this, leader, founders] {
+    server::Node& node = world_.node(leader).node();
+    const raft::Core& core = node.member().core();
+    const bool applied = node.machine().applied() >= core.configuration_index();
+    if (!applied || node.machine().feature_level() < store::kGroupsLevel) return;
+    for (const NodeId id : founders) {
+      if (core.configuration().Contains(id)) continue;
+      if (!world_.HasFounded(id))
+        node.member().ProposeChange({.id = id, .address = AddressOf(id), .stays_learner = true});
+      return;
+    }
+    const SlotRange range = DrawRange(core.configuration().group.slots);
+    if (std::holds_alternative<raft::Proposed>(node.ProposeCut(founders, range)))
+      Disturb(leader, founders);
+  });
+}
+
+SlotRange Growth::DrawRange(const SlotSet& slots) {
+  SlotRange range = slots.ranges[rng_.Below(slots.ranges.size())];
+  const auto spared = static_cast<uint16_t>(rng_.Below(range.size() / 3 + 1));
+  const auto below = static_cast<uint16_t>(rng_.Below(3) * spared / 2);
+  range.first += below;
+  range.last -= static_cast<uint16_t>(spared - below);
+  return range;
+}
+
+void Growth::Disturb(NodeId leader, const raft::Configuration::Ids& founders) {
+  using enum FaultKind;
+  constexpr FaultKind kAimed[] = {kKill,    kPower,    kPower,    kPowerAll,  kPause,
+                                  kIsolate, kIsolate,  kOneWay,   kStuckDisk, kSlowLinks,
+                                  kReset,   kTransfer, kSnapshot, kSnapshot};
+  const Micros step = world_.plan().delay_most_us + world_.plan().sync_most_us;
+  for (uint64_t left = rng_.Below(5); left > 0; --left) {
+    Fault fault{.at = rng_.Between(0, 5 * step),
+                .kind = kAimed[rng_.Below(std::size(kAimed))],
+                .node = leader,
+                .peer = founders[rng_.Below(founders.size())],
+                .length = rng_.Between(1'000, 400'000),
+                .dice = rng_.Next()};
+    if (rng_.OneIn(1, 2)) std::swap(fault.node, fault.peer);
+    world_.events().After(fault.at, [this, fault] {
+      if (!stopped_) world_.nemesis().Do(fault);
+    });
+  }
+}
+
+}  // namespace kvorum::sim

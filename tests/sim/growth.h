@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// An operator who lets groups divide, and bad luck right then. A division takes some milliseconds,
+// so the faults of the plan would rarely meet one.
+#pragma once
+
+#include "base/rng.h"
+#include "raft/configuration.h"
+
+namespace kvorum::sim {
+
+class World;
+
+class Growth {
+ public:
+  explicit Growth(World& world);
+
+  // Adds learners to some group, and tries to divide it until that is done.
+  void Begin();
+  void Stop() { stopped_ = true; }
+
+ private:
+  void Try(Branch branch, const raft::Configuration::Ids& founders);
+  SlotRange DrawRange(const SlotSet& slots);
+  void Disturb(NodeId leader, const raft::Configuration::Ids& founders);
+
+  World& world_;
+  Rng rng_;
+  bool stopped_ = false;
+};
+
+}  // namespace kvorum::sim
