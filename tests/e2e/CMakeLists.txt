@@ -124,6 +124,13 @@ foreach(name archive_test replicas_test)
   set_tests_properties(${name} PROPERTIES TIMEOUT 300 LABELS e2e RUN_SERIAL ON)
 endforeach()
 
+# Several groups: from the first start on, and by RAFT DIVIDE.
+foreach(name groups_test division_test)
+  add_test(NAME ${name} COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/${name}.py
+    $<TARGET_FILE:kvorum-server>)
+  set_tests_properties(${name} PROPERTIES TIMEOUT 300 LABELS e2e RUN_SERIAL ON)
+endforeach()
+
 # All processes stand still, and locks hold.
 add_test(NAME pauses_test COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/pauses_test.py
   $<TARGET_FILE:kvorum-server>)
