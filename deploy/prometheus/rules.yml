@@ -28,6 +28,22 @@ groups:
           summary: "No node leads"
           description: "Commands wait and are then answered CLUSTERDOWN. Look at the nodes' logs and at the network between them."
 
+      - alert: KvorumGroupDown
+        expr: max by (job) (kvorum_groups_down) > 0
+        for: 15s
+        labels: {severity: critical}
+        annotations:
+          summary: "A group has no leader, or is not reached"
+          description: "Its slots are not served. RAFT GROUPS on a node of another group says which one it is."
+
+      - alert: KvorumGroupsDiffer
+        expr: max by (job) (kvorum_groups_differing) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The groups have different users, functions or settings"
+          description: "A change has missed a group. RAFT GROUPS says what differs; send that change again."
+
       - alert: KvorumStateDiverged
         expr: increase(kvorum_state_divergences_total{job="kvorum"}[1h]) > 0
         labels: {severity: critical}
@@ -50,7 +66,11 @@ groups:
           description: "Its disk was put back to an old image, or has lost its tail. Remove that node and start it empty under a new id."
 
       - alert: KvorumTwoLeadersInATerm
-        expr: count_values by (job) ("term", kvorum_raft_term and kvorum_raft_is_leader == 1) > 1
+        # Each group counts its own terms. The digits behind the point tell the groups apart.
+        expr: >-
+          count_values by (job) ("term",
+          (kvorum_raft_term + kvorum_group_first_slot / 100000 or kvorum_raft_term)
+          and kvorum_raft_is_leader == 1) > 1
         # Nodes are scraped one after the other, and one of them may have just stepped down.
         for: 30s
         labels: {severity: critical}

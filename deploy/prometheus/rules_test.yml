@@ -28,6 +28,27 @@ tests:
       - {alertname: KvorumFollowerLags, eval_time: 10m}
       - {alertname: KvorumLeaderChangesOften, eval_time: 10m}
 
+  - name: two groups in the same term, until one of them fails
+    interval: 15s
+    input_series:
+      - {series: 'kvorum_raft_is_leader{job="kvorum",instance="a"}', values: '1x60'}
+      - {series: 'kvorum_raft_is_leader{job="kvorum",instance="d"}', values: '1x40 0x20'}
+      - {series: 'kvorum_raft_term{job="kvorum",instance="a"}', values: '5x60'}
+      - {series: 'kvorum_raft_term{job="kvorum",instance="d"}', values: '5x60'}
+      - {series: 'kvorum_group_first_slot{job="kvorum",instance="a"}', values: '0x60'}
+      - {series: 'kvorum_group_first_slot{job="kvorum",instance="d"}', values: '8192x60'}
+      - {series: 'kvorum_groups_down{job="kvorum",instance="a"}', values: '0x40 1x20'}
+    alert_rule_test:
+      - {alertname: KvorumTwoLeadersInATerm, eval_time: 8m}
+      - {alertname: KvorumGroupDown, eval_time: 8m}
+      - alertname: KvorumGroupDown
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: kvorum}
+            exp_annotations:
+              summary: "A group has no leader, or is not reached"
+              description: "Its slots are not served. RAFT GROUPS on a node of another group says which one it is."
+
   - name: one node down, then two
     interval: 15s
     input_series:
