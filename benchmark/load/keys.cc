@@ -60,6 +60,14 @@ KeyChooser::KeyChooser(uint64_t n, double theta)
   while (std::gcd(factor_, n_) != 1) ++factor_;
 }
 
+void KeyChooser::KeepTo(uint64_t first_slot, uint64_t slots) {
+  for (uint64_t key = 0; kept_.size() < n_; ++key) {
+    std::string name;
+    AppendKey(name, key);
+    if (SlotOf(name) - first_slot < slots) kept_.push_back(key);
+  }
+}
+
 uint64_t KeyChooser::Next(Rng& rng) const {
   return uniform_ ? rng.Below(n_) : Spread(zipfian_.Next(rng));
 }

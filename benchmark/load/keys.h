@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/rng.h"
 
@@ -33,6 +34,11 @@ class KeyChooser {
  public:
   // theta 0: uniform.
   KeyChooser(uint64_t n, double theta);
+  // From now on, the n keys are the first ones that lie in these slots.
+  void KeepTo(uint64_t first_slot, uint64_t slots);
+  [[nodiscard]] uint64_t KeyAt(uint64_t number) const {
+    return kept_.empty() ? number : kept_[number];
+  }
   uint64_t Next(Rng& rng) const;
   [[nodiscard]] uint64_t Spread(uint64_t rank) const;
 
@@ -41,6 +47,7 @@ class KeyChooser {
   bool uniform_;
   uint64_t factor_ = 1;
   Zipfian zipfian_;
+  std::vector<uint64_t> kept_;
 };
 
 // "key:000000000042", the spelling of redis-benchmark -r, so that both write the same keys.

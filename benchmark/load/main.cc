@@ -40,7 +40,8 @@ int main(int argc, char** argv) {
     std::fputs(load::Help().data(), stdout);
     return 0;
   }
-  const load::KeyChooser keys(options.keys, options.theta);
+  load::KeyChooser keys(options.keys, options.theta);
+  if (options.slots > 0) keys.KeepTo(options.first_slot, options.slots);
   const double cpu_before = OwnCpuSeconds();
   const int64_t start_ns = load::NowNs();
   std::vector<std::unique_ptr<load::Worker>> workers;

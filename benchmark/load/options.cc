@@ -124,6 +124,8 @@ void ReadOne(Reader& reader, Options& options, Given& given) {
   if (name == "--requests") return reader.Numeric<uint64_t>(options.requests, 1, uint64_t{1} << 48);
   if (name == "--warmup") return reader.Numeric<double>(options.warmup_s, 0, 86400);
   if (name == "--keys") return reader.Numeric<uint64_t>(options.keys, 1, 1000000000);
+  if (name == "--first-slot") return reader.Numeric<uint64_t>(options.first_slot, 0, 16383);
+  if (name == "--slots") return reader.Numeric<uint64_t>(options.slots, 1, 16384);
   if (name == "--reads") return reader.Numeric<double>(options.reads, 0, 1);
   if (name == "--value-size") return reader.Numeric<uint64_t>(options.value_bytes, 0, 64 << 20);
   if (name == "--seed") {
@@ -160,6 +162,7 @@ std::string Contradiction(const Options& options, const Given& given) {
     return "--theta belongs to --distribution zipfian";
   }
   if (given.theta && !given.distribution) return "--theta belongs to --distribution zipfian";
+  if (options.first_slot > 0 && options.slots == 0) return "--first-slot needs --slots";
   if (options.theta > 0 && options.keys < 3) return "--distribution zipfian needs three --keys";
   if (options.threads > options.clients) return "--threads: more than there are --clients";
   if (options.nodes.size() > options.clients) return "--nodes: more than there are --clients";
@@ -218,6 +221,7 @@ std::string_view Help() {
   --fill                         write each key once, in order, and nothing else
 
   --keys 100000                  key:000000000000 and up, as redis-benchmark -r spells them
+  --slots N --first-slot 0       only keys of so many hash slots, from that one on
   --distribution uniform         or zipfian, with --theta 0.99
   --reads 0                      share of GET, 0..1; the rest is SET
   --value-size 64                bytes

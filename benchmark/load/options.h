@@ -31,8 +31,10 @@ struct Options {
   double warmup_s = 0;
   bool fill = false;  // write each key once, in order; `requests` is the number of keys
   uint64_t keys = 100000;
-  double theta = 0;  // 0: uniform
-  double reads = 0;  // share, 0..1
+  uint64_t first_slot = 0;
+  uint64_t slots = 0;  // 0: keys of any slot
+  double theta = 0;    // 0: uniform
+  double reads = 0;    // share, 0..1
   uint64_t value_bytes = 64;
   std::vector<std::string> after;  // the words of a command to send behind each write; may be empty
   uint64_t seed = 1;

@@ -116,10 +116,10 @@ bool Worker::NextOperation(int64_t now_ns, Operation& operation) {
   if (!schedule_.Due(now_ns, operation.due_ns)) return false;
   schedule_.Take();
   if (options_.fill) {
-    operation.key = fill_next_++;
+    operation.key = keys_.KeyAt(fill_next_++);
     operation.write = true;
   } else {
-    operation.key = keys_.Next(rng_);
+    operation.key = keys_.KeyAt(keys_.Next(rng_));
     operation.write = !rng_.OneIn(static_cast<uint64_t>(options_.reads * 1e6), 1'000'000);
   }
   if (schedule_.Counts(operation.due_ns)) {
