@@ -212,6 +212,26 @@ void OldGroupSpeaksLate(Lab& lab) {
   lab.Expect(lab.term() == term, "the new group does not obey");
 }
 
+// A founder's log ends at the cut, and no log shows a refusal. The client gets INDOUBT.
+void CarriedPopIsLost(Lab& lab) {
+  const NodeId leader = BeginWithLearners(lab);
+  const bool founder = lab.rng.OneIn(1, 2);
+  const NodeId at = founder ? NodeId(5) : FirstFollower(lab);
+  lab.Tap([&](NodeId from, NodeId to, server::PeerMessage& message) {
+    const bool carried = std::holds_alternative<server::Forward>(message);
+    if (carried) lab.network().Inject(from, to, message, 300'000);
+    return !carried && !std::holds_alternative<server::ForwardReply>(message);
+  });
+  const auto reply = SendAndListen(lab, at, "XREADGROUP GROUP g c STREAMS a >\r\n");
+  lab.Run(20'000);
+  MustTell(lab, kDivideLine);
+  lab.Run(400'000);
+  lab.Untap();
+  if (!founder) lab.network().Reset(at, leader, 0);
+  lab.Until([&] { return !reply->empty(); }, kAnswerUs);
+  lab.Expect(reply->starts_with("-INDOUBT"), "INDOUBT, not: " + *reply);
+}
+
 constexpr Scenario kScenarios[] = {
     {170, "pipelines of plain clients cross a division without an error", PipelinesCrossADivision},
     {171, "a group keeps its slots while a founder is away", FounderIsAway},
@@ -226,6 +246,8 @@ constexpr Scenario kScenarios[] = {
     {177, "a write that a founder has carried is executed once", FounderHasCarriedAWrite},
     {178, "a read that has waited through a division goes to the new group", ReadPointComesLate},
     {179, "a new group ignores the leaders of the old one", OldGroupSpeaksLate},
+    {180, "a carried pop whose answer is lost in a division does not wait for ever",
+     CarriedPopIsLost},
 };
 
 }  // namespace
