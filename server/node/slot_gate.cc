@@ -2,6 +2,7 @@
 #include "server/node/slot_gate.h"
 
 #include "store/entry/exec.h"
+#include "store/keyspace/slot.h"
 
 namespace kvorum::server {
 namespace {
@@ -11,6 +12,19 @@ constexpr std::string_view kErrWholeDatabase =
     "cluster port of each group";
 constexpr std::string_view kErrShardChannel =
     "ERR this shard channel belongs to another group: subscribe with a cluster client";
+
+// The most common request: its only key is its first argument, this group has it, and nothing
+// moves.
+bool IsPlainlyHere(const Surroundings& around, const Request& request,
+                   const store::CommandRow& row) {
+  if (row.keys.first != 1 || row.keys.last != 1 || row.MovesKeys() ||
+      request.form != store::kNoOpcode)
+    return false;
+  const raft::Core& core = around.member().core();
+  const raft::Group& group = core.configuration().group;
+  return !group.division && around.machine().applied() >= core.configuration_index() &&
+         group.slots.Has(store::SlotOf(request.argv[1]));
+}
 
 }  // namespace
 
@@ -78,6 +92,8 @@ std::optional<std::string> SlotGate::Queue(Session& session, const Request& requ
 
 std::optional<Verdict> SlotGate::Decide(Session& session, const Request& request,
                                         const store::CommandRow& row) {
+  if (!session.remote.sent_back && !session.across.waits && IsPlainlyHere(around_, request, row))
+    return std::nullopt;
   const Place place = PlaceOf(session, request, row);
   const bool unserved = place.kind == Place::Kind::kClosed || place.kind == Place::Kind::kOther;
   // The client's own node waits or relays, because only that node outlives this leader.

@@ -9,7 +9,8 @@ namespace kvorum::store {
 namespace {
 
 // Nodes send no request here whose keys this group does not serve (server/node/slot_gate.h). But
-// the keys of a script are known only now. Returns the error, or "".
+// the keys of a script are known only now. Other writes are checked again only around a division,
+// because each replica would hash the key once more. Returns the error, or "".
 std::string_view GroupRefusal(const GroupState& group, const CommandRow& row, Argv argv,
                               bool in_script) {
   if (row.Has(kFlagOneGroup))
@@ -17,7 +18,8 @@ std::string_view GroupRefusal(const GroupState& group, const CommandRow& row, Ar
   const bool writes = row.route == Route::kWrite;
   if (writes && group.child && row.Has(kFlagWholeDatabase))
     return "ERR this group divides right now";
-  if (!(writes || in_script) || row.opcode == Opcode::kExec || row.opcode == Opcode::kEvict)
+  const bool may_be_late = writes && (group.child || group.sweeps());
+  if (!(may_be_late || in_script) || row.opcode == Opcode::kExec || row.opcode == Opcode::kEvict)
     return {};
   KeyList keys;
   KeysOf(row, argv, keys);
