@@ -32,7 +32,7 @@ TEST(Result, HasAValueOrSaysWhyNot) {
 TEST(ResultDeathTest, AValueThatIsNotThereEndsTheProcess) {
   const Result<int> bad(Status(StatusCode::kIo, "no"));
   EXPECT_DEATH(static_cast<void>(bad.value()), "check failed");
-  EXPECT_DEATH(Result<int>{Status::Ok()}, "check failed");
+  EXPECT_DEATH((void)Result<int>{Status::Ok()}, "check failed");
 }
 
 TEST(Payload, CopiesShareTheBytes) {
