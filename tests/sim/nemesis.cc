@@ -158,7 +158,7 @@ bool Nemesis::DisksAreLost() const {
                      [&](NodeId id) { return world_.watcher().IsDamaged(id); });
 }
 
-void Nemesis::Change(Branch branch, raft::Change change, int tries) {
+void Nemesis::Change(Branch branch, const raft::Change& change, int tries) {
   const NodeId leader = world_.Leader(branch);
   const auto again = [this, branch, change, tries] {
     if (tries > 0 && !stopped_) Later(60'000, [=, this] { Change(branch, change, tries - 1); });

@@ -29,7 +29,7 @@ class Nemesis {
   void Disk(const Fault& fault);
   void Members(const Fault& fault);
   // Asks the group's present leader until it agrees or refuses for good.
-  void Change(Branch branch, raft::Change change, int tries);
+  void Change(Branch branch, const raft::Change& change, int tries);
   [[nodiscard]] bool MayLose(NodeId node) const;
   [[nodiscard]] bool DisksAreLost() const;
   void Kill(NodeId id, bool power, uint64_t dice, Micros down);
