@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a division (raft/division.cc) means for the clients of a node. A founder leaves its group
+// The effects of a division (raft/division.cc) on clients of a node. A founder leaves its group
 // when it hears that the new one exists. Nodes of both groups lose slots when they apply the
 // outcome.
 #pragma once

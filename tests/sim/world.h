@@ -82,7 +82,7 @@ class World {
   [[nodiscard]] const EventQueue& events() const { return events_; }
   [[nodiscard]] Network& network() { return *network_; }
   [[nodiscard]] Watcher& watcher(Branch branch = {}) { return *GroupOf(branch).watcher; }
-  // That of the node's present group.
+  // The watcher of the node's present group.
   Watcher& WatcherOf(NodeId id);
   [[nodiscard]] Nemesis& nemesis() { return nemesis_; }
   [[nodiscard]] Figures& figures() { return report_.figures; }
