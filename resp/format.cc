@@ -53,8 +53,12 @@ std::optional<double> ParseDouble(std::string_view text) {
     text.remove_prefix(1);
     if (!text.empty() && text[0] == '-') return std::nullopt;
   }
-  double value = 0;
   const char* end = text.data() + text.size();
+  // Most scores are small integers, which are much faster to read.
+  uint32_t whole = 0;
+  if (std::from_chars(text.data(), end, whole) == std::from_chars_result{end, std::errc()})
+    return whole;
+  double value = 0;
   const auto [stopped, error] = std::from_chars(text.data(), end, value);
   if (error != std::errc() || stopped != end || std::isnan(value)) return std::nullopt;
   return value;
@@ -99,8 +103,8 @@ std::string_view FormatDouble(double value, char* out, LongNumbers form) {
   if (std::isinf(value)) return value > 0 ? "inf" : "-inf";
   const double most_plain = form == LongNumbers::kExact ? 0x1p62 : 0x1p52;
   if (std::abs(value) <= most_plain && value == std::trunc(value)) {
-    const auto result = std::to_chars(out, out + kDoubleChars, value, std::chars_format::fixed);
-    return {out, static_cast<size_t>(result.ptr - out)};
+    return value == 0 && std::signbit(value) ? "-0"
+                                             : FormatInteger(static_cast<int64_t>(value), out);
   }
   char* at = out;
   if (value < 0) *at++ = '-';

@@ -6,6 +6,7 @@
 #include <cstring>
 
 #include "resp/format.h"
+#include "resp/length_line.h"
 #include "resp/quoted.h"
 
 namespace kvorum::resp {
@@ -40,8 +41,9 @@ ParseResult Parser::Next(std::string_view buffer) {
   for (;;) {
     const std::string_view request = buffer.substr(result.consumed);
     if (request.empty()) return result;
-    if (!in_request_) BeginRequest();
-    switch (ParseOne(request)) {
+    const bool begins = !in_request_;
+    if (begins) BeginRequest();
+    switch (begins && ParseWhole(request) ? Step::kDone : ParseOne(request)) {
       case Step::kMore:
         return result;
       case Step::kFailed:
@@ -84,6 +86,30 @@ void Parser::BeginRequest() {
   args_left_ = 0;
   in_bulk_ = false;
   request_bytes_ = 0;
+}
+
+// Most requests have arrived whole, and are within all limits. False: ParseOne must decide.
+bool Parser::ParseWhole(std::string_view request) {
+  std::string_view rest = request;
+  size_t count = 0;
+  if (!limits_.authenticated || limits_.max_inline_bytes <= kMostLengthDigits ||
+      !TakeLengthLine(rest, '*', count) || count > std::min(limits_.max_args, kKeptArgs))
+    return false;
+  size_t spent = 0;
+  for (size_t size = 0; count > 0 && TakeLengthLine(rest, '$', size); --count) {
+    if (size > std::min(limits_.max_bulk_bytes, kMaxBulkBytes) || rest.size() < size + 2 ||
+        rest[size] != '\r' || rest[size + 1] != '\n')
+      break;
+    argv_.emplace_back(rest.data(), size);
+    rest.remove_prefix(size + 2);
+    spent += size + kArgumentOverheadBytes;
+  }
+  if (count > 0 || spent > limits_.max_argument_bytes_total) {
+    argv_.clear();
+    return false;
+  }
+  position_ = request.size() - rest.size();
+  return true;
 }
 
 Parser::Step Parser::ParseOne(std::string_view request) {

@@ -85,6 +85,7 @@ class Parser {
     size_t size;
   };
 
+  bool ParseWhole(std::string_view request);
   Step ParseOne(std::string_view request);
   Step ParseInline(std::string_view request);
   Step ParseMultibulkHeader(std::string_view request);

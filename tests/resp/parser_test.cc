@@ -241,6 +241,18 @@ TEST(Parser, AgreesWithItselfHoweverTheBytesArrive) {
   }
 }
 
+TEST(Parser, AWholeRequestIsJudgedLikeOneInPieces) {
+  const std::string good = "*2\r\n$3\r\nGET\r\n$10\r\n0123456789\r\n";
+  for (size_t at = 1; at < good.size(); ++at) {
+    for (const char wrong : std::string_view("019-$*\r\n")) {
+      Parse(std::string(good).replace(at, 1, 1, wrong));
+      Parse(std::string(good).insert(at, 1, wrong));
+    }
+  }
+  EXPECT_EQ(ErrorOf(good, {.max_bulk_bytes = 9}), "Protocol error: invalid bulk length");
+  EXPECT_EQ(ErrorOf(good, {.max_args = 1}), "Protocol error: invalid multibulk length");
+}
+
 TEST(Parser, SurvivesRandomBytes) {
   Rng rng(2);
   constexpr std::string_view kAlphabet = "*$\r\n0123456789-+ \"'\\xGET";
