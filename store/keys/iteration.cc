@@ -117,7 +117,7 @@ Database::Position CollectKeys(const Call& call, const ScanOptions& scan,
     if (pages_ahead && position.hash == 0) db->PrefetchPages({position.slot + kSlotsAhead}, 0);
     db->VisitPage(position, [&](const Record* record) {
       ++seen;
-      __builtin_prefetch(record);
+      record->Prefetch();
       records[fetched++] = record;
       if (fetched == records.size()) read();
     });

@@ -6,6 +6,7 @@
 #include <limits>
 
 #include "base/check.h"
+#include "base/prefetch.h"
 #include "store/keyspace/key_events.h"
 #include "store/keyspace/recent_changes.h"
 #include "store/keyspace/snapshot_writer.h"
@@ -55,7 +56,7 @@ void Database::Prefetch(std::span<const std::string_view> keys) const {
   const size_t count = std::min(keys.size(), targets.size());
   for (size_t i = 0; i < count; ++i) {
     targets[i] = {&(*slots_)[SlotOf(keys[i])], shared_.key_hash(keys[i])};
-    __builtin_prefetch(targets[i].table);
+    PrefetchLine(targets[i].table);
   }
   for (unsigned step = 0; step < SlotTable::kPrefetchSteps; ++step) {
     for (size_t i = 0; i < count; ++i) targets[i].table->Prefetch(targets[i].hash, step);
@@ -225,6 +226,7 @@ char* Database::Grow(std::string_view key, size_t size) {
   KV_CHECK(place != nullptr);
   Detach(*place);
   *place = Record::Resize(*shared_.heap, *place, size);
+  (*place)->NoteHit();
   Attach(*place);
   return (*place)->MutableBytes();
 }

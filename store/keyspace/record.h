@@ -33,6 +33,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/prefetch.h"
 #include "base/time.h"
 #include "resp/format.h"
 #include "store/keyspace/limits.h"
@@ -153,8 +154,8 @@ class Record {
 
   // Asks the processor to fetch a short record, without waiting for it.
   void Prefetch() const {
-    __builtin_prefetch(this);
-    __builtin_prefetch(Bytes() + kCacheLineBytes);
+    PrefetchLine(this);
+    PrefetchLine(Bytes() + kCacheLineBytes);
   }
   [[nodiscard]] uint16_t epoch() const { return epoch_; }
   void set_epoch(uint16_t epoch) { epoch_ = epoch; }

@@ -9,6 +9,7 @@
 #include <cstring>
 
 #include "base/check.h"
+#include "base/prefetch.h"
 
 namespace kvorum::store {
 
@@ -95,13 +96,13 @@ Record** SlotTable::Find(std::string_view key, uint64_t hash) const {
 void SlotTable::Prefetch(uint64_t hash, unsigned step) const {
   if (root_ == 0) return;
   if (step == 0) {  // the only page, or the directory
-    __builtin_prefetch(reinterpret_cast<const void*>(root_ & ~uintptr_t{1}));
+    PrefetchLine(reinterpret_cast<const void*>(root_ & ~uintptr_t{1}));
   } else if (step == 1) {
     if (!has_directory()) return;
     const Page* const& entry = directory()->pages()[hash >> (64 - directory()->depth)];
-    __builtin_prefetch(static_cast<const void*>(&entry));
+    PrefetchLine(static_cast<const void*>(&entry));
   } else if (step == 2) {
-    __builtin_prefetch(PageOf(hash));
+    PrefetchLine(PageOf(hash));
   } else {
     const Page* const page = PageOf(hash);
     const auto* const first = page->fingerprints();
@@ -109,7 +110,7 @@ void SlotTable::Prefetch(uint64_t hash, unsigned step) const {
         static_cast<const uint8_t*>(std::memchr(first, Fingerprint(hash), page->count));
     if (hit == nullptr) return;
     Record* const& place = page->records()[hit - first];
-    __builtin_prefetch(step == 3 ? static_cast<const void*>(&place) : place);
+    PrefetchLine(step == 3 ? static_cast<const void*>(&place) : place);
   }
 }
 
@@ -118,7 +119,7 @@ void SlotTable::PrefetchPages(uint64_t from, size_t pages) const {
   const auto fetch = [](const Page* page) {
     constexpr size_t kLine = 64;
     for (size_t at = 0; at < Page::BytesFor(kPageRecords); at += kLine) {
-      __builtin_prefetch(reinterpret_cast<const char*>(page) + at);
+      PrefetchLine(reinterpret_cast<const char*>(page) + at);
     }
   };
   if (!has_directory()) return fetch(reinterpret_cast<const Page*>(root_));

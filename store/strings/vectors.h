@@ -14,6 +14,8 @@
 #include <cstring>
 #include <string_view>
 
+#include "base/prefetch.h"
+
 namespace kvorum::store {
 
 // Vectors are passed by reference, because the two copies would pass values differently.
@@ -63,6 +65,9 @@ template <size_t kLevel>
   uint64_t count = 0;
   WordVector digits[kLevels] = {};
   for (; bytes.size() >= kStep; bytes.remove_prefix(kStep)) {
+    // The processor fetches ahead by itself, but not into the next page.
+    constexpr size_t kPageBytes = 4096;
+    if (bytes.size() > kPageBytes) PrefetchLine(bytes.data() + kPageBytes);
     WordVector carry;
     AddVectors<kLevels>(bytes.data(), digits, carry);
     count += ones(carry) << kLevels;

@@ -3,6 +3,7 @@
 
 #include "base/check.h"
 #include "base/coding.h"
+#include "base/prefetch.h"
 #include "store/tree/key_sort.h"
 #include "store/tree/tree_builder.h"
 
@@ -37,7 +38,7 @@ void ScoreIndex::Fill(RecordHeap& heap, std::span<const ScoredMember> members,
   std::string start;
   for (size_t i = 0; i < order.size(); ++i) {
     constexpr size_t kAhead = 16;
-    if (i + kAhead < order.size()) __builtin_prefetch(&members[order[i + kAhead].number].score);
+    if (i + kAhead < order.size()) PrefetchLine(&members[order[i + kAhead].number].score);
     const ScoredMember& one = members[order[i].number];
     start.clear();
     PutU64(start, order[i].key);
