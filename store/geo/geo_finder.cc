@@ -65,10 +65,16 @@ using CellRanges = absl::InlinedVector<CellRange, 9>;
 
 CellRanges RangesOf(const ZsetValue& zset, const GeoShape& shape) {
   CellRanges ranges;
-  for (const GeoCell& cell : CellsOf(shape)) {
-    ranges.push_back(
-        {cell, zset.CountBelow(cell.FirstScore(), false), zset.CountBelow(cell.EndScore(), false)});
-  }
+  // Neighbours often share a border.
+  absl::InlinedVector<std::pair<double, size_t>, 18> borders;
+  const auto rank_of = [&](double score) {
+    for (const auto& [known, rank] : borders) {
+      if (known == score) return rank;
+    }
+    return borders.emplace_back(score, zset.CountBelow(score, false)).second;
+  };
+  for (const GeoCell& cell : CellsOf(shape))
+    ranges.push_back({cell, rank_of(cell.FirstScore()), rank_of(cell.EndScore())});
   return ranges;
 }
 

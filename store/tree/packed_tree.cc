@@ -71,6 +71,16 @@ bool PackedTree::Cursor::AtBegin() const {
   return true;
 }
 
+size_t PackedTree::Cursor::LeastWithKey(uint64_t key) const {
+  if (height_ == 0) return 0;
+  Inner& parent = *path_[height_ - 1].node;
+  size_t elements = 0;
+  for (uint32_t i = 1; i + 1U < parent.count; ++i) {
+    if (parent.keys()[i] == key && parent.keys()[i + 1] == key) elements += parent.counts()[i];
+  }
+  return elements;
+}
+
 void PackedTree::Cursor::Skip(size_t index) {
   if (index == leaf_->count) {
     place_ = leaf_->end();

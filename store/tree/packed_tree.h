@@ -49,6 +49,7 @@
 #include <span>
 #include <string_view>
 
+#include "base/prefetch.h"
 #include "store/tree/record_heap.h"
 
 namespace kvorum::store {
@@ -112,9 +113,12 @@ class PackedTree {
     Splice(heap, key_of, at, 0, &element);
   }
   void Append(RecordHeap& heap, Key key_of, std::string_view element);
-  // The new element must belong at the same place as the old one. Its key may differ only if
-  // the cursor is InsideLeaf.
+  // The new element must belong at the same place as the old one.
   void Replace(RecordHeap& heap, Key key_of, const Cursor& at, std::string_view element);
+  // For a sorted tree: replaces the cursor's element by one with another key, without a new leaf.
+  // False: nothing was done. True also means that no other element has the new key. Here `element`
+  // must be no view into the tree.
+  bool MoveInLeaf(Key key_of, const Cursor& at, std::string_view element);
   void Erase(RecordHeap& heap, Key key_of, const Cursor& at) {
     Splice(heap, key_of, at, 1, nullptr);
   }
@@ -190,7 +194,7 @@ class PackedTree {
   static void Prefetch(const Node* leaf) {
     constexpr size_t kLineBytes = 64;
     for (size_t at = 0; at < kLeafBytes; at += kLineBytes) {
-      __builtin_prefetch(reinterpret_cast<const char*>(leaf) + at);
+      PrefetchLine(reinterpret_cast<const char*>(leaf) + at);
     }
   }
   static uint64_t HashOf(std::string_view element);
@@ -217,6 +221,11 @@ class PackedTree {
   // place, unless it is null.
   void Splice(RecordHeap& heap, Key key_of, const Cursor& at, size_t removed,
               const std::string_view* added);
+  // The usual Splice: one leaf replaces one leaf. `behind` is the end of the removed elements.
+  // False: nothing was done, because leaves may have to be cut or joined.
+  bool SpliceOneLeaf(RecordHeap& heap, Key key_of, Cursor& path, const char* behind, size_t removed,
+                     const std::string_view* added);
+  Leaf* NewLeaf(RecordHeap& heap, size_t bytes, size_t count);
   void Cut(RecordHeap& heap, Key key_of, const Parts& parts, size_t from, size_t to, size_t count,
            Pieces& pieces);
   // Replaces `removed` children of the path's node at `level` by `with`.
@@ -262,10 +271,10 @@ class PackedTree::Cursor {
     return *this;
   }
 
-  // Whether both neighbours of the element are in its leaf.
-  [[nodiscard]] bool InsideLeaf() const { return index_ > 0 && index_ + 1 < leaf_->count; }
   [[nodiscard]] bool AtEnd() const { return leaf_ == nullptr || index_ == leaf_->count; }
   [[nodiscard]] bool AtBegin() const;
+  // In a sorted tree, at least so many elements have this key. Only the leaf's parent is read.
+  [[nodiscard]] size_t LeastWithKey(uint64_t key) const;
   // Must not be at the end. Valid until the tree changes.
   [[nodiscard]] std::string_view operator*() const { return ElementAt(place_); }
   void Next() {
@@ -304,6 +313,8 @@ class PackedTree::Cursor {
     NextLeaf();
     return false;
   }
+  // Whether another tree sees the leaf.
+  [[nodiscard]] bool IsShared() const;
   void NextLeaf();
   void PreviousLeaf();
   // Moves to element number `index` of the leaf.
@@ -352,7 +363,7 @@ uint32_t PackedTree::ChildFor(Inner& node, size_t height, Key key_of, uint64_t k
   uint32_t line = 0;
   for (uint32_t i = kKeysInLine; i < node.count; i += kKeysInLine)
     line += keys[i] < key ? kKeysInLine : 0;
-  __builtin_prefetch(static_cast<const void*>(node.children() + line));
+  PrefetchLine(static_cast<const void*>(node.children() + line));
   uint32_t first = line + 1;
   const uint32_t line_end = std::min<uint32_t>(line + kKeysInLine, node.count);
   for (uint32_t i = line + 1; i < line_end; ++i) first += keys[i] < key ? 1 : 0;
@@ -361,8 +372,8 @@ uint32_t PackedTree::ChildFor(Inner& node, size_t height, Key key_of, uint64_t k
   while (first < end) {
     const uint32_t middle = (first + end) / 2;
     // One of these two is compared next.
-    __builtin_prefetch(node.children()[(first + middle) / 2]);
-    __builtin_prefetch(node.children()[(middle + end) / 2]);
+    PrefetchLine(node.children()[(first + middle) / 2]);
+    PrefetchLine(node.children()[(middle + end) / 2]);
     const std::string_view element = Separator(node, middle, height, before);
     if (key_of(element) == key && before(element)) {
       first = middle + 1;

@@ -137,6 +137,15 @@ PackedTree::Child PackedTree::MakeInner(RecordHeap& heap, Key key_of,
   return {key_of == kSequence ? 0 : children.front().key, elements, node};
 }
 
+PackedTree::Leaf* PackedTree::NewLeaf(RecordHeap& heap, size_t bytes, size_t count) {
+  auto* const leaf = new (heap.Allocate(sizeof(Node) + bytes)) Leaf();
+  CountBytes(sizeof(Node) + bytes);
+  leaf->owners = 1;
+  leaf->count = static_cast<uint16_t>(count);
+  leaf->size = static_cast<uint32_t>(bytes);
+  return leaf;
+}
+
 void PackedTree::ForgetBeginnings(std::span<const Step> path) {
   for (size_t level = path.size(); level-- > 0;) {
     const Step& step = path[level];
@@ -195,15 +204,44 @@ void PackedTree::Append(RecordHeap& heap, Key key_of, std::string_view element) 
   Splice(heap, key_of, At(SIZE_MAX), 0, &element);
 }
 
+bool PackedTree::Cursor::IsShared() const {
+  const auto shared = [](const Step& step) { return step.node->owners > 1; };
+  return leaf_->owners > 1 || std::ranges::any_of(std::span(path_).first(height_), shared);
+}
+
+// The first element of the leaf stays, and its highest key does not grow, so no parent changes.
+bool PackedTree::MoveInLeaf(Key key_of, const Cursor& at, std::string_view element) {
+  const std::string_view old = *at;
+  if (at.index_ == 0 || old.size() != element.size() || at.IsShared()) return false;
+  const uint64_t key = key_of(element);
+  const char* const old_end = old.data() + old.size();
+  const bool rises = key > key_of(old);
+  const char* greater = rises ? old_end : at.leaf_->begin();
+  for (;;) {
+    if (greater == at.leaf_->end()) return false;
+    const std::string_view other = ElementAt(greater);
+    const uint64_t other_key = key_of(other);
+    if (other_key == key) return false;
+    if (other_key > key) break;
+    greater = other.data() + other.size();
+  }
+  const auto length_bytes = static_cast<size_t>(old.data() - at.place_);
+  if (greater == at.leaf_->begin() || length_bytes != 1) return false;
+  sum_ += HashOf(element) - HashOf(old);
+  char* const place = rises ? std::copy(old_end, greater, const_cast<char*>(at.place_))
+                            : const_cast<char*>(greater);
+  if (!rises) std::copy_backward(greater, at.place_, const_cast<char*>(old_end));
+  place[0] = static_cast<char>(element.size());
+  std::ranges::copy(element, place + 1);
+  return true;
+}
+
 void PackedTree::Replace(RecordHeap& heap, Key key_of, const Cursor& at, std::string_view element) {
   // An element of the same size is overwritten, unless another tree sees it.
   const std::string_view old = *at;
   const auto path = std::span(at.path_).first(height_);
-  const bool shared = at.leaf_->owners > 1 || std::ranges::any_of(path, [](const Step& step) {
-                        return step.node->owners > 1;
-                      });
-  if (shared || old.empty() || old.size() != element.size() ||
-      (key_of != kSequence && !at.InsideLeaf() && key_of(old) != key_of(element))) {
+  if (at.IsShared() || old.empty() || old.size() != element.size() ||
+      (key_of != kSequence && key_of(old) != key_of(element))) {
     return Splice(heap, key_of, at, 1, &element);
   }
   if (key_of == kSequence) {
@@ -232,12 +270,38 @@ uint32_t PackedTree::NeighbourToJoin(const Step& step, size_t bytes) {
   return together <= kJoinedLeafBytes ? neighbour : step.index;
 }
 
+bool PackedTree::SpliceOneLeaf(RecordHeap& heap, Key key_of, Cursor& path, const char* behind,
+                               size_t removed, const std::string_view* added) {
+  constexpr size_t kMostOneByteLength = 0x7F;
+  const Leaf& old = *path.leaf_;
+  const size_t kept = old.size - static_cast<size_t>(behind - path.place_);
+  const size_t bytes = added == nullptr ? kept : kept + 1 + added->size();
+  const bool usual =
+      added == nullptr ? bytes >= kSmallLeafBytes : added->size() <= kMostOneByteLength;
+  if (!usual || sizeof(Node) + bytes > kLeafBytes) return false;
+  Leaf* const leaf = NewLeaf(heap, bytes, old.count - removed + (added == nullptr ? 0 : 1));
+  char* out = std::copy(old.begin(), path.place_, reinterpret_cast<char*>(leaf + 1));
+  if (added != nullptr) {
+    *out++ = static_cast<char>(added->size());
+    out = std::copy(added->begin(), added->end(), out);
+  }
+  std::copy(behind, old.end(), out);
+  ReleaseLeaf(heap, const_cast<Leaf*>(&old));
+  if (height_ == 0) {
+    root_ = leaf;
+  } else {
+    const uint64_t key = key_of == kSequence ? 0 : key_of(ElementAt(leaf->begin()));
+    ReplaceChild(key_of, path, height_ - 1, {key, leaf->count, leaf});
+  }
+  return true;
+}
+
 void PackedTree::Splice(RecordHeap& heap, Key key_of, const Cursor& at, size_t removed,
                         const std::string_view* added) {
-  Parts parts;
-  Pieces pieces;
   if (added != nullptr && key_of != kSequence) sum_ += HashOf(*added);
   if (root_ == nullptr) {
+    Parts parts;
+    Pieces pieces;
     parts.AddElement(*added);
     Cut(heap, key_of, parts, 0, parts.bytes, parts.count, pieces);
     return SetRoot(heap, key_of, pieces.All(), 0);
@@ -251,6 +315,10 @@ void PackedTree::Splice(RecordHeap& heap, Key key_of, const Cursor& at, size_t r
     if (key_of != kSequence) sum_ -= HashOf(element);
     behind = element.data() + element.size();
   }
+  if (SpliceOneLeaf(heap, key_of, path, behind, removed, added)) return;
+
+  Parts parts;
+  Pieces pieces;
   parts.count = leaf.count - removed;
   parts.Add({leaf.begin(), static_cast<size_t>(path.place_ - leaf.begin())});
   if (added != nullptr) parts.AddElement(*added);
@@ -282,11 +350,7 @@ void PackedTree::Cut(RecordHeap& heap, Key key_of, const Parts& parts, size_t fr
                      size_t count, Pieces& pieces) {
   const size_t bytes = to - from;
   if (count == 1 || sizeof(Node) + bytes <= kLeafBytes) {
-    auto* const leaf = new (heap.Allocate(sizeof(Node) + bytes)) Leaf();
-    CountBytes(sizeof(Node) + bytes);
-    leaf->owners = 1;
-    leaf->count = static_cast<uint16_t>(count);
-    leaf->size = static_cast<uint32_t>(bytes);
+    Leaf* const leaf = NewLeaf(heap, bytes, count);
     parts.Copy(from, to, reinterpret_cast<char*>(leaf + 1));
     KV_CHECK(pieces.count < pieces.children.size());
     // In a sequence, a single new leaf will soon change again, so its hash is computed later.

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include <algorithm>
+#include "base/prefetch.h"
 #include "store/zsets/score.h"
 
 namespace kvorum::store {
@@ -34,11 +35,11 @@ class MemberTable {
   void Prepare(std::span<Hashed> batch) const {
     for (Hashed& one : batch) {
       one.hash = HashOf(one.member);
-      __builtin_prefetch(&slots_[one.hash & mask_]);
+      PrefetchLine(&slots_[one.hash & mask_]);
     }
     if (members_.size() < kCachedMembers) return;
-    for (const Hashed& one : batch) __builtin_prefetch(&Likely(one.hash));
-    for (const Hashed& one : batch) __builtin_prefetch(Likely(one.hash).member.data());
+    for (const Hashed& one : batch) PrefetchLine(&Likely(one.hash));
+    for (const Hashed& one : batch) PrefetchLine(Likely(one.hash).member.data());
   }
   // The member's number in the list.
   [[nodiscard]] std::optional<size_t> Find(const Hashed& one) const {
@@ -78,14 +79,16 @@ class MemberTable {
     slots_[at] = (hash & ~kNumberMask) | (number + 1);
   }
   void Rebuild(size_t expected) {
-    slots_.assign(std::bit_ceil(2 * std::max(expected, members_.size()) + 2), 0);
+    const size_t most = std::max(expected, members_.size());
+    // While the table fits the cache, free slots are cheaper than collisions.
+    slots_.assign(std::bit_ceil((most < kCachedMembers ? 4 : 2) * most + 2), 0);
     mask_ = slots_.size() - 1;
     uint64_t hashes[kBatch];
     for (size_t first = 0; first < members_.size(); first += kBatch) {
       const size_t count = std::min(kBatch, members_.size() - first);
       for (size_t i = 0; i < count; ++i) {
         hashes[i] = HashOf(members_[first + i].member);
-        __builtin_prefetch(&slots_[hashes[i] & mask_]);
+        PrefetchLine(&slots_[hashes[i] & mask_]);
       }
       for (size_t i = 0; i < count; ++i) Place(hashes[i], first + i);
     }

@@ -25,7 +25,7 @@ struct ScoredMember {
 inline constexpr unsigned kShortScore = 9;
 
 // A number that orders scores: less for a lower score. 0 and -0 are equal, and -0 is never stored.
-inline uint64_t OrderOf(double score) {
+[[gnu::always_inline]] inline uint64_t OrderOf(double score) {
   constexpr uint64_t kSign = uint64_t{1} << 63;
   const auto bits = std::bit_cast<uint64_t>(score);
   if ((bits & kSign) == 0) return bits | kSign;
@@ -37,7 +37,7 @@ inline size_t ScoreBytes(std::string_view element) {
   return first < kShortScore ? 1U + first : 1U;
 }
 
-inline double ScoreOf(std::string_view element) {
+[[gnu::always_inline]] inline double ScoreOf(std::string_view element) {
   const auto first = static_cast<uint8_t>(element[0]);
   if (first >= kShortScore) return first - kShortScore;
   uint64_t bits = 0;

@@ -38,9 +38,9 @@ bool ZaddOptions::Take(const Options& options) {
     std::string_view text;
     bool ZaddOptions::* option;
   };
-  constexpr Word kWords[] = {{"nx", &ZaddOptions::nx}, {"xx", &ZaddOptions::xx},
-                             {"gt", &ZaddOptions::gt}, {"lt", &ZaddOptions::lt},
-                             {"ch", &ZaddOptions::ch}, {"incr", &ZaddOptions::incr}};
+  static constexpr Word kWords[] = {{"nx", &ZaddOptions::nx}, {"xx", &ZaddOptions::xx},
+                                    {"gt", &ZaddOptions::gt}, {"lt", &ZaddOptions::lt},
+                                    {"ch", &ZaddOptions::ch}, {"incr", &ZaddOptions::incr}};
   for (const Word& word : kWords) {
     if (!options.Is(word.text)) continue;
     this->*word.option = true;

@@ -64,10 +64,11 @@ void Combine(Aggregate aggregate, double more, double& score) {
 // The members of the first input, from which the other inputs strike some.
 class Candidates {
  public:
-  explicit Candidates(const ScoredInput& first) : left_(first.size()), marks_(left_) {
-    members_.reserve(left_);
+  explicit Candidates(const ScoredInput& first)
+      : members_(first.size()), left_(members_.size()), marks_(left_) {
+    auto next = members_.begin();
     first.ForEach([&](std::string_view member, double score) {
-      members_.push_back({member, Weighted(first, score)});
+      *next++ = {member, Weighted(first, score)};
       return true;
     });
   }
@@ -83,6 +84,7 @@ class Candidates {
   void StrikeThoseIn(const ScoredInput& input) {
     left_ -= Match(input, [&](size_t number, double) { marks_[number] = alive_ - 1; });
   }
+  [[nodiscard]] size_t size() const { return left_; }
   Members Take() {
     DropStruck();
     return std::move(members_);
@@ -161,6 +163,8 @@ Members DifferenceOf(std::span<const ScoredInput> inputs) {
   return candidates.Take();
 }
 
+// Both sets lie in the order of their scores, so each name is hashed and looked up. A walk along
+// both indexes would not do: equal hashes without names prove nothing.
 size_t CountCommon(std::span<ScoredInput> inputs, size_t limit) {
   SortBySize(inputs);
   // A few searches often reach a small limit. They may cost about as much as the whole join.
@@ -173,7 +177,10 @@ size_t CountCommon(std::span<ScoredInput> inputs, size_t limit) {
       return count < limit && --searches > 0;
     });
   }
-  return count >= limit ? limit : std::min(limit, IntersectionOf(inputs, Aggregate::kMin).size());
+  if (count >= limit) return limit;
+  Candidates candidates(inputs[0]);
+  for (const ScoredInput& input : inputs.subspan(1)) candidates.KeepThoseIn(input, Aggregate::kMin);
+  return std::min(limit, candidates.size());
 }
 
 }  // namespace kvorum::store

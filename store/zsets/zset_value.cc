@@ -6,6 +6,7 @@
 #include <ranges>
 
 #include "base/check.h"
+#include "base/prefetch.h"
 #include "store/tree/key_sort.h"
 #include "store/tree/shapes.h"
 #include "store/tree/tree_builder.h"
@@ -89,6 +90,7 @@ void ZsetValue::LoseIndex() {
 
 size_t ZsetValue::CountEqual(const Cursor& at, std::string_view element) const {
   const uint64_t key = KeyOf(element);
+  if (!at.AtEnd() && KeyOf(*at) == key && at.LeastWithKey(key) > kMostUnnamed) return SIZE_MAX;
   Cursor before = at;
   if (!before.AtBegin()) before.Previous();
   const auto is_equal = [&](const Cursor& one) { return !one.AtEnd() && KeyOf(*one) == key; };
@@ -121,7 +123,7 @@ void ZsetValue::Fill(std::span<const ScoredMember> members) {
   std::string score;
   for (size_t i = 0; i < members.size(); ++i) {
     constexpr size_t kAhead = 16;
-    if (i + kAhead < members.size()) __builtin_prefetch(members[i + kAhead].member.data());
+    if (i + kAhead < members.size()) PrefetchLine(members[i + kAhead].member.data());
     score.clear();
     AppendScore(score, members[i].score);
     builder.Add(score, members[i].member);
@@ -162,23 +164,15 @@ bool ZsetValue::Set(std::string_view member, double score) {
   return !there;
 }
 
-bool ZsetValue::KeepsPlace(const Cursor& at, uint64_t key) {
-  const uint64_t old = KeyOf(*at);
-  if (!at.InsideLeaf() || key == old) return false;
-  Cursor neighbour = at;
-  key > old ? neighbour.Next() : neighbour.Previous();
-  return key > old ? key < KeyOf(*neighbour) : key > KeyOf(*neighbour);
-}
-
 void ZsetValue::Rescore(const Cursor& at, double score) {
   std::string element;
   AppendScore(element, score);
   element.append(NameOf(*at));
-  if (KeepsPlace(at, OrderOf(score))) {
-    if (index_ != nullptr) index_->Replace(heap(), *at, element, false);
-    return elements_.Replace(heap(), KeyOf, at, element);
-  }
   const std::string old(*at);
+  if (elements_.MoveInLeaf(KeyOf, at, element)) {
+    if (index_ != nullptr) index_->Replace(heap(), old, element, false);
+    return;
+  }
   elements_.Erase(heap(), KeyOf, at);
   Insert(Seek(element), element, old);
 }

@@ -8,9 +8,9 @@
 //
 // The names are Redis's. A sorted set goes from the first to the second and never back.
 //
-// An index entry without a name proves nothing, so ZSCORE descends both trees, and a new rank
-// copies two leaves. Valkey follows and moves pointers instead. It is faster at that while all fits
-// into the processor's cache, and needs a third more memory.
+// An index entry without a name proves nothing, so ZSCORE descends both trees, and a new rank in
+// another leaf copies two leaves. Valkey follows and moves pointers instead. It is faster at that
+// while all fits into the processor's cache, and needs a third more memory.
 #pragma once
 
 #include <cstddef>
@@ -37,7 +37,8 @@ class ZsetValue final : public CollectionOf<ZsetValue> {
 
   // The member of an element. Its score is ScoreOf(element).
   static std::string_view NameOf(std::string_view element) {
-    return element.substr(ScoreBytes(element));
+    element.remove_prefix(ScoreBytes(element));
+    return element;
   }
 
   [[nodiscard]] size_t size() const override { return elements_.size(); }
@@ -113,12 +114,10 @@ class ZsetValue final : public CollectionOf<ZsetValue> {
   [[nodiscard]] Cursor Seek(std::string_view element) const {
     return elements_.Seek(KeyOf, KeyOf(element), IsBefore{NameOf(element)});
   }
-  // Whether the element at the cursor stays between its neighbours with this key, and equals
-  // neither.
-  static bool KeepsPlace(const Cursor& at, uint64_t key);
   // `old`: the index still has this element of the same member.
   void Insert(const Cursor& at, std::string_view element, std::string_view old = {});
-  // How many elements have the score of `element`, which is or belongs at `at`.
+  // How many elements have the score of `element`, which is or belongs at `at`. Exact up to
+  // kMostUnnamed.
   [[nodiscard]] size_t CountEqual(const Cursor& at, std::string_view element) const;
   // Adds the elements of an index entry to `same_hash`, except those that are there already.
   void ElementsOf(std::string_view entry, std::vector<std::string_view>& same_hash) const;

@@ -162,6 +162,17 @@ TEST(ZsetValue, SmallStepsOfScoresKeepTheOrder) {
   }
 }
 
+TEST(ZsetValue, StepsOverNeighboursKeepTheOrder) {
+  Rng rng(8);
+  Pair pair;
+  for (int i = 0; i < 500; ++i) pair.Set(std::to_string(i), 1000 + 7 * i);
+  for (int step = 1; step <= 10'000; ++step) {
+    const std::string member = std::to_string(rng.Below(500));
+    pair.Set(member, pair.model[member] + static_cast<double>(rng.Between(-200, 200)));
+    if (step % 500 == 0) pair.Check();
+  }
+}
+
 // A scan follows the hash of members, so a changed score hides none.
 TEST(ZsetValue, AScanGivesEachMemberOnceWhateverItsScoreBecomes) {
   for (const uint64_t scores : {1U, 1000U}) {
