@@ -33,14 +33,28 @@ void Assign(std::span<char> out, std::string_view bytes) {
   std::fill(std::copy(bytes.begin(), bytes.end(), out.begin()), out.end(), '\0');
 }
 
+// Saves the copy of the first source. Both are as long as `into`.
+template <class Combine>
+void AssignPair(std::span<char> into, const char* first, const char* second, Combine combine) {
+  WithWidestVectors([&] {
+    std::transform(first, first + into.size(), second, into.data(),
+                   [combine](char a, char b) { return static_cast<char>(combine(a, b)); });
+  });
+}
+
 void CombineBlock(BitOperation operation, std::span<const std::string_view> sources, size_t offset,
                   std::span<char> out) {
   const auto block = [&](size_t i) {
     return sources[i].substr(std::min(offset, sources[i].size()), out.size());
   };
   const auto fold_from = [&](size_t first, auto combine) {
-    Assign(out, block(first));
-    for (size_t i = first + 1; i < sources.size(); ++i) Fold(out, block(i), combine);
+    size_t next = first + 1;
+    if (next < sources.size() && std::min(block(first).size(), block(next).size()) == out.size()) {
+      AssignPair(out, block(first).data(), block(next++).data(), combine);
+    } else {
+      Assign(out, block(first));
+    }
+    for (; next < sources.size(); ++next) Fold(out, block(next), combine);
   };
   switch (operation) {
     case BitOperation::kAnd:

@@ -207,6 +207,14 @@ bool CheckBitop(Argv argv, FeatureLevel /*level*/, resp::Reply& error) {
   return ParseBitop(argv, error, operation);
 }
 
+// Whether BITOP can write its result straight over the target's value.
+bool FitsInPlace(Call& call, std::string_view target, size_t size) {
+  const Record* const old = call.WritableDb().Find(target);
+  Digits digits;
+  return old != nullptr && old->is_string() && !old->has_deadline() &&
+         old->Text(digits).size() == size && std::ranges::count(call.argv.subspan(3), target) == 0;
+}
+
 void Bitop(Call& call) {
   BitOperation operation = BitOperation::kAnd;
   if (!ParseBitop(call.argv, call.reply, operation)) return;
@@ -222,6 +230,9 @@ void Bitop(Call& call) {
   const std::string_view target = call.Arg(2);
   if (size == 0) {
     call.Remove(target);
+  } else if (FitsInPlace(call, target, size)) {
+    CombineBits(operation, sources, {call.WritableDb().Grow(target, size), size});
+    call.Report(events::kSet, target);
   } else {
     const auto result = std::make_unique_for_overwrite<char[]>(size);
     CombineBits(operation, sources, {result.get(), size});

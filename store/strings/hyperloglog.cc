@@ -348,17 +348,19 @@ bool HyperLogLog::MakeDense() {
   return true;
 }
 
-void HyperLogLog::RaiseDense(std::string_view other) {
+void HyperLogLog::RaiseDense(char* own, std::string_view other) {
+  own[kHeaderBytes - 1] =
+      static_cast<char>(static_cast<uint8_t>(own[kHeaderBytes - 1]) | kEstimateInvalid);
   WithWidestVectors([&] {
-    char* const own = bytes_.data();
+    char* const to = own;
     const char* const from = other.data();
     for (size_t at = kHeaderBytes; at < kDenseBytes; at += kBlockBytes)
-      RaiseBlock(own + at, from + at);
+      RaiseBlock(to + at, from + at);
     // The second pass is moved by four registers, so its words contain the remaining ones.
     constexpr size_t kMovedBytes = 3;
     for (size_t at = kHeaderBytes; at < kDenseBytes; at += kBlockBytes) {
       const size_t moved = at == kHeaderBytes ? at + kMovedBytes : at - kMovedBytes;
-      RaiseBlock(own + moved, from + moved);
+      RaiseBlock(to + moved, from + moved);
     }
   });
 }

@@ -136,13 +136,19 @@ void RaiseSparse(HyperLogLog& value, const HyperLogLog::Registers& registers) {
 void Pfmerge(Call& call) {
   Counts counts;
   if (!FindCounts(call, counts)) return;
+  if (!counts.first.empty() && !counts.any_sparse && counts.dense.size() > 1) {
+    // The size stays, so the value does not move, and a view of it as a source stays valid.
+    char* const own = call.WritableDb().Grow(call.Arg(1), counts.first.size());
+    for (size_t i = 1; i < counts.dense.size(); ++i) HyperLogLog::RaiseDense(own, counts.dense[i]);
+    call.Report(events::kPfadd, call.Arg(1));
+    return call.reply.Ok();
+  }
   HyperLogLog value = counts.first.empty() ? HyperLogLog() : HyperLogLog(counts.first);
   if (counts.dense.empty()) {
     RaiseSparse(value, counts.registers);
   } else {
-    const bool anew = counts.any_sparse || counts.first.empty();
-    if (anew) value.AssignDense(counts.registers);
-    for (size_t i = anew ? 0 : 1; i < counts.dense.size(); ++i) value.RaiseDense(counts.dense[i]);
+    value.AssignDense(counts.registers);
+    for (const std::string_view dense : counts.dense) value.RaiseDense(dense);
   }
   Store(call, call.FindForWrite(call.Arg(1)), value);
   call.reply.Ok();

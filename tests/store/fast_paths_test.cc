@@ -93,6 +93,27 @@ TEST(FastPaths, PackedRegistersAreRaisedAsOneByOne) {
   }
 }
 
+TEST(FastPaths, BitopWritesOverAnyTargetOfTheSameSize) {
+  Store store;
+  store.Run({"MSET", "a", "abc", "b", "   ", "number", "123", "text", "xyz"});
+  store.Run({"SET", "mortal", "xyz", "EX", "100"});
+  for (const char* target : {"number", "text", "mortal", "b"}) {
+    EXPECT_EQ(store.Bytes({"BITOP", "XOR", target, "a", "missing", "b"}), ":3\r\n");
+    EXPECT_EQ(store.Bytes({"GET", target}), "$3\r\nABC\r\n");
+    EXPECT_EQ(store.Bytes({"TTL", target}), ":-1\r\n");
+    EXPECT_EQ(store.Bytes({"OBJECT", "ENCODING", target}), "$3\r\nraw\r\n");
+  }
+}
+
+TEST(FastPaths, AMergeIntoADenseCountEqualsOneIntoANewKey) {
+  Store store;
+  for (int i = 0; i < 8000; ++i) store.Run({"PFADD", i % 2 == 0 ? "a" : "b", std::to_string(i)});
+  ASSERT_EQ(store.Bytes({"STRLEN", "a"}), ":12304\r\n");
+  store.Run({"PFMERGE", "new", "a", "b"});
+  store.Run({"PFMERGE", "a", "b", "a"});
+  EXPECT_EQ(store.Bytes({"GET", "a"}), store.Bytes({"GET", "new"}));
+}
+
 TEST(FastPaths, ACopyOfAStreamIsTrimmedByTheBytesOfItsEntries) {
   Store store;
   for (int i = 0; i < 10; ++i) store.Run({"XADD", "a", "*", "name", std::string(1500, 'x')});
