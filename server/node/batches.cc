@@ -11,6 +11,11 @@
 
 namespace kvorum::server {
 
+namespace {
+// A batch gets room for as many waiters as the one before had, up to so many.
+constexpr size_t kExpectedWaiters = 1024;
+}  // namespace
+
 void Batches::BeginTurn() {
   turn_bytes_ = 0;
   log_has_room_ = around_.member().core().uncommitted_bytes() < raft::kMaxUncommittedBytes / 2;
@@ -71,6 +76,7 @@ void Batches::ProposeOpen() {
   const replica::ProposalId id = open_.id;
   batches_.push_back(std::move(open_));
   open_ = Batch{.id = id + 1};
+  open_.waiters.reserve(std::min(batches_.back().waiters.size(), kExpectedWaiters));
   if (!around_.member().Propose(batches_.back().envelope, id)) {
     if (batches_.back().changes_users)
       users_change_ = {batches_.back().term, around_.member().core().log().last_index()};

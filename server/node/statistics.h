@@ -10,6 +10,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "absl/container/flat_hash_map.h"
 #include "base/stats.h"
@@ -95,7 +96,11 @@ class Statistics {
 
   [[nodiscard]] NodeCounters& count() { return count_; }
   [[nodiscard]] const NodeCounters& count() const { return count_; }
-  [[nodiscard]] CommandStats& Of(const store::CommandRow& row) { return *commands_.at(&row); }
+  // Node's thread only. A request asks several times for its row, so the last answer is kept.
+  [[nodiscard]] CommandStats& Of(const store::CommandRow& row) {
+    if (std::exchange(last_row_, &row) != &row) last_stats_ = commands_.at(&row).get();
+    return *last_stats_;
+  }
   [[nodiscard]] const CommandStats& Of(const store::CommandRow& row) const {
     return *commands_.at(&row);
   }
@@ -136,6 +141,8 @@ class Statistics {
   Micros started_at_;
   NodeCounters count_;
   absl::flat_hash_map<const store::CommandRow*, std::unique_ptr<CommandStats>> commands_;
+  const store::CommandRow* last_row_ = nullptr;
+  CommandStats* last_stats_ = nullptr;
   Base base_;
   std::map<std::string, uint64_t, std::less<>> errors_;
   Rates rates_;

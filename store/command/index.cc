@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "store/command/index.h"
 
-#include <algorithm>
 #include <cstdlib>
 #include <string>
 
@@ -53,6 +52,18 @@ void ReplyWrongArity(const CommandRow& row, resp::Reply& reply) {
   reply.Error(text);
 }
 
+// Clients add no names, so a cheap hash is enough.
+size_t CommandIndex::AnyCaseHash::operator()(std::string_view name) const {
+  constexpr unsigned kLowerCaseBit = 0x20;
+  uint64_t hash = 0;
+  for (const char c : name) hash = hash * 33 + (static_cast<uint8_t>(c) | kLowerCaseBit);
+  return (hash * 0x9E3779B97F4A7C15ULL) >> 32;
+}
+
+bool CommandIndex::AnyCaseEqual::operator()(std::string_view a, std::string_view b) const {
+  return resp::EqualsIgnoreCase(a, b);
+}
+
 void CommandIndex::AddRow(const CommandRow& row) {
   if (row.subcommand_count == 0) {
     KV_CHECK_MSG((row.route == Route::kLocal) == (row.local != nullptr), row.name);
@@ -79,10 +90,8 @@ void CommandIndex::AddLogOnly(std::span<const CommandRow> rows) {
 }
 
 const CommandRow* CommandIndex::Find(std::string_view name) const {
-  char lower[kMaxCommandNameBytes];
-  if (name.size() > sizeof(lower)) return nullptr;
-  std::transform(name.begin(), name.end(), lower, resp::ToLower);
-  const auto found = by_name_.find(std::string_view(lower, name.size()));
+  if (name.size() > kMaxCommandNameBytes) return nullptr;
+  const auto found = by_name_.find(name);
   return found == by_name_.end() ? nullptr : found->second;
 }
 

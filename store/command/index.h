@@ -47,11 +47,18 @@ class CommandIndex {
   [[nodiscard]] std::span<const CommandRow* const> rows() const { return rows_; }
 
  private:
+  struct AnyCaseHash {
+    size_t operator()(std::string_view name) const;
+  };
+  struct AnyCaseEqual {
+    bool operator()(std::string_view a, std::string_view b) const;
+  };
+
   void AddRow(const CommandRow& row);
 
   std::vector<const CommandRow*> rows_;
   std::vector<const CommandRow*> by_opcode_;
-  absl::flat_hash_map<std::string_view, const CommandRow*> by_name_;
+  absl::flat_hash_map<std::string_view, const CommandRow*, AnyCaseHash, AnyCaseEqual> by_name_;
 };
 
 }  // namespace kvorum::store

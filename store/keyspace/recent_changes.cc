@@ -14,7 +14,7 @@ uint64_t RecentChanges::HashOf(uint8_t database, std::string_view key) {
 void RecentChanges::Note(uint64_t hash) {
   // A command often reports the same change twice.
   if (!changes_.empty()) {
-    const Change& last = changes_[(next_ + changes_.size() - 1) % changes_.size()];
+    const Change& last = next_ == 0 ? changes_.back() : changes_[next_ - 1];
     if (last.index == index_ && last.hash == hash) return;
   }
   fingerprint_ = (fingerprint_ + hash + index_.value()) * 0x9E3779B97F4A7C15ULL;

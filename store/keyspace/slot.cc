@@ -2,6 +2,7 @@
 #include "store/keyspace/slot.h"
 
 #include <array>
+#include <cstring>
 
 #include "store/keyspace/limits.h"
 
@@ -31,21 +32,33 @@ constexpr Tables MakeTables() {
 
 constexpr Tables kTables = MakeTables();
 
-}  // namespace
-
-uint16_t Crc16(std::string_view bytes) {
+// Also looks for '{', so that most keys are read once.
+[[gnu::always_inline]] inline uint16_t CrcOf(std::string_view bytes, bool& has_brace) {
+  constexpr uint64_t kEachByte = 0x0101010101010101ULL;
   unsigned crc = 0;
   const auto* at = reinterpret_cast<const uint8_t*>(bytes.data());
-  size_t left = bytes.size();
-  for (; left >= kSlice; left -= kSlice, at += kSlice) {
+  // The odd bytes come first. The CRC begins as 0, so their look-ups are independent, too.
+  for (size_t behind = bytes.size() % kSlice; behind-- > 0; ++at) {
+    crc ^= kTables[behind][*at];
+    has_brace |= *at == '{';
+  }
+  for (size_t slices = bytes.size() / kSlice; slices > 0; --slices, at += kSlice) {
     crc = kTables[7][at[0] ^ (crc >> 8)] ^ kTables[6][at[1] ^ (crc & 0xFFU)] ^ kTables[5][at[2]] ^
           kTables[4][at[3]] ^ kTables[3][at[4]] ^ kTables[2][at[5]] ^ kTables[1][at[6]] ^
           kTables[0][at[7]];
-  }
-  for (; left > 0; --left, ++at) {
-    crc = ((crc << 8) & 0xFFFFU) ^ kTables[0][(crc >> 8) ^ *at];
+    uint64_t word = 0;
+    std::memcpy(&word, at, kSlice);
+    word ^= kEachByte * '{';  // a brace becomes a zero byte
+    has_brace |= ((word - kEachByte) & ~word & (kEachByte << 7)) != 0;
   }
   return static_cast<uint16_t>(crc);
+}
+
+}  // namespace
+
+uint16_t Crc16(std::string_view bytes) {
+  bool has_brace = false;
+  return CrcOf(bytes, has_brace);
 }
 
 std::string_view HashTag(std::string_view key) {
@@ -57,7 +70,10 @@ std::string_view HashTag(std::string_view key) {
 }
 
 uint16_t SlotOf(std::string_view key) {
-  return static_cast<uint16_t>(Crc16(HashTag(key)) & (kSlots - 1));
+  bool has_brace = key.starts_with('{');
+  uint16_t crc = has_brace ? 0 : CrcOf(key, has_brace);
+  if (has_brace) crc = Crc16(HashTag(key));
+  return static_cast<uint16_t>(crc & (kSlots - 1));
 }
 
 }  // namespace kvorum::store

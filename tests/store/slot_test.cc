@@ -28,6 +28,14 @@ TEST(Slot, KnownValues) {
   EXPECT_EQ(SlotOf(""), 0);
 }
 
+TEST(Slot, ATagIsFoundAtEachPlace) {
+  for (size_t before = 0; before < 20; ++before) {
+    for (size_t behind = 0; behind < 20; ++behind) {
+      EXPECT_EQ(SlotOf(std::string(before, 'z') + "{foo}" + std::string(behind, '\xFB')), 12182);
+    }
+  }
+}
+
 TEST(Slot, HashTags) {
   EXPECT_EQ(HashTag("{user1000}.following"), "user1000");
   EXPECT_EQ(SlotOf("{user1000}.following"), SlotOf("{user1000}.followers"));
