@@ -18,7 +18,7 @@ from measure import Measure, shapes
 from peers import kvorum, peers
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-KEYS = 20000
+KEYS = 100000  # more than the processor's cache holds
 
 
 def parse(argv):

@@ -273,6 +273,9 @@ class Tidy:
             return
         for found in UNFINISHED.finditer(text):
             self.say(path, line_of(text, found.start()), f"{found.group(0)}: do it or leave it out")
+        if "__builtin_prefetch" in text and path.name != "prefetch.h":
+            self.say(path, line_of(text, text.index("__builtin_prefetch")),
+                     "the compiler may drop this: use PrefetchLine of base/prefetch.h")
         for found in MACHINE.finditer(text):
             self.say(path, line_of(text, found.start()), f"{found.group(0)}: a path of one machine")
 

@@ -128,6 +128,7 @@ class TidyTest(unittest.TestCase):
 
     def test_words(self):
         self.finds("TODO", "base/a.cc", HEAD + "// TODO: later\n")
+        self.finds("PrefetchLine", "base/a.cc", HEAD + "void F() { __builtin_prefetch(0); }\n")
         self.finds("FIXME", "docs/a.md", "FIXME\n")
         self.finds("SlotManager", "base/a.cc", HEAD + "class SlotManager {};\n")
         self.finds("TextUtils", "base/a.cc", HEAD + "struct TextUtils;\n")
