@@ -237,8 +237,11 @@ std::optional<std::string> Router::Redirection(const Session& session, const sto
   // A transaction without keys names the empty one, and that may belong to another group.
   const SlotSet& own = core.configuration().group.slots;
   const uint16_t slot = store::SlotOf(keys.front());
-  return "MOVED " + std::to_string(own.Has(slot) ? slot : own.ranges.front().first) + " " +
-         address.host + ":" + std::to_string(address.port);
+  return Moved(own.Has(slot) ? slot : own.ranges.front().first, address);
+}
+
+std::string Router::Moved(uint16_t slot, const Address& to) {
+  return "MOVED " + std::to_string(slot) + " " + to.host + ":" + std::to_string(to.port);
 }
 
 // This node cannot serve the command. Another one can, or none for now.

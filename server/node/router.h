@@ -62,6 +62,7 @@ class Router {
   [[nodiscard]] std::optional<std::string> Redirection(const Session& session,
                                                        const store::CommandRow& row,
                                                        store::Argv argv) const;
+  [[nodiscard]] static std::string Moved(uint16_t slot, const Address& to);
 
  private:
   Verdict RunLocal(Session& session, const Request& request, const store::CommandRow& row);

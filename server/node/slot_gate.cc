@@ -2,7 +2,6 @@
 #include "server/node/slot_gate.h"
 
 #include "store/entry/exec.h"
-#include "store/keyspace/slot.h"
 
 namespace kvorum::server {
 namespace {
@@ -12,19 +11,6 @@ constexpr std::string_view kErrWholeDatabase =
     "cluster port of each group";
 constexpr std::string_view kErrShardChannel =
     "ERR this shard channel belongs to another group: subscribe with a cluster client";
-
-// The most common request: its only key is its first argument, this group has it, and nothing
-// moves.
-bool IsPlainlyHere(const Surroundings& around, const Request& request,
-                   const store::CommandRow& row) {
-  if (row.keys.first != 1 || row.keys.last != 1 || row.MovesKeys() ||
-      request.form != store::kNoOpcode)
-    return false;
-  const raft::Core& core = around.member().core();
-  const raft::Group& group = core.configuration().group;
-  return !group.division && around.machine().applied() >= core.configuration_index() &&
-         group.slots.Has(store::SlotOf(request.argv[1]));
-}
 
 }  // namespace
 
@@ -44,8 +30,9 @@ void SlotGate::NoticeScripts() {
 
 SlotGate::Place SlotGate::PlaceOf(Session& session, const Request& request,
                                   const store::CommandRow& row) {
-  // SUNSUBSCRIBE is the only command whose keys are optional, and it concerns the session alone.
-  const bool of_node = row.route == store::Route::kLocal && (!row.TakesKeys() || row.arity == -1);
+  // SUNSUBSCRIBE names channels of any slot, but it concerns the session alone.
+  const bool of_node =
+      row.route == store::Route::kLocal && (!row.TakesKeys() || row.name == "sunsubscribe");
   if (of_node || !session.authenticated || session.kind == PortKind::kSentinel) return {};
   store::SlotUse use;
   use.Add(row, request.argv);
@@ -76,9 +63,7 @@ SlotGate::Place SlotGate::PlaceOf(const Session& session, uint16_t slot) const {
   const NodeId master = groups_.MasterOf(*owner);
   const Address address = neighbours_.AddressOf(master, session.tls);
   if (address.host.empty() || master == around_.config().node_id) return {Place::Kind::kClosed};
-  return {
-      Place::Kind::kOther, owner,
-      "MOVED " + std::to_string(slot) + " " + address.host + ":" + std::to_string(address.port)};
+  return {Place::Kind::kOther, owner, Router::Moved(slot, address)};
 }
 
 std::optional<std::string> SlotGate::Queue(Session& session, const Request& request,
@@ -92,8 +77,6 @@ std::optional<std::string> SlotGate::Queue(Session& session, const Request& requ
 
 std::optional<Verdict> SlotGate::Decide(Session& session, const Request& request,
                                         const store::CommandRow& row) {
-  if (!session.remote.sent_back && !session.across.waits && IsPlainlyHere(around_, request, row))
-    return std::nullopt;
   const Place place = PlaceOf(session, request, row);
   const bool unserved = place.kind == Place::Kind::kClosed || place.kind == Place::Kind::kOther;
   // The client's own node waits or relays, because only that node outlives this leader.
@@ -102,12 +85,13 @@ std::optional<Verdict> SlotGate::Decide(Session& session, const Request& request
     return Verdict::kDone;
   }
   if (place.kind == Place::Kind::kClosed) return Wait(session, request);
-  if (place.kind == Place::Kind::kOther && place.error.empty() &&
-      groups_.HostIn(*place.other) == NodeId())
-    return Wait(session, request);
+  const bool relayed = place.kind == Place::Kind::kOther && place.error.empty();
+  const NodeId host = relayed ? groups_.HostIn(*place.other) : NodeId();
+  if (relayed && host == NodeId()) return Wait(session, request);
   if (std::exchange(session.across.waits, false)) session.parked_at = 0;
   if (place.kind == Place::Kind::kRefused) return router_.Refuse(session, request, place.error);
-  if (place.kind == Place::Kind::kOther) return ToOther(session, request, row, place);
+  if (relayed) return RelayTo(host, session, request, row);
+  if (place.kind == Place::Kind::kOther) return Redirect(session, request, place.error);
   if (groups_.records().empty() || !session.authenticated || !EveryGroup::IsFor(session, row))
     return std::nullopt;
   return every_group_.Run(session, request);
@@ -120,17 +104,17 @@ Verdict SlotGate::Wait(Session& session, const Request& request) {
   return verdict;
 }
 
-Verdict SlotGate::ToOther(Session& session, const Request& request, const store::CommandRow& row,
-                          const Place& place) {
-  if (!place.error.empty()) {
-    const Verdict verdict = router_.Refuse(session, request, place.error);
-    if (verdict == Verdict::kDone) stats_.count().redirected.Add();
-    return verdict;
-  }
+Verdict SlotGate::Redirect(Session& session, const Request& request, std::string_view moved) {
+  const Verdict verdict = router_.Refuse(session, request, moved);
+  if (verdict == Verdict::kDone) stats_.count().redirected.Add();
+  return verdict;
+}
+
+Verdict SlotGate::RelayTo(NodeId host, Session& session, const Request& request,
+                          const store::CommandRow& row) {
   if (row.Has(store::kFlagWhileSubscribed))
     return router_.Refuse(session, request, kErrShardChannel);
-  if (session.blocked == nullptr)
-    return relay_.Take(session, request, row, groups_.HostIn(*place.other));
+  if (session.blocked == nullptr) return relay_.Take(session, request, row, host);
   if (session.blocked->exec) {  // its keys were watched here, and may have changed there
     std::string aborted;
     resp::Reply(&aborted, request.protocol).NullArray();

@@ -22,6 +22,7 @@
 #include "server/node/relay.h"
 #include "server/node/router.h"
 #include "store/entry/slot_use.h"
+#include "store/keyspace/slot.h"
 
 namespace kvorum::server {
 
@@ -44,9 +45,7 @@ class SlotGate {
   // Nothing: the request runs in this group.
   std::optional<Verdict> Pass(Session& session, const Request& request,
                               const store::CommandRow& row) {
-    const bool one_key =
-        row.keys.first == row.keys.last && !row.MovesKeys() && request.form == store::kNoOpcode;
-    if (one_key && !around_.HasGroups() && !session.remote.sent_back && !session.across.waits)
+    if (!session.remote.sent_back && !session.across.waits && IsPlainlyHere(request, row))
       return std::nullopt;
     return Decide(session, request, row);
   }
@@ -69,12 +68,24 @@ class SlotGate {
     std::string error{};  // kRefused; for kOther, the MOVED of a cluster client
   };
 
+  // The most common request: it has one key, this group has that key, and nothing moves.
+  [[nodiscard]] bool IsPlainlyHere(const Request& request, const store::CommandRow& row) const {
+    if (row.keys.first != row.keys.last || row.MovesKeys() || request.form != store::kNoOpcode)
+      return false;
+    if (!around_.HasGroups()) return true;
+    const raft::Core& core = around_.member().core();
+    const raft::Group& group = core.configuration().group;
+    return row.keys.first == 1 && !group.division &&
+           around_.machine().applied() >= core.configuration_index() &&
+           group.slots.Has(store::SlotOf(request.argv[1]));
+  }
   std::optional<Verdict> Decide(Session& session, const Request& request,
                                 const store::CommandRow& row);
   Place PlaceOf(Session& session, const Request& request, const store::CommandRow& row);
   [[nodiscard]] Place PlaceOf(const Session& session, uint16_t slot) const;
-  Verdict ToOther(Session& session, const Request& request, const store::CommandRow& row,
-                  const Place& place);
+  Verdict Redirect(Session& session, const Request& request, std::string_view moved);
+  Verdict RelayTo(NodeId host, Session& session, const Request& request,
+                  const store::CommandRow& row);
   Verdict Wait(Session& session, const Request& request);
 
   Surroundings& around_;
