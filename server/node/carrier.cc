@@ -167,13 +167,6 @@ void Carrier::OnReply(NodeId from, ForwardReply reply) {
 }
 
 void Carrier::OnLinkReset(NodeId peer) {
-  // A refusal for a slot may be lost with the link, and the log never shows it. So where a division
-  // is possible, even a pop must not wait for its outcome for ever.
-  if (around_.HasGroups() || !around_.member().core().configuration().learners.empty()) {
-    for (auto& [sequence, pending] : pending_) {
-      if (pending.leader == peer) pending.blocking = false;
-    }
-  }
   interrupted_.insert(peer);
   Settle(Outcome::kNotExecuted,
          [&](const Pending& pending) { return pending.leader == peer && !pending.write; });

@@ -27,8 +27,23 @@ void GroupMap::AdoptIfNew(Branch branch) {
   if (!IsMember()) adopted_ = branch;
 }
 
+bool GroupMap::IsLeftBehind(Branch other) const {
+  const raft::Configuration& logged = around_.member().core().configuration();
+  const NodeId self = around_.config().node_id;
+  const auto record = records_.find(other);
+  return logged.IsLearner(self) && other != logged.group.branch && record != records_.end() &&
+         record->second.epoch > logged.group.epoch && record->second.members.contains(self);
+}
+
+bool GroupMap::AdoptIfLeftBehind(Branch other) {
+  if (other == branch() || around_.member().core().leader() != NodeId() || !IsLeftBehind(other))
+    return false;
+  adopted_ = other;
+  return true;
+}
+
 void GroupMap::FollowLog() {
-  if (adopted_ && IsMember()) adopted_.reset();
+  if (adopted_ && IsMember() && !IsLeftBehind(*adopted_)) adopted_.reset();
   if (around_.machine().group().own.version != followed_ || built_for_ != branch()) ReadMachine();
 }
 

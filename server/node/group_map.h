@@ -42,6 +42,9 @@ class GroupMap {
   // A new member gets its group's log from the start, with the older branches in it. So it takes
   // the branch of the node that calls it, until its log has reached its own admission.
   void AdoptIfNew(Branch branch);
+  // A founder whose disk has lost the cut believes that it is a learner of the old group. Its log
+  // is a beginning of the new group's, too. True: it takes that branch now, like a new member.
+  bool AdoptIfLeftBehind(Branch other);
   [[nodiscard]] bool IsMember() const;
 
   // ---- what it learns
@@ -77,6 +80,7 @@ class GroupMap {
   [[nodiscard]] NodeId HostIn(const store::GroupRecord& group) const;
 
  private:
+  [[nodiscard]] bool IsLeftBehind(Branch other) const;
   void ReadMachine();
   void Rebuild();
 

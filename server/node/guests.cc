@@ -34,18 +34,20 @@ void Guests::OnForward(NodeId from, Forward forward) {
     progress = {forward.start, 0, forward.term};
   }
   for (ForwardedCommand& command : forward.commands) {
+    if (progress.sent_back.contains(command.sequence))
+      SendBack(SessionOf(from, forward, command.client), command.sequence);
     if (command.sequence <= progress.sequence || command.argv.empty()) continue;
     progress.sequence = command.sequence;
     TakeOn(from, forward, command);
   }
 }
 
-void Guests::TakeOn(NodeId from, const Forward& forward, ForwardedCommand& command) {
-  Session*& session = sessions_of_[{from, command.client}];
+Session& Guests::SessionOf(NodeId from, const Forward& forward, uint64_t client) {
+  Session*& session = sessions_of_[{from, client}];
   if (session == nullptr) {
     session = &sessions_.Open(PortKind::kRemote);
     session->remote.node = from;
-    session->remote.client = command.client;
+    session->remote.client = client;
   }
   if (session->remote.term != forward.term) {
     // The client's node knows that the rest was not executed, and has carried it again.
@@ -57,13 +59,18 @@ void Guests::TakeOn(NodeId from, const Forward& forward, ForwardedCommand& comma
   session->remote.start = forward.start;
   session->remote.term = forward.term;
   session->remote.unlinked = false;
-  access_.TakeOver(*session,
+  return *session;
+}
+
+void Guests::TakeOn(NodeId from, const Forward& forward, ForwardedCommand& command) {
+  Session& session = SessionOf(from, forward, command.client);
+  access_.TakeOver(session,
                    forward.has_logins ? std::optional(std::move(command.login)) : std::nullopt);
-  sessions_.PutBack(*session, {.argv = std::move(command.argv),
-                               .database = command.database,
-                               .protocol = command.protocol,
-                               .sequence = command.sequence,
-                               .form = command.form});
+  sessions_.PutBack(session, {.argv = std::move(command.argv),
+                              .database = command.database,
+                              .protocol = command.protocol,
+                              .sequence = command.sequence,
+                              .form = command.form});
 }
 
 void Guests::OnClose(NodeId from, uint64_t client) {
@@ -118,6 +125,7 @@ void Guests::Reply(const Session& session, ForwardedReply reply) {
 
 void Guests::SendBack(Session& session, uint64_t sequence) {
   session.remote.sent_back = true;
+  progress_[session.remote.node].sent_back.insert(sequence);
   const Index slots_at = around_.member().core().configuration_index();
   Reply(session, {.sequence = sequence, .refused = true, .position = {slots_at}});
 }

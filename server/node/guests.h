@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -71,11 +72,15 @@ class Guests {
     uint64_t start = 0;
     uint64_t sequence = 0;  // the newest that was accepted
     Term term;
+    // The log does not show these refusals, so they are repeated after a lost link. Only commands
+    // that are under way during a division come here.
+    std::set<uint64_t> sent_back{};
   };
 
   template <class Visit>
   void VisitAll(NodeId node, const Visit& visit);
   void Unlink(Session& session);
+  Session& SessionOf(NodeId from, const Forward& forward, uint64_t client);
   void TakeOn(NodeId from, const Forward& forward, ForwardedCommand& command);
   Replies& RepliesFor(NodeId node, uint64_t start);
 

@@ -10,9 +10,16 @@ namespace kvorum::server {
 void Parting::HeardOf(Branch branch) {
   const raft::Core& core = around_.member().core();
   const Index cut = core.log().last_index();
-  if (!around_.member().Found(branch)) return;
-  around_.Happened(
-      {"founds", core.term(), {{"group", disk::Hex16(branch.value())}, {"cut", cut.value()}}});
+  if (around_.member().Found(branch)) {
+    around_.Happened(
+        {"founds", core.term(), {{"group", disk::Hex16(branch.value())}, {"cut", cut.value()}}});
+  } else if (groups_.AdoptIfLeftBehind(branch)) {
+    around_.host().Log(Host::Level::kWarning,
+                       "this node's disk has lost a division: it catches up with its group " +
+                           disk::Hex16(branch.value()));
+  } else {
+    return;
+  }
   groups_.FollowLog();
   carrier_.LeftGroup();
   notifications_.pubsub().Forked(cut);

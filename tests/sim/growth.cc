@@ -12,7 +12,8 @@ Growth::Growth(World& world) : world_(world), rng_(world.plan().seed ^ 0x646976)
 void Growth::Begin() {
   constexpr size_t kMostMachines = 12;
   const Branch branch = world_.SomeGroup(rng_.Next());
-  raft::Configuration::Ids founders(rng_.OneIn(1, 4) ? 1 + rng_.Below(2) : 3);
+  const bool few = !world_.plan().loses_a_disk && rng_.OneIn(1, 4);
+  raft::Configuration::Ids founders(few ? 1 + rng_.Below(2) : 3);
   if (stopped_ || world_.Ids().size() + founders.size() > kMostMachines) return;
   for (NodeId& id : founders) {
     id = world_.AddNode(branch);
@@ -65,6 +66,7 @@ void Growth::Disturb(NodeId leader, const raft::Configuration::Ids& founders) {
                 .peer = founders[rng_.Below(founders.size())],
                 .length = rng_.Between(1'000, 400'000),
                 .dice = rng_.Next()};
+    if (world_.plan().loses_a_disk && rng_.OneIn(1, 2)) fault.kind = kRot;
     if (rng_.OneIn(1, 2)) std::swap(fault.node, fault.peer);
     world_.events().After(fault.at, [this, fault] {
       if (!stopped_) world_.nemesis().Do(fault);

@@ -136,7 +136,7 @@ void Nemesis::Processes(const Fault& fault) {
 // no more. That holds for every configuration that some node has, committed or not. It also holds
 // for the first one, or nodes with lost disks could begin a new cluster.
 bool Nemesis::MayLose(NodeId node) const {
-  if (!world_.plan().divisions.empty()) return false;  // any node may become a whole group
+  if (!world_.plan().divisions.empty()) return world_.plan().loses_a_disk && !DisksAreLost();
   const auto survives = [&](const raft::Configuration::Ids& voters) {
     size_t lost = 0;
     for (const NodeId id : voters) lost += id == node || world_.watcher().IsDamaged(id) ? 1 : 0;
@@ -398,7 +398,11 @@ void Nemesis::Rot(const Fault& fault) {
   if (node.halted()) return;
   if (node.alive()) node.Die(disk::CrashMode::kProcess, false);
   world_.watcher().Damaged(fault.node);
-  node.Rot(fault.dice);
+  if (world_.plan().loses_a_disk && fault.dice % 4 == 0) {
+    node.files().Restore(*disk::MemoryFiles().Save());
+  } else {
+    node.Rot(fault.dice);
+  }
   Later(fault.length, [&node] { node.Start(); });
 }
 

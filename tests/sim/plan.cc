@@ -162,6 +162,7 @@ Plan Plan::Growing(uint64_t seed) {
   plan.division_ms = static_cast<uint32_t>(rng.Between(1, rng.OneIn(1, 2) ? 10 : 500));
   plan.divisions = {rng.Between(0, plan.chaos_us / 3)};
   while (rng.OneIn(1, 2)) plan.divisions.push_back(rng.Between(plan.chaos_us / 4, plan.chaos_us));
+  plan.loses_a_disk = plan.nodes >= 3 && rng.OneIn(1, 4);
   plan.faults = MakeSchedule(plan);
   return plan;
 }
@@ -195,7 +196,8 @@ std::vector<Fault> MakeSchedule(const Plan& plan) {
   }
   // How many damaged disks a cluster survives is only known while its size stays the same.
   const auto churns = [](const Fault& fault) { return fault.kind >= FaultKind::kAddNode; };
-  if (!plan.divisions.empty() || std::any_of(faults.begin(), faults.end(), churns)) {
+  if (plan.loses_a_disk) std::erase_if(faults, churns);
+  if (std::any_of(faults.begin(), faults.end(), churns)) {
     std::erase_if(faults, [](const Fault& fault) { return fault.kind == FaultKind::kRot; });
   }
   std::sort(faults.begin(), faults.end(), [](const Fault& a, const Fault& b) {

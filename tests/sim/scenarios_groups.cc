@@ -229,7 +229,31 @@ void CarriedPopIsLost(Lab& lab) {
   lab.Untap();
   if (!founder) lab.network().Reset(at, leader, 0);
   lab.Until([&] { return !reply->empty(); }, kAnswerUs);
-  lab.Expect(reply->starts_with("-INDOUBT"), "INDOUBT, not: " + *reply);
+  // A founder has left the log in which it could find the outcome.
+  const std::string expected = founder ? "-INDOUBT" : "-NOGROUP";
+  lab.Expect(reply->starts_with(expected), expected + ", not: " + *reply);
+}
+
+void FounderLosesTheCut(Lab& lab) {
+  const NodeId leader = BeginWithLearners(lab);
+  const NodeId victim(6);
+  lab.Kill(victim);
+  const auto before_cut = lab.node(victim).files().Save();
+  lab.Start(victim);
+  lab.Load(3, Mix::kSlots);
+  lab.Run(500'000);
+  MustTell(lab, kDivideLine);
+  lab.Expect(lab.Ask(leader, {"INCR", "a"}) == ":1\r\n", "the new group serves");
+  lab.Kill(victim);
+  lab.Run(1'000'000);
+  lab.world().watcher().Damaged(victim);
+  lab.node(victim).files().Restore(*before_cut);
+  lab.Start(victim);
+  lab.Run(3'000'000);
+  lab.Kill(NodeId(4));
+  lab.Run(1'000'000);
+  lab.Expect(lab.Ask(victim, {"INCR", "a"}) == ":2\r\n",
+             "the founder is a voter of its group again");
 }
 
 constexpr Scenario kScenarios[] = {
@@ -248,6 +272,7 @@ constexpr Scenario kScenarios[] = {
     {179, "a new group ignores the leaders of the old one", OldGroupSpeaksLate},
     {180, "a carried pop whose answer is lost in a division does not wait for ever",
      CarriedPopIsLost},
+    {181, "a founder whose disk has lost the cut finds its group", FounderLosesTheCut},
 };
 
 }  // namespace

@@ -25,6 +25,7 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <set>
 #include <string>
 #include <utility>
@@ -70,8 +71,8 @@ class Watcher {
   // alive, may have. Empty: still the first one.
   [[nodiscard]] std::vector<raft::Configuration> ConfigurationsInUse() const;
   // The disk was damaged on purpose, so the node's copies do not count from now on.
-  void Damaged(NodeId node) { damaged_.insert(node); }
-  [[nodiscard]] bool IsDamaged(NodeId node) const { return damaged_.contains(node); }
+  void Damaged(NodeId node) { damaged_->insert(node); }
+  [[nodiscard]] bool IsDamaged(NodeId node) const { return damaged_->contains(node); }
   void Hit(Mark mark);
 
  private:
@@ -168,7 +169,8 @@ class Watcher {
   store::FeatureLevel level_ = store::kFirstFeatureLevel;  // behind the last entry of log_
   Index applied_by_old_;
   Index applied_by_new_;
-  std::set<NodeId> damaged_;
+  // The same for all groups.
+  std::shared_ptr<std::set<NodeId>> damaged_ = std::make_shared<std::set<NodeId>>();
   Micros leader_lost_at_ = 0;
 };
 

@@ -20,6 +20,7 @@ Watcher::Watcher(const Watcher& parent, Index cut) : Watcher(parent.world_) {
   inherit(committed_in_, parent.committed_in_, cut);
   inherit(digests_, parent.digests_, cut);
   inherit(log_, parent.log_, cut);
+  damaged_ = parent.damaged_;
   committed_ = cut;
   level_ = parent.level_;
 }
@@ -42,7 +43,7 @@ void Watcher::SeeDecision(const raft::Core& core, const raft::Entry& entry) {
   if (group_.branch != Branch()) Hit(Mark::kChildDivided);
   for (const NodeId id : division.founders) {
     if (!world_.node(id).alive()) Hit(Mark::kFounderDown);
-    if (platters_[id].Holds(division.cut, cut_term)) continue;
+    if (platters_[id].Holds(division.cut, cut_term) || IsDamaged(id)) continue;
     world_.Fail("slots are given, and the disk of " + world_.node(id).Name() + " lacks the cut");
   }
   world_.AddGroup(*this, division);
