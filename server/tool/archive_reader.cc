@@ -48,6 +48,7 @@ Result<std::vector<raft::Entry>> ArchiveReader::ReadLogWith(Index index) {
   const auto next = std::ranges::lower_bound(listing_.snapshots, index, {}, &ArchiveFile::last);
   if (next != listing_.snapshots.end())
     why += "; the next state that it has is --index " + std::to_string(next->last.value() + 1);
+  if (listing_.snapshots.empty()) why += ", and no node has written a snapshot of this history yet";
   return Status(StatusCode::kNotFound, why);
 }
 

@@ -4,16 +4,21 @@
 
 Usage: division_test.py <kvorum-server> [unittest arguments]"""
 import concurrent.futures
+import glob
 import os
 import random
+import shutil
 import subprocess
 import sys
+import tempfile
 import threading
 import time
 import unittest
 
 from kvorum_cluster import Node, ReplyError, wait_until
 from kvorum_groups import Groups, fields_of, key_in, slot_of
+from kvorum_tls import TlsCluster
+from redis_server import Redis
 
 SERVER = sys.argv.pop(1)
 TOOL = os.path.join(os.path.dirname(SERVER), "kvorum-tool")
@@ -36,6 +41,10 @@ def push_numbers(cluster, key, ending):
                 pass
             time.sleep(0.002)
     return acknowledged
+
+
+class TlsGroups(Groups, TlsCluster):
+    """No port speaks in clear."""
 
 
 class Division(unittest.TestCase):
@@ -147,6 +156,67 @@ class Division(unittest.TestCase):
             self.assertEqual(cluster.settle(2)[0], 9)
             self.assertEqual(cluster.ask(late, "GET", "b", proxy=True), b"b")
             self.refused("MOVED", cluster.ask, 9, "GET", "a")
+
+    def test_clients_with_tls_are_sent_to_the_tls_port_of_the_new_group(self):
+        with TlsGroups(SERVER, size=1) as cluster:
+            cluster.divide(1, cluster.add_learners(1, 1), *UPPER, "FORCE")
+            for _ in range(2):
+                cluster.settle(2)
+                for asked, key, owner in ((1, "a", 2), (2, "b", 1)):
+                    self.refused(f"MOVED .*:{cluster.nodes[owner].port}$",
+                                 cluster.ask, asked, "GET", key)
+                    count = cluster.ask(asked, "INCR", key, proxy=True)
+                    self.assertEqual(int(cluster.ask(owner, "GET", key)), count)
+                    ports = [one[2][1] for one in cluster.ask(asked, "CLUSTER", "SLOTS")]
+                    self.assertEqual(ports, [node.port for node in cluster.nodes.values()])
+                cluster.kill_all()
+                cluster.start_all()
+
+    def test_a_redis_replica_follows_the_group_of_its_node(self):
+        with Groups(SERVER, size=1) as cluster, Redis() as old, Redis() as new:
+            founders = cluster.add_learners(1, 1)
+            for key in "ab":
+                cluster.ask(1, "INCR", key)
+            for redis, node in zip((old, new), cluster.nodes.values(), strict=True):
+                redis("REPLICAOF", "127.0.0.1", node.proxy_port)
+                wait_until(lambda r=redis: r("DBSIZE") == 2, "the first copy")
+            cluster.divide(1, founders, *UPPER, "FORCE")
+            for count in (b"2", b"3"):
+                for key in "ab":
+                    cluster.ask(1, "INCR", key, proxy=True)
+                wait_until(lambda c=count: old("MGET", "a", "b") == [None, c], "the old group")
+                wait_until(lambda c=count: new("MGET", "a", "b") == [c, None], "the new group")
+
+    def test_one_archive_keeps_the_histories_of_both_groups(self):
+        archive = self.enterContext(tempfile.TemporaryDirectory())
+        options = ("--archive-dir", archive, "--archive-interval", "50")
+        with Groups(SERVER, size=1, options=options) as cluster:
+            founders = cluster.add_learners(1, 1)
+            for key in "ab":
+                cluster.ask(1, "RPUSH", key, "before")
+            cluster.divide(1, founders, *UPPER, "FORCE")
+            for key in "ab":
+                cluster.ask(1, "RPUSH", key, "after", proxy=True)
+            cluster.settle(2)
+            cluster_id = int(cluster.info(1)["cluster_id"])
+            histories = [f"{cluster_id:016x}-{group['group']}" for group in cluster.groups(1)]
+
+            def archived(history, key):  # the first try may be inside of the history's snapshot
+                cluster.ask(1, "LSET", key, 1, "after", proxy=True)
+                log = subprocess.run([TOOL, "log", archive, "--history", history, "--match", "lset"],
+                                     capture_output=True, check=False)
+                return log.stdout and glob.glob(f"{history}*.snap", root_dir=archive)
+            wait_until(lambda: all(map(archived, histories, "ba")), "both histories")
+            cluster.kill_all()
+            for (number, node), history in zip(cluster.nodes.items(), histories, strict=True):
+                shutil.rmtree(node.dir)
+                subprocess.run([TOOL, "restore", archive, node.dir, str(number), "--history", history],
+                               check=True, capture_output=True)
+                cluster.places[number] = ["--raft-port", str(node.peer_port)]
+            cluster.start_all()
+            for number, key in zip(cluster.nodes, "ba", strict=True):
+                self.assertEqual(cluster.ask(cluster.leader_of(number), "KEYS", "*"), [key.encode()])
+                self.assertEqual(cluster.ask(number, "LRANGE", key, 0, -1), [b"before", b"after"])
 
 
 if __name__ == "__main__":
