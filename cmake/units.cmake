@@ -3,6 +3,9 @@
 #
 # Two sources that define the same name for themselves get different units, so nobody has to invent
 # unique names. A source with properties of its own stays alone.
+#
+# Two fifths of a unit's time are still parsing. -O1 for code that is rarely run saves nothing, and
+# a larger heap for g++ (ggc-min-heapsize) saves a tenth for a sixth more memory.
 option(KVORUM_UNITS "Compile several sources as one unit" ON)
 set(KVORUM_UNIT_SOURCES 20)
 

@@ -26,7 +26,9 @@ inline constexpr size_t kMaxAppendEntries = 1024;
 // A payload of this size is sent and received without a copy into the bytes of its message.
 inline constexpr size_t kLeaveOutBytes = size_t{4} << 10;
 
-// In flight to one follower, not yet acknowledged (thesis 10.2.1, pipelining).
+// In flight to one follower, not yet acknowledged (thesis 10.2.1, pipelining). Where three nodes
+// share two processors, a window of one gives 8 % more SETs. On a network it adds a round trip to
+// most writes.
 inline constexpr size_t kMaxInflightMessages = 256;
 // Small enough that a follower on a starved machine reaches the heartbeats in between.
 inline constexpr size_t kMaxInflightBytes = size_t{4} << 20;

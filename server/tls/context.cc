@@ -135,7 +135,8 @@ Status UseOptions(SSL_CTX* context, const TlsSettings& settings) {
   SSL_CTX_set_max_proto_version(context,
                                 settings.protocols == "TLSv1.2" ? TLS1_2_VERSION : TLS1_3_VERSION);
   SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION);
-  SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS);  // a quiet client costs a third then
+  // A quiet client costs a third of the memory then. Keeping the buffers is not measurably faster.
+  SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS);
   if (SSL_CTX_set1_groups_list(context, kGroups) != 1) return Wrong(kGroups, TakeOpensslError());
   if (SSL_CTX_set_cipher_list(
           context, settings.ciphers.empty() ? kCiphers : settings.ciphers.c_str()) != 1) {
