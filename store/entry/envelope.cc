@@ -58,7 +58,8 @@ EnvelopeReader::EnvelopeReader(std::string_view bytes) : reader_(bytes) {
   if (version != kEnvelopeVersion) reader_.Fail();
 }
 
-bool EnvelopeReader::Next(EnvelopeCommand& command) {
+// Each node runs this for each write. Without inlining, the calls cost more than the reading.
+[[gnu::flatten]] bool EnvelopeReader::Next(EnvelopeCommand& command) {
   if (!reader_.ok() || read_ == count_) return false;
   const uint64_t opcode = reader_.Varint();
   command.database = reader_.U8();
@@ -80,7 +81,10 @@ bool EnvelopeReader::Next(EnvelopeCommand& command) {
   command.opcode = static_cast<Opcode>(opcode);
   command.args.clear();
   command.args.emplace_back();
-  for (uint64_t i = 0; i < argc && reader_.ok(); ++i) command.args.push_back(reader_.String());
+  for (uint64_t i = 0; i < argc && reader_.ok(); ++i) {
+    const std::string_view argument = reader_.String();
+    command.args.emplace_back(argument.data(), argument.size());
+  }
   if (!reader_.ok()) return false;
   ++read_;
   return true;

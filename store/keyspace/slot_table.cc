@@ -110,7 +110,7 @@ void SlotTable::Prefetch(uint64_t hash, unsigned step) const {
         static_cast<const uint8_t*>(std::memchr(first, Fingerprint(hash), page->count));
     if (hit == nullptr) return;
     Record* const& place = page->records()[hit - first];
-    PrefetchLine(step == 3 ? static_cast<const void*>(&place) : place);
+    step == 3 ? PrefetchLine(static_cast<const void*>(&place)) : place->Prefetch();
   }
 }
 
