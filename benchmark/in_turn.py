@@ -15,11 +15,14 @@ import statistics
 import sys
 
 import newer_servers
+import picture
 from measure import in_rounds, Measure, scripts, shapes
 from peers import Peer, kvorum, peers, tls_peers
-from side_by_side import ROOT
+from side_by_side import ROOT, commit
 
 FIGURES = ("per_s", "p50", "p99", "cpu")
+# In the README's picture. Their writes are on a disk before they are answered.
+PICTURED = ("kvorum-3", "redis7-always", "redis8-waitaof", "valkey-waitaof")
 
 
 def parse(argv):
@@ -78,6 +81,19 @@ def measured(system, measure, shape):
     return figure
 
 
+def draw_picture(systems: list[Peer], rounds: list[list[dict[str, float]]]) -> None:
+    """Only if all systems of the picture were measured."""
+    found = {peer.name: (peer.title, figures) for peer, figures in zip(systems, rounds, strict=True)}
+    if not set(PICTURED) <= set(found):
+        return
+    _, redis = found["redis7-always"]
+    values = {}
+    for title, figures in (found[name] for name in PICTURED):
+        ratios = (ours["per_s"] / theirs["per_s"] for ours, theirs in zip(figures, redis, strict=True))
+        values[title] = round(statistics.median(ratios), 2)
+    picture.remember("writes", values, commit())
+
+
 def main():
     arguments = parse(sys.argv[1:])
     os.makedirs(arguments.folder, exist_ok=True)
@@ -98,6 +114,8 @@ def main():
             print(f"{shape.title}, relative to {arguments.systems[0].title}:")
             for peer, figures in zip(arguments.systems, rounds):
                 print(line(peer.title, figures, rounds[0]), flush=True)
+            if shape.name == "set-50":
+                draw_picture(arguments.systems, rounds)
     finally:
         for system in systems:
             system.close()

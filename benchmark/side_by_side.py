@@ -18,14 +18,11 @@ import time
 import chart
 import etcd_writes
 import newer_servers
-import picture
 import report
 from measure import in_rounds, LARGE_VALUE_BYTES, Measure, sampled_keys, shapes, VALUE_BYTES
 from peers import peers
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-# Those whose writes are on a disk before they are answered.
-PICTURED = ("kvorum-3", "redis7-always", "redis8-waitaof", "valkey-waitaof")
 SAMPLED_KEYS = 500
 
 
@@ -141,10 +138,6 @@ def main():
     drawn = os.path.join(arguments.folder, "chart.svg")
     with open(drawn, "w") as out:
         out.write(chart.of_figures(figures, chosen, loads, f"Kvorum at {commit()}, {arguments.rounds} rounds, medians"))
-    pictured = {peer.title: figures.ratio(peer.name, "redis7-always", "set-50", "per_s") for peer in every
-                if peer.name in PICTURED}
-    if all(pictured.values()):
-        picture.remember("writes", pictured, commit())
     print(text)
     print(f"{time.monotonic() - began:.0f} s; {os.path.relpath(arguments.output)}, {os.path.relpath(drawn)}",
           file=sys.stderr)
