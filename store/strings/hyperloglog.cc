@@ -272,9 +272,9 @@ bool HyperLogLog::KeptEstimate(std::string_view bytes, uint64_t& estimate) {
   return true;
 }
 
-void HyperLogLog::ForgetEstimate() {
-  bytes_[kHeaderBytes - 1] =
-      static_cast<char>(static_cast<uint8_t>(bytes_[kHeaderBytes - 1]) | kEstimateInvalid);
+void HyperLogLog::ForgetEstimate(char* own) {
+  own[kHeaderBytes - 1] =
+      static_cast<char>(static_cast<uint8_t>(own[kHeaderBytes - 1]) | kEstimateInvalid);
 }
 
 bool HyperLogLog::DenseCovers(std::string_view bytes, std::string_view element) {
@@ -349,8 +349,6 @@ bool HyperLogLog::MakeDense() {
 }
 
 void HyperLogLog::RaiseDense(char* own, std::string_view other) {
-  own[kHeaderBytes - 1] =
-      static_cast<char>(static_cast<uint8_t>(own[kHeaderBytes - 1]) | kEstimateInvalid);
   WithWidestVectors([&] {
     char* const to = own;
     const char* const from = other.data();

@@ -53,11 +53,11 @@ class HyperLogLog {
   Outcome Raise(size_t index, uint8_t value);
   // Takes the dense form, with these registers.
   void AssignDense(const Registers& registers);
-  // Raises each register of the value at `own` to the one in `other`, and forgets the estimate.
-  // Both values are dense.
+  // Raises each register of the value at `own` to the one in `other`. Both values are dense.
   static void RaiseDense(char* own, std::string_view other);
   void RaiseDense(std::string_view other) { RaiseDense(bytes_.data(), other); }
-  void ForgetEstimate();
+  static void ForgetEstimate(char* own);
+  void ForgetEstimate() { ForgetEstimate(bytes_.data()); }
 
  private:
   // False: malformed.

@@ -140,6 +140,7 @@ void Pfmerge(Call& call) {
     // The size stays, so the value does not move, and a view of it as a source stays valid.
     char* const own = call.WritableDb().Grow(call.Arg(1), counts.first.size());
     for (size_t i = 1; i < counts.dense.size(); ++i) HyperLogLog::RaiseDense(own, counts.dense[i]);
+    HyperLogLog::ForgetEstimate(own);
     call.Report(events::kPfadd, call.Arg(1));
     return call.reply.Ok();
   }

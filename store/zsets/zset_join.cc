@@ -72,6 +72,10 @@ class Candidates {
       return true;
     });
   }
+  // The members that all inputs have.
+  Candidates(std::span<const ScoredInput> inputs, Aggregate aggregate) : Candidates(inputs[0]) {
+    for (const ScoredInput& input : inputs.subspan(1)) KeepThoseIn(input, aggregate);
+  }
 
   void KeepThoseIn(const ScoredInput& input, Aggregate aggregate) {
     left_ = Match(input, [&](size_t number, double score) {
@@ -152,9 +156,7 @@ Members UnionOf(std::span<ScoredInput> inputs, Aggregate aggregate) {
 
 Members IntersectionOf(std::span<ScoredInput> inputs, Aggregate aggregate) {
   SortBySize(inputs);
-  Candidates candidates(inputs[0]);
-  for (const ScoredInput& input : inputs.subspan(1)) candidates.KeepThoseIn(input, aggregate);
-  return candidates.Take();
+  return Candidates(inputs, aggregate).Take();
 }
 
 Members DifferenceOf(std::span<const ScoredInput> inputs) {
@@ -177,10 +179,7 @@ size_t CountCommon(std::span<ScoredInput> inputs, size_t limit) {
       return count < limit && --searches > 0;
     });
   }
-  if (count >= limit) return limit;
-  Candidates candidates(inputs[0]);
-  for (const ScoredInput& input : inputs.subspan(1)) candidates.KeepThoseIn(input, Aggregate::kMin);
-  return std::min(limit, candidates.size());
+  return count >= limit ? limit : std::min(limit, Candidates(inputs, Aggregate::kMin).size());
 }
 
 }  // namespace kvorum::store
