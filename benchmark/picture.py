@@ -37,4 +37,5 @@ def draw(figures):
               for kind, title, note, form in PANELS if kind in figures]
     commits = sorted({one["commit"] for one in figures.values()})
     with open(PICTURE, "w") as out:
-        out.write(chart.draw(panels, f"Measured on one machine at {', '.join(commits)}: make failover, make bench-turns"))
+        footer = f"Measured on one machine at {', '.join(commits)}: make failover, make bench-turns"
+        out.write(chart.draw(panels, footer))

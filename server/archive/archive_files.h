@@ -17,7 +17,7 @@
 
 namespace kvorum::server {
 
-// One line of entries. A fork of a log changes one of the two numbers.
+// A history is one line of entries. A fork of a log changes one of the two numbers.
 struct History {
   uint64_t cluster = 0;
   uint64_t branch = 0;

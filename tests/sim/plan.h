@@ -136,8 +136,8 @@ struct Plan {
   Micros quiet_us = 400'000;      // all is healed, and clients go on
   std::vector<Fault> faults;      // by time
   std::vector<Micros> divisions;  // when a group gets learners, and divides (growth.h)
-  bool loses_a_disk =
-      false;  // with divisions: one disk rots or is lost, so groups keep three voters
+  // With divisions: one disk rots or is lost, so groups keep three voters.
+  bool loses_a_disk = false;
   bool trace = false;
 
   // A plan with random properties.
