@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.22)
-project(kvorum VERSION 0.3.0 LANGUAGES C CXX)
+project(kvorum VERSION 0.4.0 LANGUAGES C CXX)
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
@@ -13,6 +13,7 @@ option(KVORUM_BENCHMARKS "Build the benchmarks" ON)
 option(KVORUM_FUZZ "Build the libFuzzer targets of tests/fuzz (clang only)" OFF)
 set(KVORUM_SANITIZE "" CACHE STRING "Sanitizers, for example address,undefined or thread")
 
+include(cmake/ccache.cmake)
 include(cmake/units.cmake)
 include(cmake/compile.cmake)
 include(cmake/dependencies.cmake)

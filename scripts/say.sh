@@ -8,10 +8,8 @@ die() {
   printf 'error: %s\n' "$*" >&2
   exit 1
 }
-# Uses a compiler cache if there is one. CMakePresets.json reads this variable.
-if [[ -z "${KVORUM_COMPILER_LAUNCHER+set}" ]] && command -v ccache >/dev/null; then
-  export KVORUM_COMPILER_LAUNCHER="env;CCACHE_SLOPPINESS=pch_defines,time_macros;ccache"
-fi
+# Lint stamps and lint tools, shared by all of the user's clones. ccache has its own folder beside it.
+CACHE="${XDG_CACHE_HOME:-$HOME/.cache}/kvorum"
 JOBS="${JOBS:-$(nproc)}"
 
 # Writes compile_commands.json with a command for each source, for editors and clang-tidy. A build

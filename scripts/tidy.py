@@ -5,7 +5,8 @@ With --since COMMIT, it looks at all C++ files that changed since then, tests to
 what is in changed lines. Older lines stay as they are.
 
 A file's stamp is a hash of everything that the result depends on: the rules, the compile command,
-and the content of the file and of all our headers that it includes, directly or not.
+and the content of the file and of all our headers that it includes, directly or not. The
+clone's path is not part of it, so all clones share their stamps.
 """
 import argparse
 import concurrent.futures
@@ -45,7 +46,7 @@ class Stamps:
                 if name not in seen:
                     seen.add(name)
                     queue.append(name)
-        digest = hashlib.sha256(self.version + self.rules + command.encode())
+        digest = hashlib.sha256(self.version + self.rules + command.replace(str(self.root), "").encode())
         for name in sorted(seen):
             digest.update(name.encode() + b"\0" + self.content(name) + b"\0")
         return digest.hexdigest()
@@ -69,9 +70,9 @@ def changed_lines(commit: str) -> dict[str, list[list[int]]]:
 
 def sources_in(path: pathlib.Path, root: pathlib.Path) -> list[str]:
     """The source itself, or those of a unit (cmake/units.cmake)."""
-    if path.parent.name != "Unity":
+    if path.parent.name != "units":
         return [str(path.relative_to(root))]
-    return [str(pathlib.Path(name.decode()).relative_to(root)) for name in INCLUDE.findall(path.read_bytes())]
+    return [name.decode() for name in INCLUDE.findall(path.read_bytes())]
 
 
 def check(source, build, line_filter):
@@ -88,7 +89,7 @@ def check(source, build, line_filter):
 def main():
     parser = argparse.ArgumentParser()
     parser.add_argument("--build", required=True)
-    parser.add_argument("--cache", required=True)
+    parser.add_argument("--stamps", required=True, help="the folder that remembers what has passed")
     parser.add_argument("--jobs", type=int, default=2)
     parser.add_argument("--timing", action="store_true", help="print what each file took")
     parser.add_argument("--since", metavar="COMMIT", help="only lines that changed since then")
@@ -100,13 +101,15 @@ def main():
         "--header-filter=.*"]
 
     root = pathlib.Path.cwd()
-    cache = pathlib.Path(options.cache)
+    cache = pathlib.Path(options.stamps)
     cache.mkdir(parents=True, exist_ok=True)
     stamps = Stamps(root)
     commands = json.loads((root / options.build / "compile_commands.json").read_text())
     for entry in commands:
         entry["command"] = PRECOMPILED.sub("", entry["command"])
-    (cache / "compile_commands.json").write_text(json.dumps(commands))
+    database = root / options.build / "tidy"
+    database.mkdir(exist_ok=True)
+    (database / "compile_commands.json").write_text(json.dumps(commands))
     wanted, skipped = {}, 0
     for entry in commands:
         path = pathlib.Path(entry["file"])
@@ -127,7 +130,7 @@ def main():
     failed = 0
     with concurrent.futures.ThreadPoolExecutor(options.jobs) as pool:
         for done in concurrent.futures.as_completed(
-                [pool.submit(check, source, options.cache, line_filter) for source in wanted]):
+                [pool.submit(check, source, database, line_filter) for source in wanted]):
             source, code, output, seconds = done.result()
             if options.timing:
                 print(f"{seconds:6.1f} s {source}")
