@@ -31,8 +31,3 @@ if(TARGET PkgConfig::JEMALLOC)
 endif()
 
 kvorum_program(kvorum-tool SOURCES health.cc tool_main.cc LINK kvorum_tool)
-
-# --version names the commit: see config/version.h. Only these two files are compiled anew after a
-# commit.
-set_source_files_properties(main.cc tool_main.cc PROPERTIES
-  COMPILE_DEFINITIONS KVORUM_COMMIT="${KVORUM_COMMIT_SUFFIX}")

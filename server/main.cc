@@ -107,7 +107,8 @@ int Fail(const Status& status) {
 }
 
 void Welcome(const Config& config, const Booted& booted) {
-  spdlog::info("Kvorum {} (Redis {} commands), pid {}", kVersion, kRedisVersion, getpid());
+  spdlog::info("Kvorum {} (Redis {} commands), pid {}", VersionWithCommit(), kRedisVersion,
+               getpid());
   spdlog::info("node {}, data in {}{}", config.node_id.value(),
                std::filesystem::absolute(config.dir).lexically_normal().string(),
                booted.fresh ? " (new)" : "");
@@ -206,10 +207,10 @@ int Serve(Config& config, const LogLines& lines, Booted& booted, LoadingDoor& do
     worker.Run([&event_file] { (void)event_file.Write(); }, [] {});
   });
   const raft::Core& core = node.member().core();
-  replica::Event starts{
-      "starts",
-      core.term(),
-      {{"version", std::string(kVersion)}, {"last_index", core.log().last_index().value()}}};
+  replica::Event starts{"starts",
+                        core.term(),
+                        {{"version", std::string(VersionWithCommit())},
+                         {"last_index", core.log().last_index().value()}}};
   if (!booted.note.empty()) starts.details.emplace_back("recovery", booted.note);
   node.Happened(std::move(starts));
   if (Status status = reactor.Listen(door.HandOver()); !status.ok()) return Fail(status);
@@ -280,7 +281,7 @@ int Main(int argc, char** argv) {
     return 0;
   }
   if (line.version) {
-    std::printf("kvorum-server %s\n", std::string(kVersion).c_str());
+    std::printf("kvorum-server %s\n", std::string(VersionWithCommit()).c_str());
     return 0;
   }
   const Result<std::unique_ptr<LogLines>> lines = LogLines::Open(config.logfile);

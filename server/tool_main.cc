@@ -77,7 +77,7 @@ std::optional<int> RunOwnCommand(std::span<const std::string> line) {
 int main(int argc, char** argv) {
   const std::vector<std::string> arguments(argv + (argc > 0 ? 1 : 0), argv + argc);
   if (arguments == std::vector<std::string>{"--version"}) {
-    std::cout << "kvorum-tool " << kvorum::server::kVersion << '\n';
+    std::cout << "kvorum-tool " << kvorum::server::VersionWithCommit() << '\n';
     return 0;
   }
   if (arguments == std::vector<std::string>{"alive"}) {

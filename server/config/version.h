@@ -3,17 +3,14 @@
 
 #include <string_view>
 
-// server/CMakeLists.txt defines it for the main files of kvorum-server and kvorum-tool: --version
-// and the log of a start name the commit, too. Replies and metrics have the number alone.
-#ifndef KVORUM_COMMIT
-#define KVORUM_COMMIT ""
-#endif
-
 namespace kvorum::server {
 
-// Not `inline`: it differs between files.
-constexpr std::string_view kVersion = "0.3.0" KVORUM_COMMIT;
+inline constexpr std::string_view kVersion = "0.4.0";
 // The Redis release whose commands are offered. Clients choose by it which commands to use.
 inline constexpr std::string_view kRedisVersion = "7.2.0";
+
+// "0.4.0+c9944c7a01b2", for --version and the log of a start. Replies and metrics have the number
+// alone.
+std::string_view VersionWithCommit();
 
 }  // namespace kvorum::server

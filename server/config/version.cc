@@ -1,0 +1,13 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/config/version.h"
+
+#include <string>
+
+namespace kvorum::server {
+
+std::string_view VersionWithCommit() {
+  static const std::string kText = std::string(kVersion) + KVORUM_COMMIT;
+  return kText;
+}
+
+}  // namespace kvorum::server
