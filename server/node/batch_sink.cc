@@ -77,8 +77,9 @@ void BatchSink::Ride(Waiter& waiter, Position position) {
     return;
   }
   const std::vector<std::string_view> argv(waiter.argv.begin(), waiter.argv.end());
-  reads_.Execute(session, {argv, waiter.database, waiter.protocol, waiter.mute, waiter.sequence},
-                 *waiter.row, position, around_.machine().log_time());
+  reads_.ExecuteInEntry(session,
+                        {argv, waiter.database, waiter.protocol, waiter.mute, waiter.sequence},
+                        *waiter.row, position);
 }
 
 }  // namespace kvorum::server

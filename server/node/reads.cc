@@ -5,6 +5,7 @@
 #include <array>
 #include <limits>
 #include <utility>
+#include "base/check.h"
 #include "store/entry/slot_use.h"
 
 namespace kvorum::server {
@@ -17,8 +18,7 @@ void Reads::RunLater(Session& session, const Request& request, const store::Comm
 }
 
 Verdict Reads::RunHere(Session& session, const Request& request, const store::CommandRow& row) {
-  const std::optional<Micros> took =
-      Execute(session, request, row, {around_.machine().applied()}, around_.member().log_time());
+  const std::optional<Micros> took = Execute(session, request, row);
   if (!took.has_value()) {
     if (row.route == store::Route::kWrite) return Verdict::kStalled;  // the router proposes it
     overdue_stalled_ = true;
@@ -49,7 +49,19 @@ bool Reads::RefuseIfDenied(Session& session, const Request& request, const store
 
 // Runs a read on this node's state. On a follower, only for clients that accept old data.
 std::optional<Micros> Reads::Execute(Session& session, const Request& request,
-                                     const store::CommandRow& row, Position position, UnixMs time) {
+                                     const store::CommandRow& row) {
+  const bool accepts_stale = session.readonly && !around_.member().core().IsLeader();
+  return ExecuteAt({{around_.machine().applied()}, around_.member().log_time(), accepts_stale},
+                   session, request, row);
+}
+
+void Reads::ExecuteInEntry(Session& session, const Request& request, const store::CommandRow& row,
+                           Position position) {
+  KV_CHECK(ExecuteAt({position, around_.machine().log_time(), true}, session, request, row));
+}
+
+std::optional<Micros> Reads::ExecuteAt(const Moment& moment, Session& session,
+                                       const Request& request, const store::CommandRow& row) {
   if (!sessions_.TakesReply(session) || RefuseIfDenied(session, request, row)) return 0;
   const Micros started = around_.stopwatch().Read();
   notifications_.BeforeCommand(session, request.sequence);
@@ -58,11 +70,11 @@ std::optional<Micros> Reads::Execute(Session& session, const Request& request,
       request.mute ? resp::Reply::Discard() : resp::Reply(&output, request.protocol);
   const size_t before = output.size();
   inner_.RunFor(session);
-  const bool exact = around_.machine().Read(row, request.argv, request.database, time, reply,
+  const bool exact = around_.machine().Read(row, request.argv, request.database, moment.time, reply,
                                             &inner_, session.login.limits.get());
   const Micros ended = around_.stopwatch().Read();
   budget_.Worked(ended);
-  if (!exact && (!session.readonly || around_.member().core().IsLeader())) {
+  if (!exact && !moment.exact) {
     output.resize(before);
     around_.machine().reads().Forget();
     row.route == store::Route::kWrite ? scripts_.NeededLog(request.argv[1])
@@ -71,7 +83,7 @@ std::optional<Micros> Reads::Execute(Session& session, const Request& request,
   }
   stats_.CountReply(session, row, before);
   budget_.Replied(output.size() - before);
-  session.position = position;
+  session.position = moment.position;
   if (!session.readonly) session.Confirm();
   replies_.End(session, request.sequence);
   notifications_.AfterCommand(session);
@@ -157,7 +169,7 @@ void Reads::Serve() {
           Execute(session,
                   {argv, read.request.database, read.request.protocol, read.request.mute,
                    read.request.sequence},
-                  *read.row, {around_.machine().applied()}, around_.member().log_time());
+                  *read.row);
       if (took.has_value()) {
         CommandStats& stats = stats_.Of(*read.row);
         stats.run_us = *took;

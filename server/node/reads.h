@@ -38,8 +38,12 @@ class Reads final : public ReadPoints {
                 replica::ReadTicket ticket);
   // Returns how long it took. Nothing: the read met an overdue key, or is a script that needs the
   // log. It has left no trace.
-  std::optional<Micros> Execute(Session& session, const Request& request,
-                                const store::CommandRow& row, Position position, UnixMs time);
+  [[nodiscard]] std::optional<Micros> Execute(Session& session, const Request& request,
+                                              const store::CommandRow& row);
+  // Executes a read between two writes of the entry that is being applied. It cannot be retried,
+  // and need not be: the entry was stamped after the read arrived, so the entry's time is exact.
+  void ExecuteInEntry(Session& session, const Request& request, const store::CommandRow& row,
+                      Position position);
   // Whether this write is a script that will probably only read. Monitors would see the calls of a
   // failed try twice.
   bool TryAsRead(const store::CommandRow& row, store::Argv argv) {
@@ -69,6 +73,16 @@ class Reads final : public ReadPoints {
     Micros at;
   };
 
+  // The state that a read sees, and the time by which keys have expired.
+  struct Moment {
+    Position position;
+    UnixMs time;
+    bool exact;  // the reply stands even if the read meets an overdue key
+  };
+
+  [[nodiscard]] std::optional<Micros> ExecuteAt(const Moment& moment, Session& session,
+                                                const Request& request,
+                                                const store::CommandRow& row);
   void PutBack(replica::ReadTicket up_to);
   void AtReadPoint(Session& session);
   bool RefuseIfDenied(Session& session, const Request& request, const store::CommandRow& row);
