@@ -10,6 +10,11 @@
 #include "store/lua/lua_register.h"
 #include "store/lua/shebang.h"
 
+// Lua's own try and catch. Unlike lua_cpcall it allocates nothing, so it works when the region is
+// full, and moves no address that a script can see.
+// NOLINTNEXTLINE(readability-identifier-naming)
+int luaD_rawrunprotected(lua_State* lua, void (*function)(lua_State*, void*), void* argument);
+
 namespace kvorum::store {
 
 namespace {
@@ -46,6 +51,10 @@ void OnInstructions(lua_State* lua, lua_Debug* /*unused*/) {
   // If the script catches the error, the next instruction raises it again.
   if (LuaMeter::WouldExhaust(cost)) lua_sethook(lua, OnInstructions, LUA_MASKCOUNT, 1);
   LuaMeter::Charge(cost);
+}
+
+int OnPanic(lua_State* /*lua*/) {
+  KV_CHECK_MSG(false, "a Lua error outside LuaInterpreter::Protect");
 }
 
 int Prepare(lua_State* lua) {
@@ -85,12 +94,20 @@ LuaInterpreter& LuaInterpreter::Get() {
 LuaInterpreter::LuaInterpreter() {
   lua_ = lua_newstate(LuaRegion::Allocate, nullptr);
   KV_CHECK(lua_ != nullptr);
+  lua_atpanic(lua_, OnPanic);
   lua_pushcfunction(lua_, Prepare);
   KV_CHECK_MSG(lua_pcall(lua_, 0, 0, 0) == 0, lua_tostring(lua_, -1));
   lua_sethook(lua_, OnInstructions, LUA_MASKCOUNT, kInstructions);
   lua_pushcfunction(lua_, OnError);
   lua_gc(lua_, LUA_GCCOLLECT, 0);
   base_ = region_.Image();
+}
+
+bool LuaInterpreter::Protect(absl::FunctionRef<void()> work) {
+  const auto run = [](lua_State* /*lua*/, void* argument) {
+    (*static_cast<absl::FunctionRef<void()>*>(argument))();
+  };
+  return luaD_rawrunprotected(lua_, run, &work) == 0;
 }
 
 void LuaInterpreter::Keep(const std::string& name) {
@@ -122,6 +139,14 @@ bool LuaInterpreter::LoadScript(const std::string& name, std::string_view code,
 
 std::string LuaInterpreter::RunLibrary(FunctionLibrary& library) {
   region_.Restore(base_);
+  std::string error = "ERR Error registering functions: ERR not enough memory";
+  Protect([&] { error = Register(library); });
+  // Only now: inside Protect, the image would hold a pointer into this thread's stack.
+  if (error.empty()) Keep(ScriptName(library.text));
+  return error;
+}
+
+std::string LuaInterpreter::Register(FunctionLibrary& library) {
   lua_newtable(lua_);  // the table of functions
   PushLibraryGlobals(lua_);
   const std::optional<Shebang> shebang = ReadShebang(library.text);
@@ -144,7 +169,6 @@ std::string LuaInterpreter::RunLibrary(FunctionLibrary& library) {
   OpenLibraryGlobals(lua_);
   lua_pop(lua_, 1);
   lua_gc(lua_, LUA_GCCOLLECT, 0);
-  Keep(ScriptName(library.text));
   return {};
 }
 

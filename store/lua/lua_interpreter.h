@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
+#include "absl/functional/function_ref.h"
 #include "resp/reply.h"
 #include "store/keyspace/function_libraries.h"
 #include "store/lua/lua_libraries.h"
@@ -35,10 +36,15 @@ class LuaInterpreter {
   // False: the error was written.
   bool LoadLibrary(const FunctionLibrary& library, resp::Reply& error);
 
+  // Runs `work`, which calls Lua outside lua_pcall. Nearly every such call can raise an error: it
+  // may allocate, or run a metamethod. False: one did, and the next use must load an image.
+  bool Protect(absl::FunctionRef<void()> work);
+
   [[nodiscard]] lua_State* lua() const { return lua_; }
 
  private:
   LuaInterpreter();
+  std::string Register(FunctionLibrary& library);
   void Keep(const std::string& name);
 
   LuaRegion& region_ = LuaRegion::Get();

@@ -9,6 +9,7 @@
 #include <cmath>
 #include <cstdint>
 #include <cstdlib>
+#include <cstring>
 #include <limits>
 #include <string>
 #include <string_view>
@@ -266,7 +267,7 @@ class Decoder {
       const bool refused = config_.decode_invalid_numbers == 0 && IsInvalidNumber();
       return refused ? Refuse("invalid number") : Number();
     }
-    const std::string_view rest(at_);
+    const std::string_view rest(at_, strnlen(at_, std::string_view("false").size()));
     if (rest.starts_with("true") || rest.starts_with("false")) {
       number_ = *at_ == 't' ? 1 : 0;
       return Take(Kind::kBoolean, *at_ == 't' ? 4 : 5);

@@ -24,6 +24,11 @@ constexpr std::string_view kErrArgumentTypes =
 constexpr std::string_view kErrReadOnly =
     "ERR Write commands are not allowed from read-only scripts.";
 
+// A metamethod of an error object runs after its script has ended.
+void RequireScript(lua_State* lua) {
+  if (ScriptRun::current == nullptr) RaiseError(lua, "ERR the script has ended");
+}
+
 // The arguments of a command. Empty: one is neither a string nor a number. Whole numbers have no
 // exponent, because a command may want an integer.
 std::vector<std::string> Words(lua_State* lua) {
@@ -160,6 +165,7 @@ void RunCommandOf(const std::vector<std::string>& words, resp::Reply& reply) {
 }
 
 int Invoke(lua_State* lua, bool raise) {
+  RequireScript(lua);
   std::string bytes;
   resp::Reply reply(&bytes, ScriptRun::current->protocol);
   if (lua_gettop(lua) == 0) {
@@ -211,6 +217,7 @@ int Sha1hex(lua_State* lua) {
 }
 
 int SetResp(lua_State* lua) {
+  RequireScript(lua);
   if (lua_gettop(lua) != 1) return RaiseError(lua, "ERR redis.setresp() requires one argument.");
   const lua_Integer protocol = lua_tointeger(lua, 1);
   if (protocol != 2 && protocol != 3) return RaiseError(lua, "ERR RESP version must be 2 or 3.");
@@ -230,6 +237,7 @@ int SetRepl(lua_State* lua) {
 }
 
 int AclCheckCommand(lua_State* lua) {
+  RequireScript(lua);
   if (lua_gettop(lua) == 0) return RaiseError(lua, kErrNoArguments);
   const std::vector<std::string> words = Words(lua);
   if (words.empty()) return RaiseError(lua, kErrArgumentTypes);

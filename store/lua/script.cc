@@ -73,18 +73,22 @@ int StartFunction(lua_State* lua) {
   return 0;
 }
 
+// The error object on top of the stack may have metamethods, and they may fail.
 std::string ErrorOf(lua_State* lua, std::string_view name, std::string_view chunk) {
   std::string text = "ERR not enough memory";
   lua_Integer line = 0;
+  if (!LuaMeter::Exhausted() && lua_type(lua, -1) == LUA_TTABLE) {
+    text = "ERR unknown error";
+    LuaInterpreter::Get().Protect([&] {
+      lua_getfield(lua, -1, "line");
+      line = lua_tointeger(lua, -1);
+      lua_getfield(lua, -2, "err");
+      if (const char* const why = lua_tostring(lua, -1)) text = why;
+    });
+    if (text.starts_with('-')) text.erase(0, 1);
+  }
   if (LuaMeter::Exhausted()) {
     text = "ERR the script took too long and was stopped. What it wrote before stays";
-  } else if (lua_type(lua, -1) == LUA_TTABLE) {
-    lua_getfield(lua, -1, "line");
-    line = lua_tointeger(lua, -1);
-    lua_getfield(lua, -2, "err");
-    const char* const why = lua_tostring(lua, -1);
-    text = why == nullptr ? "ERR unknown error" : why;
-    if (text.starts_with('-')) text.erase(0, 1);
   }
   text.append(" script: ").append(name).append(", on @").append(chunk).append(":");
   return text + std::to_string(line) + ".";
@@ -117,10 +121,13 @@ void Run(ScriptRun& run, const What& what, lua_CFunction start, std::string_view
   ScriptRun::current = &run;
   Starting<What> starting{what, call};
   lua_State* const lua = LuaInterpreter::Get().lua();
-  lua_pushcfunction(lua, start);
-  lua_insert(lua, 2);
-  lua_pushlightuserdata(lua, &starting);
-  const int status = lua_pcall(lua, 2, 0, 1);
+  int status = LUA_ERRMEM;
+  LuaInterpreter::Get().Protect([&] {
+    lua_pushcfunction(lua, start);
+    lua_insert(lua, 2);
+    lua_pushlightuserdata(lua, &starting);
+    status = lua_pcall(lua, 2, 0, 1);
+  });
   ScriptRun::current = nullptr;
   if (status != 0 || LuaMeter::Exhausted()) return call.reply.Error(ErrorOf(lua, name, chunk));
   call.reply.Raw(starting.reply);
