@@ -19,6 +19,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/out_of_memory.h"
 #include "disk/limits.h"
 
 namespace kvorum::disk {
@@ -86,8 +87,8 @@ class PosixFile final : public File {
     if (kGatherAlignment % info.stx_dio_mem_align != 0) return false;
     const int flags = ::fcntl(fd_.get(), F_GETFL);
     if (flags < 0 || ::fcntl(fd_.get(), F_SETFL, flags | O_DIRECT) != 0) return false;
-    gather_room_.reset(static_cast<char*>(std::aligned_alloc(kGatherAlignment, kGatherBytes)));
-    KV_CHECK(gather_room_ != nullptr);
+    gather_room_.reset(
+        static_cast<char*>(CheckAllocation(std::aligned_alloc(kGatherAlignment, kGatherBytes))));
     return true;
 #else
     return false;

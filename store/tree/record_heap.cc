@@ -9,6 +9,7 @@
 #include <new>
 
 #include "base/check.h"
+#include "base/out_of_memory.h"
 
 // Used in builds with ASan. Without ASan it does nothing.
 #if __has_include(<sanitizer/asan_interface.h>)
@@ -26,11 +27,7 @@ constexpr size_t kSlabBytes = size_t{256} << 10;
 constexpr size_t kChunkBytes = size_t{2} << 20;
 constexpr size_t kChunkSlabs = kChunkBytes / kSlabBytes;
 
-void* AlignedOrEnd(size_t bytes) {
-  void* const place = std::aligned_alloc(bytes, bytes);
-  KV_CHECK_MSG(place != nullptr, "out of memory");
-  return place;
-}
+void* AlignedOrEnd(size_t bytes) { return CheckAllocation(std::aligned_alloc(bytes, bytes)); }
 
 // If the system refuses, the memory has small pages.
 void AskForHugePage(void* chunk) { (void)madvise(chunk, kChunkBytes, MADV_HUGEPAGE); }
@@ -178,11 +175,7 @@ void RecordHeap::Unlink(Slab* slab, size_t size) {
 
 void* RecordHeap::Allocate(size_t bytes) {
   ++blocks_;
-  if (bytes > kMostSlabBytes) {
-    void* const place = std::malloc(bytes);
-    KV_CHECK_MSG(place != nullptr, "out of memory");
-    return place;
-  }
+  if (bytes > kMostSlabBytes) return CheckAllocation(std::malloc(bytes));
   const size_t size = SizeOf(bytes);
   Slab* const slab = with_room_[size] != nullptr ? with_room_[size] : NewSlab(size);
   void* const block = slab->Take(size * kStep);
@@ -208,9 +201,7 @@ void RecordHeap::Free(void* place, size_t bytes) {
 
 void* RecordHeap::Resize(void* place, size_t bytes, size_t new_bytes) {
   if (bytes > kMostSlabBytes && new_bytes > kMostSlabBytes) {
-    void* const resized = std::realloc(place, new_bytes);
-    KV_CHECK_MSG(resized != nullptr, "out of memory");
-    return resized;
+    return CheckAllocation(std::realloc(place, new_bytes));
   }
   void* const resized = Allocate(new_bytes);
   std::memcpy(resized, place, std::min(bytes, new_bytes));
