@@ -8,7 +8,6 @@ namespace kvorum::disk {
 namespace {
 
 constexpr const char* kIdentityName = "identity";
-constexpr const char* kLockName = "lock";
 constexpr uint64_t kMagic = 0x5344495F4D52564BULL;  // "KVRM_IDS"
 constexpr uint32_t kVersion = 2;
 

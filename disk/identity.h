@@ -17,6 +17,8 @@
 
 namespace kvorum::disk {
 
+inline constexpr const char* kLockName = "lock";
+
 struct Identity {
   uint64_t cluster_id = 0;
   NodeId node;

@@ -256,8 +256,8 @@ Status RestoreAndTell(Files& files, const std::string& source, const std::string
   const uint64_t cluster = members.cluster_id == 0 ? Entropy() | 1 : members.cluster_id;
   Result<std::optional<MadeState>> made = std::optional<MadeState>();
   // A target that Restore will refuse is not worth a long load.
-  const auto there = files.List(target);
-  if (make && (!there.ok() || there.value().empty())) made = make(cluster, members.voters.size());
+  if (Status status = CheckRestoreTarget(files, target); !status.ok()) return status;
+  if (make) made = make(cluster, members.voters.size());
   if (!made.ok()) return made.status();
   const auto restored = Restore(files, source, target, {cluster, NodeId(node), Entropy() | 1},
                                 members.voters, made.value() ? &*made.value() : nullptr);

@@ -214,6 +214,15 @@ Result<Descriptor> OpenPath(const std::string& path, int flags) {
   return Descriptor(fd);
 }
 
+constexpr int kLockAttempts = 10;
+
+bool HasName(const Descriptor& fd, const std::string& path) {
+  struct stat opened = {};
+  struct stat named = {};
+  return ::fstat(fd.get(), &opened) == 0 && ::stat(path.c_str(), &named) == 0 &&
+         opened.st_ino == named.st_ino;
+}
+
 Status SyncPath(const std::string& path) {
   Result<Descriptor> fd = OpenPath(path, O_RDONLY | O_DIRECTORY);
   if (!fd.ok()) return fd.status();
@@ -306,15 +315,19 @@ Result<uint64_t> PosixFiles::FreeBytes(const std::string& dir) {
 }
 
 Result<std::unique_ptr<Lock>> PosixFiles::LockFile(const std::string& path) {
-  Result<Descriptor> fd = OpenPath(Full(path), O_RDWR | O_CREAT);
-  if (!fd.ok()) return fd.status();
-  if (Retried([&] { return ::flock(fd.value().get(), LOCK_EX | LOCK_NB); }) != 0) {
-    if (errno == EWOULDBLOCK) {
-      return Status(StatusCode::kBusy, path + ": another process holds the lock");
+  for (int attempt = 0; attempt < kLockAttempts; ++attempt) {
+    Result<Descriptor> fd = OpenPath(Full(path), O_RDWR | O_CREAT);
+    if (!fd.ok()) return fd.status();
+    if (Retried([&] { return ::flock(fd.value().get(), LOCK_EX | LOCK_NB); }) != 0) {
+      if (errno == EWOULDBLOCK) break;
+      return Failed("flock", path, errno);
     }
-    return Failed("flock", path, errno);
+    // The previous holder may have removed the file between the open and the flock.
+    if (HasName(fd.value(), Full(path))) {
+      return std::unique_ptr<Lock>(std::make_unique<PosixLock>(std::move(fd).value()));
+    }
   }
-  return std::unique_ptr<Lock>(std::make_unique<PosixLock>(std::move(fd).value()));
+  return Status(StatusCode::kBusy, path + ": another process holds the lock");
 }
 
 }  // namespace kvorum::disk

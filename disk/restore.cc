@@ -102,7 +102,24 @@ raft::Save LogBehind(const raft::SnapshotMeta& snapshot, LogContents log,
   return save;
 }
 
+// Two restores into one directory would share their temporary files.
+Result<std::unique_ptr<Lock>> LockTarget(Files& files, const std::string& target) {
+  // Before the lock, so that a wrong target gets no lock file.
+  if (Status status = CheckRestoreTarget(files, target); !status.ok()) return status;
+  auto lock = LockDirectory(files, target);
+  if (!lock.ok()) return Status(lock.status().code(), target + ": " + lock.status().message());
+  if (Status status = CheckRestoreTarget(files, target); !status.ok()) return status;
+  return lock;
+}
+
 }  // namespace
+
+Status CheckRestoreTarget(Files& files, const std::string& target) {
+  const auto names = files.List(target);
+  const auto is_lock = [](const std::string& name) { return name == kLockName; };
+  if (!names.ok() || std::ranges::all_of(names.value(), is_lock)) return Status::Ok();
+  return {StatusCode::kInvalid, target + ": not empty"};
+}
 
 Result<Restored> Restore(Files& files, const std::string& source, const std::string& target,
                          const Identity& identity, raft::Configuration::Ids voters,
@@ -113,12 +130,9 @@ Result<Restored> Restore(Files& files, const std::string& source, const std::str
     return Status(StatusCode::kInvalid, "the members must include this node");
   }
   const raft::Configuration members(voters);
-  if (const auto there = files.List(target); there.ok() && !there.value().empty()) {
-    return Status(StatusCode::kInvalid, target + ": not empty");
-  }
-  for (const std::string& dir : {target, JoinPath(target, "snapshots")}) {
-    if (Status status = files.MakeDir(dir); !status.ok()) return status;
-  }
+  const auto target_lock = LockTarget(files, target);
+  if (!target_lock.ok()) return target_lock.status();
+  if (Status status = files.MakeDir(JoinPath(target, "snapshots")); !status.ok()) return status;
   auto store = SnapshotStore::Open(files, JoinPath(target, "snapshots"), identity.cluster_id);
   if (!store.ok()) return store.status();
   LogContents log;

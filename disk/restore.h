@@ -36,9 +36,12 @@ struct MadeState {
   raft::Group group{};
 };
 
-// `source` is only read. `target` must be empty or missing. The identity is written last: without
-// it, a directory that was left half made is no node.
-// `voters`: the members that begin together; none: this node alone.
+// Ok if `target` is missing, or has no file but its lock.
+Status CheckRestoreTarget(Files& files, const std::string& target);
+
+// `source` is only read. `target` must be empty or missing, and is locked meanwhile. The identity
+// is written last: without it, a directory that was left half made is no node. `voters`: the
+// members that begin together; none: this node alone.
 Result<Restored> Restore(Files& files, const std::string& source, const std::string& target,
                          const Identity& identity, raft::Configuration::Ids voters = {},
                          const MadeState* made = nullptr);

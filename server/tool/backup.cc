@@ -60,9 +60,8 @@ Status Download(BlockingClient& client, double rate, NewFile& file) {
   }
 }
 
-Status BackupFrom(const ToolArguments& arguments, const std::string& address, double rate) {
-  NewFile file(arguments.words[1]);
-  if (Status status = file.Append({}); !status.ok()) return status;
+Status BackupFrom(const ToolArguments& arguments, const std::string& address, double rate,
+                  NewFile& file) {
   const auto client = Reach(arguments, address, kSnapshotPatience);
   if (!client.ok()) return client.status();
   if (Status status = Download(*client.value(), rate, file); !status.ok()) return status;
@@ -85,10 +84,12 @@ Status TakeBackup(const ToolArguments& arguments) {
   if (rate <= 0) return {StatusCode::kInvalid, "--rate takes bytes a second, such as 64mb"};
   const Result<std::vector<std::string>> nodes = NodesToAsk(arguments);
   if (!nodes.ok()) return nodes.status();
+  NewFile file(arguments.words[1]);
   Status status;
   for (const std::string& address : nodes.value()) {
+    if (Status begun = file.Begin(); !begun.ok()) return begun;
     if (!status.ok()) std::cerr << status.message() << "; asking " << address << '\n';
-    status = BackupFrom(arguments, address, static_cast<double>(rate));
+    status = BackupFrom(arguments, address, static_cast<double>(rate), file);
     if (status.ok()) break;
   }
   return status;

@@ -20,6 +20,8 @@ Status ExportRdb(const ToolArguments& arguments) {
   if (reader == "valkey") form = store::RdbForm::kValkey;
   if (!reader.empty() && form == store::RdbForm::kCommon)
     return {StatusCode::kInvalid, "--for takes redis or valkey"};
+  NewFile file(arguments.words[1]);
+  if (Status status = file.Begin(); !status.ok()) return status;
   const auto state = LoadState(arguments.words[0], arguments);
   if (!state.ok()) return state.status();
   store::Machine& machine = *state.value();
@@ -29,7 +31,6 @@ Status ExportRdb(const ToolArguments& arguments) {
   store::RdbWriter writer(form, [&](const store::Record& record) {
     return !arguments.options.contains("--match") || wanted.Matches(record.key());
   });
-  NewFile file(arguments.words[1]);
   Status status;
   machine.BeginSnapshot();
   for (bool more = true; more && status.ok();) {

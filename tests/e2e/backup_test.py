@@ -3,6 +3,7 @@
 """Backups over the network, keys that come back, and files for Redis.
 
 Usage: backup_test.py <kvorum-server> [unittest arguments]"""
+import fcntl
 import os
 import subprocess
 import sys
@@ -61,6 +62,38 @@ class Backups(unittest.TestCase):
                 self.assertIn("30 keys", tool.communicate()[0])
             self.cluster.start(number)
         self.tool("restore", self.file, self.folder / "new", "1")
+
+    def test_one_run_at_a_time_writes_a_file(self):
+        self.client.pipeline([("SET", i, os.urandom(100_000)) for i in range(30)])
+        self.tool("backup", self.address, self.file)
+        older = self.file.read_bytes()
+        source = self.folder / "source"
+        source.write_bytes(older)
+        draft = self.folder / "backup.partial"
+        with subprocess.Popen([TOOL, "backup", self.address, self.file, "--rate", "1kb"]) as slow:
+            try:
+                wait_until(lambda: draft.exists() and draft.stat().st_size, "the first part")
+                begun = draft.read_bytes()
+                for second in (("backup", self.address), ("export", source)):
+                    self.assertIn("another kvorum-tool is writing", self.tool(*second, self.file, code=1))
+                self.assertTrue(draft.read_bytes().startswith(begun))
+            finally:
+                slow.kill()
+        self.assertEqual(self.file.read_bytes(), older)
+        self.client("SET", "newer", 1)
+        self.assertIn("31 keys", self.tool("backup", self.address, self.file))
+        self.assertEqual(sorted(self.folder.iterdir()), [self.file, source])
+
+    def test_one_restore_at_a_time_writes_a_directory(self):
+        self.tool("backup", self.address, self.file)
+        target = self.folder / "new"
+        target.mkdir()
+        with open(target / "lock", "w", encoding="utf-8") as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            self.assertIn("another process", self.tool("restore", self.file, target, "1", code=1))
+            self.assertEqual(os.listdir(target), ["lock"])
+        self.tool("restore", self.file, target, "1")
+        self.assertIn("not empty", self.tool("restore", self.file, target, "1", code=1))
 
     def test_a_user_who_may_not_read_all_keys_gets_none(self):
         self.client("ACL", "SETUSER", "some", "on", "nopass", "+raft|backup", "+raft|nodes", "~app:*")
