@@ -10,8 +10,8 @@ add_subdirectory(net)
 add_subdirectory(tool)
 
 kvorum_library(server
-  SOURCES archive_service.cc exporter.cc group_metrics.cc health.cc start.cc status_page.cc
-    tls_service.cc
+  SOURCES archive_service.cc crash_loop_guard.cc crash_report.cc exporter.cc group_metrics.cc
+    health.cc start.cc status_page.cc tls_service.cc
   LINK kvorum_archive kvorum_commands kvorum_net kvorum_metrics)
 
 # The page is a part of the program.
@@ -30,4 +30,4 @@ if(TARGET PkgConfig::JEMALLOC)
   target_link_libraries(kvorum-server PRIVATE PkgConfig::JEMALLOC)
 endif()
 
-kvorum_program(kvorum-tool SOURCES health.cc tool_main.cc LINK kvorum_tool)
+kvorum_program(kvorum-tool SOURCES crash_report.cc health.cc tool_main.cc LINK kvorum_tool)

@@ -12,7 +12,6 @@
 #include <cstdlib>
 #include <filesystem>
 #include <memory>
-#include <new>
 #include <string>
 #include <vector>
 
@@ -31,6 +30,8 @@
 #include "server/config/supervisor.h"
 #include "server/config/user_files.h"
 #include "server/config/version.h"
+#include "server/crash_loop_guard.h"
+#include "server/crash_report.h"
 #include "server/exporter.h"
 #include "server/health.h"
 #include "server/net/clocks.h"
@@ -148,15 +149,10 @@ void DiskFailed(const Status& status) {
   std::_Exit(3);
 }
 
-// Replaces an exception that no code could handle.
-void OutOfMemory() {
-  SayLast(
-      "kvorum-server: out of memory, stopping. A node holds all data and the newest part of the "
-      "log "
-      "in memory: give it more (ulimit -v, the container's limit), or set maxmemory so that writes "
-      "are refused before. Nothing that was acknowledged is lost\n");
-  std::_Exit(4);
-}
+constexpr std::string_view kMemoryAdvice =
+    ", stopping. A node holds all data and the newest part of the log in memory: give it more "
+    "(ulimit -v, the container's limit), or set maxmemory so that writes are refused before. "
+    "Nothing that was acknowledged is lost";
 
 // The health check of a container asks here, from the first moment to the last.
 class Health {
@@ -181,6 +177,8 @@ class Health {
 
 int Serve(Config& config, const LogLines& lines, Booted& booted, LoadingDoor& door, Health& health,
           TlsService& tls) {
+  CrashLoopGuard guard(config.dir, booted.restart.base_index + booted.restart.entries.size());
+  if (Status status = guard.Arm(); !status.ok()) return Fail(status);
   Reactor reactor(config, ClusterIdOf(config), tls.greeter());
   WalThread wal(*booted.wal, {.persisted =
                                   [&reactor](BatchNumber number) {
@@ -217,6 +215,7 @@ int Serve(Config& config, const LogLines& lines, Booted& booted, LoadingDoor& do
   Exporter exporter(config, node, wal, *booted.wal, reactor.links(), reactor.watch(), lines);
   if (Status status = exporter.Start(tls, archive); !status.ok()) return Fail(status);
   reactor.OnCron([&] {
+    guard.DisarmIfCaughtUp(node.member());
     exporter.Publish();
     node.room().LookAtMachine();
     tls.Tend(worker);
@@ -251,7 +250,7 @@ Status LoadUsers(Config& config) {
 int Main(int argc, char** argv) {
   // Scripts run at fixed addresses. Later, other mappings may have taken them.
   store::LuaRegion::Get();
-  std::set_new_handler(OutOfMemory);
+  ReportCrashes("kvorum-server", kMemoryAdvice);
   std::signal(SIGPIPE, SIG_IGN);
   std::signal(SIGHUP, SIG_IGN);  // until the reactor runs: it announces new files, and ends nothing
   std::signal(SIGTERM, StopWhileStarting);

@@ -12,6 +12,7 @@
 #include "disk/inspect.h"
 #include "disk/posix_files.h"
 #include "server/config/version.h"
+#include "server/crash_report.h"
 #include "server/health.h"
 #include "server/tool/commands.h"
 #include "server/tool/remote.h"
@@ -75,6 +76,8 @@ std::optional<int> RunOwnCommand(std::span<const std::string> line) {
 }  // namespace kvorum::server
 
 int main(int argc, char** argv) {
+  kvorum::server::ReportCrashes("kvorum-tool", ", stopping. It needs as much memory as a node");
+  kvorum::server::ReportInterrupts();
   const std::vector<std::string> arguments(argv + (argc > 0 ? 1 : 0), argv + argc);
   if (arguments == std::vector<std::string>{"--version"}) {
     std::cout << "kvorum-tool " << kvorum::server::VersionWithCommit() << '\n';

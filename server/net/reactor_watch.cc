@@ -5,11 +5,14 @@
 
 #include <algorithm>
 #include <chrono>
+#include <string>
 #include <utility>
 
 #include "server/config/limits.h"
 #include "server/net/clocks.h"
+#include "server/net/log_lines.h"
 #include "server/net/thread_name.h"
+#include "store/apply_position.h"
 
 namespace kvorum::server {
 
@@ -48,9 +51,22 @@ void ReactorWatch::LookOnce() {
   processor_time_ += worked;
   const Micros now = BootMicros();
   worked_at_.store(now, std::memory_order_relaxed);
-  const Micros busy = now - turned_at_.load(std::memory_order_relaxed);
-  const bool in_turn = in_turn_.load(std::memory_order_relaxed);
-  if (in_turn && busy >= options_.look_every && busy < options_.busy_most) beat_();
+  const Micros turned_at = turned_at_.load(std::memory_order_relaxed);
+  const Micros busy = now - turned_at;
+  if (!in_turn_.load(std::memory_order_relaxed) || busy < options_.look_every) return;
+  if (busy < options_.busy_most) {
+    beat_();
+  } else if (options_.busy_most != 0) {
+    ReportLongCommand(turned_at);
+  }
+}
+
+// The server log belongs to the watched thread, so this goes to standard error.
+void ReactorWatch::ReportLongCommand(Micros turned_at) {
+  const store::ApplyPosition position = store::Applying::Current();
+  if (position.index == Index() || std::exchange(reported_turn_, turned_at) == turned_at) return;
+  SayLast("kvorum-server: long-command-limit exceeded while applying " +
+          std::string(store::ApplyPositionText(position).view()) + "\n");
 }
 
 Micros ReactorWatch::ProcessorTime() const {

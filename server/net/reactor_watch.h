@@ -7,7 +7,8 @@
 //
 //   a turn takes longer than `look_every`, and the thread works         a beat for the other nodes
 //   .. and longer than `busy_most`                                      no more beats: an endless
-//                                                                       command is a failure, too
+//                                                                       command is a failure, too;
+//                                                                       standard error names it
 //   a turn takes a second and more, and the thread works                /readyz is as before: all
 //                                                                       replicas execute the same
 //   .. and longer than `busy_most`, or the thread does not work         /readyz fails
@@ -55,6 +56,7 @@ class ReactorWatch {
  private:
   void Run();
   void LookOnce();
+  void ReportLongCommand(Micros turned_at);
   [[nodiscard]] Micros ProcessorTime() const;
 
   Options options_;
@@ -64,6 +66,7 @@ class ReactorWatch {
   std::atomic<bool> in_turn_{false};
   std::atomic<Micros> worked_at_{0};  // when the thread was last seen to have worked
   Micros processor_time_ = 0;         // its processor time at that moment
+  Micros reported_turn_ = 0;          // beginning of the last turn that was reported as too long
   std::mutex mutex_;                  // guards stop_
   std::condition_variable wake_;
   bool stop_ = false;
