@@ -17,14 +17,15 @@ constexpr std::string_view kUsage =
     "usage: kvorum-tool wal dump <dir> [--from INDEX] [--limit LINES]\n"
     "       kvorum-tool wal verify <dir>\n"
     "       kvorum-tool snapshot info <file or dir>\n"
-    "       kvorum-tool restore <source> <new directory> <node id> [MOMENT]\n"
+    "       kvorum-tool restore <source> <new directory> <node id> [MOMENT] [SKIP]\n"
     "                   [--members ID,ID... --cluster-id NUMBER] [--hold-expiry] [--reset-users]\n"
     "       kvorum-tool backup <host:port> <file> [--rate BYTES]\n"
     "       kvorum-tool restore <source> --to <host:port>\n"
-    "                   [--match PATTERN] [MOMENT] [--replace]\n"
+    "                   [--match PATTERN] [MOMENT] [SKIP] [--replace]\n"
     "       kvorum-tool export <source> <RDB file>\n"
-    "                   [--match PATTERN] [MOMENT] [--for redis|valkey]\n"
-    "       kvorum-tool log <archive or data directory> [--match TEXT] [--history NAME]\n"
+    "                   [--match PATTERN] [MOMENT] [SKIP] [--for redis|valkey]\n"
+    "       kvorum-tool log <archive or data directory>\n"
+    "                   [--match TEXT | --index PLACE] [--history NAME]\n"
     "       kvorum-tool alive                  whether a kvorum-server of this container lives\n"
     "       kvorum-tool call [--tls] [--cacert FILE] [--cert FILE --key FILE] [--sni NAME]\n"
     "                   [--user NAME] <host:port> <command> [argument ...]\n"
@@ -35,8 +36,9 @@ constexpr std::string_view kUsage =
     "backup and restore --to take the options of call, too.\n"
     "A source is a backup, an archive, or the data directory of a node that does not run.\n"
     "MOMENT is --index PLACE or --before TIME: the state right before it, as log prints both.\n"
+    "SKIP is --skip PLACE[,PLACE...]: replay the Raft log without these commands.\n"
     "--history NAME chooses among the clusters in one archive.\n"
-    "Exit code 0: intact; 1: damaged, unreadable or an error; 2: usage.\n";
+    "Exit code 0: intact; 1: damaged, unreadable or an error; 2: usage; 4: out of memory.\n";
 
 std::string_view TypeName(raft::EntryType type) {
   switch (type) {

@@ -32,15 +32,18 @@ struct ToolCommand {
 constexpr ToolCommand kCommands[] = {
     {"call", 2, "", true, CallNode},
     {"backup", 2, "--rate= ", true, TakeBackup},
-    {"restore", 1, "--to= --match= --index= --before= --history= --replace ", true, RestoreKeys},
-    {"export", 2, "--match= --index= --before= --history= --for= ", false, ExportRdb},
-    {"log", 1, "--match= --history= ", false, ListCommands},
+    {"restore", 1, "--to= --match= --index= --before= --skip= --history= --replace ", true,
+     RestoreKeys},
+    {"export", 2, "--match= --index= --before= --skip= --history= --for= ", false, ExportRdb},
+    {"log", 1, "--match= --index= --history= ", false, ListCommands},
 };
 
 // Nothing: the line is wrong, and disk/inspect.h prints the usage.
 std::optional<int> RunRestore(std::span<const std::string> line) {
   const auto parsed = ToolArguments::Parse(
-      line, "--members= --cluster-id= --index= --before= --history= --hold-expiry --reset-users ",
+      line,
+      "--members= --cluster-id= --index= --before= --skip= --history= --hold-expiry "
+      "--reset-users ",
       SIZE_MAX);
   if (!parsed.ok() || parsed.value().words.size() != 3) return std::nullopt;
   store::LuaRegion::Get();

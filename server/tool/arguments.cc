@@ -16,6 +16,9 @@ Result<ToolArguments> ToolArguments::Parse(std::span<const std::string> line,
       arguments.words.push_back(word);
     } else if (knows(word + "= ")) {
       if (++i == line.size()) return wrong(word + " needs a value");
+      // The last value of an option wins, which would silently shorten a list.
+      if (word == "--skip" && arguments.options.contains(word))
+        return wrong("give --skip once, with commas between the positions");
       arguments.options[word] = line[i];
     } else if (knows(word + " ") && !word.ends_with('=')) {
       arguments.options[word] = "";

@@ -13,9 +13,9 @@
 #include "disk/snapshot_store.h"
 #include "disk/wal.h"
 #include "replica/divider.h"
-#include "resp/format.h"
 #include "server/tool/archive_reader.h"
 #include "server/tool/commands.h"
+#include "server/tool/skip_list.h"
 #include "store/command/description.h"
 #include "store/command/families.h"
 #include "store/command/glob.h"
@@ -93,7 +93,8 @@ Loaded LoadBase(disk::Files& files, const std::string& dir, StoppedNode& node, I
   return MachineOf(node.cluster_id);
 }
 
-Status ApplyFirst(store::Machine& machine, const raft::Entry& entry, uint64_t count) {
+Status ApplyFirst(store::Machine& machine, const raft::Entry& entry, uint64_t count,
+                  SkipList& skips) {
   if (entry.type != raft::EntryType::kBatch) {
     if (entry.type == raft::EntryType::kConfig && !raft::DecodeConfiguration(entry.payload.view()))
       return {StatusCode::kCorrupt, "a configuration in the log makes no sense"};
@@ -103,12 +104,9 @@ Status ApplyFirst(store::Machine& machine, const raft::Entry& entry, uint64_t co
   if (Status status = machine.DemandOf(entry.payload.view()); !status.ok()) return status;
   if (Status status = store::EnvelopeReader::Validate(entry.payload.view()); !status.ok())
     return status;
-  store::EnvelopeReader reader(entry.payload.view());
-  store::EnvelopeWriter writer;
-  for (store::EnvelopeCommand command; writer.count() < count && reader.Next(command);) {
-    writer.Add(command.opcode, command.database, nullptr, command.args);
-  }
-  machine.Apply(entry.index, writer.Finish(reader.log_time(), reader.seed()), nullptr);
+  const auto skipped = skips.Take(machine, entry.index, entry.payload.view(), count);
+  if (!skipped.ok()) return skipped.status();
+  machine.Apply(entry.index, entry.payload.view(), nullptr, skipped.value());
   machine.replication().DropBefore(machine.replication().offset());
   return Status::Ok();
 }
@@ -159,6 +157,11 @@ struct Moment {
   }
 };
 
+Status BadIndex() {
+  return {StatusCode::kInvalid,
+          "--index takes a place as 'kvorum-tool log' prints it, such as 17.2"};
+}
+
 Result<Moment> MomentIn(const ToolArguments& arguments) {
   Moment moment;
   if (arguments.options.contains("--before")) {
@@ -170,21 +173,18 @@ Result<Moment> MomentIn(const ToolArguments& arguments) {
   }
   if (!arguments.options.contains("--index")) return moment;
   if (moment.time) return Status(StatusCode::kInvalid, "give --index or --before, not both");
-  const std::string place = arguments.Option("--index");
-  const size_t dot = place.find('.');
-  moment.entry = Index(resp::ParseUnsigned(place.substr(0, dot)).value_or(0));
-  if (dot != std::string::npos)
-    moment.command = resp::ParseUnsigned(place.substr(dot + 1)).value_or(0);
-  if (moment.entry != Index() && moment.entry != Moment::kEnd && moment.command != 0) return moment;
-  return Status(StatusCode::kInvalid,
-                "--index takes a place as 'kvorum-tool log' prints it, such as 17.2");
+  const std::optional<LogPosition> position = LogPosition::Parse(arguments.Option("--index"));
+  if (!position || position->command == 0U) return BadIndex();
+  moment.entry = position->entry;
+  moment.command = position->command.value_or(1);
+  return moment;
 }
 
 Status EndsAt(const std::string& path, Index last) {
   return {StatusCode::kNotFound, path + ": the log ends at " + std::to_string(last.value())};
 }
 
-Loaded LoadFromNode(disk::Files& files, const std::string& path, Moment moment) {
+Loaded LoadFromNode(disk::Files& files, const std::string& path, Moment moment, SkipList& skips) {
   StoppedNode node;
   if (Status status = ReadNode(files, path, node); !status.ok()) return status;
   if (moment.time) {
@@ -198,12 +198,14 @@ Loaded LoadFromNode(disk::Files& files, const std::string& path, Moment moment) 
                     path + ": the log was cut, and begins at " + TimeText(TimeOfEntry(*first)));
     moment.Found(*first);
   }
-  Loaded loaded = LoadBase(files, disk::JoinPath(path, "snapshots"), node, moment.entry);
+  Loaded loaded = LoadBase(files, disk::JoinPath(path, "snapshots"), node,
+                           std::min(moment.entry, skips.FirstEntry()));
   if (!loaded.ok()) return loaded;
   store::Machine& machine = *loaded.value();
   for (const raft::Entry& entry : node.log.entries) {
     if (entry.index <= machine.applied() || entry.index > moment.LastEntry()) continue;
-    if (Status status = ApplyFirst(machine, entry, moment.CommandsOf(entry.index)); !status.ok())
+    if (Status status = ApplyFirst(machine, entry, moment.CommandsOf(entry.index), skips);
+        !status.ok())
       return status;
   }
   if (moment.entry == Moment::kEnd || machine.applied() == moment.LastEntry()) return loaded;
@@ -211,7 +213,7 @@ Loaded LoadFromNode(disk::Files& files, const std::string& path, Moment moment) 
 }
 
 Loaded LoadFromArchive(disk::Files& files, const std::string& path, ArchiveReader& archive,
-                       Moment moment) {
+                       Moment moment, SkipList& skips) {
   if (moment.time) {
     const Result<raft::Entry> first = archive.FirstFrom(*moment.time);
     if (!first.ok()) return first.status();
@@ -226,7 +228,7 @@ Loaded LoadFromArchive(disk::Files& files, const std::string& path, ArchiveReade
   if (last > listing.Last()) return EndsAt(path, listing.Last());
   std::unique_ptr<store::Machine> machine = MachineOf(archive.history().cluster);
   for (size_t i = listing.snapshots.size(); i-- > 0 && machine->applied() == Index();) {
-    if (listing.snapshots[i].last >= moment.entry) continue;
+    if (listing.snapshots[i].last >= std::min(moment.entry, skips.FirstEntry())) continue;
     Loaded loaded = LoadSnapshot(files, disk::JoinPath(path, listing.snapshots[i].Name()));
     if (loaded.ok() && loaded.value()->applied() == listing.snapshots[i].last) {
       machine = std::move(loaded).value();
@@ -236,10 +238,14 @@ Loaded LoadFromArchive(disk::Files& files, const std::string& path, ArchiveReade
     }
   }
   Status status = archive.Visit(machine->applied() + 1, last, [&](const raft::Entry& entry) {
-    return ApplyFirst(*machine, entry, moment.CommandsOf(entry.index));
+    return ApplyFirst(*machine, entry, moment.CommandsOf(entry.index), skips);
   });
   if (!status.ok()) return status;
   return machine;
+}
+
+void PrintLine(Index index, uint64_t number, UnixMs time, const std::string& line) {
+  std::cout << index.value() << '.' << number << ' ' << TimeText(time) << ' ' << line << '\n';
 }
 
 Status PrintCommands(const raft::Entry& entry, const store::Glob& wanted) {
@@ -250,12 +256,52 @@ Status PrintCommands(const raft::Entry& entry, const store::Glob& wanted) {
   store::EnvelopeCommand command;
   for (int number = 1; reader.Next(command); ++number) {
     for (const std::string& line : LinesOf(command)) {
-      if (!wanted.Matches(store::LowerCase(line))) continue;
-      std::cout << entry.index.value() << '.' << number << ' ' << TimeText(reader.log_time()) << ' '
-                << line << '\n';
+      if (wanted.Matches(store::LowerCase(line)))
+        PrintLine(entry.index, number, reader.log_time(), line);
     }
   }
   return Status::Ok();
+}
+
+Status NoCommandAt(const LogPosition& position) {
+  return {StatusCode::kNotFound, "the log has no command at " + position.Text()};
+}
+
+// The commands at `position`, each with what the log knows of its sender.
+Status PrintPosition(const raft::Entry& entry, const LogPosition& position) {
+  if (entry.type != raft::EntryType::kBatch) return NoCommandAt(position);
+  if (Status status = store::EnvelopeReader::Validate(entry.payload.view()); !status.ok())
+    return status;
+  store::EnvelopeReader reader(entry.payload.view());
+  if (position.command.value_or(1) > reader.count()) return NoCommandAt(position);
+  store::EnvelopeCommand command;
+  for (uint64_t number = 1; reader.Next(command); ++number) {
+    if (position.command.value_or(number) != number) continue;
+    const bool has_user = command.opcode == store::Opcode::kAs;
+    const std::string user = has_user ? store::PlainLine(command.args[1]) : "(not recorded)";
+    for (const std::string& line : LinesOf(command))
+      PrintLine(entry.index, number, reader.log_time(), line);
+    std::cout << "  user: " << user << '\n';
+    if (command.origin) std::cout << "  forwarded by node " << command.origin->node.value() << '\n';
+  }
+  return Status::Ok();
+}
+
+// log --index.
+Status ShowPosition(disk::Files& files, const ToolArguments& arguments,
+                    std::optional<ArchiveReader>& archive) {
+  if (arguments.options.contains("--match"))
+    return {StatusCode::kInvalid, "give --index or --match, not both"};
+  const std::optional<LogPosition> position = LogPosition::Parse(arguments.Option("--index"));
+  if (!position) return BadIndex();
+  if (position->command == 0U)
+    return {StatusCode::kInvalid, position->Text() + " is the entry's expiry phase, not a command"};
+  const auto print = [&](const raft::Entry& entry) { return PrintPosition(entry, *position); };
+  if (archive) return archive->Visit(position->entry, position->entry, print);
+  StoppedNode node;
+  if (Status status = ReadNode(files, arguments.words[0], node); !status.ok()) return status;
+  const auto entry = std::ranges::find(node.log.entries, position->entry, &raft::Entry::index);
+  return entry == node.log.entries.end() ? NoCommandAt(*position) : print(*entry);
 }
 
 // A damaged file does not hide the commands behind it.
@@ -274,20 +320,31 @@ Status PrintArchive(ArchiveReader& archive, const store::Glob& wanted) {
   return result;
 }
 
+Loaded LoadSource(const std::string& path, const std::string& history, const Moment& moment,
+                  SkipList& skips) {
+  disk::PosixFiles files("");
+  auto archive = ArchiveReader::Open(files, path, history);
+  if (!archive.ok()) return archive.status();
+  if (archive.value()) return LoadFromArchive(files, path, *archive.value(), moment, skips);
+  if (files.List(path).ok()) return LoadFromNode(files, path, moment, skips);
+  if (moment.entry == Moment::kEnd && !moment.time && skips.empty())
+    return LoadSnapshot(files, path);
+  return Status(StatusCode::kInvalid,
+                path + " is no archive and no data directory, which " +
+                    (skips.empty() ? "--index and --before need" : "--skip needs"));
+}
+
 }  // namespace
 
 Loaded LoadState(const std::string& path, const ToolArguments& arguments) {
   const Result<Moment> moment = MomentIn(arguments);
   if (!moment.ok()) return moment.status();
-  disk::PosixFiles files("");
-  auto archive = ArchiveReader::Open(files, path, arguments.Option("--history"));
-  if (!archive.ok()) return archive.status();
-  if (archive.value()) return LoadFromArchive(files, path, *archive.value(), moment.value());
-  if (files.List(path).ok()) return LoadFromNode(files, path, moment.value());
-  if (moment.value().entry == Moment::kEnd && !moment.value().time)
-    return LoadSnapshot(files, path);
-  return Status(StatusCode::kInvalid,
-                path + " is no archive and no data directory, which --index and --before need");
+  Result<SkipList> skips = SkipList::From(arguments);
+  if (!skips.ok()) return skips.status();
+  Loaded loaded = LoadSource(path, arguments.Option("--history"), moment.value(), skips.value());
+  if (!loaded.ok()) return loaded;
+  if (Status status = skips.value().Finish(*loaded.value()); !status.ok()) return status;
+  return loaded;
 }
 
 Status ListCommands(const ToolArguments& arguments) {
@@ -295,6 +352,7 @@ Status ListCommands(const ToolArguments& arguments) {
   const store::Glob wanted("*" + store::LowerCase(arguments.Option("--match")) + "*");
   auto archive = ArchiveReader::Open(files, arguments.words[0], arguments.Option("--history"));
   if (!archive.ok()) return archive.status();
+  if (arguments.options.contains("--index")) return ShowPosition(files, arguments, archive.value());
   if (archive.value()) return PrintArchive(*archive.value(), wanted);
   StoppedNode node;
   if (Status status = ReadNode(files, arguments.words[0], node); !status.ok()) return status;

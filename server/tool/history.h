@@ -13,7 +13,8 @@
 namespace kvorum::server {
 
 // The options --index, --before and --history choose the moment. Without them it is the end of the
-// log. In a data directory that includes entries that may never have been committed.
+// log. In a data directory that includes entries that may never have been committed. --skip leaves
+// commands out.
 Result<std::unique_ptr<store::Machine>> LoadState(const std::string& path,
                                                   const ToolArguments& arguments = {});
 

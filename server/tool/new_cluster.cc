@@ -32,7 +32,7 @@ Result<std::unique_ptr<store::Machine>> FirstState(disk::Files& files,
   const bool archive = folder.ok() && !folder.value().empty();
   const bool holds =
       archive || has("--index") || has("--before") || has("--history") || has("--hold-expiry");
-  const bool changes = holds || has("--reset-users");
+  const bool changes = holds || has("--reset-users") || has("--skip");
   // Under another id the nodes see by themselves that the stream for replicas is not theirs.
   if (!changes && ClusterOfSource(files, source) != cluster) return {nullptr};
   if (members > 1 && folder.ok() && !archive)

@@ -15,6 +15,8 @@ printed.
 import ctypes
 import os
 import random
+import re
+import resource
 import shutil
 import signal
 import socket
@@ -23,6 +25,7 @@ import sys
 import tempfile
 import threading
 import time
+import unittest
 import urllib.error
 import urllib.request
 
@@ -76,6 +79,22 @@ def die_with_parent():
     """
     if threading.current_thread() is threading.main_thread():
         _libc.prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
+
+
+def limited_to(program, data_bytes):
+    """For Popen's preexec_fn: like die_with_parent, and sets RLIMIT_DATA unless `data_bytes` is None.
+    Skips the test if `program` has a sanitizer, which cannot start under such a limit."""
+    if data_bytes is None:
+        return die_with_parent
+    with open(program, "rb") as file:
+        if re.search(rb"__[at]san_init", file.read()):
+            raise unittest.SkipTest("a sanitizer needs unlimited address space")
+
+    def prepare():
+        die_with_parent()
+        resource.setrlimit(resource.RLIMIT_DATA, (data_bytes, data_bytes))
+        resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
+    return prepare
 
 
 class ReplyError(Exception):
@@ -245,9 +264,10 @@ class Node:
 
 
 class Cluster:
-    """Nodes have the numbers 1 to n."""
+    """Nodes have the numbers 1 to n. `data_limit`: RLIMIT_DATA of each node, in bytes."""
 
-    def __init__(self, server, nodes=3, options=(), start=True, folder=None):
+    def __init__(self, server, nodes=3, options=(), start=True, folder=None, data_limit=None):
+        self.data_limit = data_limit
         self.server = os.path.abspath(server)
         self.options = list(options)
         self.own_folder = folder is None
@@ -298,7 +318,8 @@ class Cluster:
             node.starts_at = os.path.getsize(node.log)
             node.process = subprocess.Popen(
                 self.arguments(number) + list(more), stdin=subprocess.DEVNULL, stdout=log,
-                stderr=subprocess.STDOUT, start_new_session=True, preexec_fn=die_with_parent)
+                stderr=subprocess.STDOUT, start_new_session=True,
+                preexec_fn=limited_to(self.server, self.data_limit))
 
     def start_all(self):
         for number, node in self.nodes.items():
