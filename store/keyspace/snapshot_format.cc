@@ -20,6 +20,24 @@ void AppendFrame(std::string& out, SnapshotKind kind, size_t body_bytes) {
   PutVarint(out, body_bytes);
 }
 
+// Appends a record's frame up to the bytes of its key. Returns its value.
+std::string_view AppendUpToKey(std::string& out, uint8_t database, const Record& record,
+                               Digits& digits) {
+  const std::string_view key = record.key();
+  const auto deadline = record.deadline();
+  const std::string_view value = record.is_string() ? record.Text(digits) : key.substr(key.size());
+  AppendFrame(
+      out, SnapshotKind::kRecord,
+      4 + (deadline.has_value() ? 8 : 0) + VarintBytes(key.size()) + key.size() + value.size());
+  const char fixed[] = {static_cast<char>(database), static_cast<char>(record.type()),
+                        static_cast<char>(record.encoding()),
+                        static_cast<char>(deadline.has_value() ? kFlagDeadline : 0)};
+  out.append(fixed, sizeof(fixed));
+  if (deadline.has_value()) PutFixed(out, *deadline);
+  PutVarint(out, key.size());
+  return value;
+}
+
 }  // namespace
 
 void AppendSnapshotHeader(std::string& out, const SnapshotHeader& header) {
@@ -46,22 +64,19 @@ void AppendSnapshotSettings(std::string& out, const Settings& settings) {
 
 void AppendSnapshotRecord(std::string& out, uint8_t database, const Record& record) {
   const std::string_view key = record.key();
-  const auto deadline = record.deadline();
   Digits digits;
-  const std::string_view value = record.is_string() ? record.Text(digits) : key.substr(key.size());
-  AppendFrame(
-      out, SnapshotKind::kRecord,
-      4 + (deadline.has_value() ? 8 : 0) + VarintBytes(key.size()) + key.size() + value.size());
-  const char fixed[] = {static_cast<char>(database), static_cast<char>(record.type()),
-                        static_cast<char>(record.encoding()),
-                        static_cast<char>(deadline.has_value() ? kFlagDeadline : 0)};
-  out.append(fixed, sizeof(fixed));
-  if (deadline.has_value()) PutFixed(out, *deadline);
-  PutVarint(out, key.size());
+  const std::string_view value = AppendUpToKey(out, database, record, digits);
   // A text stands right behind its key.
   const bool together = value.data() == key.data() + key.size();
   out.append(key.data(), key.size() + (together ? value.size() : 0));
   if (!together) out.append(value);
+}
+
+std::string_view AppendSnapshotRecordHead(std::string& out, uint8_t database, const Record& record,
+                                          Digits& digits) {
+  const std::string_view value = AppendUpToKey(out, database, record, digits);
+  out.append(record.key());
+  return value;
 }
 
 uint64_t AppendSnapshotPart(std::string& out, const Collection& content, uint64_t from,

@@ -57,6 +57,10 @@ void AppendSnapshotHeader(std::string& out, const SnapshotHeader& header);
 void AppendSnapshotSettings(std::string& out, const Settings& settings);
 // A collection is written without its content.
 void AppendSnapshotRecord(std::string& out, uint8_t database, const Record& record);
+// Appends the record up to its value, and returns the value, which must follow directly. The view
+// points into `record` or `digits`.
+std::string_view AppendSnapshotRecordHead(std::string& out, uint8_t database, const Record& record,
+                                          Digits& digits);
 // Appends the next part of a collection: see Collection::Save.
 uint64_t AppendSnapshotPart(std::string& out, const Collection& content, uint64_t from,
                             size_t budget);

@@ -12,6 +12,9 @@ namespace kvorum::store {
 namespace {
 // The kind, and the longest varint.
 constexpr size_t kFrameHeaderBytes = 1 + 10;
+// So much of a string must have arrived before its announced length is trusted. It also keeps the
+// spare capacity that Record::Resize adds small in proportion.
+constexpr size_t kBufferedStringBytes = size_t{16} << 20;
 }  // namespace
 
 Status SnapshotReader::Corrupt(std::string_view what) {
@@ -23,13 +26,19 @@ Status SnapshotReader::Corrupt(std::string_view what) {
 
 Status SnapshotReader::Chunk(std::string_view bytes) {
   if (!failed_.ok()) return failed_;
+  if (large_ != nullptr) {
+    if (Status status = FillLargeString(bytes); !status.ok()) return status;
+    if (large_ != nullptr) return Status::Ok();
+  }
   while (!pending_.empty()) {
     // Take only the bytes that complete the frame, so that a long chunk is not copied for its sake.
     const size_t goal = frame_bytes_ != 0 ? frame_bytes_ : pending_.size() + 1;
     const size_t take = std::min(bytes.size(), goal - pending_.size());
     pending_.append(bytes.substr(0, take));
     bytes.remove_prefix(take);
-    if (pending_.size() < goal) return Status::Ok();
+    if (pending_.size() < goal) {
+      return pending_.size() < kBufferedStringBytes ? Status::Ok() : BeginLargeString();
+    }
     std::string_view rest = pending_;
     if (Status status = TakeFrames(rest); !status.ok()) return status;
     if (rest.empty()) pending_.clear();
@@ -139,6 +148,41 @@ Status SnapshotReader::TakeRecord(std::string_view body) {
   return Status::Ok();
 }
 
+Status SnapshotReader::BeginLargeString() {
+  Reader reader(pending_);
+  const auto kind = static_cast<SnapshotKind>(reader.U8());
+  (void)reader.Varint();
+  SnapshotRecord record;
+  // Other frames, and a key that is still incomplete, stay in the buffer.
+  if (kind != SnapshotKind::kRecord || state_ != State::kRecords ||
+      !ReadSnapshotRecord(reader.Take(reader.remaining()), SIZE_MAX, record) ||
+      record.value.encoding != Encoding::kRaw) {
+    return Status::Ok();
+  }
+  const size_t arrived = record.value.text.size();
+  const size_t size = arrived + frame_bytes_ - pending_.size();
+  if (size > max_string_bytes_) return Corrupt("bad record");
+  if (record.database >= header_.databases) return Corrupt("bad database number");
+  large_in_ = &keyspace_->Open(record.database);
+  RecordHeap& heap = large_in_->heap();
+  large_ = Record::Resize(
+      heap, Record::Create(heap, record.key, {}, record.deadline, large_in_->epoch()), size);
+  record.value.text.copy(large_->MutableBytes(), arrived);
+  unfilled_ = {large_->MutableBytes() + arrived, size - arrived};
+  std::string().swap(pending_);
+  return Status::Ok();
+}
+
+Status SnapshotReader::FillLargeString(std::string_view& bytes) {
+  const size_t copied = bytes.copy(unfilled_.data(), unfilled_.size());
+  bytes.remove_prefix(copied);
+  unfilled_ = unfilled_.subspan(copied);
+  if (!unfilled_.empty()) return Status::Ok();
+  Status status = Add(*large_in_, std::exchange(large_, nullptr));
+  offset_ += frame_bytes_;
+  return status;
+}
+
 Status SnapshotReader::TakePart(std::string_view body, bool last) {
   if (open_ == nullptr) return Corrupt("a part without its collection");
   Collection& content = *open_->collection();
@@ -161,6 +205,7 @@ Status SnapshotReader::Add(Database& database, Record* record) {
 
 SnapshotReader::~SnapshotReader() {
   if (open_ != nullptr) Record::Free(open_in_->heap(), open_);
+  if (large_ != nullptr) Record::Free(large_in_->heap(), large_);
 }
 
 Result<std::unique_ptr<Keyspace>> SnapshotReader::Finish() {

@@ -2,7 +2,8 @@
 //
 // Builds a keyspace from the stream of a snapshot. Chunks may be cut anywhere, even inside a
 // length. The stream is not trusted: a length is checked before memory is reserved, and memory
-// grows only with the bytes that arrive.
+// grows only with the bytes that arrive. A large string is not buffered whole: once a substantial
+// part of it has arrived, its record is allocated, and the rest is copied straight into it.
 //
 // One thread does all of this. A second one that reads and unpacks ahead makes a load no faster.
 #pragma once
@@ -11,6 +12,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -53,6 +55,10 @@ class SnapshotReader {
     return state_ == State::kRecords && part.Load(body) ? Status::Ok() : Corrupt(fault);
   }
   Status TakeRecord(std::string_view body);
+  // If pending_ is the beginning of a string, moves it into a new record of the final size.
+  Status BeginLargeString();
+  // Removes the next bytes of that string from the front of `bytes`.
+  Status FillLargeString(std::string_view& bytes);
   Status TakePart(std::string_view body, bool last);
   Status Add(Database& database, Record* record);
   Status Corrupt(std::string_view what);
@@ -65,6 +71,10 @@ class SnapshotReader {
   // A collection whose parts are arriving. Its key is not in the keyspace yet.
   Record* open_ = nullptr;
   Database* open_in_ = nullptr;
+  // A large string whose bytes are arriving, and the part of its value that they will fill.
+  Record* large_ = nullptr;
+  Database* large_in_ = nullptr;
+  std::span<char> unfilled_;
   std::string pending_;     // an incomplete frame
   size_t frame_bytes_ = 0;  // the size that pending_ must reach before the next try; 0: not known
   uint64_t records_ = 0;

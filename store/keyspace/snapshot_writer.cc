@@ -2,6 +2,7 @@
 #include "store/keyspace/snapshot_writer.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/check.h"
 #include "store/keyspace/snapshot_format.h"
@@ -18,6 +19,25 @@ constexpr size_t kPagesAhead = 8;
 static_assert(kMaxAbortedInARow < UINT16_MAX);
 // The walk writes a smaller collection at once.
 constexpr size_t kWholeCollectionBytes = size_t{16} << 10;
+// A smaller string is written at once.
+constexpr size_t kWholeStringBytes = size_t{64} << 10;
+// With its terminator, a piece is just large enough for jemalloc's arena of huge blocks. So it can
+// use the address space that was reserved with the string, which matters under RLIMIT_DATA.
+constexpr size_t kStringPieceBytes = (size_t{8} << 20) - 1;
+
+// The last piece comes first.
+std::vector<std::string> CopyInPieces(std::string_view bytes) {
+  std::vector<std::string> pieces;
+  for (size_t at = 0; at < bytes.size(); at += kStringPieceBytes) {
+    pieces.emplace_back(bytes.substr(at, kStringPieceBytes));
+  }
+  std::ranges::reverse(pieces);
+  return pieces;
+}
+
+bool IsLargeString(const Record& record) {
+  return record.encoding() == Encoding::kRaw && record.AllocatedBytes() > kWholeStringBytes;
+}
 }  // namespace
 
 void SnapshotWriter::Begin(std::span<const std::unique_ptr<Database>> databases, UnixMs log_time,
@@ -57,8 +77,9 @@ void SnapshotWriter::Serialize(const Part& part, Record* record, std::string& ou
   ++records_;
   Collection* const content = record->collection();
   // Not into the side buffer: there it could get between the parts of another collection.
-  const bool whole =
-      content == nullptr || (&out != &side_ && content->MemoryBytes() <= kWholeCollectionBytes);
+  const bool whole = content == nullptr
+                         ? !IsLargeString(*record)
+                         : &out != &side_ && content->MemoryBytes() <= kWholeCollectionBytes;
   if (whole) {
     AppendSnapshotRecord(out, part.number, *record);
     for (uint64_t from = 0; content != nullptr && from != Collection::kSaved;) {
@@ -66,14 +87,57 @@ void SnapshotWriter::Serialize(const Part& part, Record* record, std::string& ou
     }
     return;
   }
-  held_.push_back({{}, content->Share()});
-  AppendSnapshotRecord(held_.back().record, part.number, *record);
+  held_.push_back({{}, content == nullptr ? nullptr : content->Share()});
+  Held& held = held_.back();
+  Digits unused;  // a large string is no integer
+  held.pieces = CopyInPieces(AppendSnapshotRecordHead(held.record, part.number, *record, unused));
+}
+
+void SnapshotWriter::Borrow(const Part& part, Record* record) {
+  ++records_;
+  held_.push_back({{}, nullptr});
+  Digits unused;  // a large string is no integer
+  unwritten_ = AppendSnapshotRecordHead(held_.back().record, part.number, *record, unused);
+  borrowed_ = record;
+}
+
+void SnapshotWriter::ReturnBorrowed() {
+  std::exchange(borrowed_, nullptr)->set_epoch(epoch_);
+  unwritten_ = {};
+}
+
+bool SnapshotWriter::WriteHeldString(size_t end, std::string& out) {
+  const auto write = [&](std::string_view bytes) {
+    const size_t size = std::min(bytes.size(), end - std::min(end, out.size()));
+    out.append(bytes.substr(0, size));
+    return size;
+  };
+  Held& first = held_.front();
+  const std::string_view head = first.record;
+  if (held_from_ < head.size()) held_from_ += write(head.substr(held_from_));
+  unwritten_.remove_prefix(write(unwritten_));
+  if (held_from_ < head.size() || !unwritten_.empty()) return false;
+  for (; !first.pieces.empty(); first.pieces.pop_back()) {
+    // The position counts the head and this piece.
+    const std::string_view piece = first.pieces.back();
+    held_from_ += write(piece.substr(held_from_ - head.size()));
+    if (held_from_ < head.size() + piece.size()) return false;
+    held_from_ = head.size();
+  }
+  if (borrowed_ != nullptr) ReturnBorrowed();
+  held_from_ = 0;
+  held_.pop_front();
+  return true;
 }
 
 bool SnapshotWriter::WriteHeld(size_t end, std::string& out) {
   while (!held_.empty()) {
     if (out.size() >= end) return false;
     Held& first = held_.front();
+    if (first.content == nullptr) {
+      if (!WriteHeldString(end, out)) return false;
+      continue;
+    }
     if (held_from_ == 0) out.append(first.record);
     // The record alone may have used the budget, but each part must have an element.
     const size_t budget = std::max(end, out.size() + 1) - out.size();
@@ -87,6 +151,12 @@ bool SnapshotWriter::WriteHeld(size_t end, std::string& out) {
 }
 
 void SnapshotWriter::Save(const Database& database, Record* record) {
+  if (record == borrowed_) {
+    held_.front().pieces = CopyInPieces(unwritten_);
+    ReturnBorrowed();
+    ++saved_by_writes_;
+    return;
+  }
   for (const Part& part : parts_) {
     if (part.database != &database) continue;
     Serialize(part, record, side_);
@@ -101,6 +171,8 @@ bool SnapshotWriter::Step(size_t budget_bytes, std::string& out) {
   KV_CHECK(running_);
   const size_t end = out.size() + budget_bytes;
   size_t looked_at = 0;
+  const bool inside_string = held_from_ != 0 && held_.front().content == nullptr;
+  if (inside_string && !WriteHeldString(end, out)) return true;
   out.append(side_);
   side_.clear();
   if (side_.capacity() > 4 * budget_bytes) side_.shrink_to_fit();
@@ -116,11 +188,14 @@ bool SnapshotWriter::Step(size_t budget_bytes, std::string& out) {
       Database::Position next = position_;
       part.database->VisitPage(next, [&](Record* record) {
         if (record->epoch() == epoch_) return;
-        if (out.size() >= end) {
+        const bool large = IsLargeString(*record);
+        if (out.size() >= end || (large && !held_.empty())) {
           whole_page = false;
-          return;
+        } else if (large) {
+          Borrow(part, record);
+        } else {
+          Serialize(part, record, out);
         }
-        Serialize(part, record, out);
       });
       if (!WriteHeld(end, out) || !whole_page) return true;
       position_ = next;
@@ -141,8 +216,12 @@ void SnapshotWriter::Abort() {
   running_ = false;
   parts_.clear();
   side_ = {};
-  for (const Held& held : held_) held.content->Free();
+  for (const Held& held : held_) {
+    if (held.content != nullptr) held.content->Free();
+  }
   held_.clear();
+  borrowed_ = nullptr;
+  unwritten_ = {};
   held_from_ = 0;
   ++aborted_in_a_row_;
 }

@@ -16,6 +16,9 @@
 // - A collection is shared (store/tree/collection.h) when the walk or a write meets it, and written
 // from
 //   that share, in parts. Later writes copy only the little that they change.
+// - The walk writes a large string in pieces, straight from its record. The record keeps its old
+//   epoch until the last piece, so a write to it still calls Save, which copies the unwritten rest.
+//   A string is one frame, so the side buffer waits until the string is complete.
 // - FLUSHALL and SWAPDB need little care. The walk keeps the databases and their numbers at the
 //   cut, and a dropped database is not freed before the walk has finished with it.
 //
@@ -30,6 +33,7 @@
 #include <memory>
 #include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/stats.h"
@@ -81,15 +85,25 @@ class SnapshotWriter {
     uint8_t number;  // at the cut
   };
   // A collection that is not written yet: its record, and a share of its content at the cut.
+  // Or a large string: its record up to the value, and no content.
   struct Held {
     std::string record;
     Collection* content;
+    // The unwritten part of a string that a write has saved, the last piece first. Pieces need no
+    // contiguous memory, and each is freed as soon as it is written.
+    std::vector<std::string> pieces{};
   };
 
   void Save(const Database& database, Record* record);
   void Serialize(const Part& part, Record* record, std::string& out);
-  // Writes held collections until `out` has `end` bytes. True: none is left.
+  // Holds a large string without copying its value. Nothing else may be held.
+  void Borrow(const Part& part, Record* record);
+  // Ends the use of the borrowed record.
+  void ReturnBorrowed();
+  // Writes what is held until `out` has `end` bytes. True: nothing is left.
   bool WriteHeld(size_t end, std::string& out);
+  // The same for the first held value alone, which is a string.
+  bool WriteHeldString(size_t end, std::string& out);
   void ForgetEpochs(std::span<const std::unique_ptr<Database>> databases);
 
   bool running_ = false;
@@ -98,9 +112,12 @@ class SnapshotWriter {
   std::vector<Part> parts_;
   size_t part_ = 0;  // of the walk
   Database::Position position_;
-  std::string side_;  // the header, and strings that writes saved
+  std::string side_;  // the header, and small strings that writes saved
   std::deque<Held> held_;
   uint64_t held_from_ = 0;  // the position in the first one
+  // If not null, the first held string is written from this record, and has `unwritten_` left.
+  Record* borrowed_ = nullptr;
+  std::string_view unwritten_;
   uint64_t records_ = 0;
   uint64_t saved_by_writes_ = 0;
   uint64_t completed_ = 0;

@@ -2,7 +2,9 @@
 #include <gtest/gtest.h>
 
 #include <string>
+#include <vector>
 
+#include "base/coding.h"
 #include "base/rng.h"
 #include "store/command/opcode.h"
 #include "store/keyspace/recent_changes.h"
@@ -142,6 +144,77 @@ TEST(Snapshot, ABudgetIsKeptButForOneRecord) {
     EXPECT_LE(out.size(), 1000U + 120U + (steps == 0 ? 10 * RecentChanges::kRemembered : 0));
   }
   EXPECT_GT(steps, 50);
+}
+
+std::string RandomBytes(Rng& rng, size_t size) {
+  std::string bytes;
+  while (bytes.size() < size) PutFixed(bytes, rng.Next());
+  bytes.resize(size);
+  return bytes;
+}
+
+TEST(Snapshot, LargeStringsAreWrittenInPiecesAsTheyWereAtTheCut) {
+  constexpr size_t kBudget = 20'000;
+  const std::vector<Words> writes = {
+      {"SETRANGE", "", "99000", "x"}, {"APPEND", "", "x"},  {"DEL", ""},
+      {"EXPIRE", "", "100"},          {"SET", "", "small"}, {"RENAME", "", "other"}};
+  for (uint64_t seed = 0; seed < 100; ++seed) {
+    Rng rng(seed);
+    Store store;
+    // The hash tag puts all keys into one page.
+    const auto key = [](uint64_t number) { return "{t}" + std::to_string(number); };
+    for (uint64_t i = 0; i < 4; ++i)
+      store.Run({"SET", key(i), RandomBytes(rng, 100'000 * (i + 1))});
+    store.Run({"SET", key(4), "small"});
+    for (int i = 0; i < 50; ++i) store.Run({"RPUSH", key(5), RandomBytes(rng, 1000)});
+    Machine& machine = store.machine();
+    const uint64_t digest = machine.Digest();
+    const Index cut = machine.applied();
+    machine.BeginSnapshot();
+    std::string stream;
+    for (size_t before = 0; machine.SnapshotStep(kBudget, stream); before = stream.size()) {
+      ASSERT_LT(stream.size() - before, 2 * kBudget) << "seed " << seed;
+      Words write = writes[rng.Below(writes.size())];
+      write[1] = key(rng.Below(6));
+      if (rng.OneIn(1, 3)) store.Run(write);
+      if (rng.OneIn(1, 100)) store.Run({"FLUSHALL"});
+      machine.Housekeep(100);
+      if (!rng.OneIn(1, 300)) continue;
+      machine.AbortSnapshot();
+      stream.clear();
+      break;
+    }
+    Machine loaded;
+    if (!stream.empty()) {
+      ASSERT_TRUE(Load(loaded, stream, cut).ok()) << "seed " << seed;
+      ASSERT_EQ(loaded.Digest(), digest) << "seed " << seed;
+    }
+    ASSERT_TRUE(Load(loaded, TakeSnapshot(machine), machine.applied()).ok()) << "seed " << seed;
+    ASSERT_EQ(loaded.Digest(), machine.Digest()) << "seed " << seed;
+  }
+}
+
+TEST(Snapshot, AVeryLargeStringIsSavedAndLoadedInPieces) {
+  constexpr size_t kSize = size_t{18} << 20;
+  Rng rng(1);
+  Store store;
+  store.Run({"SET", "large", RandomBytes(rng, kSize), "EX", "100"});
+  store.Run({"MSET", "a", "1", "b", "2", "c", "3"});
+  const uint64_t digest = store.machine().Digest();
+  store.machine().BeginSnapshot();
+  std::string stream;
+  while (store.machine().SnapshotStep(100'000, stream))
+    store.Run({"SETRANGE", "large", "9000000", "x"});
+  for (const size_t piece : {size_t{7777}, kSize - 1000, 2 * kSize}) {
+    Machine loaded;
+    ASSERT_TRUE(Load(loaded, stream, store.machine().applied(), piece).ok()) << piece;
+    EXPECT_EQ(loaded.Digest(), digest) << piece;
+  }
+  const std::string_view cut_short = std::string_view(stream).substr(0, kSize - 1000);
+  Machine machine;
+  EXPECT_EQ(Load(machine, cut_short, Index(1)).code(), StatusCode::kCorrupt);
+  Machine strict({.max_string_bytes = kSize - 1});
+  EXPECT_EQ(Load(strict, stream, Index(1)).code(), StatusCode::kCorrupt);
 }
 
 // These bytes are on disks: they may never change.
