@@ -14,6 +14,7 @@ printed.
 """
 import ctypes
 import os
+import pathlib
 import random
 import re
 import resource
@@ -31,7 +32,9 @@ import urllib.request
 
 PATIENCE_S = 30.0  # for work of about a second, on a busy machine
 SECRET = "what-all-nodes-of-a-test-know"
-LEVEL = 8  # the newest feature level
+_features = pathlib.Path(__file__).resolve().parents[2].joinpath("store/keyspace/feature.h").read_text("utf-8")
+# The newest feature level, and the release that brings it.
+LEVEL, RELEASE = max((int(level), name) for level, name in re.findall(r'^ +\{(\d+),\s+"([\d.]+)",', _features, re.M))
 PR_SET_PDEATHSIG = 1
 _libc = ctypes.CDLL(None, use_errno=True)
 _given_out = set()

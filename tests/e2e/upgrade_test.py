@@ -1,11 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""upgrade_test.py <kvorum-server> <kvorum-server.xz of a released commit>
+"""upgrade_test.py <kvorum-server> <folder with programs of released commits>
 
-The released server and the new one in one cluster of real processes, under load. The test upgrades
+Each released server and the new one in one cluster of real processes, under load. The test upgrades
 node by node, holds the feature level back with feature-level-max and releases it, goes back before
 the level rises, and is refused afterwards. In the end every acknowledged write must be there.
 """
-import lzma
 import os
 import re
 import subprocess
@@ -14,10 +13,11 @@ import tempfile
 import time
 import unittest
 
-from kvorum_cluster import LEVEL, SECRET, Cluster, Node, Writer, wait_until
+from crash_test import DATA_LIMIT, TOO_LARGE
+from kvorum_cluster import LEVEL, PATIENCE_S, RELEASE, SECRET, Cluster, Node, Writer, wait_until
+from kvorum_releases import COMMITS, unpack
 
-NEW = OLD = PACKED = None
-OLD_LEVEL, RELEASE = 2, "0.3.0"  # the released server's level, and the release with the newest one
+NEW = RELEASED = None
 
 # Commands whose results level 3 has corrected. Nodes of both releases must come to the same state.
 BIG = 2 ** 56
@@ -129,6 +129,16 @@ class Mixed(Cluster):
             return len({repr(self.values(number)) for number in self.running()}) == 1
         wait_until(same, "all nodes have the same values")
 
+    def compares_digests(self):
+        """Waits until the leader has found a digest of each follower equal to its own. Needs a writer."""
+        since = self.info(self.wait_for_leader())[b"applied_index"]
+
+        def equal():
+            with self.client(self.wait_for_leader()) as client:
+                indexes = client("RAFT", "DIGEST")[-1][1::2]
+            return len(indexes) == len(self.nodes) - 1 and min(indexes) > since
+        wait_until(equal, "equal digests")
+
     def values(self, number):
         """The node's own values, which may be old."""
         with self.client(number) as client:
@@ -136,35 +146,38 @@ class Mixed(Cluster):
             return client.pipeline([("DUMP", key) for key in KEYS])
 
 
-class Upgrade(unittest.TestCase):
+class Upgrade:
+    """The tests for each release. A subclass names its commit."""
+
+    commit = None
+    leader_orders = range(3)
+
     @classmethod
     def setUpClass(cls):
-        if not os.path.exists(PACKED):
-            raise unittest.SkipTest(f"the released server is missing: {PACKED}")
-        folder = tempfile.TemporaryDirectory()
-        cls.addClassCleanup(folder.cleanup)
-        global OLD
-        OLD = os.path.join(folder.name, "kvorum-server")
-        with lzma.open(PACKED) as packed, open(OLD, "wb") as server:
-            server.write(packed.read())
-        os.chmod(OLD, 0o755)
+        if not os.path.exists(RELEASED):
+            raise unittest.SkipTest(f"the released server is missing: {RELEASED}")
+        folder = cls.enterClassContext(tempfile.TemporaryDirectory())
+        cls.old = unpack(RELEASED, cls.commit, "kvorum-server", folder)
+        cls.old_level = COMMITS[cls.commit]
+        cls.old_trimmed = {1 if cls.old_level >= 3 else 0}
 
     def test_rolling_upgrade_in_each_order(self):
-        for leader_at in range(3):
+        for leader_at in self.leader_orders:
             with self.subTest(leader_at=leader_at):
                 self.upgrade(leader_at)
 
     def upgrade(self, leader_at):
         """Upgrades the first leader first, second or last."""
-        with Mixed(OLD) as cluster:
+        with Mixed(self.old) as cluster:
             writer = cluster.start_under_load()
             leader = cluster.wait_for_leader()
             order = [number for number in cluster.nodes if number != leader]
             order.insert(leader_at, leader)
             for number in order:
-                self.assertEqual(cluster.trimmed(), {0})
+                self.assertEqual(cluster.trimmed(), self.old_trimmed)
                 cluster.runs_corrected()
-                cluster.stays_at(OLD_LEVEL, 0.3)
+                cluster.stays_at(self.old_level, 0.3)
+                cluster.compares_digests()
                 cluster.run(number, NEW)
             cluster.wait_for_level(LEVEL)
             self.assertEqual(cluster.trimmed(), {1})
@@ -177,56 +190,29 @@ class Upgrade(unittest.TestCase):
             writer.stop(at_least=101)
 
     def test_held_back_taken_back_and_let_go(self):
-        hold = ("--feature-level-max", str(OLD_LEVEL))
-        with Mixed(OLD) as cluster:
+        hold = ("--feature-level-max", str(self.old_level))
+        with Mixed(self.old) as cluster:
             writer = cluster.start_under_load()
             for number in cluster.nodes:
                 cluster.run(number, NEW, *hold)
-            cluster.stays_at(OLD_LEVEL)
-            self.assertEqual(cluster.trimmed(), {0})
+            cluster.stays_at(self.old_level)
+            self.assertEqual(cluster.trimmed(), self.old_trimmed)
             # The older release must read snapshots of the newer one.
             for number in cluster.nodes:
                 cluster.snapshot(number)
             for number in cluster.nodes:
-                cluster.run(number, OLD)
-            self.assertEqual(cluster.trimmed(), {0})
+                cluster.run(number, self.old)
+            self.assertEqual(cluster.trimmed(), self.old_trimmed)
             for number in cluster.nodes:
                 cluster.run(number, NEW, *hold)
             for number in cluster.nodes:
-                cluster.stays_at(OLD_LEVEL, 0.5)
+                cluster.stays_at(self.old_level, 0.5)
                 with cluster.client(number) as client:
                     self.assertEqual(client("CONFIG", "SET", "feature-level-max", 0), "OK")
             cluster.wait_for_level(LEVEL)
             self.assertEqual(cluster.trimmed(), {1})
             self.told_by_metrics_and_events(cluster)
             writer.stop(at_least=101)
-
-    def test_the_secret_is_changed_during_the_upgrade(self):
-        """The level rises while node 3 knows only the old secret, which the others have second."""
-        new = "what-all-nodes-of-a-test-will-know"
-        both = ("--cluster-secret", new, SECRET)
-        with Mixed(OLD) as cluster:
-            writer = cluster.start_under_load()
-            cluster.run(1, OLD, *both)
-            cluster.run(2, NEW, *both)
-            cluster.run(3, NEW)
-            cluster.run(1, NEW, *both)
-            cluster.wait_for_level(LEVEL)
-            wait_until(cluster.all_encrypt, "all links are encrypted")
-            cluster.run(3, NEW, *both)
-            for number in cluster.nodes:
-                cluster.run(number, NEW, "--cluster-secret", new)
-            wait_until(cluster.all_encrypt, "all links are encrypted")
-            writer.stop()
-
-    def test_with_tls_cluster_a_node_refuses_the_older_release_at_once(self):
-        with Mixed(OLD) as cluster:
-            cluster.start_all()
-            cluster.wait_for_level(OLD_LEVEL)
-            cluster.terminate(3)
-            cluster.runs[3] = (NEW, ("--tls-cluster", "yes"))
-            cluster.start(3)
-            wait_until(lambda: "which does not encrypt" in cluster.log_tail(3), "it says why")
 
     def told_by_metrics_and_events(self, cluster):
         for number in cluster.nodes:
@@ -239,10 +225,12 @@ class Upgrade(unittest.TestCase):
                 self.assertIn('"event":"feature-level"', file.read())
 
     def test_an_older_release_is_refused_behind_the_raise(self):
+        if self.old_level == LEVEL:
+            self.skipTest("no feature level is newer than this release")
         with Mixed(NEW) as cluster:
             cluster.start_all()
             cluster.wait_for_level(LEVEL)
-            said = self.newcomer(cluster, 4, OLD)
+            said = self.newcomer(cluster, 4, self.old)
             self.assertIn("this node was not taken in", said)
             self.assertIn(f"feature level {LEVEL} is in force, which Kvorum {RELEASE}", said)
             leader = cluster.wait_for_leader()
@@ -251,7 +239,7 @@ class Upgrade(unittest.TestCase):
             victim = cluster.wait_for_follower()
             cluster.snapshot(victim)
             cluster.terminate(victim)
-            cluster.runs[victim] = (OLD, ())
+            cluster.runs[victim] = (self.old, ())
             cluster.start(victim)
             self.assertNotEqual(cluster.nodes[victim].process.wait(30), 0)
             self.assertIn(f"needs feature level {LEVEL}: Kvorum {RELEASE} or newer", cluster.log_tail(victim))
@@ -272,7 +260,7 @@ class Upgrade(unittest.TestCase):
         return done.stdout + done.stderr
 
     def test_a_newer_node_joins_an_older_cluster(self):
-        with Mixed(OLD) as cluster:
+        with Mixed(self.old) as cluster:
             cluster.start_all()
             member = cluster.nodes[cluster.wait_for_leader()]
             cluster.nodes[4] = node = Node(4, cluster.folder)
@@ -284,7 +272,7 @@ class Upgrade(unittest.TestCase):
                      str(node.proxy_port), "--raft-port", str(node.peer_port), "--join",
                      f"127.0.0.1:{member.port}", "--cluster-secret", SECRET], stdout=log, stderr=log)
             wait_until(lambda: node.running and self.is_voter(cluster, 4), "node 4 becomes a voter")
-            self.assertEqual(cluster.info(4)[b"feature_level"], OLD_LEVEL)
+            self.assertEqual(cluster.info(4)[b"feature_level"], self.old_level)
 
     def is_voter(self, cluster, number):
         try:
@@ -292,7 +280,73 @@ class Upgrade(unittest.TestCase):
         except OSError:
             return False
 
+    def test_a_command_that_crashed_the_release_is_named_and_skipped(self):
+        hold = ("--feature-level-max", str(self.old_level))
+        with Mixed(self.old, nodes=1) as cluster:
+            node = cluster.nodes[1]
+            cluster.data_limit = DATA_LIMIT
+            cluster.start(1)
+            cluster.wait_for_level(self.old_level)
+            with cluster.client(cluster.wait_for_leader()) as client, self.assertRaises(OSError):
+                client("SET", "kept", "yes")
+                client(*TOO_LARGE)
+            node.process.wait(PATIENCE_S)
+            cluster.runs[1] = (NEW, hold)
+            cluster.start(1)
+            self.assertEqual(node.process.wait(PATIENCE_S), 4)
+            position = re.search(r"while applying (\S+) \(setbit\)", cluster.log_tail(1))[1]
+            self.assertIn("applying", os.listdir(node.dir))
+            restored = os.path.join(cluster.folder, "restored")
+            subprocess.run([os.path.join(os.path.dirname(NEW), "kvorum-tool"), "restore", node.dir, restored, "1",
+                            "--skip", position], check=True, capture_output=True, timeout=60)
+            # The release opens both directories: the old one with more memory.
+            cluster.runs[1] = (self.old, ())
+            for directory, limit, exists in ((node.dir, None, 1), (restored, DATA_LIMIT, 0)):
+                node.dir, cluster.data_limit = directory, limit
+                cluster.start(1)
+                with cluster.client(cluster.wait_for_leader()) as client:
+                    self.assertEqual(client.pipeline([("GET", "kept"), ("EXISTS", "huge")]), [b"yes", exists])
+                cluster.kill(1)
+
+
+class FromRelease02(Upgrade, unittest.TestCase):
+    """This release does not encrypt its links."""
+
+    commit = "a8aa135"
+
+    def test_the_secret_is_changed_during_the_upgrade(self):
+        """The level rises while node 3 knows only the old secret, which the others have second."""
+        new = "what-all-nodes-of-a-test-will-know"
+        both = ("--cluster-secret", new, SECRET)
+        with Mixed(self.old) as cluster:
+            writer = cluster.start_under_load()
+            cluster.run(1, self.old, *both)
+            cluster.run(2, NEW, *both)
+            cluster.run(3, NEW)
+            cluster.run(1, NEW, *both)
+            cluster.wait_for_level(LEVEL)
+            wait_until(cluster.all_encrypt, "all links are encrypted")
+            cluster.run(3, NEW, *both)
+            for number in cluster.nodes:
+                cluster.run(number, NEW, "--cluster-secret", new)
+            wait_until(cluster.all_encrypt, "all links are encrypted")
+            writer.stop()
+
+    def test_with_tls_cluster_a_node_refuses_the_older_release_at_once(self):
+        with Mixed(self.old) as cluster:
+            cluster.start_all()
+            cluster.wait_for_level(self.old_level)
+            cluster.terminate(3)
+            cluster.runs[3] = (NEW, ("--tls-cluster", "yes"))
+            cluster.start(3)
+            wait_until(lambda: "which does not encrypt" in cluster.log_tail(3), "it says why")
+
+
+class FromRelease03(Upgrade, unittest.TestCase):
+    commit = "8d9bd93"
+    leader_orders = (1,)  # the other orders differ too little to repeat them
+
 
 if __name__ == "__main__":
-    NEW, PACKED = (os.path.abspath(sys.argv.pop(1)) for _ in range(2))
+    NEW, RELEASED = (os.path.abspath(sys.argv.pop(1)) for _ in range(2))
     unittest.main(verbosity=2)

@@ -1,0 +1,17 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The released commits, whose programs and data lie in a folder beside the repository."""
+import lzma
+import shutil
+from pathlib import Path
+
+# Each commit, and its newest feature level.
+COMMITS = {"a8aa135": 2, "8d9bd93": 8}
+
+
+def unpack(released, commit, name, folder):
+    """Decompresses `name`.xz of that commit, a program or a backup, into `folder`. Returns its path."""
+    path = Path(folder, f"{name}-{commit}")
+    with lzma.open(Path(released, commit, f"{name}.xz")) as packed, open(path, "wb") as file:
+        shutil.copyfileobj(packed, file)
+    path.chmod(0o755)
+    return str(path)
