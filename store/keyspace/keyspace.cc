@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/coding.h"
+#include "base/out_of_memory.h"
 #include "store/keyspace/snapshot_format.h"
 #include "store/tree/packed_tree.h"
 
@@ -15,6 +16,23 @@ namespace kvorum::store {
 namespace {
 // A smaller database is freed at once, because even an empty one takes memory.
 constexpr size_t kFreeAtOnceKeys = 1000;
+// The digest hashes a longer value in place, without a copy.
+constexpr size_t kCopiedValueBytes = size_t{64} << 10;
+
+// The hash of `head` followed by `value`. May append to `head`.
+uint64_t HashOfBoth(std::string& head, std::string_view value) {
+  if (value.size() <= kCopiedValueBytes) {
+    head.append(value);
+    return XXH3_64bits(head.data(), head.size());
+  }
+  auto* const state = static_cast<XXH3_state_t*>(CheckAllocation(XXH3_createState()));
+  XXH3_64bits_reset(state);
+  XXH3_64bits_update(state, head.data(), head.size());
+  XXH3_64bits_update(state, value.data(), value.size());
+  const uint64_t hash = XXH3_64bits_digest(state);
+  XXH3_freeState(state);
+  return hash;
+}
 }  // namespace
 
 Keyspace::Keyspace(const KeyHash& key_hash, int databases, ChangeFeed& feed)
@@ -174,11 +192,13 @@ uint64_t Keyspace::DigestOfSlots(uint32_t first, uint32_t count) const {
     // order.
     const auto add = [&](const Record* record) {
       bytes.clear();
-      AppendSnapshotRecord(bytes, static_cast<uint8_t>(i), *record);
+      Digits digits;
+      const std::string_view value =
+          AppendSnapshotRecordHead(bytes, static_cast<uint8_t>(i), *record, digits);
       if (const Collection* const content = record->collection()) {
         PutFixed(bytes, content->Fingerprint());
       }
-      digest += XXH3_64bits(bytes.data(), bytes.size());
+      digest += HashOfBoth(bytes, value);
     };
     const uint32_t end = std::min<uint32_t>(first + count, kSlots);
     databases_[i]->ForEachInSlots(first, end, add);

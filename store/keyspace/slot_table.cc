@@ -9,6 +9,7 @@
 #include <cstring>
 
 #include "base/check.h"
+#include "base/out_of_memory.h"
 #include "base/prefetch.h"
 
 namespace kvorum::store {
@@ -55,8 +56,7 @@ void SlotTable::Page::Add(Record* record, uint64_t hash) {
 
 SlotTable::Page* SlotTable::NewPage(uint32_t capacity, uint32_t depth) {
   // Fingerprints are read eight at a time. With calloc the reader needs no check of bounds.
-  auto* page = static_cast<Page*>(std::calloc(1, Page::BytesFor(capacity)));
-  KV_CHECK_MSG(page != nullptr, "out of memory");
+  auto* page = static_cast<Page*>(CheckAllocation(std::calloc(1, Page::BytesFor(capacity))));
   page->capacity = capacity & ((1U << 26) - 1);
   page->depth = depth & 63U;
   return page;
@@ -64,8 +64,7 @@ SlotTable::Page* SlotTable::NewPage(uint32_t capacity, uint32_t depth) {
 
 SlotTable::Directory* SlotTable::NewDirectory(uint32_t depth) {
   auto* directory = static_cast<Directory*>(
-      std::malloc(sizeof(Directory) + (size_t{1} << depth) * sizeof(Page*)));
-  KV_CHECK_MSG(directory != nullptr, "out of memory");
+      CheckAllocation(std::malloc(sizeof(Directory) + (size_t{1} << depth) * sizeof(Page*))));
   directory->depth = depth;
   directory->deepest = 0;
   directory->count = 0;

@@ -25,9 +25,9 @@ endfunction()
 
 kvorum_e2e(
   archive_test backup_test bad_inputs_test caching_test clients_test configuration_test
-  connections_test division_test groups_test import_test io_threads_test leadership_test
-  long_commands_test membership_test pauses_test peers_test proxy_port_test queues_test
-  replicas_test status_page_test unix_socket_test users_test
+  connections_test crash_test division_test groups_test import_test io_threads_test
+  large_string_test leadership_test long_commands_test membership_test pauses_test peers_test
+  proxy_port_test queues_test replicas_test status_page_test unix_socket_test users_test
   ALONE WITH ${SERVER})
 kvorum_e2e(founding_test restore_test WITH ${SERVER} $<TARGET_FILE:kvorum-tool>)
 kvorum_e2e(tls_cluster_test tls_test ALONE WITH ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
@@ -43,7 +43,7 @@ target_compile_definitions(kvorum-server-older PRIVATE KVORUM_LEVEL_KNOWN=2)
 # What released commits have built and written lies beside the repository. Without it these two tests
 # are skipped, and say so.
 set(RELEASED ${PROJECT_SOURCE_DIR}/../shared/released)
-kvorum_e2e(upgrade_test ALONE WITH ${SERVER} ${RELEASED}/a8aa135/kvorum-server.xz)
+kvorum_e2e(upgrade_test ALONE WITH ${SERVER} ${RELEASED})
 kvorum_e2e(released_data_test ALONE WITH ${SERVER} ${RELEASED})
 set_tests_properties(upgrade_test released_data_test PROPERTIES
   SKIP_REGULAR_EXPRESSION "released [a-z]+ (is|are) missing")

@@ -55,6 +55,14 @@ class LargeString(unittest.TestCase):
             # An increment that had reached the snapshot would have been applied twice.
             self.assertEqual(ask(cluster, 1, *increment), [7])
 
+    def test_the_digest_needs_no_copy(self):
+        with Cluster(SERVER, nodes=1, options=OPTIONS, data_limit=DATA_LIMIT) as cluster:
+            self.fill(cluster, cluster.wait_for_leader())
+            # Every 128 entries, the node hashes another quarter of the slots.
+            with cluster.client(1, timeout=PATIENCE_S) as client:
+                for count in range(1, 4 * 128 + 1):
+                    self.assertEqual(client("INCR", "entries"), count)
+
     def test_a_follower_receives_it_in_a_snapshot(self):
         with Cluster(SERVER, options=OPTIONS, data_limit=DATA_LIMIT) as cluster:
             follower = cluster.wait_for_follower()
