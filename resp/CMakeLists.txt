@@ -1,1 +1,1 @@
-kvorum_library(resp SOURCES format.cc parser.cc peek.cc quoted.cc reply.cc LINK kvorum_base)
+kvorum_library(resp SOURCES format.cc parser.cc peek.cc quoted.cc reply.cc skip.cc LINK kvorum_base)

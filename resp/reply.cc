@@ -8,7 +8,17 @@ namespace kvorum::resp {
 
 namespace {
 constexpr std::string_view kEnd = "\r\n";
+// Space for a longer string is reserved with its end, which would otherwise double the buffer.
+constexpr size_t kLongBulkBytes = size_t{1} << 20;
 }  // namespace
+
+void Reply::ReplaceByError(bool executed) {
+  too_large_ = false;
+  if (out_ == nullptr) return;
+  out_->resize(begin_);
+  out_->shrink_to_fit();
+  Error(executed ? "ERR reply too large; the command was executed" : "ERR reply too large");
+}
 
 void Reply::Header(char type, int64_t value) {
   char line[1 + kIntegerChars + 2];
@@ -21,14 +31,14 @@ void Reply::Header(char type, int64_t value) {
 }
 
 void Reply::Simple(std::string_view text) {
-  if (out_ == nullptr) return;
+  if (!Accepts()) return;
   out_->push_back('+');
   out_->append(text);
   out_->append(kEnd);
 }
 
 void Reply::Error(std::string_view text) {
-  if (out_ == nullptr) return;
+  if (!Accepts()) return;
   out_->push_back('-');
   const size_t start = out_->size();
   out_->append(text);
@@ -40,18 +50,19 @@ void Reply::Error(std::string_view text) {
 }
 
 void Reply::Integer(int64_t value) {
-  if (out_ != nullptr) Header(':', value);
+  if (Accepts()) Header(':', value);
 }
 
 void Reply::Bulk(std::string_view bytes) {
-  if (out_ == nullptr) return;
+  if (!Accepts()) return;
   Header('$', static_cast<int64_t>(bytes.size()));
+  if (bytes.size() >= kLongBulkBytes) out_->reserve(out_->size() + bytes.size() + kLongBulkBytes);
   out_->append(bytes);
   out_->append(kEnd);
 }
 
 void Reply::BulkInteger(int64_t value) {
-  if (out_ == nullptr) return;
+  if (!Accepts()) return;
   char digits[kIntegerChars];
   Bulk(FormatInteger(value, digits));
 }
@@ -69,7 +80,7 @@ void Reply::Boolean(bool value) {
 }
 
 void Reply::Double(double value) {
-  if (out_ == nullptr) return;
+  if (!Accepts()) return;
   char digits[kDoubleChars];
   const std::string_view text = FormatDouble(value, digits, long_numbers_);
   if (protocol_ == Protocol::kResp2) {
@@ -82,7 +93,7 @@ void Reply::Double(double value) {
 }
 
 void Reply::Verbatim(std::string_view format, std::string_view text) {
-  if (out_ == nullptr) return;
+  if (!Accepts()) return;
   if (protocol_ == Protocol::kResp2) {
     Bulk(text);
     return;
@@ -96,11 +107,11 @@ void Reply::Verbatim(std::string_view format, std::string_view text) {
 }
 
 void Reply::Array(size_t elements) {
-  if (out_ != nullptr) Header('*', static_cast<int64_t>(elements));
+  if (Accepts()) Header('*', static_cast<int64_t>(elements));
 }
 
 void Reply::Map(size_t pairs) {
-  if (out_ == nullptr) return;
+  if (!Accepts()) return;
   if (protocol_ == Protocol::kResp3) {
     Header('%', static_cast<int64_t>(pairs));
   } else {
@@ -109,13 +120,13 @@ void Reply::Map(size_t pairs) {
 }
 
 void Reply::Set(size_t elements) {
-  if (out_ != nullptr) {
+  if (Accepts()) {
     Header(protocol_ == Protocol::kResp3 ? '~' : '*', static_cast<int64_t>(elements));
   }
 }
 
 void Reply::Push(size_t elements) {
-  if (out_ != nullptr) {
+  if (Accepts()) {
     Header(protocol_ == Protocol::kResp3 ? '>' : '*', static_cast<int64_t>(elements));
   }
 }

@@ -6,8 +6,13 @@
 //
 // A Reply may have no output, because on a replica nobody waits. Every call then returns at once.
 // That is a null pointer, not a virtual function, because on the leader every write pays for it.
+//
+// A Reply may have a size limit. Once it is exceeded, further elements are dropped, and the owner
+// replaces the reply by an error. So a handler needs no checks, and a single value always fits.
 #pragma once
 
+#include <algorithm>
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -27,7 +32,7 @@ class Reply {
   // A Reply that drops everything.
   static Reply Discard() { return Reply(nullptr); }
   // False: nobody reads the reply. Work that only serves it may be skipped.
-  [[nodiscard]] bool wanted() const { return out_ != nullptr; }
+  [[nodiscard]] bool wanted() const { return out_ != nullptr && !too_large_; }
   // How long the output is. IsErrorAt: whether the reply that begins there is an error.
   [[nodiscard]] size_t size() const { return out_ == nullptr ? 0 : out_->size(); }
   [[nodiscard]] bool IsErrorAt(size_t begin) const {
@@ -38,13 +43,43 @@ class Reply {
   void SetProtocol(Protocol protocol) { protocol_ = protocol; }
   // How Double writes.
   void SetLongNumbers(LongNumbers form) { long_numbers_ = form; }
-  // A reply for the same client that writes to another string.
-  [[nodiscard]] Reply To(std::string* out) const {
-    Reply other = *this;
-    other.out_ = out;
-    return other;
+
+  // Limits what is written from now on, until EndLimit.
+  void Limit(size_t bytes) {
+    begin_ = size();
+    end_ = begin_ + std::min(bytes, SIZE_MAX - begin_);
   }
-  // A Reply is two words: make a new one whenever the string changes.
+  [[nodiscard]] bool too_large() const { return too_large_; }
+  // Treats the reply as too large, whatever its size.
+  void Refuse() {
+    too_large_ = true;
+    end_ = 0;
+  }
+  // If the reply is too large, replaces it by an error and returns true. `executed`: the error says
+  // that the command has had its effect.
+  bool EndLimit(bool executed) {
+    end_ = SIZE_MAX;
+    if (!too_large_) return false;
+    ReplaceByError(executed);
+    return true;
+  }
+  // Drops what was written since size() returned `size`.
+  void Truncate(size_t size) {
+    if (out_ != nullptr) out_->resize(size);
+  }
+
+  // A part of this reply that is written to the empty string `out` first, because its header is not
+  // known yet. It gets the rest of the limit. Append adds it.
+  [[nodiscard]] Reply To(std::string* out) const {
+    Reply part = *this;
+    part.out_ = out_ == nullptr ? nullptr : out;
+    part.end_ = end_ - std::min(end_, size());
+    return part;
+  }
+  void Append(const Reply& part) {
+    if (part.too_large_) return Refuse();
+    if (part.out_ != nullptr) Raw(*part.out_);
+  }
 
   void Simple(std::string_view text);  // must not contain CR or LF
   void Ok() { Raw("+OK\r\n"); }
@@ -69,17 +104,26 @@ class Reply {
 
   // Appends bytes that are RESP already.
   void Raw(std::string_view bytes) {
-    if (out_ != nullptr) out_->append(bytes);
+    if (Accepts()) out_->append(bytes);
   }
 
  private:
+  bool Accepts() {
+    if (out_ == nullptr) return false;
+    if (out_->size() <= end_) [[likely]]
+      return true;
+    Refuse();
+    return false;
+  }
+  void ReplaceByError(bool executed);
   void Header(char type, int64_t value);
 
   std::string* out_;
+  size_t begin_ = 0;
+  size_t end_ = SIZE_MAX;
   Protocol protocol_;
   LongNumbers long_numbers_ = LongNumbers::kExact;
+  bool too_large_ = false;
 };
-
-static_assert(sizeof(Reply) <= 16);
 
 }  // namespace kvorum::resp

@@ -190,6 +190,18 @@ void Exporter::AddClients() {
                machine.expired_keys);
   catalog_.Add("kvorum_evicted_keys_total", "Keys removed to keep below maxmemory.",
                machine.evicted_keys);
+  catalog_.Add("kvorum_hard_limit_refusals_total",
+               "Commands refused because they would exceed maxmemory-hard.",
+               machine.refused_for_memory);
+  catalog_.Add("kvorum_replies_too_large_total", "Replies replaced by an error for their size.",
+               machine.replies_too_large);
+  catalog_.Add("kvorum_scripts_stopped_total", "Scripts stopped at a work limit.",
+               machine.scripts_stopped);
+  catalog_.Add("kvorum_script_work_peak_seconds",
+               "Highest work of one script since the start, as script-work-limit counts it.",
+               machine.script_work_peak_ns, {}, 1e-9);
+  catalog_.Add("kvorum_evicted_clients_total", "Clients disconnected for maxmemory-clients.",
+               node_.stats().count().evicted_clients);
   catalog_.Add("kvorum_keyspace_hits_total", "Reads that found their key.", machine.keyspace_hits);
   catalog_.Add("kvorum_keyspace_misses_total", "Reads that did not.", machine.keyspace_misses);
 }

@@ -43,6 +43,7 @@ kvorum_library(store
     keys/rdb_writer.cc
     keys/sort.cc
     keys/waiting_pops.cc
+    keyspace/change_feed.cc
     keyspace/database.cc
     keyspace/evictor.cc
     keyspace/function_libraries.cc
@@ -76,6 +77,7 @@ kvorum_library(store
     lua/lua_region.cc
     lua/lua_register.cc
     lua/lua_replies.cc
+    lua/lua_work.cc
     lua/lua_struct.cc
     lua/script.cc
     lua/scripts.cc
@@ -153,6 +155,13 @@ kvorum_library(store
 # library.
 set_source_files_properties(lua/lua_math.cc PROPERTIES COMPILE_OPTIONS -ffp-contract=off)
 target_link_options(kvorum_store INTERFACE -Wl,--wrap=pow)
+# Lua's calls of these functions pass lua/lua_work.cc, which must be linked before Lua asks for it.
+set(metered _Z12luaS_newlstrP9lua_StatePKcm _Z10luaO_str2dPKcPd _Z10luaD_throwP9lua_Statei
+  _Z12luaD_precallP9lua_StateP10lua_TValuei _Z13luaV_tostringP9lua_StateP10lua_TValue
+  strcoll lua_newthread luaL_checkstack luaL_optinteger
+  luaL_addlstring luaL_prepbuffer luaL_pushresult lua_rawgeti lua_rawseti lua_next)
+list(TRANSFORM metered PREPEND "LINKER:--wrap=")
+target_link_options(kvorum_store INTERFACE ${metered} LINKER:--undefined=__wrap_strcoll)
 # Sums and products of scores and positions are part of the state. With a fused multiply-add, one
 # processor would round once and another twice.
 set_source_files_properties(geo/earth.cc geo/geohash.cc geo/geo_finder.cc geo/geo_search.cc strings/hyperloglog.cc zsets/zadd.cc zsets/zset_join.cc

@@ -148,10 +148,17 @@ void Memory(const Scene& scene, Lines& lines) {
   const uint64_t maxmemory = scene.node.room().Limit();
   lines.Add("maxmemory", maxmemory);
   lines.Add("maxmemory_human", Human(maxmemory));
+  const uint64_t ceiling = scene.node.room().Ceiling();
+  lines.Add("maxmemory_hard", ceiling == store::kNoLimit ? 0 : ceiling);
   lines.Add("maxmemory_policy", store::SettingText(store::RowOf(store::Setting::kMaxmemoryPolicy),
                                                    settings.Get(store::Setting::kMaxmemoryPolicy)));
   lines.Add("mem_fragmentation_ratio",
             Fixed(used == 0 ? 1.0 : static_cast<double>(resident) / static_cast<double>(used)));
+  size_t clients = 0;
+  for (const auto& [id, session] : scene.node.sessions().all()) {
+    clients += ClientMemory::BytesOf(*session);
+  }
+  lines.Add("mem_clients_normal", clients);
   lines.Add("mem_raft_log", scene.core().log().bytes());
   const store::Machine::ScriptCounts scripts = scene.node.machine().scripts();
   lines.Add("number_of_cached_scripts", scripts.cached_scripts);
@@ -209,7 +216,12 @@ void Stats(const Scene& scene, Lines& lines) {
   lines.Add("expired_keys", machine.expired_keys.Get() - base.expired_keys);
   lines.Add("expired_fields", machine.expired_fields.Get() - base.expired_fields);
   lines.Add("evicted_keys", machine.evicted_keys.Get() - base.evicted_keys);
-  lines.Add("evicted_clients", 0);
+  lines.Add("evicted_clients",
+            scene.node.stats().count().evicted_clients.Get() - base.evicted_clients);
+  lines.Add("refused_by_maxmemory_hard", machine.refused_for_memory.Get());
+  lines.Add("replies_too_large", machine.replies_too_large.Get());
+  lines.Add("scripts_stopped", machine.scripts_stopped.Get());
+  lines.Add("script_work_peak_ms", machine.script_work_peak_ns.Get() / 1'000'000);
   lines.Add("keyspace_hits", machine.keyspace_hits.Get() - base.keyspace_hits);
   lines.Add("keyspace_misses", machine.keyspace_misses.Get() - base.keyspace_misses);
   lines.Add("pubsub_channels", scene.node.notifications().pubsub().Names(Subject::kChannel).size());

@@ -3,6 +3,8 @@
 // MULTI, EXEC, DISCARD, WATCH and UNWATCH. Commands between MULTI and EXEC are queued
 // (Dispatcher::Queue). EXEC makes one command of the log from them (store/entry/exec.h).
 #include <algorithm>
+#include <memory>
+#include <optional>
 #include <utility>
 
 #include "server/commands/families.h"
@@ -24,43 +26,75 @@ void Multi(LocalCall& call) {
   call.reply.Ok();
 }
 
-// Commands that need no log are executed now, in their order. Their replies become steps, too.
-std::vector<std::string> StepsOf(LocalCall& call, OpenTransaction& transaction,
-                                 std::string& first_key, bool& needs_log) {
+// The commands of a transaction in the form of the log (store/entry/exec.h).
+struct Steps {
+  std::vector<std::string> encoded;
+  std::string first_key;
+  bool needs_log = false;
+  std::vector<size_t> replies;  // which of them are replies of local commands
+};
+
+// Runs a command that needs no log. Returns its step.
+std::string RunLocalStep(LocalCall& call, const CommandRow& row, store::Argv argv, Steps& steps) {
   Session& session = call.session;
-  std::vector<std::string> steps;
-  for (const std::vector<std::string>& queued : transaction.queued) {
+  std::string bytes;
+  resp::Reply reply(&bytes, call.reply.protocol());
+  LocalCall inner{call.node, session, argv, row, reply, call.sequence, call.mute, true};
+  if (const auto denial = Access::Check(session, row, {argv, session.database})) {
+    call.node.access().Refuse(session, *denial, "multi");
+    reply.Error(denial->ErrorInExec());
+  } else {
+    reply.Limit(call.node.machine().most_reply_bytes());
+    row.local(inner);
+    reply.EndLimit(/*executed=*/true);
+  }
+  const auto* const logged = std::get_if<next::AtLeader>(&inner.next);
+  if (logged == nullptr) {
+    steps.replies.push_back(steps.encoded.size());
+    return store::EncodeReplyStep(bytes);
+  }
+  steps.needs_log = true;
+  return store::EncodeStep(session.database,
+                           std::vector<std::string_view>(logged->argv.begin(), logged->argv.end()));
+}
+
+// Commands that need no log are executed now, in their order. Their replies become steps, too.
+// Nothing: with these replies the transaction is too large.
+std::optional<Steps> StepsOf(LocalCall& call, OpenTransaction& transaction) {
+  Session& session = call.session;
+  const size_t most_reply_bytes =
+      std::min(kMaxTransactionBytes - transaction.bytes, call.node.machine().most_reply_bytes());
+  size_t reply_bytes = 0;
+  Steps steps;
+  for (std::vector<std::string>& waiting : transaction.queued) {
+    const std::vector<std::string> queued = std::move(waiting);  // freed after this step
     const std::vector<std::string_view> argv(queued.begin(), queued.end());
     resp::Reply ignored = resp::Reply::Discard();
     const CommandRow* const row = call.node.commands().Resolve(argv, ignored);
     call.node.notifications().Show(session, session.database, *row, argv, call.node.WallMicros());
-    if (row->route != store::Route::kLocal) {
-      store::KeyList keys;
-      store::KeysOf(*row, argv, keys);
-      if (first_key.empty() && !keys.empty()) first_key = keys.front();
-      steps.push_back(store::EncodeStep(session.database, argv));
-      needs_log = true;
+    if (row->route == store::Route::kLocal) {
+      steps.encoded.push_back(RunLocalStep(call, *row, argv, steps));
+      reply_bytes += steps.encoded.back().size();
+      if (reply_bytes > most_reply_bytes) return std::nullopt;
       continue;
     }
-    std::string bytes;
-    resp::Reply reply(&bytes, call.reply.protocol());
-    LocalCall inner{call.node, session, argv, *row, reply, call.sequence, call.mute, true};
-    if (const auto denial = Access::Check(session, *row, {argv, session.database})) {
-      call.node.access().Refuse(session, *denial, "multi");
-      reply.Error(denial->ErrorInExec());
-    } else {
-      row->local(inner);
-    }
-    const auto* const logged = std::get_if<next::AtLeader>(&inner.next);
-    if (logged == nullptr) {
-      steps.push_back(store::EncodeReplyStep(bytes));
-      continue;
-    }
-    const std::vector<std::string_view> carried(logged->argv.begin(), logged->argv.end());
-    steps.push_back(store::EncodeStep(session.database, carried));
-    needs_log = true;
+    store::KeyList keys;
+    store::KeysOf(*row, argv, keys);
+    if (steps.first_key.empty() && !keys.empty()) steps.first_key = keys.front();
+    steps.encoded.push_back(store::EncodeStep(session.database, argv));
+    steps.needs_log = true;
   }
   return steps;
+}
+
+void WithholdReplies(LocalCall& call, Steps& steps) {
+  const std::string placeholder = store::EncodeReplyStep(WithheldReplies::kPlaceholder);
+  call.session.withheld = std::make_unique<WithheldReplies>();
+  call.session.withheld->sequence = call.sequence;
+  for (const size_t step : steps.replies) {
+    call.session.withheld->by_step[step] =
+        std::exchange(steps.encoded[step], placeholder).substr(1);
+  }
 }
 
 // Whether CLIENT PAUSE holds one of the commands.
@@ -95,16 +129,38 @@ std::string TakeWatches(LocalCall& call) {
   return store::EncodeWatches(across.watched_at, std::exchange(across.watched, {}));
 }
 
+// Replaces EXEC by its command of the log.
+void Propose(LocalCall& call, const OpenTransaction& transaction, uint8_t database, Steps& steps) {
+  if (transaction.confidential && !steps.replies.empty()) WithholdReplies(call, steps);
+  OwnedRequest request{.database = database,
+                       .protocol = call.reply.protocol(),
+                       .mute = call.mute,
+                       .sequence = call.sequence,
+                       .form = store::ExecRow().opcode};
+  request.argv = {std::string(store::ExecRow().name), std::move(steps.first_key),
+                  TakeWatches(call)};
+  std::ranges::move(steps.encoded, std::back_inserter(request.argv));
+  if (call.session.watched.empty()) {
+    call.next = next::Instead{std::move(request)};
+  } else {
+    call.node.blocked().BeginExec(call.session, std::move(request));
+    call.next = next::Later{};
+  }
+}
+
 void Exec(LocalCall& call) {
   Session& session = call.session;
   if (session.transaction != nullptr && IsPaused(call, *session.transaction)) {
     call.next = next::Again{Stall::kPaused};
     return;
   }
-  // With watched keys, this node reads the reply first. It must not take an earlier one for it.
+  // With watched keys or withheld replies, this node reads the reply first. It must not take an
+  // earlier one for it.
+  const bool reads_reply = !session.watched.empty() ||
+                           (session.transaction != nullptr && session.transaction->confidential);
   const bool admin = session.transaction != nullptr && session.transaction->has_admin &&
                      call.node.access().table().exists();
-  if ((!session.watched.empty() && session.Owed()) ||
+  if ((reads_reply && session.Owed()) ||
       (admin && call.node.dispatcher().AskForNewestUsers(session, call.sequence))) {
     call.next = next::Again{Stall::kOrder};
     return;
@@ -126,9 +182,13 @@ void Exec(LocalCall& call) {
   if (crosses) return call.reply.Error(store::kCrossSlot);
   if (broken) return call.reply.NullArray();
   const uint8_t database = session.database;
-  std::string first_key;
-  bool needs_log = !session.across.watched.empty();
-  std::vector<std::string> steps = StepsOf(call, *transaction, first_key, needs_log);
+  std::optional<Steps> steps = StepsOf(call, *transaction);
+  if (!steps) {
+    session.database = database;
+    watchers.Unwatch(session);
+    return call.reply.Error(
+        "EXECABORT Transaction discarded because of: ERR the transaction is too large");
+  }
   // The database must be known now, for the next command. But whether the watched keys have changed
   // is known only later.
   if (session.database != database &&
@@ -137,25 +197,12 @@ void Exec(LocalCall& call) {
     watchers.Unwatch(session);
     return call.reply.Error("EXECABORT SELECT within a transaction that has watched keys");
   }
-  if (!needs_log) {
-    watchers.Unwatch(session);
-    call.reply.Array(steps.size());
-    for (const std::string& step : steps) call.reply.Raw(std::string_view(step).substr(1));
-    return;
+  if (steps->needs_log || !session.across.watched.empty()) {
+    return Propose(call, *transaction, database, *steps);
   }
-  OwnedRequest request{.database = database,
-                       .protocol = call.reply.protocol(),
-                       .mute = call.mute,
-                       .sequence = call.sequence,
-                       .form = store::ExecRow().opcode};
-  request.argv = {std::string(store::ExecRow().name), std::move(first_key), TakeWatches(call)};
-  std::move(steps.begin(), steps.end(), std::back_inserter(request.argv));
-  if (session.watched.empty()) {
-    call.next = next::Instead{std::move(request)};
-  } else {
-    call.node.blocked().BeginExec(session, std::move(request));
-    call.next = next::Later{};
-  }
+  watchers.Unwatch(session);
+  call.reply.Array(steps->encoded.size());
+  for (const std::string& step : steps->encoded) call.reply.Raw(std::string_view(step).substr(1));
 }
 
 void Discard(LocalCall& call) {

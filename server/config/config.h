@@ -83,6 +83,8 @@ struct Config {
   uint64_t output_hard_limit = 64ULL << 20;
   uint64_t output_soft_limit = 16ULL << 20;
   uint32_t output_soft_seconds = 10;
+  // Bytes, or minus a percentage of maxmemory. 0: no limit. Nothing: see ClientMemoryLimit.
+  std::optional<int64_t> maxmemory_clients;
   uint64_t tracking_table_max_keys = 1'000'000;  // 0: no limit
   std::string cluster_announce_hostname;
   std::string cluster_announce_ip;
@@ -205,6 +207,13 @@ struct Config {
 inline uint32_t ElectionTimeoutMostMs(const Config& config) {
   if (config.election_timeout_max_ms != 0) return config.election_timeout_max_ms;
   return std::min<uint32_t>(10 * config.election_timeout_ms, 600'000);
+}
+
+// maxmemory-clients in bytes, by default a quarter of the machine's memory. 0: no limit.
+inline uint64_t ClientMemoryLimit(const Config& config, uint64_t maxmemory) {
+  if (!config.maxmemory_clients) return config.machine_memory / 4;
+  const int64_t set = *config.maxmemory_clients;
+  return set >= 0 ? static_cast<uint64_t>(set) : maxmemory / 100 * static_cast<uint64_t>(-set);
 }
 
 }  // namespace kvorum::server

@@ -203,6 +203,23 @@ std::string SetCertificateUser(Config& config, Words words) {
 
 using C = Config;
 
+// The same forms as maxmemory has, and "0%".
+std::string SetClientMemory(Config& config, Words words) {
+  int64_t value = 0;
+  if (words[0] != "0%") {
+    std::string fault =
+        store::ParseSetting(store::RowOf(store::Setting::kMaxmemory), words[0], value);
+    if (!fault.empty()) return fault;
+  }
+  config.maxmemory_clients = value;
+  return {};
+}
+
+std::string GetClientMemory(const Config& config) {
+  if (!config.maxmemory_clients) return std::to_string(ClientMemoryLimit(config, 0));
+  return store::SettingText(store::RowOf(store::Setting::kMaxmemory), *config.maxmemory_clients);
+}
+
 constexpr Directive kDirectives[] = {
     // identity and place
     {"node-id", "This node's number in cluster-nodes.", SetNodeId, GetNodeId},
@@ -290,7 +307,11 @@ constexpr Directive kDirectives[] = {
     Bytes<&C::client_query_buffer_limit, kMiB, kMaxBytes>(
         "client-query-buffer-limit", "Bytes of a client that wait to be executed.", kRuntime),
     Bytes<&C::output_hard_limit, kMiB, kMaxBytes>(
-        "output-hard-limit", "A client with more unread bytes is closed.", kRuntime),
+        "output-hard-limit", "A client with more bytes of unread messages is disconnected.",
+        kRuntime),
+    {"maxmemory-clients",
+     "Buffers of all clients together: bytes, or a percentage of maxmemory. 0: no limit.",
+     SetClientMemory, GetClientMemory, kRuntime},
     Bytes<&C::output_soft_limit, 64 * 1024, kMaxBytes>(
         "output-soft-limit", "A client with more unread bytes is served no further.", kRuntime),
     Number<&C::output_soft_seconds, 0, kMaxSeconds>(

@@ -27,6 +27,11 @@ inline constexpr size_t kPartialStepBytes = size_t{32} << 10;
 // Larger buffers of a client are given back when they are empty.
 inline constexpr size_t kKeptBufferBytes = size_t{1} << 20;
 
+// maxmemory-clients is at least this, as in Redis. Above it, clients go first whose sockets have
+// accepted nothing for kStalledClientUs.
+inline constexpr size_t kLeastClientMemoryBytes = size_t{128} << 10;
+inline constexpr Micros kStalledClientUs = 500'000;
+
 // In a turn, clients are served for so long, or until so many bytes of replies are written. Then
 // heartbeats and the disk are served (server/node/turn_budget.h).
 inline constexpr Micros kTurnUs = 5'000;
@@ -61,6 +66,9 @@ inline constexpr size_t kFirstForwards = 32;
 // executes no more commands for that node.
 inline constexpr size_t kCarriedBytes = size_t{8} << 20;
 inline constexpr size_t kCarriedMessageBytes = size_t{1} << 20;
+// While so many bytes of replies wait for a node, it gets no more replies to writes. It computes
+// them itself when it applies the entry.
+inline constexpr size_t kWaitingReplyBytes = size_t{64} << 20;
 
 // Prefixes that one client can be told of (CLIENT TRACKING ... BCAST). Each is compared with all.
 inline constexpr size_t kTrackedPrefixes = 1024;
@@ -119,7 +127,7 @@ inline constexpr Micros kSaveAtStopUs = 3'000'000;
 inline constexpr size_t kEvictionReserve = 128;
 // Writes wait while memory exceeds maxmemory by more than this part of it (1/16).
 inline constexpr size_t kMostOvershoot = 16;
-// How often the nodes of a full cache tell each other which keys were used.
+// How often the nodes tell each other their memory, and which keys were used.
 inline constexpr Micros kTellUsesEveryUs = 100'000;
 // The most keys in one entry.
 inline constexpr size_t kMostVictims = 1'000;

@@ -5,6 +5,7 @@
 #include <fstream>
 #include <limits>
 #include <sstream>
+#include <string_view>
 
 namespace kvorum::server {
 namespace {
@@ -29,6 +30,20 @@ uint64_t TotalIn(const std::string& path) {
   return kUnlimited;
 }
 
+// The lower of RLIMIT_DATA and RLIMIT_AS. A line is "Max data size  SOFT  HARD  bytes".
+uint64_t ResourceLimitIn(const std::string& path) {
+  uint64_t least = kUnlimited;
+  std::ifstream file(path);
+  for (std::string line; std::getline(file, line);) {
+    for (const std::string_view name : {"Max data size", "Max address space"}) {
+      uint64_t bytes = 0;  // stays 0 for "unlimited"
+      if (line.starts_with(name)) std::istringstream(line.substr(name.size())) >> bytes;
+      if (bytes != 0) least = std::min(least, bytes);
+    }
+  }
+  return least;
+}
+
 // The limits of a control group also apply to all groups inside it. `group`: "/system.slice/x".
 uint64_t LimitOf(const std::string& mount, std::string group, const std::string& file) {
   uint64_t least = kUnlimited;
@@ -44,7 +59,8 @@ uint64_t LimitOf(const std::string& mount, std::string group, const std::string&
 
 // cgroups(7): a line is "0::/group" in version 2, "5:memory:/group" in version 1.
 uint64_t MachineMemory(const std::string& root) {
-  uint64_t least = TotalIn(root + "/proc/meminfo");
+  uint64_t least =
+      std::min(TotalIn(root + "/proc/meminfo"), ResourceLimitIn(root + "/proc/self/limits"));
   std::ifstream groups(root + "/proc/self/cgroup");
   for (std::string line; std::getline(groups, line);) {
     const size_t first = line.find(':');

@@ -7,7 +7,8 @@
 namespace kvorum::server {
 
 // The most memory that this process may use: the machine's, or the limit of its control group
-// (containers, systemd) if that is lower. 0: unknown. `root`: the folder with /proc and /sys.
+// (containers, systemd) or of ulimit if that is lower. 0: unknown. `root`: the folder with /proc
+// and /sys.
 uint64_t MachineMemory(const std::string& root = "");
 
 }  // namespace kvorum::server

@@ -124,6 +124,9 @@ void Connection::Transmitted() {
   node_.stats().count().bytes_out.Add(sent);
   std::string& output = session_->output;
   writing_ = written_ < output.size();
+  if (!writing_ || sent > 0 || session_->unread_since == 0) {
+    session_->unread_since = writing_ ? node_.now().boot_us : 0;
+  }
   if (writing_) {
     // A channel may stop before the socket is full. Then the set must report the socket again.
     if (tls_ != nullptr && sent > 0) drained_ = false;
@@ -148,7 +151,7 @@ void Connection::TransmittedPart() {
     output.erase(0, written_);
     written_ = 0;
   }
-  // The limits for authenticated clients are in Node::TakesReply and output-soft-seconds.
+  // The limits for authenticated clients are in Sessions and output-soft-seconds.
   if (!session_->authenticated && output.size() - written_ > kStrangerOutputBytes) {
     node_.host().LogRarely(Host::Nuisance::kUnreadReplies,
                            "Closing client that does not read its replies (output buffer limit)");

@@ -36,7 +36,8 @@ struct Batch {
   Micros at = 0;
   Term term;
   bool changes_users = false;
-  Micros run_us = 0;  // expected time of all its commands
+  Micros run_us = 0;    // expected time of all its commands
+  uint64_t growth = 0;  // expected bytes that they add
 };
 
 // For a command that rides with the batch: a read, or a finished reply.

@@ -20,9 +20,9 @@ resp::Reply* BatchSink::Begin(uint32_t command, const store::Origin* /*origin*/)
   KV_CHECK(waiter.kind == Waiter::Kind::kWrite && waiter.command == command);
   notifications_.BeforeCommand(*waiter.session, waiter.sequence);
   inner_.RunFor(*waiter.session);
+  const bool takes_reply = sessions_.TakesReply(*waiter.session);
   output_begin_ = waiter.session->ReplyBuffer().size();
-  if (waiter.mute || waiter.session->closed || !sessions_.TakesReply(*waiter.session))
-    return nullptr;
+  if (waiter.mute || waiter.session->closed || !takes_reply) return nullptr;
   reply_ = resp::Reply(&waiter.session->ReplyBuffer(), waiter.protocol);
   return &reply_;
 }
@@ -40,7 +40,7 @@ void BatchSink::End(uint32_t command) {
   stats.us.Observe(around_.now().boot_us - batch_->at);
   stats.run_us -= (stats.run_us + 7) / 8;
   stats_.CountReply(session, *waiter.row, output_begin_);
-  replies_.End(session, waiter.sequence);
+  replies_.End(session, waiter.sequence, /*logged=*/true);
   notifications_.AfterCommand(session);
   const size_t first = next_;
   while (next_ < batch_->waiters.size() && batch_->waiters[next_].kind != Waiter::Kind::kWrite) {

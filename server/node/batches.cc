@@ -14,6 +14,8 @@ namespace kvorum::server {
 namespace {
 // A batch gets room for as many waiters as the one before had, up to so many.
 constexpr size_t kExpectedWaiters = 1024;
+// About what a new key takes beyond the bytes of its request.
+constexpr size_t kGrowthPerWrite = 64;
 }  // namespace
 
 void Batches::BeginTurn() {
@@ -32,12 +34,19 @@ void Batches::AddWrite(Session& session, const Request& request, const store::Co
   waiter.command = writer_.count();
   waiter.row = &row;
   const store::Origin* const carried = session.kind == PortKind::kRemote ? &origin : nullptr;
+  const size_t bytes_before = writer_.bytes();
   if (session.login.limits != nullptr && row.reach == store::Reach::kKnownWhenRun) {
     store::AddAsUser(writer_, session.login.name, row.opcode, request.database, carried,
                      request.argv);
   } else {
     writer_.Add(row.opcode, request.database, carried, request.argv);
   }
+  size_t growth = writer_.bytes() - bytes_before + kGrowthPerWrite;
+  if (row.growth != nullptr) {
+    growth += around_.machine().ExpectedGrowth(row, request.argv, request.database);
+  }
+  open_.growth += growth;
+  growth_ += growth;
   if (store::MayChangeUsers(row, request.argv)) open_.changes_users = true;
   open_.run_us += run_us;
   session.open.AddWrite(open_.id, around_.member().core().term());
@@ -68,7 +77,8 @@ Waiter& Batches::AddWaiter(Session& session, const Request& request, Waiter::Kin
 
 void Batches::ProposeOpen() {
   if (writer_.count() == 0) return;
-  open_.envelope = Payload(writer_.Finish(around_.member().log_time(), rng_.Next()));
+  open_.envelope =
+      Payload(writer_.Finish(around_.member().log_time(), rng_.Next(), room_.EntryLimits()));
   open_.at = around_.now().boot_us;
   open_.term = around_.member().core().term();
   turn_bytes_ += open_.envelope.size();
@@ -85,6 +95,7 @@ void Batches::ProposeOpen() {
   log_has_room_ = false;
   Batch refused = std::move(batches_.back());
   batches_.pop_back();
+  growth_ -= refused.growth;
   Requeue(refused);
 }
 
@@ -141,6 +152,7 @@ void Batches::Applied(replica::ProposalId id) {
   KV_CHECK(sink_.Done());
   const Micros took = around_.stopwatch().Read() - applying_since_;
   if (took > kBatchUs) NoteRun(batches_.front(), took);
+  growth_ -= batches_.front().growth;
   batches_.pop_front();
 }
 
@@ -159,6 +171,7 @@ void Batches::Lost(replica::ProposalId id, replica::Loss loss) {
   KV_CHECK(!batches_.empty() && batches_.front().id == id);
   Batch batch = std::move(batches_.front());
   batches_.pop_front();
+  growth_ -= batch.growth;
   if (loss == replica::Loss::kNever) {
     Requeue(batch);
     return;

@@ -13,7 +13,7 @@
 
 #include "base/rng.h"
 #include "server/node/batch_sink.h"
-#include "server/node/own_entries.h"
+#include "server/node/room.h"
 #include "store/entry/envelope.h"
 
 namespace kvorum::server {
@@ -29,12 +29,13 @@ enum class Order : uint8_t {
 class Batches final : public OwnEntries {
  public:
   Batches(Surroundings& around, Statistics& stats, Sessions& sessions, Guests& guests,
-          Replies& replies, BatchSink& sink, uint64_t seed)
+          Replies& replies, const Room& room, BatchSink& sink, uint64_t seed)
       : around_(around),
         stats_(stats),
         sessions_(sessions),
         guests_(guests),
         replies_(replies),
+        room_(room),
         sink_(sink),
         rng_(seed) {}
 
@@ -68,6 +69,7 @@ class Batches final : public OwnEntries {
   [[nodiscard]] bool IsUnderWay(replica::ProposalId own) const override {
     return !batches_.empty() && batches_.front().id <= own;
   }
+  [[nodiscard]] uint64_t GrowthInFlight() const override { return growth_; }
 
   // The outcomes, as in replica::Clients.
   store::ReplySink* Applying(replica::ProposalId id);
@@ -84,6 +86,7 @@ class Batches final : public OwnEntries {
   Sessions& sessions_;
   Guests& guests_;
   Replies& replies_;
+  const Room& room_;
   BatchSink& sink_;
   Rng rng_;
   raft::Proposed users_change_;  // the newest entry that may change users
@@ -92,6 +95,7 @@ class Batches final : public OwnEntries {
   std::deque<Batch> batches_;  // proposed; id ascends
   Micros applying_since_ = 0;  // since when the front of batches_ is being applied
   size_t turn_bytes_ = 0;      // proposed in this turn
+  uint64_t growth_ = 0;        // of open_ and batches_
   bool log_has_room_ = true;
 };
 

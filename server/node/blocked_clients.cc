@@ -123,6 +123,7 @@ bool BlockedClients::GoesOnWaiting(Session& session) {
   BlockedCommand& command = *session.blocked;
   if (command.exec) {
     if (ExecRunsAgain(session)) return true;
+    session.InsertWithheld(command.request.sequence, command.reply);
     End(session);
     return false;
   }

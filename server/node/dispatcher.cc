@@ -9,6 +9,15 @@
 #include "store/command/opcode.h"
 
 namespace kvorum::server {
+namespace {
+
+// CONFIG GET shows passwords, ACL GENPASS makes one, and errors repeat arguments.
+bool MayShowSecrets(const store::CommandRow& row) {
+  return row.Has(store::kFlagAdmin) || row.Has(store::kFlagNoAuth) ||
+         row.Has(store::kFlagSeesUsers) || row.docs.group == "server";
+}
+
+}  // namespace
 
 // nullptr: the error was written.
 const store::CommandRow* Dispatcher::RowOf(const Request& request, resp::Reply& error) const {
@@ -227,6 +236,7 @@ Verdict Dispatcher::Queue(Session& session, const Request& request, const store:
         transaction.database = static_cast<uint8_t>(number);
     }
     if (row->Has(store::kFlagAdmin)) transaction.has_admin = true;
+    if (row->route == store::Route::kLocal && MayShowSecrets(*row)) transaction.confidential = true;
     transaction.queued.emplace_back(request.argv.begin(), request.argv.end());
   } else {
     transaction.refused = true;

@@ -12,8 +12,9 @@ namespace kvorum::server {
 void GroupSettings::Found() {
   const replica::Member& member = around_.member();
   const Term term = member.core().term();
-  if (founded_ == term || entries_.IsUnderWay(founding_) || !member.Serves() ||
-      !member.KnowsFeatureLevel()) {
+  const store::FeatureLevel level = around_.machine().feature_level();
+  if ((founded_ == term && founded_level_ == level) || entries_.IsUnderWay(founding_) ||
+      !member.Serves() || !member.KnowsFeatureLevel()) {
     return;
   }
   const store::Settings& settings = around_.machine().settings();
@@ -23,6 +24,7 @@ void GroupSettings::Found() {
     if (!own) continue;
     const auto setting = static_cast<store::Setting>(i);
     const store::SettingRow& row = store::RowOf(setting);
+    if (row.level > level) continue;
     if (!settings.IsSet(setting)) {
       words.emplace_back(row.name);
       words.push_back(store::SettingText(row, *own));
@@ -36,6 +38,7 @@ void GroupSettings::Found() {
   }
   if (words.size() == 2) {
     founded_ = term;
+    founded_level_ = level;
     return;
   }
   const std::vector<std::string_view> argv(words.begin(), words.end());

@@ -24,8 +24,9 @@ class GroupSettings {
  private:
   Surroundings& around_;
   OwnEntries& entries_;
-  replica::ProposalId founding_ = 0;  // the newest proposal
-  Term founded_;                      // there is nothing left to propose in this term
+  replica::ProposalId founding_ = 0;       // the newest proposal
+  store::FeatureLevel founded_level_ = 0;  // a higher one may bring new settings
+  Term founded_;                           // there is nothing left to propose in this term
 };
 
 }  // namespace kvorum::server

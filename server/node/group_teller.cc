@@ -23,8 +23,15 @@ GroupNews::Shared SharedOf(const store::Machine& machine) {
     PutString(users, user.rules);
   }
   std::string settings;
-  for (size_t i = 0; i < store::kSettingCount; ++i)
-    PutFixed(settings, machine.settings().Get(static_cast<store::Setting>(i)));
+  for (size_t i = 0; i < store::kSettingCount; ++i) {
+    const store::SettingRow& row = store::RowOf(static_cast<store::Setting>(i));
+    const int64_t value = machine.settings().Get(row.setting);
+    // A shard of an older release lacks the newer settings, and agrees while they have defaults.
+    const bool newer = row.level > store::kGroupsLevel;
+    if (newer && value == row.by_default) continue;
+    if (newer) PutString(settings, row.name);
+    PutFixed(settings, value);
+  }
   return {Crc64Jones(users), machine.FunctionsHash(), Crc64Jones(settings)};
 }
 

@@ -116,9 +116,12 @@ Guests::Replies& Guests::RepliesFor(NodeId node, uint64_t start) {
   return replies;
 }
 
-void Guests::Reply(const Session& session, ForwardedReply reply) {
+void Guests::Reply(const Session& session, ForwardedReply reply, bool logged) {
   if (session.closed) return;
   Replies& replies = RepliesFor(session.remote.node, session.remote.start);
+  const bool fits = reply.bytes.size() <= kMaxRequestBytes;
+  if (logged && (!fits || replies.bytes > kWaitingReplyBytes)) return;
+  if (!fits) reply.bytes = "-ERR reply too large\r\n";
   replies.bytes += reply.bytes.size();
   replies.replies.push_back(std::move(reply));
 }

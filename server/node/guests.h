@@ -47,7 +47,8 @@ class Guests {
   // Closes the session of a client whose node has lost the link, when it has nothing left to do.
   void CloseIfUnlinked(Session& session);
 
-  void Reply(const Session& session, ForwardedReply reply);
+  // `logged`: the command is in the log, so the client's node can compute the reply itself.
+  void Reply(const Session& session, ForwardedReply reply, bool logged = false);
   // The command was not executed. Its node decides again.
   void Refuse(const Session& session, uint64_t sequence) {
     Reply(session, {.sequence = sequence, .refused = true});

@@ -52,7 +52,7 @@ Node::Node(Config& config, raft::Restart restart, store::Machine& machine,
       sessions_(*this, stats_.count()),
       reads_(*this, stats_, sessions_, notifications_, access_, blocked_, replies_, inner_,
              budget_),
-      batches_(*this, stats_, sessions_, guests_, replies_, sink_, seed),
+      batches_(*this, stats_, sessions_, guests_, replies_, room_, sink_, seed),
       groups_(*this),
       group_teller_(*this, groups_, batches_),
       neighbours_(*this, groups_),
@@ -116,6 +116,8 @@ void Node::TellTime(Now time) {
 void Node::BeginTurn(Now time) {
   TellTime(time);
   batches_.BeginTurn();
+  room_.BeginTurn();
+  sessions_.memory().SetLimit(room_.ClientsLimit());
   if (batches_.log_has_room()) {
     room_.ClientsGoOn();
     replies_.Resume(Stall::kRoom);
@@ -195,6 +197,8 @@ Session* Node::Open(PortKind kind) {
 }
 
 void Node::Touch(Session* session) {
+  sessions_.memory().Count(*session);
+  sessions_.EvictIfOverLimit();
   if (session->HasWork()) sessions_.MarkDirty(*session);
 }
 
@@ -307,6 +311,7 @@ void Node::EntryApplied(Index index) {
   reads_.EntryApplied();
   if (!machine().changes().wanted()) return;
   notifications_.EntryApplied();
+  notifications_.DisconnectIfDropped();
   for (store::Change& change : machine().changes().Take()) {
     notifications_.OnChange(change, index);
     if (change.message) continue;

@@ -108,6 +108,20 @@ void Notifications::OnChange(store::Change& change, Index index) {
   watchers_.OnChange(change);
 }
 
+// Clients take a lost connection for lost messages, and recover.
+void Notifications::DisconnectIfDropped() {
+  const store::ChangeFeed::Dropped dropped = around_.machine().changes().TakeDropped();
+  const bool publishes_events =
+      around_.machine().settings().Get(store::Setting::kNotifyKeyspaceEvents) != 0;
+  if (!dropped.messages && !(dropped.events && publishes_events)) return;
+  for (const auto& [id, session] : sessions_.all()) {
+    if (session->closed || session->SubscriptionCount() == 0) continue;
+    around_.host().LogRarely(Host::Nuisance::kDroppedMessages,
+                             "Closing subscribers: one log entry made too many messages or events");
+    sessions_.Kill(*session);
+  }
+}
+
 void Notifications::Divided() {
   StateReplaced();
   for (const auto& [id, session] : sessions_.all()) {
@@ -145,6 +159,9 @@ void Notifications::AfterCommand(const Session& session) {
   if (reads.has_misses()) TellMisses();
   if (reads.wants_keys()) {
     tracking_.Remember(session, reads.TakeKeys(), around_.config().tracking_table_max_keys);
+    // The client may keep a copy of a key that this node does not know of.
+    Session* const client = reads.dropped_keys() ? sessions_.FindClient(session.id) : nullptr;
+    if (client != nullptr) tracking_.Distrust(*client);
     reads.WantKeys(false);
   }
   if (!tracking_.empty()) tracking_.Follow(around_.machine().changes().Peek(), &session);

@@ -53,6 +53,8 @@ class Notifications {
   void EntryApplied() { tracking_.Follow(around_.machine().changes().Peek(), nullptr); }
   void OnChange(store::Change& change, Index index);
   // A snapshot has replaced the state, so the single changes are not known.
+  // Disconnects the subscribers if the change feed has dropped messages or events for them.
+  void DisconnectIfDropped();
   void StateReplaced();
   // The group has lost slots. This node hears of their keys and shard channels no more.
   void Divided();

@@ -15,6 +15,8 @@ class OwnEntries {
   virtual std::optional<replica::ProposalId> ProposeOwn(store::EnvelopeWriter& writer) = 0;
   // Whether this proposal or an earlier one is still under way.
   [[nodiscard]] virtual bool IsUnderWay(replica::ProposalId own) const = 0;
+  // About how much data the writes of clients will add that are accepted and not applied yet.
+  [[nodiscard]] virtual uint64_t GrowthInFlight() const = 0;
 
  protected:
   ~OwnEntries() = default;

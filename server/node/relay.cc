@@ -112,6 +112,7 @@ void Relay::Answer(Visit& visit, RelayedReply& reply) {
     reply.bytes.clear();
     resp::Reply(&reply.bytes, request.protocol).NullArray();
   }
+  session.InsertWithheld(request.sequence, reply.bytes);
   clients_.ReadElsewhere(session);
   if (!request.mute && sessions_.TakesReply(session)) session.output.append(reply.bytes);
   clients_.ReadElsewhere(session);

@@ -62,6 +62,8 @@ void RelayHost::Drain() {
 void RelayHost::Collect(Session& session) {
   const RemoteClient& remote = session.remote;
   const auto visit = visits_.find({remote.node, remote.start, remote.client});
+  // No frame can hold these replies. The client's node reports that their outcome is unknown.
+  if (session.output.size() > kMaxRequestBytes) session.kill_now = true;
   const bool last =
       session.kill_now || (session.closing && !session.Owed() && session.backlog.empty());
   const uint64_t before = std::exchange(visit->second.answered, session.commands);

@@ -9,12 +9,14 @@
 
 namespace kvorum::server {
 
-void Replies::End(Session& session, uint64_t sequence) {
+void Replies::End(Session& session, uint64_t sequence, bool logged) {
   if (session.blocked != nullptr && blocked_.GoesOnWaiting(session)) return;
   ++session.commands;
   if (session.kind == PortKind::kRemote) {
-    guests_.Reply(session, {sequence, false, std::exchange(session.position, {}),
-                            std::exchange(session.output, {})});
+    guests_.Reply(
+        session,
+        {sequence, false, std::exchange(session.position, {}), std::exchange(session.output, {})},
+        logged);
     return;
   }
   sessions_.MarkOutput(session);

@@ -19,8 +19,9 @@ class Replies {
   Replies(Surroundings& around, Sessions& sessions, Guests& guests, BlockedClients& blocked)
       : around_(around), sessions_(sessions), guests_(guests), blocked_(blocked) {}
 
-  // The reply to this request stands whole in the session's ReplyBuffer.
-  void End(Session& session, uint64_t sequence);
+  // The reply to this request stands whole in the session's ReplyBuffer. `logged`: it comes from
+  // applying the request's log entry.
+  void End(Session& session, uint64_t sequence, bool logged = false);
   void Release(Session& session, uint32_t OpenRequests::* count);
   // Lets the sessions go on that are stalled for this reason.
   void Resume(Stall why);

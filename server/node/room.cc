@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/node/room.h"
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <utility>
@@ -14,7 +15,7 @@ namespace kvorum::server {
 
 const char* Room::Refusal(const store::CommandRow& row, store::Argv argv) const {
   if (OutOfMemory() && store::NeedsMemory(row, argv)) {
-    return "OOM command not allowed when used memory > 'maxmemory'.";
+    return store::kErrMaxmemory.data();
   }
   const bool spent = disk_full_ && around_.member().disk_room().spent();
   if (spent || (disk_full_ && store::MayAddData(row, argv))) {
@@ -29,6 +30,54 @@ uint64_t Room::Limit() const {
   const int64_t set = around_.machine().settings().Get(store::Setting::kMaxmemory);
   if (set >= 0) return static_cast<uint64_t>(set);
   return uses_.SmallestMemory() / 100 * static_cast<uint64_t>(-set);
+}
+
+uint64_t Room::ClientsLimit() const {
+  const uint64_t bytes = ClientMemoryLimit(around_.config(), Limit());
+  return bytes == 0 ? 0 : std::max<uint64_t>(bytes, kLeastClientMemoryBytes);
+}
+
+// So a node's file can lift a limit before all nodes know the setting.
+uint64_t Room::SettingOrOwn(store::Setting setting) const {
+  const store::Settings& settings = around_.machine().settings();
+  const std::optional<int64_t> own = around_.config().settings[static_cast<size_t>(setting)];
+  return static_cast<uint64_t>(own && !settings.IsSet(setting) ? *own : settings.Get(setting));
+}
+
+MemoryFacts Room::Facts(uint64_t machine_memory) const {
+  return {.used = UsedBytes() + around_.machine().RoundingBytes(),
+          .maxmemory = LimitInForce(),
+          .maxmemory_hard = SettingOrOwn(store::Setting::kMaxmemoryHard),
+          .machine = machine_memory};
+}
+
+uint64_t Room::WorkLimit() const {
+  constexpr uint64_t kNsPerMs = 1'000'000;
+  const uint64_t ms = SettingOrOwn(store::Setting::kScriptWorkLimit);
+  return ms == 0 ? store::kNoLimit : ms * kNsPerMs;
+}
+
+void Room::BeginTurn() {
+  MemoryFacts facts = Facts(around_.config().machine_memory);
+  around_.machine().SetLocalLimits({Headroom(facts), WorkLimit()});
+  // The limits of an entry do not foresee the entries before it. If those could use up the
+  // headroom, a bulk load would be refused where it should wait for evictions.
+  facts.machine = uses_.SmallestMemory();
+  most_in_flight_ = Headroom(facts) / 4;
+}
+
+std::optional<store::EntryLimits> Room::EntryLimits() const {
+  const store::Machine& machine = around_.machine();
+  if (machine.feature_level() < store::kBoundsLevel) return std::nullopt;
+  const MemoryFacts facts = Facts(uses_.SmallestMemory());
+  const uint64_t data = machine.DataBytes();
+  store::EntryLimits limits{.work = WorkLimit()};
+  limits.hard = data + std::min(Headroom(facts), store::kNoLimit - data);
+  const int64_t policy = machine.settings().Get(store::Setting::kMaxmemoryPolicy);
+  if (facts.maxmemory != 0 && (policy == 0 || policy == sparing_policy_)) {
+    limits.soft = data + facts.maxmemory - std::min(data + facts.maxmemory, UsedBytes());
+  }
+  return limits;
 }
 
 size_t Room::UsedBytes() const {
@@ -54,11 +103,13 @@ bool Room::MustWait(const store::CommandRow& row, store::Argv argv) {
 bool Room::WantsTurn() const {
   if (!waited_for_ || log_is_full_) return false;
   if (entries_.IsUnderWay(evicting_) || entries_.IsUnderWay(telling_)) return false;
+  if (entries_.GrowthInFlight() > most_in_flight_) return false;
   return IsAboveMaxmemory() || !IsCrowded();
 }
 
 // Entries under way count, too.
 bool Room::IsCrowded() const {
+  if (entries_.GrowthInFlight() > most_in_flight_) return true;
   const uint64_t most = LimitInForce();
   if (most == 0) return false;
   const size_t under_way = around_.member().core().uncommitted_bytes();

@@ -11,10 +11,16 @@
 // Scripts also wait until all replicas know whether memory is short. So a script that follows
 // CONFIG SET maxmemory finds the new limit.
 //
+// These checks come before the log, and see only requests. What a command does when it is applied
+// is bounded by the limits in its entry (store/command/bounds.h), which are computed here.
+//
 // When the disk is nearly full, the leader refuses writes before they are proposed. The rest of the
 // disk is kept for commands that free memory, because only a smaller snapshot frees the log.
 #pragma once
 
+#include <optional>
+
+#include "server/node/headroom.h"
 #include "server/node/own_entries.h"
 #include "server/node/surroundings.h"
 #include "server/node/use_exchange.h"
@@ -30,10 +36,19 @@ class Room {
   // maxmemory in bytes; 0: no limit. A percentage refers to the smallest of the voters' machines.
   [[nodiscard]] uint64_t Limit() const;
 
+  // Call it at the start of each turn. Gives the machine this node's own limits.
+  void BeginTurn();
+  // For the leader's next entry with commands of clients. Nothing: the feature level has none.
+  [[nodiscard]] std::optional<store::EntryLimits> EntryLimits() const;
+  // The ceiling that this node would use as the leader; store::kNoLimit: none.
+  [[nodiscard]] uint64_t Ceiling() const { return MemoryCeiling(Facts(uses_.SmallestMemory())); }
+  // maxmemory-clients in bytes; 0: no limit.
+  [[nodiscard]] uint64_t ClientsLimit() const;
+
   // Why the leader refuses this write. nullptr: there is room.
   [[nodiscard]] const char* Refusal(const store::CommandRow& row, store::Argv argv) const;
-  // Whether this write must wait for evictions or for TellShortOfMemory. Then WantsTurn says when
-  // to ask again, until ClientsGoOn.
+  // Whether this write must wait for evictions, for earlier writes or for TellShortOfMemory. Then
+  // WantsTurn says when to ask again, until ClientsGoOn.
   bool MustWait(const store::CommandRow& row, store::Argv argv);
   void ClientsGoOn() { waited_for_ = false; }
   [[nodiscard]] bool WantsTurn() const;
@@ -54,6 +69,10 @@ class Room {
     const uint64_t limit = Limit();
     return limit != 0 && around_.machine().import().active() ? 0 : limit;
   }
+  // The shard's value, or else that of this node's configuration.
+  [[nodiscard]] uint64_t SettingOrOwn(store::Setting setting) const;
+  [[nodiscard]] MemoryFacts Facts(uint64_t machine_memory) const;
+  [[nodiscard]] uint64_t WorkLimit() const;
   [[nodiscard]] size_t UsedBytes() const;
   [[nodiscard]] bool IsAboveMaxmemory() const;
   [[nodiscard]] bool IsCrowded() const;
@@ -64,13 +83,14 @@ class Room {
   Surroundings& around_;
   OwnEntries& entries_;
   const UseExchange& uses_;
-  replica::ProposalId evicting_ = 0;  // the newest proposal of EvictIfFull
-  int64_t sparing_policy_ = 0;        // the policy that spared all keys; 0: none did
-  Micros evict_at_ = 0;               // when that policy is asked again
-  replica::ProposalId telling_ = 0;   // the newest proposal of TellShortOfMemory
-  Micros tell_at_ = 0;                // not before
-  bool log_is_full_ = false;          // it has refused the last eviction
-  bool waited_for_ = false;           // by writes
+  replica::ProposalId evicting_ = 0;           // the newest proposal of EvictIfFull
+  int64_t sparing_policy_ = 0;                 // the policy that spared all keys; 0: none did
+  Micros evict_at_ = 0;                        // when that policy is asked again
+  replica::ProposalId telling_ = 0;            // the newest proposal of TellShortOfMemory
+  Micros tell_at_ = 0;                         // not before
+  uint64_t most_in_flight_ = store::kNoLimit;  // see OwnEntries::GrowthInFlight
+  bool log_is_full_ = false;                   // it has refused the last eviction
+  bool waited_for_ = false;                    // by writes
   bool disk_full_ = false;
   bool lacks_memory_ = false;
 };

@@ -18,6 +18,10 @@ Verdict Router::Run(Session& session, const Request& request, const store::Comma
     case store::Route::kWrite:
       break;
   }
+  if (session.Withholds(request.sequence) && session.blocked == nullptr) {
+    blocked_.BeginExec(session, Own(request));
+    return Verdict::kDone;
+  }
   const bool read = row.reach == store::Reach::kKnownWhenRun && RanAsRead(session, request, row);
   return read ? Verdict::kDone : RunWrite(session, request, row);
 }
@@ -110,7 +114,9 @@ Verdict Router::RunLocal(Session& session, const Request& request, const store::
   const ReplyMode mode = session.reply_mode;
   store::LocalCall call{node_, session, request.argv, row, reply, request.sequence, request.mute};
   const Micros started = around_.stopwatch().Read();
+  reply.Limit(around_.machine().most_reply_bytes());
   row.local(call);
+  reply.EndLimit(/*executed=*/true);
   const Micros ended = around_.stopwatch().Read();
   budget_.Worked(ended);
   budget_.Replied(bytes.size());

@@ -44,7 +44,14 @@ class Host {
   enum class Level : uint8_t { kDebug, kVerbose, kNotice, kWarning };
   virtual void Log(Level level, std::string_view line) = 0;
   // For warnings that strangers can cause at will. A host may leave out those that repeat a kind.
-  enum class Nuisance : uint8_t { kForeignProtocol, kRefusedLink, kTooMuchInput, kUnreadReplies };
+  enum class Nuisance : uint8_t {
+    kForeignProtocol,
+    kRefusedLink,
+    kTooMuchInput,
+    kUnreadReplies,
+    kClientMemory,
+    kDroppedMessages
+  };
   virtual void LogRarely(Nuisance /*kind*/, std::string_view line) { Log(Level::kWarning, line); }
   // `loglevel` is the directive's value.
   virtual void SetLogLevel(std::string_view loglevel) = 0;

@@ -21,12 +21,14 @@
 
 #include <map>
 #include <optional>
+#include <utility>
 #include "base/ids.h"
 #include "base/time.h"
 #include "resp/parser.h"
 #include "resp/reply.h"
 #include "server/node/login.h"
 #include "server/node/peer_message.h"
+#include "server/node/withheld_replies.h"
 #include "store/command/command.h"
 #include "store/command/opcode_type.h"
 #include "store/entry/exec.h"
@@ -80,11 +82,12 @@ enum class ReplyMode : uint8_t { kOn, kOff, kSkip };
 
 // Between MULTI and EXEC (server/commands/transactions.cc).
 struct OpenTransaction {
-  uint64_t from = 0;       // the sequence of its MULTI
-  bool refused = false;    // a command was refused, so EXEC executes nothing
-  uint8_t database = 0;    // behind the SELECTs that are queued
-  bool has_admin = false;  // a command of administrators is queued
-  size_t bytes = 0;        // of the arguments
+  uint64_t from = 0;          // the sequence of its MULTI
+  bool refused = false;       // a command was refused, so EXEC executes nothing
+  uint8_t database = 0;       // behind the SELECTs that are queued
+  bool has_admin = false;     // a command of administrators is queued
+  bool confidential = false;  // a local command is queued whose reply may hold a secret
+  size_t bytes = 0;           // of the arguments
   std::vector<std::vector<std::string>> queued;
 };
 
@@ -208,6 +211,9 @@ struct Session {
   size_t parsed = 0;  // of input
   std::string output;
   resp::Parser parser;
+  size_t pushed_bytes = 0;   // of output: messages, invalidations and lines of MONITOR
+  size_t counted_bytes = 0;  // by ClientMemory
+  Micros unread_since = 0;   // since when the socket has accepted nothing of output; 0: it has all
 
   // ---- settings -------------------------------------------------------------------------------
   resp::Protocol protocol = resp::Protocol::kResp2;
@@ -217,6 +223,7 @@ struct Session {
   bool readonly = false;
   ReplyMode reply_mode = ReplyMode::kOn;
   std::unique_ptr<OpenTransaction> transaction;
+  std::unique_ptr<WithheldReplies> withheld;
   std::unique_ptr<BlockedCommand> blocked;  // the command that waits, or tries to end the wait
   std::unique_ptr<ClientTracking> tracking;
   std::vector<store::WatchedKey> watched;                           // server/node/key_watchers.h
@@ -285,6 +292,13 @@ struct Session {
   // This node's state was new at some moment since the session has logged in.
   void Confirm() {
     if (authenticated && !login.confirmed) login.Confirm();
+  }
+  // Whether this node must complete the reply of this request before the client gets it.
+  [[nodiscard]] bool Withholds(uint64_t sequence) const {
+    return withheld != nullptr && withheld->sequence == sequence;
+  }
+  void InsertWithheld(uint64_t sequence, std::string& reply) {
+    if (Withholds(sequence)) std::exchange(withheld, nullptr)->InsertInto(reply);
   }
   // Where the reply to the present command goes.
   std::string& ReplyBuffer();

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <iterator>
 #include <limits>
+#include <string>
 #include <utility>
 
 #include "server/config/limits.h"
@@ -128,6 +129,7 @@ Micros Sessions::NextExpiry() const {
 // ---- output -------------------------------------------------------------------------------------
 
 void Sessions::MarkOutput(Session& session) {
+  memory_.Count(session);
   if (session.has_output || session.kind == PortKind::kRemote) return;
   session.has_output = true;
   (session.IsRemote() ? relayed_outputs_ : outputs_).push_back(&session);
@@ -140,22 +142,42 @@ void Sessions::Flush(const std::function<void(Session&)>& flush) {
   }
 }
 
-// Replies of a batch and carried replies come one after another, without a look at the output
-// between them. A single reply may also exceed the limit.
 bool Sessions::TakesReply(Session& session) {
-  if (session.output.size() <= around_.config().output_hard_limit) return true;
-  if (!session.kill_now) {
-    around_.host().LogRarely(Host::Nuisance::kUnreadReplies,
-                             "Closing client that does not read its replies (output buffer limit)");
-  }
-  Kill(session);
-  return false;
+  replying_ = 0;
+  EvictIfOverLimit();
+  replying_ = session.id;
+  return !session.kill_now;
 }
 
 void Sessions::Push(Session& session, std::string_view bytes) {
-  if (session.closed || !session.authenticated || !TakesReply(session)) return;
+  if (session.closed || session.kill_now || !session.authenticated) return;
+  memory_.Count(session);
+  if (session.pushed_bytes > around_.config().output_hard_limit) {
+    around_.host().LogRarely(Host::Nuisance::kUnreadReplies,
+                             "Closing client that does not read its replies (output buffer limit)");
+    return KillAndFree(session);
+  }
   session.output.append(bytes);
+  session.pushed_bytes += bytes.size();
   MarkOutput(session);
+  EvictIfOverLimit();
+}
+
+void Sessions::Evict() {
+  for (Session* const session : memory_.ChooseVictims(all_, around_.now().boot_us)) {
+    around_.host().LogRarely(Host::Nuisance::kClientMemory,
+                             "Evicting client " + session->peer_address + " with " +
+                                 std::to_string(session->counted_bytes) +
+                                 " bytes of buffers: all clients exceed maxmemory-clients");
+    count_.evicted_clients.Add();
+    KillAndFree(*session);
+  }
+}
+
+// A push can come in the middle of a command, whose reply must stay where it is.
+void Sessions::KillAndFree(Session& session) {
+  Kill(session);
+  if (session.id != replying_) std::string().swap(session.output);
 }
 
 // ---- the end ------------------------------------------------------------------------------------
@@ -171,6 +193,7 @@ void Sessions::FreeClosed() {
     if (session->Owed() || session->dirty || session->has_output || session->in_stalled) {
       return false;
     }
+    memory_.Count(*session);
     all_.erase(session->id);
     return true;
   });

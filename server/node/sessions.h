@@ -14,6 +14,7 @@
 #include <span>
 #include <vector>
 
+#include "server/node/client_memory.h"
 #include "server/node/session.h"
 #include "server/node/statistics.h"
 #include "server/node/surroundings.h"
@@ -60,10 +61,16 @@ class Sessions {
   void Flush(const std::function<void(Session&)>& flush);
   // Marked sessions of relayed clients. Flush does not see them.
   [[nodiscard]] std::vector<Session*> TakeRelayed() { return std::exchange(relayed_outputs_, {}); }
-  // False: the client does not read its replies, and is closed.
+  // Call it before a reply is written. False: the client is being disconnected. A reply is never
+  // refused for its size, because the client had no chance to read the ones before it.
   [[nodiscard]] bool TakesReply(Session& session);
   // Adds bytes between two replies: a message, an invalidation, a line of MONITOR.
   void Push(Session& session, std::string_view bytes);
+  [[nodiscard]] ClientMemory& memory() { return memory_; }
+  // Enforces maxmemory-clients.
+  void EvictIfOverLimit() {
+    if (memory_.MayBeOverLimit()) Evict();
+  }
 
   // ---- the end ----------------------------------------------------------------------------------
   // Closes the session without waiting for anything (CLIENT KILL, limits).
@@ -74,11 +81,15 @@ class Sessions {
 
  private:
   [[nodiscard]] Micros ParkedUntil(const Session& session) const;
+  void Evict();
+  void KillAndFree(Session& session);
 
   Surroundings& around_;
   NodeCounters& count_;
   All all_;
   uint64_t last_id_ = 0;
+  ClientMemory memory_;
+  uint64_t replying_ = 0;  // the id of the last session that TakesReply has accepted
   std::vector<Session*> dirty_;
   std::vector<Session*> stalled_;
   std::vector<Session*> outputs_;

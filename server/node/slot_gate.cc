@@ -115,7 +115,8 @@ Verdict SlotGate::RelayTo(NodeId host, Session& session, const Request& request,
   if (row.Has(store::kFlagWhileSubscribed))
     return router_.Refuse(session, request, kErrShardChannel);
   if (session.blocked == nullptr) return relay_.Take(session, request, row, host);
-  if (session.blocked->exec) {  // its keys were watched here, and may have changed there
+  // Its keys were watched here, and may have changed there.
+  if (session.blocked->exec && !session.watched.empty()) {
     std::string aborted;
     resp::Reply(&aborted, request.protocol).NullArray();
     return router_.Deliver(session, request, aborted);

@@ -33,6 +33,7 @@ void Statistics::Reset() {
   const store::MachineStats& machine = around_.machine().stats();
   base_ = {.connections_total = count_.connections_total.Get(),
            .connections_rejected = count_.connections_rejected.Get(),
+           .evicted_clients = count_.evicted_clients.Get(),
            .commands = count_.commands.Get(),
            .bytes_in = count_.bytes_in.Get(),
            .bytes_out = count_.bytes_out.Get(),

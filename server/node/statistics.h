@@ -28,6 +28,7 @@ struct NodeCounters {
   Gauge connections;
   Counter connections_total;
   Counter connections_rejected;
+  Counter evicted_clients;        // for maxmemory-clients
   Gauge parked;                   // sessions
   Counter parked_total;           // times a session was parked
   Counter park_timeouts;          // CLUSTERDOWN
@@ -76,6 +77,7 @@ class Statistics {
   struct Base {
     uint64_t connections_total = 0;
     uint64_t connections_rejected = 0;
+    uint64_t evicted_clients = 0;
     uint64_t commands = 0;
     uint64_t bytes_in = 0;
     uint64_t bytes_out = 0;

@@ -12,9 +12,7 @@ void UseExchange::TellIfDue() {
   if (around_.now().boot_us < next_) return;
   next_ = around_.now().boot_us + kTellUsesEveryUs;
   KeyUses usage{around_.config().machine_memory, around_.machine().TakeUses()};
-  // Only a limit in percent needs the size of the machine.
-  const bool in_percent = around_.machine().settings().Get(store::Setting::kMaxmemory) < 0;
-  if (usage.keys.empty() && !in_percent) return;
+  if (usage.keys.empty() && usage.memory == 0) return;
   for (const NodeId peer : neighbours_.ConnectedPeers()) around_.wire().SendToPeer(peer, usage);
 }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The nodes of a full cache tell each other which keys their clients have read, and how much memory
-// their machines have.
+// The nodes tell each other how much memory their machines have, and in a full cache which keys
+// their clients have read.
 //
 // The leader chooses the keys to evict (server/node/room.h), so it must know the reads on
 // followers. Any node may lead next, so all nodes tell all others. A node names a key only when its

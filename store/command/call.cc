@@ -29,6 +29,17 @@ std::string_view GroupRefusal(const GroupState& group, const CommandRow& row, Ar
                    : "ERR this group does not serve the slot of this key";
 }
 
+// For a command with kFlagDenyOom. False: the error was written.
+bool HasMemory(Call& call, const Call::Scene& scene) {
+  if (call.bounds().above_soft && !scene.inner) {
+    call.reply.Error(kErrMaxmemory);
+    return false;
+  }
+  size_t bytes = 0;
+  for (const std::string_view argument : call.argv.subspan(1)) bytes += argument.size();
+  return call.Reserve(bytes);
+}
+
 }  // namespace
 
 std::string ImportRefusal(const ImportState& import, const CommandRow& row) {
@@ -56,8 +67,36 @@ void RunCommand(const Call::Context& context, const CommandRow& row, Argv argv,
   reply.SetLongNumbers(Call::LongNumbersAt(context.level));
   context.reads.Running(row, argv);
   Call call(context, row, argv, scene, reply);
-  if (row.effect > Effect::kOwn && call.replicates()) return call.RunWithEffect();
-  row.handler(call);
+  if (row.route == Route::kRead) return row.handler(call);
+  if (row.Has(kFlagDenyOom) && !HasMemory(call, scene)) return;
+  if (row.effect > Effect::kOwn && call.replicates()) {
+    call.RunWithEffect();
+  } else {
+    row.handler(call);
+  }
+  context.keyspace.FreeForGrowth();
+}
+
+bool Call::RefuseForMemory() {
+  context_.stats.refused_for_memory.Add();
+  reply.Error(kErrMaxmemoryHard);
+  return false;
+}
+
+bool Call::ReserveRebuild(const Record& record) {
+  if (!record.is_string()) return true;
+  Charge(price::Copy(record.DataBytes()));
+  return ReserveMove(record.DataBytes());
+}
+
+size_t SizeOfKeys(const Call& call) {
+  KeyList keys;
+  KeysOf(call.row(), call.argv, keys);
+  size_t bytes = 0;
+  for (const std::string_view key : keys) {
+    if (const Record* const record = call.Find(key)) bytes += record->DataBytes();
+  }
+  return bytes;
 }
 
 void Call::RunAs(const CommandRow& row, Argv arguments) {
@@ -85,7 +124,7 @@ void Call::RunInner(const InnerCalls::Inner& inner, uint64_t number, resp::Reply
   // A read has no seed (ArbitraryNumber).
   const bool in_log = row_.route == Route::kWrite && context_.needs_log == nullptr;
   const uint64_t seed = in_log ? Rng(scene_.seed + number).Next() | 1 : scene_.seed;
-  const Scene scene{inner.database, scene_.display_now, seed, inner.by_script};
+  const Scene scene{inner.database, scene_.display_now, seed, inner.by_script, true};
   if (inner.by_script && !undeclared_slot_) CompareSlots(inner);
   InnerCalls* const listener = context_.inner;
   const int64_t before = listener == nullptr ? 0 : listener->BeforeInner(inner);

@@ -7,6 +7,7 @@
 // (FindForWrite). So no handler has to think about keys that exist and have expired.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <initializer_list>
@@ -19,6 +20,7 @@
 #include "base/rng.h"
 #include "base/time.h"
 #include "resp/reply.h"
+#include "store/command/bounds.h"
 #include "store/command/command.h"
 #include "store/command/errors.h"
 #include "store/command/inner_calls.h"
@@ -69,6 +71,7 @@ class Call {
     size_t max_string_bytes;
     uint64_t& random_key_counter;
     FeatureLevel level;  // the feature level in force
+    Bounds& bounds;
     // For reads. Set when the command meets a key or an element that has expired by display_now(),
     // but not yet by the log.
     bool* met_overdue = nullptr;
@@ -84,6 +87,7 @@ class Call {
     UnixMs display_now = 0;  // reads: the time now; writes: the log's
     uint64_t seed = 0;       // writes: differs for each command of an entry
     bool in_script = false;  // a script has called this command
+    bool inner = false;      // it runs inside a script, a transaction or an import
   };
 
   Call(const Context& context, const CommandRow& row, Argv arguments, const Scene& scene,
@@ -181,6 +185,39 @@ class Call {
   // Removes the key because memory is short. The key must be there.
   void Evict(std::string_view key);
 
+  // --- Bounds (store/command/bounds.h). A handler that can allocate much more than its arguments
+  // reserves before its first change, and outside of an Edit. False: the error was written.
+
+  // The data will grow by so many bytes, counted as DataBytes does.
+  [[nodiscard]] bool Reserve(uint64_t bytes) { return bytes <= headroom() || RefuseForMemory(); }
+  // The command will hold so many bytes, or elements, until it ends.
+  [[nodiscard]] bool ReserveScratch(uint64_t bytes) {
+    return bytes <= most_scratch() || RefuseForMemory();
+  }
+  [[nodiscard]] bool ReserveItems(uint64_t count) {
+    return count <= most_items() || RefuseForMemory();
+  }
+  // The command will move a value of this size to a new block, and free the old one. The headroom
+  // is half of the free memory, so the copy may use twice as much.
+  [[nodiscard]] bool ReserveMove(uint64_t bytes) { return ReserveScratch(bytes / 2); }
+  // ReserveMove and Charge for a record that gets another key, or gains or loses its deadline.
+  [[nodiscard]] bool ReserveRebuild(const Record& record);
+  // For a result of unknown size: collect until it exceeds one of these, and reserve then.
+  [[nodiscard]] uint64_t headroom() const {
+    const uint64_t hard = context_.bounds.limits.hard;
+    return hard == kNoLimit ? kNoLimit : hard - std::min(hard, data_bytes());
+  }
+  [[nodiscard]] uint64_t most_scratch() const {
+    return std::max<uint64_t>(headroom(), context_.bounds.least_allowance);
+  }
+  [[nodiscard]] uint64_t most_items() const { return most_scratch() / kItemBytes; }
+  // Work beyond the request and the reply. It counts against the limit of the calling script.
+  void Charge(uint64_t price) const { context_.bounds.charged += price; }
+
+  [[nodiscard]] uint64_t data_bytes() const { return context_.keyspace.DataBytes(); }
+  [[nodiscard]] Bounds& bounds() const { return context_.bounds; }
+  [[nodiscard]] MachineStats& stats() const { return context_.stats; }
+
   // --- Collections. False: the key holds another type, and the error was written. If the key is
   // not there, `value` stays null.
   template <class T>
@@ -260,7 +297,9 @@ class Call {
     return context_.keyspace.scripts().Find(name);
   }
   [[nodiscard]] const FunctionLibraries& functions() const { return context_.keyspace.functions(); }
-  [[nodiscard]] bool short_of_memory() const { return context_.keyspace.short_of_memory(); }
+  [[nodiscard]] bool short_of_memory() const {
+    return context_.keyspace.short_of_memory() || context_.bounds.above_soft;
+  }
   // The log's time in microseconds, later for each call. Writes only.
   int64_t NextTime() { return WritableKeyspace().scripts().NextTime(log_time()); }
   // Sends a message to the subscribers of every node, in the order of the log.
@@ -301,6 +340,8 @@ class Call {
     reply.Error(kErrWrongType);
     return false;
   }
+  // Writes the error, and returns false.
+  bool RefuseForMemory();
   void CompareSlots(const InnerCalls::Inner& inner);
   const Record* Create(std::string_view key, Type type);
   const Record* Counted(const Record* record, std::string_view key) {
@@ -322,6 +363,9 @@ class Call {
   KeyList* reported_ = nullptr;  // within RunWithEffect
   bool undeclared_slot_ = false;
 };
+
+// A CommandRow::growth for commands that copy the values of their keys.
+[[nodiscard]] size_t SizeOfKeys(const Call& call);
 
 // The error for a command that must not run because of the import, or "".
 [[nodiscard]] std::string ImportRefusal(const ImportState& import, const CommandRow& row);

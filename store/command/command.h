@@ -217,6 +217,9 @@ struct CommandRow {
   const CommandRow* subcommand_rows = nullptr;
   size_t subcommand_count = 0;
   Reach reach = Reach::kKeys;
+  // For a short request that can add much data: about how many bytes it would add now. The leader
+  // paces a pipeline by it, so that eviction keeps up. It decides no result.
+  size_t (*growth)(const Call&) = nullptr;
 
   [[nodiscard]] constexpr std::span<const CommandRow> subcommands() const {
     return {subcommand_rows, subcommand_count};

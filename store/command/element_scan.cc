@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "store/command/element_scan.h"
 
+#include <algorithm>
+
+#include "store/command/call.h"
 #include "store/command/errors.h"
 #include "store/command/options.h"
 
@@ -19,13 +22,13 @@ bool ElementScan::ParseCursor(std::string_view text, resp::Reply& reply) {
   return parsed.has_value();
 }
 
-bool ElementScan::ParseOptions(Argv argv, size_t from, resp::Reply& reply) {
-  Options options(argv, from);
+bool ElementScan::ParseOptions(Call& call, size_t from) {
+  Options options(call.argv, from);
   while (options.Next()) {
     if (options.Is("count") && options.HasMore()) {
       const int64_t wanted = options.Integer();
       if (wanted < 1) options.Syntax();
-      count = static_cast<size_t>(wanted);
+      count = std::min(static_cast<size_t>(wanted), call.most_items());
     } else if (options.Is("match") && options.HasMore()) {
       match.emplace(options.Argument());
     } else if (options.Is("novalues")) {
@@ -34,7 +37,11 @@ bool ElementScan::ParseOptions(Argv argv, size_t from, resp::Reply& reply) {
       options.Syntax();
     }
   }
-  return options.Finish(reply);
+  return options.Finish(call.reply);
+}
+
+uint64_t ElementScan::Price() const {
+  return price::Lookups(seen) + price::Bytes(seen_bytes) + (match ? match->Price(seen_bytes) : 0);
 }
 
 void ElementScan::ReplyHeader(resp::Reply& reply, uint64_t next, size_t elements) {

@@ -24,15 +24,22 @@ struct ElementScan {
   size_t count = kScanCount;
   std::optional<Glob> match;
   bool values = true;  // false: NOVALUES
+  size_t seen = 0;
+  size_t seen_bytes = 0;
 
   // False: the error was written.
   bool ParseCursor(std::string_view text, resp::Reply& reply);
   // Reads the options from argv[from] on.
-  bool ParseOptions(Argv argv, size_t from, resp::Reply& reply);
+  // COUNT is a hint, so it is lowered to what the command may hold.
+  bool ParseOptions(Call& call, size_t from);
 
-  [[nodiscard]] bool Matches(std::string_view name) const {
+  [[nodiscard]] bool Matches(std::string_view name) {
+    ++seen;
+    seen_bytes += name.size();
     return !match.has_value() || match->Matches(name);
   }
+  // For Call::Charge: the price of the elements that Matches has seen.
+  [[nodiscard]] uint64_t Price() const;
   // Writes the next cursor and the header of the elements. The caller writes the elements.
   static void ReplyHeader(resp::Reply& reply, uint64_t next, size_t elements);
 };

@@ -5,6 +5,8 @@
 
 #include <algorithm>
 
+#include "store/command/bounds.h"
+
 namespace kvorum::store {
 
 Glob::Glob(std::string_view pattern) {
@@ -111,6 +113,15 @@ size_t Glob::FindPiece(const Piece& piece, std::string_view text, size_t from, s
     if (PieceMatchesAt(piece, text, at)) return at;
   }
   return std::string_view::npos;
+}
+
+// Only pieces between two stars are searched for. One that is not plain is tried at each place.
+uint64_t Glob::Price(size_t bytes) const {
+  size_t longest = 0;
+  for (size_t i = 1; i + 1 < pieces_.size(); ++i) {
+    longest = std::max(longest, pieces_[i].is_plain ? 1 : pieces_[i].symbols.size() + 8);
+  }
+  return price::Bytes(bytes * longest);
 }
 
 bool Glob::Matches(std::string_view text) const {

@@ -24,6 +24,8 @@ class Glob {
   explicit Glob(std::string_view pattern);
 
   [[nodiscard]] bool Matches(std::string_view text) const;
+  // For Call::Charge: the price of matching texts of so many bytes together.
+  [[nodiscard]] uint64_t Price(size_t bytes) const;
   // Whether the pattern is a single star.
   [[nodiscard]] bool MatchesAll() const { return pieces_.size() == 2 && least_bytes_ == 0; }
 

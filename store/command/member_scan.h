@@ -23,12 +23,14 @@ void ReplyMemberScan(Call& call, size_t replies, const Write& write) {
   std::vector<std::string_view> elements;
   uint64_t next = 0;
   if (content != nullptr) {
-    if (!scan.ParseOptions(call.argv, 3, call.reply)) return;
+    if (!scan.ParseOptions(call, 3)) return;
     if (!scan.values) return call.reply.Error("ERR NOVALUES option can only be used in HSCAN");
     next = content->Scan(scan.cursor, scan.count, [&](std::string_view element) {
       if (scan.Matches(T::NameOf(element))) elements.push_back(element);
     });
   }
+  // A sorted set finds each member through its index.
+  call.Charge(scan.Price() + (T::kType == Type::kZset ? price::Lookups(3 * scan.seen) : 0));
   ElementScan::ReplyHeader(call.reply, next, elements.size() * replies);
   for (const std::string_view element : elements) write(element);
 }

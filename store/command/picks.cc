@@ -5,8 +5,17 @@
 #include <numeric>
 
 #include "absl/container/flat_hash_set.h"
+#include "store/command/call.h"
 
 namespace kvorum::store {
+
+bool ReservePicks(Call& call, uint64_t size, int64_t count) {
+  const uint64_t picks =
+      count < 0 ? static_cast<uint64_t>(-count) : std::min<uint64_t>(count, size);
+  if (!call.ReserveItems(picks)) return false;
+  call.Charge(price::Lookups(2 * picks));
+  return true;
+}
 
 std::vector<uint64_t> Picks(Rng& rng, uint64_t size, int64_t count) {
   std::vector<uint64_t> picks;

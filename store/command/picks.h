@@ -14,4 +14,9 @@ namespace kvorum::store {
 // that many independent ranks in random order. The same numbers from `rng` give the same ranks.
 std::vector<uint64_t> Picks(Rng& rng, uint64_t size, int64_t count);
 
+class Call;
+
+// Call it before Picks. False: the error was written.
+[[nodiscard]] bool ReservePicks(Call& call, uint64_t size, int64_t count);
+
 }  // namespace kvorum::store

@@ -30,7 +30,11 @@ class ReadFeed {
   void WantKeys(bool wanted) {
     wants_keys_ = wanted;
     keys_.clear();
+    key_bytes_ = 0;
   }
+  // Beyond so many bytes, further keys and misses of a command are dropped.
+  void Limit(size_t bytes) { most_bytes_ = bytes; }
+  [[nodiscard]] bool dropped_keys() const { return key_bytes_ > most_bytes_; }
   // Call it when the last command will be executed again.
   void Forget() {
     WantKeys(false);
@@ -46,9 +50,15 @@ class ReadFeed {
     if (!wants_keys_ || !row.Has(kFlagReadonly) || row.Has(kFlagNoScript)) return;
     KeyList keys;
     KeysOf(row, argv, keys);
-    keys_.insert(keys_.end(), keys.begin(), keys.end());
+    for (const std::string_view key : keys) {
+      key_bytes_ += sizeof(std::string) + key.size();
+      if (!dropped_keys()) keys_.emplace_back(key);
+    }
   }
   void Missed(uint8_t database, std::string_view key) {
+    if (misses_.empty()) miss_bytes_ = 0;
+    if (miss_bytes_ > most_bytes_) return;
+    miss_bytes_ += sizeof(Miss) + key.size();
     misses_.push_back({database, std::string(key)});
   }
 
@@ -60,6 +70,9 @@ class ReadFeed {
   bool wants_keys_ = false;
   std::vector<std::string> keys_;
   std::vector<Miss> misses_;  // only while `keymiss` events are on
+  size_t key_bytes_ = 0;
+  size_t miss_bytes_ = 0;
+  size_t most_bytes_ = SIZE_MAX;
 };
 
 }  // namespace kvorum::store

@@ -20,7 +20,7 @@ static_assert(kCountAt + 4 == kEnvelopeHeaderBytes);
 
 void EnvelopeWriter::Begin() {
   if (bytes_.capacity() > kMostKeptBytes) bytes_ = {};
-  bytes_.assign(kEnvelopeHeaderBytes, '\0');
+  bytes_.assign(kEnvelopeHeaderBytes + kEnvelopeLimitsBytes, '\0');
 }
 
 void EnvelopeWriter::Add(Opcode opcode, uint8_t database, const Origin* origin,
@@ -40,9 +40,16 @@ void EnvelopeWriter::Add(Opcode opcode, uint8_t database, const Origin* origin,
   ++count_;
 }
 
-const std::string& EnvelopeWriter::Finish(UnixMs log_time, uint64_t seed) {
+const std::string& EnvelopeWriter::Finish(UnixMs log_time, uint64_t seed,
+                                          const std::optional<EntryLimits>& limits) {
   if (count_ == 0) Begin();
-  bytes_[0] = static_cast<char>(kEnvelopeVersion);
+  bytes_[0] = static_cast<char>(limits ? kLimitedEnvelopeVersion : kEnvelopeVersion);
+  if (limits) {
+    const uint64_t numbers[] = {limits->soft, limits->hard, limits->work};
+    std::memcpy(&bytes_[kEnvelopeHeaderBytes], numbers, kEnvelopeLimitsBytes);
+  } else {
+    bytes_.erase(kEnvelopeHeaderBytes, kEnvelopeLimitsBytes);
+  }
   std::memcpy(&bytes_[kLogTimeAt], &log_time, sizeof(log_time));
   std::memcpy(&bytes_[kSeedAt], &seed, sizeof(seed));
   PatchU32(bytes_, kCountAt, count_);
@@ -55,7 +62,11 @@ EnvelopeReader::EnvelopeReader(std::string_view bytes) : reader_(bytes) {
   log_time_ = reader_.Fixed<UnixMs>();
   seed_ = reader_.U64();
   count_ = reader_.U32();
-  if (version != kEnvelopeVersion) reader_.Fail();
+  if (version == kLimitedEnvelopeVersion) {
+    limits_ = {reader_.U64(), reader_.U64(), reader_.U64()};
+  } else if (version != kEnvelopeVersion) {
+    reader_.Fail();
+  }
 }
 
 // Each node runs this for each write. Without inlining, the calls cost more than the reading.

@@ -17,12 +17,16 @@
 #include "base/ids.h"
 #include "base/status.h"
 #include "base/time.h"
+#include "store/command/bounds.h"
 #include "store/command/opcode_type.h"
 
 namespace kvorum::store {
 
 inline constexpr uint8_t kEnvelopeVersion = 2;
 inline constexpr size_t kEnvelopeHeaderBytes = 1 + 8 + 8 + 4;
+// From kBoundsLevel on, entries with commands of clients have EntryLimits after that header.
+inline constexpr uint8_t kLimitedEnvelopeVersion = 3;
+inline constexpr size_t kEnvelopeLimitsBytes = 8 + 8 + 8;
 
 // The origin of a command that was carried to the leader. It is unique among all such commands
 // ever. By it, the node of the client finds the command in its own log.
@@ -41,13 +45,16 @@ class EnvelopeWriter {
   void Add(Opcode opcode, uint8_t database, const Origin* origin,
            std::span<const std::string_view> argv);
 
-  // The size of the envelope if it were finished now.
-  [[nodiscard]] size_t bytes() const { return count_ == 0 ? kEnvelopeHeaderBytes : bytes_.size(); }
+  // The size of the envelope if it were finished now, without limits.
+  [[nodiscard]] size_t bytes() const {
+    return count_ == 0 ? kEnvelopeHeaderBytes : bytes_.size() - kEnvelopeLimitsBytes;
+  }
   [[nodiscard]] uint32_t count() const { return count_; }
 
   // The encoded envelope, valid until the next call. The writer is empty again. An envelope without
   // commands is a time pulse.
-  const std::string& Finish(UnixMs log_time, uint64_t seed);
+  const std::string& Finish(UnixMs log_time, uint64_t seed,
+                            const std::optional<EntryLimits>& limits = std::nullopt);
 
  private:
   void Begin();
@@ -75,6 +82,7 @@ class EnvelopeReader {
 
   [[nodiscard]] UnixMs log_time() const { return log_time_; }
   [[nodiscard]] uint64_t seed() const { return seed_; }
+  [[nodiscard]] const EntryLimits& limits() const { return limits_; }
   [[nodiscard]] uint32_t count() const { return count_; }
 
   // False after the last command or at the first malformed byte; then ask Done().
@@ -91,6 +99,7 @@ class EnvelopeReader {
   Reader reader_;
   UnixMs log_time_ = 0;
   uint64_t seed_ = 0;
+  EntryLimits limits_;
   uint32_t count_ = 0;
   uint32_t read_ = 0;
 };

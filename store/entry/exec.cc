@@ -58,6 +58,10 @@ void RunStep(Call& call, std::string_view bytes, uint64_t number,
 }
 
 void Exec(Call& call) {
+  if (call.bounds().above_soft && NeedsMemory(call.row(), call.argv)) {
+    return call.reply.Error("EXECABORT Transaction discarded because of: " +
+                            std::string(kErrMaxmemory));
+  }
   const Changed changed = WatchedKeysChanged(call, call.Arg(kExecWatchesAt));
   if (changed == Changed::kForgotten && call.feature_level() >= kCorrectedLevel) {
     return call.reply.Error(kErrForgotten);

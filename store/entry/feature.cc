@@ -35,6 +35,18 @@ void Raise(Call& call) {
   call.reply.Ok();
 }
 
+bool CheckSettings(Argv argv, FeatureLevel level, resp::Reply& error) {
+  for (size_t i = 2; i < argv.size(); i += 2) {
+    const SettingRow* const row = FindSetting(argv[i]);
+    if (row == nullptr || row->level <= level) continue;
+    error.Error("ERR CONFIG SET failed (possibly related to argument '" + std::string(row->name) +
+                "') - all nodes must run Kvorum " + std::string(ReleaseOf(row->level)) +
+                " or newer");
+    return false;
+  }
+  return true;
+}
+
 // The handler of "CONFIG SET name value ...", all or nothing. Also of "CONFIG FOUND name value
 // ...", which no client can send: it only sets what was never set.
 // The proposer has checked the arguments, but a log may hold anything.
@@ -45,7 +57,7 @@ void ChangeSettings(Call& call) {
     if (call.Arg(i) == kRequirepass && call.feature_level() >= kUsersLevel) continue;
     const SettingRow* const row = FindSetting(call.Arg(i));
     int64_t value = 0;
-    if (row == nullptr || i + 1 == call.argc() ||
+    if (row == nullptr || row->level > call.feature_level() || i + 1 == call.argc() ||
         !ParseSetting(*row, call.Arg(i + 1), value).empty()) {
       call.reply.Error(kErrSyntax);
       return;
@@ -77,6 +89,7 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagWrite | kFlagAdmin | kFlagChangesUsers,
      .docs = {"Sets what all nodes share.", "2.0.0", "server", "O(N)"},
      .handler = ChangeSettings,
+     .check = CheckSettings,
      .secrets = {.word = kRequirepass, .count = 1}},
 };
 static_assert(ValidRows(kRows));
@@ -102,7 +115,8 @@ std::optional<FeatureRaise> FeatureRaiseIn(std::string_view envelope) {
   // This is asked of every entry, so it looks only at the first opcode, which is one byte.
   static_assert(static_cast<uint16_t>(Opcode::kRaiseFeatureLevel) < 0x80);
   constexpr char kFirst = static_cast<char>(Opcode::kRaiseFeatureLevel);
-  if (envelope.size() <= kEnvelopeHeaderBytes || envelope[kEnvelopeHeaderBytes] != kFirst) {
+  if (envelope.size() <= kEnvelopeHeaderBytes || envelope[0] != kEnvelopeVersion ||
+      envelope[kEnvelopeHeaderBytes] != kFirst) {
     return std::nullopt;
   }
   EnvelopeReader reader(envelope);

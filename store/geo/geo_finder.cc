@@ -155,8 +155,15 @@ std::vector<GeoMatch> FindInShape(const ZsetValue& zset, const GeoShape& shape, 
   return Finder(zset, shape, ReachOf(shape), most).Search(RangesOf(zset, shape));
 }
 
+size_t CountAround(const ZsetValue& zset, const GeoShape& shape) {
+  size_t members = 0;
+  for (const CellRange& range : RangesOf(zset, shape)) members += range.end - range.first;
+  return members;
+}
+
 // Begins with a circle that would hold enough members if they were spread evenly, and doubles it.
-std::vector<GeoMatch> FindNearest(const ZsetValue& zset, const GeoShape& shape, size_t count) {
+std::vector<GeoMatch> FindNearest(const ZsetValue& zset, const GeoShape& shape, size_t count,
+                                  size_t most) {
   constexpr double kCellsPerShape = 4;  // in area, roughly
   const CellRanges ranges = RangesOf(zset, shape);
   size_t members = 1;
@@ -164,10 +171,10 @@ std::vector<GeoMatch> FindNearest(const ZsetValue& zset, const GeoShape& shape, 
   double share =
       std::sqrt(kCellsPerShape * static_cast<double>(count) / static_cast<double>(members));
   for (; share < 0.5; share *= 2) {
-    auto found = Finder(zset, shape, share * ReachOf(shape), SIZE_MAX).Search(ranges);
-    if (found.size() >= count) return found;
+    auto found = Finder(zset, shape, share * ReachOf(shape), most).Search(ranges);
+    if (found.size() >= std::min(count, most)) return found;
   }
-  return Finder(zset, shape, ReachOf(shape), SIZE_MAX).Search(ranges);
+  return Finder(zset, shape, ReachOf(shape), most).Search(ranges);
 }
 
 }  // namespace kvorum::store

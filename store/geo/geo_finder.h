@@ -24,7 +24,11 @@ struct GeoMatch {
 
 // The first `most` members in the shape.
 std::vector<GeoMatch> FindInShape(const ZsetValue& zset, const GeoShape& shape, size_t most);
-// The members in the shape up to some distance. The `count` nearest are among them.
-std::vector<GeoMatch> FindNearest(const ZsetValue& zset, const GeoShape& shape, size_t count);
+// The members in the shape up to some distance. The `count` nearest are among them, unless it
+// has stopped at `most`.
+std::vector<GeoMatch> FindNearest(const ZsetValue& zset, const GeoShape& shape, size_t count,
+                                  size_t most);
+// How many members the cells around the shape have.
+size_t CountAround(const ZsetValue& zset, const GeoShape& shape);
 
 }  // namespace kvorum::store

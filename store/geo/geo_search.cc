@@ -8,11 +8,11 @@
 
 #include "store/command/call.h"
 #include "store/command/families.h"
-#include "store/command/new_value.h"
 #include "store/geo/geo_finder.h"
 #include "store/geo/geo_options.h"
 #include "store/geo/geohash.h"
 #include "store/keyspace/key_events.h"
+#include "store/zsets/store_members.h"
 #include "store/zsets/zset_value.h"
 
 namespace kvorum::store {
@@ -195,11 +195,22 @@ class Parser {
   std::string error_;
 };
 
-std::vector<GeoMatch> Search(const ZsetValue& zset, const Query& query) {
+// Stops at `most` members.
+std::vector<GeoMatch> Search(const ZsetValue& zset, const Query& query, size_t most) {
   const auto count = static_cast<size_t>(query.count);
-  if (query.any) return FindInShape(zset, query.shape, count);
-  if (count > 0 && query.order != Order::kFarthest) return FindNearest(zset, query.shape, count);
-  return FindInShape(zset, query.shape, SIZE_MAX);
+  if (query.any) return FindInShape(zset, query.shape, std::min(count, most));
+  if (count > 0 && query.order != Order::kFarthest) {
+    return FindNearest(zset, query.shape, count, most);
+  }
+  return FindInShape(zset, query.shape, most);
+}
+
+// A search for the nearest members, or for any, ends early if there are enough.
+uint64_t SearchPrice(const ZsetValue& zset, const Query& query, size_t found) {
+  const auto count = static_cast<size_t>(query.count);
+  const bool early = count > 0 && found >= count && (query.any || query.order != Order::kFarthest);
+  if (early) return price::Changes(count);
+  return price::Walks(CountAround(zset, query.shape)) + price::Lookups(4 * found);
 }
 
 // Members at equal distances stay in the order in which they were found.
@@ -239,11 +250,8 @@ void StoreFound(Call& call, const Query& query, const std::vector<GeoMatch>& fou
     members.push_back({ZsetValue::NameOf(one.element), score});
   }
   SortByScore(members);
-  auto result = MakeValue<ZsetValue>(call);
-  result->Fill(members);
-  call.reply.Integer(static_cast<int64_t>(result->size()));
-  StoreValue(call, *query.store, std::move(result),
-             form == Form::kSearchStore ? events::kGeosearchstore : events::kGeoradiusstore);
+  StoreMembers(call, *query.store, members,
+               form == Form::kSearchStore ? events::kGeosearchstore : events::kGeoradiusstore);
 }
 
 template <Form kForm, bool kMayStore>
@@ -259,7 +267,9 @@ void Geosearch(Call& call) {
       if (at.AtEnd()) return call.reply.Error("ERR could not decode requested zset member");
       query.shape.center = GeoCell::FromScore(ScoreOf(*at)).Center();
     }
-    found = Search(*zset, query);
+    found = Search(*zset, query, call.most_items() + 1);
+    if (call.in_script()) call.Charge(SearchPrice(*zset, query, found.size()));
+    if (!call.ReserveItems(found.size())) return;
     SortAndCut(query, found);
   }
   if constexpr (kMayStore) {

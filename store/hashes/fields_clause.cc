@@ -1,7 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "store/hashes/fields_clause.h"
 
+#include <algorithm>
+
+#include "store/command/call.h"
 #include "store/command/options.h"
+#include "store/hashes/hash_value.h"
 
 namespace kvorum::store {
 
@@ -38,6 +42,23 @@ bool TakeOnlyFields(Argv argv, resp::Reply& reply, Argv& fields, std::string_vie
 bool CheckOnlyFields(Argv argv, FeatureLevel /*level*/, resp::Reply& error) {
   Argv fields;
   return TakeOnlyFields(argv, error, fields);
+}
+
+bool ReserveFieldCopies(Call& call, Argv names) {
+  const Record* const record = call.Find(call.Arg(1));
+  if (record == nullptr || record->type() != Type::kHash) return true;
+  const auto& hash = *static_cast<const HashValue*>(record->collection());
+  call.Charge(price::Changes(names.size()));
+  // The lookups are needed only for a price, or if a field can be too large.
+  if (!call.in_script() && hash.DataBytes() <= call.most_scratch()) return true;
+  size_t largest = 0;
+  for (const std::string_view name : names) {
+    const std::optional<HashField> field = hash.Find(name, call.now());
+    const size_t bytes = field ? field->value.size() : 0;
+    largest = std::max(largest, bytes);
+    call.Charge(3 * price::Copy(bytes));
+  }
+  return call.ReserveScratch(largest);
 }
 
 }  // namespace kvorum::store

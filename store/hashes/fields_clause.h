@@ -28,4 +28,10 @@ bool TakeOnlyFields(Argv argv, resp::Reply& reply, Argv& fields,
                     std::string_view mismatch = kErrNumfields);
 bool CheckOnlyFields(Argv argv, FeatureLevel level, resp::Reply& error);
 
+class Call;
+
+// A change of a field's deadline copies its value. Call this before such changes to the hash in
+// argument 1. False: the error was written.
+[[nodiscard]] bool ReserveFieldCopies(Call& call, Argv names);
+
 }  // namespace kvorum::store

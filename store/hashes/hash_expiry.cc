@@ -54,6 +54,7 @@ template <const HexpireForm& kForm>
 void Hexpire(Call& call) {
   HexpireOptions hexpire;
   if (!ParseHexpire(kForm, call.argv, call.log_time(), call.reply, hexpire)) return;
+  if (!ReserveFieldCopies(call, hexpire.names)) return;
   Edited<HashValue> hash;
   if (!call.Edit(call.Arg(1), hash)) return;
   const bool at_once = hexpire.deadline <= call.now();
@@ -80,7 +81,7 @@ void Hexpire(Call& call) {
 
 void Hpersist(Call& call) {
   Argv names;
-  if (!TakeOnlyFields(call.argv, call.reply, names)) return;
+  if (!TakeOnlyFields(call.argv, call.reply, names) || !ReserveFieldCopies(call, names)) return;
   Edited<HashValue> hash;
   if (!call.Edit(call.Arg(1), hash)) return;
   bool changed = false;

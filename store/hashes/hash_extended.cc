@@ -43,6 +43,7 @@ bool CheckHgetex(Argv argv, FeatureLevel /*level*/, resp::Reply& error) {
 void Hgetex(Call& call) {
   HgetexOptions hgetex;
   if (!ParseHgetex(call.argv, call.log_time(), call.reply, hgetex)) return;
+  if ((hgetex.deadline || hgetex.persist) && !ReserveFieldCopies(call, hgetex.names)) return;
   Edited<HashValue> hash;
   if (!call.Edit(call.Arg(1), hash)) return;
   const bool at_once = hgetex.deadline.has_value() && *hgetex.deadline <= call.now();

@@ -26,6 +26,7 @@ void Hgetall(Call& call) {
   const HashValue* hash = nullptr;
   if (!call.Want(call.Arg(1), hash)) return;
   if (hash == nullptr) return call.reply.Map(0);
+  call.Charge(price::Walks(hash->size()));
   call.reply.Map(hash->SizeAt(call.now()));
   hash->ForEach(call.now(), [&](const HashField& field) {
     call.reply.Bulk(field.name);
@@ -38,6 +39,7 @@ void ReplyParts(Call& call) {
   const HashValue* hash = nullptr;
   if (!call.Want(call.Arg(1), hash)) return;
   if (hash == nullptr) return call.reply.Array(0);
+  call.Charge(price::Walks(hash->size()));
   call.reply.Array(hash->SizeAt(call.now()));
   hash->ForEach(call.now(), [&](const HashField& field) { call.reply.Bulk(field.*kPart); });
 }
@@ -48,12 +50,13 @@ void Hscan(Call& call) {
   const HashValue* hash = nullptr;
   if (!call.Want(call.Arg(1), hash)) return;
   if (hash == nullptr) return ElementScan::ReplyHeader(call.reply, 0, 0);
-  if (!scan.ParseOptions(call.argv, 3, call.reply)) return;
+  if (!scan.ParseOptions(call, 3)) return;
   std::vector<HashField> found;
   const uint64_t next =
       hash->Scan(scan.cursor, scan.count, call.now(), [&](const HashField& field) {
         if (scan.Matches(field.name)) found.push_back(field);
       });
+  call.Charge(scan.Price() + price::Walks(hash->size() - hash->SizeAt(call.now())));
   ElementScan::ReplyHeader(call.reply, next, found.size() * (scan.values ? 2 : 1));
   for (const HashField& field : found) {
     call.reply.Bulk(field.name);
@@ -99,6 +102,7 @@ void Hrandfield(Call& call) {
   if (!call.Want(call.Arg(1), hash)) return;
   if (hash == nullptr) return call.reply.Array(0);
   Rng rng(call.ArbitraryNumber());
+  if (!ReservePicks(call, hash->SizeAt(call.now()), random.count)) return;
   const std::vector<uint64_t> ranks = Picks(rng, hash->SizeAt(call.now()), random.count);
   const bool nested = random.values && call.reply.protocol() == resp::Protocol::kResp3;
   call.reply.Array(ranks.size() * (random.values && !nested ? 2 : 1));

@@ -62,6 +62,9 @@ class HashValue final : public CollectionOf<HashValue> {
     return sizeof(*this) + fields_.MemoryBytes() +
            (expiring_ == nullptr ? 0 : expiring_->MemoryBytes());
   }
+  [[nodiscard]] size_t DataBytes() const override {
+    return fields_.DataBytes() + (expiring_ == nullptr ? 0 : expiring_->DataBytes());
+  }
   [[nodiscard]] uint64_t Fingerprint() const override {
     return fields_.Fingerprint() + (expiring_ == nullptr ? 0 : 3 * expiring_->Fingerprint());
   }

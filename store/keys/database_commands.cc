@@ -22,9 +22,16 @@ bool CheckFlush(Argv argv, FeatureLevel /*level*/, resp::Reply& error) {
   return false;
 }
 
+void DropDatabase(Call& call, size_t number) {
+  // The next key needs new tables for all slots.
+  const Database* const database = call.WritableKeyspace().Get(number);
+  if (database != nullptr && database->size() > 0) call.Charge(price::Walks(kSlots));
+  call.WritableKeyspace().Drop(number);
+}
+
 void Flushdb(Call& call) {
   if (!CheckFlush(call.argv, call.feature_level(), call.reply)) return;
-  call.WritableKeyspace().Drop(call.database());
+  DropDatabase(call, call.database());
   call.ReplicateRequest();
   call.reply.Ok();
 }
@@ -32,7 +39,7 @@ void Flushdb(Call& call) {
 void Flushall(Call& call) {
   if (!CheckFlush(call.argv, call.feature_level(), call.reply)) return;
   for (int i = 0; i < call.databases(); ++i) {
-    call.WritableKeyspace().Drop(static_cast<size_t>(i));
+    DropDatabase(call, static_cast<size_t>(i));
   }
   call.ReplicateRequest();
   call.reply.Ok();

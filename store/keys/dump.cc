@@ -27,6 +27,8 @@ namespace {
 void Dump(Call& call) {
   const Record* const record = call.Lookup(call.Arg(1));
   if (record == nullptr) return call.reply.Null();
+  if (!call.reply.wanted() || !call.ReserveScratch(record->DataBytes())) return;
+  call.Charge(price::Walks(record->DataBytes()) / 2);
   std::string out;
   SaveRdb(*record, call.now(), out);
   const bool new_form = out.front() == static_cast<char>(RdbType::kHashWithDeadlines);
@@ -90,10 +92,9 @@ bool IsKnown(RdbType type, uint16_t version, FeatureLevel level) {
   return MeansTheSameHere(type, version);
 }
 
-Record* LoadValue(Call& call, const RdbPayload& payload, std::optional<UnixMs> deadline) {
-  RdbReader in(payload.bytes, call.feature_level());
+Record* LoadValue(Call& call, RdbReader& in, uint16_t version, std::optional<UnixMs> deadline) {
   const auto type = static_cast<RdbType>(in.raw().U8());
-  if (!IsKnown(type, payload.version, call.feature_level())) return nullptr;
+  if (!IsKnown(type, version, call.feature_level())) return nullptr;
   switch (type) {
     case RdbType::kString: {
       std::string room;
@@ -154,8 +155,16 @@ void Restore(Call& call) {
       deadline = INT64_MAX;
     }
   }
-  Record* const record = LoadValue(call, *payload, deadline);
-  if (record == nullptr) return call.reply.Error("ERR Bad data format");
+  RdbReader in(payload->bytes, call.feature_level());
+  in.LimitExpansion(call.headroom());
+  Record* const record = LoadValue(call, in, payload->version, deadline);
+  call.Charge(price::Walks(payload->bytes.size() + std::min(in.expanded(), call.headroom())) / 4);
+  if (record == nullptr) {
+    if (call.Reserve(in.expanded())) call.reply.Error("ERR Bad data format");
+    return;
+  }
+  if (!record->is_string()) call.Charge(price::Changes(2 * record->collection()->size()));
+  if (!call.Reserve(record->DataBytes())) return Record::Free(call.WritableDb().heap(), record);
   call.reply.Ok();
   if (record->ExpiredAt(call.now())) {
     Record::Free(call.WritableDb().heap(), record);

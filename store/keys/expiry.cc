@@ -76,6 +76,7 @@ void Expire(Call& call) {
   if (expire.deadline <= call.now()) {
     call.Remove(key);
   } else {
+    if (!record->has_deadline() && !call.ReserveRebuild(*record)) return;
     call.WritableDb().SetDeadline(key, expire.deadline);
     call.Report(events::kExpire, key);
   }
@@ -104,6 +105,7 @@ void Persist(Call& call) {
   const Record* const record = call.FindForWrite(key);
   const bool had_deadline = record != nullptr && record->has_deadline();
   if (had_deadline) {
+    if (!call.ReserveRebuild(*record)) return;
     call.WritableDb().SetDeadline(key, std::nullopt);
     call.Report(events::kPersist, key);
   }

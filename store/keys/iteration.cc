@@ -90,7 +90,7 @@ void ReplyKeys(Call& call, std::vector<std::string_view>& keys) {
 }
 
 // Adds the keys that fit from `position` on, and returns where to go on. COUNT limits the keys that
-// are looked at, not the keys that fit.
+// are looked at, not the keys that fit. It also stops when it has more than Call::most_items.
 Database::Position CollectKeys(const Call& call, const ScanOptions& scan,
                                Database::Position position, std::vector<std::string_view>& keys) {
   const Database* const db = call.Db();
@@ -99,8 +99,10 @@ Database::Position CollectKeys(const Call& call, const ScanOptions& scan,
   constexpr size_t kFetchedTogether = 128;
   std::array<const Record*, kFetchedTogether> records;
   size_t fetched = 0;
+  size_t key_bytes = 0;
   const auto read = [&] {
     for (const Record* const record : std::span(records).first(std::exchange(fetched, 0))) {
+      key_bytes += record->key().size();
       if (scan.match && !scan.match->Matches(record->key())) continue;
       if (scan.type && !resp::EqualsIgnoreCase(TypeName(record->type()), *scan.type)) continue;
       if (IsVisible(call, *record)) keys.push_back(record->key());
@@ -113,7 +115,12 @@ Database::Position CollectKeys(const Call& call, const ScanOptions& scan,
   const bool pages_ahead = std::min(db->size(), static_cast<size_t>(scan.count)) >= kManyKeys;
   int64_t seen = 0;
   const bool whole_slots = IsSameEverywhere(call);
-  while (!position.AtEnd() && (seen < scan.count || (whole_slots && position.hash != 0))) {
+  const auto wants_more = [&, most = call.most_items()] {
+    // A script must stop at the same slot on all replicas.
+    if (whole_slots && keys.size() + fetched > most) read();
+    return seen < scan.count && keys.size() <= most;
+  };
+  while (!position.AtEnd() && (wants_more() || (whole_slots && position.hash != 0))) {
     if (pages_ahead && position.hash == 0) db->PrefetchPages({position.slot + kSlotsAhead}, 0);
     db->VisitPage(position, [&](const Record* record) {
       ++seen;
@@ -123,6 +130,7 @@ Database::Position CollectKeys(const Call& call, const ScanOptions& scan,
     });
   }
   read();
+  call.Charge(price::Lookups(seen) + (scan.match ? scan.match->Price(key_bytes) : 0));
   return position;
 }
 
@@ -142,6 +150,7 @@ void Keys(Call& call) {
   if (scan.match->MatchesAll()) scan.match.reset();
   std::vector<std::string_view> keys;
   CollectKeys(call, scan, {}, keys);
+  if (!call.ReserveItems(keys.size())) return;
   ReplyKeys(call, keys);
 }
 
@@ -178,6 +187,7 @@ const Record* KeyInSlot(const Call& call, const Database& db, uint32_t slot, siz
     });
     return found;
   }
+  call.Charge(price::Lookups(db.CountInSlot(static_cast<uint16_t>(slot))));
   std::vector<const Record*> records;
   db.ForEachInSlots(slot, slot + 1, [&](const Record* record) { records.push_back(record); });
   const auto at = records.begin() + static_cast<ptrdiff_t>(rank);
@@ -199,6 +209,7 @@ void Randomkey(Call& call) {
     if (IsVisible(call, *record)) return call.reply.Bulk(record->key());
   }
   // Nearly all keys have expired, and were not removed yet.
+  call.Charge(price::Lookups(db->size()));
   std::optional<std::string_view> first;
   db->ForEach([&](const Record* record) {
     const bool before = !first || record->key() < *first;

@@ -47,6 +47,7 @@ void Rename(Call& call) {
     call.reply.Integer(0);
     return;
   }
+  if (!call.ReserveRebuild(*call.Find(from))) return;
   Database& db = call.WritableDb();
   db.Put(db.MoveOut(from, to));
   call.Report(events::kRenameFrom, from);
@@ -95,6 +96,9 @@ void Copy(Call& call) {
     return;
   }
   const Record* const record = call.FindForWrite(from);
+  // A collection is shared at first, but later writes separate the two.
+  if (!call.Reserve(record->DataBytes())) return;
+  if (record->is_string()) call.Charge(price::Copy(record->DataBytes()));
   Database& db = call.WritableDb(target);
   db.Put(record->CopyAs(db.heap(), to, db.epoch()));
   call.Report(events::kCopyTo, db.number(), to);
@@ -126,6 +130,7 @@ void Move(Call& call) {
     call.reply.Integer(0);
     return;
   }
+  if (!call.ReserveRebuild(*call.Find(key))) return;
   call.WritableDb(to).Put(call.WritableDb().MoveOut(key, key));
   call.Report(events::kMoveFrom, key);
   call.Report(events::kMoveTo, static_cast<uint8_t>(to), key);
@@ -228,7 +233,8 @@ constexpr CommandRow kRows[] = {
      .syntax = "source destination [DB destination-db] [REPLACE]",
      .handler = Copy,
      .check = CheckCopy,
-     .reach = Reach::kOtherDatabase},
+     .reach = Reach::kOtherDatabase,
+     .growth = SizeOfKeys},
     {.name = "move",
      .opcode = Opcode::kMove,
      .arity = 3,

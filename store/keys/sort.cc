@@ -3,6 +3,8 @@
 // SORT and SORT_RO. Redis leaves some orders open. Here equal weights are ordered by the elements'
 // bytes, and texts are compared as bytes, whatever the locale.
 #include <algorithm>
+#include <array>
+#include <bit>
 #include <compare>
 #include <cstring>
 #include <optional>
@@ -44,6 +46,7 @@ class Pattern {
     if (!HasPlace()) return false;
     std::string key(text_.substr(0, star_));
     key.append(element).append(text_.substr(star_ + 1));
+    call.Charge(price::Lookups(2) + 4 * price::Bytes(key.size()));
     const Record* const record = call.Lookup(key);
     if (record == nullptr) return false;
     if (field_.empty()) {
@@ -118,10 +121,33 @@ bool CheckSort(Argv argv, FeatureLevel /*level*/, resp::Reply& error) {
   return ParseSort(argv, true, error, sort);
 }
 
+// The weight of an item with ALPHA and BY. It refers to the stored value, which may be large and
+// the same for many items. Only the digits of a stored integer are copied.
+class Weight {
+ public:
+  void Set(std::string_view text) {
+    size_ = text.size();
+    data_ = text.data();
+    if (size_ <= copy_.size()) text.copy(copy_.data(), size_);
+  }
+  // Nothing: the item has no weight.
+  [[nodiscard]] std::optional<std::string_view> text() const {
+    if (size_ == kNone) return std::nullopt;
+    return std::string_view(size_ <= copy_.size() ? copy_.data() : data_, size_);
+  }
+
+ private:
+  static constexpr size_t kNone = SIZE_MAX;
+
+  const char* data_ = nullptr;
+  size_t size_ = kNone;
+  std::array<char, resp::kIntegerChars> copy_{};
+};
+
 struct Item {
   std::string_view element;
-  uint64_t order = 0;               // of the number, or of the first bytes of the text
-  std::optional<std::string> text;  // with ALPHA and BY
+  uint64_t order = 0;  // of the number, or of the first bytes of the text
+  Weight weight{};
 };
 
 std::optional<double> NumberOf(std::string_view text) {
@@ -145,8 +171,9 @@ bool Weigh(Call& call, const SortOptions& sort, Item& item) {
   bool valid = true;
   if (!sort.alpha) item.order = OrderOf(0);  // without a weight
   const auto take = [&](std::string_view weight) {
+    call.Charge(price::Bytes(weight.size()));
     if (sort.alpha) {
-      if (sort.by.has_value()) item.text = weight;
+      if (sort.by.has_value()) item.weight.Set(weight);
       item.order = OrderOfText(weight);
       return;
     }
@@ -179,7 +206,7 @@ bool SelectSorted(Call& call, const SortOptions& sort, const Record& record,
                   std::vector<Item>& items) {
   const auto ascends = [](const Item& a, const Item& b) {
     if (a.order != b.order) return a.order < b.order;
-    if (a.text != b.text) return a.text < b.text;
+    if (const auto order = a.weight.text() <=> b.weight.text(); order != 0) return order < 0;
     return a.element < b.element;
   };
   const auto before = [&](const Item& a, const Item& b) {
@@ -191,7 +218,7 @@ bool SelectSorted(Call& call, const SortOptions& sort, const Record& record,
   std::optional<Item> best_dropped;
   const auto drop = [&] {
     std::ranges::nth_element(items, items.begin() + static_cast<ptrdiff_t>(wanted), before);
-    best_dropped = std::move(items[wanted]);
+    best_dropped = items[wanted];
     items.resize(wanted);
   };
   items.reserve(std::min(size, most));
@@ -200,7 +227,7 @@ bool SelectSorted(Call& call, const SortOptions& sort, const Record& record,
     Item item{element};
     numbers = Weigh(call, sort, item) && numbers;
     if (best_dropped && !before(item, *best_dropped)) return;
-    items.push_back(std::move(item));
+    items.push_back(item);
     if (items.size() == most) drop();
   });
   if (!numbers) return false;
@@ -224,18 +251,24 @@ bool Sort(Call& call, SortOptions& sort, std::vector<Item>& items) {
   // As in Redis, the elements of a set are sorted if they are stored, and for scripts: there from
   // kCorrectedLevel on.
   const bool for_script = call.in_script() && call.feature_level() >= kCorrectedLevel;
+  const size_t size = record->collection()->size();
   if (sort.keeps_order && is_set && (sort.store.has_value() || for_script)) {
     sort.alpha = true;
     sort.by.reset();
   } else if (sort.keeps_order) {
-    const size_t size = record->collection()->size();
     const size_t count = sort.Count(size);
+    if (!call.ReserveItems(count)) return false;
+    call.Charge(price::Walks(2 * count));
+    items.reserve(count);
     const bool backwards = sort.descending && !is_set;
     const size_t first = backwards ? size - sort.First(size) - count : sort.First(size);
     VisitElements(*record, first, count, [&](std::string_view one) { items.push_back({one}); });
     if (backwards) std::ranges::reverse(items);
     return true;
   }
+  const size_t wanted = sort.First(size) + sort.Count(size);
+  if (!call.ReserveItems(std::min(size, 2 * wanted))) return false;
+  call.Charge(price::Lookups(size) + price::Walks(wanted * std::bit_width(wanted)));
   if (SelectSorted(call, sort, *record, items)) return true;
   call.reply.Error("ERR One or more scores can't be converted into double");
   return false;
@@ -244,6 +277,7 @@ bool Sort(Call& call, SortOptions& sort, std::vector<Item>& items) {
 void Reply(Call& call, const SortOptions& sort, std::span<const Item> items) {
   call.reply.Array(items.size() * std::max<size_t>(sort.get.size(), 1));
   for (const Item& item : items) {
+    if (!call.reply.wanted()) return;
     if (sort.get.empty()) call.reply.Bulk(item.element);
     for (const Pattern& pattern : sort.get) {
       const auto take = [&](std::string_view text) { call.reply.Bulk(text); };
@@ -261,13 +295,21 @@ void Store(Call& call, const SortOptions& sort, std::span<const Item> items) {
     return call.reply.Integer(0);
   }
   ListValue* const list = ListValue::New(db.heap());
+  const uint64_t headroom = call.headroom();
+  uint64_t bytes = 0;
+  const auto take = [&](std::string_view text) {
+    bytes = std::max(bytes, list->DataBytes() + text.size());
+    if (bytes <= headroom) list->Push(ListEnd::kRight, text);
+  };
   for (const Item& item : items) {
-    const auto take = [&](std::string_view text) { list->Push(ListEnd::kRight, text); };
+    if (bytes > headroom) break;
     if (sort.get.empty()) take(item.element);
     for (const Pattern& pattern : sort.get) {
       if (!pattern.Read(call, item.element, take)) take("");
     }
   }
+  call.Charge(price::Changes(list->size()) / 2 + price::Bytes(list->DataBytes()));
+  if (!call.Reserve(bytes)) return list->Free();
   call.reply.Integer(static_cast<int64_t>(list->size()));
   db.Put(Record::Create(db.heap(), key, Type::kList, list, std::nullopt, db.epoch()));
   call.Report(events::kSortstore, key);

@@ -7,6 +7,9 @@
 // The database adds every change of a key, whatever caused it (event == nullptr). Right behind it
 // the handler adds the change's name in Redis's terms (Call::Report). For expired keys the keyspace
 // does that.
+//
+// One script can make gigabytes of changes and messages. Above its limit the feed keeps only which
+// databases have changed, and notes that subscribers have missed something.
 #pragma once
 
 #include <cstdint>
@@ -44,26 +47,23 @@ class ChangeFeed {
     wanted_ = wanted;
     if (wanted) return;
     changes_ = {};
-    peeked_ = 0;
+    peeked_ = bytes_ = 0;
   }
+  void Limit(size_t bytes) { most_bytes_ = bytes; }
   [[nodiscard]] bool wanted() const { return wanted_ || messages_; }
 
   void KeyChanged(uint8_t database, std::string_view key) {
-    if (wanted_) changes_.push_back({database, std::string(key)});
+    if (wanted_) Add({database, std::string(key)});
   }
   void Happened(uint8_t database, std::string_view key, const KeyEvent& event) {
-    if (wanted_) changes_.push_back({database, std::string(key), &event});
+    if (wanted_) Add({database, std::string(key), &event});
   }
   void DatabaseChanged(uint8_t database) {
-    if (wanted_) changes_.push_back({database, {}, nullptr, true});
+    if (wanted_) Add({database, {}, nullptr, true});
   }
 
   void Published(std::string_view channel, std::string_view text, bool shard) {
-    if (!wanted_ && !messages_) return;
-    Change& change = changes_.emplace_back();
-    change.key = channel;
-    change.message = text;
-    change.shard = shard;
+    if (wanted()) Add({.key = std::string(channel), .message = std::string(text), .shard = shard});
   }
 
   // The changes since the last call of Peek or Take. Take returns them again. Peek is for listeners
@@ -74,15 +74,27 @@ class ChangeFeed {
   }
   // The changes since the last call of Take.
   [[nodiscard]] std::vector<Change> Take() {
-    peeked_ = 0;
+    peeked_ = bytes_ = 0;
     return std::exchange(changes_, {});
   }
+  // What was dropped since the last call.
+  struct Dropped {
+    bool messages = false;
+    bool events = false;
+  };
+  [[nodiscard]] Dropped TakeDropped() { return std::exchange(dropped_, {}); }
 
  private:
+  void Add(Change change);
+  void Collapse();
+
   bool wanted_ = false;
   bool messages_ = false;
   std::vector<Change> changes_;
   size_t peeked_ = 0;
+  size_t bytes_ = 0;
+  size_t most_bytes_ = SIZE_MAX;
+  Dropped dropped_;
 };
 
 }  // namespace kvorum::store

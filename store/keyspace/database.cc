@@ -73,6 +73,20 @@ void Database::PrefetchPages(Position position, size_t pages) const {
 
 uint16_t Database::epoch() const { return shared_.snapshot->epoch(); }
 
+void Database::Count(const Record& record) {
+  const size_t bytes = record.DataBytes();
+  data_bytes_ += bytes;
+  *shared_.data_bytes += bytes;
+  record_bytes_ += record.AllocatedBytes();
+}
+
+void Database::Uncount(const Record& record) {
+  const size_t bytes = record.DataBytes();
+  data_bytes_ -= bytes;
+  *shared_.data_bytes -= bytes;
+  record_bytes_ -= record.AllocatedBytes();
+}
+
 void Database::Detach(Record* record) {
   DetachSilently(record);
   shared_.recent->KeyChanged(number_, record->key());
@@ -80,7 +94,7 @@ void Database::Detach(Record* record) {
 
 void Database::DetachSilently(Record* record) {
   shared_.snapshot->BeforeChange(*this, record);
-  record_bytes_ -= record->AllocatedBytes();
+  Uncount(*record);
   if (const auto at = record->deadline()) {
     deadlines_.erase(Deadline{*at, record});
     deadline_s_ -= *at / 1000;
@@ -90,7 +104,7 @@ void Database::DetachSilently(Record* record) {
 }
 
 void Database::Attach(Record* record) {
-  record_bytes_ += record->AllocatedBytes();
+  Count(*record);
   if (const auto at = record->deadline()) {
     deadlines_.insert(Deadline{*at, record});
     deadline_s_ += *at / 1000;
@@ -265,12 +279,12 @@ Expired Database::RemoveFirstExpired(size_t limit) {
 void Database::BeginEdit(Record* record) {
   record->NoteHit();
   shared_.snapshot->BeforeChange(*this, record);
-  record_bytes_ -= record->AllocatedBytes();
+  Uncount(*record);
   ForgetElementDeadline(record);
 }
 
 bool Database::EndEdit(Record* record) {
-  record_bytes_ += record->AllocatedBytes();
+  Count(*record);
   NoteElementDeadline(record);
   if (!record->collection()->empty()) return false;
   const std::string key(record->key());

@@ -44,6 +44,7 @@ class Database {
     SnapshotWriter* snapshot;
     RecentChanges* recent;
     Newcomers* newcomers;
+    uint64_t* data_bytes;  // the sum over all databases that are not dropped
     std::shared_ptr<RecordHeap> heap;
   };
   Database(Shared shared, uint8_t number) : shared_(std::move(shared)), number_(number) {}
@@ -121,6 +122,8 @@ class Database {
   }
   [[nodiscard]] size_t MemoryBytes() const;
   [[nodiscard]] size_t record_bytes() const { return record_bytes_; }
+  // The sum of Record::DataBytes.
+  [[nodiscard]] uint64_t data_bytes() const { return data_bytes_; }
   [[nodiscard]] size_t CountInSlot(uint16_t slot) const {
     return slots_ == nullptr ? 0 : (*slots_)[slot].size();
   }
@@ -224,6 +227,8 @@ class Database {
   void DetachSilently(Record* record);
   // After the change: puts it back into index and counts.
   void Attach(Record* record);
+  void Count(const Record& record);
+  void Uncount(const Record& record);
   void ForgetElementDeadline(Record* record);
   void NoteElementDeadline(Record* record);
   [[nodiscard]] bool ElementsExpireFirst() const;
@@ -243,6 +248,7 @@ class Database {
   size_t count_ = 0;
   std::array<uint32_t, kSlots / kSlotsInGroup> in_group_{};  // keys
   size_t record_bytes_ = 0;
+  uint64_t data_bytes_ = 0;
   uint32_t freed_slots_ = 0;
   std::array<uint64_t, kSlots / 64> occupied_{};  // a bit for each slot that has keys
 };

@@ -44,6 +44,7 @@ inline constexpr Feature kFeatures[] = {
     {6, "0.3.0", "imports; RESTORE of zipmaps and of streams of Redis 8.6"},
     {7, "0.3.0", "the stream for replicas; held expiry"},
     {8, "0.3.0", "several groups"},
+    {9, "0.4.0", "entries limit memory growth and the work of scripts"},
 };
 
 inline constexpr FeatureLevel kFirstFeatureLevel = 1;
@@ -57,6 +58,7 @@ inline constexpr FeatureLevel kUsersLevel = 5;
 inline constexpr FeatureLevel kImportLevel = 6;
 inline constexpr FeatureLevel kReplicasLevel = 7;
 inline constexpr FeatureLevel kGroupsLevel = 8;
+inline constexpr FeatureLevel kBoundsLevel = 9;
 // The highest level that this release supports.
 inline constexpr FeatureLevel kFeatureLevel = std::size(kFeatures);
 inline constexpr size_t kMaxReleaseBytes = 32;

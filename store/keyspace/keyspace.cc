@@ -37,7 +37,8 @@ uint64_t HashOfBoth(std::string& head, std::string_view value) {
 
 Keyspace::Keyspace(const KeyHash& key_hash, int databases, ChangeFeed& feed)
     : recent_(feed),
-      shared_{key_hash, &snapshot_, &recent_, &newcomers_, std::make_shared<RecordHeap>()},
+      shared_{key_hash,    &snapshot_,   &recent_,
+              &newcomers_, &data_bytes_, std::make_shared<RecordHeap>()},
       databases_(static_cast<size_t>(databases)) {}
 
 Keyspace::~Keyspace() {
@@ -59,6 +60,7 @@ Database& Keyspace::Open(size_t number) {
 void Keyspace::Drop(size_t number) {
   std::unique_ptr<Database> database = std::move(databases_[number]);
   if (database == nullptr) return;
+  data_bytes_ -= database->data_bytes();
   // An empty database is no part of the state. A replica that has loaded a snapshot does not have
   // it, and notes no change, so this one must not either.
   if (database->size() > 0) recent_.DatabaseChanged(static_cast<uint8_t>(number));
@@ -157,6 +159,16 @@ bool Keyspace::FreeSome(size_t budget) {
   return PackedTree::FreeSome(*shared_.heap, budget);
 }
 
+// The budget ends the loop if the garbage is in the heap of a keyspace that a load has replaced.
+void Keyspace::FreeDownTo(size_t heap_bytes) {
+  constexpr size_t kSlice = 8;
+  constexpr size_t kLeastBlockBytes = 16;
+  size_t slices = (heap_bytes_ - heap_bytes) / (kSlice * kLeastBlockBytes) + 1;
+  while (slices-- > 0 && shared_.heap->bytes() > heap_bytes && FreeSome(kSlice)) {
+  }
+  heap_bytes_ = shared_.heap->bytes();
+}
+
 size_t Keyspace::MemoryBytes() const {
   size_t bytes = 0;
   for (const auto* all : {&databases_, &dropped_}) {
@@ -185,6 +197,7 @@ uint64_t Keyspace::DigestOfSlots(uint32_t first, uint32_t count) const {
   if (import_.run != 0) import_.Save(bytes);
   if (replication_.on()) replication_.Save(bytes);
   if (hold_.active()) hold_.Save(bytes);
+  if (feature_level_ >= kBoundsLevel) PutFixed(bytes, data_bytes_);
   uint64_t digest = XXH3_64bits(bytes.data(), bytes.size());
   for (size_t i = 0; i < databases_.size(); ++i) {
     if (databases_[i] == nullptr) continue;

@@ -10,6 +10,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/time.h"
@@ -106,11 +107,20 @@ class Keyspace {
   // Frees about `budget` records of dropped databases and nodes of removed collections. True: there
   // is more to free.
   bool FreeSome(size_t budget);
+  // Call it after each write. Frees as much garbage as the heap has grown since the last call, so
+  // that a loop of overwrites needs no more memory than one of them.
+  void FreeForGrowth() {
+    const size_t before = std::exchange(heap_bytes_, shared_.heap->bytes());
+    if (heap_bytes_ > before && (frees() || !shared_.heap->waiting().empty())) FreeDownTo(before);
+  }
 
   // Call it when loading is over.
   void WantHugePages() { shared_.heap->WantHugePages(); }
 
   [[nodiscard]] size_t MemoryBytes() const;
+  [[nodiscard]] size_t RoundingBytes() const { return shared_.heap->rounding_bytes(); }
+  // The sum of Record::DataBytes, without a collection that is being edited.
+  [[nodiscard]] uint64_t DataBytes() const { return data_bytes_; }
   // Whether dropped databases still use memory.
   [[nodiscard]] bool frees() const { return !dropped_.empty(); }
   [[nodiscard]] uint64_t Digest() const;
@@ -120,6 +130,7 @@ class Keyspace {
   // The database with the earliest deadline. Among equal ones, the one with the lowest number.
   [[nodiscard]] Database* EarliestDeadline() const;
   void ReplicateExpiry(const Database& database, size_t limit);
+  void FreeDownTo(size_t heap_bytes);
 
   // These members stand before the databases, which refer to them.
   RecentChanges recent_;
@@ -127,6 +138,8 @@ class Keyspace {
   ScriptCache scripts_;
   FunctionLibraries functions_;
   SnapshotWriter snapshot_;
+  uint64_t data_bytes_ = 0;
+  size_t heap_bytes_ = 0;  // at the last FreeForGrowth
   Database::Shared shared_;
   std::vector<std::unique_ptr<Database>> databases_;
   std::vector<std::unique_ptr<Database>> dropped_;

@@ -15,8 +15,12 @@ struct MachineStats {
   Counter expired_keys;
   Counter expired_fields;  // of hashes
   Counter evicted_keys;
-  Counter undeclared_slots;  // scripts and SORTs that used a key outside the slot of their request
-  Counter snapshots;         // completed
+  Counter refused_for_memory;  // commands that would have exceeded the hard memory limit
+  Counter replies_too_large;
+  Counter scripts_stopped;    // for their work
+  Gauge script_work_peak_ns;  // the most work of one script since the start
+  Counter undeclared_slots;   // scripts and SORTs that used a key outside the slot of their request
+  Counter snapshots;          // completed
   Counter snapshot_copied_records;  // serialized early, because a write was about to change them
 };
 

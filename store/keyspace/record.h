@@ -164,6 +164,16 @@ class Record {
     const Collection* const content = collection();
     return BlockBytes() + (content == nullptr ? 0 : content->MemoryBytes());
   }
+  // The size that memory limits count: lengths and fixed weights, so it is equal on all replicas.
+  // The weights are near the real costs, and are replicated behaviour (docs/limits.md).
+  static constexpr size_t kKeyWeight = 20;
+  static constexpr size_t kDeadlineWeight = 30;
+  static constexpr size_t kCollectionWeight = 48;
+  [[nodiscard]] size_t DataBytes() const {
+    const Collection* const content = collection();
+    return kKeyWeight + key_bytes() + (has_deadline() ? kDeadlineWeight : 0) +
+           (content == nullptr ? value_bytes() : kCollectionWeight + content->DataBytes());
+  }
 
  private:
   static constexpr uint8_t kEncodingBits = 0x07;

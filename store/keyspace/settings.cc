@@ -54,6 +54,28 @@ constexpr SettingRow kSettings[] = {
      "Bytes of a stream's block. 0: no limit."},
     {Setting::kStreamNodeMaxEntries, "stream-node-max-entries", "", SettingKind::kNumber, 100, 0,
      kMost, "Entries of a stream's block. 0: no limit."},
+    {Setting::kMaxmemoryHard,
+     "maxmemory-hard",
+     "",
+     SettingKind::kBytes,
+     0,
+     0,
+     kMost,
+     "Ceiling for the data, in bytes. One command may use half of what is left below it. 0: "
+     "derived "
+     "from maxmemory and the smallest voter's memory.",
+     {},
+     kBoundsLevel},
+    {Setting::kScriptWorkLimit,
+     "script-work-limit",
+     "",
+     SettingKind::kNumber,
+     30'000,
+     0,
+     kMostInt,
+     "Work after which a script is stopped, in nominal milliseconds. 0: no limit.",
+     {},
+     kBoundsLevel},
 };
 
 consteval bool ValidSettings() {

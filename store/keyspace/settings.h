@@ -19,6 +19,8 @@
 #include <string>
 #include <string_view>
 
+#include "store/keyspace/feature.h"
+
 namespace kvorum::store {
 
 enum class Setting : uint8_t {
@@ -36,6 +38,8 @@ enum class Setting : uint8_t {
   kHllSparseMaxBytes,
   kStreamNodeMaxBytes,
   kStreamNodeMaxEntries,
+  kMaxmemoryHard,
+  kScriptWorkLimit,
   kEnd,
 };
 inline constexpr size_t kSettingCount = static_cast<size_t>(Setting::kEnd);
@@ -66,6 +70,8 @@ struct SettingRow {
   std::string_view doc;
   // For kChoice: words between blanks. Append-only, because the number of a word is stored.
   std::string_view choices = {};
+  // The feature level that brought it. An older release rejects an entry that sets it.
+  FeatureLevel level = kFirstFeatureLevel;
 };
 
 [[nodiscard]] const SettingRow& RowOf(Setting setting);

@@ -50,6 +50,7 @@ void Linsert(Call& call) {
   size_t rank = 0;
   auto at = list->Begin();
   for (; !at.AtEnd() && *at != pivot; at.Next()) ++rank;
+  call.Charge(SearchPrice(*list, rank, pivot));
   if (at.AtEnd()) return call.reply.Integer(-1);
   list->Insert(behind ? rank + 1 : rank, call.Arg(4));
   call.Report(events::kLinsert, key);
@@ -57,7 +58,7 @@ void Linsert(Call& call) {
 }
 
 // Removes the first `most` elements that are equal to `element`. Returns how many there were.
-size_t RemoveFromLeft(ListValue& list, std::string_view element, size_t most) {
+size_t RemoveFromLeft(const Call& call, ListValue& list, std::string_view element, size_t most) {
   size_t removed = 0;
   size_t rank = 0;
   for (auto at = list.Begin(); !at.AtEnd() && removed < most;) {
@@ -70,10 +71,11 @@ size_t RemoveFromLeft(ListValue& list, std::string_view element, size_t most) {
     ++removed;
     at = list.At(rank);
   }
+  call.Charge(SearchPrice(list, rank, element) + price::Changes(removed));
   return removed;
 }
 
-size_t RemoveFromRight(ListValue& list, std::string_view element, size_t most) {
+size_t RemoveFromRight(const Call& call, ListValue& list, std::string_view element, size_t most) {
   size_t removed = 0;
   size_t rank = list.size();
   for (auto at = list.At(rank); rank > 0 && removed < most;) {
@@ -84,6 +86,7 @@ size_t RemoveFromRight(ListValue& list, std::string_view element, size_t most) {
     ++removed;
     at = list.At(rank);
   }
+  call.Charge(SearchPrice(list, list.size() - rank, element) + price::Changes(removed));
   return removed;
 }
 
@@ -107,10 +110,10 @@ void Lrem(Call& call) {
   if (!list) return call.reply.Integer(0);
   size_t removed = 0;
   if (count < 0) {
-    removed = RemoveFromRight(*list, call.Arg(3), static_cast<size_t>(-count));
+    removed = RemoveFromRight(call, *list, call.Arg(3), static_cast<size_t>(-count));
   } else {
-    removed =
-        RemoveFromLeft(*list, call.Arg(3), count == 0 ? SIZE_MAX : static_cast<size_t>(count));
+    removed = RemoveFromLeft(call, *list, call.Arg(3),
+                             count == 0 ? SIZE_MAX : static_cast<size_t>(count));
   }
   if (removed > 0) call.Report(events::kLrem, key);
   call.reply.Integer(static_cast<int64_t>(removed));
@@ -142,6 +145,7 @@ void Ltrim(Call& call) {
   if (list) {
     const ListRange kept(range.start, range.stop, list->size());
     if (kept.count < list->size()) {
+      call.Charge(price::Walks(4 * std::min(list->size() - kept.count, 8 * kept.count)));
       list->Keep(kept.first, kept.count);
       call.Report(events::kLtrim, key);
     }

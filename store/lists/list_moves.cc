@@ -115,6 +115,7 @@ void MoveElement(Call& call, ListEnd from_end, ListEnd to_end) {
   const ListValue* source = nullptr;
   if (!call.WantFrom(call.FindForWrite(from), source)) return;
   if (source == nullptr) return call.reply.Null();
+  if (!call.ReserveScratch(source->Last(from_end).size())) return;
   Edited<ListValue> list;
   if (!call.EditOrCreate(to, list)) return;
   // A view into the source, which does not change before the element was added to the destination.

@@ -9,6 +9,7 @@
 #include <limits>
 #include <string_view>
 
+#include "store/command/bounds.h"
 #include "store/command/options.h"
 #include "store/keyspace/key_events.h"
 #include "store/lists/list_value.h"
@@ -67,5 +68,11 @@ struct ListRange {
   size_t first = 0;
   size_t count = 0;
 };
+
+// For Call::Charge: the price of comparing so many elements of the list with `sought`.
+inline uint64_t SearchPrice(const ListValue& list, size_t elements, std::string_view sought) {
+  return price::Walks(elements) +
+         price::Bytes(std::min(elements * sought.size(), list.DataBytes())) / 2;
+}
 
 }  // namespace kvorum::store

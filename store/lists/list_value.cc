@@ -68,10 +68,17 @@ void ListValue::Erase(const Cursor& at) {
   MayShrink();
 }
 
+// Keep copies a small part and frees the rest later. A large copy could exhaust the memory.
+bool ListValue::IsSmallPart(size_t first, size_t count) const {
+  size_t bytes = 0;
+  for (Cursor at = At(first); count > 0; --count, at.Next()) bytes += (*at).size();
+  return bytes * kRemovedPerAppend <= DataBytes();
+}
+
 void ListValue::Keep(size_t first, size_t count) {
   const size_t before = size();
   if (count == before) return;
-  if (count * kRemovedPerAppend < before - count) {
+  if (count * kRemovedPerAppend < before - count && IsSmallPart(first, count)) {
     PackedTree all = elements_;
     elements_ = {};
     entry_bytes_ = 0;

@@ -60,6 +60,7 @@ class ListValue final : public CollectionOf<ListValue> {
   [[nodiscard]] size_t MemoryBytes() const override {
     return sizeof(*this) + elements_.MemoryBytes();
   }
+  [[nodiscard]] size_t DataBytes() const override { return elements_.DataBytes(); }
   [[nodiscard]] uint64_t Fingerprint() const override {
     return elements_.Fingerprint(PackedTree::kSequence) * 3 + (quicklist_ ? 1 : 0);
   }
@@ -75,6 +76,7 @@ class ListValue final : public CollectionOf<ListValue> {
   void MayShrink();
   void Append(std::string_view element);
   void EraseRange(size_t first, size_t count);
+  [[nodiscard]] bool IsSmallPart(size_t first, size_t count) const;
 
   // Counts modulo 2^62, so a subtraction is the addition of the complement.
   void CountEntries(size_t more) { entry_bytes_ = (entry_bytes_ + more) & ((1ULL << 62) - 1); }

@@ -91,17 +91,19 @@ bool ParseLpos(Call& call, LposOptions& lpos) {
   return options.Finish(call.reply);
 }
 
-std::vector<size_t> Positions(const ListValue& list, std::string_view element,
+std::vector<size_t> Positions(const Call& call, const ListValue& list, std::string_view element,
                               const LposOptions& lpos) {
   const bool backwards = lpos.rank < 0;
   auto to_skip = static_cast<size_t>(backwards ? -lpos.rank : lpos.rank) - 1;
   const int64_t count = lpos.count.value_or(1);
-  const size_t most = count == 0 ? SIZE_MAX : static_cast<size_t>(count);
+  const size_t most =
+      std::min(count == 0 ? SIZE_MAX : static_cast<size_t>(count), call.most_items() + 1);
   size_t left = list.size();
   if (lpos.max_length != 0) left = std::min(left, static_cast<size_t>(lpos.max_length));
   std::vector<size_t> found;
   auto at = list.At(backwards ? list.size() : 0);
-  for (size_t i = 0; i < left && found.size() < most; ++i) {
+  size_t i = 0;
+  for (; i < left && found.size() < most; ++i) {
     if (backwards) at.Previous();
     if (*at == element) {
       if (to_skip > 0) {
@@ -112,6 +114,7 @@ std::vector<size_t> Positions(const ListValue& list, std::string_view element,
     }
     if (!backwards) at.Next();
   }
+  call.Charge(SearchPrice(list, i, element));
   return found;
 }
 
@@ -121,7 +124,8 @@ void Lpos(Call& call) {
   const ListValue* list = nullptr;
   if (!call.Want(call.Arg(1), list)) return;
   std::vector<size_t> found;
-  if (list != nullptr) found = Positions(*list, call.Arg(2), lpos);
+  if (list != nullptr) found = Positions(call, *list, call.Arg(2), lpos);
+  if (!call.ReserveItems(found.size())) return;
   if (lpos.count.has_value()) {
     call.reply.Array(found.size());
   } else if (found.empty()) {

@@ -131,6 +131,7 @@ void Load(Call& call) {
   if (!ParseLoad(call.argv, call.reply, replace, library)) return;
   const std::string name = library.name;
   LuaMeter::Begin();
+  const LuaMeter::WorkLimit work(call.bounds().limits.work);
   const std::string error =
       RunAndAdd(call.WritableKeyspace().functions(), std::move(library), replace);
   if (error.empty()) call.ReplicateRequest();
@@ -200,14 +201,17 @@ bool CheckRestore(Argv argv, FeatureLevel level, resp::Reply& error) {
 }
 
 // The libraries of a dump. False: the error was written.
-bool ReadDump(std::string_view bytes, resp::Reply& reply, FunctionLibraries& libraries) {
+bool ReadDump(Call& call, std::string_view bytes, FunctionLibraries& libraries) {
+  resp::Reply& reply = call.reply;
   RdbReader reader(bytes);
+  reader.LimitExpansion(call.most_scratch());
   while (reader.raw().remaining() > 0) {
     if (reader.raw().U8() != kRdbFunction) {
       return reply.Error("ERR given type is not a function"), false;
     }
     std::string room;
     const std::string_view text = reader.String(room);
+    if (!call.ReserveScratch(reader.expanded())) return false;
     if (!reader.ok()) return reply.Error("ERR Failed loading library payload"), false;
     FunctionLibrary library;
     if (!ReadLibrary(text, reply, library)) return false;
@@ -235,8 +239,9 @@ void Restore(Call& call) {
   if (!ParseRestore(call.argv, call.feature_level(), call.reply, policy, bytes)) return;
   FunctionLibraries restored;
   LuaMeter::Begin();
+  const LuaMeter::WorkLimit work(call.bounds().limits.work);
   SetLuaLevel(call.feature_level());
-  if (!ReadDump(bytes, call.reply, restored)) return;
+  if (!ReadDump(call, bytes, restored)) return;
   FunctionLibraries libraries;
   if (policy != Policy::kFlush) libraries = call.functions();
   const std::string error = Join(libraries, restored, policy == Policy::kReplace);

@@ -49,8 +49,12 @@ void OnInstructions(lua_State* lua, lua_Debug* /*unused*/) {
   // The garbage collector works more when there is more memory to look at.
   const uint64_t cost = kInstructions * (1 + LuaRegion::Get().live_bytes() / kMemoryUnit / 16);
   // If the script catches the error, the next instruction raises it again.
-  if (LuaMeter::WouldExhaust(cost)) lua_sethook(lua, OnInstructions, LUA_MASKCOUNT, 1);
+  LuaMeter::AddWork(price::Walks(kInstructions));
+  if (LuaMeter::WouldExhaust(cost) || LuaMeter::WorkExhausted()) {
+    lua_sethook(lua, OnInstructions, LUA_MASKCOUNT, 1);
+  }
   LuaMeter::Charge(cost);
+  LuaMeter::ChargeWork(0);
 }
 
 int OnPanic(lua_State* /*lua*/) {
@@ -92,6 +96,7 @@ LuaInterpreter& LuaInterpreter::Get() {
 }
 
 LuaInterpreter::LuaInterpreter() {
+  const LuaMeter::WorkLimit unmetered(kNoLimit);  // the first script of a process comes here
   lua_ = lua_newstate(LuaRegion::Allocate, nullptr);
   KV_CHECK(lua_ != nullptr);
   lua_atpanic(lua_, OnPanic);

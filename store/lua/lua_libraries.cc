@@ -17,6 +17,8 @@ constexpr const char* kRemoved[] = {"dofile", "loadfile", "print",          "new
                                     "load",   "getfenv",  "collectgarbage", "setfenv",
                                     "gcinfo", "module",   "require"};
 
+FeatureLevel active_level = kFirstFeatureLevel;
+
 // Refuses byte code: Lua does not check it, and it could do anything to the process.
 int LoadString(lua_State* lua) {
   const std::string_view text = TextAt(lua, 1);
@@ -27,7 +29,14 @@ int LoadString(lua_State* lua) {
     return 2;
   }
   LuaMeter::Charge(text.size());
-  if (luaL_loadbuffer(lua, text.data(), text.size(), name) == 0) return 1;
+  LuaMeter::ChargeWork(price::Walks(text.size()));
+  // No garbage collection while code is parsed (CVE-2025-49844). Restarting the collector changes
+  // when it runs, and so the addresses that the script sees.
+  const bool guarded = active_level >= kBoundsLevel;
+  if (guarded) lua_gc(lua, LUA_GCSTOP, 0);
+  const int status = luaL_loadbuffer(lua, text.data(), text.size(), name);
+  if (guarded) lua_gc(lua, LUA_GCRESTART, 0);
+  if (status == 0) return 1;
   lua_pushnil(lua);
   lua_insert(lua, -2);
   return 2;
@@ -83,13 +92,11 @@ int Clock(lua_State* lua) {
   return 1;
 }
 
-// `server` is no real global, because that would move addresses that scripts of older levels see.
-bool knows_server = false;
-
 int NewGlobal(lua_State* lua) { return luaL_error(lua, "Attempt to modify a readonly table"); }
 int NoGlobal(lua_State* lua) {
   const char* const name = lua_isstring(lua, 2) != 0 ? lua_tostring(lua, 2) : "?";
-  if (knows_server && std::string_view(name) == "server" && lua_istable(lua, 1)) {
+  // `server` is no real global, because that would move addresses that scripts of older levels see.
+  if (active_level >= kImportLevel && std::string_view(name) == "server" && lua_istable(lua, 1)) {
     lua_pushliteral(lua, "redis");
     lua_rawget(lua, 1);
     if (!lua_isnil(lua, -1)) return 1;
@@ -156,6 +163,6 @@ void ProtectTable(lua_State* lua) {
   lua_setmetatable(lua, -2);
 }
 
-void SetLuaLevel(FeatureLevel level) { knows_server = level >= kImportLevel; }
+void SetLuaLevel(FeatureLevel level) { active_level = level; }
 
 }  // namespace kvorum::store

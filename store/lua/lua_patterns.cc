@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "store/lua/lua_libraries.h"
 #include "store/lua/lua_meter.h"
@@ -319,11 +320,14 @@ int Find(lua_State* lua, bool find) {
   const auto size = static_cast<lua_Integer>(text.size());
   const auto first =
       static_cast<size_t>(std::clamp<lua_Integer>(given < 0 ? given + size : given - 1, 0, size));
+  LuaMeter::ChargeWork(price::Walks(pattern.size()) / 4);
   if (find && (lua_toboolean(lua, 4) != 0 ||
                pattern.find_first_of("^$*+?.([%-") == std::string_view::npos)) {
     // Plain text. A search text of many equal bytes costs as much as a pattern.
     for (size_t at = first; at + pattern.size() <= text.size(); ++at) {
+      const size_t from = at;
       at = pattern.empty() ? at : text.find(pattern[0], at);
+      LuaMeter::AddWork(2 + price::Bytes(std::min(at, text.size()) - from) / 2);
       LuaMeter::Charge(1);
       if (at == std::string_view::npos) break;
       LuaMeter::Charge(pattern.size() / 16);
@@ -380,13 +384,48 @@ int StringGmatch(lua_State* lua) {
   return 1;
 }
 
+// The result of string.gsub, which lies outside of Lua's region. Beyond the size of the region it
+// is only counted, because a single replacement can repeat a long match a million times.
+class Replaced {
+ public:
+  Replaced() : outer_(std::exchange(innermost, this)) {
+    outer_bytes_ = outer_ == nullptr ? 0 : outer_->outer_bytes_ + outer_->text_.size();
+  }
+  Replaced(const Replaced&) = delete;
+  Replaced& operator=(const Replaced&) = delete;
+  ~Replaced() { innermost = outer_; }
+
+  void operator+=(std::string_view more) {
+    if (size_ <= LuaRegion::kBytes) text_ += more;
+    size_ += more.size();
+  }
+  void operator+=(char byte) {
+    if (size_++ <= LuaRegion::kBytes) text_ += byte;
+  }
+  [[nodiscard]] size_t size() const { return size_; }
+  [[nodiscard]] const std::string& text() const { return text_; }
+  // A replacement function may call gsub again. With a work limit, all of them share the size.
+  [[nodiscard]] bool TooLarge() const {
+    return size_ + (LuaMeter::limits_work() ? outer_bytes_ : 0) > LuaRegion::kBytes;
+  }
+
+ private:
+  static inline Replaced* innermost = nullptr;
+
+  Replaced* outer_;
+  size_t outer_bytes_ = 0;
+  size_t size_ = 0;
+  std::string text_;
+};
+
 // Appends the replacement of the match to `out`.
 void Substitute(lua_State* lua, const Matcher& matcher, std::string_view text, size_t from,
-                size_t end, std::string& out) {
+                size_t end, Replaced& out) {
   const int type = lua_type(lua, 3);
   const std::string_view whole = text.substr(from, end - from);
   if (type == LUA_TSTRING || type == LUA_TNUMBER) {
     const std::string_view with = Text(lua, 3);
+    LuaMeter::ChargeWork(price::Walks(with.size()) / 2);
     for (size_t i = 0; i < with.size(); ++i) {
       if (with[i] != '%') {
         out += with[i];
@@ -398,6 +437,7 @@ void Substitute(lua_State* lua, const Matcher& matcher, std::string_view text, s
         out += whole;
       } else if (IsDigit(static_cast<uint8_t>(behind))) {
         matcher.Push(static_cast<size_t>(behind - '1'), from, end);
+        LuaMeter::ChargeWork(0);
         out += Text(lua, -1);
         lua_pop(lua, 1);
       } else {
@@ -436,7 +476,7 @@ int StringGsub(lua_State* lua) {
   const bool anchored = pattern.starts_with('^');
   if (anchored) pattern.remove_prefix(1);
   Matcher matcher(lua, text, pattern);
-  std::string out;
+  Replaced out;
   lua_Integer done = 0;
   for (size_t at = 0; done < most;) {
     const size_t end = matcher.MatchAt(at);
@@ -445,7 +485,7 @@ int StringGsub(lua_State* lua) {
       const size_t before = out.size();
       Substitute(lua, matcher, text, at, end, out);
       LuaMeter::Charge((out.size() - before) / 16);
-      if (out.size() > LuaRegion::kBytes) luaL_error(lua, "not enough memory");
+      if (out.TooLarge()) luaL_error(lua, "not enough memory");
     }
     if (end != Matcher::kNone && end > at) {
       at = end;
@@ -460,8 +500,8 @@ int StringGsub(lua_State* lua) {
       break;
     }
   }
-  if (most <= 0) out = text;
-  lua_pushlstring(lua, out.data(), out.size());
+  if (most <= 0) out += text;
+  lua_pushlstring(lua, out.text().data(), out.text().size());
   lua_pushinteger(lua, done);
   return 2;
 }

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "store/lua/lua_redis.h"
 
+#include <algorithm>
+#include <array>
+#include <forward_list>
 #include <string>
 #include <utility>
 #include <vector>
@@ -29,28 +32,44 @@ void RequireScript(lua_State* lua) {
   if (ScriptRun::current == nullptr) RaiseError(lua, "ERR the script has ended");
 }
 
-// The arguments of a command. Empty: one is neither a string nor a number. Whole numbers have no
-// exponent, because a command may want an integer.
-std::vector<std::string> Words(lua_State* lua) {
-  std::vector<std::string> words;
-  for (int i = 1; i <= lua_gettop(lua); ++i) {
-    const int type = lua_type(lua, i);
-    if (type == LUA_TNUMBER) {
-      char digits[resp::kDoubleChars];
-      const lua_Number number = lua_tonumber(lua, i);
-      const auto whole = static_cast<int64_t>(number > -0x1p53 && number < 0x1p53 ? number : 0);
-      words.emplace_back(
-          static_cast<lua_Number>(whole) == number
-              ? resp::FormatInteger(whole, digits)
-              : resp::FormatDouble(number, digits, ScriptRun::current->call.long_numbers()));
-    } else if (type == LUA_TSTRING) {
-      words.emplace_back(TextAt(lua, i));
-    } else {
-      return {};
+// The arguments of a command. Strings are views into Lua, valid until Lua allocates again.
+class Words {
+ public:
+  // Whole numbers have no exponent, because a command may want an integer.
+  explicit Words(lua_State* lua) {
+    const int count = lua_gettop(lua);
+    argv_.reserve(static_cast<size_t>(count));
+    for (int i = 1; i <= count; ++i) {
+      const int type = lua_type(lua, i);
+      if (type == LUA_TNUMBER) {
+        char* const digits = numbers_.emplace_front().data();
+        const lua_Number number = lua_tonumber(lua, i);
+        const auto whole = static_cast<int64_t>(number > -0x1p53 && number < 0x1p53 ? number : 0);
+        argv_.push_back(
+            static_cast<lua_Number>(whole) == number
+                ? resp::FormatInteger(whole, digits)
+                : resp::FormatDouble(number, digits, ScriptRun::current->call.long_numbers()));
+      } else if (type == LUA_TSTRING) {
+        argv_.push_back(TextAt(lua, i));
+      } else {
+        argv_.clear();
+        return;
+      }
     }
   }
-  return words;
-}
+
+  // Empty: an argument is neither a string nor a number.
+  [[nodiscard]] const std::vector<std::string_view>& argv() const { return argv_; }
+  [[nodiscard]] size_t bytes() const {
+    size_t bytes = 0;
+    for (const std::string_view word : argv_) bytes += word.size();
+    return bytes;
+  }
+
+ private:
+  std::vector<std::string_view> argv_;
+  std::forward_list<std::array<char, resp::kDoubleChars>> numbers_;
+};
 
 void Select(std::string_view number, resp::Reply& reply) {
   Options options({}, 0);
@@ -63,7 +82,9 @@ void Select(std::string_view number, resp::Reply& reply) {
 
 // pcall cannot catch this for long: the meter throws again at the next instruction.
 void StopIfTriedAsRead() {
-  if (ScriptRun::current->call.GivesUpAsRead()) LuaMeter::Charge(LuaMeter::kBudget + 1);
+  ScriptRun& run = *ScriptRun::current;
+  run.needs_log = run.call.GivesUpAsRead();
+  if (run.needs_log) LuaMeter::Charge(LuaMeter::kBudget + 1);
 }
 
 // The commands of RunOwn, as far as the check of rights needs them.
@@ -86,7 +107,7 @@ constexpr CommandRow kOwnRows[] = {
 };
 
 // Commands without any state, which scripts may call all the same.
-bool RunOwn(const std::vector<std::string>& words, resp::Reply& reply) {
+bool RunOwn(Argv words, resp::Reply& reply) {
   ScriptRun& run = *ScriptRun::current;
   const auto is = [&](std::string_view name, size_t count) {
     return resp::EqualsIgnoreCase(words[0], name) && words.size() == count;
@@ -138,15 +159,34 @@ std::optional<Denial> DenialOf(const std::vector<std::string_view>& argv) {
   return run.call.user()->Check(*row, argv, run.database);
 }
 
-void RunCommandOf(const std::vector<std::string>& words, resp::Reply& reply) {
+// Runs a command of the store within the bounds of the entry, and adds its work to the meter.
+void RunBounded(const CommandRow& row, Argv argv, resp::Reply& reply) {
   ScriptRun& run = *ScriptRun::current;
-  const std::vector<std::string_view> argv(words.begin(), words.end());
+  Bounds& bounds = run.call.bounds();
+  const uint64_t most_bytes = std::max<uint64_t>(bounds.least_allowance, run.call.headroom() / 2);
+  const uint64_t before = run.call.data_bytes();
+  bounds.charged = 0;
+  reply.Limit(most_bytes);
+  run.call.RunInner({&row, argv, run.database, true}, ++run.calls, reply);
+  // The result must depend on the size alone, not on where the last element begins.
+  if (reply.size() > most_bytes) reply.Refuse();
+  if (reply.EndLimit(row.route == Route::kWrite)) run.call.Charge(most_bytes / 8);
+  // The change in size covers removals, and commands that have no price of their own.
+  const uint64_t after = run.call.data_bytes();
+  LuaMeter::AddWork(bounds.charged + (after > before ? price::Copy(after - before)
+                                                     : price::Bytes(before - after) / 4));
+  // Commands that are never refused, such as RENAME or XCLAIM, can add data, too.
+  run.out_of_memory = after > before && after > bounds.limits.hard && !row.Has(kFlagDenyOom);
+}
+
+void RunCommandOf(const std::vector<std::string_view>& argv, resp::Reply& reply) {
+  ScriptRun& run = *ScriptRun::current;
   const uint8_t database = run.database;
   if (const std::optional<Denial> denial = DenialOf(argv)) {
     run.call.NoteDenied(*denial, /*by_script=*/true);
     return reply.Error("ERR ACL failure in script: " + denial->Text(run.call.user()->name()));
   }
-  if (RunOwn(words, reply)) return run.call.NoteInner({nullptr, argv, database, true});
+  if (RunOwn(argv, reply)) return run.call.NoteInner({nullptr, argv, database, true});
   const CommandRow* const row = RowOf(argv);
   if (row == nullptr) return reply.Error("ERR Unknown Redis command called from script");
   if (!CheckArity(*row, argv.size())) {
@@ -156,29 +196,36 @@ void RunCommandOf(const std::vector<std::string>& words, resp::Reply& reply) {
     return reply.Error("ERR This Redis command is not allowed from script");
   }
   if (row->route == Route::kWrite && !run.may_write) return reply.Error(kErrReadOnly);
-  if (row->Has(kFlagDenyOom) && !run.may_grow) {
-    return reply.Error("OOM command not allowed when used memory > 'maxmemory'.");
-  }
+  if (row->Has(kFlagDenyOom) && !run.may_grow) return reply.Error(kErrMaxmemory);
   if (row->route == Route::kWrite) StopIfTriedAsRead();
   run.may_grow |= row->route == Route::kWrite;
-  run.call.RunInner({row, argv, database, true}, ++run.calls, reply);
+  RunBounded(*row, argv, reply);
+}
+
+// pcall cannot catch this for long, and no further command runs meanwhile.
+void StopIfOverLimit() {
+  if (ScriptRun::current->out_of_memory) LuaMeter::Charge(LuaMeter::kBudget + 1);
+  LuaMeter::ChargeWork(0);
 }
 
 int Invoke(lua_State* lua, bool raise) {
   RequireScript(lua);
+  StopIfOverLimit();
   std::string bytes;
   resp::Reply reply(&bytes, ScriptRun::current->protocol);
   if (lua_gettop(lua) == 0) {
     reply.Error(kErrNoArguments);
-  } else if (const std::vector<std::string> words = Words(lua); words.empty()) {
+  } else if (const Words words(lua); words.argv().empty()) {
     reply.Error(kErrArgumentTypes);
   } else {
-    size_t size = 0;
-    for (const std::string& word : words) size += word.size();
     lua_settop(lua, 0);  // thousands of arguments leave little room for the reply
-    RunCommandOf(words, reply);
+    RunCommandOf(words.argv(), reply);
+    const size_t size = words.bytes() + bytes.size();
     constexpr uint64_t kUnitsPerCall = 200;
-    LuaMeter::Charge(kUnitsPerCall + (size + bytes.size()) / 16);
+    constexpr uint64_t kNsPerCall = 50;
+    LuaMeter::AddWork(kNsPerCall + price::Lookups(words.argv().size()) + price::Bytes(size));
+    LuaMeter::Charge(kUnitsPerCall + size / 16);
+    StopIfOverLimit();
   }
   PushReply(lua, bytes);
   if (raise && bytes.starts_with('-')) return lua_error(lua);
@@ -212,6 +259,7 @@ int Sha1hex(lua_State* lua) {
   if (lua_gettop(lua) != 1) return RaiseError(lua, "ERR wrong number of arguments");
   const std::string_view text = lua_isstring(lua, 1) != 0 ? TextAt(lua, 1) : std::string_view();
   LuaMeter::Charge(text.size() / 4);
+  LuaMeter::ChargeWork(50 + text.size() / 8);
   PushText(lua, ScriptName(text));
   return 1;
 }
@@ -239,9 +287,10 @@ int SetRepl(lua_State* lua) {
 int AclCheckCommand(lua_State* lua) {
   RequireScript(lua);
   if (lua_gettop(lua) == 0) return RaiseError(lua, kErrNoArguments);
-  const std::vector<std::string> words = Words(lua);
-  if (words.empty()) return RaiseError(lua, kErrArgumentTypes);
-  const std::vector<std::string_view> argv(words.begin(), words.end());
+  const Words words(lua);
+  const std::vector<std::string_view>& argv = words.argv();
+  if (argv.empty()) return RaiseError(lua, kErrArgumentTypes);
+  LuaMeter::ChargeWork(price::Lookups(argv.size()) + price::Bytes(words.bytes()));
   const bool knows_own = ScriptRun::current->call.feature_level() >= kUsersLevel;
   if ((knows_own ? RowForRights(argv) : RowOf(argv)) == nullptr) {
     return RaiseError(lua, "ERR Invalid command passed to redis.acl_check_cmd()");

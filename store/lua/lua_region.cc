@@ -8,6 +8,7 @@
 #include <cstring>
 
 #include "base/check.h"
+#include "store/lua/lua_meter.h"
 
 namespace kvorum::store {
 
@@ -103,6 +104,8 @@ void* LuaRegion::Allocate(void* /*unused*/, void* block, size_t old_bytes, size_
     }
     head.live += room;
     head.allocated += bytes;
+    // Lua fills the block, and collects it later.
+    LuaMeter::AddWork(8 + bytes / 24);
   }
   if (block == nullptr) return fresh;
   if (fresh != nullptr) std::memcpy(fresh, block, std::min(old_bytes, bytes));

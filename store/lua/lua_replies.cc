@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "resp/format.h"
+#include "store/lua/lua_meter.h"
 #include "store/lua/lua_redis.h"
 
 namespace kvorum::store {
@@ -19,6 +20,7 @@ class ReplyReader {
 
   void Push() {
     luaL_checkstack(lua_, 4, "the reply is nested too deeply");
+    LuaMeter::AddWork(price::Lookups(2));
     const std::string_view line = Line();
     const std::string_view rest = line.substr(1);
     switch (line[0]) {
@@ -118,20 +120,40 @@ std::string OneLine(std::string_view text) {
   return line;
 }
 
+// Lua's region holds four million values. A result has many more only if it repeats tables, and
+// then it can have 2^1000. So it is too large after this many, even if its bytes would still fit.
+constexpr size_t kMostResultValues = size_t{1} << 24;
+
+struct ResultWriter {
+  resp::Reply& reply;
+  size_t values = 0;
+
+  // Counts the elements of a table. False: the result is too large.
+  bool Add(size_t count) {
+    values += count;
+    if (values > kMostResultValues) reply.Refuse();
+    return reply.wanted();
+  }
+};
+
+void WriteTop(lua_State* lua, ResultWriter& result);
+
 // Writes the map on top as pairs, or a set as its members.
-void ReplyWithPairs(lua_State* lua, resp::Reply& reply, bool set) {
+void ReplyWithPairs(lua_State* lua, ResultWriter& result, bool set) {
   size_t size = 0;
   for (lua_pushnil(lua); lua_next(lua, -2) != 0; lua_pop(lua, 1)) ++size;
-  set ? reply.Set(size) : reply.Map(size);
+  if (!result.Add(size)) return;
+  set ? result.reply.Set(size) : result.reply.Map(size);
   lua_pushnil(lua);
   while (lua_next(lua, -2) != 0) {
     lua_pushvalue(lua, -2);
-    ReplyWithTop(lua, reply);
-    set ? lua_pop(lua, 1) : ReplyWithTop(lua, reply);
+    WriteTop(lua, result);
+    set ? lua_pop(lua, 1) : WriteTop(lua, result);
   }
 }
 
-void ReplyWithTable(lua_State* lua, resp::Reply& reply) {
+void ReplyWithTable(lua_State* lua, ResultWriter& result) {
+  resp::Reply& reply = result.reply;
   if (PushRaw(lua, "err", LUA_TSTRING)) {
     std::string_view text = TextAt(lua, -1);
     if (text.starts_with('-')) text.remove_prefix(1);
@@ -147,11 +169,11 @@ void ReplyWithTable(lua_State* lua, resp::Reply& reply) {
     return lua_pop(lua, 1);
   }
   if (PushRaw(lua, "map", LUA_TTABLE)) {
-    ReplyWithPairs(lua, reply, false);
+    ReplyWithPairs(lua, result, false);
     return lua_pop(lua, 1);
   }
   if (PushRaw(lua, "set", LUA_TTABLE)) {
-    ReplyWithPairs(lua, reply, true);
+    ReplyWithPairs(lua, result, true);
     return lua_pop(lua, 1);
   }
   if (PushRaw(lua, "big_number", LUA_TSTRING)) {
@@ -179,16 +201,13 @@ void ReplyWithTable(lua_State* lua, resp::Reply& reply) {
     lua_pop(lua, 1);
     if (end) break;
   }
+  if (!result.Add(static_cast<size_t>(size))) return;
   reply.Array(static_cast<size_t>(size));
   for (int i = 1; i <= size; ++i) {
     lua_rawgeti(lua, -1, i);
-    ReplyWithTop(lua, reply);
+    WriteTop(lua, result);
   }
 }
-
-}  // namespace
-
-namespace {
 
 constexpr int kMostNested = 1000;
 
@@ -201,11 +220,9 @@ void ReplyWithBoolean(bool value, resp::Reply& reply) {
   value ? reply.Integer(1) : reply.Null();
 }
 
-}  // namespace
-
-void PushReply(lua_State* lua, std::string_view reply) { ReplyReader(lua, reply).Push(); }
-
-void ReplyWithTop(lua_State* lua, resp::Reply& reply) {
+void WriteTop(lua_State* lua, ResultWriter& result) {
+  resp::Reply& reply = result.reply;
+  if (!reply.wanted()) return lua_pop(lua, 1);
   // Each level of a nested table stands on Lua's stack, and takes some of this thread's, too.
   if (lua_gettop(lua) > kMostNested || lua_checkstack(lua, 4) == 0) {
     reply.Error("ERR reached lua stack limit");
@@ -225,12 +242,21 @@ void ReplyWithTop(lua_State* lua, resp::Reply& reply) {
       ReplyWithBoolean(lua_toboolean(lua, -1) != 0, reply);
       break;
     case LUA_TTABLE:
-      ReplyWithTable(lua, reply);
+      ReplyWithTable(lua, result);
       break;
     default:
       reply.Null();
   }
   lua_pop(lua, 1);
+}
+
+}  // namespace
+
+void PushReply(lua_State* lua, std::string_view reply) { ReplyReader(lua, reply).Push(); }
+
+void ReplyWithTop(lua_State* lua, resp::Reply& reply) {
+  ResultWriter result{reply};
+  WriteTop(lua, result);
 }
 
 }  // namespace kvorum::store

@@ -22,7 +22,9 @@ namespace {
 
 class Format {
  public:
-  Format(lua_State* lua, std::string_view text) : lua_(lua), text_(text) {}
+  Format(lua_State* lua, std::string_view text) : lua_(lua), text_(text) {
+    LuaMeter::ChargeWork(price::Walks(text.size()) / 2);
+  }
 
   // Moves to the next item that takes bytes. False: there is none.
   bool Next(size_t offset) {
@@ -219,6 +221,7 @@ int Unpack(lua_State* lua) {
       lua_pushnumber(lua, FloatFrom<double>(std::string(take(8)), format.big_endian));
     } else if (format.kind == 's') {
       const size_t end = at > data.size() ? std::string_view::npos : data.find('\0', at);
+      if (end == std::string_view::npos) LuaMeter::AddWork(price::Bytes(data.size()) / 2);
       if (end == std::string_view::npos) return luaL_error(lua, "unfinished string in data");
       PushText(lua, take(end - at));
       take(1);

@@ -20,7 +20,7 @@ template <class What>
 struct Starting {
   const What& what;
   Call& call;
-  std::string reply{};
+  std::optional<size_t> result_at{};  // where the result begins in the reply
 };
 
 void PushList(lua_State* lua, Argv texts) {
@@ -39,9 +39,10 @@ void SetGlobal(lua_State* lua, const char* name, Argv texts) {
 
 template <class What>
 void TakeResult(lua_State* lua, Starting<What>& starting) {
-  const resp::Reply& wanted = starting.call.reply;
-  if (!wanted.wanted()) return;
-  resp::Reply reply = wanted.To(&starting.reply);
+  resp::Reply& reply = starting.call.reply;
+  if (!reply.wanted()) return;
+  const LuaMeter::WorkLimit unmetered(kNoLimit);  // only the client's node does this
+  starting.result_at = reply.size();
   ReplyWithTop(lua, reply);
 }
 
@@ -74,7 +75,8 @@ int StartFunction(lua_State* lua) {
 }
 
 // The error object on top of the stack may have metamethods, and they may fail.
-std::string ErrorOf(lua_State* lua, std::string_view name, std::string_view chunk) {
+std::string ErrorOf(lua_State* lua, const ScriptRun& run, std::string_view name,
+                    std::string_view chunk) {
   std::string text = "ERR not enough memory";
   lua_Integer line = 0;
   if (!LuaMeter::Exhausted() && lua_type(lua, -1) == LUA_TTABLE) {
@@ -87,7 +89,9 @@ std::string ErrorOf(lua_State* lua, std::string_view name, std::string_view chun
     });
     if (text.starts_with('-')) text.erase(0, 1);
   }
-  if (LuaMeter::Exhausted()) {
+  if (run.out_of_memory) {
+    text = std::string(kErrMaxmemoryHard) + ". The script was stopped. What it wrote before stays";
+  } else if (LuaMeter::Exhausted()) {
     text = "ERR the script took too long and was stopped. What it wrote before stays";
   }
   text.append(" script: ").append(name).append(", on @").append(chunk).append(":");
@@ -111,13 +115,34 @@ bool Permit(Call& call, std::optional<uint8_t> flags, bool read_only, ScriptRun&
   return !read_only && run.may_grow;
 }
 
+// A client that times out sends its script again, and all its tries may share an entry. Each of
+// them would hold up the shard until the limit. False: the error was written.
+bool MayStart(Call& call, std::string_view name) {
+  const std::vector<std::string>& stopped = call.bounds().stopped_scripts;
+  if (std::ranges::find(stopped, name) == stopped.end()) return true;
+  call.reply.Error("ERR the script was not started, because it has just taken too long");
+  return false;
+}
+
+void NoteWork(const ScriptRun& run, std::string_view name) {
+  MachineStats& stats = run.call.stats();
+  const auto worked = static_cast<int64_t>(LuaMeter::worked());
+  if (worked > stats.script_work_peak_ns.Get()) stats.script_work_peak_ns.Set(worked);
+  if (run.out_of_memory) stats.refused_for_memory.Add();
+  if (!LuaMeter::Exhausted() || run.out_of_memory || run.needs_log) return;
+  stats.scripts_stopped.Add();
+  if (LuaMeter::limits_work()) run.call.bounds().stopped_scripts.emplace_back(name);
+}
+
 // The stack has the error handler, and what `start` needs.
 template <class What>
 void Run(ScriptRun& run, const What& what, lua_CFunction start, std::string_view name,
          std::string_view chunk) {
   KV_CHECK(ScriptRun::current == nullptr);
-  LuaMeter::Begin();
   Call& call = run.call;
+  if (!MayStart(call, name)) return;
+  LuaMeter::Begin();
+  const LuaMeter::WorkLimit work(call.bounds().limits.work);
   ScriptRun::current = &run;
   Starting<What> starting{what, call};
   lua_State* const lua = LuaInterpreter::Get().lua();
@@ -129,8 +154,11 @@ void Run(ScriptRun& run, const What& what, lua_CFunction start, std::string_view
     status = lua_pcall(lua, 2, 0, 1);
   });
   ScriptRun::current = nullptr;
-  if (status != 0 || LuaMeter::Exhausted()) return call.reply.Error(ErrorOf(lua, name, chunk));
-  call.reply.Raw(starting.reply);
+  if (status != 0 || LuaMeter::Exhausted()) {
+    if (starting.result_at) call.reply.Truncate(*starting.result_at);
+    call.reply.Error(ErrorOf(lua, run, name, chunk));
+  }
+  NoteWork(run, name);
 }
 
 }  // namespace

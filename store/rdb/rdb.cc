@@ -131,7 +131,7 @@ std::string_view RdbReader::String(std::string& room) {
 std::string_view RdbReader::Compressed(std::string& room) {
   const uint64_t packed = Length();
   const uint64_t size = Length();
-  if (size > kMaxStringBytes || !DecompressLzf(in_.Take(packed), size, room)) {
+  if (size > kMaxStringBytes || !Expand(size) || !DecompressLzf(in_.Take(packed), size, room)) {
     in_.Fail();
     return {};
   }

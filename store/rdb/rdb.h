@@ -98,6 +98,17 @@ class RdbReader {
   // A view into the input, or into `room`.
   std::string_view String(std::string& room);
 
+  // A short payload can stand for much data: compressed strings, and the field names that stream
+  // entries share. Expand counts such bytes. False: they exceed the limit, and the reader has
+  // failed.
+  void LimitExpansion(uint64_t bytes) { most_expanded_ = bytes; }
+  bool Expand(uint64_t bytes) {
+    expanded_ += bytes;
+    if (expanded_ > most_expanded_) in_.Fail();
+    return in_.ok();
+  }
+  [[nodiscard]] uint64_t expanded() const { return expanded_; }
+
   void Fail() { in_.Fail(); }
   [[nodiscard]] bool ok() const { return in_.ok(); }
   [[nodiscard]] bool Done() const { return in_.Done(); }
@@ -109,6 +120,8 @@ class RdbReader {
 
   Reader in_;
   FeatureLevel level_;
+  uint64_t expanded_ = 0;
+  uint64_t most_expanded_ = UINT64_MAX;
 };
 
 // Decompresses LZF (Marc Lehmann's liblzf). False: malformed, or not exactly `size` bytes.

@@ -62,10 +62,43 @@ void Combine(Operation operation, SetSpan sets, TakeMember take) {
   }
 }
 
+// An intersection or a difference asks the other sets for so many members of the first one.
+uint64_t FilterPrice(SetSpan sets, size_t members) {
+  uint64_t lookups = members;
+  for (const SetValue* const set : sets.subspan(1)) lookups += std::min(members, set->size());
+  return price::Lookups(lookups) + price::Bytes(sets[0]->DataBytes() / sets[0]->size() * lookups);
+}
+
+// Charges for the operation, and reserves for its result. False: the error was written.
+bool ReserveResult(Call& call, Operation operation, SetSpan sets, bool stored) {
+  if (sets.empty()) return true;
+  uint64_t members = 0;
+  uint64_t bytes = 0;
+  for (const SetValue* const set : operation == Operation::kUnion ? sets : sets.first(1)) {
+    members += set->size();
+    bytes += set->DataBytes();
+  }
+  call.Charge(operation == Operation::kUnion ? price::Lookups(members) + price::Bytes(bytes)
+                                             : FilterPrice(sets, members));
+  const uint64_t most_members = call.most_items();
+  const uint64_t most_bytes = stored ? call.headroom() : kNoLimit;
+  const auto fits = [&] { return members <= most_members && bytes <= most_bytes; };
+  if (fits()) return true;
+  // The result may be much smaller than the inputs, so measure it.
+  members = bytes = 0;
+  Combine(operation, sets, [&](std::string_view member) {
+    ++members;
+    bytes += 1 + member.size();
+    return fits();
+  });
+  return call.ReserveItems(members) && (!stored || call.Reserve(bytes));
+}
+
 template <Operation kOperation>
 void ReplyCombined(Call& call) {
   Sets sets;
   if (!FindSets(call, kOperation, call.argv.subspan(1), sets)) return;
+  if (!ReserveResult(call, kOperation, sets, /*stored=*/false)) return;
   std::vector<std::string_view> members;
   Combine(kOperation, sets, [&](std::string_view member) {
     members.push_back(member);
@@ -80,6 +113,7 @@ template <Operation kOperation>
 void StoreCombined(Call& call, const KeyEvent& event) {
   Sets sets;
   if (!FindSets(call, kOperation, call.argv.subspan(2), sets)) return;
+  if (!ReserveResult(call, kOperation, sets, /*stored=*/true)) return;
   auto result = MakeValue<SetValue>(call);
   if (kOperation == Operation::kUnion) {
     UniteInto(sets, *result);
@@ -125,7 +159,15 @@ void Sintercard(Call& call) {
   if (!FindSets(call, Operation::kInter, call.argv.subspan(2, static_cast<size_t>(keys)), sets))
     return;
   int64_t members = 0;
-  Combine(Operation::kInter, sets, [&](std::string_view) { return ++members != limit; });
+  std::string_view last;
+  Combine(Operation::kInter, sets, [&](std::string_view member) {
+    last = member;
+    return ++members != limit;
+  });
+  if (call.in_script() && !sets.empty()) {
+    const bool stopped = limit != 0 && members == limit;
+    call.Charge(FilterPrice(sets, stopped ? sets[0]->RankOf(last) : sets[0]->size()));
+  }
   call.reply.Integer(members);
 }
 
@@ -186,7 +228,8 @@ constexpr CommandRow kRows[] = {
      .docs = {"Stores the union of multiple sets in a key.", "1.0.0", "set",
               "O(N) where N is the total number of elements in all given sets."},
      .syntax = "destination:key key [key ...]",
-     .handler = Sunionstore},
+     .handler = Sunionstore,
+     .growth = SizeOfKeys},
     {.name = "sdiff",
      .arity = -2,
      .route = Route::kRead,
@@ -208,7 +251,8 @@ constexpr CommandRow kRows[] = {
      .docs = {"Stores the difference of multiple sets in a key.", "1.0.0", "set",
               "O(N*M) where N is the cardinality of the first set and M is the number of sets."},
      .syntax = "destination:key key [key ...]",
-     .handler = Sdiffstore},
+     .handler = Sdiffstore,
+     .growth = SizeOfKeys},
 };
 static_assert(ValidRows(kRows));
 

@@ -136,13 +136,15 @@ void Unite(SetSpan sets, TakeMember take) {
   // Each set is walked again for each one behind it. For more sets than this, a table is faster.
   constexpr size_t kFewSets = 3;
   if (sets.size() <= kFewSets) {
-    for (size_t i = 0; i < sets.size(); ++i) Subtract(*sets[i], sets.first(i), take);
+    bool wanted = true;
+    const auto note = [&](std::string_view member) { return wanted = take(member); };
+    for (size_t i = 0; i < sets.size() && wanted; ++i) Subtract(*sets[i], sets.first(i), note);
     return;
   }
   absl::flat_hash_set<std::string_view> seen;
   for (const SetValue* const set : sets) {
     for (auto at = set->Begin(); !at.AtEnd(); at.Next()) {
-      if (seen.insert(*at).second) take(*at);
+      if (seen.insert(*at).second && !take(*at)) return;
     }
   }
 }

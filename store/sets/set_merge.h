@@ -21,7 +21,7 @@ using TakeMember = absl::FunctionRef<bool(std::string_view)>;
 void Intersect(const SetValue& first, SetSpan others, TakeMember take);
 // The members of `first` that are in none of the others, in the order of `first`.
 void Subtract(const SetValue& first, SetSpan others, TakeMember take);
-// Set by set, each member where it comes first. `take` must want all.
+// Set by set, each member where it comes first.
 void Unite(SetSpan sets, TakeMember take);
 // Fills the empty `result` as if the members of Unite were added to it.
 void UniteInto(SetSpan sets, SetValue& result);

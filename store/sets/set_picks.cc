@@ -19,6 +19,10 @@ void Spop(Call& call) {
   int64_t count = 0;
   if (!ParsePopCount(call.argv, call.reply, count)) return;
   const bool one = count < 0;
+  if (const Record* const record = one ? nullptr : call.Find(call.Arg(1))) {
+    const bool is_set = record->type() == Type::kSet;
+    if (is_set && !ReservePicks(call, record->collection()->size(), count)) return;
+  }
   Edited<SetValue> set;
   if (!call.Edit(call.Arg(1), set)) return;
   if (!set) return one ? call.reply.Null() : call.reply.Set(0);
@@ -40,6 +44,7 @@ void Spop(Call& call) {
     call.Remove(call.Arg(1));
     return;
   }
+  call.Charge(price::Changes(ranks.size()));
   // Remove from the back: a removal does not change the ranks before it.
   for (auto rank = ranks.rbegin(); rank != ranks.rend(); ++rank) set->Erase(set->At(*rank));
 }
@@ -56,6 +61,7 @@ void Srandmember(Call& call) {
   if (set == nullptr) return one ? call.reply.Null() : call.reply.Array(0);
   Rng rng(call.ArbitraryNumber());
   if (one) return call.reply.Bulk(*set->At(rng.Below(set->size())));
+  if (!ReservePicks(call, set->size(), count)) return;
   const auto ranks = Picks(rng, set->size(), count);
   call.reply.Array(ranks.size());
   for (const uint64_t rank : ranks) call.reply.Bulk(*set->At(rank));

@@ -32,6 +32,10 @@ class SetValue final : public CollectionOf<SetValue> {
   // All members: for (auto at = set.Begin(); !at.AtEnd(); at.Next()) ... *at
   [[nodiscard]] Cursor Begin() const { return members_.tree().Begin(); }
   [[nodiscard]] Cursor At(size_t rank) const { return members_.tree().At(rank); }
+  // The member must be there.
+  [[nodiscard]] size_t RankOf(std::string_view member) const {
+    return members_.tree().RankOf(Find(member));
+  }
   static std::string_view NameOf(std::string_view member) { return member; }
   // See NameTree::Scan.
   template <class Visit>
@@ -52,6 +56,7 @@ class SetValue final : public CollectionOf<SetValue> {
   [[nodiscard]] size_t MemoryBytes() const override {
     return sizeof(*this) + members_.MemoryBytes();
   }
+  [[nodiscard]] size_t DataBytes() const override { return members_.DataBytes(); }
   [[nodiscard]] uint64_t Fingerprint() const override;
   uint64_t Save(uint64_t from, size_t budget, std::string& out) const override;
   bool Load(std::string_view part) override;

@@ -110,6 +110,8 @@ void Destroy(Call& call) {
   if (!stream) return call.reply.Error(kErrNoKey);
   const std::optional<StreamValue::Group> group = stream->FindGroup(call.Arg(3));
   if (!group) return call.reply.Integer(0);
+  call.Charge(price::Changes(2 * stream->PendingOf(*group)) +
+              price::Walks(stream->BytesOfGroups()));
   stream->RemoveGroup(*group);
   call.Report(events::kXgroupDestroy, call.Arg(2));
   call.reply.Integer(1);
@@ -132,6 +134,7 @@ void Delconsumer(Call& call) {
   const std::optional<StreamValue::Consumer> consumer = stream->FindConsumer(*group, call.Arg(4));
   if (!consumer) return call.reply.Integer(0);
   const size_t pending = stream->RemoveConsumer(*group, *consumer);
+  call.Charge(price::Changes(2 * pending));
   call.Report(events::kXgroupDelconsumer, call.Arg(2));
   call.reply.Integer(static_cast<int64_t>(pending));
 }

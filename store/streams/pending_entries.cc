@@ -96,12 +96,13 @@ void Xpending(Call& call) {
   if (!call.Want(call.Arg(1), stream)) return;
   const auto group = stream == nullptr ? std::nullopt : stream->FindGroup(call.Arg(2));
   if (!group) return ReplyNoGroup(call);
+  if (!ReserveGroupLists(call, *stream)) return;
   if (options.summary) return ReplySummary(call, *stream, *group);
   std::vector<StreamValue::Pending> found;
+  const size_t most = std::min(static_cast<size_t>(options.count), call.most_items() + 1);
   const auto take = [&](const StreamValue::Pending& pending) {
-    if (pending.id > options.last || found.size() >= static_cast<size_t>(options.count)) {
-      return false;
-    }
+    if (pending.id > options.last || found.size() >= most) return false;
+    call.Charge(price::Lookups(1));
     if (call.display_now() - pending.delivered >= options.min_idle) found.push_back(pending);
     return true;
   };
@@ -112,6 +113,7 @@ void Xpending(Call& call) {
   } else {
     stream->ForEachPending(*group, options.first, take);
   }
+  if (!call.ReserveItems(found.size())) return;
   std::map<uint32_t, std::string> names = stream->ConsumerNames(*group);
   call.reply.Array(found.size());
   for (const StreamValue::Pending& pending : found) {
@@ -243,6 +245,7 @@ void Xclaim(Call& call) {
     claimed.push_back(id);
   }
   stream->SaveConsumer(*group, consumer);
+  call.Charge(price::Changes(2 * options.ids.size()));
   ReplyClaimed(call, *stream, claimed, options.just_id);
 }
 
@@ -286,6 +289,8 @@ bool CheckXautoclaim(Argv argv, FeatureLevel /*level*/, resp::Reply& error) {
 void Xautoclaim(Call& call) {
   AutoclaimOptions options;
   if (!ParseAutoclaim(call.argv, call.reply, options)) return;
+  // The reply says where to go on, so looking at fewer entries is no error.
+  const size_t most_items = call.most_items();
   Edited<StreamValue> stream;
   if (!call.Edit(call.Arg(1), stream)) return;
   const auto group = stream ? stream->FindGroup(call.Arg(2)) : std::nullopt;
@@ -296,7 +301,8 @@ void Xautoclaim(Call& call) {
   std::vector<StreamValue::Pending> seen;
   StreamId next;
   stream->ForEachPending(*group, options.first, [&](const StreamValue::Pending& pending) {
-    if (seen.size() < kAttemptsPerEntry * static_cast<size_t>(options.count)) {
+    if (seen.size() <
+        std::min(most_items, kAttemptsPerEntry * static_cast<size_t>(options.count))) {
       seen.push_back(pending);
       return true;
     }
@@ -325,6 +331,7 @@ void Xautoclaim(Call& call) {
     claimed.push_back(pending.id);
   }
   stream->SaveConsumer(*group, consumer);
+  call.Charge(price::Changes(seen.size()) + price::Changes(4 * (claimed.size() + deleted.size())));
   call.reply.Array(3);
   ReplyId(call.reply, next);
   ReplyClaimed(call, *stream, claimed, options.just_id);

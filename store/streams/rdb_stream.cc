@@ -149,8 +149,8 @@ void SaveGroup(const StreamValue& stream, const StreamValue::Group& group, std::
 
 class BlockReader {
  public:
-  BlockReader(StreamId first, std::string_view listpack)
-      : first_(first), in_(PackedEntries::Format::kListpack, listpack) {}
+  BlockReader(RdbReader& payload, StreamId first, std::string_view listpack)
+      : payload_(payload), first_(first), in_(PackedEntries::Format::kListpack, listpack) {}
 
   bool AddTo(StreamValue& stream) {
     const int64_t entries = Integer();
@@ -179,9 +179,10 @@ class BlockReader {
     std::vector<std::string_view> fields;
     for (size_t i = 0; i < texts.size(); ++i) {
       if (same) fields.push_back(names[i]);
+      if (same && !payload_.Expand(names[i].size())) ok_ = false;
       fields.push_back(texts[i]);
     }
-    if (fields.empty() || id <= stream.last_id()) {
+    if (!ok_ || fields.empty() || id <= stream.last_id()) {
       ok_ = false;
       return true;
     }
@@ -209,6 +210,7 @@ class BlockReader {
   }
 
   static constexpr int64_t kMostTexts = int64_t{1} << 32;
+  RdbReader& payload_;
   StreamId first_;
   PackedEntries in_;
   bool ok_ = true;
@@ -308,7 +310,7 @@ bool LoadRdb(RdbType type, RdbReader& in, StreamValue& stream) {
     const std::string_view listpack = in.String(room);
     if (!in.ok() || id.size() != kIdBytes) return false;
     Reader first(id);
-    if (!BlockReader(TakeId(first), listpack).AddTo(stream)) return false;
+    if (!BlockReader(in, TakeId(first), listpack).AddTo(stream)) return false;
   }
   const uint64_t size = in.Length();
   const StreamId last = TakeIdAsLengths(in);

@@ -21,7 +21,7 @@ const StreamValue* FindStream(Call& call) {
   const StreamValue* stream = nullptr;
   if (!call.Want(call.Arg(2), stream)) return nullptr;
   if (stream == nullptr) call.reply.Error(kErrNoSuchKey);
-  return stream;
+  return stream != nullptr && ReserveGroupLists(call, *stream) ? stream : nullptr;
 }
 
 void ReplyCount(Call& call, std::string_view name, uint64_t value) {

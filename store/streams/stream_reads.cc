@@ -100,25 +100,27 @@ bool ParseRead(Argv argv, resp::Reply& reply, ReadOptions& read) {
 // Writes the streams with entries, as pairs of key and entries.
 class StreamsReply {
  public:
-  explicit StreamsReply(resp::Reply& reply) : reply_(reply) {}
+  explicit StreamsReply(resp::Reply& reply) : reply_(reply), part_(reply.To(&bytes_)) {}
 
-  void Add(std::string_view key, size_t entries) {
+  // The caller writes the entries to the result.
+  resp::Reply& Add(std::string_view key, size_t entries) {
     ++streams_;
-    resp::Reply part(&bytes_, reply_.protocol());
-    if (reply_.protocol() == resp::Protocol::kResp2) part.Array(2);
-    part.Bulk(key);
-    part.Array(entries);
+    if (reply_.protocol() == resp::Protocol::kResp2) part_.Array(2);
+    part_.Bulk(key);
+    part_.Array(entries);
+    return part_;
   }
-  [[nodiscard]] resp::Reply Part() { return resp::Reply(&bytes_, reply_.protocol()); }
+  [[nodiscard]] bool wanted() const { return part_.wanted(); }
   void Finish() {
     if (streams_ == 0) return reply_.NullArray();
     reply_.protocol() == resp::Protocol::kResp2 ? reply_.Array(streams_) : reply_.Map(streams_);
-    reply_.Raw(bytes_);
+    reply_.Append(part_);
   }
 
  private:
   resp::Reply& reply_;
   std::string bytes_;
+  resp::Reply part_;
   size_t streams_ = 0;
 };
 
@@ -144,10 +146,13 @@ void Xread(Call& call) {
     const StreamValue* stream = nullptr;
     if (!call.Want(key, stream)) return;
     if (stream == nullptr || from == kLast) continue;
-    const auto entries = EntriesBehind(*stream, *StreamId::Parse(from, 0), read.count);
+    if (!replies.wanted()) continue;
+    const auto entries = EntriesBehind(*stream, *StreamId::Parse(from, 0),
+                                       std::min(read.count, call.most_items() + 1));
+    call.Charge(price::Lookups(entries.size()));
+    if (!call.ReserveItems(entries.size())) return;
     if (entries.empty()) continue;
-    replies.Add(key, entries.size());
-    resp::Reply part = replies.Part();
+    resp::Reply& part = replies.Add(key, entries.size());
     for (const StreamValue::Entry& entry : entries) ReplyEntry(part, entry);
   }
   replies.Finish();
@@ -173,10 +178,10 @@ void ReadNew(Call& call, const ReadOptions& read, StreamValue& stream, StreamVal
              StreamValue::Consumer& consumer, std::string_view key, StreamsReply& replies) {
   const auto entries = EntriesBehind(stream, group.last_delivered, read.count);
   if (entries.empty()) return;
-  replies.Add(key, entries.size());
-  resp::Reply part = replies.Part();
+  call.Charge(price::Changes(read.noack ? 1 : 4) * entries.size());
+  resp::Reply& part = replies.Add(key, entries.size());
   for (const StreamValue::Entry& entry : entries) {
-    if (call.reply.wanted()) ReplyEntry(part, entry);
+    ReplyEntry(part, entry);
     if (group.entries_read != -1 && !stream.HasTombstoneFrom(entry.id)) {
       ++group.entries_read;
     } else {
@@ -210,8 +215,8 @@ void ReadHistory(Call& call, const ReadOptions& read, StreamValue& stream,
       return history.size() < read.count;
     });
   }
-  replies.Add(key, history.size());
-  resp::Reply part = replies.Part();
+  call.Charge(price::Changes(4 * history.size()));
+  resp::Reply& part = replies.Add(key, history.size());
   for (StreamValue::Pending& pending : history) {
     if (const auto entry = stream.Find(pending.id)) {
       ReplyEntry(part, *entry);
@@ -226,6 +231,33 @@ void ReadHistory(Call& call, const ReadOptions& read, StreamValue& stream,
     stream.SavePending(group, pending);
     ReplicatePending(call, key, group, consumer, pending);
   }
+}
+
+// How many entries the consumer would get from this stream.
+size_t CountToRead(const ReadOptions& read, const StreamValue& stream,
+                   const StreamValue::Group& group,
+                   const std::optional<StreamValue::Consumer>& consumer, std::string_view from) {
+  if (from != kNew) return consumer ? std::min(read.count, stream.PendingOf(*consumer)) : 0;
+  const std::optional<StreamId> first = group.last_delivered.Next();
+  return first ? std::min(read.count, stream.size() - stream.CountBefore(*first)) : 0;
+}
+
+// Reserves for new consumers and pending entries. All streams have the group.
+bool ReserveRead(Call& call, const ReadOptions& read) {
+  constexpr size_t kPendingBytes = 48;
+  uint64_t bytes = 0;
+  for (size_t i = 0; i < read.streams; ++i) {
+    const std::string_view key = read.Key(call.argv, i);
+    const std::string_view from = read.Id(call.argv, i);
+    const auto& stream = *static_cast<const StreamValue*>(call.Find(key)->collection());
+    const StreamValue::Group group = *stream.FindGroup(*read.group);
+    const auto consumer = stream.FindConsumer(group, read.consumer);
+    const size_t entries = CountToRead(read, stream, group, consumer, from);
+    if (!call.ReserveItems(entries)) return false;
+    if (!consumer) bytes += read.consumer.size();
+    if (from == kNew && !read.noack) bytes += entries * kPendingBytes;
+  }
+  return call.Reserve(bytes);
 }
 
 // All streams must have the group before any is read.
@@ -245,6 +277,7 @@ bool HaveGroup(Call& call, const ReadOptions& read) {
 void Xreadgroup(Call& call) {
   ReadOptions read;
   if (!ParseRead<true>(call.argv, call.reply, read) || !HaveGroup(call, read)) return;
+  if (!ReserveRead(call, read)) return;
   StreamsReply replies(call.reply);
   for (size_t i = 0; i < read.streams; ++i) {
     const std::string_view key = read.Key(call.argv, i);

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "store/streams/stream_replies.h"
 
+#include "store/command/call.h"
+
 namespace kvorum::store {
 
 void ReplyId(resp::Reply& reply, StreamId id) {
@@ -56,6 +58,11 @@ bool AreIds(Argv argv, size_t from, resp::Reply& reply) {
     }
   }
   return true;
+}
+
+bool ReserveGroupLists(Call& call, const StreamValue& stream) {
+  call.Charge(price::Walks(stream.BytesOfGroups()) / 2);
+  return call.ReserveScratch(4 * stream.BytesOfGroups());
 }
 
 }  // namespace kvorum::store

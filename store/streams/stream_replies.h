@@ -23,4 +23,10 @@ std::optional<StreamId> ParseRangeEnd(std::string_view text, resp::Reply& reply)
 // Whether all of argv[from...] are ids. False: the error was written.
 bool AreIds(Argv argv, size_t from, resp::Reply& reply);
 
+class Call;
+
+// For a command that lists the stream's groups or consumers, each many times larger in memory than
+// in the stream. False: the error was written.
+[[nodiscard]] bool ReserveGroupLists(Call& call, const StreamValue& stream);
+
 }  // namespace kvorum::store

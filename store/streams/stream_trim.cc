@@ -89,6 +89,8 @@ size_t StreamTrim::ByNodes(const Call& call, const StreamValue& stream, size_t c
   const auto limit_of = [](int64_t setting) {
     return setting == 0 ? SIZE_MAX : static_cast<size_t>(setting);
   };
+  // With huge nodes, the search for their ends passes entries that stay.
+  if (entries == 0 || entries > kLeast) call.Charge(price::Walks(count));
   return InWholeNodes(stream, count, limit_of(entries),
                       limit_of(call.setting(Setting::kStreamNodeMaxBytes)));
 }
@@ -99,6 +101,7 @@ size_t StreamTrim::Apply(const Call& call, StreamValue& stream) const {
   if (minid_) count = stream.CountBefore(*minid_);
   if (about_ && count > 0) count = ByNodes(call, stream, count);
   if (count > 0) stream.Trim(count);
+  call.Charge(price::Lookups(2 * count));
   return count;
 }
 

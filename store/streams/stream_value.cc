@@ -58,6 +58,7 @@ std::string_view StreamValue::FullForm(std::string_view element, std::string& ro
 
 void StreamValue::AppendFull(std::string_view full) {
   entries_sum_ += HashOf(full);
+  entry_bytes_ += full.size();
   if (entries_.empty()) usual_.clear();
   const Entry entry = EntryOf(full);
   most_entry_bytes_ = std::max(most_entry_bytes_, static_cast<uint32_t>(entry.fields.size()));
@@ -76,6 +77,12 @@ void StreamValue::AppendFull(std::string_view full) {
   // A foreign snapshot may have numbers with needless bytes. FullForm would not bring those back.
   const bool exact = names.size() + values.size() == full.size() + 1;
   entries_.Append(heap(), EntryKey, exact && names == usual_ ? values : full);
+}
+
+void StreamValue::Uncount(std::string_view element, std::string& room) {
+  const std::string_view full = FullForm(element, room);
+  entries_sum_ -= HashOf(full);
+  entry_bytes_ -= full.size();
 }
 
 uint64_t StreamValue::EntryKey(std::string_view element) { return Reader(element).Varint(); }
@@ -119,7 +126,7 @@ bool StreamValue::Delete(StreamId id) {
   const PackedTree::Cursor at = SeekEntry(id);
   if (at.AtEnd() || EntryOf(*at).id != id) return false;
   std::string room;
-  entries_sum_ -= HashOf(FullForm(*at, room));
+  Uncount(*at, room);
   entries_.Erase(heap(), EntryKey, at);
   max_deleted_id_ = std::max(max_deleted_id_, id);
   return true;
@@ -130,7 +137,7 @@ size_t StreamValue::CountBefore(StreamId id) const { return entries_.RankOf(Seek
 void StreamValue::Trim(size_t count) {
   std::string room;
   auto at = entries_.Begin();
-  for (size_t i = 0; i < count; ++i, at.Next()) entries_sum_ -= HashOf(FullForm(*at, room));
+  for (size_t i = 0; i < count; ++i, at.Next()) Uncount(*at, room);
   entries_.EraseRange(heap(), EntryKey, 0, count);
 }
 
@@ -176,6 +183,7 @@ void StreamValue::ShareTo(StreamValue& copy) {
   copy.usual_ = usual_;
   copy.most_entry_bytes_ = most_entry_bytes_;
   copy.entries_sum_ = entries_sum_;
+  copy.entry_bytes_ = entry_bytes_;
   copy.last_id_ = last_id_;
   copy.max_deleted_id_ = max_deleted_id_;
   copy.entries_added_ = entries_added_;

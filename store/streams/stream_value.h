@@ -94,6 +94,10 @@ class StreamValue final : public CollectionOf<StreamValue> {
   // ---- groups (stream_groups.cc)
   [[nodiscard]] std::optional<Group> FindGroup(std::string_view name) const;
   [[nodiscard]] std::vector<Group> Groups() const;
+  // The share of groups and consumers in DataBytes.
+  [[nodiscard]] size_t BytesOfGroups() const {
+    return groups_.DataBytes() + consumers_.DataBytes();
+  }
   // False: the name is taken.
   bool AddGroup(std::string_view name, StreamId last_delivered, int64_t entries_read);
   // The group must be there.
@@ -136,6 +140,9 @@ class StreamValue final : public CollectionOf<StreamValue> {
   [[nodiscard]] std::string_view EncodingName() const override { return "stream"; }
   [[nodiscard]] bool empty() const override { return false; }  // a stream stays without entries
   [[nodiscard]] size_t MemoryBytes() const override;
+  [[nodiscard]] size_t DataBytes() const override {
+    return entry_bytes_ + BytesOfGroups() + pending_.DataBytes() + owned_.DataBytes();
+  }
   [[nodiscard]] uint64_t Fingerprint() const override;
   uint64_t Save(uint64_t from, size_t budget, std::string& out) const override;
   bool Load(std::string_view part) override;
@@ -161,6 +168,8 @@ class StreamValue final : public CollectionOf<StreamValue> {
   [[nodiscard]] Entry EntryOf(std::string_view element) const;
   // Adds an entry that has its full form.
   void AppendFull(std::string_view full);
+  // Takes an element of entries_ out of the sums.
+  void Uncount(std::string_view element, std::string& room);
   // The full form of an element. It may be a view into `room`.
   [[nodiscard]] std::string_view FullForm(std::string_view element, std::string& room) const;
   uint64_t SaveEntries(uint64_t from, size_t budget, std::string& out) const;
@@ -198,6 +207,7 @@ class StreamValue final : public CollectionOf<StreamValue> {
   // The usual names: the number of names and values, then the names. Empty: there are none.
   std::string usual_;
   uint64_t entries_sum_ = 0;  // of the hashes of all entries in their full form
+  uint64_t entry_bytes_ = 0;  // of all entries in their full form
   StreamId last_id_;
   StreamId max_deleted_id_;
   uint64_t entries_added_ = 0;

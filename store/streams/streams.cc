@@ -141,11 +141,15 @@ void Range(Call& call) {
   if (!call.Want(call.Arg(1), stream)) return;
   if (stream == nullptr) return call.reply.Array(0);
   if (count == 0) return call.reply.NullArray();
+  const size_t most =
+      std::min(count < 0 ? SIZE_MAX : static_cast<size_t>(count), call.most_items() + 1);
   std::vector<StreamValue::Entry> entries;
   stream->ForEach(*first, *last, kBackwards, [&](const StreamValue::Entry& entry) {
     entries.push_back(entry);
-    return count < 0 || entries.size() < static_cast<size_t>(count);
+    return entries.size() < most;
   });
+  call.Charge(price::Lookups(entries.size()));
+  if (!call.ReserveItems(entries.size())) return;
   call.reply.Array(entries.size());
   for (const StreamValue::Entry& entry : entries) ReplyEntry(call.reply, entry);
 }

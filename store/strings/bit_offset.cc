@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "store/command/call.h"
+#include "store/strings/grow_string.h"
 
 namespace kvorum::store {
 
@@ -27,12 +28,7 @@ char* GrowForBits(Call& call, std::string_view key, uint64_t offset) {
     call.reply.Error(kErrBitOffset);
     return nullptr;
   }
-  const Record* const record = call.FindForWrite(key);
-  Digits digits;
-  const size_t size = record == nullptr ? 0 : record->Text(digits).size();
-  Database& db = call.WritableDb();
-  if (record == nullptr) db.Set(key, {Encoding::kRaw, {}, 0}, std::nullopt);
-  return db.Grow(key, std::max(size, needed));
+  return GrowString(call, key, call.FindForWrite(key), needed);
 }
 
 }  // namespace kvorum::store

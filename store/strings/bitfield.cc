@@ -10,6 +10,7 @@
 #include "store/command/options.h"
 #include "store/keyspace/key_events.h"
 #include "store/strings/bit_offset.h"
+#include "store/strings/grow_string.h"
 
 namespace kvorum::store {
 
@@ -169,15 +170,27 @@ void BitfieldRo(Call& call) {
   ReadFields(call, call.Lookup(call.Arg(1)), steps);
 }
 
+// Nothing: the steps only read.
+std::optional<uint64_t> LastWrittenBit(const std::vector<FieldStep>& steps) {
+  std::optional<uint64_t> last;
+  for (const FieldStep& step : steps) {
+    if (step.action != FieldStep::Action::kGet) last = std::max(last.value_or(0), step.last_bit());
+  }
+  return last;
+}
+
+size_t GrowthOfBitfield(const Call& call) {
+  std::vector<FieldStep> steps;
+  if (!ParseBitfield<false>(call.argv, call.reply, steps)) return 0;
+  return MissingBytes(call.Find(call.Arg(1)), LastWrittenBit(steps).value_or(0) / 8);
+}
+
 void Bitfield(Call& call) {
   std::vector<FieldStep> steps;
   if (!ParseBitfield<false>(call.argv, call.reply, steps)) return;
   const std::string_view key = call.Arg(1);
   const Record* const record = call.FindForWrite(key);
-  std::optional<uint64_t> last;
-  for (const FieldStep& step : steps) {
-    if (step.action != FieldStep::Action::kGet) last = std::max(last.value_or(0), step.last_bit());
-  }
+  const std::optional<uint64_t> last = LastWrittenBit(steps);
   if (!last.has_value()) return ReadFields(call, call.LookupForWrite(key), steps);
   if (!call.WantString(record)) return;
   Digits digits;
@@ -229,7 +242,8 @@ constexpr CommandRow kRows[] = {
      .syntax = "key [<GET encoding offset | [OVERFLOW <WRAP | SAT | FAIL>] <SET encoding offset "
                "value | INCRBY encoding offset increment>> ...]",
      .handler = Bitfield,
-     .check = CheckBitfield<false>},
+     .check = CheckBitfield<false>,
+     .growth = GrowthOfBitfield},
     {.name = "bitfield_ro",
      .arity = -2,
      .route = Route::kRead,

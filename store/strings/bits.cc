@@ -13,6 +13,7 @@
 #include "store/keyspace/key_events.h"
 #include "store/strings/bit_offset.h"
 #include "store/strings/bit_operation.h"
+#include "store/strings/grow_string.h"
 #include "store/strings/vectors.h"
 
 namespace kvorum::store {
@@ -40,6 +41,13 @@ bool CheckSetbit(Argv argv, FeatureLevel /*level*/, resp::Reply& error) {
   uint64_t offset = 0;
   bool bit = false;
   return ParseSetbit(argv, error, offset, bit);
+}
+
+size_t GrowthOfSetbit(const Call& call) {
+  uint64_t offset = 0;
+  bool bit = false;
+  if (!ParseSetbit(call.argv, call.reply, offset, bit)) return 0;
+  return MissingBytes(call.Find(call.Arg(1)), offset / 8);
 }
 
 void Setbit(Call& call) {
@@ -128,7 +136,9 @@ void Bitcount(Call& call) {
   Digits digits;
   const std::string_view text = record == nullptr ? std::string_view() : record->Text(digits);
   const bool backwards = range.start < 0 && range.end < 0 && range.start > range.end;
-  call.reply.Integer(!backwards && range.Resolve(text.size()) ? CountBits(text, range) : 0);
+  if (backwards || !range.Resolve(text.size())) return call.reply.Integer(0);
+  call.Charge(price::Bytes((range.end - range.start) / 8) / 2);
+  call.reply.Integer(CountBits(text, range));
 }
 
 // The first such bit in the range, or -1.
@@ -160,6 +170,7 @@ void Bitpos(Call& call) {
   const std::string_view text = record->Text(digits);
   if (!range.Resolve(text.size())) return call.reply.Integer(-1);
   const int64_t found = FindBit(text, bit == 1, range);
+  call.Charge(price::Bytes(((found < 0 ? range.end : found) - range.start) / 8) / 2);
   // If no end was given, zeroes follow the string.
   const bool behind = found < 0 && bit == 0 && !range.end_given;
   call.reply.Integer(behind ? static_cast<int64_t>(8 * text.size()) : found);
@@ -226,6 +237,7 @@ void Bitop(Call& call) {
     if (!call.WantString(record)) return;
     if (record != nullptr) sources[i] = record->Text(digits[i]);
     size = std::max(size, sources[i].size());
+    call.Charge(price::Bytes(sources[i].size()));
   }
   const std::string_view target = call.Arg(2);
   if (size == 0) {
@@ -234,6 +246,8 @@ void Bitop(Call& call) {
     CombineBits(operation, sources, {call.WritableDb().Grow(target, size), size});
     call.Report(events::kSet, target);
   } else {
+    if (!call.Reserve(size)) return;
+    call.Charge(price::Copy(size));
     const auto result = std::make_unique_for_overwrite<char[]>(size);
     CombineBits(operation, sources, {result.get(), size});
     call.WritableDb().Set(target, {Encoding::kRaw, {result.get(), size}, 0}, std::nullopt);
@@ -256,7 +270,8 @@ constexpr CommandRow kRows[] = {
               "2.2.0", "bitmap", "O(1)"},
      .syntax = "key offset value",
      .handler = Setbit,
-     .check = CheckSetbit},
+     .check = CheckSetbit,
+     .growth = GrowthOfSetbit},
     {.name = "getbit",
      .arity = 3,
      .route = Route::kRead,
@@ -294,7 +309,8 @@ constexpr CommandRow kRows[] = {
               "bitmap", "O(N)"},
      .syntax = "<AND | OR | XOR | NOT | DIFF | DIFF1 | ANDOR | ONE> destkey key [key ...]",
      .handler = Bitop,
-     .check = CheckBitop},
+     .check = CheckBitop,
+     .growth = SizeOfKeys},
 };
 static_assert(ValidRows(kRows));
 

@@ -26,9 +26,15 @@ bool WantHyperLogLog(Call& call, const Record* record, Digits& digits, std::stri
   if (record == nullptr) return true;
   if (!call.WantString(record)) return false;
   text = record->Text(digits);
+  call.Charge(2 * price::Bytes(text.size()));
   if (HyperLogLog::LooksValid(text)) return true;
   call.reply.Error("WRONGTYPE Key is not a valid HyperLogLog string value.");
   return false;
+}
+
+// The price of reading a sparse value, which has at most a run for each register.
+uint64_t SparsePrice(std::string_view text) {
+  return price::Walks(std::min(text.size(), HyperLogLog::kRegisters)) / 2;
 }
 
 // Keeps the deadline.
@@ -49,6 +55,10 @@ void Pfadd(Call& call) {
   if (record != nullptr && HyperLogLog::IsDense(text) &&
       std::ranges::all_of(call.argv.subspan(2), covered))
     return call.reply.Integer(0);
+  // Each element searches a sparse value from its front.
+  if (record != nullptr && !HyperLogLog::IsDense(text))
+    call.Charge(SparsePrice(text) * (call.argc() - 2) / 2);
+  if (!call.ReserveScratch(text.size())) return;
   HyperLogLog value = record == nullptr ? HyperLogLog() : HyperLogLog(text);
   bool changed = record == nullptr;
   for (const std::string_view element : call.argv.subspan(2)) {
@@ -81,6 +91,7 @@ bool FindCounts(Call& call, Counts& counts) {
       continue;
     }
     counts.any_sparse = true;
+    call.Charge(SparsePrice(text));
     if (HyperLogLog::Merge(text, counts.registers)) continue;
     call.reply.Error(kErrMalformed);
     return false;
@@ -144,6 +155,8 @@ void Pfmerge(Call& call) {
     call.Report(events::kPfadd, call.Arg(1));
     return call.reply.Ok();
   }
+  if (!call.ReserveScratch(counts.first.size())) return;
+  call.Charge(price::Bytes(HyperLogLog::kRegisters) * 2);
   HyperLogLog value = counts.first.empty() ? HyperLogLog() : HyperLogLog(counts.first);
   if (counts.dense.empty()) {
     RaiseSparse(value, counts.registers);

@@ -136,6 +136,9 @@ void Lcs(Call& call) {
     return call.reply.Error(
         "ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len");
   }
+  const size_t cells = (texts[0].size() + 1) * (texts[1].size() + 1);
+  if (!call.ReserveScratch(cells * sizeof(uint32_t))) return;
+  call.Charge(price::Walks(cells) / 2);
   LcsTable table(texts[0], texts[1]);
   if (lcs.indexes) return ReplyMatches(call.reply, lcs, table);
   if (lcs.length) return call.reply.Integer(static_cast<int64_t>(table.length()));

@@ -8,17 +8,13 @@
 #include "store/command/families.h"
 #include "store/command/options.h"
 #include "store/keyspace/key_events.h"
+#include "store/strings/grow_string.h"
 
 namespace kvorum::store {
 
 namespace {
 
 constexpr std::string_view kErrOffsetRange = "ERR offset is out of range";
-
-size_t Length(const Record& record) {
-  Digits digits;
-  return record.Text(digits).size();
-}
 
 bool CheckLength(Call& call, size_t size, size_t more) {
   if (size <= call.max_string_bytes() && more <= call.max_string_bytes() - size) return true;
@@ -37,9 +33,10 @@ void Append(Call& call) {
     call.reply.Integer(static_cast<int64_t>(tail.size()));
     return;
   }
-  const size_t size = Length(*record);
+  const size_t size = StringLength(record);
   if (!CheckLength(call, size, tail.size())) return;
-  char* const bytes = call.WritableDb().Grow(key, size + tail.size());
+  char* const bytes = GrowString(call, key, record, size + tail.size());
+  if (bytes == nullptr) return;
   if (!tail.empty()) std::memcpy(bytes + size, tail.data(), tail.size());
   call.Report(events::kAppend, key);
   call.reply.Integer(static_cast<int64_t>(size + tail.size()));
@@ -48,7 +45,7 @@ void Append(Call& call) {
 void Strlen(Call& call) {
   const Record* const record = call.Lookup(call.Arg(1));
   if (!call.WantString(record)) return;
-  call.reply.Integer(record == nullptr ? 0 : static_cast<int64_t>(Length(*record)));
+  call.reply.Integer(static_cast<int64_t>(StringLength(record)));
 }
 
 // The part of `text` from `start` to `end` inclusive. Negative numbers count from the end.
@@ -86,6 +83,12 @@ bool CheckSetrange(Argv argv, FeatureLevel /*level*/, resp::Reply& error) {
   return ParseSetrange(argv, error, offset);
 }
 
+size_t GrowthOfSetrange(const Call& call) {
+  int64_t offset = 0;
+  if (!ParseSetrange(call.argv, call.reply, offset)) return 0;
+  return MissingBytes(call.Find(call.Arg(1)), std::min<size_t>(offset, kMaxStringBytes));
+}
+
 void Setrange(Call& call) {
   int64_t signed_offset = 0;
   if (!ParseSetrange(call.argv, call.reply, signed_offset)) return;
@@ -94,16 +97,16 @@ void Setrange(Call& call) {
   const std::string_view patch = call.Arg(3);
   const Record* const record = call.FindForWrite(key);
   if (!call.WantString(record)) return;
-  const size_t size = record == nullptr ? 0 : Length(*record);
+  const size_t size = StringLength(record);
   if (patch.empty()) {
     call.reply.Integer(static_cast<int64_t>(size));
     return;
   }
   if (!CheckLength(call, offset, patch.size())) return;
-  Database& db = call.WritableDb();
-  if (record == nullptr) db.Set(key, {Encoding::kRaw, {}, 0}, std::nullopt);
   const size_t new_size = std::max(size, offset + patch.size());
-  std::memcpy(db.Grow(key, new_size) + offset, patch.data(), patch.size());
+  char* const bytes = GrowString(call, key, record, new_size);
+  if (bytes == nullptr) return;
+  std::memcpy(bytes + offset, patch.data(), patch.size());
   call.Report(events::kSetrange, key);
   call.reply.Integer(static_cast<int64_t>(new_size));
 }
@@ -162,7 +165,8 @@ constexpr CommandRow kRows[] = {
               "O(1), not counting the time taken to copy the new string in place."},
      .syntax = "key offset value",
      .handler = Setrange,
-     .check = CheckSetrange},
+     .check = CheckSetrange,
+     .growth = GrowthOfSetrange},
 };
 static_assert(ValidRows(kRows));
 

@@ -183,6 +183,8 @@ void Getex(Call& call) {
   if (record == nullptr) return call.reply.Null();
   std::optional<UnixMs> deadline;
   if (!getex.Finish(options, "getex", call.log_time(), call.reply, deadline)) return;
+  const bool rebuilds = record->has_deadline() ? getex.persist : deadline > call.now();
+  if (rebuilds && !call.ReserveRebuild(*record)) return;
   ReplyText(call, record);
   if (getex.persist && record->has_deadline()) {
     call.WritableDb().SetDeadline(key, std::nullopt);

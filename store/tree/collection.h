@@ -48,6 +48,9 @@ class Collection {
   [[nodiscard]] virtual bool empty() const = 0;
   // The bytes that Free gives back. O(1).
   [[nodiscard]] virtual size_t MemoryBytes() const = 0;
+  // The size that memory limits count. Equal for equal contents, whatever the history. The formula
+  // is replicated behaviour (docs/limits.md). O(1).
+  [[nodiscard]] virtual size_t DataBytes() const = 0;
   // Equal for equal contents, whatever the history; the result of OBJECT ENCODING counts as
   // content. O(1), or O(what has changed since the last call).
   [[nodiscard]] virtual uint64_t Fingerprint() const = 0;

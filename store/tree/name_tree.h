@@ -41,6 +41,7 @@ class NameTree {
   [[nodiscard]] size_t size() const { return tree_.size(); }
   [[nodiscard]] bool empty() const { return tree_.empty(); }
   [[nodiscard]] size_t MemoryBytes() const { return tree_.MemoryBytes(); }
+  [[nodiscard]] size_t DataBytes() const { return tree_.DataBytes(); }
   [[nodiscard]] uint64_t Fingerprint() const {
     return tree_.Fingerprint(key()) + (hashed_ ? 1 : 0);
   }

@@ -64,7 +64,7 @@ class PackedTree {
   // The size limit of a leaf with several elements, its header included. It is the largest block
   // that the record heap allocates to the byte.
   static constexpr size_t kLeafBytes = RecordHeap::kMostSlabBytes;
-  // Children of an inner node. It then has 1520 bytes, just below a size of the general allocator.
+  // Children of an inner node. It then has 1528 bytes, just below a size of the general allocator.
   static constexpr size_t kFanout = 63;
   static constexpr size_t kMaxHeight = 12;
   static constexpr size_t kMaxElementBytes = size_t{1} << 31;
@@ -78,6 +78,12 @@ class PackedTree {
   [[nodiscard]] size_t size() const;
   // The bytes of all nodes, as asked of the heap. A node with two owners counts for both.
   [[nodiscard]] size_t MemoryBytes() const { return bytes_; }
+  // The bytes of all elements with their lengths. Unlike MemoryBytes, it depends on the content
+  // alone, so it is equal on all replicas. O(1).
+  [[nodiscard]] size_t DataBytes() const {
+    if (root_ == nullptr) return 0;
+    return height_ == 0 ? root_->size : static_cast<const Inner*>(root_)->data_bytes;
+  }
 
   // New inner nodes with equal keys get room for the beginnings of their children. A search uses
   // them if its `before` has the method Suffices(beginning). True means that `before` and the key
@@ -165,6 +171,8 @@ class PackedTree {
   static constexpr uint32_t kHasBeginnings = 1U << 8;
   // The keys lie together, because a search reads little else.
   struct Inner : Node {
+    uint64_t data_bytes;  // of all leaves below it; valid only in a root
+
     uint64_t* keys() { return reinterpret_cast<uint64_t*>(this + 1); }
     uint64_t* counts() { return keys() + room(); }
     Node** children() { return reinterpret_cast<Node**>(counts() + room()); }
@@ -188,7 +196,7 @@ class PackedTree {
 
   static constexpr size_t InnerBytes(uint32_t size) {
     const size_t each = sizeof(Child) + (size >= kHasBeginnings ? sizeof(Beginning) : 0);
-    return sizeof(Node) + size % kHasBeginnings * each;
+    return sizeof(Inner) + size % kHasBeginnings * each;
   }
   // Asks the processor to fetch a whole leaf, without waiting.
   static void Prefetch(const Node* leaf) {
@@ -221,6 +229,13 @@ class PackedTree {
   // place, unless it is null.
   void Splice(RecordHeap& heap, Key key_of, const Cursor& at, size_t removed,
               const std::string_view* added);
+  // Splice without SetDataBytes. Returns the bytes of the removed elements.
+  size_t SpliceNodes(RecordHeap& heap, Key key_of, const Cursor& at, size_t removed,
+                     const std::string_view* added);
+  // A root that is shared has the same content for all its owners, so any of them may write this.
+  void SetDataBytes(size_t bytes) {
+    if (height_ > 0) static_cast<Inner*>(root_)->data_bytes = bytes;
+  }
   // The usual Splice: one leaf replaces one leaf. `behind` is the end of the removed elements.
   // False: nothing was done, because leaves may have to be cut or joined.
   bool SpliceOneLeaf(RecordHeap& heap, Key key_of, Cursor& path, const char* behind, size_t removed,

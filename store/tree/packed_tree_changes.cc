@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // All that changes a PackedTree. A change makes new leaves, and then repairs the path to the root.
+#include <bit>
 #include <cstring>
 #include <new>
 #include <vector>
@@ -24,7 +25,12 @@ constexpr size_t kFreeAtOnceBytes = size_t{16} << 10;
 constexpr uint16_t kMaxOwners = UINT16_MAX;
 
 // Inner nodes have room for so many children. These sizes are just below those of the allocators.
-constexpr uint32_t kRooms[] = {2, 4, 8, 14, 21, 26, 31, 37, 42, 53, PackedTree::kFanout};
+constexpr uint32_t kRooms[] = {2, 4, 8, 14, 20, 26, 31, 36, 42, 52, PackedTree::kFanout};
+
+// With its length, which takes a byte for every seven bits.
+size_t StoredBytes(std::string_view element) {
+  return (std::bit_width(element.size() | 1) + 6) / 7 + element.size();
+}
 
 }  // namespace
 
@@ -298,13 +304,22 @@ bool PackedTree::SpliceOneLeaf(RecordHeap& heap, Key key_of, Cursor& path, const
 
 void PackedTree::Splice(RecordHeap& heap, Key key_of, const Cursor& at, size_t removed,
                         const std::string_view* added) {
+  size_t bytes = DataBytes();
+  if (added != nullptr) bytes += StoredBytes(*added);
+  bytes -= SpliceNodes(heap, key_of, at, removed, added);
+  SetDataBytes(bytes);
+}
+
+size_t PackedTree::SpliceNodes(RecordHeap& heap, Key key_of, const Cursor& at, size_t removed,
+                               const std::string_view* added) {
   if (added != nullptr && key_of != kSequence) sum_ += HashOf(*added);
   if (root_ == nullptr) {
     Parts parts;
     Pieces pieces;
     parts.AddElement(*added);
     Cut(heap, key_of, parts, 0, parts.bytes, parts.count, pieces);
-    return SetRoot(heap, key_of, pieces.All(), 0);
+    SetRoot(heap, key_of, pieces.All(), 0);
+    return 0;
   }
   Cursor path = at;
   OwnPath(heap, path);
@@ -315,7 +330,8 @@ void PackedTree::Splice(RecordHeap& heap, Key key_of, const Cursor& at, size_t r
     if (key_of != kSequence) sum_ -= HashOf(element);
     behind = element.data() + element.size();
   }
-  if (SpliceOneLeaf(heap, key_of, path, behind, removed, added)) return;
+  const auto removed_bytes = static_cast<size_t>(behind - path.place_);
+  if (SpliceOneLeaf(heap, key_of, path, behind, removed, added)) return removed_bytes;
 
   Parts parts;
   Pieces pieces;
@@ -342,8 +358,13 @@ void PackedTree::Splice(RecordHeap& heap, Key key_of, const Cursor& at, size_t r
   if (parts.count > 0) Cut(heap, key_of, parts, 0, parts.bytes, parts.count, pieces);
   ReleaseLeaf(heap, old[0]);
   if (old[1] != nullptr) ReleaseLeaf(heap, old[1]);
-  if (height_ == 0) return SetRoot(heap, key_of, pieces.All(), 0);
-  ReplaceChildren(heap, key_of, path, height_ - 1, first, old[1] == nullptr ? 1 : 2, pieces.All());
+  if (height_ == 0) {
+    SetRoot(heap, key_of, pieces.All(), 0);
+  } else {
+    ReplaceChildren(heap, key_of, path, height_ - 1, first, old[1] == nullptr ? 1 : 2,
+                    pieces.All());
+  }
+  return removed_bytes;
 }
 
 void PackedTree::Cut(RecordHeap& heap, Key key_of, const Parts& parts, size_t from, size_t to,

@@ -11,6 +11,7 @@ namespace kvorum::store {
 struct PackedTree::Invariants {
   Key key_of;
   size_t bytes = 0;
+  size_t data_bytes = 0;
   uint64_t sum = 0;
   uint64_t last_key = 0;
 
@@ -44,6 +45,7 @@ struct PackedTree::Invariants {
   }
   size_t CheckLeaf(const Leaf& leaf) {
     bytes += sizeof(Node) + leaf.size;
+    data_bytes += leaf.size;
     KV_CHECK(leaf.count == 1 || sizeof(Node) + leaf.size <= kLeafBytes);
     size_t elements = 0;
     for (const char* place = leaf.begin(); place < leaf.end(); ++elements) {
@@ -63,6 +65,7 @@ void PackedTree::CheckInvariants(Key key_of) const {
   Invariants invariants{key_of};
   if (root_ != nullptr) KV_CHECK(invariants.Check(root_, height_) == size());
   KV_CHECK(invariants.bytes == bytes_ && invariants.sum == sum_);
+  KV_CHECK(invariants.data_bytes == DataBytes());
 }
 
 }  // namespace kvorum::store

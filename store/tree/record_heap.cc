@@ -4,6 +4,7 @@
 #include <sys/mman.h>
 
 #include <algorithm>
+#include <bit>
 #include <cstdlib>
 #include <cstring>
 #include <new>
@@ -28,6 +29,13 @@ constexpr size_t kChunkBytes = size_t{2} << 20;
 constexpr size_t kChunkSlabs = kChunkBytes / kSlabBytes;
 
 void* AlignedOrEnd(size_t bytes) { return CheckAllocation(std::aligned_alloc(bytes, bytes)); }
+
+// jemalloc has four size classes for each power of two.
+size_t RoundingOf(size_t bytes) {
+  if (bytes <= RecordHeap::kMostSlabBytes) return 0;
+  const size_t step = std::bit_floor(bytes) / 4;
+  return (0 - bytes) & (step - 1);
+}
 
 // If the system refuses, the memory has small pages.
 void AskForHugePage(void* chunk) { (void)madvise(chunk, kChunkBytes, MADV_HUGEPAGE); }
@@ -174,6 +182,8 @@ void RecordHeap::Unlink(Slab* slab, size_t size) {
 }
 
 void* RecordHeap::Allocate(size_t bytes) {
+  bytes_ += bytes;
+  rounding_bytes_ += RoundingOf(bytes);
   ++blocks_;
   if (bytes > kMostSlabBytes) return CheckAllocation(std::malloc(bytes));
   const size_t size = SizeOf(bytes);
@@ -184,6 +194,8 @@ void* RecordHeap::Allocate(size_t bytes) {
 }
 
 void RecordHeap::Free(void* place, size_t bytes) {
+  bytes_ -= bytes;
+  rounding_bytes_ -= RoundingOf(bytes);
   --blocks_;
   if (bytes > kMostSlabBytes) {
     std::free(place);
@@ -201,6 +213,8 @@ void RecordHeap::Free(void* place, size_t bytes) {
 
 void* RecordHeap::Resize(void* place, size_t bytes, size_t new_bytes) {
   if (bytes > kMostSlabBytes && new_bytes > kMostSlabBytes) {
+    bytes_ += new_bytes - bytes;
+    rounding_bytes_ += RoundingOf(new_bytes) - RoundingOf(bytes);
     return CheckAllocation(std::realloc(place, new_bytes));
   }
   void* const resized = Allocate(new_bytes);

@@ -58,6 +58,11 @@ class RecordHeap {
   };
   std::vector<Waiting>& waiting() { return waiting_; }
 
+  // The bytes of all blocks in use, as they were asked for.
+  [[nodiscard]] size_t bytes() const { return bytes_; }
+  // About how much the general allocator adds to the large ones among them.
+  [[nodiscard]] size_t rounding_bytes() const { return rounding_bytes_; }
+
   // The bytes of all slabs that have blocks or had some just now.
   [[nodiscard]] size_t SlabBytes() const;
   // From this size on the heap uses chunks.
@@ -91,6 +96,8 @@ class RecordHeap {
   std::vector<Waiting> waiting_;
   bool want_huge_pages_ = false;
   size_t blocks_ = 0;  // blocks in use, large ones included
+  size_t bytes_ = 0;
+  size_t rounding_bytes_ = 0;
 };
 
 }  // namespace kvorum::store

@@ -54,6 +54,7 @@ void PackedTree::Builder::Flush() {
 
 PackedTree PackedTree::Builder::Finish() {
   Flush();
+  const size_t data_bytes = tree_.MemoryBytes() - nodes_.size() * sizeof(Node);
   size_t height = 0;
   for (; nodes_.size() > kFanout; ++height) {
     size_t parents = 0;
@@ -64,6 +65,7 @@ PackedTree PackedTree::Builder::Finish() {
     nodes_.resize(parents);
   }
   tree_.SetRoot(heap_, key_of_, nodes_, height);
+  tree_.SetDataBytes(data_bytes);
   return tree_;
 }
 

@@ -7,11 +7,11 @@
 #include "absl/container/inlined_vector.h"
 #include "store/command/call.h"
 #include "store/command/families.h"
-#include "store/command/new_value.h"
 #include "store/command/options.h"
 #include "store/keyspace/key_events.h"
 #include "store/sets/set_value.h"
 #include "store/zsets/scored_reply.h"
+#include "store/zsets/store_members.h"
 #include "store/zsets/zset_join.h"
 #include "store/zsets/zset_value.h"
 
@@ -95,6 +95,17 @@ bool FindInputs(Call& call, const Combination& wanted, Inputs& inputs) {
   return true;
 }
 
+// An intersection or a difference holds the members of `first`, and looks for them in the others.
+// False: the error was written.
+bool ReserveJoin(Call& call, const ScoredInput& first, const Inputs& inputs) {
+  if (!call.ReserveItems(first.size())) return false;
+  uint64_t lookups = 0;
+  for (const ScoredInput& input : inputs) lookups += std::min(first.size(), input.size());
+  const size_t member_bytes = first.DataBytes() / std::max<size_t>(first.size(), 1);
+  call.Charge(price::Lookups(lookups) / 2 + price::Bytes(lookups * member_bytes));
+  return true;
+}
+
 // False: the error was written. The result has the order of a sorted set.
 template <Operation kOperation, Form kForm>
 bool Compute(Call& call, Combination& wanted, Result& result) {
@@ -104,13 +115,21 @@ bool Compute(Call& call, Combination& wanted, Result& result) {
     return false;
   }
   if constexpr (kOperation == Operation::kUnion) {
-    result = UnionOf(inputs, wanted.aggregate);
+    for (const ScoredInput& input : inputs) {
+      call.Charge(price::Lookups(input.size()) / 2 + price::Bytes(input.DataBytes()));
+    }
+    result = UnionOf(inputs, wanted.aggregate, call.most_items());
+    if (!call.ReserveItems(result.size())) return false;
   } else if constexpr (kOperation == Operation::kDiff) {
+    if (!ReserveJoin(call, inputs[0], inputs)) return false;
     result = DifferenceOf(inputs);
   } else {
+    SortBySize(inputs);
+    if (!ReserveJoin(call, inputs[0], inputs)) return false;
     result = IntersectionOf(inputs, wanted.aggregate);
   }
   SortByScore(result);
+  call.Charge(price::Lookups(result.size()));
   return true;
 }
 
@@ -131,10 +150,7 @@ void StoreCombined(Call& call) {
   Combination wanted;
   Result result;
   if (!Compute<kOperation, Form::kStore>(call, wanted, result)) return;
-  auto zset = MakeValue<ZsetValue>(call);
-  zset->Fill(result);
-  call.reply.Integer(static_cast<int64_t>(zset->size()));
-  StoreValue(call, call.Arg(1), std::move(zset), *kEvents[static_cast<int>(kOperation)]);
+  StoreMembers(call, call.Arg(1), result, *kEvents[static_cast<int>(kOperation)]);
 }
 
 template <Operation kOperation>
@@ -152,7 +168,13 @@ void Zintercard(Call& call) {
     return;
   }
   const size_t limit = wanted.limit == 0 ? SIZE_MAX : static_cast<size_t>(wanted.limit);
-  call.reply.Integer(static_cast<int64_t>(CountCommon(inputs, limit)));
+  SortBySize(inputs);
+  if (const std::optional<size_t> searched = MembersUntilCommon(inputs, limit)) {
+    call.Charge(price::Lookups(*searched * inputs.size()));
+    return call.reply.Integer(wanted.limit);
+  }
+  if (!ReserveJoin(call, inputs[0], inputs)) return;
+  call.reply.Integer(static_cast<int64_t>(std::min(limit, CountCommon(inputs))));
 }
 
 constexpr std::string_view kUnionCost =
@@ -210,7 +232,8 @@ constexpr CommandRow kRows[] = {
      .syntax = "destination:key numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE "
                "<SUM | MIN | MAX>]",
      .handler = StoreCombined<Operation::kUnion>,
-     .check = CheckStore<Operation::kUnion>},
+     .check = CheckStore<Operation::kUnion>,
+     .growth = SizeOfKeys},
     {.name = "zinterstore",
      .opcode = Opcode::kZinterstore,
      .arity = -4,
@@ -239,7 +262,8 @@ constexpr CommandRow kRows[] = {
               kDiffCost},
      .syntax = "destination:key numkeys key [key ...]",
      .handler = StoreCombined<Operation::kDiff>,
-     .check = CheckStore<Operation::kDiff>},
+     .check = CheckStore<Operation::kDiff>,
+     .growth = SizeOfKeys},
     {.name = "zintercard",
      .arity = -3,
      .route = Route::kRead,

@@ -35,11 +35,6 @@ void Join(const ScoredInput& input, const MemberTable& table, const Visit& visit
   flush();
 }
 
-void SortBySize(std::span<ScoredInput> inputs) {
-  std::stable_sort(inputs.begin(), inputs.end(),
-                   [](const ScoredInput& a, const ScoredInput& b) { return a.size() < b.size(); });
-}
-
 double Weighted(const ScoredInput& input, double score) {
   const double weighted = input.weight * score;
   return std::isnan(weighted) ? 0 : weighted;
@@ -138,15 +133,22 @@ class Candidates {
 
 }  // namespace
 
-Members UnionOf(std::span<ScoredInput> inputs, Aggregate aggregate) {
+void SortBySize(std::span<ScoredInput> inputs) {
+  std::stable_sort(inputs.begin(), inputs.end(),
+                   [](const ScoredInput& a, const ScoredInput& b) { return a.size() < b.size(); });
+}
+
+Members UnionOf(std::span<ScoredInput> inputs, Aggregate aggregate, size_t most) {
   SortBySize(inputs);
-  const size_t expected =
-      inputs.back().size() + (inputs.size() > 1 ? inputs[inputs.size() - 2].size() : 0);
+  const size_t expected = std::min(
+      most, inputs.back().size() + (inputs.size() > 1 ? inputs[inputs.size() - 2].size() : 0));
   Members members;
   members.reserve(expected);
   MemberTable table(members, expected);
   for (const ScoredInput& input : inputs) {
+    if (members.size() > most) break;
     Join(input, table, [&](MemberTable::Hashed& one, std::optional<size_t> number) {
+      if (members.size() > most) return;
       one.score = Weighted(input, one.score);
       number ? Combine(aggregate, one.score, members[*number].score) : table.Append(one);
     });
@@ -167,19 +169,23 @@ Members DifferenceOf(std::span<const ScoredInput> inputs) {
 
 // Both sets lie in the order of their scores, so each name is hashed and looked up. A walk along
 // both indexes would not do: equal hashes without names prove nothing.
-size_t CountCommon(std::span<ScoredInput> inputs, size_t limit) {
+size_t CountCommon(std::span<ScoredInput> inputs) {
   SortBySize(inputs);
-  // A few searches often reach a small limit. They may cost about as much as the whole join.
-  size_t searches = inputs[0].size() / kReadsPerSearch;
+  return Candidates(inputs, Aggregate::kMin).size();
+}
+
+// A few searches often reach a small limit. They may cost about as much as the whole join.
+std::optional<size_t> MembersUntilCommon(std::span<const ScoredInput> inputs, size_t limit) {
+  const size_t most = inputs[0].size() / kReadsPerSearch;
+  if (limit > most) return std::nullopt;
+  size_t searches = 0;
   size_t count = 0;
-  if (limit <= searches) {
-    inputs[0].ForEach([&](std::string_view member, double score) {
-      const auto has = [&](const ScoredInput& other) { return other.Score(member, score); };
-      if (std::ranges::all_of(inputs.subspan(1), has)) ++count;
-      return count < limit && --searches > 0;
-    });
-  }
-  return count >= limit ? limit : std::min(limit, Candidates(inputs, Aggregate::kMin).size());
+  inputs[0].ForEach([&](std::string_view member, double score) {
+    const auto has = [&](const ScoredInput& other) { return other.Score(member, score); };
+    if (std::ranges::all_of(inputs.subspan(1), has)) ++count;
+    return ++searches < most && count < limit;
+  });
+  return count == limit ? std::optional(searches) : std::nullopt;
 }
 
 }  // namespace kvorum::store

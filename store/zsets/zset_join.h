@@ -11,6 +11,7 @@
 // largest, and equal ones as they were named.
 #pragma once
 
+#include <optional>
 #include <span>
 #include <vector>
 
@@ -30,6 +31,10 @@ struct ScoredInput {
   [[nodiscard]] size_t size() const {
     if (set != nullptr) return set->size();
     return zset == nullptr ? 0 : zset->size();
+  }
+  [[nodiscard]] size_t DataBytes() const {
+    if (set != nullptr) return set->DataBytes();
+    return zset == nullptr ? 0 : zset->DataBytes();
   }
   // False: the member is not there.
   bool Score(std::string_view member, double& score) const {
@@ -58,10 +63,16 @@ struct ScoredInput {
 };
 
 // There is at least one input. The inputs may be reordered. The results are not sorted.
-std::vector<ScoredMember> UnionOf(std::span<ScoredInput> inputs, Aggregate aggregate);
+// UnionOf stops soon after it has more than `most` members.
+std::vector<ScoredMember> UnionOf(std::span<ScoredInput> inputs, Aggregate aggregate, size_t most);
 std::vector<ScoredMember> IntersectionOf(std::span<ScoredInput> inputs, Aggregate aggregate);
 std::vector<ScoredMember> DifferenceOf(std::span<const ScoredInput> inputs);
-// The size of the intersection, or `limit` if that is less.
-size_t CountCommon(std::span<ScoredInput> inputs, size_t limit);
+// How many members of the first input it takes to find `limit` that all inputs have. Nothing: more
+// than an eighth of them, so the whole join is cheaper. The smallest input must come first.
+std::optional<size_t> MembersUntilCommon(std::span<const ScoredInput> inputs, size_t limit);
+// The size of the intersection.
+size_t CountCommon(std::span<ScoredInput> inputs);
+// The order in which unions and intersections take their inputs.
+void SortBySize(std::span<ScoredInput> inputs);
 
 }  // namespace kvorum::store

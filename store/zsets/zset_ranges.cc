@@ -6,10 +6,10 @@
 #include <vector>
 #include "store/command/call.h"
 #include "store/command/families.h"
-#include "store/command/new_value.h"
 #include "store/command/options.h"
 #include "store/keyspace/key_events.h"
 #include "store/zsets/scored_reply.h"
+#include "store/zsets/store_members.h"
 #include "store/zsets/zset_range.h"
 
 namespace kvorum::store {
@@ -125,19 +125,18 @@ void Zrangestore(Call& call) {
   if (!ParseZrangestore(call.argv, call.reply, query)) return;
   const ZsetValue* zset = nullptr;
   if (!call.Want(call.Arg(2), zset)) return;
-  auto result = MakeValue<ZsetValue>(call);
+  std::vector<ScoredMember> members;
   if (zset != nullptr) {
     const Ranks ranks = query.In(*zset);
-    std::vector<ScoredMember> members(ranks.size());
+    if (!call.ReserveItems(ranks.size())) return;
+    members.resize(ranks.size());
     auto at = zset->At(ranks.first);
     for (ScoredMember& one : members) {
       one = {ZsetValue::NameOf(*at), ScoreOf(*at)};
       at.Next();
     }
-    result->Fill(members);
   }
-  call.reply.Integer(static_cast<int64_t>(result->size()));
-  StoreValue(call, call.Arg(1), std::move(result), events::kZrangestore);
+  StoreMembers(call, call.Arg(1), members, events::kZrangestore);
 }
 
 template <By kBy>

@@ -40,6 +40,7 @@ void Zremrange(Call& call) {
   const Ranks ranks = zset ? range.In(*zset) : Ranks{};
   if (ranks.size() > 0) {
     zset->EraseRange(ranks.first, ranks.size());
+    call.Charge(price::Changes(ranks.size()));
     call.Report(*kEvents[static_cast<int>(kBy)], call.Arg(1));
   }
   call.reply.Integer(static_cast<int64_t>(ranks.size()));
@@ -56,6 +57,7 @@ void Pop(Call& call, std::string_view key, Edited<ZsetValue>& zset, bool max, si
     if (!max) at.Next();
   }
   zset->EraseRange(first, count);
+  call.Charge(price::Changes(count));
   call.Report(max ? events::kZpopmax : events::kZpopmin, key);
 }
 
@@ -144,6 +146,7 @@ void Zrandmember(Call& call) {
   Rng rng(call.ArbitraryNumber());
   if (one) return call.reply.Bulk(ZsetValue::NameOf(*zset->At(rng.Below(zset->size()))));
   const Scores scores = with_scores ? Scores::kWith : Scores::kWithout;
+  if (!ReservePicks(call, zset->size(), count)) return;
   const auto ranks = Picks(rng, zset->size(), count);
   ScoredReply reply(call.reply, ranks.size(), scores);
   for (const uint64_t rank : ranks) reply.Add(*zset->At(rank));

@@ -35,6 +35,9 @@ class ZsetValue final : public CollectionOf<ZsetValue> {
   static constexpr Type kType = Type::kZset;
   using Cursor = PackedTree::Cursor;
 
+  // What a member of a skiplist counts for in DataBytes. The real index depends on its history.
+  static constexpr size_t kIndexEntryBytes = 14;
+
   // The member of an element. Its score is ScoreOf(element).
   static std::string_view NameOf(std::string_view element) {
     element.remove_prefix(ScoreBytes(element));
@@ -80,6 +83,9 @@ class ZsetValue final : public CollectionOf<ZsetValue> {
   [[nodiscard]] size_t MemoryBytes() const override {
     return sizeof(*this) + elements_.MemoryBytes() +
            (index_ == nullptr ? 0 : index_->MemoryBytes());
+  }
+  [[nodiscard]] size_t DataBytes() const override {
+    return elements_.DataBytes() + (index_ == nullptr ? 0 : kIndexEntryBytes * size());
   }
   [[nodiscard]] uint64_t Fingerprint() const override {
     return elements_.Fingerprint(KeyOf) * 2 + (index_ == nullptr ? 0 : 1);

@@ -395,7 +395,7 @@ TEST_F(ConfigLoad, GetMatchesPatterns) {
   const auto get = [&](std::string_view pattern) { return ConfigGet(config, {}, pattern); };
   using Found = std::vector<std::pair<std::string, std::string>>;
   EXPECT_EQ(get("MAXMEMORY"), (Found{{"MAXMEMORY", "0"}}));
-  EXPECT_EQ(get("Maxmemory*").size(), 5U);
+  EXPECT_EQ(get("Maxmemory*").size(), 6U);
   EXPECT_EQ(get("zset-max-*-value"),
             (Found{{"zset-max-listpack-value", "64"}, {"zset-max-ziplist-value", "64"}}));
   EXPECT_GT(get("*").size(), Directives().size());

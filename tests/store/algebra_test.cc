@@ -138,10 +138,12 @@ TEST_F(Algebra, SortedSetsAreAsIfAddedOneByOne) {
       if (seen.first == 1 && inputs[0].Score(member, score)) only_first.Add(member, score);
     }
     ExpectFills(DifferenceOf(inputs), only_first);
-    ExpectFills(UnionOf(inputs, Aggregate::kSum), all);
+    ExpectFills(UnionOf(inputs, Aggregate::kSum, SIZE_MAX), all);
     ExpectFills(IntersectionOf(inputs, Aggregate::kSum), common);
+    EXPECT_EQ(CountCommon(inputs), common.size());
+    SortBySize(inputs);
     for (const size_t limit : {1, 15, 5000})
-      EXPECT_EQ(CountCommon(inputs, limit), std::min(limit, common.size()));
+      EXPECT_TRUE(!MembersUntilCommon(inputs, limit) || common.size() >= limit);
   }
 }
 

@@ -160,7 +160,7 @@ TEST(FastPaths, GeoSearchMissesNothingAtTheBordersOfTheMap) {
     const auto all = MeasureAll(*zset, shape, 1e9);
     EXPECT_TRUE(
         std::ranges::equal(FindInShape(*zset, shape, SIZE_MAX), all, {}, &GeoMatch::element));
-    const auto nearest = FindNearest(*zset, shape, 5);
+    const auto nearest = FindNearest(*zset, shape, 5, SIZE_MAX);
     double reach = 0;
     for (const GeoMatch& one : nearest) reach = std::max(reach, one.distance);
     EXPECT_GE(nearest.size(), std::min<size_t>(all.size(), 5));

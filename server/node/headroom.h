@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// How much memory commands may still use (docs/limits.md). The leader writes the result into each
+// entry, so this formula can change without a feature level.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+
+#include "store/command/bounds.h"
+
+namespace kvorum::server {
+
+// In bytes. 0 means unknown, or not set.
+struct MemoryFacts {
+  uint64_t used = 0;
+  uint64_t maxmemory = 0;
+  uint64_t maxmemory_hard = 0;
+  uint64_t machine = 0;
+};
+
+// The size that the data must not exceed.
+inline uint64_t MemoryCeiling(const MemoryFacts& facts) {
+  constexpr uint64_t kProcessBytes = uint64_t{256} << 20;  // stacks, Lua, the Raft log
+  constexpr uint64_t kSpareBytes = uint64_t{1} << 30;
+  constexpr uint64_t kMostBytes = uint64_t{1} << 60;  // the sums below cannot overflow
+  if (facts.maxmemory_hard != 0) return facts.maxmemory_hard;
+  const uint64_t usable = facts.machine == 0
+                              ? store::kNoLimit
+                              : facts.machine / 10 * 9 - std::min(kProcessBytes, facts.machine / 8);
+  if (facts.maxmemory == 0) return usable;
+  const uint64_t maxmemory = std::min(facts.maxmemory, kMostBytes);
+  return std::max(std::min(usable, 2 * std::max(maxmemory, facts.used) + kSpareBytes),
+                  maxmemory + maxmemory / 4);
+}
+
+// Half of what is left below the ceiling. The other half is for copies, replies and snapshots.
+inline uint64_t Headroom(const MemoryFacts& facts) {
+  const uint64_t ceiling = MemoryCeiling(facts);
+  return ceiling == store::kNoLimit ? ceiling : (ceiling - std::min(ceiling, facts.used)) / 2;
+}
+
+}  // namespace kvorum::server

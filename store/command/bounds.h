@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Limits on the memory and the work of one command (docs/limits.md, decision 0022).
+//
+// Every replica executes every entry, so all must refuse the same commands. Therefore the leader
+// writes the limits into the entry, and they are compared only with figures that follow from the
+// content of the data: Keyspace::DataBytes, and the prices below. A read uses its node's figures.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace kvorum::store {
+
+inline constexpr uint64_t kNoLimit = UINT64_MAX;
+
+// The memory limits are values of DataBytes, not allowances: an allowance would be granted again to
+// each entry in flight.
+struct EntryLimits {
+  uint64_t soft = kNoLimit;  // above it, commands that need memory do not start
+  uint64_t hard = kNoLimit;  // no command may grow the data beyond it
+  uint64_t work = kNoLimit;  // of one script, in nominal nanoseconds
+
+  friend bool operator==(const EntryLimits&, const EntryLimits&) = default;
+};
+
+// A reply, and the temporary memory of a command, may have this size however full the node is.
+inline constexpr size_t kLeastAllowanceBytes = size_t{64} << 20;
+// The temporary memory that an element counts for while a command collects, joins or sorts it.
+inline constexpr size_t kItemBytes = 64;
+
+inline constexpr std::string_view kErrMaxmemory =
+    "OOM command not allowed when used memory > 'maxmemory'.";
+inline constexpr std::string_view kErrMaxmemoryHard = "OOM command would exceed 'maxmemory-hard'";
+
+// The limits of the running entry or read, and what its commands have used.
+struct Bounds {
+  EntryLimits limits;
+  size_t least_allowance = kLeastAllowanceBytes;
+  bool above_soft = false;                     // when the client's command began
+  uint64_t charged = 0;                        // by Call::Charge
+  std::vector<std::string> stopped_scripts{};  // they do not start again in this entry
+};
+
+// Prices for Call::Charge, in nominal nanoseconds: between an eighth of the CPU time and all of it
+// (benchmark/prices.py). A charge is a formula of lengths and counts. It must not count steps
+// through a tree or allocations, which differ between replicas. A change needs a feature level.
+namespace price {
+
+// Copying, comparing or hashing.
+constexpr uint64_t Bytes(uint64_t count) { return count / 64; }
+// Copying into new memory. A large block comes from the kernel, page by page.
+constexpr uint64_t Copy(uint64_t bytes) { return bytes < (8U << 20) ? Bytes(bytes) : bytes / 8; }
+// Passing elements in their order.
+constexpr uint64_t Walks(uint64_t count) { return count; }
+// Looking elements up, or putting them into a table.
+constexpr uint64_t Lookups(uint64_t count) { return count * 8; }
+// Adding or removing elements one by one.
+constexpr uint64_t Changes(uint64_t count) { return count * 40; }
+
+}  // namespace price
+
+}  // namespace kvorum::store
