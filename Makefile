@@ -2,7 +2,7 @@
 # Every target installs its missing Debian or Ubuntu packages (with sudo when not root) and prints what
 # it does. The logic is in scripts/.
 .DEFAULT_GOAL := help
-.PHONY: help help-tests help-bench build install package cluster cluster-stop check test ci format lint asan asan-all tsan chaos-scenarios bench bench-check bench-turns bench-large bench-cache bench-full bench-soak bench-types bench-commands bench-members bench-groups failover compat redis-suite campaign mutants fuzz chaos clean
+.PHONY: help help-tests help-bench build install package cluster cluster-stop check test ci format lint asan asan-all tsan chaos-scenarios bench bench-check bench-turns bench-large bench-cache bench-full bench-soak bench-types bench-commands bench-members bench-groups bench-prices failover compat redis-suite campaign mutants fuzz chaos clean
 # These variables are for the scripts: sizes of campaign, mutants, fuzz and chaos.
 export SEEDS FIRST SCENARIOS COURSE FUZZ CHAOS CHAOS_SEED
 .NOTPARALLEL:
@@ -105,6 +105,9 @@ bench-members:  ##bench one node grows to three and five, and one is replaced, w
 bench-groups:   ##bench what a group costs among two and four, and how long a division takes
 	@scripts/install-packages build bench
 	@benchmark/run groups $(ARGS)
+
+bench-prices:   ##bench the work that script-work-limit counts, compared with the CPU time
+	@benchmark/run prices $(ARGS)
 
 failover:       ##bench how long clients wait when the leader dies, compared with etcd, Sentinel and Cluster: TRIALS=20
 	@scripts/install-packages build bench
