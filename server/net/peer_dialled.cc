@@ -37,11 +37,12 @@ bool WouldBlock(const error_code& error) {
 
 }  // namespace
 
-PeerLinks::Dialled::Dialled(PeerLinks& links, const NodeAddress& peer,
-                            std::shared_ptr<PeerPlace> place, LinkKind kind)
+PeerLinks::Dialled::Dialled(PeerLinks& links, NodeId peer,
+                            std::shared_ptr<const PeerCandidates> candidates, LinkKind kind)
     : links_(links),
       peer_(peer),
-      place_(std::move(place)),
+      candidates_(std::move(candidates)),
+      place_(candidates_->first()),
       kind_(kind),
       socket_(links.context_),
       timer_(links.context_),
@@ -53,7 +54,7 @@ void PeerLinks::Dialled::Dial() {
     if (self->stopped_ || life != self->life_) return;
     if (found.empty()) {
       self->Complain(error.message());
-      self->Redial();
+      self->TryNextAddress();
     } else {
       self->Connect(found);
     }
@@ -106,7 +107,7 @@ bool PeerLinks::Dialled::Write() {
 void PeerLinks::Dialled::Stop() {
   ++life_;
   stopped_ = true;
-  if (kind_ == LinkKind::kBeat) links_.busy_beat_.LinkDown(peer_.id);
+  if (kind_ == LinkKind::kBeat) links_.busy_beat_.LinkDown(peer_);
   connected_ = false;
   error_code ignored;
   socket_.close(ignored);
@@ -128,11 +129,12 @@ void PeerLinks::Dialled::Connect(const PeerPlace::Endpoints& found) {
         if (!error) return self->Greet();
         self->place_->Failed();
         // The port was open before, and is closed now: strong evidence that the process is dead.
-        if (error == boost::asio::error::connection_refused) {
-          self->links_.node_->member().PeerUnreachable(self->peer_.id);
+        // A refusal at another candidate address proves nothing.
+        if (error == boost::asio::error::connection_refused && self->place_ == self->worked_) {
+          self->links_.node_->member().PeerUnreachable(self->peer_);
         }
         self->Complain(error.message());
-        self->Redial();
+        self->TryNextAddress();
       });
 }
 
@@ -221,7 +223,7 @@ bool PeerLinks::Dialled::Hear(std::string_view bytes) {
   Hello hello{kind_,
               links_.cluster_id_,
               links_.config_.node_id,
-              peer_.id,
+              peer_,
               links_.self_.host,
               links_.self_.port,
               links_.peer_port_,
@@ -242,7 +244,7 @@ bool PeerLinks::Dialled::Hear(std::string_view bytes) {
 void PeerLinks::Dialled::Welcomed(const LinkKey& key) {
   encrypted_ = key.encrypts;
   if (kind_ == LinkKind::kBeat)
-    return links_.busy_beat_.LinkUp(peer_.id, socket_.native_handle(), key);
+    return links_.busy_beat_.LinkUp(peer_, socket_.native_handle(), key);
   queue_.Begin(key);
   branch_ = Branch();
   // Every release that encrypts knows this message.
@@ -257,12 +259,13 @@ void PeerLinks::Dialled::Answered(LinkVerdict verdict) {
     case LinkVerdict::kWelcome: {
       error_code ignored;
       place_->Worked(socket_.remote_endpoint(ignored));
+      worked_ = place_;
       connected_ = true;
       complain_at_ = 0;
       return;
     }
     case LinkVerdict::kYouWereRemoved:
-      return links_.node_->neighbours().ToldRemoved(peer_.id);
+      return links_.node_->neighbours().ToldRemoved(peer_);
     case LinkVerdict::kRefused:
       place_->Failed();
       return Complain("it refuses this node; its log says why");
@@ -284,12 +287,13 @@ void PeerLinks::Dialled::Reset() {
   error_code ignored;
   socket_.close(ignored);
   if (kind_ == LinkKind::kBeat) {
-    links_.busy_beat_.LinkDown(peer_.id);
+    links_.busy_beat_.LinkDown(peer_);
   } else if (was_connected) {
-    if (kind_ == LinkKind::kControl) links_.ControlLost(peer_.id);
-    links_.OnReset(peer_.id);
+    if (kind_ == LinkKind::kControl) links_.ControlLost(peer_);
+    links_.OnReset(peer_);
   }
-  if (!was_connected || BootMicros() - connected_at_ < kSettledUs) {
+  if (!was_connected) return TryNextAddress();
+  if (BootMicros() - connected_at_ < kSettledUs) {
     Redial();  // do not dial a listener that hangs up thousands of times a second
     return;
   }
@@ -298,21 +302,32 @@ void PeerLinks::Dialled::Reset() {
 }
 
 // Not at once, because other nodes may start a little later. One complaint for all links to a peer
-// is enough.
+// is enough. It names the address that the operator has configured.
 void PeerLinks::Dialled::Complain(const std::string& why) {
-  if (kind_ != LinkKind::kControl) return;
+  if (kind_ != LinkKind::kControl || place_ != candidates_->first()) return;
   const Micros now = BootMicros();
   if (complain_at_ == 0) complain_at_ = now + kComplainAfterUs;
   if (now < complain_at_) return;
   complain_at_ = now + kComplainEveryUs;
-  links_.host_.Log(Host::Level::kWarning, "cannot reach node " + std::to_string(peer_.id.value()) +
-                                              " at " + peer_.host + ":" +
-                                              std::to_string(peer_.peer_port) + ": " + why);
+  links_.host_.Log(Host::Level::kWarning, "cannot reach node " + std::to_string(peer_.value()) +
+                                              " at " + place_->host() + ":" +
+                                              std::to_string(place_->port()) + ": " + why);
+}
+
+// The backoff grows once per round, so that more candidates do not delay the right one.
+void PeerLinks::Dialled::TryNextAddress() {
+  place_ = candidates_->After(place_);
+  if (place_ == candidates_->first()) return Redial();
+  DialAfter(kRedialFirst);
 }
 
 void PeerLinks::Dialled::Redial() {
-  timer_.expires_after(redial_);
+  DialAfter(redial_);
   redial_ = std::min(2 * redial_, kRedialMost);
+}
+
+void PeerLinks::Dialled::DialAfter(std::chrono::milliseconds pause) {
+  timer_.expires_after(pause);
   timer_.async_wait([self = shared_from_this(), life = life_](const error_code& error) {
     if (!error && life == self->life_ && !self->stopped_) self->Dial();
   });

@@ -12,6 +12,7 @@
 #include <optional>
 #include <string>
 
+#include "server/net/peer_candidates.h"
 #include "server/net/peer_handshake.h"
 #include "server/net/peer_links.h"
 #include "server/net/peer_place.h"
@@ -21,7 +22,7 @@ namespace kvorum::server {
 
 class PeerLinks::Dialled : public std::enable_shared_from_this<Dialled> {
  public:
-  Dialled(PeerLinks& links, const NodeAddress& peer, std::shared_ptr<PeerPlace> place,
+  Dialled(PeerLinks& links, NodeId peer, std::shared_ptr<const PeerCandidates> candidates,
           LinkKind kind);
 
   void Dial();
@@ -47,11 +48,15 @@ class PeerLinks::Dialled : public std::enable_shared_from_this<Dialled> {
   void Welcomed(const LinkKey& key);
   void Answered(LinkVerdict verdict);
   void Complain(const std::string& why);
+  void TryNextAddress();
   void Redial();
+  void DialAfter(std::chrono::milliseconds pause);
 
   PeerLinks& links_;
-  NodeAddress peer_;
-  std::shared_ptr<PeerPlace> place_;
+  NodeId peer_;
+  std::shared_ptr<const PeerCandidates> candidates_;
+  std::shared_ptr<PeerPlace> place_;   // the candidate in use
+  std::shared_ptr<PeerPlace> worked_;  // where the peer last accepted this link, or null
   LinkKind kind_;
   boost::asio::ip::tcp::socket socket_;
   boost::asio::steady_timer timer_;

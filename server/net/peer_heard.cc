@@ -46,10 +46,10 @@ void PeerLinks::Heard::Start() {
   SetTcpOption(socket_, TCP_KEEPCNT, kAskTimes);
   const tcp::endpoint there = socket_.remote_endpoint(error);
   if (error) return Close();
+  source_ip_ = there.address().to_string();
   secrets_ = SecretsFor(links_.config_, there.address());
   if (secrets_.empty()) {
-    return Reject("there is no cluster-secret, and " + there.address().to_string() +
-                  " is another machine");
+    return Reject("there is no cluster-secret, and " + source_ip_ + " is another machine");
   }
   handshake_.emplace();
   socket_.write_some(boost::asio::buffer(handshake_->challenge()), error);

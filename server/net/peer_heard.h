@@ -37,6 +37,7 @@ class PeerLinks::Heard : public std::enable_shared_from_this<Heard> {
   [[nodiscard]] bool closed() const { return closed_; }
   [[nodiscard]] NodeId from() const { return hello_.from; }
   [[nodiscard]] const Hello& hello() const { return hello_; }
+  [[nodiscard]] const std::string& source_ip() const { return source_ip_; }
 
  private:
   void WaitRead();
@@ -59,6 +60,7 @@ class PeerLinks::Heard : public std::enable_shared_from_this<Heard> {
   Session* question_ = nullptr;    // executes it
   PeerInbox inbox_;
   Hello hello_;
+  std::string source_ip_;
   Branch branch_;  // of the dialler
   Now heard_at_;   // when bytes were last read
   bool closed_ = false;

@@ -8,6 +8,7 @@
 #include "server/config/limits.h"
 #include "server/net/clocks.h"
 #include "server/net/listen.h"
+#include "server/net/peer_candidates.h"
 #include "server/net/peer_dialled.h"
 #include "server/net/peer_heard.h"
 
@@ -56,21 +57,9 @@ void PeerLinks::SetPeers(std::vector<NodeAddress> peers) {
 
 void PeerLinks::Visited(NodeId peer, const std::shared_ptr<Heard>& heard) {
   const Hello& hello = heard->hello();
-  visitors_[peer] = {{peer, hello.host, hello.port, hello.peer_port}, heard};
+  const NodeAddress announced{peer, hello.host, hello.port, hello.peer_port};
+  visitors_[peer] = {CandidatesOfCaller(announced, heard->source_ip()), heard};
   reconcile_ = true;
-}
-
-// A member may have moved to another address. It says so itself when it dials this node. The known
-// address comes first, because a node may not know the name that others reach it by.
-NodeAddress PeerLinks::PlaceNow(const NodeAddress& known) const {
-  const auto visitor = visitors_.find(known.id);
-  const auto dialled = dialled_.find(known.id);
-  if (visitor == visitors_.end() || visitor->second.from.peer_port == 0) return known;
-  if (dialled == dialled_.end()) return known;
-  const NodeAddress& told = visitor->second.from;
-  const bool follows =
-      dialled->second.to.host == told.host && dialled->second.to.peer_port == told.peer_port;
-  return follows || !IsConnected(known.id) ? told : known;
 }
 
 void PeerLinks::Reconcile() {
@@ -79,17 +68,13 @@ void PeerLinks::Reconcile() {
     const std::shared_ptr<Heard> heard = visitor.second.heard.lock();
     return heard == nullptr || heard->closed();
   });
-  std::map<NodeId, NodeAddress> wanted;
+  std::map<NodeId, std::vector<NodeAddress>> wanted;
+  for (const NodeAddress& peer : peers_) wanted[peer.id] = {peer};
   for (const auto& [id, visitor] : visitors_) {
-    if (visitor.from.peer_port != 0) wanted[id] = visitor.from;
+    for (const NodeAddress& address : visitor.addresses) wanted[id].push_back(address);
   }
-  for (const NodeAddress& peer : peers_) wanted[peer.id] = PlaceNow(peer);
   for (auto it = dialled_.begin(); it != dialled_.end();) {
-    const auto found = wanted.find(it->first);
-    const NodeAddress& now = it->second.to;
-    const bool stays = found != wanted.end() && found->second.host == now.host &&
-                       found->second.peer_port == now.peer_port;
-    if (stays) {
+    if (wanted.contains(it->first)) {
       ++it;
       continue;
     }
@@ -98,13 +83,15 @@ void PeerLinks::Reconcile() {
     it = dialled_.erase(it);
     OnReset(gone);
   }
-  for (const auto& [id, peer] : wanted) {
-    const auto [it, added] = dialled_.try_emplace(id, Speaking{peer, {}});
+  for (const auto& [id, addresses] : wanted) {
+    const auto [it, added] = dialled_.try_emplace(id);
+    Speaking& speaking = it->second;
+    if (added) speaking.candidates = std::make_shared<PeerCandidates>(lookups_);
+    speaking.candidates->Set(addresses);
     if (!added) continue;
-    const auto place = std::make_shared<PeerPlace>(lookups_, peer.host, peer.peer_port);
     for (const LinkKind kind : {LinkKind::kControl, LinkKind::kBulk, LinkKind::kBeat}) {
-      it->second.links.push_back(std::make_shared<Dialled>(*this, peer, place, kind));
-      it->second.links.back()->Dial();
+      speaking.links.push_back(std::make_shared<Dialled>(*this, id, speaking.candidates, kind));
+      speaking.links.back()->Dial();
     }
   }
 }
@@ -164,7 +151,6 @@ void PeerLinks::ControlLost(NodeId peer) {
 }
 
 void PeerLinks::OnReset(NodeId peer) {
-  reconcile_ |= visitors_.contains(peer);
   if (!stopped_) node_->OnLinkReset(peer);
 }
 

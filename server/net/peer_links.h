@@ -36,6 +36,7 @@
 namespace kvorum::server {
 
 class LookupReturn;
+class PeerCandidates;
 
 // Reactor's thread only.
 class PeerLinks final : public PeerWire {
@@ -108,18 +109,17 @@ class PeerLinks final : public PeerWire {
   boost::asio::ip::tcp::acceptor acceptor_;
   boost::asio::steady_timer accept_pause_;  // after an error: no descriptors, for example
   struct Speaking {
-    NodeAddress to;
+    std::shared_ptr<PeerCandidates> candidates;
     std::vector<std::shared_ptr<Dialled>> links;  // control, bulk, beat
   };
-  // A node that is a member only in a configuration that is not here yet. It is answered at the
-  // address that it names, as long as it speaks.
+  // A node that has dialled this one. It may have moved, or be a member only in a configuration
+  // that is not here yet. Its link gives more addresses to try, as long as it is open.
   struct Visitor {
-    NodeAddress from;
+    std::vector<NodeAddress> addresses;
     std::weak_ptr<Heard> heard;
   };
   // Ends the bulk link, too: it would notice the end of its peer much later.
   void ControlLost(NodeId peer);
-  [[nodiscard]] NodeAddress PlaceNow(const NodeAddress& known) const;
 
   std::vector<NodeAddress> peers_;
   std::map<NodeId, Visitor> visitors_;

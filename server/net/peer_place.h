@@ -49,6 +49,8 @@ class PeerPlace : public std::enable_shared_from_this<PeerPlace> {
   void Worked(const boost::asio::ip::tcp::endpoint& endpoint);
   // No peer was reached there, or a wrong one.
   void Failed() { doubtful_ = true; }
+  [[nodiscard]] const std::string& host() const { return host_; }
+  [[nodiscard]] uint16_t port() const { return port_; }
 
   // Blocks the calling thread.
   static Endpoints LookUp(const std::string& host, uint16_t port, boost::system::error_code& error);
