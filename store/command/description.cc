@@ -105,7 +105,8 @@ void AclCategories(const CommandRow& row, NameList& out) {
   add(admin, "@admin");
   add(admin || row.Has(kAclDangerous), "@dangerous");
   add(row.Has(kFlagPubsub), "@pubsub");
-  add(row.Has(kFlagBlocking), "@blocking");
+  // Administrative commands may wait, too. But +@blocking is a permission for queue workers.
+  add(row.Has(kFlagBlocking) && !admin, "@blocking");
   add(row.Has(kFlagFast), "@fast");
   add(!row.Has(kFlagFast), "@slow");
 }

@@ -85,6 +85,21 @@ class Users(unittest.TestCase):
                 for stored in pathlib.Path(cluster.folder).rglob("*"):
                     self.assertFalse(stored.is_file() and b">boss" in stored.read_bytes(), stored)
 
+    def test_categories_for_applications_grant_no_administration(self) -> None:
+        with Cluster(SERVER, nodes=1) as cluster, cluster.client(cluster.wait_for_leader()) as client:
+            admin = set(client("ACL", "CAT", "admin"))
+            self.assertIn(b"raft|remove", admin)
+            # As in Redis, every command is fast or slow, and CLIENT KILL is in @connection.
+            for category in set(client("ACL", "CAT")) - {b"admin", b"dangerous", b"fast", b"slow"}:
+                granted = admin.intersection(client("ACL", "CAT", category))
+                if category == b"connection":
+                    granted = {name for name in granted if not name.startswith(b"client|")}
+                self.assertEqual(granted, set(), category)
+            client("ACL", "SETUSER", "worker", "on", ">pw", "~*", "+@list", "+@blocking")
+            client("AUTH", "worker", "pw")
+            self.assertIsNone(client("BLPOP", "jobs", "0.01"))
+            self.assertRaisesRegex(ReplyError, "NOPERM", client, "RAFT", "REMOVE", 2)
+
     def test_wrong_rules_are_named_and_passwords_are_not(self):
         run = subprocess.run([SERVER, "--check-config", "--user", "a", "+gett", "--user", "b", "hunter2"],
                              capture_output=True, text=True, check=False)

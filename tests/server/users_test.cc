@@ -157,7 +157,8 @@ std::string RightsLine(const store::CommandRow& row) {
   return line + " reach=" + std::to_string(static_cast<int>(row.reach)) + "\n";
 }
 
-// Two releases that differ in one line would come to different states. Lines may only be added.
+// Two releases that differ in one line would come to different states. Lines may only be added,
+// except those of commands that run in neither scripts nor transactions.
 TEST(Rights, AreThoseOfTheGoldenFile) {
   std::string lines;
   const store::CommandIndex commands = AllCommands(LocalFamilies());
