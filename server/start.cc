@@ -4,8 +4,10 @@
 #include <spdlog/spdlog.h>
 
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "base/entropy.h"
 #include "disk/identity.h"
@@ -116,6 +118,24 @@ Status CheckFirstGroups(const Config& config, const raft::Configuration& members
               "cluster-group. RAFT DIVIDE makes more groups"};
 }
 
+// An empty or partial log does not prove that the shard has no users. So a node that is new to a
+// running cluster asks the others. A cluster that is bootstrapping gives no answer, and has none.
+Index FindUsersIndex(const Config& config, const raft::Restart& restart,
+                     const raft::Configuration& members) {
+  const bool was_added =
+      members.Contains(config.node_id) || config.node_id <= members.removed_up_to;
+  const bool is_new =
+      members.empty() ? restart.entries.empty() || !config.join.empty() : !was_added;
+  if (!is_new) return {};
+  std::vector<NodeAddress> others = config.cluster_nodes;
+  for (const auto& [id, text] : members.addresses) {
+    const std::optional<MemberPlace> place = ParsePlace(id, text);
+    if (place && config.Find(id) == nullptr) others.push_back(place->address);
+  }
+  const Index next = restart.base_index + restart.entries.size() + 1;
+  return AskForUsersIndex(config, others).value_or(config.join.empty() ? Index() : next);
+}
+
 Status Take(StartStep step, disk::Files& files, Config& config, const raft::Configuration& members,
             LoadingDoor& door) {
   if (step == StartStep::kServe) return Status::Ok();
@@ -170,6 +190,7 @@ Result<Booted> StartNode(disk::Files& files, Config& config, LoadingDoor& door,
                    .alone = (members.IsSoleVoter(config.node_id) && !members.group.InUse()) ||
                             config.began_alone});
   if (Status status = Take(step, files, config, members, door); !status.ok()) return status;
+  config.users_known_at = FindUsersIndex(config, restart, members);
   return booted;
 }
 

@@ -89,6 +89,8 @@ void Info(LocalCall& call) {
   fields.Add("feature_level", call.node.machine().feature_level());
   fields.Add("feature_level_supported", call.node.machine().options().level_known);
   fields.Add("feature_level_max", config.feature_level_max);
+  fields.AddBool("has_users",
+                 call.node.access().table().exists() || call.node.access().IsLoadingUsers());
   fields.Add("commit_index", core.commit());
   fields.Add("applied_index", member.applied());
   fields.Add("last_index", core.log().last_index());

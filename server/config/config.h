@@ -117,6 +117,8 @@ struct Config {
   uint64_t acllog_max_len = 128;
   // No directive: the rules of user_lines or aclfile by name (server/config/user_files.h).
   std::map<std::string, std::string> users;
+  // No directive: a new member knows its shard's users once it has applied this index.
+  Index users_known_at;
 
   // data of Redis
   std::string import_path;  // empty: no files to import

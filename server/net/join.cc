@@ -12,6 +12,7 @@
 #include <functional>
 #include "disk/files.h"
 #include "disk/identity.h"
+#include "server/config/boot.h"
 #include "server/config/cluster_nodes.h"
 #include "server/net/peer_question.h"
 
@@ -21,6 +22,7 @@ namespace {
 constexpr int kTries = 150;
 constexpr std::chrono::seconds kPatience{10};
 constexpr std::chrono::milliseconds kBetweenTries{200};
+constexpr std::chrono::seconds kMemberPatience{1};
 
 std::string FirstLine(const std::string& reply) {
   return reply.substr(0, std::min(reply.find("\r\n"), reply.size()));
@@ -89,7 +91,41 @@ Status WithLeader(const Config& config, const std::function<Status(const NodeAdd
   return Refused(status.message() + " (asked at " + config.join + ")");
 }
 
+std::optional<uint64_t> NumberOf(std::string_view reply, const std::string& name) {
+  const std::string digits = FieldOf(reply, name);
+  uint64_t number = 0;
+  const std::errc error = std::from_chars(digits.data(), digits.data() + digits.size(), number).ec;
+  return error == std::errc() ? std::optional(number) : std::nullopt;
+}
+
+std::optional<Index> UsersIndexAt(const Config& config, const NodeAddress& node,
+                                  std::chrono::seconds patience) {
+  const Result<std::string> reply = AskNode(config, node, {"RAFT", "INFO"}, patience);
+  if (!reply.ok() || NumberOf(reply.value(), "cluster_id") != ClusterIdOf(config))
+    return std::nullopt;
+  // An older release does not say whether it has users. Its feature level says whether it can.
+  const bool possible = NumberOf(reply.value(), "feature_level").value_or(0) >= store::kUsersLevel;
+  const bool has_users = NumberOf(reply.value(), "has_users").value_or(possible ? 1 : 0) != 0;
+  return Index(has_users ? NumberOf(reply.value(), "commit_index").value_or(0) : 0);
+}
+
 }  // namespace
+
+std::optional<Index> AskForUsersIndex(const Config& config,
+                                      const std::vector<NodeAddress>& members) {
+  if (!config.join.empty()) {
+    const Result<NodeAddress> leader = FindLeader(config);
+    const std::optional<Index> index =
+        leader.ok() ? UsersIndexAt(config, leader.value(), kPatience) : std::nullopt;
+    if (index) return index;
+  }
+  std::optional<Index> highest;
+  for (const NodeAddress& member : members) {
+    if (member.id != config.node_id)
+      highest = std::max(highest, UsersIndexAt(config, member, kMemberPatience));
+  }
+  return highest;
+}
 
 Status Knock(const Config& config) {
   return WithLeader(config,

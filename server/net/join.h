@@ -4,6 +4,9 @@
 // (server/net/peer_question.h). This blocks, and runs before the loop.
 #pragma once
 
+#include <optional>
+#include <vector>
+
 #include "base/status.h"
 #include "disk/files.h"
 #include "raft/core.h"
@@ -29,5 +32,10 @@ struct JoinAnswer {
   bool refused = false;  // for sure; otherwise the cluster may have taken it in
 };
 JoinAnswer AskToJoin(const Config& config, uint64_t incarnation, bool again);
+
+// The index that a new member must apply before it knows its shard's users: 0 if there are none.
+// Asks the leader behind `join`, or else `members`. Nothing: no running node has answered.
+std::optional<Index> AskForUsersIndex(const Config& config,
+                                      const std::vector<NodeAddress>& members);
 
 }  // namespace kvorum::server

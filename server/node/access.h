@@ -47,6 +47,15 @@ class Access {
   [[nodiscard]] bool AwaitsUsers() const {
     return names_users_ && !foreseen_ && !around_.machine().users().exists();
   }
+  // The shard has users, and this new member has not caught up with them yet.
+  [[nodiscard]] bool IsLoadingUsers() const {
+    return around_.machine().applied() < around_.config().users_known_at;
+  }
+  // Whether a command must be refused meanwhile, because no permission can be checked.
+  [[nodiscard]] bool RefusesWhileLoading(const Session& session,
+                                         const store::CommandRow& row) const {
+    return IsLoadingUsers() && !RunsWhileLoading(session, row);
+  }
 
   // A new client, or one after RESET.
   void Welcome(Session& session);
@@ -72,6 +81,7 @@ class Access {
   [[nodiscard]] AccessLog& log() { return log_; }
 
  private:
+  [[nodiscard]] static bool RunsWhileLoading(const Session& session, const store::CommandRow& row);
   bool Admit(Session& session, Login login);
   void Renew();
   [[nodiscard]] bool Listens(const Session& session) const;
