@@ -117,16 +117,8 @@ void GetUser(LocalCall& call) {
   }
 }
 
-store::UserFile ShownUsers(const Access& access) {
-  store::UserFile users;
-  for (const auto& [name, entry] : access.table().users) {
-    users[name] = access.Shown(*store::FindUser(access.table(), name)).Text();
-  }
-  return users;
-}
-
 void List(LocalCall& call) {
-  const store::UserFile users = ShownUsers(call.node.access());
+  const store::UserFile users = call.node.access().ShownUsers();
   call.reply.Array(users.size());
   for (const auto& [name, rules] : users)
     call.reply.Bulk(std::string("user ").append(name).append(" ").append(rules));
@@ -247,7 +239,7 @@ void Load(LocalCall& call) {
 
 void Save(LocalCall& call) {
   if (!HasAclFile(call)) return;
-  store::UserFile users = ShownUsers(call.node.access());
+  store::UserFile users = call.node.access().ShownUsers();
   const Status status = WriteUsers(call.node.config(), users);
   if (!status.ok())
     return call.reply.Error("ERR There was an error trying to save the ACLs: " + status.message());

@@ -134,12 +134,54 @@ void ResetStat(LocalCall& call) {
   call.reply.Ok();
 }
 
+// The users whose lines are not what the group has now, as text for people.
+std::string StaleUsers(const UserRewrite& users) {
+  std::string names;
+  for (const auto& [name, rules] : users.named) {
+    const auto wanted = users.wanted.find(name);
+    if (wanted == users.wanted.end() || wanted->second != rules)
+      names.append(names.empty() ? "" : ", ").append(name);
+  }
+  return names;
+}
+
+// A changed line counts as an edit at the next start, unless the log knows that it was rewritten.
+// So the reply waits for the log, and then the command runs once more. If the log takes no writes,
+// the wait ends, and UserFileTeller goes on trying.
+bool WaitsForUserFile(LocalCall& call) {
+  const bool waits = !call.in_transaction && call.node.user_file().MayFinishSoon();
+  if (waits) call.next = next::Again{Stall::kRoom};
+  return waits;
+}
+
 void Rewrite(LocalCall& call) {
-  if (!SeesItsWrites(call)) return;
-  const Status status = ConfigRewrite(call.node.config(), call.node.machine().settings());
+  if (!SeesItsWrites(call) || WaitsForUserFile(call)) return;
+  Node& node = call.node;
+  const Config& config = node.config();
+  UserFileTeller& file = node.user_file();
+  const bool has_lines = node.access().table().exists() && config.aclfile.empty();
+  // Lines from an outdated table could undo newer changes at the next start.
+  const bool current = call.session.users_fresh == call.sequence && !file.IsPending();
+  UserRewrite users{node.commands(), node.access().ShownUsers(), file.Lines()};
+  if (has_lines && !current && !StaleUsers(users).empty()) {
+    return call.reply.Error(
+        "ERR Rewriting config file: the lines of these users cannot be updated without a leader "
+        "that takes writes: " +
+        StaleUsers(users));
+  }
+  const bool writes_users = has_lines && current;
+  const Status status =
+      ConfigRewrite(config, node.machine().settings(), writes_users ? &users : nullptr);
   if (!status.ok()) return call.reply.Error("ERR " + status.message());
-  if (call.node.config().changed.contains(store::kRequirepass))
-    call.node.user_file().FileHasPassword(call.node.config().requirepass);
+  if (config.changed.contains(store::kRequirepass)) file.FileHasPassword(config.requirepass);
+  if (writes_users) file.FileHasLines(users.named);
+  if (WaitsForUserFile(call)) return;
+  if (const std::string stale = StaleUsers(users); writes_users && !stale.empty()) {
+    node.host().Log(Host::Level::kWarning,
+                    "CONFIG REWRITE cannot update users of an included file, an option or a "
+                    "variable. Correct them there with the rules of ACL LIST: " +
+                        stale);
+  }
   call.reply.Ok();
 }
 

@@ -13,6 +13,8 @@
 #include "resp/format.h"
 #include "resp/quoted.h"
 #include "server/config/config_load.h"
+#include "server/config/user_files.h"
+#include "server/config/user_lines.h"
 #include "store/command/glob.h"
 
 namespace kvorum::server {
@@ -27,29 +29,13 @@ std::string ValueOf(const Directive& directive, const Config& config,
   return store::SettingText(store::RowOf(*directive.setting), settings.Get(*directive.setting));
 }
 
-// A value as SplitQuoted reads it.
-std::string Quoted(std::string_view text) {
-  constexpr std::string_view kHex = "0123456789abcdef";
-  std::string out = "\"";
-  for (const char c : text) {
-    const auto byte = static_cast<unsigned char>(c);
-    if (byte < 0x20 || byte == 0x7F) {
-      out.append({'\\', 'x', kHex[byte >> 4], kHex[byte & 15]});
-    } else {
-      if (c == '"' || c == '\\') out += '\\';
-      out += c;
-    }
-  }
-  return out + "\"";
-}
-
 std::string LineOf(const Directive& directive, const std::string& value) {
   const bool plain =
       !value.empty() &&
       (directive.list ||
        value.find_first_not_of("0123456789abcdefghijklmnopqrstuvwxyz"
                                "ABCDEFGHIJKLMNOPQRSTUVWXYZ-_./:") == std::string::npos);
-  return std::string(directive.name) + " " + (plain ? value : Quoted(value));
+  return std::string(directive.name) + " " + (plain ? value : QuotedValue(value));
 }
 
 // The first word of a line; empty for a comment.
@@ -78,7 +64,7 @@ void LetSameReaders(const std::string& old_path, const std::string& new_path) {
 }
 
 // Whether a start with this file would have all that CONFIG SET has changed.
-Status SurvivesRestart(const Config& config, const std::string& file) {
+Status SurvivesRestart(const Config& config, const std::string& file, const UserRewrite* users) {
   std::vector<std::string> arguments{file};
   arguments.insert(arguments.end(), config.arguments.begin(), config.arguments.end());
   Config next;
@@ -92,7 +78,7 @@ Status SurvivesRestart(const Config& config, const std::string& file) {
             "the next start would not have the new '" + std::string(name) +
                 "': the command line, the environment or an included file sets it, too"};
   }
-  return status;
+  return users == nullptr ? status : ReadUsers(next, users->commands).status();
 }
 
 }  // namespace
@@ -157,6 +143,21 @@ bool ConfigSet(Config& config, std::span<const std::pair<std::string_view, std::
   return true;
 }
 
+std::string QuotedValue(std::string_view text) {
+  constexpr std::string_view kHex = "0123456789abcdef";
+  std::string out = "\"";
+  for (const char c : text) {
+    const auto byte = static_cast<unsigned char>(c);
+    if (byte < 0x20 || byte == 0x7F) {
+      out.append({'\\', 'x', kHex[byte >> 4], kHex[byte & 15]});
+    } else {
+      if (c == '"' || c == '\\') out += '\\';
+      out += c;
+    }
+  }
+  return out + "\"";
+}
+
 std::string Rewritten(std::string_view text, std::map<const Directive*, std::string> lines) {
   std::vector<std::string> old;
   std::istringstream in{std::string(text)};
@@ -202,7 +203,7 @@ Status ReplaceFile(const std::filesystem::path& path, std::string_view text,
 
 // The main thread writes and syncs this small file itself. CONFIG REWRITE is rare, and its reply
 // must mean that the file is there.
-Status ConfigRewrite(const Config& config, const store::Settings& settings) {
+Status ConfigRewrite(const Config& config, const store::Settings& settings, UserRewrite* users) {
   if (config.config_file.empty()) {
     return {StatusCode::kInvalid, "The server is running without a config file"};
   }
@@ -210,7 +211,9 @@ Status ConfigRewrite(const Config& config, const store::Settings& settings) {
   const std::filesystem::path path = std::filesystem::canonical(config.config_file, error);
   std::ifstream file(path, std::ios::binary);
   std::stringstream text;
-  if (!file || !(text << file.rdbuf())) {
+  const bool empty =
+      std::filesystem::is_regular_file(path, error) && std::filesystem::is_empty(path, error);
+  if (!file || (!empty && !(text << file.rdbuf()))) {
     return {StatusCode::kInvalid, "Rewriting config file: " + path.string() + " cannot be read"};
   }
   std::map<const Directive*, std::string> lines;
@@ -218,9 +221,11 @@ Status ConfigRewrite(const Config& config, const store::Settings& settings) {
     const Directive* const directive = FindDirective(name);
     lines[directive] = LineOf(*directive, ValueOf(*directive, config, settings));
   }
-  Status status =
-      ReplaceFile(path, Rewritten(text.str(), std::move(lines)),
-                  [&](const std::string& draft) { return SurvivesRestart(config, draft); });
+  std::string rewritten = Rewritten(text.str(), std::move(lines));
+  if (users != nullptr) rewritten = WithUserLines(rewritten, users->wanted, users->named);
+  Status status = ReplaceFile(path, rewritten, [&](const std::string& draft) {
+    return SurvivesRestart(config, draft, users);
+  });
   if (status.ok()) return status;
   return {StatusCode::kInvalid, "Rewriting config file: " + status.message()};
 }

@@ -15,6 +15,8 @@
 #include "base/status.h"
 #include "server/config/config.h"
 #include "server/config/directives.h"
+#include "store/command/index.h"
+#include "store/users/user_changes.h"
 
 namespace kvorum::server {
 
@@ -27,9 +29,20 @@ std::vector<std::pair<std::string, std::string>> ConfigGet(const Config& config,
 bool ConfigSet(Config& config, std::span<const std::pair<std::string_view, std::string_view>> pairs,
                std::string* why);
 
+// The users for CONFIG REWRITE (server/config/user_lines.h).
+struct UserRewrite {
+  const store::CommandIndex& commands;
+  store::UserFile wanted;
+  store::UserFile named;  // updated
+};
+
 // CONFIG REWRITE: writes what CONFIG SET has changed into the configuration file, so that the next
 // start has it. Other lines and comments stay. An error says why the file is as it was.
-Status ConfigRewrite(const Config& config, const store::Settings& settings);
+Status ConfigRewrite(const Config& config, const store::Settings& settings,
+                     UserRewrite* users = nullptr);
+
+// A value in quotes, as the configuration file's parser reads it.
+std::string QuotedValue(std::string_view text);
 
 // The text of a configuration file with new lines for some directives.
 std::string Rewritten(std::string_view text, std::map<const Directive*, std::string> lines);

@@ -72,6 +72,13 @@ store::User Access::Shown(const store::User& user) const {
   return shown;
 }
 
+store::UserFile Access::ShownUsers() const {
+  store::UserFile users;
+  for (const auto& [name, entry] : table().users)
+    users[name] = Shown(*store::FindUser(table(), name)).Text();
+  return users;
+}
+
 bool Access::IsOpen() const {
   const auto user = store::FindUser(table(), store::kDefaultUser);
   return Accepts(*user, {}) && (user->nopass() || around_.config().requirepass.empty());

@@ -15,6 +15,7 @@
 // new. Decision: docs/decisions/0018-users.md.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <optional>
 #include <span>
@@ -41,6 +42,8 @@ class Access {
   [[nodiscard]] const store::UserTable& table() const;
   // The user as ACL LIST shows it: with this node's requirepass, where that counts.
   [[nodiscard]] store::User Shown(const store::User& user) const;
+  // The rules of all users in that form, by name.
+  [[nodiscard]] std::map<std::string, std::string> ShownUsers() const;
   // Whether a new client is `default` without a password.
   [[nodiscard]] bool IsOpen() const;
   // This node's configuration names users, and the group has none yet.

@@ -23,13 +23,37 @@ const store::UserFile& UserFileTeller::FileHasUsers(store::UserFile users) {
 }
 
 void UserFileTeller::FileHasPassword(const std::string& password) {
+  const store::UserFile before = file_;
   file_.erase("");
   if (!password.empty()) file_[""] = store::HashPassword(password);
+  if (file_ != before) FileWasRewritten();
+}
+
+void UserFileTeller::FileHasLines(store::UserFile users) {
+  if (users != Lines()) FileWasRewritten();
+  FileHasUsers(std::move(users));
+}
+
+void UserFileTeller::FileWasRewritten() {
   if (!due_) due_ = store::Opcode::kAclSave;
+  due_since_.reset();
+}
+
+bool UserFileTeller::MayFinishSoon() const {
+  const Micros patience = Micros{around_.config().indoubt_timeout_ms} * 1000;
+  return IsPending() && around_.member().core().leader() != NodeId() &&
+         (!due_since_ || around_.now().boot_us - *due_since_ < patience);
+}
+
+store::UserFile UserFileTeller::Lines() const {
+  store::UserFile users = file_;
+  users.erase("");
+  return users;
 }
 
 void UserFileTeller::TellIfDue() {
   if (!due_) return;
+  if (!due_since_) due_since_ = around_.now().boot_us;
   const store::UserTable& table = around_.machine().users();
   if (!table.exists() && around_.config().users.empty()) return;
   if (around_.machine().feature_level() < store::kUsersLevel || !client_.IsReady()) return;
