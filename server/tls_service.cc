@@ -5,6 +5,7 @@
 
 #include <ctime>
 #include <memory>
+#include <utility>
 
 #include <limits>
 #include "base/time_text.h"
@@ -74,6 +75,10 @@ void TlsService::AddSeries(metrics::Catalog& catalog) const {
 void TlsService::Tend(WorkerThread& worker) {
   if (!config_.UsesTls()) return;
   for (const std::string& line : greeter_.TakeComplaints()) spdlog::warn("{}", line);
+  if (TlsFacts facts = certificates_.facts(); facts.trusted != trusted_) {
+    trusted_ = std::move(facts.trusted);
+    spdlog::info("TLS trusts these CAs: {}", trusted_.empty() ? "none" : trusted_);
+  }
   const Micros now = BootMicros();
   const Micros every = Micros{config_.tls_reload_s} * 1'000'000;
   const bool due = told_to_renew_ || (every != 0 && now - looked_at_ >= every);

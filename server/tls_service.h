@@ -37,6 +37,7 @@ class TlsService {
   const Config& config_;
   Certificates certificates_;
   TlsGreeter greeter_{certificates_};
+  std::string trusted_;  // the CAs that were last logged
   Micros looked_at_ = 0;
   bool told_to_renew_ = false;
   bool renewing_ = false;

@@ -5,6 +5,7 @@
 #include <openssl/ssl.h>
 
 #include <algorithm>
+#include <array>
 #include <ctime>
 #include <string>
 #include <string_view>
@@ -109,8 +110,18 @@ Status UseKey(SSL_CTX* context, const TlsSettings& settings, const std::string& 
   return Status::Ok();
 }
 
+// Bytes that are not printable are escaped.
+std::string SubjectOf(const X509* certificate) {
+  std::array<char, 256> text{};
+  X509_NAME_oneline(X509_get_subject_name(certificate), text.data(), static_cast<int>(text.size()));
+  return text.data();
+}
+
 // Bundles keep authorities that have expired. So one valid authority is enough.
-Status UseAuthorities(SSL_CTX* context, const TlsFiles& files, CertificateFacts* first) {
+Status UseAuthorities(SSL_CTX* context, const TlsFiles& files, CertificateFacts* first,
+                      std::string* trusted) {
+  constexpr size_t kMostNamed = 20;  // a system's bundle has more than a hundred
+  size_t count = 0;
   Status invalid;
   for (const auto& [path, bytes] : files.authorities) {
     const auto all = CertificatesIn(path, bytes);
@@ -118,6 +129,8 @@ Status UseAuthorities(SSL_CTX* context, const TlsFiles& files, CertificateFacts*
     for (const Certificate& one : all.value()) {
       if (X509_STORE_add_cert(SSL_CTX_get_cert_store(context), one.get()) != 1)
         return Wrong(path, TakeOpensslError());
+      if (++count <= kMostNamed)
+        *trusted += (count == 1 ? "" : ", ") + SubjectOf(one.get()) + " (" + path + ")";
       const CertificateFacts facts = FactsOf(one.get());
       if (const std::string why = TimeFaultOf(one.get()); !why.empty()) {
         invalid = Wrong(path, why);
@@ -126,6 +139,7 @@ Status UseAuthorities(SSL_CTX* context, const TlsFiles& files, CertificateFacts*
       }
     }
   }
+  if (count > kMostNamed) *trusted += ", and " + std::to_string(count - kMostNamed) + " more";
   return first->serial.empty() ? invalid : Status::Ok();
 }
 
@@ -174,7 +188,7 @@ Status TlsContext::Fill(const TlsSettings& settings, const TlsFiles& files) {
     if (status.ok()) status = UseChain(get(), settings.cert_file, files.chain, &facts_.own);
     if (status.ok()) status = UseKey(get(), settings, files.key);
   }
-  if (status.ok()) status = UseAuthorities(get(), files, &facts_.authority);
+  if (status.ok()) status = UseAuthorities(get(), files, &facts_.authority, &facts_.trusted);
   ERR_clear_error();
   return status;
 }

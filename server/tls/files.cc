@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/tls/files.h"
 
+#include <algorithm>
 #include <cerrno>
 #include <filesystem>
 #include <fstream>
 #include <system_error>
 #include <utility>
+#include <vector>
 
 namespace kvorum::server {
 namespace {
@@ -31,21 +33,37 @@ Status Read(const std::string& path, std::string* bytes) {
   return Status::Ok();
 }
 
-// Such a folder often has other things, too: keys that only root may read, folders, dead links.
+// The names that `openssl rehash` gives to its links: 1a2b3c4d.0
+bool IsHashLink(const std::filesystem::path& path) {
+  constexpr size_t kHashDigits = 8;
+  const std::string name = path.filename();
+  return name.size() > kHashDigits + 1 &&
+         name.find_first_not_of("0123456789abcdef") == kHashDigits && name[kHashDigits] == '.' &&
+         name.find_first_not_of("0123456789", kHashDigits + 1) == std::string::npos;
+}
+
+// As in OpenSSL, only the hash links count, so that a renamed file retires its CA. A folder without
+// any links is read whole. It often has other things, too: keys that only root may read, folders.
 Status ReadFolder(const std::string& folder, std::map<std::string, std::string>* files) {
   if (folder.empty()) return Status::Ok();
   std::error_code error;
-  bool some = false;
+  std::vector<std::filesystem::path> paths;
   std::filesystem::directory_iterator entry(folder, error);
-  for (; !error && entry != std::filesystem::directory_iterator(); entry.increment(error)) {
+  for (; !error && entry != std::filesystem::directory_iterator(); entry.increment(error))
+    paths.push_back(entry->path());
+  if (error) return Unreadable(folder, error.message());
+  const bool hashed = std::ranges::any_of(paths, IsHashLink);
+  bool some = false;
+  for (const std::filesystem::path& path : paths) {
+    if (hashed && !IsHashLink(path)) continue;
     std::string bytes;
-    if (!Read(entry->path(), &bytes).ok() || bytes.find("CERTIFICATE-----") == std::string::npos)
-      continue;
-    (*files)[entry->path()] = std::move(bytes);
+    if (!Read(path, &bytes).ok() || bytes.find("CERTIFICATE-----") == std::string::npos) continue;
+    (*files)[path] = std::move(bytes);
     some = true;
   }
-  if (error) return Unreadable(folder, error.message());
-  return some ? Status::Ok() : Status(StatusCode::kInvalid, folder + " has no certificate");
+  if (some) return Status::Ok();
+  return {StatusCode::kInvalid, folder + " has no certificate" +
+                                    (hashed ? " behind its hash links: run openssl rehash" : "")};
 }
 
 }  // namespace

@@ -36,6 +36,7 @@ struct CertificateFacts {
 struct TlsFacts {
   CertificateFacts own;        // it expires with the first certificate of its chain
   CertificateFacts authority;  // the one that expires first
+  std::string trusted;         // the CAs and their files, for the server log
 };
 
 }  // namespace kvorum::server

@@ -175,6 +175,26 @@ class Files(OneNode):
         self.assertEqual(self.shown_name(), "node")
         self.assertEqual(self.client("CONFIG", "SET", "tls-key-file", locked, "tls-key-file-pass", "1234"), "OK")
 
+    def test_a_ca_is_retired_by_renaming_its_file_in_a_hashed_folder(self) -> None:
+        folder = Path(self.cluster.folder, "trusted")
+        folder.mkdir()
+        old = Authority(self.cluster.folder)
+        former = self.authority.context(old.issue("former"))
+        shutil.copy(self.authority.cert, folder / "new.crt")
+        shutil.copy(old.cert, folder / "old.crt")
+        reload = "CONFIG", "SET", "tls-ca-cert-file", "", "tls-ca-cert-dir", folder
+        self.client(*reload)
+        self.assertEqual(self.connect(former)("PING"), "PONG")
+        self.logged(f"/CN={old.folder.name} ({folder}/old.crt)")
+        old.openssl("rehash", str(folder))
+        (folder / "old.crt").rename(folder / "old.crt.disabled")
+        shutil.copy(old.cert, folder / "old.pem~")
+        for _ in "with a dead link", "without one":
+            self.client(*reload)
+            self.refused(former)
+            self.assertEqual(self.connect(self.cluster.context)("PING"), "PONG")
+            old.openssl("rehash", str(folder))
+
     def test_certificates_change_under_load(self) -> None:
         ending = threading.Event()
 
