@@ -13,6 +13,7 @@
 #include "disk/identity.h"
 #include "metrics/http_endpoint.h"
 #include "server/config/cluster_nodes.h"
+#include "server/config/old_data.h"
 #include "server/net/clocks.h"
 #include "server/net/founding.h"
 #include "server/net/join.h"
@@ -154,6 +155,8 @@ Status Take(StartStep step, disk::Files& files, Config& config, const raft::Conf
 
 Result<Booted> StartNode(disk::Files& files, Config& config, LoadingDoor& door,
                          const TlsService& tls) {
+  if (const std::string note = IgnoredOldData(files, config); !note.empty())
+    spdlog::warn("{}", note);
   if (Status status = door.Open(config); !status.ok()) return status;
   Probes probes;
   if (Status status = probes.Start(config, tls); !status.ok()) return status;

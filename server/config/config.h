@@ -54,6 +54,7 @@ struct Config {
   std::vector<std::string> cluster_secrets;  // the cluster's secret; two while it is being changed
   std::vector<std::string> cluster_trust;    // networks whose peers need no secret
   std::string dir = "./kvorum-data";
+  bool dir_given = false;
 
   // several groups
   std::vector<FirstGroup> first_groups;  // sorted by slots; empty: the cluster begins as one group
@@ -121,7 +122,8 @@ struct Config {
   Index users_known_at;
 
   // data of Redis
-  std::string import_path;  // empty: no files to import
+  std::string import_path;         // empty: no files to import
+  std::optional<bool> appendonly;  // as given: it says which of Redis's files has the data
   std::string masteruser;
   std::string masterauth;
   std::string tls_client_cert_file;  // empty: the server's certificate and key

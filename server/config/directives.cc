@@ -45,6 +45,7 @@ std::string GetNodeId(const Config& config) { return std::to_string(config.node_
 std::string SetDir(Config& config, Words words) {
   if (words[0].empty()) return "argument must name a directory";
   config.dir = words[0];
+  config.dir_given = true;
   return {};
 }
 

@@ -3,8 +3,10 @@
 
 #include <filesystem>
 #include <string>
+#include <vector>
 
 #include "disk/identity.h"
+#include "disk/posix_files.h"
 #include "server/config/directives.h"
 
 namespace kvorum::server {
@@ -14,16 +16,86 @@ namespace {
 // then.
 constexpr const char* kNoteFile = "began-beside";
 
-// Empty: there are none. An AOF is newer than the RDB file beside it.
-Result<std::string> NameOfOldData(disk::Files& files, const Config& config) {
-  for (const char* const directive : {"appenddirname", "appendfilename", "dbfilename"}) {
-    std::string name = FindDirective(directive)->get(config);
-    if (name.empty()) continue;
-    const Result<bool> exists = files.Exists(name);
-    if (!exists.ok()) return exists.status();
-    if (exists.value()) return name;
+// The data of Redis in one folder, as paths from there. Empty: there is no such file.
+struct RedisFiles {
+  std::string rdb;
+  std::string aof;        // the manifest, or the single file of Redis 6
+  std::string other_aof;  // a folder that may have an AOF under another name
+
+  [[nodiscard]] const std::string& Any() const {
+    if (!aof.empty()) return aof;
+    return rdb.empty() ? other_aof : rdb;
   }
-  return std::string();
+};
+
+Result<RedisFiles> FindRedisFiles(disk::Files& files, const Config& config) {
+  Status status;
+  const auto if_there = [&](const std::string& name) {
+    const Result<bool> exists = name.empty() ? Result<bool>(false) : files.Exists(name);
+    if (!exists.ok()) status = exists.status();
+    return exists.ok() && exists.value() ? name : std::string();
+  };
+  const std::string folder = if_there(FindDirective("appenddirname")->get(config));
+  const std::string aof = FindDirective("appendfilename")->get(config);
+  RedisFiles found;
+  found.rdb = if_there(FindDirective("dbfilename")->get(config));
+  if (!folder.empty()) found.aof = if_there(disk::JoinPath(folder, aof + ".manifest"));
+  if (found.aof.empty()) found.aof = if_there(aof);
+  // With a name for its own AOF, the others belong to other instances.
+  if (found.aof.empty() && !folder.empty() && !config.knobs.contains("appendfilename")) {
+    const Result<std::vector<std::string>> names = files.List(folder);
+    if (!names.ok()) return names.status();
+    if (!names.value().empty()) found.other_aof = folder;
+  }
+  if (!status.ok()) return status;
+  return found;
+}
+
+// The file that Redis would load with this configuration. Modification times say nothing, because
+// copies lose them. Where Redis would start empty, the only file there is imported, unless the
+// configuration speaks against it.
+Result<std::string> ChooseRedisFile(const RedisFiles& found, const Config& config) {
+  const bool aof_is_off = !config.appendonly.value_or(true);
+  if (aof_is_off && !found.rdb.empty()) return found.rdb;
+  std::string why;
+  if (!found.other_aof.empty()) {
+    why = found.other_aof +
+          " has no AOF of the name in appendfilename, and may be another instance's";
+  } else if (found.aof.empty()) {
+    return found.rdb;
+  } else if (aof_is_off) {
+    why = "with 'appendonly no' Redis would not load " + found.aof + ", and there is no RDB file";
+  } else if (found.rdb.empty() || config.appendonly.has_value()) {
+    return found.aof;
+  } else {
+    why = "Redis would load " + found.aof + " with 'appendonly yes' and " + found.rdb +
+          " with 'appendonly no', and neither is given";
+  }
+  return Status(StatusCode::kInvalid,
+                config.dir + " has data of Redis, but it is unclear what to import: " + why +
+                    ". Name the file with --import PATH, or move the files away to start empty");
+}
+
+// Without `dir`, Redis keeps its files in the working directory. A file there may also be a stray
+// one, so it is not imported unasked.
+Status CheckWorkingDirectory(const Config& config) {
+  disk::PosixFiles here(".");
+  const Result<RedisFiles> found = FindRedisFiles(here, config);
+  if (!found.ok() || found.value().Any().empty()) return Status::Ok();
+  return {StatusCode::kInvalid,
+          "the working directory has data of Redis (" + found.value().Any() +
+              "), and this node would start empty in " + config.dir +
+              ". Import them with --dir . or --import PATH, or start empty with --dir " +
+              config.dir};
+}
+
+// The node may have to go on with its import. It starts in any case, since it has its own data.
+Status FindOldDataAgain(disk::Files& files, const RedisFiles& found, Config& config) {
+  const Result<bool> noted = files.Exists(kNoteFile);
+  if (!noted.ok() || !noted.value()) return noted.status();
+  const Result<std::string> chosen = ChooseRedisFile(found, config);
+  if (chosen.ok()) config.import_path = disk::JoinPath(config.dir, chosen.value());
+  return Status::Ok();
 }
 
 }  // namespace
@@ -37,23 +109,32 @@ Status FindOldData(disk::Files& files, Config& config) {
     if (!is_new || std::filesystem::exists(config.import_path, ignored)) return Status::Ok();
     return {StatusCode::kNotFound, "import: " + config.import_path + " is not there"};
   }
-  const Result<std::string> found = NameOfOldData(files, config);
-  if (!found.ok() || found.value().empty()) return found.status();
-  const std::string& name = found.value();
+  const Result<RedisFiles> found = FindRedisFiles(files, config);
+  if (!found.ok()) return is_new ? found.status() : Status::Ok();
+  if (found.value().Any().empty())
+    return is_new && !config.dir_given ? CheckWorkingDirectory(config) : Status::Ok();
+  if (!is_new) return FindOldDataAgain(files, found.value(), config);
+  const Result<std::string> chosen = ChooseRedisFile(found.value(), config);
+  if (!chosen.ok()) return chosen.status();
+  const std::string& name = chosen.value();
   const std::string path = disk::JoinPath(config.dir, name);
-  if (is_new && (config.cluster_nodes.size() > 1 || !config.join.empty())) {
+  if (config.cluster_nodes.size() > 1 || !config.join.empty()) {
     return {StatusCode::kInvalid, config.dir + " has data of Redis (" + name +
                                       "), and this node would start empty beside them. Start one "
                                       "node of the cluster with --import " +
-                                      path + ", and move " + name + " away at the others"};
+                                      path + ", and move the files of Redis away at the others"};
   }
-  if (is_new) {
-    if (Status status = disk::ReplaceFile(files, "", kNoteFile, name + "\n"); !status.ok())
-      return status;
-  }
-  const Result<bool> noted = files.Exists(kNoteFile);
-  if (noted.ok() && noted.value()) config.import_path = path;
-  return noted.status();
+  config.import_path = path;
+  return disk::ReplaceFile(files, "", kNoteFile, name + "\n");
+}
+
+std::string IgnoredOldData(disk::Files& files, const Config& config) {
+  if (!config.import_path.empty()) return {};
+  const Result<RedisFiles> found = FindRedisFiles(files, config);
+  if (!found.ok() || found.value().Any().empty()) return {};
+  return disk::JoinPath(config.dir, found.value().Any()) +
+         " is not loaded: this node has its own data. While the cluster has no keys, --import PATH "
+         "imports a file of Redis";
 }
 
 }  // namespace kvorum::server

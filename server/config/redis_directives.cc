@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "resp/format.h"
+#include "server/config/directive_rows.h"
 #include "server/config/directives.h"
 
 namespace kvorum::server {
@@ -242,7 +243,6 @@ constexpr Row kRows[] = {
      "always",
      kText,
      {Fate::kDiffers, "a write is on a majority's disks before its reply"}},
-    {"appendonly", "yes", kYesNo, {Fate::kDiffers, "there is always a log"}},
     {"bind-source-addr", "", kText, {Fate::kDiffers, "the system chooses it"}},
     {"cluster-allow-reads-when-down",
      "no",
@@ -387,6 +387,13 @@ std::vector<Directive> RedisDirectives() {
                  .adds = true,
                  .fate = Fate::kDiffers,
                  .why = "all clients have output-hard-limit and output-soft-limit"});
+  all.push_back({.name = "appendonly",
+                 .doc = "Chooses between the AOF and the RDB file of Redis for an import.",
+                 .set = SetYesNo<&Config::appendonly>,
+                 .get = [](const Config& /*config*/) { return std::string("yes"); },
+                 .runtime = true,
+                 .fate = Fate::kDiffers,
+                 .why = "there is always a log"});
   return all;
 }
 

@@ -14,13 +14,15 @@ namespace {
 
 // A node that started empty beside the data of Redis would look as if these were lost.
 TEST(OldData, AreImportedByASingleNodeThatBeganBesideThem) {
-  disk::MemoryFiles files;
-  for (const std::string name : {"dump.rdb", "appendonly.aof", "appendonlydir"}) {
+  for (const std::string name : {"dump.rdb", "appendonly.aof"}) {
+    disk::MemoryFiles files;
     ASSERT_TRUE(files.Open(name, disk::OpenMode::kCreate).ok());
-    Config config;
-    EXPECT_TRUE(FindOldData(files, config).ok());
-    EXPECT_EQ(config.import_path, "./kvorum-data/" + name);
-    ASSERT_TRUE(disk::EnsureIdentity(files, "", {1, NodeId(1), 1}).ok());
+    for (int start = 0; start < 2; ++start) {
+      Config config;
+      EXPECT_TRUE(FindOldData(files, config).ok());
+      EXPECT_EQ(config.import_path, "./kvorum-data/" + name);
+      ASSERT_TRUE(disk::EnsureIdentity(files, "", {1, NodeId(1), 1}).ok());
+    }
   }
 }
 

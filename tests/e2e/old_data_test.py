@@ -1,0 +1,114 @@
+# SPDX-License-Identifier: Apache-2.0
+"""old_data_test.py <kvorum-server>
+
+Which file of Redis a new node imports without --import, and when it refuses to guess.
+"""
+import shutil
+import subprocess
+import sys
+import unittest
+from pathlib import Path
+
+from kvorum_cluster import PATIENCE_S, Client, Cluster, wait_until
+
+SERVER = sys.argv.pop(1)
+
+
+class InFolder(Cluster):
+    """One node without `dir`. Its folder is the working directory."""
+
+    def arguments(self, number: int) -> list[str]:
+        return ["env", "-C", self.nodes[number].dir, self.server, "--port", str(self.nodes[number].port)]
+
+
+class OldData(unittest.TestCase):
+    def setUp(self) -> None:
+        self.cluster = self.enterContext(InFolder(SERVER, nodes=1, start=False))
+        self.folder = Path(self.cluster.nodes[1].dir)
+        self.folder.mkdir()
+
+    def clear(self) -> None:
+        self.cluster.kill_all()
+        shutil.rmtree(self.folder)
+        self.folder.mkdir()
+
+    def add(self, *names: str) -> None:
+        """Each file sets the key `source` to its own name."""
+        for name in names:
+            path = self.folder / name
+            path.parent.mkdir(exist_ok=True)
+            if name.endswith(".rdb"):  # a checksum of 0 is not checked
+                path.write_bytes(b"REDIS0009\xfe\x00\x00\x06source%c%b\xff" % (len(name), name.encode()) + bytes(8))
+                continue
+            if path.parent != self.folder:
+                Path(f"{path}.manifest").write_text(f"file {path.name}.1.incr.aof seq 1 type i\n")
+                path = Path(f"{path}.1.incr.aof")
+            path.write_bytes(Client.encode(("SET", "source", name)))
+
+    def source(self, *options: str) -> str | None:
+        def read() -> list[bytes | None]:
+            with self.cluster.client(1) as client:
+                return [client("GET", "source")]
+        self.cluster.kill_all()
+        self.cluster.start(1, *options)
+        value = wait_until(read, "the node serves")[0]
+        return None if value is None else value.decode()
+
+    def refusal(self, *options: str) -> str:
+        before = sorted(self.folder.rglob("*"))
+        ran = subprocess.run([*self.cluster.arguments(1), *options], capture_output=True, text=True,
+                             timeout=PATIENCE_S, check=False)
+        self.assertEqual(ran.returncode, 1, ran.stdout)
+        self.assertEqual(sorted(self.folder.rglob("*")), before)
+        self.assertIn("--import", ran.stderr)
+        return ran.stderr
+
+    def test_the_file_that_redis_would_load_is_imported(self) -> None:
+        rdb, aof, single = "dump.rdb", "appendonlydir/appendonly.aof", "appendonly.aof"
+        queue, cache = "appendonlydir/queue.aof", "appendonlydir/cache.aof"
+        named = "--dbfilename cache.rdb --appendfilename cache.aof"
+        for files, options, wanted in [
+                ((rdb, aof), "--appendonly no", rdb), ((rdb, aof, single), "--appendonly yes", aof),
+                ((rdb, single), "--appendonly yes", single), ((rdb,), "--appendonly yes", rdb), ((aof,), "", aof),
+                ((rdb, queue), "--appendonly no", rdb), ((rdb, "cache.rdb", queue), named, "cache.rdb"),
+                (("cache.rdb", cache, queue), named + " --appendonly yes", cache), ((rdb, queue), named, None)]:
+            with self.subTest(files=files, options=options):
+                self.clear()
+                self.add(*files)
+                self.assertEqual(self.source("--dir", ".", *options.split()), wanted)
+
+    def test_an_ambiguous_choice_is_refused(self) -> None:
+        self.add("appendonlydir/queue.aof")
+        self.assertIn("another instance", self.refusal("--dir", "."))
+        self.add("appendonlydir/appendonly.aof")
+        self.assertIn("Redis would not load", self.refusal("--dir", ".", "--appendonly", "no"))
+        self.add("dump.rdb")
+        self.assertIn("neither is given", self.refusal("--dir", "."))
+        self.assertEqual(self.source("--dir", ".", "--import", "dump.rdb"), "dump.rdb")
+        self.assertEqual(self.source("--dir", "."), "dump.rdb")
+
+    def test_a_node_that_has_imported_starts_whatever_lies_beside_it(self) -> None:
+        self.add("appendonly.aof")
+        self.assertEqual(self.source("--dir", "."), "appendonly.aof")
+        self.add("dump.rdb")
+        self.assertEqual(self.source("--dir", "."), "appendonly.aof")
+        self.assertEqual(self.source("--dir", ".", "--appendonly", "no"), "appendonly.aof")
+
+    def test_without_dir_a_new_node_does_not_start_empty_beside_them(self) -> None:
+        for name in "appendonlydir/appendonly.aof", "appendonly.aof", "dump.rdb":
+            self.clear()
+            self.add(name)
+            self.assertIn(f"the working directory has data of Redis ({name}", self.refusal())
+        self.assertIsNone(self.source("--dir", "./kvorum-data"))
+        self.assertIsNone(self.source(), "an existing node keeps its directory")
+
+    def test_a_file_that_comes_after_the_first_start_is_named(self) -> None:
+        self.assertIsNone(self.source("--dir", "."))
+        self.add("dump.rdb")
+        self.assertIsNone(self.source("--dir", "."))
+        wait_until(lambda: "dump.rdb is not loaded" in self.cluster.log_tail(1), "the warning")
+        self.assertEqual(self.source("--dir", ".", "--import", "dump.rdb"), "dump.rdb")
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
