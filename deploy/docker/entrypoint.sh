@@ -11,6 +11,22 @@
 # As root, it gives /data to the user kvorum and continues as that user. It respects `--user`.
 set -eu
 
+# A file written for Redis may rely on its defaults: data in the working directory, and all addresses.
+# The server says which directives are given, in included files, variables and options, too.
+add_defaults_of_redis() {
+  given=" $(kvorum-server --check-config "$@" | sed -n '/^taken:/,/^[^ ]/s/^ //p' | tr '\n' ' ')"
+  case "$given" in
+    *" dir "*) ;;
+    *) [ -e kvorum-data ] || export KVORUM_DIR="$PWD" ;; # an existing node keeps its directory
+  esac
+  case "$given" in
+    *" bind "*) ;;
+    # Protected mode keeps other machines out if the password is empty.
+    *" requirepass "* | *" requirepass-file "*) export KVORUM_BIND="0.0.0.0 -::" KVORUM_PROTECTED_MODE=yes ;;
+    *) echo "$1 has neither bind nor requirepass: only this container can connect" >&2 ;;
+  esac
+}
+
 # An option or a configuration file: run the server.
 case "${1:-}" in
   -* | *.conf) set -- kvorum-server "$@" ;;
@@ -43,7 +59,12 @@ if [ "$1" = kvorum-server ]; then
   fi
   # Without a file from the user, take the image's: it listens on the container's addresses.
   case "${2:-}" in
-    *.conf | - | --check-config | --help | --version) ;;
+    *.conf)
+      shift
+      add_defaults_of_redis "$@"
+      set -- kvorum-server "$@"
+      ;;
+    - | --check-config | --help | --version) ;;
     *)
       shift
       set -- kvorum-server /etc/kvorum/kvorum.conf "$@"

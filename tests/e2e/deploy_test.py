@@ -6,6 +6,7 @@ and the server accepts it unchanged. The alert rules pass their own tests. The i
 behaves as users of the Redis image expect.
 """
 import os
+import pathlib
 import re
 import subprocess
 import sys
@@ -133,6 +134,41 @@ class EntrypointTest(unittest.TestCase):
         self.assertTrue(called[0].startswith("find /data ! -user kvorum"), called)
         self.assertRegex(called[1], r"^setpriv --reuid=kvorum --regid=kvorum --clear-groups -- "
                                     r"\S+entrypoint.sh kvorum-server --port 7000$")
+
+
+class OwnFileTest(unittest.TestCase):
+    """The script with a user's file. The real server checks the file, and a substitute prints the defaults."""
+
+    def defaults(self, text: str, *options: str, existing: bool = False) -> list[str]:
+        with tempfile.TemporaryDirectory() as name:
+            folder = pathlib.Path(name).resolve()
+            (folder / "redis.conf").write_text("include more.conf\n")
+            (folder / "more.conf").write_text(text)
+            if existing:
+                (folder / "kvorum-data").mkdir()
+            real = pathlib.Path(str(BIN), "kvorum-server").resolve()
+            for program, script in {
+                "id": "echo 999",
+                "kvorum-server": f'[ "$1" != --check-config ] || exec "{real}" "$@"\n'
+                                 'echo "$KVORUM_DIR|$KVORUM_BIND|$KVORUM_PROTECTED_MODE"',
+            }.items():
+                (folder / program).write_text(f"#!/bin/sh\n{script}\n")
+                (folder / program).chmod(0o755)
+            entrypoint = pathlib.Path(str(SOURCE), "deploy/docker/entrypoint.sh").resolve()
+            printed = subprocess.check_output([entrypoint, "redis-server", "redis.conf", *options], cwd=folder,
+                                              env={"PATH": f"{folder}:/usr/bin:/bin"}, text=True, timeout=60)
+            return printed.strip().replace(str(folder), "/data").split("|")
+
+    def test_the_data_are_in_the_working_directory_unless_the_node_has_another(self) -> None:
+        self.assertEqual(self.defaults("maxmemory 1gb\n")[0], "/data")
+        self.assertEqual(self.defaults("maxmemory 1gb\n", existing=True)[0], "")
+        self.assertEqual(self.defaults("dir /elsewhere\n")[0], "")
+        self.assertEqual(self.defaults("", "--dir", "/elsewhere")[0], "")
+
+    def test_all_addresses_are_opened_only_with_a_password(self) -> None:
+        self.assertEqual(self.defaults("protected-mode no\n")[1:], ["", ""])
+        self.assertEqual(self.defaults("requirepass word\nmetrics-bind ::1\n")[1:], ["0.0.0.0 -::", "yes"])
+        self.assertEqual(self.defaults("requirepass word\nbind 127.0.0.1\n")[1:], ["", ""])
 
 
 class ClusterScriptTest(unittest.TestCase):
