@@ -347,7 +347,8 @@ Directive DirectiveOf() {
     const auto found = config.knobs.find(kRows[kAt].name);
     return found == config.knobs.end() ? std::string(kRows[kAt].by_default) : found->second;
   };
-  directive.runtime = !IsText(kRow);
+  // CONFIG SET takes the value that this server has anyway, and explains why it refuses others.
+  directive.runtime = !IsText(kRow) || kRow.reason.fate == Fate::kDiffers;
   directive.list = IsText(kRow);
   directive.secret = kRow.secret;
   directive.adds = kRow.values.most == kLines.most;

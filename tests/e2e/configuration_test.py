@@ -142,6 +142,15 @@ class FromRedis(InAFolder):
         self.assertEqual(old("DBSIZE"), 21)
         self.stop(redis)
 
+    def test_config_set_takes_the_values_that_the_server_has_anyway(self) -> None:
+        self.start("--port", str(self.port))
+        client = self.answers()
+        for name, value in ("appendfsync", "always"), ("appendonly", "yes"), ("daemonize", "no"):
+            for spelling in value, value.upper():
+                self.assertEqual(client("CONFIG", "SET", name, spelling), "OK")
+            self.assertEqual(client("CONFIG", "GET", name)[1].decode(), value)
+        self.assertRaisesRegex(ReplyError, "majority's disks", client, "CONFIG", "SET", "appendfsync", "everysec")
+
     def test_check_config_starts_nothing(self):
         path = self.write("a.conf", f"port {self.port}\nreplicaof 10.0.0.1 6379\nprot 1\n")
         checked = subprocess.run([SERVER, "--check-config", path], capture_output=True, text=True,
