@@ -69,6 +69,10 @@ std::string PortFaultOf(const Config& config, const NodeAddress& self) {
 
 }  // namespace
 
+bool IsPrintableHost(std::string_view host) {
+  return std::ranges::none_of(host, [](unsigned char c) { return c <= ' ' || c == 0x7F; });
+}
+
 std::optional<MemberPlace> ParsePlace(NodeId id, std::string_view text) {
   MemberPlace place;
   const size_t mark = text.rfind('#');
@@ -106,7 +110,7 @@ std::optional<NodeAddress> ParseAddress(NodeId id, std::string_view text) {
   } else if (host.find(':') != std::string_view::npos) {
     return std::nullopt;
   }
-  if (host.empty()) return std::nullopt;
+  if (host.empty() || !IsPrintableHost(host)) return std::nullopt;
   node.host = host;
   return node;
 }

@@ -52,4 +52,7 @@ raft::Configuration BootstrapOf(const Config& config);
 // Returns an error in the members or this node's ports, or "".
 std::string ClusterFaultOf(const Config& config);
 
+// No blanks or control characters. Hosts appear in line-based replies, logs and terminals.
+[[nodiscard]] bool IsPrintableHost(std::string_view host);
+
 }  // namespace kvorum::server

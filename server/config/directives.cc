@@ -49,6 +49,12 @@ std::string SetDir(Config& config, Words words) {
   return {};
 }
 
+template <auto Field>
+std::string SetHost(Config& config, Words words) {
+  if (!IsPrintableHost(words[0])) return "a host has no blanks or control characters";
+  return SetText<Field>(config, words);
+}
+
 std::string SetBind(Config& config, Words words) {
   config.bind.assign(words.begin(), words.end());
   std::erase(config.bind, "");
@@ -321,9 +327,10 @@ constexpr Directive kDirectives[] = {
         "tracking-table-max-keys",
         "Keys of which this node remembers who has a copy (CLIENT TRACKING). 0: no limit.",
         kRuntime),
-    Text<&C::cluster_announce_hostname>("cluster-announce-hostname",
-                                        "The host that clients are told of this node."),
-    Text<&C::cluster_announce_ip>("cluster-announce-ip", "The same as an address."),
+    {"cluster-announce-hostname", "The host that clients are told of this node.",
+     SetHost<&C::cluster_announce_hostname>, GetText<&C::cluster_announce_hostname>},
+    {"cluster-announce-ip", "The same as an address.", SetHost<&C::cluster_announce_ip>,
+     GetText<&C::cluster_announce_ip>},
     Number<&C::cluster_announce_port, 0, 65535>("cluster-announce-port",
                                                 "The port that clients are told. 0: port."),
     Number<&C::announce_proxy_port, 0, 65535>(
