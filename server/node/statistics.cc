@@ -82,12 +82,15 @@ void Statistics::Sample() {
 void Statistics::CountError(const Session& session, std::string_view reply) {
   if (session.kind == PortKind::kRemote) return;
   count_.error_replies.Add();
-  const std::string_view kind = reply.substr(1, reply.find_first_of(" \r") - 1);
+  std::string kind(reply.substr(1, reply.find_first_of(" \r") - 1));
+  // A script chooses its own code, which becomes the name of a field in INFO.
+  std::ranges::replace_if(
+      kind, [](unsigned char c) { return c == ':' || c == '#' || c < ' ' || c == 0x7F; }, '_');
   const auto found = errors_.find(kind);
   if (found != errors_.end()) {
     ++found->second;
   } else {
-    ++errors_[errors_.size() < kErrorKinds ? std::string(kind) : "OTHER"];
+    ++errors_[errors_.size() < kErrorKinds ? kind : "OTHER"];
   }
 }
 

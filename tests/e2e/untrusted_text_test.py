@@ -30,6 +30,13 @@ class UntrustedText(unittest.TestCase):
                 self.assertRegex(ran.stdout, "control characters|is not of the form")
                 self.assertEqual(ran.returncode, 1)
 
+    def test_the_error_code_of_a_script_is_one_field_name(self) -> None:
+        with Cluster(SERVER, nodes=1) as cluster, cluster.client(cluster.wait_for_leader()) as client:
+            client("CONFIG", "RESETSTAT")
+            for code in "A:B", "A#B", "A\x1bB":
+                self.assertRaises(ReplyError, client, "EVAL", "return redis.error_reply(ARGV[1])", 0, f"{code} text")
+            self.assertEqual(client("INFO", "errorstats").splitlines()[1:], [b"errorstat_A_B:count=3"])
+
 
 if __name__ == "__main__":
     unittest.main(verbosity=2)
