@@ -147,8 +147,7 @@ void TlsChannel::Handshake() {
   const int result = SSL_do_handshake(ssl_);
   if (result != 1) return Stopped(result);
   // A resumed session is not verified again, and gets a new ticket each time.
-  const X509* const peer = SSL_get0_peer_certificate(ssl_);
-  established_ = peer == nullptr || X509_cmp_current_time(X509_get0_notAfter(peer)) > 0;
+  established_ = !ClientChainHasExpired(ssl_);
   if (!established_) fault_ = "certificate has expired";
   ERR_clear_error();
 }

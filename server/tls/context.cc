@@ -6,6 +6,8 @@
 
 #include <algorithm>
 #include <array>
+#include <cstdint>
+#include <cstring>
 #include <ctime>
 #include <string>
 #include <string_view>
@@ -163,10 +165,24 @@ Status UseOptions(SSL_CTX* context, const TlsSettings& settings) {
   return Status::Ok();
 }
 
+// A session keeps only the client's own certificate. So it also gets the time at which the first
+// certificate of the verified chain expires. Tickets and resumed sessions inherit that.
+int VerifyAndNoteExpiry(X509_STORE_CTX* store, void* /*argument*/) {
+  if (X509_verify_cert(store) != 1) return 0;
+  int64_t expires_s = INT64_MAX;
+  const auto* const chain = X509_STORE_CTX_get0_chain(store);
+  for (int i = 0; i < sk_X509_num(chain); ++i)
+    expires_s = std::min(expires_s, SecondsOf(X509_get0_notAfter(sk_X509_value(chain, i))));
+  const auto* const ssl = static_cast<const SSL*>(
+      X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()));
+  return SSL_SESSION_set1_ticket_appdata(SSL_get_session(ssl), &expires_s, sizeof(expires_s));
+}
+
 void UseServerOptions(SSL_CTX* context, const TlsSettings& settings) {
   int verify = settings.auth_clients == ClientAuth::kNo ? SSL_VERIFY_NONE : SSL_VERIFY_PEER;
   if (settings.auth_clients == ClientAuth::kYes) verify |= SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
   SSL_CTX_set_verify(context, verify, nullptr);
+  SSL_CTX_set_cert_verify_callback(context, VerifyAndNoteExpiry, nullptr);
   if (settings.prefer_server_ciphers) SSL_CTX_set_options(context, SSL_OP_CIPHER_SERVER_PREFERENCE);
   if (!settings.session_caching) SSL_CTX_set_options(context, SSL_OP_NO_TICKET);
   SSL_CTX_set_num_tickets(context, settings.session_caching ? 1 : 0);
@@ -177,6 +193,15 @@ void UseServerOptions(SSL_CTX* context, const TlsSettings& settings) {
 }
 
 }  // namespace
+
+bool ClientChainHasExpired(const SSL* ssl) {
+  void* noted = nullptr;
+  size_t size = 0;
+  int64_t expires_s = INT64_MAX;
+  SSL_SESSION_get0_ticket_appdata(SSL_get_session(ssl), &noted, &size);
+  if (size == sizeof(expires_s)) std::memcpy(&expires_s, noted, size);
+  return std::time(nullptr) >= expires_s;
+}
 
 TlsContext::TlsContext() : context_(SSL_CTX_new(TLS_method()), SSL_CTX_free) {
   KV_CHECK(context_ != nullptr);

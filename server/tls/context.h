@@ -34,4 +34,8 @@ class TlsContext {
   TlsFacts facts_;
 };
 
+// After a server's handshake: whether the client's certificate, or a CA above it, has expired since
+// the session was verified.
+[[nodiscard]] bool ClientChainHasExpired(const SSL* ssl);
+
 }  // namespace kvorum::server

@@ -3,6 +3,7 @@
 import os
 import ssl
 import subprocess
+import time
 import uuid
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -54,6 +55,19 @@ class Authority:
         self.openssl("ca", "-batch", "-notext", "-config", "signing.cnf", "-name", "signing",
                      "-cert", self.cert, "-keyfile", "ca.key", "-startdate", f"{years[0]}0101000000Z",
                      "-enddate", f"{years[1]}0101000000Z", "-in", "request", "-out", pair.cert)
+        return pair
+
+    def issue_through_intermediate(self, name: str, expires: float) -> Pair:
+        """The certificate is followed by that of a new intermediate CA, which expires at that Unix time."""
+        middle = Authority(str(self.folder))
+        middle.openssl("req", "-new", "-key", "ca.key", "-subj", f"/CN={middle.folder.name}", "-addext",
+                       "basicConstraints=critical,CA:TRUE", "-addext", "keyUsage=keyCertSign", "-out", "request")
+        self.openssl("ca", "-batch", "-notext", "-config", "signing.cnf", "-name", "signing",
+                     "-cert", self.cert, "-keyfile", "ca.key", "-startdate", "20200101000000Z",
+                     "-enddate", time.strftime("%Y%m%d%H%M%SZ", time.gmtime(expires)),
+                     "-in", str(middle.folder / "request"), "-out", middle.cert)
+        pair = middle.issue(name)
+        Path(pair.cert).write_text(Path(pair.cert).read_text() + Path(middle.cert).read_text())
         return pair
 
     def context(self, pair: Pair | None = None) -> ssl.SSLContext:

@@ -13,6 +13,7 @@ import ssl
 import subprocess
 import sys
 import threading
+import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -133,6 +134,34 @@ class Refusals(OneNode):
             context = self.authority.context()
             context.maximum_version = version
             self.refused(context, self.scrape(context)[1])
+
+    def resumed_sessions(self, pair: Pair) -> list[tuple[ssl.SSLContext, ssl.SSLSession]]:
+        """Of both versions, with tickets and with the server's cache. Each was resumed once."""
+        sessions = []
+        for version, options in (VERSIONS[0], ssl.OP_NO_TICKET), (VERSIONS[0], 0), (VERSIONS[1], 0):
+            context = self.authority.context(pair)
+            context.maximum_version = version
+            context.options |= options
+            first = self.connect(context)
+            first("PING")
+            second = self.connect(context, first.socket.session)
+            second("PING")
+            self.assertTrue(second.socket.session_reused)
+            sessions.append((context, second.socket.session))
+        return sessions
+
+    def test_no_session_is_resumed_after_an_intermediate_ca_has_expired(self) -> None:
+        for lifetime in 4, PATIENCE_S:  # the second one for a busy machine
+            expires = int(time.time() + lifetime)
+            try:
+                sessions = self.resumed_sessions(self.authority.issue_through_intermediate("user", expires))
+                break
+            except OSError:
+                if time.time() < expires:
+                    raise
+        time.sleep(max(0, expires + 1 - time.time()))
+        for context, session in sessions:
+            self.refused(context, session)
 
     def test_sessions_are_resumed_until_the_authority_changes(self) -> None:
         self.client("PING")
