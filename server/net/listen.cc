@@ -52,6 +52,29 @@ void RemoveDeadSocket(boost::asio::io_context& context, const std::string& path)
   if (error == boost::asio::error::connection_refused) ::unlink(path.c_str());
 }
 
+// A name that is of no use here must not keep the node from starting: a pod's name resolves only
+// some time after its start. Then peers are heard on all addresses, and `note` says why.
+tcp::endpoint PeerEndpoint(tcp::acceptor& acceptor, const std::string& host, uint16_t port,
+                           std::string* note) {
+  error_code error;
+  const auto address = boost::asio::ip::make_address(host, error);
+  if (!error) return {address, port};
+  const auto flags = tcp::resolver::passive | tcp::resolver::address_configured;
+  const auto found =
+      tcp::resolver(acceptor.get_executor()).resolve(host, std::to_string(port), flags, error);
+  if (error || found.empty()) {
+    *note = "this node's own host " + host + " does not resolve (" + error.message() +
+            "): the peer port listens on all IPv4 addresses";
+    return {tcp::v4(), port};
+  }
+  tcp::endpoint endpoint = found.begin()->endpoint();
+  if (!endpoint.address().is_loopback() || IsLoopback(host)) return endpoint;
+  // Debian's /etc/hosts gives the machine's own name an address of loopback.
+  *note = "this machine takes its own name " + host + " for " + endpoint.address().to_string() +
+          ", which no other node reaches: peers are heard on all addresses";
+  return {tcp::v4(), port};
+}
+
 }  // namespace
 
 Result<std::vector<ClientAcceptor>> ListenForClients(boost::asio::io_context& context,
@@ -108,19 +131,8 @@ Status ListenForPeers(const Config& config, tcp::acceptor& acceptor, std::string
   const bool everywhere = std::ranges::any_of(
       config.bind, [](const std::string& one) { return one == "*" || one == "0.0.0.0"; });
   const std::string host = everywhere ? "0.0.0.0" : self->host;
+  const tcp::endpoint endpoint = PeerEndpoint(acceptor, host, port, note);
   error_code error;
-  tcp::resolver resolver(acceptor.get_executor());
-  const auto found =
-      resolver.resolve(host, std::to_string(port),
-                       tcp::resolver::passive | tcp::resolver::address_configured, error);
-  tcp::endpoint endpoint =
-      !error && !found.empty() ? found.begin()->endpoint() : tcp::endpoint(tcp::v4(), port);
-  // Debian's /etc/hosts gives the machine's own name an address of loopback.
-  if (endpoint.address().is_loopback() && !IsLoopback(host)) {
-    *note = "this machine takes its own name " + host + " for " + endpoint.address().to_string() +
-            ", which no other node reaches: peers are heard on all addresses";
-    endpoint = tcp::endpoint(tcp::v4(), port);
-  }
   acceptor.open(endpoint.protocol(), error);
   if (!error) acceptor.set_option(tcp::acceptor::reuse_address(true), error);
   if (!error) acceptor.bind(endpoint, error);

@@ -39,7 +39,7 @@ Status PeerLinks::Start(const Address& self) {
   if (peer_port_ == 0) return Status::Ok();
   std::string note;
   if (Status status = ListenForPeers(config_, acceptor_, &note); !status.ok()) return status;
-  if (!note.empty()) host_.Log(Host::Level::kNotice, note);
+  if (!note.empty()) host_.Log(Host::Level::kWarning, note);
   Accept();
   return Status::Ok();
 }

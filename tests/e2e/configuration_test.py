@@ -161,6 +161,14 @@ class FromRedis(InAFolder):
         self.assertEqual(os.listdir(self.folder), ["a.conf"])
 
 
+class Listening(InAFolder):
+    def test_a_peer_port_on_all_addresses_is_logged(self) -> None:
+        # The resolver refuses an empty label without asking a name server.
+        self.start("--cluster-nodes", f"1=bad..name:{self.port}@{free_port()}")
+        self.answers()
+        wait_until(lambda: "the peer port listens on all IPv4 addresses" in self.read("log"), "the warning")
+
+
 class Secrets(InAFolder):
     def test_ps_does_not_show_them(self):
         process = self.start("--port", str(self.port), "--requirepass", "hunter2",
