@@ -27,6 +27,8 @@ PidFile::~PidFile() {
   if (!path_.empty()) ::unlink(path_.c_str());
 }
 
+bool IsSupervised() { return std::getenv("NOTIFY_SOCKET") != nullptr; }
+
 void TellReady() {
   const char* const name = std::getenv("NOTIFY_SOCKET");
   if (name == nullptr) return;

@@ -27,4 +27,7 @@ class PidFile {
 // Tells systemd that clients are served, if it has asked for that (Type=notify).
 void TellReady();
 
+// Whether systemd has started this process, and waits for TellReady.
+[[nodiscard]] bool IsSupervised();
+
 }  // namespace kvorum::server

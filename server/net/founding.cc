@@ -10,6 +10,7 @@
 #include <string>
 #include <thread>
 
+#include "server/config/supervisor.h"
 #include "server/net/clocks.h"
 #include "server/net/peer_question.h"
 #include "server/net/waiting_door.h"
@@ -43,6 +44,7 @@ Result<Founding> AwaitOthers(const Config& config, bool has_data, LoadingDoor& d
   door.Say(state);
   WaitingDoor peers(config, state);
   if (Status status = peers.Open(); !status.ok()) return status;
+  TellReady();  // or `systemctl start` would wait for machines that are started after this one
   std::set<NodeId> named;
   std::map<NodeId, OtherNode> others;
   for (const NodeAddress& node : config.cluster_nodes) {

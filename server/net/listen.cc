@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/net/listen.h"
 
+#include <spdlog/spdlog.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -9,9 +10,12 @@
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/ip/v6_only.hpp>
 #include <boost/asio/local/stream_protocol.hpp>
+#include <chrono>
 #include <cstring>
+#include <thread>
 #include <utility>
 #include "server/config/cluster_nodes.h"
+#include "server/config/supervisor.h"
 
 namespace kvorum::server {
 
@@ -50,6 +54,21 @@ void RemoveDeadSocket(boost::asio::io_context& context, const std::string& path)
   Local::socket probe(context);
   probe.connect(Local::endpoint(path), error);
   if (error == boost::asio::error::connection_refused) ::unlink(path.c_str());
+}
+
+// At boot, an address may appear after the service has started. systemd does not repeat a start
+// that was refused, so the server waits for the address there.
+void BindWhenAvailable(tcp::acceptor& acceptor, const tcp::endpoint& endpoint, bool optional,
+                       error_code& error) {
+  constexpr int kTries = 30;
+  for (int tried = 0;; ++tried) {
+    acceptor.bind(endpoint, error);
+    const bool missing = error == boost::system::errc::address_not_available;
+    if (!missing || optional || tried == kTries || !IsSupervised()) return;
+    if (tried == 0)
+      spdlog::warn("waiting up to {} s for the address {}", kTries, endpoint.address().to_string());
+    std::this_thread::sleep_for(std::chrono::seconds(1));
+  }
 }
 
 // A name that is of no use here must not keep the node from starting: a pod's name resolves only
@@ -94,7 +113,7 @@ Result<std::vector<ClientAcceptor>> ListenForClients(boost::asio::io_context& co
     if (!error) acceptor.open(endpoint.protocol(), error);
     if (!error && address.is_v6()) acceptor.set_option(boost::asio::ip::v6_only(true), error);
     if (!error) acceptor.set_option(tcp::acceptor::reuse_address(true), error);
-    if (!error) acceptor.bind(endpoint, error);
+    if (!error) BindWhenAvailable(acceptor, endpoint, optional, error);
     if (!error) acceptor.listen(static_cast<int>(config.tcp_backlog), error);
     if (!error) {
       acceptors.emplace_back(std::move(acceptor));
@@ -135,7 +154,7 @@ Status ListenForPeers(const Config& config, tcp::acceptor& acceptor, std::string
   error_code error;
   acceptor.open(endpoint.protocol(), error);
   if (!error) acceptor.set_option(tcp::acceptor::reuse_address(true), error);
-  if (!error) acceptor.bind(endpoint, error);
+  if (!error) BindWhenAvailable(acceptor, endpoint, /*optional=*/false, error);
   if (!error) acceptor.listen(128, error);
   if (!error) return Status::Ok();
   return {StatusCode::kBusy, "cannot listen for peers on " + host + ":" + std::to_string(port) +

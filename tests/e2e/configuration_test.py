@@ -168,6 +168,20 @@ class Listening(InAFolder):
         self.answers()
         wait_until(lambda: "the peer port listens on all IPv4 addresses" in self.read("log"), "the warning")
 
+    def test_under_systemd_a_missing_address_is_awaited(self) -> None:
+        options = "--port", str(self.port), "--bind", "192.0.2.1"  # reserved for documentation
+        self.assertIn("cannot listen on 192.0.2.1", self.refusal(*options))
+        self.start(*options, NOTIFY_SOCKET=self.path("notify"))
+        wait_until(lambda: "for the address 192.0.2.1" in self.read("log"), "the server waits")
+
+    def test_systemd_does_not_wait_for_the_other_members(self) -> None:
+        ready = self.enterContext(socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM))
+        ready.bind(self.path("notify"))
+        ready.settimeout(30)
+        members = " ".join(f"{n}=127.0.0.1:{free_port()}@{free_port()}" for n in (1, 2, 3))
+        self.start("--node-id", "1", "--cluster-nodes", members, NOTIFY_SOCKET=self.path("notify"))
+        self.assertEqual(ready.recv(100), b"READY=1")
+
 
 class Secrets(InAFolder):
     def test_ps_does_not_show_them(self):

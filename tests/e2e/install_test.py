@@ -39,6 +39,8 @@ class InstallTest(unittest.TestCase):
         self.install("/usr", destdir=self.folder)
         unit = self.read("/usr/lib/systemd/system/kvorum.service")
         self.assertIn("ExecStart=/usr/bin/kvorum-server /etc/kvorum/kvorum.conf", unit)
+        for line in "Type=notify", "RuntimeDirectory=kvorum", "ReadWritePaths=-/etc/kvorum/":
+            self.assertIn(line, unit.splitlines())
         self.assertIn("\ndir /var/lib/kvorum\n", self.read("/etc/kvorum/kvorum.conf"))
         self.assertIn("u kvorum ", self.read("/usr/lib/sysusers.d/kvorum.conf"))
         self.assertTrue(os.path.exists(self.folder + "/usr/share/doc/kvorum/docs/setup.md"))
