@@ -100,6 +100,16 @@ class Users(unittest.TestCase):
             self.assertIsNone(client("BLPOP", "jobs", "0.01"))
             self.assertRaisesRegex(ReplyError, "NOPERM", client, "RAFT", "REMOVE", 2)
 
+    def test_the_example_user_of_the_manual_finds_the_master(self) -> None:
+        manual = pathlib.Path(__file__).parents[2] / "docs/users.md"
+        rules = next(line for line in manual.read_text().splitlines() if line.startswith("ACL SETUSER shop"))
+        with Cluster(SERVER, nodes=1) as cluster, cluster.client(cluster.wait_for_leader()) as client:
+            client(*rules.split())
+            client("AUTH", "shop", "other-password")
+            self.assertEqual(int(client("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster")[1]),
+                             cluster.nodes[1].proxy_port)
+            self.assertRaisesRegex(ReplyError, "NOPERM", client, "RAFT", "TRANSFER")
+
     def test_wrong_rules_are_named_and_passwords_are_not(self):
         run = subprocess.run([SERVER, "--check-config", "--user", "a", "+gett", "--user", "b", "hunter2"],
                              capture_output=True, text=True, check=False)
