@@ -2,7 +2,7 @@
 # Every target installs its missing Debian or Ubuntu packages (with sudo when not root) and prints what
 # it does. The logic is in scripts/.
 .DEFAULT_GOAL := help
-.PHONY: help help-tests help-bench build install package cluster cluster-stop check test ci format lint asan asan-all tsan chaos-scenarios bench bench-check bench-turns bench-large bench-cache bench-full bench-soak bench-types bench-commands bench-members bench-groups bench-prices failover compat redis-suite campaign mutants fuzz chaos clean
+.PHONY: help help-tests help-bench build install package cluster cluster-stop check test released ci format lint asan asan-all tsan chaos-scenarios bench bench-check bench-turns bench-large bench-cache bench-full bench-soak bench-types bench-commands bench-members bench-groups bench-prices failover compat redis-suite campaign mutants fuzz chaos clean
 # These variables are for the scripts: sizes of campaign, mutants, fuzz and chaos.
 export SEEDS FIRST SCENARIOS COURSE FUZZ CHAOS CHAOS_SEED
 .NOTPARALLEL:
@@ -52,6 +52,9 @@ format:         ## clang-format over the tracked C++ files
 lint:           ## clang-format and clang-tidy, changing nothing
 	@scripts/format --check
 	@scripts/lint
+
+released:       ##tests build the released commits from git history, once: then `make test` runs the upgrade tests
+	@scripts/build-released
 
 asan:           ##tests under ASan and UBSan: the simulator, and the tests of parsers, store and disk
 	@scripts/sanitize asan

@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""upgrade_test.py <kvorum-server> <folder with programs of released commits>
+"""upgrade_test.py <kvorum-server> <folder with prebuilt programs of released commits>
 
 Each released server and the new one in one cluster of real processes, under load. The test upgrades
 node by node, holds the feature level back with feature-level-max and releases it, goes back before
 the level rises, and is refused afterwards. In the end every acknowledged write must be there.
+The released servers come from `make released`, or from the folder.
 """
 import os
 import re
@@ -15,7 +16,8 @@ import unittest
 
 from crash_test import DATA_LIMIT, TOO_LARGE
 from kvorum_cluster import LEVEL, PATIENCE_S, RELEASE, SECRET, Cluster, Node, Writer, wait_until
-from kvorum_releases import COMMITS, unpack
+from kvorum_releases import COMMITS
+from released_programs import released_program
 
 NEW = RELEASED = None
 
@@ -154,10 +156,8 @@ class Upgrade:
 
     @classmethod
     def setUpClass(cls):
-        if not os.path.exists(RELEASED):
-            raise unittest.SkipTest(f"the released server is missing: {RELEASED}")
         folder = cls.enterClassContext(tempfile.TemporaryDirectory())
-        cls.old = unpack(RELEASED, cls.commit, "kvorum-server", folder)
+        cls.old = released_program(RELEASED, cls.commit, "kvorum-server", folder)
         cls.old_level = COMMITS[cls.commit]
         cls.old_trimmed = {1 if cls.old_level >= 3 else 0}
 
