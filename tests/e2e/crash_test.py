@@ -18,20 +18,14 @@ from pathlib import Path
 
 from kvorum_cluster import PATIENCE_S, Cluster, ReplyError, Writer, limited_to, wait_until
 from kvorum_groups import Groups, fields_of
+from kvorum_manual import recipe
 
 SERVER = TOOL = None
-TROUBLE = Path(__file__).resolve().parents[2] / "docs/trouble.md"
 DATA_LIMIT = 450 << 20
 TOO_LARGE = ("SETBIT", "huge", 4_000_000_000, 1)  # a string of 500 MB
 # Directives for the nodes that TOO_LARGE must crash: those that lift a bound which would refuse it.
 UNBOUNDED = ("--maxmemory-hard", "64gb")
 SLOW = ("EVAL", "while true do end", 0)  # stopped after about a second
-
-
-def recipe():
-    text = TROUBLE.read_text(encoding="utf-8")
-    section = text.split("\n## A command crashes every node\n")[1].split("\n## ")[0]
-    return re.findall(r"^ +(kvorum-(?:tool|server) .*)$", section, re.MULTILINE)
 
 
 def files_in(folder):
@@ -97,7 +91,7 @@ class Recipe(WithTool):
         wait_until(lambda enough=writer.acknowledged + 50: writer.acknowledged > enough, "writes after the snapshot")
         position = self.crash(cluster)
         writer.ending.set()
-        verify, show, restore, *starts = recipe()
+        verify, show, restore, *starts = recipe("trouble.md", "A command crashes every node")
 
         def run(line, directory, **more):
             line = line.replace("OLD-DIR", directory).replace("NEW-DIR", str(self.folder / "new"))

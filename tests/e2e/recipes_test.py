@@ -1,32 +1,28 @@
 # SPDX-License-Identifier: Apache-2.0
 """recipes_test.py <folder of binaries> <source>
 
-Runs the recipes of docs/operations.md. The test reads the commands from the document, and replaces
-only hosts, ports and folders. Recipes: growing from one node to three, replacing a dead node,
-upgrading and going back, reading the events, and inspecting a data directory.
+Runs the recipes of docs/operations.md, backups.md, trouble.md and groups.md on real processes. The test
+reads the commands from the pages, and replaces only hosts, ports, paths and example values.
 """
+import glob
 import os
 import re
 import shlex
+import shutil
 import signal
 import subprocess
 import sys
 import tempfile
+import time
 import unittest
 
-from kvorum_cluster import LEVEL, Client, ReplyError, die_with_parent, free_port, wait_until
+import kvorum_manual
+from kvorum_cluster import LEVEL, Client, ClusterClient, ReplyError, die_with_parent, free_port, wait_until
+from kvorum_groups import fields_of
+from kvorum_manual import recipe
 
-BINARIES = SOURCE = None
-
-
-def recipe(title):
-    """The commands in the blocks between this heading and the next one."""
-    with open(os.path.join(SOURCE, "docs/operations.md"), encoding="utf-8") as file:
-        text = file.read()
-    rest = text[text.index(f"\n{title}\n") + len(title) + 2:]
-    end = re.search(r"^##+ ", rest, re.MULTILINE)
-    blocks = re.findall(r"^```\n(.*?)^```", rest[:end.start() if end else len(rest)], re.MULTILINE | re.DOTALL)
-    return [line for block in blocks for line in block.splitlines() if line]
+BINARIES = None
+CARTS = {f"cart:{n}": b"%d" % n for n in range(40)}
 
 
 class Machine:
@@ -39,12 +35,20 @@ class Machine:
 
 
 class Recipes(unittest.TestCase):
+    """Runs lines of the manual."""
+
     def setUp(self):
         self.folder = tempfile.TemporaryDirectory()
         self.machines = {}  # by host; a new node gets a new one
         self.servers = {}   # by node id
         self.port_of = {}
         self.release = "kvorum-server"
+        # What stands for the paths and example values of the pages.
+        self.examples = {"/archive": self.path("archive"), "/backup/kvorum.snap": self.path("kvorum.snap"),
+                         "/etc/kvorum/kvorum.conf": self.path("kvorum.conf")}
+
+    def path(self, name):
+        return os.path.join(self.folder.name, name)
 
     def tearDown(self):
         for server in self.servers.values():
@@ -66,9 +70,11 @@ class Recipes(unittest.TestCase):
         return re.sub(r"(kv\d)\.example:6379(@16379)?", place, word)
 
     def run_line(self, line):
-        words = shlex.split(line, comments=True)
+        words = [self.examples.get(word, word) for word in shlex.split(line, comments=True)]
         if words[0] == "kvorum-server":
             return self.start(words)
+        if words[0] == "kvorum-tool":
+            return self.tool(words[1:])
         if words[0] == "redis-cli":
             host = words[words.index("-h") + 1].split(".")[0]
             at = words.index("-h")
@@ -80,19 +86,39 @@ class Recipes(unittest.TestCase):
             return done.stdout.strip()
         self.fail(f"what is this: {line}")
 
+    def local(self, words):
+        """Translates addresses, and refuses a line that would reach outside the test."""
+        words = [self.here(word) for word in words]
+        for word in words:
+            self.assertNotRegex(word, rf"\.example|:1?6379\b|^(?!{re.escape(self.folder.name)})/")
+        return words
+
+    def tool(self, words):
+        if "NEW-DIR" in words:
+            at = words.index("NEW-DIR")
+            words[at] = self.path(f"NEW-DIR-{words[at + 1]}")
+        done = subprocess.run([os.path.join(BINARIES, "kvorum-tool"), *self.local(words)], cwd=self.folder.name,
+                              capture_output=True, text=True, timeout=120, check=False)
+        self.assertEqual(done.returncode, 0, f"{words}: {done.stderr}")
+        return done.stdout
+
     def start(self, words):
         number = int(words[words.index("--node-id") + 1])
-        host = re.search(rf"{number}=(kv\d)\.example", " ".join(words))[1]
+        named = re.search(rf"{number}=(kv\d)\.example", " ".join(words))
+        host = named[1] if named else f"kv{number}"
         if number not in self.servers and host in self.machines and self.machines[host].port in self.port_of.values():
             del self.machines[host]  # the old host, with an empty directory
         machine = self.machine(host)
-        words = [self.here(word) for word in words]
-        words[words.index("--dir") + 1] = machine.folder
-        words[words.index("--bind") + 1] = "127.0.0.1"
+        words = [machine.folder if word == "/var/lib/kvorum" else word for word in words]
+        words = [self.path(f"{word}-{number}") if word in ("NEW-DIR", "EMPTY-DIR") else word for word in words]
+        words = self.local(["127.0.0.1" if word == "0.0.0.0" else word for word in words])
+        if "--dir" not in words:
+            words += ["--dir", machine.folder]  # each machine's own configuration file would name it
         words[0] = os.path.join(BINARIES, self.release)
         with open(os.path.join(machine.folder, "log"), "ab") as log:
             self.servers[number] = subprocess.Popen(
                 [*words, "--port", str(machine.port)], stdout=log, stderr=log, preexec_fn=die_with_parent,
+                cwd=self.folder.name,
                 env=dict(os.environ, KVORUM_CLUSTER_SECRET="what-the-document-has-drawn"))
         self.port_of[number] = machine.port
         return number
@@ -116,8 +142,10 @@ class Recipes(unittest.TestCase):
             return None
         return wait_until(voters, f"the voters {numbers}")
 
+
+class Operations(Recipes):
     def grow(self):
-        first, *others = recipe("### Grow from one to three")
+        first, *others = recipe("operations.md", "Grow from one to three")
         self.run_line(first)
         leader = self.wait_for_voters(1)
         self.assertEqual(self.ask(leader, "SET", "kept", "yes"), "OK")
@@ -139,7 +167,7 @@ class Recipes(unittest.TestCase):
         self.grow()
         self.servers[2].send_signal(signal.SIGKILL)
         self.servers[2].wait()
-        remove, start = recipe("### Replace a dead node")
+        remove, start = recipe("operations.md", "Replace a dead node")
         # The dead node may have led. Then the others must elect a leader first.
         self.assertEqual(wait_until(lambda: self.run_line(remove) == "OK" and "OK", "RAFT REMOVE"), "OK")
         self.assertEqual(self.run_line(start), 4)
@@ -152,7 +180,7 @@ class Recipes(unittest.TestCase):
 
     def roll(self, title, release):
         self.release = release
-        for line in recipe(title):
+        for line in recipe("operations.md", title):
             self.run_line(line)
             if line.startswith("kvorum-server"):
                 number = int(line.split("--node-id ")[1].split()[0])
@@ -162,11 +190,11 @@ class Recipes(unittest.TestCase):
     def test_upgrade_taken_back_and_made(self):
         self.release = "kvorum-server-older"
         self.grow()
-        self.roll("### Upgrade, node by node", "kvorum-server")
-        self.roll("### Take the upgrade back", "kvorum-server-older")
-        self.roll("### Upgrade, node by node", "kvorum-server")
+        self.roll("Upgrade, node by node", "kvorum-server")
+        self.roll("Take the upgrade back", "kvorum-server-older")
+        self.roll("Upgrade, node by node", "kvorum-server")
         self.kept()
-        lines = recipe("### Let the new level come")
+        lines = recipe("operations.md", "Let the new level come")
 
         def levels():
             return [self.level(number) for number in (1, 2, 3)]
@@ -179,7 +207,7 @@ class Recipes(unittest.TestCase):
 
     def test_what_happened(self):
         self.grow()
-        (line,) = recipe("## Events")
+        (line,) = recipe("operations.md", "Events")
         for number in self.servers:
             host = next(h for h, m in self.machines.items() if m.port == self.port_of[number])
             os.symlink(self.machines[host].folder, os.path.join(self.folder.name, f"node-{number}"))
@@ -191,6 +219,192 @@ class Recipes(unittest.TestCase):
         wait_until(told, "the events are in the files")
 
 
+class ThreeNodes(Recipes):
+    """The cluster that the pages assume: kv1 to kv3 with one kvorum.conf, and some keys."""
+
+    directives = ()
+
+    def setUp(self):
+        super().setUp()
+        members = self.here(" ".join(f"{n}=kv{n}.example:6379@16379" for n in (1, 2, 3)))
+        with open(self.path("kvorum.conf"), "w", encoding="utf-8") as file:
+            print(f"cluster-nodes {members}", "bind 127.0.0.1", "wal-segment-size 1mb", *self.directives,
+                  sep="\n", file=file)
+        for number in (1, 2, 3):
+            self.run_line(f"kvorum-server kvorum.conf --node-id {number}")
+        self.wait_for_voters(1, 2, 3)
+        wait_until(lambda: all(self.info(n).get("feature_level") == LEVEL for n in (1, 2, 3)), "the newest level")
+        for key, value in CARTS.items():
+            self.send("SET", key, value)
+
+    def info(self, number):
+        return fields_of(self.ask(number, "RAFT", "INFO") or [])
+
+    def send(self, *argv):
+        with ClusterClient(self.port_of[n] for n, server in self.servers.items() if server.poll() is None) as client:
+            return client(*argv)
+
+    def assert_has_carts(self):
+        self.assertEqual({key: self.send("GET", key) for key in CARTS}, CARTS)
+
+    def kill(self, *numbers):
+        for number in numbers:
+            self.servers[number].kill()
+            self.servers[number].wait()
+
+    def wait_for_replication(self, number):
+        index = max(self.info(n)["commit_index"] for n in (1, 2, 3))
+        wait_until(lambda: min(self.info(number)[name] for name in ("applied_index", "durable_index")) >= index,
+                   f"node {number} has all writes")
+
+    def start_new_cluster(self):
+        """Starts node 1 in NEW-DIR, and lets the others join."""
+        for line in recipe("backups.md", "A new cluster"):
+            if line.startswith("kvorum-server"):
+                self.run_line(line)
+        self.wait_for_voters(1, 2, 3)
+
+
+class Backups(ThreeNodes):
+    def back_up(self):
+        (line,) = recipe("backups.md", "Taking a backup")
+        self.assertRegex(self.run_line(line), rf"{len(CARTS) + 1} keys .* verified")
+
+    def setUp(self):
+        super().setUp()
+        self.send("SET", "other", "old")
+        self.back_up()
+
+    def test_lost_keys_come_back(self):
+        self.send("FLUSHALL")
+        self.send("SET", "cart:0", "newer")
+        (line,) = recipe("backups.md", "Lost keys, back into the running cluster")
+        self.run_line(line)
+        self.assertEqual({key: self.send("GET", key) for key in [*CARTS, "other"]},
+                         CARTS | {"cart:0": b"newer", "other": None})
+        (line,) = recipe("backups.md", "A way out")
+        self.assertIn(f"{len(CARTS) + 1} keys", self.run_line(line))
+        subprocess.run(["redis-check-rdb", self.path("dump.rdb")], check=True, capture_output=True, timeout=60)
+
+    def test_a_new_cluster(self):
+        self.send("SET", "other", "new")
+        self.kill(1, 2, 3)
+        self.run_line(recipe("backups.md", "A new cluster")[0])
+        self.start_new_cluster()
+        self.assert_has_carts()
+        self.assertEqual(self.send("GET", "other"), b"old")
+
+    def test_the_same_backup_on_every_node(self):
+        self.kill(1, 2, 3)
+        said = [self.run_line(line) for line in recipe("backups.md", "Restore on every node")]
+        indexes = [re.search(r"index (\d+)", text)[1] for text in said if isinstance(text, str)]
+        self.assertEqual(indexes, indexes[:1] * 3)
+        self.wait_for_voters(1, 2, 3)
+        self.assert_has_carts()
+
+
+class PointInTimeRecovery(ThreeNodes):
+    directives = ("archive-dir archive", "archive-interval 50")
+
+    def setUp(self):
+        super().setUp()
+        self.send("SET", "session", 1, "EX", 100_000)
+        written = time.time()
+        wait_until(lambda: time.time() > written + 0.05 and glob.glob(self.path("archive/*.snap")),
+                   "the archive's snapshot, and a later time than that of the last write")
+        self.send("FLUSHALL")
+        self.send("SET", "since", 1)
+        self.find, self.undo = recipe("backups.md", "The first five minutes after a FLUSHALL")
+
+    def find_flushall(self):
+        found = wait_until(lambda: self.run_line(self.find), "the FLUSHALL in the log")
+        position, moment = re.fullmatch(r"(\d+\.\d+) (\S+) db0 flushall\n", found).groups()
+        self.examples |= {"5112.3": position, "2026-12-23 10:41:07Z": moment.replace("T", " ")}
+
+    def undo_flushall(self):
+        self.find_flushall()
+        self.run_line(self.undo)
+        self.assert_has_carts()
+        self.assertEqual(self.send("GET", "since"), b"1")
+
+    def test_undo_a_flushall(self):
+        self.undo_flushall()
+
+    def test_undo_a_flushall_without_the_archive(self):
+        follower = min({1, 2, 3} - {self.wait_for_voters(1, 2, 3)})
+        self.wait_for_replication(follower)
+        self.kill(follower)
+        self.examples["/archive"] = shutil.copytree(self.machine(f"kv{follower}").folder, self.path("copy"))
+        self.run_line(f"kvorum-server kvorum.conf --node-id {follower}")
+        wait_until(lambda: self.info(follower).get("leader"), "the follower is back")
+        self.undo_flushall()
+
+    def test_a_new_cluster_at_a_time(self):
+        self.find_flushall()
+        self.kill(1, 2, 3)
+        restore, resume = recipe("backups.md", "Point-in-time recovery")
+        self.run_line(restore)
+        self.start_new_cluster()
+        self.assert_has_carts()
+        self.assertIsNone(self.send("GET", "since"))
+        self.assertIn(b"expiry_held:1", self.ask(1, "INFO", "persistence"))
+        self.assertEqual(self.run_line(resume), "OK")
+        wait_until(lambda: b"expiry_held:1" not in self.ask(1, "INFO", "persistence"), "keys expire again")
+        self.assertGreater(self.send("TTL", "session"), 0)
+
+
+class Trouble(ThreeNodes):
+    def test_quorum_loss(self):
+        self.wait_for_replication(3)
+        self.kill(1, 2)
+        info, nodes, events = (self.run_line(line.replace("kv1", "kv3")) for line in recipe("trouble.md", "Trouble"))
+        self.assertIn("serves", info)
+        self.assertEqual(nodes.split().count("voter"), 3)
+        self.assertIn("starts", events)
+        self.kill(3)
+        old = self.examples["OLD-DIR"] = self.machine("kv3").folder
+        verify, restore = recipe("trouble.md", "A majority is lost")
+        self.assertRegex(self.run_line(verify.replace("OLD-DIR", old)), r"last index \d+ term \d+")
+        self.run_line(restore)
+        self.start_new_cluster()
+        self.assert_has_carts()
+        self.assertEqual(self.send("SET", "again", 1), "OK")
+
+    def test_inspect_a_data_directory(self):
+        self.wait_for_replication(1)
+        self.assertEqual(self.ask(1, "SAVE"), "OK")
+        self.kill(1)
+        self.examples["1000"] = "1"
+        verify, dump, snapshot = (self.run_line(line.replace("DIR", self.machine("kv1").folder))
+                                  for line in recipe("operations.md", "The data directory"))
+        self.assertRegex(verify, r"last index \d+ term \d+")
+        self.assertGreaterEqual(len(dump.splitlines()), 20)
+        self.assertIn(".snap", snapshot)
+
+
+class Sharding(ThreeNodes):
+    directives = ("division-timeout 30000",)
+
+    def test_split_a_shard(self):
+        learner, dry_run, split, show = recipe("groups.md", "Divide a group")
+        for number in "456":
+            self.run_line(learner.replace("4", number))
+            wait_until(lambda n=int(number): self.info(n).get("membership") == "learner", f"learner {number}")
+        wait_until(lambda: "verdict\nready" in self.run_line(dry_run), "the verdict `ready`")
+        self.assertEqual(len(self.ask(1, "RAFT", "GROUPS")), 1)
+        self.assertEqual(self.run_line(split), "OK")
+        wait_until(lambda: self.run_line(show).split().count("slots") == 2, "both shards in RAFT GROUPS")
+        self.assert_has_carts()
+        # Each key is in the backup of exactly one shard.
+        (backup,) = recipe("backups.md", "Taking a backup")
+        wait_until(lambda: not any(self.info(n)["removes_moved_keys"] for n in self.servers), "moved keys are removed")
+        counts = [int(re.search(r"(\d+) keys", self.run_line(backup.replace("kv1", host)))[1])
+                  for host in ("kv1", "kv4")]
+        self.assertEqual(sum(counts), len(CARTS))
+        self.assertNotIn(0, counts)
+
+
 if __name__ == "__main__":
-    BINARIES, SOURCE = os.path.abspath(sys.argv.pop(1)), os.path.abspath(sys.argv.pop(1))
+    BINARIES = os.path.abspath(sys.argv.pop(1))
+    kvorum_manual.DOCS = os.path.abspath(os.path.join(sys.argv.pop(1), "docs"))
     unittest.main(verbosity=2)
