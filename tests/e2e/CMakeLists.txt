@@ -42,13 +42,14 @@ kvorum_e2e(install_test WITH ${PROJECT_BINARY_DIR} ${PROJECT_SOURCE_DIR})
 kvorum_program(kvorum-server-older SOURCES ${PROJECT_SOURCE_DIR}/server/main.cc LINK kvorum_server)
 target_compile_definitions(kvorum-server-older PRIVATE KVORUM_LEVEL_KNOWN=2)
 
-# What released commits have built and written lies beside the repository. Without it these two tests
-# are skipped, and say so.
+# Released programs come from `make released`, or prebuilt from this folder. Without them, the cases
+# that run one are skipped, and `make test` lists them.
 set(RELEASED ${PROJECT_SOURCE_DIR}/../shared/released)
 kvorum_e2e(upgrade_test ALONE WITH ${SERVER} ${RELEASED})
 kvorum_e2e(released_data_test ALONE WITH ${SERVER} ${RELEASED})
-set_tests_properties(upgrade_test released_data_test PROPERTIES
-  SKIP_REGULAR_EXPRESSION "released [a-z]+ (is|are) missing")
+set_tests_properties(upgrade_test PROPERTIES SKIP_REGULAR_EXPRESSION "Ran 0 tests")
+kvorum_e2e(interface_test WITH ${SERVER})
+kvorum_e2e(list_skips_test)
 
 # The refusals of users, beside those of Redis.
 add_test(NAME judge_rights COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/tests/judge/rights_test.py

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The released commits, whose programs and data lie in a folder beside the repository."""
+"""The released commits. released/ has their data, and scripts/build-released builds their programs."""
 import lzma
 import shutil
 from pathlib import Path
