@@ -16,17 +16,6 @@
 namespace kvorum::server {
 namespace {
 
-// A client that has changed a setting must read the new value. So this waits for the session's
-// writes, until this node has applied them.
-bool SeesItsWrites(LocalCall& call) {
-  if (call.session.Owed()) {
-    call.next = next::Again{Stall::kOrder};
-  } else if (call.node.machine().applied() < call.session.last_write) {
-    call.next = next::Again{Stall::kRoom};
-  }
-  return !std::holds_alternative<next::Again>(call.next);
-}
-
 void Get(LocalCall& call) {
   if (!SeesItsWrites(call)) return;
   std::vector<std::pair<std::string, std::string>> found;

@@ -59,6 +59,17 @@ inline std::optional<size_t> CountArgument(LocalCall& call, size_t by_default, s
   return std::min(static_cast<size_t>(*asked), most);
 }
 
+// A client that has changed a setting must read the new value. So this waits for the session's
+// writes, until this node has applied them.
+inline bool SeesItsWrites(LocalCall& call) {
+  if (call.session.Owed()) {
+    call.next = next::Again{Stall::kOrder};
+  } else if (call.node.machine().applied() < call.session.last_write) {
+    call.next = next::Again{Stall::kRoom};
+  }
+  return !std::holds_alternative<next::Again>(call.next);
+}
+
 // Whether this node has applied all that was acknowledged before the command. It asks if it does
 // not know, and then the command runs again.
 inline bool IsAtReadPoint(LocalCall& call) {

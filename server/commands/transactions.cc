@@ -154,6 +154,9 @@ void Exec(LocalCall& call) {
     call.next = next::Again{Stall::kPaused};
     return;
   }
+  // The steps cannot wait, so EXEC does it for them.
+  if (session.transaction != nullptr && session.transaction->has_admin && !SeesItsWrites(call))
+    return;
   // With watched keys or withheld replies, this node reads the reply first. It must not take an
   // earlier one for it.
   const bool reads_reply = !session.watched.empty() ||
