@@ -240,6 +240,7 @@ class PackedTree {
   // False: nothing was done, because leaves may have to be cut or joined.
   bool SpliceOneLeaf(RecordHeap& heap, Key key_of, Cursor& path, const char* behind, size_t removed,
                      const std::string_view* added);
+  void InsertBesideLeaf(RecordHeap& heap, Key key_of, Cursor& path, std::string_view element);
   Leaf* NewLeaf(RecordHeap& heap, size_t bytes, size_t count);
   void Cut(RecordHeap& heap, Key key_of, const Parts& parts, size_t from, size_t to, size_t count,
            Pieces& pieces);

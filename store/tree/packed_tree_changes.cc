@@ -302,6 +302,23 @@ bool PackedTree::SpliceOneLeaf(RecordHeap& heap, Key key_of, Cursor& path, const
   return true;
 }
 
+// A large element has a leaf to itself, which need not be copied.
+void PackedTree::InsertBesideLeaf(RecordHeap& heap, Key key_of, Cursor& path,
+                                  std::string_view element) {
+  auto* const leaf = const_cast<Leaf*>(path.leaf_);
+  const Step* const step = height_ == 0 ? nullptr : &path.path_[height_ - 1];
+  Pieces pieces;
+  uint64_t key = key_of == kSequence ? 0 : key_of(ElementAt(leaf->begin()));
+  if (key_of == kSequence && step != nullptr) key = step->node->keys()[step->index];
+  pieces.children[pieces.count++] = {key, 1, leaf};
+  Parts parts;
+  parts.AddElement(element);
+  Cut(heap, key_of, parts, 0, parts.bytes, 1, pieces);
+  if (path.place_ == leaf->begin()) std::swap(pieces.children[0], pieces.children[1]);
+  if (step == nullptr) return SetRoot(heap, key_of, pieces.All(), 0);
+  ReplaceChildren(heap, key_of, path, height_ - 1, step->index, 1, pieces.All());
+}
+
 void PackedTree::Splice(RecordHeap& heap, Key key_of, const Cursor& at, size_t removed,
                         const std::string_view* added) {
   size_t bytes = DataBytes();
@@ -324,6 +341,10 @@ size_t PackedTree::SpliceNodes(RecordHeap& heap, Key key_of, const Cursor& at, s
   Cursor path = at;
   OwnPath(heap, path);
   const Leaf& leaf = *path.leaf_;
+  if (leaf.size > kLeafBytes && removed == 0) [[unlikely]] {
+    InsertBesideLeaf(heap, key_of, path, *added);
+    return 0;
+  }
   const char* behind = path.place_;
   for (size_t i = 0; i < removed; ++i) {
     const std::string_view element = ElementAt(behind);

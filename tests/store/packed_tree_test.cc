@@ -221,6 +221,23 @@ TEST(PackedTree, ANodeWithAsManyOwnersAsCanBeCountedIsCopied) {
   FreeAll(heap);
 }
 
+TEST(PackedTree, ALargeElementStaysWhereItIsWhenItGetsNeighbours) {
+  RecordHeap heap;
+  PackedTree tree;
+  tree.Append(heap, PackedTree::kSequence, std::string(100'000, 'x'));
+  const char* const place = (*tree.Begin()).data();
+  for (size_t before = 0; before < 100; ++before) {
+    tree.Insert(heap, PackedTree::kSequence, tree.At(before + 1), "behind");
+    tree.Insert(heap, PackedTree::kSequence, tree.At(before), "before");
+    ASSERT_TRUE((*tree.At(before + 1)).data() == place);
+  }
+  tree.CheckInvariants(PackedTree::kSequence);
+  EXPECT_EQ(*tree.At(99), "before");
+  EXPECT_EQ(*tree.At(101), "behind");
+  tree.Free(heap);
+  FreeAll(heap);
+}
+
 TEST(PackedTree, GrowingAtAnEndLeavesFullLeaves) {
   RecordHeap heap;
   for (const bool front : {false, true}) {
