@@ -31,6 +31,8 @@ for i = 1, n do
 end
 redis.call('XGROUP', 'CREATE', 'stream', 'g', 0)
 redis.call('XREADGROUP', 'GROUP', 'g', 'c', 'STREAMS', 'stream', '>')
+redis.call('COPY', 'stream', 'crowd')
+for i = 1, n / 4 do redis.call('XGROUP', 'CREATECONSUMER', 'crowd', 'g', i) end
 redis.call('SETRANGE', 'string', 150 * n, 'x') redis.call('HSET', 'blob', 'f', redis.call('GET', 'string'))
 redis.call('SET', 'text', string.rep('ab', math.sqrt(n)))
 """
@@ -54,6 +56,7 @@ COMMANDS = [
     "LPOS list none", "LREM list 0 none", "LINSERT list BEFORE none x", "LRANGE list 0 -1",
     "SORT list DESC STORE out", "SORT list BY key:* LIMIT 0 1", "SORT set ALPHA LIMIT 0 1",
     "HSCAN hash 0 COUNT 1000000 MATCH *none*", "HEXPIRE blob 1000 FIELDS 1 f; HPERSIST blob FIELDS 1 f",
+    "GEOSEARCH geo FROMLONLAT 0.5 0.5 BYRADIUS 5000 km COUNT 1", "XPENDING crowd g",
     "KEYS *n?ne*", "GEOSEARCHSTORE out geo FROMLONLAT 0.5 0.5 BYRADIUS 30 km",
     "BITCOUNT string", "BITPOS string 1", "BITOP XOR out string string", "COPY string out REPLACE",
     "EXPIRE string 1000; PERSIST string", "DEL out; SETBIT out 8000000 1", "LCS text text LEN",

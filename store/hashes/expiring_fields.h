@@ -59,7 +59,10 @@ class ExpiringFields {
   [[nodiscard]] size_t MemoryBytes() const {
     return sizeof(*this) + by_name_.MemoryBytes() + by_deadline_.MemoryBytes();
   }
-  [[nodiscard]] size_t DataBytes() const { return by_name_.DataBytes() + by_deadline_.DataBytes(); }
+  [[nodiscard]] size_t DataBytes() const {
+    constexpr size_t kWeight = 72;  // of the object
+    return (size() == 0 ? 0 : kWeight) + by_name_.DataBytes() + by_deadline_.DataBytes();
+  }
   // The second tree follows from the first, so it need not count.
   [[nodiscard]] uint64_t Fingerprint() const { return by_name_.Fingerprint(); }
   void ShareTo(RecordHeap& heap, ExpiringFields& copy) {

@@ -116,6 +116,7 @@ void MoveElement(Call& call, ListEnd from_end, ListEnd to_end) {
   if (!call.WantFrom(call.FindForWrite(from), source)) return;
   if (source == nullptr) return call.reply.Null();
   if (!call.ReserveScratch(source->Last(from_end).size())) return;
+  call.Charge(price::Copy(source->Last(from_end).size()));
   Edited<ListValue> list;
   if (!call.EditOrCreate(to, list)) return;
   // A view into the source, which does not change before the element was added to the destination.

@@ -78,6 +78,7 @@ void ReplySummary(Call& call, const StreamValue& stream, const StreamValue::Grou
   ReplyId(call.reply, first);
   ReplyId(call.reply, stream.LastPending(group));
   std::vector<StreamValue::Consumer> consumers = stream.Consumers(group);
+  call.Charge(price::Changes(2 * consumers.size()));
   std::erase_if(consumers, [&](const StreamValue::Consumer& consumer) {
     return stream.PendingOf(consumer) == 0;
   });
@@ -115,6 +116,7 @@ void Xpending(Call& call) {
   }
   if (!call.ReserveItems(found.size())) return;
   std::map<uint32_t, std::string> names = stream->ConsumerNames(*group);
+  call.Charge(price::Changes(names.size()));
   call.reply.Array(found.size());
   for (const StreamValue::Pending& pending : found) {
     call.reply.Array(4);

@@ -141,7 +141,8 @@ class StreamValue final : public CollectionOf<StreamValue> {
   [[nodiscard]] bool empty() const override { return false; }  // a stream stays without entries
   [[nodiscard]] size_t MemoryBytes() const override;
   [[nodiscard]] size_t DataBytes() const override {
-    return entry_bytes_ + BytesOfGroups() + pending_.DataBytes() + owned_.DataBytes();
+    constexpr size_t kWeight = 200;  // of the object, beyond that of other collections
+    return kWeight + entry_bytes_ + BytesOfGroups() + pending_.DataBytes() + owned_.DataBytes();
   }
   [[nodiscard]] uint64_t Fingerprint() const override;
   uint64_t Save(uint64_t from, size_t budget, std::string& out) const override;
