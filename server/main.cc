@@ -3,6 +3,7 @@
 // kvorum-server: configuration, recovery, threads, the loop, and the end.
 #include <spdlog/sinks/base_sink.h>
 #include <spdlog/spdlog.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -55,10 +56,30 @@ extern char** environ;
 // jemalloc reads this before main (see TUNING in its manual). A thread of its own gives back memory
 // that was unused for five seconds. Otherwise only allocations do that, and an idle node would keep
 // it.
+#define KVORUM_MALLOC_OPTIONS "background_thread:true,max_background_threads:1,dirty_decay_ms:5000"
 extern "C" {
 extern const char* malloc_conf;
-const char* malloc_conf = "background_thread:true,max_background_threads:1,dirty_decay_ms:5000";
+const char* malloc_conf = KVORUM_MALLOC_OPTIONS;
 }
+
+namespace {
+
+// jemalloc keeps the addresses of freed memory mapped. `ulimit -d` and `ulimit -v` count those,
+// too.
+[[gnu::no_sanitize("address", "thread", "undefined")]] void UnmapFreedMemoryUnderLimits(
+    int /*argc*/, char** /*argv*/, char** /*environment*/) {
+  for (const auto resource : {RLIMIT_DATA, RLIMIT_AS}) {
+    rlimit limit{};
+    if (::getrlimit(resource, &limit) != 0 || limit.rlim_cur == RLIM_INFINITY) continue;
+    malloc_conf = KVORUM_MALLOC_OPTIONS ",retain:false";
+  }
+}
+
+// It runs before the constructors of libraries, which make the first allocations.
+[[gnu::used, gnu::section(".preinit_array")]] constexpr auto kBeforeAllocations =
+    &UnmapFreedMemoryUnderLimits;
+
+}  // namespace
 
 namespace kvorum::server {
 namespace {

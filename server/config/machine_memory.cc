@@ -32,13 +32,16 @@ uint64_t TotalIn(const std::string& path) {
 
 // The lower of RLIMIT_DATA and RLIMIT_AS. A line is "Max data size  SOFT  HARD  bytes".
 uint64_t ResourceLimitIn(const std::string& path) {
+  // These limits also count what is mapped and never touched: most of the stacks and of Lua's
+  // region.
+  constexpr uint64_t kUntouchedBytes = uint64_t{192} << 20;
   uint64_t least = kUnlimited;
   std::ifstream file(path);
   for (std::string line; std::getline(file, line);) {
     for (const std::string_view name : {"Max data size", "Max address space"}) {
       uint64_t bytes = 0;  // stays 0 for "unlimited"
       if (line.starts_with(name)) std::istringstream(line.substr(name.size())) >> bytes;
-      if (bytes != 0) least = std::min(least, bytes);
+      if (bytes != 0) least = std::min(least, bytes - std::min(kUntouchedBytes, bytes / 2));
     }
   }
   return least;

@@ -38,6 +38,16 @@ TEST_F(MachineMemoryTest, AContainersWhenItIsLess) {
   EXPECT_EQ(MachineMemory(root_), 500'000U);
 }
 
+TEST_F(MachineMemoryTest, TheSoftResourceLimits) {
+  Write("proc/self/limits",
+        "Max stack size            1000                 unlimited            bytes\n"
+        "Max data size             700000               900000               bytes\n"
+        "Max address space         unlimited            unlimited            bytes\n");
+  EXPECT_EQ(MachineMemory(root_), 350'000U);
+  Write("proc/self/limits", "Max address space         600000     unlimited    bytes\n");
+  EXPECT_EQ(MachineMemory(root_), 300'000U);
+}
+
 TEST_F(MachineMemoryTest, TheFirstVersionOfControlGroups) {
   Write("proc/self/cgroup", "4:cpu,cpuacct:/\n5:memory:/docker/1\n");
   Write("sys/fs/cgroup/memory/docker/1/memory.limit_in_bytes", "300000\n");
