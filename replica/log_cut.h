@@ -26,6 +26,11 @@ class LogCut {
   LogCut& operator=(const LogCut&) = delete;
 
   void RequestSnapshot() { snapshot_requested_ = true; }
+  // The memory that is left for the log. Near it a snapshot is due, whoever catches up.
+  void SetMemoryForLog(size_t bytes) { memory_for_log_ = bytes; }
+  // The log has used that memory up, and the running snapshot will free it. Until then, the log
+  // should not grow.
+  [[nodiscard]] bool LogFillsMemory() const;
   // Followers cannot read the snapshot at `index`: it may be damaged.
   void Suspect(Index index) { suspect_ = index; }
   void EntriesApplied() { applied_at_ = member_.now.boot_us; }
@@ -59,6 +64,7 @@ class LogCut {
   }
   [[nodiscard]] bool SomebodyCatchesUp() const;
   [[nodiscard]] bool LogIsLarge() const;
+  [[nodiscard]] size_t MostLogBytes() const;
   [[nodiscard]] bool WorkIsLarge() const;
   [[nodiscard]] bool DiskNeedsACut() const;
   // When to cut a log that is not large, because nobody writes. Nothing: it is not worth a
@@ -68,6 +74,7 @@ class LogCut {
   Context member_;
   DiskRoom& disk_room_;
   SnapshotTaker taker_;
+  size_t memory_for_log_ = SIZE_MAX;
   Micros work_saved_us_ = 0;  // how long all entries took that the newest snapshot contains
   Micros work_begun_us_ = 0;  // the same for the snapshot that was begun last
   bool snapshot_requested_ = false;

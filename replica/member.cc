@@ -123,7 +123,8 @@ void Member::LookAtDisk(uint64_t min_free, std::function<void()> seen) {
 void Member::Heed(NodeId from, raft::Message message) {
   // Treat the message as lost: the leader sends it again.
   const auto* append = std::get_if<raft::Append>(&message);
-  if (append != nullptr && !append->entries.empty() && disk_room_.spent()) return;
+  if (append != nullptr && !append->entries.empty() && (disk_room_.spent() || LogFillsMemory()))
+    return;
   if (auto* piece = std::get_if<raft::InstallSnapshot>(&message)) {
     if (!core_.AcceptSnapshotPiece(from, *piece)) return;
     if (piece->meta.index <= core_.commit()) {

@@ -40,4 +40,11 @@ inline uint64_t Headroom(const MemoryFacts& facts) {
   return ceiling == store::kNoLimit ? ceiling : (ceiling - std::min(ceiling, facts.used)) / 2;
 }
 
+// What the Raft log and the copies of a request may use.
+inline uint64_t MemoryBesideData(const MemoryFacts& facts) {
+  if (facts.machine == 0) return store::kNoLimit;
+  const uint64_t usable = facts.machine / 10 * 9;
+  return usable - std::min(usable, facts.used);
+}
+
 }  // namespace kvorum::server

@@ -17,6 +17,7 @@ const char* Room::Refusal(const store::CommandRow& row, store::Argv argv) const 
   if (OutOfMemory() && store::NeedsMemory(row, argv)) {
     return store::kErrMaxmemory.data();
   }
+  if (IsTooLarge(argv)) return store::kErrMaxmemoryHard.data();
   const bool spent = disk_full_ && around_.member().disk_room().spent();
   if (spent || (disk_full_ && store::MayAddData(row, argv))) {
     return "MISCONF Errors writing to the AOF file: No space left on device";
@@ -60,6 +61,7 @@ uint64_t Room::WorkLimit() const {
 void Room::BeginTurn() {
   MemoryFacts facts = Facts(around_.config().machine_memory);
   around_.machine().SetLocalLimits({Headroom(facts), WorkLimit()});
+  around_.member().SetMemoryForLog(MemoryBesideData(facts) / 2);
   // The limits of an entry do not foresee the entries before it. If those could use up the
   // headroom, a bulk load would be refused where it should wait for evictions.
   facts.machine = uses_.SmallestMemory();
@@ -78,6 +80,18 @@ std::optional<store::EntryLimits> Room::EntryLimits() const {
     limits.soft = data + facts.maxmemory - std::min(data + facts.maxmemory, UsedBytes());
   }
   return limits;
+}
+
+// An entry's limits come too late for the request itself. Before it is applied, the leader holds it
+// as input, in the entry, for the disk, and in a frame for each other member.
+bool Room::IsTooLarge(store::Argv argv) const {
+  constexpr uint64_t kAlwaysFitsBytes = uint64_t{16} << 20;
+  uint64_t bytes = 0;
+  for (const std::string_view argument : argv) bytes += argument.size();
+  if (bytes <= kAlwaysFitsBytes) return false;
+  const MemoryFacts facts = Facts(around_.config().machine_memory);
+  const size_t copies = 2 + around_.member().core().configuration().Members().size();
+  return facts.maxmemory_hard == 0 && bytes * copies > MemoryBesideData(facts);
 }
 
 size_t Room::UsedBytes() const {
@@ -103,13 +117,18 @@ bool Room::MustWait(const store::CommandRow& row, store::Argv argv) {
 bool Room::WantsTurn() const {
   if (!waited_for_ || log_is_full_) return false;
   if (entries_.IsUnderWay(evicting_) || entries_.IsUnderWay(telling_)) return false;
-  if (entries_.GrowthInFlight() > most_in_flight_) return false;
+  if (MustSlowDown()) return false;
   return IsAboveMaxmemory() || !IsCrowded();
+}
+
+// Until entries are applied, or a snapshot is written.
+bool Room::MustSlowDown() const {
+  return entries_.GrowthInFlight() > most_in_flight_ || around_.member().LogFillsMemory();
 }
 
 // Entries under way count, too.
 bool Room::IsCrowded() const {
-  if (entries_.GrowthInFlight() > most_in_flight_) return true;
+  if (MustSlowDown()) return true;
   const uint64_t most = LimitInForce();
   if (most == 0) return false;
   const size_t under_way = around_.member().core().uncommitted_bytes();

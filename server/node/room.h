@@ -75,6 +75,8 @@ class Room {
   [[nodiscard]] uint64_t WorkLimit() const;
   [[nodiscard]] size_t UsedBytes() const;
   [[nodiscard]] bool IsAboveMaxmemory() const;
+  [[nodiscard]] bool IsTooLarge(store::Argv argv) const;
+  [[nodiscard]] bool MustSlowDown() const;
   [[nodiscard]] bool IsCrowded() const;
   [[nodiscard]] bool OutOfMemory() const;
   // Whether the replicas do not know yet that memory is short, or that it is not.

@@ -214,6 +214,29 @@ TEST(MemberSnapshotWaits, WhileAMemberThatAnswersCatchesUp) {
   }
 }
 
+TEST(MemberSnapshotOfLittleMemory, BeginsEarlyAndAFollowerTakesNoEntriesUntilItEnds) {
+  constexpr size_t kMemory = 100'000;
+  TestMember node{{.snapshot_log_bytes = 100 * kMemory, .keep_log_bytes = 0}};
+  node.member().SetMemoryForLog(kMemory);
+  const raft::Log& log = node.member().core().log();
+  const auto offer = [&] {
+    const Index last = log.last_index();
+    raft::Append append{
+        .term = Term(1), .prev_index = last, .prev_term = log.TermAt(last), .commit = last};
+    append.entries.push_back({Term(1), last + 1, raft::EntryType::kBatch,
+                              Envelope(node.now().wall_ms, {"SET", "k", std::string(5'000, 'v')})});
+    node.Receive(kPeer, std::move(append));
+    node.Persist();
+  };
+  for (int i = 0; i < 100; ++i) offer();
+  EXPECT_TRUE(node.member().LogFillsMemory());
+  EXPECT_LE(log.bytes(), kMemory + 5'100);
+  node.Settle();
+  const Index last = log.last_index();
+  offer();
+  EXPECT_EQ(log.last_index(), last + 1);
+}
+
 class MemberSnapshotRests : public ::testing::Test {
  protected:
   // Writes a little more than three times the bytes that may wait for the disk.
