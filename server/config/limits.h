@@ -21,6 +21,8 @@ inline constexpr size_t kTurnBytes = size_t{4} << 20;
 
 // When a session cannot go on, it reads at most so much more input. Then its socket is left alone.
 inline constexpr size_t kStalledInputBytes = size_t{256} << 10;
+// With so much input, a session's socket is not read until the session has had its turn.
+inline constexpr size_t kReadAheadBytes = size_t{1} << 20;
 // An unfinished request that brings so many bytes within request-timeout may go on.
 inline constexpr size_t kPartialStepBytes = size_t{32} << 10;
 

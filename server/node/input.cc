@@ -37,6 +37,8 @@ void Input::ProcessSessions() {
 }
 
 void Input::Process(Session& session) {
+  // Its socket may be read again.
+  if (std::exchange(session.input_waits, false) && session.IsAhead()) sessions_.MarkOutput(session);
   if (session.HasWork()) {
     const bool waited = session.stall == Stall::kOrder;
     if (waited) sessions_.SetStall(session, Stall::kNone);
@@ -52,6 +54,7 @@ void Input::Process(Session& session) {
       ProcessInput(session);
       if (session.backlog.empty() || session.stall != Stall::kNone) break;
     }
+    session.input_waits = session.stall != Stall::kNone || budget_.ShareIsOver();
     if (budget_.ShareIsOver() && session.stall == Stall::kNone) sessions_.MarkDirty(session);
     WaitForLink(session);
     guests_.CloseIfUnlinked(session);

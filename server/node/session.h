@@ -26,6 +26,7 @@
 #include "base/time.h"
 #include "resp/parser.h"
 #include "resp/reply.h"
+#include "server/config/limits.h"
 #include "server/node/login.h"
 #include "server/node/peer_message.h"
 #include "server/node/withheld_replies.h"
@@ -260,6 +261,7 @@ struct Session {
   bool in_stalled = false;    // in the list of stalled ones
   bool hung_up = false;       // the client sends no more, but may read
   bool input_ended = false;   // the same, and all that it has sent is in `input`
+  bool input_waits = false;   // for the session's next turn, and not for more bytes
   bool closing = false;       // accepts no new command; closed when all replies are written
   bool parse_failed = false;  // a protocol error waits in the backlog for earlier replies
   bool kill_now = false;      // close without waiting for anything
@@ -311,12 +313,16 @@ struct Session {
     return !closed && !kill_now && (!backlog.empty() || (ParsesMore() && parsed < input.size()));
   }
   [[nodiscard]] bool ParsesMore() const { return !closing && !parse_failed; }
+  // The client sends faster than its requests are executed. It is not in a long argument.
+  [[nodiscard]] bool IsAhead() const {
+    return input.size() - parsed >= kReadAheadBytes && parser.WantedBytes() <= resp::kReadStepBytes;
+  }
   // Whether the socket should be read. A client that waits is always read, as in Redis: the end of
   // its stream comes behind everything that it has sent, and says that it waits no more.
   [[nodiscard]] bool WantsInput(size_t stalled_limit) const {
-    return ParsesMore() && !closed && !input_ended &&
-           (stall == Stall::kNone || stall == Stall::kWait ||
-            input.size() - parsed < stalled_limit);
+    if (!ParsesMore() || closed || input_ended) return false;
+    if (stall == Stall::kNone) return !input_waits || !IsAhead();
+    return stall == Stall::kWait || input.size() - parsed < stalled_limit;
   }
 };
 
