@@ -26,6 +26,8 @@ bool Authenticate(LocalCall& call, std::string_view user, std::string_view passw
     return true;
   }
   call.node.dispatcher().WrongPassword(session);
+  // The password may be right. Clients retry after LOADING, but not after WRONGPASS.
+  if (access.IsLoadingUsers()) return call.reply.Error(Access::kErrLoadingUsers), false;
   access.NoteWrongPassword(session, user);
   call.reply.Error(kErrWrongPassword);
   return false;

@@ -50,6 +50,8 @@ class Access {
   [[nodiscard]] bool AwaitsUsers() const {
     return names_users_ && !foreseen_ && !around_.machine().users().exists();
   }
+  static constexpr const char* kErrLoadingUsers =
+      "LOADING this node is joining the cluster and has not received its users yet";
   // The shard has users, and this new member has not caught up with them yet.
   [[nodiscard]] bool IsLoadingUsers() const {
     return around_.machine().applied() < around_.config().users_known_at;

@@ -144,9 +144,7 @@ const char* Dispatcher::Gate(const Session& session, const store::CommandRow& ro
   if (!session.authenticated && !row.Has(store::kFlagNoAuth)) {
     return kNoAuth.data();
   }
-  if (access_.RefusesWhileLoading(session, row)) {
-    return "LOADING this node is joining the cluster and has not received its users yet";
-  }
+  if (access_.RefusesWhileLoading(session, row)) return Access::kErrLoadingUsers;
   // Tools take whoever answers SENTINEL for a Sentinel, and show no data there. So a port of its
   // own for it makes the others plain servers.
   const bool of_sentinel = row.docs.group == "sentinel";
