@@ -29,7 +29,7 @@ kvorum_e2e(
   large_string_test leadership_test long_commands_test membership_test pauses_test peers_test
   proxy_port_test queues_test replicas_test status_page_test unix_socket_test users_test
   ALONE WITH ${SERVER})
-kvorum_e2e(joining_users_test rewrite_users_test ALONE WITH ${SERVER})
+kvorum_e2e(joining_users_test limits_test rewrite_users_test ALONE WITH ${SERVER})
 kvorum_e2e(old_data_test untrusted_text_test WITH ${SERVER})
 kvorum_e2e(founding_test restore_test WITH ${SERVER} $<TARGET_FILE:kvorum-tool>)
 kvorum_e2e(tls_cluster_test tls_test ALONE WITH ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})

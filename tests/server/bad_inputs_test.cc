@@ -112,9 +112,10 @@ TEST_F(BadInputs, Line15ClientThatDoesNotRead) {
   EXPECT_EQ(received.size(), 500 * ((1 << 20) + std::string("$1048576\r\n\r\n").size()));
 }
 
-// Reads behind a write are executed together when the write is applied. The hard limit ends that.
+// Reads behind a write are executed together when the write is applied. maxmemory-clients ends
+// that.
 TEST_F(BadInputs, Line15ReadsThatRideBehindAWriteAreBoundedToo) {
-  node_.node().config().output_hard_limit = 4 << 20;
+  node_.node().config().maxmemory_clients = 4 << 20;
   TestClient& client = node_.Connect();
   client.reads = false;
   std::string pipeline = Multibulk({"SET", "k", std::string(1 << 20, 'v')});

@@ -20,6 +20,12 @@ class ThreeNodes : public testing::Test {
     std::string operator()(const std::string& lines) const {
       return Exchange(group, node, socket, lines + "\n");
     }
+    // The same, and waits until a follower has applied the writes.
+    [[nodiscard]] std::string Patiently(const std::string& lines) const {
+      const std::string first = (*this)(lines);
+      group.Advance(100'000);
+      return first + Heard();
+    }
     [[nodiscard]] std::string Heard() const { return Exchange(group, node, socket, ""); }
   };
 

@@ -390,12 +390,27 @@ void SimNode::EndTurn(uint64_t life) {
   process.node->EndTurn(Clocks());
   process.invariants.Check(process.node->member().core());
   world_.WatcherOf(id_).TurnEnded(*this);
+  CheckReplies();
   // The commands have done their work at once, but it ends now for nobody else.
   if (const Micros works = process.TakeWork(); works > 0) {
     Work(works);
     return WhenAwake([this, life] { TurnEnded(life); });
   }
   TurnEnded(life);
+}
+
+// A client's timeout would hide a reply that is lost.
+void SimNode::CheckReplies() {
+  for (const auto& [id, session] : process_->node->sessions().all()) {
+    const bool idle = !session->Owed() && session->backlog.empty() && session->blocked == nullptr &&
+                      session->stall == server::Stall::kNone;
+    const bool ends = session->closed || session->closing;
+    if (!idle || ends || session->kind == server::PortKind::kRemote) continue;
+    if (session->commands == session->last_sequence) continue;
+    world_.Fail("a client of node " + std::to_string(id_.value()) + " has " +
+                std::to_string(session->commands) + " replies for " +
+                std::to_string(session->last_sequence) + " requests");
+  }
 }
 
 void SimNode::TurnEnded(uint64_t life) {

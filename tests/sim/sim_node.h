@@ -121,6 +121,7 @@ class SimNode {
   void Kick(Micros delay);
   void BeginTurn(uint64_t life);
   void EndTurn(uint64_t life);
+  void CheckReplies();
   void TurnEnded(uint64_t life);
   void Flush();
   void Wake();

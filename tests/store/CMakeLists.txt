@@ -21,6 +21,7 @@ kvorum_test(store_test
     group_test.cc
     hash_test.cc
     list_test.cc
+    limits_test.cc
     lua_holes_test.cc
     lua_json_test.cc
     lua_test.cc

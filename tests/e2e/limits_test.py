@@ -1,0 +1,122 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""limits_test.py SERVER: under a real cap on memory, a request beyond a limit gets an error, and all nodes serve on."""
+import re
+import sys
+import unittest
+
+from kvorum_cluster import Cluster, ReplyError, wait_until
+
+SERVER = None
+DATA_LIMIT = 700 << 20
+HARD = "OOM command would exceed 'maxmemory-hard'"
+# Slow commands on a busy machine must not cause an election.
+OPTIONS = ("--maxmemory", "32mb", "--election-timeout", 2000, "--indoubt-timeout", 60000)
+
+
+def info(client, field):
+    return int(re.search(rf"^{field}:(\d+)", client("INFO").decode(), re.M)[1])
+
+
+class Limits(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.cluster = cls.enterClassContext(Cluster(SERVER, options=OPTIONS, data_limit=DATA_LIMIT))
+        leader = cls.cluster.wait_for_leader()
+        cls.routes = (leader, leader % 3 + 1)
+        with cls.cluster.client(leader) as client:
+            wait_until(lambda: not isinstance(client.pipeline([("CONFIG", "SET", "script-work-limit", 30000)])[0],
+                                              ReplyError), "the newest feature level")
+
+    def clients(self):
+        """One at the leader and one at a follower, each on an empty database."""
+        for number in self.routes:
+            with self.subTest(node=number), self.cluster.client(number, proxy=True, timeout=60) as client:
+                client("FLUSHALL")
+                yield client
+                self.expect_all_serve(client)
+
+    def expect_all_serve(self, client):
+        client("FLUSHALL")
+        client("SET", "kept", 1)
+        for number in (1, 2, 3):
+            with self.cluster.client(number, proxy=True, timeout=60) as other:
+                self.assertEqual(other("GET", "kept"), b"1")
+
+    def configure(self, *pair):
+        with self.cluster.client(self.routes[0], proxy=True, timeout=60) as client:
+            client("CONFIG", "SET", *pair)
+
+    def expect_error(self, client, text, *command):
+        with self.assertRaises(ReplyError) as caught:
+            client(*command)
+        self.assertIn(text, str(caught.exception))
+
+    def test_short_commands_with_large_results(self):
+        for client in self.clients():
+            replies = client.pipeline([("SETBIT", f"cart:{i}", 4_000_000_000, 1) for i in range(3)])
+            self.assertEqual([str(reply) for reply in replies], [HARD] * 3)
+            client("RPUSH", "ids", *[1] * 2000)
+            client("SET", "page:1", "x" * 1_000_000)
+            self.expect_error(client, HARD, "SORT", "ids", "GET", "page:*", "STORE", "pages")
+            self.assertEqual(client("DBSIZE"), 2)
+
+    def test_scripts_that_grow_the_data_again_and_again(self):
+        script = "redis.call('DEL', 'none') while true do redis.call('RPUSH', 'jobs', ARGV[1]) end"
+        with self.cluster.client(self.routes[1], proxy=True, timeout=60) as client:
+            for _ in range(8):
+                self.expect_error(client, HARD, "EVAL", script, 0, "x" * 66_000)
+            self.expect_all_serve(client)
+
+    # One node, because a follower that falls behind would need the memory twice to load a snapshot.
+    def test_a_fill_at_full_speed_ends_with_an_error(self):
+        with Cluster(SERVER, nodes=1, data_limit=DATA_LIMIT) as cluster, \
+                cluster.client(cluster.wait_for_leader(), timeout=60) as client:
+            replies = []
+            while all(reply == "OK" for reply in replies):
+                keys = range(len(replies), len(replies) + 20)
+                replies += client.pipeline([("SET", key, b"x" * 100_000) for key in keys])
+            self.assertEqual({str(reply) for reply in replies}, {"OK", HARD})
+            self.assertGreater(client("DBSIZE"), 3000)
+
+    def test_a_fast_sender_is_not_read_ahead(self):
+        self.configure("maxmemory-clients", "4mb")
+        self.addCleanup(self.configure, "maxmemory-clients", "127mb")
+        with self.cluster.client(self.routes[0], proxy=True, timeout=60) as client:
+            self.assertEqual(client.pipeline([("SET", "key", b"x" * 20_000)] * 3000), ["OK"] * 3000)
+            self.assertEqual(client("EXISTS", *["key"] * 300_000), 300_000)
+
+    def test_replies(self):
+        for client in self.clients():
+            client("HSET", "hash", "field", b"x" * 10_000_000)
+            self.expect_error(client, "reply too large", "HMGET", "hash", *["field"] * 200)
+            client("SADD", "set", "x" * 4096)
+            self.expect_error(client, "reply too large", "SRANDMEMBER", "set", -1_000_000)
+            self.expect_error(client, "reply too large; the command was executed", "EVAL",
+                              "redis.call('SET', 'w', 1) local t = {'x'} for i = 1, 99 do t = {t, t} end return t", 0)
+            self.assertEqual(client("GET", "w"), b"1")
+            self.expect_error(client, "reply too large", "COMMAND", "DOCS", *["set"] * 200_000)
+
+    def test_a_loop_of_overwrites_needs_no_more_memory_than_one(self):
+        script = "for i = 1, 300 do redis.call('SUNIONSTORE', 'copy', 'set') end return 1"
+        with self.cluster.client(self.routes[0], timeout=60, proxy=True) as client:
+            client("SADD", "set", *(f"{i:010000}" for i in range(300)))
+            self.assertEqual(client("EVAL", script, 0), 1)
+            self.assertGreater(info(client, "script_work_peak_ms"), 0)
+            self.expect_all_serve(client)
+
+    def test_subscribers_that_do_not_read(self):
+        with self.cluster.client(self.routes[0], proxy=True, timeout=60) as client:
+            subscribers = [self.enterContext(self.cluster.client(self.routes[0], proxy=True)) for _ in range(30)]
+            for subscriber in subscribers:
+                subscriber("SUBSCRIBE", "news")
+            for _ in range(300):
+                client("PUBLISH", "news", "x" * 100_000)
+            self.assertGreater(info(client, "evicted_clients"), 10)
+            self.assertLessEqual(info(client, "mem_clients_normal"), DATA_LIMIT // 4)
+            self.expect_all_serve(client)
+
+
+if __name__ == "__main__":
+    SERVER = sys.argv.pop(1)
+    unittest.main()

@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Each request gets its reply, and maxmemory-clients bounds all clients together.
+#include "tests/server/three_nodes.h"
+
+namespace kvorum::server {
+namespace {
+
+constexpr size_t kJobBytes = 1'000'000;
+constexpr size_t kJobReplyBytes = kJobBytes + 12;
+
+class ClientBuffers : public ThreeNodes {
+ protected:
+  static std::string Repeated(const std::string& line, int times) {
+    std::string lines = line;
+    for (int i = 1; i < times; ++i) lines += "\n" + line;
+    return lines;
+  }
+  void Publish(int messages) {
+    const Client publisher = At(leader);
+    for (int i = 0; i < messages; ++i) publisher("PUBLISH news " + std::string(50'000, 'x'));
+  }
+  Client StalledSubscriber() {
+    const Client subscriber = At(leader);
+    subscriber("SUBSCRIBE news");
+    subscriber.socket.reads = false;
+    return subscriber;
+  }
+  Config& config() { return group.at(leader).node().config(); }
+};
+
+TEST_F(ClientBuffers, AReadBetweenWritesIsAnsweredWhileExpiredFieldsAreLeft) {
+  const Client client = At(leader);
+  client("HSET 1 name n token t\nHPEXPIRE 1 50 FIELDS 1 token");
+  // DUMP keeps the deadline, so the restored hash has an expired field at once.
+  const std::string dump = client("DUMP 1");
+  const size_t begin = dump.find('\n') + 1;
+  group.Advance(1'000'000);
+  const std::string restore =
+      Multibulk({"RESTORE", "again", "0", dump.substr(begin, dump.size() - begin - 2)});
+  EXPECT_EQ(client(restore + "HGET again name\nHGET again token\nSET x 1\nECHO end"),
+            "+OK\r\n$1\r\nn\r\n$-1\r\n+OK\r\n$3\r\nend\r\n");
+}
+
+// At a follower, these are more replies than the leader keeps for it.
+TEST_F(ClientBuffers, APipelineOfWritesGetsAllItsLargeReplies) {
+  config().output_hard_limit = config().output_soft_limit;
+  At(leader)("SETRANGE job " + std::to_string(kJobBytes - 1) + " x");
+  for (const uint64_t id : {leader, follower}) {
+    const Client client = At(id);
+    client("INCR small");
+    const size_t bytes = client(Repeated("GETEX job", 80)).size();
+    group.Advance(100'000);
+    EXPECT_EQ(bytes + client.Heard().size(), 80 * kJobReplyBytes) << id;
+  }
+}
+
+TEST_F(ClientBuffers, UnreadMessagesHaveTheirOwnLimit) {
+  config().output_hard_limit = 1 << 20;
+  const Client subscriber = StalledSubscriber();
+  Publish(15);
+  EXPECT_FALSE(subscriber.socket.closed);
+  Publish(15);
+  EXPECT_TRUE(subscriber.socket.closed);
+}
+
+TEST_F(ClientBuffers, TheLargestClientsAreEvicted) {
+  config().maxmemory_clients = 2'000'000;
+  const Client protected_one = At(leader);
+  protected_one("CLIENT NO-EVICT ON\nSUBSCRIBE news");
+  protected_one.socket.reads = false;
+  const Client largest = StalledSubscriber();
+  Publish(25);
+  const Client smaller = StalledSubscriber();
+  const Client reader = At(leader);
+  reader("SUBSCRIBE news");
+  Publish(15);
+  EXPECT_TRUE(largest.socket.closed);
+  EXPECT_FALSE(smaller.socket.closed || protected_one.socket.closed || reader.socket.closed);
+  EXPECT_NE(At(leader)("INFO stats").find("evicted_clients:1\r"), std::string::npos);
+}
+
+TEST_F(ClientBuffers, AClientThatHasStoppedReadingGoesFirst) {
+  config().maxmemory_clients = 2'000'000;
+  const Client larger = StalledSubscriber();
+  Publish(10);
+  const Client stalled = StalledSubscriber();
+  stalled.socket.session->unread_since = group.now().boot_us;
+  group.Advance(1'000'000);
+  Publish(16);
+  EXPECT_TRUE(stalled.socket.closed);
+  EXPECT_FALSE(larger.socket.closed);
+}
+
+TEST_F(ClientBuffers, OneValueMayExceedTheLimit) {
+  config().maxmemory_clients = 200'000;
+  const Client client = At(leader);
+  client("SETRANGE job " + std::to_string(kJobBytes - 1) + " x");
+  client.socket.reads = false;
+  client("GET job");
+  EXPECT_EQ(At(leader)("PING\nINCR n"), "+PONG\r\n:1\r\n");
+  EXPECT_EQ(client.socket.session->output.size(), kJobReplyBytes);
+}
+
+TEST_F(ClientBuffers, OpenTransactionsCount) {
+  EXPECT_EQ(At(leader)("CONFIG SET maxmemory 10000000 maxmemory-clients 5%"), "+OK\r\n");
+  const Client client = At(leader);
+  client("MULTI");
+  for (int i = 0; i < 20 && !client.socket.closed; ++i) client("SET k " + std::string(50'000, 'x'));
+  EXPECT_TRUE(client.socket.closed);
+}
+
+}  // namespace
+}  // namespace kvorum::server
