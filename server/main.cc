@@ -66,7 +66,7 @@ namespace {
 
 // jemalloc keeps the addresses of freed memory mapped. `ulimit -d` and `ulimit -v` count those,
 // too.
-[[gnu::no_sanitize("address", "thread", "undefined")]] void UnmapFreedMemoryUnderLimits(
+__attribute__((no_sanitize("address", "thread", "undefined"))) void UnmapFreedMemoryUnderLimits(
     int /*argc*/, char** /*argv*/, char** /*environment*/) {
   for (const auto resource : {RLIMIT_DATA, RLIMIT_AS}) {
     rlimit limit{};

@@ -51,18 +51,18 @@ class ApplyPositionCell {
 class Applying {
  public:
   static void Publish(ApplyPosition position) {
-    cell_.Store(position);
-    if (mirror_ != nullptr) mirror_->Store(position);
+    current.Store(position);
+    if (mirror != nullptr) mirror->Store(position);
   }
   static void Clear() { Publish({}); }
   // From now on `cell` gets each position, too. Null ends that. Only the applying thread may call.
-  static void MirrorTo(ApplyPositionCell* cell) { mirror_ = cell; }
+  static void MirrorTo(ApplyPositionCell* cell) { mirror = cell; }
   // Any thread.
-  [[nodiscard]] static ApplyPosition Current() { return cell_.Load(); }
+  [[nodiscard]] static ApplyPosition Current() { return current.Load(); }
 
  private:
-  alignas(64) static inline ApplyPositionCell cell_;
-  static inline ApplyPositionCell* mirror_ = nullptr;
+  alignas(64) static inline ApplyPositionCell current;
+  static inline ApplyPositionCell* mirror = nullptr;
 };
 
 // "12.3 (eval)" or "12.0 (expiry)". It has no arguments, because they may be secrets.

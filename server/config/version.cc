@@ -6,8 +6,8 @@
 namespace kvorum::server {
 
 std::string_view VersionWithCommit() {
-  static const std::string kText = std::string(kVersion) + KVORUM_COMMIT;
-  return kText;
+  static const std::string text = std::string(kVersion) + KVORUM_COMMIT;
+  return text;
 }
 
 }  // namespace kvorum::server

@@ -23,8 +23,8 @@ void PeerCandidates::Set(const std::vector<NodeAddress>& addresses) {
 
 const std::shared_ptr<PeerPlace>& PeerCandidates::After(
     const std::shared_ptr<PeerPlace>& place) const {
-  auto at = std::ranges::find(places_, place);
-  return at == places_.end() || ++at == places_.end() ? first() : *at;
+  const auto at = std::ranges::find(places_, place);
+  return places_.end() - at < 2 ? first() : *(at + 1);
 }
 
 std::vector<NodeAddress> CandidatesOfCaller(const NodeAddress& announced,

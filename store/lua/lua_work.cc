@@ -13,8 +13,7 @@
 
 #include "store/lua/lua_meter.h"
 
-using kvorum::store::LuaMeter;
-namespace price = kvorum::store::price;
+namespace kvorum::store {
 
 // Declares Lua's function as Real<Name>, and begins the definition of its wrapper.
 #define KV_WRAP(Result, Name, symbol, parameters)         \
@@ -122,3 +121,5 @@ KV_WRAP(int, Next, "lua_next", (lua_State * lua, int table)) {
 }
 
 // NOLINTEND(misc-use-internal-linkage)
+
+}  // namespace kvorum::store
