@@ -405,7 +405,11 @@ void SimNode::CheckReplies() {
     const bool idle = !session->Owed() && session->backlog.empty() && session->blocked == nullptr &&
                       session->stall == server::Stall::kNone;
     const bool ends = session->closed || session->closing;
-    if (!idle || ends || session->kind == server::PortKind::kRemote) continue;
+    // A replica's requests get a stream instead. Other nodes number their clients' requests, and
+    // the node's messages to other shards have no numbers.
+    const bool counts = session->replica.follows_by == nullptr && !session->IsRemote() &&
+                        session->last_sequence != 0;
+    if (!idle || ends || !counts) continue;
     if (session->commands == session->last_sequence) continue;
     world_.Fail("a client of node " + std::to_string(id_.value()) + " has " +
                 std::to_string(session->commands) + " replies for " +
