@@ -212,6 +212,10 @@ using C = Config;
 
 // The same forms as maxmemory has, and "0%".
 std::string SetClientMemory(Config& config, Words words) {
+  if (words[0] == "auto") {
+    config.maxmemory_clients.reset();
+    return {};
+  }
   int64_t value = 0;
   if (words[0] != "0%") {
     std::string fault =
@@ -222,7 +226,9 @@ std::string SetClientMemory(Config& config, Words words) {
   return {};
 }
 
+// Clients of Redis expect a number, so "auto" is resolved as soon as the memory is known.
 std::string GetClientMemory(const Config& config) {
+  if (!config.maxmemory_clients && config.machine_memory == 0) return "auto";
   if (!config.maxmemory_clients) return std::to_string(ClientMemoryLimit(config, 0));
   return store::SettingText(store::RowOf(store::Setting::kMaxmemory), *config.maxmemory_clients);
 }
@@ -317,7 +323,8 @@ constexpr Directive kDirectives[] = {
         "output-hard-limit", "A client with more bytes of unread messages is disconnected.",
         kRuntime),
     {"maxmemory-clients",
-     "Buffers of all clients together: bytes, or a percentage of maxmemory. 0: no limit.",
+     "Buffers of all clients together: bytes, or a percentage of maxmemory. 0: no limit. auto: a "
+     "quarter of the machine's memory.",
      SetClientMemory, GetClientMemory, kRuntime},
     Bytes<&C::output_soft_limit, 64 * 1024, kMaxBytes>(
         "output-soft-limit", "A client with more unread bytes is served no further.", kRuntime),
