@@ -86,15 +86,12 @@ size_t LogCut::MostLogBytes() const {
   return std::max(memory_for_log_, 4 * member_.options.keep_log_bytes);
 }
 
-bool LogCut::LogFillsMemory() const {
-  return taker_.running() && LogCost(member_.core.log()) >= MostLogBytes();
-}
+bool LogCut::LogIsAtLimit() const { return LogCost(member_.core.log()) >= MostLogBytes(); }
 
 bool LogCut::LogIsLarge() const {
   const raft::Log& log = member_.core.log();
   const size_t cost = LogCost(log);
-  if (cost >= MostLogBytes() / 4 * 3 && (cost >= MostLogBytes() || !SomebodyCatchesUp()))
-    return true;
+  if (LogIsAtLimit() || (cost >= MostLogBytes() / 4 * 3 && !SomebodyCatchesUp())) return true;
   const size_t limit =
       std::max(member_.options.snapshot_log_bytes,
                member_.machine.MemoryBytes() / 100 * member_.options.snapshot_log_percent);

@@ -26,11 +26,10 @@ class LogCut {
   LogCut& operator=(const LogCut&) = delete;
 
   void RequestSnapshot() { snapshot_requested_ = true; }
-  // The memory that is left for the log. Near it a snapshot is due, whoever catches up.
+  // The memory that is left for the log. A snapshot is due at three quarters of it, or at all of it
+  // while a follower catches up.
   void SetMemoryForLog(size_t bytes) { memory_for_log_ = bytes; }
-  // The log has used that memory up, and the running snapshot will free it. Until then, the log
-  // should not grow.
-  [[nodiscard]] bool LogFillsMemory() const;
+  [[nodiscard]] bool LogIsAtLimit() const;
   // Followers cannot read the snapshot at `index`: it may be damaged.
   void Suspect(Index index) { suspect_ = index; }
   void EntriesApplied() { applied_at_ = member_.now.boot_us; }

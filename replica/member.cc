@@ -87,6 +87,7 @@ void Member::EndTurn() {
   if (!restoring()) cut_.MaybeTakeSnapshot();
   cut_.ContinueSnapshot(applied_us);
   housekeeping_ = machine_.Housekeep(kHousekeepKeysPerTurn);
+  if (!housekeeping_) restore_.MemoryFreed();
 }
 
 bool Member::WantsTurn() const {
@@ -127,6 +128,7 @@ void Member::Heed(NodeId from, raft::Message message) {
     return;
   if (auto* piece = std::get_if<raft::InstallSnapshot>(&message)) {
     if (!core_.AcceptSnapshotPiece(from, *piece)) return;
+    reads_.LoseAll();  // they would wait for the whole transfer
     if (piece->meta.index <= core_.commit()) {
       after_turn_.push_back(
           {from, raft::InstallSnapshotReply{core_.term(), piece->meta.index, piece->total, true}});
@@ -184,7 +186,7 @@ ReadStart Member::StartRead() {
   if (core_.IsLeader()) return reads_.StartAtLeader();
   if (core_.leader() == NodeId() || restoring()) return ReadElsewhere{};
   // This node takes no entries, so it may not reach the leader's read point for long.
-  if (disk_room_.spent()) return ReadElsewhere{};
+  if (disk_room_.spent() || inbox_.index() > core_.commit()) return ReadElsewhere{};
   return reads_.StartAtFollower();
 }
 
@@ -301,6 +303,7 @@ void Member::NoticeSave(const raft::Save& save) {
 
 void Member::BeginRestore(const raft::SnapshotMeta& meta) {
   proposals_.LoseUpTo(meta);
+  reads_.LoseAll();
   seams_.clients.StateReplaced();
   cut_.RestoreBegins();
   restore_.Begin(meta);

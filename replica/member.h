@@ -124,9 +124,11 @@ class Member {
 
   // This machine is too small for the data. A learner that says so is not promoted.
   void SetLacksMemory(bool lacks) { lacks_memory_ = lacks; }
-  // replica/log_cut.h describes these two.
   void SetMemoryForLog(size_t bytes) { cut_.SetMemoryForLog(bytes); }
-  [[nodiscard]] bool LogFillsMemory() const { return cut_.LogFillsMemory(); }
+  // The log has used up its memory, and should not grow until a snapshot is written or loaded.
+  [[nodiscard]] bool LogFillsMemory() const {
+    return (taker().running() || restoring()) && cut_.LogIsAtLimit();
+  }
   void SetFeatureCan(store::FeatureLevel level) { options_.feature_can = level; }
 
   // ---- view ---------------------------------------------------------------------------------

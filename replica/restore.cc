@@ -18,6 +18,11 @@ void Restore::Begin(const raft::SnapshotMeta& meta) {
   run_ = std::make_shared<Run>();
   run_->meta = meta;
   run_->reader = std::move(received_);
+  member_.machine.DropKeysForLoad();
+}
+
+void Restore::MemoryFreed() {
+  if (run_ == nullptr || std::exchange(run_->loads, true)) return;
   member_.machine.BeginLoad();
   Continue(run_);
 }
@@ -35,8 +40,8 @@ void Restore::Continue(const std::shared_ptr<Run>& run) {
           run->status = member_.machine.LoadChunk(run->chunk);
         } else if (run->status.ok()) {
           run->status = member_.machine.FinishLoad(run->meta.index);
-          run_.reset();
           if (run->status.ok()) {
+            run_.reset();
             loaded_();
             member_.Tell("snapshot-installed", {{"index", run->meta.index.value()}});
           }

@@ -3,6 +3,9 @@
 // Loads a snapshot that came from the leader into the machine. The background thread reads a chunk,
 // the member's thread loads it, and so on. Turns go on between chunks, so the member keeps
 // answering its leader. A newer snapshot ends the load of an older one.
+//
+// The old keys are freed first. Otherwise a follower whose data fill half of its memory would die.
+// So the machine must not serve reads while the restore is running.
 #pragma once
 
 #include <functional>
@@ -25,6 +28,8 @@ class Restore {
   void Received(NodeId from, const raft::SnapshotMeta& meta,
                 std::shared_ptr<disk::SnapshotReader> reader);
   void Begin(const raft::SnapshotMeta& meta);
+  // Call it when the machine has nothing left to free. Starts the load that waits for this.
+  void MemoryFreed();
   [[nodiscard]] bool running() const { return run_ != nullptr; }
 
  private:
@@ -33,6 +38,7 @@ class Restore {
     std::shared_ptr<disk::SnapshotReader> reader;  // touched by background jobs only
     std::string chunk;
     bool more = true;
+    bool loads = false;
     Status status;
   };
 

@@ -160,6 +160,11 @@ Verdict Router::RunLocal(Session& session, const Request& request, const store::
   return Verdict::kDone;
 }
 
+bool Router::AcceptsStale(const Session& session, const store::CommandRow& row) const {
+  return session.readonly && row.route == store::Route::kRead && row.TakesKeys() &&
+         neighbours_.Retired().empty();
+}
+
 Verdict Router::RunRead(Session& session, const Request& request, const store::CommandRow& row) {
   const Order order = batches_.OrderOf(session);
   if (order == Order::kRide) {
@@ -167,7 +172,8 @@ Verdict Router::RunRead(Session& session, const Request& request, const store::C
                                                    : sessions_.Stalled(session, Stall::kOrder);
   }
   if (!around_.member().core().IsLeader()) {
-    if (session.readonly && row.TakesKeys() && neighbours_.Retired().empty()) {
+    if (AcceptsStale(session, row)) {
+      if (around_.member().restoring()) return Elsewhere(session, request, row);
       return order == Order::kDirect ? reads_.RunHere(session, request, row)
                                      : sessions_.Stalled(session, Stall::kOrder);
     }
@@ -262,7 +268,10 @@ Verdict Router::Elsewhere(Session& session, const Request& request, const store:
   const NodeId leader = core.leader();
   if (leader == NodeId() || core.IsLeader()) return Park(session, request);
   store::KeyList keys;
-  if (session.kind == PortKind::kCluster) store::KeysOf(row, request.argv, keys);
+  // After READONLY a client expects no redirect, so its reads are forwarded.
+  if (session.kind == PortKind::kCluster && !AcceptsStale(session, row)) {
+    store::KeysOf(row, request.argv, keys);
+  }
   if (!keys.empty()) {
     const std::optional<std::string> moved = Redirection(session, row, request.argv);
     if (!moved) return Park(session, request);

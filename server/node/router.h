@@ -69,6 +69,7 @@ class Router {
   Verdict RunRead(Session& session, const Request& request, const store::CommandRow& row);
   bool RanAsRead(Session& session, const Request& request, const store::CommandRow& row);
   Verdict RunWrite(Session& session, const Request& request, const store::CommandRow& row);
+  [[nodiscard]] bool AcceptsStale(const Session& session, const store::CommandRow& row) const;
   Verdict Elsewhere(Session& session, const Request& request, const store::CommandRow& row);
   [[nodiscard]] bool IsTooNew(const store::CommandRow& row, const Request& request,
                               resp::Reply& error) const;

@@ -43,6 +43,8 @@ class SnapshotReader {
   Status Chunk(std::string_view bytes);
   // The whole keyspace, if the stream ended as it should.
   Result<std::unique_ptr<Keyspace>> Finish();
+  // Of the keys that have been loaded so far. Not valid after Finish.
+  [[nodiscard]] size_t MemoryBytes() const { return keyspace_->MemoryBytes(); }
 
  private:
   enum class State : unsigned char { kHeader, kRecords, kEnded };

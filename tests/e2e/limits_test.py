@@ -68,16 +68,37 @@ class Limits(unittest.TestCase):
                 self.expect_error(client, HARD, "EVAL", script, 0, "x" * 66_000)
             self.expect_all_serve(client)
 
-    # One node, because a follower that falls behind would need the memory twice to load a snapshot.
-    def test_a_fill_at_full_speed_ends_with_an_error(self):
-        with Cluster(SERVER, nodes=1, data_limit=DATA_LIMIT) as cluster, \
-                cluster.client(cluster.wait_for_leader(), timeout=60) as client:
-            replies = []
-            while all(reply == "OK" for reply in replies):
-                keys = range(len(replies), len(replies) + 20)
-                replies += client.pipeline([("SET", key, b"x" * 100_000) for key in keys])
-            self.assertEqual({str(reply) for reply in replies}, {"OK", HARD})
-            self.assertGreater(client("DBSIZE"), 3000)
+    def fill(self, client, keys):
+        """Writes values of 100 kB at full speed. Returns the replies, up to the first error."""
+        replies = []
+        while len(replies) < keys and all(reply == "OK" for reply in replies):
+            batch = range(len(replies), len(replies) + 20)
+            replies += client.pipeline([("SET", key, b"x" * 100_000) for key in batch])
+        return replies
+
+    def test_a_fill_ends_with_an_error_and_a_full_follower_loads_a_snapshot(self):
+        with Cluster(SERVER, options=OPTIONS[2:], data_limit=DATA_LIMIT) as cluster, \
+                cluster.client(leader := cluster.wait_for_leader(), timeout=60) as client:
+            follower = leader % 3 + 1
+            self.fill(client, 3000)
+            with cluster.client(follower, proxy=True, timeout=60) as other:
+                self.assertEqual(other("DBSIZE"), 3000)
+            cluster.terminate(follower)
+            self.assertEqual({str(reply) for reply in self.fill(client, 10_000)}, {"OK", HARD})
+            client("DEL", 0)
+            wait_until(lambda: client("SAVE"), "a snapshot")
+            cluster.start(follower)
+            # The follower drops its keys for the load. No stale read may see that.
+            with wait_until(lambda: cluster.client(follower, timeout=60), "the follower") as reader:
+                wait_until(lambda: reader("READONLY"), "the follower has started")
+
+                def has_loaded():
+                    kept, deleted = reader.pipeline([("EXISTS", 1), ("EXISTS", 0)])
+                    self.assertEqual(kept, 1)
+                    return deleted == 0 and info(reader, "async_loading") == 0
+                wait_until(has_loaded, "the snapshot is loaded", pause=0.001)
+                self.assertIn(b"snapshot-installed", repr(reader("RAFT", "EVENTS")).encode())
+            self.assertEqual(len(cluster.running()), 3)
 
     def test_a_fast_sender_is_not_read_ahead(self):
         self.configure("maxmemory-clients", "4mb")

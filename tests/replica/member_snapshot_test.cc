@@ -389,6 +389,40 @@ TEST_F(MemberRestore, ReplacesTheStateAndIsAnsweredWhenTheLogKnowsOfIt) {
   EXPECT_EQ(node_.machine().Digest(), digest_);
 }
 
+TEST_F(MemberRestore, FreesTheOldKeysBeforeItLoads) {
+  node_.Receive(kPeer, raft::Append{.term = Term(3),
+                                    .commit = Index(1),
+                                    .round = Round(1),
+                                    .entries = {{Term(3), Index(1), raft::EntryType::kBatch,
+                                                 Envelope(1, {"SET", "old", "v"})}}});
+  node_.Settle();
+  ASSERT_EQ(node_.machine().KeyCount(0), 1U);
+  node_.Receive(kPeer, Whole(9, 3));
+  node_.RunJobs();
+  ASSERT_TRUE(node_.member().restoring());
+  EXPECT_EQ(node_.machine().MemoryBytes(), 0U);
+  node_.Settle();
+  EXPECT_EQ(node_.machine().Digest(), digest_);
+}
+
+TEST_F(MemberRestore, ReadsGoToTheLeaderDuringTheTransfer) {
+  node_.Receive(kPeer, raft::Append{.term = Term(3), .round = Round(1)});
+  node_.Settle();
+  const auto is_local = [&] {
+    bool local = false;
+    node_.Turn([&] { local = std::holds_alternative<ReadLater>(node_.member().StartRead()); });
+    return local;
+  };
+  ASSERT_TRUE(is_local());
+  raft::InstallSnapshot piece = Whole(9, 3);
+  piece.bytes.resize(10);
+  node_.Receive(kPeer, std::move(piece));
+  EXPECT_FALSE(is_local());
+  node_.Receive(kPeer, Whole(9, 3));
+  node_.Settle();
+  EXPECT_TRUE(is_local());
+}
+
 // The new voter was still loading a snapshot, and the whole group waited for it.
 TEST_F(MemberRestore, AMemberSaysThatItIsBusyUntilTheStateIsLoaded) {
   constexpr Micros kBeat = 50'000;
