@@ -99,10 +99,12 @@ Verdict Dispatcher::Dispatch(Session& session, const Request& request) {
   return verdict;
 }
 
-// Without a leader this node's table decides, because operators must get in then.
+// Without a leader this node's table decides, because operators must get in then. A new member does
+// not ask either: its answer would come only after the whole snapshot.
 bool Dispatcher::AskForNewestUsers(Session& session, uint64_t sequence) {
   if (session.Owed()) return true;
   if (std::exchange(session.users_asked, sequence) == sequence) return false;
+  if (access_.IsLoadingUsers()) return false;
   const ReadPoints::Answer answer = reads_.AskReadPoint(session);
   if (answer == ReadPoints::Answer::kNow) session.users_fresh = sequence;
   return answer == ReadPoints::Answer::kLater;

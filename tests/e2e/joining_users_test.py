@@ -63,6 +63,7 @@ class NewNode(unittest.TestCase):
             self.assertEqual(raft_info(stranger)[b"applied_index"], 0)
             for command in FORBIDDEN:
                 self.assertRaisesRegex(ReplyError, "^LOADING", stranger, *command)
+            self.assertRaisesRegex(ReplyError, "^LOADING", stranger, "AUTH", "admin", "pw")
             self.assertRegex(str(stranger.pipeline([("MULTI",), FORBIDDEN[0], ("EXEC",)])[-1]), "^EXECABORT")
         with cluster.client(1) as admin:
             admin("AUTH", "admin", "pw")
