@@ -26,6 +26,7 @@
 #include "server/node/monitors.h"
 #include "server/node/sessions.h"
 #include "store/users/user.h"
+#include "store/users/user_changes.h"
 
 namespace kvorum::server {
 
@@ -43,7 +44,7 @@ class Access {
   // The user as ACL LIST shows it: with this node's requirepass, where that counts.
   [[nodiscard]] store::User Shown(const store::User& user) const;
   // The rules of all users in that form, by name.
-  [[nodiscard]] std::map<std::string, std::string> ShownUsers() const;
+  [[nodiscard]] store::UserFile ShownUsers() const;
   // Whether a new client is `default` without a password.
   [[nodiscard]] bool IsOpen() const;
   // This node's configuration names users, and the group has none yet.

@@ -19,6 +19,9 @@ struct MemoryFacts {
   uint64_t machine = 0;
 };
 
+// A tenth of the memory is left for fragmentation.
+inline uint64_t UsableMemory(const MemoryFacts& facts) { return facts.machine / 10 * 9; }
+
 // The size that the data must not exceed.
 inline uint64_t MemoryCeiling(const MemoryFacts& facts) {
   constexpr uint64_t kProcessBytes = uint64_t{256} << 20;  // stacks, Lua, the Raft log
@@ -27,7 +30,7 @@ inline uint64_t MemoryCeiling(const MemoryFacts& facts) {
   if (facts.maxmemory_hard != 0) return facts.maxmemory_hard;
   const uint64_t usable = facts.machine == 0
                               ? store::kNoLimit
-                              : facts.machine / 10 * 9 - std::min(kProcessBytes, facts.machine / 8);
+                              : UsableMemory(facts) - std::min(kProcessBytes, facts.machine / 8);
   if (facts.maxmemory == 0) return usable;
   const uint64_t maxmemory = std::min(facts.maxmemory, kMostBytes);
   return std::max(std::min(usable, 2 * std::max(maxmemory, facts.used) + kSpareBytes),
@@ -43,7 +46,7 @@ inline uint64_t Headroom(const MemoryFacts& facts) {
 // What the Raft log and the copies of a request may use.
 inline uint64_t MemoryBesideData(const MemoryFacts& facts) {
   if (facts.machine == 0) return store::kNoLimit;
-  const uint64_t usable = facts.machine / 10 * 9;
+  const uint64_t usable = UsableMemory(facts);
   return usable - std::min(usable, facts.used);
 }
 

@@ -111,9 +111,9 @@ void Notifications::OnChange(store::Change& change, Index index) {
 // Clients take a lost connection for lost messages, and recover.
 void Notifications::DisconnectIfDropped() {
   const store::ChangeFeed::Dropped dropped = around_.machine().changes().TakeDropped();
-  const bool publishes_events =
-      around_.machine().settings().Get(store::Setting::kNotifyKeyspaceEvents) != 0;
-  if (!dropped.messages && !(dropped.events && publishes_events)) return;
+  const bool lost_events = dropped.events && around_.machine().settings().Get(
+                                                 store::Setting::kNotifyKeyspaceEvents) != 0;
+  if (!dropped.messages && !lost_events) return;
   for (const auto& [id, session] : sessions_.all()) {
     if (session->closed || session->SubscriptionCount() == 0) continue;
     around_.host().LogRarely(Host::Nuisance::kDroppedMessages,

@@ -52,9 +52,9 @@ class Notifications {
   // Entry `index` was applied. Call it before OnChange for its changes.
   void EntryApplied() { tracking_.Follow(around_.machine().changes().Peek(), nullptr); }
   void OnChange(store::Change& change, Index index);
-  // A snapshot has replaced the state, so the single changes are not known.
   // Disconnects the subscribers if the change feed has dropped messages or events for them.
   void DisconnectIfDropped();
+  // A snapshot has replaced the state, so the single changes are not known.
   void StateReplaced();
   // The group has lost slots. This node hears of their keys and shard channels no more.
   void Divided();
