@@ -6,7 +6,7 @@ Three nodes have a limit, and clients write many times as much: for a minute eac
 large values under the same keys. Every third minute, a follower stands still until it needs a
 snapshot, and then loads it beside its old data. At the end 95 % of the keys are deleted. Prints the
 memory of the processes beside `maxmemory`. Exit code 1: it exceeded twice the limit and 1 GB, which
-docs/setup.md tells people to reserve.
+docs/deployment.md tells people to reserve.
 """
 import argparse
 import json

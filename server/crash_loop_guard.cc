@@ -77,9 +77,9 @@ Status CrashLoopGuard::Arm() {
     const std::string text(store::ApplyPositionText(position).view());
     if (crashed && position == before.last_crash.Load()) {
       ::unlink(path_.c_str());
-      return {
-          StatusCode::kInvalid,
-          "crash loop at " + text + R"(: see "A command crashes every node" in docs/trouble.md)"};
+      return {StatusCode::kInvalid,
+              "crash loop at " + text +
+                  R"(: see "A command crashes every node" in docs/troubleshooting.md)"};
     }
     if (applied) {
       spdlog::warn("the previous run {} while applying {}", crashed ? "crashed" : "was killed",

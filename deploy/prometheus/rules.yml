@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# The meaning of each alert, and what to do: docs/trouble.md.
+# The meaning of each alert, and what to do: docs/troubleshooting.md.
 groups:
   - name: kvorum
     rules:
@@ -56,7 +56,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has acknowledged writes that its leader lacks"
-          description: "Some node runs on an old copy of its data. Stop all nodes before more is written: docs/trouble.md, Acknowledged writes are lost."
+          description: "Some node runs on an old copy of its data. Stop all nodes before more is written: docs/troubleshooting.md, Acknowledged writes are lost."
 
       - alert: KvorumMatchLost
         expr: increase(kvorum_raft_matches_lost_total{job="kvorum"}[1h]) > 0

@@ -308,7 +308,7 @@ constexpr Row kRows[] = {
      "",
      kText,
      {Fate::kRefused,
-      "remove this line, and send REPLICAOF to the running cluster: see docs/moving-in.md. To add "
+      "remove this line, and send REPLICAOF to the running cluster: see docs/migration.md. To add "
       "a node to a cluster of Kvorum, write join"},
      "slaveof"},
     {"sentinel",

@@ -251,7 +251,7 @@ void Neighbours::ReportLoss() {
                          std::to_string(index) +
                          ", which was committed here. Some node runs on an old copy of its data. "
                          "This one keeps what it has, and neither votes nor serves: see "
-                         "docs/trouble.md, Acknowledged writes are lost");
+                         "docs/troubleshooting.md, Acknowledged writes are lost");
 }
 
 void Neighbours::ReportRemoval() {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Commands of kvorum-tool (docs/backups.md). Results go to standard output, progress to standard
-// error. The number of words was checked.
+// Commands of kvorum-tool (docs/backup-and-recovery.md). Results go to standard output, progress to
+// standard error. The number of words was checked.
 #pragma once
 
 #include "server/tool/arguments.h"

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The option --skip: commands that a replay of the Raft log leaves out (docs/trouble.md).
+// The option --skip: commands that a replay of the Raft log leaves out (docs/troubleshooting.md).
 #pragma once
 
 #include <compare>

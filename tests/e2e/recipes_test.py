@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """recipes_test.py <folder of binaries> <source>
 
-Runs the recipes of docs/operations.md, backups.md, trouble.md and groups.md on real processes. The test
-reads the commands from the pages, and replaces only hosts, ports, paths and example values.
+Runs the recipes of the manual on real processes. The test reads the commands from the pages, and replaces
+only hosts, ports, paths and example values.
 """
 import glob
 import os
@@ -259,7 +259,7 @@ class ThreeNodes(Recipes):
 
     def start_new_cluster(self):
         """Starts node 1 in NEW-DIR, and lets the others join."""
-        for line in recipe("backups.md", "A new cluster"):
+        for line in recipe("backup-and-recovery.md", "A new cluster"):
             if line.startswith("kvorum-server"):
                 self.run_line(line)
         self.wait_for_voters(1, 2, 3)
@@ -267,7 +267,7 @@ class ThreeNodes(Recipes):
 
 class Backups(ThreeNodes):
     def back_up(self):
-        (line,) = recipe("backups.md", "Taking a backup")
+        (line,) = recipe("backup-and-recovery.md", "Taking a backup")
         self.assertRegex(self.run_line(line), rf"{len(CARTS) + 1} keys .* verified")
 
     def setUp(self):
@@ -278,25 +278,25 @@ class Backups(ThreeNodes):
     def test_lost_keys_come_back(self):
         self.send("FLUSHALL")
         self.send("SET", "cart:0", "newer")
-        (line,) = recipe("backups.md", "Lost keys, back into the running cluster")
+        (line,) = recipe("backup-and-recovery.md", "Lost keys, back into the running cluster")
         self.run_line(line)
         self.assertEqual({key: self.send("GET", key) for key in [*CARTS, "other"]},
                          CARTS | {"cart:0": b"newer", "other": None})
-        (line,) = recipe("backups.md", "A way out")
+        (line,) = recipe("backup-and-recovery.md", "A way out")
         self.assertIn(f"{len(CARTS) + 1} keys", self.run_line(line))
         subprocess.run(["redis-check-rdb", self.path("dump.rdb")], check=True, capture_output=True, timeout=60)
 
     def test_a_new_cluster(self):
         self.send("SET", "other", "new")
         self.kill(1, 2, 3)
-        self.run_line(recipe("backups.md", "A new cluster")[0])
+        self.run_line(recipe("backup-and-recovery.md", "A new cluster")[0])
         self.start_new_cluster()
         self.assert_has_carts()
         self.assertEqual(self.send("GET", "other"), b"old")
 
     def test_the_same_backup_on_every_node(self):
         self.kill(1, 2, 3)
-        said = [self.run_line(line) for line in recipe("backups.md", "Restore on every node")]
+        said = [self.run_line(line) for line in recipe("backup-and-recovery.md", "Restore on every node")]
         indexes = [re.search(r"index (\d+)", text)[1] for text in said if isinstance(text, str)]
         self.assertEqual(indexes, indexes[:1] * 3)
         self.wait_for_voters(1, 2, 3)
@@ -314,7 +314,7 @@ class PointInTimeRecovery(ThreeNodes):
                    "the archive's snapshot, and a later time than that of the last write")
         self.send("FLUSHALL")
         self.send("SET", "since", 1)
-        self.find, self.undo = recipe("backups.md", "The first five minutes after a FLUSHALL")
+        self.find, self.undo = recipe("backup-and-recovery.md", "The first five minutes after a FLUSHALL")
 
     def find_flushall(self):
         found = wait_until(lambda: self.run_line(self.find), "the FLUSHALL in the log")
@@ -342,7 +342,7 @@ class PointInTimeRecovery(ThreeNodes):
     def test_a_new_cluster_at_a_time(self):
         self.find_flushall()
         self.kill(1, 2, 3)
-        restore, resume = recipe("backups.md", "Point-in-time recovery")
+        restore, resume = recipe("backup-and-recovery.md", "Point-in-time recovery")
         self.run_line(restore)
         self.start_new_cluster()
         self.assert_has_carts()
@@ -357,13 +357,14 @@ class Trouble(ThreeNodes):
     def test_quorum_loss(self):
         self.wait_for_replication(3)
         self.kill(1, 2)
-        info, nodes, events = (self.run_line(line.replace("kv1", "kv3")) for line in recipe("trouble.md", "Trouble"))
+        info, nodes, events = (self.run_line(line.replace("kv1", "kv3"))
+                               for line in recipe("troubleshooting.md", "Trouble"))
         self.assertIn("serves", info)
         self.assertEqual(nodes.split().count("voter"), 3)
         self.assertIn("starts", events)
         self.kill(3)
         old = self.examples["OLD-DIR"] = self.machine("kv3").folder
-        verify, restore = recipe("trouble.md", "A majority is lost")
+        verify, restore = recipe("troubleshooting.md", "A majority is lost")
         self.assertRegex(self.run_line(verify.replace("OLD-DIR", old)), r"last index \d+ term \d+")
         self.run_line(restore)
         self.start_new_cluster()
@@ -386,7 +387,7 @@ class Sharding(ThreeNodes):
     directives = ("division-timeout 30000",)
 
     def test_split_a_shard(self):
-        learner, dry_run, split, show = recipe("groups.md", "Divide a group")
+        learner, dry_run, split, show = recipe("sharding.md", "Divide a group")
         for number in "456":
             self.run_line(learner.replace("4", number))
             wait_until(lambda n=int(number): self.info(n).get("membership") == "learner", f"learner {number}")
@@ -396,7 +397,7 @@ class Sharding(ThreeNodes):
         wait_until(lambda: self.run_line(show).split().count("slots") == 2, "both shards in RAFT GROUPS")
         self.assert_has_carts()
         # Each key is in the backup of exactly one shard.
-        (backup,) = recipe("backups.md", "Taking a backup")
+        (backup,) = recipe("backup-and-recovery.md", "Taking a backup")
         wait_until(lambda: not any(self.info(n)["removes_moved_keys"] for n in self.servers), "moved keys are removed")
         counts = [int(re.search(r"(\d+) keys", self.run_line(backup.replace("kv1", host)))[1])
                   for host in ("kv1", "kv4")]

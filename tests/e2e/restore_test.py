@@ -3,7 +3,7 @@
 
 A new cluster from a snapshot file that was copied while the old one ran, and from the directory of
 the last node of a cluster that has lost its majority. Follows docs/operations.md, "Backup",
-and docs/trouble.md, "A majority is lost".
+and docs/troubleshooting.md, "A majority is lost".
 """
 import glob
 import os
