@@ -18,7 +18,7 @@ namespace kvorum::replica {
 struct Event {
   using Value = std::variant<uint64_t, std::string>;
 
-  std::string_view name;  // a literal; docs/operations.md lists them
+  std::string_view name;  // a literal; docs/monitoring.md lists them
   Term term;
   std::vector<std::pair<std::string_view, Value>> details;
 };

@@ -20,6 +20,7 @@ import kvorum_manual
 from kvorum_cluster import LEVEL, Client, ClusterClient, ReplyError, die_with_parent, free_port, wait_until
 from kvorum_groups import fields_of
 from kvorum_manual import recipe
+from redis_server import Redis, differences, fill, info
 
 BINARIES = None
 CARTS = {f"cart:{n}": b"%d" % n for n in range(40)}
@@ -145,7 +146,7 @@ class Recipes(unittest.TestCase):
 
 class Operations(Recipes):
     def grow(self):
-        first, *others = recipe("operations.md", "Grow from one to three")
+        first, *others = recipe("operations.md", "Grow from one node to three")
         self.run_line(first)
         leader = self.wait_for_voters(1)
         self.assertEqual(self.ask(leader, "SET", "kept", "yes"), "OK")
@@ -167,7 +168,7 @@ class Operations(Recipes):
         self.grow()
         self.servers[2].send_signal(signal.SIGKILL)
         self.servers[2].wait()
-        remove, start = recipe("operations.md", "Replace a dead node")
+        remove, start = recipe("operations.md", "Replace a failed node")
         # The dead node may have led. Then the others must elect a leader first.
         self.assertEqual(wait_until(lambda: self.run_line(remove) == "OK" and "OK", "RAFT REMOVE"), "OK")
         self.assertEqual(self.run_line(start), 4)
@@ -180,7 +181,7 @@ class Operations(Recipes):
 
     def roll(self, title, release):
         self.release = release
-        for line in recipe("operations.md", title):
+        for line in recipe("upgrading.md", title):
             self.run_line(line)
             if line.startswith("kvorum-server"):
                 number = int(line.split("--node-id ")[1].split()[0])
@@ -190,11 +191,11 @@ class Operations(Recipes):
     def test_upgrade_taken_back_and_made(self):
         self.release = "kvorum-server-older"
         self.grow()
-        self.roll("Upgrade, node by node", "kvorum-server")
-        self.roll("Take the upgrade back", "kvorum-server-older")
-        self.roll("Upgrade, node by node", "kvorum-server")
+        self.roll("Rolling upgrade", "kvorum-server")
+        self.roll("Roll back", "kvorum-server-older")
+        self.roll("Rolling upgrade", "kvorum-server")
         self.kept()
-        lines = recipe("operations.md", "Let the new level come")
+        lines = recipe("upgrading.md", "Finalize the upgrade")
 
         def levels():
             return [self.level(number) for number in (1, 2, 3)]
@@ -207,7 +208,7 @@ class Operations(Recipes):
 
     def test_what_happened(self):
         self.grow()
-        (line,) = recipe("operations.md", "Events")
+        (line,) = recipe("monitoring.md", "Event log")
         for number in self.servers:
             host = next(h for h, m in self.machines.items() if m.port == self.port_of[number])
             os.symlink(self.machines[host].folder, os.path.join(self.folder.name, f"node-{number}"))
@@ -259,7 +260,7 @@ class ThreeNodes(Recipes):
 
     def start_new_cluster(self):
         """Starts node 1 in NEW-DIR, and lets the others join."""
-        for line in recipe("backup-and-recovery.md", "A new cluster"):
+        for line in recipe("backup-and-recovery.md", "Restore to a new cluster"):
             if line.startswith("kvorum-server"):
                 self.run_line(line)
         self.wait_for_voters(1, 2, 3)
@@ -267,7 +268,7 @@ class ThreeNodes(Recipes):
 
 class Backups(ThreeNodes):
     def back_up(self):
-        (line,) = recipe("backup-and-recovery.md", "Taking a backup")
+        (line,) = recipe("backup-and-recovery.md", "Take a backup")
         self.assertRegex(self.run_line(line), rf"{len(CARTS) + 1} keys .* verified")
 
     def setUp(self):
@@ -278,18 +279,18 @@ class Backups(ThreeNodes):
     def test_lost_keys_come_back(self):
         self.send("FLUSHALL")
         self.send("SET", "cart:0", "newer")
-        (line,) = recipe("backup-and-recovery.md", "Lost keys, back into the running cluster")
+        (line,) = recipe("backup-and-recovery.md", "Restore keys into a running cluster")
         self.run_line(line)
         self.assertEqual({key: self.send("GET", key) for key in [*CARTS, "other"]},
                          CARTS | {"cart:0": b"newer", "other": None})
-        (line,) = recipe("backup-and-recovery.md", "A way out")
+        (line,) = recipe("backup-and-recovery.md", "Export an RDB file")
         self.assertIn(f"{len(CARTS) + 1} keys", self.run_line(line))
         subprocess.run(["redis-check-rdb", self.path("dump.rdb")], check=True, capture_output=True, timeout=60)
 
     def test_a_new_cluster(self):
         self.send("SET", "other", "new")
         self.kill(1, 2, 3)
-        self.run_line(recipe("backup-and-recovery.md", "A new cluster")[0])
+        self.run_line(recipe("backup-and-recovery.md", "Restore to a new cluster")[0])
         self.start_new_cluster()
         self.assert_has_carts()
         self.assertEqual(self.send("GET", "other"), b"old")
@@ -314,7 +315,7 @@ class PointInTimeRecovery(ThreeNodes):
                    "the archive's snapshot, and a later time than that of the last write")
         self.send("FLUSHALL")
         self.send("SET", "since", 1)
-        self.find, self.undo = recipe("backup-and-recovery.md", "The first five minutes after a FLUSHALL")
+        self.find, self.undo = recipe("backup-and-recovery.md", "Undo a FLUSHALL")
 
     def find_flushall(self):
         found = wait_until(lambda: self.run_line(self.find), "the FLUSHALL in the log")
@@ -358,13 +359,13 @@ class Trouble(ThreeNodes):
         self.wait_for_replication(3)
         self.kill(1, 2)
         info, nodes, events = (self.run_line(line.replace("kv1", "kv3"))
-                               for line in recipe("troubleshooting.md", "Trouble"))
+                               for line in recipe("troubleshooting.md", "First steps"))
         self.assertIn("serves", info)
         self.assertEqual(nodes.split().count("voter"), 3)
         self.assertIn("starts", events)
         self.kill(3)
         old = self.examples["OLD-DIR"] = self.machine("kv3").folder
-        verify, restore = recipe("troubleshooting.md", "A majority is lost")
+        verify, restore = recipe("troubleshooting.md", "Quorum loss")
         self.assertRegex(self.run_line(verify.replace("OLD-DIR", old)), r"last index \d+ term \d+")
         self.run_line(restore)
         self.start_new_cluster()
@@ -387,7 +388,7 @@ class Sharding(ThreeNodes):
     directives = ("division-timeout 30000",)
 
     def test_split_a_shard(self):
-        learner, dry_run, split, show = recipe("sharding.md", "Divide a group")
+        learner, dry_run, split, show = recipe("sharding.md", "Split a shard")
         for number in "456":
             self.run_line(learner.replace("4", number))
             wait_until(lambda n=int(number): self.info(n).get("membership") == "learner", f"learner {number}")
@@ -397,12 +398,115 @@ class Sharding(ThreeNodes):
         wait_until(lambda: self.run_line(show).split().count("slots") == 2, "both shards in RAFT GROUPS")
         self.assert_has_carts()
         # Each key is in the backup of exactly one shard.
-        (backup,) = recipe("backup-and-recovery.md", "Taking a backup")
+        (backup,) = recipe("backup-and-recovery.md", "Take a backup")
         wait_until(lambda: not any(self.info(n)["removes_moved_keys"] for n in self.servers), "moved keys are removed")
         counts = [int(re.search(r"(\d+) keys", self.run_line(backup.replace("kv1", host)))[1])
                   for host in ("kv1", "kv4")]
         self.assertEqual(sum(counts), len(CARTS))
         self.assertNotIn(0, counts)
+
+
+class Migration(ThreeNodes):
+    def setUp(self):
+        super().setUp()
+        self.redis = self.enterContext(Redis())
+        self.machine("redis").port = self.redis.port
+        self.examples |= {"redis.example:6379": f"127.0.0.1:{self.redis.port}"}
+
+    def run_line(self, line):
+        return super().run_line(re.sub(r"REPLICAOF (\w+)\.example 6379",
+                                       lambda m: f"REPLICAOF 127.0.0.1 {self.machine(m[1]).port}", line))
+
+    def field(self, line, name):
+        found = re.search(rf"^{name}:(\S+)", self.run_line(line), re.M)
+        return found and found[1]
+
+    def assert_same_data(self):
+        with Client(self.port_of[self.wait_for_voters(1, 2, 3)]) as leader:
+            self.assertEqual(differences(self.redis.client, leader), [])
+
+    def prepare_import(self):
+        self.send("FLUSHALL")
+        fill(self.redis.client, 20)
+
+    def test_from_redis_step_by_step(self):
+        self.prepare_import()
+        backlog, follow, at_kvorum, pause, at_redis, cut_over = recipe("migration.md", "Step by step")
+        self.assertEqual([self.run_line(backlog), self.run_line(follow)], ["OK", "OK"])
+        wait_until(lambda: self.field(at_kvorum, "master_link_status") == "up", "the full sync")
+        self.redis("SET", "last", "write")
+        self.assertEqual(self.run_line(pause), "OK")
+        offset = int(self.field(at_redis, "master_repl_offset"))
+        wait_until(lambda: int(self.field(at_kvorum, "slave_repl_offset")) >= offset, "the offset of Redis")
+        self.assertEqual(self.run_line(cut_over), "OK")
+        self.assert_same_data()
+        self.assertEqual(self.send("SET", "after", 1), "OK")
+
+    def test_from_redis_with_the_script(self):
+        self.prepare_import()
+        (line,) = recipe("migration.md", "With the script")
+        script, *addresses = (self.examples.get(word, word) for word in line.split())
+        done = subprocess.run([os.path.join(kvorum_manual.DOCS, "..", script), *self.local(addresses)],
+                              input="yes\n", capture_output=True, text=True, timeout=120, check=False)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assert_same_data()
+        self.assertEqual(self.send("SET", "after", 1), "OK")
+
+    def test_to_redis(self):
+        follow, *pauses, cut_over = recipe("migration.md", "Migration to Redis")
+        self.assertEqual(self.run_line(follow), "OK")
+        wait_until(lambda: info(self.redis)["master_link_status"] == "up", "the full sync")
+        self.send("SET", "last", "write")
+        self.assertEqual([self.run_line(line) for line in pauses], ["OK"] * 3)
+        with Client(self.port_of[self.wait_for_voters(1, 2, 3)]) as leader:
+            offset = int(info(leader)["stream_offset"])
+        wait_until(lambda: int(info(self.redis)["slave_repl_offset"]) >= offset, "the offset of Kvorum")
+        self.assertEqual(self.run_line(cut_over), "OK")
+        self.assertEqual({key: self.redis("GET", key) for key in [*CARTS, "last"]},
+                         CARTS | {"last": b"write"})
+        self.assertEqual(self.redis("SET", "after", 1), "OK")
+
+
+class Tls(Recipes):
+    """The certificates name the hosts, so every host becomes localhost and only the file names stay."""
+
+    def shell(self, lines):
+        done = subprocess.run(["bash", "-e", "-c", "\n".join(lines)], cwd=self.folder.name, text=True,
+                              env=dict(os.environ, PATH=BINARIES + os.pathsep + os.environ["PATH"]),
+                              capture_output=True, timeout=120, check=False)
+        return done.stdout if done.returncode == 0 else f"exit code {done.returncode}: {done.stderr}"
+
+    def on_localhost(self, text):
+        text = re.sub(r"-h (kv\d)\.example", lambda m: f"-h localhost -p {self.machine(m[1]).port}", text)
+        return self.here(text).replace("127.0.0.1:", "localhost:")
+
+    def start_node(self, number):
+        machine = self.machine(f"kv{number}")
+        text = self.on_localhost("\n".join(recipe("security.md", "Configure the nodes")))
+        for example, value in (("node-id 1", f"node-id {number}"), ("kv1.", f"kv{number}."),
+                               ("-port 6379", f"-port {machine.port}"), ("0.0.0.0", "127.0.0.1"),
+                               ("-port 6479", f"-port {free_port()}"), ("/etc/kvorum", self.folder.name),
+                               ("/var/lib/kvorum", machine.folder)):
+            self.assertIn(example, text)
+            text = text.replace(example, value)
+        with open(self.path(f"{number}.conf"), "w", encoding="utf-8") as file:
+            print(text, file=file)
+        self.assertIn("The server starts", self.shell([f"kvorum-server --check-config {number}.conf"]))
+        self.servers[number] = subprocess.Popen(
+            [os.path.join(BINARIES, "kvorum-server"), self.path(f"{number}.conf")],
+            stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, preexec_fn=die_with_parent)
+
+    def test_mutual_tls(self):
+        create = recipe("security.md", "Create secrets and certificates")
+        self.assertEqual(self.shell(line.replace("DNS:$name", "DNS:localhost") for line in create), "")
+        for number in (1, 2, 3):
+            self.start_node(number)
+        login, ping, call = map(self.on_localhost, recipe("security.md", "Connect with TLS"))
+        wait_until(lambda: self.shell([login, ping.replace("ping", "set key value")]) == "OK\n", "a write")
+        self.assertEqual(self.shell([login, ping]), "PONG\n")
+        self.assertIn("commit_index", self.shell([login, call]))
+        self.assertIn("NOAUTH", self.shell([ping]))
+        self.assertNotIn("PONG", self.shell([login, ping.replace("--cert app.crt --key app.key", "")]))
 
 
 if __name__ == "__main__":
