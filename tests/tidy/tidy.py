@@ -2,13 +2,14 @@
 """tidy.py <root>: the rules of this project that no compiler checks.
 
 Which folder may include which, which names are forbidden where runs must repeat exactly, how long
-files and functions may be, and what every file and folder must have. Reads the text only. The files
-are those of git when <root> is a repository, else everything under <root>.
+files and functions may be, what every file and folder must have, and that links lead somewhere. Reads
+the text only. The files are those of git when <root> is a repository, else everything under <root>.
 """
 import pathlib
 import re
 import subprocess
 import sys
+import urllib.parse
 
 MAX_FILE_LINES = 1000
 MAX_FUNCTION_LINES = 70
@@ -110,6 +111,12 @@ LICENSED = {".h": "// ", ".cc": "// ", ".py": "# ", ".sh": "# "}
 TEXT = {".h", ".cc", ".py", ".sh", ".md", ".txt", ".cmake", ".json", ".yaml", ".yml", ".conf",
         ".service", ".golden", ""}
 
+CODE_BLOCK = re.compile(r"^ *```.*?^ *```", re.M | re.S)
+CODE_SPAN = re.compile(r"`[^`\n]*(?:\n[^`\n]+)?`")
+# [text](target "title"), and the definition of a reference: [name]: target
+LINK = re.compile(r'\]\(([^)\s]+)(?:\s+"[^"]*")?\)|^\[[^\]\n]+\]: +(\S+)', re.M)
+PAGE = re.compile(r"(?<![\w/-])docs/[\w/-]+\.md\b")
+
 INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^>"]+)[>"]', re.M)
 RAW_STRING = re.compile(r'R"([^\s()\\]{0,16})\((.*?)\)\1"', re.S)
 TOKEN = re.compile(r'//[^\n]*|/\*.*?\*/|"(?:\\.|[^"\\\n])*"|\'(?:\\.|[^\'\\\n])+\'', re.S)
@@ -203,6 +210,29 @@ def line_of(text, at):
     return text.count("\n", 0, at) + 1
 
 
+def blanked(text: str) -> str:
+    return re.sub(r"[^\n]", " ", text)
+
+
+def without_code_blocks(markdown: str) -> str:
+    """Lines keep their numbers."""
+    return CODE_BLOCK.sub(lambda m: blanked(m.group(0)), markdown)
+
+
+def anchors(markdown: str) -> set[str]:
+    """The anchors that GitHub gives to the headings. Repeated headings get -1, -2 and so on."""
+    found: set[str] = set()
+    for heading in re.findall(r"^#+ +(.*?) *$", without_code_blocks(markdown), re.M):
+        text = re.sub(r"\]\([^)]*\)", "", heading)
+        anchor = first = re.sub(r"[^\w\- ]", "", text.lower()).replace(" ", "-")
+        repeats = 0
+        while anchor in found:
+            repeats += 1
+            anchor = f"{first}-{repeats}"
+        found.add(anchor)
+    return found
+
+
 class Tidy:
     def __init__(self, root):
         self.root = pathlib.Path(root)
@@ -289,6 +319,27 @@ class Tidy:
         if path.suffix == ".h" and "#pragma once" not in text:
             self.say(path, 1, "no #pragma once")
 
+    def links(self, path: pathlib.PurePosixPath, text: str) -> None:
+        """Each relative link of a Markdown file leads to a file, and to a heading if it names one."""
+        prose = CODE_SPAN.sub(lambda m: blanked(m.group(0)), without_code_blocks(text))
+        for found in LINK.finditer(prose):
+            link = found.group(1) or found.group(2)
+            if re.match(r"[a-z][a-z0-9+.-]*:", link):
+                continue
+            name, _, anchor = urllib.parse.unquote(link).partition("#")
+            target = (self.root / path.parent / name if name else self.root / path).resolve()
+            line = line_of(prose, found.start())
+            if not target.exists() or not target.is_relative_to(self.root.resolve()):
+                self.say(path, line, f"{link}: a link to no file of this repository")
+            elif anchor and target.suffix == ".md" and anchor not in anchors(target.read_text("utf-8")):
+                self.say(path, line, f"{link}: a link to no heading")
+
+    def pages(self, path: pathlib.PurePosixPath, text: str) -> None:
+        """Messages, comments and configuration files name pages by their path from the root."""
+        for found in PAGE.finditer(text):
+            if not (self.root / found.group(0)).is_file():
+                self.say(path, line_of(text, found.start()), f"{found.group(0)}: no such page")
+
     def readmes(self, files):
         folders = {p.parts[0] for p in files if len(p.parts) > 1 and not p.parts[0].startswith(".")}
         for folder in sorted(folders - {"cmake", "scripts", "docs"}):
@@ -306,6 +357,10 @@ class Tidy:
                 continue
             self.words(path, text)
             self.licence(path, text)
+            if path.suffix == ".md":
+                self.links(path, text)
+            if path.parts[:2] != ("tests", "tidy"):
+                self.pages(path, text)
             if path.suffix in (".h", ".cc", ".py"):
                 self.sizes(path, text)
             if path.suffix in (".h", ".cc"):

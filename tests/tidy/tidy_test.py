@@ -142,6 +142,23 @@ class TidyTest(unittest.TestCase):
         self.finds("one machine", "base/a.cc", HEAD + '"' + "/work" + '/main/x"\n')
         self.clean("docs/a.md", "`build/release/bin` and https://example.com/home/page and ./build/x\n")
 
+    def test_links(self):
+        self.finds("no file", "docs/a.md", "[b](b.md) ![picture](b.png)\n\n[name]: c.md\n", count=3)
+        self.finds("no file", "docs/a.md", "[outside](../..)\n")
+        self.finds("no file", "docs/a.md", "[`code` over\ntwo lines](b.md)\n")
+        self.clean("docs/a.md", "[a](README.md) [b](../docs) [c](https://example.com/b.md#c) `t[1](x)`\n"
+                                "```\n[d](b.md)\n```\n")
+
+    def test_anchors(self):
+        page = "# Using a `redis.conf`, twice\n## Disk\n## Disk\n```\n# comment\n```\n"
+        self.clean("docs/a.md", page + "[a](#using-a-redisconf-twice) [b](a.md#disk-1) [c](README.md#x)\n")
+        for link in ("#disk-2", "#comment", "#Disk", "README.md#disk"):
+            self.finds("no heading", "docs/a.md", page + f"[a]({link})\n")
+
+    def test_pages_named_in_code(self):
+        self.finds("no such page", "base/a.cc", HEAD + "// See docs/gone.md.\n")
+        self.assertEqual(self.findings({"base/a.cc": HEAD + "// docs/a.md\n", "docs/a.md": ""}), [])
+
     def test_every_folder_has_a_readme(self):
         found = self.findings({"base/a.cc": HEAD, "base/README.md": None})
         self.assertEqual(found, ["base: no README.md"])
