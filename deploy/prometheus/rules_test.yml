@@ -46,8 +46,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: kvorum}
             exp_annotations:
-              summary: "A group has no leader, or is not reached"
-              description: "Its slots are not served. RAFT GROUPS on a node of another group says which one it is."
+              summary: "A shard has no leader or is unreachable"
+              description: "Its slots are unavailable. RAFT GROUPS on a node of another shard shows which one it is."
 
   - name: one node down, then two
     interval: 15s
@@ -62,8 +62,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: kvorum, instance: b}
             exp_annotations:
-              summary: "b does not answer"
-              description: "The cluster serves as long as a majority runs. Start the node again; it catches up by itself."
+              summary: "b is down"
+              description: "The cluster keeps serving while it has a quorum. Restart the node; it catches up automatically."
       - {alertname: KvorumMajorityLost, eval_time: 8m}
       # A dead node has no links: do not report that a second time.
       - {alertname: KvorumPeerDisconnected, eval_time: 8m}
@@ -72,8 +72,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: kvorum}
             exp_annotations:
-              summary: "Only 1 nodes answer: no majority"
-              description: "Nothing is acknowledged and nothing is lost. Start the missing nodes with their data directories."
+              summary: "Quorum loss: only 1 nodes are up"
+              description: "The cluster is unavailable, but no data is lost. Start the missing nodes with their data directories."
 
   - name: a follower has lost what it had
     interval: 15s
@@ -86,8 +86,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: kvorum, instance: a}
             exp_annotations:
-              summary: "a leads, and a follower has lost what it had acknowledged"
-              description: "Its disk was put back to an old image, or has lost its tail. Remove that node and start it empty under a new id."
+              summary: "A follower of a has lost acknowledged log entries"
+              description: "Its disk was rolled back or has lost data. Remove that node and add an empty one under a new id."
 
   - name: nobody leads
     interval: 15s
@@ -101,8 +101,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: kvorum}
             exp_annotations:
-              summary: "No node leads"
-              description: "Commands wait and are then answered CLUSTERDOWN. Look at the nodes' logs and at the network between them."
+              summary: "The cluster has no leader"
+              description: "Commands wait and then get CLUSTERDOWN. Check the server logs and the network between the nodes."
 
   - name: two leaders are only wrong in one term
     interval: 15s
@@ -119,7 +119,7 @@ tests:
           - exp_labels: {severity: critical, job: kvorum, term: "5"}
             exp_annotations:
               summary: "2 leaders in term 5"
-              description: "This must not be possible. Stop the cluster, keep the data directories, report it."
+              description: "This should be impossible. Stop the cluster, keep the data directories and report a bug."
 
   - name: writes in doubt and a lagging follower
     interval: 15s
@@ -135,16 +135,16 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: kvorum}
             exp_annotations:
-              summary: "4 writes were answered INDOUBT"
-              description: "A leader fell and what became of its last writes could not be learned in time. Clients must check for themselves."
+              summary: "4 writes got INDOUBT"
+              description: "A leader failed, and the outcome of its last writes could not be determined in time. Applications must check whether they took effect."
       - {alertname: KvorumWritesInDoubt, eval_time: 14m}
       - alertname: KvorumFollowerLags
         eval_time: 6m
         exp_alerts:
           - exp_labels: {severity: warning, job: kvorum, instance: a, peer: "2"}
             exp_annotations:
-              summary: "Node 2 is 20k entries behind"
-              description: "Its disk, its processor or its network is slower than the writes. While it lags, one more failure may stop the cluster."
+              summary: "Node 2 has a replication lag of 20k entries"
+              description: "Its disk, CPU or network cannot keep up with the writes. While it lags, one more failure may stall the cluster."
 
   - name: leaders come and go
     interval: 15s
@@ -157,7 +157,7 @@ tests:
           - exp_labels: {severity: warning, job: kvorum}
             exp_annotations:
               summary: "40 leader changes in ten minutes"
-              description: "Slow disks, a busy machine or a bad network. Compare fsync latency and round trips; a larger election-timeout hides it."
+              description: "Likely causes are slow disks, CPU overload and network problems. Check fsync latency and round-trip times before you raise election-timeout."
 
   - name: one wrong clock
     interval: 15s
@@ -171,8 +171,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: kvorum, instance: b}
             exp_annotations:
-              summary: "The clock of b is 1m 30s off"
-              description: "Keys expire by the clocks of a majority, so one wrong clock does no harm. A second one would move deadlines. Look at its NTP service."
+              summary: "Clock skew on b is 1m 30s"
+              description: "TTLs follow a majority of the clocks, so one wrong clock has no effect, but a second one would. Check NTP."
 
   - name: a certificate runs out
     interval: 1m
@@ -185,8 +185,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: kvorum, instance: a}
             exp_annotations:
-              summary: "A certificate of a expires in 6d 23h 59m 0s"
-              description: "Then clients with TLS cannot connect. INFO tls says which one. Replace its file; no restart is needed."
+              summary: "A TLS certificate on a expires in 6d 23h 59m 0s"
+              description: "TLS clients cannot connect after that. INFO tls shows which certificate. Replace its file; no restart is needed."
 
   - name: a node has trouble with its archive
     interval: 1m
@@ -199,8 +199,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: kvorum, instance: a}
             exp_annotations:
-              summary: "a has trouble with its archive"
-              description: "Writes go on. archive_error in INFO persistence says why."
+              summary: "Archiving fails on a"
+              description: "Writes are not affected. archive_error in INFO persistence gives the reason."
 
   - name: the archive of a node has a new gap
     interval: 1m
@@ -214,7 +214,7 @@ tests:
           - exp_labels: {severity: warning, job: kvorum, instance: a}
             exp_annotations:
               summary: "The archive of a has a new gap"
-              description: "Moments in it cannot be restored. The node's log names the entries."
+              description: "Point-in-time recovery into the gap is impossible. The server log names the missing entries."
 
   - name: no key expires at a node
     interval: 1m
@@ -227,8 +227,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: kvorum, instance: a}
             exp_annotations:
-              summary: "No key expires at a"
-              description: "The cluster was restored. Send RAFT RESUME-EXPIRY before clients come."
+              summary: "Key expiry is paused on a"
+              description: "The cluster was restored. Send RAFT RESUME-EXPIRY before clients connect."
 
   - name: a node hangs up on a replica again and again
     interval: 1m
@@ -241,5 +241,5 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: kvorum, instance: a}
             exp_annotations:
-              summary: "a hangs up on a replica again and again"
-              description: "stream_last_error in INFO replication says why."
+              summary: "a keeps disconnecting a Redis replica"
+              description: "stream_last_error in INFO replication gives the reason."
