@@ -10,139 +10,139 @@ export SEEDS FIRST SCENARIOS COURSE FUZZ CHAOS CHAOS_SEED
 # Lists the targets whose comment begins with this mark.
 list = sed -nE 's/^([a-z-]+): +\#\#$(1) /  make \1\t/p' $(MAKEFILE_LIST) | expand -t 24
 
-help:           ## this list
+help:           ## show this list
 	@$(call list,)
 
-help-tests:     ## longer tests: sanitizers, simulator, fuzzing, chaos
+help-tests:     ## list the longer tests: sanitizers, simulation, fuzzing, chaos
 	@$(call list,tests)
 
-help-bench:     ## comparisons of speed and memory
+help-bench:     ## list the benchmarks
 	@$(call list,bench)
 
-build:          ## the server, its tool and the tests: build/release/bin/
+build:          ## build the server, kvorum-tool and the tests in build/release/bin/
 	@scripts/build release
 
-install:        ## programs, configuration, unit, manual: PREFIX= DESTDIR=
+install:        ## install programs, configuration, systemd unit and manual: PREFIX= DESTDIR=
 	@scripts/build release server
 	@cmake --build build/release --target manual
 	@cmake --install build/release --prefix "$(or $(PREFIX),/usr/local)"
 
-package:        ## a Debian package: build/kvorum_*.deb
+package:        ## build a Debian package: build/kvorum_*.deb
 	@scripts/package
 
-cluster:        ## three nodes on this machine, data in ./kvorum-data; TLS=1 for TLS
+cluster:        ## start three local nodes with data in ./kvorum-data; TLS=1 enables TLS
 	@scripts/build release server
 	@scripts/cluster start
 
-cluster-stop:   ## stop them; the data stays
+cluster-stop:   ## stop those nodes and keep their data
 	@scripts/cluster stop
 
-check:          ## between two edits: unit tests, a little simulation
+check:          ## quick tests: unit tests and a short simulation
 	@scripts/check
 
-test:           ## before a commit: all tests, with real processes
+test:           ## unit, simulation and end-to-end tests; run before a commit
 	@scripts/test
 
-ci:             ## what continuous integration runs
+ci:             ## make test, make asan, and lint of new code
 	@scripts/ci
 
-format:         ## clang-format over the tracked C++ files
+format:         ## format the tracked C++ files with clang-format
 	@scripts/format
 
-lint:           ## clang-format and clang-tidy, changing nothing
+lint:           ## check with clang-format and clang-tidy
 	@scripts/format --check
 	@scripts/lint
 
-released:       ##tests build the released commits from git history, once: then `make test` runs the upgrade tests
+released:       ##tests build earlier releases from git history, so that `make test` runs the upgrade tests
 	@scripts/build-released
 
-asan:           ##tests under ASan and UBSan: the simulator, and the tests of parsers, store and disk
+asan:           ##tests run the simulator and the parser, store and disk tests under ASan and UBSan
 	@scripts/sanitize asan
 
-asan-all:       ##tests every unit test under ASan and UBSan
+asan-all:       ##tests run all unit tests under ASan and UBSan
 	@scripts/sanitize asan-all
 
-tsan:           ##tests the tests with threads under TSan
+tsan:           ##tests run the multi-threaded tests under TSan
 	@scripts/sanitize tsan
 
-bench:          ##bench side by side with Redis, Valkey, etcd and a roofline on this machine: ARGS=--quick takes two minutes
+bench:          ##bench compare with Redis, Valkey, etcd and a hardware roofline: ARGS=--quick takes two minutes
 	@scripts/install-packages build bench
 	@benchmark/run side_by_side $(ARGS)
 
-bench-check:    ##bench has Kvorum become slower? Compared with redis-server, or with BASELINE=path of another kvorum-server
+bench-check:    ##bench check for a performance regression, against redis-server or BASELINE=path/to/kvorum-server
 	@scripts/install-packages build bench
 	@benchmark/run bench_check $(if $(BASELINE),--baseline $(BASELINE)) $(ARGS)
 
-bench-turns:    ##bench the same load on several systems in turn, for a busy machine: ARGS="redis7-always kvorum-3 path/to/kvorum-server"
+bench-turns:    ##bench interleaved comparison for a busy machine: ARGS="redis7-always kvorum-3 path/to/kvorum-server"
 	@scripts/install-packages build bench
 	@benchmark/run in_turn $(or $(ARGS),redis7-always kvorum-3 roofline)
 
-bench-large:    ##bench ten million keys, ten thousand connections: memory, snapshots, restarts, compared with one Redis: ARGS="--keys 1000000"
+bench-large:    ##bench memory, snapshots and restarts with 10 million keys and 10,000 connections: ARGS="--keys 1000000"
 	@scripts/install-packages build bench
 	@benchmark/run large $(ARGS)
 
-bench-cache:    ##bench how often a full cache misses, compared with the newest Valkey: ARGS="--only zipf"
+bench-cache:    ##bench cache miss rate under eviction, compared with the newest Valkey: ARGS="--only zipf"
 	@scripts/install-packages build bench
 	@benchmark/run cache $(ARGS)
 
-bench-full:     ##bench what writes into a full cache cost, compared with one that has room: ARGS="--nodes 3"
+bench-full:     ##bench cost of eviction for writes: ARGS="--nodes 3"
 	@scripts/install-packages build bench
 	@benchmark/run full $(ARGS)
 
-bench-soak:     ##bench the memory of a full cache for an hour, with replicas that load snapshots: ARGS="--minutes 10"
+bench-soak:     ##bench one-hour memory soak test with eviction and snapshot installs: ARGS="--minutes 10"
 	@scripts/install-packages build bench
 	@benchmark/run soak $(ARGS)
 
-bench-types:    ##bench hashes, lists, sets, sorted sets and streams, compared with Redis: memory and speed
+bench-types:    ##bench memory and speed of each collection type, compared with Redis
 	@scripts/install-packages build bench
 	@benchmark/run by_type $(ARGS)
 
-bench-commands: ##bench each family of commands on small and large data, compared with the newest Valkey: ARGS="--only sets"
+bench-commands: ##bench each command family on small and large data, compared with the newest Valkey: ARGS="--only sets"
 	@scripts/install-packages build bench
 	@benchmark/run by_command $(ARGS)
 
-bench-members:  ##bench one node grows to three and five, and one is replaced, while clients write: ARGS="--rate 5000"
+bench-members:  ##bench membership changes under write load: ARGS="--rate 5000"
 	@scripts/install-packages build bench
 	@benchmark/run members $(ARGS)
 
-bench-groups:   ##bench what a group costs among two and four, and how long a division takes
+bench-groups:   ##bench overhead of two and four shards, and the pause of a shard split
 	@scripts/install-packages build bench
 	@benchmark/run groups $(ARGS)
 
-bench-prices:   ##bench the work that script-work-limit counts, compared with the CPU time
+bench-prices:   ##bench work counted by script-work-limit, compared with CPU time
 	@benchmark/run prices $(ARGS)
 
-failover:       ##bench how long clients wait when the leader dies, compared with etcd, Sentinel and Cluster: TRIALS=20
+failover:       ##bench failover time, compared with etcd, Sentinel and Cluster: TRIALS=20
 	@scripts/install-packages build bench
 	@scripts/build release server
 	@python3 benchmark/failover.py --trials $(or $(TRIALS),20)
 
-compat:         ##tests client libraries, queues, locks and limiters; needs their package registries
+compat:         ##tests test client, queue, lock and rate limiter libraries; needs their package registries
 	@scripts/install-packages compat bench
 	@scripts/build release server
 	@python3 tests/compat/run.py --server build/release/bin/kvorum-server
 	@python3 tests/compat/growing.py build/release/bin/kvorum-server
 	@python3 tests/compat/with_newer_servers.py build/release/bin/kvorum-server
 
-redis-suite:    ##tests Redis's own tests against Kvorum; fetches them from the distribution's source package
+redis-suite:    ##tests run Redis's test suite against Kvorum; downloads the distribution's source package
 	@scripts/install-packages build suite
 	@scripts/build release kvorum-server
 	@python3 tests/compat/redis_suite.py --server build/release/bin/kvorum-server
 
-campaign:       ##tests simulator, scenarios, course, fuzz, chaos: SEEDS=100000 SCENARIOS=200 COURSE=200 FUZZ=0.1 CHAOS=600; 0 leaves one out
+campaign:       ##tests long run of simulation, fuzzing and chaos: SEEDS=100000 SCENARIOS=200 COURSE=200 FUZZ=0.1 CHAOS=600; 0 skips one
 	@scripts/campaign
 
-mutants:        ##tests planted bugs that the simulator must find within SEEDS=2000; only some of them: ONLY=id,id
+mutants:        ##tests mutation testing: the simulator must find each bug within SEEDS=2000; ONLY=id,id selects some
 	@scripts/mutants $(or $(SEEDS),2000) $(ONLY)
 
-fuzz:           ##tests libFuzzer on all code that reads foreign bytes: FUZZ=1 times ten million runs of the parser, a million of the others
+fuzz:           ##tests run libFuzzer on all parsers of untrusted input: FUZZ=1 scales the runs (10 million for RESP, 1 million for the others)
 	@scripts/fuzz $(or $(FUZZ),1)
 
-chaos-scenarios: ##tests real processes: the named schedules of faults, and a short run of all faults
+chaos-scenarios: ##tests fault injection on real processes: the scripted scenarios and a short random run
 	@scripts/chaos scenarios
 
-chaos:          ##tests real processes, every fault, three and five nodes, members that change: CHAOS=120 seconds, CHAOS_SEED=the day's number
+chaos:          ##tests random fault injection on real processes: CHAOS=120 seconds, CHAOS_SEED=n (default: from the date)
 	@scripts/chaos $(or $(CHAOS),120) $(CHAOS_SEED)
 
-clean:          ## remove build/; the data of `make cluster` stays
+clean:          ## remove build/; keeps the data of `make cluster`
 	rm -rf build
