@@ -23,27 +23,31 @@ std::string GetRdbForm(const Config& config) {
 
 constexpr Directive kRows[] = {
     Text<&Config::archive_dir>("archive-dir",
-                               "A folder for committed entries and snapshots. Empty: no archive."),
+                               "Directory to archive the Raft log and snapshots in, for "
+                               "point-in-time recovery. Empty: off."),
     Number<&Config::archive_interval_ms, 10, 3'600'000>(
-        "archive-interval", "Milliseconds until new entries are written to the archive.", kRuntime),
+        "archive-interval", "Milliseconds between writes to the archive.", kRuntime),
     Number<&Config::archive_max_age_s, 1, UINT32_MAX>(
-        "archive-max-age", "Seconds that the archive reaches back.", kRuntime),
+        "archive-max-age", "Retention of the archive in seconds.", kRuntime),
     Bytes<&Config::archive_max_bytes, 1U << 20, INT64_MAX>(
-        "archive-max-size", "Above it the archive's oldest files go, whatever their age.",
-        kRuntime),
+        "archive-max-size",
+        "Archive size, in bytes, above which the oldest files are deleted early.", kRuntime),
     Bytes<&Config::repl_backlog_bytes, 1, INT64_MAX>(
-        "repl-backlog-size", "Bytes of the stream that are kept for replicas; at least 16mb are.",
+        "repl-backlog-size",
+        "Bytes of the replication stream kept for partial resyncs of Redis replicas. At least 16mb "
+        "are kept.",
         kRuntime),
     Number<&Config::repl_backlog_ttl_s, 0, INT64_MAX>(
-        "repl-backlog-ttl", "Seconds without replicas until the stream ends. 0: never.", kRuntime),
+        "repl-backlog-ttl",
+        "Seconds without Redis replicas until the replication stream ends. 0: never.", kRuntime),
     {.name = "repl-ping-replica-period",
-     .doc = "Seconds between two pings to replicas.",
+     .doc = "Seconds between pings to Redis replicas.",
      .set = SetNumber<&Config::repl_ping_period_s, 0, INT64_MAX>,
      .get = GetNumber<&Config::repl_ping_period_s>,
      .runtime = true,
      .old_name = "repl-ping-slave-period"},
     {.name = "repl-field-deadlines",
-     .doc = "Their form for replicas that tell no version: auto, redis or valkey.",
+     .doc = "Format of hash field TTLs for replicas that report no version: auto, redis or valkey.",
      .set = SetRdbForm,
      .get = GetRdbForm,
      .runtime = true},

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // What people read about directives: the help, the warning at a start, and --check-config.
+#include <algorithm>
 #include <set>
 #include <sstream>
 #include <utility>
@@ -9,23 +10,55 @@
 
 namespace kvorum::server {
 
+namespace {
+
+// Breaks the text into indented lines that fit a terminal.
+std::string Wrapped(std::string_view text, std::string_view indent) {
+  constexpr size_t kColumns = 80;
+  const size_t width = kColumns - indent.size();
+  std::string lines;
+  while (!text.empty()) {
+    const size_t end =
+        std::min(text.size() > width ? text.rfind(' ', width) : SIZE_MAX, text.size());
+    lines.append(indent).append(text.substr(0, end)).append("\n");
+    text.remove_prefix(std::min(end + 1, text.size()));
+  }
+  return lines;
+}
+
+}  // namespace
+
 std::string Usage() {
   std::ostringstream out;
-  out << "Usage: kvorum-server [file.conf | -] [--directive value ...] [--directive=value ...]\n"
-         "       kvorum-server --check-config [file.conf | -] [--directive value ...]\n"
-         "       kvorum-server --help | --version\n\n"
-         "--check-config says what becomes of each directive, and does not start.\n\n"
-         "Directives, with their defaults. In a file: one a line, without '--'. In the "
-         "environment:\nKVORUM_ and the name in capitals, '_' for '-'. The command line wins over "
-         "the environment,\nwhich wins over the file. Sizes take kb, mb and gb. (*): CONFIG SET "
-         "changes it while the\nserver runs.\n\n";
+  out << R"(Usage: kvorum-server [FILE | -] [--directive value ...]
+       kvorum-server --check-config [FILE | -] [--directive value ...]
+       kvorum-server --help | --version
+
+A replicated cache server that speaks the Redis protocol.
+
+Start a single node on port 6379:
+    kvorum-server --dir ./data
+
+Start node 1 of three. The others differ only in --node-id:
+    kvorum-server --node-id 1 --bind 0.0.0.0 --cluster-secret-file secret \
+      --cluster-nodes "1=kv1:6379@16379 2=kv2:6379@16379 3=kv3:6379@16379"
+
+See what each line of a redis.conf would do here, without starting:
+    kvorum-server --check-config /etc/redis/redis.conf
+
+The command line overrides the environment (KVORUM_PROXY_PORT for proxy-port),
+which overrides the file. Sizes accept kb, mb and gb. The directives follow,
+with their defaults. CONFIG SET can change those marked (*).
+)";
   const Config defaults;
+  std::string_view topic;
   for (const Directive& directive : Directives()) {
     if (directive.fate != Fate::kTaken) continue;
+    if (std::exchange(topic, directive.topic) != directive.topic) out << "\n" << topic << "\n";
     std::string head = "  --" + std::string(directive.name) + " " + directive.get(defaults);
     if (head.ends_with(' ')) head += "\"\"";
     if (directive.runtime) head += " (*)";
-    out << head << "\n      " << directive.doc << "\n";
+    out << head << "\n" << Wrapped(directive.doc, "      ");
   }
   return out.str();
 }
@@ -43,16 +76,8 @@ std::string WhatDiffers(const CommandLine& line) {
 
 namespace {
 
-// Names, as many to a line as people can read.
 std::string Lines(const std::vector<std::string_view>& names) {
-  constexpr size_t kMostChars = 80;
-  std::string text;
-  std::string line = " ";
-  for (const std::string_view name : names) {
-    if (line.size() + name.size() > kMostChars) text += std::exchange(line, " ") + "\n";
-    line.append(" ").append(name);
-  }
-  return text + line + "\n";
+  return Wrapped(Joined(names), "  ");
 }
 
 }  // namespace

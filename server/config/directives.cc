@@ -233,263 +233,323 @@ std::string GetClientMemory(const Config& config) {
   return store::SettingText(store::RowOf(store::Setting::kMaxmemory), *config.maxmemory_clients);
 }
 
-constexpr Directive kDirectives[] = {
-    // identity and place
-    {"node-id", "This node's number in cluster-nodes.", SetNodeId, GetNodeId},
-    {"cluster-nodes",
-     "All members: 1=host:port@peer-port 2=..., separated by blanks or commas. Empty: one node.",
+constexpr Directive kMembership[] = {
+    {"node-id", "This node's id in cluster-nodes.", SetNodeId, GetNodeId},
+    {"cluster-nodes", "The members at bootstrap: 1=host:port@peer-port 2=... Empty: a single node.",
      SetClusterNodes, GetClusterNodes, false, true},
     Text<&C::join>(
-        "join", "host:peer-port of any member: this node asks to be taken in at its first start."),
-    YesNo<&C::learner>("learner",
-                       "With join: this node stays a learner, so that it can found a group."),
+        "join",
+        "Peer address (host:port) of any member. At its first start this node asks to be added."),
+    YesNo<&C::learner>(
+        "learner",
+        "With join: stay a learner (non-voter), for example to become part of a new shard."),
     {.name = "cluster-group",
-     .doc = "In place of cluster-nodes, one line for each first group: 0-8191 "
-            "1=host:port@peer-port ...",
+     .doc = "Bootstrap several shards, one line each: 0-8191 1=host:port@peer-port ...",
      .set = SetFirstGroups,
      .get = GetFirstGroups,
      .list = true,
      .adds = true},
     Number<&C::division_timeout_ms, 1, 600'000>(
         "division-timeout",
-        "Milliseconds for which slots stay closed while RAFT DIVIDE waits for a founder."),
-    YesNo<&C::strict_slots>(
-        "cluster-strict-slots",
-        "Keys of several slots get CROSSSLOT, as they do when there are several groups.", kRuntime),
+        "Milliseconds that a shard split keeps slots closed while it waits for the new shard."),
+    YesNo<&C::strict_slots>("cluster-strict-slots",
+                            "Refuse multi-slot commands with CROSSSLOT, as a sharded cluster does.",
+                            kRuntime),
     Number<&C::cluster_id, 0, UINT64_MAX>(
-        "cluster-id", "A number that the members of one cluster share. 0: made of their ids."),
+        "cluster-id", "Number that all members of a cluster share. 0: derived from the node ids."),
     {"cluster-secret",
-     "What members prove to each other to know, the same on all: 16 characters at least. A second "
-     "one is accepted, too, while it is changed.",
+     "Shared secret for peer authentication, at least 16 characters. A second one is accepted "
+     "during rotation.",
      SetClusterSecret, GetClusterSecret, false, true, true},
-    {"cluster-secret-file", "A file to read cluster-secret from.", SetClusterSecretFile,
+    {"cluster-secret-file", "File that contains cluster-secret.", SetClusterSecretFile,
      GetText<&C::cluster_secret_file>},
-    {"cluster-trust", "Networks whose peers are believed without a cluster-secret: 10.1.0.0/16 ...",
+    {"cluster-trust", "Networks whose peers are trusted without cluster-secret: 10.1.0.0/16 ...",
      SetClusterTrust, GetClusterTrust, false, true},
-    {"dir", "Where log, snapshots and identity live.", SetDir, GetText<&C::dir>},
+    {"dir", "Data directory, for the write-ahead log (WAL), snapshots and the node's identity.",
+     SetDir, GetText<&C::dir>},
+};
 
-    // sockets
-    {"bind", "Addresses to listen on; '-' before one that may be missing.", SetBind, GetBind, false,
-     true},
-    Number<&C::port, 0, 65535>("port", "For cluster clients, without TLS. 0: off."),
-    Number<&C::proxy_port, 0, 65535>("proxy-port",
-                                     "For plain clients: every node serves them. 0: off."),
+constexpr Directive kListeners[] = {
+    {"bind", "Addresses to listen on. A '-' prefix marks one that may be missing.", SetBind,
+     GetBind, false, true},
+    Number<&C::port, 0, 65535>("port",
+                               "Plaintext port for cluster clients, which follow MOVED. 0: off."),
+    Number<&C::proxy_port, 0, 65535>(
+        "proxy-port",
+        "Plaintext port for standalone clients. Followers forward their commands. 0: off."),
     Number<&C::raft_port, 0, 65535>("raft-port",
-                                    "Where members listen for each other. 0: as in cluster-nodes."),
-    Number<&C::metrics_port, 0, 65535>("metrics-port", "Prometheus metrics by HTTP. 0: off."),
-    Text<&C::metrics_bind>("metrics-bind", "The address that metrics-port listens on."),
+                                    "Port for peer connections. 0: as in cluster-nodes."),
+    Number<&C::metrics_port, 0, 65535>(
+        "metrics-port",
+        "HTTP port for Prometheus metrics, health probes and the status page. 0: off."),
+    Text<&C::metrics_bind>("metrics-bind", "Address that metrics-port listens on."),
     {"metrics-page",
-     "A page for people at metrics-port; it shows addresses. auto: if metrics-bind is loopback.",
+     "Serve the status page, which shows node addresses. auto: only if metrics-bind is loopback.",
      SetMetricsPage, GetMetricsPage},
-    Number<&C::maxclients, 1, 1'000'000>("maxclients", "Connections at a time.", kRuntime),
-    Number<&C::tcp_backlog, 1, 65535>("tcp-backlog", "Connections waiting to be accepted."),
-    Number<&C::io_threads, 1, 128>(
-        "io-threads", "Threads that read from and write to clients; 1: none but the main one."),
+};
+
+constexpr Directive kConnections[] = {
+    Number<&C::maxclients, 1, 1'000'000>("maxclients", "Maximum number of client connections.",
+                                         kRuntime),
+    Number<&C::tcp_backlog, 1, 65535>(
+        "tcp-backlog", "Length of the queue of connections that wait to be accepted."),
+    Number<&C::io_threads, 1, 128>("io-threads",
+                                   "Threads for client socket I/O. 1: only the main thread."),
     Number<&C::tcp_keepalive_s, 0, kMaxSeconds>(
-        "tcp-keepalive", "Silent clients are probed after so many seconds. 0: never.", kRuntime),
-    Number<&C::timeout_s, 0, kMaxSeconds>("timeout", "Idle clients are closed, s. 0: never.",
-                                          kRuntime),
-    Number<&C::request_timeout_s, 0, kMaxSeconds>(
-        "request-timeout",
-        "A request that has begun must end, or bring 32 KiB, within, s. 0: never.", kRuntime),
+        "tcp-keepalive", "Seconds of silence before TCP keepalive probes a client. 0: never.",
+        kRuntime),
+    Number<&C::timeout_s, 0, kMaxSeconds>(
+        "timeout", "Seconds until an idle client is disconnected. 0: never.", kRuntime),
+    Number<&C::request_timeout_s, 0, kMaxSeconds>("request-timeout",
+                                                  "Seconds until a partial request times out. Each "
+                                                  "32 KiB received restarts the timer. 0: never.",
+                                                  kRuntime),
     Number<&C::auth_timeout_s, 0, kMaxSeconds>(
-        "auth-timeout", "Connections must authenticate within, s. 0: never.", kRuntime),
-    {"requirepass", "The password of clients. Empty: none.", SetText<&C::requirepass>,
+        "auth-timeout",
+        "Seconds until a client that has not authenticated is disconnected. 0: never.", kRuntime),
+};
+
+constexpr Directive kAuthentication[] = {
+    {"requirepass", "Password of the default user. Empty: none.", SetText<&C::requirepass>,
      GetText<&C::requirepass>, kRuntime, false, true},
-    {"requirepass-file", "A file to read requirepass from.", SetRequirepassFile,
+    {"requirepass-file", "File that contains requirepass.", SetRequirepassFile,
      GetText<&C::requirepass_file>},
     {.name = "user",
-     .doc = "A user: its name and its rules, as in ACL SETUSER. One line for each.",
+     .doc = "An ACL user: its name, then rules as in ACL SETUSER. One line per user.",
      .set = AddUserLine,
      .get = GetNothing,
      .list = true,
      .secret = true,
      .adds = true},
-    Text<&C::aclfile>("aclfile", "A file of user lines, for ACL LOAD and ACL SAVE. Empty: none."),
-    {"acl-pubsub-default", "The channels of a new user: resetchannels or allchannels.",
-     SetChannelsDefault, GetChannelsDefault, kRuntime},
+    Text<&C::aclfile>("aclfile", "File of user lines, for ACL LOAD and ACL SAVE. Empty: none."),
+    {"acl-pubsub-default",
+     "Channel permissions of a new user: resetchannels (none) or allchannels.", SetChannelsDefault,
+     GetChannelsDefault, kRuntime},
     {"tls-auth-clients-user",
-     "A client is the user that its certificate names here: off, CN or URI.", SetCertificateUser,
-     GetText<&C::certificate_user>, kRuntime},
-    Number<&C::acllog_max_len, 0, kMaxBytes>("acllog-max-len", "ACL LOG keeps so many refusals.",
-                                             kRuntime),
-    {"protected-mode", "Without a password, only this machine's clients.",
+     "Log clients in as the user named in this field of their certificate: off, CN or URI.",
+     SetCertificateUser, GetText<&C::certificate_user>, kRuntime},
+    Number<&C::acllog_max_len, 0, kMaxBytes>("acllog-max-len",
+                                             "Maximum number of entries in ACL LOG.", kRuntime),
+    {"protected-mode", "Without a password, accept only clients on this machine.",
      SetYesNo<&C::protected_mode>, GetYesNo<&C::protected_mode>, kRuntime},
+};
+
+constexpr Directive kClientBuffers[] = {
     Bytes<&C::proto_max_bulk_len, kMiB, resp::kMaxBulkBytes>(
-        "proto-max-bulk-len", "The longest argument, bytes; for new connections.", kRuntime),
+        "proto-max-bulk-len", "Maximum size of one argument in bytes. Applies to new connections.",
+        kRuntime),
     Bytes<&C::client_query_buffer_limit, kMiB, kMaxBytes>(
-        "client-query-buffer-limit", "Bytes of a client that wait to be executed.", kRuntime),
+        "client-query-buffer-limit", "Maximum bytes of one client's input that wait for execution.",
+        kRuntime),
     Bytes<&C::output_hard_limit, kMiB, kMaxBytes>(
-        "output-hard-limit", "A client with more bytes of unread messages is disconnected.",
+        "output-hard-limit",
+        "Bytes of unread Pub/Sub and other pushed messages at which a client is disconnected.",
         kRuntime),
     {"maxmemory-clients",
-     "Buffers of all clients together: bytes, or a percentage of maxmemory. 0: no limit. auto: a "
-     "quarter of the machine's memory.",
+     "Limit for all client buffers together: bytes, or a percentage of maxmemory. 0: no limit. "
+     "auto: a quarter of the machine's memory.",
      SetClientMemory, GetClientMemory, kRuntime},
     Bytes<&C::output_soft_limit, 64 * 1024, kMaxBytes>(
-        "output-soft-limit", "A client with more unread bytes is served no further.", kRuntime),
+        "output-soft-limit", "Bytes of unread replies at which a client's next commands wait.",
+        kRuntime),
     Number<&C::output_soft_seconds, 0, kMaxSeconds>(
-        "output-soft-seconds", "... and closed when it stays so, s. 0: never.", kRuntime),
+        "output-soft-seconds",
+        "Seconds above output-soft-limit until a client that does not read is disconnected. 0: "
+        "never.",
+        kRuntime),
     Number<&C::tracking_table_max_keys, 0, kMaxEntries>(
         "tracking-table-max-keys",
-        "Keys of which this node remembers who has a copy (CLIENT TRACKING). 0: no limit.",
+        "Maximum number of keys tracked for client-side caching (CLIENT TRACKING). 0: no limit.",
         kRuntime),
-    {"cluster-announce-hostname", "The host that clients are told of this node.",
+};
+
+constexpr Directive kRouting[] = {
+    {"cluster-announce-hostname",
+     "Host name of this node in redirects and CLUSTER replies. Empty: as in cluster-nodes.",
      SetHost<&C::cluster_announce_hostname>, GetText<&C::cluster_announce_hostname>},
-    {"cluster-announce-ip", "The same as an address.", SetHost<&C::cluster_announce_ip>,
-     GetText<&C::cluster_announce_ip>},
-    Number<&C::cluster_announce_port, 0, 65535>("cluster-announce-port",
-                                                "The port that clients are told. 0: port."),
+    {"cluster-announce-ip", "Like cluster-announce-hostname, with an IP address.",
+     SetHost<&C::cluster_announce_ip>, GetText<&C::cluster_announce_ip>},
+    Number<&C::cluster_announce_port, 0, 65535>(
+        "cluster-announce-port", "Port of this node in redirects and CLUSTER replies. 0: port."),
     Number<&C::announce_proxy_port, 0, 65535>(
         "cluster-announce-proxy-port",
-        "The proxy port that SENTINEL and ROLE tell. 0: proxy-port."),
+        "Proxy port of this node in SENTINEL and ROLE replies. 0: proxy-port."),
     {"proxy-role",
-     "Which nodes call themselves a master on their proxy port. any: all that reach the leader, "
-     "since "
-     "they take writes. leader: it alone.",
+     "Which nodes report the role master on their proxy port. any: all that reach the leader. "
+     "leader: only the leader.",
      SetProxyRole, GetProxyRole, kRuntime},
     Number<&C::sentinel_port, 0, 65535>(
         "sentinel-port",
-        "For clients of Redis Sentinel. SENTINEL is then answered here alone. 0: on every port."),
-    {"unixsocket",
-     "A file for plain clients on this machine; it behaves like proxy-port. Empty: none.",
+        "Separate port for Sentinel clients. 0: every client port answers SENTINEL."),
+    {"unixsocket", "Path of a Unix socket that behaves like proxy-port. Empty: none.",
      SetUnixSocket, GetText<&C::unixsocket>},
-    {"unixsocketperm", "Its rights as an octal number: 770. 0: as the umask makes them.",
+    {"unixsocketperm", "Permissions of the Unix socket in octal, such as 770. 0: follow the umask.",
      SetUnixSocketRights, GetUnixSocketRights},
     Text<&C::sentinel_master_name>("sentinel-master-name",
-                                   "The name under which SENTINEL knows this cluster."),
+                                   "Master name under which Sentinel clients find this cluster."),
+};
 
-    // data of Redis
-    Text<&C::import_path>(
-        "import", "An RDB file, an AOF or its folder, for an empty cluster. Imported once."),
+constexpr Directive kMigration[] = {
+    Text<&C::import_path>("import",
+                          "RDB file, AOF or AOF directory to import once into an empty cluster."),
     {.name = "masteruser",
-     .doc = "The user at the server of REPLICAOF.",
+     .doc = "User for logging in to the source server of REPLICAOF.",
      .set = SetText<&C::masteruser>,
      .get = GetText<&C::masteruser>,
      .runtime = true,
      .old_name = "primaryuser"},
     {.name = "masterauth",
-     .doc = "And its password.",
+     .doc = "Password for logging in to the source server of REPLICAOF.",
      .set = SetText<&C::masterauth>,
      .get = GetText<&C::masterauth>,
      .runtime = true,
      .secret = true,
      .old_name = "primaryauth"},
     Text<&C::tls_client_cert_file>(
-        "tls-client-cert-file", "The certificate for that server. Empty: tls-cert-file.", kRuntime),
-    Text<&C::tls_client_key_file>("tls-client-key-file", "Its key.", kRuntime),
+        "tls-client-cert-file",
+        "Client certificate for the source server of REPLICAOF. Empty: tls-cert-file.", kRuntime),
+    Text<&C::tls_client_key_file>("tls-client-key-file", "Private key of tls-client-cert-file.",
+                                  kRuntime),
     {.name = "tls-client-key-file-pass",
-     .doc = "The password of that key.",
+     .doc = "Password of tls-client-key-file.",
      .set = SetText<&C::tls_client_key_file_pass>,
      .get = GetText<&C::tls_client_key_file_pass>,
      .runtime = true,
      .secret = true},
+};
 
-    // consensus
+constexpr Directive kRaft[] = {
     Number<&C::election_timeout_ms, 10, kMaxMillis>(
         "election-timeout",
-        "Silence of the leader that starts an election, ms; up to twice it. More where round trips "
-        "are long."),
+        "Milliseconds without a heartbeat before an election starts, up to twice this. It grows on "
+        "slow networks and disks."),
     Number<&C::election_timeout_max_ms, 0, kMaxMillis>(
-        "election-timeout-max", "And no more than that. 0: ten times election-timeout."),
-    Number<&C::heartbeat_interval_ms, 1, kMaxMillis>("heartbeat-interval",
-                                                     "The leader's pulse, ms."),
+        "election-timeout-max",
+        "Upper limit, in milliseconds, to which election-timeout grows. 0: ten times "
+        "election-timeout."),
+    Number<&C::heartbeat_interval_ms, 1, kMaxMillis>(
+        "heartbeat-interval", "Milliseconds between the leader's heartbeats."),
     Number<&C::long_command_limit_ms, 0, kMaxMillis>(
         "long-command-limit",
-        "A node that is at one command counts as alive for so long, ms. 0: not at all."),
-    Number<&C::lease_duration_ms, 1, kMaxMillis>(
-        "lease-duration", "How long a majority's answer lets the leader read alone, ms."),
+        "Milliseconds for which a node that is busy with one command still counts as alive. 0: "
+        "off."),
+    Number<&C::lease_duration_ms, 1, kMaxMillis>("lease-duration",
+                                                 "Milliseconds after a majority's response in "
+                                                 "which the leader serves reads without asking."),
     Number<&C::clock_drift_percent, 1, 1000>(
-        "clock-drift-percent", "How much faster the fastest clock may run than the slowest."),
+        "clock-drift-percent",
+        "Assumed maximum difference between the speeds of the nodes' clocks, for read leases."),
     Number<&C::leader_priority, 0, 255>(
-        "leader-priority", "A leader hands over to a voter that keeps up and has more of it.",
+        "leader-priority",
+        "0 to 255. The leader transfers leadership to an up-to-date voter with a higher priority.",
         kRuntime),
-    {"read-mode", "lease: by the leader's lease. quorum: a majority is asked for every read.",
+    {"read-mode",
+     "How reads are made linearizable. lease: by the leader's lease. quorum: by asking a majority.",
      SetReadMode, GetReadMode, kRuntime},
     Number<&C::election_park_timeout_ms, 0, kMaxMillis>(
-        "election-park-timeout", "Commands wait for a leader, ms; then CLUSTERDOWN.", kRuntime),
+        "election-park-timeout",
+        "Milliseconds that commands wait for a leader before they fail with CLUSTERDOWN.",
+        kRuntime),
     Number<&C::indoubt_timeout_ms, 100, kMaxMillis>(
-        "indoubt-timeout", "The outcome of a write is looked for, ms; then INDOUBT.", kRuntime),
+        "indoubt-timeout",
+        "Milliseconds that a write waits for its outcome after a failover before it gets INDOUBT.",
+        kRuntime),
     Number<&C::feature_level_max, 0, UINT16_MAX>(
         "feature-level-max",
-        "The cluster's feature level is not raised above it while this node is a member. 0: as far "
-        "as this release can.",
+        "Highest feature level that the cluster may activate, which keeps a rollback possible. 0: "
+        "no limit.",
         kRuntime),
+};
 
-    // disk
-    Bytes<&C::wal_segment_bytes, kMiB, kGiB>("wal-segment-size", "A file of the log, bytes."),
+constexpr Directive kStorage[] = {
+    Bytes<&C::wal_segment_bytes, kMiB, kGiB>("wal-segment-size", "Size of one WAL file in bytes."),
     {"wal-direct-io",
-     "The log is written past the operating system's cache, where the file system allows it.",
+     "Write the WAL with direct I/O, bypassing the page cache, if the file system supports it.",
      SetYesNo<&C::wal_direct_io>, GetYesNo<&C::wal_direct_io>},
     Bytes<&C::snapshot_log_bytes, kMiB, kMaxBytes>(
-        "snapshot-log-size", "A log of so many bytes is cut behind a snapshot, at the earliest."),
+        "snapshot-log-size",
+        "Minimum Raft log size, in bytes, that triggers a snapshot and compaction."),
     Number<&C::snapshot_log_percentage, 0, 1'000>(
         "snapshot-log-percentage",
-        "Not before the log is so many percent of the data, so that much data is written down "
-        "seldom. 0: snapshot-log-size alone counts."),
+        "The Raft log must also reach this percentage of the data's size. 0: only "
+        "snapshot-log-size applies."),
     Number<&C::snapshot_log_entries, 1'000, kMaxEntries>(
-        "snapshot-log-entries", "A log of so many entries is cut behind a snapshot."),
+        "snapshot-log-entries",
+        "Number of Raft log entries that triggers a snapshot and compaction."),
     Bytes<&C::snapshot_rate, 0, kMaxBytes>(
-        "snapshot-rate", "Snapshots go to followers with so many bytes a second. 0: no limit.",
+        "snapshot-rate",
+        "Bytes per second for all snapshot transfers to followers together. 0: no limit.",
         kRuntime),
-    Bytes<&C::keep_log_bytes, 0, kMaxBytes>("keep-log-size",
-                                            "Bytes of log kept for followers that lag."),
+    Bytes<&C::keep_log_bytes, 0, kMaxBytes>(
+        "keep-log-size", "Bytes of Raft log kept after compaction, for followers that lag."),
     Bytes<&C::min_free_disk_bytes, 0, kMaxBytes>(
-        "min-free-disk", "With less than that free, writes are refused, bytes.", kRuntime),
+        "min-free-disk",
+        "Free disk space, in bytes, below which writes that add data are refused. 0: no check.",
+        kRuntime),
 
     {.name = "save",
-     .doc = "A snapshot after so many seconds if there were so many changes; several pairs.",
+     .doc = "Pairs of seconds and changes that trigger a snapshot. Durability does not need them.",
      .set = SetSave,
      .get = GetSave,
      .runtime = true,
      .list = true,
      .adds = true},
-
-    // store
     {.name = "databases",
-     .doc = "Numbers that SELECT takes, of the 16 that there are.",
+     .doc = "Number of databases that SELECT offers, at most 16.",
      .set = SetDatabases,
      .get = GetNumber<&C::databases>,
      .why = "there are 16: SELECT takes 0 to 15"},
+};
 
-    // logging
+constexpr Directive kDiagnostics[] = {
     {.name = "loglevel",
-     .doc = "debug, verbose, notice or warning.",
+     .doc = "Level of the server log: debug, verbose, notice or warning.",
      .set = SetLogLevel,
      .get = GetText<&C::loglevel>,
      .runtime = true,
      .why = "warnings are always written"},
-    Text<&C::logfile>("logfile", "Empty: standard output."),
-
-    // what operators look at
+    Text<&C::logfile>("logfile", "File for the server log. Empty: standard output."),
     {.name = "slowlog-log-slower-than",
-     .doc = "SLOWLOG keeps commands that took longer, us. -1: none.",
+     .doc = "Microseconds above which SLOWLOG records a command. -1: off.",
      .set = SetSlowerThan,
      .get = GetNumber<&C::slowlog_slower_than_us>,
      .runtime = true,
      .old_name = "commandlog-execution-slower-than"},
     {.name = "slowlog-max-len",
-     .doc = "And so many of them.",
+     .doc = "Maximum number of entries in SLOWLOG.",
      .set = SetNumber<&C::slowlog_max_len, 0, kMaxEntries>,
      .get = GetNumber<&C::slowlog_max_len>,
      .runtime = true,
      .old_name = "commandlog-slow-execution-max-len"},
     Number<&C::latency_threshold_ms, 0, kMaxMillis>(
-        "latency-monitor-threshold", "LATENCY keeps what took as long, ms. 0: nothing.", kRuntime),
-
-    // the process
-    Text<&C::pidfile>("pidfile", "Holds the number of the process while it runs. Empty: none."),
+        "latency-monitor-threshold", "Milliseconds from which LATENCY records a spike. 0: off.",
+        kRuntime),
+    Text<&C::pidfile>("pidfile",
+                      "File that contains the process id while the server runs. Empty: none."),
 };
 
 }  // namespace
 
 std::span<const Directive> Directives() {
   static const std::vector<Directive> all = [] {
-    std::vector<Directive> built(std::begin(kDirectives), std::end(kDirectives));
-    for (const std::vector<Directive>& more :
-         {TlsDirectives(), BackupDirectives(), GroupDirectives(), RedisDirectives()}) {
-      built.insert(built.end(), more.begin(), more.end());
-    }
+    std::vector<Directive> built;
+    const auto add = [&built](std::string_view topic, std::span<const Directive> rows) {
+      for (const Directive& row : rows) built.emplace_back(row).topic = topic;
+    };
+    add("Cluster membership", kMembership);
+    add("Listeners", kListeners);
+    add("Connections", kConnections);
+    add("Authentication and ACL", kAuthentication);
+    add("Client buffers", kClientBuffers);
+    add("Client routing and Sentinel", kRouting);
+    add("Migration from Redis", kMigration);
+    add("Elections, failover and reads", kRaft);
+    add("Storage", kStorage);
+    add("Logging and diagnostics", kDiagnostics);
+    add("TLS", TlsDirectives());
+    add("Archive and Redis replicas", BackupDirectives());
+    add("Settings shared by all nodes of a shard", GroupDirectives());
+    add("Redis files", RedisDirectives());
     return built;
   }();
   return all;
@@ -548,9 +608,7 @@ std::string FaultOf(const Config& config) {
     return "output-soft-limit must not exceed output-hard-limit";
   }
   if (config.client_query_buffer_limit < config.proto_max_bulk_len + kBufferBeyondBulk) {
-    return "client-query-buffer-limit must exceed proto-max-bulk-len by 1 MiB at least: the rest "
-           "of "
-           "a request";
+    return "client-query-buffer-limit must exceed proto-max-bulk-len by at least 1 MiB";
   }
   if (2 * config.keep_log_bytes > config.snapshot_log_bytes) {
     return "keep-log-size must be at most half of snapshot-log-size, or a snapshot is taken for "
@@ -558,8 +616,8 @@ std::string FaultOf(const Config& config) {
   }
   if (config.min_free_disk_bytes != 0 &&
       config.min_free_disk_bytes < 4 * config.wal_segment_bytes) {
-    return "min-free-disk must be 0 or at least four times wal-segment-size: the log needs a file "
-           "to be cut";
+    return "min-free-disk must be 0 or at least four times wal-segment-size: compaction needs "
+           "space for a new file";
   }
   if (std::string fault = TlsFaultOf(config); !fault.empty()) return fault;
   return ClusterFaultOf(config);

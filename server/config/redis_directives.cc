@@ -24,25 +24,28 @@ struct Reason {
 
 // ---- why nothing depends on them ---------------------------------------------------------------
 
-constexpr Reason kSlices{Fate::kIgnored, "Memory is always given back in slices."};
-constexpr Reason kAllocator{Fate::kIgnored, "The allocator gives back unused memory by itself."};
-constexpr Reason kTables{Fate::kIgnored, "Tables grow page by page, and keys expire in order."};
-constexpr Reason kNoSamples{Fate::kIgnored, "Eviction takes no samples."};
-constexpr Reason kScripts{Fate::kIgnored, "Scripts are stopped by the work that they do."};
+constexpr Reason kSlices{Fate::kIgnored, "Large values are always freed incrementally."};
+constexpr Reason kAllocator{Fate::kIgnored, "The allocator returns unused memory automatically."};
+constexpr Reason kTables{Fate::kIgnored,
+                         "Hash tables grow incrementally, and keys expire in TTL order."};
+constexpr Reason kNoSamples{Fate::kIgnored, "Eviction does not sample keys."};
+constexpr Reason kScripts{Fate::kIgnored,
+                          "Scripts are limited by work, not time: see script-work-limit."};
 constexpr Reason kLog{Fate::kIgnored,
-                      "The log is cut behind snapshots (snapshot-log-size). Both have checksums."};
+                      "The Raft log and snapshots replace AOF and RDB: see snapshot-log-size."};
 constexpr Reason kFollowers{Fate::kIgnored,
-                            "Followers take the leader's log (heartbeat-interval, snapshot-rate)."};
-constexpr Reason kElections{Fate::kIgnored,
-                            "Raft does this; see cluster-nodes, RAFT DIVIDE, election-timeout."};
-constexpr Reason kHandshakes{Fate::kIgnored, "Handshakes have a thread of their own."};
-constexpr Reason kCurves{Fate::kIgnored, "Keys are exchanged on elliptic curves only."};
-constexpr Reason kNoSuchType{Fate::kIgnored, "There is no such type of value."};
+                            "Raft does the replication: see heartbeat-interval and snapshot-rate."};
+constexpr Reason kElections{
+    Fate::kIgnored, "Raft does membership and failover: see cluster-nodes and election-timeout."};
+constexpr Reason kHandshakes{Fate::kIgnored, "TLS handshakes run on a separate thread."};
+constexpr Reason kCurves{Fate::kIgnored, "Key exchange uses elliptic curves only."};
+constexpr Reason kNoSuchType{Fate::kIgnored, "Kvorum does not have this data type."};
 constexpr Reason kStop{Fate::kIgnored,
-                       "A node that stops hands over the leadership, and its log has every write."};
+                       "A stopping leader transfers leadership, and the WAL has every write."};
 constexpr Reason kTitle{Fate::kIgnored, "The process keeps its name."};
-constexpr Reason kNothing{Fate::kIgnored, "There is nothing like it here."};
-constexpr Reason kOldData{Fate::kTaken, "A new node imports data of Redis with this name."};
+constexpr Reason kNothing{Fate::kIgnored, "Kvorum has no such feature."};
+constexpr Reason kOldData{Fate::kTaken,
+                          "A new single node imports Redis data with this name from dir."};
 
 // ---- what differs, and what is refused ---------------------------------------------------------
 
@@ -247,7 +250,7 @@ constexpr Row kRows[] = {
     {"cluster-allow-reads-when-down",
      "no",
      kYesNo,
-     {Fate::kDiffers, "reads need a majority, or their answers could be old"}},
+     {Fate::kDiffers, "reads need a majority, or they could be stale"}},
     {"cluster-announce-bus-port", "0", kNumber, kPeerPort},
     {"cluster-announce-client-ipv4", "", kText, kAnnounce},
     {"cluster-announce-client-ipv6", "", kText, kAnnounce},
@@ -291,7 +294,7 @@ constexpr Row kRows[] = {
     {"replica-priority",
      "100",
      kNumber,
-     {Fate::kDiffers, "write leader-priority, where more is preferred"},
+     {Fate::kDiffers, "write leader-priority, where the higher value wins"},
      "slave-priority"},
     {"socket-mark-id", "0", kNumber, {Fate::kDiffers, "connections get no mark"}},
     {"syslog-enabled", "no", kYesNo, kSyslog},

@@ -22,14 +22,14 @@ constexpr int64_t kAllEventBits = (int64_t{1} << kAllEvents) - 1;
 
 constexpr SettingRow kSettings[] = {
     {Setting::kMaxmemory, "maxmemory", "", SettingKind::kMemory, 0, 0, kMost,
-     "Above it keys are evicted, or writes refused: maxmemory-policy. Bytes, or a share of the "
-     "smallest node's memory, as 50%; 0: no limit."},
+     "Data size above which maxmemory-policy applies: bytes, or a percentage of the smallest "
+     "voter's memory. 0: no limit."},
     {Setting::kMaxmemoryPolicy, "maxmemory-policy", "", SettingKind::kChoice, 0, 0, 7,
-     "What makes room above maxmemory.",
+     "Eviction policy above maxmemory. noeviction refuses writes instead.",
      "noeviction allkeys-lru allkeys-lfu allkeys-random volatile-lru volatile-lfu volatile-random "
      "volatile-ttl"},
     {Setting::kNotifyKeyspaceEvents, "notify-keyspace-events", "", SettingKind::kEventClasses, 0, 0,
-     kMost, "Classes of events that are published: K or E, and g$lshzxetdnm or A."},
+     kMost, "Keyspace notifications to publish: K or E, with letters of g$lshzxetdnm or A."},
     {Setting::kHashMaxListpackEntries, "hash-max-listpack-entries", "hash-max-ziplist-entries",
      SettingKind::kNumber, 512, 0, kMost, "Fields of a hash that is kept as one packed block."},
     {Setting::kHashMaxListpackValue, "hash-max-listpack-value", "hash-max-ziplist-value",
@@ -51,9 +51,9 @@ constexpr SettingRow kSettings[] = {
     {Setting::kHllSparseMaxBytes, "hll-sparse-max-bytes", "", SettingKind::kBytes, 3000, 0, kMost,
      "A HyperLogLog of more bytes becomes a dense one."},
     {Setting::kStreamNodeMaxBytes, "stream-node-max-bytes", "", SettingKind::kBytes, 4096, 0, kMost,
-     "Bytes of a stream's block. 0: no limit."},
+     "Size in bytes of the blocks that XADD and XTRIM remove with ~. 0: no limit."},
     {Setting::kStreamNodeMaxEntries, "stream-node-max-entries", "", SettingKind::kNumber, 100, 0,
-     kMost, "Entries of a stream's block. 0: no limit."},
+     kMost, "Entries in the blocks that XADD and XTRIM remove with ~. 0: no limit."},
     {Setting::kMaxmemoryHard,
      "maxmemory-hard",
      "",
@@ -62,8 +62,7 @@ constexpr SettingRow kSettings[] = {
      0,
      kMost,
      "Ceiling for the data, in bytes. One command may use half of what is left below it. 0: "
-     "derived "
-     "from maxmemory and the smallest voter's memory.",
+     "derived from maxmemory and the smallest voter's memory.",
      {},
      kBoundsLevel},
     {Setting::kScriptWorkLimit,
