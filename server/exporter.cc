@@ -22,8 +22,7 @@ Exporter::Exporter(const Config& config, const Node& node, const WalThread& wal_
       lines_(lines) {
   catalog_.AddProcess();
   catalog_.Add("kvorum_log_lines_dropped_total",
-               "Lines of the log that nobody took in time: a full pipe, or a disk that hangs.",
-               lines_.dropped());
+               "Server log lines dropped because the output was blocked.", lines_.dropped());
   catalog_.AddInfo(
       "kvorum_build_info", "Version of the running server.",
       {{"version", std::string(kVersion)}, {"redis_version", std::string(kRedisVersion)}});
@@ -51,39 +50,39 @@ void Exporter::AddConsensus() {
                raft.elections_started);
   catalog_.Add("kvorum_raft_elections_won_total", "Elections this node has won.",
                raft.elections_won);
-  catalog_.Add("kvorum_raft_leader_changes_total", "Leaders this node has seen take over.",
-               raft.leader_changes);
+  catalog_.Add("kvorum_raft_leader_changes_total",
+               "Leader changes (failovers and transfers) seen by this node.", raft.leader_changes);
   catalog_.Add("kvorum_raft_matches_lost_total",
-               "Times that a follower no longer had entries that it had acknowledged.",
+               "Times a follower had lost Raft log entries that it had acknowledged.",
                raft.matches_lost);
   catalog_.Add("kvorum_raft_role", "0 follower, 1 candidate, 2 leader.", role_);
   catalog_.Add("kvorum_raft_is_leader", "1 on the leader.", is_leader_);
   catalog_.Add("kvorum_raft_has_leader", "1 while a leader is known.", has_leader_);
-  catalog_.Add(
-      "kvorum_acknowledged_lost",
-      "1: the leader's log lacks what was committed on this node, which takes part no more.",
-      lost_by_others_);
+  catalog_.Add("kvorum_acknowledged_lost",
+               "1 if the leader's log lacks entries committed on this node, which has stopped "
+               "participating.",
+               lost_by_others_);
   catalog_.Add("kvorum_raft_term", "Current term.", term_);
-  catalog_.Add("kvorum_feature_level", "Feature level in force.", feature_level_);
-  catalog_.Add("kvorum_feature_level_supported", "The highest that this release can do.",
-               feature_level_supported_);
+  catalog_.Add("kvorum_feature_level", "Active feature level.", feature_level_);
+  catalog_.Add("kvorum_feature_level_supported",
+               "Highest feature level that this release supports.", feature_level_supported_);
   catalog_.Add("kvorum_raft_commit_index", "Highest committed log index.", commit_index_);
   catalog_.Add("kvorum_raft_applied_index", "Highest applied log index.", applied_index_);
   catalog_.Add("kvorum_raft_last_index", "Highest log index.", last_index_);
   catalog_.Add("kvorum_raft_snapshot_index", "Log index of the newest snapshot.", snapshot_index_);
-  catalog_.Add("kvorum_raft_log_bytes", "Payload bytes of the log that is kept in memory.",
-               log_bytes_);
+  catalog_.Add("kvorum_raft_log_bytes", "Payload bytes of the Raft log in memory.", log_bytes_);
   catalog_.Add("kvorum_raft_election_timeout_seconds",
-               "Silence of the leader that starts an election, as it was measured.",
+               "Current election timeout, adapted to network and disk latency.",
                election_timeout_us_, {}, 1e-6);
-  catalog_.Add("kvorum_raft_uncommitted_bytes", "Proposed and not committed bytes.",
+  catalog_.Add("kvorum_raft_uncommitted_bytes", "Bytes proposed but not yet committed.",
                uncommitted_bytes_);
   catalog_.Add("kvorum_proposals_pending", "Proposals that wait to be applied.",
                proposals_pending_);
   catalog_.Add("kvorum_proposals_committed_total", "Proposals of this node that were committed.",
                member.proposals_committed);
   catalog_.Add("kvorum_proposals_failed_total",
-               "Proposals of this node that were lost or in doubt.", member.proposals_failed);
+               "Proposals of this node that were dropped, or whose outcome is unknown.",
+               member.proposals_failed);
   catalog_.Add("kvorum_entries_applied_total", "Log entries applied.", member.entries_applied);
   catalog_.Add("kvorum_time_pulses_total", "Entries proposed only to let keys expire.",
                member.pulses_proposed);
@@ -93,47 +92,48 @@ void Exporter::AddConsensus() {
                member.reads_by_quorum, {{"mode", "quorum"}});
   catalog_.Add("kvorum_reads_total", "Reads by how they were made linearizable.",
                member.reads_by_leader, {{"mode", "leader"}});
-  catalog_.Add("kvorum_leases_dropped_total", "Leases given up because clocks disagreed.",
-               member.leases_dropped);
+  catalog_.Add("kvorum_leases_dropped_total",
+               "Read leases dropped because this node's clocks disagreed.", member.leases_dropped);
   catalog_.Add("kvorum_clock_offset_seconds",
-               "How far this node's wall clock is ahead of the time that keys expire by.",
+               "How far this node's wall clock is ahead of the cluster time used for TTLs.",
                clock_offset_ms_, {}, 1e-3);
   catalog_.Add("kvorum_leadership_handed_over_total",
-               "Times this node gave its leadership up by itself.", member.handed_over_disk,
+               "Automatic leadership transfers from this node, by reason.", member.handed_over_disk,
                {{"why", "disk"}});
   catalog_.Add("kvorum_leadership_handed_over_total",
-               "Times this node gave its leadership up by itself.", member.handed_over_loop,
+               "Automatic leadership transfers from this node, by reason.", member.handed_over_loop,
                {{"why", "loop"}});
   catalog_.Add("kvorum_leadership_handed_over_total",
-               "Times this node gave its leadership up by itself.", member.handed_over_wish,
+               "Automatic leadership transfers from this node, by reason.", member.handed_over_wish,
                {{"why", "priority"}});
-  catalog_.Add("kvorum_commit_latency_seconds", "From proposal to commit.", member.commit_us);
-  catalog_.Add("kvorum_apply_latency_seconds", "Applying one log entry.", member.apply_us);
+  catalog_.Add("kvorum_commit_latency_seconds",
+               "Time from the proposal of a log entry to its commit.", member.commit_us);
+  catalog_.Add("kvorum_apply_latency_seconds", "Time to apply one log entry.", member.apply_us);
 }
 
 void Exporter::AddDisk() {
   const disk::WalStats& wal = wal_.stats();
   const replica::TakerStats& taker = node_.member().taker().stats();
-  catalog_.Add("kvorum_wal_fsync_latency_seconds", "One sync of the write-ahead log.",
-               wal_thread_.sync_us());
+  catalog_.Add("kvorum_wal_fsync_latency_seconds",
+               "Duration of one sync of the write-ahead log (WAL).", wal_thread_.sync_us());
   catalog_.Add("kvorum_wal_appended_bytes_total", "Bytes appended to the write-ahead log.",
                wal.appended_bytes);
   catalog_.Add("kvorum_wal_appended_batches_total", "Batches appended to the write-ahead log.",
                wal.appended_batches);
   catalog_.Add("kvorum_wal_syncs_total", "Syncs of the write-ahead log.", wal.syncs);
-  catalog_.Add("kvorum_wal_segments", "Segment files in use.", wal.segments);
-  catalog_.Add("kvorum_wal_direct_io",
-               "1: the log is written past the operating system's cache, 0: through it.",
-               wal.direct_io);
-  catalog_.Add("kvorum_wal_bytes", "Bytes of segment files, spare ones included.", wal.disk_bytes);
+  catalog_.Add("kvorum_wal_segments", "WAL segment files in use.", wal.segments);
+  catalog_.Add("kvorum_wal_direct_io", "1 if the WAL is written with direct I/O.", wal.direct_io);
+  catalog_.Add("kvorum_wal_bytes", "Size of all WAL segment files, including preallocated ones.",
+               wal.disk_bytes);
   catalog_.Add("kvorum_snapshots_total", "Snapshots written.", taker.taken);
   catalog_.Add("kvorum_snapshot_failures_total", "Snapshots that could not be written.",
                taker.failed);
-  catalog_.Add("kvorum_snapshot_bytes", "Content of the newest snapshot written in this life.",
+  catalog_.Add("kvorum_snapshot_bytes",
+               "Size of the content of the last snapshot written since this process started.",
                taker.bytes);
   catalog_.Add("kvorum_snapshot_age_seconds",
-               "Since the newest snapshot was written; 0 before the first.", snapshot_age_us_, {},
-               1e-6);
+               "Time since the last snapshot was written. 0 before the first.", snapshot_age_us_,
+               {}, 1e-6);
 }
 
 void Exporter::AddClients() {
@@ -148,47 +148,53 @@ void Exporter::AddClients() {
                stats.parked_total);
   catalog_.Add("kvorum_park_timeouts_total", "Commands answered CLUSTERDOWN.", stats.park_timeouts);
   catalog_.Add("kvorum_redirected_total", "Commands answered MOVED.", stats.redirected);
-  catalog_.Add("kvorum_forwarded_total", "Commands carried to the leader.", stats.forwarded);
-  catalog_.Add("kvorum_forwards_resent_total", "Carried commands that were decided anew.",
+  catalog_.Add("kvorum_forwarded_total", "Commands forwarded to the leader.", stats.forwarded);
+  catalog_.Add("kvorum_forwards_resent_total", "Forwarded commands that were retried.",
                stats.forwards_resent);
   catalog_.Add("kvorum_forwards_from_log_total",
-               "Carried commands whose reply came from this node's own log.",
+               "Forwarded commands answered from this node's own Raft log.",
                stats.forwards_from_log);
   const ConsistencyWatch::Stats& watch = node_.watch().stats();
   catalog_.Add("kvorum_state_comparisons_total",
-               "Parts of the state, of other nodes, that the leader found equal to its own.",
+               "Consistency checks in which another node's checksum matched the leader's.",
                watch.compared);
   catalog_.Add("kvorum_state_divergences_total",
-               "Parts of the state in which nodes differed at one log index.", watch.divergences);
-  catalog_.Add("kvorum_forwards_pending", "Carried commands without an outcome yet.",
+               "Consistency checks in which nodes had different data at the same log index.",
+               watch.divergences);
+  catalog_.Add("kvorum_forwards_pending", "Forwarded commands that wait for their outcome.",
                carried_pending_);
-  catalog_.Add("kvorum_import_stage", "0: no import, 1: copying, 2: following, 3: failed.",
+  catalog_.Add("kvorum_import_stage",
+               "Stage of the migration from Redis. 0 none, 1 full sync, 2 replicating, 3 failed.",
                import_stage_);
-  catalog_.Add("kvorum_import_trouble", "1: the import has failed, or has no link.",
+  catalog_.Add("kvorum_import_trouble",
+               "1 if the migration has failed or is disconnected from its source.",
                import_trouble_);
-  catalog_.Add("kvorum_import_offset_bytes", "How far the copy or the stream is applied.",
+  catalog_.Add("kvorum_import_offset_bytes",
+               "Applied offset in the migration's full sync or replication stream.",
                import_offset_);
-  catalog_.Add("kvorum_import_lag_bytes", "Imported bytes on their way through the log.",
-               import_lag_);
-  catalog_.Add("kvorum_indoubt_total", "Writes whose outcome could not be learned.", stats.indoubt);
+  catalog_.Add("kvorum_import_lag_bytes", "Imported bytes that are not yet applied.", import_lag_);
+  catalog_.Add("kvorum_indoubt_total", "Writes answered INDOUBT because their outcome is unknown.",
+               stats.indoubt);
   catalog_.Add("kvorum_access_denied_total",
-               "Wrong passwords, and commands that their user may not run.", stats.denied_total);
-  catalog_.Add("kvorum_commands_processed_total", "Commands that passed the gates.",
+               "Failed logins and commands denied by ACL permissions.", stats.denied_total);
+  catalog_.Add("kvorum_commands_processed_total", "Commands accepted for execution.",
                stats.commands);
   catalog_.Add("kvorum_received_bytes_total", "Bytes received from clients.", stats.bytes_in);
   catalog_.Add("kvorum_sent_bytes_total", "Bytes sent to clients.", stats.bytes_out);
   catalog_.Add("kvorum_error_replies_total", "Error replies to clients of this node.",
                stats.error_replies);
-  catalog_.Add("kvorum_protocol_errors_total", "Streams that were no RESP.", stats.protocol_errors);
-  catalog_.Add("kvorum_keys", "Keys, expired ones that were not removed yet included.", keys_);
-  catalog_.Add("kvorum_expiring_keys", "Keys with a time to live.", expiring_keys_);
-  catalog_.Add("kvorum_expiry_held", "1: no key expires until RAFT RESUME-EXPIRY.", expiry_held_);
-  catalog_.Add("kvorum_store_bytes", "Bytes of keys, values and tables, as asked of the allocator.",
-               store_bytes_);
+  catalog_.Add("kvorum_protocol_errors_total", "Connections closed for invalid RESP.",
+               stats.protocol_errors);
+  catalog_.Add("kvorum_keys", "Keys, including expired ones that are not yet removed.", keys_);
+  catalog_.Add("kvorum_expiring_keys", "Keys with a TTL.", expiring_keys_);
+  catalog_.Add("kvorum_expiry_held", "1 if expiry is paused until RAFT RESUME-EXPIRY.",
+               expiry_held_);
+  catalog_.Add("kvorum_store_bytes",
+               "Memory of keys, values and hash tables, without allocator overhead.", store_bytes_);
   const store::MachineStats& machine = node_.machine().stats();
-  catalog_.Add("kvorum_expired_keys_total", "Keys removed because their time had come.",
+  catalog_.Add("kvorum_expired_keys_total", "Keys removed because their TTL ended.",
                machine.expired_keys);
-  catalog_.Add("kvorum_evicted_keys_total", "Keys removed to keep below maxmemory.",
+  catalog_.Add("kvorum_evicted_keys_total", "Keys evicted to stay below maxmemory.",
                machine.evicted_keys);
   catalog_.Add("kvorum_hard_limit_refusals_total",
                "Commands refused because they would exceed maxmemory-hard.",
@@ -202,21 +208,24 @@ void Exporter::AddClients() {
                machine.script_work_peak_ns, {}, 1e-9);
   catalog_.Add("kvorum_evicted_clients_total", "Clients disconnected for maxmemory-clients.",
                node_.stats().count().evicted_clients);
-  catalog_.Add("kvorum_keyspace_hits_total", "Reads that found their key.", machine.keyspace_hits);
-  catalog_.Add("kvorum_keyspace_misses_total", "Reads that did not.", machine.keyspace_misses);
+  catalog_.Add("kvorum_keyspace_hits_total", "Key lookups that found the key.",
+               machine.keyspace_hits);
+  catalog_.Add("kvorum_keyspace_misses_total", "Key lookups that did not find the key.",
+               machine.keyspace_misses);
 }
 
 void Exporter::AddReplicas() {
   const ReplicaLinks::Stats& stats = node_.replicas().stats();
-  catalog_.Add("kvorum_stream_replicas", "Clients that follow this node by PSYNC or SYNC.",
-               stats.connected);
-  catalog_.Add("kvorum_stream_offset_bytes", "Length of the stream for replicas; 0: it is off.",
+  catalog_.Add("kvorum_stream_replicas",
+               "Redis replicas connected to this node with PSYNC or SYNC.", stats.connected);
+  catalog_.Add("kvorum_stream_offset_bytes",
+               "Offset of the replication stream for Redis replicas. 0 if it is off.",
                stats.offset);
-  catalog_.Add("kvorum_stream_syncs_total", "Replicas that began to follow.", stats.full_syncs,
-               {{"kind", "full"}});
-  catalog_.Add("kvorum_stream_syncs_total", "Replicas that began to follow.", stats.partial_syncs,
-               {{"kind", "partial"}});
-  catalog_.Add("kvorum_stream_hang_ups_total", "Replicas that were refused or hung up on.",
+  catalog_.Add("kvorum_stream_syncs_total", "Full and partial syncs of Redis replicas.",
+               stats.full_syncs, {{"kind", "full"}});
+  catalog_.Add("kvorum_stream_syncs_total", "Full and partial syncs of Redis replicas.",
+               stats.partial_syncs, {{"kind", "partial"}});
+  catalog_.Add("kvorum_stream_hang_ups_total", "Redis replicas that were refused or disconnected.",
                stats.hung_up);
 }
 
@@ -233,9 +242,10 @@ void Exporter::FollowCommands() {
                  stats.rejected, labels);
     catalog_.Add("kvorum_commands_failed_total", "Calls answered with an error, by command.",
                  stats.failed, labels);
-    catalog_.Add("kvorum_command_latency_seconds",
-                 "From the turn a command was taken up in to its reply, by command.", stats.us,
-                 labels);
+    catalog_.Add(
+        "kvorum_command_latency_seconds",
+        "Time from the event-loop iteration that starts a command to its reply, by command.",
+        stats.us, labels);
   };
   for (const store::CommandRow* row : node_.commands().rows()) {
     follow(*row);
@@ -247,28 +257,31 @@ void Exporter::AddPeers() {
   catalog_.Add("kvorum_peer_sent_bytes_total", "Bytes sent to peers.", links_.stats().bytes_sent);
   catalog_.Add("kvorum_peer_received_bytes_total", "Bytes received from peers.",
                links_.stats().bytes_received);
-  catalog_.Add("kvorum_peer_dropped_messages_total", "Messages that found no link or no room.",
+  catalog_.Add("kvorum_peer_dropped_messages_total",
+               "Peer messages dropped because the connection was down or its queue full.",
                links_.stats().dropped);
-  catalog_.Add("kvorum_peer_rejected_total", "Inbound links that were refused.",
+  catalog_.Add("kvorum_peer_rejected_total", "Inbound peer connections that were refused.",
                links_.stats().rejected);
 }
 
 void Exporter::AddPeer(NodeId peer) {
   auto& gauges = peers_[peer] = std::make_unique<PeerGauges>();
   const metrics::Labels labels{{kPeerLabel, std::to_string(peer.value())}};
-  catalog_.Add("kvorum_peer_connected", "1 while both links to the peer are up.", gauges->connected,
+  catalog_.Add("kvorum_peer_connected", "1 while both connections with the peer are up.",
+               gauges->connected, labels);
+  catalog_.Add("kvorum_peer_encrypted",
+               "1 while the connections with the peer are up and encrypted.", gauges->encrypted,
                labels);
-  catalog_.Add("kvorum_peer_encrypted", "1 while the links to the peer are up and encrypted.",
-               gauges->encrypted, labels);
   catalog_.Add("kvorum_peer_round_trip_seconds", "Heartbeat round trip, on the leader.",
                gauges->round_trip_us, labels, 1e-6);
   catalog_.Add("kvorum_peer_inflight_messages", "AppendEntries not acknowledged, on the leader.",
                gauges->inflight_messages, labels);
   catalog_.Add("kvorum_peer_inflight_bytes", "Payload bytes not acknowledged, on the leader.",
                gauges->inflight_bytes, labels);
-  catalog_.Add("kvorum_peer_lag_entries", "Entries the peer has not got durably, on the leader.",
+  catalog_.Add("kvorum_peer_lag_entries",
+               "Replication lag: entries not yet on the peer's disk, on the leader.",
                gauges->lag_entries, labels);
-  catalog_.Add("kvorum_peer_match_index", "What the peer has got durably, on the leader.",
+  catalog_.Add("kvorum_peer_match_index", "Highest log index on the peer's disk, on the leader.",
                gauges->match_index, labels);
 }
 

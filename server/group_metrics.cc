@@ -7,18 +7,20 @@ namespace kvorum::server {
 
 GroupMetrics::GroupMetrics(const Node& node, metrics::Catalog& catalog) : node_(node) {
   catalog.Add("kvorum_group_first_slot",
-              "The lowest slot of this node's group. It tells groups apart.", first_slot_);
-  catalog.Add("kvorum_group_slots", "Slots of this node's group.", slots_);
-  catalog.Add("kvorum_group_closed_slots", "Slots that wait for the end of a division.", closed_);
-  catalog.Add("kvorum_groups", "Groups of the cluster.", groups_);
+              "Lowest slot of this node's shard, which identifies the shard.", first_slot_);
+  catalog.Add("kvorum_group_slots", "Slots of this node's shard.", slots_);
+  catalog.Add("kvorum_group_closed_slots", "Slots that are closed until a shard split ends.",
+              closed_);
+  catalog.Add("kvorum_groups", "Shards in the cluster.", groups_);
   catalog.Add("kvorum_groups_down",
-              "Other groups that this node does not reach, or that have no leader.", down_);
-  catalog.Add("kvorum_groups_differing", "Other groups with other users, functions or settings.",
+              "Other shards that are unreachable from this node or have no leader.", down_);
+  catalog.Add("kvorum_groups_differing",
+              "Other shards whose users, functions or settings differ from this one's.",
               differing_);
   const NodeCounters& count = node.stats().count();
-  catalog.Add("kvorum_relayed_total", "Commands sent to another group.", count.relayed);
+  catalog.Add("kvorum_relayed_total", "Commands relayed to another shard.", count.relayed);
   catalog.Add("kvorum_cross_slot_commands_total",
-              "Requests with keys of several slots, refused or not.", count.several_slots);
+              "Requests with keys in several slots, whether refused or not.", count.several_slots);
   catalog.Add("kvorum_cross_slot_scripts_total",
               "Scripts and SORTs that used a key outside the slot of their request.",
               node.machine().stats().undeclared_slots);
