@@ -6,6 +6,7 @@ kvorum_library(store
     command/element_scan.cc
     command/expiry_time.cc
     command/glob.cc
+    command/help.cc
     command/index.cc
     command/keys.cc
     command/picks.cc

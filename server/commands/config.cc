@@ -174,34 +174,21 @@ void Rewrite(LocalCall& call) {
   call.reply.Ok();
 }
 
-void Help(LocalCall& call) {
-  static constexpr std::string_view kLines[] = {
-      "GET <pattern>",
-      "    Return parameters matching the glob-like <pattern> and their values.",
-      "SET <directive> <value>",
-      "    Set the configuration <directive> to <value>.",
-      "RESETSTAT",
-      "    Reset statistics reported by the INFO command.",
-      "REWRITE",
-      "    Rewrite the configuration file."};
-  ReplyHelp(call, kLines);
-}
-
 constexpr uint32_t kFlagsAdmin = kFlagsLocal | store::kFlagAdmin;
 
 constexpr CommandRow kConfigRows[] = {
     {.name = "config|get",
      .arity = -3,
      .flags = kFlagsAdmin,
-     .docs = {"Returns the effective values of configuration parameters.", "2.0.0", "server",
-              "O(N) when N is the number of configuration parameters provided"},
+     .docs = {"Shows the directives whose names match the patterns, with their values.", "2.0.0",
+              "server", "O(N), for N directives."},
      .syntax = "parameter [parameter ...]",
      .local = Get},
     {.name = "config|set",
      .arity = -4,
      .flags = kFlagsAdmin,
-     .docs = {"Sets configuration parameters in-flight.", "2.0.0", "server",
-              "O(N) when N is the number of configuration parameters provided"},
+     .docs = {"Changes directives at runtime: shard-wide ones on all nodes, others on this node.",
+              "2.0.0", "server", "O(N), for N directives."},
      .syntax = "parameter value [parameter value ...]",
      .tips = "request_policy:all_nodes response_policy:all_succeeded",
      .local = Set,
@@ -211,27 +198,27 @@ constexpr CommandRow kConfigRows[] = {
     {.name = "config|resetstat",
      .arity = 2,
      .flags = kFlagsAdmin,
-     .docs = {"Resets the server's statistics.", "2.0.0", "server", "O(1)"},
+     .docs = {"Sets this node's INFO counters to zero.", "2.0.0", "server",
+              "O(N), for N commands."},
      .local = ResetStat},
     {.name = "config|rewrite",
      .arity = 2,
      .flags = kFlagsAdmin,
-     .docs = {"Writes what CONFIG SET has changed into the configuration file.", "2.8.0", "server",
-              "O(N) when N is the size of the file"},
+     .docs = {"Writes the current settings into this node's configuration file.", "2.8.0", "server",
+              "O(N), for a file of N lines."},
      .local = Rewrite},
     {.name = "config|help",
      .arity = 2,
      .flags = store::kFlagLoading | store::kFlagStale,
-     .docs = {"Returns helpful text about the different subcommands.", "5.0.0", "server", "O(1)"},
-     .local = Help},
+     .docs = {"Lists the subcommands.", "5.0.0", "server", "O(1)"},
+     .local = LocalHelp},
 };
 static_assert(store::ValidRows(kConfigRows));
 
 constexpr CommandRow kRows[] = {
     {.name = "config",
      .arity = -2,
-     .docs = {"A container for server configuration commands.", "2.0.0", "server",
-              "Depends on subcommand."},
+     .docs = {"Reads and changes the configuration.", "2.0.0", "server", "That of the subcommand."},
      .subcommand_rows = kConfigRows,
      .subcommand_count = std::size(kConfigRows)},
 };

@@ -13,6 +13,7 @@
 #include "resp/format.h"
 #include "server/node/node.h"
 #include "store/command/errors.h"
+#include "store/command/help.h"
 #include "store/command/index.h"
 
 namespace kvorum::server {
@@ -24,15 +25,9 @@ using store::LocalCall;
 inline constexpr uint32_t kFlagsLocal =
     store::kFlagNoScript | store::kFlagLoading | store::kFlagStale;
 
-// Replies to a container's HELP in Redis's layout. `lines`: "GET <pattern>", "    Return...".
-inline void ReplyHelp(LocalCall& call, std::span<const std::string_view> lines) {
-  std::string title(call.argv[0]);
-  std::transform(title.begin(), title.end(), title.begin(), resp::ToUpper);
-  call.reply.Array(lines.size() + 3);
-  call.reply.Simple(title + " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:");
-  for (const std::string_view line : lines) call.reply.Simple(line);
-  call.reply.Simple("HELP");
-  call.reply.Simple("    Prints this help.");
+// The handler of every container's HELP.
+inline void LocalHelp(LocalCall& call) {
+  store::ReplyHelp(*call.node.commands().Find(call.argv[0]), call.reply);
 }
 
 // argv[at] as an integer. Nothing: the error was written.

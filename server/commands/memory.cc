@@ -119,22 +119,6 @@ void MallocStats(LocalCall& call) {
   call.reply.Verbatim("txt", text);
 }
 
-void Help(LocalCall& call) {
-  static constexpr std::string_view kLines[] = {
-      "DOCTOR",
-      "    Return memory problems reports.",
-      "MALLOC-STATS",
-      "    Return internal statistics report from the memory allocator.",
-      "PURGE",
-      "    Attempt to purge dirty pages for reclamation by the allocator.",
-      "STATS",
-      "    Return information about the memory usage of the server.",
-      "USAGE <key> [SAMPLES <count>]",
-      "    Return memory in bytes used by <key> and its value. Nothing is estimated: <count> has",
-      "    no effect."};
-  ReplyHelp(call, kLines);
-}
-
 constexpr CommandRow kSubcommands[] = {
     {.name = "memory|usage",
      .arity = -3,
@@ -142,45 +126,44 @@ constexpr CommandRow kSubcommands[] = {
      .flags = store::kFlagReadonly,
      .keys = {2, 2, 1},
      .key_use = {store::kKeyRo},
-     .docs = {"Estimate the memory usage of a key.", "4.0.0", "server",
-              "O(N) where N is the number of samples."},
+     .docs = {"Shows how many bytes a key and its value use on this node.", "4.0.0", "server",
+              "O(N) at most, for a value with N elements."},
      .syntax = "key [SAMPLES count]",
      .handler = Usage},
     {.name = "memory|stats",
      .arity = 2,
-     .docs = {"Show memory usage details.", "4.0.0", "server", "O(1)"},
+     .docs = {"Breaks this node's memory use down by purpose.", "4.0.0", "server",
+              "O(C), for C connections."},
      .tips = "nondeterministic_output request_policy:all_shards response_policy:special",
      .local = Stats},
     {.name = "memory|doctor",
      .arity = 2,
-     .docs = {"Outputs memory problems report.", "4.0.0", "server", "O(1)"},
+     .docs = {"Assesses this node's memory use in a few sentences.", "4.0.0", "server", "O(1)"},
      .tips = "nondeterministic_output request_policy:all_shards response_policy:special",
      .local = Doctor},
     {.name = "memory|purge",
      .arity = 2,
-     .docs = {"Ask the allocator to release memory.", "4.0.0", "server",
-              "Depends on how much memory is allocated, could be slow"},
+     .docs = {"Returns the allocator's unused pages to the operating system.", "4.0.0", "server",
+              "O(N), for N unused pages."},
      .tips = "request_policy:all_shards response_policy:all_succeeded",
      .local = Purge},
     {.name = "memory|malloc-stats",
      .arity = 2,
-     .docs = {"Show allocator internal stats.", "4.0.0", "server",
-              "Depends on how much memory is allocated, could be slow"},
+     .docs = {"Shows the statistics of jemalloc as text.", "4.0.0", "server", "O(1)"},
      .tips = "nondeterministic_output request_policy:all_shards response_policy:special",
      .local = MallocStats},
     {.name = "memory|help",
      .arity = 2,
      .flags = store::kFlagLoading | store::kFlagStale,
-     .docs = {"Show helpful text about the different subcommands.", "4.0.0", "server", "O(1)"},
-     .local = Help},
+     .docs = {"Lists the subcommands.", "4.0.0", "server", "O(1)"},
+     .local = LocalHelp},
 };
 static_assert(store::ValidRows(kSubcommands));
 
 constexpr CommandRow kRows[] = {
     {.name = "memory",
      .arity = -2,
-     .docs = {"A container for memory diagnostics commands.", "4.0.0", "server",
-              "Depends on subcommand."},
+     .docs = {"Inspects memory use.", "4.0.0", "server", "That of the subcommand."},
      .subcommand_rows = kSubcommands,
      .subcommand_count = std::size(kSubcommands)},
 };

@@ -19,7 +19,8 @@ constexpr CommandRow kRows[] = {
     {.name = "monitor",
      .arity = 1,
      .flags = kFlagsLocal | store::kFlagAdmin,
-     .docs = {"Listens for all requests that this node's clients send.", "1.0.0", "server", "O(1)"},
+     .docs = {"Streams every command of this node's clients to this connection.", "1.0.0", "server",
+              "O(1)"},
      .local = Monitor},
 };
 static_assert(store::ValidRows(kRows));

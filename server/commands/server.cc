@@ -104,58 +104,57 @@ void Shutdown(LocalCall& call) {
 // Some clients ask whether there are modules.
 void ModuleList(LocalCall& call) { call.reply.Array(0); }
 
-void ModuleHelp(LocalCall& call) {
-  static constexpr std::string_view kLines[] = {"LIST", "    Return a list of loaded modules."};
-  ReplyHelp(call, kLines);
-}
-
 constexpr uint32_t kFlagsAdmin = kFlagsLocal | store::kFlagAdmin;
 
 constexpr CommandRow kModuleRows[] = {
     {.name = "module|list",
      .arity = 2,
      .flags = store::kFlagAdmin | store::kFlagNoScript,
-     .docs = {"List all modules loaded by the server.", "4.0.0", "server",
-              "O(N) where N is the number of loaded modules."},
+     .docs = {"Replies with an empty list, because Kvorum has no modules.", "4.0.0", "server",
+              "O(1)"},
      .tips = "nondeterministic_output_order",
      .local = ModuleList},
     {.name = "module|help",
      .arity = 2,
      .flags = store::kFlagLoading | store::kFlagStale,
-     .docs = {"Show helpful text about the different subcommands.", "5.0.0", "server", "O(1)"},
-     .local = ModuleHelp},
+     .docs = {"Lists the subcommands.", "5.0.0", "server", "O(1)"},
+     .local = LocalHelp},
 };
 static_assert(store::ValidRows(kModuleRows));
 
 constexpr CommandRow kRows[] = {
     {.name = "module",
      .arity = -2,
-     .docs = {"A container for module commands.", "4.0.0", "server", "Depends on subcommand."},
+     .docs = {"Exists for tools that ask for modules.", "4.0.0", "server",
+              "That of the subcommand."},
      .subcommand_rows = kModuleRows,
      .subcommand_count = std::size(kModuleRows)},
     {.name = "info",
      .arity = -1,
      .flags = store::kFlagLoading | store::kFlagStale | store::kAclDangerous,
-     .docs = {"Returns information and statistics about the server.", "1.0.0", "server", "O(1)"},
+     .docs = {"Shows this node's state and counters, in sections.", "1.0.0", "server",
+              "O(C), for C connections."},
      .syntax = "[section [section ...]]",
      .tips = "nondeterministic_output request_policy:all_shards response_policy:special",
      .local = Info},
     {.name = "role",
      .arity = 1,
      .flags = kFlagsLocal | store::kFlagFast | store::kAclDangerous | store::kAclAdmin,
-     .docs = {"Returns the replication role.", "2.8.12", "server", "O(1)"},
+     .docs = {"Shows whether this node is the leader (master) or a follower (slave).", "2.8.12",
+              "server", "O(N), for N nodes."},
      .local = Role},
     {.name = "time",
      .arity = 1,
      .flags = store::kFlagLoading | store::kFlagStale | store::kFlagFast,
-     .docs = {"Returns the server time.", "2.6.0", "server", "O(1)"},
+     .docs = {"Shows this node's clock as Unix seconds and microseconds.", "2.6.0", "server",
+              "O(1)"},
      .tips = "nondeterministic_output",
      .local = Time},
     {.name = "shutdown",
      .arity = -1,
      .flags = kFlagsAdmin | store::kFlagNoMulti | store::kFlagAllowBusy,
-     .docs = {"Answers what is owed, hands the leadership on and stops the server.", "1.0.0",
-              "server", "O(1)"},
+     .docs = {"Stops this node gracefully. A leader first transfers leadership.", "1.0.0", "server",
+              "O(N), for N keys if it takes a snapshot."},
      .syntax = "[NOSAVE | SAVE] [NOW] [FORCE] [ABORT]",
      .local = Shutdown},
 };

@@ -49,20 +49,6 @@ void SlowReset(LocalCall& call) {
   call.reply.Ok();
 }
 
-void SlowHelp(LocalCall& call) {
-  static constexpr std::string_view kLines[] = {
-      "GET [<count>]",
-      "    Return top <count> entries from the slowlog (default: 10, -1 mean all).",
-      "    Entries are made of:",
-      "    id, timestamp, time in microseconds, arguments array, client IP and port,",
-      "    client name",
-      "LEN",
-      "    Return the length of the slowlog.",
-      "RESET",
-      "    Reset the slowlog."};
-  ReplyHelp(call, kLines);
-}
-
 // ---- LATENCY ------------------------------------------------------------------------------------
 
 void Latest(LocalCall& call) {
@@ -209,53 +195,32 @@ void Histograms(LocalCall& call) {
   for (const CommandRow* const row : rows) WriteHistogram(call, *row);
 }
 
-void Help(LocalCall& call) {
-  static constexpr std::string_view kLines[] = {
-      "DOCTOR",
-      "    Return a human readable latency analysis report.",
-      "GRAPH <event>",
-      "    Return an ASCII latency graph for the <event> class.",
-      "HISTORY <event>",
-      "    Return time-latency samples for the <event> class.",
-      "LATEST",
-      "    Return the latest latency samples for all events.",
-      "RESET [<event> ...]",
-      "    Reset latency data of one or more <event> classes.",
-      "    (default: reset all data for all event classes)",
-      "HISTOGRAM [COMMAND ...]",
-      "    Return a cumulative distribution of latencies in the format of a histogram for the "
-      "specified command names.",
-      "    If no commands are specified then all histograms are replied."};
-  ReplyHelp(call, kLines);
-}
-
 constexpr CommandRow kSlowlogRows[] = {
     {.name = "slowlog|get",
      .arity = -2,
      .flags = store::kFlagAdmin | store::kFlagLoading | store::kFlagStale,
-     .docs = {"Get the slow log's entries.", "2.2.12", "server",
-              "O(N) where N is the number of entries returned"},
+     .docs = {"Shows this node's latest slow commands: 10 by default, all with -1.", "2.2.12",
+              "server", "O(N), for N entries."},
      .syntax = "[count]",
      .tips = "request_policy:all_nodes nondeterministic_output",
      .local = SlowGet},
     {.name = "slowlog|len",
      .arity = 2,
      .flags = store::kFlagAdmin | store::kFlagLoading | store::kFlagStale,
-     .docs = {"Get the slow log's length.", "2.2.12", "server", "O(1)"},
+     .docs = {"Counts the entries of this node's slow log.", "2.2.12", "server", "O(1)"},
      .tips = "request_policy:all_nodes response_policy:agg_sum nondeterministic_output",
      .local = SlowLen},
     {.name = "slowlog|reset",
      .arity = 2,
      .flags = store::kFlagAdmin | store::kFlagLoading | store::kFlagStale,
-     .docs = {"Clear all entries from the slow log.", "2.2.12", "server",
-              "O(N) where N is the number of entries in the slowlog"},
+     .docs = {"Empties this node's slow log.", "2.2.12", "server", "O(N), for N entries."},
      .tips = "request_policy:all_nodes response_policy:all_succeeded",
      .local = SlowReset},
     {.name = "slowlog|help",
      .arity = 2,
      .flags = store::kFlagLoading | store::kFlagStale,
-     .docs = {"Show helpful text about the different subcommands.", "6.2.0", "server", "O(1)"},
-     .local = SlowHelp},
+     .docs = {"Lists the subcommands.", "6.2.0", "server", "O(1)"},
+     .local = LocalHelp},
 };
 static_assert(store::ValidRows(kSlowlogRows));
 
@@ -263,63 +228,67 @@ constexpr CommandRow kLatencyRows[] = {
     {.name = "latency|latest",
      .arity = 2,
      .flags = store::kFlagAdmin | kFlagsLocal,
-     .docs = {"Return the latest latency samples for all events.", "2.8.13", "server", "O(1)"},
+     .docs = {"Shows the last and the worst latency spike of each kind of event.", "2.8.13",
+              "server", "O(1)"},
      .tips = "nondeterministic_output request_policy:all_nodes response_policy:special",
      .local = Latest},
     {.name = "latency|history",
      .arity = 3,
      .flags = store::kFlagAdmin | kFlagsLocal,
-     .docs = {"Return timestamp-latency samples for the event.", "2.8.13", "server", "O(1)"},
+     .docs = {"Lists the recorded latency spikes of one kind of event.", "2.8.13", "server",
+              "O(1)"},
      .syntax = "event",
      .tips = "nondeterministic_output request_policy:all_nodes response_policy:special",
      .local = History},
     {.name = "latency|reset",
      .arity = -2,
      .flags = store::kFlagAdmin | kFlagsLocal,
-     .docs = {"Reset latency data for one or more events.", "2.8.13", "server", "O(1)"},
+     .docs = {"Forgets the latency spikes of the named events, or of all.", "2.8.13", "server",
+              "O(1)"},
      .syntax = "[event [event ...]]",
      .tips = "request_policy:all_nodes response_policy:all_succeeded",
      .local = Reset},
     {.name = "latency|graph",
      .arity = 3,
      .flags = store::kFlagAdmin | kFlagsLocal,
-     .docs = {"Return a latency graph for the event.", "2.8.13", "server", "O(1)"},
+     .docs = {"Draws the latency spikes of one kind of event as text.", "2.8.13", "server", "O(1)"},
      .syntax = "event",
      .tips = "nondeterministic_output request_policy:all_nodes response_policy:special",
      .local = Graph},
     {.name = "latency|doctor",
      .arity = 2,
      .flags = store::kFlagAdmin | kFlagsLocal,
-     .docs = {"Return a human readable latency analysis report.", "2.8.13", "server", "O(1)"},
+     .docs = {"Assesses the recorded latency spikes in a few sentences.", "2.8.13", "server",
+              "O(1)"},
      .tips = "nondeterministic_output request_policy:all_nodes response_policy:special",
      .local = Doctor},
     {.name = "latency|histogram",
      .arity = -2,
      .flags = store::kFlagAdmin | kFlagsLocal,
-     .docs = {"Return the cumulative distribution of latencies of a subset of commands or all.",
-              "7.0.0", "server",
-              "O(N) where N is the number of commands with latency information being retrieved."},
+     .docs = {"Shows a cumulative latency histogram for the named commands, or for all.", "7.0.0",
+              "server", "O(N), for N commands."},
      .syntax = "[command [command ...]]",
      .tips = "nondeterministic_output request_policy:all_nodes response_policy:special",
      .local = Histograms},
     {.name = "latency|help",
      .arity = 2,
      .flags = store::kFlagLoading | store::kFlagStale,
-     .docs = {"Show helpful text about the different subcommands.", "2.8.13", "server", "O(1)"},
-     .local = Help},
+     .docs = {"Lists the subcommands.", "2.8.13", "server", "O(1)"},
+     .local = LocalHelp},
 };
 static_assert(store::ValidRows(kLatencyRows));
 
 constexpr CommandRow kRows[] = {
     {.name = "slowlog",
      .arity = -2,
-     .docs = {"A container for slow log commands.", "2.2.12", "server", "Depends on subcommand."},
+     .docs = {"Inspects the commands that took longer than slowlog-log-slower-than.", "2.2.12",
+              "server", "That of the subcommand."},
      .subcommand_rows = kSlowlogRows,
      .subcommand_count = std::size(kSlowlogRows)},
     {.name = "latency",
      .arity = -2,
-     .docs = {"A container for latency diagnostics commands.", "2.8.13", "server",
-              "Depends on subcommand."},
+     .docs = {"Inspects latency spikes and histograms.", "2.8.13", "server",
+              "That of the subcommand."},
      .subcommand_rows = kLatencyRows,
      .subcommand_count = std::size(kLatencyRows)},
 };

@@ -119,18 +119,16 @@ constexpr CommandRow kRows[] = {
     {.name = "wait",
      .arity = 3,
      .flags = store::kFlagBlocking,
-     .docs = {"Blocks until the asynchronous replication of all preceding write commands sent by "
-              "the connection is completed.",
-              "3.0.0", "connection", "O(1)"},
+     .docs = {"Waits until that many followers have the connection's writes, or for the timeout.",
+              "3.0.0", "connection", "O(N), for N nodes."},
      .syntax = "numreplicas timeout:integer",
      .tips = "request_policy:all_shards response_policy:agg_min",
      .local = WaitForFollowers},
     {.name = "waitaof",
      .arity = 4,
      .flags = store::kFlagBlocking | store::kFlagNoScript,
-     .docs = {"Blocks until all of the preceding write commands sent by the connection are written "
-              "to the append-only file of the master and/or replicas.",
-              "7.2.0", "connection", "O(1)"},
+     .docs = {"Waits until this node and that many followers have the connection's writes on disk.",
+              "7.2.0", "connection", "O(N), for N nodes."},
      .syntax = "numlocal numreplicas timeout:integer",
      .local = Waitaof},
 };

@@ -91,9 +91,9 @@ struct SecretArguments {
 };
 
 struct CommandDocs {
-  std::string_view summary;
-  std::string_view since;  // the Redis version that brought it
-  std::string_view group;  // "string", "generic", "server", ...
+  std::string_view summary;  // one line in our own words, for COMMAND DOCS and HELP
+  std::string_view since;    // the Redis version that brought it
+  std::string_view group;    // "string", "generic", "server", ...
   std::string_view complexity;
 };
 

@@ -192,6 +192,17 @@ std::string_view ArgumentTypeName(ArgumentType type) {
   return kTypeNames[static_cast<size_t>(type)];
 }
 
+std::string WithoutTypes(std::string_view syntax) {
+  std::string text(syntax);
+  for (const std::string_view type : kTypeNames) {
+    const std::string suffix = ":" + std::string(type);
+    for (size_t at = text.find(suffix); at != std::string::npos; at = text.find(suffix, at)) {
+      text.erase(at, suffix.size());
+    }
+  }
+  return text;
+}
+
 std::vector<Argument> ParseSyntax(std::string_view syntax) {
   return BindTokens(SyntaxParser(syntax).Sequence());
 }

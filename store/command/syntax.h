@@ -48,4 +48,7 @@ struct Argument {
 // The brackets of `syntax` must match. RowFault checks that.
 [[nodiscard]] std::vector<Argument> ParseSyntax(std::string_view syntax);
 
+// For people: "value:double" becomes "value".
+[[nodiscard]] std::string WithoutTypes(std::string_view syntax);
+
 }  // namespace kvorum::store

@@ -47,7 +47,7 @@ constexpr CommandRow kRows[] = {
      .route = Route::kWrite,
      .effect = Effect::kNone,
      .flags = kFlagWrite | kFlagLoading,
-     .docs = {"Runs a command with the rights of a user.", "7.2.0", "server", "O(1)"},
+     .docs = {"Runs a command with the permissions of a user.", "7.2.0", "server", "O(1)"},
      .handler = As},
 };
 static_assert(ValidRows(kRows));

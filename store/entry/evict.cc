@@ -49,8 +49,8 @@ constexpr CommandRow kRows[] = {
      .effect = Effect::kValue,
      .flags = kFlagWrite,
      .keys = {2, -1, 1},
-     .docs = {"Removes keys for want of memory. Proposed by the leader alone.", "7.2.0", "server",
-              "O(N) where N is the number of keys"},
+     .docs = {"Removes the keys that the leader chose for eviction.", "7.2.0", "server",
+              "O(1) per key."},
      .handler = Evict},
     {.name = "short-of-memory",
      .opcode = Opcode::kShortOfMemory,
@@ -58,8 +58,7 @@ constexpr CommandRow kRows[] = {
      .route = Route::kWrite,
      .effect = Effect::kNone,
      .flags = kFlagWrite | kFlagLoading,
-     .docs = {"Tells scripts whether memory is short. Proposed by the leader alone.", "7.2.0",
-              "server", "O(1)"},
+     .docs = {"Records whether maxmemory is reached, for scripts.", "7.2.0", "server", "O(1)"},
      .handler = ShortOfMemory},
 };
 static_assert(ValidRows(kRows));

@@ -81,8 +81,8 @@ constexpr CommandRow kRows[] = {
      .effect = Effect::kNone,
      .flags = kFlagWrite | kFlagLoading,
      .keys = {1, 1, 1},
-     .docs = {"Executes all commands in a transaction.", "1.2.0", "transactions",
-              "Depends on commands in the transaction"},
+     .docs = {"Runs the queued commands atomically, unless a watched key has changed.", "1.2.0",
+              "transactions", "That of the queued commands."},
      .handler = Exec,
      .reach = Reach::kKnownWhenRun},
 };

@@ -78,7 +78,7 @@ constexpr CommandRow kRows[] = {
      .route = Route::kWrite,
      .effect = Effect::kNone,
      .flags = kFlagWrite | kFlagLoading,
-     .docs = {"Raises the feature level. Proposed by the leader alone.", "7.2.0", "server", "O(1)"},
+     .docs = {"Raises the shard's feature level.", "7.2.0", "server", "O(1)"},
      .handler = Raise},
     // The part of CONFIG SET that belongs to the group (server/commands/config.cc).
     {.name = "config|set",
@@ -87,7 +87,8 @@ constexpr CommandRow kRows[] = {
      .route = Route::kWrite,
      .effect = Effect::kNone,
      .flags = kFlagWrite | kFlagAdmin | kFlagChangesUsers,
-     .docs = {"Sets what all nodes share.", "2.0.0", "server", "O(N)"},
+     .docs = {"Changes directives at runtime: shard-wide ones on all nodes, others on this node.",
+              "2.0.0", "server", "O(N), for N directives."},
      .handler = ChangeSettings,
      .check = CheckSettings,
      .secrets = {.word = kRequirepass, .count = 1}},

@@ -172,7 +172,8 @@ constexpr CommandRow kRows[] = {
      .route = Route::kWrite,
      .effect = Effect::kNone,
      .flags = kFlagsImport | kFlagOneGroup,
-     .docs = {"Makes the cluster follow a Redis server, or ends that.", "5.0.0", "server", "O(1)"},
+     .docs = {"Starts a live migration from a Redis server, or ends it with NO ONE.", "5.0.0",
+              "server", "O(1)"},
      .syntax = "<host port | NO ONE | ABORT>",
      .handler = ReplicaOf},
     {.name = "slaveof",
@@ -182,7 +183,7 @@ constexpr CommandRow kRows[] = {
      .route = Route::kWrite,
      .effect = Effect::kNone,
      .flags = kFlagsImport | kFlagOneGroup,
-     .docs = {"The old name of REPLICAOF.", "1.0.0", "server", "O(1)"},
+     .docs = {"An older name of REPLICAOF.", "1.0.0", "server", "O(1)"},
      .syntax = "<host port | NO ONE | ABORT>",
      .handler = ReplicaOf},
 };
@@ -196,7 +197,7 @@ constexpr CommandRow kPieceRows[] = {
      .route = Route::kWrite,
      .effect = Effect::kNone,
      .flags = kFlagsImport | kFlagOneGroup,
-     .docs = {"Begins the import of files of a node.", "7.2.0", "server", "O(1)"},
+     .docs = {"Starts the import of a node's RDB or AOF files.", "7.2.0", "server", "O(1)"},
      .handler = ImportFiles},
     {.name = "import",
      .opcode = Opcode::kImport,
@@ -205,7 +206,7 @@ constexpr CommandRow kPieceRows[] = {
      .route = Route::kWrite,
      .effect = Effect::kNone,
      .flags = kFlagsImport,
-     .docs = {"Applies a piece of imported data.", "7.2.0", "server", "O(1)"},
+     .docs = {"Applies a part of the imported data.", "7.2.0", "server", "O(N), for N bytes."},
      .handler = ApplyPiece},
 };
 static_assert(ValidRows(kPieceRows));

@@ -27,7 +27,7 @@ constexpr CommandRow kRows[] = {
      .route = Route::kWrite,
      .effect = Effect::kNone,
      .flags = kFlagWrite | kFlagLoading,
-     .docs = {"Notes another group. Proposed by the leader alone.", "7.2.0", "server", "O(1)"},
+     .docs = {"Records the members and slots of another shard.", "7.2.0", "server", "O(1)"},
      .handler = NoteGroup},
 };
 static_assert(ValidRows(kRows));

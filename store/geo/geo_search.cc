@@ -295,10 +295,6 @@ void FindDestination(Argv argv, KeyList& keys) {
   }
 }
 
-constexpr std::string_view kCost =
-    "O(N+log(M)) where N is the number of elements in the cells around the shape and M is the "
-    "number of items inside the index.";
-
 constexpr CommandRow kRows[] = {
     {.name = "geosearch",
      .arity = -7,
@@ -306,8 +302,8 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagReadonly,
      .keys = {1, 1, 1},
      .key_use = {kKeyRo | kKeyAccess},
-     .docs = {"Queries a geospatial index for members inside an area of a box or a circle.",
-              "6.2.0", "geo", kCost},
+     .docs = {"Finds the members inside a circle or box around a point or a member.", "6.2.0",
+              "geo", "O(log N + M log M), for N members and M candidates near the area."},
      .syntax = "key <FROMMEMBER member | FROMLONLAT longitude:double latitude:double> <BYRADIUS "
                "radius:double <M | KM | FT | MI> | BYBOX width:double height:double <M | KM | FT | "
                "MI>> [ASC | DESC] [COUNT count [ANY]] [WITHCOORD] [WITHDIST] [WITHHASH]",
@@ -320,9 +316,8 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagWrite | kFlagDenyOom,
      .keys = {1, 2, 1},
      .key_use = {kKeyOw | kKeyUpdate, kKeyRo | kKeyAccess},
-     .docs = {"Queries a geospatial index for members inside an area of a box or a circle, "
-              "optionally stores the result.",
-              "6.2.0", "geo", kCost},
+     .docs = {"Like GEOSEARCH, but stores the members in a sorted set.", "6.2.0", "geo",
+              "O(log N + M log M), for N members and M candidates near the area."},
      .syntax = "destination:key source:key <FROMMEMBER member | FROMLONLAT longitude:double "
                "latitude:double> <BYRADIUS radius:double <M | KM | FT | MI> | BYBOX width:double "
                "height:double <M | KM | FT | MI>> [ASC | DESC] [COUNT count [ANY]] [STOREDIST]",
@@ -337,9 +332,8 @@ constexpr CommandRow kRows[] = {
      .keys = {1, 1, 1},
      .key_use = {kKeyRo | kKeyAccess, kKeyOw | kKeyUpdate},
      .find_keys = FindDestination,
-     .docs = {"Queries a geospatial index for members within a distance from a coordinate, "
-              "optionally stores the result.",
-              "3.2.0", "geo", kCost},
+     .docs = {"Finds the members within a radius of a point, and can store them.", "3.2.0", "geo",
+              "O(log N + M log M), for N members and M candidates near the area."},
      .syntax = "key longitude:double latitude:double radius:double <M | KM | FT | MI> [WITHCOORD] "
                "[WITHDIST] [WITHHASH] [COUNT count [ANY]] [ASC | DESC] [STORE key | STOREDIST key]",
      .handler = Geosearch<Form::kRadius, true>,
@@ -353,9 +347,8 @@ constexpr CommandRow kRows[] = {
      .keys = {1, 1, 1},
      .key_use = {kKeyRo | kKeyAccess, kKeyOw | kKeyUpdate},
      .find_keys = FindDestination,
-     .docs = {"Queries a geospatial index for members within a distance from a member, optionally "
-              "stores the result.",
-              "3.2.0", "geo", kCost},
+     .docs = {"Finds the members within a radius of a member, and can store them.", "3.2.0", "geo",
+              "O(log N + M log M), for N members and M candidates near the area."},
      .syntax = "key member radius:double <M | KM | FT | MI> [WITHCOORD] [WITHDIST] [WITHHASH] "
                "[COUNT count [ANY]] [ASC | DESC] [STORE key | STOREDIST key]",
      .handler = Geosearch<Form::kRadiusByMember, true>,
@@ -366,9 +359,8 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagReadonly,
      .keys = {1, 1, 1},
      .key_use = {kKeyRo | kKeyAccess},
-     .docs = {"Returns members from a geospatial index that are within a distance from a "
-              "coordinate.",
-              "3.2.10", "geo", kCost},
+     .docs = {"Like GEORADIUS, but a read: it cannot store.", "3.2.10", "geo",
+              "O(log N + M log M), for N members and M candidates near the area."},
      .syntax = "key longitude:double latitude:double radius:double <M | KM | FT | MI> [WITHCOORD] "
                "[WITHDIST] [WITHHASH] [COUNT count [ANY]] [ASC | DESC]",
      .handler = Geosearch<Form::kRadius, false>},
@@ -378,8 +370,8 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagReadonly,
      .keys = {1, 1, 1},
      .key_use = {kKeyRo | kKeyAccess},
-     .docs = {"Returns members from a geospatial index that are within a distance from a member.",
-              "3.2.10", "geo", kCost},
+     .docs = {"Like GEORADIUSBYMEMBER, but a read: it cannot store.", "3.2.10", "geo",
+              "O(log N + M log M), for N members and M candidates near the area."},
      .syntax = "key member radius:double <M | KM | FT | MI> [WITHCOORD] [WITHDIST] [WITHHASH] "
                "[COUNT count [ANY]] [ASC | DESC]",
      .handler = Geosearch<Form::kRadiusByMember, false>},

@@ -171,8 +171,6 @@ void Hgetdel(Call& call) {
   if (removed) call.Report(events::kHdel, call.Arg(1));
 }
 
-constexpr std::string_view kEach = "O(log N) for each field.";
-
 constexpr CommandRow kRows[] = {
     {.name = "hgetex",
      .opcode = Opcode::kHgetex,
@@ -182,8 +180,8 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagWrite | kFlagFast,
      .keys = {1, 1, 1},
      .key_use = {kKeyRw | kKeyAccess | kKeyUpdate},
-     .docs = {"Returns the values of fields of a hash and sets or removes their expiration time.",
-              "8.0.0", "hash", kEach},
+     .docs = {"Reads hash fields, and can set or remove their TTL.", "8.0.0", "hash",
+              "O(log N) per argument, for a value with N elements."},
      .syntax = "key [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT "
                "unix-time-milliseconds | PERSIST] FIELDS numfields field [field ...]",
      .handler = Hgetex,
@@ -195,8 +193,8 @@ constexpr CommandRow kRows[] = {
      .effect = Effect::kFields,
      .flags = kFlagWrite | kFlagDenyOom | kFlagFast,
      .keys = {1, 1, 1},
-     .docs = {"Sets the values of fields of a hash, and optionally their expiration time.", "8.0.0",
-              "hash", kEach},
+     .docs = {"Writes hash fields with a TTL, optionally only if all or none exist.", "8.0.0",
+              "hash", "O(log N) per argument, for a value with N elements."},
      .syntax = "key [NX | XX] [FNX | FXX] [EX seconds | PX milliseconds | EXAT "
                "unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL] FIELDS numfields "
                "field value [field value ...]",
@@ -210,7 +208,8 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagWrite | kFlagFast,
      .keys = {1, 1, 1},
      .key_use = {kKeyRw | kKeyAccess | kKeyDelete},
-     .docs = {"Returns the values of fields of a hash and deletes them.", "8.0.0", "hash", kEach},
+     .docs = {"Reads hash fields and deletes them.", "8.0.0", "hash",
+              "O(log N) per argument, for a value with N elements."},
      .syntax = "key FIELDS numfields field [field ...]",
      .handler = Hgetdel,
      .check = CheckOnlyFields},

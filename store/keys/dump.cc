@@ -177,9 +177,6 @@ void Restore(Call& call) {
 
 constexpr std::string_view kRestoreSyntax =
     "key ttl serialized-value [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]";
-constexpr std::string_view kRestoreComplexity =
-    "O(1) to create the new key and additional O(N*M) to reconstruct the serialized value, where N "
-    "is the number of objects composing the value and M their average size.";
 
 constexpr CommandRow kRows[] = {
     {.name = "dump",
@@ -187,10 +184,8 @@ constexpr CommandRow kRows[] = {
      .route = Route::kRead,
      .flags = kFlagReadonly,
      .keys = {1, 1, 1},
-     .docs = {"Returns a serialized representation of the value stored at a key.", "2.6.0",
-              "generic",
-              "O(1) to access the key and additional O(N*M) to serialize it, where N is the number "
-              "of objects composing the value and M their average size."},
+     .docs = {"Serializes a key's value in RDB format, for RESTORE.", "2.6.0", "generic",
+              "O(N), for a value of N bytes."},
      .syntax = "key",
      .tips = "nondeterministic_output",
      .handler = Dump},
@@ -202,8 +197,8 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagWrite | kFlagDenyOom | kAclDangerous,
      .keys = {1, 1, 1},
      .key_use = {kKeyOw | kKeyUpdate},
-     .docs = {"Creates a key from the serialized representation of a value.", "2.6.0", "generic",
-              kRestoreComplexity},
+     .docs = {"Creates a key from the output of DUMP.", "2.6.0", "generic",
+              "O(N log N), for a value with N elements."},
      .syntax = kRestoreSyntax,
      .handler = Restore,
      .check = CheckRestore},
@@ -215,8 +210,8 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagWrite | kFlagDenyOom | kFlagAsking | kAclDangerous | kAclKeyspace,
      .keys = {1, 1, 1},
      .key_use = {kKeyOw | kKeyUpdate},
-     .docs = {"An internal command for migrating keys in a cluster.", "3.0.0", "server",
-              kRestoreComplexity},
+     .docs = {"The name under which Redis Cluster's MIGRATE sends RESTORE.", "3.0.0", "server",
+              "O(N log N), for a value with N elements."},
      .syntax = kRestoreSyntax,
      .handler = Restore,
      .check = CheckRestore},

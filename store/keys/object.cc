@@ -5,6 +5,7 @@
 
 #include "store/command/call.h"
 #include "store/command/families.h"
+#include "store/command/help.h"
 #include "store/keyspace/evictor.h"
 
 namespace kvorum::store {
@@ -55,26 +56,6 @@ void Refcount(Call& call) {
   if (FindOrNull(call) != nullptr) call.reply.Integer(1);
 }
 
-void Help(Call& call) {
-  constexpr std::array<std::string_view, 14> kLines = {
-      "OBJECT <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
-      "ENCODING <key>",
-      "    Return the kind of internal representation used in order to store the value",
-      "    associated with a <key>.",
-      "FREQ <key>",
-      "    Return how often the <key> was used lately, 0 to 3, with an LFU maxmemory-policy.",
-      "IDLETIME <key>",
-      "    Return for how many seconds the <key> was not used: an estimate, 0 in a cache that is",
-      "    not full.",
-      "REFCOUNT <key>",
-      "    Return the number of references of the value associated with the specified",
-      "    <key>.",
-      "HELP",
-      "    Prints this help."};
-  call.reply.Array(kLines.size());
-  for (const std::string_view line : kLines) call.reply.Simple(line);
-}
-
 constexpr CommandRow kSubcommands[] = {
     {.name = "object|encoding",
      .arity = 3,
@@ -82,7 +63,8 @@ constexpr CommandRow kSubcommands[] = {
      .flags = kFlagReadonly,
      .keys = {2, 2, 1},
      .key_use = {kKeyRo},
-     .docs = {"Returns the internal encoding of a Redis object.", "2.2.3", "generic", "O(1)"},
+     .docs = {"Shows the name of the encoding that Redis would use for a key's value.", "2.2.3",
+              "generic", "O(1)"},
      .syntax = "key",
      .tips = "nondeterministic_output",
      .handler = EncodingOf},
@@ -92,7 +74,7 @@ constexpr CommandRow kSubcommands[] = {
      .flags = kFlagReadonly,
      .keys = {2, 2, 1},
      .key_use = {kKeyRo},
-     .docs = {"Returns the logarithmic access frequency counter of a Redis object.", "4.0.0",
+     .docs = {"Shows how often a key was used, from 0 to 3. Needs an LFU policy.", "4.0.0",
               "generic", "O(1)"},
      .syntax = "key",
      .tips = "nondeterministic_output",
@@ -103,8 +85,8 @@ constexpr CommandRow kSubcommands[] = {
      .flags = kFlagReadonly,
      .keys = {2, 2, 1},
      .key_use = {kKeyRo},
-     .docs = {"Returns the time since the last access to a Redis object.", "2.2.3", "generic",
-              "O(1)"},
+     .docs = {"Estimates the seconds since a key was used. It is 0 until the cache is full.",
+              "2.2.3", "generic", "O(1)"},
      .syntax = "key",
      .tips = "nondeterministic_output",
      .handler = Idletime},
@@ -114,7 +96,7 @@ constexpr CommandRow kSubcommands[] = {
      .flags = kFlagReadonly,
      .keys = {2, 2, 1},
      .key_use = {kKeyRo},
-     .docs = {"Returns the reference count of a value of a key.", "2.2.3", "generic", "O(1)"},
+     .docs = {"Replies with 1 for every existing key.", "2.2.3", "generic", "O(1)"},
      .syntax = "key",
      .tips = "nondeterministic_output",
      .handler = Refcount},
@@ -122,8 +104,8 @@ constexpr CommandRow kSubcommands[] = {
      .arity = 2,
      .route = Route::kRead,
      .flags = kFlagReadonly | kFlagLoading | kFlagStale | kAclNoData,
-     .docs = {"Returns helpful text about the different subcommands.", "6.2.0", "generic", "O(1)"},
-     .handler = Help},
+     .docs = {"Lists the subcommands.", "6.2.0", "generic", "O(1)"},
+     .handler = StoreHelp},
 };
 static_assert(ValidRows(kSubcommands));
 
@@ -131,8 +113,8 @@ constexpr CommandRow kRows[] = {
     {.name = "object",
      .arity = -2,
      .route = Route::kRead,
-     .docs = {"A container for object introspection commands.", "2.2.3", "generic",
-              "Depends on subcommand."},
+     .docs = {"Inspects the encoding and use of a key.", "2.2.3", "generic",
+              "That of the subcommand."},
      .subcommand_rows = kSubcommands,
      .subcommand_count = std::size(kSubcommands)},
 };

@@ -373,10 +373,6 @@ void FindStoreKey(Argv argv, KeyList& keys) {
 // BY and GET read keys of which the request has only patterns.
 void FindNoMoreKeys(Argv /*argv*/, KeyList& /*keys*/) {}
 
-constexpr std::string_view kComplexity =
-    "O(N+M*log(M)) where N is the number of elements in the list or set to sort, and M the number "
-    "of returned elements. When the elements are not sorted, complexity is O(N).";
-
 constexpr CommandRow kRows[] = {
     {.name = "sort",
      .opcode = Opcode::kSort,
@@ -387,9 +383,9 @@ constexpr CommandRow kRows[] = {
      .keys = {1, 1, 1},
      .key_use = {kKeyRo | kKeyAccess, kKeyOw | kKeyUpdate},
      .find_keys = FindStoreKey,
-     .docs =
-         {"Sorts the elements in a list, a set, or a sorted set, optionally storing the result.",
-          "1.0.0", "generic", kComplexity},
+     .docs = {"Sorts a list, set or sorted set, by its elements or other keys, and can store the "
+              "result.",
+              "1.0.0", "generic", "O(N + M log M), for N elements and M up to the end of LIMIT."},
      .syntax = "key [BY pattern] [LIMIT offset count] [GET pattern [GET pattern ...]] [ASC | DESC] "
                "[ALPHA] [STORE destination]",
      .handler = SortCommand<true>,
@@ -401,8 +397,8 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagReadonly | kAclDangerous | kAclCollections,
      .keys = {1, 1, 1},
      .find_keys = FindNoMoreKeys,
-     .docs = {"Returns the sorted elements of a list, a set, or a sorted set.", "7.0.0", "generic",
-              kComplexity},
+     .docs = {"Like SORT, but a read: it cannot store.", "7.0.0", "generic",
+              "O(N + M log M), for N elements and M up to the end of LIMIT."},
      .syntax = "key [BY pattern] [LIMIT offset count] [GET pattern [GET pattern ...]] [ASC | DESC] "
                "[ALPHA]",
      .handler = SortCommand<false>,

@@ -74,9 +74,6 @@ constexpr Timeout kFirst = Timeout::kFirstArgument;
 constexpr Timeout kLast = Timeout::kLastArgument;
 constexpr uint32_t kFlags = kFlagWrite | kFlagBlocking;
 
-constexpr std::string_view kLogOfElements =
-    "O(log(N)) with N being the number of elements in the sorted set.";
-
 constexpr CommandRow kRows[] = {
     {.name = "blpop",
      .opcode = Opcode::kBlpop,
@@ -86,9 +83,8 @@ constexpr CommandRow kRows[] = {
      .flags = kFlags,
      .keys = {1, -2, 1},
      .key_use = {kKeyRw | kKeyAccess | kKeyDelete},
-     .docs = {"Removes and returns the first element in a list. Blocks until an element is "
-              "available otherwise. Deletes the list if the last element was popped.",
-              "2.0.0", "list", "O(N) where N is the number of provided keys."},
+     .docs = {"Like LPOP on the first non-empty list, but waits for an element until the timeout.",
+              "2.0.0", "list", "O(log N), for a value with N elements."},
      .syntax = "key [key ...] timeout:double",
      .handler = PopFirst<ListEnd::kLeft>,
      .check = CheckTimeout<kLast>,
@@ -102,9 +98,8 @@ constexpr CommandRow kRows[] = {
      .flags = kFlags,
      .keys = {1, -2, 1},
      .key_use = {kKeyRw | kKeyAccess | kKeyDelete},
-     .docs = {"Removes and returns the last element in a list. Blocks until an element is "
-              "available otherwise. Deletes the list if the last element was popped.",
-              "2.0.0", "list", "O(N) where N is the number of provided keys."},
+     .docs = {"Like RPOP on the first non-empty list, but waits for an element until the timeout.",
+              "2.0.0", "list", "O(log N), for a value with N elements."},
      .syntax = "key [key ...] timeout:double",
      .handler = PopFirst<ListEnd::kRight>,
      .check = CheckTimeout<kLast>,
@@ -118,11 +113,8 @@ constexpr CommandRow kRows[] = {
      .flags = kFlags | kFlagMovableKeys,
      .key_use = {kKeyRw | kKeyAccess | kKeyDelete},
      .movable_keys = {.count_at = 2},
-     .docs = {"Pops the first element from one of multiple lists. Blocks until an element is "
-              "available otherwise. Deletes the list if the last element was popped.",
-              "7.0.0", "list",
-              "O(N+M) where N is the number of provided keys and M is the number of elements "
-              "returned."},
+     .docs = {"Like LMPOP, but waits for an element until the timeout.", "7.0.0", "list",
+              "O(M log N), for M elements removed from N."},
      .syntax = "timeout:double numkeys key [key ...] <LEFT | RIGHT> [COUNT count]",
      .handler = RunWithout<Opcode::kLmpop, kFirst>,
      .check = CheckWithout<Opcode::kLmpop, kFirst>,
@@ -136,9 +128,8 @@ constexpr CommandRow kRows[] = {
      .flags = kFlags | kFlagDenyOom,
      .keys = {1, 2, 1},
      .key_use = {kKeyRw | kKeyAccess | kKeyDelete, kKeyRw | kKeyInsert},
-     .docs = {"Pops an element from a list, pushes it to another list and returns it. Blocks until "
-              "an element is available otherwise. Deletes the list if the last element was moved.",
-              "6.2.0", "list", "O(1)"},
+     .docs = {"Like LMOVE, but waits for an element until the timeout.", "6.2.0", "list",
+              "O(log N), for a value with N elements."},
      .syntax = "source:key destination:key <LEFT | RIGHT> <LEFT | RIGHT> timeout:double",
      .handler = RunWithout<Opcode::kLmove, kLast>,
      .check = CheckWithout<Opcode::kLmove, kLast>,
@@ -152,9 +143,8 @@ constexpr CommandRow kRows[] = {
      .flags = kFlags | kFlagDenyOom,
      .keys = {1, 2, 1},
      .key_use = {kKeyRw | kKeyAccess | kKeyDelete, kKeyRw | kKeyInsert},
-     .docs = {"Pops an element from a list, pushes it to another list and returns it. Block until "
-              "an element is available otherwise. Deletes the list if the last element was popped.",
-              "2.2.0", "list", "O(1)"},
+     .docs = {"Like RPOPLPUSH, but waits for an element until the timeout.", "2.2.0", "list",
+              "O(log N), for a value with N elements."},
      .syntax = "source:key destination:key timeout:double",
      .handler = RunWithout<Opcode::kRpoplpush, kLast>,
      .check = CheckWithout<Opcode::kRpoplpush, kLast>,
@@ -168,10 +158,8 @@ constexpr CommandRow kRows[] = {
      .flags = kFlags | kFlagFast,
      .keys = {1, -2, 1},
      .key_use = {kKeyRw | kKeyAccess | kKeyDelete},
-     .docs = {"Removes and returns the member with the lowest score from one or more sorted sets. "
-              "Blocks until a member is available otherwise. Deletes the sorted set if the last "
-              "element was popped.",
-              "5.0.0", "sorted-set", kLogOfElements},
+     .docs = {"Like ZPOPMIN on the first non-empty key, but waits for a member until the timeout.",
+              "5.0.0", "sorted-set", "O(log N), for a value with N elements."},
      .syntax = "key [key ...] timeout:double",
      .handler = PopFirstScored<false>,
      .check = CheckTimeout<kLast>,
@@ -185,10 +173,8 @@ constexpr CommandRow kRows[] = {
      .flags = kFlags | kFlagFast,
      .keys = {1, -2, 1},
      .key_use = {kKeyRw | kKeyAccess | kKeyDelete},
-     .docs = {"Removes and returns the member with the highest score from one or more sorted sets. "
-              "Blocks until a member is available otherwise. Deletes the sorted set if the last "
-              "element was popped.",
-              "5.0.0", "sorted-set", kLogOfElements},
+     .docs = {"Like ZPOPMAX on the first non-empty key, but waits for a member until the timeout.",
+              "5.0.0", "sorted-set", "O(log N), for a value with N elements."},
      .syntax = "key [key ...] timeout:double",
      .handler = PopFirstScored<true>,
      .check = CheckTimeout<kLast>,
@@ -202,12 +188,8 @@ constexpr CommandRow kRows[] = {
      .flags = kFlags | kFlagMovableKeys,
      .key_use = {kKeyRw | kKeyAccess | kKeyDelete},
      .movable_keys = {.count_at = 2},
-     .docs = {"Removes and returns a member by score from one or more sorted sets. Blocks until a "
-              "member is available otherwise. Deletes the sorted set if the last element was "
-              "popped.",
-              "7.0.0", "sorted-set",
-              "O(K) + O(M*log(N)) where K is the number of provided keys, N being the number of "
-              "elements in the sorted set, and M being the number of elements popped."},
+     .docs = {"Like ZMPOP, but waits for a member until the timeout.", "7.0.0", "sorted-set",
+              "O(M log N), for M elements removed from N."},
      .syntax = "timeout:double numkeys key [key ...] <MIN | MAX> [COUNT count]",
      .handler = RunWithout<Opcode::kZmpop, kFirst>,
      .check = CheckWithout<Opcode::kZmpop, kFirst>,

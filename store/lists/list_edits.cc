@@ -161,8 +161,8 @@ constexpr CommandRow kRows[] = {
      .effect = Effect::kAsItIs,
      .flags = kFlagWrite | kFlagDenyOom,
      .keys = {1, 1, 1},
-     .docs = {"Sets the value of an element in a list by its index.", "1.0.0", "list",
-              "O(log(N)) where N is the length of the list."},
+     .docs = {"Overwrites the list element at an index.", "1.0.0", "list",
+              "O(log N), for a value with N elements."},
      .syntax = "key index element",
      .handler = Lset},
     {.name = "linsert",
@@ -173,10 +173,8 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagWrite | kFlagDenyOom,
      .keys = {1, 1, 1},
      .key_use = {kKeyRw | kKeyInsert},
-     .docs = {"Inserts an element before or after another element in a list.", "2.2.0", "list",
-              "O(N) where N is the number of elements to traverse before seeing the value pivot. "
-              "This means that inserting somewhere on the left end on the list (head) can be "
-              "considered O(1) and inserting somewhere on the right end (tail) is O(N)."},
+     .docs = {"Inserts an element next to the first occurrence of a pivot.", "2.2.0", "list",
+              "O(N), for a value with N elements."},
      .syntax = "key <BEFORE | AFTER> pivot element",
      .handler = Linsert,
      .check = CheckLinsert},
@@ -188,10 +186,9 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagWrite,
      .keys = {1, 1, 1},
      .key_use = {kKeyRw | kKeyDelete},
-     .docs = {"Removes elements from a list. Deletes the list if the last element was removed.",
-              "1.0.0", "list",
-              "O(N+M*log(N)) where N is the length of the list and M is the number of elements "
-              "removed."},
+     .docs = {"Deletes occurrences of an element: from the head, from the tail if count is "
+              "negative, or all.",
+              "1.0.0", "list", "O(N), for a value with N elements."},
      .syntax = "key count element",
      .handler = Lrem,
      .check = CheckLrem},
@@ -203,11 +200,8 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagWrite,
      .keys = {1, 1, 1},
      .key_use = {kKeyRw | kKeyDelete},
-     .docs = {"Removes elements from both ends a list. Deletes the list if all elements were "
-              "trimmed.",
-              "1.0.0", "list",
-              "O(N) where N is the number of elements to be removed by the "
-              "operation."},
+     .docs = {"Keeps only a range of a list.", "1.0.0", "list",
+              "O(log N + M), for M elements removed from N."},
      .syntax = "key start:integer stop:integer",
      .handler = Ltrim,
      .check = CheckLtrim},

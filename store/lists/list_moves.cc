@@ -159,8 +159,6 @@ void Lmove(Call& call) {
 
 void Rpoplpush(Call& call) { MoveElement(call, ListEnd::kRight, ListEnd::kLeft); }
 
-constexpr std::string_view kPopComplexity = "O(N) where N is the number of elements returned";
-
 constexpr CommandRow kRows[] = {
     {.name = "lpop",
      .opcode = Opcode::kLpop,
@@ -170,10 +168,8 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagWrite | kFlagFast,
      .keys = {1, 1, 1},
      .key_use = {kKeyRw | kKeyAccess | kKeyDelete},
-     .docs =
-         {"Returns the first elements in a list after removing it. Deletes the list if the last "
-          "element was popped.",
-          "1.0.0", "list", kPopComplexity},
+     .docs = {"Takes elements from the head of a list.", "1.0.0", "list",
+              "O(log N + M), for M elements removed from N."},
      .syntax = "key [count]",
      .handler = Pop<ListEnd::kLeft>,
      .check = CheckPop<ListEnd::kLeft>},
@@ -185,9 +181,8 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagWrite | kFlagFast,
      .keys = {1, 1, 1},
      .key_use = {kKeyRw | kKeyAccess | kKeyDelete},
-     .docs = {"Returns and removes the last elements of a list. Deletes the list if the last "
-              "element was popped.",
-              "1.0.0", "list", kPopComplexity},
+     .docs = {"Takes elements from the tail of a list.", "1.0.0", "list",
+              "O(log N + M), for M elements removed from N."},
      .syntax = "key [count]",
      .handler = Pop<ListEnd::kRight>,
      .check = CheckPop<ListEnd::kRight>},
@@ -199,11 +194,8 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagWrite,
      .key_use = {kKeyRw | kKeyAccess | kKeyDelete},
      .movable_keys = {.count_at = 1},
-     .docs = {"Returns multiple elements from a list after removing them. Deletes the list if the "
-              "last element was popped.",
-              "7.0.0", "list",
-              "O(N+M) where N is the number of provided keys and M is the number of elements "
-              "returned."},
+     .docs = {"Takes elements from one end of the first non-empty list.", "7.0.0", "list",
+              "O(log N + M), for M elements removed from N."},
      .syntax = "numkeys key [key ...] <LEFT | RIGHT> [COUNT count]",
      .handler = Lmpop,
      .check = CheckLmpop},
@@ -215,10 +207,8 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagWrite | kFlagDenyOom,
      .keys = {1, 2, 1},
      .key_use = {kKeyRw | kKeyAccess | kKeyDelete, kKeyRw | kKeyInsert},
-     .docs =
-         {"Returns an element after popping it from one list and pushing it to another. Deletes "
-          "the list if the last element was moved.",
-          "6.2.0", "list", "O(1)"},
+     .docs = {"Moves an element atomically from one end of a list to one end of another.", "6.2.0",
+              "list", "O(log N), for a value with N elements."},
      .syntax = "source destination <LEFT | RIGHT> <LEFT | RIGHT>",
      .handler = Lmove,
      .check = CheckLmove},
@@ -230,9 +220,8 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagWrite | kFlagDenyOom,
      .keys = {1, 2, 1},
      .key_use = {kKeyRw | kKeyAccess | kKeyDelete, kKeyRw | kKeyInsert},
-     .docs = {"Returns the last element of a list after removing and pushing it to another list. "
-              "Deletes the list if the last element was popped.",
-              "1.2.0", "list", "O(1)"},
+     .docs = {"Moves the tail element of a list atomically to the head of another.", "1.2.0",
+              "list", "O(log N), for a value with N elements."},
      .syntax = "source destination",
      .handler = Rpoplpush},
 };

@@ -134,10 +134,6 @@ void Lpos(Call& call) {
   for (const size_t position : found) call.reply.Integer(static_cast<int64_t>(position));
 }
 
-constexpr std::string_view kPushComplexity =
-    "O(1) for each element added, so O(N) to add N elements when the command is called with "
-    "multiple arguments.";
-
 constexpr CommandRow kRows[] = {
     {.name = "lpush",
      .opcode = Opcode::kLpush,
@@ -147,8 +143,8 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagWrite | kFlagDenyOom | kFlagFast,
      .keys = {1, 1, 1},
      .key_use = {kKeyRw | kKeyInsert},
-     .docs = {"Prepends one or more elements to a list. Creates the key if it doesn't exist.",
-              "1.0.0", "list", kPushComplexity},
+     .docs = {"Adds elements at the head of a list.", "1.0.0", "list",
+              "O(log N) per argument, for a value with N elements."},
      .syntax = "key element [element ...]",
      .handler = Push<ListEnd::kLeft>},
     {.name = "rpush",
@@ -159,8 +155,8 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagWrite | kFlagDenyOom | kFlagFast,
      .keys = {1, 1, 1},
      .key_use = {kKeyRw | kKeyInsert},
-     .docs = {"Appends one or more elements to a list. Creates the key if it doesn't exist.",
-              "1.0.0", "list", kPushComplexity},
+     .docs = {"Adds elements at the tail of a list.", "1.0.0", "list",
+              "O(log N) per argument, for a value with N elements."},
      .syntax = "key element [element ...]",
      .handler = Push<ListEnd::kRight>},
     {.name = "lpushx",
@@ -171,8 +167,8 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagWrite | kFlagDenyOom | kFlagFast,
      .keys = {1, 1, 1},
      .key_use = {kKeyRw | kKeyInsert},
-     .docs = {"Prepends one or more elements to a list only when the list exists.", "2.2.0", "list",
-              kPushComplexity},
+     .docs = {"Like LPUSH, but does not create the list.", "2.2.0", "list",
+              "O(log N) per argument, for a value with N elements."},
      .syntax = "key element [element ...]",
      .handler = PushIfThere<ListEnd::kLeft>},
     {.name = "rpushx",
@@ -183,8 +179,8 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagWrite | kFlagDenyOom | kFlagFast,
      .keys = {1, 1, 1},
      .key_use = {kKeyRw | kKeyInsert},
-     .docs = {"Appends an element to a list only when the list exists.", "2.2.0", "list",
-              kPushComplexity},
+     .docs = {"Like RPUSH, but does not create the list.", "2.2.0", "list",
+              "O(log N) per argument, for a value with N elements."},
      .syntax = "key element [element ...]",
      .handler = PushIfThere<ListEnd::kRight>},
     {.name = "llen",
@@ -193,7 +189,7 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagReadonly | kFlagFast,
      .keys = {1, 1, 1},
      .key_use = {kKeyRo},
-     .docs = {"Returns the length of a list.", "1.0.0", "list", "O(1)"},
+     .docs = {"Counts the elements of a list.", "1.0.0", "list", "O(1)"},
      .syntax = "key",
      .handler = Llen},
     {.name = "lindex",
@@ -201,8 +197,8 @@ constexpr CommandRow kRows[] = {
      .route = Route::kRead,
      .flags = kFlagReadonly,
      .keys = {1, 1, 1},
-     .docs = {"Returns an element from a list by its index.", "1.0.0", "list",
-              "O(log(N)) where N is the length of the list."},
+     .docs = {"Reads the list element at an index. Negative indexes count from the tail.", "1.0.0",
+              "list", "O(log N), for a value with N elements."},
      .syntax = "key index",
      .handler = Lindex},
     {.name = "lrange",
@@ -210,9 +206,8 @@ constexpr CommandRow kRows[] = {
      .route = Route::kRead,
      .flags = kFlagReadonly,
      .keys = {1, 1, 1},
-     .docs = {"Returns a range of elements from a list.", "1.0.0", "list",
-              "O(log(N)+M) where N is the length of the list and M the number of elements in the "
-              "range."},
+     .docs = {"Reads the list elements between two indexes, both included.", "1.0.0", "list",
+              "O(log N + M), for a value with N elements and M in the reply."},
      .syntax = "key start:integer stop:integer",
      .handler = Lrange},
     {.name = "lpos",
@@ -220,10 +215,8 @@ constexpr CommandRow kRows[] = {
      .route = Route::kRead,
      .flags = kFlagReadonly,
      .keys = {1, 1, 1},
-     .docs = {"Returns the index of matching elements in a list.", "6.0.6", "list",
-              "O(N) where N is the number of elements in the list, for the average case. When "
-              "searching for elements near the head or the tail of the list, or when the MAXLEN "
-              "option is provided, the command may run in constant time."},
+     .docs = {"Finds the indexes at which a list has an element.", "6.0.6", "list",
+              "O(N), for a value with N elements."},
      .syntax = "key element [RANK rank] [COUNT num-matches] [MAXLEN len]",
      .handler = Lpos},
 };

@@ -11,6 +11,7 @@
 #include "store/command/call.h"
 #include "store/command/families.h"
 #include "store/command/glob.h"
+#include "store/command/help.h"
 #include "store/command/options.h"
 #include "store/keyspace/function_libraries.h"
 #include "store/lua/lua_interpreter.h"
@@ -326,41 +327,6 @@ void Stats(Call& call) {
 // As for SCRIPT KILL: all replicas end a function at the same instruction.
 void Kill(Call& call) { call.reply.Error("NOTBUSY No scripts in execution right now."); }
 
-void Help(Call& call) {
-  constexpr std::array<std::string_view, 26> kLines = {
-      "FUNCTION <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
-      "LOAD [REPLACE] <FUNCTION CODE>",
-      "    Create a new library with the given library name and code.",
-      "DELETE <LIBRARY NAME>",
-      "    Delete the given library.",
-      "LIST [LIBRARYNAME PATTERN] [WITHCODE]",
-      "    Return general information on all the libraries:",
-      "    * Library name",
-      "    * The engine used to run the Library",
-      "    * Functions list",
-      "    * Library code (if WITHCODE is given)",
-      "STATS",
-      "    Return how many libraries and functions there are.",
-      "KILL",
-      "    Kill the current running function. There is never one: see the documentation.",
-      "FLUSH [ASYNC|SYNC]",
-      "    Delete all the libraries.",
-      "DUMP",
-      "    Return a serialized payload representing the current libraries, can be restored using "
-      "FUNCTION RESTORE command",
-      "RESTORE <PAYLOAD> [FLUSH|APPEND|REPLACE]",
-      "    Restore the libraries represented by the given payload. What becomes of the existing "
-      "ones:",
-      "    * FLUSH: delete all of them.",
-      "    * APPEND: keep them. When a library exists already, restore nothing. The default.",
-      "    * REPLACE: replace those with the same name. When a function of another library has the "
-      "same name, restore nothing.",
-      "HELP",
-      "    Prints this help."};
-  call.reply.Array(kLines.size());
-  for (const std::string_view line : kLines) call.reply.Simple(line);
-}
-
 constexpr uint32_t kFlagsChange = kFlagWrite | kFlagNoScript;
 constexpr std::string_view kAllShards = "request_policy:all_shards response_policy:all_succeeded";
 
@@ -371,8 +337,8 @@ constexpr CommandRow kSubcommands[] = {
      .route = Route::kWrite,
      .effect = Effect::kOwn,
      .flags = kFlagsChange | kFlagDenyOom,
-     .docs = {"Creates a library.", "7.0.0", "scripting",
-              "O(1) (considering compilation time is redundant)"},
+     .docs = {"Stores a Lua library on all nodes and registers its functions.", "7.0.0",
+              "scripting", "O(N), for N bytes of code."},
      .syntax = "[REPLACE] function-code",
      .tips = kAllShards,
      .handler = Load,
@@ -383,7 +349,8 @@ constexpr CommandRow kSubcommands[] = {
      .route = Route::kWrite,
      .effect = Effect::kOwn,
      .flags = kFlagsChange,
-     .docs = {"Deletes a library and its functions.", "7.0.0", "scripting", "O(1)"},
+     .docs = {"Deletes a library with all its functions.", "7.0.0", "scripting",
+              "O(N), for N functions."},
      .syntax = "library-name",
      .tips = kAllShards,
      .handler = Delete},
@@ -393,8 +360,7 @@ constexpr CommandRow kSubcommands[] = {
      .route = Route::kWrite,
      .effect = Effect::kOwn,
      .flags = kFlagsChange,
-     .docs = {"Deletes all libraries and functions.", "7.0.0", "scripting",
-              "O(N) where N is the number of functions deleted"},
+     .docs = {"Deletes every library.", "7.0.0", "scripting", "O(N), for N functions."},
      .syntax = "[ASYNC | SYNC]",
      .tips = kAllShards,
      .handler = Flush,
@@ -403,8 +369,8 @@ constexpr CommandRow kSubcommands[] = {
      .arity = 2,
      .route = Route::kRead,
      .flags = kFlagNoScript,
-     .docs = {"Dumps all libraries into a serialized binary payload.", "7.0.0", "scripting",
-              "O(N) where N is the number of functions"},
+     .docs = {"Serializes all libraries, for FUNCTION RESTORE.", "7.0.0", "scripting",
+              "O(N), for N bytes of code."},
      .handler = Dump},
     {.name = "function|restore",
      .opcode = Opcode::kFunctionRestore,
@@ -412,8 +378,9 @@ constexpr CommandRow kSubcommands[] = {
      .route = Route::kWrite,
      .effect = Effect::kOwn,
      .flags = kFlagsChange | kFlagDenyOom,
-     .docs = {"Restores all libraries from a payload.", "7.0.0", "scripting",
-              "O(N) where N is the number of functions on the payload"},
+     .docs =
+         {"Loads the libraries from FUNCTION DUMP. By default a name conflict restores nothing.",
+          "7.0.0", "scripting", "O(N), for N bytes of code."},
      .syntax = "serialized-value [FLUSH | APPEND | REPLACE]",
      .tips = kAllShards,
      .handler = Restore,
@@ -422,8 +389,8 @@ constexpr CommandRow kSubcommands[] = {
      .arity = -2,
      .route = Route::kRead,
      .flags = kFlagNoScript,
-     .docs = {"Returns information about all libraries.", "7.0.0", "scripting",
-              "O(N) where N is the number of functions"},
+     .docs = {"Describes the libraries and their functions, optionally with their code.", "7.0.0",
+              "scripting", "O(N), for N functions."},
      .syntax = "[LIBRARYNAME library-name-pattern] [WITHCODE]",
      .tips = "nondeterministic_output_order",
      .handler = List},
@@ -431,28 +398,27 @@ constexpr CommandRow kSubcommands[] = {
      .arity = 2,
      .route = Route::kRead,
      .flags = kFlagNoScript | kFlagAllowBusy,
-     .docs = {"Returns information about a function during execution.", "7.0.0", "scripting",
-              "O(1)"},
+     .docs = {"Counts libraries and functions. It never sees a running function.", "7.0.0",
+              "scripting", "O(1)"},
      .tips = "nondeterministic_output request_policy:all_shards response_policy:special",
      .handler = Stats},
     {.name = "function|kill",
      .arity = 2,
      .route = Route::kRead,
      .flags = kFlagNoScript | kFlagAllowBusy,
-     .docs = {"Terminates a function during execution.", "7.0.0", "scripting", "O(1)"},
+     .docs = {"Always replies NOTBUSY: only its work limit stops a function.", "7.0.0", "scripting",
+              "O(1)"},
      .tips = "request_policy:all_shards response_policy:one_succeeded",
      .handler = Kill},
     {.name = "function|help",
      .arity = 2,
      .route = Route::kRead,
      .flags = kFlagNoScript | kFlagLoading | kFlagStale,
-     .docs = {"Returns helpful text about the different subcommands.", "7.0.0", "scripting",
-              "O(1)"},
-     .handler = Help},
+     .docs = {"Lists the subcommands.", "7.0.0", "scripting", "O(1)"},
+     .handler = StoreHelp},
 };
 static_assert(ValidRows(kSubcommands));
 
-constexpr std::string_view kComplexity = "Depends on the function that is executed.";
 constexpr std::string_view kSyntax = "function numkeys [key ...] [arg ...]";
 
 constexpr CommandRow kRows[] = {
@@ -465,7 +431,8 @@ constexpr CommandRow kRows[] = {
               kAclNoData,
      .key_use = {kKeyRw | kKeyAccess | kKeyUpdate},
      .movable_keys = {.count_at = 2},
-     .docs = {"Invokes a function.", "7.0.0", "scripting", kComplexity},
+     .docs = {"Runs a function of a library atomically.", "7.0.0", "scripting",
+              "That of the function."},
      .syntax = kSyntax,
      .handler = Fcall<true>,
      .reach = Reach::kKnownWhenRun},
@@ -475,14 +442,16 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagReadonly | kFlagNoScript | kFlagStale | kFlagSkipMonitor | kFlagNoMandatoryKeys |
               kAclNoData,
      .movable_keys = {.count_at = 2},
-     .docs = {"Invokes a read-only function.", "7.0.0", "scripting", kComplexity},
+     .docs = {"Runs a function that has the flag no-writes, as a read.", "7.0.0", "scripting",
+              "That of the function."},
      .syntax = kSyntax,
      .handler = Fcall<false>,
      .reach = Reach::kKnownWhenRun},
     {.name = "function",
      .arity = -2,
      .route = Route::kRead,
-     .docs = {"A container for function commands.", "7.0.0", "scripting", "Depends on subcommand."},
+     .docs = {"Manages libraries of Lua functions.", "7.0.0", "scripting",
+              "That of the subcommand."},
      .subcommand_rows = kSubcommands,
      .subcommand_count = std::size(kSubcommands)},
 };

@@ -11,6 +11,7 @@
 
 #include "store/command/call.h"
 #include "store/command/families.h"
+#include "store/command/help.h"
 #include "store/command/options.h"
 #include "store/keyspace/script_cache.h"
 #include "store/lua/script.h"
@@ -172,28 +173,10 @@ void Flush(Call& call) {
 void Kill(Call& call) { call.reply.Error("NOTBUSY No scripts in execution right now."); }
 void Debug(Call& call) { call.reply.Error("ERR SCRIPT DEBUG is not supported"); }
 
-void Help(Call& call) {
-  constexpr std::array<std::string_view, 11> kLines = {
-      "SCRIPT <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
-      "EXISTS <sha1> [<sha1> ...]",
-      "    Return information about the existence of the scripts in the script cache.",
-      "FLUSH [ASYNC|SYNC]",
-      "    Flush the Lua scripts cache. Very dangerous on replicas.",
-      "KILL",
-      "    Kill the currently executing Lua script. There is never one: see the documentation.",
-      "LOAD <script>",
-      "    Load a script into the scripts cache without executing it.",
-      "HELP",
-      "    Prints this help."};
-  call.reply.Array(kLines.size());
-  for (const std::string_view line : kLines) call.reply.Simple(line);
-}
-
 constexpr uint32_t kFlagsWrite =
     kFlagWrite | kFlagNoScript | kFlagMovableKeys | kFlagNoMandatoryKeys | kFlagSkipMonitor;
 constexpr uint32_t kFlagsRead =
     kFlagReadonly | kFlagNoScript | kFlagMovableKeys | kFlagNoMandatoryKeys | kFlagSkipMonitor;
-constexpr std::string_view kComplexity = "Depends on the script that is executed.";
 
 constexpr CommandRow kSubcommands[] = {
     {.name = "script|load",
@@ -202,16 +185,16 @@ constexpr CommandRow kSubcommands[] = {
      .route = Route::kWrite,
      .effect = Effect::kNone,
      .flags = kFlagWrite | kFlagDenyOom | kFlagNoScript | kAclNoData,
-     .docs = {"Loads a server-side Lua script to the script cache.", "2.6.0", "scripting",
-              "O(N) with N being the length in bytes of the script body."},
+     .docs = {"Caches a Lua script on all nodes, and replies with its SHA-1 for EVALSHA.", "2.6.0",
+              "scripting", "O(N), for N bytes of code."},
      .syntax = "script",
      .handler = Load},
     {.name = "script|exists",
      .arity = -3,
      .route = Route::kRead,
      .flags = kFlagReadonly | kFlagNoScript | kAclNoData,
-     .docs = {"Determines whether server-side Lua scripts exist in the script cache.", "2.6.0",
-              "scripting", "O(N) with N being the number of scripts to check."},
+     .docs = {"Checks which SHA-1 digests belong to cached scripts.", "2.6.0", "scripting",
+              "O(1) per argument."},
      .syntax = "sha1 [sha1 ...]",
      .handler = Exists},
     {.name = "script|flush",
@@ -220,8 +203,8 @@ constexpr CommandRow kSubcommands[] = {
      .route = Route::kWrite,
      .effect = Effect::kNone,
      .flags = kFlagWrite | kFlagNoScript | kAclNoData,
-     .docs = {"Removes all server-side Lua scripts from the script cache.", "2.6.0", "scripting",
-              "O(N) with N being the number of scripts in cache"},
+     .docs = {"Empties the script cache on all nodes.", "2.6.0", "scripting",
+              "O(N), for N scripts."},
      .syntax = "[ASYNC | SYNC]",
      .handler = Flush,
      .check = CheckFlush},
@@ -229,7 +212,7 @@ constexpr CommandRow kSubcommands[] = {
      .arity = 2,
      .route = Route::kRead,
      .flags = kFlagReadonly | kFlagNoScript | kAclNoData,
-     .docs = {"Terminates a server-side Lua script during execution.", "2.6.0", "scripting",
+     .docs = {"Always replies NOTBUSY: only its work limit stops a script.", "2.6.0", "scripting",
               "O(1)"},
      .tips = "request_policy:all_shards response_policy:one_succeeded",
      .handler = Kill},
@@ -237,16 +220,15 @@ constexpr CommandRow kSubcommands[] = {
      .arity = 3,
      .route = Route::kRead,
      .flags = kFlagReadonly | kFlagNoScript | kAclNoData,
-     .docs = {"Sets the debug mode of server-side Lua scripts.", "3.2.0", "scripting", "O(1)"},
+     .docs = {"Always an error, because Kvorum has no Lua debugger.", "3.2.0", "scripting", "O(1)"},
      .syntax = "<YES | SYNC | NO>",
      .handler = Debug},
     {.name = "script|help",
      .arity = 2,
      .route = Route::kRead,
      .flags = kFlagReadonly | kFlagNoScript | kFlagLoading | kFlagStale | kAclNoData,
-     .docs = {"Returns helpful text about the different subcommands.", "5.0.0", "scripting",
-              "O(1)"},
-     .handler = Help},
+     .docs = {"Lists the subcommands.", "5.0.0", "scripting", "O(1)"},
+     .handler = StoreHelp},
 };
 static_assert(ValidRows(kSubcommands));
 
@@ -259,7 +241,8 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagsWrite | kAclNoData,
      .key_use = {kKeyRw | kKeyAccess | kKeyUpdate},
      .movable_keys = {.count_at = 2},
-     .docs = {"Executes a server-side Lua script.", "2.6.0", "scripting", kComplexity},
+     .docs = {"Runs a Lua script atomically, and caches it.", "2.6.0", "scripting",
+              "That of the script."},
      .syntax = "script numkeys [key ...] [arg ...]",
      .handler = Eval<true>,
      .check = CheckEval,
@@ -272,8 +255,8 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagsWrite | kAclNoData,
      .key_use = {kKeyRw | kKeyAccess | kKeyUpdate},
      .movable_keys = {.count_at = 2},
-     .docs = {"Executes a server-side Lua script by SHA1 digest.", "2.6.0", "scripting",
-              kComplexity},
+     .docs = {"Runs a cached Lua script by its SHA-1.", "2.6.0", "scripting",
+              "That of the script."},
      .syntax = "sha1 numkeys [key ...] [arg ...]",
      .handler = Evalsha<true>,
      .check = CheckEval,
@@ -283,7 +266,8 @@ constexpr CommandRow kRows[] = {
      .route = Route::kRead,
      .flags = kFlagsRead | kAclNoData,
      .movable_keys = {.count_at = 2},
-     .docs = {"Executes a read-only server-side Lua script.", "7.0.0", "scripting", kComplexity},
+     .docs = {"Like EVAL, but a read: the script cannot write.", "7.0.0", "scripting",
+              "That of the script."},
      .syntax = "script numkeys [key ...] [arg ...]",
      .handler = Eval<false>,
      .check = CheckEval,
@@ -293,8 +277,8 @@ constexpr CommandRow kRows[] = {
      .route = Route::kRead,
      .flags = kFlagsRead | kAclNoData,
      .movable_keys = {.count_at = 2},
-     .docs = {"Executes a read-only server-side Lua script by SHA1 digest.", "7.0.0", "scripting",
-              kComplexity},
+     .docs = {"Like EVALSHA, but a read: the script cannot write.", "7.0.0", "scripting",
+              "That of the script."},
      .syntax = "sha1 numkeys [key ...] [arg ...]",
      .handler = Evalsha<false>,
      .check = CheckEval,
@@ -302,8 +286,7 @@ constexpr CommandRow kRows[] = {
     {.name = "script",
      .arity = -2,
      .route = Route::kRead,
-     .docs = {"A container for Lua scripts management commands.", "2.6.0", "scripting",
-              "Depends on subcommand."},
+     .docs = {"Manages the cache of Lua scripts.", "2.6.0", "scripting", "That of the subcommand."},
      .subcommand_rows = kSubcommands,
      .subcommand_count = std::size(kSubcommands)},
 };

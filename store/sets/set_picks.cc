@@ -76,11 +76,8 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagWrite | kFlagFast,
      .keys = {1, 1, 1},
      .key_use = {kKeyRw | kKeyAccess | kKeyDelete},
-     .docs = {"Returns one or more random members from a set after removing them. Deletes the set "
-              "if the last member was popped.",
-              "1.0.0", "set",
-              "Without the count argument O(log N), otherwise O(M log N) where M is the value of "
-              "the passed count."},
+     .docs = {"Takes random members out of a set.", "1.0.0", "set",
+              "O(M log N), for M elements removed from N."},
      .syntax = "key [count]",
      .handler = Spop,
      .check = CheckPopCount},
@@ -90,9 +87,8 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagReadonly,
      .keys = {1, 1, 1},
      .key_use = {kKeyRo | kKeyAccess},
-     .docs = {"Get one or multiple random members from a set", "1.0.0", "set",
-              "Without the count argument O(log N), otherwise O(M log N) where M is the absolute "
-              "value of the passed count."},
+     .docs = {"Picks random members of a set. A negative count allows repeats.", "1.0.0", "set",
+              "O(M log N), for M picks from N elements."},
      .syntax = "key [count]",
      .handler = Srandmember},
 };

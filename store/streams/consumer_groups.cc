@@ -6,6 +6,7 @@
 
 #include "store/command/call.h"
 #include "store/command/families.h"
+#include "store/command/help.h"
 #include "store/command/options.h"
 #include "store/keyspace/key_events.h"
 #include "store/streams/stream_replies.h"
@@ -139,29 +140,6 @@ void Delconsumer(Call& call) {
   call.reply.Integer(static_cast<int64_t>(pending));
 }
 
-void Help(Call& call) {
-  constexpr std::array<std::string_view, 17> kLines = {
-      "XGROUP <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
-      "CREATE <key> <groupname> <id|$> [option]",
-      "    Create a new consumer group. Options are:",
-      "    * MKSTREAM",
-      "      Create the empty stream if it does not exist.",
-      "    * ENTRIESREAD entries_read",
-      "      Set the group's entries_read counter (internal use).",
-      "CREATECONSUMER <key> <groupname> <consumer>",
-      "    Create a new consumer in the specified group.",
-      "DELCONSUMER <key> <groupname> <consumer>",
-      "    Remove the specified consumer.",
-      "DESTROY <key> <groupname>",
-      "    Remove the specified group.",
-      "SETID <key> <groupname> <id|$> [ENTRIESREAD entries_read]",
-      "    Set the current group ID and entries_read counter.",
-      "HELP",
-      "    Prints this help."};
-  call.reply.Array(kLines.size());
-  for (const std::string_view line : kLines) call.reply.Simple(line);
-}
-
 bool CheckXack(Argv argv, FeatureLevel /*level*/, resp::Reply& error) {
   return AreIds(argv, 3, error);
 }
@@ -190,7 +168,8 @@ constexpr CommandRow kSubcommands[] = {
      .flags = kFlagWrite | kFlagDenyOom,
      .keys = {2, 2, 1},
      .key_use = {kKeyRw | kKeyInsert},
-     .docs = {"Creates a consumer group.", "5.0.0", "stream", "O(log N)"},
+     .docs = {"Adds a consumer group that reads after an id. MKSTREAM creates a missing stream.",
+              "5.0.0", "stream", "O(log N), for N groups."},
      .syntax = "key groupname <id | $> [MKSTREAM] [ENTRIESREAD entries-read]",
      .handler = Create,
      .check = CheckGroup<true>},
@@ -201,7 +180,8 @@ constexpr CommandRow kSubcommands[] = {
      .effect = Effect::kAsItIs,
      .flags = kFlagWrite,
      .keys = {2, 2, 1},
-     .docs = {"Sets the last-delivered ID of a consumer group.", "5.0.0", "stream", "O(log N)"},
+     .docs = {"Moves the position after which a consumer group reads.", "5.0.0", "stream",
+              "O(log N), for N groups."},
      .syntax = "key groupname <id | $> [ENTRIESREAD entries-read]",
      .handler = Setid,
      .check = CheckGroup<false>},
@@ -213,9 +193,8 @@ constexpr CommandRow kSubcommands[] = {
      .flags = kFlagWrite,
      .keys = {2, 2, 1},
      .key_use = {kKeyRw | kKeyDelete},
-     .docs = {"Destroys a consumer group.", "5.0.0", "stream",
-              "O(N log N) where N is the number of entries in the group's pending entries list "
-              "(PEL)."},
+     .docs = {"Deletes a consumer group with its consumers and pending entries.", "5.0.0", "stream",
+              "O(N log N), for N consumers and pending entries."},
      .syntax = "key groupname",
      .handler = Destroy},
     {.name = "xgroup|createconsumer",
@@ -226,7 +205,8 @@ constexpr CommandRow kSubcommands[] = {
      .flags = kFlagWrite | kFlagDenyOom,
      .keys = {2, 2, 1},
      .key_use = {kKeyRw | kKeyInsert},
-     .docs = {"Creates a consumer in a consumer group.", "6.2.0", "stream", "O(log N)"},
+     .docs = {"Adds a consumer to a group before its first read.", "6.2.0", "stream",
+              "O(log N), for N consumers."},
      .syntax = "key groupname consumername",
      .handler = Createconsumer},
     {.name = "xgroup|delconsumer",
@@ -237,16 +217,16 @@ constexpr CommandRow kSubcommands[] = {
      .flags = kFlagWrite,
      .keys = {2, 2, 1},
      .key_use = {kKeyRw | kKeyDelete},
-     .docs = {"Deletes a consumer from a consumer group.", "5.0.0", "stream",
-              "O(N log N) with N being the number of its pending entries"},
+     .docs = {"Deletes a consumer and drops its pending entries.", "5.0.0", "stream",
+              "O(M log N), for M elements removed from N."},
      .syntax = "key groupname consumername",
      .handler = Delconsumer},
     {.name = "xgroup|help",
      .arity = 2,
      .route = Route::kRead,
      .flags = kFlagReadonly | kFlagLoading | kFlagStale | kAclNoData,
-     .docs = {"Returns helpful text about the different subcommands.", "5.0.0", "stream", "O(1)"},
-     .handler = Help},
+     .docs = {"Lists the subcommands.", "5.0.0", "stream", "O(1)"},
+     .handler = StoreHelp},
 };
 static_assert(ValidRows(kSubcommands));
 
@@ -254,8 +234,8 @@ constexpr CommandRow kRows[] = {
     {.name = "xgroup",
      .arity = -2,
      .route = Route::kRead,
-     .docs = {"A container for consumer groups commands.", "5.0.0", "stream",
-              "Depends on subcommand."},
+     .docs = {"Manages the consumer groups of a stream.", "5.0.0", "stream",
+              "That of the subcommand."},
      .subcommand_rows = kSubcommands,
      .subcommand_count = std::size(kSubcommands)},
     {.name = "xack",
@@ -265,9 +245,8 @@ constexpr CommandRow kRows[] = {
      .effect = Effect::kOwn,
      .flags = kFlagWrite | kFlagFast,
      .keys = {1, 1, 1},
-     .docs = {"Returns the number of messages that were successfully acknowledged by the consumer "
-              "group member of a stream.",
-              "5.0.0", "stream", "O(log N) for each message ID processed."},
+     .docs = {"Marks pending entries of a consumer group as processed.", "5.0.0", "stream",
+              "O(log N) per argument, for a value with N elements."},
      .syntax = "key group id [id ...]",
      .handler = Xack,
      .check = CheckXack},

@@ -347,9 +347,9 @@ constexpr CommandRow kRows[] = {
      .route = Route::kRead,
      .flags = kFlagReadonly,
      .keys = {1, 1, 1},
-     .docs = {"Returns the information and entries from a stream consumer group's pending entries "
-              "list.",
-              "5.0.0", "stream", "O(N) with N being the number of elements returned."},
+     .docs = {"Summarizes or lists the entries that a group has delivered without an XACK.",
+              "5.0.0", "stream",
+              "O(log N + M), for N pending entries and M consumers or entries looked at."},
      .syntax = "key group [[IDLE min-idle-time:integer] start end count [consumer]]",
      .tips = "nondeterministic_output",
      .handler = Xpending},
@@ -360,9 +360,9 @@ constexpr CommandRow kRows[] = {
      .effect = Effect::kOwn,
      .flags = kFlagWrite | kFlagFast,
      .keys = {1, 1, 1},
-     .docs = {"Changes, or acquires, ownership of a message in a consumer group, as if the message "
-              "was delivered a consumer group member.",
-              "5.0.0", "stream", "O(log N) with N being the number of messages in the PEL"},
+     .docs =
+         {"Gives the named pending entries to another consumer if they have been idle long enough.",
+          "5.0.0", "stream", "O(log N) per argument, for a value with N elements."},
      .syntax = "key group consumer min-idle-time id [id ...] [IDLE ms] [TIME "
                "unix-time-milliseconds] [RETRYCOUNT count] [FORCE] [JUSTID] [LASTID id]",
      .tips = "nondeterministic_output",
@@ -376,9 +376,8 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagWrite | kFlagFast,
      .keys = {1, 1, 1},
      .key_use = {kKeyRw | kKeyDelete},
-     .docs = {"Changes, or acquires, ownership of messages in a consumer group, as if the messages "
-              "were delivered to as consumer group member.",
-              "6.2.0", "stream", "O(1) if COUNT is small."},
+     .docs = {"Scans a group's pending entries from a cursor, and gives idle ones to a consumer.",
+              "6.2.0", "stream", "O(COUNT log N), for N pending entries."},
      .syntax = "key group consumer min-idle-time start [COUNT count] [JUSTID]",
      .tips = "nondeterministic_output",
      .handler = Xautoclaim,

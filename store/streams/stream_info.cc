@@ -9,6 +9,7 @@
 
 #include "store/command/call.h"
 #include "store/command/families.h"
+#include "store/command/help.h"
 #include "store/command/options.h"
 #include "store/streams/stream_replies.h"
 #include "store/streams/stream_value.h"
@@ -198,28 +199,14 @@ void Consumers(Call& call) {
   }
 }
 
-void Help(Call& call) {
-  constexpr std::array<std::string_view, 9> kLines = {
-      "XINFO <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
-      "CONSUMERS <key> <groupname>",
-      "    Show consumers of <groupname>.",
-      "GROUPS <key>",
-      "    Show the stream consumer groups.",
-      "STREAM <key> [FULL [COUNT <count>]",
-      "    Show information about the stream.",
-      "HELP",
-      "    Prints this help."};
-  call.reply.Array(kLines.size());
-  for (const std::string_view line : kLines) call.reply.Simple(line);
-}
-
 constexpr CommandRow kSubcommands[] = {
     {.name = "xinfo|stream",
      .arity = -3,
      .route = Route::kRead,
      .flags = kFlagReadonly,
      .keys = {2, 2, 1},
-     .docs = {"Returns information about a stream.", "5.0.0", "stream", "O(1)"},
+     .docs = {"Describes a stream. FULL adds entries, groups and consumers.", "5.0.0", "stream",
+              "O(log N), plus the size of the reply with FULL."},
      .syntax = "key [FULL [COUNT count]]",
      .handler = Stream},
     {.name = "xinfo|groups",
@@ -227,7 +214,8 @@ constexpr CommandRow kSubcommands[] = {
      .route = Route::kRead,
      .flags = kFlagReadonly,
      .keys = {2, 2, 1},
-     .docs = {"Returns a list of the consumer groups of a stream.", "5.0.0", "stream", "O(1)"},
+     .docs = {"Describes each consumer group of a stream, with its lag.", "5.0.0", "stream",
+              "O(N log N), for N groups."},
      .syntax = "key",
      .handler = Groups},
     {.name = "xinfo|consumers",
@@ -235,7 +223,8 @@ constexpr CommandRow kSubcommands[] = {
      .route = Route::kRead,
      .flags = kFlagReadonly,
      .keys = {2, 2, 1},
-     .docs = {"Returns a list of the consumers in a consumer group.", "5.0.0", "stream", "O(1)"},
+     .docs = {"Describes each consumer of a group, with its pending count and idle time.", "5.0.0",
+              "stream", "O(N log N), for N consumers."},
      .syntax = "key groupname",
      .tips = "nondeterministic_output",
      .handler = Consumers},
@@ -243,8 +232,8 @@ constexpr CommandRow kSubcommands[] = {
      .arity = 2,
      .route = Route::kRead,
      .flags = kFlagReadonly | kFlagLoading | kFlagStale | kAclNoData,
-     .docs = {"Returns helpful text about the different subcommands.", "5.0.0", "stream", "O(1)"},
-     .handler = Help},
+     .docs = {"Lists the subcommands.", "5.0.0", "stream", "O(1)"},
+     .handler = StoreHelp},
 };
 static_assert(ValidRows(kSubcommands));
 
@@ -252,8 +241,8 @@ constexpr CommandRow kRows[] = {
     {.name = "xinfo",
      .arity = -2,
      .route = Route::kRead,
-     .docs = {"A container for stream introspection commands.", "5.0.0", "stream",
-              "Depends on subcommand."},
+     .docs = {"Inspects streams, consumer groups and consumers.", "5.0.0", "stream",
+              "That of the subcommand."},
      .subcommand_rows = kSubcommands,
      .subcommand_count = std::size(kSubcommands)},
 };

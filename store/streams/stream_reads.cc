@@ -315,9 +315,8 @@ constexpr CommandRow kRows[] = {
      .route = Route::kRead,
      .flags = kFlagReadonly | kFlagBlocking | kFlagMovableKeys,
      .movable_keys = {.word = "streams"},
-     .docs = {"Returns messages from multiple streams with IDs greater than the ones requested. "
-              "Blocks until a message is available otherwise.",
-              "5.0.0", "stream", "O(log N) for each stream, and O(M) for M elements returned"},
+     .docs = {"Reads the entries after an id from each stream. With BLOCK it waits for some.",
+              "5.0.0", "stream", "O(log N + M), for a value with N elements and M in the reply."},
      .syntax = "[COUNT count] [BLOCK milliseconds] STREAMS key [key ...] id [id ...]",
      .handler = Xread,
      .check = CheckRead<false>,
@@ -332,9 +331,9 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagWrite | kFlagBlocking | kFlagMovableKeys,
      .key_use = {kKeyRo | kKeyAccess},
      .movable_keys = {.word = "streams", .word_from = 4},
-     .docs = {"Returns new or historical messages from a stream for a consumer in a group. Blocks "
-              "until a message is available otherwise.",
-              "5.0.0", "stream", "O(M log N) with M elements returned"},
+     .docs =
+         {"Delivers a group's new entries to a consumer, or rereads its pending ones. Can block.",
+          "5.0.0", "stream", "O(M log N), for M entries delivered from N."},
      .syntax = "GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] STREAMS key [key "
                "...] id [id ...]",
      .handler = Xreadgroup,

@@ -237,8 +237,8 @@ constexpr CommandRow kRows[] = {
      .keys = {1, 1, 1},
      .key_use = {kKeyRw | kKeyAccess | kKeyUpdate},
      .key_use_of = UseOfBitfield,
-     .docs = {"Performs arbitrary bitfield integer operations on strings.", "3.2.0", "bitmap",
-              "O(1) for each subcommand specified"},
+     .docs = {"Reads, writes and increments integers of any width up to 64 bits inside a string.",
+              "3.2.0", "bitmap", "O(1) per operation, plus the bytes that the string grows by."},
      .syntax = "key [<GET encoding offset | [OVERFLOW <WRAP | SAT | FAIL>] <SET encoding offset "
                "value | INCRBY encoding offset increment>> ...]",
      .handler = Bitfield,
@@ -249,8 +249,8 @@ constexpr CommandRow kRows[] = {
      .route = Route::kRead,
      .flags = kFlagReadonly | kFlagFast,
      .keys = {1, 1, 1},
-     .docs = {"Performs arbitrary read-only bitfield integer operations on strings.", "6.0.0",
-              "bitmap", "O(1) for each subcommand specified"},
+     .docs = {"Like BITFIELD, but a read: only GET is allowed.", "6.0.0", "bitmap",
+              "O(1) per operation."},
      .syntax = "key [GET encoding offset [GET encoding offset ...]]",
      .handler = BitfieldRo},
 };

@@ -177,8 +177,8 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagWrite | kFlagDenyOom | kFlagFast,
      .keys = {1, 1, 1},
      .key_use = {kKeyRw | kKeyInsert},
-     .docs = {"Adds elements to a HyperLogLog key. Creates the key if it doesn't exist.", "2.8.9",
-              "hyperloglog", "O(1) to add every element."},
+     .docs = {"Records elements in a HyperLogLog, and says whether it changed.", "2.8.9",
+              "hyperloglog", "O(1) per element."},
      .syntax = "key [element [element ...]]",
      .handler = Pfadd},
     {.name = "pfcount",
@@ -186,12 +186,8 @@ constexpr CommandRow kRows[] = {
      .route = Route::kRead,
      .flags = kFlagReadonly | kFlagMayReplicate,
      .keys = {1, -1, 1},
-     .docs = {"Returns the approximated cardinality of the set(s) observed by the HyperLogLog "
-              "key(s).",
-              "2.8.9", "hyperloglog",
-              "O(1) with a very small average constant time when called with a single key. O(N) "
-              "with N being the number of keys, and much bigger constant times, when called with "
-              "multiple keys."},
+     .docs = {"Estimates how many distinct elements the HyperLogLogs have seen together.", "2.8.9",
+              "hyperloglog", "O(1) per key, with 16,384 registers each."},
      .syntax = "key [key ...]",
      .handler = Pfcount},
     {.name = "pfmerge",
@@ -202,8 +198,8 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagWrite | kFlagDenyOom,
      .keys = {1, -1, 1},
      .key_use = {kKeyRw | kKeyAccess | kKeyInsert, kKeyRo | kKeyAccess},
-     .docs = {"Merges one or more HyperLogLog values into a single key.", "2.8.9", "hyperloglog",
-              "O(N) to merge N HyperLogLogs, but with high constant times."},
+     .docs = {"Adds what other HyperLogLogs have seen to the destination.", "2.8.9", "hyperloglog",
+              "O(1) per key, with 16,384 registers each."},
      .syntax = "destkey [sourcekey [sourcekey ...]]",
      .handler = Pfmerge},
 };

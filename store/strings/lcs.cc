@@ -156,8 +156,9 @@ constexpr CommandRow kRows[] = {
      .route = Route::kRead,
      .flags = kFlagReadonly,
      .keys = {1, 2, 1},
-     .docs = {"Finds the longest common substring.", "7.0.0", "string",
-              "O(N*M) where N and M are the lengths of s1 and s2, respectively"},
+     .docs =
+         {"Computes the longest common subsequence of two strings, its length or its positions.",
+          "7.0.0", "string", "O(N M), for strings of N and M bytes."},
      .syntax = "key1 key2 [LEN] [IDX] [MINMATCHLEN min-match-len] [WITHMATCHLEN]",
      .handler = Lcs},
 };

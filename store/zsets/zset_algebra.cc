@@ -177,16 +177,6 @@ void Zintercard(Call& call) {
   call.reply.Integer(static_cast<int64_t>(std::min(limit, CountCommon(inputs))));
 }
 
-constexpr std::string_view kUnionCost =
-    "O(N)+O(M*log(M)) with N being the sum of the sizes of the input sorted sets, and M being the "
-    "number of elements in the resulting sorted set.";
-constexpr std::string_view kInterCost =
-    "O(N*K)+O(M*log(M)) worst case with N being the smallest input sorted set, K being the number "
-    "of input sorted sets and M being the number of elements in the resulting sorted set.";
-constexpr std::string_view kDiffCost =
-    "O(N*K)+O(M*log(M)) worst case with N being the size of the first sorted set, K being the "
-    "number of input sorted sets and M being the number of elements in the resulting sorted set.";
-
 constexpr CommandRow kRows[] = {
     {.name = "zunion",
      .arity = -3,
@@ -194,7 +184,8 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagReadonly | kFlagMovableKeys,
      .key_use = {kKeyRo | kKeyAccess},
      .movable_keys = {.count_at = 1},
-     .docs = {"Returns the union of multiple sorted sets.", "6.2.0", "sorted-set", kUnionCost},
+     .docs = {"Lists the members that any of the sorted sets has, with combined scores.", "6.2.0",
+              "sorted-set", "O(N + M log M), for N members in all and M in the result."},
      .syntax = "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>] "
                "[WITHSCORES]",
      .handler = ReplyCombined<Operation::kUnion>},
@@ -204,7 +195,9 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagReadonly | kFlagMovableKeys,
      .key_use = {kKeyRo | kKeyAccess},
      .movable_keys = {.count_at = 1},
-     .docs = {"Returns the intersect of multiple sorted sets.", "6.2.0", "sorted-set", kInterCost},
+     .docs = {"Lists the members that all the sorted sets have, with combined scores.", "6.2.0",
+              "sorted-set",
+              "O(K M log N), for K keys with M members in the smallest and N in the largest."},
      .syntax = "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>] "
                "[WITHSCORES]",
      .handler = ReplyCombined<Operation::kInter>},
@@ -214,8 +207,8 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagReadonly | kFlagMovableKeys,
      .key_use = {kKeyRo | kKeyAccess},
      .movable_keys = {.count_at = 1},
-     .docs = {"Returns the difference between multiple sorted sets.", "6.2.0", "sorted-set",
-              kDiffCost},
+     .docs = {"Lists the members of the first sorted set that no other has.", "6.2.0", "sorted-set",
+              "O(K M log N), for K keys with M members in the first and N in the largest."},
      .syntax = "numkeys key [key ...] [WITHSCORES]",
      .handler = ReplyCombined<Operation::kDiff>},
     {.name = "zunionstore",
@@ -227,8 +220,8 @@ constexpr CommandRow kRows[] = {
      .keys = {1, 1, 1},
      .key_use = {kKeyOw | kKeyUpdate, kKeyRo | kKeyAccess},
      .movable_keys = {.count_at = 2},
-     .docs = {"Stores the union of multiple sorted sets in a key.", "2.0.0", "sorted-set",
-              kUnionCost},
+     .docs = {"Like ZUNION, but stores the result and counts it.", "2.0.0", "sorted-set",
+              "O(N + M log M), for N members in all and M in the result."},
      .syntax = "destination:key numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE "
                "<SUM | MIN | MAX>]",
      .handler = StoreCombined<Operation::kUnion>,
@@ -243,8 +236,8 @@ constexpr CommandRow kRows[] = {
      .keys = {1, 1, 1},
      .key_use = {kKeyOw | kKeyUpdate, kKeyRo | kKeyAccess},
      .movable_keys = {.count_at = 2},
-     .docs = {"Stores the intersect of multiple sorted sets in a key.", "2.0.0", "sorted-set",
-              kInterCost},
+     .docs = {"Like ZINTER, but stores the result and counts it.", "2.0.0", "sorted-set",
+              "O(K M log N), for K keys with M members in the smallest and N in the largest."},
      .syntax = "destination:key numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE "
                "<SUM | MIN | MAX>]",
      .handler = StoreCombined<Operation::kInter>,
@@ -258,8 +251,8 @@ constexpr CommandRow kRows[] = {
      .keys = {1, 1, 1},
      .key_use = {kKeyOw | kKeyUpdate, kKeyRo | kKeyAccess},
      .movable_keys = {.count_at = 2},
-     .docs = {"Stores the difference of multiple sorted sets in a key.", "6.2.0", "sorted-set",
-              kDiffCost},
+     .docs = {"Like ZDIFF, but stores the result and counts it.", "6.2.0", "sorted-set",
+              "O(K M log N), for K keys with M members in the first and N in the largest."},
      .syntax = "destination:key numkeys key [key ...]",
      .handler = StoreCombined<Operation::kDiff>,
      .check = CheckStore<Operation::kDiff>,
@@ -270,10 +263,9 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagReadonly | kFlagMovableKeys,
      .key_use = {kKeyRo | kKeyAccess},
      .movable_keys = {.count_at = 1},
-     .docs = {"Returns the number of members of the intersect of multiple sorted sets.", "7.0.0",
+     .docs = {"Counts the members that all the sorted sets have, up to a limit.", "7.0.0",
               "sorted-set",
-              "O(N*K) worst case with N being the smallest input sorted set, K being the number of "
-              "input sorted sets."},
+              "O(K M log N), for K keys with M members in the smallest and N in the largest."},
      .syntax = "numkeys key [key ...] [LIMIT limit]",
      .handler = Zintercard},
 };

@@ -149,11 +149,6 @@ void Zcount(Call& call) {
   call.reply.Integer(zset == nullptr ? 0 : static_cast<int64_t>(range.In(*zset).size()));
 }
 
-constexpr std::string_view kLogAndReturned =
-    "O(log(N)+M) with N being the number of elements in the sorted set and M the number of "
-    "elements "
-    "returned.";
-
 constexpr CommandRow kRows[] = {
     {.name = "zrange",
      .arity = -4,
@@ -161,8 +156,8 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagReadonly,
      .keys = {1, 1, 1},
      .key_use = {kKeyRo | kKeyAccess},
-     .docs = {"Returns members in a sorted set within a range of indexes.", "1.2.0", "sorted-set",
-              kLogAndReturned},
+     .docs = {"Reads a range of a sorted set by rank, score or name, in either direction.", "1.2.0",
+              "sorted-set", "O(log N + M), for a value with N elements and M in the reply."},
      .syntax =
          "key start:string stop:string [BYSCORE | BYLEX] [REV] [LIMIT offset count] [WITHSCORES]",
      .handler = Zrange<Kind::kOption, Direction::kOption>},
@@ -172,8 +167,8 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagReadonly,
      .keys = {1, 1, 1},
      .key_use = {kKeyRo | kKeyAccess},
-     .docs = {"Returns members in a sorted set within a range of indexes in reverse order.",
-              "1.2.0", "sorted-set", kLogAndReturned},
+     .docs = {"Like ZRANGE with REV.", "1.2.0", "sorted-set",
+              "O(log N + M), for a value with N elements and M in the reply."},
      .syntax = "key start:integer stop:integer [WITHSCORES]",
      .handler = Zrange<Kind::kRank, Direction::kReverse>},
     {.name = "zrangebyscore",
@@ -182,8 +177,8 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagReadonly,
      .keys = {1, 1, 1},
      .key_use = {kKeyRo | kKeyAccess},
-     .docs = {"Returns members in a sorted set within a range of scores.", "1.0.5", "sorted-set",
-              kLogAndReturned},
+     .docs = {"Like ZRANGE with BYSCORE.", "1.0.5", "sorted-set",
+              "O(log N + M), for a value with N elements and M in the reply."},
      .syntax = "key min:double max:double [WITHSCORES] [LIMIT offset count]",
      .handler = Zrange<Kind::kScore, Direction::kForward>},
     {.name = "zrevrangebyscore",
@@ -192,8 +187,8 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagReadonly,
      .keys = {1, 1, 1},
      .key_use = {kKeyRo | kKeyAccess},
-     .docs = {"Returns members in a sorted set within a range of scores in reverse order.", "2.2.0",
-              "sorted-set", kLogAndReturned},
+     .docs = {"Like ZRANGE with BYSCORE and REV.", "2.2.0", "sorted-set",
+              "O(log N + M), for a value with N elements and M in the reply."},
      .syntax = "key max:double min:double [WITHSCORES] [LIMIT offset count]",
      .handler = Zrange<Kind::kScore, Direction::kReverse>},
     {.name = "zrangebylex",
@@ -202,8 +197,8 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagReadonly,
      .keys = {1, 1, 1},
      .key_use = {kKeyRo | kKeyAccess},
-     .docs = {"Returns members in a sorted set within a lexicographical range.", "2.8.9",
-              "sorted-set", kLogAndReturned},
+     .docs = {"Like ZRANGE with BYLEX.", "2.8.9", "sorted-set",
+              "O(log N + M), for a value with N elements and M in the reply."},
      .syntax = "key min:string max:string [LIMIT offset count]",
      .handler = Zrange<Kind::kMember, Direction::kForward>},
     {.name = "zrevrangebylex",
@@ -212,8 +207,8 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagReadonly,
      .keys = {1, 1, 1},
      .key_use = {kKeyRo | kKeyAccess},
-     .docs = {"Returns members in a sorted set within a lexicographical range in reverse order.",
-              "2.8.9", "sorted-set", kLogAndReturned},
+     .docs = {"Like ZRANGE with BYLEX and REV.", "2.8.9", "sorted-set",
+              "O(log N + M), for a value with N elements and M in the reply."},
      .syntax = "key max:string min:string [LIMIT offset count]",
      .handler = Zrange<Kind::kMember, Direction::kReverse>},
     {.name = "zrangestore",
@@ -224,9 +219,8 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagWrite | kFlagDenyOom,
      .keys = {1, 2, 1},
      .key_use = {kKeyOw | kKeyUpdate, kKeyRo | kKeyAccess},
-     .docs = {"Stores a range of members from sorted set in a key.", "6.2.0", "sorted-set",
-              "O(log(N)+M) with N being the number of elements in the sorted set and M the number "
-              "of elements stored into the destination key."},
+     .docs = {"Like ZRANGE, but stores the result and counts it.", "6.2.0", "sorted-set",
+              "O(log N + M log M), for M members taken from N."},
      .syntax = "dst:key src:key min:string max:string [BYSCORE | BYLEX] [REV] [LIMIT offset count]",
      .handler = Zrangestore,
      .check = CheckZrangestore},
@@ -236,9 +230,8 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagReadonly | kFlagFast,
      .keys = {1, 1, 1},
      .key_use = {kKeyRo | kKeyAccess},
-     .docs = {"Returns the count of members in a sorted set that have scores within a range.",
-              "2.0.0", "sorted-set",
-              "O(log(N)) with N being the number of elements in the sorted set."},
+     .docs = {"Counts the members between two scores.", "2.0.0", "sorted-set",
+              "O(log N), for a value with N elements."},
      .syntax = "key min:double max:double",
      .handler = Zcount<By::kScore>},
     {.name = "zlexcount",
@@ -247,9 +240,8 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagReadonly | kFlagFast,
      .keys = {1, 1, 1},
      .key_use = {kKeyRo | kKeyAccess},
-     .docs = {"Returns the number of members in a sorted set within a lexicographical range.",
-              "2.8.9", "sorted-set",
-              "O(log(N)) with N being the number of elements in the sorted set."},
+     .docs = {"Counts the members between two names, if all scores are equal.", "2.8.9",
+              "sorted-set", "O(log N), for a value with N elements."},
      .syntax = "key min:string max:string",
      .handler = Zcount<By::kMember>},
 };

@@ -152,14 +152,6 @@ void Zrandmember(Call& call) {
   for (const uint64_t rank : ranks) reply.Add(*zset->At(rank));
 }
 
-constexpr std::string_view kLogAndRemoved =
-    "O(log(N)+M) with N being the number of elements in the sorted set and M the number of "
-    "elements "
-    "removed by the operation.";
-constexpr std::string_view kLogForEachPopped =
-    "O(log(N)*M) with N being the number of elements in the sorted set and M being the number of "
-    "elements popped.";
-
 constexpr CommandRow kRows[] = {
     {.name = "zremrangebyrank",
      .opcode = Opcode::kZremrangebyrank,
@@ -169,9 +161,8 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagWrite,
      .keys = {1, 1, 1},
      .key_use = {kKeyRw | kKeyDelete},
-     .docs = {"Removes members in a sorted set within a range of indexes. Deletes the sorted set "
-              "if all members were removed.",
-              "2.0.0", "sorted-set", kLogAndRemoved},
+     .docs = {"Deletes the members between two ranks.", "2.0.0", "sorted-set",
+              "O(M log N), for M elements removed from N."},
      .syntax = "key start:integer stop:integer",
      .handler = Zremrange<By::kRank>,
      .check = CheckZremrange<By::kRank>},
@@ -183,9 +174,8 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagWrite,
      .keys = {1, 1, 1},
      .key_use = {kKeyRw | kKeyDelete},
-     .docs = {"Removes members in a sorted set within a range of scores. Deletes the sorted set if "
-              "all members were removed.",
-              "1.2.0", "sorted-set", kLogAndRemoved},
+     .docs = {"Deletes the members between two scores.", "1.2.0", "sorted-set",
+              "O(M log N), for M elements removed from N."},
      .syntax = "key min:double max:double",
      .handler = Zremrange<By::kScore>,
      .check = CheckZremrange<By::kScore>},
@@ -197,9 +187,8 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagWrite,
      .keys = {1, 1, 1},
      .key_use = {kKeyRw | kKeyDelete},
-     .docs = {"Removes members in a sorted set within a lexicographical range. Deletes the sorted "
-              "set if all members were removed.",
-              "2.8.9", "sorted-set", kLogAndRemoved},
+     .docs = {"Deletes the members between two names, if all scores are equal.", "2.8.9",
+              "sorted-set", "O(M log N), for M elements removed from N."},
      .syntax = "key min:string max:string",
      .handler = Zremrange<By::kMember>,
      .check = CheckZremrange<By::kMember>},
@@ -211,9 +200,8 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagWrite | kFlagFast,
      .keys = {1, 1, 1},
      .key_use = {kKeyRw | kKeyAccess | kKeyDelete},
-     .docs = {"Returns the lowest-scoring members from a sorted set after removing them. Deletes "
-              "the sorted set if the last member was popped.",
-              "5.0.0", "sorted-set", kLogForEachPopped},
+     .docs = {"Takes the members with the lowest scores out of a sorted set.", "5.0.0",
+              "sorted-set", "O(M log N), for M elements removed from N."},
      .syntax = "key [count]",
      .handler = Zpop<false>,
      .check = CheckPopCount},
@@ -225,9 +213,8 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagWrite | kFlagFast,
      .keys = {1, 1, 1},
      .key_use = {kKeyRw | kKeyAccess | kKeyDelete},
-     .docs = {"Returns the highest-scoring members from a sorted set after removing them. Deletes "
-              "the sorted set if the last member was popped.",
-              "5.0.0", "sorted-set", kLogForEachPopped},
+     .docs = {"Takes the members with the highest scores out of a sorted set.", "5.0.0",
+              "sorted-set", "O(M log N), for M elements removed from N."},
      .syntax = "key [count]",
      .handler = Zpop<true>,
      .check = CheckPopCount},
@@ -239,11 +226,8 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagWrite | kFlagMovableKeys,
      .key_use = {kKeyRw | kKeyAccess | kKeyDelete},
      .movable_keys = {.count_at = 1},
-     .docs = {"Returns the highest- or lowest-scoring members from one or more sorted sets after "
-              "removing them. Deletes the sorted set if the last member was popped.",
-              "7.0.0", "sorted-set",
-              "O(K) + O(M*log(N)) where K is the number of provided keys, N being the number of "
-              "elements in the sorted set, and M being the number of elements popped."},
+     .docs = {"Takes the lowest or highest members out of the first non-empty sorted set.", "7.0.0",
+              "sorted-set", "O(M log N), for M elements removed from N."},
      .syntax = "numkeys key [key ...] <MIN | MAX> [COUNT count]",
      .handler = Zmpop,
      .check = CheckZmpop},
@@ -253,8 +237,8 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagReadonly,
      .keys = {1, 1, 1},
      .key_use = {kKeyRo | kKeyAccess},
-     .docs = {"Returns one or more random members from a sorted set.", "6.2.0", "sorted-set",
-              "O(M*log(N)), where M is the number of members returned"},
+     .docs = {"Picks random members of a sorted set. A negative count allows repeats.", "6.2.0",
+              "sorted-set", "O(M log N), for M picks from N elements."},
      .syntax = "key [count [WITHSCORES]]",
      .handler = Zrandmember},
 };
