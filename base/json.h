@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A text as a JSON string. It may contain any bytes, because error messages do.
+// Writes JSON.
 #pragma once
 
 #include <string>
 #include <string_view>
 
-namespace kvorum::server {
+namespace kvorum {
 
+// The text may contain any bytes, because error messages do.
 inline void AppendJsonText(std::string_view text, std::string& out) {
   constexpr std::string_view kHex = "0123456789abcdef";
   out += '"';
@@ -27,4 +28,31 @@ inline void AppendJsonText(std::string_view text, std::string& out) {
   out += '"';
 }
 
-}  // namespace kvorum::server
+class JsonObject {
+ public:
+  JsonObject& Json(std::string_view name, std::string_view json) {
+    fields_.append(fields_.empty() ? "\"" : ",\"").append(name).append("\":").append(json);
+    return *this;
+  }
+  JsonObject& Number(std::string_view name, auto number) {
+    return Json(name, std::to_string(number));
+  }
+  JsonObject& Flag(std::string_view name, bool yes) { return Json(name, yes ? "true" : "false"); }
+  JsonObject& Text(std::string_view name, std::string_view text) {
+    Json(name, "");
+    AppendJsonText(text, fields_);
+    return *this;
+  }
+  [[nodiscard]] std::string Finish() const { return "{" + fields_ + "}"; }
+
+ private:
+  std::string fields_;
+};
+
+std::string JsonList(const auto& items, auto json_of) {
+  std::string list;
+  for (const auto& item : items) list.append(list.empty() ? "" : ",").append(json_of(item));
+  return "[" + list + "]";
+}
+
+}  // namespace kvorum

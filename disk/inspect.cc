@@ -13,33 +13,6 @@
 namespace kvorum::disk {
 namespace {
 
-constexpr std::string_view kUsage =
-    "usage: kvorum-tool wal dump <dir> [--from INDEX] [--limit LINES]\n"
-    "       kvorum-tool wal verify <dir>\n"
-    "       kvorum-tool snapshot info <file or dir>\n"
-    "       kvorum-tool restore <source> <new directory> <node id> [MOMENT] [SKIP]\n"
-    "                   [--members ID,ID... --cluster-id NUMBER] [--hold-expiry] [--reset-users]\n"
-    "       kvorum-tool backup <host:port> <file> [--rate BYTES]\n"
-    "       kvorum-tool restore <source> --to <host:port>\n"
-    "                   [--match PATTERN] [MOMENT] [SKIP] [--replace]\n"
-    "       kvorum-tool export <source> <RDB file>\n"
-    "                   [--match PATTERN] [MOMENT] [SKIP] [--for redis|valkey]\n"
-    "       kvorum-tool log <archive or data directory>\n"
-    "                   [--match TEXT | --index PLACE] [--history NAME]\n"
-    "       kvorum-tool alive                  whether a kvorum-server of this container lives\n"
-    "       kvorum-tool call [--tls] [--cacert FILE] [--cert FILE --key FILE] [--sni NAME]\n"
-    "                   [--user NAME] <host:port> <command> [argument ...]\n"
-    "       kvorum-tool --version\n"
-    "wal and snapshot only read. restore makes a node that is alone at first. With --members,\n"
-    "each of these nodes is made from the same file, with the same line but for its own id.\n"
-    "call sends one command to a running node, with the password in REDISCLI_AUTH.\n"
-    "backup and restore --to take the options of call, too.\n"
-    "A source is a backup, an archive, or the data directory of a node that does not run.\n"
-    "MOMENT is --index PLACE or --before TIME: the state right before it, as log prints both.\n"
-    "SKIP is --skip PLACE[,PLACE...]: replay the Raft log without these commands.\n"
-    "--history NAME chooses among the clusters in one archive.\n"
-    "Exit code 0: intact; 1: damaged, unreadable or an error; 2: usage; 4: out of memory.\n";
-
 std::string_view TypeName(raft::EntryType type) {
   switch (type) {
     case raft::EntryType::kNoop:
@@ -277,10 +250,6 @@ Status RestoreAndTell(Files& files, const std::string& source, const std::string
 
 int RunTool(Files& files, const std::vector<std::string>& arguments, std::ostream& out,
             std::ostream& err, const StateMaker& make) {
-  if (arguments == std::vector<std::string>{"--help"}) {
-    out << kUsage;
-    return 0;
-  }
   Arguments in(arguments);
   const std::string topic = in.Word();
   const bool restore = topic == "restore";
@@ -292,10 +261,7 @@ int RunTool(Files& files, const std::vector<std::string>& arguments, std::ostrea
   const DumpOptions options = dump ? in.Options() : DumpOptions();
   const uint64_t node = restore ? in.Number() : 0;
   const Members members = restore ? in.Beginners() : Members();
-  if (!in.Done() || !(dump || verify || info || node > 0)) {
-    err << kUsage;
-    return 2;
-  }
+  if (!in.Done() || !(dump || verify || info || node > 0)) return 2;
   Status s;
   if (dump) s = DumpWal(files, path, options, out);
   if (verify) s = VerifyWal(files, path, out);

@@ -38,8 +38,9 @@ Status VerifyWal(Files& files, const std::string& dir, std::ostream& out);
 // right.
 Status SnapshotInfo(Files& files, const std::string& path, std::ostream& out);
 
-// The whole program. `arguments` are without its own name. Returns the exit code: 0, 1 (the files
-// are damaged or unreadable; `err` says why), 2 (usage).
+// The commands that only need files. `arguments` are without the program's name. Returns the exit
+// code: 0, 1 (the files are damaged or unreadable; `err` says why), 2 (wrong arguments; nothing was
+// printed).
 int RunTool(Files& files, const std::vector<std::string>& arguments, std::ostream& out,
             std::ostream& err, const StateMaker& make = {});
 

@@ -6,10 +6,10 @@
 #include <ranges>
 #include <string_view>
 
+#include "base/json.h"
 #include "server/commands/subcommands.h"
 #include "server/config/cluster_nodes.h"
 #include "server/config/version.h"
-#include "server/node/json_text.h"
 #include "server/status_page_html.h"
 #include "server/tls/digest.h"
 
@@ -18,32 +18,6 @@ namespace {
 
 constexpr size_t kEventsShown = 12;
 constexpr const char* kHeaders = "Cache-Control: no-store\r\nX-Content-Type-Options: nosniff\r\n";
-
-// A JSON object.
-class Object {
- public:
-  Object& Json(std::string_view name, std::string_view json) {
-    fields_.append(fields_.empty() ? "\"" : ",\"").append(name).append("\":").append(json);
-    return *this;
-  }
-  Object& Number(std::string_view name, auto number) { return Json(name, std::to_string(number)); }
-  Object& Flag(std::string_view name, bool yes) { return Json(name, yes ? "true" : "false"); }
-  Object& Text(std::string_view name, std::string_view text) {
-    Json(name, "");
-    AppendJsonText(text, fields_);
-    return *this;
-  }
-  [[nodiscard]] std::string Finish() const { return "{" + fields_ + "}"; }
-
- private:
-  std::string fields_;
-};
-
-std::string ListOf(const auto& items, auto json_of) {
-  std::string list;
-  for (const auto& item : items) list.append(list.empty() ? "" : ",").append(json_of(item));
-  return "[" + list + "]";
-}
 
 // The sum of histograms.
 struct Durations {
@@ -54,11 +28,12 @@ struct Durations {
     return *this;
   }
   [[nodiscard]] std::string Json() const {
-    return ListOf(counts, [](uint64_t count) { return std::to_string(count); });
+    return JsonList(counts, [](uint64_t count) { return std::to_string(count); });
   }
 };
 
-void AddCommands(Object& status, const Node& node, store::Route route, const std::string& name) {
+void AddCommands(JsonObject& status, const Node& node, store::Route route,
+                 const std::string& name) {
   uint64_t calls = 0;
   Durations durations;
   const auto add = [&](const store::CommandRow& row) {
@@ -78,7 +53,7 @@ void AddCommands(Object& status, const Node& node, store::Route route, const std
 std::string MemberOf(const Node& node, NodeId id) {
   const raft::Core& core = node.member().core();
   const Address address = node.neighbours().AddressOf(id, node.config().port == 0);
-  Object member;
+  JsonObject member;
   member.Number("id", id.value())
       .Text("address", AddressText({id, address.host, address.port}))
       .Text("membership", MembershipOf(core, id))
@@ -140,7 +115,7 @@ void StatusPage::Publish(bool ready) {
   for (int db = 0; db < store::kDatabases; ++db) keys += machine.KeyCount(db);
   const auto events =
       node_.events().recent() | std::views::reverse | std::views::take(kEventsShown);
-  Object status;
+  JsonObject status;
   status.Text("version", kVersion)
       .Number("node", core.id().value())
       .Number("leader", core.leader().value())
@@ -158,9 +133,9 @@ void StatusPage::Publish(bool ready) {
       .Number("first_bucket_us", Histogram::BoundUs(0))
       .Json("commit_times", Durations().Add(node_.member().stats().commit_us).Json())
       .Json("sync_times", Durations().Add(sync_us_).Json())
-      .Json("members", ListOf(core.configuration().Members(),
-                              [this](NodeId id) { return MemberOf(node_, id); }))
-      .Json("events", ListOf(events, [&core](const auto& event) {
+      .Json("members", JsonList(core.configuration().Members(),
+                                [this](NodeId id) { return MemberOf(node_, id); }))
+      .Json("events", JsonList(events, [&core](const auto& event) {
               return EventLog::Line(core.id(), event);
             }));
   AddCommands(status, node_, store::Route::kRead, "read");

@@ -16,10 +16,13 @@
 #include "server/health.h"
 #include "server/tool/commands.h"
 #include "server/tool/remote.h"
+#include "server/tool/usage.h"
 #include "store/lua/lua_region.h"
 
 namespace kvorum::server {
 namespace {
+
+constexpr int kUsageError = 2;
 
 struct ToolCommand {
   std::string_view name;
@@ -31,6 +34,7 @@ struct ToolCommand {
 
 constexpr ToolCommand kCommands[] = {
     {"call", 2, "", true, CallNode},
+    {"status", 1, "--json ", true, ShowStatus},
     {"backup", 2, "--rate= ", true, TakeBackup},
     {"restore", 1, "--to= --match= --index= --before= --skip= --history= --replace ", true,
      RestoreKeys},
@@ -38,14 +42,14 @@ constexpr ToolCommand kCommands[] = {
     {"log", 1, "--match= --index= --history= ", false, ListCommands},
 };
 
-// Nothing: the line is wrong, and disk/inspect.h prints the usage.
-std::optional<int> RunRestore(std::span<const std::string> line) {
+// Prints nothing if the line is wrong.
+int RunRestore(std::span<const std::string> line) {
   const auto parsed = ToolArguments::Parse(
       line,
       "--members= --cluster-id= --index= --before= --skip= --history= --hold-expiry "
       "--reset-users ",
       SIZE_MAX);
-  if (!parsed.ok() || parsed.value().words.size() != 3) return std::nullopt;
+  if (!parsed.ok() || parsed.value().words.size() != 3) return kUsageError;
   store::LuaRegion::Get();
   return BeginCluster(parsed.value());
 }
@@ -64,9 +68,8 @@ std::optional<int> RunOwnCommand(std::span<const std::string> line) {
   const size_t words = parsed.ok() ? parsed.value().words.size() : 0;
   if (passes_on ? words < command->words : words != command->words) {
     std::cerr << "kvorum-tool: "
-              << (parsed.ok() ? "wrong number of arguments" : parsed.status().message())
-              << "; try --help\n";
-    return 2;
+              << (parsed.ok() ? "wrong number of arguments" : parsed.status().message()) << '\n';
+    return kUsageError;
   }
   // Scripts in a log run at fixed addresses. Later, other mappings may have taken them.
   if (!passes_on) store::LuaRegion::Get();
@@ -75,24 +78,40 @@ std::optional<int> RunOwnCommand(std::span<const std::string> line) {
   return status.ok() ? 0 : 1;
 }
 
+// `call` passes all words after the address to the node, so only the first ones count here.
+bool AsksForHelp(std::span<const std::string> line) {
+  if (!line.empty() && line[0] == "call") line = line.first(std::min<size_t>(line.size(), 2));
+  return std::ranges::any_of(line, [](const std::string& word) { return word == "--help"; });
+}
+
+int RunCommandLine(const std::vector<std::string>& line) {
+  if (line == std::vector<std::string>{"--version"}) {
+    std::cout << "kvorum-tool " << VersionWithCommit() << '\n';
+    return 0;
+  }
+  if (line == std::vector<std::string>{"alive"}) {
+    std::string why;
+    const int code = CheckHealth(&why);
+    if (code != 0) std::cerr << "kvorum-tool: " << why << '\n';
+    return code;
+  }
+  const std::string command = line.empty() ? "" : line[0];
+  if (AsksForHelp(line)) {
+    std::cout << ToolUsage(command);
+    return 0;
+  }
+  disk::PosixFiles files("");
+  std::optional<int> code = RunOwnCommand(line);
+  if (!code) code = disk::RunTool(files, line, std::cout, std::cerr);
+  if (*code == kUsageError) std::cerr << ToolUsage(command);
+  return *code;
+}
+
 }  // namespace
 }  // namespace kvorum::server
 
 int main(int argc, char** argv) {
   kvorum::server::ReportCrashes("kvorum-tool", ", stopping. It needs as much memory as a node");
   kvorum::server::ReportInterrupts();
-  const std::vector<std::string> arguments(argv + (argc > 0 ? 1 : 0), argv + argc);
-  if (arguments == std::vector<std::string>{"--version"}) {
-    std::cout << "kvorum-tool " << kvorum::server::VersionWithCommit() << '\n';
-    return 0;
-  }
-  if (arguments == std::vector<std::string>{"alive"}) {
-    std::string why;
-    const int code = kvorum::server::CheckHealth(&why);
-    if (code != 0) std::cerr << "kvorum-tool: " << why << '\n';
-    return code;
-  }
-  if (const std::optional<int> code = kvorum::server::RunOwnCommand(arguments)) return *code;
-  kvorum::disk::PosixFiles files("");
-  return kvorum::disk::RunTool(files, arguments, std::cout, std::cerr);
+  return kvorum::server::RunCommandLine({argv + (argc > 0 ? 1 : 0), argv + argc});
 }

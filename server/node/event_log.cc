@@ -3,9 +3,9 @@
 
 #include <utility>
 
+#include "base/json.h"
 #include "base/time_text.h"
 #include "server/config/limits.h"
-#include "server/node/json_text.h"
 
 namespace kvorum::server {
 

@@ -9,6 +9,7 @@
 namespace kvorum::server {
 
 Status CallNode(const ToolArguments& arguments);      // call host:port command...
+Status ShowStatus(const ToolArguments& arguments);    // status host:port
 Status TakeBackup(const ToolArguments& arguments);    // backup host:port FILE
 Status RestoreKeys(const ToolArguments& arguments);   // restore SOURCE --to host:port
 Status ExportRdb(const ToolArguments& arguments);     // export SOURCE FILE

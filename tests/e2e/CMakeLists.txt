@@ -31,7 +31,7 @@ kvorum_e2e(
   ALONE WITH ${SERVER})
 kvorum_e2e(joining_users_test limits_test rewrite_users_test ALONE WITH ${SERVER})
 kvorum_e2e(old_data_test untrusted_text_test WITH ${SERVER})
-kvorum_e2e(founding_test restore_test WITH ${SERVER} $<TARGET_FILE:kvorum-tool>)
+kvorum_e2e(founding_test restore_test status_tool_test WITH ${SERVER} $<TARGET_FILE:kvorum-tool>)
 kvorum_e2e(tls_cluster_test tls_test ALONE WITH ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 kvorum_e2e(deploy_test recipes_test WITH ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${PROJECT_SOURCE_DIR})
 kvorum_e2e(compose_test kubernetes_test observability_test

@@ -1,0 +1,80 @@
+# SPDX-License-Identifier: Apache-2.0
+"""status_tool_test.py <kvorum-server> <kvorum-tool>: `kvorum-tool status`, and the help of each command."""
+import json
+import os
+import re
+import subprocess
+import sys
+import unittest
+
+from kvorum_cluster import wait_until
+from kvorum_groups import Groups
+
+SERVER, TOOL = sys.argv.pop(1), sys.argv.pop(1)
+
+
+def tool(*words, **environment):
+    return subprocess.run([TOOL, *words], capture_output=True, text=True, timeout=120, check=False,
+                          env={**os.environ, **environment})
+
+
+class Status(unittest.TestCase):
+    def setUp(self):
+        self.cluster = self.enterContext(Groups(SERVER, first=2, options=["--election-timeout", 1000]))
+        self.leaders = self.cluster.settle(2)
+        self.address = f"127.0.0.1:{self.cluster.nodes[self.leaders[0]].proxy_port}"
+
+    def survey(self):
+        done = tool("status", self.address, "--json")
+        report = json.loads(done.stdout)
+        self.assertEqual(done.returncode, 0 if report["healthy"] else 1)
+        return report
+
+    def test_a_healthy_cluster_then_a_dead_node_then_a_dead_shard(self):
+        shards = wait_until(lambda: (report := self.survey())["healthy"] and report["shards"], "health")
+        self.assertEqual([(s["slots"], [n["id"] for n in s["nodes"]]) for s in shards],
+                         [("0-8191", [1, 2, 3]), ("8192-16383", [4, 5, 6])])
+        self.assertEqual([n["id"] for s in shards for n in s["nodes"] if n["role"] == "leader"], self.leaders)
+        header, *rows = tool("status", self.address).stdout.splitlines()
+        self.assertEqual(header.split(), ["SHARD", "NODE", "ADDRESS", "ROLE", "LAG", "VERSION", "STATUS"])
+        self.assertEqual(len(rows), 6)
+        for row in rows:
+            self.assertRegex(row, r"^\S+ +\d +127.0.0.1:\d+ +(leader|follower) +\d+ +\d+\.\d+\.\d+ +ok$")
+
+        dead, *others = sorted({4, 5, 6} - {self.leaders[1]})
+        self.cluster.kill(dead)
+        report = self.survey()
+        troubled = [n for s in report["shards"] for n in s["nodes"] if n["problem"]]
+        self.assertEqual([(n["id"], n["version"], n["lag_entries"]) for n in troubled], [(dead, None, None)])
+        self.assertEqual([s["problem"] for s in report["shards"]], [None, None])
+
+        for number in (*others, self.leaders[1]):
+            self.cluster.kill(number)
+        shards = self.survey()["shards"]
+        self.assertEqual([(s["problem"], len(s["nodes"])) for s in shards], [(None, 3), ("no leader", 3)])
+
+    def test_it_logs_in_at_every_node(self):
+        self.cluster.tell_leader(1, "ACL", "SETUSER", "watcher", "on", ">pw", "+raft", "+info")
+        wait_until(lambda: tool("status", self.address, "--user", "watcher", REDISCLI_AUTH="pw").returncode == 0,
+                   "all nodes know the user")
+        refused = tool("status", self.address, "--user", "watcher", REDISCLI_AUTH="wrong")
+        self.assertEqual((refused.returncode, refused.stdout), (1, ""))
+        self.assertIn("WRONGPASS", refused.stderr)
+
+
+class Help(unittest.TestCase):
+    def test_each_command_has_its_own(self):
+        commands = set(re.findall(r"^(?:usage:)? +kvorum-tool (\w+)", tool("--help").stdout, re.M))
+        self.assertLessEqual({"status", "backup", "restore", "wal", "alive"}, commands)
+        for command in commands:
+            with self.subTest(command):
+                asked = tool(command, "--help")
+                self.assertEqual(asked.returncode, 0)
+                self.assertEqual(set(re.findall(r"^(?:usage:)? +kvorum-tool (\w+)", asked.stdout, re.M)), {command})
+                wrong = tool(command, "--no-such-option")
+                self.assertEqual(wrong.returncode, 2)
+                self.assertIn(asked.stdout, wrong.stderr)
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
