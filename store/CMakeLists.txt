@@ -67,9 +67,12 @@ kvorum_library(store
     lists/lists.cc
     lists/rdb_list.cc
     lua/functions.cc
+    lua/json_scanner.cc
     lua/lua_bit.cc
     lua/lua_interpreter.cc
     lua/lua_json.cc
+    lua/lua_json_decode.cc
+    lua/lua_json_encode.cc
     lua/lua_libraries.cc
     lua/lua_math.cc
     lua/lua_msgpack.cc
@@ -80,6 +83,7 @@ kvorum_library(store
     lua/lua_replies.cc
     lua/lua_work.cc
     lua/lua_struct.cc
+    lua/pattern_matcher.cc
     lua/script.cc
     lua/scripts.cc
     lua/shebang.cc

@@ -45,16 +45,18 @@ double Border(double cell, double most, unsigned steps) {
   return -most + cell * share * (2 * most);
 }
 
-// How many halvings leave cells that are at least as large as the range.
+// The finest grid whose cells are wider than twice the range. The choice decides the order of
+// unsorted results, so it is replicated behaviour.
 unsigned StepsFor(double range, double latitude) {
   if (range == 0) return GeoCell::kMostSteps;
-  int steps = 1;
-  for (; range < kMostRange; range *= 2) ++steps;
-  steps -= 2;
-  // Towards the poles cells become narrower.
-  if (std::abs(latitude) > 66) --steps;
-  if (std::abs(latitude) > 80) --steps;
-  return static_cast<unsigned>(std::clamp<int>(steps, 1, GeoCell::kMostSteps));
+  // A cell's width shrinks with the cosine of its latitude: by about half at each of these.
+  constexpr double kNarrowerBeyond[] = {66, 80};
+  const auto narrower = std::ranges::count_if(
+      kNarrowerBeyond, [latitude](double border) { return std::abs(latitude) > border; });
+  const double wanted = std::ldexp(range, 1 + static_cast<int>(narrower));
+  int steps = GeoCell::kMostSteps;
+  while (steps > 1 && !(std::ldexp(kMostRange, 1 - steps) > wanted)) --steps;
+  return static_cast<unsigned>(steps);
 }
 
 GeoCell::Bounds BoundsOf(const GeoShape& shape) {
