@@ -34,6 +34,7 @@ COPY --from=build /src/build/release/bin/kvorum-server /src/build/release/bin/kv
 COPY deploy/docker/entrypoint.sh /usr/local/bin/docker-entrypoint.sh
 COPY deploy/docker/healthcheck.sh /usr/local/bin/docker-healthcheck.sh
 COPY deploy/docker/kvorum.conf /etc/kvorum/kvorum.conf
+COPY LICENSE NOTICE /usr/share/doc/kvorum/
 
 VOLUME /data
 WORKDIR /data

@@ -13,7 +13,7 @@ install(TARGETS kvorum-server kvorum-tool RUNTIME DESTINATION bin)
 install(FILES ${MANUAL_DIR}/kvorum-server.1 ${MANUAL_DIR}/kvorum-tool.1 DESTINATION share/man/man1)
 install(FILES ${MANUAL_DIR}/kvorum.conf.5 DESTINATION share/man/man5)
 # The folders as in the repository, so that the pages' links work.
-install(FILES README.md CHANGELOG.md LICENSE DESTINATION share/doc/kvorum)
+install(FILES README.md CHANGELOG.md LICENSE NOTICE DESTINATION share/doc/kvorum)
 install(PROGRAMS scripts/move-from-redis DESTINATION share/kvorum)
 install(DIRECTORY docs DESTINATION share/doc/kvorum)
 install(DIRECTORY deploy/grafana deploy/kubernetes deploy/prometheus DESTINATION share/doc/kvorum/deploy)
