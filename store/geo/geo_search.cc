@@ -209,7 +209,7 @@ std::vector<GeoMatch> Search(const ZsetValue& zset, const Query& query, size_t m
 uint64_t SearchPrice(const ZsetValue& zset, const Query& query, size_t found) {
   const auto count = static_cast<size_t>(query.count);
   const bool early = count > 0 && found >= count && (query.any || query.order != Order::kFarthest);
-  if (early) return price::Changes(count) + price::Lookups(4 * found);
+  if (early) return price::Changes(count + 3) + price::Lookups(4 * found);
   return price::Walks(CountAround(zset, query.shape)) + price::Lookups(4 * found);
 }
 

@@ -59,6 +59,7 @@ void Lrange(Call& call) {
   if (!call.Want(call.Arg(1), list)) return;
   if (list == nullptr) return call.reply.Array(0);
   const ListRange range(start, stop, list->size());
+  call.Charge(price::Walks(3 * range.count));
   call.reply.Array(range.count);
   auto at = list->At(range.first);
   for (size_t i = 0; i < range.count; ++i, at.Next()) call.reply.Bulk(*at);

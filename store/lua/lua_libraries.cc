@@ -66,7 +66,9 @@ int Unpack(lua_State* lua) {
 int Sort(lua_State* lua) {
   luaL_checktype(lua, 1, LUA_TTABLE);
   const uint64_t size = lua_objlen(lua, 1);
-  LuaMeter::Charge(size * static_cast<uint64_t>(std::bit_width(size)));
+  const uint64_t comparisons = size * static_cast<uint64_t>(std::bit_width(size));
+  LuaMeter::Charge(comparisons);
+  LuaMeter::ChargeWork(price::Walks(3 * comparisons));
   lua_pushvalue(lua, lua_upvalueindex(1));
   lua_insert(lua, 1);
   lua_call(lua, lua_gettop(lua) - 1, 0);

@@ -103,7 +103,7 @@ std::unique_ptr<Machine> NewMachine(uint64_t hash_seed) {
 std::span<const ValueKind> BoundedPair::Kinds() { return kKinds; }
 
 BoundedPair::BoundedPair() : first_(NewMachine(1)) {
-  first_->Apply(Index(1), EncodeFeatureRaise(kFeatureLevel, kNow), nullptr);
+  first_->Apply(Index(1), EncodeFeatureRaise(kFeatureLevel, now_), nullptr);
   Write({"EVAL", std::string(kFill), "0"}, kOriginals);
   KV_CHECK(first_->KeyCount(kOriginals) == std::size(kKinds));
   filled_ = TakeSnapshot(*first_, 1 << 20);
@@ -122,9 +122,18 @@ void BoundedPair::Fill() {
 
 void BoundedPair::Write(const Words& words, uint8_t database) {
   const std::vector<std::string_view> argv(words.begin(), words.end());
+  ApplyToBoth(StoreIndex().FindFor(argv)->opcode, database, argv);
+}
+
+void BoundedPair::Configure(std::string_view setting, std::string_view value) {
+  const std::string_view argv[] = {"config|set", "set", setting, value};
+  ApplyToBoth(Opcode::kConfigSet, 0, argv);
+}
+
+void BoundedPair::ApplyToBoth(Opcode opcode, uint8_t database, Argv argv) {
   EnvelopeWriter writer;
-  writer.Add(StoreIndex().FindFor(argv)->opcode, database, nullptr, argv);
-  const std::string& envelope = writer.Finish(kNow, 1);
+  writer.Add(opcode, database, nullptr, argv);
+  const std::string& envelope = writer.Finish(now_, 1);
   for (Machine* const machine : {first_.get(), second_.get()}) {
     if (machine != nullptr) machine->Apply(machine->applied() + 1, envelope, nullptr);
   }
@@ -154,7 +163,7 @@ BoundedPair::Outcome BoundedPair::Run(const Words& words, int times, uint64_t wo
   Outcome outcome;
   resp::Reply reply(&outcome.reply);
   const AllocationPeak peak;
-  first_->Read(row, argv, 0, kNow, reply);
+  first_->Read(row, argv, 0, now_, reply);
   outcome.peak_bytes = peak.bytes();
   return outcome;
 }
@@ -173,7 +182,7 @@ BoundedPair::Outcome BoundedPair::Apply(const CommandRow& row, const Words& word
   for (int i = 0; i < times; ++i) writer.Add(row.opcode, 0, nullptr, argv);
   const uint64_t before = first_->DataBytes();
   const std::string& envelope =
-      writer.Finish(kNow, 1, EntryLimits{.hard = before + kHeadroom, .work = work_limit});
+      writer.Finish(now_, 1, EntryLimits{.hard = before + kHeadroom, .work = work_limit});
   Listener first(/*wants_reply=*/true);
   const AllocationPeak peak;
   first_->Apply(first_->applied() + 1, envelope, &first);

@@ -29,13 +29,17 @@ struct ValueKind {
 class BoundedPair {
  public:
   static constexpr size_t kHeadroom = 64 << 10;
-  static constexpr UnixMs kNow = 1'700'000'000'000;
+  static constexpr UnixMs kNow = 1'700'000'000'000;  // until AdvanceTime
 
   BoundedPair();
 
   static std::span<const ValueKind> Kinds();
   // Gives the keys this kind of value again.
   void Reset(const ValueKind& kind);
+  // These two have no limits.
+  void Write(const Words& words, uint8_t database = 0);
+  void Configure(std::string_view setting, std::string_view value);
+  void AdvanceTime(UnixMs by) { now_ += by; }
 
   struct Outcome {
     std::string reply;          // of the last command
@@ -56,12 +60,13 @@ class BoundedPair {
 
  private:
   void Fill();
-  void Write(const Words& words, uint8_t database = 0);
+  void ApplyToBoth(Opcode opcode, uint8_t database, Argv argv);
   Outcome Apply(const CommandRow& row, const Words& words, int times, uint64_t work_limit);
 
   std::unique_ptr<Machine> first_;
   std::unique_ptr<Machine> second_;
   std::string filled_;  // a snapshot
+  UnixMs now_ = kNow;
 };
 
 }  // namespace kvorum::store

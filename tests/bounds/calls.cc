@@ -66,6 +66,7 @@ constexpr std::string_view kExamples[] = {
     "xread COUNT 1 STREAMS {t}a 0",
     "xreadgroup GROUP name name COUNT 1 STREAMS {t}a >",
     "xreadgroup GROUP name other COUNT 100 STREAMS {t}a {t}b > >",
+    "xreadgroup GROUP name name COUNT 1000 STREAMS {t}a {t}b > >",
     "xsetid {t}a 99999-1",
     "zdiffstore {t}b 2 {t}a {t}new",
     "zintercard 2 {t}a {t}b LIMIT 1",
@@ -137,7 +138,7 @@ std::string Payload(std::string_view name) {
     for (int i = 0; i < kRepeats; ++i) PutCompressed(out, "ab", 40);
   } else {
     if (name == "$compressed-functions") out[0] = static_cast<char>(kRdbFunction);
-    PutCompressed(out, "ab", 40'000);
+    PutCompressed(out, "ab", 10'000);
   }
   return WithFooter(out);
 }

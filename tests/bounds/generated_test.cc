@@ -172,6 +172,56 @@ TEST_F(GeneratedBounds, EveryCommandStaysWithinThem) {
   CompareWithGolden("command:", found);
 }
 
+// Reservations and charges that need data which no ValueKind has.
+struct Corner {
+  std::string_view name;
+  std::string_view setup;  // a script without limits; k is a missing key
+  std::string_view call;   // the arguments of redis.pcall
+};
+constexpr std::string_view kPaddedHyperLogLog =
+    "call('PFADD', k, 1) call('SETRANGE', k, 2^21, 'x')";
+constexpr Corner kCorners[] = {
+    {"restore-collection", "call('SADD', k, 1, 2)", "'RESTORE', k, 0, call('DUMP', k), 'REPLACE'"},
+    {"restore-small-elements", "for i = 1, 15000 do call('SADD', k, i) end",
+     "'RESTORE', k, 0, call('DUMP', k), 'REPLACE'"},
+    {"persist-large-string", "call('SETRANGE', k, 2^21, 'x') call('EXPIRE', k, 99)",
+     "'PERSIST', k"},
+    {"lmove-large-element", "call('RPUSH', k, 1, string.rep('x', 2^15))",
+     "'LMOVE', k, k, 'RIGHT', 'LEFT'"},
+    {"lpos-equal-elements", "for i = 1, 2000 do call('RPUSH', k, 1) end",
+     "'LPOS', k, 1, 'COUNT', 0"},
+    {"xinfo-many-groups", "for i = 1, 2000 do call('XGROUP', 'CREATE', k, i, 0, 'MKSTREAM') end",
+     "'XINFO', 'GROUPS', k"},
+    {"xtrim-huge-nodes", "for i = 1, 2000 do call('XADD', k, '*', 1, 1) end",
+     "'XTRIM', k, 'MAXLEN', '~', 1"},
+    {"pfadd-padded", kPaddedHyperLogLog, "'PFADD', k, 2"},
+    {"pfmerge-padded", kPaddedHyperLogLog, "'PFMERGE', k"},
+    {"randomkey-all-expired", "call('FLUSHDB') for i = 1, 20000 do call('PSETEX', i, 1, 1) end",
+     "'RANDOMKEY'"},
+};
+
+TEST(CornerBounds, StayWithinThem) {
+  BoundedPair pair;
+  pair.Configure("stream-node-max-entries", "0");
+  const std::string head = "local call, k = redis.call, KEYS[1] ";
+  const std::string key(kMissingKey);
+  std::map<std::string, Totals> found;
+  for (const Corner& corner : kCorners) {
+    pair.Write({"DEL", key});
+    pair.Write({"EVAL", head + std::string(corner.setup), "1", key});
+    pair.AdvanceTime(10);
+    const std::string script = head + "local reply = redis.pcall(" + std::string(corner.call) +
+                               ") call('PING') return reply";
+    const Outcome outcome = pair.Run({"EVAL", script, "1", key});
+    EXPECT_TRUE(outcome.replicas_agree) << "replicas differ: " << corner.name;
+    found[std::string(corner.name)] = {.calls = 1,
+                                       .refused = outcome.reply.starts_with("-OOM") ? 1 : 0,
+                                       .growth = outcome.growth,
+                                       .work = outcome.work};
+  }
+  CompareWithGolden("corner:", found);
+}
+
 // The names of the sandbox's functions, and then operators.
 std::vector<std::string> LuaCalls(BoundedPair& pair) {
   const Outcome listed = pair.Run({"EVAL", R"(
@@ -188,7 +238,7 @@ std::vector<std::string> LuaCalls(BoundedPair& pair) {
                                    "0"});
   std::istringstream words(listed.reply.substr(1));
   std::vector<std::string> calls;
-  for (std::string name; words >> name;) calls.push_back(name + "(a,b,c)");
+  for (std::string name; words >> name;) calls.push_back(name + "(...)");
   calls.insert(calls.end(), {"a..b", "a<b", "a==b", "a+0", "a^b", "#a", "{a,b,c}"});
   return calls;
 }
@@ -217,7 +267,8 @@ TEST_F(GeneratedBounds, EveryLuaFunctionStaysWithinThem) {
   for (const std::string& call : LuaCalls(pair())) {
     Totals& totals = found[call];
     for (const std::string_view arguments : kArguments) {
-      const std::string script = std::string(kValues) + "pcall(function(a, b, c) return " + call +
+      const std::string script = std::string(kValues) +
+                                 "pcall(function(...) local a, b, c = ... return " + call +
                                  " end, " + std::string(arguments) + ") redis.call('PING')";
       const Outcome outcome = pair().Run({"EVAL", script, "0"}, 1, kWorkLimit);
       // A result is built in a buffer that doubles, up to the size of Lua's region. Images of
