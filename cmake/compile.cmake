@@ -4,6 +4,9 @@ target_include_directories(kvorum_options INTERFACE ${PROJECT_SOURCE_DIR})
 target_compile_options(kvorum_options INTERFACE
   -Wall -Wextra -Wshadow -Wconversion -Wno-sign-conversion -Wnon-virtual-dtor
   -Woverloaded-virtual -Wimplicit-fallthrough -Wno-missing-field-initializers -fno-omit-frame-pointer -fstack-protector-strong)
+# Sums and products of scores and positions are replicated. With a fused multiply-add, one CPU would
+# round once and another twice.
+target_compile_options(kvorum_options INTERFACE -ffp-contract=off)
 if(KVORUM_WERROR)
   target_compile_options(kvorum_options INTERFACE -Werror)
 endif()
@@ -16,6 +19,8 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     -Wno-stringop-overflow -Wno-stringop-overread -Wno-array-bounds)
   # In a unit (units.cmake), g++ takes each source for a header.
   target_compile_options(kvorum_options INTERFACE -Wno-subobject-linkage)
+  # The compiler collects its garbage less often.
+  target_compile_options(kvorum_options INTERFACE --param=ggc-min-heapsize=524288)
 else()
   target_compile_options(kvorum_options INTERFACE -Wno-gnu-zero-variadic-macro-arguments -Wno-missing-designated-field-initializers)
 endif()

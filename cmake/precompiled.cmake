@@ -3,8 +3,9 @@
 # missing. The list has only headers of others, because a change to a listed header rebuilds
 # everything.
 set(KVORUM_COMMON_HEADERS
-  <algorithm> <array> <chrono> <cstddef> <cstdint> <cstring> <deque> <functional> <limits> <map>
-  <memory> <optional> <set> <span> <string> <string_view> <utility> <variant> <vector>
+  <algorithm> <array> <atomic> <bit> <charconv> <chrono> <cmath> <condition_variable> <cstddef>
+  <cstdint> <cstring> <deque> <filesystem> <fstream> <functional> <limits> <map> <memory> <mutex>
+  <optional> <set> <span> <sstream> <string> <string_view> <thread> <utility> <variant> <vector>
   <absl/container/flat_hash_map.h> <absl/container/inlined_vector.h>)
 
 add_library(kvorum_common_headers OBJECT cmake/precompiled.cc)

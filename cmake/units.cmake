@@ -3,14 +3,13 @@
 #
 # Two sources that define the same name for themselves get different units, so nobody has to invent
 # unique names. A source with properties of its own stays alone.
-#
-# Two fifths of a unit's time are still parsing. -O1 for code that is rarely run saves nothing, and
-# a larger heap for g++ (ggc-min-heapsize) saves a tenth for a sixth more memory.
 option(KVORUM_UNITS "Compile several sources as one unit" ON)
-set(KVORUM_UNIT_SOURCES 20)
+set(KVORUM_UNIT_SOURCES 48)
 
 # Nearly every source of some folders has one of these names. Macros make each of them unique.
 set(KVORUM_COMMON_NAMES kRows kScenarios)
+# Several sources define overloads of these, which can share a unit.
+set(KVORUM_OVERLOADED_NAMES LoadRdb SaveRdb)
 
 # The functions, types and constants that a source defines. clang-format begins their lines in the
 # first column.
@@ -20,7 +19,7 @@ function(kvorum_names_of source result)
   string(REGEX REPLACE " final| : " " {" text "${text}")
   string(REGEX MATCHALL "\n[a-zA-Z][^\n({=]*[ *&]k?[A-Z][A-Za-z0-9]* ?[({=]" names "${text}")
   list(TRANSFORM names REPLACE ".*[ *&]([A-Za-z0-9]+) ?.$" "\\1")
-  list(REMOVE_ITEM names ${KVORUM_COMMON_NAMES})
+  list(REMOVE_ITEM names ${KVORUM_COMMON_NAMES} ${KVORUM_OVERLOADED_NAMES})
   set(${result} "${names}" PARENT_SCOPE)
 endfunction()
 

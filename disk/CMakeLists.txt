@@ -1,3 +1,4 @@
+list(APPEND KVORUM_COMMON_NAMES kMagic kSuffix kTemporarySuffix kVersion)
 kvorum_library(disk
   SOURCES acquaintances.cc batch_builder.cc files.cc identity.cc inspect.cc log_reader.cc log_replay.cc
           posix_files.cc restore.cc segment.cc segment_files.cc snapshot_format.cc snapshot_reader.cc

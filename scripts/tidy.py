@@ -80,6 +80,7 @@ def check(source, build, line_filter):
     # The stable_sort of libstdc++ 12 uses functions that it calls deprecated itself.
     run = subprocess.run(
         ["clang-tidy-19", "-p", build, "--quiet", "--extra-arg=-Wno-unknown-warning-option",
+         "--extra-arg=-Wno-unused-command-line-argument",
          "--extra-arg=-Wno-deprecated-declarations", "--warnings-as-errors=*", *line_filter, source],
         capture_output=True, text=True)
     return source, run.returncode, run.stdout + (run.stderr if run.returncode else ""), \

@@ -11,7 +11,7 @@ add_subdirectory(tool)
 
 kvorum_library(server
   SOURCES archive_service.cc crash_loop_guard.cc crash_report.cc exporter.cc group_metrics.cc
-    health.cc start.cc status_page.cc tls_service.cc
+    health.cc run.cc start.cc status_page.cc tls_service.cc
   LINK kvorum_archive kvorum_commands kvorum_net kvorum_metrics)
 
 # The page is a part of the program.
@@ -22,8 +22,7 @@ file(CONFIGURE OUTPUT generated/server/status_page_html.h @ONLY CONTENT [[
 #include <string_view>
 inline constexpr std::string_view kStatusPageHtml = R"html(@STATUS_PAGE_HTML@)html";
 ]])
-set_source_files_properties(status_page.cc PROPERTIES
-  INCLUDE_DIRECTORIES ${CMAKE_CURRENT_BINARY_DIR}/generated)
+target_include_directories(kvorum_server PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/generated)
 
 kvorum_program(kvorum-server SOURCES main.cc LINK kvorum_server)
 if(TARGET PkgConfig::JEMALLOC)

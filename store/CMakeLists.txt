@@ -1,3 +1,4 @@
+list(APPEND KVORUM_COMMON_NAMES AddPacked CheckFlush Unpack kSubcommands)
 kvorum_library(store
   SOURCES
     command/call.cc
@@ -156,9 +157,7 @@ kvorum_library(store
     PkgConfig::XXHASH
     OpenSSL::Crypto
     kvorum_lua)
-# The same bits on every processor: no fused multiply-add, and Lua's operator ^ does not call the C
-# library.
-set_source_files_properties(lua/lua_math.cc PROPERTIES COMPILE_OPTIONS -ffp-contract=off)
+# The same bits on every CPU: Lua's operator ^ does not call the C library.
 target_link_options(kvorum_store INTERFACE -Wl,--wrap=pow)
 # Lua's calls of these functions pass lua/lua_work.cc, which must be linked before Lua asks for it.
 set(metered _Z12luaS_newlstrP9lua_StatePKcm _Z10luaO_str2dPKcPd _Z10luaD_throwP9lua_Statei
@@ -167,7 +166,3 @@ set(metered _Z12luaS_newlstrP9lua_StatePKcm _Z10luaO_str2dPKcPd _Z10luaD_throwP9
   luaL_addlstring luaL_prepbuffer luaL_pushresult lua_rawgeti lua_rawseti lua_next)
 list(TRANSFORM metered PREPEND "LINKER:--wrap=")
 target_link_options(kvorum_store INTERFACE ${metered} LINKER:--undefined=__wrap_strcoll)
-# Sums and products of scores and positions are part of the state. With a fused multiply-add, one
-# processor would round once and another twice.
-set_source_files_properties(geo/earth.cc geo/geohash.cc geo/geo_finder.cc geo/geo_search.cc strings/hyperloglog.cc zsets/zadd.cc zsets/zset_join.cc
-  PROPERTIES COMPILE_OPTIONS -ffp-contract=off)

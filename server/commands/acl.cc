@@ -24,7 +24,7 @@ bool HasAtMostOneArgument(LocalCall& call) {
   return false;
 }
 
-void Propose(LocalCall& call, Opcode opcode, std::vector<std::string> argv) {
+void ProposeUsers(LocalCall& call, Opcode opcode, std::vector<std::string> argv) {
   // A leader of an older release could not even read the command.
   if (call.node.machine().feature_level() < store::kUsersLevel) {
     if (call.node.feature().MayRiseSoon(store::kUsersLevel) && !call.in_transaction) {
@@ -71,11 +71,11 @@ void SetUser(LocalCall& call) {
     }
     argv.push_back(std::move(hashed));
   }
-  Propose(call, Opcode::kAclSetuser, std::move(argv));
+  ProposeUsers(call, Opcode::kAclSetuser, std::move(argv));
 }
 
 void DeleteUsers(LocalCall& call) {
-  Propose(call, Opcode::kAclDeluser, {call.argv.begin(), call.argv.end()});
+  ProposeUsers(call, Opcode::kAclDeluser, {call.argv.begin(), call.argv.end()});
 }
 
 // Writes the beginning of a map that has `more` other fields.
@@ -117,7 +117,7 @@ void GetUser(LocalCall& call) {
   }
 }
 
-void List(LocalCall& call) {
+void ListUsers(LocalCall& call) {
   const store::UserFile users = call.node.access().ShownUsers();
   call.reply.Array(users.size());
   for (const auto& [name, rules] : users)
@@ -226,7 +226,7 @@ bool HasAclFile(LocalCall& call) {
 
 void ProposeFile(LocalCall& call, Opcode opcode, store::UserFile users) {
   const store::UserFile& file = call.node.user_file().FileHasUsers(std::move(users));
-  Propose(call, opcode, store::FileCommand(opcode, call.node.config().node_id.value(), file));
+  ProposeUsers(call, opcode, store::FileCommand(opcode, call.node.config().node_id.value(), file));
 }
 
 void Load(LocalCall& call) {
@@ -237,7 +237,7 @@ void Load(LocalCall& call) {
   ProposeFile(call, Opcode::kAclLoad, std::move(users).value());
 }
 
-void Save(LocalCall& call) {
+void SaveUsers(LocalCall& call) {
   if (!HasAclFile(call)) return;
   store::UserFile users = call.node.access().ShownUsers();
   const Status status = WriteUsers(call.node.config(), users);
@@ -296,7 +296,7 @@ constexpr CommandRow kAclRows[] = {
      .arity = 2,
      .flags = kFlagsUsers,
      .docs = {"Lists all users as lines of an ACL file.", "6.0.0", "server", "O(N), for N users."},
-     .local = List},
+     .local = ListUsers},
     {.name = "acl|load",
      .arity = 2,
      .flags = kFlagsUsers,
@@ -314,7 +314,7 @@ constexpr CommandRow kAclRows[] = {
      .arity = 2,
      .flags = kFlagsUsers,
      .docs = {"Writes all users to this node's ACL file.", "6.0.0", "server", "O(N), for N users."},
-     .local = Save},
+     .local = SaveUsers},
     {.name = "acl|setuser",
      .arity = -3,
      .flags = kFlagsUsers,

@@ -256,7 +256,7 @@ void WriteNamesIf(LocalCall& call, const Predicate& wanted) {
   for (const std::string_view name : names) call.reply.Bulk(name);
 }
 
-void List(LocalCall& call) {
+void ListNames(LocalCall& call) {
   const store::Argv argv = call.argv;
   if (argv.size() == 2) return WriteNamesIf(call, [](const CommandRow&) { return true; });
   if (argv.size() != 5 || !resp::EqualsIgnoreCase(argv[2], "filterby")) {
@@ -355,7 +355,7 @@ constexpr CommandRow kSubcommands[] = {
               "O(N), for N commands."},
      .syntax = "[FILTERBY <MODULE module-name | ACLCAT category | PATTERN pattern>]",
      .tips = "nondeterministic_output_order",
-     .local = List},
+     .local = ListNames},
     {.name = "command|getkeys",
      .arity = -3,
      .flags = kFlags,

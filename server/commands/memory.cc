@@ -35,7 +35,7 @@ void Usage(store::Call& call) {
   call.reply.Integer(static_cast<int64_t>(record->AllocatedBytes() + kTableBytes));
 }
 
-void Stats(LocalCall& call) {
+void MemoryStats(LocalCall& call) {
   const Node& node = call.node;
   const auto used = static_cast<double>(node.machine().MemoryBytes());
   const double peak = std::max(static_cast<double>(node.stats().memory_peak()), used);
@@ -135,7 +135,7 @@ constexpr CommandRow kSubcommands[] = {
      .docs = {"Breaks this node's memory use down by purpose.", "4.0.0", "server",
               "O(C), for C connections."},
      .tips = "nondeterministic_output request_policy:all_shards response_policy:special",
-     .local = Stats},
+     .local = MemoryStats},
     {.name = "memory|doctor",
      .arity = 2,
      .docs = {"Assesses this node's memory use in a few sentences.", "4.0.0", "server", "O(1)"},

@@ -28,7 +28,7 @@ namespace {
 constexpr std::string_view kErrName = "ERR No such master with that name";
 
 // The description of a node: one array or map of names and values.
-class Fields {
+class SentinelFields {
  public:
   void Add(std::string_view name, std::string value) {
     fields_.emplace_back(name, std::move(value));
@@ -68,12 +68,12 @@ std::vector<NodeId> MembersBut(const Node& node, NodeId one) {
 }
 
 // The fields that all kinds of instances have.
-Fields FieldsOf(const LocalCall& call, NodeId id, std::string name, std::string flags) {
+SentinelFields FieldsOf(const LocalCall& call, NodeId id, std::string name, std::string flags) {
   const Node& node = call.node;
   const Address address = node.neighbours().AddressOf(id, call.session.tls);
   const uint16_t port = address.PortFor(PortKind::kProxy);
   if (name.empty()) name = address.host + ":" + std::to_string(port);
-  Fields fields;
+  SentinelFields fields;
   fields.Add("name", std::move(name));
   fields.Add("ip", address.host);
   fields.Add("port", port);
@@ -92,8 +92,8 @@ void WriteMaster(LocalCall& call) {
   const Node& node = call.node;
   const raft::Core& core = node.member().core();
   const bool led = core.leader() != NodeId();
-  Fields fields = FieldsOf(call, node.last_leader(), node.config().sentinel_master_name,
-                           led ? "master" : "s_down,o_down,master");
+  SentinelFields fields = FieldsOf(call, node.last_leader(), node.config().sentinel_master_name,
+                                   led ? "master" : "s_down,o_down,master");
   const auto members = static_cast<int64_t>(core.configuration().Members().size());
   fields.Add("info-refresh", 0);
   fields.Add("role-reported", "master");
@@ -143,7 +143,7 @@ void Replicas(LocalCall& call) {
     const Index offset = id == core.id()       ? core.log().last_index()
                          : progress != nullptr ? progress->match()
                                                : core.commit();
-    Fields fields = FieldsOf(call, id, "", linked ? "slave" : "s_down,slave,disconnected");
+    SentinelFields fields = FieldsOf(call, id, "", linked ? "slave" : "s_down,slave,disconnected");
     fields.Add("info-refresh", 0);
     fields.Add("role-reported", "slave");
     fields.Add("role-reported-time", 0);
@@ -165,7 +165,8 @@ void Sentinels(LocalCall& call) {
   call.reply.Array(others.size());
   for (const NodeId id : others) {
     const char* const flags = IsLinked(node, id) ? "sentinel" : "s_down,sentinel,disconnected";
-    Fields fields = FieldsOf(call, id, ClusterNodeName(ClusterIdOf(node.config()), id), flags);
+    SentinelFields fields =
+        FieldsOf(call, id, ClusterNodeName(ClusterIdOf(node.config()), id), flags);
     // Nodes do not tell each other this port, so it is the same on all of them.
     if (node.config().sentinel_port != 0) fields.Set("port", node.config().sentinel_port);
     fields.Add("last-hello-message", 0);

@@ -75,7 +75,7 @@ void History(LocalCall& call) {
   }
 }
 
-void Reset(LocalCall& call) {
+void ResetLatency(LocalCall& call) {
   LatencyMonitor& latency = call.node.stats().latency();
   std::vector<std::string> events(call.argv.begin() + 2, call.argv.end());
   if (events.empty()) {
@@ -247,7 +247,7 @@ constexpr CommandRow kLatencyRows[] = {
               "O(1)"},
      .syntax = "[event [event ...]]",
      .tips = "request_policy:all_nodes response_policy:all_succeeded",
-     .local = Reset},
+     .local = ResetLatency},
     {.name = "latency|graph",
      .arity = 3,
      .flags = store::kFlagAdmin | kFlagsLocal,

@@ -1,3 +1,4 @@
+list(APPEND KVORUM_COMMON_NAMES AllOf)
 kvorum_library(config
   SOURCES
     backup_directives.cc boot.cc cluster_nodes.cc config_change.cc config_load.cc config_report.cc

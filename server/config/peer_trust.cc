@@ -19,7 +19,7 @@ constexpr size_t kLeastSecretBytes = 16;
 constexpr size_t kMostSecretBytes = 256;
 
 // A single address counts as a network.
-bool Contains(const std::string& network, const ip::address& address, bool* valid) {
+bool IsInNetwork(const std::string& network, const ip::address& address, bool* valid) {
   const bool whole = network.find('/') != std::string::npos;
   boost::system::error_code error;
   const auto v4 = ip::make_network_v4(whole ? network : network + "/32", error);
@@ -65,7 +65,7 @@ std::string SetClusterTrust(Config& config, std::span<const std::string_view> wo
   std::erase(networks, "");
   for (const std::string& network : networks) {
     bool valid = false;
-    (void)Contains(network, {}, &valid);
+    (void)IsInNetwork(network, {}, &valid);
     if (!valid) return "'" + network + "' is no address and no network like 10.1.0.0/16";
   }
   config.cluster_trust = std::move(networks);
@@ -82,9 +82,9 @@ std::string GetClusterTrust(const Config& config) {
 std::vector<std::string> SecretsFor(const Config& config, const ip::address& peer) {
   const ip::address address = Plain(peer);
   bool ignored = false;
-  const bool trusted =
-      std::any_of(config.cluster_trust.begin(), config.cluster_trust.end(),
-                  [&](const std::string& network) { return Contains(network, address, &ignored); });
+  const bool trusted = std::any_of(
+      config.cluster_trust.begin(), config.cluster_trust.end(),
+      [&](const std::string& network) { return IsInNetwork(network, address, &ignored); });
   std::vector<std::string> secrets = config.cluster_secrets;
   if (trusted || (secrets.empty() && address.is_loopback())) secrets.emplace_back();
   return secrets;

@@ -44,14 +44,14 @@ std::string SetProtocols(Config& config, Words words) {
   return {};
 }
 
-using C = Config;
 using T = TlsSettings;
 
 constexpr Directive kDirectives[] = {
-    Number<&C::tls_port, 0, 65535>("tls-port", "Like port, with TLS. 0: off."),
-    Number<&C::tls_proxy_port, 0, 65535>("tls-proxy-port", "Like proxy-port, with TLS. 0: off."),
-    YesNo<&C::metrics_tls>("metrics-tls",
-                           "Serve metrics-port over HTTPS. No client certificate is required."),
+    Number<&Config::tls_port, 0, 65535>("tls-port", "Like port, with TLS. 0: off."),
+    Number<&Config::tls_proxy_port, 0, 65535>("tls-proxy-port",
+                                              "Like proxy-port, with TLS. 0: off."),
+    YesNo<&Config::metrics_tls>(
+        "metrics-tls", "Serve metrics-port over HTTPS. No client certificate is required."),
     Text<&T::cert_file>("tls-cert-file", "This node's certificate and its chain, in PEM format.",
                         kRuntime),
     Text<&T::key_file>("tls-key-file", "Private key of tls-cert-file, in PEM format.", kRuntime),
@@ -67,7 +67,7 @@ constexpr Directive kDirectives[] = {
                           kRuntime),
     {"tls-auth-clients", "Whether clients need a certificate (mutual TLS): yes, no or optional.",
      SetClientAuth, GetClientAuth, kRuntime},
-    Number<&C::tls_reload_s, 0, INT32_MAX>(
+    Number<&Config::tls_reload_s, 0, INT32_MAX>(
         "tls-auto-reload-interval",
         "Seconds between checks for rotated certificates. 0: only on SIGHUP.", kRuntime),
     {.name = "tls-protocols",
@@ -93,16 +93,16 @@ constexpr Directive kDirectives[] = {
         kRuntime),
     Number<&T::session_cache_timeout_s, 0, INT32_MAX>(
         "tls-session-cache-timeout", "Seconds for which a TLS session can be resumed.", kRuntime),
-    Number<&C::announce_tls_port, 0, 65535>(
+    Number<&Config::announce_tls_port, 0, 65535>(
         "cluster-announce-tls-port",
         "TLS port of this node in redirects and CLUSTER replies. 0: tls-port."),
-    Number<&C::announce_tls_proxy_port, 0, 65535>(
+    Number<&Config::announce_tls_proxy_port, 0, 65535>(
         "cluster-announce-tls-proxy-port",
         "TLS proxy port of this node in SENTINEL and ROLE replies. 0: tls-proxy-port."),
-    YesNo<&C::tls_cluster>(
+    YesNo<&Config::tls_cluster>(
         "tls-cluster",
         "Require encrypted peer connections at every feature level. They need no certificate."),
-    YesNo<&C::tls_replication>(
+    YesNo<&Config::tls_replication>(
         "tls-replication",
         "Connect to the source server of REPLICAOF with TLS. Implies tls-cluster."),
 };

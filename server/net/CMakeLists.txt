@@ -1,3 +1,4 @@
+list(APPEND KVORUM_COMMON_NAMES kComplainEveryUs kEvents kReadBytes)
 kvorum_library(net
   SOURCES
     blocking_client.cc busy_beat.cc client_poll.cc clocks.cc connection.cc event_file.cc founding.cc

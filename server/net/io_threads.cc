@@ -17,7 +17,7 @@ constexpr size_t kItemsPerThread = 8;
 // processor takes tens of them. So if there are processors to spare, a helper looks for the next
 // round for this long before it sleeps. If not, that would only take a processor from other
 // threads.
-constexpr std::chrono::microseconds kPatience{200};
+constexpr std::chrono::microseconds kSpinTime{200};
 
 // Besides these threads, others need a processor, too: the log, the system, another node.
 bool ProcessorsToSpare(size_t threads) { return std::thread::hardware_concurrency() > threads; }
@@ -25,7 +25,7 @@ bool ProcessorsToSpare(size_t threads) { return std::thread::hardware_concurrenc
 }  // namespace
 
 IoThreads::IoThreads(size_t threads)
-    : patience_(ProcessorsToSpare(threads) ? kPatience : std::chrono::microseconds(0)) {
+    : patience_(ProcessorsToSpare(threads) ? kSpinTime : std::chrono::microseconds(0)) {
   for (size_t thread = 1; thread < threads; ++thread) {
     helpers_.emplace_back([this, thread] { Help(thread); });
   }

@@ -19,7 +19,7 @@
 namespace kvorum::server {
 namespace {
 
-constexpr int kTries = 150;
+constexpr int kJoinTries = 150;
 constexpr std::chrono::seconds kPatience{10};
 constexpr std::chrono::milliseconds kBetweenTries{200};
 constexpr std::chrono::seconds kMemberPatience{1};
@@ -82,7 +82,7 @@ Result<NodeAddress> FindLeader(const Config& config) {
 // Repeats a step, each time with the present leader, until it works or fails for good (kInvalid).
 Status WithLeader(const Config& config, const std::function<Status(const NodeAddress&)>& step) {
   Status status;
-  for (int i = 0; i < kTries && status.code() != StatusCode::kInvalid; ++i) {
+  for (int i = 0; i < kJoinTries && status.code() != StatusCode::kInvalid; ++i) {
     if (i > 0) std::this_thread::sleep_for(kBetweenTries);
     const Result<NodeAddress> leader = FindLeader(config);
     status = leader.ok() ? step(leader.value()) : leader.status();

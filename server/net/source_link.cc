@@ -14,7 +14,7 @@
 namespace kvorum::server {
 namespace {
 
-using Kind = PieceWriter::Kind;
+using PieceKind = PieceWriter::Kind;
 
 constexpr std::chrono::milliseconds kStepPatience{3000};
 constexpr std::chrono::milliseconds kLookEvery{10};
@@ -39,8 +39,9 @@ class SourceLink {
     link_ = Connect();
     if (link_.ok() && Greet()) Synchronize();
     if (link_.ok() && !in_.ok() && !in_.ended())
-      return out_.Say(Kind::kFailure, (streams_ ? "the stream, " : "the copy, ") + in_.fault());
-    out_.Say(Kind::kLinkLost,
+      return out_.Say(PieceKind::kFailure,
+                      (streams_ ? "the stream, " : "the copy, ") + in_.fault());
+    out_.Say(PieceKind::kLinkLost,
              from_.source + ":" + std::to_string(from_.port) + ": " + link_.message());
   }
 
@@ -85,8 +86,8 @@ class SourceLink {
     // "$<size>", or "$EOF:<mark>" with the same mark behind the copy.
     const std::string head = NextLine();
     if (!head.starts_with('$')) return (void)Refused("PSYNC", head);
-    out_.Say(Kind::kBegin);
-    out_.Begin(Kind::kCopy, "the copy");
+    out_.Say(PieceKind::kBegin);
+    out_.Begin(PieceKind::kCopy, "the copy");
     in_.CountFrom(0);
     copies_ = true;
     const uint8_t database = ReadRdb(in_, out_);
@@ -103,7 +104,7 @@ class SourceLink {
     streams_ = true;
     spoke_at_ = 0;
     in_.CountFrom(offset);
-    out_.Begin(Kind::kStream, id);
+    out_.Begin(PieceKind::kStream, id);
     out_.Add({}, offset, database);
     ReadCommands(in_, database, out_);
   }

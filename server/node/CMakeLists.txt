@@ -7,5 +7,4 @@ kvorum_library(node
     notifications.cc parting.cc pubsub.cc rdb_copy.cc reads.cc relay.cc relay_host.cc
     replica_links.cc replies.cc room.cc router.cc save_points.cc session.cc sessions.cc slot_gate.cc
     slow_log.cc statistics.cc tracking.cc use_exchange.cc user_file_teller.cc wait_list.cc
-  LINK kvorum_config kvorum_replica kvorum_store kvorum_disk kvorum_raft kvorum_resp kvorum_base
-  PRECOMPILED <server/node/surroundings.h>)
+  LINK kvorum_config kvorum_replica kvorum_store kvorum_disk kvorum_raft kvorum_resp kvorum_base)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The interfaces of a node to its process. The reactor gives it sockets, disks and threads
-// (server/main.cc). The simulator and the tests give it values.
+// (server/run.cc). The simulator and the tests give it values.
 #pragma once
 
 #include <cstddef>

@@ -14,14 +14,14 @@ namespace kvorum::store {
 
 namespace {
 
-constexpr int64_t kMost = std::numeric_limits<int64_t>::max();
+constexpr int64_t kMostInt64 = std::numeric_limits<int64_t>::max();
 constexpr int64_t kMostInt = std::numeric_limits<int32_t>::max();
 constexpr int64_t kLeastInt = std::numeric_limits<int32_t>::min();
 constexpr size_t kAllEvents = 10;  // "A" stands for these
 constexpr int64_t kAllEventBits = (int64_t{1} << kAllEvents) - 1;
 
 constexpr SettingRow kSettings[] = {
-    {Setting::kMaxmemory, "maxmemory", "", SettingKind::kMemory, 0, 0, kMost,
+    {Setting::kMaxmemory, "maxmemory", "", SettingKind::kMemory, 0, 0, kMostInt64,
      "Data size above which maxmemory-policy applies: bytes, or a percentage of the smallest "
      "voter's memory. 0: no limit."},
     {Setting::kMaxmemoryPolicy, "maxmemory-policy", "", SettingKind::kChoice, 0, 0, 7,
@@ -29,38 +29,39 @@ constexpr SettingRow kSettings[] = {
      "noeviction allkeys-lru allkeys-lfu allkeys-random volatile-lru volatile-lfu volatile-random "
      "volatile-ttl"},
     {Setting::kNotifyKeyspaceEvents, "notify-keyspace-events", "", SettingKind::kEventClasses, 0, 0,
-     kMost, "Keyspace notifications to publish: K or E, with letters of g$lshzxetdnm or A."},
+     kMostInt64, "Keyspace notifications to publish: K or E, with letters of g$lshzxetdnm or A."},
     {Setting::kHashMaxListpackEntries, "hash-max-listpack-entries", "hash-max-ziplist-entries",
-     SettingKind::kNumber, 512, 0, kMost, "Fields of a hash that is kept as one packed block."},
+     SettingKind::kNumber, 512, 0, kMostInt64,
+     "Fields of a hash that is kept as one packed block."},
     {Setting::kHashMaxListpackValue, "hash-max-listpack-value", "hash-max-ziplist-value",
-     SettingKind::kBytes, 64, 0, kMost, "And the longest of its fields and values, bytes."},
+     SettingKind::kBytes, 64, 0, kMostInt64, "And the longest of its fields and values, bytes."},
     {Setting::kListMaxListpackSize, "list-max-listpack-size", "list-max-ziplist-size",
      SettingKind::kNumber, -2, kLeastInt, kMostInt,
      "Elements of a list's block; -1 to -5: 4 kb to 64 kb of them."},
     {Setting::kSetMaxIntsetEntries, "set-max-intset-entries", "", SettingKind::kNumber, 512, 0,
-     kMost, "Members of a set of integers that is kept as one packed block."},
+     kMostInt64, "Members of a set of integers that is kept as one packed block."},
     {Setting::kSetMaxListpackEntries, "set-max-listpack-entries", "", SettingKind::kNumber, 128, 0,
-     kMost, "Members of any other set that is kept so."},
-    {Setting::kSetMaxListpackValue, "set-max-listpack-value", "", SettingKind::kBytes, 64, 0, kMost,
-     "And the longest of them, bytes."},
+     kMostInt64, "Members of any other set that is kept so."},
+    {Setting::kSetMaxListpackValue, "set-max-listpack-value", "", SettingKind::kBytes, 64, 0,
+     kMostInt64, "And the longest of them, bytes."},
     {Setting::kZsetMaxListpackEntries, "zset-max-listpack-entries", "zset-max-ziplist-entries",
-     SettingKind::kNumber, 128, 0, kMost,
+     SettingKind::kNumber, 128, 0, kMostInt64,
      "Members of a sorted set that is kept as one packed block."},
     {Setting::kZsetMaxListpackValue, "zset-max-listpack-value", "zset-max-ziplist-value",
-     SettingKind::kBytes, 64, 0, kMost, "And the longest of them, bytes."},
-    {Setting::kHllSparseMaxBytes, "hll-sparse-max-bytes", "", SettingKind::kBytes, 3000, 0, kMost,
-     "A HyperLogLog of more bytes becomes a dense one."},
-    {Setting::kStreamNodeMaxBytes, "stream-node-max-bytes", "", SettingKind::kBytes, 4096, 0, kMost,
-     "Size in bytes of the blocks that XADD and XTRIM remove with ~. 0: no limit."},
+     SettingKind::kBytes, 64, 0, kMostInt64, "And the longest of them, bytes."},
+    {Setting::kHllSparseMaxBytes, "hll-sparse-max-bytes", "", SettingKind::kBytes, 3000, 0,
+     kMostInt64, "A HyperLogLog of more bytes becomes a dense one."},
+    {Setting::kStreamNodeMaxBytes, "stream-node-max-bytes", "", SettingKind::kBytes, 4096, 0,
+     kMostInt64, "Size in bytes of the blocks that XADD and XTRIM remove with ~. 0: no limit."},
     {Setting::kStreamNodeMaxEntries, "stream-node-max-entries", "", SettingKind::kNumber, 100, 0,
-     kMost, "Entries in the blocks that XADD and XTRIM remove with ~. 0: no limit."},
+     kMostInt64, "Entries in the blocks that XADD and XTRIM remove with ~. 0: no limit."},
     {Setting::kMaxmemoryHard,
      "maxmemory-hard",
      "",
      SettingKind::kBytes,
      0,
      0,
-     kMost,
+     kMostInt64,
      "Ceiling for the data, in bytes. One command may use half of what is left below it. 0: "
      "derived from maxmemory and the smallest voter's memory.",
      {},

@@ -135,7 +135,7 @@ void Write(char* bytes, const FieldStep& step, Wide value) {
 
 // The value that SET or INCRBY stores in place of `old`. Nothing: it does not fit, and OVERFLOW is
 // FAIL.
-std::optional<Wide> NewValue(const FieldStep& step, Wide old) {
+std::optional<Wide> UpdatedField(const FieldStep& step, Wide old) {
   Wide value = step.argument;
   if (step.action == FieldStep::Action::kIncrby) {
     value += old;
@@ -206,7 +206,7 @@ void Bitfield(Call& call) {
       call.reply.Integer(static_cast<int64_t>(old));
       continue;
     }
-    const auto value = NewValue(step, old);
+    const auto value = UpdatedField(step, old);
     if (!value.has_value()) {
       call.reply.Null();
       continue;

@@ -1,0 +1,293 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/run.h"
+
+#include <spdlog/sinks/base_sink.h>
+#include <spdlog/spdlog.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <atomic>
+#include <csignal>
+#include <cstdio>
+#include <cstdlib>
+#include <filesystem>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/entropy.h"
+#include "disk/posix_files.h"
+#include "metrics/http_endpoint.h"
+#include "server/archive_service.h"
+#include "server/commands/families.h"
+#include "server/config/boot.h"
+#include "server/config/cluster_nodes.h"
+#include "server/config/config_load.h"
+#include "server/config/descriptors.h"
+#include "server/config/machine_memory.h"
+#include "server/config/old_data.h"
+#include "server/config/secrets.h"
+#include "server/config/supervisor.h"
+#include "server/config/user_files.h"
+#include "server/config/version.h"
+#include "server/crash_loop_guard.h"
+#include "server/crash_report.h"
+#include "server/exporter.h"
+#include "server/health.h"
+#include "server/net/clocks.h"
+#include "server/net/event_file.h"
+#include "server/net/log_lines.h"
+#include "server/net/reactor.h"
+#include "server/net/source_thread.h"
+#include "server/net/wal_thread.h"
+#include "server/net/worker_thread.h"
+#include "server/start.h"
+#include "server/tls_service.h"
+#include "store/lua/lua_region.h"
+
+extern char** environ;
+
+namespace kvorum::server {
+namespace {
+
+class BootStopwatch final : public replica::Stopwatch {
+ public:
+  Micros Read() override { return BootMicros(); }
+  Micros Worked() override { return ThreadMicros(); }
+};
+
+// The sink of the main thread, which never waits for the file.
+class LineSink final : public spdlog::sinks::base_sink<spdlog::details::null_mutex> {
+ public:
+  explicit LineSink(LogLines& lines) : lines_(lines) {}
+
+ private:
+  void sink_it_(const spdlog::details::log_msg& message) override {
+    spdlog::memory_buf_t line;
+    formatter_->format(message, line);
+    lines_.Add({line.data(), line.size()});
+  }
+  void flush_() override { lines_.Drain(); }
+
+  LogLines& lines_;
+};
+
+void StartLogging(const Config& config, LogLines& lines) {
+  auto logger = std::make_shared<spdlog::logger>("kvorum", std::make_shared<LineSink>(lines));
+  logger->set_pattern("%Y-%m-%dT%H:%M:%S.%e %L %v");
+  spdlog::set_default_logger(logger);
+  SetLogLevel(config.loglevel);
+}
+
+void MakeRoomForClients(Config& config) {
+  const uint32_t room = RoomForClients(config.maxclients);
+  if (room == config.maxclients) return;
+  spdlog::warn("maxclients is {} and not {}: the system allows no more open files (ulimit -n)",
+               room, config.maxclients);
+  config.maxclients = room;
+}
+
+// Prints the reason for the end, after the lines of the log.
+int Fail(const Status& status) {
+  spdlog::default_logger()->flush();
+  std::fprintf(stderr, "kvorum-server: %s\n", status.message().c_str());
+  return 1;
+}
+
+void Welcome(const Config& config, const Booted& booted) {
+  spdlog::info("Kvorum {} (Redis {} commands), pid {}", VersionWithCommit(), kRedisVersion,
+               getpid());
+  spdlog::info("node {}, data in {}{}", config.node_id.value(),
+               std::filesystem::absolute(config.dir).lexically_normal().string(),
+               booted.fresh ? " (new)" : "");
+  if (!booted.note.empty()) spdlog::warn("recovery: {}", booted.note);
+  spdlog::info("state at index {}, log to index {}, term {}", booted.machine->applied().value(),
+               (booted.restart.base_index + booted.restart.entries.size()).value(),
+               booted.restart.hard_state.term.value());
+}
+
+// Clients are sent to the address that the other nodes know.
+void InviteClients(const Config& config) {
+  const NodeAddress* self = config.Find(config.node_id);
+  const uint16_t plain = config.port != 0 ? config.port : config.proxy_port;
+  const uint16_t tls = config.tls_port != 0 ? config.tls_port : config.tls_proxy_port;
+  if (plain != 0) spdlog::info("ready for clients: redis-cli -h {} -p {}", self->host, plain);
+  if (tls != 0) spdlog::info("ready for clients: redis-cli -h {} -p {} --tls", self->host, tls);
+  if (plain == 0 && tls == 0) spdlog::info("ready for clients: redis-cli -s {}", config.unixsocket);
+  const auto local = [](std::string_view host) {
+    return IsLoopback(host.substr(host.starts_with('-') ? 1 : 0));
+  };
+  if (std::all_of(config.bind.begin(), config.bind.end(), local) && !IsLoopback(self->host)) {
+    spdlog::warn(
+        "only this machine can connect: bind names loopback addresses alone, and clients "
+        "are sent to {}",
+        self->host);
+  }
+}
+
+// After a failed write or sync nothing on the disk can be trusted. So the process ends at once, and
+// open writes stay unacknowledged.
+void DiskFailed(const Status& status) {
+  const bool full = status.code() == StatusCode::kNoSpace;
+  spdlog::default_logger()->flush();
+  SayLast("kvorum-server: the disk " +
+          std::string(full ? "is full (make room and start this node again)" : "has failed") +
+          ", stopping: " + status.message() + "\n");
+  std::_Exit(3);
+}
+
+constexpr std::string_view kMemoryAdvice =
+    ", stopping. A node holds all data and the newest part of the log in memory: give it more "
+    "(ulimit -v, the container's limit), or set maxmemory so that writes are refused before. "
+    "Nothing that was acknowledged is lost";
+
+// The health check of a container asks here, from the first moment to the last.
+class Health {
+ public:
+  Health() {
+    endpoint_.Handle("/livez", [this] {
+      const ReactorWatch* const watch = watch_;
+      const bool lives = watch == nullptr || watch->Look() != ReactorWatch::Finding::kStandsStill;
+      return lives ? metrics::HttpReply{200, "ok\n"} : metrics::HttpReply{503, "stands still\n"};
+    });
+    const Status status = endpoint_.Start(HealthAddress(getpid()), 0);
+    if (!status.ok()) spdlog::warn("no health check: {}", status.message());
+  }
+  // Until Stop, the reactor behind it must live.
+  void Follow(const ReactorWatch& watch) { watch_ = &watch; }
+  void Stop() { endpoint_.Stop(); }
+
+ private:
+  std::atomic<const ReactorWatch*> watch_ = nullptr;
+  metrics::HttpEndpoint endpoint_;
+};
+
+int Serve(Config& config, const LogLines& lines, Booted& booted, LoadingDoor& door, Health& health,
+          TlsService& tls) {
+  CrashLoopGuard guard(config.dir, booted.restart.base_index + booted.restart.entries.size());
+  if (Status status = guard.Arm(); !status.ok()) return Fail(status);
+  Reactor reactor(config, ClusterIdOf(config), tls.greeter());
+  WalThread wal(*booted.wal, {.persisted =
+                                  [&reactor](BatchNumber number) {
+                                    reactor.Post([&reactor, number] { reactor.Persisted(number); });
+                                  },
+                              .failed = DiskFailed});
+  disk::PosixFiles event_files(config.dir);
+  EventFile event_file(event_files);
+  WorkerThread worker(
+      [&reactor](std::function<void()> function) { reactor.Post(std::move(function)); });
+  SourceThread source(config, [&reactor] { reactor.Post([] {}); });
+  BootStopwatch stopwatch;
+  ArchiveService archive(config);
+  const uint64_t seed = Entropy();
+  const uint64_t start = static_cast<uint64_t>(ReadClocks().wall_ms) << 20 | (Entropy() & 0xFFFFF);
+  Node node(config, std::move(booted.restart), *booted.machine, *booted.snapshots,
+            {wal, worker, stopwatch, reactor.links(), reactor, LocalFamilies(), &source,
+             archive.IfWanted()},
+            start, seed, ReadClocks());
+  reactor.SetNode(&node, &*booted.acquaintances);
+  archive.Start(node);
+  reactor.OnRecord([&](std::string_view line) {
+    event_file.Add(line);
+    worker.Run([&event_file] { (void)event_file.Write(); }, [] {});
+  });
+  const raft::Core& core = node.member().core();
+  replica::Event starts{"starts",
+                        core.term(),
+                        {{"version", std::string(VersionWithCommit())},
+                         {"last_index", core.log().last_index().value()}}};
+  if (!booted.note.empty()) starts.details.emplace_back("recovery", booted.note);
+  node.Happened(std::move(starts));
+  if (Status status = reactor.Listen(door.HandOver()); !status.ok()) return Fail(status);
+  Exporter exporter(config, node, wal, *booted.wal, reactor.links(), reactor.watch(), lines);
+  if (Status status = exporter.Start(tls, archive); !status.ok()) return Fail(status);
+  reactor.OnCron([&] {
+    guard.DisarmIfCaughtUp(node.member());
+    exporter.Publish();
+    node.room().LookAtMachine();
+    tls.Tend(worker);
+    archive.Tend();
+  });
+  reactor.OnHangup([&tls] { tls.RenewSoon(); });
+  InviteClients(config);
+  TellReady();
+  health.Follow(reactor.watch());
+  const int code = reactor.Run();
+  health.Stop();
+  worker.Stop();
+  wal.Stop();
+  (void)event_file.Write();
+  exporter.Stop();
+  spdlog::info("bye");
+  return code;
+}
+
+// Process 1 of a container has no default action for signals.
+void StopWhileStarting(int /*signal*/) {
+  SayLast("kvorum-server: asked to stop while starting\n");
+  std::_Exit(0);
+}
+
+Status LoadUsers(Config& config) {
+  Result<store::UserFile> users = ReadUsers(config, AllCommands(LocalFamilies()));
+  if (users.ok()) config.users = users.value();
+  return users.status();
+}
+
+}  // namespace
+
+int RunServer(int argc, char** argv, store::FeatureLevel level_known) {
+  // Scripts run at fixed addresses. Later, other mappings may have taken them.
+  store::LuaRegion::Get();
+  ReportCrashes("kvorum-server", kMemoryAdvice);
+  std::signal(SIGPIPE, SIG_IGN);
+  std::signal(SIGHUP, SIG_IGN);  // until the reactor runs: it announces new files, and ends nothing
+  std::signal(SIGTERM, StopWhileStarting);
+  std::signal(SIGINT, StopWhileStarting);
+  // A name that cannot be resolved now is tried again soon. Waiting ten seconds for it is too long.
+  ::setenv("RES_OPTIONS", "timeout:1 attempts:2", /*replace=*/0);
+  std::vector<std::string> environment;
+  for (char** variable = environ; *variable != nullptr; ++variable) {
+    environment.emplace_back(*variable);
+  }
+  Config config;
+  config.feature_level_known = level_known;
+  CommandLine line;
+  const std::vector<std::string> arguments(argv + 1, argv + argc);
+  HideSecrets({argv + 1, argv + argc});
+  Status loaded = LoadConfig(arguments, environment, &config, &line);
+  TlsService tls(config);
+  if (loaded.ok()) loaded = tls.Start();
+  if (loaded.ok()) loaded = LoadUsers(config);
+  if (line.check) {
+    std::fputs(Report(line, loaded).c_str(), stdout);
+    return loaded.ok() ? 0 : 1;
+  }
+  if (!loaded.ok()) return Fail(loaded);
+  if (line.help) {
+    std::fputs(Usage().c_str(), stdout);
+    return 0;
+  }
+  if (line.version) {
+    std::printf("kvorum-server %s\n", std::string(VersionWithCommit()).c_str());
+    return 0;
+  }
+  const Result<std::unique_ptr<LogLines>> lines = LogLines::Open(config.logfile);
+  if (!lines.ok()) return Fail(lines.status());
+  StartLogging(config, *lines.value());
+  if (const std::string text = WhatDiffers(line); !text.empty()) spdlog::warn("{}", text);
+  MakeRoomForClients(config);
+  config.machine_memory = MachineMemory();
+  disk::PosixFiles files(config.dir);
+  if (Status status = FindOldData(files, config); !status.ok()) return Fail(status);
+  const PidFile pid_file(config.pidfile);
+  if (!pid_file.fault().empty()) spdlog::info("pidfile: {}", pid_file.fault());
+  Health health;
+  LoadingDoor door(tls.greeter());
+  Result<Booted> booted = StartNode(files, config, door, tls);
+  if (!booted.ok()) return Fail(booted.status());
+  Welcome(config, booted.value());
+  return Serve(config, *lines.value(), booted.value(), door, health, tls);
+}
+
+}  // namespace kvorum::server
