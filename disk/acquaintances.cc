@@ -48,7 +48,7 @@ Result<Acquaintances> Acquaintances::Open(Files& files, const std::string& dir, 
   const uint32_t crc = in.U32();
   if (!in.Done() || magic != kMagic ||
       crc != Crc32c(0, std::string_view(bytes.value()).substr(0, bytes.value().size() - 4))) {
-    return Status(StatusCode::kCorrupt, path + " at offset 0: damaged");
+    return Status(StatusCode::kCorrupt, path + " at offset 0: corrupt");
   }
   if (version != kVersion) {
     return Status(StatusCode::kInvalid,

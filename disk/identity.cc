@@ -38,7 +38,7 @@ Result<std::optional<Identity>> Read(Files& files, const std::string& path) {
   }
   if (!in.Done() || magic != kMagic ||
       crc != Crc32c(0, std::string_view(bytes.value()).substr(0, bytes.value().size() - 4))) {
-    return Status(StatusCode::kCorrupt, path + " at offset 0: damaged");
+    return Status(StatusCode::kCorrupt, path + " at offset 0: corrupt");
   }
   return std::optional<Identity>(identity);
 }
@@ -95,7 +95,7 @@ Result<std::unique_ptr<Lock>> LockDirectory(Files& files, const std::string& dir
   if (Status s = files.MakeDir(dir); !s.ok()) return s;
   Result<std::unique_ptr<Lock>> lock = files.LockFile(JoinPath(dir, kLockName));
   if (!lock.ok() && lock.status().code() == StatusCode::kBusy) {
-    return Status(StatusCode::kBusy, "another process runs on this data directory");
+    return Status(StatusCode::kBusy, "another process is using this data directory");
   }
   return lock;
 }

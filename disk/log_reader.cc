@@ -122,7 +122,8 @@ class Reading {
     // Before a segment is made, the vote file knows the one before.
     if (newest > known + 1) {
       return {StatusCode::kCorrupt,
-              JoinPath(dir_, VoteFile::kName) + " at offset 0: older than the log beside it"};
+              JoinPath(dir_, VoteFile::kName) +
+                  " at offset 0: older than the WAL segments in this directory"};
     }
     return Status::Ok();
   }
@@ -139,7 +140,7 @@ class Reading {
       std::string block;
       if (Status s = ReadExactly(*file.value(), 0, kSegmentHeaderBytes, block); !s.ok()) return s;
       SegmentHeader header;
-      if (!DecodeHeader(block, &header)) return Damaged(i, 0, "the segment header is damaged");
+      if (!DecodeHeader(block, &header)) return Damaged(i, 0, "the segment header is corrupt");
       if (header.sequence != segment.header.sequence) {
         return Damaged(i, 0, "the header of another segment");
       }
@@ -286,7 +287,8 @@ class Reading {
            ") was durable: entries have been lost");
     } else if (witness.batch == out_.durable_batch &&
                (witness.index != out_.next.last_index || witness.term != out_.next.last_term)) {
-      return Damaged(out_.segments.size() - 1, 0, "the log ends elsewhere than its witness says");
+      return Damaged(out_.segments.size() - 1, 0,
+                     "the log does not end where the vote file records its end");
     }
     return Status::Ok();
   }

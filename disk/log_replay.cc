@@ -72,7 +72,7 @@ const char* LogReplay::ApplyBase(const Record& record) {
     std::fill(last_live_.begin(), last_live_.end(), Index());
     return nullptr;
   }
-  if (record.base.index > last_index_) return "the start of the log is behind its end";
+  if (record.base.index > last_index_) return "the start of the log is after its end";
   if (const std::optional<Term> term = TermAt(record.base.index); term.has_value()) {
     if (*term != record.base.term) return "a base of another term";
   } else {

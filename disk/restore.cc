@@ -142,15 +142,15 @@ Result<Restored> Restore(Files& files, const std::string& source, const std::str
   } else if (files.List(source).ok()) {
     const Result<std::optional<Identity>> owner = ReadIdentity(files, source);
     if (!owner.ok()) return owner.status();
-    if (!owner.value()) return Status(StatusCode::kInvalid, source + ": no data directory");
+    if (!owner.value()) return Status(StatusCode::kInvalid, source + ": not a data directory");
     // Entries that were never committed may differ from node to node, although they look alike.
     if (voters.size() > 1) {
       return Status(StatusCode::kInvalid,
-                    source + ": several nodes can only begin with one snapshot file");
+                    source + ": restoring several members requires a snapshot file as the source");
     }
     const auto lock = LockDirectory(files, source);
     if (!lock.ok() && lock.status().code() == StatusCode::kBusy) {
-      return Status(StatusCode::kBusy, source + ": a node runs on it: stop it first");
+      return Status(StatusCode::kBusy, source + ": a node is using this directory: stop it first");
     }
     Status read = ReadLog(files, JoinPath(source, "wal"), nullptr, nullptr, &log);
     if (!read.ok()) return read;

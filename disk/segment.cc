@@ -150,7 +150,7 @@ bool BatchReader::NextRecord(uint64_t* at, uint32_t* chain, Record* record) {
   }
   uint32_t length = 0;
   std::memcpy(&length, bytes_.data() + start, 4);
-  if (length == 0 || length > kMaxRecordBytes) return Bad(start, "not a record length");
+  if (length == 0 || length > kMaxRecordBytes) return Bad(start, "invalid record length");
   if (length > bytes_.size() - start - kRecordFrameBytes) {
     return Bad(start, "the file ends within a record");
   }
@@ -162,7 +162,7 @@ bool BatchReader::NextRecord(uint64_t* at, uint32_t* chain, Record* record) {
   *record = {};
   record->offset = start;
   record->body = checked.substr(4);
-  if (!Parse(record->body, record)) return Nonsense(start, "a record makes no sense");
+  if (!Parse(record->body, record)) return Nonsense(start, "a malformed record");
   *chain = crc;
   *at = start + length + kRecordFrameBytes;
   return true;
@@ -201,11 +201,11 @@ bool BatchReader::Parse(std::string_view body, Record* record) {
 
 bool BatchReader::CheckCommit(const CommitBody& commit, size_t records) {
   if (commit.segment != segment_ || commit.offset != offset_) {
-    return Nonsense(offset_, "a batch that was written for another place");
+    return Nonsense(offset_, "a batch that was written for another file or offset");
   }
   if (commit.batch != batch_ + 1) return Nonsense(offset_, "a batch out of order");
   if (commit.synced_batch >= commit.batch)
-    return Nonsense(offset_, "a batch that foresees its sync");
+    return Nonsense(offset_, "a batch that claims to be synced before it was written");
   if (commit.records != records) return Nonsense(offset_, "a batch with records missing");
   return true;
 }

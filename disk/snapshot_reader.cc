@@ -31,13 +31,13 @@ Status SnapshotReader::ReadHeader() {
   if (size_ < kSnapshotHeaderFixedBytes + 4) return Corrupt("no whole header");
   if (Status s = ReadExactly(*file_, 0, kSnapshotHeaderFixedBytes, bytes); !s.ok()) return s;
   if (bytes.starts_with("REDIS")) {
-    return {StatusCode::kInvalid, path_ + ": an RDB file of Redis, no snapshot of Kvorum"};
+    return {StatusCode::kInvalid, path_ + ": this is a Redis RDB file, not a Kvorum snapshot"};
   }
   const uint64_t whole = SnapshotHeaderBytes(bytes);
-  if (whole == 0 || whole > size_) return Corrupt("the header is damaged");
+  if (whole == 0 || whole > size_) return Corrupt("the header is corrupt");
   if (Status s = ReadExactly(*file_, bytes.size(), whole - bytes.size(), bytes); !s.ok()) return s;
   SnapshotHeader header;
-  if (!DecodeSnapshotHeader(bytes, &header)) return Corrupt("the header is damaged");
+  if (!DecodeSnapshotHeader(bytes, &header)) return Corrupt("the header is corrupt");
   meta_ = std::move(header.meta);
   cluster_id_ = header.cluster_id;
   offset_ = whole;
@@ -60,7 +60,7 @@ Result<bool> SnapshotReader::Next(std::string& chunk) {
   }
   const uint32_t bytes = length & ~kChunkPacked;
   if (bytes > kMaxSnapshotChunkBytes || bytes > size_ - offset_ - kChunkHeaderBytes) {
-    return Corrupt("not the length of a chunk");
+    return Corrupt("invalid chunk length");
   }
   const bool packed = (length & kChunkPacked) != 0;
   std::string& read = packed ? packed_ : chunk;
@@ -72,7 +72,7 @@ Result<bool> SnapshotReader::Next(std::string& chunk) {
   }
   if (packed && !UnpackChunk(packed_, chunk)) {
     chunk.clear();
-    return Corrupt("chunk " + std::to_string(chunks_) + " cannot be unpacked");
+    return Corrupt("chunk " + std::to_string(chunks_) + " cannot be decompressed");
   }
   ++chunks_;
   content_bytes_ += chunk.size();
@@ -86,7 +86,7 @@ Status SnapshotReader::ReadFooter() {
   std::string bytes;
   if (Status s = ReadExactly(*file_, offset_, kFooterBytes, bytes); !s.ok()) return s;
   SnapshotFooter footer;
-  if (!DecodeFooter(bytes, &footer)) return Corrupt("the footer is damaged");
+  if (!DecodeFooter(bytes, &footer)) return Corrupt("the footer is corrupt");
   if (footer.chunks != chunks_ || footer.content_bytes != content_bytes_ ||
       footer.content_crc != content_crc_) {
     return Corrupt("the chunks are not those that were written");

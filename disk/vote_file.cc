@@ -137,10 +137,10 @@ void Note(Slots& slots, const std::string& path, uint64_t offset, std::string_vi
 Status ChooseHardState(const std::string& path, Slots& slots) {
   const HardStateSlot& a = slots.hard_states[0];
   const HardStateSlot& b = slots.hard_states[1];
-  if (!a.good && !b.good) return Damaged(path, 0, "both copies of term and vote are damaged");
+  if (!a.good && !b.good) return Damaged(path, 0, "both copies of term and vote are corrupt");
   if (!a.good || !b.good) {
     slots.hard_state = a.good ? 0 : 1;
-    Note(slots, path, HardStateOffset(1 - slots.hard_state), "damaged copy, the other one is used");
+    Note(slots, path, HardStateOffset(1 - slots.hard_state), "corrupt copy, the other one is used");
     return Status::Ok();
   }
   if (!(a.owner == b.owner)) return Damaged(path, HardStateOffset(1), "copies of two nodes");
@@ -161,11 +161,13 @@ Status ChooseWitness(const std::string& path, Slots& slots) {
   const WitnessSlot& a = slots.witnesses[0];
   const WitnessSlot& b = slots.witnesses[1];
   if (!a.good && !b.good) {
-    return Damaged(path, WitnessOffset(0), "both copies of the witness are damaged");
+    return Damaged(path, WitnessOffset(0),
+                   "both copies of the log-end record (witness) are corrupt");
   }
   if (!a.good || !b.good) {
     slots.witness = a.good ? 0 : 1;
-    Note(slots, path, WitnessOffset(1 - slots.witness), "damaged witness, the other one is used");
+    Note(slots, path, WitnessOffset(1 - slots.witness),
+         "corrupt log-end record (witness), the other one is used");
   } else {
     slots.witness = a.sequence >= b.sequence ? 0 : 1;
   }

@@ -39,9 +39,9 @@ Status Wal::Recover(Recovered* out) {
   if (found.fresh && options_.has_begun) {
     return {StatusCode::kCorrupt,
             dir_ +
-                ": no log is here, and this node has had one: what it has promised and "
-                "acknowledged is in it. Mount its disk or put it back; if it is lost, remove this "
-                "node and start it under a new id in an empty directory"};
+                ": the WAL is missing, and this node has had one. It holds the node's votes and "
+                "acknowledged writes. Mount its disk or put it back; if it is lost, remove this "
+                "node from the cluster and start it under a new id in an empty directory"};
   }
   if (found.fresh) {
     if (Status s = StartFresh(found); !s.ok()) return s;

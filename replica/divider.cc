@@ -8,7 +8,7 @@ namespace kvorum::replica {
 void ApplyWithoutCommands(store::Machine& machine, const raft::Entry& entry) {
   if (entry.type != raft::EntryType::kConfig) return machine.ApplyNoop(entry.index);
   std::optional<raft::Configuration> next = raft::DecodeConfiguration(entry.payload.view());
-  KV_CHECK_MSG(next.has_value(), "a configuration in the log makes no sense");
+  KV_CHECK_MSG(next.has_value(), "a malformed configuration entry in the Raft log");
   const auto record_of = [&](Branch branch, uint64_t epoch, const SlotSet& slots,
                              const raft::Configuration::Ids& members) {
     store::GroupRecord record{branch, epoch, entry.index, slots, next->removed_up_to, {}};

@@ -181,13 +181,16 @@ void ArchiveService::Report(const ArchiveWriter::Outcome& outcome) {
 }
 
 void ArchiveService::AddSeries(metrics::Catalog& catalog) const {
-  catalog.Add("kvorum_archive_trouble", "1: archive-dir is full, too small, or cannot be written.",
-              trouble_);
-  catalog.Add("kvorum_archive_gaps", "Ranges of entries that the archive lacks.", gaps_);
-  catalog.Add("kvorum_archive_index", "The newest log index in the archive.", index_);
-  catalog.Add("kvorum_archive_bytes", "Bytes of this cluster's files in the archive.", bytes_);
+  catalog.Add("kvorum_archive_trouble",
+              "1 if archive-dir is full, too small or not writable, otherwise 0.", trouble_);
+  catalog.Add("kvorum_archive_gaps",
+              "Ranges of Raft log entries that are missing from the archive.", gaps_);
+  catalog.Add("kvorum_archive_index", "Newest Raft log index in the archive.", index_);
+  catalog.Add("kvorum_archive_bytes", "Size of this cluster's files in the archive, in bytes.",
+              bytes_);
   catalog.Add("kvorum_archive_oldest_timestamp_seconds",
-              "The archive reaches back at least to this time.", oldest_ms_, {}, 1e-3);
+              "Unix time from which point-in-time recovery is possible. Earlier times may be too.",
+              oldest_ms_, {}, 1e-3);
 }
 
 }  // namespace kvorum::server

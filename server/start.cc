@@ -115,8 +115,8 @@ Status CheckFirstGroups(const Config& config, const raft::Configuration& members
     return Status::Ok();
   return {StatusCode::kInvalid,
           config.dir +
-              " has data of a cluster that began as one group: write cluster-nodes in place of "
-              "cluster-group. RAFT DIVIDE makes more groups"};
+              " has data of a cluster that was bootstrapped with one shard: use cluster-nodes "
+              "instead of cluster-group. RAFT DIVIDE adds shards"};
 }
 
 // An empty or partial log does not prove that the shard has no users. So a node that is new to a
@@ -148,7 +148,7 @@ Status Take(StartStep step, disk::Files& files, Config& config, const raft::Conf
   return {StatusCode::kInvalid,
           config.dir +
               " belongs to a cluster that began with other members than cluster-nodes names, and "
-              "nothing in it says who they are by now: name them, or the cluster-id"};
+              "does not record the current members: list the original members, or set cluster-id"};
 }
 
 }  // namespace

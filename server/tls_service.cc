@@ -54,21 +54,21 @@ void TlsService::Protect(metrics::HttpEndpoint& endpoint) const {
 void TlsService::AddSeries(metrics::Catalog& catalog) const {
   catalog.AddGauge(
       "kvorum_tls_certificate_expiry_seconds",
-      "Until this node's certificate, or one of its chain, expires. Infinite without one.",
+      "Seconds until this node's certificate, or one in its chain, expires. +Inf if there is none.",
       [this] { return SecondsLeft(certificates_.facts().own); });
-  catalog.AddGauge(
-      "kvorum_tls_authority_expiry_seconds",
-      "Until the first authority for clients' certificates expires. Infinite without one.",
-      [this] { return SecondsLeft(certificates_.facts().authority); });
-  catalog.Add("kvorum_tls_reloads_total", "Times that changed certificates were taken.",
+  catalog.AddGauge("kvorum_tls_authority_expiry_seconds",
+                   "Seconds until the first CA certificate for client authentication expires. +Inf "
+                   "if there is none.",
+                   [this] { return SecondsLeft(certificates_.facts().authority); });
+  catalog.Add("kvorum_tls_reloads_total", "Successful reloads of changed certificate files.",
               certificates_.renewals());
-  catalog.Add("kvorum_tls_reload_failures_total",
-              "Times that changed certificates could not be used.", certificates_.failures());
-  catalog.Add("kvorum_tls_handshakes_total", "Handshakes with clients that were finished.",
+  catalog.Add("kvorum_tls_reload_failures_total", "Failed reloads of changed certificate files.",
+              certificates_.failures());
+  catalog.Add("kvorum_tls_handshakes_total", "Completed TLS handshakes with clients.",
               greeter_.handshakes());
   catalog.Add("kvorum_tls_handshake_failures_total",
-              "Handshakes with clients that were refused or took too long.", greeter_.failures());
-  catalog.AddGauge("kvorum_tls_handshakes_pending", "Clients in the middle of a handshake.",
+              "TLS handshakes with clients that failed or timed out.", greeter_.failures());
+  catalog.AddGauge("kvorum_tls_handshakes_pending", "Client TLS handshakes in progress.",
                    [this] { return static_cast<double>(greeter_.held()); });
 }
 

@@ -54,7 +54,8 @@ Status Place(disk::Recovered recovered, const raft::SnapshotMeta& snapshot,
     return Status::Ok();
   }
   if (snapshot.index < recovered.base.index) {
-    return {StatusCode::kCorrupt, "the log starts behind the newest snapshot"};
+    return {StatusCode::kCorrupt,
+            "entries are missing between the newest snapshot and the start of the Raft log"};
   }
   restart->base_index = recovered.base.index;
   restart->base_term = recovered.base.term;

@@ -205,7 +205,7 @@ std::string ClusterFaultOf(const Config& config) {
     }
     for (const NodeAddress& other : config.cluster_nodes) {
       if (&other <= &node) continue;
-      if (other.id == node.id) return Quoted(node) + " is there twice";
+      if (other.id == node.id) return Quoted(node) + " is listed twice";
       if (ShareAPort(node, other)) {
         return Quoted(node) + " has a port of node " + std::to_string(other.id.value());
       }

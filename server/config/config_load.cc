@@ -172,7 +172,7 @@ void Loader::Stream(std::istream& in, const std::string& name, const std::filesy
   if (text.size() > kMaxFileBytes) return Wrong(name, "the file is too long");
   // UTF-16 has zeros between the letters.
   if (text.find('\0') != std::string::npos) {
-    return Wrong(name, "this is no text, or no UTF-8: save the file as UTF-8");
+    return Wrong(name, "this is not UTF-8 text: save the file as UTF-8");
   }
   std::string_view rest = text;
   if (rest.starts_with(kByteOrderMark)) rest.remove_prefix(kByteOrderMark.size());
@@ -307,8 +307,7 @@ Status Loader::Faults() const {
 // others are.
 Status Loader::FinishJoiner() {
   if (!Given("node-id")) {
-    return {StatusCode::kInvalid,
-            "node-id must be given: a joining node needs a number of its own"};
+    return {StatusCode::kInvalid, "node-id must be given: a joining node needs an unused id"};
   }
   if (!ParseAddress(NodeId(1), config_.join)) {
     return {StatusCode::kInvalid, "join: '" + config_.join + "' is not of the form host:port"};
@@ -342,7 +341,8 @@ Status Loader::FinishJoiner() {
 Status Loader::Finish() {
   if (Status status = Faults(); !status.ok()) return status;
   if (config_.learner && config_.join.empty())
-    return {StatusCode::kInvalid, "learner needs join: the first members of a group are voters"};
+    return {StatusCode::kInvalid,
+            "learner needs join: the initial members of a cluster are voters"};
   if (!config_.join.empty()) {
     config_.first_groups.clear();  // the leader tells this node of all groups
     if (Status status = FinishJoiner(); !status.ok()) return status;

@@ -24,11 +24,11 @@ std::string SlotFaultOf(const std::vector<FirstGroup>& groups) {
   int next = 0;
   for (const FirstGroup& group : groups) {
     if (group.slots.first < next)
-      return "two groups have slot " + std::to_string(group.slots.first);
+      return "two shards have slot " + std::to_string(group.slots.first);
     if (group.slots.first > next) break;
     next = group.slots.last + 1;
   }
-  return next > kLastHashSlot ? "" : "no group has slot " + std::to_string(next);
+  return next > kLastHashSlot ? "" : "no shard has slot " + std::to_string(next);
 }
 
 std::string NodeFaultOf(const Config& config) {
@@ -38,7 +38,7 @@ std::string NodeFaultOf(const Config& config) {
       const std::string name = "node " + std::to_string(node.id.value());
       if (node.peer_port == 0) return name + " has no peer port";
       for (const NodeAddress& other : seen) {
-        if (other.id == node.id) return name + " is there twice";
+        if (other.id == node.id) return name + " is listed twice";
         if (ShareAPort(node, other))
           return name + " has a port of node " + std::to_string(other.id.value());
       }
@@ -57,7 +57,7 @@ std::string SetFirstGroups(Config& config, Words lines) {
   const std::vector<std::string_view> all = store::WordsOf(text);
   for (Words words = all; !words.empty();) {
     const std::optional<SlotRange> slots = ParseSlotRange(words[0]);
-    if (!slots) return "'" + std::string(words[0]) + "' is no range of slots within 0-16383";
+    if (!slots) return "'" + std::string(words[0]) + "' is not a slot range within 0-16383";
     size_t end = 1;
     while (end < words.size() && words[end].find_first_of("=:,") != std::string_view::npos) ++end;
     Config parsed;
@@ -84,17 +84,17 @@ std::string GetFirstGroups(const Config& config) {
 std::string ChooseOwnGroup(Config& config) {
   if (!config.cluster_nodes.empty()) return "it replaces cluster-nodes: give only one of them";
   if (!config.import_path.empty())
-    return "an import needs one group: import first, and divide then";
+    return "an import needs a single shard: import first, then split it with RAFT DIVIDE";
   if (std::string fault = SlotFaultOf(config.first_groups); !fault.empty()) return fault;
-  if (config.first_groups.size() < 2) return "there is only one group: write cluster-nodes";
+  if (config.first_groups.size() < 2) return "there is only one shard: use cluster-nodes instead";
   if (config.first_groups.size() > store::kMaxGroups)
-    return "at most " + std::to_string(store::kMaxGroups) + " groups are possible";
+    return "at most " + std::to_string(store::kMaxGroups) + " shards are possible";
   if (std::string fault = NodeFaultOf(config); !fault.empty()) return fault;
   for (const FirstGroup& group : config.first_groups) {
     config.cluster_nodes = group.nodes;
     if (config.Find(config.node_id) != nullptr) return {};
   }
-  return "no group has node-id " + std::to_string(config.node_id.value());
+  return "no shard has node-id " + std::to_string(config.node_id.value());
 }
 
 // Each branch depends on all slots and ids. So nodes with different lines cannot form a group.

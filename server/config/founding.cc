@@ -53,12 +53,12 @@ std::string FoundingFault(bool has_data, NodeId other) {
   const std::string node = "node " + std::to_string(other.value());
   if (!has_data) {
     return node +
-           " belongs to a cluster with members that cluster-nodes does not name: to take this node "
-           "into it, start it with --join";
+           " belongs to a cluster with members that cluster-nodes does not name: to add this node "
+           "to it, start it with --join";
   }
   return "this node has data of its own, and so has " + node +
-         ", which cluster-nodes names: two clusters would both take writes. Keep the data that you "
-         "want, and empty the data directory of the other node: it then joins. Or take it out of "
+         ", which cluster-nodes names: that would be a split brain. Keep the data that you want, "
+         "and empty the data directory of the other node, which then joins. Or remove it from "
          "cluster-nodes";
 }
 

@@ -72,7 +72,7 @@ Result<std::string> ChooseRedisFile(const RedisFiles& found, const Config& confi
           " with 'appendonly no', and neither is given";
   }
   return Status(StatusCode::kInvalid,
-                config.dir + " has data of Redis, but it is unclear what to import: " + why +
+                config.dir + " has Redis data, but it is unclear what to import: " + why +
                     ". Name the file with --import PATH, or move the files away to start empty");
 }
 
@@ -83,7 +83,7 @@ Status CheckWorkingDirectory(const Config& config) {
   const Result<RedisFiles> found = FindRedisFiles(here, config);
   if (!found.ok() || found.value().Any().empty()) return Status::Ok();
   return {StatusCode::kInvalid,
-          "the working directory has data of Redis (" + found.value().Any() +
+          "the working directory has Redis data (" + found.value().Any() +
               "), and this node would start empty in " + config.dir +
               ". Import them with --dir . or --import PATH, or start empty with --dir " +
               config.dir};
@@ -119,10 +119,10 @@ Status FindOldData(disk::Files& files, Config& config) {
   const std::string& name = chosen.value();
   const std::string path = disk::JoinPath(config.dir, name);
   if (config.cluster_nodes.size() > 1 || !config.join.empty()) {
-    return {StatusCode::kInvalid, config.dir + " has data of Redis (" + name +
-                                      "), and this node would start empty beside them. Start one "
-                                      "node of the cluster with --import " +
-                                      path + ", and move the files of Redis away at the others"};
+    return {StatusCode::kInvalid,
+            config.dir + " has Redis data (" + name +
+                "), and this node would start empty. Start one node of the cluster with --import " +
+                path + ", and move the Redis files away on the others"};
   }
   config.import_path = path;
   return disk::ReplaceFile(files, "", kNoteFile, name + "\n");
@@ -134,7 +134,7 @@ std::string IgnoredOldData(disk::Files& files, const Config& config) {
   if (!found.ok() || found.value().Any().empty()) return {};
   return disk::JoinPath(config.dir, found.value().Any()) +
          " is not loaded: this node has its own data. While the cluster has no keys, --import PATH "
-         "imports a file of Redis";
+         "imports a Redis file";
 }
 
 }  // namespace kvorum::server

@@ -66,7 +66,8 @@ std::string SetClusterTrust(Config& config, std::span<const std::string_view> wo
   for (const std::string& network : networks) {
     bool valid = false;
     (void)IsInNetwork(network, {}, &valid);
-    if (!valid) return "'" + network + "' is no address and no network like 10.1.0.0/16";
+    if (!valid)
+      return "'" + network + "' is neither an IP address nor a CIDR range such as 10.1.0.0/16";
   }
   config.cluster_trust = std::move(networks);
   return {};
@@ -99,10 +100,8 @@ std::string TrustFaultOf(const Config& config, std::string_view host) {
       error ? !config.cluster_trust.empty() : !SecretsFor(config, address).empty();
   if (possible) return {};
   return std::string(host) +
-         " is another machine, and without a cluster-secret anybody could take part: give all "
-         "nodes "
-         "the same one (openssl rand -hex 32), or name the networks that are to be believed with "
-         "cluster-trust";
+         " is another machine, and without a cluster-secret peers cannot be authenticated: give "
+         "all nodes the same one (openssl rand -hex 32), or list trusted networks in cluster-trust";
 }
 
 }  // namespace kvorum::server

@@ -49,7 +49,7 @@ Result<store::UserFile> ReadUsers(const Config& config, const store::CommandInde
   }
   if (!config.aclfile.empty()) {
     const std::string path = AclPath(config).string();
-    if (!users.empty()) note(path, "users stand in aclfile or in user lines, not in both");
+    if (!users.empty()) note(path, "define users either in aclfile or in user lines, not in both");
     std::ifstream file(path, std::ios::binary);
     std::string text;
     for (std::string line; std::getline(file, line);)

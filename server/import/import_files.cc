@@ -22,7 +22,7 @@ constexpr size_t kReadBytes = size_t{256} << 10;
 // A line is pairs of words: "file a.1.base.rdb seq 1 type b". The base (b) comes first, then the
 // increments (i) in their order. History (h) is in the base already.
 Result<std::vector<fs::path>> ReadManifest(const fs::path& manifest) {
-  const Status wrong(StatusCode::kCorrupt, manifest.string() + " is no manifest of an AOF");
+  const Status wrong(StatusCode::kCorrupt, manifest.string() + " is not an AOF manifest");
   std::vector<fs::path> parts;
   std::ifstream file(manifest);
   for (std::string line; std::getline(file, line);) {
@@ -55,7 +55,7 @@ Result<std::vector<fs::path>> PartsOf(const fs::path& path) {
   }
   if (manifests.size() == 1) return ReadManifest(manifests[0]);
   return Status(StatusCode::kInvalid, path.string() +
-                                          " must have one manifest of an AOF, and has " +
+                                          " must have exactly one AOF manifest, and has " +
                                           std::to_string(manifests.size()));
 }
 

@@ -30,8 +30,8 @@ void SayWhatIsAwaited(const Config& config, const std::map<NodeId, OtherNode>& o
     if (other == OtherNode::kSilent) silent += " " + std::to_string(id.value());
   }
   spdlog::warn(
-      "waiting to hear from node{}: it may have data that this one lacks. Start it; or, if it will "
-      "not come, begin without it: redis-cli -p {} RAFT BEGIN{}",
+      "waiting to hear from node{}: it may have data that this one lacks. Start it, or bootstrap "
+      "without it: redis-cli -p {} RAFT BEGIN{}",
       silent,
       config.port != 0 ? std::to_string(config.port) : std::to_string(config.tls_port) + " --tls",
       reasons);

@@ -89,8 +89,8 @@ tcp::endpoint PeerEndpoint(tcp::acceptor& acceptor, const std::string& host, uin
   tcp::endpoint endpoint = found.begin()->endpoint();
   if (!endpoint.address().is_loopback() || IsLoopback(host)) return endpoint;
   // Debian's /etc/hosts gives the machine's own name an address of loopback.
-  *note = "this machine takes its own name " + host + " for " + endpoint.address().to_string() +
-          ", which no other node reaches: peers are heard on all addresses";
+  *note = "this machine resolves its own name " + host + " to " + endpoint.address().to_string() +
+          ", which no other node can reach: the peer port listens on all addresses";
   return {tcp::v4(), port};
 }
 

@@ -105,7 +105,7 @@ void LogLines::Run(Shared& shared) {
     const uint64_t dropped = std::exchange(shared.dropped_since, 0);
     lock.unlock();
     if (dropped > 0) {
-      lines += "(" + std::to_string(dropped) + " lines were dropped: this log was not taken)\n";
+      lines += "(" + std::to_string(dropped) + " lines were dropped: the log output was blocked)\n";
     }
     FollowName(shared);
     WriteAll(shared.file, lines);

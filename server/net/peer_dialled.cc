@@ -178,7 +178,7 @@ void PeerLinks::Dialled::Greet() {
   timer_.expires_after(kHandshakePatience);
   timer_.async_wait([self = shared_from_this(), life = life_](const error_code& failed) {
     if (failed || life != self->life_ || !self->handshake_) return;
-    self->Complain("it accepts connections and says nothing");
+    self->Complain("peer handshake timed out");
     self->Reset();
   });
   WaitRead();

@@ -74,7 +74,7 @@ FrameState ReadHeader(std::string_view stream, size_t* length, std::string* why)
   Reader header(stream.substr(0, kHeaderBytes));
   *length = header.U32();
   if (header.U32() != Crc32c(0, stream.substr(0, 4))) {
-    *why = "a frame whose length is damaged";
+    *why = "a frame whose length is corrupt";
     return FrameState::kBroken;
   }
   if (*length == 0 || *length > kMaxFrameBytes) {
@@ -420,7 +420,7 @@ FrameState OpenFrame(std::span<char> stream, FrameSeal& seal, std::string_view* 
   if (bytes.size() < *size) return FrameState::kNeedMore;
   if (!seal.Open(bytes.substr(0, kHeaderBytes), stream.subspan(kHeaderBytes, length),
                  bytes.substr(kHeaderBytes + length, FrameSeal::kTagBytes))) {
-    *why = "a frame whose tag is wrong";
+    *why = "a frame that fails authentication";
     return FrameState::kBroken;
   }
   *body = bytes.substr(kHeaderBytes, length);

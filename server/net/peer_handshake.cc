@@ -85,7 +85,7 @@ void PutHead(std::string& out) {
 // The error in the first bytes. There may be fewer than kHeadBytes.
 std::string FaultOfHead(std::string_view stream) {
   const std::string_view magic = stream.substr(0, kMagic.size());
-  if (magic != kMagic.substr(0, magic.size())) return "no peer of this kind (magic)";
+  if (magic != kMagic.substr(0, magic.size())) return "not a Kvorum peer (wrong magic number)";
   if (stream.size() < kHeadBytes) return {};
   const uint16_t version = Reader(stream.substr(kMagic.size())).U16();
   if (version == kPeerProtocolVersion) return {};

@@ -55,7 +55,8 @@ void PeerLinks::Heard::Start() {
   socket_.write_some(boost::asio::buffer(handshake_->challenge()), error);
   timer_.expires_after(kHelloPatience);
   timer_.async_wait([self = shared_from_this()](const error_code& failed) {
-    if (!failed && !self->greeted() && self->question_ == nullptr) self->Reject("no hello in time");
+    if (!failed && !self->greeted() && self->question_ == nullptr)
+      self->Reject("peer handshake timed out");
   });
   WaitRead();
 }
@@ -79,7 +80,7 @@ void PeerLinks::Heard::Close() {
 
 void PeerLinks::Heard::CloseIfStuck(Micros now) {
   if (greeted() && inbox_.Begun() && now - heard_at_.boot_us > kFramePatienceUs) {
-    Reject("node " + std::to_string(hello_.from.value()) + " has not finished what it began");
+    Reject("node " + std::to_string(hello_.from.value()) + " timed out in the middle of a message");
   }
 }
 
@@ -133,14 +134,13 @@ bool PeerLinks::Heard::TookMessage(std::span<char> stream, const raft::Whole& wh
   if (state != FrameState::kReady) return false;
   if (const auto* on = std::get_if<OnBranch>(&message)) branch_ = on->branch;
   if (links_.node_->OnPeer(hello_.from, std::move(message), heard_at_, branch_)) return true;
-  Reject("node " + std::to_string(hello_.from.value()) +
-         " speaks of a term or an index that cannot be");
+  Reject("node " + std::to_string(hello_.from.value()) + " sent an impossible term or index");
   return false;
 }
 
 bool PeerLinks::Heard::TookQuestion(std::span<char> stream, size_t* size) {
   std::string_view request;
-  std::string why = "a question that a node does not ask";
+  std::string why = "a request that is not allowed on the peer port";
   const FrameState state = OpenFrame(stream, *seal_, &request, size, &why);
   if (state == FrameState::kNeedMore) return false;
   if (state == FrameState::kBroken || question_ != nullptr || !IsPeerQuestion(request)) {
@@ -179,7 +179,7 @@ bool PeerLinks::Heard::Greeted(std::string_view stream, size_t* size) {
     return false;
   }
   LinkVerdict verdict = LinkVerdict::kStranger;
-  why = handshake_->proved() ? Judge(&verdict) : "somebody who does not have the cluster-secret";
+  why = handshake_->proved() ? Judge(&verdict) : "a peer that does not have the cluster-secret";
   Answer(verdict);
   if (verdict != LinkVerdict::kWelcome) {
     Reject(why);
@@ -218,7 +218,7 @@ std::string PeerLinks::Heard::Judge(LinkVerdict* verdict) {
   std::string why;
   if (!knocks && !links_.node_->neighbours().Admits(hello_.from)) {
     if (links_.node_->neighbours().WasRemoved(hello_.from)) *verdict = LinkVerdict::kYouWereRemoved;
-    return sender + ", which is no member";
+    return sender + ", which is not a member";
   }
   // A knock carries nothing. RAFT ADD then tells an older release which one it needs.
   if (!knocks && !encrypts && links_.DemandsEncryption()) {

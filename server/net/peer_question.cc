@@ -96,9 +96,11 @@ Result<std::string> AskNode(const Config& config, const NodeAddress& node,
   if (keys.ok()) return AskOver(link, keys.value(), argv);
   if (keys.status().code() != StatusCode::kNotFound) return keys.status();
   if (config.PeersMustEncrypt())
-    return Status(StatusCode::kIo, "it hangs up, as a release does that cannot encrypt");
+    return Status(StatusCode::kIo,
+                  "it closed the connection, probably because its release cannot encrypt");
   if (node.port == 0)
-    return Status(StatusCode::kIo, "it hangs up, as release 0.2.0 does: name its client port");
+    return Status(StatusCode::kIo,
+                  "it closed the connection, as release 0.2.0 does: give its client port");
   return AskAsClient(config, node, argv, patience);
 }
 
@@ -114,7 +116,8 @@ Result<NodeAddress> SortPort(NodeAddress node, milliseconds patience) {
   if (status.ok() && !client.Speaks(kChallengePatience)) status = client.Send("PING\r\n");
   if (status.ok()) status = client.Receive();
   if (status.code() == StatusCode::kNotFound) {
-    return Status(StatusCode::kIo, "it hangs up, as a port for TLS does: name the peer port");
+    return Status(StatusCode::kIo,
+                  "it closed the connection, as a TLS port does: give the peer port");
   }
   if (!status.ok()) return status;
   if (client.input().starts_with('K')) node.peer_port = std::exchange(node.port, 0);

@@ -174,7 +174,7 @@ int Reactor::Run() {
   }
   const Micros repeats = node_->member().WorkToRepeat() / 1'000'000;
   if (repeats > 0) {
-    Log(Level::kNotice, "the next start executes the newest commands again, about " +
+    Log(Level::kNotice, "the next start replays the newest commands, about " +
                             std::to_string(repeats) + " s of work");
   }
   watch_.Stop();
@@ -307,7 +307,7 @@ void Reactor::WatchSignals() {
     if (error) return;
     EnsureTurn();
     if (number == SIGHUP) {  // this line creates the file again, if it was renamed
-      Log(Level::kNotice, "received SIGHUP: the log goes on in the file of its name");
+      Log(Level::kNotice, "received SIGHUP: reopening the log file");
       hangup_();
       return WatchSignals();
     }

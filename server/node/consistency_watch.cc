@@ -57,7 +57,7 @@ void ConsistencyWatch::OnDigest(NodeId from, const StateDigest& message) {
     around_.Halt(
         {StatusCode::kCorrupt, "the state of this node differs from that of a majority at index " +
                                    std::to_string(message.index.value()) +
-                                   ": its memory or its newest snapshot is damaged"});
+                                   ": its memory or its newest snapshot is corrupt"});
     return;
   }
   const raft::Core& core = around_.member().core();

@@ -32,7 +32,7 @@ void GroupSettings::Found() {
       around_.host().Log(Host::Level::kNotice,
                          std::string(row.name) + " is " +
                              store::SettingText(row, settings.Get(setting)) +
-                             " in this group, not " + store::SettingText(row, *own) +
+                             " in this shard, not " + store::SettingText(row, *own) +
                              " as in this node's configuration; CONFIG SET changes it");
     }
   }

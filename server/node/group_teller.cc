@@ -112,7 +112,7 @@ void GroupTeller::Compare() {
     if (difference.seconds != kDiffersAfterS) continue;
     around_.Happened(
         {"groups-differ", core.term(), {{"group", disk::Hex16(branch.value())}, {"in", what}}});
-    around_.host().Log(Host::Level::kWarning, "the group with the slots " + record.slots.Text() +
+    around_.host().Log(Host::Level::kWarning, "the shard with slots " + record.slots.Text() +
                                                   " differs from this one in: " + what +
                                                   "; send the last change again");
   }

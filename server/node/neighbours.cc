@@ -258,8 +258,7 @@ void Neighbours::ReportRemoval() {
   removed_at_ = around_.now().boot_us;
   around_.Happened({"removed", around_.member().core().term(), {}});
   std::string line =
-      "this node was removed from the cluster: it takes part no more and can be stopped; its id "
-      "will not be used again";
+      "this node was removed from the cluster and can be stopped; its id cannot be reused";
   if (removed_says_ != NodeId()) {
     line += " (node " + std::to_string(removed_says_.value()) + " says so)";
   }

@@ -346,7 +346,7 @@ void Node::LeadershipChanged() {
     line += ", no leader known";
   } else if (core.IsLeader()) {
     line += member_.Serves()        ? ", this node leads and serves"
-            : core.IsTransferring() ? ", this node hands leadership over"
+            : core.IsTransferring() ? ", this node is transferring leadership"
                                     : ", this node was elected";
   } else {
     line += ", node " + std::to_string(core.leader().value()) + " leads";

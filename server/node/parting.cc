@@ -15,7 +15,7 @@ void Parting::HeardOf(Branch branch) {
         {"founds", core.term(), {{"group", disk::Hex16(branch.value())}, {"cut", cut.value()}}});
   } else if (groups_.AdoptIfLeftBehind(branch)) {
     around_.host().Log(Host::Level::kWarning,
-                       "this node's disk has lost a division: it catches up with its group " +
+                       "this node's disk has lost a shard split: it catches up with its shard " +
                            disk::Hex16(branch.value()));
   } else {
     return;
@@ -41,7 +41,7 @@ void Parting::FollowLog() {
   if (std::exchange(epoch_, state.own.epoch) == state.own.epoch) return;
   const std::string slots = state.own.slots.Text();
   around_.Happened({"slots", term, {{"slots", slots}, {"epoch", epoch_}}});
-  around_.host().Log(Host::Level::kNotice, "this node's group has the slots " + slots);
+  around_.host().Log(Host::Level::kNotice, "this node's shard has slots " + slots);
   notifications_.Divided();
   blocked_.TryAll();
   guests_.DismissFormerMembers();

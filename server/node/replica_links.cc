@@ -84,7 +84,8 @@ void ReplicaLinks::Attach(Session& session, std::optional<Place> place) {
     if (known.offset <= stream().offset() && Obstacle(known, session).empty()) {
       sessions_.Push(session, traits.psync2 ? "+CONTINUE " + known.id + "\r\n" : "+CONTINUE\r\n");
       stats_.partial_syncs.Add();
-      around_.host().Log(Host::Level::kNotice, NameOfReplica(session) + " goes on at offset " +
+      around_.host().Log(Host::Level::kNotice, NameOfReplica(session) +
+                                                   " continues with a partial resync at offset " +
                                                    std::to_string(known.offset));
       replica = std::move(known);
     }
@@ -201,7 +202,7 @@ void ReplicaLinks::AwaitCut(Replica& replica, Session& session) {
     sessions_.Push(session,
                    "+FULLRESYNC " + replica.id + " " + std::to_string(cut.offset) + "\r\n");
   stats_.full_syncs.Add();
-  around_.host().Log(Host::Level::kNotice, NameOfReplica(session) + " gets a copy at index " +
+  around_.host().Log(Host::Level::kNotice, NameOfReplica(session) + " gets a full sync at index " +
                                                std::to_string(cut.index.value()));
 }
 

@@ -213,7 +213,7 @@ void Room::SetDiskFull(bool full) {
   around_.host().Log(
       full ? Host::Level::kWarning : Host::Level::kNotice,
       full ? "less than min-free-disk is free: while this node leads, it refuses writes"
-           : "there is room on the disk again");
+           : "free disk space is above min-free-disk again");
   around_.Happened({full ? "disk-full" : "disk-has-room", around_.member().core().term(), {}});
 }
 

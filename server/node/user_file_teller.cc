@@ -68,7 +68,8 @@ void UserFileTeller::TellIfDue() {
 }
 
 void UserFileTeller::NameDifferences() const {
-  around_.host().Log(Host::Level::kNotice, "the log knows the users of this node's configuration");
+  around_.host().Log(Host::Level::kNotice,
+                     "the users in this node's configuration are now replicated");
   const store::UserTable& table = around_.machine().users();
   for (const auto& [name, rules] : file_) {
     const auto user = store::FindUser(table, name.empty() ? store::kDefaultUser : name);
@@ -76,10 +77,10 @@ void UserFileTeller::NameDifferences() const {
                                                              user->HasPassword(store::kNodePassword)
                                                        : user->Text() == rules);
     if (same) continue;
-    around_.host().Log(
-        Host::Level::kWarning,
-        (name.empty() ? "requirepass" : "user " + name) +
-            " is not in this group as in this node's configuration; ACL LIST shows what counts");
+    around_.host().Log(Host::Level::kWarning,
+                       (name.empty() ? "requirepass" : "user " + name) +
+                           " differs between this shard and this node's configuration; ACL LIST "
+                           "shows the active definition");
   }
 }
 

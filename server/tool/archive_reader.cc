@@ -81,9 +81,9 @@ Result<raft::Entry> ArchiveReader::FirstFrom(UnixMs time) {
     reached = std::max(reached, log.last);
   }
   if (!wanted) {
-    return Status(StatusCode::kNotFound, dir_ + ": no entry is so late; the archive ends at " +
-                                             TimeText(LatestTimeIn(listing_)) +
-                                             ". Without --before you get that state");
+    return Status(StatusCode::kNotFound,
+                  dir_ + ": there is no entry at or after that time; the archive ends at " +
+                      TimeText(LatestTimeIn(listing_)) + ". Without --before you get that state");
   }
   raft::Entry found;
   Status status = Visit(wanted->first, wanted->last, [&](const raft::Entry& entry) {
@@ -95,7 +95,7 @@ Result<raft::Entry> ArchiveReader::FirstFrom(UnixMs time) {
   if (!status.ok()) return status;
   if (certain && found.index != Index()) return found;
   return Status(StatusCode::kNotFound,
-                dir_ + ": the entries of that time are not in the archive; it goes on with entry " +
+                dir_ + ": the entries of that time are not in the archive; it resumes at entry " +
                     std::to_string(found.index.value()) + " at " + TimeText(TimeOfEntry(found)));
 }
 

@@ -27,7 +27,7 @@ Result<ToolArguments> ToolArguments::Parse(std::span<const std::string> line,
     }
   }
   if (arguments.options.contains("--cert") != arguments.options.contains("--key"))
-    return wrong("--cert and --key belong together");
+    return wrong("--cert and --key must be given together");
   return arguments;
 }
 

@@ -81,7 +81,7 @@ Status BackupFrom(const ToolArguments& arguments, const std::string& address, do
 
 Status TakeBackup(const ToolArguments& arguments) {
   const int64_t rate = resp::ParseMemory(arguments.Option("--rate", "64mb")).value_or(0);
-  if (rate <= 0) return {StatusCode::kInvalid, "--rate takes bytes a second, such as 64mb"};
+  if (rate <= 0) return {StatusCode::kInvalid, "--rate takes bytes per second, such as 64mb"};
   const Result<std::vector<std::string>> nodes = NodesToAsk(arguments);
   if (!nodes.ok()) return nodes.status();
   NewFile file(arguments.words[1]);

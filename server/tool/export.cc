@@ -26,7 +26,7 @@ Status ExportRdb(const ToolArguments& arguments) {
   if (!state.ok()) return state.status();
   store::Machine& machine = *state.value();
   if (machine.import().hides_data())
-    return {StatusCode::kInvalid, "this state has only a part of an import"};
+    return {StatusCode::kInvalid, "this state contains an unfinished import"};
   const store::Glob wanted(arguments.Option("--match", "*"));
   store::RdbWriter writer(form, [&](const store::Record& record) {
     return !arguments.options.contains("--match") || wanted.Matches(record.key());
@@ -43,8 +43,8 @@ Status ExportRdb(const ToolArguments& arguments) {
   if (reader.empty() && writer.newer_key()) {
     return {StatusCode::kInvalid,
             "fields of '" + store::PlainLine(*writer.newer_key()) +
-                "' have deadlines, which each server writes in its own way: add --for redis (7.4 "
-                "and newer) or --for valkey (9.0 and newer)"};
+                "' have TTLs, which Redis and Valkey encode differently: add --for redis (7.4 and "
+                "newer) or --for valkey (9.0 and newer)"};
   }
   if (status.ok()) status = file.Keep();
   if (status.ok()) std::cout << arguments.words[1] << ": " << writer.keys() << " keys\n";

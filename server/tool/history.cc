@@ -40,11 +40,12 @@ struct StoppedNode {
 Status ReadNode(disk::Files& files, const std::string& dir, StoppedNode& node) {
   const auto owner = disk::ReadIdentity(files, dir);
   if (!owner.ok()) return owner.status();
-  if (!owner.value()) return {StatusCode::kInvalid, dir + ": no data directory, and no archive"};
+  if (!owner.value())
+    return {StatusCode::kInvalid, dir + ": neither a data directory nor an archive"};
   node.cluster_id = owner.value()->cluster_id;
   auto lock = disk::LockDirectory(files, dir);
   if (lock.status().code() == StatusCode::kBusy)
-    return {StatusCode::kBusy, dir + ": a node runs on it: stop it first"};
+    return {StatusCode::kBusy, dir + ": a node is using this directory: stop it first"};
   if (lock.ok()) node.lock = std::move(lock).value();
   return disk::ReadLog(files, disk::JoinPath(dir, "wal"), nullptr, nullptr, &node.log);
 }
@@ -75,7 +76,7 @@ Loaded LoadBase(disk::Files& files, const std::string& dir, StoppedNode& node, I
   if (const auto all = files.List(dir); all.ok()) names = all.value();
   std::ranges::reverse(names);  // the index comes first in a name
   Status why(StatusCode::kNotFound,
-             dir + ": the log was cut, and no snapshot from before that place leads to it");
+             dir + ": the log was compacted, and no snapshot covers that position");
   for (const std::string& name : names) {
     raft::SnapshotMeta meta;
     if (!disk::ParseSnapshotName(name, &meta) || meta.index < node.log.base.index ||
@@ -97,7 +98,7 @@ Status ApplyFirst(store::Machine& machine, const raft::Entry& entry, uint64_t co
                   SkipList& skips) {
   if (entry.type != raft::EntryType::kBatch) {
     if (entry.type == raft::EntryType::kConfig && !raft::DecodeConfiguration(entry.payload.view()))
-      return {StatusCode::kCorrupt, "a configuration in the log makes no sense"};
+      return {StatusCode::kCorrupt, "a malformed configuration entry in the Raft log"};
     replica::ApplyWithoutCommands(machine, entry);
     return Status::Ok();
   }
@@ -159,7 +160,7 @@ struct Moment {
 
 Status BadIndex() {
   return {StatusCode::kInvalid,
-          "--index takes a place as 'kvorum-tool log' prints it, such as 17.2"};
+          "--index takes a position as 'kvorum-tool log' prints it, such as 17.2"};
 }
 
 Result<Moment> MomentIn(const ToolArguments& arguments) {
@@ -192,10 +193,10 @@ Loaded LoadFromNode(disk::Files& files, const std::string& path, Moment moment, 
     const auto first = std::ranges::find_if(
         entries, [&](const raft::Entry& entry) { return TimeOfEntry(entry) >= *moment.time; });
     if (first == entries.end())
-      return Status(StatusCode::kNotFound, path + ": no entry is so late");
+      return Status(StatusCode::kNotFound, path + ": there is no entry at or after that time");
     if (node.log.base.index != Index() && std::none_of(entries.begin(), first, TimeOfEntry))
-      return Status(StatusCode::kNotFound,
-                    path + ": the log was cut, and begins at " + TimeText(TimeOfEntry(*first)));
+      return Status(StatusCode::kNotFound, path + ": the log was compacted, and begins at " +
+                                               TimeText(TimeOfEntry(*first)));
     moment.Found(*first);
   }
   Loaded loaded = LoadBase(files, disk::JoinPath(path, "snapshots"), node,
@@ -330,7 +331,7 @@ Loaded LoadSource(const std::string& path, const std::string& history, const Mom
   if (moment.entry == Moment::kEnd && !moment.time && skips.empty())
     return LoadSnapshot(files, path);
   return Status(StatusCode::kInvalid,
-                path + " is no archive and no data directory, which " +
+                path + " is neither an archive nor a data directory, which " +
                     (skips.empty() ? "--index and --before need" : "--skip needs"));
 }
 

@@ -36,8 +36,10 @@ Result<std::unique_ptr<store::Machine>> FirstState(disk::Files& files,
   // Under another id the nodes see by themselves that the stream for replicas is not theirs.
   if (!changes && ClusterOfSource(files, source) != cluster) return {nullptr};
   if (members > 1 && folder.ok() && !archive)
-    return Status(StatusCode::kInvalid,
-                  source + ": several nodes can only begin with one snapshot file, or an archive");
+    return Status(
+        StatusCode::kInvalid,
+        source +
+            ": restoring several members requires a snapshot file or an archive as the source");
   if (members > 1 && archive && !has("--index") && !has("--before"))
     return Status(StatusCode::kInvalid,
                   source + " may grow: give each member the same --index or --before");
@@ -46,7 +48,7 @@ Result<std::unique_ptr<store::Machine>> FirstState(disk::Files& files,
   store::Machine& machine = *state.value();
   if (!changes && !machine.replication().on()) return {nullptr};
   if (holds && machine.import().hides_data())
-    return Status(StatusCode::kInvalid, "this state has only a part of an import");
+    return Status(StatusCode::kInvalid, "this state contains an unfinished import");
   machine.replication().End();
   if (holds) machine.HoldExpiry();
   if (has("--reset-users")) machine.ForgetUsers();

@@ -29,7 +29,7 @@ std::string WithoutFooter(const std::string& dump) {
 Status VisitKeys(store::Machine& machine, const std::string& pattern,
                  const std::function<Status(DumpedKey&)>& visit) {
   if (machine.import().hides_data())
-    return {StatusCode::kInvalid, "this state has only a part of an import"};
+    return {StatusCode::kInvalid, "this state contains an unfinished import"};
   for (uint8_t database = 0; database < store::kDatabases; ++database) {
     std::string cursor = "0";
     do {

@@ -81,7 +81,7 @@ class Archive(unittest.TestCase):
             export = "export", source, self.folder / "dump.rdb", "--before"
             self.assertIn(" 0 keys", self.tool(*export, written))
             self.assertIn(" 2 keys", self.tool(*export, moment))
-            self.assertIn("no entry is so late", self.tool(*export, "2999-01-01 00:00:00", code=1))
+            self.assertIn("no entry at or after", self.tool(*export, "2999-01-01 00:00:00", code=1))
         new = self.restored("--before", moment, "--reset-users")
         self.connect(new).pipeline([("PERSIST", "b"), ("SAVE",)])
         new.kill(1)
@@ -138,7 +138,7 @@ class Archive(unittest.TestCase):
         client("SET", "last", 1)
         self.assertEqual(cluster.terminate(1), 0)
         restore = "restore", self.archive, self.folder / "new", 1
-        for error, *options in (("takes a time", "--before", ""), ("takes a place", "--index", "x"),
+        for error, *options in (("takes a time", "--before", ""), ("takes a position", "--index", "x"),
                                 ("the log ends", "--index", 999), ("choose one", "--history", "x"),
                                 ("not both", "--index", 2, "--before", "2020-01-01 00:00:00"),
                                 ("may grow", "--members", "1,2", "--cluster-id", 1)):

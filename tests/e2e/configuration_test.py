@@ -128,7 +128,7 @@ class FromRedis(InAFolder):
         old("HSET", "hash", "field", "value")
         old("SAVE")
         data = "--port", str(self.port), "--dir"
-        self.assertIn("has data of Redis (dump.rdb)", self.refusal(*data, self.folder, "--node-id", "2", "--join",
+        self.assertIn("has Redis data (dump.rdb)", self.refusal(*data, self.folder, "--node-id", "2", "--join",
                                                                    f"127.0.0.1:{old_port}"))
         self.assertEqual(sorted(os.listdir(self.folder)), ["dump.rdb", "log"], "nothing was begun")
         # Redis's MIGRATE works, too.

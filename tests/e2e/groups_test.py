@@ -229,7 +229,7 @@ class Members(unittest.TestCase):
             cluster.kill(1)
             cluster.start(1, *lines)
             self.assertNotEqual(cluster.nodes[1].process.wait(30), 0)
-            self.assertIn("began as one group", cluster.log_tail(1))
+            self.assertIn("bootstrapped with one shard", cluster.log_tail(1))
 
 
 if __name__ == "__main__":

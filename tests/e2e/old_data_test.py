@@ -98,7 +98,7 @@ class OldData(unittest.TestCase):
         for name in "appendonlydir/appendonly.aof", "appendonly.aof", "dump.rdb":
             self.clear()
             self.add(name)
-            self.assertIn(f"the working directory has data of Redis ({name}", self.refusal())
+            self.assertIn(f"the working directory has Redis data ({name}", self.refusal())
         self.assertIsNone(self.source("--dir", "./kvorum-data"))
         self.assertIsNone(self.source(), "an existing node keeps its directory")
 

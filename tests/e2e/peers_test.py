@@ -276,7 +276,7 @@ class Secrets(unittest.TestCase):
                 a.peer_port, b.peer_port = b.peer_port, a.peer_port
             for cluster in (production, staging):
                 cluster.start(1)
-            refused = "peer link refused: somebody who does not have the cluster-secret"
+            refused = "peer link refused: a peer that does not have the cluster-secret"
             for cluster in (production, staging):
                 wait_until(lambda c=cluster: any(refused in c.log_tail(n, 1000) for n in (2, 3)),
                            "it was refused")

@@ -35,7 +35,7 @@ class Rewrite(unittest.TestCase):
         self.cluster.file.write_text(text)
         self.cluster.nodes[1].log += ".next"
         self.cluster.start_all()
-        wait_until(lambda: "the log knows the users" in self.cluster.log_tail(1, 1000), "the file is applied")
+        wait_until(lambda: "are now replicated" in self.cluster.log_tail(1, 1000), "the file is applied")
         return self.enterContext(self.cluster.client(1, proxy=True))
 
     def test_a_revoked_password_does_not_return_with_a_later_edit(self) -> None:

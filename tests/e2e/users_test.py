@@ -57,7 +57,7 @@ class Users(unittest.TestCase):
 
     def test_a_way_in_when_every_password_is_lost(self):
         with Cluster(SERVER, options=("--user", "default", "off")) as cluster:
-            wait_until(lambda: "the log knows the users" in cluster.log_tail(2, 1000), "the first users")
+            wait_until(lambda: "are now replicated" in cluster.log_tail(2, 1000), "the first users")
             cluster.kill(2)
             cluster.start(2, "--user", *ADMIN)
             wait_for(cluster, "admin boss")

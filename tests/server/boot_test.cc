@@ -32,7 +32,7 @@ TEST(Boot, ANodeThatHadALogDoesNotBeginAnother) {
   for (int start = 0; start < 2; ++start) {
     const Result<Booted> booted = Boot(files, config, /*random=*/7);
     ASSERT_EQ(booted.status().code(), StatusCode::kCorrupt);
-    EXPECT_TRUE(booted.status().message().starts_with("wal: no log is here"));
+    EXPECT_TRUE(booted.status().message().starts_with("wal: the WAL is missing"));
   }
 }
 

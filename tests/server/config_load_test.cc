@@ -165,7 +165,7 @@ TEST_F(ConfigLoad, ByteOrderMarks) {
   EXPECT_EQ(LoadFile("\xEF\xBB\xBFport 7001\r\n"), "ok");
   EXPECT_EQ(config_.port, 7001);
   EXPECT_EQ(LoadFile({"\xFF\xFEp\0o\0r\0t\0", 10}),
-            "a.conf: this is no text, or no UTF-8: save the file as UTF-8");
+            "a.conf: this is not UTF-8 text: save the file as UTF-8");
 }
 
 TEST_F(ConfigLoad, AllFaultsAtOnce) {
@@ -263,7 +263,7 @@ TEST_F(ConfigLoad, ClusterNodesThatMakeNoSense) {
   EXPECT_EQ(Load({"--cluster-nodes", "1=a:1@2 2=b:1@2"}),
             "node-id must be given: cluster-nodes names several nodes");
   EXPECT_EQ(with("2=b:1@2 3=c:1@2"), "node-id 1 is not in cluster-nodes");
-  EXPECT_EQ(with("1=a:1@2 1=b:1@2"), "node 1 in cluster-nodes is there twice");
+  EXPECT_EQ(with("1=a:1@2 1=b:1@2"), "node 1 in cluster-nodes is listed twice");
   EXPECT_EQ(with("1=a:1@2 2=b:1"), "node 2 in cluster-nodes has no peer port");
   EXPECT_EQ(with("1=a:1@2 2=a:1@3"), "node 1 in cluster-nodes has a port of node 2");
   EXPECT_EQ(with("1=a:1@2 2=a:3@2"), "node 1 in cluster-nodes has a port of node 2");
@@ -278,8 +278,9 @@ TEST_F(ConfigLoad, ClusterNodesThatMakeNoSense) {
 TEST_F(ConfigLoad, PeersOnOtherMachinesNeedASecret) {
   const std::string far = "1=127.0.0.1:1@2 2=10.1.2.3:1@2";
   const std::string fault =
-      " is another machine, and without a cluster-secret anybody could take part: give all nodes "
-      "the same one (openssl rand -hex 32), or name the networks that are to be believed with "
+      " is another machine, and without a cluster-secret peers cannot be authenticated: give all "
+      "nodes "
+      "the same one (openssl rand -hex 32), or list trusted networks in "
       "cluster-trust";
   const auto with = [&](const std::string& nodes, const Arguments& more) {
     Arguments arguments{"--node-id", "1", "--cluster-nodes", nodes};
@@ -306,10 +307,10 @@ TEST_F(ConfigLoad, ClusterSecret) {
       "--cluster-secret: 'cluster-secret': a secret has 16 to 256 bytes: openssl rand -hex 32");
   EXPECT_EQ(Load({"--cluster-secret", good, good, good}),
             "--cluster-secret: 'cluster-secret': at most two secrets are known at a time");
-  EXPECT_EQ(
-      Load({"--cluster-trust", "10.1.0.0/33"}),
-      "--cluster-trust: 'cluster-trust 10.1.0.0/33': '10.1.0.0/33' is no address and no network "
-      "like 10.1.0.0/16");
+  EXPECT_EQ(Load({"--cluster-trust", "10.1.0.0/33"}),
+            "--cluster-trust: 'cluster-trust 10.1.0.0/33': '10.1.0.0/33' is neither an IP address "
+            "nor a CIDR range "
+            "such as 10.1.0.0/16");
 }
 
 // The same host can be spelled in different ways.

@@ -28,14 +28,14 @@ TEST_F(ConfigLoad, NodesOfAllFirstGroupsHaveOneClusterId) {
 
 TEST_F(ConfigLoad, WrongFirstGroupsAreNamed) {
   const std::pair<std::string, std::string> cases[] = {
-      {"101-16383 3=c:1@2", "no group has slot 100"},
-      {"99-16383 3=c:1@2", "two groups have slot 99"},
-      {"100-16384 3=c:1@2", "'100-16384' is no range of slots"},
+      {"101-16383 3=c:1@2", "no shard has slot 100"},
+      {"99-16383 3=c:1@2", "two shards have slot 99"},
+      {"100-16384 3=c:1@2", "'100-16384' is not a slot range"},
       {"100-16383", "no nodes follow"},
-      {"100-16383 2=c:1@2", "node 2 is there twice"},
+      {"100-16383 2=c:1@2", "node 2 is listed twice"},
       {"100-16383 3=b:1@2", "has a port of node 2"},
       {"100-16383 3=c:1", "node 3 has no peer port"},
-      {"100-16383 3=c:1@2\nnode-id 4", "no group has node-id 4"},
+      {"100-16383 3=c:1@2\nnode-id 4", "no shard has node-id 4"},
       {"100-16383 3=c:1@2\ncluster-nodes 1=a:1@2", "it replaces cluster-nodes"},
       {"100-16383 3=c:1@2\nlearner yes", "learner needs join"}};
   for (const auto& [line, error] : cases) {

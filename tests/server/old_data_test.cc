@@ -34,9 +34,8 @@ TEST(OldData, KeepANewNodeOfAClusterFromStarting) {
   EXPECT_TRUE(FindOldData(files, config).ok());
   const std::string_view name = "mine.rdb";
   EXPECT_EQ(FindDirective("dbfilename")->set(config, {&name, 1}), "");
-  EXPECT_TRUE(FindOldData(files, config)
-                  .message()
-                  .starts_with("./kvorum-data has data of Redis (mine.rdb)"));
+  EXPECT_TRUE(
+      FindOldData(files, config).message().starts_with("./kvorum-data has Redis data (mine.rdb)"));
   // The node has begun without them: these are only old files.
   ASSERT_TRUE(disk::EnsureIdentity(files, "", {1, NodeId(1), 1}).ok());
   EXPECT_TRUE(FindOldData(files, config).ok());
