@@ -38,9 +38,9 @@ COPY LICENSE NOTICE /usr/share/doc/kvorum/
 
 VOLUME /data
 WORKDIR /data
-# Cluster clients, plain clients, other nodes, metrics. Only the first is open by default.
+# Cluster clients, standalone clients, peers, metrics. Only the first is open by default.
 EXPOSE 6379 6479 16379 9101
-# After SIGTERM, the server hands over the leadership, answers commands in progress and exits with 0.
+# After SIGTERM, the server transfers leadership, finishes running commands and exits with 0.
 STOPSIGNAL SIGTERM
 HEALTHCHECK --interval=5s --timeout=3s --start-period=60s --retries=3 CMD ["docker-healthcheck.sh"]
 ENTRYPOINT ["docker-entrypoint.sh"]

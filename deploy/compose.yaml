@@ -2,21 +2,21 @@
 #
 #   docker compose -f deploy/compose.yaml up --build
 #
-# Three nodes, Prometheus and Grafana, everything on this machine's loopback only:
-#   redis-cli -c -p 6379        any of 6379-6381; redirects lead to the others
-#   redis-cli -p 6479           any of 6479-6481; every node serves plain clients
+# Three nodes, Prometheus and Grafana, all published on loopback only:
+#   redis-cli -c -p 6379        any of 6379-6381; a cluster client follows redirects
+#   redis-cli -p 6479           any of 6479-6481; every node serves standalone clients
 #   http://localhost:3000       Grafana opens on the Kvorum dashboard, no login
 #   http://localhost:9090       Prometheus, with the alert rules
 #
-# Nodes tell clients 127.0.0.1 and the published port. For clients in containers of the same
-# network, remove the two ANNOUNCE lines of each node: then nodes tell them kvorum-N and its port.
+# Nodes redirect clients to 127.0.0.1 and the published port. For clients in containers on the same
+# network, remove the ANNOUNCE lines. Redirects then point to kvorum-N and its port.
 
 x-kvorum: &kvorum
   image: kvorum
   build:
     context: ..
   restart: unless-stopped
-  # Time to hand over the leadership.
+  # Time for the leadership transfer at shutdown.
   stop_grace_period: 30s
 
 x-environment: &environment
@@ -27,7 +27,7 @@ x-environment: &environment
   KVORUM_CLUSTER_ANNOUNCE_IP: 127.0.0.1
 
 services:
-  # Creates the nodes' common secret, once.
+  # Generates the cluster secret, once.
   secret:
     <<: *kvorum
     restart: "no"

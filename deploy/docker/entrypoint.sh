@@ -8,11 +8,11 @@
 #   docker run kvorum kvorum-tool wal verify /data/wal another program
 #   docker run -e KVORUM_PROXY_PORT=6479 kvorum    directives from the environment
 #   docker run kvorum redis-server --save 60 1     the command of a compose file for Redis or Valkey
-# As root, it gives /data to the user kvorum and continues as that user. It respects `--user`.
+# As root, it chowns /data to the user kvorum and drops to that user. It respects `--user`.
 set -eu
 
 # A file written for Redis may rely on its defaults: data in the working directory, and all addresses.
-# The server says which directives are given, in included files, variables and options, too.
+# --check-config lists the directives that are set, also by includes, variables and options.
 add_defaults_of_redis() {
   given=" $(kvorum-server --check-config "$@" | sed -n '/^taken:/,/^[^ ]/s/^ //p' | tr '\n' ' ')"
   case "$given" in
@@ -57,7 +57,7 @@ if [ "$1" = kvorum-server ]; then
   if [ "$(umask)" = 0022 ]; then
     umask 0077
   fi
-  # Without a file from the user, take the image's: it listens on the container's addresses.
+  # Without a file from the user, use the image's, which listens on the container's addresses.
   case "${2:-}" in
     *.conf)
       shift

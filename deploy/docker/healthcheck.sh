@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
 #
-# Healthy: the server's main thread works, also while it loads data or executes a long command. A
-# missing leader is a fault of the cluster, not of this container: see /readyz.
+# Healthy: the server's main thread is not stuck. Loading data or a long command counts as healthy.
+# A missing leader is a problem of the cluster, not of this container; /readyz reports that.
 exec kvorum-tool alive

@@ -6,7 +6,8 @@
 #     --from-literal=cluster-secret=$(openssl rand -hex 32) --from-literal=password=$(openssl rand -hex 32)
 #   kubectl apply -f deploy/kubernetes/kvorum.yaml
 #
-# Plain clients connect to kvorum:6379, cluster clients to kvorum-nodes:6379, both with the password.
+# Standalone clients connect to kvorum:6379, and cluster clients to kvorum-nodes:6379. Both need the
+# password.
 apiVersion: v1
 kind: Service
 metadata:
@@ -15,10 +16,10 @@ metadata:
 spec:
   selector: {app: kvorum}
   ports:
-    # Each node serves plain clients at this port, so it does not matter which one they reach.
+    # Every node serves standalone clients on its proxy port, so any pod will do.
     - {name: redis, port: 6379, targetPort: proxy}
 ---
-# Gives each node a name of its own: kvorum-1.kvorum-nodes.
+# Gives each node a stable DNS name: kvorum-1.kvorum-nodes.
 apiVersion: v1
 kind: Service
 metadata:
@@ -26,7 +27,7 @@ metadata:
   labels: {app: kvorum}
 spec:
   clusterIP: None
-  # A node is ready when it has found the others, so they need each other's names before that.
+  # A node becomes ready only after it reaches its peers, so their names must resolve before that.
   publishNotReadyAddresses: true
   selector: {app: kvorum}
   ports:
@@ -39,7 +40,7 @@ kind: PodDisruptionBudget
 metadata:
   name: kvorum
 spec:
-  # Two of three nodes are the majority that writes need.
+  # The quorum is two of three nodes.
   maxUnavailable: 1
   selector:
     matchLabels: {app: kvorum}
@@ -54,7 +55,7 @@ spec:
   # kvorum-1 is node 1. There is no node 0.
   ordinals: {start: 1}
   serviceName: kvorum-nodes
-  # A new cluster begins when all its nodes have heard from each other.
+  # A new cluster bootstraps only when all its nodes have reached each other.
   podManagementPolicy: Parallel
   selector:
     matchLabels: {app: kvorum}
@@ -62,7 +63,7 @@ spec:
     metadata:
       labels: {app: kvorum}
     spec:
-      # Time to hand over the leadership and to answer the commands in progress.
+      # Time to transfer leadership and to finish running commands.
       terminationGracePeriodSeconds: 30
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -75,8 +76,8 @@ spec:
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
       topologySpreadConstraints:
-        # A machine that holds two of three nodes takes the majority with it. For a trial on one
-        # machine, write ScheduleAnyway.
+        # If one machine ran two of the three nodes, its failure would lose the quorum. For a test on
+        # a single machine, use ScheduleAnyway.
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: DoNotSchedule
@@ -103,14 +104,14 @@ spec:
               valueFrom: {secretKeyRef: {name: kvorum, key: password}}
             - {name: KVORUM_PROXY_PORT, value: "6479"}
             - {name: KVORUM_METRICS_PORT, value: "9101"}
-            # The memory limit below is twice this and 1 GB.
+            # The memory limit below is twice this plus 1 GB.
             - {name: KVORUM_MAXMEMORY, value: "1gb"}
           ports:
             - {name: cluster, containerPort: 6379}
             - {name: proxy, containerPort: 6479}
             - {name: peers, containerPort: 16379}
             - {name: metrics, containerPort: 9101}
-          # A restart helps a process that hangs, never a node that misses the others.
+          # Restart only a hung process. A restart does not help a node that cannot reach its peers.
           livenessProbe:
             httpGet: {path: /livez, port: metrics}
             timeoutSeconds: 3
