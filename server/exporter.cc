@@ -274,7 +274,8 @@ void Exporter::AddPeer(NodeId peer) {
                labels);
   catalog_.Add("kvorum_peer_round_trip_seconds", "Heartbeat round trip, on the leader.",
                gauges->round_trip_us, labels, 1e-6);
-  catalog_.Add("kvorum_peer_inflight_messages", "AppendEntries not acknowledged, on the leader.",
+  catalog_.Add("kvorum_peer_inflight_messages",
+               "AppendEntries messages that the peer has not acknowledged yet. Leader only.",
                gauges->inflight_messages, labels);
   catalog_.Add("kvorum_peer_inflight_bytes", "Payload bytes not acknowledged, on the leader.",
                gauges->inflight_bytes, labels);
