@@ -193,6 +193,31 @@ class Client:
         raise ConnectionError(f"no RESP: {line!r}")
 
 
+class RawClient(Client):
+    """A Client that can also return a reply byte for byte."""
+
+    parts = None  # during read_raw
+
+    def line(self):
+        return self.keep(super().line())
+
+    def exactly(self, count):
+        return self.keep(super().exactly(count))
+
+    def keep(self, data):
+        if self.parts is not None:
+            self.parts += data, b"\r\n"
+        return data
+
+    def read_raw(self):
+        """(the reply, its bytes)"""
+        self.parts = []
+        try:
+            return self.read(), b"".join(self.parts)
+        finally:
+            self.parts = None
+
+
 class ClusterClient:
     """Follows MOVED from any node. Repeats a command that certainly had no effect, for up to
     `patience` seconds. Raises a lost connection, because the command may have been executed."""
