@@ -51,6 +51,7 @@ bool ParseLine(const std::string& line, check::Op* op) {
   std::string word;
   if (!(in >> op->client >> op->invoked >> returned >> word)) return false;
   op->reply = Unquoted(word);
+  op->chain = static_cast<uint64_t>(op->invoked) + 1;  // 0 would mean "sent alone"
   if (returned != "-") {
     op->returned = 0;
     std::from_chars(returned.data(), returned.data() + returned.size(), op->returned);

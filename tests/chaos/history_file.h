@@ -6,7 +6,8 @@
 //   <client> <invoked us> <returned us, or -> <reply> <argument> <argument> ...
 //
 // Each operation is a line. In replies and arguments, '%' and every byte that is no printable ASCII
-// character is written %XX. An empty one is %-.
+// character is written %XX. An empty one is %-. Operations of one client with the same invocation
+// time are a pipeline: they must take effect in the order of their lines.
 #pragma once
 
 #include <string>
