@@ -28,3 +28,14 @@ kvorum_test(chaos_scenarios_test
   LINK kvorum_chaos
   LABELS chaos)
 set_tests_properties(chaos_scenarios_test PROPERTIES RUN_SERIAL ON)
+
+# All features at once, and the tests of its checks. Both need kvorum-chaos as the checker.
+find_package(Python3 REQUIRED COMPONENTS Interpreter)
+add_test(NAME everything_test
+  COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/everything/everything_test.py
+    $<TARGET_FILE:kvorum-server> $<TARGET_FILE:kvorum-chaos> --seed 1 --seconds 60)
+set_tests_properties(everything_test PROPERTIES TIMEOUT 600 LABELS chaos RUN_SERIAL ON)
+add_test(NAME everything_checks_test
+  COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/everything/checks_test.py
+    $<TARGET_FILE:kvorum-chaos>)
+set_tests_properties(everything_checks_test PROPERTIES TIMEOUT 120 LABELS e2e)

@@ -1,0 +1,51 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Each client's order, also across pipelines: connections append ascending numbers to lists."""
+from deployment import MOVING
+from request import Outcome, Route, single
+
+from workloads.workload import Workload
+
+
+class Order(Workload):
+    name = "order"
+
+    @staticmethod
+    def key(tag):
+        return f"app:{{{tag}}}:order"
+
+    def generate(self, turn):
+        serial = turn.serial()
+        return single("RPUSH", self.key(turn.tag), serial, note=serial)
+
+    def final_reads(self, requests):
+        return [single("LRANGE", self.key(tag), 0, -1) for tag in self.tags]
+
+    def check(self, requests, run):
+        writes = {request.note: request for request in requests if request.note}
+        lists = [[int(element) for element in request.reply] for request in requests if not request.note]
+        stored = {serial for serials in lists for serial in serials}
+        if len(stored) != sum(map(len, lists)):
+            run.report.add("a write was executed twice")
+        for serial in stored - writes.keys():
+            run.report.add(f"nobody has written {serial}")
+        for serial, write in writes.items():
+            if write.done and serial not in stored:
+                run.report.add(f"an acknowledged write is lost: {write}")
+            if write.outcome is Outcome.REFUSED and serial in stored:
+                run.report.add(f"a refused write was executed: {write}")
+        for serials in lists:
+            check_ascending([writes[serial] for serial in serials if serial in writes], run)
+
+
+def check_ascending(executed, run):
+    newest = {}
+    for write in executed:
+        later = newest.setdefault(write.connection, write)
+        if write.note >= later.note:
+            newest[write.connection] = write
+            continue
+        # Until the split has ended, the client cannot know which shard executes a write to a moving slot.
+        moving = write.tag == MOVING and write.sent < run.nemesis.split_at
+        abandoned = write.outcome is Outcome.INDOUBT and (write.route is Route.OTHER_SHARD or moving)
+        fault = "relayed_write_comes_late" if abandoned else None
+        run.report.add(f"{write} was executed after {later}", fault)
