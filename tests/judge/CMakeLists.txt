@@ -5,8 +5,8 @@ target_include_directories(kvorum_judge_clock PRIVATE ${PROJECT_SOURCE_DIR})
 target_compile_options(kvorum_judge_clock PRIVATE -Wall -Wextra -Werror)
 
 kvorum_program(kvorum-judge
-  SOURCES arguments.cc effects.cc judge.cc main.cc redis.cc release.cc reply.cc scripts.cc
-          syntax.cc table.cc
+  SOURCES arguments.cc effects.cc judge.cc main.cc print.cc redis.cc release.cc reply.cc
+          scripts.cc syntax.cc table.cc
   LINK kvorum_store_fixture)
 kvorum_knows_source_dir(main.cc)
 set_source_files_properties(redis.cc PROPERTIES
@@ -18,3 +18,9 @@ add_test(NAME judge_commands COMMAND kvorum-judge --seeds 2000)
 add_test(NAME judge_effects COMMAND kvorum-judge --effects --seeds 300)
 set_tests_properties(judge_scripts judge_commands judge_effects PROPERTIES
   TIMEOUT 300 LABELS judge SKIP_RETURN_CODE 77)
+
+find_package(Python3 REQUIRED COMPONENTS Interpreter)
+add_test(NAME judge_routes COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/routes_test.py
+  $<TARGET_FILE:kvorum-server> $<TARGET_FILE:kvorum-judge>)
+# The label is e2e because it needs the server and takes too long for `make check`.
+set_tests_properties(judge_routes PROPERTIES TIMEOUT 300 LABELS e2e)

@@ -16,6 +16,7 @@
 #include "store/command/families.h"
 #include "tests/judge/effects.h"
 #include "tests/judge/judge.h"
+#include "tests/judge/print.h"
 #include "tests/judge/scripts.h"
 #include "tests/judge/table.h"
 #include "tests/store/printable.h"
@@ -30,6 +31,7 @@ constexpr size_t kMostReported = 10;
 struct Options {
   bool scripts = false;
   bool effects = false;
+  bool print = false;
   std::string server;  // empty: the one that is installed
   std::vector<std::string> families;
   uint64_t first_seed = 1;
@@ -53,8 +55,9 @@ class Findings : public testing::EmptyTestEventListener {
 };
 
 [[noreturn]] void Usage() {
-  std::cerr << "kvorum-judge [--family hashes,lists] [--seeds 1000] [--first-seed 1] [--commands "
-               "150] [--effects] [--server path]\nkvorum-judge --scripts [--server path]\n";
+  std::cerr
+      << "kvorum-judge [--family hashes,lists] [--seeds 1000] [--first-seed 1] [--commands "
+         "150] [--effects | --print] [--server path]\nkvorum-judge --scripts [--server path]\n";
   std::exit(2);
 }
 
@@ -64,6 +67,10 @@ Options Parse(int argc, char** argv) {
     const std::string_view name = argv[i];
     if (name == "--scripts" || name == "--effects") {
       (name == "--scripts" ? options.scripts : options.effects) = true;
+      continue;
+    }
+    if (name == "--print") {
+      options.print = true;
       continue;
     }
     if (++i == argc) Usage();
@@ -163,6 +170,13 @@ int Main(int argc, char** argv) {
     std::cout << "\n";
   }
   if (table.size() == 0) return std::cerr << "nothing is left to judge\n", 2;
+  if (options.print) {
+    for (uint64_t i = 0; i < options.seeds; ++i) {
+      std::cout << ToJson(table.Draw(options.first_seed + i, options.commands, differences))
+                << "\n";
+    }
+    return 0;
+  }
   const size_t found = options.scripts ? JudgeScripts(judge, table, differences)
                                        : JudgeSeeds(judge, table, differences, options);
   std::cout << (found == 0 ? "no difference" : "\n" + std::to_string(found) + " differences")
