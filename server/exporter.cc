@@ -29,6 +29,7 @@ Exporter::Exporter(const Config& config, const Node& node, const WalThread& wal_
   AddConsensus();
   AddDisk();
   AddClients();
+  AddData();
   AddReplicas();
   AddPeers();
   AddPages();
@@ -185,6 +186,11 @@ void Exporter::AddClients() {
                stats.error_replies);
   catalog_.Add("kvorum_protocol_errors_total", "Connections closed for invalid RESP.",
                stats.protocol_errors);
+  catalog_.Add("kvorum_evicted_clients_total", "Clients disconnected for maxmemory-clients.",
+               node_.stats().count().evicted_clients);
+}
+
+void Exporter::AddData() {
   catalog_.Add("kvorum_keys", "Keys, including expired ones that are not yet removed.", keys_);
   catalog_.Add("kvorum_expiring_keys", "Keys with a TTL.", expiring_keys_);
   catalog_.Add("kvorum_expiry_held", "1 if expiry is paused until RAFT RESUME-EXPIRY.",
@@ -206,8 +212,6 @@ void Exporter::AddClients() {
   catalog_.Add("kvorum_script_work_peak_seconds",
                "Highest work of one script since the start, as script-work-limit counts it.",
                machine.script_work_peak_ns, {}, 1e-9);
-  catalog_.Add("kvorum_evicted_clients_total", "Clients disconnected for maxmemory-clients.",
-               node_.stats().count().evicted_clients);
   catalog_.Add("kvorum_keyspace_hits_total", "Key lookups that found the key.",
                machine.keyspace_hits);
   catalog_.Add("kvorum_keyspace_misses_total", "Key lookups that did not find the key.",
@@ -310,7 +314,7 @@ void Exporter::AddPages() {
   // A long command is no reason to kill a node: all replicas may be executing it.
   http_.Handle("/livez", [this] {
     return watch_.Look() == ReactorWatch::Finding::kStandsStill
-               ? metrics::HttpReply{503, "the server's main thread stands still\n"}
+               ? metrics::HttpReply{503, "the server's main thread is stuck\n"}
                : metrics::HttpReply{200, "ok\n"};
   });
   http_.Handle("/readyz", [this] {

@@ -52,6 +52,7 @@ class Exporter {
   void AddConsensus();
   void AddDisk();
   void AddClients();
+  void AddData();
   void AddReplicas();
   void AddPeers();
   void AddPeer(NodeId peer);

@@ -119,8 +119,8 @@ void InviteClients(const Config& config) {
   };
   if (std::all_of(config.bind.begin(), config.bind.end(), local) && !IsLoopback(self->host)) {
     spdlog::warn(
-        "only this machine can connect: bind names loopback addresses alone, and clients "
-        "are sent to {}",
+        "only this machine can connect: bind has only loopback addresses, but clients "
+        "are redirected to {}",
         self->host);
   }
 }
@@ -130,15 +130,16 @@ void InviteClients(const Config& config) {
 void DiskFailed(const Status& status) {
   const bool full = status.code() == StatusCode::kNoSpace;
   spdlog::default_logger()->flush();
-  SayLast("kvorum-server: the disk " +
-          std::string(full ? "is full (make room and start this node again)" : "has failed") +
-          ", stopping: " + status.message() + "\n");
+  SayLast(
+      "kvorum-server: the disk " +
+      std::string(full ? "is full (free some disk space and restart this node)" : "has failed") +
+      ", stopping: " + status.message() + "\n");
   std::_Exit(3);
 }
 
 constexpr std::string_view kMemoryAdvice =
     ", stopping. A node holds all data and the newest part of the log in memory: give it more "
-    "(ulimit -v, the container's limit), or set maxmemory so that writes are refused before. "
+    "(ulimit -v, the container's limit), or set maxmemory so that writes are refused in time. "
     "Nothing that was acknowledged is lost";
 
 // The health check of a container asks here, from the first moment to the last.
@@ -148,7 +149,8 @@ class Health {
     endpoint_.Handle("/livez", [this] {
       const ReactorWatch* const watch = watch_;
       const bool lives = watch == nullptr || watch->Look() != ReactorWatch::Finding::kStandsStill;
-      return lives ? metrics::HttpReply{200, "ok\n"} : metrics::HttpReply{503, "stands still\n"};
+      return lives ? metrics::HttpReply{200, "ok\n"}
+                   : metrics::HttpReply{503, "main thread is stuck\n"};
     });
     const Status status = endpoint_.Start(HealthAddress(getpid()), 0);
     if (!status.ok()) spdlog::warn("no health check: {}", status.message());
@@ -218,7 +220,7 @@ int Serve(Config& config, const LogLines& lines, Booted& booted, LoadingDoor& do
   wal.Stop();
   (void)event_file.Write();
   exporter.Stop();
-  spdlog::info("bye");
+  spdlog::info("shutdown complete");
   return code;
 }
 

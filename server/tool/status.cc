@@ -71,9 +71,9 @@ std::string InfoField(const std::string& info, const std::string& name) {
 }
 
 std::string ProblemIn(ReplyFields& raft, const std::string& info) {
-  if (raft["leader"] == "0") return "knows no leader";
+  if (raft["leader"] == "0") return "no leader known";
   if (raft["role"] == "leader" && raft["serves"] == "0") return "does not serve yet";
-  if (raft["restoring"] == "1") return "loads a snapshot";
+  if (raft["restoring"] == "1") return "loading a snapshot";
   if (raft["state_divergences"] != "0") return "has seen nodes with different data";
   if (InfoField(info, "aof_last_write_status") == "err") return "disk full";
   return {};
@@ -165,7 +165,7 @@ class Survey {
     for (NodeStatus& node : shard.nodes) {
       if (node.version.empty()) continue;
       node.lag = leader->commit - std::min(leader->commit, node.applied);
-      if (*node.lag > kMostLagEntries && node.problem.empty()) node.problem = "lags";
+      if (*node.lag > kMostLagEntries && node.problem.empty()) node.problem = "lagging";
     }
     return shard;
   }
