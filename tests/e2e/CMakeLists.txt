@@ -24,18 +24,21 @@ function(kvorum_e2e)
 endfunction()
 
 kvorum_e2e(
-  archive_test backup_test bad_inputs_test caching_test clients_test configuration_test
-  connections_test crash_test division_test groups_test import_test io_threads_test
-  large_string_test leadership_test long_commands_test membership_test pauses_test peers_test
-  proxy_port_test queues_test replicas_test status_page_test unix_socket_test users_test
-  ALONE WITH ${SERVER})
-kvorum_e2e(joining_users_test limits_test rewrite_users_test ALONE WITH ${SERVER})
-kvorum_e2e(old_data_test untrusted_text_test WITH ${SERVER})
+  archive_test backup_test caching_test clients_test configuration_test connections_test crash_test
+  division_test groups_test import_test io_threads_test joining_users_test membership_test
+  old_data_test peers_test proxy_port_test queues_test replicas_test rewrite_users_test
+  status_page_test unix_socket_test untrusted_text_test users_test
+  WITH ${SERVER})
+# These test timeouts and elections.
+kvorum_e2e(bad_inputs_test leadership_test long_commands_test pauses_test ALONE WITH ${SERVER})
+# These write so much that the syncs of other nodes would take long enough for an election.
+kvorum_e2e(large_string_test limits_test ALONE WITH ${SERVER})
 kvorum_e2e(founding_test restore_test status_tool_test WITH ${SERVER} $<TARGET_FILE:kvorum-tool>)
-kvorum_e2e(tls_cluster_test tls_test ALONE WITH ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+kvorum_e2e(tls_cluster_test tls_test WITH ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 kvorum_e2e(deploy_test recipes_test WITH ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${PROJECT_SOURCE_DIR})
-kvorum_e2e(compose_test kubernetes_test observability_test
-  ALONE WITH ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${PROJECT_SOURCE_DIR})
+kvorum_e2e(compose_test kubernetes_test WITH ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${PROJECT_SOURCE_DIR})
+# An unplanned election would fire an alert.
+kvorum_e2e(observability_test ALONE WITH ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${PROJECT_SOURCE_DIR})
 kvorum_e2e(install_test WITH ${PROJECT_BINARY_DIR} ${PROJECT_SOURCE_DIR})
 
 # The same server, with the feature level of the release before. recipes_test upgrades from it.
@@ -46,7 +49,7 @@ target_compile_definitions(kvorum-server-older PRIVATE KVORUM_LEVEL_KNOWN=2)
 # that run one are skipped, and `make test` lists them.
 set(RELEASED ${PROJECT_SOURCE_DIR}/../shared/released)
 kvorum_e2e(upgrade_test ALONE WITH ${SERVER} ${RELEASED})
-kvorum_e2e(released_data_test ALONE WITH ${SERVER} ${RELEASED})
+kvorum_e2e(released_data_test WITH ${SERVER} ${RELEASED})
 kvorum_e2e(released_scripts_test WITH ${SERVER} ${RELEASED})
 set_tests_properties(upgrade_test released_scripts_test PROPERTIES SKIP_REGULAR_EXPRESSION "Ran 0 tests")
 kvorum_e2e(interface_test WITH ${SERVER})

@@ -37,22 +37,42 @@ _features = pathlib.Path(__file__).resolve().parents[2].joinpath("store/keyspace
 LEVEL, RELEASE = max((int(level), name) for level, name in re.findall(r'^ +\{(\d+),\s+"([\d.]+)",', _features, re.M))
 PR_SET_PDEATHSIG = 1
 _libc = ctypes.CDLL(None, use_errno=True)
-_given_out = set()
+PORTS = range(20000, 32000)  # below the ports of outgoing connections
+PORTS_PER_BLOCK = 50
+_port_claims = []
+_spare_ports = []
+_ports_lock = threading.Lock()
+
+
+def _claim_ports():
+    """A stopped node's port looks free. So tests that run at the same time own whole blocks of ports, each
+    by a name in the abstract socket namespace, which the kernel releases when the process ends."""
+    firsts = list(PORTS[::PORTS_PER_BLOCK])
+    for first in random.SystemRandom().sample(firsts, len(firsts)):
+        claim = socket.socket(socket.AF_UNIX)
+        try:
+            claim.bind(f"\0kvorum-test-ports-{first}")
+        except OSError:
+            claim.close()
+            continue
+        _port_claims.append(claim)
+        return list(range(first, first + PORTS_PER_BLOCK))
+    raise OSError("all blocks of ports are taken")
 
 
 def free_port():
-    """An unused port, outside the range of outgoing connections."""
-    while True:
-        port = random.randint(20000, 32000)
-        if port in _given_out:
-            continue
-        with socket.socket() as probe:
-            try:
-                probe.bind(("127.0.0.1", port))
-            except OSError:
-                continue
-        _given_out.add(port)
-        return port
+    """An unused port that no other test, and no other call, gets."""
+    with _ports_lock:
+        while True:
+            if not _spare_ports:
+                _spare_ports.extend(_claim_ports())
+            port = _spare_ports.pop()
+            with socket.socket() as probe:
+                try:
+                    probe.bind(("127.0.0.1", port))
+                except OSError:
+                    continue
+            return port
 
 
 def wait_until(condition, what, patience=PATIENCE_S, pause=0.02):
