@@ -55,6 +55,8 @@ class Backups:
             restored.start(1)
 
             def log_in():
+                if not restored.running():
+                    raise RuntimeError(f"the node restored from {source} has exited")
                 with restored.client(1, timeout=PATIENCE_S) as client:
                     client("AUTH", "admin", PASSWORD)
                     return client("ROLE")[0] == b"master" and content(client)

@@ -101,17 +101,20 @@ class Checks(unittest.TestCase):
             self.assertEqual(self.check(workload, write, read), expected)
 
     def test_messages(self):
-        def check(delivered, command="PUBLISH", second=Outcome.DONE):
+        def check(delivered, command="PUBLISH", second=Outcome.DONE, node=1):
             workload = PubSub()
-            workload.subscriptions = [(1, [(serial, 9) for serial in delivered])]
-            return self.check(workload, *(at(n, single(command, note=n), second if n == 2 else Outcome.DONE)
-                                          for n in (1, 2, 3)))
+            workload.subscriptions = [(node, [(serial, 9) for serial in delivered])]
+            outcomes = {1: Outcome.DONE, 2: second, 3: Outcome.DONE}
+            return self.check(workload, *(at(n, single(command, note=n, tag=STAYING), outcome)
+                                          for n, outcome in outcomes.items()))
         self.assertEqual(check([1, 2, 3]), [])
         for delivered in ([1, 3], [1, 3, 2], [1, 2, 2, 3], [1, 2, 3, 4]):
             self.assertEqual(check(delivered), UNKNOWN, delivered)
         self.assertEqual(check([1, 2, 3], second=Outcome.REFUSED), UNKNOWN)
         self.assertEqual(check([1, 2, 3], "MULTI", Outcome.REFUSED), ["publish_in_multi"])
         self.assertEqual(check([1, 3], "EVAL"), ["script_publish_lost"])
+        self.assertEqual(check([1, 3, 2], "EVAL"), ["script_publish_reordered"])
+        self.assertEqual(check([1, 3, 2], "EVAL", node=4), UNKNOWN, "in the script's own shard")
         self.quiet = False
         self.assertEqual(check([1, 3]), [])
 

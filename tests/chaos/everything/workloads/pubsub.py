@@ -7,6 +7,7 @@ import contextlib
 import functools
 import time
 
+from deployment import MEMBERS
 from kvorum_cluster import ReplyError
 from request import Outcome, single, transaction
 
@@ -66,13 +67,13 @@ class PubSub(Workload):
             if len(arrivals) != len(messages) or arrivals.keys() - published.keys():
                 run.report.add(f"node {node} delivered a message twice, or one that nobody published")
                 continue
-            check_delivered(node, [published[serial] for serial in arrivals], run.report)
+            check_delivered(node, [published[serial] for serial in arrivals], run)
             for stream in acknowledged.values():
                 check_gaps(node, stream, arrivals, run)
 
 
-def check_delivered(node, delivered, report):
-    newest = {}
+def check_delivered(node, delivered, run):
+    report, newest = run.report, {}
     for request in delivered:
         report.count(f"message delivered: {kind_of(request)}")
         if request.outcome is Outcome.REFUSED:
@@ -81,7 +82,10 @@ def check_delivered(node, delivered, report):
         elif request.done:
             previous = newest.get(stream_of(request))
             if previous and previous.note > request.note:
-                report.add(f"node {node} delivered {request} after {previous}")
+                # Other shards get a script's message from whichever node led when it applied the entry.
+                known = kind_of(request) == "script" and node not in MEMBERS[request.tag]
+                report.add(f"node {node} delivered {request} after {previous}",
+                           "script_publish_reordered" if known else None)
             newest[stream_of(request)] = request
 
 
