@@ -53,20 +53,27 @@ function(kvorum_precompile name common)
   endif()
 endfunction()
 
-# kvorum_library(<folder> SOURCES ... LINK ... PRECOMPILED ...): the only target of a folder.
+# kvorum_library(<folder> [COLD] SOURCES ... LINK ... PRECOMPILED ...): the only target of a folder.
+# COLD: its speed does not matter, so less optimization will do. That compiles a third faster.
 function(kvorum_library name)
-  cmake_parse_arguments(ARG "" "" "SOURCES;LINK;PRECOMPILED" ${ARGN})
+  cmake_parse_arguments(ARG "COLD" "" "SOURCES;LINK;PRECOMPILED" ${ARGN})
   add_library(kvorum_${name} STATIC ${ARG_SOURCES})
   kvorum_units(kvorum_${name} ${ARG_SOURCES})
   target_link_libraries(kvorum_${name} PUBLIC kvorum_options ${ARG_LINK})
+  if(ARG_COLD)
+    target_compile_options(kvorum_${name} PRIVATE $<$<CONFIG:Release>:-O1>)
+  endif()
   kvorum_precompile(kvorum_${name} kvorum_common_headers ${ARG_PRECOMPILED})
 endfunction()
 
-# kvorum_program(<name> SOURCES ... LINK ...): an executable that is not a test.
+# kvorum_program(<name> [COLD] SOURCES ... LINK ...): an executable that is not a test.
 function(kvorum_program name)
-  cmake_parse_arguments(ARG "" "" "SOURCES;LINK" ${ARGN})
+  cmake_parse_arguments(ARG "COLD" "" "SOURCES;LINK" ${ARGN})
   add_executable(${name} ${ARG_SOURCES})
   target_link_libraries(${name} PRIVATE kvorum_options ${ARG_LINK})
+  if(ARG_COLD)
+    target_compile_options(${name} PRIVATE $<$<CONFIG:Release>:-O1>)
+  endif()
   target_precompile_headers(${name} REUSE_FROM kvorum_common_headers)
 endfunction()
 

@@ -1,5 +1,5 @@
 list(APPEND KVORUM_COMMON_NAMES AllOf)
-kvorum_library(config
+kvorum_library(config COLD
   SOURCES
     backup_directives.cc boot.cc cluster_nodes.cc config_change.cc config_load.cc config_report.cc
     descriptors.cc directives.cc first_groups.cc founding.cc group_directives.cc machine_memory.cc

@@ -6,14 +6,14 @@ target_link_libraries(kvorum_chaos_disk PRIVATE ${CMAKE_DL_LIBS})
 # would have to be preloaded first.
 target_compile_options(kvorum_chaos_disk PRIVATE -Wall -Wextra -Werror -U_FORTIFY_SOURCE)
 
-kvorum_library(chaos
+kvorum_library(chaos COLD
   SOURCES aftermath.cc arena.cc client.cc history_file.cc load.cc nemesis.cc power_loss.cc proxy.cc
     recorder.cc
   LINK kvorum_test_cluster kvorum_check kvorum_base kvorum_asio)
 target_compile_definitions(kvorum_chaos PRIVATE KVORUM_CHAOS_DISK="$<TARGET_FILE:kvorum_chaos_disk>")
 add_dependencies(kvorum_chaos kvorum_chaos_disk)
 
-kvorum_program(kvorum-chaos SOURCES campaign.cc main.cc LINK kvorum_chaos)
+kvorum_program(kvorum-chaos COLD SOURCES campaign.cc main.cc LINK kvorum_chaos)
 
 add_test(NAME chaos_short COMMAND kvorum-chaos --server $<TARGET_FILE:kvorum-server> --seconds 35)
 add_test(NAME chaos_members_short

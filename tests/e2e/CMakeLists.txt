@@ -1,5 +1,5 @@
 # Real processes. Each test starts what it needs on free ports, and ends it.
-kvorum_library(test_cluster
+kvorum_library(test_cluster COLD
   SOURCES load.cc test_cluster.cc
   LINK PkgConfig::HIREDIS GTest::gtest Threads::Threads)
 target_compile_definitions(kvorum_test_cluster PRIVATE KVORUM_SERVER="$<TARGET_FILE:kvorum-server>")

@@ -2,7 +2,7 @@
 # fuzz_<name>_corpus, a plain program that runs the committed corpus in every build.
 function(kvorum_fuzz name)
   cmake_parse_arguments(ARG "" "" "SOURCES;LINK" ${ARGN})
-  kvorum_program(fuzz_${name}_corpus SOURCES ${ARG_SOURCES} corpus_main.cc LINK ${ARG_LINK})
+  kvorum_program(fuzz_${name}_corpus COLD SOURCES ${ARG_SOURCES} corpus_main.cc LINK ${ARG_LINK})
   add_test(NAME fuzz_${name}_corpus
     COMMAND fuzz_${name}_corpus ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name})
   set_tests_properties(fuzz_${name}_corpus PROPERTIES TIMEOUT 120)
@@ -33,4 +33,4 @@ kvorum_fuzz(entry SOURCES entry.cc LINK kvorum_store)
 kvorum_fuzz(commands SOURCES commands.cc LINK kvorum_side_by_side)
 
 # Writes a new corpus: bin/fuzz_seeds tests/fuzz/corpus
-kvorum_program(fuzz_seeds SOURCES seeds.cc LINK kvorum_peer_bytes)
+kvorum_program(fuzz_seeds COLD SOURCES seeds.cc LINK kvorum_peer_bytes)

@@ -4,7 +4,7 @@ target_include_directories(kvorum_judge_clock PRIVATE ${PROJECT_SOURCE_DIR})
 # Without kvorum_options: a sanitizer would have to be preloaded first.
 target_compile_options(kvorum_judge_clock PRIVATE -Wall -Wextra -Werror)
 
-kvorum_program(kvorum-judge
+kvorum_program(kvorum-judge COLD
   SOURCES arguments.cc effects.cc judge.cc main.cc print.cc redis.cc release.cc reply.cc
           scripts.cc syntax.cc table.cc
   LINK kvorum_store_fixture)

@@ -44,7 +44,7 @@ kvorum_library(simulator
 set_source_files_properties(course.cc PROPERTIES COMPILE_DEFINITIONS
   KVORUM_COURSE_FILE="${CMAKE_CURRENT_SOURCE_DIR}/cs3700-scenarios.csv")
 
-kvorum_program(kvorum-sim SOURCES sim_main.cc LINK kvorum_simulator)
+kvorum_program(kvorum-sim COLD SOURCES sim_main.cc LINK kvorum_simulator)
 
 # A short run of the simulator. `make campaign` runs long ones.
 add_test(NAME sim_thousand_seeds COMMAND kvorum-sim --seeds 1000)

@@ -1,4 +1,4 @@
-kvorum_library(store_fixture
+kvorum_library(store_fixture COLD
   SOURCES fixture.cc printable.cc
   LINK kvorum_store GTest::gtest)
 

@@ -1,4 +1,4 @@
-kvorum_program(kvorum-twins
+kvorum_program(kvorum-twins COLD
   SOURCES main.cc script_writer.cc twins.cc
   LINK kvorum_store PkgConfig::XXHASH)
 add_test(NAME twins COMMAND kvorum-twins)
