@@ -23,7 +23,7 @@ JSON_PARTS = [*"{}[]:,", "[", "]", ",", " ", "\n", '"k"', '"k":', '{"a":', "true
               "01", "+1", "-", "--1", "1.5e3", "1e999", "1e-999", "0x1F", "0x", "-inf", "NaN", '"', "\\", "\0",
               r'"\n\/\"x"', r'"\u00e9\u20ac"', r'"\ud83d\ude00"', r'"\ud83d"', r'"\ude00"', r'"\u12g4"', r'"\q"']
 
-# Each script defines `one`, for three arguments. Then a report follows with results, memory and an address.
+# Each script defines `one`, for three arguments. Then a report follows with results and addresses.
 PATTERNS = """
 local function one(s, p, r)
   local found = {}
@@ -45,7 +45,7 @@ end"""
 REPORT = """
 local report = {}
 for i = 1, #ARGV, 3 do
-  report[#report + 1] = {one(ARGV[i], ARGV[i + 1], ARGV[i + 2]), tostring(collectgarbage('count')), tostring({})}
+  report[#report + 1] = {one(ARGV[i], ARGV[i + 1], ARGV[i + 2]), tostring({}), tostring(function() end)}
 end
 return report"""
 # Uses up most of the budget, and then counts the cases until the script is stopped.
