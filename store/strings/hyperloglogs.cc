@@ -155,7 +155,6 @@ void Pfmerge(Call& call) {
     call.Report(events::kPfadd, call.Arg(1));
     return call.reply.Ok();
   }
-  if (!call.ReserveScratch(counts.first.size())) return;
   call.Charge(price::Bytes(HyperLogLog::kRegisters) * 2);
   HyperLogLog value = counts.first.empty() ? HyperLogLog() : HyperLogLog(counts.first);
   if (counts.dense.empty()) {

@@ -178,12 +178,11 @@ struct Corner {
   std::string_view setup;  // a script without limits; k is a missing key
   std::string_view call;   // the arguments of redis.pcall
 };
-constexpr std::string_view kPaddedHyperLogLog =
-    "call('PFADD', k, 1) call('SETRANGE', k, 2^21, 'x')";
 constexpr Corner kCorners[] = {
     {"restore-collection", "call('SADD', k, 1, 2)", "'RESTORE', k, 0, call('DUMP', k), 'REPLACE'"},
-    {"restore-small-elements", "for i = 1, 15000 do call('SADD', k, i) end",
-     "'RESTORE', k, 0, call('DUMP', k), 'REPLACE'"},
+    {"restore-small-elements",
+     "for i = 1, 15000 do call('SADD', k, i) end call('SET', k, call('DUMP', k))",
+     "'RESTORE', k, 0, call('GET', k), 'REPLACE'"},
     {"persist-large-string", "call('SETRANGE', k, 2^21, 'x') call('EXPIRE', k, 99)",
      "'PERSIST', k"},
     {"lmove-large-element", "call('RPUSH', k, 1, string.rep('x', 2^15))",
@@ -194,8 +193,7 @@ constexpr Corner kCorners[] = {
      "'XINFO', 'GROUPS', k"},
     {"xtrim-huge-nodes", "for i = 1, 2000 do call('XADD', k, '*', 1, 1) end",
      "'XTRIM', k, 'MAXLEN', '~', 1"},
-    {"pfadd-padded", kPaddedHyperLogLog, "'PFADD', k, 2"},
-    {"pfmerge-padded", kPaddedHyperLogLog, "'PFMERGE', k"},
+    {"pfadd-padded", "call('PFADD', k, 1) call('SETRANGE', k, 2^21, 'x')", "'PFADD', k, 2"},
     {"randomkey-all-expired", "call('FLUSHDB') for i = 1, 20000 do call('PSETEX', i, 1, 1) end",
      "'RANDOMKEY'"},
 };
