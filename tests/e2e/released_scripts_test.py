@@ -120,6 +120,11 @@ class LikeTheRelease(unittest.TestCase):
     def test_json(self):
         self.compare_random(JSON, json_case)
 
+    def test_help_inside_a_script(self):
+        for name in "OBJECT", "xgroup", "XINFO":
+            old, new = (client("EVAL", "return redis.call(ARGV[1], 'HELP')", 0, name) for client in self.clients)
+            self.assertEqual(new, old)
+
     def test_the_order_of_unsorted_positions(self):
         rng = random.Random(2)
         for latitude in 0, 65.9, 66.1, -79.9, -80.1:

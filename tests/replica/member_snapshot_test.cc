@@ -406,7 +406,7 @@ TEST_F(MemberRestore, FreesTheOldKeysBeforeItLoads) {
 }
 
 TEST_F(MemberRestore, ReadsGoToTheLeaderDuringTheTransfer) {
-  node_.Receive(kPeer, raft::Append{.term = Term(3), .round = Round(1)});
+  node_.Receive(kPeer, raft::Heartbeat{.term = Term(3), .round = Round(1), .log_ms = 1'000});
   node_.Settle();
   const auto is_local = [&] {
     bool local = false;

@@ -344,13 +344,11 @@ TEST_F(ConfigLoad, TheWholeMustMakeSense) {
             "election-timeout (150 ms)");
   EXPECT_EQ(Load({"--output-soft-limit", "65mb"}),
             "output-soft-limit must not exceed output-hard-limit");
-  EXPECT_EQ(
-      Load({"--client-query-buffer-limit", "64mb", "--proto-max-bulk-len", "64mb"}),
-      "client-query-buffer-limit must exceed proto-max-bulk-len by 1 MiB at least: the rest of "
-      "a request");
+  EXPECT_EQ(Load({"--client-query-buffer-limit", "64mb", "--proto-max-bulk-len", "64mb"}),
+            "client-query-buffer-limit must exceed proto-max-bulk-len by at least 1 MiB");
   EXPECT_EQ(Load({"--min-free-disk", "1mb"}),
-            "min-free-disk must be 0 or at least four times wal-segment-size: the log needs a file "
-            "to be cut");
+            "min-free-disk must be 0 or at least four times wal-segment-size: compaction needs "
+            "space for a new file");
   EXPECT_EQ(Load({"--snapshot-log-size", "16mb", "--keep-log-size", "16mb"}),
             "keep-log-size must be at most half of snapshot-log-size, or a snapshot is taken for "
             "every few entries");
@@ -364,7 +362,11 @@ TEST_F(ConfigLoad, AClientThatMaySendLessHasShorterArguments) {
 }
 
 TEST_F(ConfigLoad, UsageHasEveryDirective) {
-  const std::string usage = Usage();
+  std::string usage = Usage();
+  constexpr std::string_view kBreak = "\n      ";
+  for (size_t at = usage.find(kBreak); at != std::string::npos; at = usage.find(kBreak, at)) {
+    usage.replace(at, kBreak.size(), " ");
+  }
   for (const Directive& directive : Directives()) {
     if (directive.fate != Fate::kTaken) continue;
     EXPECT_NE(usage.find("  --" + std::string(directive.name) + " "), std::string::npos)
