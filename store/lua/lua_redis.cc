@@ -299,7 +299,7 @@ int AclCheckCommand(lua_State* lua) {
   return 1;
 }
 
-constexpr lua_Integer kLevels = 4;
+constexpr lua_Integer kLogLevels = 4;
 
 // Writes nothing: all replicas run the script, and run it again when they replay their logs.
 int Log(lua_State* lua) {
@@ -310,7 +310,7 @@ int Log(lua_State* lua) {
     return RaiseError(lua, "ERR First argument must be a number (log level).");
   }
   const lua_Integer level = lua_tointeger(lua, 1);
-  return level >= 0 && level < kLevels ? 0 : RaiseError(lua, "ERR Invalid debug level.");
+  return level >= 0 && level < kLogLevels ? 0 : RaiseError(lua, "ERR Invalid debug level.");
 }
 
 int ReplicateCommands(lua_State* lua) {
