@@ -167,7 +167,7 @@ def votes(port, number):
 
 def roofline(binary):
     def make(system):
-        port = free_port()
+        port = free_port(3)  # the followers listen on the next two
         system.knows_all = False
         system.start([binary, "--port", port, "--dir", "."])
         system.serve(lambda: port if ask(port, "PING") == "PONG" else None)

@@ -59,7 +59,7 @@ class Scripted:
 class RooflineTest(unittest.TestCase):
     def setUp(self):
         self.folder = tempfile.TemporaryDirectory(prefix="kvorum-roofline-")
-        self.port = free_port()
+        self.port = free_port(3)
         self.process = subprocess.Popen(
             [os.path.join(FOLDER, "kvorum-roofline"), "--port", str(self.port), "--dir", self.folder.name],
             preexec_fn=die_with_parent)

@@ -60,19 +60,24 @@ def _claim_ports():
     raise OSError("all blocks of ports are taken")
 
 
-def free_port():
-    """An unused port that no other test, and no other call, gets."""
+def _is_unused(port):
+    with socket.socket() as probe:
+        try:
+            probe.bind(("127.0.0.1", port))
+        except OSError:
+            return False
+    return True
+
+
+def free_port(count=1):
+    """The first of `count` consecutive unused ports that no other test, and no other call, gets."""
     with _ports_lock:
         while True:
-            if not _spare_ports:
-                _spare_ports.extend(_claim_ports())
-            port = _spare_ports.pop()
-            with socket.socket() as probe:
-                try:
-                    probe.bind(("127.0.0.1", port))
-                except OSError:
-                    continue
-            return port
+            if len(_spare_ports) < count:
+                _spare_ports[:] = _claim_ports()
+            ports = [_spare_ports.pop(0) for _ in range(count)]
+            if all(map(_is_unused, ports)):
+                return ports[0]
 
 
 def wait_until(condition, what, patience=PATIENCE_S, pause=0.02):
