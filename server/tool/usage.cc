@@ -42,9 +42,10 @@ constexpr ToolHelp kToolHelp[] = {
      .synopsis = "       kvorum-tool status <host:port> [--json]\n",
      .details =
          R"(Asks every node. LAG counts the committed log entries that a node has not applied.
-The exit code is 1 if a shard has no leader or other users, functions or settings,
-or if a node does not answer within 3 seconds, knows no leader, loads a snapshot,
-lags by more than 10,000 entries, has a full disk or has seen replicas diverge.
+The exit code is 1 if a shard has no leader, or if its users, functions or settings
+differ from those of other shards. It is also 1 if a node does not answer within
+3 seconds, knows no leader, does not serve yet, is loading a snapshot, lags by more
+than 10,000 entries, has a full disk or has seen replicas diverge.
     --json  print one JSON object instead of the table
 )",
      .connects = true},
