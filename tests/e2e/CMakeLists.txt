@@ -26,11 +26,12 @@ endfunction()
 kvorum_e2e(
   archive_test backup_test caching_test clients_test configuration_test connections_test crash_test
   division_test groups_test import_test io_threads_test joining_users_test membership_test
-  old_data_test peers_test proxy_port_test queues_test replicas_test rewrite_users_test
+  old_data_test peers_test queues_test replicas_test rewrite_users_test
   status_page_test unix_socket_test untrusted_text_test users_test
   WITH ${SERVER})
-# These test timeouts and elections.
-kvorum_e2e(bad_inputs_test leadership_test long_commands_test pauses_test ALONE WITH ${SERVER})
+# These test timeouts and elections, or need one leader throughout.
+kvorum_e2e(bad_inputs_test leadership_test long_commands_test pauses_test proxy_port_test
+  ALONE WITH ${SERVER})
 # These write so much that the syncs of other nodes would take long enough for an election.
 kvorum_e2e(large_string_test limits_test ALONE WITH ${SERVER})
 kvorum_e2e(founding_test restore_test status_tool_test WITH ${SERVER} $<TARGET_FILE:kvorum-tool>)
