@@ -20,7 +20,7 @@ constexpr std::string_view kErrClientId = "ERR client-id should be greater than 
 std::vector<Session*> VisibleSessions(const Node& node) {
   std::vector<Session*> sessions;
   for (const auto& [id, session] : node.sessions().all()) {
-    if (session->kind != PortKind::kRemote && !session->closed) sessions.push_back(session.get());
+    if (WaitsHere(session->source) && !session->closed) sessions.push_back(session.get());
   }
   return sessions;
 }

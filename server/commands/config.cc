@@ -45,7 +45,8 @@ void Spread(Node& node) {
   if (!node.access().IsOpen()) return;
   // Without a password all clients count as authenticated: they could not send one.
   for (const auto& [id, session] : node.sessions().all()) {
-    if (!session->authenticated && !session->IsRemote()) node.access().Welcome(*session);
+    if (!session->authenticated && !LogsInElsewhere(session->source))
+      node.access().Welcome(*session);
   }
 }
 

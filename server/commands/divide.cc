@@ -154,7 +154,7 @@ void ReplyDryRun(LocalCall& call, const DivisionPlan& plan, const SlotSizes& siz
   fields.Add("plain_clients", std::ranges::count_if(node.sessions().all(), [&](const auto& one) {
                const Session& session = *one.second;
                return &session != &call.session && !session.closed &&
-                      (session.kind == PortKind::kProxy || session.kind == PortKind::kRemote);
+                      (session.kind == PortKind::kProxy || !WaitsHere(session.source));
              }));
   fields.Add("cross_slot_commands", node.stats().count().several_slots.Get());
   fields.Add("cross_slot_scripts", node.machine().stats().undeclared_slots.Get());

@@ -11,7 +11,7 @@ namespace {
 
 void BecomeReplica(LocalCall& call, std::optional<ReplicaLinks::Place> place) {
   Session& session = call.session;
-  if (session.replica.follows_by != nullptr || session.kind == PortKind::kRemote ||
+  if (session.replica.follows_by != nullptr || !IsOwnClient(session.source) ||
       session.SubscriptionCount() > 0 || session.tracking != nullptr ||
       call.node.notifications().monitors().Has(session)) {
     return call.reply.Error("ERR a replica needs a connection of its own");

@@ -228,7 +228,7 @@ void Watch(LocalCall& call) {
   }
   if (!IsAtReadPoint(call)) return;
   // The client's own node notes the keys, and this position (server/node/relay.h).
-  if (call.session.IsRemote()) {
+  if (call.session.link != nullptr) {
     call.session.position = {call.node.machine().applied()};
     return call.reply.Ok();
   }

@@ -149,7 +149,7 @@ bool PeerLinks::Heard::TookQuestion(std::span<char> stream, size_t* size) {
   }
   // The cluster's secret takes the place of a password.
   Node& node = *links_.node_;
-  question_ = node.Open(PortKind::kCluster);
+  question_ = node.Open(PortKind::kCluster, Source::kJoiningNode);
   question_->login = {};  // a node, and no user
   question_->SetAuthenticated(true, node.now().boot_us);
   question_->peer_address = "node-" + std::to_string(hello_.from.value()) + ":0";

@@ -150,7 +150,7 @@ void Access::Renew() {
   // A leader is the first to apply its own change. So all its clients have logged in before it.
   const bool own_change = core.IsLeader() && led_term_ == core.term();
   for (const auto& [id, session] : sessions_.all()) {
-    const bool remote = session->IsRemote() || session->across.only;
+    const bool remote = LogsInElsewhere(session->source);
     if (session->closing && !session->authenticated) continue;
     if (!session->authenticated && !remote) {
       Welcome(*session);

@@ -33,7 +33,7 @@ void Batches::AddWrite(Session& session, const Request& request, const store::Co
   Waiter& waiter = AddWaiter(session, request, Waiter::Kind::kWrite);
   waiter.command = writer_.count();
   waiter.row = &row;
-  const store::Origin* const carried = session.kind == PortKind::kRemote ? &origin : nullptr;
+  const store::Origin* const carried = IsBoundToTerm(session.source) ? &origin : nullptr;
   const size_t bytes_before = writer_.bytes();
   if (session.login.limits != nullptr && row.reach == store::Reach::kKnownWhenRun) {
     store::AddAsUser(writer_, session.login.name, row.opcode, request.database, carried,
@@ -129,9 +129,9 @@ void Batches::Requeue(Batch& batch) {
     }
     // The node that carried the command knows from the log that it is lost, and carries it again.
     const bool known_lost =
-        waiter.session->kind == PortKind::kRemote && batch.term != around_.member().core().term();
+        IsBoundToTerm(waiter.session->source) && batch.term != around_.member().core().term();
     if (known_lost) {
-      guests_.Refuse(*waiter.session, waiter.sequence);
+      waiter.session->link->Refuse(*waiter.session, waiter.sequence);
     } else {
       sessions_.PutBack(*waiter.session, std::move(request));
     }

@@ -28,12 +28,11 @@ enum class Order : uint8_t {
 // The node's thread.
 class Batches final : public OwnEntries {
  public:
-  Batches(Surroundings& around, Statistics& stats, Sessions& sessions, Guests& guests,
-          Replies& replies, const Room& room, BatchSink& sink, uint64_t seed)
+  Batches(Surroundings& around, Statistics& stats, Sessions& sessions, Replies& replies,
+          const Room& room, BatchSink& sink, uint64_t seed)
       : around_(around),
         stats_(stats),
         sessions_(sessions),
-        guests_(guests),
         replies_(replies),
         room_(room),
         sink_(sink),
@@ -84,7 +83,6 @@ class Batches final : public OwnEntries {
   Surroundings& around_;
   Statistics& stats_;
   Sessions& sessions_;
-  Guests& guests_;
   Replies& replies_;
   const Room& room_;
   BatchSink& sink_;

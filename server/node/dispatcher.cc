@@ -29,8 +29,8 @@ const store::CommandRow* Dispatcher::RowOf(const Request& request, resp::Reply& 
 }
 
 Verdict Dispatcher::Dispatch(Session& session, const Request& request) {
-  if (session.kind == PortKind::kRemote && session.remote.term != around_.member().core().term()) {
-    guests_.Refuse(session, request.sequence);
+  if (IsBoundToTerm(session.source) && session.remote.term != around_.member().core().term()) {
+    session.link->Refuse(session, request.sequence);
     return Verdict::kDone;
   }
   std::string error;
@@ -86,8 +86,7 @@ Verdict Dispatcher::Dispatch(Session& session, const Request& request) {
   const bool again = session.blocked != nullptr;
   if (!again) stats_.count().commands.Add();
   // Commands from other nodes wait at the client's own node.
-  const bool waits =
-      again || (row->timeout != store::Timeout::kNone && session.kind != PortKind::kRemote);
+  const bool waits = again || (row->timeout != store::Timeout::kNone && WaitsHere(session.source));
   const Verdict verdict =
       waits ? router_.RunWaiting(session, request, *row) : router_.Run(session, request, *row);
   if (verdict == Verdict::kDone) {
@@ -127,7 +126,7 @@ std::optional<Verdict> Dispatcher::CheckUser(Session& session, const Request& re
   const bool dangerous =
       local && session.authenticated && row.Has(store::kFlagAdmin) && access_.table().exists();
   // A refusal by an outdated table would be wrong, too. A guest's node has accepted its login.
-  const bool doubtful = denial || (!session.authenticated && session.IsRemote());
+  const bool doubtful = denial || (!session.authenticated && LogsInElsewhere(session.source));
   const bool acl = row.Has(store::kFlagSeesUsers) && session.authenticated;
   if ((doubtful || dangerous || acl) && session.blocked == nullptr &&
       AskForNewestUsers(session, request.sequence)) {

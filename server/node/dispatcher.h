@@ -19,7 +19,7 @@ namespace kvorum::server {
 class Dispatcher {
  public:
   Dispatcher(Surroundings& around, const store::CommandIndex& index, Statistics& stats,
-             Sessions& sessions, const Neighbours& neighbours, Room& room, Guests& guests,
+             Sessions& sessions, const Neighbours& neighbours, Room& room,
              Notifications& notifications, const Pause& pause, Access& access, Reads& reads,
              const Importer& importer, Router& router, SlotGate& slots)
       : around_(around),
@@ -28,7 +28,6 @@ class Dispatcher {
         sessions_(sessions),
         neighbours_(neighbours),
         room_(room),
-        guests_(guests),
         notifications_(notifications),
         pause_(pause),
         access_(access),
@@ -63,7 +62,6 @@ class Dispatcher {
   Sessions& sessions_;
   const Neighbours& neighbours_;
   Room& room_;
-  Guests& guests_;
   Notifications& notifications_;
   const Pause& pause_;
   Access& access_;

@@ -8,7 +8,7 @@
 namespace kvorum::server {
 
 bool EveryGroup::IsFor(const Session& session, const store::CommandRow& row) {
-  if (session.IsRemote() || session.across.only || session.login.name.empty()) return false;
+  if (LogsInElsewhere(session.source) || session.login.name.empty()) return false;
   if (row.Has(store::kFlagChangesUsers)) return row.opcode != store::Opcode::kAclSave;
   // Cluster clients send SCRIPT LOAD and FUNCTION LOAD to each group themselves.
   return session.kind == PortKind::kProxy && row.route == store::Route::kWrite &&
@@ -41,7 +41,7 @@ Verdict EveryGroup::Run(Session& session, const Request& request) {
 void EveryGroup::AddSenders(const Login& login, const OwnedRequest& request, Senders& senders) {
   for (const auto& [branch, record] : groups_.records()) {
     if (senders.contains(branch)) continue;
-    Session& sender = *(senders[branch] = &sessions_.Open(PortKind::kProxy));
+    Session& sender = *(senders[branch] = &sessions_.Open(Source::kFanOut, PortKind::kProxy));
     sender.peer_address = "node-" + std::to_string(around_.config().node_id.value()) + ":0";
     sender.authenticated = true;
     sender.login = login;

@@ -14,7 +14,8 @@ void Farewell::BeginDrain() {
   if (!around_.member().TransferLeadership(NodeId(), "stops")) return;
   redirect_until_ = around_.now().boot_us + kRedirectPatienceUs;
   for (const auto& [id, session] : sessions_.all()) {
-    if (session->kind != PortKind::kCluster || session->readonly || session->closed) continue;
+    if (!IsOwnClient(session->source) || session->closed) continue;
+    if (session->kind != PortKind::kCluster || session->readonly) continue;
     if (around_.now().boot_us - session->last_active > kRedirectPatienceUs) continue;
     session->redirect_owed = true;
     ++redirects_owed_;
@@ -40,7 +41,7 @@ void Farewell::SendAway() {
   blocked_.SendAway(neighbours_.Retired());
   for (const auto& [id, session] : sessions_.all()) {
     const bool listens = session->SubscriptionCount() > 0 || session->tracking != nullptr;
-    if (!listens || session->closed || session->kind == PortKind::kRemote) continue;
+    if (!listens || session->closed) continue;
     session->closing = true;
     sessions_.MarkOutput(*session);
   }

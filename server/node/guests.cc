@@ -45,7 +45,7 @@ void Guests::OnForward(NodeId from, Forward forward) {
 Session& Guests::SessionOf(NodeId from, const Forward& forward, uint64_t client) {
   Session*& session = sessions_of_[{from, client}];
   if (session == nullptr) {
-    session = &sessions_.Open(PortKind::kRemote);
+    session = &sessions_.Open(Source::kForwarded, PortKind::kCluster, this);
     session->remote.node = from;
     session->remote.client = client;
   }
@@ -100,10 +100,10 @@ void Guests::DismissFormerMembers() {
 
 void Guests::Unlink(Session& session) {
   session.remote.unlinked = true;
-  CloseIfUnlinked(session);
+  BecameIdle(session);
 }
 
-void Guests::CloseIfUnlinked(Session& session) {
+void Guests::BecameIdle(Session& session) {
   if (session.remote.unlinked && !session.Owed() && session.backlog.empty()) close_(session);
 }
 
@@ -126,6 +126,12 @@ void Guests::Reply(const Session& session, ForwardedReply reply, bool logged) {
   replies.replies.push_back(std::move(reply));
 }
 
+void Guests::ReplyEnded(Session& session, uint64_t sequence, bool logged) {
+  Reply(session,
+        {sequence, false, std::exchange(session.position, {}), std::exchange(session.output, {})},
+        logged);
+}
+
 void Guests::SendBack(Session& session, uint64_t sequence) {
   session.remote.sent_back = true;
   progress_[session.remote.node].sent_back.insert(sequence);
@@ -133,7 +139,8 @@ void Guests::SendBack(Session& session, uint64_t sequence) {
   Reply(session, {.sequence = sequence, .refused = true, .position = {slots_at}});
 }
 
-bool Guests::TakesReplies(NodeId node) const {
+bool Guests::HasRoom(const Session& session) const {
+  const NodeId node = session.remote.node;
   const auto it = replies_.find(node);
   const size_t waiting = it == replies_.end() ? 0 : it->second.bytes;
   return waiting + around_.wire().QueuedBytes(node) < kCarriedBytes;

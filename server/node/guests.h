@@ -23,7 +23,7 @@
 namespace kvorum::server {
 
 // The node's thread.
-class Guests {
+class Guests final : public ReplyLink {
  public:
   // `close`: ends a session as if its client had hung up.
   Guests(Surroundings& around, Sessions& sessions, Access& access,
@@ -44,21 +44,20 @@ class Guests {
   void Forget(const Session& session) {
     sessions_of_.erase({session.remote.node, session.remote.client});
   }
-  // Closes the session of a client whose node has lost the link, when it has nothing left to do.
-  void CloseIfUnlinked(Session& session);
 
-  // `logged`: the command is in the log, so the client's node can compute the reply itself.
-  void Reply(const Session& session, ForwardedReply reply, bool logged = false);
-  // The command was not executed. Its node decides again.
-  void Refuse(const Session& session, uint64_t sequence) {
+  void ReplyEnded(Session& session, uint64_t sequence, bool logged) override;
+  void Refuse(Session& session, uint64_t sequence) override {
     Reply(session, {.sequence = sequence, .refused = true});
   }
-  // The same, because this group does not serve the command's slot.
+  void OutputMarked(Session& /*session*/) override {}
+  [[nodiscard]] bool HasRoom(const Session& session) const override;
+  // Closes the session of a client whose node has lost the link, when it has nothing left to do.
+  void BecameIdle(Session& session) override;
+
+  // Refuses the command, because this group does not serve its slot.
   void SendBack(Session& session, uint64_t sequence);
   // Ends the sessions of nodes that have gone to another group.
   void DismissFormerMembers();
-  // Whether the node has room for more replies.
-  [[nodiscard]] bool TakesReplies(NodeId node) const;
   // Call it once a turn. Replies that the link does not accept yet stay here and are counted.
   void SendReplies();
 
@@ -83,6 +82,8 @@ class Guests {
   void Unlink(Session& session);
   Session& SessionOf(NodeId from, const Forward& forward, uint64_t client);
   void TakeOn(NodeId from, const Forward& forward, ForwardedCommand& command);
+  // `logged`: the command is in the log, so the client's node can compute the reply itself.
+  void Reply(const Session& session, ForwardedReply reply, bool logged = false);
   Replies& RepliesFor(NodeId node, uint64_t start);
 
   Surroundings& around_;

@@ -57,7 +57,7 @@ void Input::Process(Session& session) {
     session.input_waits = session.stall != Stall::kNone || budget_.ShareIsOver();
     if (budget_.ShareIsOver() && session.stall == Stall::kNone) sessions_.MarkDirty(session);
     WaitForLink(session);
-    guests_.CloseIfUnlinked(session);
+    if (session.link != nullptr) session.link->BecameIdle(session);
   }
   // A command under way may come back, because its leader was deposed.
   if (session.input_ended && !session.closing && !session.HasWork() && !session.Owed()) {
@@ -69,8 +69,8 @@ void Input::Process(Session& session) {
 // A client of this node goes on when its output is sent. A client of another node has no output
 // here, so it waits for the link.
 void Input::WaitForLink(Session& session) {
-  if (session.kind != PortKind::kRemote || !session.HasWork() || session.in_stalled) return;
-  if (!guests_.TakesReplies(session.remote.node)) sessions_.Stalled(session, Stall::kPeer);
+  if (session.link == nullptr || !session.HasWork() || session.in_stalled) return;
+  if (!session.link->HasRoom(session)) sessions_.Stalled(session, Stall::kPeer);
 }
 
 // True: nothing is left that must run before unparsed input.

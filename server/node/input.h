@@ -12,12 +12,11 @@ namespace kvorum::server {
 // The node's thread.
 class Input {
  public:
-  Input(Surroundings& around, Statistics& stats, Sessions& sessions, Guests& guests,
-        Replies& replies, Router& router, Dispatcher& dispatcher, TurnBudget& budget)
+  Input(Surroundings& around, Statistics& stats, Sessions& sessions, Replies& replies,
+        Router& router, Dispatcher& dispatcher, TurnBudget& budget)
       : around_(around),
         stats_(stats),
         sessions_(sessions),
-        guests_(guests),
         replies_(replies),
         router_(router),
         dispatcher_(dispatcher),
@@ -38,7 +37,6 @@ class Input {
   Surroundings& around_;
   Statistics& stats_;
   Sessions& sessions_;
-  Guests& guests_;
   Replies& replies_;
   Router& router_;
   Dispatcher& dispatcher_;

@@ -52,7 +52,7 @@ Node::Node(Config& config, raft::Restart restart, store::Machine& machine,
       sessions_(*this, stats_.count()),
       reads_(*this, stats_, sessions_, notifications_, access_, blocked_, replies_, inner_,
              budget_),
-      batches_(*this, stats_, sessions_, guests_, replies_, room_, sink_, seed),
+      batches_(*this, stats_, sessions_, replies_, room_, sink_, seed),
       groups_(*this),
       group_teller_(*this, groups_, batches_),
       neighbours_(*this, groups_),
@@ -69,15 +69,15 @@ Node::Node(Config& config, raft::Restart restart, store::Machine& machine,
       replicas_(*this, sessions_, snapshots, seams.background),
       watch_(*this),
       blocked_(*this, sessions_, notifications_.watchers(), reads_),
-      replies_(*this, sessions_, guests_, blocked_),
+      replies_(*this, sessions_, blocked_),
       carried_(*this, stats_, sessions_, notifications_, replies_),
       carrier_(*this, carried_, start),
-      waits_(*this, sessions_, guests_, replies_),
+      waits_(*this, sessions_, replies_),
       farewell_(*this, sessions_, neighbours_, blocked_),
       inner_(*this, index_, stats_, notifications_, access_),
       sink_(*this, stats_, sessions_, notifications_, replies_, reads_, inner_),
-      router_(*this, *this, stats_, sessions_, access_, neighbours_, room_, guests_, carrier_,
-              blocked_, replies_, reads_, batches_, farewell_, budget_,
+      router_(*this, *this, stats_, sessions_, access_, neighbours_, room_, carrier_, blocked_,
+              replies_, reads_, batches_, farewell_, budget_,
               [this](Session& session) { input_.ProcessBacklog(session); }),
       relay_(*this, stats_, sessions_, groups_, replies_, carried_, carrier_),
       relay_host_(
@@ -87,9 +87,9 @@ Node::Node(Config& config, raft::Restart restart, store::Machine& machine,
                    [this](Session& session) { Closed(&session); }),
       slots_(*this, stats_, groups_, neighbours_, guests_, blocked_, relay_, every_group_, router_),
       parting_(*this, sessions_, groups_, guests_, notifications_, blocked_, replies_, carrier_),
-      dispatcher_(*this, index_, stats_, sessions_, neighbours_, room_, guests_, notifications_,
-                  pause_, access_, reads_, importer_, router_, slots_),
-      input_(*this, stats_, sessions_, guests_, replies_, router_, dispatcher_, budget_),
+      dispatcher_(*this, index_, stats_, sessions_, neighbours_, room_, notifications_, pause_,
+                  access_, reads_, importer_, router_, slots_),
+      input_(*this, stats_, sessions_, replies_, router_, dispatcher_, budget_),
       member_(MemberOptions(config, start, seed), std::move(restart), machine, snapshots,
               {seams.disk, *this, seams.background, *this, seams.stopwatch}, now) {
   for (const std::span<const store::CommandRow> family : store::LogOnlyFamilies()) {
@@ -190,8 +190,8 @@ Micros Node::NextWakeup() const {
 
 // ---- sessions ---------------------------------------------------------------------------------
 
-Session* Node::Open(PortKind kind) {
-  Session& session = sessions_.Open(kind);
+Session* Node::Open(PortKind kind, Source source) {
+  Session& session = sessions_.Open(source, kind);
   access_.Welcome(session);
   return &session;
 }
@@ -221,12 +221,9 @@ void Node::Closed(Session* session) {
   if (session->blocked != nullptr) blocked_.Forget(*session);
   relay_.Forget(*session);
   farewell_.PayRedirect(*session);
-  if (session->kind == PortKind::kRemote) {
-    guests_.Forget(*session);
-  } else {
-    stats_.count().connections.Add(-1);
-    if (session->kind == PortKind::kProxy || session->open.forwards > 0) carrier_.Forget(*session);
-  }
+  if (IsOwnClient(session->source)) stats_.count().connections.Add(-1);
+  if (IsBoundToTerm(session->source)) guests_.Forget(*session);
+  if (session->kind == PortKind::kProxy || session->open.forwards > 0) carrier_.Forget(*session);
   sessions_.Forget(*session);
 }
 

@@ -64,7 +64,7 @@ class Node final : public Surroundings, private replica::Clients, private replic
   [[nodiscard]] Micros NextWakeup() const;
 
   // ---- clients --------------------------------------------------------------------------------
-  Session* Open(PortKind kind);
+  Session* Open(PortKind kind, Source source = Source::kSocket);
   // Bytes were appended to session->input, or output was written and has room again.
   void Touch(Session* session);
   // The client sends no more. Its commands are executed and answered, then the session is closed. A

@@ -15,6 +15,7 @@ namespace kvorum::server {
 class OwnClient {
  public:
   OwnClient(Surroundings& around, Sessions& sessions) : around_(around), sessions_(sessions) {
+    session_.source = Source::kOwnCommands;
     session_.kind = PortKind::kProxy;
     session_.authenticated = true;
     session_.has_output = true;  // it has no socket, so it never enters the list to be flushed

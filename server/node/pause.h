@@ -33,7 +33,7 @@ class Pause {
   // Commands of administrators are served, because one of them ends the pause.
   [[nodiscard]] bool Holds(const Session& session, const store::CommandRow& row,
                            store::Argv argv) const {
-    if (until_ == kNever || session.kind == PortKind::kRemote) return false;
+    if (until_ == kNever || !WaitsHere(session.source)) return false;
     if (row.opcode == store::Opcode::kKeepStream) return false;  // replicas need their pings
     if (store::MayChange(row, argv)) return true;
     return !writes_only_ && !(row.route == store::Route::kLocal && row.Has(store::kFlagAdmin));

@@ -104,7 +104,7 @@ void Relay::Answer(Visit& visit, RelayedReply& reply) {
     clients_.CarriedBack(session, request);
     return visit.open.pop_front();
   }
-  if (IsWatch(*row) && reply.bytes.starts_with('+') && !session.IsRemote()) {
+  if (IsWatch(*row) && reply.bytes.starts_with('+') && session.link == nullptr) {
     if (session.across.watched.empty()) session.across.watched_at = reply.position.index;
     for (const std::string& key : std::span(request.argv).subspan(1))
       session.across.watched.push_back({request.database, key});

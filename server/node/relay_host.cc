@@ -9,7 +9,7 @@ void RelayHost::OnCommands(NodeId from, Forward forward) {
   for (ForwardedCommand& command : forward.commands) {
     const Key key{from, forward.start, command.client};
     if (command.sequence == 1 && !visits_.contains(key)) {
-      Session& opened = sessions_.Open(PortKind::kProxy);
+      Session& opened = sessions_.Open(Source::kRelayed, PortKind::kProxy, this);
       opened.remote = {.node = from, .client = command.client, .start = forward.start};
       opened.peer_address = "node-" + std::to_string(from.value()) + ":0";
       visits_[key] = {&opened};
@@ -89,7 +89,7 @@ void RelayHost::Collect(Session& session) {
 void RelayHost::SendReplies() {
   if (hand_back_at_ && around_.now().boot_us >= *hand_back_at_) HandBackWaiting();
   PeerWire& wire = around_.wire();
-  for (Session* const session : sessions_.TakeRelayed()) {
+  for (Session* const session : std::exchange(marked_, {})) {
     session->has_output = false;
     if (session->closed) continue;
     const NodeId node = session->remote.node;

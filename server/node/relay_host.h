@@ -6,6 +6,7 @@
 
 #include <map>
 #include <tuple>
+#include <utility>
 #include <vector>
 
 #include "server/node/access.h"
@@ -16,7 +17,7 @@
 namespace kvorum::server {
 
 // The node's thread.
-class RelayHost {
+class RelayHost final : public ReplyLink {
  public:
   // `end_input` and `close`: Node::InputEnded and Node::Closed.
   RelayHost(Surroundings& around, Sessions& sessions, Access& access, BlockedClients& blocked,
@@ -33,6 +34,18 @@ class RelayHost {
   void OnLinkReset(NodeId peer);
   // Call it once a turn. Replies that the link does not accept yet stay with their session.
   void SendReplies();
+
+  void ReplyEnded(Session& session, uint64_t /*sequence*/, bool /*logged*/) override {
+    sessions_.MarkOutput(session);
+  }
+  // The protocol cannot refuse a single command, so the visit ends.
+  void Refuse(Session& session, uint64_t /*sequence*/) override { sessions_.Kill(session); }
+  void OutputMarked(Session& session) override {
+    if (!std::exchange(session.has_output, true)) marked_.push_back(&session);
+  }
+  // The replies wait in the session's output, where the limit of a socket's output applies.
+  [[nodiscard]] bool HasRoom(const Session& /*session*/) const override { return true; }
+  void BecameIdle(Session& /*session*/) override {}
 
   // The end of a leader would leave waiting pops in doubt. So they go to a follower, when the
   // followers have told the other groups that they are ready.
@@ -67,6 +80,7 @@ class RelayHost {
   std::function<void(Session&)> end_input_;
   std::function<void(Session&)> close_;
   std::map<Key, Visit> visits_;
+  std::vector<Session*> marked_;
   std::optional<Micros> drained_at_;
   std::optional<Micros> hand_back_at_;
   std::map<NodeId, Outgoing> outgoing_;

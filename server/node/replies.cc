@@ -12,13 +12,7 @@ namespace kvorum::server {
 void Replies::End(Session& session, uint64_t sequence, bool logged) {
   if (session.blocked != nullptr && blocked_.GoesOnWaiting(session)) return;
   ++session.commands;
-  if (session.kind == PortKind::kRemote) {
-    guests_.Reply(
-        session,
-        {sequence, false, std::exchange(session.position, {}), std::exchange(session.output, {})},
-        logged);
-    return;
-  }
+  if (session.link != nullptr) return session.link->ReplyEnded(session, sequence, logged);
   sessions_.MarkOutput(session);
 }
 
@@ -29,7 +23,7 @@ void Replies::Release(Session& session, uint32_t OpenRequests::* count) {
   if (session.Owed()) return;
   if (session.HasWork() || session.input_ended) sessions_.MarkDirty(session);
   if (session.closing) sessions_.MarkOutput(session);
-  guests_.CloseIfUnlinked(session);
+  if (session.link != nullptr) session.link->BecameIdle(session);
 }
 
 void Replies::Resume(Stall why) {
@@ -46,7 +40,7 @@ bool Replies::GoesOn(const Session& session) const {
 
 bool Replies::TakesMore(const Session& session) const {
   return !session.kill_now && session.output.size() < around_.config().output_soft_limit &&
-         (session.kind != PortKind::kRemote || guests_.TakesReplies(session.remote.node));
+         (session.link == nullptr || session.link->HasRoom(session));
 }
 
 // Whether the read must wait, because its reply has no room, or because an earlier read was put

@@ -8,7 +8,6 @@
 #include <cstdint>
 
 #include "server/node/blocked_clients.h"
-#include "server/node/guests.h"
 #include "server/node/sessions.h"
 
 namespace kvorum::server {
@@ -16,8 +15,8 @@ namespace kvorum::server {
 // The node's thread.
 class Replies {
  public:
-  Replies(Surroundings& around, Sessions& sessions, Guests& guests, BlockedClients& blocked)
-      : around_(around), sessions_(sessions), guests_(guests), blocked_(blocked) {}
+  Replies(Surroundings& around, Sessions& sessions, BlockedClients& blocked)
+      : around_(around), sessions_(sessions), blocked_(blocked) {}
 
   // The reply to this request stands whole in the session's ReplyBuffer. `logged`: it comes from
   // applying the request's log entry.
@@ -35,7 +34,6 @@ class Replies {
 
   Surroundings& around_;
   Sessions& sessions_;
-  Guests& guests_;
   BlockedClients& blocked_;
 };
 

@@ -32,7 +32,7 @@ Verdict Router::Run(Session& session, const Request& request, const store::Comma
 bool Router::RanAsRead(Session& session, const Request& request, const store::CommandRow& row) {
   const bool here = session.kind == PortKind::kProxy ||
                     (session.kind == PortKind::kCluster && around_.member().core().IsLeader());
-  if (!here || session.readonly || !neighbours_.Retired().empty() ||
+  if (!here || !WaitsHere(session.source) || session.readonly || !neighbours_.Retired().empty() ||
       !session.open.AllowRead(request.sequence) || room_.MustWait(row, request.argv) ||
       !reads_.TryAsRead(row, request.argv)) {
     return false;
@@ -178,7 +178,7 @@ Verdict Router::RunRead(Session& session, const Request& request, const store::C
                                      : sessions_.Stalled(session, Stall::kOrder);
     }
     const bool redirects = session.kind == PortKind::kCluster && row.TakesKeys();
-    if (redirects || session.kind == PortKind::kRemote || !neighbours_.Retired().empty()) {
+    if (redirects || !WaitsHere(session.source) || !neighbours_.Retired().empty()) {
       return Elsewhere(session, request, row);
     }
   }
@@ -259,10 +259,10 @@ std::string Router::Moved(uint16_t slot, const Address& to) {
 // This node cannot serve the command. Another one can, or none for now.
 Verdict Router::Elsewhere(Session& session, const Request& request, const store::CommandRow& row) {
   const raft::Core& core = around_.member().core();
-  if (session.kind == PortKind::kRemote) {
+  if (!WaitsHere(session.source)) {
     if (core.IsLeader())
       return Park(session, request);  // handing over: the new leader will soon be known
-    guests_.Refuse(session, request.sequence);
+    session.link->Refuse(session, request.sequence);
     return Verdict::kDone;
   }
   const NodeId leader = core.leader();
@@ -297,7 +297,7 @@ Verdict Router::Elsewhere(Session& session, const Request& request, const store:
 Verdict Router::Park(Session& session, const Request& request) {
   if (session.Owed()) return sessions_.Stalled(session, Stall::kOrder);
   // A carried command also waits at its client's node, which sends the error.
-  const bool timed = session.kind != PortKind::kRemote;
+  const bool timed = WaitsHere(session.source);
   if (timed && session.parked_at == 0) session.parked_at = around_.now().boot_us;
   if (timed && around_.now().boot_us - session.parked_at >=
                    Micros{around_.config().election_park_timeout_ms} * 1000) {

@@ -28,10 +28,9 @@ namespace kvorum::server {
 class Router {
  public:
   Router(Node& node, Surroundings& around, Statistics& stats, Sessions& sessions,
-         const Access& access, const Neighbours& neighbours, Room& room, Guests& guests,
-         Carrier& carrier, BlockedClients& blocked, Replies& replies, Reads& reads,
-         Batches& batches, Farewell& farewell, TurnBudget& budget,
-         std::function<void(Session&)> run_backlog)
+         const Access& access, const Neighbours& neighbours, Room& room, Carrier& carrier,
+         BlockedClients& blocked, Replies& replies, Reads& reads, Batches& batches,
+         Farewell& farewell, TurnBudget& budget, std::function<void(Session&)> run_backlog)
       : node_(node),
         around_(around),
         stats_(stats),
@@ -39,7 +38,6 @@ class Router {
         access_(access),
         neighbours_(neighbours),
         room_(room),
-        guests_(guests),
         carrier_(carrier),
         blocked_(blocked),
         replies_(replies),
@@ -81,7 +79,6 @@ class Router {
   const Access& access_;
   const Neighbours& neighbours_;
   Room& room_;
-  Guests& guests_;
   Carrier& carrier_;
   BlockedClients& blocked_;
   Replies& replies_;

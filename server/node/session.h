@@ -29,6 +29,8 @@
 #include "server/config/limits.h"
 #include "server/node/login.h"
 #include "server/node/peer_message.h"
+#include "server/node/reply_link.h"
+#include "server/node/source.h"
 #include "server/node/withheld_replies.h"
 #include "store/command/command.h"
 #include "store/command/opcode_type.h"
@@ -41,7 +43,6 @@ enum class PortKind : uint8_t {
   kCluster,   // answers MOVED
   kProxy,     // carries to the leader
   kSentinel,  // answers like a Redis Sentinel, and has no keys
-  kRemote,    // the client is at another node's proxy port
 };
 
 // A request and the settings under which it was sent. `argv` is borrowed.
@@ -99,7 +100,7 @@ enum class Stall : uint8_t {
   kParked,   // no leader
   kRoom,     // the log accepts no more for now, or memory
   kWait,     // WAIT, or server/node/blocked_clients.h
-  kPeer,     // kRemote: the link back is full of replies
+  kPeer,     // the link back is full of replies
   kHeld,     // wrong passwords came from its address
   kOverdue,  // its read met an overdue key, and waits for an entry that removes it
   kPaused,   // CLIENT PAUSE
@@ -196,6 +197,7 @@ struct Session {
 
   // ---- set by the reactor ---------------------------------------------------------------------
   uint64_t id = 0;  // unique in the life of the process; CLIENT ID
+  Source source = Source::kSocket;
   PortKind kind = PortKind::kCluster;
   std::string peer_address;  // "127.0.0.1:50000"
   std::string local_address;
@@ -268,6 +270,7 @@ struct Session {
   bool redirect_owed =
       false;            // this node led and stops, and has not told the client yet who leads now
   bool closed = false;  // the client is gone; freed when nothing refers to it
+  ReplyLink* link = nullptr;  // for a client of another node
   RemoteClient remote;
   AcrossGroups across;
 
@@ -281,8 +284,6 @@ struct Session {
   [[nodiscard]] size_t SubscriptionCount() const {
     return subscriptions[0].size() + subscriptions[1].size() + subscriptions[2].size();
   }
-  // The client is connected to another node, and logs in there.
-  [[nodiscard]] bool IsRemote() const { return remote.node != NodeId(); }
   // Also sets the parser's limits, and starts the time that a stranger has.
   void SetAuthenticated(bool yes, Micros now) {
     if (authenticated && !yes) stranger_since = now;

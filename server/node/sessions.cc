@@ -11,19 +11,21 @@
 
 namespace kvorum::server {
 
-Session& Sessions::Open(PortKind kind) {
+Session& Sessions::Open(Source source, PortKind kind, ReplyLink* link) {
   const Config& config = around_.config();
   const Micros now = around_.now().boot_us;
   auto session = std::make_unique<Session>();
   session->id = ++last_id_;
+  session->source = source;
   session->kind = kind;
+  session->link = link;
   session->opened_at = session->stranger_since = session->last_active = now;
   resp::ParserLimits limits;
   limits.max_bulk_bytes = config.proto_max_bulk_len;
   limits.max_argument_bytes_total =
       std::clamp(2 * limits.max_bulk_bytes, resp::kDefaultRequestBytes, kMaxRequestBytes);
   session->parser.SetLimits(limits);
-  if (kind != PortKind::kRemote) {
+  if (IsOwnClient(source)) {
     count_.connections.Add(1);
     count_.connections_total.Add();
   }
@@ -35,7 +37,7 @@ Session& Sessions::Open(PortKind kind) {
 Session* Sessions::FindClient(uint64_t id) const {
   const auto found = all_.find(id);
   const bool there =
-      found != all_.end() && !found->second->closed && found->second->kind != PortKind::kRemote;
+      found != all_.end() && !found->second->closed && WaitsHere(found->second->source);
   return there ? found->second.get() : nullptr;
 }
 
@@ -130,9 +132,8 @@ Micros Sessions::NextExpiry() const {
 
 void Sessions::MarkOutput(Session& session) {
   memory_.Count(session);
-  if (session.has_output || session.kind == PortKind::kRemote) return;
-  session.has_output = true;
-  (session.IsRemote() ? relayed_outputs_ : outputs_).push_back(&session);
+  if (session.link != nullptr) return session.link->OutputMarked(session);
+  if (!std::exchange(session.has_output, true)) outputs_.push_back(&session);
 }
 
 void Sessions::Flush(const std::function<void(Session&)>& flush) {

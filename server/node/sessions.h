@@ -29,7 +29,8 @@ class Sessions {
 
   Sessions(Surroundings& around, NodeCounters& count) : around_(around), count_(count) {}
 
-  Session& Open(PortKind kind);
+  // `link` is for a client of another node.
+  Session& Open(Source source, PortKind kind, ReplyLink* link = nullptr);
   [[nodiscard]] const All& all() const { return all_; }
   // A client of this node by its id. nullptr: there is none, or it is gone.
   [[nodiscard]] Session* FindClient(uint64_t id) const;
@@ -57,10 +58,8 @@ class Sessions {
 
   // ---- output -----------------------------------------------------------------------------------
   void MarkOutput(Session& session);
-  // Calls `flush` for each that was marked.
+  // Calls `flush` for each that was marked, and has no link.
   void Flush(const std::function<void(Session&)>& flush);
-  // Marked sessions of relayed clients. Flush does not see them.
-  [[nodiscard]] std::vector<Session*> TakeRelayed() { return std::exchange(relayed_outputs_, {}); }
   // Call it before a reply is written. False: the client is being disconnected. A reply is never
   // refused for its size, because the client had no chance to read the ones before it.
   [[nodiscard]] bool TakesReply(Session& session);
@@ -93,7 +92,6 @@ class Sessions {
   std::vector<Session*> dirty_;
   std::vector<Session*> stalled_;
   std::vector<Session*> outputs_;
-  std::vector<Session*> relayed_outputs_;
   std::vector<Session*> closed_;
 };
 

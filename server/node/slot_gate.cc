@@ -16,7 +16,7 @@ constexpr std::string_view kErrShardChannel =
 
 bool SlotGate::RefusesSeveral(Session& session, uint64_t sequence) {
   const bool counted = std::exchange(session.across.counted, sequence) == sequence;
-  if (!counted && !session.IsRemote()) stats_.count().several_slots.Add();
+  if (!counted && IsOwnClient(session.source)) stats_.count().several_slots.Add();
   if (around_.config().strict_slots || around_.member().core().configuration().group.epoch != 0)
     return true;
   several_at_ = around_.now().boot_us;
@@ -80,7 +80,7 @@ std::optional<Verdict> SlotGate::Decide(Session& session, const Request& request
   const Place place = PlaceOf(session, request, row);
   const bool unserved = place.kind == Place::Kind::kClosed || place.kind == Place::Kind::kOther;
   // The client's own node waits or relays, because only that node outlives this leader.
-  if (session.kind == PortKind::kRemote && (unserved || session.remote.sent_back)) {
+  if (IsBoundToTerm(session.source) && (unserved || session.remote.sent_back)) {
     guests_.SendBack(session, request.sequence);
     return Verdict::kDone;
   }

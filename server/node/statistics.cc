@@ -80,7 +80,7 @@ void Statistics::Sample() {
 
 // Errors of carried commands are counted at the client's node.
 void Statistics::CountError(const Session& session, std::string_view reply) {
-  if (session.kind == PortKind::kRemote) return;
+  if (!WaitsHere(session.source)) return;
   count_.error_replies.Add();
   std::string kind(reply.substr(1, reply.find_first_of(" \r") - 1));
   // A script chooses its own code, which becomes the name of a field in INFO.

@@ -38,8 +38,9 @@ void WaitList::Check() {
     if (answer == Wait::Answer::kReplied && !session.closed) {
       if (!wait.request.mute) session.output.append(bytes);
       replies_.End(session, wait.request.sequence);
-    } else if (answer == Wait::Answer::kElsewhere && session.kind == PortKind::kRemote) {
-      guests_.Refuse(session, wait.request.sequence);  // the client's node knows the new leader
+    } else if (answer == Wait::Answer::kElsewhere && !WaitsHere(session.source)) {
+      session.link->Refuse(session,
+                           wait.request.sequence);  // the client's node knows the new leader
     } else if (answer == Wait::Answer::kElsewhere) {
       sessions_.PutBack(session, std::move(wait.request));
     }

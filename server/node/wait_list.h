@@ -38,8 +38,8 @@ struct Wait {
 // The node's thread.
 class WaitList {
  public:
-  WaitList(Surroundings& around, Sessions& sessions, Guests& guests, Replies& replies)
-      : around_(around), sessions_(sessions), guests_(guests), replies_(replies) {}
+  WaitList(Surroundings& around, Sessions& sessions, Replies& replies)
+      : around_(around), sessions_(sessions), replies_(replies) {}
 
   // The reply comes when `check` writes one.
   void Begin(store::LocalCall& call, Micros deadline, Wait::Check check);
@@ -54,7 +54,6 @@ class WaitList {
  private:
   Surroundings& around_;
   Sessions& sessions_;
-  Guests& guests_;
   Replies& replies_;
   std::vector<Wait> waits_;
 };

@@ -407,7 +407,7 @@ void SimNode::CheckReplies() {
     const bool ends = session->closed || session->closing;
     // A replica's requests get a stream instead. Other nodes number their clients' requests, and
     // the node's messages to other shards have no numbers.
-    const bool counts = session->replica.follows_by == nullptr && !session->IsRemote() &&
+    const bool counts = session->replica.follows_by == nullptr && session->link == nullptr &&
                         session->last_sequence != 0;
     if (!idle || ends || !counts) continue;
     if (session->commands == session->last_sequence) continue;
