@@ -158,7 +158,7 @@ void Kill(LocalCall& call) {
   }
   int64_t killed = 0;
   for (Session* session : VisibleSessions(call.node)) {
-    if (!filter.Matches(*session)) continue;
+    if (!IsOwnClient(session->source) || !filter.Matches(*session)) continue;
     if (session == &call.session) {
       if (filter.skip_me) continue;
       session->closing = true;  // after this reply

@@ -54,7 +54,11 @@ Verdict Dispatcher::Dispatch(Session& session, const Request& request) {
   }
   session.last_command = row;
   if (const std::optional<Verdict> refused = CheckUser(session, request, *row)) return *refused;
-  if (const std::optional<Verdict> taken = slots_.Pass(session, request, *row)) return *taken;
+  if (IsPaused(session, request, *row)) return sessions_.Stalled(session, Stall::kPaused);
+  if (const std::optional<Verdict> taken = slots_.Pass(session, request, *row)) {
+    if (taken == Verdict::kDone) ShowToMonitors(session, request, *row);
+    return *taken;
+  }
   if (importer_.AwaitsLog() && row->route != store::Route::kLocal && !row->Has(store::kFlagAdmin))
     return router_.AwaitEntry(session, request);
   if (const char* refusal = Gate(session, *row, request.argv)) {
@@ -78,10 +82,6 @@ Verdict Dispatcher::Dispatch(Session& session, const Request& request) {
   }
   const bool may_guess = !session.authenticated || row->Has(store::kFlagNoAuth);
   if (may_guess && DelayGuesser(session)) return sessions_.Stalled(session, Stall::kHeld);
-  // EXEC has asked already, before it ran the first command: one of them may begin a pause.
-  const bool asked = request.form == store::ExecRow().opcode;
-  if (!asked && pause_.Holds(session, *row, request.argv))
-    return sessions_.Stalled(session, Stall::kPaused);
   // A blocked command comes again when its keys get something, and counts once.
   const bool again = session.blocked != nullptr;
   if (!again) stats_.count().commands.Add();
@@ -91,11 +91,23 @@ Verdict Dispatcher::Dispatch(Session& session, const Request& request) {
       waits ? router_.RunWaiting(session, request, *row) : router_.Run(session, request, *row);
   if (verdict == Verdict::kDone) {
     if (!again) stats_.Of(*row).calls.Add();
-    if (!notifications_.monitors().empty()) {
-      notifications_.Show(session, request, *row, around_.WallMicros());
-    }
+    ShowToMonitors(session, request, *row);
   }
   return verdict;
+}
+
+// The client's own node pauses a command, also one that another shard will execute.
+bool Dispatcher::IsPaused(const Session& session, const Request& request,
+                          const store::CommandRow& row) const {
+  // EXEC has asked already, before it ran the first command: one of them may begin a pause.
+  return pause_.Holds(session, row, request.argv) && request.form != store::ExecRow().opcode &&
+         (session.authenticated || row.Has(store::kFlagNoAuth));
+}
+
+void Dispatcher::ShowToMonitors(Session& session, const Request& request,
+                                const store::CommandRow& row) {
+  if (notifications_.monitors().empty()) return;
+  notifications_.Show(session, request, row, around_.WallMicros());
 }
 
 // Without a leader this node's table decides, because operators must get in then. A new member does

@@ -49,6 +49,9 @@ class Dispatcher {
   // Nothing: the request may run, as far as its user is concerned.
   std::optional<Verdict> CheckUser(Session& session, const Request& request,
                                    const store::CommandRow& row);
+  [[nodiscard]] bool IsPaused(const Session& session, const Request& request,
+                              const store::CommandRow& row) const;
+  void ShowToMonitors(Session& session, const Request& request, const store::CommandRow& row);
   // Begins or ends the session's delay. True: the session must wait.
   bool DelayGuesser(Session& session) const;
   static bool IsQueued(const Session& session, const Request& request,

@@ -10,7 +10,6 @@
 
 #include "base/time.h"
 #include "server/node/session.h"
-#include "store/command/opcode.h"
 #include "store/entry/exec.h"
 
 namespace kvorum::server {
@@ -33,8 +32,7 @@ class Pause {
   // Commands of administrators are served, because one of them ends the pause.
   [[nodiscard]] bool Holds(const Session& session, const store::CommandRow& row,
                            store::Argv argv) const {
-    if (until_ == kNever || !WaitsHere(session.source)) return false;
-    if (row.opcode == store::Opcode::kKeepStream) return false;  // replicas need their pings
+    if (until_ == kNever || !IsOwnClient(session.source)) return false;
     if (store::MayChange(row, argv)) return true;
     return !writes_only_ && !(row.route == store::Route::kLocal && row.Has(store::kFlagAdmin));
   }
