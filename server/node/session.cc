@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/node/session.h"
 
-#include "server/node/blocked_clients.h"
-#include "server/node/tracking.h"
+#include "server/node/blocked_command.h"
+#include "server/node/client_tracking.h"
 
 namespace kvorum::server {
 

@@ -185,8 +185,8 @@ struct ReplicaTraits {
   bool functions_only = false;
 };
 
-struct BlockedCommand;  // server/node/blocked_clients.h
-struct ClientTracking;  // server/node/tracking.h
+struct BlockedCommand;  // server/node/blocked_command.h
+struct ClientTracking;  // server/node/client_tracking.h
 
 // The kinds of subscriptions (server/node/pubsub.h).
 enum class Subject : uint8_t { kChannel, kPattern, kShardChannel };

@@ -23,7 +23,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <map>
 #include <set>
@@ -32,6 +31,7 @@
 #include <string_view>
 #include <vector>
 
+#include "server/node/client_tracking.h"
 #include "server/node/session.h"
 #include "store/keyspace/change_feed.h"
 
@@ -39,18 +39,6 @@ namespace kvorum::server {
 
 // The channel for RESP2 clients, which have no push messages.
 inline constexpr std::string_view kInvalidateChannel = "__redis__:invalidate";
-
-struct ClientTracking {
-  enum class Mode : uint8_t { kAll, kOptIn, kOptOut, kBroadcast };
-
-  Mode mode = Mode::kAll;
-  bool no_loop = false;                         // is not told of its own changes
-  uint64_t redirect = 0;                        // the client that is told instead; 0: this one
-  bool broken = false;                          // the other client is gone
-  std::set<std::string, std::less<>> prefixes;  // kBroadcast
-  // The sequences of requests that came right after CLIENT CACHING.
-  std::deque<uint64_t> excepted;
-};
 
 class Tracking {
  public:
