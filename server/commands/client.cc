@@ -7,7 +7,7 @@
 #include "server/commands/families.h"
 #include "server/commands/local_call.h"
 #include "server/commands/tracking.h"
-#include "server/node/client_line.h"
+#include "server/node/acl/client_line.h"
 #include "store/command/options.h"
 
 namespace kvorum::server {

@@ -9,7 +9,7 @@
 #include "server/commands/local_call.h"
 #include "server/commands/subcommands.h"
 #include "server/config/limits.h"
-#include "server/node/event_log.h"
+#include "server/node/context/event_log.h"
 
 namespace kvorum::server {
 

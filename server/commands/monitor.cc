@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// MONITOR: see server/node/monitors.h.
+// MONITOR: see server/node/push/monitors.h.
 #include "server/commands/families.h"
 #include "server/commands/local_call.h"
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// SUBSCRIBE and similar commands, PUBLISH, SPUBLISH, PUBSUB. See server/node/pubsub.h.
+// SUBSCRIBE and similar commands, PUBLISH, SPUBLISH, PUBSUB. See server/node/push/pubsub.h.
 #include <array>
 
 #include "server/commands/families.h"

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// PSYNC, SYNC and REPLCONF: see server/node/replica_links.h.
+// PSYNC, SYNC and REPLCONF: see server/node/migration/replica_links.h.
 #include "server/commands/families.h"
 #include "server/commands/subcommands.h"
 #include "store/command/families.h"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// SLOWLOG and LATENCY: commands that took this node's thread long (server/node/slow_log.h), and
-// histograms of the time that clients waited.
+// SLOWLOG and LATENCY: commands that took this node's thread long (server/node/session/slow_log.h),
+// and histograms of the time that clients waited.
 #include <vector>
 
 #include "server/commands/families.h"

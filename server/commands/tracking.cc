@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "server/config/limits.h"
-#include "server/node/tracking.h"
+#include "server/node/push/tracking.h"
 #include "store/command/options.h"
 
 namespace kvorum::server {

@@ -227,7 +227,7 @@ void Watch(LocalCall& call) {
     return;
   }
   if (!IsAtReadPoint(call)) return;
-  // The client's own node notes the keys, and this position (server/node/relay.h).
+  // The client's own node notes the keys, and this position (server/node/forward/relay.h).
   if (call.session.link != nullptr) {
     call.session.position = {call.node.machine().applied()};
     return call.reply.Ok();

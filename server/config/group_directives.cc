@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Settings of the group (store/keyspace/settings.h). A leader proposes the values of its own file
-// that were never set (server/node/group_settings.h). Later the group's value counts, whatever
-// files say, and CONFIG SET changes it.
+// that were never set (server/node/cluster/group_settings.h). Later the group's value counts,
+// whatever files say, and CONFIG SET changes it.
 #include <utility>
 
 #include "server/config/directives.h"

@@ -35,7 +35,7 @@ inline constexpr size_t kLeastClientMemoryBytes = size_t{128} << 10;
 inline constexpr Micros kStalledClientUs = 500'000;
 
 // In a turn, clients are served for so long, or until so many bytes of replies are written. Then
-// heartbeats and the disk are served (server/node/turn_budget.h).
+// heartbeats and the disk are served (server/node/context/turn_budget.h).
 inline constexpr Micros kTurnUs = 5'000;
 inline constexpr size_t kTurnReplyBytes = size_t{8} << 20;
 

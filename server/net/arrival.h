@@ -11,7 +11,7 @@
 
 namespace kvorum::server {
 
-enum class PortKind : uint8_t;  // server/node/session.h
+enum class PortKind : uint8_t;  // server/node/session/session.h
 
 struct Arrival {
   int socket = -1;  // the receiver owns it

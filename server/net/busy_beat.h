@@ -14,7 +14,7 @@
 
 #include "base/ids.h"
 #include "server/net/peer_seal.h"
-#include "server/node/peer_message.h"
+#include "server/node/context/peer_message.h"
 
 namespace kvorum::server {
 

@@ -14,7 +14,7 @@
 #include "base/status.h"
 #include "server/config/config.h"
 #include "server/net/arrival.h"
-#include "server/node/session.h"
+#include "server/node/session/session.h"
 
 namespace kvorum::server {
 

@@ -14,7 +14,7 @@
 #include "raft/codec.h"
 #include "server/net/peer_handshake.h"
 #include "server/net/peer_seal.h"
-#include "server/node/peer_message.h"
+#include "server/node/context/peer_message.h"
 
 namespace kvorum::server {
 

@@ -13,7 +13,7 @@
 #include <utility>
 
 #include "server/import/piece_writer.h"
-#include "server/node/seams.h"
+#include "server/node/context/seams.h"
 
 namespace kvorum::server {
 

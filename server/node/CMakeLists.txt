@@ -1,10 +1,19 @@
 kvorum_library(node
   SOURCES
-    access.cc batch_sink.cc batches.cc blocked_clients.cc carried_replies.cc carrier.cc
-    client_line.cc client_memory.cc consistency_watch.cc dispatcher.cc event_log.cc every_group.cc
-    farewell.cc feature_teller.cc group_map.cc group_settings.cc group_teller.cc guests.cc importer.cc
-    inner_counts.cc input.cc key_watchers.cc login.cc monitors.cc neighbours.cc node.cc
-    notifications.cc parting.cc pubsub.cc rdb_copy.cc reads.cc relay.cc relay_host.cc
-    replica_links.cc replies.cc room.cc router.cc save_points.cc session.cc sessions.cc slot_gate.cc
-    slow_log.cc statistics.cc tracking.cc use_exchange.cc user_file_teller.cc wait_list.cc
+    node.cc
+    dispatch/dispatcher.cc dispatch/farewell.cc dispatch/input.cc dispatch/parting.cc dispatch/router.cc
+    dispatch/slot_gate.cc
+    forward/carried_replies.cc forward/carrier.cc forward/every_group.cc forward/guests.cc
+    forward/relay.cc forward/relay_host.cc
+    execute/batch_sink.cc execute/batches.cc execute/blocked_clients.cc execute/inner_counts.cc
+    execute/reads.cc execute/replies.cc execute/wait_list.cc
+    migration/importer.cc migration/rdb_copy.cc migration/replica_links.cc
+    acl/access.cc acl/client_line.cc acl/user_file_teller.cc
+    push/key_watchers.cc push/monitors.cc push/notifications.cc push/pubsub.cc push/tracking.cc
+    capacity/room.cc capacity/save_points.cc capacity/use_exchange.cc
+    cluster/consistency_watch.cc cluster/feature_teller.cc cluster/group_map.cc
+    cluster/group_settings.cc cluster/group_teller.cc cluster/neighbours.cc
+    session/client_memory.cc session/login.cc session/session.cc session/sessions.cc session/slow_log.cc
+    session/statistics.cc
+    context/event_log.cc
   LINK kvorum_config kvorum_replica kvorum_store kvorum_disk kvorum_raft kvorum_resp kvorum_base)

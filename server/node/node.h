@@ -22,20 +22,20 @@
 #include <utility>
 
 #include "replica/member.h"
-#include "server/node/carried_replies.h"
-#include "server/node/consistency_watch.h"
-#include "server/node/feature_teller.h"
-#include "server/node/group_settings.h"
-#include "server/node/group_teller.h"
-#include "server/node/input.h"
-#include "server/node/parting.h"
-#include "server/node/relay_host.h"
-#include "server/node/replica_links.h"
-#include "server/node/save_points.h"
-#include "server/node/slot_gate.h"
-#include "server/node/use_exchange.h"
-#include "server/node/user_file_teller.h"
-#include "server/node/wait_list.h"
+#include "server/node/acl/user_file_teller.h"
+#include "server/node/capacity/save_points.h"
+#include "server/node/capacity/use_exchange.h"
+#include "server/node/cluster/consistency_watch.h"
+#include "server/node/cluster/feature_teller.h"
+#include "server/node/cluster/group_settings.h"
+#include "server/node/cluster/group_teller.h"
+#include "server/node/dispatch/input.h"
+#include "server/node/dispatch/parting.h"
+#include "server/node/dispatch/slot_gate.h"
+#include "server/node/execute/wait_list.h"
+#include "server/node/forward/carried_replies.h"
+#include "server/node/forward/relay_host.h"
+#include "server/node/migration/replica_links.h"
 
 namespace kvorum::server {
 
@@ -68,7 +68,7 @@ class Node final : public Surroundings, private replica::Clients, private replic
   // Bytes were appended to session->input, or output was written and has room again.
   void Touch(Session* session);
   // The client sends no more. Its commands are executed and answered, then the session is closed. A
-  // client that waits for a key is not waited for (server/node/blocked_clients.h).
+  // client that waits for a key is not waited for (server/node/execute/blocked_clients.h).
   void InputEnded(Session* session);
   // The same, when bytes of the client may not have been read yet.
   void HungUp(Session* session);

@@ -8,9 +8,10 @@
 namespace kvorum::store {
 namespace {
 
-// Nodes send no request here whose keys this group does not serve (server/node/slot_gate.h). But
-// the keys of a script are known only now. Other writes are checked again only around a division,
-// because each replica would hash the key once more. Returns the error, or "".
+// Nodes send no request here whose keys this group does not serve
+// (server/node/dispatch/slot_gate.h). But the keys of a script are known only now. Other writes are
+// checked again only around a division, because each replica would hash the key once more. Returns
+// the error, or "".
 std::string_view GroupRefusal(const GroupState& group, const CommandRow& row, Argv argv,
                               bool in_script) {
   if (row.Has(kFlagOneGroup))

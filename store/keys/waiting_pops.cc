@@ -2,7 +2,7 @@
 //
 // Pops that a client may wait for. In the log they never wait. They do the same as the command
 // without the B, or reply with null, and then the client's node goes on waiting
-// (server/node/blocked_clients.h).
+// (server/node/execute/blocked_clients.h).
 #include <string_view>
 #include <vector>
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // XREAD and XREADGROUP. They never wait here. A client that gave BLOCK and got null goes on waiting
-// at its node (server/node/blocked_clients.h).
+// at its node (server/node/execute/blocked_clients.h).
 #include <algorithm>
 #include <string>
 #include <vector>

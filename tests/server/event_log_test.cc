@@ -7,7 +7,7 @@
 
 #include "server/config/limits.h"
 #include "server/net/event_file.h"
-#include "server/node/event_log.h"
+#include "server/node/context/event_log.h"
 #include "tests/disk/memory_files.h"
 #include "tests/server/node_fixture.h"
 

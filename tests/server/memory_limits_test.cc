@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The limits that a leader writes into its entries, on each route.
-#include "server/node/headroom.h"
+#include "server/node/capacity/headroom.h"
 #include "tests/server/three_nodes.h"
 
 namespace kvorum::server {

@@ -2,7 +2,7 @@
 //
 // In which order a subscriber gets what it listens to. tests/scripts/server/pubsub.txt has the
 // commands.
-#include "server/node/pubsub.h"
+#include "server/node/push/pubsub.h"
 
 #include <gtest/gtest.h>
 

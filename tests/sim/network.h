@@ -2,7 +2,7 @@
 //
 // The network of the simulated cluster. Two nodes have a connection that is up or down. Raft
 // messages on it may be lost, doubled and reordered. All other messages arrive in order until the
-// connection breaks, and both ends hear of that (server/node/seams.h, PeerWire).
+// connection breaks, and both ends hear of that (server/node/context/seams.h, PeerWire).
 //
 // A connection breaks when it is reset, when a process ends, and when an ordered message could not
 // be delivered for too long. Then it is tried again until it succeeds. If no process listens, the
@@ -22,7 +22,7 @@
 #include "base/ids.h"
 #include "base/rng.h"
 #include "base/time.h"
-#include "server/node/peer_message.h"
+#include "server/node/context/peer_message.h"
 
 namespace kvorum::sim {
 

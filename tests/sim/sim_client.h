@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "base/rng.h"
-#include "server/node/session.h"
+#include "server/node/session/session.h"
 #include "tests/check/history.h"
 #include "tests/sim/workload.h"
 

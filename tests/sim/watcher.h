@@ -34,7 +34,7 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "raft/core.h"
-#include "server/node/peer_message.h"
+#include "server/node/context/peer_message.h"
 #include "store/command/command.h"
 #include "store/command/index.h"
 #include "store/keyspace/feature.h"

@@ -16,7 +16,7 @@ MAX_FUNCTION_LINES = 70
 
 # folder: the folders that it may include, and single headers of others. A folder stands for all that
 # is in it; where one has rooms, each file below it belongs to a room. Arrows between the rooms of
-# store/ only go downwards in this table, so a circle cannot come back.
+# store/, and of server/node/, only go downwards in this table, so a circle cannot come back.
 STORE = (("base",), ("resp/reply.h", "resp/format.h", "resp/quoted.h"))
 
 
@@ -25,6 +25,14 @@ def of_store(*rooms):
     return STORE[0] + tuple(f"store/{name}" for name in rooms), STORE[1]
 
 
+def of_node(*layers: str) -> tuple[tuple[str, ...], tuple[str, ...]]:
+    """The arrows of a layer of server/node/: what is below the node, and these layers."""
+    below = ("base", "resp", "raft", "disk", "store", "replica", "server/config")
+    return below + tuple(f"server/node/{name}" for name in layers), ()
+
+
+NODE_LAYERS = ("dispatch", "forward", "execute", "migration", "acl", "push", "capacity", "cluster",
+               "session", "context")
 ARROWS = {
     "base": ((), ()),
     "resp": (("base",), ()),
@@ -55,7 +63,17 @@ ARROWS = {
                       ("replica/limits.h", "server/tls/settings.h")),
     "server/archive": (("base", "raft", "disk", "store"), ()),
     "server/import": (("base", "resp", "store"), ()),
-    "server/node": (("base", "resp", "raft", "disk", "store", "replica", "server/config"), ()),
+    "server/node": of_node(*NODE_LAYERS),
+    "server/node/dispatch": of_node(*NODE_LAYERS),
+    "server/node/forward": of_node("execute", "acl", "push", "cluster", "session", "context"),
+    "server/node/execute": of_node("acl", "push", "capacity", "session", "context"),
+    "server/node/migration": of_node("capacity", "session", "context"),
+    "server/node/acl": of_node("push", "session", "context"),
+    "server/node/push": of_node("cluster", "session", "context"),
+    "server/node/capacity": of_node("cluster", "context"),
+    "server/node/cluster": of_node("session", "context"),
+    "server/node/session": of_node("context"),
+    "server/node/context": of_node(),
     "server/commands": (("base", "resp", "raft", "disk", "store", "replica", "server/config",
                          "server/node"), ("metrics/process.h",)),
     "server/net": (("base", "resp", "raft", "disk", "store", "replica", "server/config",
@@ -193,8 +211,10 @@ def functions(text):
 def room(name):
     """The folder whose rules apply to this path: server/ and store/ have rooms with their own rules."""
     parts = str(name).split("/")
-    inner = "/".join(parts[:2])
-    return inner if len(parts) > 2 and has_rooms(parts[0]) else parts[0]
+    depth = 1
+    while depth < len(parts) - 1 and has_rooms("/".join(parts[:depth])):
+        depth += 1
+    return "/".join(parts[:depth])
 
 
 def has_rooms(folder):

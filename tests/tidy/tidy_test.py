@@ -38,6 +38,8 @@ class TidyTest(unittest.TestCase):
             "metrics/a.cc": "base/b.h", "server/a.cc": "metrics/catalog.h",
             "tests/a/b.cc": "server/node/node.h", "store/lua/a.cc": "store/command/call.h",
             "replica/b.cc": "store/keyspace/feature.h", "store/b.cc": "store/lists/a.h",
+            "server/node/a.cc": "server/node/push/b.h", "server/net/a.cc": "server/node/session/b.h",
+            "server/node/forward/a.cc": "server/node/execute/b.h",
         }
         for name, header in allowed.items():
             self.clean(name, HEAD + f'#include "{header}"\n')
@@ -51,6 +53,9 @@ class TidyTest(unittest.TestCase):
             "metrics/a.cc": ("server/node/node.h", "store/b.h"),
             "server/a.cc": ("tests/fixture.h",),
             "server/node/a.cc": ("server/commands/b.h", "server/net/b.h", "metrics/b.h"),
+            "server/node/dispatch/a.cc": ("server/node/node.h", "server/commands/b.h"),
+            "server/node/execute/a.cc": ("server/node/forward/b.h", "server/node/dispatch/b.h"),
+            "server/node/session/a.cc": ("server/node/push/b.h", "server/node/node.h"),
             "server/commands/a.cc": ("server/net/b.h",),
             "server/net/a.cc": ("server/commands/b.h",),
             "server/config/a.cc": ("server/node/b.h", "server/net/b.h"),
@@ -65,6 +70,7 @@ class TidyTest(unittest.TestCase):
     def test_a_new_room_needs_its_arrows(self):
         self.finds("no room", "store/misc/a.cc", HEAD)
         self.finds("no room", "server/misc/a.cc", HEAD)
+        self.finds("no room", "server/node/misc/a.cc", HEAD)
 
     def test_includes_start_at_the_root(self):
         self.finds("relative to the root", "tests/a/b.cc", HEAD + '#include "fixture.h"\n')

@@ -1,0 +1,220 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/node/capacity/room.h"
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "server/config/limits.h"
+#include "store/command/opcode.h"
+#include "store/entry/exec.h"
+
+namespace kvorum::server {
+
+const char* Room::Refusal(const store::CommandRow& row, store::Argv argv) const {
+  if (OutOfMemory() && store::NeedsMemory(row, argv)) {
+    return store::kErrMaxmemory.data();
+  }
+  if (IsTooLarge(argv)) return store::kErrMaxmemoryHard.data();
+  const bool spent = disk_full_ && around_.member().disk_room().spent();
+  if (spent || (disk_full_ && store::MayAddData(row, argv))) {
+    return "MISCONF Errors writing to the AOF file: No space left on device";
+  }
+  return nullptr;
+}
+
+// ---- memory -------------------------------------------------------------------------------------
+
+uint64_t Room::Limit() const {
+  const int64_t set = around_.machine().settings().Get(store::Setting::kMaxmemory);
+  if (set >= 0) return static_cast<uint64_t>(set);
+  return uses_.SmallestMemory() / 100 * static_cast<uint64_t>(-set);
+}
+
+uint64_t Room::ClientsLimit() const {
+  const uint64_t bytes = ClientMemoryLimit(around_.config(), Limit());
+  return bytes == 0 ? 0 : std::max<uint64_t>(bytes, kLeastClientMemoryBytes);
+}
+
+// So a node's file can lift a limit before all nodes know the setting.
+uint64_t Room::SettingOrOwn(store::Setting setting) const {
+  const store::Settings& settings = around_.machine().settings();
+  const std::optional<int64_t> own = around_.config().settings[static_cast<size_t>(setting)];
+  return static_cast<uint64_t>(own && !settings.IsSet(setting) ? *own : settings.Get(setting));
+}
+
+MemoryFacts Room::Facts(uint64_t machine_memory) const {
+  return {.used = UsedBytes() + around_.machine().RoundingBytes(),
+          .maxmemory = LimitInForce(),
+          .maxmemory_hard = SettingOrOwn(store::Setting::kMaxmemoryHard),
+          .machine = machine_memory};
+}
+
+uint64_t Room::WorkLimit() const {
+  constexpr uint64_t kNsPerMs = 1'000'000;
+  const uint64_t ms = SettingOrOwn(store::Setting::kScriptWorkLimit);
+  return ms == 0 ? store::kNoLimit : ms * kNsPerMs;
+}
+
+void Room::BeginTurn() {
+  MemoryFacts facts = Facts(around_.config().machine_memory);
+  around_.machine().SetLocalLimits({Headroom(facts), WorkLimit()});
+  around_.member().SetMemoryForLog(MemoryBesideData(facts) / 2);
+  // The limits of an entry do not foresee the entries before it. If those could use up the
+  // headroom, a bulk load would be refused where it should wait for evictions.
+  facts.machine = uses_.SmallestMemory();
+  most_in_flight_ = Headroom(facts) / 4;
+}
+
+std::optional<store::EntryLimits> Room::EntryLimits() const {
+  const store::Machine& machine = around_.machine();
+  if (machine.feature_level() < store::kBoundsLevel) return std::nullopt;
+  const MemoryFacts facts = Facts(uses_.SmallestMemory());
+  const uint64_t data = machine.DataBytes();
+  store::EntryLimits limits{.work = WorkLimit()};
+  limits.hard = data + std::min(Headroom(facts), store::kNoLimit - data);
+  const int64_t policy = machine.settings().Get(store::Setting::kMaxmemoryPolicy);
+  if (facts.maxmemory != 0 && (policy == 0 || policy == sparing_policy_)) {
+    limits.soft = data + facts.maxmemory - std::min(data + facts.maxmemory, UsedBytes());
+  }
+  return limits;
+}
+
+// An entry's limits come too late for the request itself. Before it is applied, the leader holds it
+// as input, in the entry, for the disk, and in a frame for each other member.
+bool Room::IsTooLarge(store::Argv argv) const {
+  constexpr uint64_t kAlwaysFitsBytes = uint64_t{16} << 20;
+  uint64_t bytes = 0;
+  for (const std::string_view argument : argv) bytes += argument.size();
+  if (bytes <= kAlwaysFitsBytes) return false;
+  const MemoryFacts facts = Facts(around_.config().machine_memory);
+  const size_t copies = 2 + around_.member().core().configuration().Members().size();
+  return facts.maxmemory_hard == 0 && bytes * copies > MemoryBesideData(facts);
+}
+
+size_t Room::UsedBytes() const {
+  // As in Redis, a node without data uses memory, too. People set maxmemory to 1 to see how a
+  // client copes with a full server.
+  constexpr size_t kWithoutData = 1024;
+  return around_.machine().MemoryBytes() + kWithoutData;
+}
+
+bool Room::IsAboveMaxmemory() const {
+  const uint64_t most = LimitInForce();
+  return most != 0 && UsedBytes() > most;
+}
+
+bool Room::MustWait(const store::CommandRow& row, store::Argv argv) {
+  const bool evicts = IsCrowded() && store::MayAddData(row, argv);
+  const bool tells = MustTell() && store::RunsScript(row, argv);
+  waited_for_ |= evicts || tells;
+  return evicts || tells;
+}
+
+// While the log writes entries, or one of these is under way, its end begins a turn.
+bool Room::WantsTurn() const {
+  if (!waited_for_ || log_is_full_) return false;
+  if (entries_.IsUnderWay(evicting_) || entries_.IsUnderWay(telling_)) return false;
+  if (MustSlowDown()) return false;
+  return IsAboveMaxmemory() || !IsCrowded();
+}
+
+// Until entries are applied, or a snapshot is written.
+bool Room::MustSlowDown() const {
+  return entries_.GrowthInFlight() > most_in_flight_ || around_.member().LogFillsMemory();
+}
+
+// Entries under way count, too.
+bool Room::IsCrowded() const {
+  if (MustSlowDown()) return true;
+  const uint64_t most = LimitInForce();
+  if (most == 0) return false;
+  const size_t under_way = around_.member().core().uncommitted_bytes();
+  if (around_.machine().MemoryBytes() + under_way <= most + most / kMostOvershoot) return false;
+  return !OutOfMemory() && around_.member().Serves();
+}
+
+bool Room::OutOfMemory() const {
+  const int64_t policy = around_.machine().settings().Get(store::Setting::kMaxmemoryPolicy);
+  return IsAboveMaxmemory() && (policy == 0 || policy == sparing_policy_);
+}
+
+void Room::EvictIfFull() {
+  store::Machine& machine = around_.machine();
+  const int64_t policy = machine.settings().Get(store::Setting::kMaxmemoryPolicy);
+  if (policy == 0 || !IsAboveMaxmemory()) {
+    sparing_policy_ = 0;
+    return;
+  }
+  const Micros now = around_.now().boot_us;
+  const bool looked = policy == sparing_policy_ && now < evict_at_;
+  if (looked || !around_.member().Serves() || entries_.IsUnderWay(evicting_)) return;
+  const size_t most = Limit();
+  std::vector<store::Victim> victims;
+  const size_t wanted = UsedBytes() - most + most / kEvictionReserve;
+  sparing_policy_ = machine.ChooseVictims(wanted, kMostVictims, victims) ? 0 : policy;
+  evict_at_ = now + kEvictAgainUs;
+  if (victims.empty()) return;
+  const std::string chosen_at = std::to_string(machine.applied().value());
+  store::EnvelopeWriter writer;
+  for (size_t i = 0; i < victims.size();) {
+    const uint8_t database = victims[i].database;
+    std::vector<std::string_view> argv{"evict", chosen_at};
+    for (; i < victims.size() && victims[i].database == database; ++i) {
+      argv.push_back(victims[i].key);
+    }
+    writer.Add(store::Opcode::kEvict, database, nullptr, argv);
+  }
+  const std::optional<replica::ProposalId> proposed = entries_.ProposeOwn(writer);
+  log_is_full_ = !proposed.has_value();
+  evicting_ = proposed.value_or(evicting_);
+}
+
+bool Room::MustTell() const {
+  return OutOfMemory() != around_.machine().short_of_memory() && around_.member().Serves();
+}
+
+void Room::TellShortOfMemory() {
+  const Micros now = around_.now().boot_us;
+  const bool soon = now < tell_at_ && !waited_for_;
+  if (soon || !MustTell() || entries_.IsUnderWay(telling_)) return;
+  tell_at_ = now + kEvictAgainUs;
+  const std::string_view argv[] = {"short-of-memory", OutOfMemory() ? "1" : "0"};
+  store::EnvelopeWriter writer;
+  writer.Add(store::Opcode::kShortOfMemory, 0, nullptr, argv);
+  telling_ = entries_.ProposeOwn(writer).value_or(telling_);
+}
+
+// ---- disk ---------------------------------------------------------------------------------------
+
+void Room::LookAtMachine() {
+  // Besides the data, the log, buffers and a snapshot that is being loaded need memory: a quarter
+  // of the data's size.
+  const uint64_t memory = around_.config().machine_memory;
+  const size_t data = around_.machine().MemoryBytes();
+  const bool lacks = memory != 0 && data > memory / 5 * 4;
+  around_.member().SetLacksMemory(lacks);
+  if (std::exchange(lacks_memory_, lacks) != lacks && lacks) {
+    around_.host().Log(Host::Level::kWarning,
+                       "this machine has " + std::to_string(memory >> 20) +
+                           " MiB of memory, which "
+                           "is little for " +
+                           std::to_string(data >> 20) +
+                           " MiB of data: as a learner, this node does not become a voter");
+  }
+  around_.member().LookAtDisk(around_.config().min_free_disk_bytes,
+                              [this] { SetDiskFull(around_.member().disk_room().full()); });
+}
+
+void Room::SetDiskFull(bool full) {
+  if (std::exchange(disk_full_, full) == full) return;
+  around_.host().Log(
+      full ? Host::Level::kWarning : Host::Level::kNotice,
+      full ? "less than min-free-disk is free: while this node leads, it refuses writes"
+           : "free disk space is above min-free-disk again");
+  around_.Happened({full ? "disk-full" : "disk-has-room", around_.member().core().term(), {}});
+}
+
+}  // namespace kvorum::server

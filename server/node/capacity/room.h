@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Whether there is room for writes, in memory and on the disk.
+//
+// Above maxmemory, if the policy allows it, the leader makes room: it chooses keys
+// (store/keyspace/evictor.h), and an entry of the log removes them on every node
+// (store/entry/evict.cc). Writes wait for that only if memory exceeds the limit by a sixteenth.
+// Otherwise clients that write large values where small ones were would be faster than the
+// evictions.
+//
+// Scripts also wait until all replicas know whether memory is short. So a script that follows
+// CONFIG SET maxmemory finds the new limit.
+//
+// These checks come before the log, and see only requests. What a command does when it is applied
+// is bounded by the limits in its entry (store/command/bounds.h), which are computed here.
+//
+// When the disk is nearly full, the leader refuses writes before they are proposed. The rest of the
+// disk is kept for commands that free memory, because only a smaller snapshot frees the log.
+#pragma once
+
+#include <optional>
+
+#include "server/node/capacity/headroom.h"
+#include "server/node/capacity/use_exchange.h"
+#include "server/node/context/own_entries.h"
+#include "server/node/context/surroundings.h"
+
+namespace kvorum::server {
+
+// The node's thread.
+class Room {
+ public:
+  Room(Surroundings& around, OwnEntries& entries, const UseExchange& uses)
+      : around_(around), entries_(entries), uses_(uses) {}
+
+  // maxmemory in bytes; 0: no limit. A percentage refers to the smallest of the voters' machines.
+  [[nodiscard]] uint64_t Limit() const;
+
+  // Call it at the start of each turn. Gives the machine this node's own limits.
+  void BeginTurn();
+  // For the leader's next entry with commands of clients. Nothing: the feature level has none.
+  [[nodiscard]] std::optional<store::EntryLimits> EntryLimits() const;
+  // The ceiling that this node would use as the leader; store::kNoLimit: none.
+  [[nodiscard]] uint64_t Ceiling() const { return MemoryCeiling(Facts(uses_.SmallestMemory())); }
+  // maxmemory-clients in bytes; 0: no limit.
+  [[nodiscard]] uint64_t ClientsLimit() const;
+
+  // Why the leader refuses this write. nullptr: there is room.
+  [[nodiscard]] const char* Refusal(const store::CommandRow& row, store::Argv argv) const;
+  // Whether this write must wait for evictions, for earlier writes or for TellShortOfMemory. Then
+  // WantsTurn says when to ask again, until ClientsGoOn.
+  bool MustWait(const store::CommandRow& row, store::Argv argv);
+  void ClientsGoOn() { waited_for_ = false; }
+  [[nodiscard]] bool WantsTurn() const;
+  // Once a turn.
+  void EvictIfFull();
+  // Call it once a turn, after EvictIfFull. Scripts need the same answer on all replicas
+  // (store/entry/evict.cc).
+  void TellShortOfMemory();
+  // Checks the free disk space and the memory, a few times a second.
+  void LookAtMachine();
+  void SetDiskFull(bool full);
+  [[nodiscard]] bool disk_full() const { return disk_full_; }
+  [[nodiscard]] bool lacks_memory() const { return lacks_memory_; }
+
+ private:
+  // The limit does not hold during an import, because the source decides what is evicted.
+  [[nodiscard]] uint64_t LimitInForce() const {
+    const uint64_t limit = Limit();
+    return limit != 0 && around_.machine().import().active() ? 0 : limit;
+  }
+  // The shard's value, or else that of this node's configuration.
+  [[nodiscard]] uint64_t SettingOrOwn(store::Setting setting) const;
+  [[nodiscard]] MemoryFacts Facts(uint64_t machine_memory) const;
+  [[nodiscard]] uint64_t WorkLimit() const;
+  [[nodiscard]] size_t UsedBytes() const;
+  [[nodiscard]] bool IsAboveMaxmemory() const;
+  [[nodiscard]] bool IsTooLarge(store::Argv argv) const;
+  [[nodiscard]] bool MustSlowDown() const;
+  [[nodiscard]] bool IsCrowded() const;
+  [[nodiscard]] bool OutOfMemory() const;
+  // Whether the replicas do not know yet that memory is short, or that it is not.
+  [[nodiscard]] bool MustTell() const;
+
+  Surroundings& around_;
+  OwnEntries& entries_;
+  const UseExchange& uses_;
+  replica::ProposalId evicting_ = 0;           // the newest proposal of EvictIfFull
+  int64_t sparing_policy_ = 0;                 // the policy that spared all keys; 0: none did
+  Micros evict_at_ = 0;                        // when that policy is asked again
+  replica::ProposalId telling_ = 0;            // the newest proposal of TellShortOfMemory
+  Micros tell_at_ = 0;                         // not before
+  uint64_t most_in_flight_ = store::kNoLimit;  // see OwnEntries::GrowthInFlight
+  bool log_is_full_ = false;                   // it has refused the last eviction
+  bool waited_for_ = false;                    // by writes
+  bool disk_full_ = false;
+  bool lacks_memory_ = false;
+};
+
+}  // namespace kvorum::server

@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The directive `save`: takes a snapshot after so many entries since the last one and so much time.
+// And the snapshot before a stop, so that the next start need not execute long commands again.
+#pragma once
+
+#include <optional>
+
+#include "server/node/context/surroundings.h"
+
+namespace kvorum::server {
+
+// The node's thread.
+class SavePoints {
+ public:
+  SavePoints(Surroundings& around, Micros now) : around_(around), started_at_(now) {}
+
+  // Once a turn.
+  void SaveIfDue();
+
+  // Once a turn while the node stops. When leadership is handed over, begins a snapshot, if that
+  // takes less time than the work that it saves the next start.
+  void SaveForStop();
+  [[nodiscard]] bool SavedForStop() const;
+
+ private:
+  Surroundings& around_;
+  Micros started_at_;
+  Micros asked_at_ = 0;
+  std::optional<Index> stop_index_;  // the node may stop when its snapshot contains this entry
+};
+
+}  // namespace kvorum::server

@@ -1,0 +1,147 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/node/cluster/group_map.h"
+
+#include <algorithm>
+
+#include "server/config/cluster_nodes.h"
+#include "server/config/first_groups.h"
+
+namespace kvorum::server {
+namespace {
+
+// Nodes tell their news once a second.
+constexpr uint32_t kSilentAfterS = 3;
+
+}  // namespace
+
+GroupMap::GroupMap(Surroundings& around)
+    : around_(around), records_(FirstRecordsOf(around.config())) {}
+
+bool GroupMap::IsMember() const {
+  const raft::Core& core = around_.member().core();
+  return core.configuration().Contains(core.id()) ||
+         core.ConfigurationAt(core.commit()).Contains(core.id());
+}
+
+void GroupMap::AdoptIfNew(Branch branch) {
+  if (!IsMember()) adopted_ = branch;
+}
+
+bool GroupMap::IsLeftBehind(Branch other) const {
+  const raft::Configuration& logged = around_.member().core().configuration();
+  const NodeId self = around_.config().node_id;
+  const auto record = records_.find(other);
+  return logged.IsLearner(self) && other != logged.group.branch && record != records_.end() &&
+         record->second.epoch > logged.group.epoch && record->second.members.contains(self);
+}
+
+bool GroupMap::AdoptIfLeftBehind(Branch other) {
+  if (other == branch() || around_.member().core().leader() != NodeId() || !IsLeftBehind(other))
+    return false;
+  adopted_ = other;
+  return true;
+}
+
+void GroupMap::FollowLog() {
+  if (adopted_ && IsMember() && !IsLeftBehind(*adopted_)) adopted_.reset();
+  if (around_.machine().group().own.version != followed_ || built_for_ != branch()) ReadMachine();
+}
+
+void GroupMap::ReadMachine() {
+  const store::GroupState& state = around_.machine().group();
+  followed_ = state.own.version;
+  epoch_ = state.own.epoch;
+  bool news = state.own.epoch != 0 && store::NoteRecord(records_, state.own);
+  for (const auto& [branch, record] : state.others) news |= store::NoteRecord(records_, record);
+  if (news || built_for_ != branch()) Rebuild();
+}
+
+bool GroupMap::OnNews(NodeId from, Branch branch, const GroupNews& news) {
+  bool changed = false;
+  for (const store::GroupRecord& record : news.records)
+    changed |= store::NoteRecord(records_, record);
+  if (changed) Rebuild();
+  if (const auto far = far_nodes_.find(from); far != far_nodes_.end()) {
+    far->second.hosts = news.hosts && far->second.branch == branch;
+    changed |= std::exchange(far->second.silent_s, 0) >= kSilentAfterS;
+  }
+  Leadership& known = leaders_[branch];
+  if (news.leader == NodeId() || news.term < known.term) return changed;
+  known = {news.term, news.leader, news.leader == from ? news.shared : known.shared};
+  return changed;
+}
+
+void GroupMap::Heard(NodeId from) {
+  if (const auto far = far_nodes_.find(from); far != far_nodes_.end()) far->second.silent_s = 0;
+}
+
+void GroupMap::SecondPassed() {
+  for (auto& [id, far] : far_nodes_) ++far.silent_s;
+  ReadMachine();
+}
+
+void GroupMap::Rebuild() {
+  built_for_ = branch();
+  if (records_.empty()) return;
+  ++version_;
+  std::vector<const store::GroupRecord*> by_epoch;
+  by_epoch.reserve(records_.size());
+  for (const auto& [name, record] : records_) by_epoch.push_back(&record);
+  std::ranges::sort(by_epoch, {}, [](const store::GroupRecord* one) {
+    return std::pair(one->epoch, one->branch);
+  });
+
+  owners_.assign(kLastHashSlot + 1, nullptr);
+  std::map<NodeId, FarNode> before = std::exchange(far_nodes_, {});
+  for (const store::GroupRecord* record : by_epoch) {
+    for (const SlotRange range : record->slots.ranges)
+      std::fill_n(owners_.begin() + range.first, range.size(), record);
+    for (const auto& [id, address] : record->members) {
+      FarNode& far = far_nodes_[id] = before[id];
+      far.branch = record->branch;
+      if (const std::optional<MemberPlace> place = ParsePlace(id, address))
+        far.place = place->address;
+    }
+  }
+  far_nodes_.erase(around_.config().node_id);
+  std::erase_if(far_nodes_, [this](const auto& one) { return one.second.branch == branch(); });
+}
+
+GroupMap::Leadership GroupMap::LeadershipOf(Branch branch) const {
+  const auto found = leaders_.find(branch);
+  return found == leaders_.end() ? Leadership() : found->second;
+}
+
+bool GroupMap::Reaches(NodeId far) const {
+  const auto found = far_nodes_.find(far);
+  return found != far_nodes_.end() && found->second.silent_s < kSilentAfterS &&
+         around_.wire().IsConnected(far);
+}
+
+bool GroupMap::IsUp(const store::GroupRecord& group) const {
+  const NodeId host = HostIn(group);
+  return host != NodeId() && far_nodes_.at(host).hosts;
+}
+
+NodeId GroupMap::MasterOf(const store::GroupRecord& group) const {
+  const NodeId leader = LeadershipOf(group.branch).leader;
+  const auto rank = [&](const auto& member) {
+    return std::pair(Reaches(member.first), member.first == leader);
+  };
+  return std::ranges::max_element(group.members, {}, rank)->first;
+}
+
+// A follower learns the outcome of a write when its leader dies. Nodes choose different followers.
+NodeId GroupMap::HostIn(const store::GroupRecord& group) const {
+  const NodeId leader = LeadershipOf(group.branch).leader;
+  const auto rank = [&](const auto& member) {
+    const NodeId id = member.first;
+    const bool reached = Reaches(id);
+    return std::tuple(reached, reached && far_nodes_.at(id).hosts, id != leader,
+                      id.value() ^ around_.config().node_id.value());
+  };
+  const NodeId best = std::ranges::max_element(group.members, {}, rank)->first;
+  return Reaches(best) ? best : NodeId();
+}
+
+}  // namespace kvorum::server

@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The groups of the cluster, as this node knows them: their slots, members and leaders.
+//
+// The map is a hint. It chooses the address in MOVED, and never decides who serves a slot: only a
+// group's own log does that. Every record in it describes a committed configuration, so any node
+// may pass it on. If two records claim a slot, the one with the higher epoch is right.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "server/node/context/peer_message.h"
+#include "server/node/context/surroundings.h"
+
+namespace kvorum::server {
+
+// The node's thread.
+class GroupMap {
+ public:
+  // A member of another group.
+  struct FarNode {
+    Branch branch;
+    std::optional<NodeAddress> place;
+    bool hosts = false;     // GroupNews::hosts
+    uint32_t silent_s = 0;  // counted by this node's turns, so its own pause is no silence
+  };
+  struct Leadership {
+    Term term;
+    NodeId leader;
+    std::optional<GroupNews::Shared> shared;  // as the leader has told it
+  };
+
+  explicit GroupMap(Surroundings& around);
+
+  // ---- this node
+
+  [[nodiscard]] Branch branch() const {
+    return adopted_.value_or(around_.member().core().configuration().group.branch);
+  }
+  // A new member gets its group's log from the start, with the older branches in it. So it takes
+  // the branch of the node that calls it, until its log has reached its own admission.
+  void AdoptIfNew(Branch branch);
+  // A founder whose disk has lost the cut believes that it is a learner of the old group. Its log
+  // is a beginning of the new group's, too. True: it takes that branch now, like a new member.
+  bool AdoptIfLeftBehind(Branch other);
+  [[nodiscard]] bool IsMember() const;
+
+  // ---- what it learns
+
+  // Call it once a turn, when the entries are applied.
+  void FollowLog();
+  // True: clients that wait for another group should try again.
+  bool OnNews(NodeId from, Branch branch, const GroupNews& news);
+  void Heard(NodeId from);
+  void SecondPassed();
+
+  // ---- what it knows
+
+  // With this node's own group. Empty: the cluster has one group.
+  [[nodiscard]] const store::GroupRecords& records() const { return records_; }
+  [[nodiscard]] const std::map<NodeId, FarNode>& far_nodes() const { return far_nodes_; }
+  // The epoch of the machine when the map has followed it last.
+  [[nodiscard]] uint64_t epoch() const { return epoch_; }
+  // Grows when records or far nodes change.
+  [[nodiscard]] uint64_t version() const { return version_; }
+  // nullptr: not known.
+  [[nodiscard]] const store::GroupRecord* OwnerOf(uint16_t slot) const {
+    return owners_.empty() ? nullptr : owners_[slot];
+  }
+  [[nodiscard]] Leadership LeadershipOf(Branch branch) const;
+  [[nodiscard]] bool Reaches(NodeId far) const;
+  // Whether a node of that other group is reached, and has a leader.
+  [[nodiscard]] bool IsUp(const store::GroupRecord& group) const;
+  // Where clients of another group are sent: its leader, or else a node that will know the next
+  // one.
+  [[nodiscard]] NodeId MasterOf(const store::GroupRecord& group) const;
+  // Where commands for another group are relayed: a follower if there is one. 0: nobody is reached.
+  [[nodiscard]] NodeId HostIn(const store::GroupRecord& group) const;
+
+ private:
+  [[nodiscard]] bool IsLeftBehind(Branch other) const;
+  void ReadMachine();
+  void Rebuild();
+
+  Surroundings& around_;
+  std::optional<Branch> adopted_;
+  store::GroupRecords records_;
+  std::map<Branch, Leadership> leaders_;
+  Index followed_;  // the version of the machine's own record
+  uint64_t epoch_ = 0;
+
+  // Made of records_.
+  std::optional<Branch> built_for_;
+  uint64_t version_ = 0;
+  std::vector<const store::GroupRecord*> owners_;  // by slot
+  std::map<NodeId, FarNode> far_nodes_;
+};
+
+}  // namespace kvorum::server

@@ -1,0 +1,162 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Messages between nodes: the group's Raft messages, and commands that a node carries to the leader
+// for its clients. A link delivers in order until it is reset.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include <array>
+#include "base/ids.h"
+#include "raft/messages.h"
+#include "resp/reply.h"
+#include "store/command/opcode_type.h"
+#include "store/keyspace/group_state.h"
+
+namespace kvorum::server {
+
+// A client's command on its way to the leader. (start, sequence) is its origin id, see
+// store/entry/envelope.h. Sequences ascend until the node restarts.
+struct ForwardedCommand {
+  uint64_t sequence = 0;
+  uint64_t client = 0;  // commands of one client are executed in order
+  uint8_t database = 0;
+  resp::Protocol protocol = resp::Protocol::kResp2;
+  store::Opcode form = store::kNoOpcode;  // if given: the command, whatever argv[0] says
+  std::vector<std::string> argv;
+  std::string login{};  // Login::Encode
+};
+// `term` is that of the leader that is meant. A leader of another term refuses. `repeated`: these
+// commands were sent before over a link that broke, so a refusal would no longer mean "not
+// executed". A node that does not lead that term then says nothing, and the log tells the outcome.
+struct Forward {
+  Term term;
+  bool repeated = false;
+  uint64_t start = 0;
+  std::vector<ForwardedCommand> commands;
+  bool has_logins = false;  // without them, the clients are `default`
+};
+
+// The state that a reply shows: behind the first `rank` commands of the entry at `index`.
+struct Position {
+  static constexpr uint32_t kWhole = UINT32_MAX;  // behind the whole entry
+  Index index;
+  uint32_t rank = kWhole;
+};
+
+// refused: certainly not executed, now or later. A refusal with a position is about the slots of
+// this client alone: its node must apply that entry, and close the client (ForwardClose), before it
+// sends more for it.
+struct ForwardedReply {
+  uint64_t sequence = 0;
+  bool refused = false;
+  Position position;
+  std::string bytes;
+};
+struct ForwardReply {
+  uint64_t start = 0;
+  std::vector<ForwardedReply> replies;
+};
+// The client is gone.
+struct ForwardClose {
+  uint64_t client = 0;
+};
+
+// A hash of a part of the state behind the entry at `index`
+// (server/node/cluster/consistency_watch.h). A follower sends its own to the leader. With `odd`,
+// the leader sends a majority's to a node that has another one.
+struct StateDigest {
+  Index index;
+  uint64_t digest = 0;
+  bool odd = false;
+};
+
+// The highest feature level (store/keyspace/feature.h) that the sender may be raised to. For the
+// leader.
+struct FeatureAbility {
+  uint16_t level = 0;
+};
+
+// A message for subscribers (server/node/push/pubsub.h).
+struct Published {
+  Index seen;          // the newest entry that the publisher could have seen
+  bool shard = false;  // SPUBLISH
+  std::string channel;
+  std::string text;
+  std::string tls_text = {};  // not empty: for subscribers with TLS instead. Stays on this node
+};
+
+// A node's report for a full cache (server/node/capacity/use_exchange.h).
+struct KeyUses {
+  uint64_t memory = 0;         // the sender's machine, bytes; 0: unknown
+  std::vector<uint64_t> keys;  // recently used ones, as store::KeyPlace
+};
+
+// The sender's process lives and is at one long command (server/net/busy_beat.h). A leader also
+// says which entries of its log are committed. So the others begin with the same command while the
+// leader is still at it. `term` 0: no leader, or the group has nodes that do not know these fields.
+struct Busy {
+  Term term;
+  Index commit;
+};
+
+// Where clients with TLS reach the sender. 0: nowhere. The first message of an encrypted link.
+struct TlsPorts {
+  uint16_t port = 0;
+  uint16_t proxy_port = 0;
+};
+
+// All later messages on this link come from that branch. A link begins on branch 0.
+struct OnBranch {
+  Branch branch;
+};
+
+// For the nodes of other groups (server/node/cluster/group_teller.h).
+struct GroupNews {
+  using Shared = std::array<uint64_t, 3>;  // hashes of users, functions and settings
+
+  Term term;
+  NodeId leader;       // 0: none is known
+  bool hosts = false;  // the sender is a voter that knows a leader, and does not stop
+  Shared shared{};
+  std::vector<store::GroupRecord> records;  // empty: as before
+};
+
+// Commands for another group (server/node/forward/relay.h). A command's `client` is a visit, and
+// the sequences of each visit count from 1.
+struct Relayed {
+  Forward forward;
+};
+
+// The client of this visit sends no more.
+struct RelayLeft {
+  uint64_t start = 0;
+  uint64_t visit = 0;
+};
+
+// The replies to `count` commands of a visit.
+struct RelayedReply {
+  uint64_t start = 0;
+  uint64_t visit = 0;
+  uint64_t before = 0;  // so many replies of the visit were sent earlier
+  uint64_t count = 0;
+  bool last = false;  // the visit is over; its other commands may have been executed
+  Position position;
+  std::string bytes;
+};
+
+// A host's reply to a command that has waited for a key, and should go on waiting at another host.
+inline constexpr std::string_view kWaitElsewhere = "-TRYAGAIN wait at another node\r\n";
+
+struct RelayReplies {
+  std::vector<RelayedReply> replies;
+};
+
+using PeerMessage = std::variant<raft::Message, Forward, ForwardReply, ForwardClose, StateDigest,
+                                 FeatureAbility, Published, KeyUses, Busy, TlsPorts, OnBranch,
+                                 GroupNews, Relayed, RelayLeft, RelayReplies>;
+
+}  // namespace kvorum::server

@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The interfaces of a node to its process. The reactor gives it sockets, disks and threads
+// (server/run.cc). The simulator and the tests give it values.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <string_view>
+
+#include <optional>
+#include "base/ids.h"
+#include "base/status.h"
+#include "replica/member.h"
+#include "server/config/config.h"
+#include "server/node/context/peer_message.h"
+#include "store/command/command.h"
+#include "store/entry/import.h"
+
+namespace kvorum::server {
+
+// The way to other nodes. It may lose Raft messages. All others arrive in order: if a link loses
+// one, it is reset, and both ends are told (Node::OnLinkReset).
+class PeerWire {
+ public:
+  virtual ~PeerWire() = default;
+  virtual void SendToPeer(NodeId to, PeerMessage message) = 0;
+  [[nodiscard]] virtual bool IsConnected(NodeId to) const = 0;
+  // Bytes that were given to SendToPeer and are not sent yet.
+  [[nodiscard]] virtual size_t QueuedBytes(NodeId to) const = 0;
+  // Sends now what was given to SendToPeer, not at the end of the turn. Reports nothing to the
+  // node.
+  virtual void SendNow() = 0;
+};
+
+class Host {
+ public:
+  virtual ~Host() = default;
+  virtual void Halt(const Status& why) = 0;
+  // SHUTDOWN was called.
+  virtual void RequestShutdown() = 0;
+  // Writes a line to the log. Text from clients must be escaped.
+  enum class Level : uint8_t { kDebug, kVerbose, kNotice, kWarning };
+  virtual void Log(Level level, std::string_view line) = 0;
+  // For warnings that strangers can cause at will. A host may leave out those that repeat a kind.
+  enum class Nuisance : uint8_t {
+    kForeignProtocol,
+    kRefusedLink,
+    kTooMuchInput,
+    kUnreadReplies,
+    kClientMemory,
+    kDroppedMessages
+  };
+  virtual void LogRarely(Nuisance /*kind*/, std::string_view line) { Log(Level::kWarning, line); }
+  // `loglevel` is the directive's value.
+  virtual void SetLogLevel(std::string_view loglevel) = 0;
+  // Writes a line to the file of events (server/node/context/event_log.h). The line has no end.
+  virtual void Record(std::string_view line) = 0;
+  // Reads the certificates of these settings, and puts both in force. After an error the old ones
+  // stay. A host without ports for TLS has nothing to do.
+  virtual Status UseTls(const TlsSettings& /*settings*/) { return Status::Ok(); }
+  [[nodiscard]] virtual TlsFacts TlsInForce() const { return {}; }
+};
+
+// Reads files or a server for the importer. No call waits.
+class ImportSource {
+ public:
+  virtual ~ImportSource() = default;
+  // False: the last reading has not ended yet.
+  virtual bool Start(const store::ImportState& from) = 0;
+  // Drops the pieces that were not taken.
+  virtual void Stop() = 0;
+  // A new piece begins a turn of the node.
+  virtual std::optional<store::ImportPiece> Take() = 0;
+  virtual void Applied(uint64_t offset) = 0;
+};
+
+// Keeps committed entries outside of the data directory. No call waits.
+class EntryArchive {
+ public:
+  struct Facts {
+    Index index;        // the newest entry in the archive
+    UnixMs oldest = 0;  // the archive reaches back at least to this time
+    uint64_t bytes = 0;
+    size_t gaps = 0;
+    std::string trouble;
+  };
+
+  virtual ~EntryArchive() = default;
+  virtual void Add(const raft::Entry& entry) = 0;
+  [[nodiscard]] virtual const Facts& facts() const = 0;
+};
+
+// The families of commands that the node answers without the log (server/commands/families.h).
+using CommandFamilies = std::span<const std::span<const store::CommandRow>>;
+
+// Everything is borrowed.
+struct NodeSeams {
+  replica::LogDisk& disk;
+  replica::Background& background;
+  replica::Stopwatch& stopwatch;
+  PeerWire& wire;
+  Host& host;
+  CommandFamilies commands;
+  ImportSource* source = nullptr;
+  EntryArchive* archive = nullptr;
+};
+
+}  // namespace kvorum::server

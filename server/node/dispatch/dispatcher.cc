@@ -1,0 +1,261 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/node/dispatch/dispatcher.h"
+
+#include <string>
+#include <utility>
+
+#include "resp/format.h"
+#include "server/config/limits.h"
+#include "store/command/opcode.h"
+
+namespace kvorum::server {
+namespace {
+
+// CONFIG GET shows passwords, ACL GENPASS makes one, and errors repeat arguments.
+bool MayShowSecrets(const store::CommandRow& row) {
+  return row.Has(store::kFlagAdmin) || row.Has(store::kFlagNoAuth) ||
+         row.Has(store::kFlagSeesUsers) || row.docs.group == "server";
+}
+
+}  // namespace
+
+// nullptr: the error was written.
+const store::CommandRow* Dispatcher::RowOf(const Request& request, resp::Reply& error) const {
+  if (request.form == store::kNoOpcode) return index_.Resolve(request.argv, error);
+  const store::CommandRow* const row = index_.Find(request.form);
+  if (row != nullptr && store::CheckArity(*row, request.argv.size())) return row;
+  store::ReplyUnknownCommand(request.argv, error);
+  return nullptr;
+}
+
+Verdict Dispatcher::Dispatch(Session& session, const Request& request) {
+  if (IsBoundToTerm(session.source) && session.remote.term != around_.member().core().term()) {
+    session.link->Refuse(session, request.sequence);
+    return Verdict::kDone;
+  }
+  std::string error;
+  resp::Reply reply(&error, request.protocol);
+  const store::CommandRow* const row = RowOf(request, reply);
+  if (row != nullptr && session.protocol == resp::Protocol::kResp2 &&
+      session.SubscriptionCount() > 0 && !row->Has(store::kFlagWhileSubscribed)) {
+    return router_.Refuse(
+        session, request,
+        "ERR Can't execute '" + std::string(row->name) +
+            "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed "
+            "in this context");
+  }
+  if (IsQueued(session, request, row)) return Queue(session, request, row, std::move(error));
+  if (row == nullptr) {
+    const Verdict refused = router_.Deliver(session, request, error);
+    const store::CommandRow* const known =
+        refused == Verdict::kDone ? index_.FindFor(request.argv) : nullptr;
+    if (known != nullptr) stats_.Of(*known).rejected.Add();
+    return refused;
+  }
+  session.last_command = row;
+  if (const std::optional<Verdict> refused = CheckUser(session, request, *row)) return *refused;
+  if (IsPaused(session, request, *row)) return sessions_.Stalled(session, Stall::kPaused);
+  if (const std::optional<Verdict> taken = slots_.Pass(session, request, *row)) {
+    if (taken == Verdict::kDone) ShowToMonitors(session, request, *row);
+    return *taken;
+  }
+  if (importer_.AwaitsLog() && row->route != store::Route::kLocal && !row->Has(store::kFlagAdmin))
+    return router_.AwaitEntry(session, request);
+  if (const char* refusal = Gate(session, *row, request.argv)) {
+    stats_.Of(*row).rejected.Add();
+    const bool whole = row->opcode == store::Opcode::kExec;
+    return router_.Refuse(
+        session, request,
+        (whole ? "EXECABORT Transaction discarded because of: " : "") + std::string(refusal));
+  }
+  // The leader decides by the level in force. So check with the highest level that this release
+  // knows.
+  if (row->check != nullptr &&
+      !row->check(request.argv, around_.machine().options().level_known, reply)) {
+    const Verdict refused = router_.Deliver(session, request, error);
+    if (refused == Verdict::kDone) {
+      stats_.count().commands.Add();
+      stats_.Of(*row).calls.Add();
+      stats_.Of(*row).failed.Add();
+    }
+    return refused;
+  }
+  const bool may_guess = !session.authenticated || row->Has(store::kFlagNoAuth);
+  if (may_guess && DelayGuesser(session)) return sessions_.Stalled(session, Stall::kHeld);
+  // A blocked command comes again when its keys get something, and counts once.
+  const bool again = session.blocked != nullptr;
+  if (!again) stats_.count().commands.Add();
+  // Commands from other nodes wait at the client's own node.
+  const bool waits = again || (row->timeout != store::Timeout::kNone && WaitsHere(session.source));
+  const Verdict verdict =
+      waits ? router_.RunWaiting(session, request, *row) : router_.Run(session, request, *row);
+  if (verdict == Verdict::kDone) {
+    if (!again) stats_.Of(*row).calls.Add();
+    ShowToMonitors(session, request, *row);
+  }
+  return verdict;
+}
+
+// The client's own node pauses a command, also one that another shard will execute.
+bool Dispatcher::IsPaused(const Session& session, const Request& request,
+                          const store::CommandRow& row) const {
+  // EXEC has asked already, before it ran the first command: one of them may begin a pause.
+  return pause_.Holds(session, row, request.argv) && request.form != store::ExecRow().opcode &&
+         (session.authenticated || row.Has(store::kFlagNoAuth));
+}
+
+void Dispatcher::ShowToMonitors(Session& session, const Request& request,
+                                const store::CommandRow& row) {
+  if (notifications_.monitors().empty()) return;
+  notifications_.Show(session, request, row, around_.WallMicros());
+}
+
+// Without a leader this node's table decides, because operators must get in then. A new member does
+// not ask either: its answer would come only after the whole snapshot.
+bool Dispatcher::AskForNewestUsers(Session& session, uint64_t sequence) {
+  if (session.Owed()) return true;
+  if (std::exchange(session.users_asked, sequence) == sequence) return false;
+  if (access_.IsLoadingUsers()) return false;
+  const ReadPoints::Answer answer = reads_.AskReadPoint(session);
+  if (answer == ReadPoints::Answer::kNow) session.users_fresh = sequence;
+  return answer == ReadPoints::Answer::kLater;
+}
+
+std::optional<Verdict> Dispatcher::CheckUser(Session& session, const Request& request,
+                                             const store::CommandRow& row) {
+  const bool local = row.route == store::Route::kLocal;
+  // Only this node knows the user so far. ACL must not found the table before the file does.
+  if (access_.AwaitsUsers() && session.authenticated && !session.login.name.empty()) {
+    const bool unknown =
+        session.login.limits != nullptr || session.login.name != store::kDefaultUser;
+    const bool acl = row.Has(store::kFlagSeesUsers);
+    if (acl || (unknown && (!local || row.Has(store::kFlagBlocking))))
+      return router_.AwaitEntry(session, request);
+  }
+  if (!local && session.authenticated && session.login.limits == nullptr) return std::nullopt;
+  const std::optional<store::Denial> denial =
+      session.authenticated ? Access::Check(session, row, request) : std::nullopt;
+  const bool dangerous =
+      local && session.authenticated && row.Has(store::kFlagAdmin) && access_.table().exists();
+  // A refusal by an outdated table would be wrong, too. A guest's node has accepted its login.
+  const bool doubtful = denial || (!session.authenticated && LogsInElsewhere(session.source));
+  const bool acl = row.Has(store::kFlagSeesUsers) && session.authenticated;
+  if ((doubtful || dangerous || acl) && session.blocked == nullptr &&
+      AskForNewestUsers(session, request.sequence)) {
+    return sessions_.Stalled(session, Stall::kOrder);
+  }
+  if (!denial) return std::nullopt;
+  stats_.Of(row).rejected.Add();
+  const std::string error = access_.Refuse(session, *denial, "toplevel");
+  if (session.transaction != nullptr) session.transaction->refused = true;
+  return router_.Refuse(session, request, error);
+}
+
+// All reasons to refuse a command before its arguments are looked at. Returns the error text.
+const char* Dispatcher::Gate(const Session& session, const store::CommandRow& row,
+                             store::Argv argv) const {
+  if (!session.authenticated && !row.Has(store::kFlagNoAuth)) {
+    return kNoAuth.data();
+  }
+  if (access_.RefusesWhileLoading(session, row)) return Access::kErrLoadingUsers;
+  // Tools take whoever answers SENTINEL for a Sentinel, and show no data there. So a port of its
+  // own for it makes the others plain servers.
+  const bool of_sentinel = row.docs.group == "sentinel";
+  if (session.kind == PortKind::kSentinel) {
+    const bool about_server = row.docs.group == "server" && row.route == store::Route::kLocal &&
+                              !row.Has(store::kFlagAdmin);
+    if (!of_sentinel && !about_server && row.docs.group != "connection" &&
+        row.docs.group != "pubsub") {
+      return "ERR unknown command: this port is for SENTINEL; ask it for the master's address";
+    }
+  } else if (of_sentinel && around_.config().sentinel_port != 0) {
+    return "ERR unknown command 'SENTINEL': this node answers it on its sentinel-port";
+  }
+  // Clients ask CLUSTER commands on this port to find out whether they need slots: they do not. And
+  // the port promises the newest data, so it refuses READONLY.
+  if (session.kind == PortKind::kProxy && row.docs.group == "cluster") {
+    return "ERR This instance has cluster support disabled";
+  }
+  // This node hears no messages of the others.
+  if (row.Has(store::kFlagPubsub) && !neighbours_.Retired().empty()) {
+    return neighbours_.Retired().data();
+  }
+  if (!around_.member().core().IsLeader()) return nullptr;  // the leader decides the rest
+  if (row.route != store::Route::kWrite) return nullptr;
+  return room_.Refusal(row, argv);
+}
+
+// A client without authentication may only authenticate or leave. After wrong passwords it waits.
+bool Dispatcher::DelayGuesser(Session& session) const {
+  if (session.held_until == 0) {
+    const Micros delay = guesses_.Delay(session.peer_address, around_.now().boot_us);
+    session.held_until = delay == 0 ? 0 : around_.now().boot_us + delay;
+  }
+  if (around_.now().boot_us < session.held_until) return true;
+  session.held_until = 0;
+  return false;
+}
+
+// A command from before MULTI may come back, because its batch was lost. It is not part of the
+// transaction.
+bool Dispatcher::IsQueued(const Session& session, const Request& request,
+                          const store::CommandRow* row) {
+  return session.transaction != nullptr && request.form == store::kNoOpcode &&
+         request.sequence > session.transaction->from &&
+         (row == nullptr || !row->Has(store::kFlagEndsMulti));
+}
+
+// `error` is why there is no row. An error now makes EXEC fail.
+Verdict Dispatcher::Queue(Session& session, const Request& request, const store::CommandRow* row,
+                          std::string error) {
+  OpenTransaction& transaction = *session.transaction;
+  resp::Reply reply(&error, request.protocol);
+  size_t bytes = 0;
+  for (const std::string_view argument : request.argv) bytes += argument.size();
+  if (row != nullptr) {
+    const std::optional<std::string> elsewhere = slots_.Queue(session, request, *row);
+    const char* const refusal = Gate(session, *row, request.argv);
+    const std::optional<std::string> moved = router_.Redirection(session, *row, request.argv);
+    const std::optional<store::Denial> denial =
+        Access::Check(session, *row, {request.argv, transaction.database});
+    if (denial && AskForNewestUsers(session, request.sequence))
+      return sessions_.Stalled(session, Stall::kOrder);
+    if (denial) {
+      reply.Error(access_.Refuse(session, *denial, "multi"));
+    } else if (elsewhere && !elsewhere->empty()) {
+      reply.Error(*elsewhere);
+    } else if (refusal != nullptr && !elsewhere) {
+      reply.Error(refusal);
+    } else if (row->Has(store::kFlagNoMulti)) {
+      reply.Error("ERR Command not allowed inside a transaction");
+    } else if (moved.has_value()) {
+      reply.Error(*moved);
+    } else if (row->level > around_.machine().feature_level() &&
+               around_.member().core().IsLeader() && around_.member().KnowsFeatureLevel()) {
+      // A follower may not have applied the raise yet, so there EXEC decides.
+      store::ReplyUnknownCommand(request.argv, reply);
+    } else if (transaction.bytes + bytes > kMaxTransactionBytes) {
+      reply.Error("ERR the transaction is too large");
+    }
+  }
+  const bool queued = error.empty();
+  if (queued) reply.Simple("QUEUED");
+  const Verdict verdict = router_.Deliver(session, request, error);
+  if (verdict == Verdict::kStalled) return verdict;  // the command is decided again later
+  if (queued) {
+    transaction.bytes += bytes;
+    if (row->route == store::Route::kLocal && row->reach == store::Reach::kNamedDatabases) {
+      const int64_t number = resp::ParseInteger(request.argv[1]).value_or(-1);
+      if (number >= 0 && number < store::kDatabases)
+        transaction.database = static_cast<uint8_t>(number);
+    }
+    if (row->Has(store::kFlagAdmin)) transaction.has_admin = true;
+    if (row->route == store::Route::kLocal && MayShowSecrets(*row)) transaction.confidential = true;
+    transaction.queued.emplace_back(request.argv.begin(), request.argv.end());
+  } else {
+    transaction.refused = true;
+  }
+  return verdict;
+}
+
+}  // namespace kvorum::server

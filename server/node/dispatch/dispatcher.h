@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Decides whether a request may run: finds its row, asks the gates, and queues it between MULTI and
+// EXEC. The router then decides where it runs.
+#pragma once
+
+#include <string>
+
+#include "server/node/acl/guess_guard.h"
+#include "server/node/dispatch/router.h"
+#include "server/node/dispatch/slot_gate.h"
+#include "server/node/migration/importer.h"
+#include "server/node/session/pause.h"
+#include "store/command/index.h"
+
+namespace kvorum::server {
+
+// The node's thread.
+class Dispatcher {
+ public:
+  Dispatcher(Surroundings& around, const store::CommandIndex& index, Statistics& stats,
+             Sessions& sessions, const Neighbours& neighbours, Room& room,
+             Notifications& notifications, const Pause& pause, Access& access, Reads& reads,
+             const Importer& importer, Router& router, SlotGate& slots)
+      : around_(around),
+        index_(index),
+        stats_(stats),
+        sessions_(sessions),
+        neighbours_(neighbours),
+        room_(room),
+        notifications_(notifications),
+        pause_(pause),
+        access_(access),
+        reads_(reads),
+        importer_(importer),
+        router_(router),
+        slots_(slots) {}
+
+  Verdict Dispatch(Session& session, const Request& request);
+  void WrongPassword(const Session& session) {
+    guesses_.Wrong(session.peer_address, around_.now().boot_us);
+  }
+  // Asks for a read point, once for each request. True: the request must wait for it.
+  bool AskForNewestUsers(Session& session, uint64_t sequence);
+
+ private:
+  const store::CommandRow* RowOf(const Request& request, resp::Reply& error) const;
+  const char* Gate(const Session& session, const store::CommandRow& row, store::Argv argv) const;
+  // Nothing: the request may run, as far as its user is concerned.
+  std::optional<Verdict> CheckUser(Session& session, const Request& request,
+                                   const store::CommandRow& row);
+  [[nodiscard]] bool IsPaused(const Session& session, const Request& request,
+                              const store::CommandRow& row) const;
+  void ShowToMonitors(Session& session, const Request& request, const store::CommandRow& row);
+  // Begins or ends the session's delay. True: the session must wait.
+  bool DelayGuesser(Session& session) const;
+  static bool IsQueued(const Session& session, const Request& request,
+                       const store::CommandRow* row);
+  Verdict Queue(Session& session, const Request& request, const store::CommandRow* row,
+                std::string error);
+
+  Surroundings& around_;
+  const store::CommandIndex& index_;
+  Statistics& stats_;
+  Sessions& sessions_;
+  const Neighbours& neighbours_;
+  Room& room_;
+  Notifications& notifications_;
+  const Pause& pause_;
+  Access& access_;
+  Reads& reads_;
+  const Importer& importer_;
+  Router& router_;
+  SlotGate& slots_;
+  GuessGuard guesses_;
+};
+
+}  // namespace kvorum::server

@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/node/dispatch/farewell.h"
+
+#include <utility>
+
+#include "server/config/limits.h"
+
+namespace kvorum::server {
+
+void Farewell::BeginDrain() {
+  if (draining_) return;
+  draining_ = true;
+  around_.Happened({"stops", around_.member().core().term(), {}});
+  if (!around_.member().TransferLeadership(NodeId(), "stops")) return;
+  redirect_until_ = around_.now().boot_us + kRedirectPatienceUs;
+  for (const auto& [id, session] : sessions_.all()) {
+    if (!IsOwnClient(session->source) || session->closed) continue;
+    if (session->kind != PortKind::kCluster || session->readonly) continue;
+    if (around_.now().boot_us - session->last_active > kRedirectPatienceUs) continue;
+    session->redirect_owed = true;
+    ++redirects_owed_;
+  }
+}
+
+// A client of this leader is told with its next command where to go. Otherwise it would only find
+// its connection closed.
+void Farewell::PayRedirect(Session& session) {
+  if (std::exchange(session.redirect_owed, false)) --redirects_owed_;
+}
+
+bool Farewell::IsOver() const {
+  const raft::Core& core = around_.member().core();
+  const bool redirected =
+      redirects_owed_ == 0 || core.IsLeader() || around_.now().boot_us >= redirect_until_;
+  return draining_ && redirected && !core.IsTransferring();
+}
+
+// This node serves nobody any more, and hears nothing more of the others. So clients that wait for
+// a key or a message must look for another node.
+void Farewell::SendAway() {
+  blocked_.SendAway(neighbours_.Retired());
+  for (const auto& [id, session] : sessions_.all()) {
+    const bool listens = session->SubscriptionCount() > 0 || session->tracking != nullptr;
+    if (!listens || session->closed) continue;
+    session->closing = true;
+    sessions_.MarkOutput(*session);
+  }
+}
+
+}  // namespace kvorum::server

@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// How a node parts from its clients: when it stops, and when it was removed from the cluster.
+#pragma once
+
+#include <cstddef>
+
+#include "server/node/cluster/neighbours.h"
+#include "server/node/execute/blocked_clients.h"
+#include "server/node/session/sessions.h"
+
+namespace kvorum::server {
+
+// The node's thread.
+class Farewell {
+ public:
+  Farewell(Surroundings& around, Sessions& sessions, const Neighbours& neighbours,
+           BlockedClients& blocked)
+      : around_(around), sessions_(sessions), neighbours_(neighbours), blocked_(blocked) {}
+
+  // The node stops. Hands leadership on if a follower can take it. Idempotent.
+  void BeginDrain();
+  [[nodiscard]] bool draining() const { return draining_; }
+  void PayRedirect(Session& session);
+  // The hand-over has ended. Recent clients were told where to go, or a short time has passed.
+  [[nodiscard]] bool IsOver() const;
+  void SendAway();
+
+ private:
+  Surroundings& around_;
+  Sessions& sessions_;
+  const Neighbours& neighbours_;
+  BlockedClients& blocked_;
+  bool draining_ = false;
+  size_t redirects_owed_ = 0;  // sessions
+  Micros redirect_until_ = 0;  // they are waited for until then
+};
+
+}  // namespace kvorum::server

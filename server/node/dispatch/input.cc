@@ -1,0 +1,185 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/node/dispatch/input.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "resp/peek.h"
+#include "server/config/limits.h"
+
+namespace kvorum::server {
+namespace {
+
+// A guess: a client whose last command was a read will read again.
+bool WillRead(const Session& session) {
+  return session.last_command != nullptr && session.last_command->route == store::Route::kRead;
+}
+
+}  // namespace
+
+void Input::ProcessSessions() {
+  const std::vector<Session*> sessions = sessions_.TakeDirty();
+  budget_.BeginTurn(around_.stopwatch().Read());
+  size_t done = 0;
+  for (; done < sessions.size(); ++done) {
+    if (done % store::Machine::kKeysAhead == 0) {
+      FetchAhead(std::span(sessions).subspan(done));
+      if (done > 0) budget_.Worked(around_.stopwatch().Read());
+    }
+    if (budget_.TurnIsOver())
+      break;  // stop before a session is visited, because each visit executes something
+    sessions[done]->dirty = false;
+    budget_.BeginShare();
+    Process(*sessions[done]);
+  }
+  sessions_.ReturnDirty(std::span(sessions).subspan(done));
+}
+
+void Input::Process(Session& session) {
+  // Its socket may be read again.
+  if (std::exchange(session.input_waits, false) && session.IsAhead()) sessions_.MarkOutput(session);
+  if (session.HasWork()) {
+    const bool waited = session.stall == Stall::kOrder;
+    if (waited) sessions_.SetStall(session, Stall::kNone);
+    if (!replies_.GoesOn(session)) {
+      // Read more all the same: the client may write all its requests before it reads a reply.
+      if (waited) sessions_.MarkOutput(session);
+      WaitForLink(session);
+      return;
+    }
+    session.last_active = around_.now().boot_us;
+    // EXEC puts the command that replaces it into the backlog.
+    while (ProcessBacklog(session)) {
+      ProcessInput(session);
+      if (session.backlog.empty() || session.stall != Stall::kNone) break;
+    }
+    session.input_waits = session.stall != Stall::kNone || budget_.ShareIsOver();
+    if (budget_.ShareIsOver() && session.stall == Stall::kNone) sessions_.MarkDirty(session);
+    WaitForLink(session);
+    if (session.link != nullptr) session.link->BecameIdle(session);
+  }
+  // A command under way may come back, because its leader was deposed.
+  if (session.input_ended && !session.closing && !session.HasWork() && !session.Owed()) {
+    session.closing = true;
+    sessions_.MarkOutput(session);
+  }
+}
+
+// A client of this node goes on when its output is sent. A client of another node has no output
+// here, so it waits for the link.
+void Input::WaitForLink(Session& session) {
+  if (session.link == nullptr || !session.HasWork() || session.in_stalled) return;
+  if (!session.link->HasRoom(session)) sessions_.Stalled(session, Stall::kPeer);
+}
+
+// True: nothing is left that must run before unparsed input.
+bool Input::ProcessBacklog(Session& session) {
+  while (!session.backlog.empty() && !budget_.ShareIsOver() && replies_.GoesOn(session)) {
+    budget_.Command();
+    OwnedRequest owned = std::move(session.backlog.front());
+    session.backlog.pop_front();
+    const std::vector<std::string_view> argv(owned.argv.begin(), owned.argv.end());
+    const Request request{argv,       owned.database, owned.protocol,
+                          owned.mute, owned.sequence, owned.form};
+    const Verdict verdict = owned.argv.empty() ? router_.Deliver(session, request, owned.reply)
+                                               : dispatcher_.Dispatch(session, request);
+    if (verdict == Verdict::kDone) continue;
+    const bool dirty =
+        std::exchange(session.dirty, true);  // keeps PutBack from adding it to the list
+    sessions_.PutBack(session, std::move(owned));
+    session.dirty = dirty;
+    return false;
+  }
+  return session.backlog.empty();
+}
+
+// Fetches the keys of waiting reads, so that the thread waits for memory once and not for each key.
+// Keys of writes are fetched when they are applied.
+void Input::FetchAhead(std::span<Session* const> sessions) const {
+  std::array<std::string_view, store::Machine::kKeysAhead> keys;
+  size_t count = 0;
+  for (const Session* session : sessions.first(std::min(sessions.size(), keys.size()))) {
+    std::array<std::string_view, 2> next;
+    // Pipelines are fetched by the other FetchAhead.
+    const bool one = WillRead(*session) && resp::PeekArguments(session->Unparsed(), next) == 1;
+    if (one) keys[count++] = next[0];
+  }
+  if (count > 1)
+    around_.machine().Prefetch(sessions.front()->database, std::span(keys).first(count));
+}
+
+void Input::FetchAhead(const Session& session) const {
+  if (!WillRead(session)) return;
+  std::array<std::string_view, store::Machine::kKeysAhead> keys;
+  const size_t count = resp::PeekArguments(session.Unparsed(), keys);
+  if (count > 1) around_.machine().Prefetch(session.database, std::span(keys).first(count));
+}
+
+void Input::ProcessInput(Session& session) {
+  for (size_t done = 0;
+       !budget_.ShareIsOver() && replies_.GoesOn(session) && session.ParsesMore() &&
+       session.backlog.empty() && session.parsed < session.input.size();
+       ++done) {
+    if (done % store::Machine::kKeysAhead == 0) {
+      FetchAhead(session);
+      if (done > 0) budget_.Worked(around_.stopwatch().Read());
+    }
+    budget_.Command();
+    const resp::ParseResult result = session.parser.Next(session.Unparsed());
+    session.parsed += result.consumed;
+    if (result.kind == resp::ParseResult::Kind::kNeedMore) {
+      if (session.input_ended) session.parsed = session.input.size();  // the rest will never arrive
+      break;
+    }
+    if (result.kind != resp::ParseResult::Kind::kCommand) {
+      ProtocolError(session, result);
+      break;
+    }
+    const bool mute = session.reply_mode != ReplyMode::kOn;
+    if (session.reply_mode == ReplyMode::kSkip) session.reply_mode = ReplyMode::kOn;
+    const Request request{result.argv, session.database, session.protocol, mute,
+                          ++session.last_sequence};
+    if (dispatcher_.Dispatch(session, request) == Verdict::kDone) continue;
+    session.backlog.push_back(Own(request));
+    break;
+  }
+  // Executed bytes leave the buffer. Moving the rest is cheap when it is small.
+  if (session.parsed == session.input.size()) {
+    session.input.clear();
+    session.parsed = 0;
+    if (session.input.capacity() > kKeptBufferBytes) session.input.shrink_to_fit();
+  } else if (session.parsed > session.input.size() / 2) {
+    session.input.erase(0, session.parsed);
+    session.parsed = 0;
+  }
+}
+
+void Input::ProtocolError(Session& session, const resp::ParseResult& result) {
+  stats_.count().protocol_errors.Add();
+  session.parsed = session.input.size();
+  if (result.kind == resp::ParseResult::Kind::kForeign) {
+    around_.host().LogRarely(
+        Host::Nuisance::kForeignProtocol,
+        "Possible SECURITY ATTACK detected. It looks like somebody is sending " +
+            std::string(result.error) + " to Kvorum. Connection aborted.");
+    sessions_.Kill(session);
+    return;
+  }
+  Request request{.protocol = session.protocol, .sequence = ++session.last_sequence};
+  std::string bytes;
+  resp::Reply(&bytes, session.protocol).Error("ERR " + std::string(result.error));
+  if (router_.Deliver(session, request, bytes) == Verdict::kStalled) {
+    OwnedRequest owned = Own(request);
+    owned.reply = std::move(bytes);
+    session.backlog.push_back(std::move(owned));
+    // Ignore the rest of the stream. Only replies are still sent.
+    sessions_.SetStall(session, Stall::kOrder);
+    session.parse_failed = true;
+    return;
+  }
+  session.closing = true;
+  sessions_.MarkOutput(session);
+}
+
+}  // namespace kvorum::server

@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Turns the bytes of clients into requests. Each session gets its share of a turn.
+#pragma once
+
+#include <span>
+
+#include "server/node/dispatch/dispatcher.h"
+
+namespace kvorum::server {
+
+// The node's thread.
+class Input {
+ public:
+  Input(Surroundings& around, Statistics& stats, Sessions& sessions, Replies& replies,
+        Router& router, Dispatcher& dispatcher, TurnBudget& budget)
+      : around_(around),
+        stats_(stats),
+        sessions_(sessions),
+        replies_(replies),
+        router_(router),
+        dispatcher_(dispatcher),
+        budget_(budget) {}
+
+  // Once a turn.
+  void ProcessSessions();
+  bool ProcessBacklog(Session& session);
+
+ private:
+  void Process(Session& session);
+  void WaitForLink(Session& session);
+  void ProcessInput(Session& session);
+  void FetchAhead(std::span<Session* const> sessions) const;
+  void FetchAhead(const Session& session) const;
+  void ProtocolError(Session& session, const resp::ParseResult& result);
+
+  Surroundings& around_;
+  Statistics& stats_;
+  Sessions& sessions_;
+  Replies& replies_;
+  Router& router_;
+  Dispatcher& dispatcher_;
+  TurnBudget& budget_;
+};
+
+}  // namespace kvorum::server

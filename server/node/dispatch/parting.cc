@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/node/dispatch/parting.h"
+
+#include <algorithm>
+
+#include "disk/files.h"
+
+namespace kvorum::server {
+
+void Parting::HeardOf(Branch branch) {
+  const raft::Core& core = around_.member().core();
+  const Index cut = core.log().last_index();
+  if (around_.member().Found(branch)) {
+    around_.Happened(
+        {"founds", core.term(), {{"group", disk::Hex16(branch.value())}, {"cut", cut.value()}}});
+  } else if (groups_.AdoptIfLeftBehind(branch)) {
+    around_.host().Log(Host::Level::kWarning,
+                       "this node's disk has lost a shard split: it catches up with its shard " +
+                           disk::Hex16(branch.value()));
+  } else {
+    return;
+  }
+  groups_.FollowLog();
+  carrier_.LeftGroup();
+  notifications_.pubsub().Forked(cut);
+  for (const auto& [id, session] : sessions_.all())
+    session->last_write = std::min(session->last_write, cut);
+}
+
+void Parting::FollowLog() {
+  groups_.FollowLog();
+  const store::GroupState& state = around_.machine().group();
+  if (std::exchange(version_, state.own.version) == state.own.version) return;
+  replies_.Resume(Stall::kParked);
+  const Term term = around_.member().core().term();
+  if (state.child) {
+    around_.Happened({"slots-closed",
+                      term,
+                      {{"slots", state.child->slots.Text()}, {"index", version_.value()}}});
+  }
+  if (std::exchange(epoch_, state.own.epoch) == state.own.epoch) return;
+  const std::string slots = state.own.slots.Text();
+  around_.Happened({"slots", term, {{"slots", slots}, {"epoch", epoch_}}});
+  around_.host().Log(Host::Level::kNotice, "this node's shard has slots " + slots);
+  notifications_.Divided();
+  blocked_.TryAll();
+  guests_.DismissFormerMembers();
+}
+
+}  // namespace kvorum::server

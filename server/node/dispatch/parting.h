@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The effects of a division (raft/division.cc) on clients of a node. A founder leaves its group
+// when it hears that the new one exists. Nodes of both groups lose slots when they apply the
+// outcome.
+#pragma once
+
+#include "server/node/cluster/group_map.h"
+#include "server/node/execute/blocked_clients.h"
+#include "server/node/execute/replies.h"
+#include "server/node/forward/carrier.h"
+#include "server/node/forward/guests.h"
+#include "server/node/push/notifications.h"
+#include "server/node/session/sessions.h"
+
+namespace kvorum::server {
+
+// The node's thread.
+class Parting {
+ public:
+  Parting(Surroundings& around, Sessions& sessions, GroupMap& groups, Guests& guests,
+          Notifications& notifications, BlockedClients& blocked, Replies& replies, Carrier& carrier)
+      : around_(around),
+        sessions_(sessions),
+        groups_(groups),
+        guests_(guests),
+        notifications_(notifications),
+        blocked_(blocked),
+        replies_(replies),
+        carrier_(carrier) {}
+
+  // The group of this branch exists. If this node is one of its founders, it founds it now.
+  void HeardOf(Branch branch);
+  // Call it once a turn: when the entries are applied, and before reads are served.
+  void FollowLog();
+
+ private:
+  Surroundings& around_;
+  Sessions& sessions_;
+  GroupMap& groups_;
+  Guests& guests_;
+  Notifications& notifications_;
+  BlockedClients& blocked_;
+  Replies& replies_;
+  Carrier& carrier_;
+  // Of the machine, at the last call.
+  Index version_ = around_.machine().group().own.version;
+  uint64_t epoch_ = around_.machine().group().own.epoch;
+};
+
+}  // namespace kvorum::server

@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Takes a command that may run to the place where it is executed, by its row's route:
+//
+//   local    executed at once
+//   read     at a read point, or by a follower after READONLY (server/node/execute/reads.h)
+//   write    into the open batch (server/node/execute/batches.h)
+//   not the leader: MOVED, or carried to it (server/node/forward/carrier.h), or parked while there
+//   is none
+//
+// Replies leave in the order of the requests. A command that would overtake another one stalls.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "server/node/capacity/room.h"
+#include "server/node/dispatch/farewell.h"
+#include "server/node/execute/batches.h"
+#include "server/node/execute/reads.h"
+#include "server/node/forward/carrier.h"
+#include "server/node/session/local_call.h"
+
+namespace kvorum::server {
+
+// The node's thread.
+class Router {
+ public:
+  Router(Node& node, Surroundings& around, Statistics& stats, Sessions& sessions,
+         const Access& access, const Neighbours& neighbours, Room& room, Carrier& carrier,
+         BlockedClients& blocked, Replies& replies, Reads& reads, Batches& batches,
+         Farewell& farewell, TurnBudget& budget, std::function<void(Session&)> run_backlog)
+      : node_(node),
+        around_(around),
+        stats_(stats),
+        sessions_(sessions),
+        access_(access),
+        neighbours_(neighbours),
+        room_(room),
+        carrier_(carrier),
+        blocked_(blocked),
+        replies_(replies),
+        reads_(reads),
+        batches_(batches),
+        farewell_(farewell),
+        budget_(budget),
+        run_backlog_(std::move(run_backlog)) {}
+
+  Verdict Run(Session& session, const Request& request, const store::CommandRow& row);
+  Verdict RunWaiting(Session& session, const Request& request, const store::CommandRow& row);
+  // Answers the request with these bytes, or with this error, behind all earlier replies.
+  Verdict Deliver(Session& session, const Request& request, std::string_view bytes);
+  Verdict Refuse(Session& session, const Request& request, std::string_view error);
+  // The request waits for a leader, or gets CLUSTERDOWN when that takes too long.
+  Verdict Park(Session& session, const Request& request);
+  // Parks the request until the next entry is applied.
+  Verdict AwaitEntry(Session& session, const Request& request);
+  void EntryApplied();
+  [[nodiscard]] std::optional<std::string> Redirection(const Session& session,
+                                                       const store::CommandRow& row,
+                                                       store::Argv argv) const;
+  [[nodiscard]] static std::string Moved(uint16_t slot, const Address& to);
+
+ private:
+  Verdict RunLocal(Session& session, const Request& request, const store::CommandRow& row);
+  Verdict RunRead(Session& session, const Request& request, const store::CommandRow& row);
+  bool RanAsRead(Session& session, const Request& request, const store::CommandRow& row);
+  Verdict RunWrite(Session& session, const Request& request, const store::CommandRow& row);
+  [[nodiscard]] bool AcceptsStale(const Session& session, const store::CommandRow& row) const;
+  Verdict Elsewhere(Session& session, const Request& request, const store::CommandRow& row);
+  [[nodiscard]] bool IsTooNew(const store::CommandRow& row, const Request& request,
+                              resp::Reply& error) const;
+
+  Node& node_;  // only handed on, to the handlers of local commands
+  Surroundings& around_;
+  Statistics& stats_;
+  Sessions& sessions_;
+  const Access& access_;
+  const Neighbours& neighbours_;
+  Room& room_;
+  Carrier& carrier_;
+  BlockedClients& blocked_;
+  Replies& replies_;
+  Reads& reads_;
+  Batches& batches_;
+  Farewell& farewell_;
+  TurnBudget& budget_;
+  bool entry_awaited_ = false;
+  std::function<void(Session&)> run_backlog_;  // for BlockedClients::ServeBehind
+};
+
+}  // namespace kvorum::server

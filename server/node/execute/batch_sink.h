@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Writes the replies of a batch to the waiting sessions while it is applied, and runs the commands
+// that were pipelined between its writes.
+#pragma once
+
+#include <cstdint>
+
+#include "server/node/execute/batch.h"
+#include "server/node/execute/reads.h"
+
+namespace kvorum::server {
+
+// The node's thread.
+class BatchSink final : public store::ReplySink {
+ public:
+  BatchSink(Surroundings& around, Statistics& stats, Sessions& sessions,
+            Notifications& notifications, Replies& replies, Reads& reads, InnerCounts& inner)
+      : around_(around),
+        stats_(stats),
+        sessions_(sessions),
+        notifications_(notifications),
+        replies_(replies),
+        reads_(reads),
+        inner_(inner) {}
+
+  // `index` is the entry's.
+  void Begin(Batch& batch, Index index);
+  [[nodiscard]] bool Done() const { return next_ == batch_->waiters.size(); }
+
+  resp::Reply* Begin(uint32_t command, const store::Origin* origin) override;
+  void End(uint32_t command) override;
+  int64_t BeforeInner(const Inner& inner) override { return inner_.BeforeInner(inner); }
+  void AfterInner(const Inner& inner, int64_t before, bool failed) override {
+    inner_.AfterInner(inner, before, failed);
+  }
+  void InnerDenied(const store::Denial& denial, bool by_script) override {
+    inner_.InnerDenied(denial, by_script);
+  }
+
+ private:
+  void Ride(Waiter& waiter, Position position);
+  void NoteSlow(const Waiter& waiter, Micros took);
+
+  Surroundings& around_;
+  Statistics& stats_;
+  Sessions& sessions_;
+  Notifications& notifications_;
+  Replies& replies_;
+  Reads& reads_;
+  InnerCounts& inner_;
+  Batch* batch_ = nullptr;
+  Index index_;
+  size_t next_ = 0;
+  size_t output_begin_ = 0;  // where the present reply begins in the output
+  Micros last_end_ = 0;      // stopwatch time at which the command before ended
+  resp::Reply reply_ = resp::Reply::Discard();
+};
+
+}  // namespace kvorum::server

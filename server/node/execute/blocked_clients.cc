@@ -1,0 +1,402 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/node/execute/blocked_clients.h"
+
+#include <algorithm>
+#include <limits>
+
+#include "store/entry/exec.h"
+
+namespace kvorum::server {
+namespace {
+
+using State = BlockedCommand::State;
+
+// More clients than this are served when the entry is applied.
+constexpr size_t kMostPassed = 16;
+// An EXEC that has still not learned whether a watched key has changed is refused.
+constexpr int kMostExecs = 16;
+// A chain of BLMOVEs in one entry is not longer, because each move calls the next one.
+constexpr int kMostMovesBehind = 16;
+
+bool IsNull(std::string_view reply) {
+  return reply == "*-1\r\n" || reply == "$-1\r\n" || reply == "_\r\n";
+}
+
+std::string NullArray(resp::Protocol protocol) {
+  std::string bytes;
+  resp::Reply(&bytes, protocol).NullArray();
+  return bytes;
+}
+
+std::string Error(std::string_view text) {
+  std::string bytes;
+  resp::Reply(&bytes, resp::Protocol::kResp2).Error(text);
+  return bytes;
+}
+
+bool IsTrying(const BlockedCommand& command) {
+  return command.state == State::kTrying || command.state == State::kTryingBehind;
+}
+
+}  // namespace
+
+// ---- a command begins ---------------------------------------------------------------------------
+
+void BlockedClients::Begin(Session& session, const Request& request, const store::CommandRow& row,
+                           int64_t patience_ms, bool redirected) {
+  session.blocked = std::make_unique<BlockedCommand>();
+  BlockedCommand& command = *session.blocked;
+  command.row = &row;
+  command.request = Own(request);
+  command.mute = std::exchange(command.request.mute, false);
+  store::KeyList names;
+  store::KeysOf(row, request.argv, names);
+  for (const std::string_view name : names) {
+    command.keys.push_back({request.database, std::string(name)});
+  }
+  command.ticket = ++last_ticket_;
+  by_ticket_[command.ticket] = &session;
+  for (const store::WatchedKey& key : command.keys) by_key_[key][command.ticket] = &session;
+  if (patience_ms != 0) SetDeadline(command, around_.now().boot_us + patience_ms * 1000);
+  around_.machine().Pin(row, command.request.argv, request.database);
+  FindsSomething(command) || redirected ? Try(session) : Wait(session);
+}
+
+bool BlockedClients::DropIfLeft(Session& session) {
+  const bool left = session.hung_up && session.blocked->waited && !session.blocked->exec;
+  if (left) Drop(session);
+  return left;
+}
+
+void BlockedClients::Routed(Session& session, Verdict verdict) {
+  if (session.blocked == nullptr) return;
+  if (verdict == Verdict::kStalled) session.blocked->waited = true;
+  // Nothing behind this command runs before its reply. If it is in the backlog, it tries once more.
+  if (verdict == Verdict::kDone && session.backlog.empty()) {
+    sessions_.SetStall(session, Stall::kWait);
+  }
+}
+
+void BlockedClients::BeginExec(Session& session, OwnedRequest request) {
+  session.blocked = std::make_unique<BlockedCommand>();
+  BlockedCommand& command = *session.blocked;
+  command.exec = true;
+  command.request = std::move(request);
+  command.mute = std::exchange(command.request.mute, false);
+  command.ticket = ++last_ticket_;
+  by_ticket_[command.ticket] = &session;
+  Try(session);
+}
+
+void BlockedClients::Try(Session& session) {
+  session.blocked->state = State::kTrying;
+  ++session.blocked->tries;
+  sessions_.SetStall(session, Stall::kNone);
+  sessions_.PutBack(session, session.blocked->request);
+}
+
+void BlockedClients::Wait(Session& session) {
+  session.blocked->state = State::kWaiting;
+  session.blocked->waited = true;
+  sessions_.SetStall(session, Stall::kWait);
+  if (session.hung_up) Drop(session);
+}
+
+void BlockedClients::SetDeadline(BlockedCommand& command, Micros deadline) {
+  deadlines_.erase({command.deadline, command.ticket});
+  command.deadline = deadline;
+  deadlines_.emplace(deadline, command.ticket);
+}
+
+// ---- what happens to it -------------------------------------------------------------------------
+
+// Whether a key has the type that the command waits for. If not, the write before it was no push,
+// or has failed. If so, the error is about the destination of a move.
+bool BlockedClients::HasItsType(const BlockedCommand& command) const {
+  return std::any_of(command.keys.begin(), command.keys.end(), [&](const store::WatchedKey& key) {
+    const auto content = around_.machine().Look(key.database, key.key);
+    return content && content->type == command.row->waits_for;
+  });
+}
+
+bool BlockedClients::GoesOnWaiting(Session& session) {
+  BlockedCommand& command = *session.blocked;
+  if (command.exec) {
+    if (ExecRunsAgain(session)) return true;
+    session.InsertWithheld(command.request.sequence, command.reply);
+    End(session);
+    return false;
+  }
+  const bool in_vain = command.state == State::kTryingBehind &&
+                       command.reply.starts_with("-WRONGTYPE") && !HasItsType(command);
+  if ((IsNull(command.reply) || in_vain) && !session.closed) {
+    if (command.end.empty()) {
+      command.reply.clear();
+      std::exchange(command.again, false) ? Try(session) : Wait(session);
+      return true;
+    }
+    command.reply = command.end;
+  }
+  End(session);
+  return false;
+}
+
+bool BlockedClients::ExecRunsAgain(Session& session) {
+  BlockedCommand& command = *session.blocked;
+  if (session.closed || !store::IsForgotten(command.reply)) return false;
+  command.reply.clear();
+  if (command.tries < kMostExecs) {
+    // The entry with EXEC is being applied, so this node has not seen its changes yet.
+    command.state = State::kAsking;
+    unasked_.insert(command.ticket);
+    asks_soon_ = true;
+    return true;
+  }
+  command.reply = NullArray(command.request.protocol);
+  return false;
+}
+
+void BlockedClients::Wake(Session& session) {
+  const State state = session.blocked->state;
+  if (state == State::kWaiting || state == State::kAsking) {
+    Try(session);
+  } else {
+    session.blocked->again = true;
+  }
+}
+
+void BlockedClients::OnChange(const store::Change& change) {
+  if (change.whole_database) return TryAll();  // SWAPDB may have brought a key
+  Offer({change.database, change.key});
+}
+
+void BlockedClients::Offer(const store::WatchedKey& key) {
+  const auto it = by_key_.find(key);
+  if (it == by_key_.end()) return;
+  const auto content = around_.machine().Look(key.database, key.key);
+  // If the key is gone, wake readers of stream groups: they get an error.
+  const size_t elements = content ? content->size : 1;
+  const store::Type type = content ? content->type : store::Type::kStream;
+  size_t woken = 0;
+  for (const auto& [ticket, session] : it->second) {
+    const store::CommandRow& row = *session->blocked->row;
+    // Something else is there now, so the stream and its groups are gone.
+    const bool gone = type != store::Type::kStream && row.waits_for == store::Type::kStream &&
+                      row.route == store::Route::kWrite;
+    if (row.waits_for != type && !gone) continue;
+    Wake(*session);
+    // Every reader can have the entries of a stream.
+    if (!gone && ++woken >= elements && type != store::Type::kStream) return;
+  }
+}
+
+void BlockedClients::TryAll() {
+  for (const auto& [ticket, session] : by_ticket_) {
+    if (!session->blocked->exec) Wake(*session);
+  }
+}
+
+Session* BlockedClients::NextFor(const store::WatchedKey& key) const {
+  const auto it = by_key_.find(key);
+  if (it == by_key_.end()) return nullptr;
+  size_t looks = 0;
+  for (const auto& [ticket, session] : it->second) {
+    const BlockedCommand& command = *session->blocked;
+    // Earlier pushes of this entry serve them. Readers must see the entry applied.
+    const bool passed =
+        command.state == State::kTryingBehind || command.row->route != store::Route::kWrite;
+    if (!passed) return command.state == State::kWaiting ? session : nullptr;
+    if (++looks == kMostPassed) return nullptr;
+  }
+  return nullptr;
+}
+
+// Whether a key has what the command waits for. A missing key counts for a reader of a stream
+// group, because it must get an error.
+bool BlockedClients::FindsSomething(const BlockedCommand& command) const {
+  return std::any_of(command.keys.begin(), command.keys.end(), [&](const store::WatchedKey& key) {
+    return around_.machine().Look(key.database, key.key).has_value() ||
+           command.row->waits_for == store::Type::kStream;
+  });
+}
+
+// The write has just joined the open entry. If clients of this node wait for its keys, the first of
+// them joins behind it. If that moves the element on, so does the first one who waits there.
+void BlockedClients::ServeBehind(const Request& request, const store::CommandRow& row,
+                                 const std::function<void(Session&)>& run) {
+  if (empty() || !row.Has(store::kFlagDenyOom)) return;  // it adds nothing
+  if (served_behind_ == kMostMovesBehind) return;        // the others are served when it is applied
+  ++served_behind_;
+  store::KeyList keys;
+  store::KeysOf(row, request.argv, keys);
+  for (const std::string_view key : keys) {
+    Session* const next = NextFor({request.database, std::string(key)});
+    if (next == nullptr) continue;
+    Try(*next);
+    next->blocked->state = BlockedCommand::State::kTryingBehind;
+    run(*next);
+  }
+  --served_behind_;
+}
+
+// Clients of the cluster port are told where the leader is.
+void BlockedClients::Redirect() {
+  if (around_.member().core().leader() == NodeId() || around_.member().core().IsLeader()) return;
+  for (const auto& [id, session] : sessions_.all()) {
+    if (session->blocked != nullptr && session->kind == PortKind::kCluster &&
+        session->blocked->state == BlockedCommand::State::kWaiting) {
+      Try(*session);
+    }
+  }
+}
+
+// ---- read points --------------------------------------------------------------------------------
+
+void BlockedClients::Ask(Session& session) {
+  session.blocked->state = State::kAsking;
+  sessions_.SetStall(session, Stall::kWait);
+  switch (read_points_.AskReadPoint(session)) {
+    case ReadPoints::Answer::kNow:
+      return AtReadPoint(session);
+    case ReadPoints::Answer::kLater:
+      return;
+    case ReadPoints::Answer::kUnknown:
+      unasked_.insert(session.blocked->ticket);
+  }
+}
+
+void BlockedClients::AtReadPoint(Session& session) {
+  if (session.blocked == nullptr || session.blocked->state != State::kAsking) return;
+  BlockedCommand& command = *session.blocked;
+  if (!command.exec) {
+    // Another client may be about to take this element. Only the log knows who was first. Every
+    // reader of a stream was woken for each entry, so nothing has come for this one.
+    if (command.row->waits_for != store::Type::kStream && HasItsType(command)) return Try(session);
+    session.position = {around_.machine().applied()};
+    return Finish(session, command.end);
+  }
+  if (session.watch_broken) return Finish(session, NullArray(command.request.protocol));
+  command.request.argv[store::kExecWatchesAt] =
+      store::EncodeWatches(around_.machine().applied(), session.watched);
+  Try(session);
+}
+
+void BlockedClients::ReadPointLost(Session& session) {
+  if (session.blocked == nullptr || session.blocked->state != State::kAsking) return;
+  unasked_.insert(session.blocked->ticket);
+}
+
+void BlockedClients::EndExpired() {
+  const Micros now = around_.now().boot_us;
+  const Micros park = Micros{around_.config().election_park_timeout_ms} * 1000;
+  while (!deadlines_.empty() && deadlines_.begin()->first <= now) {
+    Session& session = *by_ticket_.at(deadlines_.begin()->second);
+    BlockedCommand& command = *session.blocked;
+    if (!command.end.empty()) {
+      deadlines_.erase(deadlines_.begin());
+      if (command.state == State::kAsking) Finish(session, Error(kClusterDown));
+      continue;
+    }
+    command.end = NullArray(command.request.protocol);
+    SetDeadline(command, now + std::max<Micros>(park, 1));
+    if (command.state == State::kWaiting) Ask(session);
+  }
+  asks_soon_ = false;
+  for (const uint64_t ticket : std::exchange(unasked_, {})) {
+    const auto it = by_ticket_.find(ticket);
+    const bool asks = it != by_ticket_.end() && it->second->blocked->state == State::kAsking;
+    if (asks) Ask(*it->second);
+  }
+}
+
+Micros BlockedClients::NextDeadline() const {
+  return deadlines_.empty() ? std::numeric_limits<Micros>::max() : deadlines_.begin()->first;
+}
+
+// ---- the end ------------------------------------------------------------------------------------
+
+bool BlockedClients::Unblock(Session& session, std::string_view reply) {
+  if (session.blocked == nullptr || session.blocked->exec) return false;
+  if (IsTrying(*session.blocked)) {
+    session.blocked->end = reply;
+  } else {
+    Finish(session, reply);
+  }
+  return true;
+}
+
+void BlockedClients::ClientLeft(Session& session) {
+  const BlockedCommand& command = *session.blocked;
+  if (command.exec) return;
+  const bool in_backlog = std::any_of(
+      session.backlog.begin(), session.backlog.end(),
+      [&](const OwnedRequest& request) { return request.sequence == command.request.sequence; });
+  // A pop that has not waited yet may take what is there, because its client may still read.
+  if (IsTrying(command) && (!in_backlog || !command.waited)) return;
+  Drop(session);
+}
+
+void BlockedClients::Drop(Session& session) {
+  session.blocked->waited = true;
+  End(session);
+}
+
+void BlockedClients::DecideAnew(Session& session) {
+  OwnedRequest request = session.blocked->request;
+  request.mute = session.blocked->mute;
+  sessions_.PutBack(session, std::move(request));
+  End(session);
+}
+
+void BlockedClients::SendAway(std::string_view error) {
+  std::vector<Session*> waiting;
+  for (const auto& [ticket, session] : by_ticket_) {
+    if (!IsTrying(*session->blocked)) waiting.push_back(session);
+  }
+  for (Session* const session : waiting) {
+    Finish(*session, Error(error));
+    session->closing = true;
+  }
+}
+
+// Gives the client this reply. Its command is not under way.
+void BlockedClients::Finish(Session& session, std::string_view reply) {
+  session.blocked->reply = reply;
+  End(session);
+  ++session.commands;
+  sessions_.MarkOutput(session);
+}
+
+void BlockedClients::End(Session& session) {
+  Remove(session);
+  const std::unique_ptr<BlockedCommand> command = std::move(session.blocked);
+  if (!command->mute) session.output.append(command->reply);
+  if (command->exec) watchers_.Unwatch(session);
+  // The client was woken for an element and has not taken it: it is gone, or its move has failed.
+  if (IsTrying(*command) && !command->exec &&
+      (session.closed || command->reply.empty() || command->reply.starts_with('-'))) {
+    for (const store::WatchedKey& key : command->keys) Offer(key);
+  }
+  sessions_.SetStall(session, Stall::kNone);
+  if (session.hung_up && command->waited) {
+    session.parsed = session.input.size();
+    session.backlog.clear();
+    session.closing = true;
+    sessions_.MarkOutput(session);
+  }
+  if (session.HasWork()) sessions_.MarkDirty(session);
+}
+
+void BlockedClients::Remove(Session& session) {
+  const BlockedCommand& command = *session.blocked;
+  by_ticket_.erase(command.ticket);
+  deadlines_.erase({command.deadline, command.ticket});
+  for (const store::WatchedKey& key : command.keys) {
+    const auto it = by_key_.find(key);
+    if (it == by_key_.end()) continue;  // the command names this key twice
+    it->second.erase(command.ticket);
+    if (it->second.empty()) by_key_.erase(it);
+  }
+}
+
+}  // namespace kvorum::server

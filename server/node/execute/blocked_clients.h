@@ -1,0 +1,156 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Clients that wait until a list, a sorted set or a stream has something (BLPOP, XREAD BLOCK ...).
+// This class says what each of them waits for, who may end the wait, and what happens to the
+// requests behind it.
+//
+// A client waits at its own node, because every node applies every push. When one of its keys gets
+// something, the node sends an ordinary pop, as if the client had sent it just now. If another
+// client was faster, the pop finds nothing, and the client goes on waiting. So no entry of the log
+// ever waits, and on a proxy port a waiting client does not notice a change of leader.
+//
+//   kWaiting -- a key got something, first come first served --> kTrying --> a reply: the end
+//    |  ^                                                          |
+//    |  '------------------------ nothing left -------------------'
+//    '-- its time is over --> kAsking -- at a read point, nothing has come --> null: the end
+//
+// The leader need not wait until a push is applied: it puts the pop of its own first waiting client
+// right behind the push, into the same entry of the log. So this client is served by one round of
+// the log, and nobody comes between (ServeBehind).
+//
+// A client has at most one pop under way. If one of its keys gets something meanwhile, or a
+// snapshot replaces the state, it tries once more.
+//
+// What ends a wait without an element:
+//
+// - Its time. This node may be behind: the element may be pushed and not applied here yet. So the
+//   client gets its null only when this node has applied all that was acknowledged before. While no
+//   node leads, that question waits as parked commands do. Then the reply is CLUSTERDOWN. A pop
+//   that is under way is waited for: its element would be lost otherwise.
+// - CLIENT UNBLOCK.
+// - Its client has gone. Nothing is taken for it any more, and the requests that it sent behind the
+//   wait are dropped, as in Redis: it may have expected the reply before they run.
+// - This node was removed from the cluster, and never hears of an element again.
+//
+// Nothing behind a waiting command runs before its reply. EXEC with watched keys uses the same way
+// to look at its reply first: see BlockedCommand::exec.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include <functional>
+#include "base/time.h"
+#include "server/node/context/surroundings.h"
+#include "server/node/push/key_watchers.h"
+#include "server/node/session/blocked_command.h"
+#include "server/node/session/session.h"
+#include "server/node/session/sessions.h"
+#include "store/keyspace/change_feed.h"
+
+namespace kvorum::server {
+
+// Asks for a read point: a moment when this node has applied everything that was acknowledged
+// before the question.
+class ReadPoints {
+ public:
+  enum class Answer : uint8_t {
+    kNow,
+    kLater,    // BlockedClients::AtReadPoint or ReadPointLost follows
+    kUnknown,  // no node leads
+  };
+  virtual Answer AskReadPoint(Session& session) = 0;
+
+ protected:
+  ~ReadPoints() = default;
+};
+
+// The node's thread.
+class BlockedClients {
+ public:
+  BlockedClients(Surroundings& around, Sessions& sessions, KeyWatchers& watchers,
+                 ReadPoints& read_points)
+      : around_(around), sessions_(sessions), watchers_(watchers), read_points_(read_points) {}
+
+  // ---- a command begins ------------------------------------------------------------------------
+  // The session must be owed nothing. `patience_ms` 0: it waits for ever. A client that must be
+  // `redirected` is told at once, whatever the keys hold.
+  void Begin(Session& session, const Request& request, const store::CommandRow& row,
+             int64_t patience_ms, bool redirected);
+  // The next command of the session is this EXEC.
+  void BeginExec(Session& session, OwnedRequest request);
+
+  // ---- what happens to it ----------------------------------------------------------------------
+  // The router calls these two around each try. True: the client has left, so nothing is tried.
+  bool DropIfLeft(Session& session);
+  void Routed(Session& session, Verdict verdict);
+  // `run` dispatches the backlog of a session at once.
+  void ServeBehind(const Request& request, const store::CommandRow& row,
+                   const std::function<void(Session&)>& run);
+  void Redirect();
+  // The command under way has a reply. True: it found nothing, and the client goes on waiting.
+  bool GoesOnWaiting(Session& session);
+  void OnChange(const store::Change& change);
+  // A snapshot has replaced the state, so any key may have something.
+  void TryAll();
+  void AtReadPoint(Session& session);
+  void ReadPointLost(Session& session);
+  // Call it once a turn, before the member's turn ends.
+  void EndExpired();
+
+  // ---- who ends it -----------------------------------------------------------------------------
+  // For CLIENT UNBLOCK. A pop under way may still find something. False: the session does not wait.
+  bool Unblock(Session& session, std::string_view reply);
+  // The client has closed its end of the connection.
+  void ClientLeft(Session& session);
+  // The session is closed.
+  void Forget(Session& session) { End(session); }
+  // The key has moved to another group. The command begins anew, with its whole time.
+  void DecideAnew(Session& session);
+  // This node serves nobody any more.
+  void SendAway(std::string_view error);
+
+  [[nodiscard]] Micros NextDeadline() const;  // the greatest Micros: none
+  // EndExpired has something to do now.
+  [[nodiscard]] bool WantsTurn() const { return asks_soon_; }
+  [[nodiscard]] size_t size() const { return by_ticket_.size(); }
+  [[nodiscard]] bool empty() const { return by_ticket_.empty(); }
+
+ private:
+  // The client that the next push to this key serves. nullptr: none, or its pop is under way.
+  [[nodiscard]] Session* NextFor(const store::WatchedKey& key) const;
+  [[nodiscard]] bool FindsSomething(const BlockedCommand& command) const;
+  void Try(Session& session);
+  void Wait(Session& session);
+  void Drop(Session& session);
+  void Wake(Session& session);
+  // Wakes clients that wait for this key, at most as many as it has elements.
+  void Offer(const store::WatchedKey& key);
+  void Ask(Session& session);
+  void Finish(Session& session, std::string_view reply);
+  void End(Session& session);
+  void Remove(Session& session);
+  void SetDeadline(BlockedCommand& command, Micros deadline);
+  [[nodiscard]] bool HasItsType(const BlockedCommand& command) const;
+  [[nodiscard]] bool ExecRunsAgain(Session& session);
+
+  Surroundings& around_;
+  Sessions& sessions_;
+  KeyWatchers& watchers_;
+  ReadPoints& read_points_;
+  int served_behind_ = 0;  // calls of ServeBehind that have not returned
+  uint64_t last_ticket_ = 0;
+  std::map<uint64_t, Session*> by_ticket_;
+  std::map<store::WatchedKey, std::map<uint64_t, Session*>> by_key_;
+  std::set<std::pair<Micros, uint64_t>> deadlines_;
+  std::set<uint64_t> unasked_;  // kAsking, but nobody was asked yet
+  bool asks_soon_ = false;      // somebody may be there to ask
+};
+
+}  // namespace kvorum::server

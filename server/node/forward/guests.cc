@@ -1,0 +1,166 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/node/forward/guests.h"
+
+#include "server/config/limits.h"
+
+namespace kvorum::server {
+
+// `visit` may close the session.
+template <class Visit>
+void Guests::VisitAll(NodeId node, const Visit& visit) {
+  for (auto it = sessions_of_.lower_bound({node, 0});
+       it != sessions_of_.end() && it->first.first == node;) {
+    Session& session = *it->second;
+    ++it;
+    visit(session);
+  }
+}
+
+void Guests::OnForward(NodeId from, Forward forward) {
+  const raft::Core& core = around_.member().core();
+  if (!core.IsLeader() || core.term() != forward.term) {
+    // Repeated commands may be in the log already, from this process or from one that has died. If
+    // they were refused now, they could be executed twice.
+    if (forward.repeated) return;
+    Replies& replies = RepliesFor(from, forward.start);
+    for (const ForwardedCommand& command : forward.commands) {
+      replies.replies.push_back({.sequence = command.sequence, .refused = true});
+    }
+    return;
+  }
+  Progress& progress = progress_[from];
+  if (progress.start != forward.start) VisitAll(from, close_);
+  if (progress.start != forward.start || progress.term != forward.term) {
+    progress = {forward.start, 0, forward.term};
+  }
+  for (ForwardedCommand& command : forward.commands) {
+    if (progress.sent_back.contains(command.sequence))
+      SendBack(SessionOf(from, forward, command.client), command.sequence);
+    if (command.sequence <= progress.sequence || command.argv.empty()) continue;
+    progress.sequence = command.sequence;
+    TakeOn(from, forward, command);
+  }
+}
+
+Session& Guests::SessionOf(NodeId from, const Forward& forward, uint64_t client) {
+  Session*& session = sessions_of_[{from, client}];
+  if (session == nullptr) {
+    session = &sessions_.Open(Source::kForwarded, PortKind::kCluster, this);
+    session->remote.node = from;
+    session->remote.client = client;
+  }
+  if (session->remote.term != forward.term) {
+    // The client's node knows that the rest was not executed, and has carried it again.
+    session->backlog.clear();
+    session->remote.sent_back = false;
+    // This log has all acknowledged writes of this client, even those that other leaders proposed.
+    session->last_write = around_.member().core().log().last_index();
+  }
+  session->remote.start = forward.start;
+  session->remote.term = forward.term;
+  session->remote.unlinked = false;
+  return *session;
+}
+
+void Guests::TakeOn(NodeId from, const Forward& forward, ForwardedCommand& command) {
+  Session& session = SessionOf(from, forward, command.client);
+  access_.TakeOver(session,
+                   forward.has_logins ? std::optional(std::move(command.login)) : std::nullopt);
+  sessions_.PutBack(session, {.argv = std::move(command.argv),
+                              .database = command.database,
+                              .protocol = command.protocol,
+                              .sequence = command.sequence,
+                              .form = command.form});
+}
+
+void Guests::OnClose(NodeId from, uint64_t client) {
+  const auto it = sessions_of_.find({from, client});
+  if (it != sessions_of_.end()) close_(*it->second);
+}
+
+void Guests::OnLinkReset(NodeId peer) {
+  VisitAll(peer, [this](Session& session) { Unlink(session); });
+  replies_.erase(peer);
+}
+
+void Guests::Dismiss() {
+  for (auto it = sessions_of_.begin(); it != sessions_of_.end();) {
+    Session& session = *it->second;
+    ++it;
+    Unlink(session);
+  }
+}
+
+void Guests::DismissFormerMembers() {
+  for (const auto& [node, progress] : progress_) {
+    if (around_.member().core().configuration().Contains(node)) continue;
+    VisitAll(node, [this](Session& session) { Unlink(session); });
+  }
+}
+
+void Guests::Unlink(Session& session) {
+  session.remote.unlinked = true;
+  BecameIdle(session);
+}
+
+void Guests::BecameIdle(Session& session) {
+  if (session.remote.unlinked && !session.Owed() && session.backlog.empty()) close_(session);
+}
+
+// ---- replies ------------------------------------------------------------------------------------
+
+// A node that has restarted does not read replies to its earlier process.
+Guests::Replies& Guests::RepliesFor(NodeId node, uint64_t start) {
+  Replies& replies = replies_[node];
+  if (replies.start != start) replies = {.start = start};
+  return replies;
+}
+
+void Guests::Reply(const Session& session, ForwardedReply reply, bool logged) {
+  if (session.closed) return;
+  Replies& replies = RepliesFor(session.remote.node, session.remote.start);
+  const bool fits = reply.bytes.size() <= kMaxRequestBytes;
+  if (logged && (!fits || replies.bytes > kWaitingReplyBytes)) return;
+  if (!fits) reply.bytes = "-ERR reply too large\r\n";
+  replies.bytes += reply.bytes.size();
+  replies.replies.push_back(std::move(reply));
+}
+
+void Guests::ReplyEnded(Session& session, uint64_t sequence, bool logged) {
+  Reply(session,
+        {sequence, false, std::exchange(session.position, {}), std::exchange(session.output, {})},
+        logged);
+}
+
+void Guests::SendBack(Session& session, uint64_t sequence) {
+  session.remote.sent_back = true;
+  progress_[session.remote.node].sent_back.insert(sequence);
+  const Index slots_at = around_.member().core().configuration_index();
+  Reply(session, {.sequence = sequence, .refused = true, .position = {slots_at}});
+}
+
+bool Guests::HasRoom(const Session& session) const {
+  const NodeId node = session.remote.node;
+  const auto it = replies_.find(node);
+  const size_t waiting = it == replies_.end() ? 0 : it->second.bytes;
+  return waiting + around_.wire().QueuedBytes(node) < kCarriedBytes;
+}
+
+void Guests::SendReplies() {
+  for (auto& [node, replies] : replies_) {
+    std::vector<ForwardedReply>& list = replies.replies;
+    size_t sent = 0;
+    while (sent < list.size() && around_.wire().QueuedBytes(node) < kCarriedBytes) {
+      ForwardReply message{.start = replies.start};
+      for (size_t bytes = 0; sent < list.size() && bytes < kCarriedMessageBytes; ++sent) {
+        bytes += list[sent].bytes.size();
+        replies.bytes -= list[sent].bytes.size();
+        message.replies.push_back(std::move(list[sent]));
+      }
+      around_.wire().SendToPeer(node, std::move(message));
+    }
+    list.erase(list.begin(), list.begin() + static_cast<ptrdiff_t>(sent));
+  }
+}
+
+}  // namespace kvorum::server

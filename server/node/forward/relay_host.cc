@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/node/forward/relay_host.h"
+
+#include "server/config/limits.h"
+
+namespace kvorum::server {
+
+void RelayHost::OnCommands(NodeId from, Forward forward) {
+  for (ForwardedCommand& command : forward.commands) {
+    const Key key{from, forward.start, command.client};
+    if (command.sequence == 1 && !visits_.contains(key)) {
+      Session& opened = sessions_.Open(Source::kRelayed, PortKind::kProxy, this);
+      opened.remote = {.node = from, .client = command.client, .start = forward.start};
+      opened.peer_address = "node-" + std::to_string(from.value()) + ":0";
+      visits_[key] = {&opened};
+    }
+    const auto visit = visits_.find(key);
+    if (visit == visits_.end()) {
+      outgoing_[from].message.replies.push_back(
+          {.start = forward.start, .visit = command.client, .last = true});
+      continue;
+    }
+    Session& session = *visit->second.session;
+    if (command.sequence != ++session.last_sequence) sessions_.Kill(session);
+    session.database = command.database;
+    session.protocol = command.protocol;
+    access_.TakeOver(session, command.login);
+    sessions_.PutBack(session, {.argv = std::move(command.argv),
+                                .database = command.database,
+                                .protocol = command.protocol,
+                                .sequence = command.sequence,
+                                .form = command.form});
+  }
+}
+
+void RelayHost::OnLeft(NodeId from, const RelayLeft& left) {
+  const auto visit = visits_.find({from, left.start, left.visit});
+  if (visit != visits_.end()) end_input_(*visit->second.session);
+}
+
+// The other node may have begun new visits since the link broke. So it is told of each end.
+void RelayHost::OnLinkReset(NodeId peer) {
+  for (auto it = visits_.lower_bound({peer, 0, 0});
+       it != visits_.end() && std::get<NodeId>(it->first) == peer;) {
+    Session& session = *it++->second.session;
+    session.kill_now = true;
+    Collect(session);
+  }
+}
+
+void RelayHost::HandBackWaiting() {
+  hand_back_at_.reset();
+  for (const auto& [key, visit] : visits_) blocked_.Unblock(*visit.session, kWaitElsewhere);
+}
+
+void RelayHost::Drain() {
+  if (!drained_at_)
+    drained_at_ = around_.now().boot_us + around_.member().core().election_timeout_us();
+  HandBackWaiting();
+}
+
+void RelayHost::Collect(Session& session) {
+  const RemoteClient& remote = session.remote;
+  const auto visit = visits_.find({remote.node, remote.start, remote.client});
+  // No frame can hold these replies. The client's node reports that their outcome is unknown.
+  if (session.output.size() > kMaxRequestBytes) session.kill_now = true;
+  const bool last =
+      session.kill_now || (session.closing && !session.Owed() && session.backlog.empty());
+  const uint64_t before = std::exchange(visit->second.answered, session.commands);
+  RelayedReply reply{
+      remote.start, remote.client, before, 0, last, std::exchange(session.position, {}), {}};
+  // The output of a killed session may lack replies.
+  if (!session.kill_now) {
+    reply.count = session.commands - before;
+    reply.bytes = std::exchange(session.output, {});
+  }
+  if (reply.count == 0 && !last) return;
+  Outgoing& outgoing = outgoing_[remote.node];
+  outgoing.bytes += reply.bytes.size();
+  outgoing.message.replies.push_back(std::move(reply));
+  if (last) {
+    visits_.erase(visit);
+    close_(session);
+  } else if (session.HasWork()) {
+    sessions_.MarkDirty(session);
+  }
+}
+
+void RelayHost::SendReplies() {
+  if (hand_back_at_ && around_.now().boot_us >= *hand_back_at_) HandBackWaiting();
+  PeerWire& wire = around_.wire();
+  for (Session* const session : std::exchange(marked_, {})) {
+    session->has_output = false;
+    if (session->closed) continue;
+    const NodeId node = session->remote.node;
+    const bool room = outgoing_[node].bytes + wire.QueuedBytes(node) < kCarriedBytes;
+    room ? Collect(*session) : sessions_.MarkOutput(*session);
+  }
+  for (auto& [node, outgoing] : outgoing_) {
+    if (outgoing.message.replies.empty() || !wire.IsConnected(node)) continue;
+    wire.SendToPeer(node, std::exchange(outgoing, {}).message);
+  }
+}
+
+}  // namespace kvorum::server

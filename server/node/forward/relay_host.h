@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Plain clients of another group's node, whose commands were relayed here
+// (server/node/forward/relay.h is the other end). Each has a session like those of this node's
+// proxy port, but without a socket.
+#pragma once
+
+#include <map>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "server/node/acl/access.h"
+#include "server/node/context/peer_message.h"
+#include "server/node/execute/blocked_clients.h"
+#include "server/node/session/sessions.h"
+
+namespace kvorum::server {
+
+// The node's thread.
+class RelayHost final : public ReplyLink {
+ public:
+  // `end_input` and `close`: Node::InputEnded and Node::Closed.
+  RelayHost(Surroundings& around, Sessions& sessions, Access& access, BlockedClients& blocked,
+            std::function<void(Session&)> end_input, std::function<void(Session&)> close)
+      : around_(around),
+        sessions_(sessions),
+        access_(access),
+        blocked_(blocked),
+        end_input_(std::move(end_input)),
+        close_(std::move(close)) {}
+
+  void OnCommands(NodeId from, Forward forward);
+  void OnLeft(NodeId from, const RelayLeft& left);
+  void OnLinkReset(NodeId peer);
+  // Call it once a turn. Replies that the link does not accept yet stay with their session.
+  void SendReplies();
+
+  void ReplyEnded(Session& session, uint64_t /*sequence*/, bool /*logged*/) override {
+    sessions_.MarkOutput(session);
+  }
+  // The protocol cannot refuse a single command, so the visit ends.
+  void Refuse(Session& session, uint64_t /*sequence*/) override { sessions_.Kill(session); }
+  void OutputMarked(Session& session) override {
+    if (!std::exchange(session.has_output, true)) marked_.push_back(&session);
+  }
+  // The replies wait in the session's output, where the limit of a socket's output applies.
+  [[nodiscard]] bool HasRoom(const Session& /*session*/) const override { return true; }
+  void BecameIdle(Session& /*session*/) override {}
+
+  // The end of a leader would leave waiting pops in doubt. So they go to a follower, when the
+  // followers have told the other groups that they are ready.
+  void Elected() {
+    hand_back_at_ = around_.now().boot_us + around_.member().core().election_timeout_us();
+  }
+  // Call it in each turn while the node stops.
+  void Drain();
+  // The other nodes have had the time to choose another host.
+  [[nodiscard]] bool Drained() const {
+    return visits_.empty() || (drained_at_ && around_.now().boot_us >= *drained_at_);
+  }
+
+ private:
+  using Key = std::tuple<NodeId, uint64_t, uint64_t>;  // node, its start, its visit
+  struct Visit {
+    Session* session = nullptr;
+    uint64_t answered = 0;
+  };
+  struct Outgoing {
+    RelayReplies message;
+    size_t bytes = 0;
+  };
+
+  void Collect(Session& session);
+  void HandBackWaiting();
+
+  Surroundings& around_;
+  Sessions& sessions_;
+  Access& access_;
+  BlockedClients& blocked_;
+  std::function<void(Session&)> end_input_;
+  std::function<void(Session&)> close_;
+  std::map<Key, Visit> visits_;
+  std::vector<Session*> marked_;
+  std::optional<Micros> drained_at_;
+  std::optional<Micros> hand_back_at_;
+  std::map<NodeId, Outgoing> outgoing_;
+};
+
+}  // namespace kvorum::server

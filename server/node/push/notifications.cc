@@ -1,0 +1,210 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/node/push/notifications.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "server/config/limits.h"
+#include "store/command/description.h"
+#include "store/keyspace/slot.h"
+
+namespace kvorum::server {
+
+Notifications::Notifications(Surroundings& around, const Neighbours& neighbours, Sessions& sessions)
+    : around_(around),
+      neighbours_(neighbours),
+      sessions_(sessions),
+      tracking_([&sessions](uint64_t id) { return sessions.FindClient(id); },
+                [&sessions](Session& session, std::string_view bytes) {
+                  sessions.Push(session, bytes);
+                }) {}
+
+// ---- messages -----------------------------------------------------------------------------------
+
+size_t Notifications::Publish(const Session& publisher, Published message) {
+  const bool all_groups = !message.shard;
+  return Publish(std::max(around_.machine().applied(), publisher.last_write), std::move(message),
+                 all_groups);
+}
+
+// `seen`: the newest entry that its receivers must find applied.
+size_t Notifications::Publish(Index seen, Published message, bool all_groups) {
+  message.seen = seen;
+  for (const NodeId peer :
+       all_groups ? neighbours_.ConnectedInAllGroups() : neighbours_.ConnectedPeers()) {
+    Send(peer, message);
+  }
+  return pubsub_.Publish(std::move(message));
+}
+
+// At most once: if a node's link is full, it misses messages, like a slow client.
+void Notifications::Send(NodeId to, const Published& message) {
+  if (around_.wire().QueuedBytes(to) < kPublishedBytes) around_.wire().SendToPeer(to, message);
+}
+
+void Notifications::Deliver() {
+  pubsub_.Flush(around_.machine().applied(), [this](Session& session, std::string_view bytes) {
+    sessions_.Push(session, bytes);
+  });
+}
+
+void Notifications::TellSwitch(NodeId from, NodeId to) {
+  if (from == NodeId() || from == to) return;
+  const auto text_for = [&](bool tls) {
+    std::string text = around_.config().sentinel_master_name;
+    for (const NodeId id : {from, to}) {
+      const Address address = neighbours_.AddressOf(id, tls);
+      text += " " + address.host + " " + std::to_string(address.PortFor(PortKind::kProxy));
+    }
+    return text;
+  };
+  pubsub_.Publish({.seen = around_.machine().applied(),
+                   .channel = "+switch-master",
+                   .text = text_for(false),
+                   .tls_text = text_for(true)});
+}
+
+// ---- changes ------------------------------------------------------------------------------------
+
+std::vector<Published> Notifications::MessagesOf(uint8_t database, std::string key,
+                                                 const store::KeyEvent& event) const {
+  const int64_t on = around_.machine().settings().Get(store::Setting::kNotifyKeyspaceEvents);
+  std::vector<Published> messages;
+  if ((on & store::EventClass(event.letter)) == 0) return messages;
+  const std::string where = "@" + std::to_string(database) + "__:";
+  const std::string name(event.name);
+  if ((on & store::EventClass('K')) != 0) {
+    messages.push_back({.channel = "__keyspace" + where + key, .text = name});
+  }
+  if ((on & store::EventClass('E')) != 0) {
+    messages.push_back({.channel = "__keyevent" + where + name, .text = std::move(key)});
+  }
+  return messages;
+}
+
+// Each node tells only its own subscribers.
+void Notifications::OnChange(store::Change& change, Index index) {
+  if (change.message) {  // a script has published it
+    Published message{index, change.shard, std::move(change.key), std::move(*change.message)};
+    // The leader that has proposed the entry tells the other groups.
+    const raft::Core& core = around_.member().core();
+    if (around_.HasGroups() && !message.shard && core.IsLeader() &&
+        around_.member().KnowsFeatureLevel()) {
+      for (const NodeId peer : neighbours_.ConnectedInAllGroups()) {
+        if (!core.configuration().Contains(peer)) Send(peer, message);
+      }
+    }
+    return pubsub_.PublishOfEntry(std::move(message));
+  }
+  // A key of another group may expire here before it is removed.
+  const store::GroupState& group = around_.machine().group();
+  if (change.event != nullptr &&
+      (!group.sweeps() || group.own.slots.Has(store::SlotOf(change.key)))) {
+    for (Published& message : MessagesOf(change.database, change.key, *change.event)) {
+      message.seen = index;
+      pubsub_.PublishOfEntry(std::move(message));
+    }
+  }
+  watchers_.OnChange(change);
+}
+
+// Clients take a lost connection for lost messages, and recover.
+void Notifications::DisconnectIfDropped() {
+  const store::ChangeFeed::Dropped dropped = around_.machine().changes().TakeDropped();
+  const bool lost_events = dropped.events && around_.machine().settings().Get(
+                                                 store::Setting::kNotifyKeyspaceEvents) != 0;
+  if (!dropped.messages && !lost_events) return;
+  for (const auto& [id, session] : sessions_.all()) {
+    if (session->closed || session->SubscriptionCount() == 0) continue;
+    around_.host().LogRarely(Host::Nuisance::kDroppedMessages,
+                             "Closing subscribers: one log entry made too many messages or events");
+    sessions_.Kill(*session);
+  }
+}
+
+void Notifications::Divided() {
+  StateReplaced();
+  for (const auto& [id, session] : sessions_.all()) {
+    const auto& channels = session->subscriptions[static_cast<size_t>(Subject::kShardChannel)];
+    for (const std::string& channel : std::vector(channels.begin(), channels.end())) {
+      if (around_.machine().group().own.slots.Has(store::SlotOf(channel))) continue;
+      pubsub_.Unsubscribe(*session, Subject::kShardChannel, channel);
+      std::string bytes;
+      resp::Reply reply(&bytes, session->protocol);
+      reply.Push(3);
+      reply.Bulk("sunsubscribe");
+      reply.Bulk(channel);
+      reply.Integer(static_cast<int64_t>(channels.size()));
+      sessions_.Push(*session, bytes);
+    }
+  }
+}
+
+void Notifications::StateReplaced() {
+  tracking_.InvalidateAll();
+  watchers_.BreakAll();
+}
+
+// ---- commands -----------------------------------------------------------------------------------
+
+void Notifications::BeforeCommand(const Session& session, uint64_t sequence) {
+  if (tracking_.empty()) return;
+  tracking_.Follow(around_.machine().changes().Peek(), nullptr);
+  around_.machine().reads().WantKeys(Tracking::Remembers(session, sequence));
+}
+
+// First remember the keys that the command has read: a transaction may also change one of them.
+void Notifications::AfterCommand(const Session& session) {
+  store::ReadFeed& reads = around_.machine().reads();
+  if (reads.has_misses()) TellMisses();
+  if (reads.wants_keys()) {
+    tracking_.Remember(session, reads.TakeKeys(), around_.config().tracking_table_max_keys);
+    // The client may keep a copy of a key that this node does not know of.
+    Session* const client = reads.dropped_keys() ? sessions_.FindClient(session.id) : nullptr;
+    if (client != nullptr) tracking_.Distrust(*client);
+    reads.WantKeys(false);
+  }
+  if (!tracking_.empty()) tracking_.Follow(around_.machine().changes().Peek(), &session);
+}
+
+// Tells the subscribers of all nodes, because only one node has served the read.
+void Notifications::TellMisses() {
+  store::Machine& machine = around_.machine();
+  for (store::ReadFeed::Miss& miss : machine.reads().TakeMisses()) {
+    for (Published& message :
+         MessagesOf(miss.database, std::move(miss.key), store::events::kKeymiss)) {
+      Publish(machine.applied(), std::move(message), /*all_groups=*/false);
+    }
+  }
+}
+
+// A command that waits, or whose proposal was lost, runs several times, and is shown once.
+void Notifications::Show(Session& session, const Request& request, const store::CommandRow& row,
+                         int64_t at_us) {
+  if (!IsOwnClient(session.source) || request.sequence <= session.last_shown) return;
+  session.last_shown = request.sequence;
+  const bool local = row.route == store::Route::kLocal;  // SELECT is shown with the new database
+  Show(session, local ? session.database : request.database, row, request.argv, at_us);
+}
+
+void Notifications::Show(const Session& session, uint8_t database, const store::CommandRow& row,
+                         store::Argv argv, int64_t at_us) {
+  Show(session.peer_address, database, row, argv, at_us);
+}
+
+void Notifications::Show(std::string_view address, uint8_t database, const store::CommandRow& row,
+                         store::Argv argv, int64_t at_us) {
+  if (monitors_.empty() || row.Has(store::kFlagAdmin)) return;
+  const std::string line =
+      Monitors::Line(at_us, database, address, store::WithoutSecrets(row, argv));
+  for (const auto& [id, monitor] : monitors_.sessions()) sessions_.Push(*monitor, line);
+}
+
+void Notifications::Forget(Session& session) {
+  watchers_.Unwatch(session);
+  pubsub_.UnsubscribeAll(session);
+  tracking_.Stop(session);
+  monitors_.Remove(session);
+}
+
+}  // namespace kvorum::server

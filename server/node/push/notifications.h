@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Messages to this node's clients without a request: messages of PUBLISH, events of keys,
+// invalidations (CLIENT TRACKING), commands of other clients (MONITOR), and whether a key that they
+// WATCH has changed.
+//
+// All of it follows the feed of changes, which every node has in the order of the log. So clients
+// are served by their own node, whichever node leads.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "server/node/cluster/neighbours.h"
+#include "server/node/push/key_watchers.h"
+#include "server/node/push/monitors.h"
+#include "server/node/push/pubsub.h"
+#include "server/node/push/tracking.h"
+#include "server/node/session/sessions.h"
+#include "store/keyspace/key_events.h"
+
+namespace kvorum::server {
+
+// The node's thread.
+class Notifications {
+ public:
+  Notifications(Surroundings& around, const Neighbours& neighbours, Sessions& sessions);
+
+  [[nodiscard]] PubSub& pubsub() { return pubsub_; }
+  [[nodiscard]] const PubSub& pubsub() const { return pubsub_; }
+  [[nodiscard]] Tracking& tracking() { return tracking_; }
+  [[nodiscard]] const Tracking& tracking() const { return tracking_; }
+  [[nodiscard]] Monitors& monitors() { return monitors_; }
+  [[nodiscard]] const Monitors& monitors() const { return monitors_; }
+  [[nodiscard]] KeyWatchers& watchers() { return watchers_; }
+
+  // ---- messages --------------------------------------------------------------------------------
+  // Sends to the subscribers of all nodes. Returns how many clients of this node get it.
+  size_t Publish(const Session& publisher, Published message);
+  // Call it once a turn: delivers the messages that may be delivered now.
+  void Deliver();
+  [[nodiscard]] bool Due() const { return pubsub_.Due(around_.machine().applied()); }
+  // Tells this node's subscribers of a new leader, as Redis Sentinel does.
+  void TellSwitch(NodeId from, NodeId to);
+
+  // ---- changes ---------------------------------------------------------------------------------
+  // Whether the feed of changes is needed.
+  [[nodiscard]] bool listens() const {
+    return !watchers_.empty() || pubsub_.clients() > 0 || !tracking_.empty();
+  }
+  // Entry `index` was applied. Call it before OnChange for its changes.
+  void EntryApplied() { tracking_.Follow(around_.machine().changes().Peek(), nullptr); }
+  void OnChange(store::Change& change, Index index);
+  // Disconnects the subscribers if the change feed has dropped messages or events for them.
+  void DisconnectIfDropped();
+  // A snapshot has replaced the state, so the single changes are not known.
+  void StateReplaced();
+  // The group has lost slots. This node hears of their keys and shard channels no more.
+  void Divided();
+
+  // ---- commands --------------------------------------------------------------------------------
+  // Call these around each command of a client that runs against the keyspace here: the first
+  // before any of its reply is written, the second after the reply.
+  void BeforeCommand(const Session& session, uint64_t sequence);
+  void AfterCommand(const Session& session);
+  // Shows the request once to the clients that monitor this node. `at_us` counts from 1970.
+  void Show(Session& session, const Request& request, const store::CommandRow& row, int64_t at_us);
+  // The same for a command in a transaction, which is shown when it is executed.
+  void Show(const Session& session, uint8_t database, const store::CommandRow& row,
+            store::Argv argv, int64_t at_us);
+
+  // The same for what a script calls.
+  void ShowCall(uint8_t database, const store::CommandRow& row, store::Argv argv, int64_t at_us) {
+    Show("lua", database, row, argv, at_us);
+  }
+
+  // The client is gone.
+  void Forget(Session& session);
+
+ private:
+  void Show(std::string_view address, uint8_t database, const store::CommandRow& row,
+            store::Argv argv, int64_t at_us);
+  size_t Publish(Index seen, Published message, bool all_groups);
+  void Send(NodeId to, const Published& message);
+  // The messages on the key's channel and on the event's. notify-keyspace-events decides whether
+  // there are both, one or none.
+  [[nodiscard]] std::vector<Published> MessagesOf(uint8_t database, std::string key,
+                                                  const store::KeyEvent& event) const;
+  void TellMisses();
+
+  Surroundings& around_;
+  const Neighbours& neighbours_;
+  Sessions& sessions_;
+  KeyWatchers watchers_;
+  PubSub pubsub_;
+  Tracking tracking_;
+  Monitors monitors_;
+};
+
+}  // namespace kvorum::server

@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/node/push/pubsub.h"
+
+#include <utility>
+
+#include "resp/reply.h"
+
+namespace kvorum::server {
+
+bool PubSub::Subscribe(Session& session, Subject subject, std::string_view name) {
+  auto& own = session.subscriptions[static_cast<size_t>(subject)];
+  if (!own.emplace(name).second) return false;
+  Subscription& subscription = subscriptions_[static_cast<size_t>(subject)][std::string(name)];
+  if (subject == Subject::kPattern && !subscription.pattern) subscription.pattern.emplace(name);
+  subscription.sessions[session.id] = &session;
+  clients_.insert(session.id);
+  return true;
+}
+
+bool PubSub::Unsubscribe(Session& session, Subject subject, std::string_view name) {
+  auto& own = session.subscriptions[static_cast<size_t>(subject)];
+  const auto it = own.find(name);
+  if (it == own.end()) return false;
+  Subscriptions& all = subscriptions_[static_cast<size_t>(subject)];
+  const auto subscription = all.find(name);
+  subscription->second.sessions.erase(session.id);
+  if (subscription->second.sessions.empty()) all.erase(subscription);
+  own.erase(it);
+  if (session.SubscriptionCount() == 0) clients_.erase(session.id);
+  return true;
+}
+
+void PubSub::UnsubscribeAll(Session& session) {
+  for (const Subject subject : {Subject::kChannel, Subject::kPattern, Subject::kShardChannel}) {
+    const auto& own = session.subscriptions[static_cast<size_t>(subject)];
+    while (!own.empty()) Unsubscribe(session, subject, std::string(*own.begin()));
+  }
+}
+
+size_t PubSub::Publish(Published message) {
+  const size_t receivers = ReceiversOf(message);
+  if (receivers > 0) messages_.push_back(std::move(message));
+  return receivers;
+}
+
+void PubSub::PublishOfEntry(Published event) {
+  if (ReceiversOf(event) > 0) of_entries_.push_back(std::move(event));
+}
+
+size_t PubSub::ReceiversOf(const Published& message) const {
+  size_t receivers =
+      Subscribers(message.shard ? Subject::kShardChannel : Subject::kChannel, message.channel);
+  if (!message.shard) {
+    for (const auto& [name, subscription] : Of(Subject::kPattern)) {
+      if (subscription.pattern->Matches(message.channel)) receivers += subscription.sessions.size();
+    }
+  }
+  return receivers;
+}
+
+Published PubSub::Take(Index applied) {
+  const bool entry_first =
+      !of_entries_.empty() && (messages_.empty() || messages_.front().seen > applied ||
+                               of_entries_.front().seen <= messages_.front().seen);
+  std::deque<Published>& from = entry_first ? of_entries_ : messages_;
+  Published message = std::move(from.front());
+  from.pop_front();
+  return message;
+}
+
+void PubSub::Flush(Index applied, const Deliver& deliver) {
+  while (Due(applied)) {
+    const Published message = Take(applied);
+    const Subscriptions& exact = Of(message.shard ? Subject::kShardChannel : Subject::kChannel);
+    if (const auto it = exact.find(message.channel); it != exact.end()) {
+      Hand(message, {}, it->second, deliver);
+    }
+    if (message.shard) continue;
+    for (const auto& [name, subscription] : Of(Subject::kPattern)) {
+      if (subscription.pattern->Matches(message.channel)) {
+        Hand(message, name, subscription, deliver);
+      }
+    }
+  }
+}
+
+// `pattern` is empty for subscribers of the channel itself.
+void PubSub::Hand(const Published& message, std::string_view pattern,
+                  const Subscription& subscription, const Deliver& deliver) {
+  const bool matched = subscription.pattern.has_value();
+  // The bytes are made once for each protocol and text, not for each client.
+  std::array<std::string, 4> bytes;
+  for (const auto& [id, session] : subscription.sessions) {
+    const bool tls = session->tls && !message.tls_text.empty();
+    std::string& text =
+        bytes[(session->protocol == resp::Protocol::kResp3 ? 1 : 0) + (tls ? 2 : 0)];
+    if (text.empty()) {
+      resp::Reply reply(&text, session->protocol);
+      reply.Push(matched ? 4 : 3);
+      reply.Bulk(matched ? "pmessage" : message.shard ? "smessage" : "message");
+      if (matched) reply.Bulk(pattern);
+      reply.Bulk(message.channel);
+      reply.Bulk(tls ? message.tls_text : message.text);
+    }
+    deliver(*session, text);
+  }
+}
+
+size_t PubSub::Subscribers(Subject subject, std::string_view name) const {
+  const auto it = Of(subject).find(name);
+  return it == Of(subject).end() ? 0 : it->second.sessions.size();
+}
+
+std::vector<std::string_view> PubSub::Names(Subject subject) const {
+  std::vector<std::string_view> names;
+  for (const auto& [name, subscription] : Of(subject)) names.emplace_back(name);
+  return names;
+}
+
+}  // namespace kvorum::server

@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Publish and subscribe. A message is no part of the log and touches no disk. As in Redis, it
+// reaches the present subscribers at most once.
+//
+//   PUBLISH at any node --> its own subscribers
+//                      '--> every other node, over the peer link --> their subscribers
+//
+// A client that gets a message and then reads at its node finds everything that was written before.
+// For that, a message names the newest entry of the log that its publisher could have seen. A node
+// keeps the message until it has applied that entry.
+//
+// Entries of the log tell something, too: that a key has changed, or what a script publishes. A
+// client first hears of such an entry, then gets the messages that name it.
+//
+// Messages are appended to a client's output between turns. So they stand between replies, and
+// behind the reply to the client's own command.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/ids.h"
+#include "server/node/context/peer_message.h"
+#include "server/node/session/session.h"
+#include "store/command/glob.h"
+
+namespace kvorum::server {
+
+class PubSub {
+ public:
+  // False: the session was subscribed already.
+  bool Subscribe(Session& session, Subject subject, std::string_view name);
+  // False: the session was not subscribed.
+  bool Unsubscribe(Session& session, Subject subject, std::string_view name);
+  // The client is gone, or has sent RESET.
+  void UnsubscribeAll(Session& session);
+
+  // Delivers to this node's subscribers when `message.seen` is applied. Returns how many there are.
+  size_t Publish(Published message);
+  // Delivers what the entry `event.seen`, which was just applied, tells.
+  void PublishOfEntry(Published event);
+  // The log has forked at `cut`. The entries behind it, for which messages wait, never come.
+  void Forked(Index cut) {
+    for (Published& message : messages_) message.seen = std::min(message.seen, cut);
+  }
+  // Calls deliver(session, bytes) for all messages that may be delivered at `applied`.
+  using Deliver = std::function<void(Session& session, std::string_view bytes)>;
+  void Flush(Index applied, const Deliver& deliver);
+  // Whether a message waits that can be delivered at `applied`.
+  [[nodiscard]] bool Due(Index applied) const {
+    return !of_entries_.empty() || (!messages_.empty() && messages_.front().seen <= applied);
+  }
+
+  [[nodiscard]] size_t Subscribers(Subject subject, std::string_view name) const;
+  // Names with subscribers, in order.
+  [[nodiscard]] std::vector<std::string_view> Names(Subject subject) const;
+  [[nodiscard]] size_t patterns() const { return Of(Subject::kPattern).size(); }
+  // Clients with at least one subscription.
+  [[nodiscard]] size_t clients() const { return clients_.size(); }
+
+ private:
+  struct Subscription {
+    std::optional<store::Glob> pattern;
+    std::map<uint64_t, Session*> sessions;  // by id
+  };
+  using Subscriptions = std::map<std::string, Subscription, std::less<>>;
+
+  [[nodiscard]] const Subscriptions& Of(Subject subject) const {
+    return subscriptions_[static_cast<size_t>(subject)];
+  }
+  [[nodiscard]] size_t ReceiversOf(const Published& message) const;
+  // The next one to deliver.
+  Published Take(Index applied);
+  static void Hand(const Published& message, std::string_view pattern,
+                   const Subscription& subscription, const Deliver& deliver);
+
+  std::array<Subscriptions, 3> subscriptions_;
+  std::set<uint64_t> clients_;  // their sessions' ids
+  std::deque<Published> messages_;
+  std::deque<Published> of_entries_;
+};
+
+}  // namespace kvorum::server

@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A session's command that waits for a key (server/node/execute/blocked_clients.h).
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "base/time.h"
+#include "server/node/session/session.h"
+
+namespace kvorum::server {
+
+struct BlockedCommand {
+  enum class State : uint8_t {
+    kWaiting,
+    kTrying,        // its command is under way
+    kTryingBehind,  // the same, right behind a push
+    kAsking,        // for a read point
+  };
+
+  const store::CommandRow* row = nullptr;
+  OwnedRequest request;
+  std::vector<store::WatchedKey> keys;
+  // EXEC with these watched keys. Between the last entry that this node has applied and EXEC, there
+  // may be more changes than the log's state remembers. Then EXEC does not know whether a watched
+  // key is among them (store::kForgotten). This node sees all changes: it catches up, looks, and
+  // sends EXEC again.
+  bool exec = false;
+  int tries = 0;
+  bool mute =
+      false;  // CLIENT REPLY OFF; the request is not mute, because this node reads the reply
+  Micros deadline = 0;  // 0: none. Once its time is over: until when to wait for a read point.
+  uint64_t ticket = 0;  // a smaller one came first
+  State state = State::kTrying;
+  bool again = false;   // one of its keys got something while it tried
+  bool waited = false;  // at least once, for an element or for a leader
+  std::string reply;    // of the command under way
+  std::string end;      // not empty: the reply if the command under way finds nothing
+};
+
+}  // namespace kvorum::server

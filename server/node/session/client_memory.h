@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The memory of all clients together, for maxmemory-clients: unread input, open transactions and
+// unsent output.
+//
+// The total is updated whenever a client's buffers grow, so it is never too low. It may be too
+// high, because nobody reports every byte that leaves. So all clients are counted again before one
+// is chosen for eviction.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "base/time.h"
+#include "server/node/session/session.h"
+
+namespace kvorum::server {
+
+// The node's thread.
+class ClientMemory {
+ public:
+  // 0: no limit.
+  void SetLimit(uint64_t bytes) { limit_ = bytes; }
+
+  // Replicas have a backlog with its own limit, and forwarded commands count at their client's
+  // node.
+  [[nodiscard]] static size_t BytesOf(const Session& session) {
+    if (session.closed || session.kill_now || !WaitsHere(session.source) ||
+        session.replica.follows_by != nullptr) {
+      return 0;
+    }
+    return session.input.size() + session.output.size() +
+           (session.transaction == nullptr ? 0 : session.transaction->bytes);
+  }
+  void Count(Session& session) {
+    const size_t bytes = BytesOf(session);
+    total_ += bytes - std::exchange(session.counted_bytes, bytes);
+    session.pushed_bytes = std::min(session.pushed_bytes, session.output.size());
+    if (total_ <= limit_) tolerated_ = 0;
+  }
+  [[nodiscard]] bool MayBeOverLimit() const { return limit_ != 0 && total_ > limit_ + tolerated_; }
+  // The clients to disconnect so that the rest fits: first those that have stopped reading, then
+  // the largest. One reply that is being read may exceed the limit, so that any value can be
+  // fetched.
+  [[nodiscard]] std::vector<Session*> ChooseVictims(
+      const std::map<uint64_t, std::unique_ptr<Session>>& all, Micros now);
+
+ private:
+  uint64_t limit_ = 0;
+  uint64_t total_ = 0;
+  uint64_t tolerated_ = 0;  // above the limit, as found by the last ChooseVictims
+};
+
+}  // namespace kvorum::server

@@ -1,0 +1,331 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// One client: its bytes, its open requests and its settings. There is no socket. The reactor reads
+// into `input` and writes `output`, and the simulator does the same by hand. A command that another
+// node carries here also runs in a session.
+//
+// Replies leave in the order of the requests. So at any time a session has writes in the log, or
+// reads that wait for a read point, or commands carried to the leader, but never a mixture. Other
+// commands wait in `backlog`, or unparsed (server/node/dispatch/router.h).
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <map>
+#include <optional>
+#include <utility>
+#include "base/ids.h"
+#include "base/time.h"
+#include "resp/parser.h"
+#include "resp/reply.h"
+#include "server/config/limits.h"
+#include "server/node/context/peer_message.h"
+#include "server/node/session/login.h"
+#include "server/node/session/reply_link.h"
+#include "server/node/session/source.h"
+#include "server/node/session/withheld_replies.h"
+#include "store/command/command.h"
+#include "store/command/opcode_type.h"
+#include "store/entry/exec.h"
+#include "store/rdb/rdb_form.h"
+
+namespace kvorum::server {
+
+enum class PortKind : uint8_t {
+  kCluster,   // answers MOVED
+  kProxy,     // carries to the leader
+  kSentinel,  // answers like a Redis Sentinel, and has no keys
+};
+
+// A request and the settings under which it was sent. `argv` is borrowed.
+struct Request {
+  store::Argv argv;
+  uint8_t database = 0;
+  resp::Protocol protocol = resp::Protocol::kResp2;
+  bool mute = false;      // CLIENT REPLY OFF or SKIP
+  uint64_t sequence = 0;  // ascends in a session; for a carried command, the sequence at its origin
+  // For requests that a node writes itself, such as EXEC: the command, whatever argv[0] says.
+  store::Opcode form = store::kNoOpcode;
+};
+
+// A request that outlives the bytes it came in. Without argv: the bytes of a reply that must wait
+// for earlier ones.
+struct OwnedRequest {
+  std::vector<std::string> argv;
+  std::string reply;
+  uint8_t database = 0;
+  resp::Protocol protocol = resp::Protocol::kResp2;
+  bool mute = false;
+  uint64_t sequence = 0;
+  store::Opcode form = store::kNoOpcode;
+};
+
+OwnedRequest Own(const Request& request);
+
+// The reply to a write whose outcome cannot be learned here.
+inline constexpr std::string_view kInDoubt =
+    "INDOUBT the outcome of this write is not known: it may or may not have been applied";
+// The reply to a command that was not executed, because no node leads.
+inline constexpr std::string_view kClusterDown = "CLUSTERDOWN The cluster is down";
+inline constexpr std::string_view kRemoved = "CLUSTERDOWN This node was removed from the cluster";
+inline constexpr std::string_view kLostByOthers =
+    "CLUSTERDOWN Acknowledged writes are missing in this cluster; this node still has them, and "
+    "serves nobody";
+
+enum class ReplyMode : uint8_t { kOn, kOff, kSkip };
+
+// Between MULTI and EXEC (server/commands/transactions.cc).
+struct OpenTransaction {
+  uint64_t from = 0;          // the sequence of its MULTI
+  bool refused = false;       // a command was refused, so EXEC executes nothing
+  uint8_t database = 0;       // behind the SELECTs that are queued
+  bool has_admin = false;     // a command of administrators is queued
+  bool confidential = false;  // a local command is queued whose reply may hold a secret
+  size_t bytes = 0;           // of the arguments
+  std::vector<std::vector<std::string>> queued;
+};
+
+// Why a session with something to execute must wait.
+enum class Stall : uint8_t {
+  kNone,
+  kOrder,    // earlier replies come first
+  kParked,   // no leader
+  kRoom,     // the log accepts no more for now, or memory
+  kWait,     // WAIT, or server/node/execute/blocked_clients.h
+  kPeer,     // the link back is full of replies
+  kHeld,     // wrong passwords came from its address
+  kOverdue,  // its read met an overdue key, and waits for an entry that removes it
+  kPaused,   // CLIENT PAUSE
+};
+
+// Whether a request has found its place. A stalled one is decided again later.
+enum class Verdict : uint8_t { kDone, kStalled };
+
+// The requests of a session that are under way. Only one of the three kinds is open at a time,
+// because each kind has a queue of its own, and replies must leave in the order of the requests.
+struct OpenRequests {
+  uint32_t writes = 0;        // in batches
+  Term writes_term;           // the term of these batches
+  uint64_t batch = 0;         // the newest of them
+  uint32_t batch_writes = 0;  // of `writes`, how many are in that batch
+  uint32_t batch_reads = 0;   // how many reads ride in it
+
+  uint32_t reads = 0;        // waiting for a read point
+  uint64_t newest_read = 0;  // the sequence of the last of them
+
+  uint32_t forwards = 0;          // carried to the leader
+  std::vector<uint64_t> carried;  // their sequences in the carrier, in order
+  bool forwards_write = false;
+  Term forwards_term;
+
+  [[nodiscard]] bool AreAllIn(uint64_t id) const {
+    return reads == 0 && forwards == 0 && batch_writes == writes && batch == id;
+  }
+  // A write of an older term may still be lost, and must then run before the new one.
+  [[nodiscard]] bool AllowWrite(Term term) const {
+    return reads == 0 && forwards == 0 && (writes == 0 || writes_term == term);
+  }
+  [[nodiscard]] bool AllowRead(uint64_t sequence) const {
+    // This read was put back while later ones wait. Those will be put back, too, behind this one.
+    const bool overtaken = reads > 0 && newest_read > sequence;
+    return writes == 0 && forwards == 0 && !overtaken;
+  }
+  [[nodiscard]] bool AllowForward(bool write, Term term) const {
+    const bool alike = forwards == 0 || (forwards_write == write && forwards_term == term);
+    return writes == 0 && reads == 0 && alike;
+  }
+  void AddWrite(uint64_t id, Term term) {
+    ++writes;
+    if (batch != id) batch_writes = batch_reads = 0;
+    ++batch_writes;
+    batch = id;
+    writes_term = term;
+  }
+};
+
+// A client of another node, whose commands were carried here (server/node/forward/guests.h) or
+// relayed (server/node/forward/relay_host.h).
+struct RemoteClient {
+  NodeId node;
+  uint64_t client = 0;  // its id at that node
+  uint64_t start = 0;   // of that node's process
+  Term term;            // of the leader to which its backlog was carried; no other runs it
+  std::optional<std::string> login;  // as that node has sent it last
+  bool unlinked = false;   // its node has lost the link; close it when its backlog is empty
+  bool sent_back = false;  // a command was refused for its slot, so no later one may run
+};
+
+// A session's dealings with other groups.
+struct AcrossGroups {
+  std::map<NodeId, uint64_t> visits;  // by host (server/node/forward/relay.h)
+  // Keys of another group, and the entry of that group's log from which on they are watched.
+  std::vector<store::WatchedKey> watched;
+  Index watched_at;
+  std::optional<Branch>
+      only;              // the session works for server/node/forward/every_group.h, in this group
+  bool waits = false;    // for a closed slot, or for another group
+  uint64_t counted = 0;  // the last request that was counted for using several slots
+};
+
+// A client's words in REPLCONF (server/node/migration/replica_links.h).
+struct ReplicaTraits {
+  const store::CommandRow* follows_by = nullptr;  // PSYNC or SYNC; null: the client is no replica
+  uint64_t acknowledged = 0;
+  uint16_t port = 0;
+  std::optional<store::RdbForm> form;  // nothing: the client has told no version
+  bool psync2 = false;
+  bool rdb_only = false;
+  bool functions_only = false;
+};
+
+struct BlockedCommand;  // server/node/session/blocked_command.h
+struct ClientTracking;  // server/node/session/client_tracking.h
+
+// The kinds of subscriptions (server/node/push/pubsub.h).
+enum class Subject : uint8_t { kChannel, kPattern, kShardChannel };
+
+struct Session {
+  Session();
+  ~Session();
+
+  // ---- set by the reactor ---------------------------------------------------------------------
+  uint64_t id = 0;  // unique in the life of the process; CLIENT ID
+  Source source = Source::kSocket;
+  PortKind kind = PortKind::kCluster;
+  std::string peer_address;  // "127.0.0.1:50000"
+  std::string local_address;
+  bool tls = false;
+  bool from_loopback = true;
+  int socket = -1;  // for CLIENT LIST
+  Micros opened_at = 0;
+  Micros stranger_since = 0;  // since when it is not authenticated
+  Micros held_until = 0;      // kHeld
+  void* owner = nullptr;      // the reactor's connection
+
+  // ---- bytes ----------------------------------------------------------------------------------
+  std::string input;
+  size_t parsed = 0;  // of input
+  std::string output;
+  resp::Parser parser;
+  size_t pushed_bytes = 0;   // of output: messages, invalidations and lines of MONITOR
+  size_t counted_bytes = 0;  // by ClientMemory
+  Micros unread_since = 0;   // since when the socket has accepted nothing of output; 0: it has all
+
+  // ---- settings -------------------------------------------------------------------------------
+  resp::Protocol protocol = resp::Protocol::kResp2;
+  uint8_t database = 0;
+  bool authenticated = false;
+  Login login;
+  bool readonly = false;
+  ReplyMode reply_mode = ReplyMode::kOn;
+  std::unique_ptr<OpenTransaction> transaction;
+  std::unique_ptr<WithheldReplies> withheld;
+  std::unique_ptr<BlockedCommand> blocked;  // the command that waits, or tries to end the wait
+  std::unique_ptr<ClientTracking> tracking;
+  std::vector<store::WatchedKey> watched;  // server/node/push/key_watchers.h
+  std::array<std::set<std::string, std::less<>>, 3> subscriptions;  // by Subject
+  bool watch_broken = false;                                        // a watched key has changed
+  std::string name;
+  std::string library_name;
+  std::string library_version;
+  bool no_evict = false;
+  bool no_touch = false;
+  ReplicaTraits replica;
+
+  // ---- open requests --------------------------------------------------------------------------
+  OpenRequests open;
+  Index last_write;                  // the newest log index of its writes; for WAIT, PUBLISH
+  size_t largest_reply = 0;          // recent replies to reads and carried commands; 0: none yet
+  Position position;                 // the state that its newest reply shows
+  std::deque<OwnedRequest> backlog;  // to be decided again before unparsed input; by sequence
+  uint64_t last_sequence = 0;        // given to a request
+  uint64_t last_shown = 0;           // the last request that monitors have seen
+
+  // ---- state ----------------------------------------------------------------------------------
+  Stall stall = Stall::kNone;
+  Micros parked_at = 0;  // since when; 0: not parked
+  // For a command that runs again until it can be answered: its sequence, and what it waits for.
+  uint64_t asked_sequence = 0;
+  int64_t asked_for = 0;
+  // The last request that has asked for a read point before its rights were judged, and the last
+  // one that has got it.
+  uint64_t users_asked = 0;
+  uint64_t users_fresh = 0;
+  bool dirty = false;         // in the list to be processed
+  bool has_output = false;    // in the list to be flushed
+  bool in_stalled = false;    // in the list of stalled ones
+  bool hung_up = false;       // the client sends no more, but may read
+  bool input_ended = false;   // the same, and all that it has sent is in `input`
+  bool input_waits = false;   // for the session's next turn, and not for more bytes
+  bool closing = false;       // accepts no new command; closed when all replies are written
+  bool parse_failed = false;  // a protocol error waits in the backlog for earlier replies
+  bool kill_now = false;      // close without waiting for anything
+  bool redirect_owed =
+      false;            // this node led and stops, and has not told the client yet who leads now
+  bool closed = false;  // the client is gone; freed when nothing refers to it
+  ReplyLink* link = nullptr;  // for a client of another node
+  RemoteClient remote;
+  AcrossGroups across;
+
+  // ---- for CLIENT LIST ------------------------------------------------------------------------
+  Micros last_active = 0;
+  uint64_t commands = 0;
+  const store::CommandRow* last_command = nullptr;
+  uint64_t bytes_in = 0;
+  uint64_t bytes_out = 0;
+
+  [[nodiscard]] size_t SubscriptionCount() const {
+    return subscriptions[0].size() + subscriptions[1].size() + subscriptions[2].size();
+  }
+  // Also sets the parser's limits, and starts the time that a stranger has.
+  void SetAuthenticated(bool yes, Micros now) {
+    if (authenticated && !yes) stranger_since = now;
+    authenticated = yes;
+    resp::ParserLimits limits = parser.limits();
+    limits.authenticated = yes;
+    parser.SetLimits(limits);
+  }
+  // This node's state was new at some moment since the session has logged in.
+  void Confirm() {
+    if (authenticated && !login.confirmed) login.Confirm();
+  }
+  // Whether this node must complete the reply of this request before the client gets it.
+  [[nodiscard]] bool Withholds(uint64_t sequence) const {
+    return withheld != nullptr && withheld->sequence == sequence;
+  }
+  void InsertWithheld(uint64_t sequence, std::string& reply) {
+    if (Withholds(sequence)) std::exchange(withheld, nullptr)->InsertInto(reply);
+  }
+  // Where the reply to the present command goes.
+  std::string& ReplyBuffer();
+  void NoteReply(size_t bytes) {
+    largest_reply = std::max(bytes, largest_reply - largest_reply / 64);
+  }
+  [[nodiscard]] bool Owed() const { return open.writes + open.reads + open.forwards > 0; }
+  [[nodiscard]] std::string_view Unparsed() const { return std::string_view(input).substr(parsed); }
+  [[nodiscard]] bool HasWork() const {
+    return !closed && !kill_now && (!backlog.empty() || (ParsesMore() && parsed < input.size()));
+  }
+  [[nodiscard]] bool ParsesMore() const { return !closing && !parse_failed; }
+  // The client sends faster than its requests are executed. It is not in a long argument.
+  [[nodiscard]] bool IsAhead() const {
+    return input.size() - parsed >= kReadAheadBytes && parser.WantedBytes() <= resp::kReadStepBytes;
+  }
+  // Whether the socket should be read. A client that waits is always read, as in Redis: the end of
+  // its stream comes behind everything that it has sent, and says that it waits no more.
+  [[nodiscard]] bool WantsInput(size_t stalled_limit) const {
+    if (!ParsesMore() || closed || input_ended) return false;
+    if (stall == Stall::kNone) return !input_waits || !IsAhead();
+    return stall == Stall::kWait || input.size() - parsed < stalled_limit;
+  }
+};
+
+}  // namespace kvorum::server

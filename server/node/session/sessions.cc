@@ -1,0 +1,203 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/node/session/sessions.h"
+
+#include <algorithm>
+#include <iterator>
+#include <limits>
+#include <string>
+#include <utility>
+
+#include "server/config/limits.h"
+
+namespace kvorum::server {
+
+Session& Sessions::Open(Source source, PortKind kind, ReplyLink* link) {
+  const Config& config = around_.config();
+  const Micros now = around_.now().boot_us;
+  auto session = std::make_unique<Session>();
+  session->id = ++last_id_;
+  session->source = source;
+  session->kind = kind;
+  session->link = link;
+  session->opened_at = session->stranger_since = session->last_active = now;
+  resp::ParserLimits limits;
+  limits.max_bulk_bytes = config.proto_max_bulk_len;
+  limits.max_argument_bytes_total =
+      std::clamp(2 * limits.max_bulk_bytes, resp::kDefaultRequestBytes, kMaxRequestBytes);
+  session->parser.SetLimits(limits);
+  if (IsOwnClient(source)) {
+    count_.connections.Add(1);
+    count_.connections_total.Add();
+  }
+  Session& opened = *session;
+  all_.emplace(opened.id, std::move(session));
+  return opened;
+}
+
+Session* Sessions::FindClient(uint64_t id) const {
+  const auto found = all_.find(id);
+  const bool there =
+      found != all_.end() && !found->second->closed && WaitsHere(found->second->source);
+  return there ? found->second.get() : nullptr;
+}
+
+// ---- work ---------------------------------------------------------------------------------------
+
+void Sessions::MarkDirty(Session& session) {
+  if (session.dirty || session.closed) return;
+  session.dirty = true;
+  dirty_.push_back(&session);
+}
+
+std::vector<Session*> Sessions::TakeDirty() { return std::exchange(dirty_, {}); }
+
+void Sessions::ReturnDirty(std::span<Session* const> sessions) {
+  dirty_.insert(dirty_.begin(), sessions.begin(), sessions.end());
+}
+
+void Sessions::PutBack(Session& session, OwnedRequest request) {
+  // A command that waited for its reply is decided again. One that is stalled stays so.
+  if (session.blocked != nullptr && session.stall == Stall::kWait) SetStall(session, Stall::kNone);
+  auto at = session.backlog.end();
+  while (at != session.backlog.begin() && std::prev(at)->sequence > request.sequence) --at;
+  session.backlog.insert(at, std::move(request));
+  MarkDirty(session);
+}
+
+// ---- stalls -------------------------------------------------------------------------------------
+
+void Sessions::SetStall(Session& session, Stall why) {
+  const bool parked = session.stall == Stall::kParked;
+  if (parked != (why == Stall::kParked)) count_.parked.Add(parked ? -1 : 1);
+  session.stall = why;
+}
+
+void Sessions::Suspend(Session& session, Stall why) {
+  SetStall(session, why);
+  if (session.in_stalled) return;
+  session.in_stalled = true;
+  stalled_.push_back(&session);
+}
+
+Verdict Sessions::Stalled(Session& session, Stall why) {
+  if (why == Stall::kOrder) {
+    SetStall(session, why);
+  } else {
+    Suspend(session, why);
+  }
+  return Verdict::kStalled;
+}
+
+void Sessions::Resume(Stall why, const std::function<void(Session&)>& visit) {
+  std::erase_if(stalled_, [&](Session* session) {
+    if (session->stall != why && !session->closed) return false;
+    session->in_stalled = false;
+    SetStall(*session, Stall::kNone);
+    visit(*session);
+    MarkDirty(*session);
+    return true;
+  });
+}
+
+Micros Sessions::ParkedUntil(const Session& session) const {
+  return session.parked_at + Micros{around_.config().election_park_timeout_ms} * 1000;
+}
+
+void Sessions::ResumeExpired() {
+  const Micros now = around_.now().boot_us;
+  std::erase_if(stalled_, [&](Session* session) {
+    if (session->stall != Stall::kHeld || now < session->held_until) return false;
+    session->in_stalled = false;
+    SetStall(*session, Stall::kNone);
+    MarkDirty(*session);
+    return true;
+  });
+  for (Session* session : stalled_) {
+    const bool parked = session->stall == Stall::kParked && session->parked_at != 0;
+    if (parked && now >= ParkedUntil(*session)) MarkDirty(*session);
+  }
+}
+
+Micros Sessions::NextExpiry() const {
+  Micros next = std::numeric_limits<Micros>::max();
+  for (const Session* session : stalled_) {
+    if (session->stall == Stall::kHeld) next = std::min(next, session->held_until);
+    if (session->parked_at == 0 || session->backlog.empty()) continue;
+    next = std::min(next, ParkedUntil(*session));
+  }
+  return next;
+}
+
+// ---- output -------------------------------------------------------------------------------------
+
+void Sessions::MarkOutput(Session& session) {
+  memory_.Count(session);
+  if (session.link != nullptr) return session.link->OutputMarked(session);
+  if (!std::exchange(session.has_output, true)) outputs_.push_back(&session);
+}
+
+void Sessions::Flush(const std::function<void(Session&)>& flush) {
+  for (Session* session : std::exchange(outputs_, {})) {
+    session->has_output = false;
+    flush(*session);
+  }
+}
+
+bool Sessions::TakesReply(Session& session) {
+  replying_ = 0;
+  EvictIfOverLimit();
+  replying_ = session.id;
+  return !session.kill_now;
+}
+
+void Sessions::Push(Session& session, std::string_view bytes) {
+  if (session.closed || session.kill_now || !session.authenticated) return;
+  memory_.Count(session);
+  if (session.pushed_bytes > around_.config().output_hard_limit) {
+    around_.host().LogRarely(Host::Nuisance::kUnreadReplies,
+                             "Closing client that does not read its replies (output buffer limit)");
+    return KillAndFree(session);
+  }
+  session.output.append(bytes);
+  session.pushed_bytes += bytes.size();
+  MarkOutput(session);
+  EvictIfOverLimit();
+}
+
+void Sessions::Evict() {
+  for (Session* const session : memory_.ChooseVictims(all_, around_.now().boot_us)) {
+    around_.host().LogRarely(Host::Nuisance::kClientMemory,
+                             "Evicting client " + session->peer_address + " with " +
+                                 std::to_string(session->counted_bytes) +
+                                 " bytes of buffers: all clients exceed maxmemory-clients");
+    count_.evicted_clients.Add();
+    KillAndFree(*session);
+  }
+}
+
+// A push can come in the middle of a command, whose reply must stay where it is.
+void Sessions::KillAndFree(Session& session) {
+  Kill(session);
+  if (session.id != replying_) std::string().swap(session.output);
+}
+
+// ---- the end ------------------------------------------------------------------------------------
+
+void Sessions::Kill(Session& session) {
+  session.closing = true;
+  session.kill_now = true;
+  MarkOutput(session);
+}
+
+void Sessions::FreeClosed() {
+  std::erase_if(closed_, [this](Session* session) {
+    if (session->Owed() || session->dirty || session->has_output || session->in_stalled) {
+      return false;
+    }
+    memory_.Count(*session);
+    all_.erase(session->id);
+    return true;
+  });
+}
+
+}  // namespace kvorum::server

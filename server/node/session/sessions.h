@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// All clients of a node, and the lists of those to look at next:
+//
+//   dirty    has something to execute
+//   stalled  has something to execute, but must wait (Stall says why)
+//   output   has bytes to send, or is to be closed
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <span>
+#include <vector>
+
+#include "server/node/context/surroundings.h"
+#include "server/node/session/client_memory.h"
+#include "server/node/session/session.h"
+#include "server/node/session/statistics.h"
+
+namespace kvorum::server {
+
+// The node's thread.
+class Sessions {
+ public:
+  // By id: the order in which clients are woken or sent away must be the same in every run.
+  using All = std::map<uint64_t, std::unique_ptr<Session>>;
+
+  Sessions(Surroundings& around, NodeCounters& count) : around_(around), count_(count) {}
+
+  // `link` is for a client of another node.
+  Session& Open(Source source, PortKind kind, ReplyLink* link = nullptr);
+  [[nodiscard]] const All& all() const { return all_; }
+  // A client of this node by its id. nullptr: there is none, or it is gone.
+  [[nodiscard]] Session* FindClient(uint64_t id) const;
+
+  // ---- work -------------------------------------------------------------------------------------
+  void MarkDirty(Session& session);
+  [[nodiscard]] bool has_dirty() const { return !dirty_.empty(); }
+  [[nodiscard]] std::vector<Session*> TakeDirty();
+  // These sessions had no turn. They come first in the next one.
+  void ReturnDirty(std::span<Session* const> sessions);
+  // Puts the request back among the waiting ones, by its sequence. It is decided again.
+  void PutBack(Session& session, OwnedRequest request);
+
+  // ---- stalls -----------------------------------------------------------------------------------
+  void SetStall(Session& session, Stall why);
+  // Stalls the session and adds it to the list for Resume.
+  void Suspend(Session& session, Stall why);
+  // The request at hand cannot run now. The next reply ends kOrder, and Resume ends other reasons.
+  Verdict Stalled(Session& session, Stall why);
+  // Lets sessions with this reason go on. First calls `visit` for each.
+  void Resume(Stall why, const std::function<void(Session&)>& visit);
+  // Sessions whose waiting time is over go on, or are told that there is no leader.
+  void ResumeExpired();
+  [[nodiscard]] Micros NextExpiry() const;  // the greatest Micros: none
+
+  // ---- output -----------------------------------------------------------------------------------
+  void MarkOutput(Session& session);
+  // Calls `flush` for each that was marked, and has no link.
+  void Flush(const std::function<void(Session&)>& flush);
+  // Call it before a reply is written. False: the client is being disconnected. A reply is never
+  // refused for its size, because the client had no chance to read the ones before it.
+  [[nodiscard]] bool TakesReply(Session& session);
+  // Adds bytes between two replies: a message, an invalidation, a line of MONITOR.
+  void Push(Session& session, std::string_view bytes);
+  [[nodiscard]] ClientMemory& memory() { return memory_; }
+  // Enforces maxmemory-clients.
+  void EvictIfOverLimit() {
+    if (memory_.MayBeOverLimit()) Evict();
+  }
+
+  // ---- the end ----------------------------------------------------------------------------------
+  // Closes the session without waiting for anything (CLIENT KILL, limits).
+  void Kill(Session& session);
+  // The client is gone. FreeClosed frees the session when nothing refers to it any more.
+  void Forget(Session& session) { closed_.push_back(&session); }
+  void FreeClosed();
+
+ private:
+  [[nodiscard]] Micros ParkedUntil(const Session& session) const;
+  void Evict();
+  void KillAndFree(Session& session);
+
+  Surroundings& around_;
+  NodeCounters& count_;
+  All all_;
+  uint64_t last_id_ = 0;
+  ClientMemory memory_;
+  uint64_t replying_ = 0;  // the id of the last session that TakesReply has accepted
+  std::vector<Session*> dirty_;
+  std::vector<Session*> stalled_;
+  std::vector<Session*> outputs_;
+  std::vector<Session*> closed_;
+};
+
+}  // namespace kvorum::server

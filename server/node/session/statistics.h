@@ -1,0 +1,156 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Counts clients and commands of a node, for INFO, SLOWLOG, LATENCY and the metrics. Any thread may
+// read counters and histograms. The rest belongs to the node's thread.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "absl/container/flat_hash_map.h"
+#include "base/stats.h"
+#include "base/time.h"
+#include "server/node/context/surroundings.h"
+#include "server/node/session/rates.h"
+#include "server/node/session/slow_log.h"
+#include "store/command/command.h"
+
+namespace kvorum::server {
+
+struct Session;
+
+struct NodeCounters {
+  Gauge connections;
+  Counter connections_total;
+  Counter connections_rejected;
+  Counter evicted_clients;        // for maxmemory-clients
+  Gauge parked;                   // sessions
+  Counter parked_total;           // times a session was parked
+  Counter park_timeouts;          // CLUSTERDOWN
+  Counter redirected;             // MOVED
+  Counter forwarded;              // commands carried to the leader
+  Counter forwards_resent;        // carried again after a leader died
+  Counter forwards_from_log;      // whose reply came from this node's log
+  Counter indoubt;                // INDOUBT
+  Counter relayed;                // commands sent to another group
+  Counter several_slots;          // requests with keys of several slots, refused or not
+  std::array<Counter, 5> denied;  // by store::Denial::Reason
+  Counter denied_total;
+  Counter commands;
+  Counter error_replies;
+  Counter protocol_errors;
+  Counter bytes_in;
+  Counter bytes_out;
+};
+
+// What INFO and LATENCY say about a command.
+struct CommandTotals {
+  uint64_t calls = 0;
+  uint64_t us = 0;
+  uint64_t rejected = 0;
+  uint64_t failed = 0;
+  std::array<uint64_t, Histogram::kBuckets> histogram{};
+};
+
+struct CommandStats {
+  Counter calls;
+  Counter rejected;  // by a gate, or because of the number of arguments
+  Counter failed;    // executed, and the reply is an error
+  Histogram us;
+  // The same for calls inside of transactions and scripts. For them nobody waits, so they do not
+  // belong to the times that the metrics show.
+  Counter inner_failed;
+  Histogram inner_us;
+  // How long a call took lately, to limit the commands of an entry. Node's thread only.
+  Micros run_us = 0;
+};
+
+class Statistics {
+ public:
+  // Values at the last CONFIG RESETSTAT. INFO counts from there. The counters themselves, which the
+  // exporter reads, never go back.
+  struct Base {
+    uint64_t connections_total = 0;
+    uint64_t connections_rejected = 0;
+    uint64_t evicted_clients = 0;
+    uint64_t commands = 0;
+    uint64_t bytes_in = 0;
+    uint64_t bytes_out = 0;
+    uint64_t error_replies = 0;
+    uint64_t expired_keys = 0;
+    uint64_t expired_fields = 0;
+    uint64_t evicted_keys = 0;
+    uint64_t keyspace_hits = 0;
+    uint64_t keyspace_misses = 0;
+    absl::flat_hash_map<const store::CommandRow*, CommandTotals> by_command;
+  };
+
+  // `around` is borrowed.
+  Statistics(const Surroundings& around, Micros now)
+      : around_(around), started_at_(now), rates_(now) {}
+  // Call it before anything is counted: the exporter reads the list from its own thread.
+  void AddCommand(const store::CommandRow& row);
+
+  [[nodiscard]] NodeCounters& count() { return count_; }
+  [[nodiscard]] const NodeCounters& count() const { return count_; }
+  // Node's thread only. A request asks several times for its row, so the last answer is kept.
+  [[nodiscard]] CommandStats& Of(const store::CommandRow& row) {
+    if (std::exchange(last_row_, &row) != &row) last_stats_ = commands_.at(&row).get();
+    return *last_stats_;
+  }
+  [[nodiscard]] const CommandStats& Of(const store::CommandRow& row) const {
+    return *commands_.at(&row);
+  }
+
+  // Counts a command that ran inside of a transaction or a script.
+  void CountInner(const store::CommandRow& row, Micros took, bool failed);
+  // Counts an error reply to `session`. It begins with '-' and the kind of the error.
+  void CountError(const Session& session, std::string_view reply);
+  // Counts a reply of the keyspace, which begins at `begin` in the session's output.
+  void CountReply(Session& session, const store::CommandRow& row, size_t begin);
+  // IsSlow: whether SLOWLOG or LATENCY wants commands that took so long. NoteDuration records one.
+  [[nodiscard]] bool IsSlow(Micros took) const;
+  void NoteDuration(const Session& session, const store::CommandRow& row, store::Argv argv,
+                    Micros took);
+  // Once a turn.
+  void Sample();
+
+  // CONFIG RESETSTAT.
+  void Reset();
+  [[nodiscard]] const Base& base() const { return base_; }
+  [[nodiscard]] CommandTotals SinceReset(const store::CommandRow& row) const;
+  // Error replies by their first word, since the last Reset.
+  [[nodiscard]] const std::map<std::string, uint64_t, std::less<>>& errors() const {
+    return errors_;
+  }
+  [[nodiscard]] Rates::PerSecond PerSecond() const;
+  [[nodiscard]] Micros started_at() const { return started_at_; }
+  [[nodiscard]] size_t memory_peak() const { return memory_peak_; }
+  [[nodiscard]] SlowLog& slow_log() { return slow_log_; }
+  [[nodiscard]] LatencyMonitor& latency() { return latency_; }
+
+ private:
+  [[nodiscard]] Rates::Totals Totals() const {
+    return {count_.commands.Get(), count_.bytes_in.Get(), count_.bytes_out.Get()};
+  }
+
+  const Surroundings& around_;
+  Micros started_at_;
+  NodeCounters count_;
+  absl::flat_hash_map<const store::CommandRow*, std::unique_ptr<CommandStats>> commands_;
+  const store::CommandRow* last_row_ = nullptr;
+  CommandStats* last_stats_ = nullptr;
+  Base base_;
+  std::map<std::string, uint64_t, std::less<>> errors_;
+  Rates rates_;
+  size_t memory_peak_ = 0;
+  SlowLog slow_log_;
+  LatencyMonitor latency_;
+};
+
+}  // namespace kvorum::server
