@@ -2,6 +2,12 @@
 #include "server/exporter.h"
 
 #include "server/config/version.h"
+#include "server/node/cluster/consistency_watch.h"
+#include "server/node/cluster/neighbours.h"
+#include "server/node/forward/carrier.h"
+#include "server/node/migration/importer.h"
+#include "server/node/migration/replica_links.h"
+#include "server/node/session/statistics.h"
 
 namespace kvorum::server {
 namespace {

@@ -3,6 +3,10 @@
 
 #include <algorithm>
 
+#include "server/node/cluster/group_map.h"
+#include "server/node/cluster/group_teller.h"
+#include "server/node/session/statistics.h"
+
 namespace kvorum::server {
 
 GroupMetrics::GroupMetrics(const Node& node, metrics::Catalog& catalog) : node_(node) {

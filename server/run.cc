@@ -41,6 +41,7 @@
 #include "server/net/source_thread.h"
 #include "server/net/wal_thread.h"
 #include "server/net/worker_thread.h"
+#include "server/node/capacity/room.h"
 #include "server/start.h"
 #include "server/tls_service.h"
 #include "store/lua/lua_region.h"

@@ -10,6 +10,8 @@
 #include "server/commands/subcommands.h"
 #include "server/config/cluster_nodes.h"
 #include "server/config/version.h"
+#include "server/node/cluster/neighbours.h"
+#include "server/node/session/statistics.h"
 #include "server/status_page_html.h"
 #include "server/tls/digest.h"
 

@@ -8,6 +8,9 @@
 #include "server/commands/families.h"
 #include "server/commands/local_call.h"
 #include "server/config/user_files.h"
+#include "server/node/acl/access.h"
+#include "server/node/acl/user_file_teller.h"
+#include "server/node/cluster/feature_teller.h"
 #include "store/command/families.h"
 #include "store/command/opcode.h"
 

@@ -9,6 +9,7 @@
 
 #include "disk/snapshot_store.h"
 #include "server/commands/subcommands.h"
+#include "server/node/execute/wait_list.h"
 
 namespace kvorum::server {
 namespace {

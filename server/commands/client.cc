@@ -7,7 +7,11 @@
 #include "server/commands/families.h"
 #include "server/commands/local_call.h"
 #include "server/commands/tracking.h"
+#include "server/node/acl/access.h"
 #include "server/node/acl/client_line.h"
+#include "server/node/push/notifications.h"
+#include "server/node/session/pause.h"
+#include "server/node/session/sessions.h"
 #include "store/command/options.h"
 
 namespace kvorum::server {

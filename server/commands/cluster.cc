@@ -9,6 +9,8 @@
 #include "server/commands/shards.h"
 #include "server/commands/subcommands.h"
 #include "server/config/boot.h"
+#include "server/node/cluster/group_map.h"
+#include "server/node/cluster/neighbours.h"
 #include "store/keyspace/slot.h"
 
 namespace kvorum::server {

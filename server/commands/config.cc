@@ -10,6 +10,10 @@
 #include "server/config/config_change.h"
 #include "server/config/descriptors.h"
 #include "server/config/directives.h"
+#include "server/node/acl/access.h"
+#include "server/node/acl/user_file_teller.h"
+#include "server/node/session/sessions.h"
+#include "server/node/session/statistics.h"
 #include "store/command/families.h"
 #include "store/command/opcode.h"
 

@@ -4,6 +4,10 @@
 #include "server/commands/families.h"
 #include "server/commands/local_call.h"
 #include "server/config/version.h"
+#include "server/node/acl/access.h"
+#include "server/node/cluster/neighbours.h"
+#include "server/node/dispatch/dispatcher.h"
+#include "server/node/push/notifications.h"
 
 namespace kvorum::server {
 namespace {

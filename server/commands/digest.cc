@@ -7,6 +7,7 @@
 #include "disk/files.h"
 #include "server/commands/local_call.h"
 #include "server/commands/subcommands.h"
+#include "server/node/cluster/consistency_watch.h"
 
 namespace kvorum::server {
 

@@ -12,6 +12,14 @@
 #include "resp/format.h"
 #include "server/config/boot.h"
 #include "server/config/version.h"
+#include "server/node/capacity/room.h"
+#include "server/node/cluster/neighbours.h"
+#include "server/node/forward/carrier.h"
+#include "server/node/migration/importer.h"
+#include "server/node/migration/replica_links.h"
+#include "server/node/push/notifications.h"
+#include "server/node/session/sessions.h"
+#include "server/node/session/statistics.h"
 
 namespace kvorum::server {
 namespace {

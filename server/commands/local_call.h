@@ -11,7 +11,11 @@
 #include <string_view>
 
 #include "resp/format.h"
+#include "server/node/cluster/neighbours.h"
+#include "server/node/execute/reads.h"
 #include "server/node/node.h"
+#include "server/node/session/local_call.h"
+#include "server/node/session/sessions.h"
 #include "store/command/errors.h"
 #include "store/command/help.h"
 #include "store/command/index.h"

@@ -12,6 +12,10 @@
 #include "server/commands/subcommands.h"
 #include "server/config/cluster_nodes.h"
 #include "server/config/peer_trust.h"
+#include "server/node/cluster/feature_teller.h"
+#include "server/node/cluster/group_map.h"
+#include "server/node/cluster/neighbours.h"
+#include "server/node/execute/wait_list.h"
 #include "store/command/options.h"
 
 namespace kvorum::server {

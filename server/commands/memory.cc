@@ -7,6 +7,8 @@
 #include "metrics/process.h"
 #include "server/commands/families.h"
 #include "server/commands/local_call.h"
+#include "server/node/session/sessions.h"
+#include "server/node/session/statistics.h"
 #include "store/command/call.h"
 #include "store/command/options.h"
 

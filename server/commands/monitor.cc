@@ -3,6 +3,7 @@
 // MONITOR: see server/node/push/monitors.h.
 #include "server/commands/families.h"
 #include "server/commands/local_call.h"
+#include "server/node/push/notifications.h"
 
 namespace kvorum::server {
 namespace {

@@ -5,6 +5,7 @@
 
 #include "server/commands/families.h"
 #include "server/commands/local_call.h"
+#include "server/node/push/notifications.h"
 #include "store/command/glob.h"
 
 namespace kvorum::server {

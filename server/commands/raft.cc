@@ -10,6 +10,13 @@
 #include "server/commands/subcommands.h"
 #include "server/config/boot.h"
 #include "server/config/limits.h"
+#include "server/node/acl/access.h"
+#include "server/node/cluster/consistency_watch.h"
+#include "server/node/cluster/feature_teller.h"
+#include "server/node/cluster/group_map.h"
+#include "server/node/cluster/neighbours.h"
+#include "server/node/forward/carrier.h"
+#include "server/node/session/statistics.h"
 #include "store/command/description.h"
 #include "store/entry/envelope.h"
 

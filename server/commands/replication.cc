@@ -3,6 +3,8 @@
 // PSYNC, SYNC and REPLCONF: see server/node/migration/replica_links.h.
 #include "server/commands/families.h"
 #include "server/commands/subcommands.h"
+#include "server/node/migration/replica_links.h"
+#include "server/node/push/notifications.h"
 #include "store/command/families.h"
 #include "store/entry/import.h"
 

@@ -21,6 +21,7 @@
 #include "server/commands/local_call.h"
 #include "server/config/boot.h"
 #include "server/config/cluster_nodes.h"
+#include "server/node/cluster/neighbours.h"
 
 namespace kvorum::server {
 namespace {

@@ -6,6 +6,7 @@
 #include "server/commands/families.h"
 #include "server/commands/info.h"
 #include "server/commands/local_call.h"
+#include "server/node/cluster/neighbours.h"
 #include "store/command/options.h"
 
 namespace kvorum::server {

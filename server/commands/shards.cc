@@ -7,6 +7,9 @@
 #include "server/commands/fields.h"
 #include "server/commands/subcommands.h"
 #include "server/config/boot.h"
+#include "server/node/cluster/group_map.h"
+#include "server/node/cluster/group_teller.h"
+#include "server/node/cluster/neighbours.h"
 
 namespace kvorum::server {
 namespace {

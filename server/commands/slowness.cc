@@ -6,6 +6,7 @@
 
 #include "server/commands/families.h"
 #include "server/commands/local_call.h"
+#include "server/node/session/statistics.h"
 
 namespace kvorum::server {
 namespace {

@@ -5,7 +5,9 @@
 #include <vector>
 
 #include "server/config/limits.h"
+#include "server/node/push/notifications.h"
 #include "server/node/push/tracking.h"
+#include "server/node/session/sessions.h"
 #include "store/command/options.h"
 
 namespace kvorum::server {

@@ -10,6 +10,12 @@
 #include "server/commands/families.h"
 #include "server/commands/local_call.h"
 #include "server/config/limits.h"
+#include "server/node/acl/access.h"
+#include "server/node/dispatch/dispatcher.h"
+#include "server/node/dispatch/slot_gate.h"
+#include "server/node/execute/blocked_clients.h"
+#include "server/node/push/notifications.h"
+#include "server/node/session/pause.h"
 #include "store/command/families.h"
 #include "store/entry/exec.h"
 

@@ -7,6 +7,8 @@
 
 #include "server/commands/families.h"
 #include "server/commands/local_call.h"
+#include "server/node/cluster/neighbours.h"
+#include "server/node/execute/wait_list.h"
 
 namespace kvorum::server {
 namespace {

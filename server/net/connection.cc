@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "server/config/limits.h"
+#include "server/node/session/statistics.h"
 
 namespace kvorum::server {
 

@@ -11,6 +11,8 @@
 #include "server/config/limits.h"
 #include "server/config/peer_trust.h"
 #include "server/net/clocks.h"
+#include "server/node/cluster/group_map.h"
+#include "server/node/cluster/neighbours.h"
 
 namespace kvorum::server {
 

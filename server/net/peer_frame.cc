@@ -366,9 +366,14 @@ bool GetMessage(std::string_view body, const raft::Whole& whole, PeerMessage* me
       *message = Busy{term, Index(in.U64())};
       return in.Done() && term != Term();
     }
-    default:
+    case Kind::kOnBranch:
+    case Kind::kGroupNews:
+    case Kind::kRelayed:
+    case Kind::kRelayLeft:
+    case Kind::kRelayReplies:
       return GetBetweenGroups(static_cast<Kind>(body.front()), in, message);
   }
+  return false;
 }
 
 }  // namespace

@@ -12,6 +12,7 @@
 #include "server/net/clocks.h"
 #include "server/net/peer_frame.h"
 #include "server/net/peer_question.h"
+#include "server/node/cluster/neighbours.h"
 
 namespace kvorum::server {
 

@@ -11,6 +11,7 @@
 #include "server/net/peer_candidates.h"
 #include "server/net/peer_dialled.h"
 #include "server/net/peer_heard.h"
+#include "server/node/cluster/neighbours.h"
 
 namespace kvorum::server {
 

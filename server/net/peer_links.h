@@ -31,6 +31,7 @@
 #include "server/net/busy_beat.h"
 #include "server/net/peer_handshake.h"
 #include "server/net/read_buffer.h"
+#include "server/node/cluster/neighbours.h"
 #include "server/node/node.h"
 
 namespace kvorum::server {

@@ -15,6 +15,11 @@
 
 #include "server/config/limits.h"
 #include "server/net/clocks.h"
+#include "server/node/acl/access.h"
+#include "server/node/cluster/neighbours.h"
+#include "server/node/push/notifications.h"
+#include "server/node/session/sessions.h"
+#include "server/node/session/statistics.h"
 
 namespace kvorum::server {
 

@@ -2,9 +2,48 @@
 #include "server/node/node.h"
 
 #include <algorithm>
+#include <memory>
 #include <utility>
+#include <variant>
 
 #include "server/config/cluster_nodes.h"
+#include "server/node/acl/access.h"
+#include "server/node/acl/user_file_teller.h"
+#include "server/node/capacity/room.h"
+#include "server/node/capacity/save_points.h"
+#include "server/node/capacity/use_exchange.h"
+#include "server/node/cluster/consistency_watch.h"
+#include "server/node/cluster/feature_teller.h"
+#include "server/node/cluster/group_map.h"
+#include "server/node/cluster/group_settings.h"
+#include "server/node/cluster/group_teller.h"
+#include "server/node/cluster/neighbours.h"
+#include "server/node/context/turn_budget.h"
+#include "server/node/dispatch/dispatcher.h"
+#include "server/node/dispatch/farewell.h"
+#include "server/node/dispatch/input.h"
+#include "server/node/dispatch/parting.h"
+#include "server/node/dispatch/router.h"
+#include "server/node/dispatch/slot_gate.h"
+#include "server/node/execute/batch_sink.h"
+#include "server/node/execute/batches.h"
+#include "server/node/execute/blocked_clients.h"
+#include "server/node/execute/inner_counts.h"
+#include "server/node/execute/reads.h"
+#include "server/node/execute/replies.h"
+#include "server/node/execute/wait_list.h"
+#include "server/node/forward/carried_replies.h"
+#include "server/node/forward/carrier.h"
+#include "server/node/forward/every_group.h"
+#include "server/node/forward/guests.h"
+#include "server/node/forward/relay.h"
+#include "server/node/forward/relay_host.h"
+#include "server/node/migration/importer.h"
+#include "server/node/migration/replica_links.h"
+#include "server/node/push/notifications.h"
+#include "server/node/session/pause.h"
+#include "server/node/session/sessions.h"
+#include "server/node/session/statistics.h"
 #include "store/command/families.h"
 
 namespace kvorum::server {
@@ -41,67 +80,114 @@ store::CommandIndex AllCommands(CommandFamilies local) {
   return index;
 }
 
+// The parts keep references to each other, and use none of them in their constructors.
+struct Node::Parts {
+  Parts(Node& node, const raft::Restart& restart, disk::SnapshotStore& snapshots,
+        const NodeSeams& seams, uint64_t start, uint64_t seed, Now now)
+      : index(AllCommands(seams.commands)),
+        stats(node, now.boot_us),
+        sessions(node, stats.count()),
+        reads(node, stats, sessions, notifications, access, blocked, replies, inner, budget),
+        batches(node, stats, sessions, replies, room, sink, seed),
+        groups(node),
+        group_teller(node, groups, batches),
+        neighbours(node, groups),
+        feature(node, now.boot_us),
+        settings(node, batches),
+        save_points(node, now.boot_us),
+        uses(node, neighbours),
+        room(node, batches, uses),
+        guests(node, sessions, access, [&node](Session& session) { node.Closed(&session); }),
+        notifications(node, neighbours, sessions),
+        access(node, index, stats, sessions, notifications.monitors(), restart),
+        user_file(node, sessions),
+        importer(node, sessions, batches, room, seams.source),
+        replicas(node, sessions, snapshots, seams.background),
+        watch(node),
+        blocked(node, sessions, notifications.watchers(), reads),
+        replies(node, sessions, blocked),
+        carried(node, stats, sessions, notifications, replies),
+        carrier(node, carried, start),
+        waits(node, sessions, replies),
+        farewell(node, sessions, neighbours, blocked),
+        inner(node, index, stats, notifications, access),
+        sink(node, stats, sessions, notifications, replies, reads, inner),
+        router(node, node, stats, sessions, access, neighbours, room, carrier, blocked, replies,
+               reads, batches, farewell, budget,
+               [this](Session& session) { input.ProcessBacklog(session); }),
+        relay(node, stats, sessions, groups, replies, carried, carrier),
+        relay_host(
+            node, sessions, access, blocked,
+            [&node](Session& session) { node.InputEnded(&session); },
+            [&node](Session& session) { node.Closed(&session); }),
+        every_group(node, sessions, groups, waits,
+                    [&node](Session& session) { node.Closed(&session); }),
+        slots(node, stats, groups, neighbours, guests, blocked, relay, every_group, router),
+        parting(node, sessions, groups, guests, notifications, blocked, replies, carrier),
+        dispatcher(node, index, stats, sessions, neighbours, room, notifications, pause, access,
+                   reads, importer, router, slots),
+        input(node, stats, sessions, replies, router, dispatcher, budget) {}
+
+  store::CommandIndex index;
+  Statistics stats;
+  Sessions sessions;
+  Reads reads;
+  Batches batches;
+  GroupMap groups;
+  GroupTeller group_teller;
+  Neighbours neighbours;
+  FeatureTeller feature;
+  GroupSettings settings;
+  SavePoints save_points;
+  UseExchange uses;
+  Room room;
+  Guests guests;
+  Notifications notifications;
+  Access access;
+  UserFileTeller user_file;
+  Importer importer;
+  ReplicaLinks replicas;
+  ConsistencyWatch watch;
+  BlockedClients blocked;
+  Replies replies;
+  CarriedReplies carried;
+  Carrier carrier;
+  WaitList waits;
+  Farewell farewell;
+  InnerCounts inner;
+  BatchSink sink;
+  Pause pause;
+  TurnBudget budget;
+  Router router;
+  Relay relay;
+  RelayHost relay_host;
+  EveryGroup every_group;
+  SlotGate slots;
+  Parting parting;
+  Dispatcher dispatcher;
+  Input input;
+};
+
 Node::Node(Config& config, raft::Restart restart, store::Machine& machine,
            disk::SnapshotStore& snapshots, const NodeSeams& seams, uint64_t start, uint64_t seed,
            Now now)
     : Surroundings(config, machine, member_, seams),
       snapshots_(snapshots),
       background_(seams.background),
-      index_(AllCommands(seams.commands)),
-      stats_(*this, now.boot_us),
-      sessions_(*this, stats_.count()),
-      reads_(*this, stats_, sessions_, notifications_, access_, blocked_, replies_, inner_,
-             budget_),
-      batches_(*this, stats_, sessions_, replies_, room_, sink_, seed),
-      groups_(*this),
-      group_teller_(*this, groups_, batches_),
-      neighbours_(*this, groups_),
-      feature_(*this, now.boot_us),
-      settings_(*this, batches_),
-      save_points_(*this, now.boot_us),
-      uses_(*this, neighbours_),
-      room_(*this, batches_, uses_),
-      guests_(*this, sessions_, access_, [this](Session& session) { Closed(&session); }),
-      notifications_(*this, neighbours_, sessions_),
-      access_(*this, index_, stats_, sessions_, notifications_.monitors(), restart),
-      user_file_(*this, sessions_),
-      importer_(*this, sessions_, batches_, room_, seams.source),
-      replicas_(*this, sessions_, snapshots, seams.background),
-      watch_(*this),
-      blocked_(*this, sessions_, notifications_.watchers(), reads_),
-      replies_(*this, sessions_, blocked_),
-      carried_(*this, stats_, sessions_, notifications_, replies_),
-      carrier_(*this, carried_, start),
-      waits_(*this, sessions_, replies_),
-      farewell_(*this, sessions_, neighbours_, blocked_),
-      inner_(*this, index_, stats_, notifications_, access_),
-      sink_(*this, stats_, sessions_, notifications_, replies_, reads_, inner_),
-      router_(*this, *this, stats_, sessions_, access_, neighbours_, room_, carrier_, blocked_,
-              replies_, reads_, batches_, farewell_, budget_,
-              [this](Session& session) { input_.ProcessBacklog(session); }),
-      relay_(*this, stats_, sessions_, groups_, replies_, carried_, carrier_),
-      relay_host_(
-          *this, sessions_, access_, blocked_, [this](Session& session) { InputEnded(&session); },
-          [this](Session& session) { Closed(&session); }),
-      every_group_(*this, sessions_, groups_, waits_,
-                   [this](Session& session) { Closed(&session); }),
-      slots_(*this, stats_, groups_, neighbours_, guests_, blocked_, relay_, every_group_, router_),
-      parting_(*this, sessions_, groups_, guests_, notifications_, blocked_, replies_, carrier_),
-      dispatcher_(*this, index_, stats_, sessions_, neighbours_, room_, notifications_, pause_,
-                  access_, reads_, importer_, router_, slots_),
-      input_(*this, stats_, sessions_, replies_, router_, dispatcher_, budget_),
+      parts_(std::make_unique<Parts>(*this, restart, snapshots, seams, start, seed, now)),
       member_(MemberOptions(config, start, seed), std::move(restart), machine, snapshots,
               {seams.disk, *this, seams.background, *this, seams.stopwatch}, now) {
   for (const std::span<const store::CommandRow> family : store::LogOnlyFamilies()) {
-    for (const store::CommandRow& row : family) stats_.AddCommand(row);
+    for (const store::CommandRow& row : family) parts_->stats.AddCommand(row);
   }
-  for (const store::CommandRow* row : index_.rows()) {
-    stats_.AddCommand(*row);
-    for (const store::CommandRow& subcommand : row->subcommands()) stats_.AddCommand(subcommand);
+  for (const store::CommandRow* row : parts_->index.rows()) {
+    parts_->stats.AddCommand(*row);
+    for (const store::CommandRow& subcommand : row->subcommands())
+      parts_->stats.AddCommand(subcommand);
   }
-  member_.SetFeatureCan(feature_.Can());
-  groups_.FollowLog();
-  neighbours_.Look();
+  member_.SetFeatureCan(parts_->feature.Can());
+  parts_->groups.FollowLog();
+  parts_->neighbours.Look();
 }
 
 Node::~Node() = default;
@@ -115,172 +201,184 @@ void Node::TellTime(Now time) {
 
 void Node::BeginTurn(Now time) {
   TellTime(time);
-  batches_.BeginTurn();
-  room_.BeginTurn();
-  sessions_.memory().SetLimit(room_.ClientsLimit());
-  if (batches_.log_has_room()) {
-    room_.ClientsGoOn();
-    replies_.Resume(Stall::kRoom);
+  parts_->batches.BeginTurn();
+  parts_->room.BeginTurn();
+  parts_->sessions.memory().SetLimit(parts_->room.ClientsLimit());
+  if (parts_->batches.log_has_room()) {
+    parts_->room.ClientsGoOn();
+    parts_->replies.Resume(Stall::kRoom);
   }
-  replies_.Resume(Stall::kPeer);
+  parts_->replies.Resume(Stall::kPeer);
 }
 
 void Node::EndTurn(Now time) {
   TellTime(time);
-  sessions_.ResumeExpired();
-  if (now().boot_us >= pause_.until()) EndPause();
-  input_.ProcessSessions();
-  machine().changes().Listen(notifications_.listens() || !blocked_.empty(),
+  parts_->sessions.ResumeExpired();
+  if (now().boot_us >= parts_->pause.until()) EndPause();
+  parts_->input.ProcessSessions();
+  machine().changes().Listen(parts_->notifications.listens() || !parts_->blocked.empty(),
                              /*messages=*/HasGroups());
-  batches_.ProposeOpen();
-  settings_.Found();
-  group_teller_.NoteInLog();
-  const bool awaited = importer_.AwaitsLog();
-  importer_.Tend();
-  if (awaited && !importer_.AwaitsLog()) router_.EntryApplied();
-  room_.EvictIfFull();
-  room_.TellShortOfMemory();
+  parts_->batches.ProposeOpen();
+  parts_->settings.Found();
+  parts_->group_teller.NoteInLog();
+  const bool awaited = parts_->importer.AwaitsLog();
+  parts_->importer.Tend();
+  if (awaited && !parts_->importer.AwaitsLog()) parts_->router.EntryApplied();
+  parts_->room.EvictIfFull();
+  parts_->room.TellShortOfMemory();
   if (draining()) {
-    save_points_.SaveForStop();
+    parts_->save_points.SaveForStop();
   } else {
-    save_points_.SaveIfDue();
+    parts_->save_points.SaveIfDue();
   }
-  stats_.Sample();
-  carrier_.Send();
-  relay_.Send();
-  feature_.Tell();
-  uses_.TellIfDue();
-  blocked_.EndExpired();
+  parts_->stats.Sample();
+  parts_->carrier.Send();
+  parts_->relay.Send();
+  parts_->feature.Tell();
+  parts_->uses.TellIfDue();
+  parts_->blocked.EndExpired();
   member_.EndTurn();
-  parting_.FollowLog();
-  reads_.Serve();
-  carrier_.Expire(Micros{config().indoubt_timeout_ms} * 1000);
-  if (member_.disk_room().IsStale()) room_.LookAtMachine();
-  waits_.Check();
+  parts_->parting.FollowLog();
+  parts_->reads.Serve();
+  parts_->carrier.Expire(Micros{config().indoubt_timeout_ms} * 1000);
+  if (member_.disk_room().IsStale()) parts_->room.LookAtMachine();
+  parts_->waits.Check();
   // The leader's address may be known now, or this node may have been removed.
-  if (neighbours_.Look()) {
-    replies_.Resume(Stall::kParked);
-    if (!neighbours_.Retired().empty()) farewell_.SendAway();
+  if (parts_->neighbours.Look()) {
+    parts_->replies.Resume(Stall::kParked);
+    if (!parts_->neighbours.Retired().empty()) parts_->farewell.SendAway();
   }
-  user_file_.TellIfDue();
-  replicas_.Tend(neighbours_.Retired());
-  notifications_.Deliver();
-  guests_.SendReplies();
+  parts_->user_file.TellIfDue();
+  parts_->replicas.Tend(parts_->neighbours.Retired());
+  parts_->notifications.Deliver();
+  parts_->guests.SendReplies();
   TendGroups();
-  sessions_.FreeClosed();
+  parts_->sessions.FreeClosed();
 }
 
 void Node::TendGroups() {
-  slots_.NoticeScripts();
-  if (group_teller_.Tell(draining())) {
-    relay_.GiveUpSilent();
-    replies_.Resume(Stall::kParked);
+  parts_->slots.NoticeScripts();
+  if (parts_->group_teller.Tell(draining())) {
+    parts_->relay.GiveUpSilent();
+    parts_->replies.Resume(Stall::kParked);
   }
-  every_group_.CloseFinished();
-  if (draining()) relay_host_.Drain();
-  relay_host_.SendReplies();
+  parts_->every_group.CloseFinished();
+  if (draining()) parts_->relay_host.Drain();
+  parts_->relay_host.SendReplies();
 }
 
 Micros Node::NextWakeup() const {
-  return std::min({member_.NextWakeup(), sessions_.NextExpiry(), feature_.NextTelling(),
-                   carrier_.NextExpiry(Micros{config().indoubt_timeout_ms} * 1000),
-                   blocked_.NextDeadline(), waits_.NextDeadline(), pause_.until(),
-                   group_teller_.NextTelling()});
+  return std::min({member_.NextWakeup(), parts_->sessions.NextExpiry(),
+                   parts_->feature.NextTelling(),
+                   parts_->carrier.NextExpiry(Micros{config().indoubt_timeout_ms} * 1000),
+                   parts_->blocked.NextDeadline(), parts_->waits.NextDeadline(),
+                   parts_->pause.until(), parts_->group_teller.NextTelling()});
 }
 
 // ---- sessions ---------------------------------------------------------------------------------
 
 Session* Node::Open(PortKind kind, Source source) {
-  Session& session = sessions_.Open(source, kind);
-  access_.Welcome(session);
+  Session& session = parts_->sessions.Open(source, kind);
+  parts_->access.Welcome(session);
   return &session;
 }
 
 void Node::Touch(Session* session) {
-  sessions_.memory().Count(*session);
-  sessions_.EvictIfOverLimit();
-  if (session->HasWork()) sessions_.MarkDirty(*session);
+  parts_->sessions.memory().Count(*session);
+  parts_->sessions.EvictIfOverLimit();
+  if (session->HasWork()) parts_->sessions.MarkDirty(*session);
 }
 
 void Node::InputEnded(Session* session) {
   session->input_ended = true;
   HungUp(session);
-  sessions_.MarkDirty(*session);
+  parts_->sessions.MarkDirty(*session);
 }
 
 void Node::HungUp(Session* session) {
   session->hung_up = true;
-  if (session->blocked != nullptr) blocked_.ClientLeft(*session);
-  relay_.HungUp(*session);
+  if (session->blocked != nullptr) parts_->blocked.ClientLeft(*session);
+  parts_->relay.HungUp(*session);
 }
 
 void Node::Closed(Session* session) {
   if (session->closed) return;
   session->closed = true;
-  notifications_.Forget(*session);
-  if (session->blocked != nullptr) blocked_.Forget(*session);
-  relay_.Forget(*session);
-  farewell_.PayRedirect(*session);
-  if (IsOwnClient(session->source)) stats_.count().connections.Add(-1);
-  if (IsBoundToTerm(session->source)) guests_.Forget(*session);
-  if (session->kind == PortKind::kProxy || session->open.forwards > 0) carrier_.Forget(*session);
-  sessions_.Forget(*session);
+  parts_->notifications.Forget(*session);
+  if (session->blocked != nullptr) parts_->blocked.Forget(*session);
+  parts_->relay.Forget(*session);
+  parts_->farewell.PayRedirect(*session);
+  if (IsOwnClient(session->source)) parts_->stats.count().connections.Add(-1);
+  if (IsBoundToTerm(session->source)) parts_->guests.Forget(*session);
+  if (session->kind == PortKind::kProxy || session->open.forwards > 0)
+    parts_->carrier.Forget(*session);
+  parts_->sessions.Forget(*session);
 }
 
 void Node::EndPause() {
-  pause_.End();
-  replies_.Resume(Stall::kPaused);
+  parts_->pause.End();
+  parts_->replies.Resume(Stall::kPaused);
 }
 
 // ---- peers --------------------------------------------------------------------------------------
 
+// One handler for each kind of message, so that a kind without one does not compile.
+struct Node::PeerHandlers {
+  Node& node;
+  Parts& parts;
+  NodeId from;
+  Branch branch;
+  // Terms and indexes of some messages mean nothing in another group's log.
+  bool own_group;
+  bool plausible = true;
+
+  void operator()(raft::Message& message) {
+    if (own_group) plausible = node.member_.Receive(from, std::move(message));
+  }
+  void operator()(Forward& forward) {
+    if (own_group) parts.guests.OnForward(from, std::move(forward));
+  }
+  void operator()(const ForwardClose& close) {
+    if (own_group) parts.guests.OnClose(from, close.client);
+  }
+  void operator()(const StateDigest& digest) {
+    if (own_group) parts.watch.OnDigest(from, digest);
+  }
+  void operator()(const FeatureAbility& ability) {
+    if (own_group) node.member_.PeerCan(from, ability.level);
+  }
+  void operator()(const KeyUses& uses) {
+    if (own_group) parts.uses.OnKeyUses(from, uses);
+  }
+  void operator()(ForwardReply& reply) { parts.carrier.OnReply(from, std::move(reply)); }
+  void operator()(Published& published) {
+    if (!own_group) published.seen = Index();
+    parts.notifications.pubsub().Publish(std::move(published));
+  }
+  void operator()(const TlsPorts& ports) { parts.neighbours.AnnouncedTls(from, ports); }
+  void operator()(const Busy& busy) {
+    node.member_.PeerBusy(from, busy.term, busy.commit);
+    parts.groups.Heard(from);
+  }
+  void operator()(const OnBranch& /*on*/) {}  // the link has noted it
+  void operator()(const GroupNews& news) {
+    for (const store::GroupRecord& record : news.records) parts.parting.HeardOf(record.branch);
+    if (parts.groups.OnNews(from, branch, news)) parts.replies.Resume(Stall::kParked);
+  }
+  void operator()(Relayed& relayed) {
+    parts.relay_host.OnCommands(from, std::move(relayed.forward));
+  }
+  void operator()(const RelayLeft& left) { parts.relay_host.OnLeft(from, left); }
+  void operator()(RelayReplies& replies) { parts.relay.OnReplies(from, std::move(replies)); }
+};
+
 bool Node::OnPeer(NodeId from, PeerMessage message, Now arrived, Branch branch) {
   TellTime(arrived);
-  if (std::holds_alternative<raft::Message>(message)) groups_.AdoptIfNew(branch);
-  if (branch != groups_.branch()) parting_.HeardOf(branch);
-  const bool own_group = branch == groups_.branch();
-  if (auto* reply = std::get_if<ForwardReply>(&message)) {
-    carrier_.OnReply(from, std::move(*reply));
-  } else if (auto* published = std::get_if<Published>(&message)) {
-    if (!own_group) published->seen = Index();
-    notifications_.pubsub().Publish(std::move(*published));
-  } else if (const auto* ports = std::get_if<TlsPorts>(&message)) {
-    neighbours_.AnnouncedTls(from, *ports);
-  } else if (const auto* busy = std::get_if<Busy>(&message)) {
-    member_.PeerBusy(from, busy->term, busy->commit);
-    groups_.Heard(from);
-  } else if (const auto* news = std::get_if<GroupNews>(&message)) {
-    for (const store::GroupRecord& record : news->records) parting_.HeardOf(record.branch);
-    if (groups_.OnNews(from, branch, *news)) replies_.Resume(Stall::kParked);
-  } else if (auto* relayed = std::get_if<Relayed>(&message)) {
-    relay_host_.OnCommands(from, std::move(relayed->forward));
-  } else if (const auto* left = std::get_if<RelayLeft>(&message)) {
-    relay_host_.OnLeft(from, *left);
-  } else if (auto* replies = std::get_if<RelayReplies>(&message)) {
-    relay_.OnReplies(from, std::move(*replies));
-  } else if (own_group) {
-    return OnMember(from, std::move(message));
-  }
-  return true;
-}
-
-// Terms and indexes of these messages mean nothing in another group's log.
-bool Node::OnMember(NodeId from, PeerMessage message) {
-  if (auto* raft = std::get_if<raft::Message>(&message)) {
-    return member_.Receive(from, std::move(*raft));
-  }
-  if (auto* forward = std::get_if<Forward>(&message)) {
-    guests_.OnForward(from, std::move(*forward));
-  } else if (auto* digest = std::get_if<StateDigest>(&message)) {
-    watch_.OnDigest(from, *digest);
-  } else if (auto* ability = std::get_if<FeatureAbility>(&message)) {
-    member_.PeerCan(from, ability->level);
-  } else if (auto* uses = std::get_if<KeyUses>(&message)) {
-    uses_.OnKeyUses(from, *uses);
-  } else if (const auto* close = std::get_if<ForwardClose>(&message)) {
-    guests_.OnClose(from, close->client);
-  }
-  return true;
+  if (std::holds_alternative<raft::Message>(message)) parts_->groups.AdoptIfNew(branch);
+  if (branch != parts_->groups.branch()) parts_->parting.HeardOf(branch);
+  PeerHandlers handlers{*this, *parts_, from, branch, branch == parts_->groups.branch()};
+  std::visit(handlers, message);
+  return handlers.plausible;
 }
 
 Busy Node::WhenBusy() const {
@@ -291,53 +389,53 @@ Busy Node::WhenBusy() const {
 
 void Node::OnLinkReset(NodeId peer) {
   member_.PeerLost(peer);
-  carrier_.OnLinkReset(peer);
-  guests_.OnLinkReset(peer);
-  group_teller_.OnLinkReset(peer);
-  relay_.OnLinkReset(peer);
-  relay_host_.OnLinkReset(peer);
+  parts_->carrier.OnLinkReset(peer);
+  parts_->guests.OnLinkReset(peer);
+  parts_->group_teller.OnLinkReset(peer);
+  parts_->relay.OnLinkReset(peer);
+  parts_->relay_host.OnLinkReset(peer);
 }
 
 // ---- what the member tells ----------------------------------------------------------------------
 
 void Node::EntryApplied(Index index) {
-  watch_.EntryApplied(index);
+  parts_->watch.EntryApplied(index);
   if (archive() != nullptr) archive()->Add(member_.core().log().At(index));
-  access_.EntryApplied();
-  router_.EntryApplied();
-  reads_.EntryApplied();
+  parts_->access.EntryApplied();
+  parts_->router.EntryApplied();
+  parts_->reads.EntryApplied();
   if (!machine().changes().wanted()) return;
-  notifications_.EntryApplied();
-  notifications_.DisconnectIfDropped();
+  parts_->notifications.EntryApplied();
+  parts_->notifications.DisconnectIfDropped();
   for (store::Change& change : machine().changes().Take()) {
-    notifications_.OnChange(change, index);
+    parts_->notifications.OnChange(change, index);
     if (change.message) continue;
-    blocked_.OnChange(change);
+    parts_->blocked.OnChange(change);
   }
 }
 
 void Node::StateReplaced() {
-  notifications_.StateReplaced();  // before any reply from the new state
-  access_.Follow();
-  router_.EntryApplied();
-  reads_.StateReplaced();
-  carrier_.StateReplaced();
-  watch_.Forget();
-  blocked_.TryAll();
+  parts_->notifications.StateReplaced();  // before any reply from the new state
+  parts_->access.Follow();
+  parts_->router.EntryApplied();
+  parts_->reads.StateReplaced();
+  parts_->carrier.StateReplaced();
+  parts_->watch.Forget();
+  parts_->blocked.TryAll();
 }
 
 void Node::LeadershipChanged() {
   const raft::Core& core = member_.core();
-  carrier_.OnLeadership(core.leader(), core.term());
+  parts_->carrier.OnLeadership(core.leader(), core.term());
   if (core.leader() != NodeId()) {
-    notifications_.TellSwitch(std::exchange(last_leader_, core.leader()), core.leader());
-    for (const auto& [id, session] : sessions_.all()) session->parked_at = 0;
+    parts_->notifications.TellSwitch(std::exchange(last_leader_, core.leader()), core.leader());
+    for (const auto& [id, session] : parts_->sessions.all()) session->parked_at = 0;
   }
-  replies_.Resume(Stall::kParked);
-  blocked_.Redirect();
-  replies_.Resume(Stall::kOverdue);
-  if (!core.IsLeader()) guests_.Dismiss();
-  if (core.IsLeader()) relay_host_.Elected();
+  parts_->replies.Resume(Stall::kParked);
+  parts_->blocked.Redirect();
+  parts_->replies.Resume(Stall::kOverdue);
+  if (!core.IsLeader()) parts_->guests.Dismiss();
+  if (core.IsLeader()) parts_->relay_host.Elected();
   std::string line = "term " + std::to_string(core.term().value());
   if (core.leader() == NodeId()) {
     line += ", no leader known";
@@ -352,9 +450,74 @@ void Node::LeadershipChanged() {
 }
 
 bool Node::Drained() const {
-  return farewell_.IsOver() && relay_host_.Drained() && save_points_.SavedForStop() &&
-         batches_.empty() && reads_.empty() && carrier_.pending() + relay_.pending() == 0 &&
-         !sessions_.has_dirty();
+  return parts_->farewell.IsOver() && parts_->relay_host.Drained() &&
+         parts_->save_points.SavedForStop() && parts_->batches.empty() && parts_->reads.empty() &&
+         parts_->carrier.pending() + parts_->relay.pending() == 0 && !parts_->sessions.has_dirty();
 }
+
+bool Node::WantsTurn() const {
+  return parts_->sessions.has_dirty() || parts_->reads.HasReady() || member_.WantsTurn() ||
+         parts_->notifications.Due() || parts_->room.WantsTurn() || parts_->blocked.WantsTurn() ||
+         parts_->importer.WantsTurn() || parts_->replicas.WantsTurn();
+}
+
+void Node::BeginDrain() { parts_->farewell.BeginDrain(); }
+
+bool Node::draining() const { return parts_->farewell.draining(); }
+
+bool Node::Unblock(Session& session, std::string_view reply) {
+  return parts_->blocked.Unblock(session, reply) || parts_->waits.Unblock(session, reply);
+}
+
+raft::ChangeResult Node::ProposeCut(const raft::Configuration::Ids& founders, SlotRange range) {
+  parts_->batches.ProposeOpen();
+  return member_.ProposeCut(founders, range);
+}
+
+store::ReplySink* Node::Applying(replica::ProposalId id) { return parts_->batches.Applying(id); }
+
+void Node::Applied(replica::ProposalId id) { parts_->batches.Applied(id); }
+
+void Node::Lost(replica::ProposalId id, replica::Loss loss) { parts_->batches.Lost(id, loss); }
+
+store::ReplySink* Node::ApplyingForeign() { return parts_->carrier.Watch(); }
+
+void Node::TermApplied(Term term) { parts_->carrier.TermApplied(term); }
+
+void Node::ReadsReady(replica::ReadTicket up_to) { parts_->reads.Ready(up_to); }
+
+void Node::ReadsLost() { parts_->reads.Lost(); }
+
+// ---- parts --------------------------------------------------------------------------------------
+
+const store::CommandIndex& Node::commands() const { return parts_->index; }
+Sessions& Node::sessions() { return parts_->sessions; }
+const Sessions& Node::sessions() const { return parts_->sessions; }
+Statistics& Node::stats() { return parts_->stats; }
+const Statistics& Node::stats() const { return parts_->stats; }
+Neighbours& Node::neighbours() { return parts_->neighbours; }
+const Neighbours& Node::neighbours() const { return parts_->neighbours; }
+FeatureTeller& Node::feature() { return parts_->feature; }
+const FeatureTeller& Node::feature() const { return parts_->feature; }
+Room& Node::room() { return parts_->room; }
+const Room& Node::room() const { return parts_->room; }
+Notifications& Node::notifications() { return parts_->notifications; }
+const Notifications& Node::notifications() const { return parts_->notifications; }
+const Carrier& Node::carrier() const { return parts_->carrier; }
+const ConsistencyWatch& Node::watch() const { return parts_->watch; }
+BlockedClients& Node::blocked() { return parts_->blocked; }
+const BlockedClients& Node::blocked() const { return parts_->blocked; }
+Access& Node::access() { return parts_->access; }
+UserFileTeller& Node::user_file() { return parts_->user_file; }
+const Importer& Node::importer() const { return parts_->importer; }
+ReplicaLinks& Node::replicas() { return parts_->replicas; }
+const ReplicaLinks& Node::replicas() const { return parts_->replicas; }
+Reads& Node::reads() { return parts_->reads; }
+WaitList& Node::waits() { return parts_->waits; }
+Dispatcher& Node::dispatcher() { return parts_->dispatcher; }
+Pause& Node::pause() { return parts_->pause; }
+const GroupMap& Node::groups() const { return parts_->groups; }
+const GroupTeller& Node::group_teller() const { return parts_->group_teller; }
+SlotGate& Node::slots() { return parts_->slots; }
 
 }  // namespace kvorum::server

@@ -18,26 +18,39 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <memory>
 #include <string_view>
 #include <utility>
 
 #include "replica/member.h"
-#include "server/node/acl/user_file_teller.h"
-#include "server/node/capacity/save_points.h"
-#include "server/node/capacity/use_exchange.h"
-#include "server/node/cluster/consistency_watch.h"
-#include "server/node/cluster/feature_teller.h"
-#include "server/node/cluster/group_settings.h"
-#include "server/node/cluster/group_teller.h"
-#include "server/node/dispatch/input.h"
-#include "server/node/dispatch/parting.h"
-#include "server/node/dispatch/slot_gate.h"
-#include "server/node/execute/wait_list.h"
-#include "server/node/forward/carried_replies.h"
-#include "server/node/forward/relay_host.h"
-#include "server/node/migration/replica_links.h"
+#include "server/node/context/surroundings.h"
+#include "server/node/session/session.h"
+#include "store/command/index.h"
 
 namespace kvorum::server {
+
+// Callers include the headers of the parts that they use.
+class Access;
+class BlockedClients;
+class Carrier;
+class ConsistencyWatch;
+class Dispatcher;
+class FeatureTeller;
+class GroupMap;
+class GroupTeller;
+class Importer;
+class Neighbours;
+class Notifications;
+class Pause;
+class Reads;
+class ReplicaLinks;
+class Room;
+class Sessions;
+class SlotGate;
+class Statistics;
+class UserFileTeller;
+class WaitList;
 
 // The commands of the store, and these local ones.
 store::CommandIndex AllCommands(CommandFamilies local);
@@ -56,11 +69,7 @@ class Node final : public Surroundings, private replica::Clients, private replic
   // a moment after the request arrived, so EndTurn needs the time after the last input.
   void BeginTurn(Now time);
   void EndTurn(Now time);
-  [[nodiscard]] bool WantsTurn() const {
-    return sessions_.has_dirty() || reads_.HasReady() || member_.WantsTurn() ||
-           notifications_.Due() || room_.WantsTurn() || blocked_.WantsTurn() ||
-           importer_.WantsTurn() || replicas_.WantsTurn();
-  }
+  [[nodiscard]] bool WantsTurn() const;
   [[nodiscard]] Micros NextWakeup() const;
 
   // ---- clients --------------------------------------------------------------------------------
@@ -86,76 +95,73 @@ class Node final : public Surroundings, private replica::Clients, private replic
   void Persisted(BatchNumber number) { member_.Persisted(number); }
   // SIGTERM: hands leadership on if a follower can take it. Drained() when all open requests are
   // answered, and recent clients were told where to go, or a short time has passed.
-  void BeginDrain() { farewell_.BeginDrain(); }  // idempotent
+  void BeginDrain();  // idempotent
   [[nodiscard]] bool Drained() const;
-  [[nodiscard]] bool draining() const { return farewell_.draining(); }
+  [[nodiscard]] bool draining() const;
   void Happened(replica::Event event) override { Surroundings::Happened(std::move(event)); }
 
   // ---- parts ----------------------------------------------------------------------------------
-  [[nodiscard]] const store::CommandIndex& commands() const { return index_; }
-  [[nodiscard]] Sessions& sessions() { return sessions_; }
-  [[nodiscard]] const Sessions& sessions() const { return sessions_; }
-  [[nodiscard]] Statistics& stats() { return stats_; }
-  [[nodiscard]] const Statistics& stats() const { return stats_; }
-  [[nodiscard]] Neighbours& neighbours() { return neighbours_; }
-  [[nodiscard]] const Neighbours& neighbours() const { return neighbours_; }
-  [[nodiscard]] FeatureTeller& feature() { return feature_; }
-  [[nodiscard]] const FeatureTeller& feature() const { return feature_; }
-  [[nodiscard]] Room& room() { return room_; }
-  [[nodiscard]] const Room& room() const { return room_; }
-  [[nodiscard]] Notifications& notifications() { return notifications_; }
-  [[nodiscard]] const Notifications& notifications() const { return notifications_; }
-  [[nodiscard]] const Carrier& carrier() const { return carrier_; }
-  [[nodiscard]] const ConsistencyWatch& watch() const { return watch_; }
-  [[nodiscard]] BlockedClients& blocked() { return blocked_; }
-  [[nodiscard]] const BlockedClients& blocked() const { return blocked_; }
-  [[nodiscard]] Access& access() { return access_; }
-  [[nodiscard]] UserFileTeller& user_file() { return user_file_; }
-  [[nodiscard]] const Importer& importer() const { return importer_; }
-  [[nodiscard]] ReplicaLinks& replicas() { return replicas_; }
-  [[nodiscard]] const ReplicaLinks& replicas() const { return replicas_; }
-  [[nodiscard]] Reads& reads() { return reads_; }
-  [[nodiscard]] WaitList& waits() { return waits_; }
-  [[nodiscard]] Dispatcher& dispatcher() { return dispatcher_; }
-  [[nodiscard]] Pause& pause() { return pause_; }
-  [[nodiscard]] const GroupMap& groups() const { return groups_; }
-  [[nodiscard]] const GroupTeller& group_teller() const { return group_teller_; }
-  [[nodiscard]] SlotGate& slots() { return slots_; }
+  [[nodiscard]] const store::CommandIndex& commands() const;
+  [[nodiscard]] Sessions& sessions();
+  [[nodiscard]] const Sessions& sessions() const;
+  [[nodiscard]] Statistics& stats();
+  [[nodiscard]] const Statistics& stats() const;
+  [[nodiscard]] Neighbours& neighbours();
+  [[nodiscard]] const Neighbours& neighbours() const;
+  [[nodiscard]] FeatureTeller& feature();
+  [[nodiscard]] const FeatureTeller& feature() const;
+  [[nodiscard]] Room& room();
+  [[nodiscard]] const Room& room() const;
+  [[nodiscard]] Notifications& notifications();
+  [[nodiscard]] const Notifications& notifications() const;
+  [[nodiscard]] const Carrier& carrier() const;
+  [[nodiscard]] const ConsistencyWatch& watch() const;
+  [[nodiscard]] BlockedClients& blocked();
+  [[nodiscard]] const BlockedClients& blocked() const;
+  [[nodiscard]] Access& access();
+  [[nodiscard]] UserFileTeller& user_file();
+  [[nodiscard]] const Importer& importer() const;
+  [[nodiscard]] ReplicaLinks& replicas();
+  [[nodiscard]] const ReplicaLinks& replicas() const;
+  [[nodiscard]] Reads& reads();
+  [[nodiscard]] WaitList& waits();
+  [[nodiscard]] Dispatcher& dispatcher();
+  [[nodiscard]] Pause& pause();
+  [[nodiscard]] const GroupMap& groups() const;
+  [[nodiscard]] const GroupTeller& group_teller() const;
+  [[nodiscard]] SlotGate& slots();
 
   // ---- for local commands -----------------------------------------------------------------------
   // The last known leader; 0: none since the start.
   [[nodiscard]] NodeId last_leader() const { return last_leader_; }
   // For CLIENT UNBLOCK: the client gets `reply`, or with WAIT the number of copies if `reply` is no
   // error. False: the session does not wait.
-  bool Unblock(Session& session, std::string_view reply) {
-    return blocked_.Unblock(session, reply) || waits_.Unblock(session, reply);
-  }
+  bool Unblock(Session& session, std::string_view reply);
   void EndPause();
   // The writes that have passed the slot gate go before the cut.
-  raft::ChangeResult ProposeCut(const raft::Configuration::Ids& founders, SlotRange range) {
-    batches_.ProposeOpen();
-    return member_.ProposeCut(founders, range);
-  }
+  raft::ChangeResult ProposeCut(const raft::Configuration::Ids& founders, SlotRange range);
   // Runs `work` on the thread that owns the snapshot files, and then `done` in a turn.
   void WithSnapshots(std::function<void(disk::SnapshotStore&)> work, std::function<void()> done) {
     background_.Run([this, work = std::move(work)] { work(snapshots_); }, std::move(done));
   }
 
  private:
+  struct Parts;
+  struct PeerHandlers;
+
   void TellTime(Now time);
-  bool OnMember(NodeId from, PeerMessage message);
   void TendGroups();
 
   // replica::Clients, Transport
-  store::ReplySink* Applying(replica::ProposalId id) override { return batches_.Applying(id); }
-  void Applied(replica::ProposalId id) override { batches_.Applied(id); }
-  void Lost(replica::ProposalId id, replica::Loss loss) override { batches_.Lost(id, loss); }
-  store::ReplySink* ApplyingForeign() override { return carrier_.Watch(); }
-  void TermApplied(Term term) override { carrier_.TermApplied(term); }
+  store::ReplySink* Applying(replica::ProposalId id) override;
+  void Applied(replica::ProposalId id) override;
+  void Lost(replica::ProposalId id, replica::Loss loss) override;
+  store::ReplySink* ApplyingForeign() override;
+  void TermApplied(Term term) override;
   void StateReplaced() override;
   void EntryApplied(Index index) override;
-  void ReadsReady(replica::ReadTicket up_to) override { reads_.Ready(up_to); }
-  void ReadsLost() override { reads_.Lost(); }
+  void ReadsReady(replica::ReadTicket up_to) override;
+  void ReadsLost() override;
   void LeadershipChanged() override;
   void Halt(const Status& why) override { Surroundings::Halt(why); }
   void Send(NodeId to, raft::Message message) override {
@@ -165,45 +171,7 @@ class Node final : public Surroundings, private replica::Clients, private replic
 
   disk::SnapshotStore& snapshots_;
   replica::Background& background_;
-  // The parts keep references to each other, and use none of them in their constructors.
-  store::CommandIndex index_;
-  Statistics stats_;
-  Sessions sessions_;
-  Reads reads_;
-  Batches batches_;
-  GroupMap groups_;
-  GroupTeller group_teller_;
-  Neighbours neighbours_;
-  FeatureTeller feature_;
-  GroupSettings settings_;
-  SavePoints save_points_;
-  UseExchange uses_;
-  Room room_;
-  Guests guests_;
-  Notifications notifications_;
-  Access access_;
-  UserFileTeller user_file_;
-  Importer importer_;
-  ReplicaLinks replicas_;
-  ConsistencyWatch watch_;
-  BlockedClients blocked_;
-  Replies replies_;
-  CarriedReplies carried_;
-  Carrier carrier_;
-  WaitList waits_;
-  Farewell farewell_;
-  InnerCounts inner_;
-  BatchSink sink_;
-  Pause pause_;
-  TurnBudget budget_;
-  Router router_;
-  Relay relay_;
-  RelayHost relay_host_;
-  EveryGroup every_group_;
-  SlotGate slots_;
-  Parting parting_;
-  Dispatcher dispatcher_;
-  Input input_;
+  std::unique_ptr<Parts> parts_;
   NodeId last_leader_;
   replica::Member member_;  // last: it calls back into everything above
 };

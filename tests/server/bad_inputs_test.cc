@@ -6,6 +6,8 @@
 
 #include <string>
 
+#include "server/node/acl/guess_guard.h"
+#include "server/node/capacity/room.h"
 #include "tests/server/node_fixture.h"
 
 namespace kvorum::server {

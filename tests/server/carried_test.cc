@@ -7,6 +7,8 @@
 #include <string>
 
 #include "server/config/limits.h"
+#include "server/node/forward/carrier.h"
+#include "server/node/session/sessions.h"
 #include "tests/server/node_fixture.h"
 
 namespace kvorum::server {

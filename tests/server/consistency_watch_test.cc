@@ -6,6 +6,7 @@
 #include <string>
 
 #include "server/config/limits.h"
+#include "server/node/cluster/consistency_watch.h"
 #include "store/command/opcode.h"
 #include "tests/server/node_fixture.h"
 

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <string>
 
+#include "server/node/capacity/room.h"
 #include "tests/server/node_fixture.h"
 
 namespace kvorum::server {

@@ -7,6 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "server/node/cluster/neighbours.h"
+#include "server/node/session/statistics.h"
 #include "tests/server/node_fixture.h"
 
 namespace kvorum::server {

@@ -5,6 +5,7 @@
 
 #include <string>
 
+#include "server/node/push/notifications.h"
 #include "tests/server/node_fixture.h"
 
 namespace kvorum::server {

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "server/node/session/sessions.h"
 
 namespace kvorum::server {
 namespace {

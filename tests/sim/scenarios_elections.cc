@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <memory>
 
+#include "server/node/session/statistics.h"
 #include "tests/sim/scenario.h"
 
 namespace kvorum::sim {

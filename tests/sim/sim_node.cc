@@ -6,6 +6,10 @@
 #include <vector>
 
 #include "server/commands/families.h"
+#include "server/node/capacity/room.h"
+#include "server/node/cluster/neighbours.h"
+#include "server/node/session/sessions.h"
+#include "server/node/session/statistics.h"
 #include "store/keyspace/evictor.h"
 #include "tests/sim/world.h"
 

@@ -11,6 +11,7 @@
 #include "raft/quorum.h"
 #include "replica/limits.h"
 #include "resp/format.h"
+#include "server/node/cluster/consistency_watch.h"
 #include "store/command/families.h"
 #include "store/command/opcode.h"
 #include "store/entry/envelope.h"

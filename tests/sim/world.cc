@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "replica/limits.h"
+#include "server/node/cluster/group_map.h"
 #include "store/keyspace/slot.h"
 #include "tests/check/linearizability.h"
 #include "tests/check/witness.h"

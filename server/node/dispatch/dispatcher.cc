@@ -6,6 +6,15 @@
 
 #include "resp/format.h"
 #include "server/config/limits.h"
+#include "server/node/acl/access.h"
+#include "server/node/capacity/room.h"
+#include "server/node/cluster/neighbours.h"
+#include "server/node/dispatch/router.h"
+#include "server/node/dispatch/slot_gate.h"
+#include "server/node/execute/reads.h"
+#include "server/node/migration/importer.h"
+#include "server/node/push/notifications.h"
+#include "server/node/session/pause.h"
 #include "store/command/opcode.h"
 
 namespace kvorum::server {

@@ -7,13 +7,20 @@
 #include <string>
 
 #include "server/node/acl/guess_guard.h"
-#include "server/node/dispatch/router.h"
-#include "server/node/dispatch/slot_gate.h"
-#include "server/node/migration/importer.h"
-#include "server/node/session/pause.h"
+#include "server/node/session/sessions.h"
 #include "store/command/index.h"
 
 namespace kvorum::server {
+
+class Access;
+class Importer;
+class Neighbours;
+class Notifications;
+class Pause;
+class Reads;
+class Room;
+class Router;
+class SlotGate;
 
 // The node's thread.
 class Dispatcher {

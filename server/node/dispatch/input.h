@@ -6,6 +6,7 @@
 #include <span>
 
 #include "server/node/dispatch/dispatcher.h"
+#include "server/node/dispatch/router.h"
 
 namespace kvorum::server {
 

@@ -1,6 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/node/dispatch/slot_gate.h"
 
+#include "server/node/cluster/group_map.h"
+#include "server/node/cluster/neighbours.h"
+#include "server/node/dispatch/router.h"
+#include "server/node/execute/blocked_clients.h"
+#include "server/node/forward/every_group.h"
+#include "server/node/forward/guests.h"
+#include "server/node/forward/relay.h"
 #include "store/entry/exec.h"
 
 namespace kvorum::server {

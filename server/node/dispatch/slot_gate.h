@@ -14,17 +14,19 @@
 #include <optional>
 #include <string>
 
-#include "server/node/cluster/group_map.h"
-#include "server/node/cluster/neighbours.h"
-#include "server/node/dispatch/router.h"
-#include "server/node/execute/blocked_clients.h"
-#include "server/node/forward/every_group.h"
-#include "server/node/forward/guests.h"
-#include "server/node/forward/relay.h"
+#include "server/node/session/sessions.h"
 #include "store/entry/slot_use.h"
 #include "store/keyspace/slot.h"
 
 namespace kvorum::server {
+
+class BlockedClients;
+class EveryGroup;
+class GroupMap;
+class Guests;
+class Neighbours;
+class Relay;
+class Router;
 
 // The node's thread.
 class SlotGate {
