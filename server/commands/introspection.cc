@@ -215,7 +215,7 @@ void WriteDocs(resp::Reply& reply, const CommandRow& row) {
   const std::pair<std::string_view, std::string_view> fields[] = {
       {"summary", row.docs.summary},
       {"since", row.docs.since},
-      {"group", row.docs.group},
+      {"group", row.docs.group.name()},
       {"complexity", row.docs.complexity}};
   for (const auto& [name, text] : fields) {
     reply.Bulk(name);

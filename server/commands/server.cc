@@ -132,7 +132,8 @@ constexpr CommandRow kRows[] = {
      .subcommand_count = std::size(kModuleRows)},
     {.name = "info",
      .arity = -1,
-     .flags = store::kFlagLoading | store::kFlagStale | store::kAclDangerous,
+     .flags =
+         store::kFlagLoading | store::kFlagStale | store::kAclDangerous | store::kFlagWhileJoining,
      .docs = {"Shows this node's state and counters, in sections.", "1.0.0", "server",
               "O(C), for C connections."},
      .syntax = "[section [section ...]]",
@@ -140,7 +141,8 @@ constexpr CommandRow kRows[] = {
      .local = Info},
     {.name = "role",
      .arity = 1,
-     .flags = kFlagsLocal | store::kFlagFast | store::kAclDangerous | store::kAclAdmin,
+     .flags = kFlagsLocal | store::kFlagFast | store::kAclDangerous | store::kAclAdmin |
+              store::kFlagWhileJoining,
      .docs = {"Shows whether this node is the leader (master) or a follower (slave).", "2.8.12",
               "server", "O(N), for N nodes."},
      .local = Role},

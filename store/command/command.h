@@ -18,6 +18,7 @@
 
 #include "absl/container/inlined_vector.h"
 #include "resp/reply.h"
+#include "store/command/command_group.h"
 #include "store/command/opcode_type.h"
 #include "store/keyspace/feature.h"
 #include "store/keyspace/limits.h"
@@ -93,13 +94,13 @@ struct SecretArguments {
 struct CommandDocs {
   std::string_view summary;  // one line in our own words, for COMMAND DOCS and HELP
   std::string_view since;    // the Redis version that brought it
-  std::string_view group;    // "string", "generic", "server", ...
+  CommandGroup group;
   std::string_view complexity;
 };
 
 // Flags that COMMAND prints. Then flags of Kvorum alone. Then ACL categories that follow neither
 // from a flag nor from the group.
-enum CommandFlag : uint32_t {
+enum CommandFlag : uint64_t {
   kFlagWrite = 1U << 0,
   kFlagReadonly = 1U << 1,
   kFlagDenyOom = 1U << 2,
@@ -138,6 +139,10 @@ enum CommandFlag : uint32_t {
   // second is refused when there are several groups.
   kFlagWholeDatabase = 1U << 30,
   kFlagOneGroup = 1U << 31,
+  // Nor these two, for local commands: runs on a node that joins and has no users yet; concerns
+  // only the session, whatever slots its arguments have.
+  kFlagWhileJoining = uint64_t{1} << 32,
+  kFlagAnySlot = uint64_t{1} << 33,
 };
 
 // The things that a request touches beside its keys. A user needs the right for them, too.
@@ -190,7 +195,7 @@ struct CommandRow {
   int arity = 0;  // counts the name (and the subcommand); negative: at least that many
   Route route = Route::kLocal;
   Effect effect = Effect::kUnset;  // kWrite
-  uint32_t flags = 0;              // CommandFlag bits
+  uint64_t flags = 0;              // CommandFlag bits
   KeySpec keys;
   KeyUse key_use = {};
   MovableKeys movable_keys = {};
@@ -225,6 +230,7 @@ struct CommandRow {
     return {subcommand_rows, subcommand_count};
   }
   [[nodiscard]] constexpr bool Has(CommandFlag flag) const { return (flags & flag) != 0; }
+  [[nodiscard]] constexpr Topic topic() const { return docs.group.topic(); }
   [[nodiscard]] constexpr bool MovesKeys() const {
     return movable_keys.count_at != 0 || !movable_keys.word.empty() || find_keys != nullptr;
   }
@@ -246,7 +252,7 @@ constexpr const char* RowFault(const CommandRow& row) {
     if (c >= 'A' && c <= 'Z') return "name must be lower case";
   }
   if (row.arity == 0) return "arity";
-  if (row.docs.summary.empty() || row.docs.since.empty() || row.docs.group.empty() ||
+  if (row.docs.summary.empty() || row.docs.since.empty() || row.topic() == Topic::kUnknown ||
       row.docs.complexity.empty()) {
     return "docs";
   }

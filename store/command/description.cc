@@ -56,25 +56,25 @@ constexpr NamedKeyFlag kKeyFlagNames[] = {
 };
 
 struct GroupCategory {
-  std::string_view group;
+  Topic topic;
   std::string_view category;
 };
 
 constexpr GroupCategory kGroupCategories[] = {
-    {"generic", "@keyspace"},
-    {"string", "@string"},
-    {"list", "@list"},
-    {"set", "@set"},
-    {"sorted-set", "@sortedset"},
-    {"hash", "@hash"},
-    {"bitmap", "@bitmap"},
-    {"hyperloglog", "@hyperloglog"},
-    {"geo", "@geo"},
-    {"stream", "@stream"},
-    {"pubsub", "@pubsub"},
-    {"transactions", "@transaction"},
-    {"scripting", "@scripting"},
-    {"connection", "@connection"},
+    {Topic::kGeneric, "@keyspace"},
+    {Topic::kString, "@string"},
+    {Topic::kList, "@list"},
+    {Topic::kSet, "@set"},
+    {Topic::kSortedSet, "@sortedset"},
+    {Topic::kHash, "@hash"},
+    {Topic::kBitmap, "@bitmap"},
+    {Topic::kHyperloglog, "@hyperloglog"},
+    {Topic::kGeo, "@geo"},
+    {Topic::kStream, "@stream"},
+    {Topic::kPubsub, "@pubsub"},
+    {Topic::kTransactions, "@transaction"},
+    {Topic::kScripting, "@scripting"},
+    {Topic::kConnection, "@connection"},
 };
 
 }  // namespace
@@ -90,7 +90,7 @@ void AclCategories(const CommandRow& row, NameList& out) {
   if (row.subcommand_count != 0 && row.local == nullptr) return out.push_back("@slow");
   if (row.Has(kAclCollections)) out.insert(out.end(), {"@set", "@sortedset", "@list"});
   for (const GroupCategory& entry : kGroupCategories) {
-    if (entry.group == row.docs.group && !row.Has(kAclCollections)) out.push_back(entry.category);
+    if (entry.topic == row.topic() && !row.Has(kAclCollections)) out.push_back(entry.category);
   }
   const auto add = [&](bool wanted, std::string_view category) {
     if (wanted && std::find(out.begin(), out.end(), category) == out.end()) {

@@ -79,7 +79,7 @@ constexpr CommandRow kRows[] = {
      .arity = -3,
      .route = Route::kWrite,
      .effect = Effect::kNone,
-     .flags = kFlagWrite | kFlagLoading,
+     .flags = kFlagWrite | kFlagLoading | kFlagWhileJoining,
      .keys = {1, 1, 1},
      .docs = {"Runs the queued commands atomically, unless a watched key has changed.", "1.2.0",
               "transactions", "That of the queued commands."},

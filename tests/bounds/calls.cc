@@ -146,7 +146,7 @@ std::string Payload(std::string_view name) {
 // Bounds that span a whole collection.
 std::string RangeBound(const CommandRow& row, const Argument& argument) {
   const bool low = argument.name == "start" || argument.name == "min";
-  if (row.docs.group == "stream") return low ? "-" : "+";
+  if (row.topic() == store::Topic::kStream) return low ? "-" : "+";
   if (argument.type == ArgumentType::kDouble) return low ? "-inf" : "+inf";
   if (row.name.ends_with("lex") || row.name == "zlexcount") return low ? "-" : "+";
   return low ? "0" : "-1";
@@ -185,7 +185,8 @@ class CallWriter {
         words_.push_back(argument.token);
       AddOnce(argument);
     }
-    repeated_ = times > 1 && row_.docs.group == "stream" && argument.type == ArgumentType::kKey;
+    repeated_ =
+        times > 1 && row_.topic() == store::Topic::kStream && argument.type == ArgumentType::kKey;
   }
 
   void AddOnce(const Argument& argument) {

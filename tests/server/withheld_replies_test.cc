@@ -59,7 +59,7 @@ TEST_F(LocalCommandsInMulti, HaveOneReplyEachBehindAWrite) {
          top->subcommand_count > 0 ? top->subcommands() : std::span(top, 1)) {
       // These change what the connection is sent.
       if (row.route != store::Route::kLocal || row.name.ends_with("subscribe") ||
-          row.docs.group == "transactions" || row.name == "quit" || row.name == "reset") {
+          row.topic() == store::Topic::kTransactions || row.name == "quit" || row.name == "reset") {
         continue;
       }
       std::string command(row.name);

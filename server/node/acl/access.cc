@@ -87,11 +87,8 @@ bool Access::IsOpen() const {
 // Operators must be able to watch a join. SELECT and MULTI run, too: if they failed, the rest of a
 // pipeline could be executed with another meaning when the node has caught up.
 bool Access::RunsWhileLoading(const Session& session, const store::CommandRow& row) {
-  static constexpr std::string_view kHarmless[] = {
-      "info",  "raft|info", "raft|nodes", "role",           "select",
-      "multi", "exec",      "discard",    "client|setname", "client|setinfo"};
   const bool is_node = session.login.name.empty();
-  return is_node || row.Has(store::kFlagNoAuth) || std::ranges::count(kHarmless, row.name) > 0;
+  return is_node || row.Has(store::kFlagNoAuth) || row.Has(store::kFlagWhileJoining);
 }
 
 bool Access::Admit(Session& session, Login login) {

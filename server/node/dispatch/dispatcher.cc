@@ -23,7 +23,7 @@ namespace {
 // CONFIG GET shows passwords, ACL GENPASS makes one, and errors repeat arguments.
 bool MayShowSecrets(const store::CommandRow& row) {
   return row.Has(store::kFlagAdmin) || row.Has(store::kFlagNoAuth) ||
-         row.Has(store::kFlagSeesUsers) || row.docs.group == "server";
+         row.Has(store::kFlagSeesUsers) || row.topic() == store::Topic::kServer;
 }
 
 }  // namespace
@@ -169,12 +169,12 @@ const char* Dispatcher::Gate(const Session& session, const store::CommandRow& ro
   if (access_.RefusesWhileLoading(session, row)) return Access::kErrLoadingUsers;
   // Tools take whoever answers SENTINEL for a Sentinel, and show no data there. So a port of its
   // own for it makes the others plain servers.
-  const bool of_sentinel = row.docs.group == "sentinel";
+  const bool of_sentinel = row.topic() == store::Topic::kSentinel;
   if (session.kind == PortKind::kSentinel) {
-    const bool about_server = row.docs.group == "server" && row.route == store::Route::kLocal &&
-                              !row.Has(store::kFlagAdmin);
-    if (!of_sentinel && !about_server && row.docs.group != "connection" &&
-        row.docs.group != "pubsub") {
+    const bool about_server = row.topic() == store::Topic::kServer &&
+                              row.route == store::Route::kLocal && !row.Has(store::kFlagAdmin);
+    if (!of_sentinel && !about_server && row.topic() != store::Topic::kConnection &&
+        row.topic() != store::Topic::kPubsub) {
       return "ERR unknown command: this port is for SENTINEL; ask it for the master's address";
     }
   } else if (of_sentinel && around_.config().sentinel_port != 0) {
@@ -182,7 +182,7 @@ const char* Dispatcher::Gate(const Session& session, const store::CommandRow& ro
   }
   // Clients ask CLUSTER commands on this port to find out whether they need slots: they do not. And
   // the port promises the newest data, so it refuses READONLY.
-  if (session.kind == PortKind::kProxy && row.docs.group == "cluster") {
+  if (session.kind == PortKind::kProxy && row.topic() == store::Topic::kCluster) {
     return "ERR This instance has cluster support disabled";
   }
   // This node hears no messages of the others.

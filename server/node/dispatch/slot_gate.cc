@@ -37,9 +37,8 @@ void SlotGate::NoticeScripts() {
 
 SlotGate::Place SlotGate::PlaceOf(Session& session, const Request& request,
                                   const store::CommandRow& row) {
-  // SUNSUBSCRIBE names channels of any slot, but it concerns the session alone.
   const bool of_node =
-      row.route == store::Route::kLocal && (!row.TakesKeys() || row.name == "sunsubscribe");
+      row.route == store::Route::kLocal && (!row.TakesKeys() || row.Has(store::kFlagAnySlot));
   if (of_node || !session.authenticated || session.kind == PortKind::kSentinel) return {};
   store::SlotUse use;
   use.Add(row, request.argv);

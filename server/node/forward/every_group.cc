@@ -12,7 +12,7 @@ bool EveryGroup::IsFor(const Session& session, const store::CommandRow& row) {
   if (row.Has(store::kFlagChangesUsers)) return row.opcode != store::Opcode::kAclSave;
   // Cluster clients send SCRIPT LOAD and FUNCTION LOAD to each group themselves.
   return session.kind == PortKind::kProxy && row.route == store::Route::kWrite &&
-         !row.TakesKeys() && row.docs.group == "scripting";
+         !row.TakesKeys() && row.topic() == store::Topic::kScripting;
 }
 
 Verdict EveryGroup::Run(Session& session, const Request& request) {
