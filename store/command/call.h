@@ -197,9 +197,9 @@ class Call {
   [[nodiscard]] bool ReserveItems(uint64_t count) {
     return count <= most_items() || RefuseForMemory();
   }
-  // The command will move a value of this size to a new block, and free the old one. The headroom
-  // is half of the free memory, so the copy may use twice as much.
-  [[nodiscard]] bool ReserveMove(uint64_t bytes) { return ReserveScratch(bytes / 2); }
+  // The command will move a value of this size to a new block, and free the old one. A running
+  // snapshot may copy the old one, too. Both fit, because the headroom is half of the free memory.
+  [[nodiscard]] bool ReserveMove(uint64_t bytes) { return ReserveScratch(bytes); }
   // ReserveMove and Charge for a record that gets another key, or gains or loses its deadline.
   [[nodiscard]] bool ReserveRebuild(const Record& record);
   // For a result of unknown size: collect until it exceeds one of these, and reserve then.

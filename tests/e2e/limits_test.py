@@ -1,6 +1,8 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """limits_test.py SERVER: under a real cap on memory, a request beyond a limit gets an error, and all nodes serve on."""
+import concurrent.futures
+import contextlib
 import re
 import sys
 import unittest
@@ -98,6 +100,35 @@ class Limits(unittest.TestCase):
                     return deleted == 0 and info(reader, "async_loading") == 0
                 wait_until(has_loaded, "the snapshot is loaded", pause=0.001)
                 self.assertIn(b"snapshot-installed", repr(reader("RAFT", "EVENTS")).encode())
+            self.assertEqual(len(cluster.running()), 3)
+
+    def test_a_string_that_grows_during_snapshots(self):
+        with Cluster(SERVER, options=OPTIONS[2:], data_limit=640 << 20) as cluster, \
+                cluster.client(cluster.wait_for_leader(), timeout=60) as client:
+            wait_until(lambda: client.pipeline([("CONFIG", "SET", "maxmemory-hard", 0)]) == ["OK"],
+                       "the newest feature level")
+            with self.assertRaisesRegex(ReplyError, HARD):
+                for _ in range(512):
+                    client.pipeline([("BGSAVE",)])
+                    client("APPEND", "report", b"x" * (1 << 20))
+            self.assertGreater(client("STRLEN", "report"), 64 << 20)
+            self.assertEqual(len(cluster.running()), 3)
+
+    def test_many_clients_with_large_values(self):
+        value = b"x" * (15 << 20)
+
+        def write(number):
+            # Beyond maxmemory-clients, some of them are disconnected.
+            with contextlib.suppress(OSError), cluster.client(leader, timeout=60) as client:
+                for turn in range(3):
+                    client.pipeline([("SET", f"{number}:{turn}:{i}", value) for i in range(2)])
+
+        with Cluster(SERVER, options=OPTIONS[2:], data_limit=640 << 20) as cluster, \
+                concurrent.futures.ThreadPoolExecutor(12) as clients:
+            leader = cluster.wait_for_leader()
+            list(clients.map(write, range(12)))
+            with cluster.client(leader, timeout=60) as client:
+                self.assertGreater(client("DBSIZE"), 0)
             self.assertEqual(len(cluster.running()), 3)
 
     def test_a_fast_sender_is_not_read_ahead(self):

@@ -61,11 +61,13 @@ uint64_t Room::WorkLimit() const {
 void Room::BeginTurn() {
   MemoryFacts facts = Facts(around_.config().machine_memory);
   around_.machine().SetLocalLimits({Headroom(facts), WorkLimit()});
-  around_.member().SetMemoryForLog(MemoryBesideData(facts) / 2);
+  // Growth and its copies may use much of the free memory at the same time.
+  const uint64_t share = MemoryBesideData(facts) / 4;
+  around_.member().SetMemoryForLog(share);
   // The limits of an entry do not foresee the entries before it. If those could use up the
   // headroom, a bulk load would be refused where it should wait for evictions.
   facts.machine = uses_.SmallestMemory();
-  most_in_flight_ = Headroom(facts) / 4;
+  most_in_flight_ = std::min(Headroom(facts) / 4, share / CopiesOfRequest());
 }
 
 std::optional<store::EntryLimits> Room::EntryLimits() const {
@@ -82,16 +84,21 @@ std::optional<store::EntryLimits> Room::EntryLimits() const {
   return limits;
 }
 
-// An entry's limits come too late for the request itself. Before it is applied, the leader holds it
-// as input, in the entry, for the disk, and in a frame for each other member.
+// Before a request is applied, the leader holds it as input, in the entry, for the disk, and in a
+// frame for each other member.
+size_t Room::CopiesOfRequest() const {
+  const raft::Configuration& members = around_.member().core().configuration();
+  return 2 + members.voters.size() + members.learners.size();
+}
+
+// An entry's limits come too late for the request itself.
 bool Room::IsTooLarge(store::Argv argv) const {
   constexpr uint64_t kAlwaysFitsBytes = uint64_t{16} << 20;
   uint64_t bytes = 0;
   for (const std::string_view argument : argv) bytes += argument.size();
   if (bytes <= kAlwaysFitsBytes) return false;
   const MemoryFacts facts = Facts(around_.config().machine_memory);
-  const size_t copies = 2 + around_.member().core().configuration().Members().size();
-  return facts.maxmemory_hard == 0 && bytes * copies > MemoryBesideData(facts);
+  return facts.maxmemory_hard == 0 && bytes * CopiesOfRequest() > MemoryBesideData(facts);
 }
 
 size_t Room::UsedBytes() const {

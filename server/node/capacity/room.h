@@ -75,6 +75,7 @@ class Room {
   [[nodiscard]] uint64_t WorkLimit() const;
   [[nodiscard]] size_t UsedBytes() const;
   [[nodiscard]] bool IsAboveMaxmemory() const;
+  [[nodiscard]] size_t CopiesOfRequest() const;
   [[nodiscard]] bool IsTooLarge(store::Argv argv) const;
   [[nodiscard]] bool MustSlowDown() const;
   [[nodiscard]] bool IsCrowded() const;

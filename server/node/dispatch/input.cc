@@ -152,6 +152,9 @@ void Input::ProcessInput(Session& session) {
   } else if (session.parsed > session.input.size() / 2) {
     session.input.erase(0, session.parsed);
     session.parsed = 0;
+    // A large request that has to wait is in the backlog now, and must not take its memory twice.
+    const bool oversized = session.input.capacity() > session.input.size() + 2 * kKeptBufferBytes;
+    if (oversized && !session.backlog.empty()) session.input.shrink_to_fit();
   }
 }
 
