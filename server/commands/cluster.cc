@@ -185,10 +185,17 @@ void MyShardId(LocalCall& call) {
 
 void KeySlot(LocalCall& call) { call.reply.Integer(store::SlotOf(call.argv[2])); }
 
+// A follower drops its keys before it loads a snapshot. False: the error was written.
+bool HasItsKeys(LocalCall& call) {
+  if (call.node.member().restoring()) call.reply.Error("LOADING this node is loading a snapshot");
+  return !call.node.member().restoring();
+}
+
 void CountKeysInSlot(LocalCall& call) {
   const std::optional<int64_t> slot = IntegerArgument(call, 2);
   if (!slot) return;
   if (*slot < 0 || *slot > kLastSlot) return call.reply.Error("ERR Invalid slot");
+  if (!HasItsKeys(call)) return;
   const size_t count = call.node.machine().CountKeysInSlot(static_cast<uint16_t>(*slot));
   call.reply.Integer(static_cast<int64_t>(count));
 }
@@ -201,6 +208,7 @@ void GetKeysInSlot(LocalCall& call) {
   if (*slot < 0 || *slot > kLastSlot || *most < 0) {
     return call.reply.Error("ERR Invalid slot or number of keys");
   }
+  if (!HasItsKeys(call)) return;
   call.node.machine().KeysInSlot(static_cast<uint16_t>(*slot), static_cast<size_t>(*most),
                                  call.reply);
 }
