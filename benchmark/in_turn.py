@@ -16,7 +16,7 @@ import sys
 
 import newer_servers
 import picture
-from measure import in_rounds, Measure, scripts, shapes
+from measure import in_rounds, Measure, pipelines, scripts, shapes
 from peers import Peer, kvorum, peers, tls_peers
 from side_by_side import ROOT, commit
 
@@ -26,10 +26,11 @@ PICTURED = ("kvorum-3", "redis7-always", "redis8-waitaof", "valkey-waitaof")
 
 
 def parse(argv):
-    every = shapes(1) + in_rounds() + scripts()
+    every = shapes(1) + in_rounds() + pipelines() + scripts()
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("systems", nargs="+", help="names (side_by_side.py --list), or programs: another "
-                        "kvorum-server as three nodes")
+                        "kvorum-server as three nodes. With follower: in front, the load goes to a "
+                        "follower's proxy port")
     parser.add_argument("--loads", default="set-50,set-50x16,get-50,get-50x16",
                         help="separated by commas: " + " ".join(shape.name for shape in every))
     parser.add_argument("--rounds", type=int, default=10)
@@ -50,9 +51,11 @@ def parse(argv):
     by_name = {peer.name: peer for peer in peers(arguments.bin, newer) + tls_peers(arguments.bin, newer)}
     chosen = []
     for name in arguments.systems:
-        if name not in by_name and not os.access(name, os.X_OK):
+        program = name.removeprefix("follower:")
+        if name not in by_name and not os.access(program, os.X_OK):
             parser.error(f"{name}: neither a system nor a program")
-        chosen.append(by_name.get(name) or Peer(name, name, "", kvorum(os.path.abspath(name), 3)))
+        start = kvorum(os.path.abspath(program), 3, at_follower=program != name)
+        chosen.append(by_name.get(name) or Peer(name, name, "", start))
     arguments.systems = chosen
     return arguments
 
@@ -68,7 +71,8 @@ def line(title, rounds, first):
     ratios = {what: [ours[what] / max(theirs[what], 1e-9) for ours, theirs in zip(rounds, first)] for what in FIGURES}
     medians = {what: statistics.median(values) for what, values in ratios.items()}
     return (f"  {title:32} {medians['per_s']:5.2f} x ({middle(ratios['per_s'])})  p50 {medians['p50']:.2f} x  "
-            f"p99 {medians['p99']:.2f} x  processor time {medians['cpu']:.2f} x")
+            f"p99 {medians['p99']:.2f} x  processor time {medians['cpu']:.2f} x  "
+            f"{statistics.median(figure['per_s'] for figure in rounds):,.0f}/s")
 
 
 def measured(system, measure, shape):

@@ -92,6 +92,25 @@ def in_rounds():
     ]
 
 
+def pipelines() -> list[Shape]:
+    """What applications send: mixed pipelines, and writes that change nothing."""
+    def shape(name: str, base: str, commands: str, clients: int, times: int = 1) -> Shape:
+        title = f"{times} x ({commands.replace(';', ', ').replace(value, 'v')}), {clients} at once"
+        return Shape(name, title, base, "kvorum-rounds", "--kind", "pipeline", "--commands", commands,
+                     "--times", times, "--groups", clients)
+    value = "v" * VALUE_BYTES
+    present = sampled_keys(1, 1)[0]
+    return [
+        shape("get-set", "write", f"GET k;SET k {value}", 1, 50),
+        shape("set-ping", "write", f"SET k {value};PING", 1, 50),
+        shape("set-publish", "write", f"SET k {value};PUBLISH c m", 1, 50),
+        shape("plain-get", "read", f"GET {present}", 10),
+        shape("read-only-multi", "read", f"MULTI;GET {present};GET {present};EXEC", 10),
+        shape("empty-pop", "read", "RPOP none", 10),
+        shape("failing-set-nx", "read", f"SET {present} v NX", 10),
+    ]
+
+
 class Measure:
     def __init__(self, bin_folder, keys, duration_s, requests):
         self.bench = os.path.join(os.path.abspath(bin_folder), "kvorum-bench")

@@ -29,6 +29,8 @@ def command_of(folder, program):
 def find(folder):
     folder = os.path.abspath(folder)
     found = {name: command_of(folder, program) for name, program in PROGRAMS.items()}
+    if not found["valkey"] and (installed := shutil.which(PROGRAMS["valkey"])):
+        found["valkey"] = [installed]
     return {name: command for name, command in found.items() if command}
 
 

@@ -130,20 +130,22 @@ def started(make):
     return start
 
 
-def kvorum(binary, nodes, *extra, tls=False):
+def kvorum(binary, nodes, *extra, tls=False, at_follower=False):
     def make(system):
         ports = {i: (free_port(), free_port()) for i in range(1, nodes + 1)}
+        proxies = {port: free_port() for port, _ in ports.values() if at_follower}
         members = " ".join(f"{i}=127.0.0.1:{port}@{peer}" for i, (port, peer) in ports.items())
         for i in ports:
             system.start([binary, "--node-id", i, "--cluster-nodes", members, "--dir", "data",
-                          *SECRET, *extra, *(system.tls_options(ports[i][0]) if tls else ())])
+                          *SECRET, *extra, *(system.tls_options(ports[i][0]) if tls else ()),
+                          *(("--proxy-port", proxies[ports[i][0]]) if at_follower else ())])
 
         def leader():
             for port, _ in ports.values():
                 role = ask(port, "ROLE")
                 # A leader that serves: it has followers and a term of its own.
                 if role and role[0] == b"master" and ask(port, "EXISTS", "kvorum-bench") is not None:
-                    return port
+                    return next((proxy for other, proxy in proxies.items() if other != port), port)
             return None
         system.serve(leader)
     return started(make)
@@ -229,6 +231,8 @@ def peers(bin_folder, newer):
         Peer("kvorum-3", "Kvorum, 3 nodes", "on 2 of 3 disks", kvorum(server, 3)),
         Peer("kvorum-3-quorum", "Kvorum, 3 nodes, quorum reads", "on 2 of 3 disks",
              kvorum(server, 3, "--read-mode", "quorum"), quick=False),
+        Peer("kvorum-3-follower", "Kvorum, 3 nodes, at a follower", "on 2 of 3 disks",
+             kvorum(server, 3, at_follower=True), quick=False),
         Peer("kvorum-1", "Kvorum, 1 node", "on the disk", kvorum(server, 1)),
         Peer("roofline", "Roofline, 3 nodes", "on 2 of 3 disks",
              roofline(os.path.join(os.path.abspath(bin_folder), "kvorum-roofline"))),

@@ -5,11 +5,13 @@
 //   transaction  MULTI, ten SETs and EXEC, in one write
 //   queue        BRPOP of one client, which waits, and LPUSH of another
 //   channel      PUBLISH, until each subscriber has the message
+//   pipeline     the inline commands of --commands, so many --times, in one write
 //
 // The next round of a group begins when the last one has ended. Any error ends the program, because
 // the figures would mean something else.
 #include <sys/epoll.h>
 
+#include <algorithm>
 #include <charconv>
 #include <cstdio>
 #include <cstdlib>
@@ -30,9 +32,11 @@ namespace kvorum::load {
 namespace {
 
 constexpr std::string_view kUsage =
-    "kvorum-rounds --port P --kind transaction|queue|channel [--groups 50] [--subscribers 100]\n"
-    "              [--duration 3] [--value-size 64]\n"
+    "kvorum-rounds --port P --kind transaction|queue|channel|pipeline [--groups 50]\n"
+    "              [--subscribers 100] [--duration 3] [--value-size 64]\n"
+    "              [--commands 'GET k;SET k v'] [--times 1]\n"
     "Prints one JSON object: rounds a second, and latencies in microseconds.\n";
+constexpr std::string_view kKinds[] = {"transaction", "queue", "channel", "pipeline"};
 constexpr size_t kWritesOfTransaction = 10;
 constexpr int kPatienceMs = 5000;
 
@@ -45,7 +49,15 @@ struct Shape {
   std::string kind;
   uint64_t subscribers = 0;  // of each group
   std::string value;
+  std::string pipeline;  // inline commands, one in each line
 };
+
+std::string PipelineOf(std::string commands, size_t times) {
+  std::ranges::replace(commands, ';', '\n');
+  std::string all;
+  for (size_t i = 0; i < times; ++i) all += commands + "\n";
+  return all;
+}
 
 // The connections of one round. The last one begins the round; the others wait for what it does.
 class Group {
@@ -77,6 +89,9 @@ class Group {
       }
       AppendRequest(out, {"EXEC"});
       owed_ = kWritesOfTransaction + 2;
+    } else if (shape_.kind == "pipeline") {
+      out += shape_.pipeline;
+      owed_ = static_cast<uint64_t>(std::ranges::count(shape_.pipeline, '\n'));
     } else if (shape_.kind == "queue") {
       AppendRequest(links_[0]->out(), {"BRPOP", name_, "0"});
       AppendRequest(out, {"LPUSH", name_, shape_.value});
@@ -97,7 +112,7 @@ class Group {
     Reply reply;
     size_t done = 0;
     while (ScanReply(link.in().substr(done), reply) == ReplyState::kComplete) {
-      if (reply.kind == '-' || reply.null) Fail(reply.line);
+      if (reply.kind == '-' || (reply.null && shape_.kind != "pipeline")) Fail(reply.line);
       if (owed_ == 0) Fail("more replies than commands");
       done += reply.bytes;
       --owed_;
@@ -127,12 +142,12 @@ int Run(std::map<std::string, std::string, std::less<>>& options) {
     }
     return value;
   };
-  const Shape shape{.kind = options["--kind"],
-                    .subscribers = static_cast<uint64_t>(number("--subscribers")),
-                    .value = std::string(static_cast<size_t>(number("--value-size")), 'v')};
-  if (shape.kind != "transaction" && shape.kind != "queue" && shape.kind != "channel") {
-    Fail(kUsage);
-  }
+  const Shape shape{
+      .kind = options["--kind"],
+      .subscribers = static_cast<uint64_t>(number("--subscribers")),
+      .value = std::string(static_cast<size_t>(number("--value-size")), 'v'),
+      .pipeline = PipelineOf(options["--commands"], static_cast<size_t>(number("--times")))};
+  if (std::ranges::count(kKinds, shape.kind) == 0) Fail(kUsage);
   const Address address{"127.0.0.1", static_cast<uint16_t>(number("--port"))};
   const int epoll = epoll_create1(EPOLL_CLOEXEC);
   std::vector<std::unique_ptr<Group>> groups;
@@ -192,9 +207,14 @@ int Run(std::map<std::string, std::string, std::less<>>& options) {
 }  // namespace kvorum::load
 
 int main(int argc, char** argv) {
-  std::map<std::string, std::string, std::less<>> options{
-      {"--port", ""},           {"--kind", ""},      {"--groups", "50"},
-      {"--subscribers", "100"}, {"--duration", "3"}, {"--value-size", "64"}};
+  std::map<std::string, std::string, std::less<>> options{{"--port", ""},
+                                                          {"--kind", ""},
+                                                          {"--groups", "50"},
+                                                          {"--subscribers", "100"},
+                                                          {"--duration", "3"},
+                                                          {"--value-size", "64"},
+                                                          {"--commands", "GET k;SET k v"},
+                                                          {"--times", "1"}};
   for (int i = 1; i + 1 < argc; i += 2) {
     const auto option = options.find(std::string_view(argv[i]));
     if (option == options.end()) kvorum::load::Fail(kvorum::load::kUsage);
