@@ -226,6 +226,8 @@ class Core {
   void DropLease();
   // `from` leads that term and says that everything up to `index` is committed.
   void LearnCommit(NodeId from, Term term, Index index);
+  // Whether this follower's log has all entries that it knows its leader to have committed.
+  [[nodiscard]] bool MatchesLeader() const;
   // This member's priority, for the leader to know. Elections ignore it.
   void SetPriority(uint8_t priority) { options_.priority = priority; }
   // The times that heartbeats and their answers carry. The core does not use them.

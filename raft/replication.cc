@@ -94,6 +94,12 @@ void Core::LearnCommit(NodeId from, Term term, Index index) {
   CommitTo(std::min(index, follower->matched));
 }
 
+bool Core::MatchesLeader() const {
+  const auto* follower = std::get_if<Follower>(&role_);
+  return follower != nullptr && follower->matched != Index() &&
+         follower->matched >= follower->leader_commit;
+}
+
 void Core::RejectAppend(Index prev, Index hint, Round round) {
   SendNow(std::get<Follower>(role_).leader, AppendReply{.term = hard_state_.term,
                                                         .round = round,

@@ -184,10 +184,18 @@ void Member::Persisted(BatchNumber number) {
 ReadStart Member::StartRead() {
   if (!KnowsTime()) return ReadElsewhere{};
   if (core_.IsLeader()) return reads_.StartAtLeader();
-  if (core_.leader() == NodeId() || restoring()) return ReadElsewhere{};
-  // This node takes no entries, so it may not reach the leader's read point for long.
-  if (disk_room_.spent() || inbox_.index() > core_.commit()) return ReadElsewhere{};
+  // A node that takes no entries may not reach the leader's read point for long.
+  if (core_.leader() == NodeId() || !AppliesEntries()) return ReadElsewhere{};
   return reads_.StartAtFollower();
+}
+
+bool Member::AppliesEntries() const {
+  return !restoring() && !disk_room_.spent() && inbox_.index() <= core_.commit();
+}
+
+bool Member::KeepsUp() const {
+  return core_.IsLeader() || (AppliesEntries() && core_.MatchesLeader() &&
+                              core_.commit() - machine_.applied() <= kApplyEntriesPerTurn);
 }
 
 // A leader counts what is on a member's disk (4.2.1). But a member that is promoted or made leader

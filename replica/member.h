@@ -139,6 +139,8 @@ class Member {
   [[nodiscard]] bool Serves() const {
     return core_.IsReadyLeader() && !core_.IsTransferring() && KnowsTime();
   }
+  // This member will apply the leader's next entry soon, and not from a snapshot.
+  [[nodiscard]] bool KeepsUp() const;
   // False until this member has heard a leader. On a new leader: until it has compared the log's
   // time with enough wall clocks. Such a member serves nobody.
   [[nodiscard]] bool KnowsTime() const { return time_.KnowsTime(); }
@@ -172,6 +174,7 @@ class Member {
   };
 
   void Heed(NodeId from, raft::Message message);
+  [[nodiscard]] bool AppliesEntries() const;
   void TellThatItIsBusy();
   void MaybeRaiseFeature();
   void NoticeFeature();

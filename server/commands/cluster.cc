@@ -345,7 +345,7 @@ constexpr CommandRow kRows[] = {
      .local = Readwrite},
     {.name = "asking",
      .arity = 1,
-     .flags = store::kFlagFast | store::kAclConnection,
+     .flags = store::kFlagFast | store::kAclConnection | store::kFlagImmediate,
      .docs = {"Accepted for cluster clients, and has no effect.", "3.0.0", "cluster", "O(1)"},
      .local = Asking},
 };

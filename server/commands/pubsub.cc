@@ -2,6 +2,7 @@
 //
 // SUBSCRIBE and similar commands, PUBLISH, SPUBLISH, PUBSUB. See server/node/push/pubsub.h.
 #include <array>
+#include <utility>
 
 #include "server/commands/families.h"
 #include "server/commands/local_call.h"
@@ -56,10 +57,15 @@ void Unsubscribe(LocalCall& call) {
 
 template <bool kShard>
 void Publish(LocalCall& call) {
-  const size_t receivers = call.node.notifications().Publish(
-      call.session,
-      {.shard = kShard, .channel = std::string(call.argv[1]), .text = std::string(call.argv[2])});
-  call.reply.Integer(static_cast<int64_t>(receivers));
+  Notifications& notifications = call.node.notifications();
+  Published message{
+      .shard = kShard, .channel = std::string(call.argv[1]), .text = std::string(call.argv[2])};
+  if (!call.in_transaction) {
+    const size_t receivers = notifications.Publish(call.session, std::move(message));
+    return call.reply.Integer(static_cast<int64_t>(receivers));
+  }
+  call.reply.Integer(static_cast<int64_t>(notifications.pubsub().ReceiversOf(message)));
+  call.session.epilogues[call.sequence].messages.push_back(std::move(message));
 }
 
 template <Subject kSubject>
@@ -136,7 +142,7 @@ static_assert(store::ValidRows(kSubcommands));
 constexpr CommandRow kRows[] = {
     {.name = "subscribe",
      .arity = -2,
-     .flags = kFlagsSubscribing | store::kFlagInOrder,
+     .flags = kFlagsSubscribing,
      .docs = {"Starts receiving the messages of channels.", "2.0.0", "pubsub",
               "O(1) per argument."},
      .syntax = "channel [channel ...]",
@@ -151,7 +157,7 @@ constexpr CommandRow kRows[] = {
      .local = Unsubscribe<Subject::kChannel>},
     {.name = "psubscribe",
      .arity = -2,
-     .flags = kFlagsSubscribing | store::kFlagInOrder,
+     .flags = kFlagsSubscribing,
      .docs = {"Starts receiving the messages of all channels that match the patterns.", "2.0.0",
               "pubsub", "O(1) per argument."},
      .syntax = "pattern [pattern ...]",
@@ -166,7 +172,7 @@ constexpr CommandRow kRows[] = {
      .local = Unsubscribe<Subject::kPattern>},
     {.name = "ssubscribe",
      .arity = -2,
-     .flags = kFlagsSubscribing | store::kFlagInOrder,
+     .flags = kFlagsSubscribing,
      .keys = {1, -1, 1},
      .key_use = {store::kKeyNotKey},
      .docs = {"Starts receiving the messages of shard channels.", "7.0.0", "pubsub",
@@ -186,7 +192,7 @@ constexpr CommandRow kRows[] = {
     // After the client's earlier writes: a client that gets the message must find them.
     {.name = "publish",
      .arity = 3,
-     .flags = kFlags | store::kFlagFast | store::kFlagInOrder | store::kFlagMayReplicate,
+     .flags = kFlags | store::kFlagFast | store::kFlagMayReplicate | store::kFlagDeferred,
      .docs = {"Sends a message to a channel's subscribers on all nodes, without storing it.",
               "2.0.0", "pubsub", "O(S + P + N), for S subscribers, P patterns and N nodes."},
      .syntax = "channel message",
@@ -194,7 +200,7 @@ constexpr CommandRow kRows[] = {
      .reach = store::Reach::kFirstChannel},
     {.name = "spublish",
      .arity = 3,
-     .flags = kFlags | store::kFlagFast | store::kFlagInOrder | store::kFlagMayReplicate,
+     .flags = kFlags | store::kFlagFast | store::kFlagMayReplicate | store::kFlagDeferred,
      .keys = {1, 1, 1},
      .key_use = {store::kKeyNotKey},
      .docs = {"Sends a message to a shard channel's subscribers, without storing it.", "7.0.0",

@@ -84,8 +84,7 @@ void Replconf(LocalCall& call) {
   call.reply.Ok();
 }
 
-constexpr uint32_t kFlagsSync =
-    store::kFlagAdmin | store::kFlagNoScript | store::kFlagNoMulti | store::kFlagInOrder;
+constexpr uint32_t kFlagsSync = store::kFlagAdmin | store::kFlagNoScript | store::kFlagNoMulti;
 
 constexpr CommandRow kRows[] = {
     {.name = "psync",

@@ -148,7 +148,7 @@ constexpr CommandRow kRows[] = {
      .local = Role},
     {.name = "time",
      .arity = 1,
-     .flags = store::kFlagLoading | store::kFlagStale | store::kFlagFast,
+     .flags = store::kFlagLoading | store::kFlagStale | store::kFlagFast | store::kFlagDeferred,
      .docs = {"Shows this node's clock as Unix seconds and microseconds.", "2.6.0", "server",
               "O(1)"},
      .tips = "nondeterministic_output",

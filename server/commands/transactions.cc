@@ -94,11 +94,9 @@ std::optional<Steps> StepsOf(LocalCall& call, OpenTransaction& transaction) {
 }
 
 void WithholdReplies(LocalCall& call, Steps& steps) {
-  const std::string placeholder = store::EncodeReplyStep(WithheldReplies::kPlaceholder);
-  call.session.withheld = std::make_unique<WithheldReplies>();
-  call.session.withheld->sequence = call.sequence;
+  const std::string placeholder = store::EncodeReplyStep(ExecEpilogue::kPlaceholder);
   for (const size_t step : steps.replies) {
-    call.session.withheld->by_step[step] =
+    call.session.epilogues[call.sequence].withheld[step] =
         std::exchange(steps.encoded[step], placeholder).substr(1);
   }
 }
@@ -163,13 +161,12 @@ void Exec(LocalCall& call) {
   // The steps cannot wait, so EXEC does it for them.
   if (session.transaction != nullptr && session.transaction->has_admin && !SeesItsWrites(call))
     return;
-  // With watched keys or withheld replies, this node reads the reply first. It must not take an
-  // earlier one for it.
-  const bool reads_reply = !session.watched.empty() ||
-                           (session.transaction != nullptr && session.transaction->confidential);
+  // Earlier writes may break a watch, and most local commands depend on them.
+  const bool alone =
+      !session.watched.empty() || (session.transaction != nullptr && session.transaction->alone);
   const bool admin = session.transaction != nullptr && session.transaction->has_admin &&
                      call.node.access().table().exists();
-  if ((reads_reply && session.Owed()) ||
+  if ((alone && session.Owed()) ||
       (admin && call.node.dispatcher().AskForNewestUsers(session, call.sequence))) {
     call.next = next::Again{Stall::kOrder};
     return;
@@ -235,7 +232,7 @@ void Watch(LocalCall& call) {
   if (!IsAtReadPoint(call)) return;
   // The client's own node notes the keys, and this position (server/node/forward/relay.h).
   if (call.session.link != nullptr) {
-    call.session.position = {call.node.machine().applied()};
+    call.next = next::Reply{.position = {call.node.machine().applied()}};
     return call.reply.Ok();
   }
   KeyWatchers& watchers = call.node.notifications().watchers();
@@ -257,27 +254,25 @@ constexpr uint32_t kFlagsEnding = kFlags | store::kFlagEndsMulti;
 constexpr CommandRow kRows[] = {
     {.name = "multi",
      .arity = 1,
-     .flags = kFlagsEnding | store::kFlagFast | store::kFlagWhileJoining,
+     .flags = kFlagsEnding | store::kFlagFast | store::kFlagWhileJoining | store::kFlagImmediate,
      .docs = {"Queues the following commands until EXEC or DISCARD.", "1.2.0", "transactions",
               "O(1)"},
      .local = Multi},
     {.name = "exec",
      .arity = 1,
-     .flags = kFlagsEnding | store::kFlagWhileJoining,
+     .flags = kFlagsEnding | store::kFlagWhileJoining | store::kFlagImmediate,
      .docs = {"Runs the queued commands atomically, unless a watched key has changed.", "1.2.0",
               "transactions", "That of the queued commands."},
      .local = Exec},
     {.name = "discard",
      .arity = 1,
-     .flags = kFlagsEnding | store::kFlagFast | store::kFlagWhileJoining,
+     .flags = kFlagsEnding | store::kFlagFast | store::kFlagWhileJoining | store::kFlagImmediate,
      .docs = {"Drops the queued commands and forgets the watched keys.", "2.0.0", "transactions",
               "O(N), for N queued commands."},
      .local = Discard},
-    // In its place in a pipeline: earlier writes must be applied first, or they would break the
-    // watch.
     {.name = "watch",
      .arity = -2,
-     .flags = kFlagsEnding | store::kFlagFast | store::kFlagInOrder,
+     .flags = kFlagsEnding | store::kFlagFast,
      .keys = {1, -1, 1},
      .key_use = {store::kKeyRo},
      .docs = {"Makes the next EXEC fail if one of the keys changes before it.", "2.2.0",
@@ -286,7 +281,7 @@ constexpr CommandRow kRows[] = {
      .local = Watch},
     {.name = "unwatch",
      .arity = 1,
-     .flags = kFlags | store::kFlagFast,
+     .flags = kFlags | store::kFlagFast | store::kFlagImmediate,
      .docs = {"Forgets the keys that this connection watches.", "2.2.0", "transactions",
               "O(1) per key."},
      .local = Unwatch},

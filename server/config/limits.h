@@ -28,6 +28,8 @@ inline constexpr size_t kPartialStepBytes = size_t{32} << 10;
 
 // Larger buffers of a client are given back when they are empty.
 inline constexpr size_t kKeptBufferBytes = size_t{1} << 20;
+// The same for its request queue.
+inline constexpr size_t kKeptQueueItems = 256;
 
 // maxmemory-clients is at least this, as in Redis. Above it, clients go first whose sockets have
 // accepted nothing for kStalledClientUs.

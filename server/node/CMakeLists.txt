@@ -3,7 +3,7 @@ kvorum_library(node
     node.cc
     dispatch/dispatcher.cc dispatch/farewell.cc dispatch/input.cc dispatch/parting.cc dispatch/router.cc
     dispatch/slot_gate.cc
-    forward/carried_replies.cc forward/carrier.cc forward/every_group.cc forward/guests.cc
+    forward/carrier.cc forward/every_group.cc forward/guests.cc
     forward/relay.cc forward/relay_host.cc
     execute/batch_sink.cc execute/batches.cc execute/blocked_clients.cc execute/inner_counts.cc
     execute/reads.cc execute/replies.cc execute/wait_list.cc
@@ -13,7 +13,8 @@ kvorum_library(node
     capacity/room.cc capacity/save_points.cc capacity/use_exchange.cc
     cluster/consistency_watch.cc cluster/feature_teller.cc cluster/group_map.cc
     cluster/group_settings.cc cluster/group_teller.cc cluster/neighbours.cc
-    session/client_memory.cc session/login.cc session/session.cc session/sessions.cc session/slow_log.cc
+    session/client_memory.cc session/login.cc session/request_queue.cc
+    session/session.cc session/sessions.cc session/slow_log.cc
     session/statistics.cc
     context/event_log.cc
   LINK kvorum_config kvorum_replica kvorum_store kvorum_disk kvorum_raft kvorum_resp kvorum_base)

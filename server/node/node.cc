@@ -32,7 +32,6 @@
 #include "server/node/execute/reads.h"
 #include "server/node/execute/replies.h"
 #include "server/node/execute/wait_list.h"
-#include "server/node/forward/carried_replies.h"
 #include "server/node/forward/carrier.h"
 #include "server/node/forward/every_group.h"
 #include "server/node/forward/guests.h"
@@ -88,7 +87,7 @@ struct Node::Parts {
         stats(node, now.boot_us),
         sessions(node, stats.count()),
         reads(node, stats, sessions, notifications, access, blocked, replies, inner, budget),
-        batches(node, stats, sessions, replies, room, sink, seed),
+        batches(node, stats, replies, room, sink, seed),
         groups(node),
         group_teller(node, groups, batches),
         neighbours(node, groups),
@@ -104,18 +103,20 @@ struct Node::Parts {
         importer(node, sessions, batches, room, seams.source),
         replicas(node, sessions, snapshots, seams.background),
         watch(node),
-        blocked(node, sessions, notifications.watchers(), reads),
-        replies(node, sessions, blocked),
-        carried(node, stats, sessions, notifications, replies),
-        carrier(node, carried, start),
+        blocked(node, sessions, notifications.watchers(), reads, replies),
+        replies(node, stats, sessions, notifications, blocked,
+                [this](Session& session, const Request& request, const store::CommandRow& row) {
+                  return router.RunDeferred(session, request, row);
+                }),
+        carrier(node, stats, replies, reads, start),
         waits(node, sessions, replies),
         farewell(node, sessions, neighbours, blocked),
         inner(node, index, stats, notifications, access),
-        sink(node, stats, sessions, notifications, replies, reads, inner),
+        sink(node, stats, replies, reads, inner),
         router(node, node, stats, sessions, access, neighbours, room, carrier, blocked, replies,
                reads, batches, farewell, budget,
                [this](Session& session) { input.ProcessBacklog(session); }),
-        relay(node, stats, sessions, groups, replies, carried, carrier),
+        relay(node, stats, sessions, groups, replies, carrier),
         relay_host(
             node, sessions, access, blocked,
             [&node](Session& session) { node.InputEnded(&session); },
@@ -123,7 +124,7 @@ struct Node::Parts {
         every_group(node, sessions, groups, waits,
                     [&node](Session& session) { node.Closed(&session); }),
         slots(node, stats, groups, neighbours, guests, blocked, relay, every_group, router),
-        parting(node, sessions, groups, guests, notifications, blocked, replies, carrier),
+        parting(node, sessions, groups, guests, notifications, blocked, replies, reads, carrier),
         dispatcher(node, index, stats, sessions, neighbours, room, notifications, pause, access,
                    reads, importer, router, slots),
         input(node, stats, sessions, replies, router, dispatcher, budget) {}
@@ -150,7 +151,6 @@ struct Node::Parts {
   ConsistencyWatch watch;
   BlockedClients blocked;
   Replies replies;
-  CarriedReplies carried;
   Carrier carrier;
   WaitList waits;
   Farewell farewell;
@@ -239,8 +239,8 @@ void Node::EndTurn(Now time) {
   parts_->blocked.EndExpired();
   member_.EndTurn();
   parts_->parting.FollowLog();
-  parts_->reads.Serve();
   parts_->carrier.Expire(Micros{config().indoubt_timeout_ms} * 1000);
+  parts_->reads.Serve();
   if (member_.disk_room().IsStale()) parts_->room.LookAtMachine();
   parts_->waits.Check();
   // The leader's address may be known now, or this node may have been removed.
@@ -310,8 +310,7 @@ void Node::Closed(Session* session) {
   parts_->farewell.PayRedirect(*session);
   if (IsOwnClient(session->source)) parts_->stats.count().connections.Add(-1);
   if (IsBoundToTerm(session->source)) parts_->guests.Forget(*session);
-  if (session->kind == PortKind::kProxy || session->open.forwards > 0)
-    parts_->carrier.Forget(*session);
+  parts_->carrier.Forget(*session);
   parts_->sessions.Forget(*session);
 }
 
@@ -418,7 +417,7 @@ void Node::StateReplaced() {
   parts_->notifications.StateReplaced();  // before any reply from the new state
   parts_->access.Follow();
   parts_->router.EntryApplied();
-  parts_->reads.StateReplaced();
+  parts_->reads.Lost();
   parts_->carrier.StateReplaced();
   parts_->watch.Forget();
   parts_->blocked.TryAll();
@@ -456,7 +455,7 @@ bool Node::Drained() const {
 }
 
 bool Node::WantsTurn() const {
-  return parts_->sessions.has_dirty() || parts_->reads.HasReady() || member_.WantsTurn() ||
+  return parts_->sessions.has_dirty() || parts_->reads.WantsTurn() || member_.WantsTurn() ||
          parts_->notifications.Due() || parts_->room.WantsTurn() || parts_->blocked.WantsTurn() ||
          parts_->importer.WantsTurn() || parts_->replicas.WantsTurn();
 }

@@ -100,6 +100,12 @@ size_t SizeOfKeys(const Call& call) {
   return bytes;
 }
 
+bool LacksAllKeys(const Call& call) {
+  KeyList keys;
+  KeysOf(call.row(), call.argv, keys);
+  return std::ranges::all_of(keys, [&](std::string_view key) { return call.Lacks(key); });
+}
+
 void Call::RunAs(const CommandRow& row, Argv arguments) {
   KV_CHECK(row_.route == Route::kWrite);
   Scene scene = scene_;

@@ -77,7 +77,7 @@ class Call {
     bool* met_overdue = nullptr;
     InnerCalls* inner = nullptr;  // may be null
     const User* user = nullptr;   // null: no limits
-    // Not null: a script that may write is tried as a read. Set when that is not enough.
+    // Not null: a write is tried as a read. Set when that is not enough.
     bool* needs_log = nullptr;
     bool imports = false;  // the command is the import's own
   };
@@ -157,6 +157,15 @@ class Call {
     }
     return record;
   }
+  // For CommandRow::changes_nothing. A record that has expired, even partly or only by the clock,
+  // satisfies neither: a write would remove it, and that must happen on every replica.
+  [[nodiscard]] bool Lacks(std::string_view key) const {
+    return Db() == nullptr || Db()->Find(key) == nullptr;
+  }
+  [[nodiscard]] bool HasUnexpired(std::string_view key) const {
+    const Record* const record = Find(key);
+    return record != nullptr && !record->PartlyExpiredAt(display_now());
+  }
   // Null when the database never had a key.
   [[nodiscard]] const Database* Db() const { return context_.keyspace.Get(scene_.database); }
 
@@ -173,11 +182,11 @@ class Call {
   [[nodiscard]] const Record* FindForWriteIn(size_t number, std::string_view key);
   Database& WritableDb() { return WritableDb(scene_.database); }
   Database& WritableDb(size_t number) {
-    KV_CHECK(row_.route == Route::kWrite);
+    KV_CHECK(row_.route == Route::kWrite && context_.needs_log == nullptr);
     return context_.keyspace.Open(number);
   }
   Keyspace& WritableKeyspace() {
-    KV_CHECK(row_.route == Route::kWrite);
+    KV_CHECK(row_.route == Route::kWrite && context_.needs_log == nullptr);
     return context_.keyspace;
   }
   // Deletes a key. Returns whether it was there and had not expired.
@@ -366,6 +375,8 @@ class Call {
 
 // A CommandRow::growth for commands that copy the values of their keys.
 [[nodiscard]] size_t SizeOfKeys(const Call& call);
+// CommandRow::changes_nothing of pops.
+[[nodiscard]] bool LacksAllKeys(const Call& call);
 
 // The error for a command that must not run because of the import, or "".
 [[nodiscard]] std::string ImportRefusal(const ImportState& import, const CommandRow& row);

@@ -120,10 +120,9 @@ enum CommandFlag : uint64_t {
   kFlagMovableKeys = 1U << 16,
   kFlagAllowBusy = 1U << 17,
   kFlagNoMulti = 1U << 18,
-  // COMMAND does not show these three: runs between MULTI and EXEC; waits until the session has all
-  // replies; allowed for a RESP2 client that has subscribed.
+  // COMMAND does not show these two: runs between MULTI and EXEC; allowed for a RESP2 client that
+  // has subscribed.
   kFlagEndsMulti = 1U << 19,
-  kFlagInOrder = 1U << 20,
   kFlagWhileSubscribed = 1U << 21,
   // Nor these two: a local command whose reply depends on the users; a write that may change them.
   kFlagSeesUsers = 1U << 22,
@@ -143,6 +142,11 @@ enum CommandFlag : uint64_t {
   // only the session, whatever slots its arguments have.
   kFlagWhileJoining = uint64_t{1} << 32,
   kFlagAnySlot = uint64_t{1} << 33,
+  // A local command runs when its session has all earlier replies, and before any later request is
+  // admitted. With these two, later requests need not wait: it runs on admission, and only its
+  // reply waits; it runs when the earlier replies are there.
+  kFlagImmediate = uint64_t{1} << 34,
+  kFlagDeferred = uint64_t{1} << 35,
 };
 
 // The things that a request touches beside its keys. A user needs the right for them, too.
@@ -225,6 +229,10 @@ struct CommandRow {
   // For a short request that can add much data: about how many bytes it would add now. The leader
   // paces a pipeline by it, so that eviction keeps up. It decides no result.
   size_t (*growth)(const Call&) = nullptr;
+  // For a write: whether the handler would leave the present state as it is. Then the request may
+  // run as a read, without a log entry. Not for removals: they must follow an earlier write that is
+  // in doubt, or that write could appear behind them.
+  bool (*changes_nothing)(const Call&) = nullptr;
 
   [[nodiscard]] constexpr std::span<const CommandRow> subcommands() const {
     return {subcommand_rows, subcommand_count};

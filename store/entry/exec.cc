@@ -73,6 +73,20 @@ void Exec(Call& call) {
   for (size_t i = 0; i < steps.size(); ++i) RunStep(call, steps[i], i, argv);
 }
 
+// The log decides whether a watched key has changed.
+bool OnlyReads(const Call& call) {
+  Reader watches(call.Arg(kExecWatchesAt));
+  watches.Varint();
+  std::vector<std::string_view> step;
+  uint8_t database = 0;
+  return watches.Done() && std::ranges::all_of(call.argv.subspan(3), [&](std::string_view bytes) {
+           if (IsReplyStep(bytes)) return true;
+           if (!DecodeStep(bytes, database, step)) return false;
+           const CommandRow* const row = StoreIndex().FindFor(step);
+           return row != nullptr && row->route == Route::kRead;
+         });
+}
+
 constexpr CommandRow kRows[] = {
     {.name = "exec",
      .opcode = Opcode::kExec,
@@ -84,7 +98,8 @@ constexpr CommandRow kRows[] = {
      .docs = {"Runs the queued commands atomically, unless a watched key has changed.", "1.2.0",
               "transactions", "That of the queued commands."},
      .handler = Exec,
-     .reach = Reach::kKnownWhenRun},
+     .reach = Reach::kKnownWhenRun,
+     .changes_nothing = OnlyReads},
 };
 static_assert(ValidRows(kRows));
 

@@ -159,6 +159,10 @@ void Lmove(Call& call) {
 
 void Rpoplpush(Call& call) { MoveElement(call, ListEnd::kRight, ListEnd::kLeft); }
 
+bool HasNothingToMove(const Call& call) {
+  return call.Lacks(call.Arg(1)) && (call.Lacks(call.Arg(2)) || call.HasUnexpired(call.Arg(2)));
+}
+
 constexpr CommandRow kRows[] = {
     {.name = "lpop",
      .opcode = Opcode::kLpop,
@@ -172,7 +176,8 @@ constexpr CommandRow kRows[] = {
               "O(log N + M), for M elements removed from N."},
      .syntax = "key [count]",
      .handler = Pop<ListEnd::kLeft>,
-     .check = CheckPop<ListEnd::kLeft>},
+     .check = CheckPop<ListEnd::kLeft>,
+     .changes_nothing = LacksAllKeys},
     {.name = "rpop",
      .opcode = Opcode::kRpop,
      .arity = -2,
@@ -185,7 +190,8 @@ constexpr CommandRow kRows[] = {
               "O(log N + M), for M elements removed from N."},
      .syntax = "key [count]",
      .handler = Pop<ListEnd::kRight>,
-     .check = CheckPop<ListEnd::kRight>},
+     .check = CheckPop<ListEnd::kRight>,
+     .changes_nothing = LacksAllKeys},
     {.name = "lmpop",
      .opcode = Opcode::kLmpop,
      .arity = -4,
@@ -198,7 +204,8 @@ constexpr CommandRow kRows[] = {
               "O(log N + M), for M elements removed from N."},
      .syntax = "numkeys key [key ...] <LEFT | RIGHT> [COUNT count]",
      .handler = Lmpop,
-     .check = CheckLmpop},
+     .check = CheckLmpop,
+     .changes_nothing = LacksAllKeys},
     {.name = "lmove",
      .opcode = Opcode::kLmove,
      .arity = 5,
@@ -211,7 +218,8 @@ constexpr CommandRow kRows[] = {
               "list", "O(log N), for a value with N elements."},
      .syntax = "source destination <LEFT | RIGHT> <LEFT | RIGHT>",
      .handler = Lmove,
-     .check = CheckLmove},
+     .check = CheckLmove,
+     .changes_nothing = HasNothingToMove},
     {.name = "rpoplpush",
      .opcode = Opcode::kRpoplpush,
      .arity = 3,
@@ -223,7 +231,8 @@ constexpr CommandRow kRows[] = {
      .docs = {"Moves the tail element of a list atomically to the head of another.", "1.2.0",
               "list", "O(log N), for a value with N elements."},
      .syntax = "source destination",
-     .handler = Rpoplpush},
+     .handler = Rpoplpush,
+     .changes_nothing = HasNothingToMove},
 };
 static_assert(ValidRows(kRows));
 

@@ -110,6 +110,16 @@ void Set(Call& call) {
   if (!set.get) call.reply.Ok();
 }
 
+bool IsKeyPresent(const Call& call) { return call.HasUnexpired(call.Arg(1)); }
+
+bool IsSetNxOfPresentKey(const Call& call) {
+  if (call.argc() == 3) return false;
+  StringOptions set;
+  std::optional<UnixMs> deadline;
+  return ParseSet(call.argv, call.feature_level(), call.log_time(), call.reply, set, deadline) &&
+         set.nx && IsKeyPresent(call);
+}
+
 void Setnx(Call& call) {
   const bool absent = call.FindForWrite(call.Arg(1)) == nullptr;
   if (absent) SetUntil(call, call.Arg(1), Record::Encode(call.Arg(2)), std::nullopt);
@@ -331,7 +341,8 @@ constexpr CommandRow kRows[] = {
                "EXAT unix-time-seconds | "
                "PXAT unix-time-milliseconds | KEEPTTL]",
      .handler = Set,
-     .check = CheckSet},
+     .check = CheckSet,
+     .changes_nothing = IsSetNxOfPresentKey},
     {.name = "setnx",
      .opcode = Opcode::kSetnx,
      .arity = 3,
@@ -342,7 +353,8 @@ constexpr CommandRow kRows[] = {
      .key_use = {kKeyOw | kKeyInsert},
      .docs = {"Writes a string unless the key exists.", "1.0.0", "string", "O(1)"},
      .syntax = "key value",
-     .handler = Setnx},
+     .handler = Setnx,
+     .changes_nothing = IsKeyPresent},
     {.name = "setex",
      .opcode = Opcode::kSetex,
      .arity = 4,

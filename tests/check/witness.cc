@@ -15,11 +15,8 @@ namespace {
 
 using model::Model;
 
-// A script that only reads may run behind a whole entry, as reads do. If it should have written,
-// the model writes, and later replies differ.
-bool RanAsRead(const Op& op) {
-  return IsRead(op) || (op.argv.front() == "EVAL" && op.rank == UINT32_MAX);
-}
+// A write that changes nothing may run behind a whole entry, as reads do.
+bool RanAsRead(const Op& op) { return IsRead(op) || op.rank == UINT32_MAX; }
 
 // By place in the log. Reads of the same state are ordered by invocation.
 std::vector<const Op*> InLogOrder(const History& history) {
@@ -72,6 +69,7 @@ class Replay {
       if (std::string fault = ReadsBefore(index); !fault.empty()) return fault;
       time_ = entry.time_ms;
       model_.Forget(time_);
+      if (std::string fault = ReadsAt(index, 0); !fault.empty()) return fault;
       for (uint32_t rank = 1; rank <= entry.commands.size(); ++rank) {
         std::string fault = Command(index, rank, entry.commands[rank - 1]);
         if (!fault.empty()) return fault;
@@ -88,7 +86,23 @@ class Replay {
     while (Head() != nullptr && Head()->position < index) {
       const Op& op = *ops_[next_++];
       if (!RanAsRead(op)) return "acknowledged, but not in the log: " + Describe(op) + "\n";
+      const LogCommand command{op.argv, op.database};
+      const auto before = IsRead(op) ? std::vector<Before>() : ValuesBefore(command);
       if (!SameReply(op, model_, time_)) return Wrong(op);
+      for (const Before& one : before) {
+        if (ValueOf(one.database, one.key) == one.value) continue;
+        return "changes data, but is not in the log: " + Describe(op) + "\n";
+      }
+    }
+    return {};
+  }
+
+  // Checks reads of the state behind so many commands of the entry at `index`.
+  std::string ReadsAt(Index index, uint32_t rank) {
+    while (Head() != nullptr && Head()->position == index && Head()->rank == rank &&
+           RanAsRead(*Head())) {
+      const Op& read = *ops_[next_++];
+      if (!SameReply(read, model_, time_)) return Wrong(read);
     }
     return {};
   }
@@ -97,7 +111,7 @@ class Replay {
     const Op* op = Head();
     if (!Model::Knows(command.argv)) {  // an entry of the leader's own
       if (command.argv.front() == "EVICT") Evict(command, index);
-      return {};
+      return ReadsAt(index, rank);
     }
     const std::vector<Before> before = ValuesBefore(command);
     if (ChangesDatabase(command)) changed_[{0, kWatchedKey}] = index;
@@ -119,12 +133,7 @@ class Replay {
     for (const Before& one : before) {
       if (ValueOf(one.database, one.key) != one.value) changed_[{one.database, one.key}] = index;
     }
-    while (Head() != nullptr && Head()->position == index && Head()->rank == rank &&
-           RanAsRead(*Head())) {
-      const Op& read = *ops_[next_++];
-      if (!SameReply(read, model_, time_)) return Wrong(read);
-    }
-    return {};
+    return ReadsAt(index, rank);
   }
 
   // ---- when keys have changed, for WATCH and for evictions ----

@@ -17,6 +17,7 @@ kvorum_library(simulator
     scenarios_groups.cc
     scenarios_leases.cc
     scenarios_membership.cc
+    scenarios_pipelines.cc
     scenarios_reads.cc
     scenarios_replicas.cc
     scenarios_replication.cc

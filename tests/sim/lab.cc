@@ -104,8 +104,8 @@ std::string Lab::Ask(NodeId id, std::vector<std::string> argv, Micros patience,
 
 std::string Lab::Raw(NodeId id, server::PortKind kind, const std::string& bytes, Micros patience) {
   const auto reply = std::make_shared<std::string>();
-  const uint64_t connection = node(id).Connect(
-      kind, [reply](const std::string& some, server::Position) { *reply += some; }, [] {});
+  const uint64_t connection =
+      node(id).Connect(kind, [reply](const std::string& some) { *reply += some; }, [] {});
   if (connection == 0) return {};
   node(id).SendBytes(connection, bytes);
   Until([&reply] { return reply->ends_with("\r\n"); }, patience);

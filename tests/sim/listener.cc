@@ -62,7 +62,7 @@ void Listener::Connect() {
   const uint64_t generation = ++generation_;
   connection_ = world_.node(node_).Connect(
       server::PortKind::kProxy,
-      [this, generation](const std::string& bytes, server::Position) {
+      [this, generation](const std::string& bytes) {
         if (generation == generation_) OnBytes(bytes);
       },
       [this, generation] {
@@ -118,7 +118,7 @@ void Listener::Later(Micros delay, void (Listener::*next)()) {
 }
 
 void Listener::Send(const std::vector<std::string>& argv, Done done) {
-  Trace("-> " + argv[0] + " " + argv[1]);
+  Trace("-> " + argv[0] + (argv.size() > 1 ? " " + argv[1] : ""));
   sent_.push_back(std::move(done));
   world_.node(node_).SendBytes(connection_, Encode(argv));
   world_.events().After(kPatienceUs, [this, generation = generation_, replies = replies_] {
@@ -136,8 +136,7 @@ void Listener::Act() {
   if (stopped_) return;
   const uint64_t dice = rng_.Below(10);
   if (dice < 4) {
-    Write();
-    // A read right behind a write is executed within the same entry.
+    rng_.OneIn(1, 3) ? WriteInTransaction() : Write();
     if (dice < 2)
       Send({"GET", "key0"}, [this](const model::Reply& reply) { Check("key0", reply); });
     return;
@@ -175,6 +174,21 @@ void Listener::Write() {
       if (!Succeeded(reply)) return Next();
       Send({"PUBLISH", "news", note}, [this](const model::Reply&) { Next(); });
     });
+  });
+}
+
+// The message must not come before the writes, nor without them.
+void Listener::WriteInTransaction() {
+  const uint64_t number = ++count_;
+  const std::string note = Note{name_, number, world_.events().now()}.Text();
+  const auto ignore = [](const model::Reply&) {};
+  Send({"MULTI"}, ignore);
+  Send({"PUBLISH", "news", note}, ignore);
+  Send({"SET", NewsOf(name_), std::to_string(number)}, ignore);
+  Send({"SET", note, "x", "PX", "30"}, ignore);
+  Send({"EXEC"}, [this](const model::Reply& reply) {
+    Succeeded(reply);
+    Next();
   });
 }
 

@@ -64,6 +64,7 @@ class Listener {
   // The reply to GET must equal the copy.
   void Check(const std::string& key, const model::Reply& reply);
   void Write();
+  void WriteInTransaction();
   void SayGoodbye();
   void Send(const std::vector<std::string>& argv, Done done);
   bool Succeeded(const model::Reply& reply);

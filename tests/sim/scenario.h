@@ -26,6 +26,7 @@ std::span<const Scenario> ClientScenarios();  // time and client semantics
 std::span<const Scenario> GroupScenarios();
 std::span<const Scenario> LeaseScenarios();
 std::span<const Scenario> MembershipScenarios();
+std::span<const Scenario> PipelineScenarios();
 std::span<const Scenario> ReadScenarios();
 std::span<const Scenario> ReplicaScenarios();
 std::span<const Scenario> UpgradeScenarios();

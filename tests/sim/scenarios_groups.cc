@@ -29,7 +29,7 @@ NodeId FirstFollower(const Lab& lab) { return lab.Others(lab.leader()).front(); 
 // A connection to a proxy port whose replies are read later.
 std::shared_ptr<std::string> SendAndListen(Lab& lab, NodeId at, const std::string& bytes) {
   auto replies = std::make_shared<std::string>();
-  const auto hear = [replies](const std::string& some, server::Position) { *replies += some; };
+  const auto hear = [replies](const std::string& some) { *replies += some; };
   lab.node(at).SendBytes(lab.node(at).Connect(server::PortKind::kProxy, hear, [] {}), bytes);
   return replies;
 }
@@ -41,8 +41,7 @@ void PipelinesCrossADivision(Lab& lab) {
   const NodeId at(1 + lab.rng.Below(6));
   const auto replies = std::make_shared<std::string>();
   const uint64_t connection = lab.node(at).Connect(
-      server::PortKind::kProxy,
-      [replies](const std::string& some, server::Position) { *replies += some; }, [] {});
+      server::PortKind::kProxy, [replies](const std::string& some) { *replies += some; }, [] {});
   std::string expected;
   for (int i = 1; i <= kRounds; ++i) {
     if (i == kRounds / 4) SendAndListen(lab, leader, std::string(kDivideLine) + "\r\n");
@@ -53,6 +52,27 @@ void PipelinesCrossADivision(Lab& lab) {
   lab.Until([&] { return replies->size() >= expected.size(); }, kAnswerUs);
   lab.Expect(*replies == expected, "all replies in their order, not: " + *replies);
   lab.Expect(lab.world().HasFounded(NodeId(4)), "the group has divided");
+}
+
+// The follower hears of the cut late. Key a moves, and key b stays.
+void ReadsAndWritesCrossADivision(Lab& lab) {
+  constexpr int kRounds = 40;
+  const NodeId leader = BeginWithLearners(lab);
+  const NodeId at = FirstFollower(lab);
+  MustTell(lab, "SET a x");
+  lab.network().Slow(leader, at, 10'000);
+  const auto replies = std::make_shared<std::string>();
+  const uint64_t connection = lab.node(at).Connect(
+      server::PortKind::kProxy, [replies](const std::string& some) { *replies += some; }, [] {});
+  std::string expected;
+  for (int i = 1; i <= kRounds; ++i) {
+    if (i == kRounds / 4) SendAndListen(lab, leader, std::string(kDivideLine) + "\r\n");
+    lab.node(at).SendBytes(connection, "GET a\r\nINCR b\r\n");
+    expected += "$1\r\nx\r\n:" + std::to_string(i) + "\r\n";
+    lab.Run(lab.Random(100, 3'000));
+  }
+  lab.Until([&] { return replies->size() >= expected.size(); }, 2 * kAnswerUs);
+  lab.Expect(*replies == expected, "all replies in their order, not: " + *replies);
 }
 
 void FounderIsAway(Lab& lab) {
@@ -273,6 +293,7 @@ constexpr Scenario kScenarios[] = {
     {180, "a carried pop whose answer is lost in a division does not wait for ever",
      CarriedPopIsLost},
     {181, "a founder whose disk has lost the cut finds its group", FounderLosesTheCut},
+    {182, "pipelined reads before writes get no error in a division", ReadsAndWritesCrossADivision},
 };
 
 }  // namespace

@@ -353,7 +353,7 @@ void ClientsOfARemovedNode(Lab& lab) {  // 52
   std::string heard;
   bool closed = false;
   const uint64_t connection = lab.node(gone).Connect(
-      PortKind::kCluster, [&](const std::string& bytes, server::Position) { heard += bytes; },
+      PortKind::kCluster, [&](const std::string& bytes) { heard += bytes; },
       [&] { closed = true; });
   lab.node(gone).SendBytes(connection, "*2\r\n$3\r\nGET\r\n$1\r\nk\r\n");
   lab.Until([&] { return closed; }, 2'000'000);

@@ -21,8 +21,8 @@ class ByteReplica {
     node_ = id;
     life_ = lab_.node(id).life();
     link_ = lab_.node(id).Connect(
-        server::PortKind::kCluster,
-        [heard = heard_](const std::string& some, server::Position) { *heard += some; }, [] {});
+        server::PortKind::kCluster, [heard = heard_](const std::string& some) { *heard += some; },
+        [] {});
     if (link_ != 0)
       lab_.node(id).SendBytes(link_, "REPLCONF version 9.0.0\nPSYNC " + id_ + " " +
                                          std::to_string(bytes_.size() + 1) + "\n");

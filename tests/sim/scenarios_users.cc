@@ -17,8 +17,7 @@ class Caller {
       : lab_(lab),
         node_(node),
         id_(lab.node(node).Connect(
-            server::PortKind::kProxy,
-            [heard = heard_](const std::string& some, server::Position) { *heard += some; },
+            server::PortKind::kProxy, [heard = heard_](const std::string& some) { *heard += some; },
             [] {})) {}
 
   void Send(const std::string& lines) { lab_.node(node_).SendBytes(id_, lines + "\n"); }

@@ -17,8 +17,7 @@ NodeId SomeNode(Lab& lab) { return NodeId(1 + lab.rng.Below(3)); }
 std::string Talk(Lab& lab, NodeId id, const std::string& bytes, const std::string& until) {
   const auto heard = std::make_shared<std::string>();
   const uint64_t client = lab.node(id).Connect(
-      PortKind::kProxy, [heard](const std::string& some, server::Position) { *heard += some; },
-      [] {});
+      PortKind::kProxy, [heard](const std::string& some) { *heard += some; }, [] {});
   lab.node(id).SendBytes(client, bytes);
   lab.Until([&] { return heard->ends_with(until); }, 2'000'000);
   lab.node(id).Disconnect(client);
@@ -33,7 +32,7 @@ void DeadWorkers(Lab& lab) {  // 130
     const NodeId id = SomeNode(lab);
     const char* const behind = lab.rng.OneIn(1, 3) ? "" : "PING\r\n";
     const uint64_t worker =
-        lab.node(id).Connect(PortKind::kProxy, [](const std::string&, server::Position) {}, [] {});
+        lab.node(id).Connect(PortKind::kProxy, [](const std::string&) {}, [] {});
     lab.node(id).SendBytes(worker, "BLPOP " + queue + " 0\r\n" + behind);
     lab.Run(lab.Random(5'000, 50'000));
     if (lab.rng.OneIn(1, 4)) lab.Fault(FaultKind::kKill, lab.leader(), lab.Random(5'000, 100'000));
@@ -97,7 +96,7 @@ void RemovedNode(Lab& lab) {  // 134
   std::string heard;
   bool closed = false;
   const uint64_t worker = lab.node(removed).Connect(
-      PortKind::kProxy, [&heard](const std::string& bytes, server::Position) { heard += bytes; },
+      PortKind::kProxy, [&heard](const std::string& bytes) { heard += bytes; },
       [&closed] { closed = true; });
   lab.node(removed).SendBytes(worker, "BLPOP queue 0\r\n");
   lab.Run(lab.Random(5'000, 50'000));

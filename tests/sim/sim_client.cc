@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <tuple>
 #include <utility>
 
 #include "tests/model/text.h"
@@ -126,15 +127,20 @@ bool SimClient::Connect() {
   }
   chosen_ = false;
   replies_.clear();
+  positions_.clear();
+  newest_ = {};
   // Ignore bytes that an earlier connection still delivers.
   const uint64_t generation = ++generation_;
   connection_ = world_.node(node_).Connect(
       kind_,
-      [this, generation](const std::string& bytes, server::Position position) {
-        if (generation == generation_ && connection_ != 0) OnReply(bytes, position);
+      [this, generation](const std::string& bytes) {
+        if (generation == generation_ && connection_ != 0) OnReply(bytes);
       },
       [this, generation] {
         if (generation == generation_) OnClosed();
+      },
+      [this, generation](server::Position position) {
+        if (generation == generation_) positions_.push_back(position);
       });
   return connection_ != 0;
 }
@@ -143,6 +149,21 @@ void SimClient::Disconnect() {
   if (connection_ != 0) world_.node(node_).Disconnect(connection_);
   connection_ = 0;
   ++generation_;
+}
+
+// Local commands are immediate, deferred or barriers in the request queue.
+std::vector<std::string> SimClient::DrawCompanion() {
+  switch (rng_.Below(12)) {
+    case 0:
+    case 1:
+      return {"ECHO", "e" + std::to_string(rng_.Next())};
+    case 2:
+      return {"PUBLISH", "nobody", "x"};
+    case 3:
+      return {"CLIENT", "ID"};
+    default:
+      return {};
+  }
 }
 
 void SimClient::Send(std::deque<Pending> batch) {
@@ -163,6 +184,8 @@ void SimClient::Send(std::deque<Pending> batch) {
     const std::vector<std::vector<std::string>> commands = OnTheWire(pending.op.argv);
     pending.replies.clear();
     pending.owed = commands.size();
+    pending.companion = batch.size() > 1 ? DrawCompanion() : std::vector<std::string>();
+    if (!pending.companion.empty()) bytes += Encode(pending.companion);
     for (const std::vector<std::string>& command : commands) bytes += Encode(command);
     if (!piecemeal) continue;
     pending.op.invoked = world_.events().now() + delay;
@@ -214,22 +237,38 @@ void SimClient::OnClosed() {
   Proceed();
 }
 
-void SimClient::OnReply(const std::string& bytes, server::Position position) {
+void SimClient::OnReply(const std::string& bytes) {
   replies_ += bytes;
-  const bool several = sent_.size() > 1;
   for (size_t length = ReplyLength(replies_); length != 0 && !sent_.empty();
        length = ReplyLength(replies_)) {
     Pending& first = sent_.front();
-    first.replies.push_back(replies_.substr(0, length));
+    std::string reply = replies_.substr(0, length);
     replies_.erase(0, length);
-    if (first.replies.size() < first.owed) continue;
-    // The position belongs to the newest reply. So it counts only if no other reply has come or
-    // will come.
-    const bool alone = !several && sent_.size() == 1 && replies_.empty();
-    OneReply(Outcome(first), alone ? position : server::Position());
+    const server::Position position = positions_.at(0);
+    positions_.pop_front();
+    if (const auto companion = std::exchange(first.companion, {}); !companion.empty()) {
+      const bool right =
+          companion[0] == "ECHO" ? reply.ends_with(companion[1] + "\r\n") : reply.starts_with(':');
+      if (!right && !reply.starts_with("-CLUSTERDOWN"))
+        world_.Fail(companion[0] + " gets " + reply);
+      continue;
+    }
+    CheckOrder(first, position);
+    first.replies.push_back(std::move(reply));
+    if (first.replies.size() == first.owed) OneReply(Outcome(first), position);
   }
   if (!replies_.empty() && sent_.empty()) world_.Fail("a reply to nothing: " + replies_);
   if (sent_.empty()) Proceed();
+}
+
+// Within one shard, no reply shows an older state than the reply before it.
+void SimClient::CheckOrder(const Pending& pending, server::Position position) {
+  if (position.index == Index() || world_.HasDivided()) return;
+  if (std::tie(position.index, position.rank) < std::tie(newest_.index, newest_.rank)) {
+    world_.Fail(check::Describe(pending.op) + " is answered from index " +
+                std::to_string(position.index.value()) + ", before an earlier reply's state");
+  }
+  newest_ = position;
 }
 
 // The reply to the last of its commands. If an earlier one was refused, EXEC only says that nothing

@@ -46,6 +46,8 @@ class SimClient {
     Index committed;  // known anywhere when the command was sent
     size_t owed = 1;  // replies: a transaction gets several
     std::vector<std::string> replies;
+    std::vector<std::string>
+        companion;  // a local command that is sent first, and is not answered yet
     std::function<void(const check::Op&)> done;
   };
 
@@ -55,9 +57,11 @@ class SimClient {
   void SendAgain(Micros delay);
   bool Connect();
   void Disconnect();
-  void OnReply(const std::string& bytes, server::Position position);
+  void OnReply(const std::string& bytes);
   void OnClosed();
   void OnTimeout(uint64_t attempt);
+  std::vector<std::string> DrawCompanion();
+  void CheckOrder(const Pending& pending, server::Position position);
   static std::string Outcome(Pending& pending);
   void OneReply(const std::string& reply, server::Position position);
   bool Refused(const std::string& reply);
@@ -74,6 +78,8 @@ class SimClient {
   uint64_t generation_ = 0;  // of the connection
   uint64_t connection_ = 0;
   std::string replies_;
+  std::deque<server::Position> positions_;  // of the replies that are still to be read
+  server::Position newest_;                 // of this connection's replies
   bool running_ = false;
   bool stopped_ = false;
   bool thinking_ = false;  // the next operation is scheduled

@@ -177,6 +177,8 @@ void SimNode::Start() {
       *process.booted.snapshots,
       server::NodeSeams{process, process, process, process, process, server::LocalFamilies()},
       life_, world_.plan().equal_timeouts ? 1 : disk_rng_.Next(), Clocks());
+  process.node->sessions().ObserveReplies(
+      [this](const server::Session& session, uint64_t sequence) { Replied(session, sequence); });
   world_.WatcherOf(id_).Booted(*this, restart);
   world_.network().Started(id_);
   Kick(turn_rng_.Between(0, kBootMostUs));
@@ -403,6 +405,17 @@ void SimNode::EndTurn(uint64_t life) {
   TurnEnded(life);
 }
 
+// Replies of a connection leave in the order of its requests, without gaps.
+void SimNode::Replied(const server::Session& session, uint64_t sequence) {
+  const auto it = process_->clients.find(reinterpret_cast<uintptr_t>(session.owner));
+  if (it == process_->clients.end() || session.replica.follows_by != nullptr) return;
+  if (sequence != session.commands) {
+    world_.Fail("reply " + std::to_string(session.commands) + " of a client of " + Name() +
+                " is that of request " + std::to_string(sequence));
+  }
+  if (it->second.position) it->second.position(session.position);
+}
+
 // A client's timeout would hide a reply that is lost.
 void SimNode::CheckReplies() {
   for (const auto& [id, session] : process_->node->sessions().all()) {
@@ -445,9 +458,9 @@ void SimNode::Flush() {
     // A connection keeps the order of its bytes.
     Micros& due = it->second.reply_due;
     due = std::max(due, world_.events().now() + world_.network().ClientDelay());
-    world_.events().At(due,
-                       [reply = it->second.reply, position = std::exchange(session.position, {}),
-                        bytes = std::exchange(session.output, {})] { reply(bytes, position); });
+    world_.events().At(due, [reply = it->second.reply, bytes = std::exchange(session.output, {})] {
+      reply(bytes);
+    });
     process.node->Touch(&session);
   });
 }
@@ -517,14 +530,15 @@ void SimNode::PeerUnreachable(NodeId peer) {
 
 // ---- clients ----------------------------------------------------------------------------------
 
-uint64_t SimNode::Connect(server::PortKind kind,
-                          std::function<void(std::string, server::Position)> reply,
-                          std::function<void()> closed) {
+uint64_t SimNode::Connect(server::PortKind kind, std::function<void(std::string)> reply,
+                          std::function<void()> closed,
+                          std::function<void(server::Position)> position) {
   if (!alive()) return 0;
   const uint64_t number = ++process_->last_client;
   SimProcess::Client& client = process_->clients[number];
   client.reply = std::move(reply);
   client.closed = std::move(closed);
+  client.position = std::move(position);
   Input([this, number, kind] {
     const auto it = process_->clients.find(number);
     if (it == process_->clients.end()) return;
@@ -557,7 +571,7 @@ void SimNode::Disconnect(uint64_t connection) {
   if (breaks) return Close(connection);
   const auto client = process_->clients.find(connection);
   if (client == process_->clients.end()) return;
-  client->second.reply = [](const std::string&, server::Position) {};
+  client->second.reply = [](const std::string&) {};
   client->second.closed = [] {};
   // Behind the bytes that are still on their way.
   world_.events().At(std::max(client->second.send_due, world_.events().now()),

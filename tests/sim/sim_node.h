@@ -100,10 +100,12 @@ class SimNode {
   void PeerUnreachable(NodeId peer);
 
   // ---- clients ----------------------------------------------------------------------------------
-  // Returns the number of a connection, or 0 if nobody listens. `reply` gets bytes, and the state
-  // that the last of them shows. `closed` is called when the process dies.
-  uint64_t Connect(server::PortKind kind, std::function<void(std::string, server::Position)> reply,
-                   std::function<void()> closed);
+  // Returns the number of a connection, or 0 if nobody listens. `reply` gets bytes. `closed` is
+  // called when the process dies. `position` gets the state that each reply shows, before its bytes
+  // arrive.
+  uint64_t Connect(server::PortKind kind, std::function<void(std::string)> reply,
+                   std::function<void()> closed,
+                   std::function<void(server::Position)> position = {});
   void SendBytes(uint64_t connection, std::string bytes);
   // The client goes. The node reads the end of the stream, and closes its side when it is ready; or
   // the connection breaks at once.
@@ -121,6 +123,7 @@ class SimNode {
   void Kick(Micros delay);
   void BeginTurn(uint64_t life);
   void EndTurn(uint64_t life);
+  void Replied(const server::Session& session, uint64_t sequence);
   void CheckReplies();
   void TurnEnded(uint64_t life);
   void Flush();

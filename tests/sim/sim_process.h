@@ -29,8 +29,9 @@ class SimProcess final : public replica::LogDisk,
  public:
   struct Client {
     server::Session* session = nullptr;
-    std::function<void(std::string, server::Position)> reply;
+    std::function<void(std::string)> reply;
     std::function<void()> closed;
+    std::function<void(server::Position)> position;
     Micros send_due = 0;  // arrival of the newest bytes
     Micros reply_due = 0;
   };

@@ -527,10 +527,9 @@ void Unpack(const store::EnvelopeCommand& command, check::LogCommand& copy) {
   std::vector<std::string_view> step;
   uint8_t database = 0;
   for (size_t i = 3; i < command.args.size(); ++i) {
-    if (i > 3) copy.argv.emplace_back("|");
-    if (store::DecodeStep(command.args[i], database, step)) {
-      copy.argv.insert(copy.argv.end(), step.begin(), step.end());
-    }
+    if (!store::DecodeStep(command.args[i], database, step)) continue;  // a local command's reply
+    if (copy.argv.size() > 1) copy.argv.emplace_back("|");
+    copy.argv.insert(copy.argv.end(), step.begin(), step.end());
   }
 }
 

@@ -196,6 +196,14 @@ std::optional<store::Denial> Access::Check(const Session& session, const store::
   return session.login.limits->Check(row, request.argv, request.database);
 }
 
+std::string Access::CheckAgain(const Session& session, const store::CommandRow& row,
+                               const Request& request) {
+  Follow();
+  if (!session.authenticated) return std::string(kNoAuth);
+  const std::optional<store::Denial> denial = Check(session, row, request);
+  return denial ? Refuse(session, *denial, "toplevel") : "";
+}
+
 void Access::Note(const Session& session, AccessLog::Entry entry) {
   stats_.count().denied[static_cast<size_t>(entry.denial.reason)].Add();
   stats_.count().denied_total.Add();

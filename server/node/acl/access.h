@@ -81,6 +81,11 @@ class Access {
   [[nodiscard]] static std::optional<store::Denial> Check(const Session& session,
                                                           const store::CommandRow& row,
                                                           const Request& request);
+  // For a request that has waited: its user may have lost the right meanwhile. Returns the error,
+  // or
+  // "".
+  std::string CheckAgain(const Session& session, const store::CommandRow& row,
+                         const Request& request);
   // Counts and logs a refusal. Returns the error for the client.
   std::string Refuse(const Session& session, const store::Denial& denial, std::string_view context);
   void NoteWrongPassword(const Session& session, std::string_view name);

@@ -42,6 +42,7 @@ Verdict Dispatcher::Dispatch(Session& session, const Request& request) {
     session.link->Refuse(session, request.sequence);
     return Verdict::kDone;
   }
+  if (!router_.Admits(session)) return sessions_.Stalled(session, Stall::kOrder);
   std::string error;
   resp::Reply reply(&error, request.protocol);
   const store::CommandRow* const row = RowOf(request, reply);
@@ -91,14 +92,16 @@ Verdict Dispatcher::Dispatch(Session& session, const Request& request) {
   }
   const bool may_guess = !session.authenticated || row->Has(store::kFlagNoAuth);
   if (may_guess && DelayGuesser(session)) return sessions_.Stalled(session, Stall::kHeld);
-  // A blocked command comes again when its keys get something, and counts once.
-  const bool again = session.blocked != nullptr;
-  if (!again) stats_.count().commands.Add();
+  // A blocked command comes again when its keys get something, and a write after its try as a read.
+  // Both count once.
+  const bool again = session.blocked != nullptr || request.tried;
   // Commands from other nodes wait at the client's own node.
-  const bool waits = again || (row->timeout != store::Timeout::kNone && WaitsHere(session.source));
+  const bool waits = session.blocked != nullptr ||
+                     (row->timeout != store::Timeout::kNone && WaitsHere(session.source));
   const Verdict verdict =
       waits ? router_.RunWaiting(session, request, *row) : router_.Run(session, request, *row);
   if (verdict == Verdict::kDone) {
+    if (!again) stats_.count().commands.Add();
     if (!again) stats_.Of(*row).calls.Add();
     ShowToMonitors(session, request, *row);
   }
@@ -156,7 +159,9 @@ std::optional<Verdict> Dispatcher::CheckUser(Session& session, const Request& re
   if (!denial) return std::nullopt;
   stats_.Of(row).rejected.Add();
   const std::string error = access_.Refuse(session, *denial, "toplevel");
-  if (session.transaction != nullptr) session.transaction->refused = true;
+  if (session.transaction != nullptr && request.sequence > session.transaction->from) {
+    session.transaction->refused = true;
+  }
   return router_.Refuse(session, request, error);
 }
 
@@ -219,8 +224,7 @@ Verdict Dispatcher::Queue(Session& session, const Request& request, const store:
                           std::string error) {
   OpenTransaction& transaction = *session.transaction;
   resp::Reply reply(&error, request.protocol);
-  size_t bytes = 0;
-  for (const std::string_view argument : request.argv) bytes += argument.size();
+  const size_t bytes = request.bytes();
   if (row != nullptr) {
     const std::optional<std::string> elsewhere = slots_.Queue(session, request, *row);
     const char* const refusal = Gate(session, *row, request.argv);
@@ -259,6 +263,7 @@ Verdict Dispatcher::Queue(Session& session, const Request& request, const store:
         transaction.database = static_cast<uint8_t>(number);
     }
     if (row->Has(store::kFlagAdmin)) transaction.has_admin = true;
+    if (IsBarrier(*row)) transaction.alone = true;
     if (row->route == store::Route::kLocal && MayShowSecrets(*row)) transaction.confidential = true;
     transaction.queued.emplace_back(request.argv.begin(), request.argv.end());
   } else {

@@ -77,13 +77,12 @@ void Input::WaitForLink(Session& session) {
 bool Input::ProcessBacklog(Session& session) {
   while (!session.backlog.empty() && !budget_.ShareIsOver() && replies_.GoesOn(session)) {
     budget_.Command();
-    OwnedRequest owned = std::move(session.backlog.front());
-    session.backlog.pop_front();
-    const std::vector<std::string_view> argv(owned.argv.begin(), owned.argv.end());
-    const Request request{argv,       owned.database, owned.protocol,
-                          owned.mute, owned.sequence, owned.form};
-    const Verdict verdict = owned.argv.empty() ? router_.Deliver(session, request, owned.reply)
-                                               : dispatcher_.Dispatch(session, request);
+    OwnedRequest owned = session.backlog.TakeFirst();
+    const BorrowedArgv argv = owned.arguments();
+    const Request request = owned.With(argv);
+    const Verdict verdict = owned.argv.empty()
+                                ? router_.DeliverCounted(session, request, owned.reply)
+                                : dispatcher_.Dispatch(session, request);
     if (verdict == Verdict::kDone) continue;
     const bool dirty =
         std::exchange(session.dirty, true);  // keeps PutBack from adding it to the list
@@ -141,7 +140,7 @@ void Input::ProcessInput(Session& session) {
     const Request request{result.argv, session.database, session.protocol, mute,
                           ++session.last_sequence};
     if (dispatcher_.Dispatch(session, request) == Verdict::kDone) continue;
-    session.backlog.push_back(Own(request));
+    session.backlog.Insert(Own(request));
     break;
   }
   // Executed bytes leave the buffer. Moving the rest is cheap when it is small.
@@ -172,10 +171,11 @@ void Input::ProtocolError(Session& session, const resp::ParseResult& result) {
   Request request{.protocol = session.protocol, .sequence = ++session.last_sequence};
   std::string bytes;
   resp::Reply(&bytes, session.protocol).Error("ERR " + std::string(result.error));
-  if (router_.Deliver(session, request, bytes) == Verdict::kStalled) {
+  stats_.CountError(session, bytes);
+  if (router_.DeliverCounted(session, request, bytes) == Verdict::kStalled) {
     OwnedRequest owned = Own(request);
     owned.reply = std::move(bytes);
-    session.backlog.push_back(std::move(owned));
+    session.backlog.Insert(std::move(owned));
     // Ignore the rest of the stream. Only replies are still sent.
     sessions_.SetStall(session, Stall::kOrder);
     session.parse_failed = true;

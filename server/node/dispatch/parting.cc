@@ -21,6 +21,7 @@ void Parting::HeardOf(Branch branch) {
     return;
   }
   groups_.FollowLog();
+  reads_.Lost();
   carrier_.LeftGroup();
   notifications_.pubsub().Forked(cut);
   for (const auto& [id, session] : sessions_.all())

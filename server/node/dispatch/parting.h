@@ -19,7 +19,8 @@ namespace kvorum::server {
 class Parting {
  public:
   Parting(Surroundings& around, Sessions& sessions, GroupMap& groups, Guests& guests,
-          Notifications& notifications, BlockedClients& blocked, Replies& replies, Carrier& carrier)
+          Notifications& notifications, BlockedClients& blocked, Replies& replies, Reads& reads,
+          Carrier& carrier)
       : around_(around),
         sessions_(sessions),
         groups_(groups),
@@ -27,6 +28,7 @@ class Parting {
         notifications_(notifications),
         blocked_(blocked),
         replies_(replies),
+        reads_(reads),
         carrier_(carrier) {}
 
   // The group of this branch exists. If this node is one of its founders, it founds it now.
@@ -42,6 +44,7 @@ class Parting {
   Notifications& notifications_;
   BlockedClients& blocked_;
   Replies& replies_;
+  Reads& reads_;
   Carrier& carrier_;
   // Of the machine, at the last call.
   Index version_ = around_.machine().group().own.version;

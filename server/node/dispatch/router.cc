@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "base/check.h"
 #include "store/command/timeout.h"
 #include "store/keyspace/slot.h"
 
@@ -18,32 +19,36 @@ Verdict Router::Run(Session& session, const Request& request, const store::Comma
     case store::Route::kWrite:
       break;
   }
-  if (session.Withholds(request.sequence) && session.blocked == nullptr) {
-    blocked_.BeginExec(session, Own(request));
-    return Verdict::kDone;
-  }
-  const bool read = row.reach == store::Reach::kKnownWhenRun && RanAsRead(session, request, row);
-  return read ? Verdict::kDone : RunWrite(session, request, row);
+  const bool may_only_read = row.changes_nothing != nullptr || store::IsScript(row);
+  if (may_only_read && RanAsRead(session, request, row)) return Verdict::kDone;
+  return RunWrite(session, request, row);
 }
 
-// A script is tried only at its client's node, and only behind other reads. Behind a write it would
-// ride in the batch, and could not become a write any more. Carried as a read, it would be sent
-// again when the leader falls, and might be executed twice.
+// A write is tried as a read only at its client's node: a reply of the leader could not be found in
+// the log after a failover. And only if the queue has no write: behind one it costs no commit.
 bool Router::RanAsRead(Session& session, const Request& request, const store::CommandRow& row) {
   const bool here = session.kind == PortKind::kProxy ||
                     (session.kind == PortKind::kCluster && around_.member().core().IsLeader());
-  if (!here || !WaitsHere(session.source) || session.readonly || !neighbours_.Retired().empty() ||
-      !session.open.AllowRead(request.sequence) || room_.MustWait(row, request.argv) ||
-      !reads_.TryAsRead(row, request.argv)) {
+  if (request.tried || session.queue.had_write() || !here || !WaitsHere(session.source) ||
+      session.readonly || session.blocked != nullptr || !reads_.IsWorthTrying(request, row)) {
+    return false;
+  }
+  if (!neighbours_.Retired().empty() ||
+      (store::IsScript(row) && room_.MustWait(row, request.argv)) ||
+      !replies_.Admits(session, replies_.To(Destination::Kind::kThisShard))) {
     return false;
   }
   const replica::ReadStart start = around_.member().StartRead();
-  if (const auto* later = std::get_if<replica::ReadLater>(&start)) {
-    reads_.RunLater(session, request, row, later->ticket);
-    return true;
-  }
-  return std::holds_alternative<replica::ReadNow>(start) && !session.Owed() &&
-         reads_.RunHere(session, request, row) == Verdict::kDone;
+  if (std::holds_alternative<replica::ReadElsewhere>(start)) return false;
+  return RunAtReadPoint(session, request, row, start) == Verdict::kDone;
+}
+
+Verdict Router::RunAtReadPoint(Session& session, const Request& request,
+                               const store::CommandRow& row, const replica::ReadStart& start) {
+  const auto* const later = std::get_if<replica::ReadLater>(&start);
+  if (later == nullptr && !session.Owed()) return reads_.RunHere(session, request, row);
+  reads_.RunLater(session, request, row, later == nullptr ? 0 : later->ticket);
+  return Verdict::kDone;
 }
 
 Verdict Router::AwaitEntry(Session& session, const Request& request) {
@@ -62,13 +67,13 @@ void Router::EntryApplied() {
 
 // A command that may wait comes here each time that it is tried.
 Verdict Router::RunWaiting(Session& session, const Request& request, const store::CommandRow& row) {
-  if (batches_.OrderOf(session) != Order::kDirect) return sessions_.Stalled(session, Stall::kOrder);
   if (session.blocked == nullptr) {
     std::string error;
     resp::Reply reply(&error, request.protocol);
     const std::optional<store::Patience> patience = store::PatienceOf(row, request.argv, reply);
     if (!patience) return Deliver(session, request, error);
     if (!patience->waits) return Run(session, request, row);
+    if (session.Owed()) return sessions_.Stalled(session, Stall::kOrder);
     if (!neighbours_.Retired().empty()) return Park(session, request);
     blocked_.Begin(session, request, row, patience->ms,
                    Redirection(session, row, request.argv).has_value());
@@ -81,18 +86,13 @@ Verdict Router::RunWaiting(Session& session, const Request& request, const store
 }
 
 Verdict Router::Deliver(Session& session, const Request& request, std::string_view bytes) {
-  switch (batches_.OrderOf(session)) {
-    case Order::kDirect:
-      if (!request.mute) session.ReplyBuffer().append(bytes);
-      if (bytes.starts_with('-')) stats_.CountError(session, bytes);
-      replies_.End(session, request.sequence);
-      break;
-    case Order::kRide:
-      batches_.AddReply(session, request, bytes);
-      break;
-    case Order::kWait:
-      return sessions_.Stalled(session, Stall::kOrder);
-  }
+  if (bytes.starts_with('-') && Admits(session)) stats_.CountError(session, bytes);
+  return DeliverCounted(session, request, bytes);
+}
+
+Verdict Router::DeliverCounted(Session& session, const Request& request, std::string_view bytes) {
+  if (!Admits(session)) return sessions_.Stalled(session, Stall::kOrder);
+  replies_.Answer(session, request, std::string(bytes));
   if (session.parse_failed) session.closing = true;
   return Verdict::kDone;
 }
@@ -103,15 +103,9 @@ Verdict Router::Refuse(Session& session, const Request& request, std::string_vie
   return Deliver(session, request, bytes);
 }
 
-Verdict Router::RunLocal(Session& session, const Request& request, const store::CommandRow& row) {
-  const Order order = batches_.OrderOf(session);
-  const bool alone = row.Has(store::kFlagBlocking) || row.Has(store::kFlagInOrder);
-  if (order == Order::kWait || (alone && order != Order::kDirect)) {
-    return sessions_.Stalled(session, Stall::kOrder);
-  }
-  std::string bytes;
+Next Router::CallHandler(Session& session, const Request& request, const store::CommandRow& row,
+                         std::string& bytes) {
   resp::Reply reply(&bytes, request.protocol);
-  const ReplyMode mode = session.reply_mode;
   store::LocalCall call{node_, session, request.argv, row, reply, request.sequence, request.mute};
   const Micros started = around_.stopwatch().Read();
   reply.Limit(around_.machine().most_reply_bytes());
@@ -120,43 +114,78 @@ Verdict Router::RunLocal(Session& session, const Request& request, const store::
   const Micros ended = around_.stopwatch().Read();
   budget_.Worked(ended);
   budget_.Replied(bytes.size());
-  if (const auto* again = std::get_if<next::Again>(&call.next)) {
+  if (!std::holds_alternative<next::Again>(call.next)) {
+    stats_.Of(row).us.Observe(ended - started);
+    stats_.NoteDuration(session, row, request.argv, ended - started);
+    if (bytes.starts_with('-')) stats_.Of(row).failed.Add();
+  }
+  return std::move(call.next);
+}
+
+std::string Router::RunDeferred(Session& session, const Request& request,
+                                const store::CommandRow& row) {
+  std::string bytes;
+  const std::string denial = access_.CheckAgain(session, row, request);
+  if (denial.empty()) {
+    KV_CHECK(std::holds_alternative<next::Reply>(CallHandler(session, request, row, bytes)));
+  } else {
+    resp::Reply(&bytes, request.protocol).Error(denial);
+  }
+  return bytes;
+}
+
+// The leader's reply to a write comes a turn before this node applies the write.
+bool Router::IsAboutToApply(Index index) const {
+  const replica::Member& member = around_.member();
+  return member.applied() < index && index <= member.core().commit() && member.KeepsUp();
+}
+
+Verdict Router::RunLocal(Session& session, const Request& request, const store::CommandRow& row) {
+  if (IsBarrier(row) && session.Owed()) return sessions_.Stalled(session, Stall::kOrder);
+  if (IsBarrier(row) && IsAboutToApply(session.last_write)) {
+    sessions_.MarkDirty(session);
+    return sessions_.Stalled(session, Stall::kOrder);
+  }
+  if (row.Has(store::kFlagDeferred) && session.Owed()) {
+    replies_.Defer(session, request, row);
+    return Verdict::kDone;
+  }
+  std::string bytes;
+  const ReplyMode mode = session.reply_mode;
+  Next step = CallHandler(session, request, row, bytes);
+  if (const auto* again = std::get_if<next::Again>(&step)) {
     return again->why == Stall::kParked ? Park(session, request)
                                         : sessions_.Stalled(session, again->why);
   }
-  stats_.Of(row).us.Observe(ended - started);
-  stats_.NoteDuration(session, row, request.argv, ended - started);
-  if (bytes.starts_with('-')) stats_.Of(row).failed.Add();
-  if (std::holds_alternative<next::Later>(call.next)) return Verdict::kDone;
-  if (auto* instead = std::get_if<next::Instead>(&call.next)) {
+  if (std::holds_alternative<next::Later>(step)) return Verdict::kDone;
+  if (auto* instead = std::get_if<next::Instead>(&step)) {
     sessions_.PutBack(session, std::move(instead->request));
     return Verdict::kDone;
   }
-  if (const auto* carried = std::get_if<next::AtLeader>(&call.next)) {
-    const std::vector<std::string_view> argv(carried->argv.begin(), carried->argv.end());
-    const Request other{
-        argv,
-        request.database,
-        request.protocol,
-        request.mute,
-        request.sequence,
-        carried->logged_as != nullptr ? carried->logged_as->opcode : store::kNoOpcode};
-    // The slot gate must see this write, too.
-    if (carried->logged_as != nullptr && around_.HasGroups()) {
-      sessions_.PutBack(session, Own(other));
-      return Verdict::kDone;
-    }
-    return carried->logged_as != nullptr ? RunWrite(session, other, *carried->logged_as)
-                                         : Elsewhere(session, other, row);
+  if (const auto* instead = std::get_if<next::AtLeader>(&step)) {
+    return RunAtLeader(session, request, row, *instead);
   }
+  const auto& reply = std::get<next::Reply>(step);
   Request answered = request;
   if (session.reply_mode != mode) answered.mute = session.reply_mode != ReplyMode::kOn;
-  if (std::get<next::Reply>(call.next).unmute) answered.mute = false;
+  if (reply.unmute) answered.mute = false;
+  if (bytes.starts_with('-')) stats_.CountError(session, bytes);
+  replies_.Answer(session, answered, std::move(bytes), reply.position);
   // QUIT and similar commands end the session, but their reply is still sent.
-  const bool closing = std::exchange(session.closing, false);
-  Deliver(session, answered, bytes);
-  session.closing = closing;
-  if (closing) sessions_.MarkOutput(session);
+  if (session.closing) sessions_.MarkOutput(session);
+  return Verdict::kDone;
+}
+
+Verdict Router::RunAtLeader(Session& session, const Request& request, const store::CommandRow& row,
+                            const next::AtLeader& instead) {
+  const BorrowedArgv argv(instead.argv.begin(), instead.argv.end());
+  Request other = request;
+  other.argv = argv;
+  other.form = instead.logged_as != nullptr ? instead.logged_as->opcode : store::kNoOpcode;
+  if (instead.logged_as == nullptr) return Elsewhere(session, other, row);
+  if (!around_.HasGroups()) return RunWrite(session, other, *instead.logged_as);
+  // The slot gate must see this write, too.
+  sessions_.PutBack(session, Own(other));
   return Verdict::kDone;
 }
 
@@ -166,32 +195,24 @@ bool Router::AcceptsStale(const Session& session, const store::CommandRow& row) 
 }
 
 Verdict Router::RunRead(Session& session, const Request& request, const store::CommandRow& row) {
-  const Order order = batches_.OrderOf(session);
-  if (order == Order::kRide) {
-    return batches_.AddRead(session, request, row) ? Verdict::kDone
-                                                   : sessions_.Stalled(session, Stall::kOrder);
-  }
   if (!around_.member().core().IsLeader()) {
     if (AcceptsStale(session, row)) {
       if (around_.member().restoring()) return Elsewhere(session, request, row);
-      return order == Order::kDirect ? reads_.RunHere(session, request, row)
-                                     : sessions_.Stalled(session, Stall::kOrder);
+      return session.Owed() ? sessions_.Stalled(session, Stall::kOrder)
+                            : reads_.RunHere(session, request, row);
     }
     const bool redirects = session.kind == PortKind::kCluster && row.TakesKeys();
     if (redirects || !WaitsHere(session.source) || !neighbours_.Retired().empty()) {
       return Elsewhere(session, request, row);
     }
   }
-  if (!session.open.AllowRead(request.sequence)) return sessions_.Stalled(session, Stall::kOrder);
-  const replica::ReadStart start = around_.member().StartRead();
-  if (std::holds_alternative<replica::ReadNow>(start)) {
-    if (session.open.reads > 0) return sessions_.Stalled(session, Stall::kOrder);
-    return reads_.RunHere(session, request, row);
+  if (session.Owed() && !replies_.Admits(session, replies_.To(Destination::Kind::kThisShard))) {
+    return sessions_.Stalled(session, Stall::kOrder);
   }
-  const auto* later = std::get_if<replica::ReadLater>(&start);
-  if (later == nullptr) return Elsewhere(session, request, row);
-  reads_.RunLater(session, request, row, later->ticket);
-  return Verdict::kDone;
+  const replica::ReadStart start = around_.member().StartRead();
+  if (std::holds_alternative<replica::ReadElsewhere>(start))
+    return Elsewhere(session, request, row);
+  return RunAtReadPoint(session, request, row, start);
 }
 
 // Whether the level in force lacks this write, or an option of it. A node of an older release could
@@ -212,7 +233,10 @@ Verdict Router::RunWrite(Session& session, const Request& request, const store::
   if (!core.IsLeader() || core.IsTransferring() || !around_.member().KnowsTime()) {
     return Elsewhere(session, request, row);
   }
-  if (!session.open.AllowWrite(core.term())) return sessions_.Stalled(session, Stall::kOrder);
+  if (!replies_.AdmitsWrite(session, replies_.To(Destination::Kind::kThisShard), row,
+                            request.argv)) {
+    return sessions_.Stalled(session, Stall::kOrder);
+  }
   if (batches_.UsersMayChange()) return AwaitEntry(session, request);
   if (around_.machine().feature_level() < around_.machine().options().level_known) {
     std::string error;
@@ -223,7 +247,7 @@ Verdict Router::RunWrite(Session& session, const Request& request, const store::
       return Deliver(session, request, error);
     }
   }
-  const Micros run_us = stats_.Of(row).run_us;
+  const Micros run_us = stats_.Of(row).run_us + session.queue.TakeNewReadUs();
   batches_.MakeRoom(run_us);
   if (!batches_.log_has_room() || room_.MustWait(row, request.argv)) {
     return sessions_.Stalled(session, Stall::kRoom);
@@ -279,16 +303,24 @@ Verdict Router::Elsewhere(Session& session, const Request& request, const store:
     farewell_.PayRedirect(session);
     return Refuse(session, request, *moved);
   }
+  return ForwardToLeader(session, request, row);
+}
+
+Verdict Router::ForwardToLeader(Session& session, const Request& request,
+                                const store::CommandRow& row) {
   const bool write = row.route == store::Route::kWrite;
-  if (!session.open.AllowForward(write, core.term()) ||
-      session.open.forwards >= replies_.Allowed(session)) {
+  const Destination to =
+      replies_.To(write ? Destination::Kind::kThisShard : Destination::Kind::kLeader);
+  const bool admitted =
+      write ? replies_.AdmitsWrite(session, to, row, request.argv) : replies_.Admits(session, to);
+  if (!admitted || session.queue.in_flight() >= replies_.Allowed(session)) {
     return sessions_.Stalled(session, Stall::kOrder);
   }
-  if (carrier_.Refused(core.term())) return Park(session, request);
+  if (carrier_.Refused(to.term)) return Park(session, request);
   if (carrier_.LacksSlots()) return AwaitEntry(session, request);
   stats_.count().forwarded.Add();
-  carrier_.Carry(session, request, write, row.Has(store::kFlagBlocking), leader, core.term(),
-                 around_.now().boot_us);
+  carrier_.Carry(session, request, row, to);
+  if (row.route == store::Route::kLocal) session.queue.Seal();
   return Verdict::kDone;
 }
 

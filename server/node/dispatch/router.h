@@ -2,13 +2,13 @@
 //
 // Takes a command that may run to the place where it is executed, by its row's route:
 //
-//   local    executed at once
+//   local    executed here
 //   read     at a read point, or by a follower after READONLY (server/node/execute/reads.h)
 //   write    into the open batch (server/node/execute/batches.h)
 //   not the leader: MOVED, or carried to it (server/node/forward/carrier.h), or parked while there
 //   is none
 //
-// Replies leave in the order of the requests. A command that would overtake another one stalls.
+// A command that the session's queue does not admit stalls (server/node/execute/replies.h).
 #pragma once
 
 #include <functional>
@@ -25,13 +25,19 @@
 
 namespace kvorum::server {
 
+// A local command that runs only when the session's queue is empty.
+inline bool IsBarrier(const store::CommandRow& row) {
+  return row.route == store::Route::kLocal && !row.Has(store::kFlagImmediate) &&
+         !row.Has(store::kFlagDeferred);
+}
+
 // The node's thread.
 class Router {
  public:
-  Router(Node& node, Surroundings& around, Statistics& stats, Sessions& sessions,
-         const Access& access, const Neighbours& neighbours, Room& room, Carrier& carrier,
-         BlockedClients& blocked, Replies& replies, Reads& reads, Batches& batches,
-         Farewell& farewell, TurnBudget& budget, std::function<void(Session&)> run_backlog)
+  Router(Node& node, Surroundings& around, Statistics& stats, Sessions& sessions, Access& access,
+         const Neighbours& neighbours, Room& room, Carrier& carrier, BlockedClients& blocked,
+         Replies& replies, Reads& reads, Batches& batches, Farewell& farewell, TurnBudget& budget,
+         std::function<void(Session&)> run_backlog)
       : node_(node),
         around_(around),
         stats_(stats),
@@ -48,11 +54,17 @@ class Router {
         budget_(budget),
         run_backlog_(std::move(run_backlog)) {}
 
+  // The session's queue must admit a request (Admits).
   Verdict Run(Session& session, const Request& request, const store::CommandRow& row);
   Verdict RunWaiting(Session& session, const Request& request, const store::CommandRow& row);
   // Answers the request with these bytes, or with this error, behind all earlier replies.
   Verdict Deliver(Session& session, const Request& request, std::string_view bytes);
+  // The same for a reply that the statistics have seen.
+  Verdict DeliverCounted(Session& session, const Request& request, std::string_view bytes);
   Verdict Refuse(Session& session, const Request& request, std::string_view error);
+  // See Replies::RunDeferred.
+  std::string RunDeferred(Session& session, const Request& request, const store::CommandRow& row);
+  [[nodiscard]] bool Admits(const Session& session) const { return replies_.Admits(session); }
   // The request waits for a leader, or gets CLUSTERDOWN when that takes too long.
   Verdict Park(Session& session, const Request& request);
   // Parks the request until the next entry is applied.
@@ -65,11 +77,19 @@ class Router {
 
  private:
   Verdict RunLocal(Session& session, const Request& request, const store::CommandRow& row);
+  Next CallHandler(Session& session, const Request& request, const store::CommandRow& row,
+                   std::string& bytes);
+  Verdict RunAtLeader(Session& session, const Request& request, const store::CommandRow& row,
+                      const next::AtLeader& instead);
   Verdict RunRead(Session& session, const Request& request, const store::CommandRow& row);
   bool RanAsRead(Session& session, const Request& request, const store::CommandRow& row);
+  Verdict RunAtReadPoint(Session& session, const Request& request, const store::CommandRow& row,
+                         const replica::ReadStart& start);
   Verdict RunWrite(Session& session, const Request& request, const store::CommandRow& row);
+  [[nodiscard]] bool IsAboutToApply(Index index) const;
   [[nodiscard]] bool AcceptsStale(const Session& session, const store::CommandRow& row) const;
   Verdict Elsewhere(Session& session, const Request& request, const store::CommandRow& row);
+  Verdict ForwardToLeader(Session& session, const Request& request, const store::CommandRow& row);
   [[nodiscard]] bool IsTooNew(const store::CommandRow& row, const Request& request,
                               resp::Reply& error) const;
 
@@ -77,7 +97,7 @@ class Router {
   Surroundings& around_;
   Statistics& stats_;
   Sessions& sessions_;
-  const Access& access_;
+  Access& access_;
   const Neighbours& neighbours_;
   Room& room_;
   Carrier& carrier_;

@@ -49,7 +49,7 @@ SlotGate::Place SlotGate::PlaceOf(Session& session, const Request& request,
   const raft::Group& logged = around_.member().core().configuration().group;
   const store::GroupState& applied = around_.machine().group();
   // Both groups inherit the state at the cut. A FLUSHALL behind it would miss one of them.
-  const bool divides = logged.division || applied.child || logged.epoch != applied.own.epoch;
+  const bool divides = around_.IsSplitting();
   const bool for_both = use.several || use.keyless_write || use.whole_database;
   if ((divides && for_both) || logged.IsFounder(around_.config().node_id))
     return {Place::Kind::kClosed};
@@ -81,12 +81,20 @@ std::optional<std::string> SlotGate::Queue(Session& session, const Request& requ
   return std::move(place.error);
 }
 
+// A follower that does not know of the split may have let this write pass reads whose slot is
+// closed by the time that the write is applied.
+bool SlotGate::MissesSplit(const Session& session, const store::CommandRow& row) const {
+  return row.route == store::Route::kWrite && around_.IsSplitting() &&
+         session.remote.acknowledged < around_.member().core().configuration_index();
+}
+
 std::optional<Verdict> SlotGate::Decide(Session& session, const Request& request,
                                         const store::CommandRow& row) {
   const Place place = PlaceOf(session, request, row);
   const bool unserved = place.kind == Place::Kind::kClosed || place.kind == Place::Kind::kOther;
   // The client's own node waits or relays, because only that node outlives this leader.
-  if (IsBoundToTerm(session.source) && (unserved || session.remote.sent_back)) {
+  if (IsBoundToTerm(session.source) &&
+      (unserved || session.remote.sent_back || MissesSplit(session, row))) {
     guests_.SendBack(session, request.sequence);
     return Verdict::kDone;
   }

@@ -85,6 +85,7 @@ class SlotGate {
                                 const store::CommandRow& row);
   Place PlaceOf(Session& session, const Request& request, const store::CommandRow& row);
   [[nodiscard]] Place PlaceOf(const Session& session, uint16_t slot) const;
+  [[nodiscard]] bool MissesSplit(const Session& session, const store::CommandRow& row) const;
   Verdict Redirect(Session& session, const Request& request, std::string_view moved);
   Verdict RelayTo(NodeId host, Session& session, const Request& request,
                   const store::CommandRow& row);

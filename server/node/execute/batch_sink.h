@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Writes the replies of a batch to the waiting sessions while it is applied, and runs the commands
-// that were pipelined between its writes.
+// Writes the replies of a batch to the waiting sessions while it is applied.
 #pragma once
 
 #include <cstdint>
@@ -14,15 +13,9 @@ namespace kvorum::server {
 // The node's thread.
 class BatchSink final : public store::ReplySink {
  public:
-  BatchSink(Surroundings& around, Statistics& stats, Sessions& sessions,
-            Notifications& notifications, Replies& replies, Reads& reads, InnerCounts& inner)
-      : around_(around),
-        stats_(stats),
-        sessions_(sessions),
-        notifications_(notifications),
-        replies_(replies),
-        reads_(reads),
-        inner_(inner) {}
+  BatchSink(Surroundings& around, Statistics& stats, Replies& replies, Reads& reads,
+            InnerCounts& inner)
+      : around_(around), stats_(stats), replies_(replies), reads_(reads), inner_(inner) {}
 
   // `index` is the entry's.
   void Begin(Batch& batch, Index index);
@@ -39,22 +32,17 @@ class BatchSink final : public store::ReplySink {
   }
 
  private:
-  void Ride(Waiter& waiter, Position position);
-  void NoteSlow(const Waiter& waiter, Micros took);
+  void NoteSlow(uint32_t number, Micros took);
 
   Surroundings& around_;
   Statistics& stats_;
-  Sessions& sessions_;
-  Notifications& notifications_;
   Replies& replies_;
   Reads& reads_;
   InnerCounts& inner_;
   Batch* batch_ = nullptr;
   Index index_;
   size_t next_ = 0;
-  size_t output_begin_ = 0;  // where the present reply begins in the output
-  Micros last_end_ = 0;      // stopwatch time at which the command before ended
-  resp::Reply reply_ = resp::Reply::Discard();
+  Micros last_end_ = 0;  // stopwatch time at which the command before ended
 };
 
 }  // namespace kvorum::server

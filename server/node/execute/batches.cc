@@ -30,9 +30,9 @@ void Batches::MakeRoom(Micros run_us) {
 void Batches::AddWrite(Session& session, const Request& request, const store::CommandRow& row,
                        Micros run_us) {
   const store::Origin origin{session.remote.node, session.remote.start, request.sequence};
-  Waiter& waiter = AddWaiter(session, request, Waiter::Kind::kWrite);
-  waiter.command = writer_.count();
-  waiter.row = &row;
+  const Destination log = replies_.To(Destination::Kind::kThisShard);
+  open_.waiters.push_back(
+      {&session, replies_.Add(session, RequestQueue::Kind::kWrite, request, &row, log), &row});
   const store::Origin* const carried = IsBoundToTerm(session.source) ? &origin : nullptr;
   const size_t bytes_before = writer_.bytes();
   if (session.login.limits != nullptr && row.reach == store::Reach::kKnownWhenRun) {
@@ -49,30 +49,6 @@ void Batches::AddWrite(Session& session, const Request& request, const store::Co
   growth_ += growth;
   if (store::MayChangeUsers(row, request.argv)) open_.changes_users = true;
   open_.run_us += run_us;
-  session.open.AddWrite(open_.id, around_.member().core().term());
-}
-
-bool Batches::AddRead(Session& session, const Request& request, const store::CommandRow& row) {
-  const Micros run_us = stats_.Of(row).run_us;
-  const bool long_batch = open_.run_us > 0 && open_.run_us + run_us > kBatchUs;
-  if (session.open.batch_reads >= replies_.Allowed(session) || long_batch) return false;
-  open_.run_us += run_us;
-  ++session.open.batch_reads;
-  Waiter& waiter = AddWaiter(session, request, Waiter::Kind::kRead);
-  waiter.row = &row;
-  waiter.argv.assign(request.argv.begin(), request.argv.end());
-  return true;
-}
-
-Waiter& Batches::AddWaiter(Session& session, const Request& request, Waiter::Kind kind) {
-  Waiter& waiter = open_.waiters.emplace_back();
-  waiter.kind = kind;
-  waiter.mute = request.mute;
-  waiter.database = request.database;
-  waiter.protocol = request.protocol;
-  waiter.session = &session;
-  waiter.sequence = request.sequence;
-  return waiter;
 }
 
 void Batches::ProposeOpen() {
@@ -117,26 +93,13 @@ std::optional<replica::ProposalId> Batches::ProposeOwn(store::EnvelopeWriter& wr
 void Batches::Requeue(Batch& batch) {
   store::EnvelopeReader reader(batch.envelope.view());
   store::EnvelopeCommand command;
-  for (Waiter& waiter : batch.waiters) {
-    OwnedRequest request = TakeBack(waiter);
-    if (waiter.kind == Waiter::Kind::kWrite) {
-      KV_CHECK(reader.Next(command));
-      store::LookThroughAs(command);
-      // For "config|set" only the first word: the second is an argument.
-      request.argv.emplace_back(waiter.row->name.substr(0, waiter.row->name.find('|')));
-      request.argv.insert(request.argv.end(), command.args.begin() + 1, command.args.end());
-      request.form = waiter.row->opcode;
-    }
-    // The node that carried the command knows from the log that it is lost, and carries it again.
-    const bool known_lost =
-        IsBoundToTerm(waiter.session->source) && batch.term != around_.member().core().term();
-    if (known_lost) {
-      waiter.session->link->Refuse(*waiter.session, waiter.sequence);
-    } else {
-      sessions_.PutBack(*waiter.session, std::move(request));
-    }
-    if (waiter.kind == Waiter::Kind::kWrite)
-      replies_.Release(*waiter.session, &OpenRequests::writes);
+  for (const Waiter& waiter : batch.waiters) {
+    KV_CHECK(reader.Next(command));
+    store::LookThroughAs(command);
+    // For "config|set" only the first word: the second is an argument.
+    const std::string_view name = waiter.row->name;
+    command.args[0] = name.substr(0, name.find('|'));
+    replies_.NotExecuted(*waiter.session, waiter.place, {command.args.begin(), command.args.end()});
   }
 }
 
@@ -151,17 +114,17 @@ void Batches::Applied(replica::ProposalId id) {
   KV_CHECK(batches_.front().id == id);
   KV_CHECK(sink_.Done());
   const Micros took = around_.stopwatch().Read() - applying_since_;
-  if (took > kBatchUs) NoteRun(batches_.front(), took);
+  if (took > kBatchUs) NoteRun(took);
   growth_ -= batches_.front().growth;
   batches_.pop_front();
 }
 
 // It is not known which command took so long. So for a while, entries with any of them are smaller.
-void Batches::NoteRun(const Batch& batch, Micros took) {
+void Batches::NoteRun(Micros took) {
+  const Batch& batch = batches_.front();
   if (batch.waiters.empty()) return;  // the node's own entry: ProposeOwn
   const Micros each = took / static_cast<Micros>(batch.waiters.size());
   for (const Waiter& waiter : batch.waiters) {
-    if (waiter.row == nullptr) continue;
     CommandStats& stats = stats_.Of(*waiter.row);
     stats.run_us = std::max(stats.run_us, each);
   }
@@ -176,23 +139,7 @@ void Batches::Lost(replica::ProposalId id, replica::Loss loss) {
     Requeue(batch);
     return;
   }
-  for (Waiter& waiter : batch.waiters) {
-    Session& session = *waiter.session;
-    if (waiter.kind == Waiter::Kind::kWrite) stats_.count().indoubt.Add();
-    if (!session.closed && !waiter.mute) {
-      resp::Reply reply(&session.ReplyBuffer(), waiter.protocol);
-      if (waiter.kind == Waiter::Kind::kBytes) {
-        reply.Raw(waiter.bytes);
-      } else if (waiter.kind == Waiter::Kind::kRead) {
-        // This read should see a write whose outcome is unknown.
-        reply.Error("CLUSTERDOWN The write that this read follows is in doubt");
-      } else {
-        reply.Error(kInDoubt);
-      }
-    }
-    replies_.End(session, waiter.sequence);
-    if (waiter.kind == Waiter::Kind::kWrite) replies_.Release(session, &OpenRequests::writes);
-  }
+  for (const Waiter& waiter : batch.waiters) replies_.Unknown(*waiter.session, waiter.place);
 }
 
 }  // namespace kvorum::server

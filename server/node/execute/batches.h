@@ -1,15 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Writes on their way through the log. All writes of a turn, whoever sent them, become one entry.
-//
-// Commands that a client pipelines behind its own write in the same turn (reads, PING) ride with
-// the batch: they are executed when the entry is applied, right behind that write. That is
-// linearizable, because the entry was proposed after the request came.
 #pragma once
 
 #include <deque>
 #include <optional>
-#include <string_view>
 
 #include "base/rng.h"
 #include "server/node/capacity/room.h"
@@ -18,34 +13,17 @@
 
 namespace kvorum::server {
 
-// When a session's next reply can be given.
-enum class Order : uint8_t {
-  kDirect,  // now: the session is owed nothing
-  kRide,    // with the open batch, which has all its open requests
-  kWait,    // not before earlier replies have come
-};
-
 // The node's thread.
 class Batches final : public OwnEntries {
  public:
-  Batches(Surroundings& around, Statistics& stats, Sessions& sessions, Replies& replies,
-          const Room& room, BatchSink& sink, uint64_t seed)
-      : around_(around),
-        stats_(stats),
-        sessions_(sessions),
-        replies_(replies),
-        room_(room),
-        sink_(sink),
-        rng_(seed) {}
+  Batches(Surroundings& around, Statistics& stats, Replies& replies, const Room& room,
+          BatchSink& sink, uint64_t seed)
+      : around_(around), stats_(stats), replies_(replies), room_(room), sink_(sink), rng_(seed) {}
 
   void BeginTurn();
   [[nodiscard]] bool log_has_room() const { return log_has_room_; }
   [[nodiscard]] bool empty() const { return batches_.empty() && writer_.count() == 0; }
 
-  [[nodiscard]] Order OrderOf(const Session& session) const {
-    if (!session.Owed()) return Order::kDirect;
-    return session.open.AreAllIn(open_.id) ? Order::kRide : Order::kWait;
-  }
   // Leader only. Whether the log may hold a change of users that is not applied. No write is
   // admitted meanwhile, because its user may have lost the right by then.
   [[nodiscard]] bool UsersMayChange() const {
@@ -57,11 +35,6 @@ class Batches final : public OwnEntries {
   void MakeRoom(Micros run_us);
   void AddWrite(Session& session, const Request& request, const store::CommandRow& row,
                 Micros run_us);
-  // These two need Order::kRide. False: the batch takes no more reads of this session.
-  bool AddRead(Session& session, const Request& request, const store::CommandRow& row);
-  void AddReply(Session& session, const Request& request, std::string_view bytes) {
-    AddWaiter(session, request, Waiter::Kind::kBytes).bytes = bytes;
-  }
   void ProposeOpen();
 
   std::optional<replica::ProposalId> ProposeOwn(store::EnvelopeWriter& writer) override;
@@ -76,13 +49,11 @@ class Batches final : public OwnEntries {
   void Lost(replica::ProposalId id, replica::Loss loss);
 
  private:
-  Waiter& AddWaiter(Session& session, const Request& request, Waiter::Kind kind);
-  void NoteRun(const Batch& batch, Micros took);
+  void NoteRun(Micros took);
   void Requeue(Batch& batch);
 
   Surroundings& around_;
   Statistics& stats_;
-  Sessions& sessions_;
   Replies& replies_;
   const Room& room_;
   BatchSink& sink_;

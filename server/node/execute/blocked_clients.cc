@@ -3,7 +3,9 @@
 
 #include <algorithm>
 #include <limits>
+#include <utility>
 
+#include "server/node/execute/replies.h"
 #include "store/entry/exec.h"
 
 namespace kvorum::server {
@@ -48,7 +50,6 @@ void BlockedClients::Begin(Session& session, const Request& request, const store
   BlockedCommand& command = *session.blocked;
   command.row = &row;
   command.request = Own(request);
-  command.mute = std::exchange(command.request.mute, false);
   store::KeyList names;
   store::KeysOf(row, request.argv, names);
   for (const std::string_view name : names) {
@@ -82,7 +83,6 @@ void BlockedClients::BeginExec(Session& session, OwnedRequest request) {
   BlockedCommand& command = *session.blocked;
   command.exec = true;
   command.request = std::move(request);
-  command.mute = std::exchange(command.request.mute, false);
   command.ticket = ++last_ticket_;
   by_ticket_[command.ticket] = &session;
   Try(session);
@@ -119,32 +119,29 @@ bool BlockedClients::HasItsType(const BlockedCommand& command) const {
   });
 }
 
-bool BlockedClients::GoesOnWaiting(Session& session) {
+bool BlockedClients::GoesOnWaiting(Session& session, std::string& reply) {
   BlockedCommand& command = *session.blocked;
   if (command.exec) {
-    if (ExecRunsAgain(session)) return true;
-    session.InsertWithheld(command.request.sequence, command.reply);
-    End(session);
+    if (ExecRunsAgain(session, reply)) return true;
+    End(session, reply);
     return false;
   }
-  const bool in_vain = command.state == State::kTryingBehind &&
-                       command.reply.starts_with("-WRONGTYPE") && !HasItsType(command);
-  if ((IsNull(command.reply) || in_vain) && !session.closed) {
+  const bool in_vain = command.state == State::kTryingBehind && reply.starts_with("-WRONGTYPE") &&
+                       !HasItsType(command);
+  if ((IsNull(reply) || in_vain) && !session.closed) {
     if (command.end.empty()) {
-      command.reply.clear();
       std::exchange(command.again, false) ? Try(session) : Wait(session);
       return true;
     }
-    command.reply = command.end;
+    reply = command.end;
   }
-  End(session);
+  End(session, reply);
   return false;
 }
 
-bool BlockedClients::ExecRunsAgain(Session& session) {
+bool BlockedClients::ExecRunsAgain(Session& session, std::string& reply) {
   BlockedCommand& command = *session.blocked;
-  if (session.closed || !store::IsForgotten(command.reply)) return false;
-  command.reply.clear();
+  if (session.closed || !store::IsForgotten(reply)) return false;
   if (command.tries < kMostExecs) {
     // The entry with EXEC is being applied, so this node has not seen its changes yet.
     command.state = State::kAsking;
@@ -152,7 +149,7 @@ bool BlockedClients::ExecRunsAgain(Session& session) {
     asks_soon_ = true;
     return true;
   }
-  command.reply = NullArray(command.request.protocol);
+  reply = NullArray(command.request.protocol);
   return false;
 }
 
@@ -272,8 +269,7 @@ void BlockedClients::AtReadPoint(Session& session) {
     // Another client may be about to take this element. Only the log knows who was first. Every
     // reader of a stream was woken for each entry, so nothing has come for this one.
     if (command.row->waits_for != store::Type::kStream && HasItsType(command)) return Try(session);
-    session.position = {around_.machine().applied()};
-    return Finish(session, command.end);
+    return Finish(session, command.end, {around_.machine().applied()});
   }
   if (session.watch_broken) return Finish(session, NullArray(command.request.protocol));
   command.request.argv[store::kExecWatchesAt] =
@@ -320,7 +316,7 @@ bool BlockedClients::Unblock(Session& session, std::string_view reply) {
   if (IsTrying(*session.blocked)) {
     session.blocked->end = reply;
   } else {
-    Finish(session, reply);
+    Finish(session, std::string(reply));
   }
   return true;
 }
@@ -328,9 +324,7 @@ bool BlockedClients::Unblock(Session& session, std::string_view reply) {
 void BlockedClients::ClientLeft(Session& session) {
   const BlockedCommand& command = *session.blocked;
   if (command.exec) return;
-  const bool in_backlog = std::any_of(
-      session.backlog.begin(), session.backlog.end(),
-      [&](const OwnedRequest& request) { return request.sequence == command.request.sequence; });
+  const bool in_backlog = session.backlog.Contains(command.request.sequence);
   // A pop that has not waited yet may take what is there, because its client may still read.
   if (IsTrying(command) && (!in_backlog || !command.waited)) return;
   Drop(session);
@@ -342,9 +336,7 @@ void BlockedClients::Drop(Session& session) {
 }
 
 void BlockedClients::DecideAnew(Session& session) {
-  OwnedRequest request = session.blocked->request;
-  request.mute = session.blocked->mute;
-  sessions_.PutBack(session, std::move(request));
+  sessions_.PutBack(session, session.blocked->request);
   End(session);
 }
 
@@ -360,27 +352,25 @@ void BlockedClients::SendAway(std::string_view error) {
 }
 
 // Gives the client this reply. Its command is not under way.
-void BlockedClients::Finish(Session& session, std::string_view reply) {
-  session.blocked->reply = reply;
-  End(session);
-  ++session.commands;
-  sessions_.MarkOutput(session);
+void BlockedClients::Finish(Session& session, std::string reply, Position position) {
+  const Request request = session.blocked->request.With({});
+  End(session, reply);
+  replies_.Answer(session, request, std::move(reply), position);
 }
 
-void BlockedClients::End(Session& session) {
+void BlockedClients::End(Session& session, std::string_view reply) {
   Remove(session);
   const std::unique_ptr<BlockedCommand> command = std::move(session.blocked);
-  if (!command->mute) session.output.append(command->reply);
   if (command->exec) watchers_.Unwatch(session);
   // The client was woken for an element and has not taken it: it is gone, or its move has failed.
   if (IsTrying(*command) && !command->exec &&
-      (session.closed || command->reply.empty() || command->reply.starts_with('-'))) {
+      (session.closed || reply.empty() || reply.starts_with('-'))) {
     for (const store::WatchedKey& key : command->keys) Offer(key);
   }
   sessions_.SetStall(session, Stall::kNone);
   if (session.hung_up && command->waited) {
     session.parsed = session.input.size();
-    session.backlog.clear();
+    session.backlog.Clear();
     session.closing = true;
     sessions_.MarkOutput(session);
   }

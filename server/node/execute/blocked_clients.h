@@ -71,12 +71,18 @@ class ReadPoints {
   ~ReadPoints() = default;
 };
 
+class Replies;
+
 // The node's thread.
 class BlockedClients {
  public:
   BlockedClients(Surroundings& around, Sessions& sessions, KeyWatchers& watchers,
-                 ReadPoints& read_points)
-      : around_(around), sessions_(sessions), watchers_(watchers), read_points_(read_points) {}
+                 ReadPoints& read_points, Replies& replies)
+      : around_(around),
+        sessions_(sessions),
+        watchers_(watchers),
+        read_points_(read_points),
+        replies_(replies) {}
 
   // ---- a command begins ------------------------------------------------------------------------
   // The session must be owed nothing. `patience_ms` 0: it waits for ever. A client that must be
@@ -95,7 +101,8 @@ class BlockedClients {
                    const std::function<void(Session&)>& run);
   void Redirect();
   // The command under way has a reply. True: it found nothing, and the client goes on waiting.
-  bool GoesOnWaiting(Session& session);
+  // Otherwise the client gets `reply`, which may have changed.
+  bool GoesOnWaiting(Session& session, std::string& reply);
   void OnChange(const store::Change& change);
   // A snapshot has replaced the state, so any key may have something.
   void TryAll();
@@ -133,17 +140,18 @@ class BlockedClients {
   // Wakes clients that wait for this key, at most as many as it has elements.
   void Offer(const store::WatchedKey& key);
   void Ask(Session& session);
-  void Finish(Session& session, std::string_view reply);
-  void End(Session& session);
+  void Finish(Session& session, std::string reply, Position position = {});
+  void End(Session& session, std::string_view reply = {});
   void Remove(Session& session);
   void SetDeadline(BlockedCommand& command, Micros deadline);
   [[nodiscard]] bool HasItsType(const BlockedCommand& command) const;
-  [[nodiscard]] bool ExecRunsAgain(Session& session);
+  [[nodiscard]] bool ExecRunsAgain(Session& session, std::string& reply);
 
   Surroundings& around_;
   Sessions& sessions_;
   KeyWatchers& watchers_;
   ReadPoints& read_points_;
+  Replies& replies_;
   int served_behind_ = 0;  // calls of ServeBehind that have not returned
   uint64_t last_ticket_ = 0;
   std::map<uint64_t, Session*> by_ticket_;

@@ -3,118 +3,204 @@
 
 #include <algorithm>
 #include <array>
-#include <limits>
 #include <utility>
+
 #include "base/check.h"
 #include "store/entry/slot_use.h"
 
 namespace kvorum::server {
 
+// Monitors would see the calls of a script's failed try twice.
+bool Reads::IsWorthTrying(const Request& request, const store::CommandRow& row) {
+  if (row.changes_nothing == nullptr) {
+    return notifications_.monitors().empty() && scripts_.TryAsRead(request.argv[1]);
+  }
+  store::Machine& machine = around_.machine();
+  return machine.ChangesNothing(row, request.argv, request.database, around_.member().log_time()) &&
+         machine.feature_level() >= row.level;
+}
+
 void Reads::RunLater(Session& session, const Request& request, const store::CommandRow& row,
                      replica::ReadTicket ticket) {
-  ++session.open.reads;
-  session.open.newest_read = request.sequence;
-  reads_.push_back({ticket, &session, &row, Own(request), around_.now().boot_us});
+  const auto kind =
+      row.route == store::Route::kRead ? RequestQueue::Kind::kRead : RequestQueue::Kind::kTentative;
+  replies_.Add(session, kind, request, &row, replies_.To(Destination::Kind::kThisShard));
+  session.queue.NoteRead(ticket, around_.now().boot_us, stats_.Of(row).run_us);
+  if (!std::exchange(session.in_readers, true)) readers_.push_back(&session);
 }
 
 Verdict Reads::RunHere(Session& session, const Request& request, const store::CommandRow& row) {
-  const std::optional<Micros> took = Execute(session, request, row);
-  if (!took.has_value()) {
-    if (row.route == store::Route::kWrite) return Verdict::kStalled;  // the router proposes it
-    overdue_stalled_ = true;
-    return sessions_.Stalled(session, Stall::kOverdue);
+  if (Execute(Present(session), session, request, row, kNotQueued)) return Verdict::kDone;
+  if (row.route == store::Route::kWrite) return Verdict::kStalled;  // the router proposes it
+  overdue_stalled_ = true;
+  return sessions_.Stalled(session, Stall::kOverdue);
+}
+
+void Reads::RunBefore(Session& session, QueuePlace write, uint32_t command) {
+  const store::Machine& machine = around_.machine();
+  while (session.queue.HasReadBefore(write)) {
+    const QueuePlace place = session.queue.first_read();
+    const RequestQueue::Item& read = session.queue[place];
+    const BorrowedArgv argv = read.request.arguments();
+    if (LostItsSlot(session, *read.row, argv)) {
+      replies_.ReadInDoubt(session);
+      continue;
+    }
+    const Moment moment{{machine.applied() + 1, command}, machine.log_time(), /*exact=*/true};
+    KV_CHECK(Execute(moment, session, read.request.With(argv), *read.row, place));
   }
-  CommandStats& stats = stats_.Of(row);
-  stats.us.Observe(*took);
-  stats.run_us = *took;
-  stats_.NoteDuration(session, row, request.argv, *took);
-  return Verdict::kDone;
 }
 
-// The user may have lost the right while the read waited.
-bool Reads::RefuseIfDenied(Session& session, const Request& request, const store::CommandRow& row) {
-  access_.Follow();
-  if (session.authenticated && session.login.limits == nullptr) return false;
-  const std::optional<store::Denial> denial = Access::Check(session, row, request);
-  if (session.authenticated && !denial) return false;
-  std::string bytes;
-  resp::Reply(&bytes, request.protocol)
-      .Error(session.authenticated ? access_.Refuse(session, *denial, "toplevel")
-                                   : std::string(kNoAuth));
-  stats_.CountError(session, bytes);
-  if (!request.mute) session.ReplyBuffer().append(bytes);
-  replies_.End(session, request.sequence);
-  return true;
-}
-
-// Runs a read on this node's state. On a follower, only for clients that accept old data.
-std::optional<Micros> Reads::Execute(Session& session, const Request& request,
-                                     const store::CommandRow& row) {
+Reads::Moment Reads::Present(const Session& session) const {
   const bool accepts_stale = session.readonly && !around_.member().core().IsLeader();
-  return ExecuteAt({{around_.machine().applied()}, around_.member().log_time(), accepts_stale},
-                   session, request, row);
+  return {{around_.machine().applied()}, around_.member().log_time(), accepts_stale};
 }
 
-void Reads::ExecuteInEntry(Session& session, const Request& request, const store::CommandRow& row,
-                           Position position) {
-  KV_CHECK(ExecuteAt({position, around_.machine().log_time(), true}, session, request, row));
-}
-
-std::optional<Micros> Reads::ExecuteAt(const Moment& moment, Session& session,
-                                       const Request& request, const store::CommandRow& row) {
-  if (!sessions_.TakesReply(session) || RefuseIfDenied(session, request, row)) return 0;
+bool Reads::Execute(const Moment& moment, Session& session, const Request& request,
+                    const store::CommandRow& row, QueuePlace place) {
+  const std::string denial = access_.CheckAgain(session, row, request);
   const Micros started = around_.stopwatch().Read();
-  notifications_.BeforeCommand(session, request.sequence);
-  std::string& output = session.ReplyBuffer();
-  resp::Reply reply =
-      request.mute ? resp::Reply::Discard() : resp::Reply(&output, request.protocol);
-  const size_t before = output.size();
+  resp::Reply discarded = resp::Reply::Discard();
+  resp::Reply* const wanted = replies_.BeginReply(session, request, place);
+  resp::Reply& reply = wanted == nullptr ? discarded : *wanted;
+  if (!denial.empty() || session.closed || session.kill_now) {
+    if (!denial.empty()) reply.Error(denial);
+    stats_.CountReply(session, row, replies_.written());
+    replies_.Executed(session, place, {}, /*logged=*/false);
+    return true;
+  }
   inner_.RunFor(session);
   const bool exact = around_.machine().Read(row, request.argv, request.database, moment.time, reply,
                                             &inner_, session.login.limits.get());
   const Micros ended = around_.stopwatch().Read();
   budget_.Worked(ended);
   if (!exact && !moment.exact) {
-    output.resize(before);
+    replies_.DropReply();
     around_.machine().reads().Forget();
-    row.route == store::Route::kWrite ? scripts_.NeededLog(request.argv[1])
-                                      : around_.member().MetOverdue();
-    return std::nullopt;
+    if (row.route == store::Route::kRead) around_.member().MetOverdue();
+    if (store::IsScript(row)) scripts_.NeededLog(request.argv[1]);
+    return false;
   }
-  stats_.CountReply(session, row, before);
-  budget_.Replied(output.size() - before);
-  session.position = moment.position;
+  CommandStats& stats = stats_.Of(row);
+  stats.run_us = ended - started;
+  stats.us.Observe(place == kNotQueued ? ended - started
+                                       : around_.now().boot_us - session.queue[place].at);
+  stats_.NoteDuration(session, row, request.argv, ended - started);
+  stats_.CountReply(session, row, replies_.written());
+  budget_.Replied(replies_.written().size());
   if (!session.readonly) session.Confirm();
-  replies_.End(session, request.sequence);
-  notifications_.AfterCommand(session);
-  return ended - started;
+  // WAIT then covers the writes that made this one a no-op.
+  if (row.route == store::Route::kWrite) {
+    session.last_write = std::max(session.last_write, moment.position.index);
+  }
+  replies_.Executed(session, place, moment.position, /*logged=*/false);
+  return true;
 }
 
-// Fetches keys as FetchAhead does, for reads that had to wait.
-void Reads::FetchForWaiting() const {
+// A division may have taken the slot while the read waited.
+bool Reads::LostItsSlot(const Session& session, const store::CommandRow& row,
+                        store::Argv argv) const {
+  const store::GroupState& group = around_.machine().group();
+  if (!group.InUse()) return false;
+  store::SlotUse use;
+  use.Add(row, argv);
+  return use.several || (use.slot && !group.Serves(*use.slot)) ||
+         (use.whole_database && session.kind == PortKind::kProxy);
+}
+
+// ---- reads at the head --------------------------------------------------------------------------
+
+// nullptr: the head is no read whose read index is applied.
+const RequestQueue::Item* Reads::ReadyHead(const Session& session) const {
+  if (session.queue.empty()) return nullptr;
+  const RequestQueue::Item& head = session.queue[session.queue.head()];
+  const bool waits = head.IsUnansweredRead() && head.state == RequestQueue::State::kOpen;
+  return waits && head.ticket <= ready_ ? &head : nullptr;
+}
+
+// Fetches keys as Input::FetchAhead does, for reads that had to wait.
+void Reads::FetchHeads(std::span<Session* const> sessions) const {
   std::array<std::string_view, store::Machine::kKeysAhead> keys;
   size_t count = 0;
-  for (size_t i = 0; i < std::min(reads_.size(), keys.size()); ++i) {
-    if (reads_[i].row == nullptr) continue;
-    const std::vector<std::string>& argv = reads_[i].request.argv;
-    const auto first = static_cast<size_t>(reads_[i].row->keys.first);
-    if (first != 0 && first < argv.size()) keys[count++] = argv[first];
+  uint8_t database = 0;
+  for (const Session* const session : sessions.first(std::min(sessions.size(), keys.size()))) {
+    if (ReadyHead(*session) == nullptr) continue;
+    const RequestQueue& queue = session->queue;
+    // So many items are certainly there.
+    for (size_t i = 0; i < queue.unanswered_reads() && count < keys.size(); ++i) {
+      const RequestQueue::Item& item = queue[queue.head() + i];
+      const auto first = static_cast<size_t>(item.IsUnansweredRead() ? item.row->keys.first : 0);
+      if (first != 0 && first < item.request.argv.size()) keys[count++] = item.request.argv[first];
+    }
+    database = queue[queue.head()].request.database;
   }
-  if (count > 1)
-    around_.machine().Prefetch(reads_.front().request.database, std::span(keys).first(count));
+  if (count > 1) around_.machine().Prefetch(database, std::span(keys).first(count));
 }
+
+void Reads::ServeHeads(Session& session) {
+  budget_.BeginShare();
+  for (size_t done = 0; const RequestQueue::Item* const read = ReadyHead(session); ++done) {
+    // The leader's reply to an earlier write may have come before the write is applied here.
+    const Index written = session.queue.newest_write();
+    const bool misses_write = around_.machine().applied() < written;
+    if (misses_write && around_.member().core().commit() >= written) return;
+    if (done > 0 && budget_.ShareIsOver()) {
+      out_of_time_ = true;
+      return;
+    }
+    Session* const only = &session;
+    if (done % store::Machine::kKeysAhead == 1) FetchHeads({&only, 1});
+    const QueuePlace place = session.queue.head();
+    const BorrowedArgv argv = read->request.arguments();
+    const bool has_room = session.closed || replies_.TakesMore(session);
+    if (misses_write || !has_room || LostItsSlot(session, *read->row, argv) ||
+        !Execute(Present(session), session, read->request.With(argv), *read->row, place)) {
+      return replies_.NotExecuted(session, place);
+    }
+  }
+}
+
+void Reads::Serve() {
+  out_of_time_ = false;
+  while (!questions_.empty() && questions_.front().ticket <= ready_) {
+    Session& session = *questions_.front().session;
+    questions_.pop_front();
+    if (!session.closed) AtReadPoint(session);
+    replies_.Release(session);
+  }
+  if (readers_.empty()) return;
+  budget_.BeginTurn(around_.stopwatch().Read());
+  size_t done = 0;
+  for (; done < readers_.size() && !budget_.TurnIsOver(); ++done) {
+    if (done % store::Machine::kKeysAhead == 0) FetchHeads(std::span(readers_).subspan(done));
+    ServeHeads(*readers_[done]);
+  }
+  // The sessions that had no turn come first in the next one.
+  out_of_time_ |= done < readers_.size();
+  std::rotate(readers_.begin(), readers_.begin() + static_cast<ptrdiff_t>(done), readers_.end());
+  std::erase_if(readers_, [](Session* session) {
+    session->in_readers = session->queue.unanswered_reads() > 0;
+    return !session->in_readers;
+  });
+}
+
+void Reads::Lost() {
+  for (Session* const session : readers_) replies_.RetryReads(*session);
+  for (const Question& question : std::exchange(questions_, {})) {
+    blocked_.ReadPointLost(*question.session);
+    replies_.Release(*question.session);
+  }
+}
+
+// ---- read points without a read -----------------------------------------------------------------
 
 ReadPoints::Answer Reads::AskReadPoint(Session& session) {
   const replica::ReadStart start = around_.member().StartRead();
   if (std::holds_alternative<replica::ReadNow>(start)) return Answer::kNow;
   const auto* later = std::get_if<replica::ReadLater>(&start);
   if (later == nullptr) return Answer::kUnknown;
-  ++session.open.reads;
-  reads_.push_back({.ticket = later->ticket,
-                    .session = &session,
-                    .row = nullptr,
-                    .request = {},
-                    .at = around_.now().boot_us});
+  session.queue.Hold();
+  questions_.push_back({later->ticket, &session});
   return Answer::kLater;
 }
 
@@ -126,75 +212,6 @@ void Reads::AtReadPoint(Session& session) {
     blocked_.AtReadPoint(session);
   } else {
     session.asked_for = 1;
-  }
-}
-
-// A division may have taken the slot while the read waited.
-bool Reads::LostItsSlot(const WaitingRead& read) const {
-  const store::GroupState& group = around_.machine().group();
-  if (!group.InUse()) return false;
-  store::SlotUse use;
-  use.Add(*read.row,
-          std::vector<std::string_view>(read.request.argv.begin(), read.request.argv.end()));
-  return use.several || (use.slot && !group.Serves(*use.slot)) ||
-         (use.whole_database && read.session->kind == PortKind::kProxy);
-}
-
-void Reads::Serve() {
-  if (!HasReady()) return;
-  budget_.BeginTurn(around_.stopwatch().Read());
-  const Session* served = nullptr;
-  for (size_t done = 0; HasReady(); ++done) {
-    if (done % store::Machine::kKeysAhead == 0) FetchForWaiting();
-    Session& session = *reads_.front().session;
-    if (reads_.front().row == nullptr) {
-      reads_.pop_front();
-      if (!session.closed) AtReadPoint(session);
-      replies_.Release(session, &OpenRequests::reads);
-      continue;
-    }
-    // If one client has asked for too much, its reads are decided again, after the others.
-    const bool waits = replies_.MustWait(session, reads_.front().request.sequence) ||
-                       (&session == served && budget_.ShareIsOver());
-    if (!session.closed && !waits && budget_.TurnIsOver()) return;
-    if (&session != served) budget_.BeginShare();
-    served = &session;
-    WaitingRead read = std::move(reads_.front());
-    reads_.pop_front();
-    if (!session.closed && (waits || LostItsSlot(read))) {
-      sessions_.PutBack(session, std::move(read.request));
-    } else if (!session.closed) {
-      const std::vector<std::string_view> argv(read.request.argv.begin(), read.request.argv.end());
-      const std::optional<Micros> took =
-          Execute(session,
-                  {argv, read.request.database, read.request.protocol, read.request.mute,
-                   read.request.sequence},
-                  *read.row);
-      if (took.has_value()) {
-        CommandStats& stats = stats_.Of(*read.row);
-        stats.run_us = *took;
-        stats.us.Observe(around_.now().boot_us - read.at);
-        stats_.NoteDuration(session, *read.row, argv, *took);
-      } else {
-        sessions_.PutBack(session, std::move(read.request));
-      }
-    }
-    replies_.Release(session, &OpenRequests::reads);
-  }
-}
-
-void Reads::Lost() { PutBack(std::numeric_limits<replica::ReadTicket>::max()); }
-
-void Reads::PutBack(replica::ReadTicket up_to) {
-  while (!reads_.empty() && reads_.front().ticket <= up_to) {
-    WaitingRead read = std::move(reads_.front());
-    reads_.pop_front();
-    if (read.row == nullptr) {
-      blocked_.ReadPointLost(*read.session);
-    } else {
-      sessions_.PutBack(*read.session, std::move(read.request));
-    }
-    replies_.Release(*read.session, &OpenRequests::reads);
   }
 }
 

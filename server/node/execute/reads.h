@@ -1,14 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Reads. A leader with a lease answers at once. Other reads wait here for a read point
-// (replica/member.h). A follower answers at once if its client accepts old data.
+// Reads, and writes that are tried as reads. A leader with a lease answers at once if the session's
+// queue is empty. So does a follower whose client accepts old data. Other reads wait in the queue
+// (server/node/execute/replies.h), and run at the first of two moments:
+//
+//   Serve      The read is the head, and this node has applied its read index (replica/member.h)
+//   and
+//              the session's earlier writes.
+//   RunBefore  This node is about to apply a later write of the session. That write was appended
+//              after the read arrived, so the state before it has all that was acknowledged by
+//              then.
 #pragma once
 
 #include <deque>
-#include <optional>
+#include <span>
 #include <utility>
+#include <vector>
 
 #include "server/node/context/turn_budget.h"
+#include "server/node/execute/blocked_clients.h"
 #include "server/node/execute/inner_counts.h"
 #include "server/node/execute/replies.h"
 #include "server/node/execute/script_hints.h"
@@ -18,9 +28,9 @@ namespace kvorum::server {
 // The node's thread.
 class Reads final : public ReadPoints {
  public:
-  Reads(Surroundings& around, Statistics& stats, Sessions& sessions, Notifications& notifications,
-        Access& access, BlockedClients& blocked, Replies& replies, InnerCounts& inner,
-        TurnBudget& budget)
+  Reads(Surroundings& around, Statistics& stats, Sessions& sessions,
+        const Notifications& notifications, Access& access, BlockedClients& blocked,
+        Replies& replies, InnerCounts& inner, TurnBudget& budget)
       : around_(around),
         stats_(stats),
         sessions_(sessions),
@@ -31,24 +41,17 @@ class Reads final : public ReadPoints {
         inner_(inner),
         budget_(budget) {}
 
-  // Executes the read on the present state.
+  // Executes the read on the present state. The session's queue must be empty.
   Verdict RunHere(Session& session, const Request& request, const store::CommandRow& row);
-  // Executes it when the member says that `ticket` is ready.
+  // Adds it to the session's queue. `ticket` 0: its read index is applied.
   void RunLater(Session& session, const Request& request, const store::CommandRow& row,
                 replica::ReadTicket ticket);
-  // Returns how long it took. Nothing: the read met an overdue key, or is a script that needs the
-  // log. It has left no trace.
-  [[nodiscard]] std::optional<Micros> Execute(Session& session, const Request& request,
-                                              const store::CommandRow& row);
-  // Executes a read between two writes of the entry that is being applied. It cannot be retried,
-  // and need not be: the entry was stamped after the read arrived, so the entry's time is exact.
-  void ExecuteInEntry(Session& session, const Request& request, const store::CommandRow& row,
-                      Position position);
-  // Whether this write is a script that will probably only read. Monitors would see the calls of a
-  // failed try twice.
-  bool TryAsRead(const store::CommandRow& row, store::Argv argv) {
-    return store::IsScript(row) && notifications_.monitors().empty() && scripts_.TryAsRead(argv[1]);
-  }
+  // Executes all reads before the write at `write`, which is command number `command` of the entry
+  // that is being applied. They cannot be retried, and need not be: the entry was stamped after
+  // they arrived, so its time is exact.
+  void RunBefore(Session& session, QueuePlace write, uint32_t command);
+  // Whether this write will probably change nothing.
+  [[nodiscard]] bool IsWorthTrying(const Request& request, const store::CommandRow& row);
   Answer AskReadPoint(Session& session) override;
 
   // Serve executes these reads, at the end of this turn and the next ones.
@@ -56,21 +59,18 @@ class Reads final : public ReadPoints {
   void Serve();
   // The waiting reads get no read point here, and are decided again.
   void Lost();
-  void StateReplaced() { PutBack(ready_); }
   void EntryApplied() {
     if (std::exchange(overdue_stalled_, false)) replies_.Resume(Stall::kOverdue);
   }
 
-  [[nodiscard]] bool HasReady() const { return !reads_.empty() && reads_.front().ticket <= ready_; }
-  [[nodiscard]] bool empty() const { return reads_.empty(); }
+  [[nodiscard]] bool WantsTurn() const { return out_of_time_; }
+  [[nodiscard]] bool empty() const { return readers_.empty() && questions_.empty(); }
 
  private:
-  struct WaitingRead {
+  // See AskReadPoint.
+  struct Question {
     replica::ReadTicket ticket;
     Session* session;
-    const store::CommandRow* row;  // nullptr: no read, but a question (AskReadPoint)
-    OwnedRequest request;
-    Micros at;
   };
 
   // The state that a read sees, and the time by which keys have expired.
@@ -80,28 +80,32 @@ class Reads final : public ReadPoints {
     bool exact;  // the reply stands even if the read meets an overdue key
   };
 
-  [[nodiscard]] std::optional<Micros> ExecuteAt(const Moment& moment, Session& session,
-                                                const Request& request,
-                                                const store::CommandRow& row);
-  void PutBack(replica::ReadTicket up_to);
+  [[nodiscard]] Moment Present(const Session& session) const;
+  // False: the read met an overdue key, or is a write that needs the log. It has left no trace.
+  [[nodiscard]] bool Execute(const Moment& moment, Session& session, const Request& request,
+                             const store::CommandRow& row, QueuePlace place);
+  [[nodiscard]] const RequestQueue::Item* ReadyHead(const Session& session) const;
+  void ServeHeads(Session& session);
   void AtReadPoint(Session& session);
-  bool RefuseIfDenied(Session& session, const Request& request, const store::CommandRow& row);
-  void FetchForWaiting() const;
-  [[nodiscard]] bool LostItsSlot(const WaitingRead& read) const;
+  void FetchHeads(std::span<Session* const> sessions) const;
+  [[nodiscard]] bool LostItsSlot(const Session& session, const store::CommandRow& row,
+                                 store::Argv argv) const;
 
   Surroundings& around_;
   Statistics& stats_;
   Sessions& sessions_;
-  Notifications& notifications_;
+  const Notifications& notifications_;
   Access& access_;
   BlockedClients& blocked_;
   Replies& replies_;
   InnerCounts& inner_;
   TurnBudget& budget_;
   ScriptHints scripts_;
-  std::deque<WaitingRead> reads_;
+  std::vector<Session*> readers_;  // sessions with reads in their queues
+  std::deque<Question> questions_;
   replica::ReadTicket ready_ = 0;  // reads up to this ticket may be served
   bool overdue_stalled_ = false;   // sessions wait for a time pulse
+  bool out_of_time_ = false;       // Serve has left reads that are ready
 };
 
 }  // namespace kvorum::server

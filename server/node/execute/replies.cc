@@ -4,27 +4,252 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/check.h"
 #include "server/config/limits.h"
+#include "server/node/execute/blocked_clients.h"
+#include "store/entry/exec.h"
 
 namespace kvorum::server {
 
-void Replies::End(Session& session, uint64_t sequence, bool logged) {
-  if (session.blocked != nullptr && blocked_.GoesOnWaiting(session)) return;
-  ++session.commands;
-  if (session.link != nullptr) return session.link->ReplyEnded(session, sequence, logged);
-  sessions_.MarkOutput(session);
+using ItemKind = RequestQueue::Kind;
+using ItemState = RequestQueue::State;
+
+// ---- admission ----------------------------------------------------------------------------------
+
+bool Replies::AdmitsWrite(Session& session, const Destination& to, const store::CommandRow& row,
+                          store::Argv argv) {
+  const RequestQueue& queue = session.queue;
+  if (!Admits(session, to)) return false;
+  if (queue.had_tentative()) {
+    Retry(session);
+    return false;
+  }
+  // The write's own messages would overtake those that wait in the queue.
+  if (queue.had_message() && CanPublish(row, argv)) return false;
+  return queue.unanswered_reads() == 0 || MayPassReads(session);
 }
 
-// The session has got a reply that it waited for.
-void Replies::Release(Session& session, uint32_t OpenRequests::* count) {
-  KV_CHECK(session.open.*count > 0);
-  --(session.open.*count);
+bool Replies::CanPublish(const store::CommandRow& row, store::Argv argv) const {
+  return row.Has(store::kFlagPubsub) || store::RunsScript(row, argv) ||
+         around_.machine().settings().Get(store::Setting::kNotifyKeyspaceEvents) != 0;
+}
+
+// Reads that a write has passed may have to run inside its entry. There they cannot wait for room
+// or for the next turn. And they get INDOUBT if a split takes their slot or a snapshot covers the
+// write.
+bool Replies::MayPassReads(const Session& session) const {
+  return session.queue.unanswered_reads() <= Allowed(session) &&
+         session.queue.read_us() <= kBatchUs && around_.member().KeepsUp() &&
+         !around_.IsSplitting();
+}
+
+// The size of a reply is known only when it exists, and then it must be accepted. So a session only
+// asks for as many replies as should fit, judged by recent ones.
+size_t Replies::Allowed(const Session& session) const {
+  if (session.largest_reply == 0) return kFirstForwards;
+  return std::clamp<size_t>(around_.config().output_soft_limit / session.largest_reply, 1,
+                            kForwardsPerSession);
+}
+
+QueuePlace Replies::Push(Session& session, ItemKind kind, const Request& request,
+                         const store::CommandRow* row, size_t bytes) {
+  const auto epilogue = session.epilogues.find(request.sequence);
+  if (epilogue != session.epilogues.end()) {
+    bytes += epilogue->second.bytes();
+    if (!epilogue->second.messages.empty()) session.queue.NoteMessage();
+  }
+  return session.queue.Push(kind, request, row, bytes);
+}
+
+QueuePlace Replies::Add(Session& session, ItemKind kind, const Request& request,
+                        const store::CommandRow* row, const Destination& to, size_t bytes) {
+  if (session.queue.empty()) session.queue.SetDestination(to);
+  const QueuePlace place = Push(session, kind, request, row, bytes);
+  if (session.blocked != nullptr) session.queue.Seal();
+  return place;
+}
+
+void Replies::Defer(Session& session, const Request& request, const store::CommandRow& row) {
+  Push(session, ItemKind::kDeferred, request, &row, 0);
+  if (row.Has(store::kFlagPubsub)) session.queue.NoteMessage();
+}
+
+void Replies::Answer(Session& session, const Request& request, std::string bytes,
+                     Position position) {
+  RequestQueue::Answer answer{std::move(bytes), position};
+  if (session.queue.empty()) return End(session, request, answer);
+  const QueuePlace place = Push(session, ItemKind::kImmediate, request, nullptr, 0);
+  session.queue.SetAnswer(place, std::move(answer));
+}
+
+void Replies::Release(Session& session) {
+  session.queue.Release();
+  NoticeIdle(session);
+}
+
+// ---- requests that run on this node's state -----------------------------------------------------
+
+resp::Reply* Replies::BeginReply(Session& session, const Request& request, QueuePlace place) {
+  notifications_.BeforeCommand(session, request.sequence);
+  const bool wanted = sessions_.TakesReply(session) && !request.mute && !session.closed;
+  // This node reads these replies before the client gets them.
+  const bool inspected = session.blocked != nullptr || session.epilogues.contains(request.sequence);
+  const bool is_head = place == kNotQueued || place == session.queue.head();
+  request_ = request;
+  spare_.clear();
+  buffer_ = is_head && wanted && !inspected ? &session.output : &spare_;
+  begin_ = buffer_->size();
+  if (!wanted && !inspected) return nullptr;
+  reply_ = resp::Reply(buffer_, request.protocol);
+  return &reply_;
+}
+
+void Replies::Executed(Session& session, QueuePlace place, Position position, bool logged) {
+  RequestQueue::Answer answer{.position = position, .ran = true, .logged = logged};
+  if (buffer_ == &spare_) answer.bytes.swap(spare_);
+  if (place == kNotQueued) {
+    End(session, request_, answer);
+    return notifications_.AfterCommand(session);
+  }
+  // Invalidations go straight into the output, so they can overtake a reply in a buffer.
+  const bool is_head = place == session.queue.head();
+  answer.untracked = !is_head;
+  session.queue.SetAnswer(place, std::move(answer));
+  is_head ? Pop(session) : sessions_.memory().Count(session);
+  notifications_.AfterCommand(session);
+  Advance(session);
+}
+
+// ---- other outcomes -----------------------------------------------------------------------------
+
+void Replies::SetAnswer(Session& session, QueuePlace place, RequestQueue::Answer answer) {
+  if (answer.bytes.starts_with('-')) stats_.CountError(session, answer.bytes);
+  // This node will not see the write being applied, so earlier reads could not run before it.
+  while (answer.ran && session.queue.HasReadBefore(place)) {
+    SetError(session, session.queue.first_read(), kReadInDoubt);
+  }
+  session.queue.SetAnswer(place, std::move(answer));
+  if (place != session.queue.head()) sessions_.memory().Count(session);
+}
+
+void Replies::SetError(Session& session, QueuePlace place, std::string_view error) {
+  std::string bytes;
+  resp::Reply(&bytes, session.queue[place].request.protocol).Error(error);
+  stats_.CountError(session, bytes);
+  session.queue.SetAnswer(place, {std::move(bytes)});
+}
+
+void Replies::ExecutedElsewhere(Session& session, QueuePlace place, std::string bytes,
+                                Position position, bool untracked) {
+  session.NoteReply(bytes.size());
+  SetAnswer(session, place,
+            {std::move(bytes), position, /*ran=*/true, /*logged=*/false, untracked});
+  Advance(session);
+}
+
+void Replies::Unknown(Session& session, QueuePlace place) {
+  stats_.count().indoubt.Add();
+  std::string bytes;
+  resp::Reply(&bytes, session.queue[place].request.protocol).Error(kInDoubt);
+  SetAnswer(session, place, {.bytes = std::move(bytes), .ran = true});
+  Advance(session);
+}
+
+void Replies::Rejected(Session& session, QueuePlace place, std::string error) {
+  session.NoteReply(error.size());
+  SetAnswer(session, place, {std::move(error)});
+  Advance(session);
+}
+
+void Replies::NotExecuted(Session& session, QueuePlace place, std::vector<std::string> argv) {
+  session.queue.SetRetry(place, std::move(argv));
+  Advance(session);
+}
+
+void Replies::ReadInDoubt(Session& session) {
+  SetError(session, session.queue.first_read(), kReadInDoubt);
+  Advance(session);
+}
+
+void Replies::RetryReads(Session& session) {
+  if (session.queue.unanswered_reads() == 0) return;
+  session.queue.RetryReads();
+  Advance(session);
+}
+
+// ---- the exit -----------------------------------------------------------------------------------
+
+// Ends the replies at the head, as far as they are known.
+void Replies::Advance(Session& session) {
+  RequestQueue& queue = session.queue;
+  while (!queue.empty()) {
+    const RequestQueue::Item& head = queue[queue.head()];
+    if (head.state == ItemState::kRetry) {
+      if (!queue.AnyRanBehindHead()) {
+        if (queue.in_flight() == 0) Retry(session);
+        return;
+      }
+      SetError(session, queue.head(), kClusterDown);
+    } else if (head.state == ItemState::kOpen) {
+      if (head.kind != ItemKind::kDeferred) return;
+      const BorrowedArgv argv = head.request.arguments();
+      SetAnswer(session, queue.head(),
+                {run_deferred_(session, head.request.With(argv), *head.row)});
+    }
+    Pop(session);
+  }
+  NoticeIdle(session);
+}
+
+void Replies::Pop(Session& session) {
+  RequestQueue::Item item = session.queue.PopAnswered();
+  End(session, item.request.With({}), item.answer);
+}
+
+void Replies::Retry(Session& session) {
+  // A follower sees in its log that a former term's commands are lost, and forwards them again.
+  const bool known_lost = IsBoundToTerm(session.source) &&
+                          session.queue.destination().term != around_.member().core().term();
+  std::vector<OwnedRequest> requests = session.queue.TakeAll();
+  for (auto request = requests.rbegin(); request != requests.rend(); ++request) {
+    if (known_lost) {
+      session.link->Refuse(session, request->sequence);
+    } else {
+      sessions_.PutBack(session, std::move(*request));
+    }
+  }
+  NoticeIdle(session);
+}
+
+// The reply is at the end of the output already, or in `answer`.
+void Replies::End(Session& session, const Request& request, RequestQueue::Answer& answer) {
+  if (session.blocked != nullptr && blocked_.GoesOnWaiting(session, answer.bytes)) return;
+  if (!session.epilogues.empty()) RunEpilogue(session, request.sequence, answer.bytes);
+  if (answer.untracked) notifications_.tracking().Distrust(session);
+  if (!answer.bytes.empty() && !request.mute && !session.closed && sessions_.TakesReply(session)) {
+    session.output.append(answer.bytes);
+  }
+  if (answer.untracked) notifications_.tracking().Distrust(session);
+  session.position = answer.position;
+  sessions_.EndReply(session, request.sequence, answer.logged);
+}
+
+void Replies::RunEpilogue(Session& session, uint64_t sequence, std::string& reply) {
+  const auto epilogue = session.epilogues.extract(sequence);
+  if (epilogue.empty() || !ExecEpilogue::WasExecuted(reply)) return;
+  epilogue.mapped().InsertWithheld(reply);
+  for (Published& message : epilogue.mapped().messages) {
+    notifications_.Publish(session, std::move(message));
+  }
+}
+
+void Replies::NoticeIdle(Session& session) {
   if (session.Owed()) return;
   if (session.HasWork() || session.input_ended) sessions_.MarkDirty(session);
   if (session.closing) sessions_.MarkOutput(session);
   if (session.link != nullptr) session.link->BecameIdle(session);
 }
+
+// ---- flow ---------------------------------------------------------------------------------------
 
 void Replies::Resume(Stall why) {
   sessions_.Resume(why, [this](Session& session) {
@@ -41,21 +266,6 @@ bool Replies::GoesOn(const Session& session) const {
 bool Replies::TakesMore(const Session& session) const {
   return !session.kill_now && session.output.size() < around_.config().output_soft_limit &&
          (session.link == nullptr || session.link->HasRoom(session));
-}
-
-// Whether the read must wait, because its reply has no room, or because an earlier read was put
-// back and comes first.
-bool Replies::MustWait(const Session& session, uint64_t sequence) const {
-  const bool behind = !session.backlog.empty() && session.backlog.front().sequence < sequence;
-  return behind || !TakesMore(session);
-}
-
-// The size of a reply is known only when it exists, and then it must be accepted. So a session only
-// asks for as many replies as should fit, judged by recent ones.
-size_t Replies::Allowed(const Session& session) const {
-  if (session.largest_reply == 0) return kFirstForwards;
-  return std::clamp<size_t>(around_.config().output_soft_limit / session.largest_reply, 1,
-                            kForwardsPerSession);
 }
 
 }  // namespace kvorum::server

@@ -21,7 +21,7 @@ void WaitList::Begin(store::LocalCall& call, Micros deadline, Wait::Check check)
 void WaitList::Begin(Session& session, OwnedRequest request, Micros deadline, Wait::Check check) {
   waits_.push_back({&session, std::move(request), deadline, std::move(check)});
   sessions_.SetStall(session, Stall::kWait);
-  ++session.open.reads;  // so nothing of this session runs meanwhile
+  session.queue.Hold();
 }
 
 void WaitList::Check() {
@@ -36,8 +36,7 @@ void WaitList::Check() {
     const Wait::Answer answer = wait.check(reply, expired || gone);
     if (answer == Wait::Answer::kNotYet) return false;
     if (answer == Wait::Answer::kReplied && !session.closed) {
-      if (!wait.request.mute) session.output.append(bytes);
-      replies_.End(session, wait.request.sequence);
+      replies_.Answer(session, wait.request.With({}), std::move(bytes));
     } else if (answer == Wait::Answer::kElsewhere && !WaitsHere(session.source)) {
       session.link->Refuse(session,
                            wait.request.sequence);  // the client's node knows the new leader
@@ -45,7 +44,7 @@ void WaitList::Check() {
       sessions_.PutBack(session, std::move(wait.request));
     }
     sessions_.SetStall(session, Stall::kNone);
-    replies_.Release(session, &OpenRequests::reads);
+    replies_.Release(session);
     return true;
   });
 }

@@ -10,82 +10,97 @@
 #include "store/users/user.h"
 
 namespace kvorum::server {
+namespace {
+
+// For WAIT, if this node leads by then: it must wait for everything that the client has seen.
+void NoteSeen(Session& session, Position position) {
+  session.last_write = std::max(session.last_write, position.index);
+  if (position.index != Index()) session.Confirm();
+}
+
+}  // namespace
 
 // Sees all commands that other members proposed, and finds those of this node's clients.
 class Carrier::LogWatcher final : public store::ReplySink {
  public:
   explicit LogWatcher(Carrier& carrier) : carrier_(carrier) {}
 
-  resp::Reply* Begin(uint32_t /*command*/, const store::Origin* origin) override {
+  resp::Reply* Begin(uint32_t command, const store::Origin* origin) override {
     found_ = carrier_.pending_.end();
     if (origin == nullptr || origin->node != carrier_.around_.config().node_id ||
         origin->start != carrier_.start_) {
       return nullptr;
     }
-    found_ = carrier_.FindOpen(origin->sequence);
+    found_ = carrier_.pending_.find(origin->sequence);
     if (found_ == carrier_.pending_.end()) return nullptr;  // the leader's reply was faster
-    carrier_.clients_.BeforeCarried(*found_->second.session, found_->second.request.sequence);
-    bytes_.clear();
-    reply_ = resp::Reply(&bytes_, found_->second.request.protocol);
-    return &reply_;
+    Session& session = *found_->second.session;
+    const QueuePlace place = found_->second.place;
+    carrier_.reads_.RunBefore(session, place, command);
+    return carrier_.replies_.BeginReply(session, session.queue[place].request.With({}), place);
   }
   void End(uint32_t command) override {
     if (found_ == carrier_.pending_.end()) return;
-    const Index index = carrier_.around_.machine().applied() + 1;
-    Pending& pending = std::exchange(found_, carrier_.pending_.end())->second;
-    if (!pending.answered) carrier_.clients_.FoundInLog();
-    Session& session = *pending.session;
-    Carrier::Reply(pending, std::move(bytes_), {index, command + 1});
-    carrier_.Deliver(session);
-    carrier_.clients_.AfterCarried(session);
+    store::Machine& machine = carrier_.around_.machine();
+    const Position position{machine.applied() + 1, command + 1};
+    Session& session = *found_->second.session;
+    const QueuePlace place = found_->second.place;
+    if (!found_->second.answered) carrier_.stats_.count().forwards_from_log.Add();
+    carrier_.pending_.erase(std::exchange(found_, carrier_.pending_.end()));
+    const std::string_view reply = carrier_.replies_.written();
+    session.NoteReply(reply.size());
+    if (reply.starts_with('-')) carrier_.stats_.CountError(session, reply);
+    NoteSeen(session, position);
+    machine.reads().ForgetMisses();  // the leader has reported them
+    carrier_.replies_.Executed(session, place, position, /*logged=*/true);
   }
 
  private:
   Carrier& carrier_;
   Iterator found_;
-  std::string bytes_;
-  resp::Reply reply_ = resp::Reply::Discard();
 };
 
-Carrier::Carrier(Surroundings& around, Clients& clients, uint64_t start)
+Carrier::Carrier(Surroundings& around, Statistics& stats, Replies& replies, Reads& reads,
+                 uint64_t start)
     : around_(around),
-      clients_(clients),
+      stats_(stats),
+      replies_(replies),
+      reads_(reads),
       start_(start),
       watcher_(std::make_unique<LogWatcher>(*this)) {}
 
 Carrier::~Carrier() = default;
 
 ForwardedCommand Carrier::Encode(uint64_t sequence, const Pending& pending) const {
+  const RequestQueue::Item& item = pending.session->queue[pending.place];
   return {.sequence = sequence,
           .client = pending.session->id,
-          .database = pending.request.database,
-          .protocol = pending.request.protocol,
-          .form = pending.request.form,
-          .argv = pending.request.argv,
+          .database = item.request.database,
+          .protocol = item.request.protocol,
+          .form = item.request.form,
+          .argv = pending.argv,
           .login = pending.login};
 }
 
-void Carrier::Carry(Session& session, const Request& request, bool write, bool blocking,
-                    NodeId leader, Term term, Micros now) {
+void Carrier::Carry(Session& session, const Request& request, const store::CommandRow& row,
+                    const Destination& to) {
+  const NodeId leader = around_.member().core().leader();
+  // Nothing of this client is under way now, so the leader may forget that it refuses the client.
+  if (std::exchange(session.was_sent_back, false)) {
+    around_.wire().SendToPeer(leader, ForwardClose{session.id});
+  }
+  session.has_forwarded = true;
   const uint64_t sequence = ++last_sequence_;
-  Pending& pending = pending_[sequence];
+  Pending& pending = pending_.try_emplace(pending_.end(), sequence)->second;
   pending.session = &session;
-  pending.request.argv.assign(request.argv.begin(), request.argv.end());
-  pending.request.database = request.database;
-  pending.request.protocol = request.protocol;
-  pending.request.mute = request.mute;
-  pending.request.sequence = request.sequence;
-  pending.request.form = request.form;
+  pending.write = row.route == store::Route::kWrite;
+  const auto kind = pending.write ? RequestQueue::Kind::kWrite : RequestQueue::Kind::kRemoteRead;
+  pending.place = replies_.Add(session, kind, request, &row, to, request.bytes());
+  pending.argv.assign(request.argv.begin(), request.argv.end());
   pending.login = session.login.Encode();
-  pending.write = write;
-  pending.blocking = blocking;
+  pending.blocking = row.Has(store::kFlagBlocking);
   pending.leader = leader;
-  pending.term = term;
-  pending.at = around_.member().answer_clock().At(now);
-  ++session.open.forwards;
-  session.open.carried.push_back(sequence);
-  session.open.forwards_write = write;
-  session.open.forwards_term = term;
+  pending.term = to.term;
+  pending.at = around_.member().answer_clock().At(around_.now().boot_us);
   outgoing_[leader].sequences.push_back(sequence);
 }
 
@@ -116,7 +131,7 @@ void Carrier::SendTo(NodeId leader, Outgoing& outgoing) {
                     .has_logins = around_.machine().feature_level() >= store::kUsersLevel};
     for (size_t bytes = 0; !sequences.empty() && bytes < kCarriedMessageBytes;
          sequences.pop_front()) {
-      const Iterator it = FindOpen(sequences.front());
+      const Iterator it = pending_.find(sequences.front());
       if (it == pending_.end()) continue;
       const bool repeated = sequences.front() <= outgoing.repeated_to;
       if (forward.commands.empty()) {
@@ -128,7 +143,7 @@ void Carrier::SendTo(NodeId leader, Outgoing& outgoing) {
       // Another user than `default` gets here only if the log has users, applied or not.
       if (it->second.session->login.name != store::kDefaultUser) forward.has_logins = true;
       forward.commands.push_back(Encode(sequences.front(), it->second));
-      for (const std::string& argument : it->second.request.argv) bytes += argument.size();
+      for (const std::string& argument : it->second.argv) bytes += argument.size();
     }
     if (!forward.commands.empty()) around_.wire().SendToPeer(leader, std::move(forward));
   }
@@ -136,34 +151,43 @@ void Carrier::SendTo(NodeId leader, Outgoing& outgoing) {
 
 void Carrier::OnReply(NodeId from, ForwardReply reply) {
   if (reply.start != start_) return;
-  Sessions settled;
+  raft::Proposed applied_there;
   for (ForwardedReply& one : reply.replies) {
-    const Iterator it = FindOpen(one.sequence);
+    const Iterator it = pending_.find(one.sequence);
     if (it == pending_.end() || it->second.leader != from) continue;
-    const bool other_group = it->second.term == kOtherGroup;
-    if (other_group) one.position = {};
+    Pending& pending = it->second;
+    if (pending.term == kOtherGroup) one.position = {};
     if (one.refused) {
-      it->second.sent_back = one.position.index != Index();
-      if (it->second.sent_back) {
-        slots_at_ = {it->second.term, one.position.index};
-      } else if (!other_group) {
-        refused_term_ = std::max(refused_term_, it->second.term);
-      }
-      it->second.outcome = Outcome::kNotExecuted;
-    } else if (it->second.write && it->second.session->tracking != nullptr &&
-               one.position.index > around_.machine().applied()) {
-      it->second.answered = true;
-      it->second.bytes = std::move(one.bytes);
-      it->second.position = one.position;
-      // The leader has applied this command, so its entry is committed and can be applied here.
-      around_.member().LearnCommit(from, it->second.term, one.position.index);
+      OnRefusal(it, one.position);
       continue;
-    } else {
-      Reply(it->second, std::move(one.bytes), one.position);
     }
-    Note(settled, it->second.session);
+    if (one.position.index > applied_there.index)
+      applied_there = {pending.term, one.position.index};
+    pending.answered = true;
+    pending.bytes = std::move(one.bytes);
+    pending.position = one.position;
+    const Session& session = *pending.session;
+    const bool needs_apply =
+        session.tracking != nullptr || session.queue.HasReadBefore(pending.place);
+    if (!pending.write || !needs_apply || one.position.index <= around_.machine().applied()) {
+      PassOnReply(it);
+    }
   }
-  Deliver(settled);
+  // The leader has applied these commands, so their entries are committed and can be applied here.
+  if (applied_there.index != Index()) {
+    around_.member().LearnCommit(from, applied_there.term, applied_there.index);
+  }
+}
+
+void Carrier::OnRefusal(Iterator it, Position position) {
+  const Pending& pending = it->second;
+  if (position.index != Index()) {
+    slots_at_ = {pending.term, position.index};
+    pending.session->was_sent_back = true;
+  } else if (pending.term != kOtherGroup) {
+    refused_term_ = std::max(refused_term_, pending.term);
+  }
+  GiveBack(it);
 }
 
 void Carrier::OnLinkReset(NodeId peer) {
@@ -175,8 +199,7 @@ void Carrier::OnLinkReset(NodeId peer) {
 Carrier::Outgoing Carrier::AllOpen(NodeId leader, Term term) const {
   Outgoing all{.repeated_to = last_sequence_};
   for (const auto& [sequence, pending] : pending_) {
-    if (pending.leader == leader && pending.term == term && pending.outcome == Outcome::kNone &&
-        !pending.answered) {
+    if (pending.leader == leader && pending.term == term && !pending.answered) {
       all.sequences.push_back(sequence);
     }
   }
@@ -207,7 +230,7 @@ void Carrier::LeftGroup() {
     pending.term = kOtherGroup;
     pending.blocking = false;
     pending.position = {};
-    pending.session->open.forwards_term = kOtherGroup;
+    pending.session->queue.Seal();
   }
   Settle(Outcome::kNotExecuted,
          [](const Pending& pending) { return !pending.write || pending.answered; });
@@ -240,7 +263,7 @@ void Carrier::FindCommitted() {
           command.origin->start != start_) {
         continue;
       }
-      const Iterator it = FindOpen(command.origin->sequence);
+      const Iterator it = pending_.find(command.origin->sequence);
       if (it != pending_.end()) it->second.committed = true;
     }
   }
@@ -259,103 +282,52 @@ Micros Carrier::NextExpiry(Micros timeout) const {
 // open commands by itself.
 void Carrier::Forget(const Session& session) {
   const bool linked = around_.wire().IsConnected(around_.member().core().leader());
-  if (linked || session.open.forwards > 0) gone_.push_back(session.id);
+  if (session.has_forwarded && (linked || session.Owed())) gone_.push_back(session.id);
 }
 
 // ---- outcomes ---------------------------------------------------------------------------------
 
-Carrier::Iterator Carrier::FindOpen(uint64_t sequence) {
-  const Iterator it = pending_.find(sequence);
-  return it != pending_.end() && it->second.outcome == Outcome::kNone ? it : pending_.end();
-}
-
-void Carrier::Reply(Pending& pending, std::string bytes, Position position) {
-  pending.outcome = Outcome::kReply;
-  pending.bytes = std::move(bytes);
-  pending.position = position;
-}
-
-// Commands of one session mostly come together. A session that is noted twice does no harm.
-void Carrier::Note(Sessions& sessions, Session* session) {
-  if (sessions.empty() || sessions.back() != session) sessions.push_back(session);
-}
-
 template <class Predicate>
 void Carrier::Settle(Outcome outcome, Predicate predicate) {
-  Sessions settled;
-  for (auto& [sequence, pending] : pending_) {
-    if (pending.outcome != Outcome::kNone || !predicate(pending)) continue;
-    pending.outcome = pending.answered ? Outcome::kReply
-                      : pending.write  ? outcome
-                                       : Outcome::kNotExecuted;
-    Note(settled, pending.session);
-  }
-  Deliver(settled);
-}
-
-void Carrier::Deliver(const Sessions& sessions) {
-  for (Session* session : sessions) Deliver(*session);
-}
-
-// Delivers outcomes in the order of the session's requests, up to the first unknown one.
-void Carrier::Deliver(Session& session) {
-  size_t done = 0;
-  while (done < session.open.carried.size()) {
-    const Iterator it = pending_.find(session.open.carried[done]);
-    if (it->second.outcome == Outcome::kNone) break;
-    if (it->second.outcome == Outcome::kNotExecuted) {
-      const Outcome behind = OutcomeBehind(session, done);
-      if (behind == Outcome::kNone) break;
-      if (behind == Outcome::kNotExecuted) {
-        done = GiveBack(session, done);
-        break;
-      }
-    }
-    const Pending pending = std::move(it->second);
-    pending_.erase(it);
-    ++done;
-    const resp::Protocol protocol = pending.request.protocol;
-    const bool mute = pending.request.mute;
-    if (pending.outcome == Outcome::kReply) {
-      // The leader executed this read, so this node does not know which changes the client has
-      // seen.
-      const bool foreign = !pending.write && pending.position.index != Index();
-      if (foreign) clients_.ReadElsewhere(session);
-      clients_.CarriedReply(session, pending.bytes, mute, pending.position);
-      if (foreign) clients_.ReadElsewhere(session);
-    } else if (pending.outcome == Outcome::kUnknown) {
-      clients_.CarriedUnknown(session, protocol, mute);
+  for (auto next = pending_.begin(); next != pending_.end();) {
+    const Iterator it = next++;
+    if (!predicate(it->second)) continue;
+    if (it->second.answered) {
+      PassOnReply(it);
+    } else if (it->second.write && outcome == Outcome::kUnknown) {
+      GiveUp(it);
     } else {
-      clients_.CarriedRefused(session, protocol, mute);
+      GiveBack(it);
     }
   }
-  session.open.carried.erase(session.open.carried.begin(),
-                             session.open.carried.begin() + static_cast<ptrdiff_t>(done));
 }
 
-// The outcome of all later commands of the session: kNone if one is still open, kReply if one was
-// or may have been executed, else kNotExecuted.
-Carrier::Outcome Carrier::OutcomeBehind(const Session& session, size_t at) const {
-  Outcome all = Outcome::kNotExecuted;
-  for (size_t i = at + 1; i < session.open.carried.size(); ++i) {
-    const Outcome one = pending_.at(session.open.carried[i]).outcome;
-    if (one == Outcome::kNone) return one;
-    if (one != Outcome::kNotExecuted) all = Outcome::kReply;
+void Carrier::PassOnReply(Iterator it) {
+  const auto node = pending_.extract(it);
+  Pending& pending = node.mapped();
+  Session& session = *pending.session;
+  const bool has_position = pending.position.index != Index();
+  NoteSeen(session, pending.position);
+  // Every reply from the log has a position, except for a leader's own doubt.
+  if (pending.write && !has_position && pending.term != kOtherGroup &&
+      pending.bytes.starts_with('-') && !pending.bytes.starts_with("-INDOUBT")) {
+    return replies_.Rejected(session, pending.place, std::move(pending.bytes));
   }
-  return all;
+  // The leader executed this read, so this node does not know which changes the client has seen.
+  const bool untracked = !pending.write && has_position;
+  replies_.ExecutedElsewhere(session, pending.place, std::move(pending.bytes), pending.position,
+                             untracked);
 }
 
-size_t Carrier::GiveBack(Session& session, size_t from) {
-  // Nothing of this client is under way now, so the leader may forget that it refuses the client.
-  const Pending& last = pending_.at(session.open.carried.back());
-  if (last.sent_back) around_.wire().SendToPeer(last.leader, ForwardClose{session.id});
-  for (size_t i = from; i < session.open.carried.size(); ++i) {
-    const Iterator it = pending_.find(session.open.carried[i]);
-    Pending pending = std::move(it->second);
-    pending_.erase(it);
-    clients_.CarriedBack(session, std::move(pending.request));
-  }
-  return session.open.carried.size();
+void Carrier::GiveBack(Iterator it) {
+  const auto node = pending_.extract(it);
+  stats_.count().forwards_resent.Add();
+  replies_.NotExecuted(*node.mapped().session, node.mapped().place, std::move(node.mapped().argv));
+}
+
+void Carrier::GiveUp(Iterator it) {
+  const auto node = pending_.extract(it);
+  replies_.Unknown(*node.mapped().session, node.mapped().place);
 }
 
 }  // namespace kvorum::server

@@ -18,14 +18,12 @@
 // A newer term decides because terms only grow along a log, and the leader appends a command under
 // its own term or refuses it (Forward::term).
 //
-// Outcomes arrive out of order. After a new link, the leader may answer a repeated command before
-// the log has shown the outcome of an earlier one. So an outcome is kept until those of all earlier
-// commands of the session are known. A command that was not executed is decided anew only if no
-// later one was executed.
+// Outcomes arrive out of order, and go to the session's queue (server/node/execute/replies.h).
 //
-// A tracked client (server/node/push/tracking.h) must hear that its copy is wrong before it gets
-// the reply. So the leader's reply to its write waits until this node has applied the write. Then
-// the client gets the reply that the machine here has computed.
+// The leader's reply to a write is set aside until this node has applied the write, in two cases.
+// Earlier reads of the session must run just before the write. And a tracked client
+// (server/node/push/tracking.h) must hear that its copy is wrong before it gets the reply. Then the
+// client gets the reply that the machine here has computed.
 #pragma once
 
 #include <cstdint>
@@ -37,10 +35,11 @@
 #include <vector>
 
 #include "base/ids.h"
-#include "base/stats.h"
 #include "base/time.h"
 #include "server/node/context/peer_message.h"
 #include "server/node/context/surroundings.h"
+#include "server/node/execute/reads.h"
+#include "server/node/execute/replies.h"
 #include "server/node/session/session.h"
 #include "store/machine.h"
 
@@ -48,39 +47,13 @@ namespace kvorum::server {
 
 class Carrier {
  public:
-  // Receives the outcomes of carried commands.
-  class Clients {
-   public:
-    // The command has a reply. `position`: the state that the reply shows.
-    virtual void CarriedReply(Session& session, std::string_view bytes, bool mute,
-                              Position position) = 0;
-    // Neither this command nor a later one of the session was executed.
-    virtual void CarriedBack(Session& session, OwnedRequest request) = 0;
-    virtual void CarriedUnknown(Session& session, resp::Protocol protocol, bool mute) = 0;
-    // The command was not executed, but a later one of its client was, so it is too late to try
-    // again.
-    virtual void CarriedRefused(Session& session, resp::Protocol protocol, bool mute) = 0;
-    // The next reply was read on another node, so this node cannot tell when it changes.
-    virtual void ReadElsewhere(Session& session) = 0;
-    // Called around a command whose reply is computed here, for Notifications.
-    virtual void BeforeCarried(const Session& session, uint64_t sequence) = 0;
-    virtual void AfterCarried(const Session& session) = 0;
-    // The reply was found in this node's log.
-    virtual void FoundInLog() = 0;
-
-   protected:
-    ~Clients() = default;
-  };
-
   // The node's id and `start` make the origin ids.
-  Carrier(Surroundings& around, Clients& clients, uint64_t start);
+  Carrier(Surroundings& around, Statistics& stats, Replies& replies, Reads& reads, uint64_t start);
   ~Carrier();
 
-  // Carries the request. Its outcome comes through Clients. All pending commands of a session must
-  // be of the same kind and term. `blocking`: the reply may take long (WAIT), so only the command's
-  // own timeout counts.
-  void Carry(Session& session, const Request& request, bool write, bool blocking, NodeId leader,
-             Term term, Micros now);
+  // Adds the request to the session's queue, which must admit it, and carries it to the leader.
+  void Carry(Session& session, const Request& request, const store::CommandRow& row,
+             const Destination& to);
   // Call it once a turn. Sends what the links accept. After a lost link it first repeats all open
   // commands, because the leader may not have them. The leader recognizes them only until a newer
   // command arrives.
@@ -113,50 +86,39 @@ class Carrier {
   [[nodiscard]] uint64_t start() const { return start_; }
 
  private:
-  enum class Outcome : uint8_t {
-    kNone,
-    kReply,
-    kNotExecuted,
-    kUnknown,
-  };
+  enum class Outcome : uint8_t { kNotExecuted, kUnknown };
   struct Pending {
     Session* session;
-    OwnedRequest request;
+    QueuePlace place;
+    std::vector<std::string> argv;
     std::string login;
     bool write = false;
-    bool blocking = false;
-    bool sent_back = false;  // refused for its slot
+    bool blocking = false;  // the reply may take long (WAIT), so only its own timeout counts
     NodeId leader;
     Term term;
     Micros at = 0;           // as replica/answer_clock.h shows it
     bool committed = false;  // its entry is in this node's log and waits to be applied
-    Outcome outcome = Outcome::kNone;
-    std::string bytes;  // kReply
+    bool answered = false;   // by the leader, with these bytes and this position
+    std::string bytes;
     Position position;
-    bool answered = false;  // the leader has answered with these bytes, but this node has not
-                            // applied the command yet
   };
   class LogWatcher;
   // The term of commands that went to the leader of a group that this node has left.
   static constexpr Term kOtherGroup = Term::Max();
   using Iterator = std::map<uint64_t, Pending>::iterator;
-  using Sessions = std::vector<Session*>;  // sessions for which an outcome has arrived
 
-  // Finds a command without an outcome.
-  Iterator FindOpen(uint64_t sequence);
   [[nodiscard]] static bool MayExpire(const Pending& pending) {
-    return pending.outcome == Outcome::kNone && !pending.blocking && !pending.committed;
+    return !pending.blocking && !pending.committed;
   }
   void FindCommitted();
-  static void Reply(Pending& pending, std::string bytes, Position position);
-  // Gives writes this outcome. Reads have no effect, so they can always be decided anew.
+  void OnRefusal(Iterator it, Position position);
+  // Gives unanswered writes this outcome. Reads have no effect, so they can always be decided anew.
   template <class Predicate>
   void Settle(Outcome outcome, Predicate predicate);
-  static void Note(Sessions& sessions, Session* session);
-  void Deliver(const Sessions& sessions);
-  void Deliver(Session& session);
-  [[nodiscard]] Outcome OutcomeBehind(const Session& session, size_t at) const;
-  size_t GiveBack(Session& session, size_t from);
+  // These three report an outcome, and erase the command.
+  void PassOnReply(Iterator it);
+  void GiveBack(Iterator it);
+  void GiveUp(Iterator it);
   // Commands that wait for the link to a leader, in order.
   struct Outgoing {
     std::deque<uint64_t> sequences;
@@ -167,7 +129,9 @@ class Carrier {
   ForwardedCommand Encode(uint64_t sequence, const Pending& pending) const;
 
   Surroundings& around_;
-  Clients& clients_;
+  Statistics& stats_;
+  Replies& replies_;
+  Reads& reads_;
   uint64_t start_;
   uint64_t last_sequence_ = 0;
   Term refused_term_;

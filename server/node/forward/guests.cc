@@ -51,7 +51,7 @@ Session& Guests::SessionOf(NodeId from, const Forward& forward, uint64_t client)
   }
   if (session->remote.term != forward.term) {
     // The client's node knows that the rest was not executed, and has carried it again.
-    session->backlog.clear();
+    session->backlog.Clear();
     session->remote.sent_back = false;
     // This log has all acknowledged writes of this client, even those that other leaders proposed.
     session->last_write = around_.member().core().log().last_index();
@@ -64,6 +64,10 @@ Session& Guests::SessionOf(NodeId from, const Forward& forward, uint64_t client)
 
 void Guests::TakeOn(NodeId from, const Forward& forward, ForwardedCommand& command) {
   Session& session = SessionOf(from, forward, command.client);
+  if (session.backlog.empty()) {
+    const raft::Progress* const progress = around_.member().core().ProgressOf(from);
+    session.remote.acknowledged = progress == nullptr ? Index() : progress->match();
+  }
   access_.TakeOver(session,
                    forward.has_logins ? std::optional(std::move(command.login)) : std::nullopt);
   sessions_.PutBack(session, {.argv = std::move(command.argv),

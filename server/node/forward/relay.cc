@@ -2,7 +2,9 @@
 #include "server/node/forward/relay.h"
 
 #include <algorithm>
+#include <utility>
 
+#include "resp/skip.h"
 #include "server/config/limits.h"
 #include "store/entry/exec.h"
 
@@ -11,9 +13,9 @@ namespace {
 
 bool IsWatch(const store::CommandRow& row) { return row.Has(store::kFlagEndsMulti); }
 
-// Nothing runs behind a command that waits. And this node reads the replies of WATCH and EXEC.
+// Nothing runs behind a command that waits. And the reply of WATCH decides what a later EXEC sends.
 bool TravelsAlone(const store::CommandRow& row) {
-  return row.timeout != store::Timeout::kNone || IsWatch(row) || &row == &store::ExecRow();
+  return row.timeout != store::Timeout::kNone || IsWatch(row);
 }
 
 bool HasEffect(const store::CommandRow& row) {
@@ -29,36 +31,35 @@ std::string LoginElsewhere(const Login& login) {
 
 }  // namespace
 
-bool Relay::MayFollow(const Visit& visit, const Request& request,
-                      const store::CommandRow& row) const {
-  if (visit.open.empty()) return !visit.session->Owed();
-  const Command& last = visit.open.back();
-  return !TravelsAlone(row) && !TravelsAlone(*last.row) && last.request.mute == request.mute &&
-         visit.open.size() < replies_.Allowed(*visit.session);
-}
-
 Verdict Relay::Take(Session& session, const Request& request, const store::CommandRow& row,
                     NodeId host) {
+  const Destination to{.kind = Destination::Kind::kRelayHost, .host = host};
+  const bool admitted = HasEffect(row) ? replies_.AdmitsWrite(session, to, row, request.argv)
+                                       : replies_.Admits(session, to);
+  if (!admitted || (TravelsAlone(row) && session.Owed()) ||
+      session.queue.in_flight() >= replies_.Allowed(session)) {
+    return sessions_.Stalled(session, Stall::kOrder);
+  }
   uint64_t& id = session.across.visits[host];
   if (id == 0) {
     id = ++last_visit_;
     visits_[id] = {.session = &session, .host = host};
   }
   Visit& visit = visits_.at(id);
-  if (!MayFollow(visit, request, row)) return sessions_.Stalled(session, Stall::kOrder);
   if (around_.wire().QueuedBytes(host) >= kCarriedBytes)
     return sessions_.Stalled(session, Stall::kPeer);
 
-  visit.open.push_back({&row, Own(request)});
+  const auto kind = HasEffect(row) ? RequestQueue::Kind::kWrite : RequestQueue::Kind::kRemoteRead;
+  const QueuePlace place = replies_.Add(session, kind, request, &row, to, request.bytes());
+  if (TravelsAlone(row)) session.queue.Seal();
+  visit.open.push_back({&row, place, {request.argv.begin(), request.argv.end()}});
   ++pending_;
-  ++session.open.forwards;
-  session.open.forwards_term = Term();  // so nothing is carried beside it
   stats_.count().relayed.Add();
   Outgoing& outgoing = outgoing_[host];
   outgoing.commands.push_back({visit.answered + visit.open.size(), id, request.database,
-                               request.protocol, request.form, visit.open.back().request.argv,
+                               request.protocol, request.form, visit.open.back().argv,
                                LoginElsewhere(session.login)});
-  for (const std::string_view argument : request.argv) outgoing.bytes += argument.size();
+  outgoing.bytes += request.bytes();
   if (outgoing.bytes >= kCarriedMessageBytes) SendTo(host);
   if (session.hung_up) HungUp(session);
   return Verdict::kDone;
@@ -94,38 +95,46 @@ void Relay::OnReplies(NodeId from, RelayReplies message) {
   }
 }
 
-void Relay::Answer(Visit& visit, RelayedReply& reply) {
-  Session& session = *visit.session;
-  const auto& [row, request] = visit.open.front();
-  visit.answered += reply.count;
-  pending_ -= reply.count;
-  if (row->timeout != store::Timeout::kNone && reply.bytes == kWaitElsewhere) {
-    if (session.hung_up) sessions_.Kill(session);
-    clients_.CarriedBack(session, request);
-    return visit.open.pop_front();
+// The host sends several replies as one string, with the position of the last.
+void Relay::Answer(Visit& visit, const RelayedReply& reply) {
+  std::string_view rest = reply.bytes;
+  for (uint64_t left = reply.count; left > 1; --left) {
+    const size_t length = resp::ReplyLength(rest);
+    AnswerFirst(visit, std::string(rest.substr(0, length)), {});
+    rest.remove_prefix(length);
   }
-  if (IsWatch(*row) && reply.bytes.starts_with('+') && session.link == nullptr) {
-    if (session.across.watched.empty()) session.across.watched_at = reply.position.index;
-    for (const std::string& key : std::span(request.argv).subspan(1))
-      session.across.watched.push_back({request.database, key});
-  } else if (row == &store::ExecRow() && store::IsForgotten(reply.bytes)) {
-    reply.bytes.clear();
-    resp::Reply(&reply.bytes, request.protocol).NullArray();
-  }
-  session.InsertWithheld(request.sequence, reply.bytes);
-  clients_.ReadElsewhere(session);
-  if (!request.mute && sessions_.TakesReply(session)) session.output.append(reply.bytes);
-  clients_.ReadElsewhere(session);
-  session.NoteReply(reply.bytes.size() / reply.count);
-  session.position = reply.position;
-  for (uint64_t i = 0; i < reply.count; ++i) {
-    visit.open.pop_front();
-    replies_.End(session, 0);
-    replies_.Release(session, &OpenRequests::forwards);
-  }
+  AnswerFirst(visit, std::string(rest), reply.position);
 }
 
-// Reads behind the last write are decided anew. For those before it, that is too late.
+void Relay::AnswerFirst(Visit& visit, std::string bytes, Position position) {
+  Session& session = *visit.session;
+  Command command = std::move(visit.open.front());
+  visit.open.pop_front();
+  ++visit.answered;
+  --pending_;
+  if (command.row->timeout != store::Timeout::kNone && bytes == kWaitElsewhere) {
+    if (session.hung_up) sessions_.Kill(session);
+    return GiveBack(session, command);
+  }
+  const OwnedRequest& request = session.queue[command.place].request;
+  if (IsWatch(*command.row) && bytes.starts_with('+') && session.link == nullptr) {
+    if (session.across.watched.empty()) session.across.watched_at = position.index;
+    for (const std::string& key : std::span(command.argv).subspan(1))
+      session.across.watched.push_back({request.database, key});
+  } else if (command.row == &store::ExecRow() && store::IsForgotten(bytes)) {
+    bytes.clear();
+    resp::Reply(&bytes, request.protocol).NullArray();
+  }
+  replies_.ExecutedElsewhere(session, command.place, std::move(bytes), position,
+                             /*untracked=*/true);
+}
+
+void Relay::GiveBack(Session& session, Command& command) {
+  if (!session.closed) stats_.count().forwards_resent.Add();
+  replies_.NotExecuted(session, command.place, std::move(command.argv));
+}
+
+// The queue of a session that has ended is only emptied: its requests never run again.
 void Relay::End(uint64_t id) {
   Visit visit = std::move(visits_.extract(id).mapped());
   Session& session = *visit.session;
@@ -135,18 +144,11 @@ void Relay::End(uint64_t id) {
   const bool waited =
       !visit.open.empty() && visit.open.front().row->timeout != store::Timeout::kNone;
   if (waited && session.hung_up) sessions_.Kill(session);
-  auto writes =
-      std::ranges::count_if(visit.open, [](const Command& one) { return HasEffect(*one.row); });
-  for (auto& [row, request] : visit.open) {
-    if (session.closed || session.kill_now) {
-      replies_.Release(session, &OpenRequests::forwards);
-    } else if (HasEffect(*row)) {
-      --writes;
-      clients_.CarriedUnknown(session, request.protocol, request.mute);
-    } else if (writes > 0) {
-      clients_.CarriedRefused(session, request.protocol, request.mute);
+  for (Command& command : visit.open) {
+    if (HasEffect(*command.row) && !session.closed && !session.kill_now) {
+      replies_.Unknown(session, command.place);
     } else {
-      clients_.CarriedBack(session, std::move(request));
+      GiveBack(session, command);
     }
   }
 }

@@ -18,7 +18,7 @@
 
 #include "server/node/cluster/group_map.h"
 #include "server/node/execute/replies.h"
-#include "server/node/forward/carried_replies.h"
+#include "server/node/forward/carrier.h"
 #include "server/node/session/sessions.h"
 #include "server/node/session/statistics.h"
 
@@ -28,13 +28,12 @@ namespace kvorum::server {
 class Relay {
  public:
   Relay(Surroundings& around, Statistics& stats, Sessions& sessions, const GroupMap& groups,
-        Replies& replies, CarriedReplies& clients, const Carrier& carrier)
+        Replies& replies, const Carrier& carrier)
       : around_(around),
         stats_(stats),
         sessions_(sessions),
         groups_(groups),
         replies_(replies),
-        clients_(clients),
         carrier_(carrier) {}
 
   Verdict Take(Session& session, const Request& request, const store::CommandRow& row, NodeId host);
@@ -55,7 +54,8 @@ class Relay {
  private:
   struct Command {
     const store::CommandRow* row;
-    OwnedRequest request;
+    QueuePlace place;
+    std::vector<std::string> argv;
   };
   struct Visit {
     Session* session = nullptr;
@@ -68,11 +68,11 @@ class Relay {
     size_t bytes = 0;
   };
 
-  [[nodiscard]] bool MayFollow(const Visit& visit, const Request& request,
-                               const store::CommandRow& row) const;
   void SendTo(NodeId host);
   void Leave(NodeId host, uint64_t visit);
-  void Answer(Visit& visit, RelayedReply& reply);
+  void Answer(Visit& visit, const RelayedReply& reply);
+  void AnswerFirst(Visit& visit, std::string bytes, Position position);
+  void GiveBack(Session& session, Command& command);
   void End(uint64_t id);
 
   Surroundings& around_;
@@ -80,7 +80,6 @@ class Relay {
   Sessions& sessions_;
   const GroupMap& groups_;
   Replies& replies_;
-  CarriedReplies& clients_;
   const Carrier& carrier_;
   uint64_t last_visit_ = 0;
   size_t pending_ = 0;

@@ -61,6 +61,7 @@ class PubSub {
     return !of_entries_.empty() || (!messages_.empty() && messages_.front().seen <= applied);
   }
 
+  [[nodiscard]] size_t ReceiversOf(const Published& message) const;
   [[nodiscard]] size_t Subscribers(Subject subject, std::string_view name) const;
   // Names with subscribers, in order.
   [[nodiscard]] std::vector<std::string_view> Names(Subject subject) const;
@@ -78,7 +79,6 @@ class PubSub {
   [[nodiscard]] const Subscriptions& Of(Subject subject) const {
     return subscriptions_[static_cast<size_t>(subject)];
   }
-  [[nodiscard]] size_t ReceiversOf(const Published& message) const;
   // The next one to deliver.
   Published Take(Index applied);
   static void Hand(const Published& message, std::string_view pattern,

@@ -29,14 +29,11 @@ struct BlockedCommand {
   // sends EXEC again.
   bool exec = false;
   int tries = 0;
-  bool mute =
-      false;  // CLIENT REPLY OFF; the request is not mute, because this node reads the reply
   Micros deadline = 0;  // 0: none. Once its time is over: until when to wait for a read point.
   uint64_t ticket = 0;  // a smaller one came first
   State state = State::kTrying;
   bool again = false;   // one of its keys got something while it tried
   bool waited = false;  // at least once, for an element or for a leader
-  std::string reply;    // of the command under way
   std::string end;      // not empty: the reply if the command under way finds nothing
 };
 

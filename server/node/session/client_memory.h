@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The memory of all clients together, for maxmemory-clients: unread input, open transactions and
-// unsent output.
+// The memory of all clients together, for maxmemory-clients: unread input, requests that wait,
+// open transactions and unsent output.
 //
 // The total is updated whenever a client's buffers grow, so it is never too low. It may be too
 // high, because nobody reports every byte that leaves. So all clients are counted again before one
@@ -34,7 +34,8 @@ class ClientMemory {
         session.replica.follows_by != nullptr) {
       return 0;
     }
-    return session.input.size() + session.output.size() +
+    return session.input.size() + session.backlog.bytes() + session.queue.bytes() +
+           session.output.size() +
            (session.transaction == nullptr ? 0 : session.transaction->bytes);
   }
   void Count(Session& session) {

@@ -20,6 +20,7 @@ namespace next {
 // The handler has written the reply.
 struct Reply {
   bool unmute = false;  // send it in spite of CLIENT REPLY OFF
+  Position position{};  // the state that it shows
 };
 // Another part of the node has the command now, and replies later.
 struct Later {};

@@ -9,15 +9,4 @@ namespace kvorum::server {
 Session::Session() = default;
 Session::~Session() = default;
 
-std::string& Session::ReplyBuffer() { return blocked == nullptr ? output : blocked->reply; }
-
-OwnedRequest Own(const Request& request) {
-  return {.argv = {request.argv.begin(), request.argv.end()},
-          .database = request.database,
-          .protocol = request.protocol,
-          .mute = request.mute,
-          .sequence = request.sequence,
-          .form = request.form};
-}
-
 }  // namespace kvorum::server

@@ -4,15 +4,13 @@
 // into `input` and writes `output`, and the simulator does the same by hand. A command that another
 // node carries here also runs in a session.
 //
-// Replies leave in the order of the requests. So at any time a session has writes in the log, or
-// reads that wait for a read point, or commands carried to the leader, but never a mixture. Other
-// commands wait in `backlog`, or unparsed (server/node/dispatch/router.h).
+// A request is unparsed in `input`, or waits in `backlog`, or is admitted to `queue`, from where
+// the replies leave in order (server/node/execute/replies.h).
 #pragma once
 
 #include <algorithm>
 #include <array>
 #include <cstdint>
-#include <deque>
 #include <memory>
 #include <set>
 #include <string>
@@ -28,10 +26,13 @@
 #include "resp/reply.h"
 #include "server/config/limits.h"
 #include "server/node/context/peer_message.h"
+#include "server/node/session/backlog.h"
+#include "server/node/session/exec_epilogue.h"
 #include "server/node/session/login.h"
 #include "server/node/session/reply_link.h"
+#include "server/node/session/request.h"
+#include "server/node/session/request_queue.h"
 #include "server/node/session/source.h"
-#include "server/node/session/withheld_replies.h"
 #include "store/command/command.h"
 #include "store/command/opcode_type.h"
 #include "store/entry/exec.h"
@@ -45,34 +46,12 @@ enum class PortKind : uint8_t {
   kSentinel,  // answers like a Redis Sentinel, and has no keys
 };
 
-// A request and the settings under which it was sent. `argv` is borrowed.
-struct Request {
-  store::Argv argv;
-  uint8_t database = 0;
-  resp::Protocol protocol = resp::Protocol::kResp2;
-  bool mute = false;      // CLIENT REPLY OFF or SKIP
-  uint64_t sequence = 0;  // ascends in a session; for a carried command, the sequence at its origin
-  // For requests that a node writes itself, such as EXEC: the command, whatever argv[0] says.
-  store::Opcode form = store::kNoOpcode;
-};
-
-// A request that outlives the bytes it came in. Without argv: the bytes of a reply that must wait
-// for earlier ones.
-struct OwnedRequest {
-  std::vector<std::string> argv;
-  std::string reply;
-  uint8_t database = 0;
-  resp::Protocol protocol = resp::Protocol::kResp2;
-  bool mute = false;
-  uint64_t sequence = 0;
-  store::Opcode form = store::kNoOpcode;
-};
-
-OwnedRequest Own(const Request& request);
-
 // The reply to a write whose outcome cannot be learned here.
 inline constexpr std::string_view kInDoubt =
     "INDOUBT the outcome of this write is not known: it may or may not have been applied";
+// The reply to a read that must not see a later write of its pipeline, and can no longer avoid it.
+inline constexpr std::string_view kReadInDoubt =
+    "INDOUBT this read was not executed, but a later write of the pipeline may have been";
 // The reply to a command that was not executed, because no node leads.
 inline constexpr std::string_view kClusterDown = "CLUSTERDOWN The cluster is down";
 inline constexpr std::string_view kRemoved = "CLUSTERDOWN This node was removed from the cluster";
@@ -88,6 +67,7 @@ struct OpenTransaction {
   bool refused = false;       // a command was refused, so EXEC executes nothing
   uint8_t database = 0;       // behind the SELECTs that are queued
   bool has_admin = false;     // a command of administrators is queued
+  bool alone = false;         // a local command is queued that needs all earlier replies
   bool confidential = false;  // a local command is queued whose reply may hold a secret
   size_t bytes = 0;           // of the arguments
   std::vector<std::vector<std::string>> queued;
@@ -109,48 +89,6 @@ enum class Stall : uint8_t {
 // Whether a request has found its place. A stalled one is decided again later.
 enum class Verdict : uint8_t { kDone, kStalled };
 
-// The requests of a session that are under way. Only one of the three kinds is open at a time,
-// because each kind has a queue of its own, and replies must leave in the order of the requests.
-struct OpenRequests {
-  uint32_t writes = 0;        // in batches
-  Term writes_term;           // the term of these batches
-  uint64_t batch = 0;         // the newest of them
-  uint32_t batch_writes = 0;  // of `writes`, how many are in that batch
-  uint32_t batch_reads = 0;   // how many reads ride in it
-
-  uint32_t reads = 0;        // waiting for a read point
-  uint64_t newest_read = 0;  // the sequence of the last of them
-
-  uint32_t forwards = 0;          // carried to the leader
-  std::vector<uint64_t> carried;  // their sequences in the carrier, in order
-  bool forwards_write = false;
-  Term forwards_term;
-
-  [[nodiscard]] bool AreAllIn(uint64_t id) const {
-    return reads == 0 && forwards == 0 && batch_writes == writes && batch == id;
-  }
-  // A write of an older term may still be lost, and must then run before the new one.
-  [[nodiscard]] bool AllowWrite(Term term) const {
-    return reads == 0 && forwards == 0 && (writes == 0 || writes_term == term);
-  }
-  [[nodiscard]] bool AllowRead(uint64_t sequence) const {
-    // This read was put back while later ones wait. Those will be put back, too, behind this one.
-    const bool overtaken = reads > 0 && newest_read > sequence;
-    return writes == 0 && forwards == 0 && !overtaken;
-  }
-  [[nodiscard]] bool AllowForward(bool write, Term term) const {
-    const bool alike = forwards == 0 || (forwards_write == write && forwards_term == term);
-    return writes == 0 && reads == 0 && alike;
-  }
-  void AddWrite(uint64_t id, Term term) {
-    ++writes;
-    if (batch != id) batch_writes = batch_reads = 0;
-    ++batch_writes;
-    batch = id;
-    writes_term = term;
-  }
-};
-
 // A client of another node, whose commands were carried here (server/node/forward/guests.h) or
 // relayed (server/node/forward/relay_host.h).
 struct RemoteClient {
@@ -161,6 +99,7 @@ struct RemoteClient {
   std::optional<std::string> login;  // as that node has sent it last
   bool unlinked = false;   // its node has lost the link; close it when its backlog is empty
   bool sent_back = false;  // a command was refused for its slot, so no later one may run
+  Index acknowledged;      // by its node, when the oldest command of the backlog arrived
 };
 
 // A session's dealings with other groups.
@@ -227,8 +166,8 @@ struct Session {
   bool readonly = false;
   ReplyMode reply_mode = ReplyMode::kOn;
   std::unique_ptr<OpenTransaction> transaction;
-  std::unique_ptr<WithheldReplies> withheld;
-  std::unique_ptr<BlockedCommand> blocked;  // the command that waits, or tries to end the wait
+  std::map<uint64_t, ExecEpilogue> epilogues;  // by the sequence of their EXEC
+  std::unique_ptr<BlockedCommand> blocked;     // the command that waits, or tries to end the wait
   std::unique_ptr<ClientTracking> tracking;
   std::vector<store::WatchedKey> watched;  // server/node/push/key_watchers.h
   std::array<std::set<std::string, std::less<>>, 3> subscriptions;  // by Subject
@@ -241,13 +180,13 @@ struct Session {
   ReplicaTraits replica;
 
   // ---- open requests --------------------------------------------------------------------------
-  OpenRequests open;
-  Index last_write;                  // the newest log index of its writes; for WAIT, PUBLISH
-  size_t largest_reply = 0;          // recent replies to reads and carried commands; 0: none yet
-  Position position;                 // the state that its newest reply shows
-  std::deque<OwnedRequest> backlog;  // to be decided again before unparsed input; by sequence
-  uint64_t last_sequence = 0;        // given to a request
-  uint64_t last_shown = 0;           // the last request that monitors have seen
+  Backlog backlog;
+  RequestQueue queue;
+  Index last_write;            // the newest log index of its writes; for WAIT, PUBLISH
+  size_t largest_reply = 0;    // recent replies to reads and carried commands; 0: none yet
+  Position position;           // the state that its newest reply shows
+  uint64_t last_sequence = 0;  // given to a request
+  uint64_t last_shown = 0;     // the last request that monitors have seen
 
   // ---- state ----------------------------------------------------------------------------------
   Stall stall = Stall::kNone;
@@ -259,15 +198,18 @@ struct Session {
   // one that has got it.
   uint64_t users_asked = 0;
   uint64_t users_fresh = 0;
-  bool dirty = false;         // in the list to be processed
-  bool has_output = false;    // in the list to be flushed
-  bool in_stalled = false;    // in the list of stalled ones
-  bool hung_up = false;       // the client sends no more, but may read
-  bool input_ended = false;   // the same, and all that it has sent is in `input`
-  bool input_waits = false;   // for the session's next turn, and not for more bytes
-  bool closing = false;       // accepts no new command; closed when all replies are written
-  bool parse_failed = false;  // a protocol error waits in the backlog for earlier replies
-  bool kill_now = false;      // close without waiting for anything
+  bool dirty = false;          // in the list to be processed
+  bool has_output = false;     // in the list to be flushed
+  bool in_stalled = false;     // in the list of stalled ones
+  bool in_readers = false;     // in the list of those with reads in their queue
+  bool has_forwarded = false;  // the leader may have a session for this client
+  bool was_sent_back = false;  // that session refuses commands until it is closed
+  bool hung_up = false;        // the client sends no more, but may read
+  bool input_ended = false;    // the same, and all that it has sent is in `input`
+  bool input_waits = false;    // for the session's next turn, and not for more bytes
+  bool closing = false;        // accepts no new command; closed when all replies are written
+  bool parse_failed = false;   // a protocol error waits in the backlog for earlier replies
+  bool kill_now = false;       // close without waiting for anything
   bool redirect_owed =
       false;            // this node led and stops, and has not told the client yet who leads now
   bool closed = false;  // the client is gone; freed when nothing refers to it
@@ -297,19 +239,10 @@ struct Session {
   void Confirm() {
     if (authenticated && !login.confirmed) login.Confirm();
   }
-  // Whether this node must complete the reply of this request before the client gets it.
-  [[nodiscard]] bool Withholds(uint64_t sequence) const {
-    return withheld != nullptr && withheld->sequence == sequence;
-  }
-  void InsertWithheld(uint64_t sequence, std::string& reply) {
-    if (Withholds(sequence)) std::exchange(withheld, nullptr)->InsertInto(reply);
-  }
-  // Where the reply to the present command goes.
-  std::string& ReplyBuffer();
   void NoteReply(size_t bytes) {
     largest_reply = std::max(bytes, largest_reply - largest_reply / 64);
   }
-  [[nodiscard]] bool Owed() const { return open.writes + open.reads + open.forwards > 0; }
+  [[nodiscard]] bool Owed() const { return !queue.idle(); }
   [[nodiscard]] std::string_view Unparsed() const { return std::string_view(input).substr(parsed); }
   [[nodiscard]] bool HasWork() const {
     return !closed && !kill_now && (!backlog.empty() || (ParsesMore() && parsed < input.size()));

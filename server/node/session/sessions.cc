@@ -2,7 +2,6 @@
 #include "server/node/session/sessions.h"
 
 #include <algorithm>
-#include <iterator>
 #include <limits>
 #include <string>
 #include <utility>
@@ -58,9 +57,7 @@ void Sessions::ReturnDirty(std::span<Session* const> sessions) {
 void Sessions::PutBack(Session& session, OwnedRequest request) {
   // A command that waited for its reply is decided again. One that is stalled stays so.
   if (session.blocked != nullptr && session.stall == Stall::kWait) SetStall(session, Stall::kNone);
-  auto at = session.backlog.end();
-  while (at != session.backlog.begin() && std::prev(at)->sequence > request.sequence) --at;
-  session.backlog.insert(at, std::move(request));
+  session.backlog.Insert(std::move(request));
   MarkDirty(session);
 }
 
@@ -150,6 +147,13 @@ bool Sessions::TakesReply(Session& session) {
   return !session.kill_now;
 }
 
+void Sessions::EndReply(Session& session, uint64_t sequence, bool logged) {
+  ++session.commands;
+  if (observer_) observer_(session, sequence);
+  if (session.link != nullptr) return session.link->ReplyEnded(session, sequence, logged);
+  MarkOutput(session);
+}
+
 void Sessions::Push(Session& session, std::string_view bytes) {
   if (session.closed || session.kill_now || !session.authenticated) return;
   memory_.Count(session);
@@ -191,7 +195,8 @@ void Sessions::Kill(Session& session) {
 
 void Sessions::FreeClosed() {
   std::erase_if(closed_, [this](Session* session) {
-    if (session->Owed() || session->dirty || session->has_output || session->in_stalled) {
+    if (session->Owed() || session->dirty || session->has_output || session->in_stalled ||
+        session->in_readers) {
       return false;
     }
     memory_.Count(*session);

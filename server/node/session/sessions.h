@@ -12,6 +12,7 @@
 #include <map>
 #include <memory>
 #include <span>
+#include <utility>
 #include <vector>
 
 #include "server/node/context/surroundings.h"
@@ -63,6 +64,11 @@ class Sessions {
   // Call it before a reply is written. False: the client is being disconnected. A reply is never
   // refused for its size, because the client had no chance to read the ones before it.
   [[nodiscard]] bool TakesReply(Session& session);
+  // The reply to this request is complete in the output, or was muted. Only Replies calls it.
+  void EndReply(Session& session, uint64_t sequence, bool logged);
+  // For the simulator, which checks the order and the position of every reply.
+  using ReplyObserver = std::function<void(const Session&, uint64_t sequence)>;
+  void ObserveReplies(ReplyObserver observer) { observer_ = std::move(observer); }
   // Adds bytes between two replies: a message, an invalidation, a line of MONITOR.
   void Push(Session& session, std::string_view bytes);
   [[nodiscard]] ClientMemory& memory() { return memory_; }
@@ -88,6 +94,7 @@ class Sessions {
   All all_;
   uint64_t last_id_ = 0;
   ClientMemory memory_;
+  ReplyObserver observer_;
   uint64_t replying_ = 0;  // the id of the last session that TakesReply has accepted
   std::vector<Session*> dirty_;
   std::vector<Session*> stalled_;

@@ -78,9 +78,9 @@ void Statistics::Sample() {
   memory_peak_ = std::max(memory_peak_, around_.machine().MemoryBytes());
 }
 
-// Errors of carried commands are counted at the client's node.
+// Errors of forwarded and relayed commands are counted at the client's node.
 void Statistics::CountError(const Session& session, std::string_view reply) {
-  if (!WaitsHere(session.source)) return;
+  if (!IsOwnClient(session.source)) return;
   count_.error_replies.Add();
   std::string kind(reply.substr(1, reply.find_first_of(" \r") - 1));
   // A script chooses its own code, which becomes the name of a field in INFO.
@@ -94,8 +94,8 @@ void Statistics::CountError(const Session& session, std::string_view reply) {
   }
 }
 
-void Statistics::CountReply(Session& session, const store::CommandRow& row, size_t begin) {
-  const std::string_view reply = std::string_view(session.ReplyBuffer()).substr(begin);
+void Statistics::CountReply(Session& session, const store::CommandRow& row,
+                            std::string_view reply) {
   session.NoteReply(reply.size());
   if (!reply.starts_with('-')) return;
   Of(row).failed.Add();

@@ -111,8 +111,8 @@ class Statistics {
   void CountInner(const store::CommandRow& row, Micros took, bool failed);
   // Counts an error reply to `session`. It begins with '-' and the kind of the error.
   void CountError(const Session& session, std::string_view reply);
-  // Counts a reply of the keyspace, which begins at `begin` in the session's output.
-  void CountReply(Session& session, const store::CommandRow& row, size_t begin);
+  // Counts a reply of the keyspace.
+  void CountReply(Session& session, const store::CommandRow& row, std::string_view reply);
   // IsSlow: whether SLOWLOG or LATENCY wants commands that took so long. NoteDuration records one.
   [[nodiscard]] bool IsSlow(Micros took) const;
   void NoteDuration(const Session& session, const store::CommandRow& row, store::Argv argv,

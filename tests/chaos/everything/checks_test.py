@@ -111,7 +111,7 @@ class Checks(unittest.TestCase):
         for delivered in ([1, 3], [1, 3, 2], [1, 2, 2, 3], [1, 2, 3, 4]):
             self.assertEqual(check(delivered), UNKNOWN, delivered)
         self.assertEqual(check([1, 2, 3], second=Outcome.REFUSED), UNKNOWN)
-        self.assertEqual(check([1, 2, 3], "MULTI", Outcome.REFUSED), ["publish_in_multi"])
+        self.assertEqual(check([1, 2, 3], "MULTI", Outcome.REFUSED), UNKNOWN)
         self.assertEqual(check([1, 3], "EVAL"), ["script_publish_lost"])
         self.assertEqual(check([1, 3, 2], "EVAL"), ["script_publish_reordered"])
         self.assertEqual(check([1, 3, 2], "EVAL", node=4), UNKNOWN, "in the script's own shard")

@@ -77,8 +77,7 @@ def check_delivered(node, delivered, run):
     for request in delivered:
         report.count(f"message delivered: {kind_of(request)}")
         if request.outcome is Outcome.REFUSED:
-            fault = "publish_in_multi" if kind_of(request) == "transaction" else None
-            report.add(f"node {node} delivered the message of {request}", fault)
+            report.add(f"node {node} delivered the message of {request}")
         elif request.done:
             previous = newest.get(stream_of(request))
             if previous and previous.note > request.note:

@@ -1,0 +1,161 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A session's admitted requests that have no reply in the output yet, in the client's order. Items
+// leave only at the head, or all together for a retry. So every request gets one reply, in order.
+//
+// This class keeps the items and counts them. server/node/execute/replies.h has the rules.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "base/ids.h"
+#include "base/time.h"
+#include "server/node/context/peer_message.h"
+#include "server/node/session/request.h"
+
+namespace kvorum::server {
+
+// Where the requests of a queue are executed. A request for another destination waits until the
+// queue is empty.
+struct Destination {
+  enum class Kind : uint8_t {
+    kThisShard,  // reads here; writes in the log of this term's leader
+    kLeader,     // reads and local commands that this node cannot serve
+    kRelayHost,
+  };
+  Kind kind = Kind::kThisShard;
+  Term term;
+  Index configuration;
+  NodeId host;
+
+  friend bool operator==(const Destination&, const Destination&) = default;
+};
+
+// Names an item until it leaves its queue.
+using QueuePlace = uint64_t;
+// A request that found the queue empty and completes at once needs no item.
+inline constexpr QueuePlace kNotQueued = 0;
+
+class RequestQueue {
+ public:
+  enum class Kind : uint8_t {
+    // Sent ahead. Whoever sent it keeps its arguments, and reports its outcome exactly once.
+    kWrite,
+    kRemoteRead,
+    // Executed on this node.
+    kRead,
+    kTentative,  // a write that is tried as a read
+    kDeferred,   // a local command that runs at the head
+    kImmediate,  // it came with its reply
+  };
+  enum class State : uint8_t { kOpen, kRetry, kAnswered };
+
+  struct Answer {
+    std::string bytes;
+    Position position{};
+    bool ran = false;        // it has read or changed data, or may have
+    bool logged = false;     // the reply comes from applying its log entry here
+    bool untracked = false;  // invalidations for the keys that it has read may be missing or early
+  };
+  struct Item {
+    Kind kind = Kind::kImmediate;
+    State state = State::kOpen;
+    const store::CommandRow* row = nullptr;
+    OwnedRequest request;
+    uint64_t ticket = 0;  // of a read: see replica::ReadLater; 0: its read index is applied
+    Micros at = 0;        // when a read was admitted
+    size_t bytes = 0;     // held for it, here or elsewhere
+    Answer answer;
+
+    [[nodiscard]] bool IsSent() const { return kind == Kind::kWrite || kind == Kind::kRemoteRead; }
+    [[nodiscard]] bool IsUnansweredRead() const {
+      return (kind == Kind::kRead || kind == Kind::kTentative) && state != State::kAnswered;
+    }
+  };
+
+  // ---- view -------------------------------------------------------------------------------------
+  [[nodiscard]] bool empty() const { return head_ == items_.size(); }
+  [[nodiscard]] bool idle() const { return empty() && holds_ == 0; }
+  [[nodiscard]] bool is_open() const { return holds_ == 0 && !run_.sealed; }
+  [[nodiscard]] const Destination& destination() const { return run_.destination; }
+  [[nodiscard]] QueuePlace head() const { return first_ + head_; }
+  [[nodiscard]] const Item& operator[](QueuePlace place) const { return items_[place - first_]; }
+  [[nodiscard]] size_t bytes() const { return run_.bytes; }
+  // Items that were sent and have no outcome.
+  [[nodiscard]] size_t in_flight() const { return run_.in_flight; }
+
+  [[nodiscard]] size_t unanswered_reads() const { return run_.reads; }
+  // The oldest of them.
+  [[nodiscard]] QueuePlace first_read() const { return run_.first_read; }
+  [[nodiscard]] bool HasReadBefore(QueuePlace place) const {
+    return run_.reads > 0 && run_.first_read < place;
+  }
+  // Their expected execution time.
+  [[nodiscard]] Micros read_us() const { return run_.read_us; }
+  [[nodiscard]] bool AnyRanBehindHead() const { return run_.last_ran > head(); }
+
+  // These four cover the items since the queue was last empty.
+  [[nodiscard]] bool had_write() const { return run_.had_write; }
+  [[nodiscard]] bool had_tentative() const { return run_.had_tentative; }
+  [[nodiscard]] bool had_message() const { return run_.had_message; }
+  [[nodiscard]] Index newest_write() const { return run_.newest_write; }
+
+  // ---- admission --------------------------------------------------------------------------------
+  // `bytes`: held elsewhere on its behalf.
+  QueuePlace Push(Kind kind, const Request& request, const store::CommandRow* row, size_t bytes);
+  void SetDestination(const Destination& destination) { run_.destination = destination; }
+  // The newest item is a read, and needs this ticket.
+  void NoteRead(uint64_t ticket, Micros at, Micros expected_us);
+  void NoteMessage() { run_.had_message = true; }
+  // The expected execution time of the reads that were admitted since the last call.
+  Micros TakeNewReadUs();
+  // Nothing more is admitted until the queue is empty. It must not be empty now.
+  void Seal() { run_.sealed = true; }
+  // Nothing is admitted until Release, because the session waits for something that is no item.
+  void Hold() { ++holds_; }
+  void Release();
+
+  // ---- outcomes ---------------------------------------------------------------------------------
+  // Reads get their answers in order.
+  void SetAnswer(QueuePlace place, Answer answer);
+  // The item was not executed. `argv`: the arguments of an item that was sent. Seals the queue.
+  void SetRetry(QueuePlace place, std::vector<std::string> argv = {});
+  void RetryReads();
+
+  // ---- the exits --------------------------------------------------------------------------------
+  Item PopAnswered();
+  // All requests, for the backlog. Nothing may be in flight or have run.
+  std::vector<OwnedRequest> TakeAll();
+
+ private:
+  // Reset when the queue becomes empty.
+  struct Run {
+    Destination destination;
+    size_t bytes = 0;
+    size_t in_flight = 0;
+    size_t reads = 0;
+    QueuePlace first_read = 0;
+    QueuePlace last_ran = 0;
+    Micros read_us = 0;
+    Micros new_read_us = 0;
+    Index newest_write;
+    bool sealed = false;
+    bool had_write = false;
+    bool had_tentative = false;
+    bool had_message = false;
+  };
+
+  Item& At(QueuePlace place);
+  void Clear();
+
+  std::vector<Item> items_;  // those before head_ have left
+  size_t head_ = 0;
+  QueuePlace first_ = 1;  // of items_[0]
+  uint32_t holds_ = 0;
+  Run run_;
+};
+
+}  // namespace kvorum::server
