@@ -73,6 +73,49 @@ class TwoGroups(unittest.TestCase):
         self.assertEqual(self.plain.pipeline([("SET", FAR, large)] + [("GET", FAR)] * 8),
                          ["OK"] + [large] * 8)
 
+    def test_a_mixed_pipeline_for_another_group_is_sent_at_once(self):
+        self.plain("SET", FAR, 0)
+        before = self.cluster.info(self.far)["last_index"]
+        turn = [("MULTI",), ("INCR", FAR), ("EXEC",), ("PING",), ("GET", FAR), ("PUBLISH", "c", "m")]
+        expected = [r for i in range(1, 101) for r in ("OK", "QUEUED", [i], "PONG", b"%d" % i, 0)]
+        self.assertEqual(self.plain.pipeline(turn * 100), expected)
+        self.assertLess(self.cluster.info(self.far)["last_index"] - before, 50)
+
+    def test_a_transaction_of_another_group_publishes_only_if_it_is_executed(self):
+        subscriber = self.connect(self.near)
+        subscriber("SUBSCRIBE", "c")
+        self.plain("WATCH", FAR)
+        self.cluster.ask(self.far, "INCR", FAR)
+        for text, outcome in (("aborted", None), ("executed", [2, 0])):
+            transaction = [("MULTI",), ("INCR", FAR), ("PUBLISH", "c", text), ("EXEC",)]
+            self.assertEqual(self.plain.pipeline(transaction)[-1], outcome)
+        self.assertEqual(subscriber.read(), [b"message", b"c", b"executed"])
+
+    def test_only_its_own_node_pauses_kills_and_counts_a_client(self):
+        own = self.connect(self.near % 3 + 1)
+        hosts = [self.connect(number, proxy=False) for number in (4, 5, 6)]
+        for host in hosts:
+            host("CONFIG", "RESETSTAT")
+            host("CLIENT", "PAUSE", 600_000, "WRITE")
+            self.addCleanup(host, "CLIENT", "UNPAUSE")
+        self.assertEqual(self.plain("INCR", FAR), 1)
+        self.refused("WRONGTYPE", self.plain, "LPOP", FAR)
+        self.plain.send(["BLPOP", "{a}jobs", 0])
+        wait_until(self.blocked_in_far_group, "the client waits")
+        for host in hosts:
+            self.assertNotIn(b"WRONGTYPE", host("INFO", "errorstats"))
+            host("CLIENT", "KILL", "TYPE", "normal")
+        own("RPUSH", "{a}jobs", "job")
+        self.assertEqual(self.plain.read(), [b"{a}jobs", b"job"])
+        self.assertIn(b"WRONGTYPE", own("INFO", "errorstats"))
+
+        own("CLIENT", "PAUSE", 600_000, "WRITE")
+        self.plain.send(["INCR", FAR])
+        wait_until(lambda: b"blocked_clients:1" in own("INFO", "clients"), "the client is paused")
+        self.assertEqual(own("GET", FAR), b"1")
+        own("CLIENT", "UNPAUSE")
+        self.assertEqual(self.plain.read(), 2)
+
     def test_the_settings_of_a_session_travel(self):
         self.plain("SELECT", 3)
         self.plain("HELLO", 3)

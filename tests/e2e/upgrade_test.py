@@ -131,6 +131,18 @@ class Mixed(Cluster):
             return len({repr(self.values(number)) for number in self.running()}) == 1
         wait_until(same, "all nodes have the same values")
 
+    def runs_mixed_pipelines(self):
+        """Through each node, every read sees its client's earlier writes, and no later one."""
+        turn = [("GET", "piped"), ("INCR", "piped"), ("PING",), ("RPOP", "{piped}none"), ("MULTI",),
+                ("GET", "piped"), ("PUBLISH", "c", "m"), ("EXEC",), ("SET", "piped", 0, "NX")]
+        expected = [reply for i in range(1, 61) for reply in (
+            b"%d" % (i - 1), i, "PONG", None, "OK", "QUEUED", "QUEUED", [b"%d" % i, 0], None)]
+        for number in self.running():
+            with self.client(number, proxy=True) as client:
+                client("SET", "piped", 0)
+                replies = client.pipeline(turn * 60)
+                assert replies == expected, replies
+
     def compares_digests(self):
         """Waits until the leader has found a digest of each follower equal to its own. Needs a writer."""
         since = self.info(self.wait_for_leader())[b"applied_index"]
@@ -176,6 +188,7 @@ class Upgrade:
             for number in order:
                 self.assertEqual(cluster.trimmed(), self.old_trimmed)
                 cluster.runs_corrected()
+                cluster.runs_mixed_pipelines()
                 cluster.stays_at(self.old_level, 0.3)
                 cluster.compares_digests()
                 cluster.run(number, NEW)
