@@ -12,13 +12,14 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string_view>
 
-#include "absl/container/inlined_vector.h"
 #include "store/lua/lua_libraries.h"
 
 namespace kvorum::store {
 
+// Only `ByteSet{}` is empty: a default-initialized set has no value.
 class ByteSet {
  public:
   constexpr void Add(uint8_t byte) { words_[byte / 64] |= uint64_t{1} << (byte % 64); }
@@ -41,7 +42,7 @@ class ByteSet {
   }
 
  private:
-  std::array<uint64_t, 4> words_{};
+  std::array<uint64_t, 4> words_;
 };
 
 // Errors are raised in `lua`.
@@ -69,47 +70,36 @@ class PatternMatcher {
     return subject_.substr(span.begin, span.end - span.begin);
   }
   // Of the last match.
-  [[nodiscard]] const absl::InlinedVector<Capture, 4>& captures() const { return captures_; }
+  [[nodiscard]] std::span<const Capture> captures() const {
+    return {captures_.data(), capture_count_};
+  }
 
  private:
-  // What to do when the rest of the pattern fails.
-  struct Retry {
-    enum class Action : uint8_t { kSkip, kShorten, kLengthen, kDropCapture, kReopenCapture };
-    Action action;
-    size_t rest = 0;   // in the pattern
-    size_t at = 0;     // in the subject
-    size_t limit = 0;  // kShorten: the lowest `at`; kReopenCapture: the capture's number
-    ByteSet bytes{};   // kLengthen
+  class Searcher;
+
+  // A set in brackets that was already parsed.
+  struct Brackets {
+    const char* begin;  // in the pattern
+    const char* end;
+    ByteSet bytes;
   };
 
-  // Each of these consumes an item of the pattern. False: it does not match here.
-  bool Step();
-  bool StepOverBytes();
-  bool StepOverBalanced();
-  bool StepOverFrontier();
-  bool StepOverBackReference();
-  void BeginCapture();
-  void EndCapture();
+  static constexpr size_t kMostCaptures = 32;
+  static constexpr size_t kMostParsedBrackets = 8;
 
-  ByteSet ReadByteSet();
-  ByteSet ReadBrackets();
-  void Remember(const Retry& retry);
-  // Resumes at the newest alternative. False: none is left.
-  bool Backtrack();
-
-  [[nodiscard]] std::string_view rest() const { return pattern_.substr(item_); }
-  [[nodiscard]] bool IsIn(const ByteSet& bytes, size_t at) const {
-    return at < subject_.size() && bytes.Has(subject_[at]);
-  }
+  // The result is valid until the next call.
+  const Brackets& BracketsAt(const char* item);
+  const Brackets& ParseBrackets(const char* item);
 
   lua_State* lua_;
   std::string_view subject_;
   std::string_view pattern_;
   bool anchored_;
-  size_t item_ = 0;  // in the pattern
-  size_t at_ = 0;    // in the subject
-  absl::InlinedVector<Capture, 4> captures_;
-  absl::InlinedVector<Retry, 8> retries_;
+  size_t capture_count_ = 0;
+  size_t parsed_count_ = 0;
+  // Clearing these would take longer than a short match.
+  std::array<Capture, kMostCaptures> captures_;
+  std::array<Brackets, kMostParsedBrackets> parsed_;
 };
 
 }  // namespace kvorum::store

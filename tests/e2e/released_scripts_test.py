@@ -117,6 +117,14 @@ class LikeTheRelease(unittest.TestCase):
         self.compare(PATTERNS, [("a" * n, "a?" * n, "") for n in (1999, 2000)])
         self.compare(PATTERNS, [("a" * n, "(a)" * n, "%9") for n in (32, 33)])
 
+    def test_long_patterns_that_backtrack(self):
+        """Many have more sets in brackets than the matcher keeps parsed."""
+        rng = random.Random(3)
+        items = [one + repeat for one in ("[ab]", "[^a]", "[b-c]", "[%a]", "[a1]", ".") for repeat in "*-?-?"]
+        items += ["(a-)", "([^b]?)", "%f[b]", "[abc]+", "[ab]", "%1"]
+        for _ in range(4):
+            self.compare(PATTERNS, [(text(rng, "aabc1", 8), text(rng, items, 16), "%1") for _ in range(100)])
+
     def test_json(self):
         self.compare_random(JSON, json_case)
 
