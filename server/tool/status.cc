@@ -79,6 +79,16 @@ std::string ProblemIn(ReplyFields& raft, const std::string& info) {
   return {};
 }
 
+// Names the node, and the timeout if that was the reason.
+Status FailureAt(const std::string& address, const Status& status) {
+  std::string message = status.message();
+  if (message.find(address) == std::string::npos) message.insert(0, address + ": ");
+  if (status.code() == StatusCode::kBusy) {
+    message += " within " + std::to_string(kNodeTimeout.count()) + " seconds";
+  }
+  return {status.code(), message};
+}
+
 class Survey {
  public:
   explicit Survey(const ToolArguments& arguments) : arguments_(arguments) {}
@@ -152,7 +162,8 @@ class Survey {
     });
     for (NodeStatus& node : shard.nodes) {
       if (const Status status = AskNode(node); !status.ok()) {
-        node.problem = "no answer: " + status.message();
+        const std::string& address = node.id == first_id_ ? arguments_.words[0] : node.address;
+        node.problem = "no answer: " + FailureAt(address, status).message();
       }
     }
     std::ranges::sort(shard.nodes, {}, &NodeStatus::id);
@@ -228,16 +239,26 @@ std::string ShardJson(const ShardStatus& shard) {
   return AddOrNull(object, "problem", shard.problem).Finish();
 }
 
+// `error` says why the node that the user named could not be queried.
+void PrintJson(bool healthy, const std::vector<ShardStatus>& shards, const std::string& error) {
+  JsonObject cluster;
+  cluster.Flag("healthy", healthy).Json("shards", JsonList(shards, ShardJson));
+  std::cout << AddOrNull(cluster, "error", error).Finish() << '\n';
+}
+
 }  // namespace
 
 Status ShowStatus(const ToolArguments& arguments) {
+  const bool json = arguments.options.contains("--json");
   const Result<std::vector<ShardStatus>> shards = Survey(arguments).Run();
-  if (!shards.ok()) return shards.status();
+  if (!shards.ok()) {
+    Status failure = FailureAt(arguments.words[0], shards.status());
+    if (json) PrintJson(/*healthy=*/false, {}, failure.message());
+    return failure;
+  }
   const bool healthy = std::ranges::all_of(shards.value(), IsHealthy);
-  if (arguments.options.contains("--json")) {
-    JsonObject cluster;
-    cluster.Flag("healthy", healthy).Json("shards", JsonList(shards.value(), ShardJson));
-    std::cout << cluster.Finish() << '\n';
+  if (json) {
+    PrintJson(healthy, shards.value(), /*error=*/"");
   } else {
     PrintTable(shards.value());
   }

@@ -7,7 +7,7 @@ import subprocess
 import sys
 import unittest
 
-from kvorum_cluster import wait_until
+from kvorum_cluster import Cluster, wait_until
 from kvorum_groups import Groups
 
 SERVER, TOOL = sys.argv.pop(1), sys.argv.pop(1)
@@ -60,6 +60,33 @@ class Status(unittest.TestCase):
         refused = tool("status", self.address, "--user", "watcher", REDISCLI_AUTH="wrong")
         self.assertEqual((refused.returncode, refused.stdout), (1, ""))
         self.assertIn("WRONGPASS", refused.stderr)
+
+
+class SilentNode(unittest.TestCase):
+    def setUp(self):
+        self.cluster = self.enterContext(Cluster(SERVER, nodes=3, options=["--election-timeout", 1000]))
+        self.addresses = {number: f"127.0.0.1:{node.port}" for number, node in self.cluster.nodes.items()}
+        self.leader = self.cluster.wait_for_leader()
+        self.follower = self.cluster.wait_for_follower()
+
+    def expect_error(self, address, reason):
+        done = tool("status", address, "--json")
+        error = f"{address}: {reason}"
+        self.assertEqual(json.loads(done.stdout), {"healthy": False, "shards": [], "error": error})
+        self.assertEqual((done.returncode, done.stderr), (1, f"kvorum-tool: {error}\n"))
+
+    def test_json_is_printed_if_the_named_node_is_down(self):
+        self.cluster.kill(self.follower)
+        self.expect_error(self.addresses[self.follower], "Connection refused")
+
+    def test_a_paused_node_is_named_with_the_timeout(self):
+        self.cluster.pause(self.follower)
+        address = self.addresses[self.follower]
+        self.expect_error(address, "no reply within 3 seconds")
+        report = json.loads(tool("status", self.addresses[self.leader], "--json").stdout)
+        self.assertIsNone(report["error"])
+        problems = {node["id"]: node["problem"] for node in report["shards"][0]["nodes"]}
+        self.assertEqual(problems[self.follower], f"no answer: {address}: no reply within 3 seconds")
 
 
 class Help(unittest.TestCase):
