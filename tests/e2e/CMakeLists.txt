@@ -66,6 +66,9 @@ add_test(NAME commands_page COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/s
   --check $<TARGET_FILE:kvorum-server>)
 set_tests_properties(commands_page PROPERTIES TIMEOUT 60 LABELS e2e)
 
+# docs/kvorum-tool.md and docs/raft-commands.md must agree with the programs.
+kvorum_e2e(reference_pages_test WITH ${SERVER} $<TARGET_FILE:kvorum-tool>)
+
 # The examples of docs/applications.md. python3-redis is installed for the distribution's Python only.
 add_test(NAME examples_test COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/examples_test.py ${SERVER})
 set_tests_properties(examples_test PROPERTIES TIMEOUT 300 LABELS e2e)
