@@ -65,19 +65,19 @@ asan-all:       ##tests run all unit tests under ASan and UBSan
 tsan:           ##tests run the multi-threaded tests under TSan
 	@scripts/sanitize tsan
 
-bench:          ##bench compare with Redis, Valkey, etcd and a hardware roofline: ARGS=--quick takes two minutes
+bench:          ##bench compare with Redis, Valkey, etcd and a hardware roofline: ARGS=--quick takes 2 minutes
 	@scripts/install-packages build bench
 	@benchmark/run side_by_side $(ARGS)
 
-bench-check:    ##bench check for a performance regression, against redis-server or BASELINE=path/to/kvorum-server
+bench-check:    ##bench look for a slowdown, against redis-server or BASELINE=path/to/kvorum-server
 	@scripts/install-packages build bench
 	@benchmark/run bench_check $(if $(BASELINE),--baseline $(BASELINE)) $(ARGS)
 
-bench-turns:    ##bench interleaved comparison for a busy machine: ARGS="redis7-always kvorum-3 path/to/kvorum-server"
+bench-turns:    ##bench compare in turns on a busy machine: ARGS="redis7-always kvorum-3 path/to/server"
 	@scripts/install-packages build bench
 	@benchmark/run in_turn $(or $(ARGS),redis7-always kvorum-3 roofline)
 
-bench-large:    ##bench memory, snapshots and restarts with 10 million keys and 10,000 connections: ARGS="--keys 1000000"
+bench-large:    ##bench memory, snapshots, restarts at 10M keys and 10,000 connections: ARGS="--keys 1000000"
 	@scripts/install-packages build bench
 	@benchmark/run large $(ARGS)
 
@@ -97,7 +97,7 @@ bench-types:    ##bench memory and speed of each collection type, compared with 
 	@scripts/install-packages build bench
 	@benchmark/run by_type $(ARGS)
 
-bench-commands: ##bench each command family on small and large data, compared with the newest Valkey: ARGS="--only sets"
+bench-commands: ##bench each command family, small and large, against the newest Valkey: ARGS="--only sets"
 	@scripts/install-packages build bench
 	@benchmark/run by_command $(ARGS)
 
@@ -132,7 +132,7 @@ redis-suite:    ##tests run Redis's test suite against Kvorum; downloads the dis
 campaign:       ##tests long run of simulation, fuzzing and chaos: SEEDS=100000 SCENARIOS=200 COURSE=200 FUZZ=0.1 CHAOS=600; 0 skips one
 	@scripts/campaign
 
-mutants:        ##tests mutation testing: the simulator must find each bug within SEEDS=2000; ONLY=id,id selects some
+mutants:        ##tests mutation testing: the simulator must find each bug in SEEDS=2000; select: ONLY=id,id
 	@scripts/mutants $(or $(SEEDS),2000) $(ONLY)
 
 fuzz:           ##tests run libFuzzer on all parsers of untrusted input: FUZZ=1 scales the runs (10 million for RESP, 1 million for the others)

@@ -10,7 +10,8 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} is down"
-          description: "The cluster keeps serving while it has a quorum. Restart the node; it catches up automatically."
+          description: >-
+            The cluster keeps serving while it has a quorum. Restart the node; it catches up automatically.
 
       - alert: KvorumMajorityLost
         expr: sum by (job) (up{job="kvorum"}) <= count by (job) (up{job="kvorum"}) / 2
@@ -18,7 +19,9 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Quorum loss: only {{ $value }} nodes are up"
-          description: "The cluster is unavailable, but no data is lost. Start the missing nodes with their data directories."
+          description: >-
+            The cluster is unavailable, but no data is lost. Start the missing nodes with their data
+            directories.
 
       - alert: KvorumNoLeader
         expr: max by (job) (kvorum_raft_is_leader) < 1
@@ -26,7 +29,8 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The cluster has no leader"
-          description: "Commands wait and then get CLUSTERDOWN. Check the server logs and the network between the nodes."
+          description: >-
+            Commands wait and then get CLUSTERDOWN. Check the server logs and the network between the nodes.
 
       - alert: KvorumGroupDown
         expr: max by (job) (kvorum_groups_down) > 0
@@ -34,7 +38,8 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "A shard has no leader or is unreachable"
-          description: "Its slots are unavailable. RAFT GROUPS on a node of another shard shows which one it is."
+          description: >-
+            Its slots are unavailable. RAFT GROUPS on a node of another shard shows which one it is.
 
       - alert: KvorumGroupsDiffer
         expr: max by (job) (kvorum_groups_differing) > 0
@@ -42,28 +47,33 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Shards have different users, functions or settings"
-          description: "A change did not reach every shard. RAFT GROUPS shows what differs; repeat that change."
+          description: >-
+            A change did not reach every shard. RAFT GROUPS shows what differs; repeat that change.
 
       - alert: KvorumStateDiverged
         expr: increase(kvorum_state_divergences_total{job="kvorum"}[1h]) > 0
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} reports that the data differs between nodes"
-          description: "The node that differs from the majority stops itself. Test its RAM before you restart it."
+          description: >-
+            The node that differs from the majority stops itself. Test its RAM before you restart it.
 
       - alert: KvorumAcknowledgedWritesLost
         expr: kvorum_acknowledged_lost{job="kvorum"} > 0
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has acknowledged writes that the leader lacks"
-          description: "A node was rolled back to an old copy of its data. Stop all nodes before more is written. See docs/troubleshooting.md, Acknowledged writes are lost."
+          description: >-
+            A node was rolled back to an old copy of its data. Stop all nodes before more is written. See
+            docs/troubleshooting.md, Acknowledged writes are lost.
 
       - alert: KvorumMatchLost
         expr: increase(kvorum_raft_matches_lost_total{job="kvorum"}[1h]) > 0
         labels: {severity: critical}
         annotations:
           summary: "A follower of {{ $labels.instance }} has lost acknowledged log entries"
-          description: "Its disk was rolled back or has lost data. Remove that node and add an empty one under a new id."
+          description: >-
+            Its disk was rolled back or has lost data. Remove that node and add an empty one under a new id.
 
       - alert: KvorumTwoLeadersInATerm
         # Each shard has its own terms. The decimal places distinguish the shards.
@@ -76,7 +86,8 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} leaders in term {{ $labels.term }}"
-          description: "This should be impossible. Stop the cluster, keep the data directories and report a bug."
+          description: >-
+            This should be impossible. Stop the cluster, keep the data directories and report a bug.
 
       - alert: KvorumNodeSeesNoLeader
         expr: kvorum_raft_has_leader == 0
@@ -91,14 +102,18 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} was degraded and stepped down as leader ({{ $labels.why }})"
-          description: "Its disk stalled or its event loop was starved of CPU. Another node is the leader now. Check that machine."
+          description: >-
+            Its disk stalled or its event loop was starved of CPU. Another node is the leader now. Check that
+            machine.
 
       - alert: KvorumLeaderChangesOften
         expr: max by (job) (increase(kvorum_raft_leader_changes_total[10m])) > 4
         labels: {severity: warning}
         annotations:
           summary: "{{ $value | humanize }} leader changes in ten minutes"
-          description: "Likely causes are slow disks, CPU overload and network problems. Check fsync latency and round-trip times before you raise election-timeout."
+          description: >-
+            Likely causes are slow disks, CPU overload and network problems. Check fsync latency and
+            round-trip times before you raise election-timeout.
 
       - alert: KvorumPeerDisconnected
         expr: kvorum_peer_connected == 0 and on (job) (sum by (job) (up{job="kvorum"}) == count by (job) (up{job="kvorum"}))
@@ -114,14 +129,17 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Node {{ $labels.peer }} has a replication lag of {{ $value | humanize }} entries"
-          description: "Its disk, CPU or network cannot keep up with the writes. While it lags, one more failure may stall the cluster."
+          description: >-
+            Its disk, CPU or network cannot keep up with the writes. While it lags, one more failure may stall
+            the cluster.
 
       - alert: KvorumApplyLags
         expr: kvorum_raft_commit_index - kvorum_raft_applied_index > 10000
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has {{ $value | humanize }} committed entries that are not applied yet"
+          summary: >-
+            {{ $labels.instance }} has {{ $value | humanize }} committed entries that are not applied yet
           description: "The node's CPU cannot keep up with the writes."
 
       - alert: KvorumFsyncSlow
@@ -145,7 +163,9 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value | humanize }} writes got INDOUBT"
-          description: "A leader failed, and the outcome of its last writes could not be determined in time. Applications must check whether they took effect."
+          description: >-
+            A leader failed, and the outcome of its last writes could not be determined in time. Applications
+            must check whether they took effect.
 
       - alert: KvorumCommandsTimedOut
         expr: sum by (job) (increase(kvorum_park_timeouts_total[5m])) > 0
@@ -166,7 +186,8 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} cannot write snapshots"
-          description: "The Raft log grows until a snapshot succeeds. Check the free disk space and the server log."
+          description: >-
+            The Raft log grows until a snapshot succeeds. Check the free disk space and the server log.
 
       - alert: KvorumLogGrows
         expr: kvorum_wal_bytes > 4e9
@@ -189,21 +210,27 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Clock skew on {{ $labels.instance }} is {{ $value | humanizeDuration }}"
-          description: "TTLs follow a majority of the clocks, so one wrong clock has no effect, but a second one would. Check NTP."
+          description: >-
+            TTLs follow a majority of the clocks, so one wrong clock has no effect, but a second one would.
+            Check NTP.
 
       - alert: KvorumClocksDisagree
         expr: increase(kvorum_leases_dropped_total[10m]) > 0
         labels: {severity: info}
         annotations:
           summary: "The wall clock and the boot clock of {{ $labels.instance }} disagreed"
-          description: "A virtual machine was paused or a clock was stepped. Reads used a quorum instead of the lease. No action is needed."
+          description: >-
+            A virtual machine was paused or a clock was stepped. Reads used a quorum instead of the lease. No
+            action is needed.
 
       - alert: KvorumCertificateExpires
         expr: kvorum_tls_certificate_expiry_seconds < 7 * 86400 or kvorum_tls_authority_expiry_seconds < 7 * 86400
         labels: {severity: warning}
         annotations:
           summary: "A TLS certificate on {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
-          description: "TLS clients cannot connect after that. INFO tls shows which certificate. Replace its file; no restart is needed."
+          description: >-
+            TLS clients cannot connect after that. INFO tls shows which certificate. Replace its file; no
+            restart is needed.
 
       - alert: KvorumCertificateNotTaken
         expr: increase(kvorum_tls_reload_failures_total[5m]) > 0
@@ -211,7 +238,8 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} cannot load its new TLS certificate files"
-          description: "It keeps using the old ones, but would fail to restart. The server log gives the reason."
+          description: >-
+            It keeps using the old ones, but would fail to restart. The server log gives the reason.
 
       - alert: KvorumArchiveFails
         expr: kvorum_archive_trouble == 1
@@ -227,7 +255,8 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The archive of {{ $labels.instance }} has a new gap"
-          description: "Point-in-time recovery into the gap is impossible. The server log names the missing entries."
+          description: >-
+            Point-in-time recovery into the gap is impossible. The server log names the missing entries.
 
       - alert: KvorumExpiryHeld
         expr: kvorum_expiry_held == 1

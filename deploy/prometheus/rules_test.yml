@@ -47,7 +47,8 @@ tests:
           - exp_labels: {severity: critical, job: kvorum}
             exp_annotations:
               summary: "A shard has no leader or is unreachable"
-              description: "Its slots are unavailable. RAFT GROUPS on a node of another shard shows which one it is."
+              description: >-
+                Its slots are unavailable. RAFT GROUPS on a node of another shard shows which one it is.
 
   - name: one node down, then two
     interval: 15s
@@ -63,7 +64,9 @@ tests:
           - exp_labels: {severity: warning, job: kvorum, instance: b}
             exp_annotations:
               summary: "b is down"
-              description: "The cluster keeps serving while it has a quorum. Restart the node; it catches up automatically."
+              description: >-
+                The cluster keeps serving while it has a quorum. Restart the node; it catches up
+                automatically.
       - {alertname: KvorumMajorityLost, eval_time: 8m}
       # A dead node has no links: do not report that a second time.
       - {alertname: KvorumPeerDisconnected, eval_time: 8m}
@@ -73,7 +76,9 @@ tests:
           - exp_labels: {severity: critical, job: kvorum}
             exp_annotations:
               summary: "Quorum loss: only 1 nodes are up"
-              description: "The cluster is unavailable, but no data is lost. Start the missing nodes with their data directories."
+              description: >-
+                The cluster is unavailable, but no data is lost. Start the missing nodes with their data
+                directories.
 
   - name: a follower has lost what it had
     interval: 15s
@@ -87,7 +92,9 @@ tests:
           - exp_labels: {severity: critical, job: kvorum, instance: a}
             exp_annotations:
               summary: "A follower of a has lost acknowledged log entries"
-              description: "Its disk was rolled back or has lost data. Remove that node and add an empty one under a new id."
+              description: >-
+                Its disk was rolled back or has lost data. Remove that node and add an empty one under a new
+                id.
 
   - name: nobody leads
     interval: 15s
@@ -102,7 +109,9 @@ tests:
           - exp_labels: {severity: critical, job: kvorum}
             exp_annotations:
               summary: "The cluster has no leader"
-              description: "Commands wait and then get CLUSTERDOWN. Check the server logs and the network between the nodes."
+              description: >-
+                Commands wait and then get CLUSTERDOWN. Check the server logs and the network between the
+                nodes.
 
   - name: two leaders are only wrong in one term
     interval: 15s
@@ -119,7 +128,8 @@ tests:
           - exp_labels: {severity: critical, job: kvorum, term: "5"}
             exp_annotations:
               summary: "2 leaders in term 5"
-              description: "This should be impossible. Stop the cluster, keep the data directories and report a bug."
+              description: >-
+                This should be impossible. Stop the cluster, keep the data directories and report a bug.
 
   - name: writes in doubt and a lagging follower
     interval: 15s
@@ -136,7 +146,9 @@ tests:
           - exp_labels: {severity: warning, job: kvorum}
             exp_annotations:
               summary: "4 writes got INDOUBT"
-              description: "A leader failed, and the outcome of its last writes could not be determined in time. Applications must check whether they took effect."
+              description: >-
+                A leader failed, and the outcome of its last writes could not be determined in time.
+                Applications must check whether they took effect.
       - {alertname: KvorumWritesInDoubt, eval_time: 14m}
       - alertname: KvorumFollowerLags
         eval_time: 6m
@@ -144,7 +156,9 @@ tests:
           - exp_labels: {severity: warning, job: kvorum, instance: a, peer: "2"}
             exp_annotations:
               summary: "Node 2 has a replication lag of 20k entries"
-              description: "Its disk, CPU or network cannot keep up with the writes. While it lags, one more failure may stall the cluster."
+              description: >-
+                Its disk, CPU or network cannot keep up with the writes. While it lags, one more failure may
+                stall the cluster.
 
   - name: leaders come and go
     interval: 15s
@@ -157,7 +171,9 @@ tests:
           - exp_labels: {severity: warning, job: kvorum}
             exp_annotations:
               summary: "40 leader changes in ten minutes"
-              description: "Likely causes are slow disks, CPU overload and network problems. Check fsync latency and round-trip times before you raise election-timeout."
+              description: >-
+                Likely causes are slow disks, CPU overload and network problems. Check fsync latency and
+                round-trip times before you raise election-timeout.
 
   - name: one wrong clock
     interval: 15s
@@ -172,7 +188,9 @@ tests:
           - exp_labels: {severity: warning, job: kvorum, instance: b}
             exp_annotations:
               summary: "Clock skew on b is 1m 30s"
-              description: "TTLs follow a majority of the clocks, so one wrong clock has no effect, but a second one would. Check NTP."
+              description: >-
+                TTLs follow a majority of the clocks, so one wrong clock has no effect, but a second one
+                would. Check NTP.
 
   - name: a certificate runs out
     interval: 1m
@@ -186,7 +204,9 @@ tests:
           - exp_labels: {severity: warning, job: kvorum, instance: a}
             exp_annotations:
               summary: "A TLS certificate on a expires in 6d 23h 59m 0s"
-              description: "TLS clients cannot connect after that. INFO tls shows which certificate. Replace its file; no restart is needed."
+              description: >-
+                TLS clients cannot connect after that. INFO tls shows which certificate. Replace its file; no
+                restart is needed.
 
   - name: a node has trouble with its archive
     interval: 1m
@@ -214,7 +234,8 @@ tests:
           - exp_labels: {severity: warning, job: kvorum, instance: a}
             exp_annotations:
               summary: "The archive of a has a new gap"
-              description: "Point-in-time recovery into the gap is impossible. The server log names the missing entries."
+              description: >-
+                Point-in-time recovery into the gap is impossible. The server log names the missing entries.
 
   - name: no key expires at a node
     interval: 1m

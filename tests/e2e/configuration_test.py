@@ -128,8 +128,8 @@ class FromRedis(InAFolder):
         old("HSET", "hash", "field", "value")
         old("SAVE")
         data = "--port", str(self.port), "--dir"
-        self.assertIn("has Redis data (dump.rdb)", self.refusal(*data, self.folder, "--node-id", "2", "--join",
-                                                                   f"127.0.0.1:{old_port}"))
+        self.assertIn("has Redis data (dump.rdb)",
+                      self.refusal(*data, self.folder, "--node-id", "2", "--join", f"127.0.0.1:{old_port}"))
         self.assertEqual(sorted(os.listdir(self.folder)), ["dump.rdb", "log"], "nothing was begun")
         # Redis's MIGRATE works, too.
         self.start(*data, self.path("new"))

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """released_scripts_test.py <kvorum-server> <folder of released programs>
 
-Lua's libraries are replicated behaviour. On random input, their results, errors, allocations and costs must be
-those of the released server.
+Lua's libraries are replicated behaviour. On random input, their results, errors, allocations and costs
+must be those of the released server.
 """
 import random
 import sys
@@ -15,27 +15,30 @@ from released_programs import released_program
 
 SERVER, RELEASED = sys.argv.pop(1), sys.argv.pop(1)
 
-PATTERN_PARTS = [*"ab1 .()[]^$%*+-?", "()", "(a*)", "(.-)", "%a", "%D", "%s", "%p", "%c", "%X", "%z", "%u", "%L", "%w",
-                 "%1", "%2", "%0", "%b()", "%baa", "%f[%a]", "%f[^a]", "%f", "[a-c]", "[^%d]", "[]a]", "[a-]", "[%]]",
-                 "[ -%%]", "[\x01-\xf0]", "\0"]
+PATTERN_PARTS = [*"ab1 .()[]^$%*+-?", "()", "(a*)", "(.-)", "%a", "%D", "%s", "%p", "%c", "%X", "%z", "%u",
+                 "%L", "%w", "%1", "%2", "%0", "%b()", "%baa", "%f[%a]", "%f[^a]", "%f", "[a-c]", "[^%d]",
+                 "[]a]", "[a-]", "[%]]", "[ -%%]", "[\x01-\xf0]", "\0"]
 SUBJECT_PARTS = [*"aaabbA1 ()]-%.\t\0\x7f\xe9"]
-JSON_PARTS = [*"{}[]:,", "[", "]", ",", " ", "\n", '"k"', '"k":', '{"a":', "true", "false", "null", "nul", "1", "-0",
-              "01", "+1", "-", "--1", "1.5e3", "1e999", "1e-999", "0x1F", "0x", "-inf", "NaN", '"', "\\", "\0",
-              r'"\n\/\"x"', r'"\u00e9\u20ac"', r'"\ud83d\ude00"', r'"\ud83d"', r'"\ude00"', r'"\u12g4"', r'"\q"']
+JSON_PARTS = [*"{}[]:,", "[", "]", ",", " ", "\n", '"k"', '"k":', '{"a":', "true", "false", "null", "nul",
+              "1", "-0", "01", "+1", "-", "--1", "1.5e3", "1e999", "1e-999", "0x1F", "0x", "-inf", "NaN", '"',
+              "\\", "\0", r'"\n\/\"x"', r'"\u00e9\u20ac"', r'"\ud83d\ude00"', r'"\ud83d"', r'"\ude00"',
+              r'"\u12g4"', r'"\q"']
 
 # Each script defines `one`, for three arguments. Then a report follows with results and addresses.
 PATTERNS = """
 local function one(s, p, r)
   local found = {}
   pcall(function() for a, b in string.gmatch(s, p) do found[#found + 1] = {a, b} end end)
-  return {{pcall(string.find, s, p, #r - 2)}, {pcall(string.find, s, p, 1, true)}, {pcall(string.match, s, p)}, found,
+  return {{pcall(string.find, s, p, #r - 2)}, {pcall(string.find, s, p, 1, true)},
+    {pcall(string.match, s, p)}, found,
     {pcall(string.gsub, s, p, r)}, {pcall(string.gsub, s, p, {a = 'x', b = true}, #r)},
     {pcall(string.gsub, s, p, function(a, b) return b end)}}
 end"""
 JSON = """
 local function one(text, key, options)
   local json = cjson.new()
-  local set = {{pcall(json.decode_invalid_numbers, #options % 2 == 0)}, {pcall(json.decode_max_depth, #options)},
+  local set = {{pcall(json.decode_invalid_numbers, #options % 2 == 0)},
+    {pcall(json.decode_max_depth, #options)},
     {pcall(json.encode_invalid_numbers, ({'off', 'on', 'null', 'x'})[#key % 4 + 1])},
     {pcall(json.encode_sparse_array, #key % 2 == 0, #options, 2)}, {pcall(json.encode_max_depth, #key)}}
   local ok, value = pcall(json.decode, text)
@@ -72,7 +75,8 @@ def json_text(rng, depth=0):
 
 
 def pattern_case(rng):
-    return text(rng, SUBJECT_PARTS, 9), text(rng, PATTERN_PARTS, 4), text(rng, ["x", "%", "%0", "%1", "%2"], 3)
+    replacements = ["x", "%", "%0", "%1", "%2"]
+    return text(rng, SUBJECT_PARTS, 9), text(rng, PATTERN_PARTS, 4), text(rng, replacements, 3)
 
 
 def json_case(rng):
@@ -88,7 +92,7 @@ class LikeTheRelease(unittest.TestCase):
         for program in released_program(RELEASED, "8d9bd93", "kvorum-server", folder), SERVER:
             cluster = cls.enterClassContext(Cluster(program, nodes=1))
             client = cls.enterClassContext(cluster.client(cluster.wait_for_leader(), timeout=120))
-            wait_until(lambda c=client: fields_of(c("RAFT", "INFO"))["feature_level"] >= 8, "the feature level")
+            wait_until(lambda c=client: fields_of(c("RAFT", "INFO"))["feature_level"] >= 8, "level 8")
             cls.clients.append(client)
 
     def compare(self, script, cases):
@@ -104,7 +108,8 @@ class LikeTheRelease(unittest.TestCase):
         arguments = [argument for _ in range(2000) for argument in make_case(rng)]
         counts = []
         for client in self.clients:
-            self.assertRaisesRegex(ReplyError, "took too long", client, "EVAL", script + COST, 1, "n", *arguments)
+            with self.assertRaisesRegex(ReplyError, "took too long"):
+                client("EVAL", script + COST, 1, "n", *arguments)
             counts.append(int(client("GETDEL", "n")))
         self.assertGreater(counts[0], 2000)
         self.assertEqual(counts[1], counts[0], "the costs differ")
@@ -130,7 +135,8 @@ class LikeTheRelease(unittest.TestCase):
 
     def test_help_inside_a_script(self):
         for name in "OBJECT", "xgroup", "XINFO":
-            old, new = (client("EVAL", "return redis.call(ARGV[1], 'HELP')", 0, name) for client in self.clients)
+            script = "return redis.call(ARGV[1], 'HELP')"
+            old, new = (client("EVAL", script, 0, name) for client in self.clients)
             self.assertEqual(new, old)
 
     def test_the_order_of_unsorted_positions(self):
@@ -140,7 +146,8 @@ class LikeTheRelease(unittest.TestCase):
                       for word in (rng.uniform(-scale, scale), latitude + rng.uniform(-scale, scale), n)]
             searches = [("GEOSEARCH", latitude, "FROMLONLAT", 0, latitude, "BYRADIUS", 0.1 * 1.3 ** n, "m")
                         for n in range(75)]
-            old, new = (client.pipeline([("GEOADD", latitude, *places), *searches]) for client in self.clients)
+            commands = [("GEOADD", latitude, *places), *searches]
+            old, new = (client.pipeline(commands) for client in self.clients)
             self.assertEqual(len(old[-1]), 300)
             self.assertEqual(new, old)
 

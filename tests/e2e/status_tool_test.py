@@ -18,6 +18,10 @@ def tool(*words, **environment):
                           env={**os.environ, **environment})
 
 
+def commands_in(usage: str) -> set[str]:
+    return set(re.findall(r"^(?:usage:)? +kvorum-tool (\w+)", usage, re.M))
+
+
 class Status(unittest.TestCase):
     def setUp(self):
         self.cluster = self.enterContext(Groups(SERVER, first=2, options=["--election-timeout", 1000]))
@@ -55,9 +59,9 @@ class Status(unittest.TestCase):
 
     def test_it_logs_in_at_every_node(self):
         self.cluster.tell_leader(1, "ACL", "SETUSER", "watcher", "on", ">pw", "+raft", "+info")
-        wait_until(lambda: tool("status", self.address, "--user", "watcher", REDISCLI_AUTH="pw").returncode == 0,
-                   "all nodes know the user")
-        refused = tool("status", self.address, "--user", "watcher", REDISCLI_AUTH="wrong")
+        words = "status", self.address, "--user", "watcher"
+        wait_until(lambda: tool(*words, REDISCLI_AUTH="pw").returncode == 0, "all nodes know the user")
+        refused = tool(*words, REDISCLI_AUTH="wrong")
         self.assertEqual((refused.returncode, refused.stdout), (1, ""))
         self.assertIn("WRONGPASS", refused.stderr)
 
@@ -91,13 +95,13 @@ class SilentNode(unittest.TestCase):
 
 class Help(unittest.TestCase):
     def test_each_command_has_its_own(self):
-        commands = set(re.findall(r"^(?:usage:)? +kvorum-tool (\w+)", tool("--help").stdout, re.M))
+        commands = commands_in(tool("--help").stdout)
         self.assertLessEqual({"status", "backup", "restore", "wal", "alive"}, commands)
         for command in commands:
             with self.subTest(command):
                 asked = tool(command, "--help")
                 self.assertEqual(asked.returncode, 0)
-                self.assertEqual(set(re.findall(r"^(?:usage:)? +kvorum-tool (\w+)", asked.stdout, re.M)), {command})
+                self.assertEqual(commands_in(asked.stdout), {command})
                 wrong = tool(command, "--no-such-option")
                 self.assertEqual(wrong.returncode, 2)
                 self.assertIn(asked.stdout, wrong.stderr)
