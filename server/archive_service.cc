@@ -189,7 +189,8 @@ void ArchiveService::AddSeries(metrics::Catalog& catalog) const {
   catalog.Add("kvorum_archive_bytes", "Size of this cluster's files in the archive, in bytes.",
               bytes_);
   catalog.Add("kvorum_archive_oldest_timestamp_seconds",
-              "Unix time from which point-in-time recovery is possible. Earlier times may be too.",
+              "Unix time from which point-in-time recovery is possible. The archive may also cover "
+              "some earlier times.",
               oldest_ms_, {}, 1e-3);
 }
 

@@ -83,24 +83,27 @@ void Exporter::AddConsensus() {
                election_timeout_us_, {}, 1e-6);
   catalog_.Add("kvorum_raft_uncommitted_bytes", "Bytes proposed but not yet committed.",
                uncommitted_bytes_);
-  catalog_.Add("kvorum_proposals_pending", "Proposals that wait to be applied.",
-               proposals_pending_);
-  catalog_.Add("kvorum_proposals_committed_total", "Proposals of this node that were committed.",
+  catalog_.Add("kvorum_proposals_pending",
+               "Log entries proposed by this node that are not applied yet.", proposals_pending_);
+  catalog_.Add("kvorum_proposals_committed_total",
+               "Log entries proposed by this node that were committed.",
                member.proposals_committed);
   catalog_.Add("kvorum_proposals_failed_total",
-               "Proposals of this node that were dropped, or whose outcome is unknown.",
+               "Log entries proposed by this node that were dropped, or whose outcome is unknown.",
                member.proposals_failed);
   catalog_.Add("kvorum_entries_applied_total", "Log entries applied.", member.entries_applied);
-  catalog_.Add("kvorum_time_pulses_total", "Entries proposed only to let keys expire.",
+  catalog_.Add("kvorum_time_pulses_total",
+               "Empty log entries written so that keys expire while no client writes.",
                member.pulses_proposed);
-  catalog_.Add("kvorum_reads_total", "Reads by how they were made linearizable.",
+  catalog_.Add("kvorum_reads_total", "Reads, by the check that ruled out stale data.",
                member.reads_by_lease, {{"mode", "lease"}});
-  catalog_.Add("kvorum_reads_total", "Reads by how they were made linearizable.",
+  catalog_.Add("kvorum_reads_total", "Reads, by the check that ruled out stale data.",
                member.reads_by_quorum, {{"mode", "quorum"}});
-  catalog_.Add("kvorum_reads_total", "Reads by how they were made linearizable.",
+  catalog_.Add("kvorum_reads_total", "Reads, by the check that ruled out stale data.",
                member.reads_by_leader, {{"mode", "leader"}});
   catalog_.Add("kvorum_leases_dropped_total",
-               "Read leases dropped because this node's clocks disagreed.", member.leases_dropped);
+               "Read leases given up because this node's wall clock and monotonic clock disagreed.",
+               member.leases_dropped);
   catalog_.Add("kvorum_clock_offset_seconds",
                "How far this node's wall clock is ahead of the cluster time used for TTLs.",
                clock_offset_ms_, {}, 1e-3);
@@ -159,7 +162,8 @@ void Exporter::AddClients() {
   catalog_.Add("kvorum_forwards_resent_total", "Forwarded commands that were retried.",
                stats.forwards_resent);
   catalog_.Add("kvorum_forwards_from_log_total",
-               "Forwarded commands answered from this node's own Raft log.",
+               "Forwarded commands whose reply this node computed from its own Raft log, instead "
+               "of getting it from the leader.",
                stats.forwards_from_log);
   const ConsistencyWatch::Stats& watch = node_.watch().stats();
   catalog_.Add("kvorum_state_comparisons_total",
@@ -192,7 +196,8 @@ void Exporter::AddClients() {
                stats.error_replies);
   catalog_.Add("kvorum_protocol_errors_total", "Connections closed for invalid RESP.",
                stats.protocol_errors);
-  catalog_.Add("kvorum_evicted_clients_total", "Clients disconnected for maxmemory-clients.",
+  catalog_.Add("kvorum_evicted_clients_total",
+               "Clients disconnected because client buffers exceeded maxmemory-clients.",
                node_.stats().count().evicted_clients);
 }
 
@@ -211,13 +216,15 @@ void Exporter::AddData() {
   catalog_.Add("kvorum_hard_limit_refusals_total",
                "Commands refused because they would exceed maxmemory-hard.",
                machine.refused_for_memory);
-  catalog_.Add("kvorum_replies_too_large_total", "Replies replaced by an error for their size.",
+  catalog_.Add("kvorum_replies_too_large_total",
+               "Replies that were too large, and were replaced by an error.",
                machine.replies_too_large);
   catalog_.Add("kvorum_scripts_stopped_total", "Scripts stopped at a work limit.",
                machine.scripts_stopped);
-  catalog_.Add("kvorum_script_work_peak_seconds",
-               "Highest work of one script since the start, as script-work-limit counts it.",
-               machine.script_work_peak_ns, {}, 1e-9);
+  catalog_.Add(
+      "kvorum_script_work_peak_seconds",
+      "Estimated CPU time of the costliest script since startup, as counted for script-work-limit.",
+      machine.script_work_peak_ns, {}, 1e-9);
   catalog_.Add("kvorum_keyspace_hits_total", "Key lookups that found the key.",
                machine.keyspace_hits);
   catalog_.Add("kvorum_keyspace_misses_total", "Key lookups that did not find the key.",
@@ -287,8 +294,10 @@ void Exporter::AddPeer(NodeId peer) {
   catalog_.Add("kvorum_peer_inflight_messages",
                "AppendEntries messages that the peer has not acknowledged yet. Leader only.",
                gauges->inflight_messages, labels);
-  catalog_.Add("kvorum_peer_inflight_bytes", "Payload bytes not acknowledged, on the leader.",
-               gauges->inflight_bytes, labels);
+  catalog_.Add(
+      "kvorum_peer_inflight_bytes",
+      "Bytes of log entries sent to the peer that it has not acknowledged yet. Leader only.",
+      gauges->inflight_bytes, labels);
   catalog_.Add("kvorum_peer_lag_entries",
                "Replication lag: entries not yet on the peer's disk, on the leader.",
                gauges->lag_entries, labels);

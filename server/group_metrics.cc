@@ -13,7 +13,7 @@ GroupMetrics::GroupMetrics(const Node& node, metrics::Catalog& catalog) : node_(
   catalog.Add("kvorum_group_first_slot",
               "Lowest slot of this node's shard, which identifies the shard.", first_slot_);
   catalog.Add("kvorum_group_slots", "Slots of this node's shard.", slots_);
-  catalog.Add("kvorum_group_closed_slots", "Slots that are closed until a shard split ends.",
+  catalog.Add("kvorum_group_closed_slots", "Slots whose commands wait until a shard split ends.",
               closed_);
   catalog.Add("kvorum_groups", "Shards in the cluster.", groups_);
   catalog.Add("kvorum_groups_down",
@@ -22,7 +22,7 @@ GroupMetrics::GroupMetrics(const Node& node, metrics::Catalog& catalog) : node_(
               "Other shards whose users, functions or settings differ from this one's.",
               differing_);
   const NodeCounters& count = node.stats().count();
-  catalog.Add("kvorum_relayed_total", "Commands relayed to another shard.", count.relayed);
+  catalog.Add("kvorum_relayed_total", "Commands forwarded to another shard.", count.relayed);
   catalog.Add("kvorum_cross_slot_commands_total",
               "Requests with keys in several slots, whether refused or not.", count.several_slots);
   catalog.Add("kvorum_cross_slot_scripts_total",

@@ -251,7 +251,8 @@ constexpr Directive kMembership[] = {
      .adds = true},
     Number<&C::division_timeout_ms, 1, 600'000>(
         "division-timeout",
-        "Milliseconds that a shard split keeps slots closed while it waits for the new shard."),
+        "Milliseconds that a shard split waits for the new shard's nodes before it is aborted. The "
+        "moving slots are unavailable meanwhile."),
     YesNo<&C::strict_slots>("cluster-strict-slots",
                             "Refuse multi-slot commands with CROSSSLOT, as a sharded cluster does.",
                             kRuntime),
@@ -375,7 +376,8 @@ constexpr Directive kRouting[] = {
         "cluster-announce-proxy-port",
         "Proxy port of this node in SENTINEL and ROLE replies. 0: proxy-port."),
     {"proxy-role",
-     "Which nodes report the role master on their proxy port. any: all that reach the leader. "
+     "Which nodes report the role master on their proxy port. any: every node that can reach the "
+     "leader. "
      "leader: only the leader.",
      SetProxyRole, GetProxyRole, kRuntime},
     Number<&C::sentinel_port, 0, 65535>(
@@ -421,8 +423,8 @@ constexpr Directive kMigration[] = {
 constexpr Directive kRaft[] = {
     Number<&C::election_timeout_ms, 10, kMaxMillis>(
         "election-timeout",
-        "Milliseconds without a heartbeat before an election starts, up to twice this. It grows on "
-        "slow networks and disks."),
+        "Milliseconds without a heartbeat before an election starts; a node may wait up to twice "
+        "as long. The timeout grows on slow networks and disks."),
     Number<&C::election_timeout_max_ms, 0, kMaxMillis>(
         "election-timeout-max",
         "Upper limit, in milliseconds, to which election-timeout grows. 0: ten times "
@@ -431,11 +433,13 @@ constexpr Directive kRaft[] = {
         "heartbeat-interval", "Milliseconds between the leader's heartbeats."),
     Number<&C::long_command_limit_ms, 0, kMaxMillis>(
         "long-command-limit",
-        "Milliseconds for which a node that is busy with one command still counts as alive. 0: "
+        "Milliseconds that one command may block a node before the other nodes consider it failed. "
+        "0: "
         "off."),
-    Number<&C::lease_duration_ms, 1, kMaxMillis>("lease-duration",
-                                                 "Milliseconds after a majority's response in "
-                                                 "which the leader serves reads without asking."),
+    Number<&C::lease_duration_ms, 1, kMaxMillis>(
+        "lease-duration",
+        "Milliseconds for which the leader may serve reads on its own after a majority has "
+        "answered it."),
     Number<&C::clock_drift_percent, 1, 1000>(
         "clock-drift-percent",
         "Assumed maximum difference between the speeds of the nodes' clocks, for read leases."),
@@ -444,7 +448,8 @@ constexpr Directive kRaft[] = {
         "0 to 255. The leader transfers leadership to an up-to-date voter with a higher priority.",
         kRuntime),
     {"read-mode",
-     "How reads are made linearizable. lease: by the leader's lease. quorum: by asking a majority.",
+     "How reads are made linearizable. lease: the leader answers alone while its lease lasts. "
+     "quorum: it asks a majority.",
      SetReadMode, GetReadMode, kRuntime},
     Number<&C::election_park_timeout_ms, 0, kMaxMillis>(
         "election-park-timeout",
@@ -471,8 +476,8 @@ constexpr Directive kStorage[] = {
         "Minimum Raft log size, in bytes, that triggers a snapshot and compaction."),
     Number<&C::snapshot_log_percentage, 0, 1'000>(
         "snapshot-log-percentage",
-        "The Raft log must also reach this percentage of the data's size. 0: only "
-        "snapshot-log-size applies."),
+        "Minimum Raft log size, as a percentage of the data, that triggers a snapshot. The log "
+        "must also reach snapshot-log-size. 0: only that applies."),
     Number<&C::snapshot_log_entries, 1'000, kMaxEntries>(
         "snapshot-log-entries",
         "Number of Raft log entries that triggers a snapshot and compaction."),
@@ -522,8 +527,8 @@ constexpr Directive kDiagnostics[] = {
      .runtime = true,
      .old_name = "commandlog-slow-execution-max-len"},
     Number<&C::latency_threshold_ms, 0, kMaxMillis>(
-        "latency-monitor-threshold", "Milliseconds from which LATENCY records a spike. 0: off.",
-        kRuntime),
+        "latency-monitor-threshold",
+        "Minimum duration, in milliseconds, of an event that LATENCY records. 0: off.", kRuntime),
     Text<&C::pidfile>("pidfile",
                       "File that contains the process id while the server runs. Empty: none."),
 };

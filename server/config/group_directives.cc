@@ -40,7 +40,9 @@ Directive GroupDirective() {
   if (kSetting >= store::Setting::kHashMaxListpackEntries &&
       kSetting <= store::Setting::kHllSparseMaxBytes) {
     directive.fate = Fate::kIgnored;
-    directive.why = "All collections are packed, and OBJECT ENCODING follows Redis's defaults.";
+    directive.why =
+        "Collections of any size use a compact encoding. OBJECT ENCODING replies as Redis does "
+        "with its default settings.";
   }
   return directive;
 }

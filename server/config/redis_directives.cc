@@ -26,22 +26,24 @@ struct Reason {
 
 constexpr Reason kSlices{Fate::kIgnored, "Large values are always freed incrementally."};
 constexpr Reason kAllocator{Fate::kIgnored, "The allocator returns unused memory automatically."};
-constexpr Reason kTables{Fate::kIgnored,
-                         "Hash tables grow incrementally, and keys expire in TTL order."};
+constexpr Reason kTables{Fate::kIgnored, "Kvorum's data structures and key expiry need no tuning."};
 constexpr Reason kNoSamples{Fate::kIgnored, "Eviction does not sample keys."};
-constexpr Reason kScripts{Fate::kIgnored,
-                          "Scripts are limited by work, not time: see script-work-limit."};
+constexpr Reason kScripts{
+    Fate::kIgnored,
+    "Scripts are limited by the operations they perform, not by a clock: see script-work-limit."};
 constexpr Reason kLog{Fate::kIgnored,
                       "The Raft log and snapshots replace AOF and RDB: see snapshot-log-size."};
-constexpr Reason kFollowers{Fate::kIgnored,
-                            "Raft does the replication: see heartbeat-interval and snapshot-rate."};
+constexpr Reason kFollowers{
+    Fate::kIgnored, "Nodes replicate with Raft instead: see heartbeat-interval and snapshot-rate."};
 constexpr Reason kElections{
-    Fate::kIgnored, "Raft does membership and failover: see cluster-nodes and election-timeout."};
+    Fate::kIgnored,
+    "Raft handles membership and failover instead: see cluster-nodes and election-timeout."};
 constexpr Reason kHandshakes{Fate::kIgnored, "TLS handshakes run on a separate thread."};
 constexpr Reason kCurves{Fate::kIgnored, "Key exchange uses elliptic curves only."};
 constexpr Reason kNoSuchType{Fate::kIgnored, "Kvorum does not have this data type."};
 constexpr Reason kStop{Fate::kIgnored,
-                       "A stopping leader transfers leadership, and the WAL has every write."};
+                       "Shutdown needs no options: a leader transfers leadership first, and every "
+                       "write is already on disk."};
 constexpr Reason kTitle{Fate::kIgnored, "The process keeps its name."};
 constexpr Reason kNothing{Fate::kIgnored, "Kvorum has no such feature."};
 constexpr Reason kOldData{Fate::kTaken,
@@ -194,7 +196,8 @@ constexpr Row kRows[] = {
     {"supervised",
      "no",
      kText,
-     {Fate::kIgnored, "The server tells systemd when it is ready, if asked (Type=notify)."}},
+     {Fate::kIgnored,
+      "In a systemd unit with Type=notify, the server always reports when it is ready."}},
 
     {"availability-zone", "", kText, kNothing},
     {"crash-log-enabled", "yes", kYesNo, kNothing},
@@ -210,9 +213,12 @@ constexpr Row kRows[] = {
     {"io-threads-do-reads",
      "yes",
      kYesNo,
-     {Fate::kIgnored, "The threads of io-threads always read, too."}},
+     {Fate::kIgnored, "I/O threads always handle both reads and writes."}},
     {"key-memory-histograms", "no", kYesNo, kNothing},
-    {"latency-tracking", "yes", kYesNo, {Fate::kIgnored, "LATENCY HISTOGRAM always counts."}},
+    {"latency-tracking",
+     "yes",
+     kYesNo,
+     {Fate::kIgnored, "Latency tracking for LATENCY HISTOGRAM is always on."}},
     {"latency-tracking-info-percentiles", "50 99 99.9", kText, kNothing},
     {"locale-collate", "", kText, kNothing},
     {"log-format", "legacy", kText, kNothing},
@@ -303,8 +309,8 @@ constexpr Row kRows[] = {
      "",
      kLines,
      {Fate::kRefused,
-      "commands keep their names, and every client could use this one: give the password only to "
-      "clients that may, and remove this line"},
+      "commands cannot be renamed, so every client could use this one: deny it with an ACL rule "
+      "instead, and remove this line"},
      {},
      true},
     {"replicaof",
@@ -312,12 +318,13 @@ constexpr Row kRows[] = {
      kText,
      {Fate::kRefused,
       "remove this line, and send REPLICAOF to the running cluster: see docs/migration.md. To add "
-      "a node to a cluster of Kvorum, write join"},
+      "a node to a Kvorum cluster, use join"},
      "slaveof"},
     {"sentinel",
      "",
      kLines,
-     {Fate::kRefused, "there is no separate Sentinel: every node answers its commands"}},
+     {Fate::kRefused,
+      "there is no separate Sentinel process: every node answers SENTINEL commands"}},
 };
 
 bool IsText(const Row& row) { return row.values.most < row.values.least; }

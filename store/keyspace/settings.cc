@@ -29,7 +29,9 @@ constexpr SettingRow kSettings[] = {
      "noeviction allkeys-lru allkeys-lfu allkeys-random volatile-lru volatile-lfu volatile-random "
      "volatile-ttl"},
     {Setting::kNotifyKeyspaceEvents, "notify-keyspace-events", "", SettingKind::kEventClasses, 0, 0,
-     kMostInt64, "Keyspace notifications to publish: K or E, with letters of g$lshzxetdnm or A."},
+     kMostInt64,
+     "Keyspace notifications to publish, with the letters of Redis: K or E, and the event types "
+     "g$lshzxetdnm or A."},
     {Setting::kHashMaxListpackEntries, "hash-max-listpack-entries", "hash-max-ziplist-entries",
      SettingKind::kNumber, 512, 0, kMostInt64,
      "Fields of a hash that is kept as one packed block."},
@@ -52,9 +54,13 @@ constexpr SettingRow kSettings[] = {
     {Setting::kHllSparseMaxBytes, "hll-sparse-max-bytes", "", SettingKind::kBytes, 3000, 0,
      kMostInt64, "A HyperLogLog of more bytes becomes a dense one."},
     {Setting::kStreamNodeMaxBytes, "stream-node-max-bytes", "", SettingKind::kBytes, 4096, 0,
-     kMostInt64, "Size in bytes of the blocks that XADD and XTRIM remove with ~. 0: no limit."},
+     kMostInt64,
+     "Approximate trimming (~ in XADD and XTRIM) removes whole blocks of at most this many bytes. "
+     "0: no limit."},
     {Setting::kStreamNodeMaxEntries, "stream-node-max-entries", "", SettingKind::kNumber, 100, 0,
-     kMostInt64, "Entries in the blocks that XADD and XTRIM remove with ~. 0: no limit."},
+     kMostInt64,
+     "Approximate trimming (~ in XADD and XTRIM) removes whole blocks of at most this many "
+     "entries. 0: no limit."},
     {Setting::kMaxmemoryHard,
      "maxmemory-hard",
      "",
@@ -62,7 +68,8 @@ constexpr SettingRow kSettings[] = {
      0,
      0,
      kMostInt64,
-     "Ceiling for the data, in bytes. One command may use half of what is left below it. 0: "
+     "Hard limit for the data, in bytes. One command may use at most half of the memory that "
+     "remains below this limit. 0: "
      "derived from maxmemory and the smallest voter's memory.",
      {},
      kBoundsLevel},
@@ -73,7 +80,8 @@ constexpr SettingRow kSettings[] = {
      30'000,
      0,
      kMostInt,
-     "Work after which a script is stopped, in nominal milliseconds. 0: no limit.",
+     "Estimated CPU time, in milliseconds, after which a script is stopped. It is computed from "
+     "the script's operations, not from a clock. 0: no limit.",
      {},
      kBoundsLevel},
 };
