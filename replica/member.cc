@@ -128,11 +128,11 @@ void Member::Heed(NodeId from, raft::Message message) {
     return;
   if (auto* piece = std::get_if<raft::InstallSnapshot>(&message)) {
     if (!core_.AcceptSnapshotPiece(from, *piece)) return;
-    reads_.LoseAll();  // they would wait for the whole transfer
     if (piece->meta.index <= core_.commit()) {
       after_turn_.push_back(
           {from, raft::InstallSnapshotReply{core_.term(), piece->meta.index, piece->total, true}});
     } else {
+      reads_.LoseAll();  // they would wait for the whole transfer
       inbox_.Add(from, std::move(*piece));
     }
     return;
