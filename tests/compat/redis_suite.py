@@ -6,10 +6,11 @@
 
 The tests come from the distribution's source package. Each unit gets a new node. Tests in
 redis_suite_differences.txt are left out; the file has the reasons. So are tests that need DEBUG or a
-replica of Redis's own kind, and those of Redis that start a server. Exit code 1: a test failed, or
-a unit did not come to its end. The units' outputs stay in build/redis-suite.
+replica of Redis's own kind, most slow ones, and those of Redis that start a server. Exit code 1: a test
+failed, or a unit passed no test or did not come to its end. The units' outputs stay in build/redis-suite.
 """
 import argparse
+import functools
 import glob
 import os
 import re
@@ -20,7 +21,7 @@ import tempfile
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "..", "e2e"))
-from kvorum_cluster import Cluster, free_port  # noqa: E402
+from kvorum_cluster import PORTS_PER_BLOCK, Cluster, free_port  # noqa: E402
 
 ROOT = os.path.join(HERE, "..", "..")
 UNITS = ("type/string", "type/incr", "type/list", "type/list-2", "type/list-3", "type/hash", "type/set", "type/zset",
@@ -32,7 +33,11 @@ SOURCES = ("deb-src http://deb.debian.org/debian bookworm main\n"
 # Units of Valkey that start their servers themselves, and their options.
 VALKEY_UNITS = {"tls": ["--tls"], "acl": ["--tags", "-repl"], "acl-v2": []}
 VALKEY_SOURCES = "deb-src [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] http://deb.debian.org/debian sid main\n"
-LEFT_OUT = "-needs:debug -needs:repl -slow"
+LEFT_OUT = "-needs:debug -needs:repl"
+# Tests with the tag "slow" run only in these units, which have no others.
+SLOW_UNITS = ("type/list-2",)
+# The suite's coordinator listens on one of this many ports below --baseport.
+COORDINATOR_PORTS = 32
 # These differ, and still run, because later tests need what they set up.
 PREPARE_OTHERS = ("Test various odd commands for key permissions",)
 DEADLINE_S = 300
@@ -91,10 +96,18 @@ def run_of_valkey(folder, server, unit, left_out):
     return run(suite, server, unit, left_out, ["--clients", "1", *VALKEY_UNITS[unit]])
 
 
+@functools.cache
+def port_options():
+    """Keeps the suite's coordinator and servers within one reserved block, which all units share."""
+    base = free_port(PORTS_PER_BLOCK) + COORDINATOR_PORTS
+    return "--baseport", str(base), "--portcount", str(PORTS_PER_BLOCK - COORDINATOR_PORTS)
+
+
 def run(suite, server, unit, left_out, options):
     """The number of passed tests, the names of the failed ones, and whether the unit came to its end."""
-    command = ["./runtest", *options, "--baseport", str(free_port()), "--singledb", "--ignore-encoding",
-               "--ignore-digest", "--no-latency", "--durable", "--tags", LEFT_OUT, "--single", f"unit/{unit}"]
+    tags = LEFT_OUT if unit in SLOW_UNITS else f"{LEFT_OUT} -slow"
+    command = ["./runtest", *options, *port_options(), "--singledb", "--ignore-encoding", "--ignore-digest",
+               "--no-latency", "--durable", "--tags", tags, "--single", f"unit/{unit}"]
     for test in left_out:
         if test not in PREPARE_OTHERS:
             command += ["--skiptest", test]
@@ -127,7 +140,7 @@ def main():
         run_unit = run_of_valkey if unit in VALKEY_UNITS else run_of_redis
         passed, failed, ended = run_unit(folder, arguments.server, unit, left_out)
         failed = [test for test in failed if test not in left_out]
-        wrong += len(failed) + (not ended)
+        wrong += len(failed) + (not ended) + (not passed)
         print(f"{unit}: {passed} passed, {len(failed)} failed, {len(left_out)} left out"
               f"{'' if ended else ', and it did not end'}", flush=True)
         for test in failed:
