@@ -52,7 +52,9 @@ set(RELEASED ${PROJECT_SOURCE_DIR}/../shared/released)
 kvorum_e2e(upgrade_test ALONE WITH ${SERVER} ${RELEASED})
 kvorum_e2e(released_data_test WITH ${SERVER} ${RELEASED})
 kvorum_e2e(released_scripts_test WITH ${SERVER} ${RELEASED})
-set_tests_properties(upgrade_test released_scripts_test PROPERTIES SKIP_REGULAR_EXPRESSION "Ran 0 tests")
+# unittest also says "Ran 0 tests" when setUpClass fails, so only "OK" marks a skip.
+set_tests_properties(upgrade_test released_scripts_test PROPERTIES
+  SKIP_REGULAR_EXPRESSION "Ran 0 tests in [0-9.]+s\n\nOK")
 kvorum_e2e(interface_test WITH ${SERVER})
 kvorum_e2e(list_skips_test)
 
