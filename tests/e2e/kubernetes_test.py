@@ -2,7 +2,8 @@
 """kubernetes_test.py <bin folder> <source folder>
 
 Starts three nodes as deploy/kubernetes/kvorum.yaml does: with its environment, the image's script
-and configuration, and a user without rights. Only host names, ports and folders differ.
+and configuration, and a user without rights. Only host names, ports and folders differ. Each node
+has a loopback address of its own in place of a pod's IP.
 """
 import os
 import re
@@ -40,6 +41,7 @@ class Pods(Cluster):
             shutil.copy(path, self.image)
         os.chmod(self.folder, 0o755)
         for node in self.nodes.values():
+            node.host = f"127.0.0.1{node.number}"
             os.mkdir(node.dir)
             if os.getuid() == 0:
                 os.chown(node.dir, int(USER), int(USER))
@@ -49,13 +51,12 @@ class Pods(Cluster):
         members = self.variables["KVORUM_CLUSTER_NODES"]
         for other in self.nodes.values():
             members = members.replace(f"kvorum-{other.number}.kvorum-nodes:6379@16379",
-                                      f"127.0.0.1:{other.port}@{other.peer_port}")
+                                      f"{other.host}:{other.port}@{other.peer_port}")
         values = {**self.variables,
                   "KVORUM_NODE_ID": number, "KVORUM_CLUSTER_NODES": members,
                   "KVORUM_CLUSTER_SECRET": SECRET, "KVORUM_REQUIREPASS": PASSWORD,
                   "KVORUM_PROXY_PORT": node.proxy_port, "KVORUM_METRICS_PORT": node.metrics_port,
-                  "KVORUM_DIR": node.dir, "KVORUM_BIND": "127.0.0.1",
-                  "KVORUM_METRICS_BIND": "127.0.0.1"}
+                  "KVORUM_DIR": node.dir, "KVORUM_BIND": node.host, "KVORUM_METRICS_BIND": node.host}
         # A change of the user would undo what makes the process end with this test.
         user = ["setpriv", "--reuid", USER, "--regid", USER, "--clear-groups", "--pdeathsig", "KILL"]
         return [*(user if os.getuid() == 0 else []), "env", "-C", "/",

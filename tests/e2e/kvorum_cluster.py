@@ -302,6 +302,7 @@ class ClusterClient:
 class Node:
     def __init__(self, number, folder):
         self.number = number
+        self.host = "127.0.0.1"  # where Cluster.client and Cluster.page connect
         self.port = free_port()
         self.proxy_port = free_port()
         self.peer_port = free_port()
@@ -421,15 +422,15 @@ class Cluster:
 
     def client(self, number, proxy=False, timeout=10.0):
         node = self.nodes[number]
-        return Client(node.proxy_port if proxy else node.port, timeout=timeout)
+        return Client(node.proxy_port if proxy else node.port, node.host, timeout)
 
     def cluster_client(self, patience=PATIENCE_S):
         return ClusterClient([n.port for n in self.nodes.values()], patience)
 
     def page(self, number, path="/metrics", method="GET"):
         """(status, body, content type) of a page on the node's metrics port."""
-        request = urllib.request.Request(
-            f"http://127.0.0.1:{self.nodes[number].metrics_port}{path}", method=method)
+        node = self.nodes[number]
+        request = urllib.request.Request(f"http://{node.host}:{node.metrics_port}{path}", method=method)
         try:
             with urllib.request.urlopen(request, timeout=10) as reply:
                 return reply.status, reply.read().decode(), reply.headers["Content-Type"]
