@@ -2,7 +2,7 @@
 # Every target installs its missing Debian or Ubuntu packages (with sudo when not root) and prints what
 # it does. The logic is in scripts/.
 .DEFAULT_GOAL := help
-.PHONY: help help-tests help-bench build install package cluster cluster-stop check test released ci format lint asan asan-all tsan chaos-scenarios bench bench-check bench-turns bench-large bench-cache bench-full bench-soak bench-types bench-commands bench-members bench-groups bench-prices failover compat redis-suite campaign mutants fuzz chaos clean
+.PHONY: help help-tests help-bench build install package cluster cluster-stop check test released ci format lint asan asan-all tsan chaos-scenarios bench bench-check bench-turns bench-large bench-cache bench-full bench-soak bench-types bench-commands bench-members bench-groups bench-prices bench-frameworks failover compat redis-suite campaign mutants fuzz chaos clean
 # These variables are for the scripts: sizes of campaign, mutants, fuzz and chaos.
 export SEEDS FIRST SCENARIOS COURSE FUZZ CHAOS CHAOS_SEED
 .NOTPARALLEL:
@@ -111,6 +111,10 @@ bench-groups:   ##bench overhead of two and four shards, and the pause of a shar
 
 bench-prices:   ##bench work counted by script-work-limit, compared with CPU time
 	@benchmark/run prices $(ARGS)
+
+bench-frameworks: ##bench jobs a second of Celery, RQ, Sidekiq and BullMQ, and Django's cache; needs ruby-sidekiq
+	@scripts/install-packages build bench compat
+	@benchmark/run frameworks $(ARGS)
 
 failover:       ##bench failover time, compared with etcd, Sentinel and Cluster: TRIALS=20
 	@scripts/install-packages build bench
