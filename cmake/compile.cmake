@@ -23,6 +23,8 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   target_compile_options(kvorum_options INTERFACE --param=ggc-min-heapsize=524288)
 else()
   target_compile_options(kvorum_options INTERFACE -Wno-gnu-zero-variadic-macro-arguments -Wno-missing-designated-field-initializers)
+  # The stable_sort of libstdc++ 12 uses functions that it calls deprecated itself.
+  target_compile_options(kvorum_options INTERFACE -Wno-deprecated-declarations)
 endif()
 if(KVORUM_SANITIZE)
   target_compile_options(kvorum_options INTERFACE -fsanitize=${KVORUM_SANITIZE} -fno-sanitize-recover=all)
