@@ -61,6 +61,19 @@ TEST_P(UnloggedWrites, RemovalsAndWatchedTransactionsUseTheLog) {
 TEST_P(UnloggedWrites, ALaterWriteTakesThemIntoItsEntry) {
   EXPECT_EQ(Counted("RPOP q\nPING\nRPUSH q a\nRPOP q\nRPOP q"),
             "$-1\r\n+PONG\r\n:1\r\n$1\r\na\r\n$-1\r\n1");
+  client("RPOP q\nGET k\nSET k 1");
+  EXPECT_NE(client("INFO commandstats").find("cmdstat_get:calls=1,"), std::string::npos);
+}
+
+TEST_P(UnloggedWrites, NothingRunsBehindOneThatIsDroppedWithItsClient) {
+  const Client subscriber = At(here);
+  subscriber("SUBSCRIBE c");
+  client.node.node().member().SetLeaseReads(false);
+  client.node.Push(client.socket, "RPOP q\nPUBLISH c m\n");
+  client.node.Turn();
+  client.node.Disconnect(client.socket);
+  group.Advance(100'000);
+  EXPECT_EQ(subscriber.Heard(), "");
 }
 
 // The follower has not applied the push when it admits the pop.

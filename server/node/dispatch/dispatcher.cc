@@ -92,9 +92,8 @@ Verdict Dispatcher::Dispatch(Session& session, const Request& request) {
   }
   const bool may_guess = !session.authenticated || row->Has(store::kFlagNoAuth);
   if (may_guess && DelayGuesser(session)) return sessions_.Stalled(session, Stall::kHeld);
-  // A blocked command comes again when its keys get something, and a write after its try as a read.
-  // Both count once.
-  const bool again = session.blocked != nullptr || request.tried;
+  // A blocked command comes again when its keys get something. It counts once, as a retry does.
+  const bool again = session.blocked != nullptr || request.again;
   // Commands from other nodes wait at the client's own node.
   const bool waits = session.blocked != nullptr ||
                      (row->timeout != store::Timeout::kNone && WaitsHere(session.source));

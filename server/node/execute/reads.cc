@@ -58,12 +58,15 @@ Reads::Moment Reads::Present(const Session& session) const {
 
 bool Reads::Execute(const Moment& moment, Session& session, const Request& request,
                     const store::CommandRow& row, QueuePlace place) {
+  const bool gone = session.closed || session.kill_now;
+  // Nothing behind a write may run if the write itself is dropped.
+  if (gone && row.route == store::Route::kWrite) return false;
   const std::string denial = access_.CheckAgain(session, row, request);
   const Micros started = around_.stopwatch().Read();
   resp::Reply discarded = resp::Reply::Discard();
   resp::Reply* const wanted = replies_.BeginReply(session, request, place);
   resp::Reply& reply = wanted == nullptr ? discarded : *wanted;
-  if (!denial.empty() || session.closed || session.kill_now) {
+  if (!denial.empty() || gone) {
     if (!denial.empty()) reply.Error(denial);
     stats_.CountReply(session, row, replies_.written());
     replies_.Executed(session, place, {}, /*logged=*/false);

@@ -101,6 +101,7 @@ std::vector<OwnedRequest> RequestQueue::TakeAll() {
   for (size_t i = head_; i < items_.size(); ++i) {
     Item& item = items_[i];
     OwnedRequest& request = requests.emplace_back(std::move(item.request));
+    request.again = true;
     request.tried |= item.kind == Kind::kTentative;
     if (item.state != State::kAnswered) continue;
     request.argv.clear();
