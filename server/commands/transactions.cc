@@ -197,15 +197,14 @@ void Exec(LocalCall& call) {
   }
   // The database must be known now, for the next command. But whether the watched keys have changed
   // is known only later.
-  if (session.database != database &&
-      !(session.watched.empty() && session.across.watched.empty())) {
+  const bool watches = !session.watched.empty() || !session.across.watched.empty();
+  if (session.database != database && watches) {
     session.database = database;
     watchers.Unwatch(session);
     return call.reply.Error("EXECABORT SELECT within a transaction that has watched keys");
   }
-  if (steps->needs_log || !session.across.watched.empty()) {
-    return Propose(call, *transaction, database, *steps);
-  }
+  // This node may not have applied a change of a watched key yet.
+  if (steps->needs_log || watches) return Propose(call, *transaction, database, *steps);
   watchers.Unwatch(session);
   call.reply.Array(steps->encoded.size());
   for (const std::string& step : steps->encoded) call.reply.Raw(std::string_view(step).substr(1));

@@ -79,6 +79,13 @@ TEST_P(MixedPipelines, ATransactionThatIsNotExecutedPublishesNothing) {
   EXPECT_TRUE(client.socket.session->epilogues.empty());
 }
 
+TEST_P(MixedPipelines, AWatchCountsForATransactionOfLocalCommands) {
+  const Client subscriber = Subscriber();
+  EXPECT_TRUE(client("WATCH k\nSET k 1\nMULTI\nPUBLISH c no\nEXEC").ends_with("*-1\r\n"));
+  EXPECT_TRUE(client("WATCH k\nMULTI\nPUBLISH c yes\nEXEC").ends_with("*1\r\n:1\r\n"));
+  EXPECT_EQ(subscriber.Heard(), Message("yes"));
+}
+
 TEST_P(MixedPipelines, AMutedTransactionOfAClientThatHasLeftPublishes) {
   const Client subscriber = Subscriber();
   client.node.Push(client.socket,
