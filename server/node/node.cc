@@ -286,7 +286,7 @@ Session* Node::Open(PortKind kind, Source source) {
 void Node::Touch(Session* session) {
   parts_->sessions.memory().Count(*session);
   parts_->sessions.EvictIfOverLimit();
-  if (session->HasWork()) parts_->sessions.MarkDirty(*session);
+  if (session->HasWork() || session->queue.holds_reply()) parts_->sessions.MarkDirty(*session);
 }
 
 void Node::InputEnded(Session* session) {
@@ -306,6 +306,7 @@ void Node::Closed(Session* session) {
   session->closed = true;
   parts_->notifications.Forget(*session);
   if (session->blocked != nullptr) parts_->blocked.Forget(*session);
+  if (session->queue.holds_reply()) parts_->replies.Advance(*session);
   parts_->relay.Forget(*session);
   parts_->farewell.PayRedirect(*session);
   if (IsOwnClient(session->source)) parts_->stats.count().connections.Add(-1);

@@ -106,6 +106,41 @@ TEST_P(MixedPipelines, ReadsAndMessagesCheckThePermissionWhenTheyRun) {
   EXPECT_NE(replies.find("'publish'"), std::string::npos) << replies;
 }
 
+TEST_P(MixedPipelines, AWriteWaitsForLargeReadsBeforeIt) {
+  group.at(here).config().output_soft_limit = 1 << 20;
+  const std::string value(500'000, 'x');
+  At(leader)(Multibulk({"SET", "old", value}));
+  group.Advance(100'000);
+  for (const std::string key : {"old", "new"}) {
+    client.socket.reads = false;
+    client(Multibulk({"SET", "new", key == "new" ? value : ""}) + Times(30, "GET " + key + "\n") +
+           "SET a 1");
+    EXPECT_LT(ClientMemory::BytesOf(*client.socket.session), 2'000'000U) << key;
+    client.socket.reads = true;
+    client.node.Resume(client.socket);
+    EXPECT_EQ(client.Heard().size(), 10 + 30 * (value.size() + 11));
+  }
+}
+
+TEST_P(MixedPipelines, RepliesOfWritesWaitInTheQueueWhileTheOutputIsFull) {
+  group.at(here).config().output_soft_limit = 1 << 20;
+  const std::string value(500'000, 'x');
+  At(leader)(Multibulk({"SET", "k", value}));
+  for (const bool leaves : {false, true}) {
+    const Client slow = At(here);
+    slow.socket.reads = false;
+    slow(Times(20, "GETEX k PERSIST\n") + "PING");
+    EXPECT_LT(slow.socket.session->output.size(), 2'000'000U);
+    const uint64_t id = slow.socket.session->id;
+    slow.socket.reads = true;
+    leaves ? slow.node.Disconnect(slow.socket) : slow.node.Resume(slow.socket);
+    EXPECT_EQ(slow.Heard().size(),
+              leaves ? std::size("(closed)") - 1 : 20 * (value.size() + 11) + 7);
+    slow.node.Turn();
+    EXPECT_NE(slow.node.node().sessions().all().contains(id), leaves);
+  }
+}
+
 TEST_P(MixedPipelines, RequestsThatWaitCountAsTheClientsMemory) {
   group.at(here).config().output_soft_limit = 100'000;
   group.Cut({NodeId(here)});

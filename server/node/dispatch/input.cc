@@ -39,6 +39,7 @@ void Input::ProcessSessions() {
 void Input::Process(Session& session) {
   // Its socket may be read again.
   if (std::exchange(session.input_waits, false) && session.IsAhead()) sessions_.MarkOutput(session);
+  if (session.queue.holds_reply() && replies_.TakesMore(session)) replies_.Advance(session);
   if (session.HasWork()) {
     const bool waited = session.stall == Stall::kOrder;
     if (waited) sessions_.SetStall(session, Stall::kNone);

@@ -25,7 +25,7 @@ void Reads::RunLater(Session& session, const Request& request, const store::Comm
   const auto kind =
       row.route == store::Route::kRead ? RequestQueue::Kind::kRead : RequestQueue::Kind::kTentative;
   replies_.Add(session, kind, request, &row, replies_.To(Destination::Kind::kThisShard));
-  session.queue.NoteRead(ticket, around_.now().boot_us, stats_.Of(row).run_us);
+  session.queue.NoteRead(ticket, around_.now().boot_us);
   if (!std::exchange(session.in_readers, true)) readers_.push_back(&session);
 }
 

@@ -36,10 +36,17 @@ bool Replies::CanPublish(const store::CommandRow& row, store::Argv argv) const {
 // Reads that a write has passed may have to run inside its entry. There they cannot wait for room
 // or for the next turn. And they get INDOUBT if a split takes their slot or a snapshot covers the
 // write.
-bool Replies::MayPassReads(const Session& session) const {
-  return session.queue.unanswered_reads() <= Allowed(session) &&
-         session.queue.read_us() <= kBatchUs && around_.member().KeepsUp() &&
-         !around_.IsSplitting();
+bool Replies::MayPassReads(Session& session) const {
+  RequestQueue& queue = session.queue;
+  const RequestQueue::Cost cost = queue.CostOfReads([&](const RequestQueue::Item& read) {
+    const size_t present =
+        around_.machine().ExpectedReply(*read.row, read.request.arguments(), read.request.database);
+    // An earlier write of the queue may be about to set the key.
+    return RequestQueue::Cost{stats_.Of(*read.row).run_us,
+                              std::max(present, queue.largest_write())};
+  });
+  return queue.unanswered_reads() <= Allowed(session) && cost.us <= kBatchUs &&
+         cost.bytes <= kShareReplyBytes && around_.member().KeepsUp() && !around_.IsSplitting();
 }
 
 // The size of a reply is known only when it exists, and then it must be accepted. So a session only
@@ -88,15 +95,23 @@ void Replies::Release(Session& session) {
 
 // ---- requests that run on this node's state -----------------------------------------------------
 
+// Replies wait in the queue while the output is full. One growing string would need three times
+// their memory.
+bool Replies::IsNext(const Session& session, QueuePlace place) const {
+  if (place == kNotQueued) return true;
+  return place == session.queue.head() &&
+         (session.output.size() < around_.config().output_soft_limit || session.closed ||
+          session.blocked != nullptr);
+}
+
 resp::Reply* Replies::BeginReply(Session& session, const Request& request, QueuePlace place) {
   notifications_.BeforeCommand(session, request.sequence);
   const bool wanted = sessions_.TakesReply(session) && !request.mute && !session.closed;
   // This node reads these replies before the client gets them.
   const bool inspected = session.blocked != nullptr || session.epilogues.contains(request.sequence);
-  const bool is_head = place == kNotQueued || place == session.queue.head();
   request_ = request;
   spare_.clear();
-  buffer_ = is_head && wanted && !inspected ? &session.output : &spare_;
+  buffer_ = IsNext(session, place) && wanted && !inspected ? &session.output : &spare_;
   begin_ = buffer_->size();
   if (!wanted && !inspected) return nullptr;
   reply_ = resp::Reply(buffer_, request.protocol);
@@ -111,10 +126,10 @@ void Replies::Executed(Session& session, QueuePlace place, Position position, bo
     return notifications_.AfterCommand(session);
   }
   // Invalidations go straight into the output, so they can overtake a reply in a buffer.
-  const bool is_head = place == session.queue.head();
-  answer.untracked = !is_head;
+  const bool is_next = buffer_ != &spare_ || IsNext(session, place);
+  answer.untracked = !is_next;
   session.queue.SetAnswer(place, std::move(answer));
-  is_head ? Pop(session) : sessions_.memory().Count(session);
+  is_next ? Pop(session) : sessions_.memory().Count(session);
   notifications_.AfterCommand(session);
   Advance(session);
 }
@@ -128,7 +143,7 @@ void Replies::SetAnswer(Session& session, QueuePlace place, RequestQueue::Answer
     SetError(session, session.queue.first_read(), kReadInDoubt);
   }
   session.queue.SetAnswer(place, std::move(answer));
-  if (place != session.queue.head()) sessions_.memory().Count(session);
+  if (!IsNext(session, place)) sessions_.memory().Count(session);
 }
 
 void Replies::SetError(Session& session, QueuePlace place, std::string_view error) {
@@ -178,7 +193,6 @@ void Replies::RetryReads(Session& session) {
 
 // ---- the exit -----------------------------------------------------------------------------------
 
-// Ends the replies at the head, as far as they are known.
 void Replies::Advance(Session& session) {
   RequestQueue& queue = session.queue;
   while (!queue.empty()) {
@@ -194,6 +208,11 @@ void Replies::Advance(Session& session) {
       const BorrowedArgv argv = head.request.arguments();
       SetAnswer(session, queue.head(),
                 {run_deferred_(session, head.request.With(argv), *head.row)});
+    }
+    if (!IsNext(session, queue.head())) {
+      // Read more all the same: the client may write all its requests before it reads a reply.
+      if (session.stall == Stall::kOrder) sessions_.MarkDirty(session);
+      return;
     }
     Pop(session);
   }

@@ -96,19 +96,21 @@ class Replies {
   void RetryReads(Session& session);
 
   // ---- flow -------------------------------------------------------------------------------------
+  // Ends the replies at the head, as far as they are known and the output has room.
+  void Advance(Session& session);
   // Lets the sessions go on that are stalled for this reason.
   void Resume(Stall why);
   [[nodiscard]] bool GoesOn(const Session& session) const;
   [[nodiscard]] bool TakesMore(const Session& session) const;
 
  private:
-  [[nodiscard]] bool MayPassReads(const Session& session) const;
+  [[nodiscard]] bool MayPassReads(Session& session) const;
   [[nodiscard]] bool CanPublish(const store::CommandRow& row, store::Argv argv) const;
+  [[nodiscard]] bool IsNext(const Session& session, QueuePlace place) const;
   QueuePlace Push(Session& session, RequestQueue::Kind kind, const Request& request,
                   const store::CommandRow* row, size_t bytes);
   void SetAnswer(Session& session, QueuePlace place, RequestQueue::Answer answer);
   void SetError(Session& session, QueuePlace place, std::string_view error);
-  void Advance(Session& session);
   void Pop(Session& session);
   void Retry(Session& session);
   void End(Session& session, const Request& request, RequestQueue::Answer& answer);

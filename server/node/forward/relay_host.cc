@@ -81,7 +81,7 @@ void RelayHost::Collect(Session& session) {
   if (last) {
     visits_.erase(visit);
     close_(session);
-  } else if (session.HasWork()) {
+  } else if (session.HasWork() || session.queue.holds_reply()) {
     sessions_.MarkDirty(session);
   }
 }

@@ -29,15 +29,14 @@ QueuePlace RequestQueue::Push(Kind kind, const Request& request, const store::Co
   if (item.IsSent()) ++run_.in_flight;
   if (item.IsUnansweredRead() && run_.reads++ == 0) run_.first_read = place;
   run_.had_write |= kind == Kind::kWrite;
+  if (kind == Kind::kWrite) run_.largest_write = std::max(run_.largest_write, request.bytes());
   run_.had_tentative |= kind == Kind::kTentative;
   return place;
 }
 
-void RequestQueue::NoteRead(uint64_t ticket, Micros at, Micros expected_us) {
+void RequestQueue::NoteRead(uint64_t ticket, Micros at) {
   items_.back().ticket = ticket;
   items_.back().at = at;
-  run_.read_us += expected_us;
-  run_.new_read_us += expected_us;
 }
 
 Micros RequestQueue::TakeNewReadUs() { return std::exchange(run_.new_read_us, 0); }
@@ -67,7 +66,7 @@ void RequestQueue::SetAnswer(QueuePlace place, Answer answer) {
   item.answer = std::move(answer);
   if (!read) return;
   KV_CHECK(place == run_.first_read);
-  if (--run_.reads == 0) run_.read_us = run_.new_read_us = 0;
+  if (--run_.reads == 0) run_.cost = {};
   while (run_.reads > 0 && !At(run_.first_read).IsUnansweredRead()) ++run_.first_read;
 }
 

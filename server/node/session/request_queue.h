@@ -6,6 +6,7 @@
 // This class keeps the items and counts them. server/node/execute/replies.h has the rules.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -60,6 +61,10 @@ class RequestQueue {
     bool logged = false;     // the reply comes from applying its log entry here
     bool untracked = false;  // invalidations for the keys that it has read may be missing or early
   };
+  struct Cost {
+    Micros us = 0;
+    size_t bytes = 0;  // of replies
+  };
   struct Item {
     Kind kind = Kind::kImmediate;
     State state = State::kOpen;
@@ -79,6 +84,10 @@ class RequestQueue {
   // ---- view -------------------------------------------------------------------------------------
   [[nodiscard]] bool empty() const { return head_ == items_.size(); }
   [[nodiscard]] bool idle() const { return empty() && holds_ == 0; }
+  // A finished reply waits for room in the output.
+  [[nodiscard]] bool holds_reply() const {
+    return !empty() && items_[head_].state == State::kAnswered;
+  }
   [[nodiscard]] bool is_open() const { return holds_ == 0 && !run_.sealed; }
   [[nodiscard]] const Destination& destination() const { return run_.destination; }
   [[nodiscard]] QueuePlace head() const { return first_ + head_; }
@@ -93,24 +102,35 @@ class RequestQueue {
   [[nodiscard]] bool HasReadBefore(QueuePlace place) const {
     return run_.reads > 0 && run_.first_read < place;
   }
-  // Their expected execution time.
-  [[nodiscard]] Micros read_us() const { return run_.read_us; }
   [[nodiscard]] bool AnyRanBehindHead() const { return run_.last_ran > head(); }
 
-  // These four cover the items since the queue was last empty.
+  // These five cover the items since the queue was last empty.
   [[nodiscard]] bool had_write() const { return run_.had_write; }
   [[nodiscard]] bool had_tentative() const { return run_.had_tentative; }
   [[nodiscard]] bool had_message() const { return run_.had_message; }
   [[nodiscard]] Index newest_write() const { return run_.newest_write; }
+  [[nodiscard]] size_t largest_write() const { return run_.largest_write; }
 
   // ---- admission --------------------------------------------------------------------------------
   // `bytes`: held elsewhere on its behalf.
   QueuePlace Push(Kind kind, const Request& request, const store::CommandRow* row, size_t bytes);
   void SetDestination(const Destination& destination) { run_.destination = destination; }
   // The newest item is a read, and needs this ticket.
-  void NoteRead(uint64_t ticket, Micros at, Micros expected_us);
+  void NoteRead(uint64_t ticket, Micros at);
   void NoteMessage() { run_.had_message = true; }
-  // The expected execution time of the reads that were admitted since the last call.
+  // Adds up what the unanswered reads are expected to cost. `guess` sees each read once.
+  template <class Guess>
+  Cost CostOfReads(const Guess& guess) {
+    QueuePlace& place = run_.guessed_to;
+    for (place = std::max(place, run_.first_read); place - first_ < items_.size(); ++place) {
+      if (!At(place).IsUnansweredRead()) continue;
+      const Cost one = guess(At(place));
+      run_.cost = {run_.cost.us + one.us, run_.cost.bytes + one.bytes};
+      run_.new_read_us += one.us;
+    }
+    return run_.cost;
+  }
+  // The time that CostOfReads has added since the last call.
   Micros TakeNewReadUs();
   // Nothing more is admitted until the queue is empty. It must not be empty now.
   void Seal() { run_.sealed = true; }
@@ -139,9 +159,11 @@ class RequestQueue {
     size_t reads = 0;
     QueuePlace first_read = 0;
     QueuePlace last_ran = 0;
-    Micros read_us = 0;
+    QueuePlace guessed_to = 0;
+    Cost cost;  // since the queue last had no unanswered read
     Micros new_read_us = 0;
     Index newest_write;
+    size_t largest_write = 0;
     bool sealed = false;
     bool had_write = false;
     bool had_tentative = false;
