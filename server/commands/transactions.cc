@@ -152,6 +152,10 @@ void Propose(LocalCall& call, const OpenTransaction& transaction, uint8_t databa
   }
 }
 
+void AbortBecause(LocalCall& call, std::string_view error) {
+  call.reply.Error("EXECABORT Transaction discarded because of: " + std::string(error));
+}
+
 void Exec(LocalCall& call) {
   Session& session = call.session;
   if (session.transaction != nullptr && IsPaused(call, *session.transaction)) {
@@ -181,19 +185,20 @@ void Exec(LocalCall& call) {
   KeyWatchers& watchers = call.node.notifications().watchers();
   const bool broken = session.watch_broken;
   const bool crosses = !transaction->refused && CrossesSlots(call, *transaction);
-  if (transaction->refused || broken || crosses) watchers.Unwatch(session);
+  const bool too_large = call.node.dispatcher().IsTooLarge(transaction->bytes);
+  if (transaction->refused || broken || crosses || too_large) watchers.Unwatch(session);
   if (transaction->refused) {
     return call.reply.Error("EXECABORT Transaction discarded because of previous errors.");
   }
   if (crosses) return call.reply.Error(store::kCrossSlot);
   if (broken) return call.reply.NullArray();
+  if (too_large) return AbortBecause(call, store::kErrMaxmemoryHard);
   const uint8_t database = session.database;
   std::optional<Steps> steps = StepsOf(call, *transaction);
   if (!steps) {
     session.database = database;
     watchers.Unwatch(session);
-    return call.reply.Error(
-        "EXECABORT Transaction discarded because of: ERR the transaction is too large");
+    return AbortBecause(call, "ERR the transaction is too large");
   }
   // The database must be known now, for the next command. But whether the watched keys have changed
   // is known only later.

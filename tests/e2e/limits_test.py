@@ -102,6 +102,21 @@ class Limits(unittest.TestCase):
                 self.assertIn(b"snapshot-installed", repr(reader("RAFT", "EVENTS")).encode())
             self.assertEqual(len(cluster.running()), 3)
 
+    def test_requests_whose_copies_do_not_fit(self):
+        piece = b"x" * (1 << 20)
+        for client in self.clients():
+            for command in ("SET", "PUBLISH"):
+                self.expect_error(client, HARD, command, "k", piece * 80)
+            replies = client.pipeline([("MULTI",), *[("SET", "k", piece)] * 80, ("EXEC",)])
+            self.assertIn(HARD, str(replies[-1]))
+
+    def test_large_reads_between_writes(self):
+        value = b"x" * (15 << 20)
+        for client in self.clients():
+            client("SET", "page", value)
+            replies = client.pipeline([("SET", "a", 1), *[("GET", "page")] * 20, ("SET", "a", 2)])
+            self.assertTrue(replies == ["OK", *[value] * 20, "OK"])
+
     def test_a_string_that_grows_during_snapshots(self):
         with Cluster(SERVER, options=OPTIONS[2:], data_limit=640 << 20) as cluster, \
                 cluster.client(cluster.wait_for_leader(), timeout=60) as client:

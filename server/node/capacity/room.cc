@@ -17,7 +17,6 @@ const char* Room::Refusal(const store::CommandRow& row, store::Argv argv) const 
   if (OutOfMemory() && store::NeedsMemory(row, argv)) {
     return store::kErrMaxmemory.data();
   }
-  if (IsTooLarge(argv)) return store::kErrMaxmemoryHard.data();
   const bool spent = disk_full_ && around_.member().disk_room().spent();
   if (spent || (disk_full_ && store::MayAddData(row, argv))) {
     return "MISCONF Errors writing to the AOF file: No space left on device";
@@ -91,14 +90,15 @@ size_t Room::CopiesOfRequest() const {
   return 2 + members.voters.size() + members.learners.size();
 }
 
-// An entry's limits come too late for the request itself.
-bool Room::IsTooLarge(store::Argv argv) const {
-  constexpr uint64_t kAlwaysFitsBytes = uint64_t{16} << 20;
-  uint64_t bytes = 0;
-  for (const std::string_view argument : argv) bytes += argument.size();
-  if (bytes <= kAlwaysFitsBytes) return false;
+// An entry's limits come too late for the request itself. The buffers of clients include this
+// request, and take three times their size while they grow or are forwarded.
+bool Room::IsTooLarge(uint64_t bytes, uint64_t buffered) const {
+  constexpr uint64_t kCopiesOfBuffer = 3;
   const MemoryFacts facts = Facts(around_.config().machine_memory);
-  return facts.maxmemory_hard == 0 && bytes * CopiesOfRequest() > MemoryBesideData(facts);
+  const uint64_t needed = (bytes + entries_.GrowthInFlight()) * CopiesOfRequest() +
+                          std::max(bytes, buffered) * kCopiesOfBuffer +
+                          around_.member().core().log().bytes();
+  return facts.maxmemory_hard == 0 && needed > MemoryBesideData(facts);
 }
 
 size_t Room::UsedBytes() const {

@@ -47,6 +47,9 @@ class Room {
 
   // Why the leader refuses this write. nullptr: there is room.
   [[nodiscard]] const char* Refusal(const store::CommandRow& row, store::Argv argv) const;
+  // Whether this node lacks the memory for the copies of a request of so many bytes, while its
+  // clients hold `buffered` bytes.
+  [[nodiscard]] bool IsTooLarge(uint64_t bytes, uint64_t buffered) const;
   // Whether this write must wait for evictions, for earlier writes or for TellShortOfMemory. Then
   // WantsTurn says when to ask again, until ClientsGoOn.
   bool MustWait(const store::CommandRow& row, store::Argv argv);
@@ -76,7 +79,6 @@ class Room {
   [[nodiscard]] size_t UsedBytes() const;
   [[nodiscard]] bool IsAboveMaxmemory() const;
   [[nodiscard]] size_t CopiesOfRequest() const;
-  [[nodiscard]] bool IsTooLarge(store::Argv argv) const;
   [[nodiscard]] bool MustSlowDown() const;
   [[nodiscard]] bool IsCrowded() const;
   [[nodiscard]] bool OutOfMemory() const;

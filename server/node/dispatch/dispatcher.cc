@@ -65,6 +65,7 @@ Verdict Dispatcher::Dispatch(Session& session, const Request& request) {
   session.last_command = row;
   if (const std::optional<Verdict> refused = CheckUser(session, request, *row)) return *refused;
   if (IsPaused(session, request, *row)) return sessions_.Stalled(session, Stall::kPaused);
+  if (IsTooLarge(request.bytes())) return Reject(session, request, *row, store::kErrMaxmemoryHard);
   if (const std::optional<Verdict> taken = slots_.Pass(session, request, *row)) {
     if (taken == Verdict::kDone) ShowToMonitors(session, request, *row);
     return *taken;
@@ -72,11 +73,7 @@ Verdict Dispatcher::Dispatch(Session& session, const Request& request) {
   if (importer_.AwaitsLog() && row->route != store::Route::kLocal && !row->Has(store::kFlagAdmin))
     return router_.AwaitEntry(session, request);
   if (const char* refusal = Gate(session, *row, request.argv)) {
-    stats_.Of(*row).rejected.Add();
-    const bool whole = row->opcode == store::Opcode::kExec;
-    return router_.Refuse(
-        session, request,
-        (whole ? "EXECABORT Transaction discarded because of: " : "") + std::string(refusal));
+    return Reject(session, request, *row, refusal);
   }
   // The leader decides by the level in force. So check with the highest level that this release
   // knows.
@@ -105,6 +102,23 @@ Verdict Dispatcher::Dispatch(Session& session, const Request& request) {
     ShowToMonitors(session, request, *row);
   }
   return verdict;
+}
+
+Verdict Dispatcher::Reject(Session& session, const Request& request, const store::CommandRow& row,
+                           std::string_view error) {
+  stats_.Of(row).rejected.Add();
+  const bool whole = row.opcode == store::Opcode::kExec;
+  return router_.Refuse(
+      session, request,
+      (whole ? "EXECABORT Transaction discarded because of: " : "") + std::string(error));
+}
+
+// Each node on a request's way asks this, because each makes copies.
+bool Dispatcher::IsTooLarge(size_t bytes) const {
+  if (bytes <= kAlwaysFitsBytes) return false;
+  uint64_t buffered = 0;
+  for (const auto& [id, session] : sessions_.all()) buffered += session->BufferedBytes();
+  return room_.IsTooLarge(bytes, buffered);
 }
 
 // The client's own node pauses a command, also one that another shard will execute.

@@ -47,6 +47,8 @@ class Dispatcher {
   void WrongPassword(const Session& session) {
     guesses_.Wrong(session.peer_address, around_.now().boot_us);
   }
+  // Whether this node lacks the memory for a request or transaction of this size.
+  [[nodiscard]] bool IsTooLarge(size_t bytes) const;
   // Asks for a read point, once for each request. True: the request must wait for it.
   bool AskForNewestUsers(Session& session, uint64_t sequence);
 
@@ -56,6 +58,8 @@ class Dispatcher {
   // Nothing: the request may run, as far as its user is concerned.
   std::optional<Verdict> CheckUser(Session& session, const Request& request,
                                    const store::CommandRow& row);
+  Verdict Reject(Session& session, const Request& request, const store::CommandRow& row,
+                 std::string_view error);
   [[nodiscard]] bool IsPaused(const Session& session, const Request& request,
                               const store::CommandRow& row) const;
   void ShowToMonitors(Session& session, const Request& request, const store::CommandRow& row);

@@ -34,9 +34,7 @@ class ClientMemory {
         session.replica.follows_by != nullptr) {
       return 0;
     }
-    return session.input.size() + session.backlog.bytes() + session.queue.bytes() +
-           session.output.size() +
-           (session.transaction == nullptr ? 0 : session.transaction->bytes);
+    return session.BufferedBytes();
   }
   void Count(Session& session) {
     const size_t bytes = BytesOf(session);

@@ -242,6 +242,10 @@ struct Session {
   void NoteReply(size_t bytes) {
     largest_reply = std::max(bytes, largest_reply - largest_reply / 64);
   }
+  [[nodiscard]] size_t BufferedBytes() const {
+    return input.size() + backlog.bytes() + queue.bytes() + output.size() +
+           (transaction == nullptr ? 0 : transaction->bytes);
+  }
   [[nodiscard]] bool Owed() const { return !queue.idle(); }
   [[nodiscard]] std::string_view Unparsed() const { return std::string_view(input).substr(parsed); }
   [[nodiscard]] bool HasWork() const {
