@@ -105,6 +105,7 @@ def pipelines() -> list[Shape]:
         shape("set-ping", "write", f"SET k {value};PING", 1, 50),
         shape("set-publish", "write", f"SET k {value};PUBLISH c m", 1, 50),
         shape("plain-get", "read", f"GET {present}", 10),
+        shape("two-gets", "read", f"GET {present};GET {present}", 10),
         shape("read-only-multi", "read", f"MULTI;GET {present};GET {present};EXEC", 10),
         shape("empty-pop", "read", "RPOP none", 10),
         shape("failing-set-nx", "read", f"SET {present} v NX", 10),

@@ -198,7 +198,6 @@ std::optional<store::Denial> Access::Check(const Session& session, const store::
 
 std::string Access::CheckAgain(const Session& session, const store::CommandRow& row,
                                const Request& request) {
-  Follow();
   if (!session.authenticated) return std::string(kNoAuth);
   const std::optional<store::Denial> denial = Check(session, row, request);
   return denial ? Refuse(session, *denial, "toplevel") : "";

@@ -81,9 +81,12 @@ class Access {
   [[nodiscard]] static std::optional<store::Denial> Check(const Session& session,
                                                           const store::CommandRow& row,
                                                           const Request& request);
-  // For a request that has waited: its user may have lost the right meanwhile. Returns the error,
-  // or
-  // "".
+  // For a request that has waited: its user may have lost the right meanwhile. If MayDeny says so,
+  // CheckAgain returns the error, or "".
+  [[nodiscard]] bool MayDeny(const Session& session) {
+    Follow();
+    return !session.authenticated || session.login.limits != nullptr;
+  }
   std::string CheckAgain(const Session& session, const store::CommandRow& row,
                          const Request& request);
   // Counts and logs a refusal. Returns the error for the client.

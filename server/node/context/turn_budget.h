@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstddef>
+#include <optional>
 
 #include "base/time.h"
 #include "server/config/limits.h"
@@ -23,9 +24,18 @@ class TurnBudget {
   void BeginShare() {
     share_ = {clock_, 0};
     commands_ = 0;
+    fresh_until_ = kStale;
   }
   void Command() { ++commands_; }
-  void Worked(Micros clock) { clock_ = clock; }
+  void Worked(Micros clock) {
+    clock_ = clock;
+    fresh_until_ = commands_ + 2;
+  }
+  // The last reading, if no command of this share has run since. In a pipeline of reads, the end of
+  // one is then the start of the next, which saves half of the readings.
+  [[nodiscard]] std::optional<Micros> FreshClock() const {
+    return commands_ < fresh_until_ ? std::optional(clock_) : std::nullopt;
+  }
   void Replied(size_t bytes) {
     turn_.bytes += bytes;
     share_.bytes += bytes;
@@ -39,14 +49,17 @@ class TurnBudget {
   }
 
  private:
+  static constexpr size_t kStale = 0;
+
   struct Used {
     Micros from = 0;
     size_t bytes = 0;
   };
   Used turn_;
   Used share_;
-  size_t commands_ = 0;  // in this share
-  Micros clock_ = 0;     // the last reading
+  size_t commands_ = 0;          // in this share
+  size_t fresh_until_ = kStale;  // as a value of commands_
+  Micros clock_ = 0;             // the last reading
 };
 
 }  // namespace kvorum::server

@@ -125,7 +125,8 @@ Next Router::CallHandler(Session& session, const Request& request, const store::
 std::string Router::RunDeferred(Session& session, const Request& request,
                                 const store::CommandRow& row) {
   std::string bytes;
-  const std::string denial = access_.CheckAgain(session, row, request);
+  const std::string denial =
+      access_.MayDeny(session) ? access_.CheckAgain(session, row, request) : "";
   if (denial.empty()) {
     KV_CHECK(std::holds_alternative<next::Reply>(CallHandler(session, request, row, bytes)));
   } else {
@@ -159,7 +160,7 @@ Verdict Router::RunLocal(Session& session, const Request& request, const store::
   }
   if (std::holds_alternative<next::Later>(step)) return Verdict::kDone;
   if (auto* instead = std::get_if<next::Instead>(&step)) {
-    sessions_.PutBack(session, std::move(instead->request));
+    session.backlog.Insert(std::move(instead->request));  // Input runs it next, in this turn
     return Verdict::kDone;
   }
   if (const auto* instead = std::get_if<next::AtLeader>(&step)) {

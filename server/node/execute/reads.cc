@@ -46,7 +46,8 @@ void Reads::RunBefore(Session& session, QueuePlace write, uint32_t command) {
       replies_.ReadInDoubt(session);
       continue;
     }
-    const Moment moment{{machine.applied() + 1, command}, machine.log_time(), /*exact=*/true};
+    const Moment moment{
+        {machine.applied() + 1, command}, machine.log_time(), /*exact=*/true, /*in_entry=*/true};
     KV_CHECK(Execute(moment, session, read.request.With(argv), *read.row, place));
   }
 }
@@ -61,8 +62,10 @@ bool Reads::Execute(const Moment& moment, Session& session, const Request& reque
   const bool gone = session.closed || session.kill_now;
   // Nothing behind a write may run if the write itself is dropped.
   if (gone && row.route == store::Route::kWrite) return false;
-  const std::string denial = access_.CheckAgain(session, row, request);
-  const Micros started = around_.stopwatch().Read();
+  std::string denial;
+  if (access_.MayDeny(session)) denial = access_.CheckAgain(session, row, request);
+  const std::optional<Micros> fresh = moment.in_entry ? std::nullopt : budget_.FreshClock();
+  const Micros started = fresh ? *fresh : around_.stopwatch().Read();
   resp::Reply discarded = resp::Reply::Discard();
   resp::Reply* const wanted = replies_.BeginReply(session, request, place);
   resp::Reply& reply = wanted == nullptr ? discarded : *wanted;

@@ -78,6 +78,7 @@ class Reads final : public ReadPoints {
     Position position;
     UnixMs time;
     bool exact;  // the reply stands even if the read meets an overdue key
+    bool in_entry = false;
   };
 
   [[nodiscard]] Moment Present(const Session& session) const;

@@ -119,19 +119,23 @@ resp::Reply* Replies::BeginReply(Session& session, const Request& request, Queue
 }
 
 void Replies::Executed(Session& session, QueuePlace place, Position position, bool logged) {
-  RequestQueue::Answer answer{.position = position, .ran = true, .logged = logged};
-  if (buffer_ == &spare_) answer.bytes.swap(spare_);
-  if (place == kNotQueued) {
-    End(session, request_, answer);
-    return notifications_.AfterCommand(session);
+  if (buffer_ == &spare_) {
+    TakeBuffered(session, place, {std::exchange(spare_, {}), position, /*ran=*/true, logged});
+  } else {
+    if (place != kNotQueued) session.queue.PopExecuted(position);
+    sessions_.EndReply(session, request_.sequence, position, logged);
   }
-  // Invalidations go straight into the output, so they can overtake a reply in a buffer.
-  const bool is_next = buffer_ != &spare_ || IsNext(session, place);
+  notifications_.AfterCommand(session);
+  if (place != kNotQueued) Advance(session);
+}
+
+void Replies::TakeBuffered(Session& session, QueuePlace place, RequestQueue::Answer answer) {
+  if (place == kNotQueued) return End(session, request_, answer);
+  // Invalidations go straight into the output, so they can overtake a reply that waits.
+  const bool is_next = IsNext(session, place);
   answer.untracked = !is_next;
   session.queue.SetAnswer(place, std::move(answer));
   is_next ? Pop(session) : sessions_.memory().Count(session);
-  notifications_.AfterCommand(session);
-  Advance(session);
 }
 
 // ---- other outcomes -----------------------------------------------------------------------------
@@ -220,8 +224,9 @@ void Replies::Advance(Session& session) {
 }
 
 void Replies::Pop(Session& session) {
-  RequestQueue::Item item = session.queue.PopAnswered();
-  End(session, item.request.With({}), item.answer);
+  const Request request = session.queue[session.queue.head()].request.With({});
+  RequestQueue::Answer answer = session.queue.PopAnswered();
+  End(session, request, answer);
 }
 
 void Replies::Retry(Session& session) {
@@ -239,7 +244,7 @@ void Replies::Retry(Session& session) {
   NoticeIdle(session);
 }
 
-// The reply is at the end of the output already, or in `answer`.
+// For a reply that was not written straight into the output.
 void Replies::End(Session& session, const Request& request, RequestQueue::Answer& answer) {
   if (session.blocked != nullptr && blocked_.GoesOnWaiting(session, answer.bytes)) return;
   if (!session.epilogues.empty()) RunEpilogue(session, request.sequence, answer.bytes);
@@ -248,8 +253,7 @@ void Replies::End(Session& session, const Request& request, RequestQueue::Answer
     session.output.append(answer.bytes);
   }
   if (answer.untracked) notifications_.tracking().Distrust(session);
-  session.position = answer.position;
-  sessions_.EndReply(session, request.sequence, answer.logged);
+  sessions_.EndReply(session, request.sequence, answer.position, answer.logged);
 }
 
 void Replies::RunEpilogue(Session& session, uint64_t sequence, std::string& reply) {

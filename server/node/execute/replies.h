@@ -6,8 +6,9 @@
 // head when its read index is applied, or just before this node applies the session's next write,
 // whichever comes first (server/node/execute/reads.h).
 //
-//   One exit.         Only End ends a reply. The head writes straight into the output, other items
-//                     into buffers of their own.
+//   One exit.         Only the head ends a reply. It writes straight into the output, other items
+//   into
+//                     buffers of their own.
 //   One destination.  All items go to the same place, in the same term and configuration.
 //   One retry.        If the head was not executed and nothing behind it has run, the whole queue
 //                     returns to the backlog. While a later outcome is open, the head waits. If a
@@ -109,6 +110,7 @@ class Replies {
   [[nodiscard]] bool IsNext(const Session& session, QueuePlace place) const;
   QueuePlace Push(Session& session, RequestQueue::Kind kind, const Request& request,
                   const store::CommandRow* row, size_t bytes);
+  void TakeBuffered(Session& session, QueuePlace place, RequestQueue::Answer answer);
   void SetAnswer(Session& session, QueuePlace place, RequestQueue::Answer answer);
   void SetError(Session& session, QueuePlace place, std::string_view error);
   void Pop(Session& session);

@@ -62,15 +62,20 @@ struct OwnedRequest {
   }
 };
 
-inline OwnedRequest Own(const Request& request) {
-  return {.argv = {request.argv.begin(), request.argv.end()},
-          .database = request.database,
+inline OwnedRequest WithoutArguments(const Request& request) {
+  return {.database = request.database,
           .protocol = request.protocol,
           .mute = request.mute,
           .sequence = request.sequence,
           .form = request.form,
           .tried = request.tried,
           .again = request.again};
+}
+
+inline OwnedRequest Own(const Request& request) {
+  OwnedRequest owned = WithoutArguments(request);
+  owned.argv.assign(request.argv.begin(), request.argv.end());
+  return owned;
 }
 
 }  // namespace kvorum::server

@@ -18,13 +18,12 @@ QueuePlace RequestQueue::Push(Kind kind, const Request& request, const store::Co
     first_ += std::exchange(head_, 0);
   }
   const QueuePlace place = first_ + items_.size();
-  Item& item = items_.emplace_back();
-  item.kind = kind;
-  item.row = row;
-  Request kept = request;
-  if (item.IsSent() || kind == Kind::kImmediate) kept.argv = {};
-  item.request = Own(kept);
-  item.bytes = bytes + kept.bytes();
+  Item& item = items_.emplace_back(kind, row, request);
+  item.bytes = bytes;
+  if (!item.IsSent() && kind != Kind::kImmediate) {
+    item.request.argv = std::vector<std::string>(request.argv.begin(), request.argv.end());
+    item.bytes += request.bytes();
+  }
   run_.bytes += item.bytes;
   if (item.IsSent()) ++run_.in_flight;
   if (item.IsUnansweredRead() && run_.reads++ == 0) run_.first_read = place;
@@ -53,17 +52,20 @@ RequestQueue::Item& RequestQueue::At(QueuePlace place) {
 
 void RequestQueue::SetAnswer(QueuePlace place, Answer answer) {
   Item& item = At(place);
+  NoteAnswered(place, answer.position);
+  item.bytes += answer.bytes.size();
+  run_.bytes += answer.bytes.size();
+  if (answer.ran) run_.last_ran = std::max(run_.last_ran, place);
+  item.answer = std::move(answer);
+}
+
+void RequestQueue::NoteAnswered(QueuePlace place, Position position) {
+  Item& item = items_[place - first_];
   KV_CHECK(item.state != State::kAnswered);
   const bool read = item.IsUnansweredRead();
   if (item.IsSent() && item.state == State::kOpen) --run_.in_flight;
   item.state = State::kAnswered;
-  item.bytes += answer.bytes.size();
-  run_.bytes += answer.bytes.size();
-  if (answer.ran) run_.last_ran = std::max(run_.last_ran, place);
-  if (item.kind == Kind::kWrite) {
-    run_.newest_write = std::max(run_.newest_write, answer.position.index);
-  }
-  item.answer = std::move(answer);
+  if (item.kind == Kind::kWrite) run_.newest_write = std::max(run_.newest_write, position.index);
   if (!read) return;
   KV_CHECK(place == run_.first_read);
   if (--run_.reads == 0) run_.cost = {};
@@ -86,12 +88,24 @@ void RequestQueue::RetryReads() {
   }
 }
 
-RequestQueue::Item RequestQueue::PopAnswered() {
-  Item item = std::move(At(head()));
-  KV_CHECK(item.state == State::kAnswered);
+RequestQueue::Answer RequestQueue::PopAnswered() {
+  KV_CHECK(holds_reply());
+  Answer answer = std::move(items_[head_].answer);
+  DropHead();
+  return answer;
+}
+
+void RequestQueue::PopExecuted(Position position) {
+  KV_CHECK(!empty());
+  NoteAnswered(head(), position);
+  DropHead();
+}
+
+void RequestQueue::DropHead() {
+  Item& item = items_[head_];
   run_.bytes -= item.bytes;
+  item.request.argv = std::vector<std::string>();
   if (++head_ == items_.size()) Clear();
-  return item;
 }
 
 std::vector<OwnedRequest> RequestQueue::TakeAll() {

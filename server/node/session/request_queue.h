@@ -66,9 +66,13 @@ class RequestQueue {
     size_t bytes = 0;  // of replies
   };
   struct Item {
-    Kind kind = Kind::kImmediate;
+    // Copies no arguments.
+    Item(Kind its_kind, const store::CommandRow* its_row, const Request& from)
+        : kind(its_kind), row(its_row), request(WithoutArguments(from)) {}
+
+    Kind kind;
     State state = State::kOpen;
-    const store::CommandRow* row = nullptr;
+    const store::CommandRow* row;
     OwnedRequest request;
     uint64_t ticket = 0;  // of a read: see replica::ReadLater; 0: its read index is applied
     Micros at = 0;        // when a read was admitted
@@ -146,7 +150,9 @@ class RequestQueue {
   void RetryReads();
 
   // ---- the exits --------------------------------------------------------------------------------
-  Item PopAnswered();
+  Answer PopAnswered();
+  // The head has written its reply straight into the output.
+  void PopExecuted(Position position);
   // All requests, for the backlog. Nothing may be in flight or have run.
   std::vector<OwnedRequest> TakeAll();
 
@@ -171,6 +177,8 @@ class RequestQueue {
   };
 
   Item& At(QueuePlace place);
+  void NoteAnswered(QueuePlace place, Position position);
+  void DropHead();
   void Clear();
 
   std::vector<Item> items_;  // those before head_ have left

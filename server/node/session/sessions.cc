@@ -147,7 +147,8 @@ bool Sessions::TakesReply(Session& session) {
   return !session.kill_now;
 }
 
-void Sessions::EndReply(Session& session, uint64_t sequence, bool logged) {
+void Sessions::EndReply(Session& session, uint64_t sequence, Position position, bool logged) {
+  session.position = position;
   ++session.commands;
   if (observer_) observer_(session, sequence);
   if (session.link != nullptr) return session.link->ReplyEnded(session, sequence, logged);

@@ -65,7 +65,7 @@ class Sessions {
   // refused for its size, because the client had no chance to read the ones before it.
   [[nodiscard]] bool TakesReply(Session& session);
   // The reply to this request is complete in the output, or was muted. Only Replies calls it.
-  void EndReply(Session& session, uint64_t sequence, bool logged);
+  void EndReply(Session& session, uint64_t sequence, Position position, bool logged);
   // For the simulator, which checks the order and the position of every reply.
   using ReplyObserver = std::function<void(const Session&, uint64_t sequence)>;
   void ObserveReplies(ReplyObserver observer) { observer_ = std::move(observer); }
