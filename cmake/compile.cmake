@@ -60,6 +60,14 @@ function(kvorum_optimize_less name)
   target_compile_options(${name} PRIVATE $<$<CONFIG:Release>:-O1>)
 endfunction()
 
+# In a unit of many sources, g++ uses up its budget for inlining, and then calls even the smallest
+# functions. For the folders on the path of every request.
+function(kvorum_inline_more name)
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND NOT KVORUM_SANITIZE)
+    target_compile_options(${name} PRIVATE $<$<CONFIG:Release>:--param=inline-unit-growth=100>)
+  endif()
+endfunction()
+
 # kvorum_library(<folder> [COLD] SOURCES ... LINK ... PRECOMPILED ...): the only target of a folder.
 # COLD: its speed does not matter, see kvorum_optimize_less.
 function(kvorum_library name)

@@ -1,4 +1,5 @@
 list(APPEND KVORUM_COMMON_NAMES AddPacked CheckFlush Unpack kSubcommands)
+set(KVORUM_HOT_SOURCES "^(keyspace/|command/call|entry/envelope|machine|strings/strings)")
 kvorum_library(store
   SOURCES
     command/call.cc
@@ -166,3 +167,4 @@ set(metered _Z12luaS_newlstrP9lua_StatePKcm _Z10luaO_str2dPKcPd _Z10luaD_throwP9
   luaL_addlstring luaL_prepbuffer luaL_pushresult lua_rawgeti lua_rawseti lua_next)
 list(TRANSFORM metered PREPEND "LINKER:--wrap=")
 target_link_options(kvorum_store INTERFACE ${metered} LINKER:--undefined=__wrap_strcoll)
+kvorum_inline_more(kvorum_store)

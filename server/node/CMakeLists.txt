@@ -18,3 +18,4 @@ kvorum_library(node
     session/statistics.cc
     context/event_log.cc
   LINK kvorum_config kvorum_replica kvorum_store kvorum_disk kvorum_raft kvorum_resp kvorum_base)
+kvorum_inline_more(kvorum_node)
