@@ -72,9 +72,10 @@ std::optional<Steps> StepsOf(LocalCall& call, OpenTransaction& transaction) {
       std::min(kMaxTransactionBytes - transaction.bytes, call.node.machine().most_reply_bytes());
   size_t reply_bytes = 0;
   Steps steps;
+  steps.encoded.reserve(transaction.queued.size());
   for (std::vector<std::string>& waiting : transaction.queued) {
     const std::vector<std::string> queued = std::move(waiting);  // freed after this step
-    const std::vector<std::string_view> argv(queued.begin(), queued.end());
+    const BorrowedArgv argv(queued.begin(), queued.end());
     resp::Reply ignored = resp::Reply::Discard();
     const CommandRow* const row = call.node.commands().Resolve(argv, ignored);
     call.node.notifications().Show(session, session.database, *row, argv, call.node.WallMicros());
@@ -103,6 +104,7 @@ void WithholdReplies(LocalCall& call, Steps& steps) {
 
 // Whether CLIENT PAUSE holds one of the commands.
 bool IsPaused(const LocalCall& call, const OpenTransaction& transaction) {
+  if (call.node.pause().until() == Pause::kNever) return false;
   return std::any_of(transaction.queued.begin(), transaction.queued.end(),
                      [&](const std::vector<std::string>& queued) {
                        const std::vector<std::string_view> argv(queued.begin(), queued.end());
@@ -141,8 +143,10 @@ void Propose(LocalCall& call, const OpenTransaction& transaction, uint8_t databa
                        .mute = call.mute,
                        .sequence = call.sequence,
                        .form = store::ExecRow().opcode};
-  request.argv = {std::string(store::ExecRow().name), std::move(steps.first_key),
-                  TakeWatches(call)};
+  request.argv.reserve(store::kExecWatchesAt + 1 + steps.encoded.size());
+  request.argv.emplace_back(store::ExecRow().name);
+  request.argv.push_back(std::move(steps.first_key));
+  request.argv.push_back(TakeWatches(call));
   std::ranges::move(steps.encoded, std::back_inserter(request.argv));
   if (call.session.watched.empty()) {
     call.next = next::Instead{std::move(request)};

@@ -51,9 +51,8 @@ void Input::Process(Session& session) {
     }
     session.last_active = around_.now().boot_us;
     // EXEC puts the command that replaces it into the backlog.
-    while (ProcessBacklog(session)) {
-      ProcessInput(session);
-      if (session.backlog.empty() || session.stall != Stall::kNone) break;
+    while (ProcessBacklog(session) && ProcessInput(session)) {
+      if (session.backlog.empty()) break;
     }
     session.input_waits = session.stall != Stall::kNone || budget_.ShareIsOver();
     if (budget_.ShareIsOver() && session.stall == Stall::kNone) sessions_.MarkDirty(session);
@@ -116,7 +115,9 @@ void Input::FetchAhead(const Session& session) const {
   if (count > 1) around_.machine().Prefetch(session.database, std::span(keys).first(count));
 }
 
-void Input::ProcessInput(Session& session) {
+// False: a request has stalled.
+bool Input::ProcessInput(Session& session) {
+  bool stalled = false;
   for (size_t done = 0;
        !budget_.ShareIsOver() && replies_.GoesOn(session) && session.ParsesMore() &&
        session.backlog.empty() && session.parsed < session.input.size();
@@ -134,6 +135,7 @@ void Input::ProcessInput(Session& session) {
     }
     if (result.kind != resp::ParseResult::Kind::kCommand) {
       ProtocolError(session, result);
+      stalled = session.parse_failed;
       break;
     }
     const bool mute = session.reply_mode != ReplyMode::kOn;
@@ -142,6 +144,7 @@ void Input::ProcessInput(Session& session) {
                           ++session.last_sequence};
     if (dispatcher_.Dispatch(session, request) == Verdict::kDone) continue;
     session.backlog.Insert(Own(request));
+    stalled = true;
     break;
   }
   // Executed bytes leave the buffer. Moving the rest is cheap when it is small.
@@ -154,8 +157,9 @@ void Input::ProcessInput(Session& session) {
     session.parsed = 0;
     // A large request that has to wait is in the backlog now, and must not take its memory twice.
     const bool oversized = session.input.capacity() > session.input.size() + 2 * kKeptBufferBytes;
-    if (oversized && !session.backlog.empty()) session.input.shrink_to_fit();
+    if (oversized && stalled) session.input.shrink_to_fit();
   }
+  return !stalled;
 }
 
 void Input::ProtocolError(Session& session, const resp::ParseResult& result) {

@@ -30,7 +30,7 @@ class Input {
  private:
   void Process(Session& session);
   void WaitForLink(Session& session);
-  void ProcessInput(Session& session);
+  bool ProcessInput(Session& session);
   void FetchAhead(std::span<Session* const> sessions) const;
   void FetchAhead(const Session& session) const;
   void ProtocolError(Session& session, const resp::ParseResult& result);
