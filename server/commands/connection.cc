@@ -29,7 +29,10 @@ bool Authenticate(LocalCall& call, std::string_view user, std::string_view passw
     if (session.users_fresh == call.sequence) session.Confirm();
     return true;
   }
-  call.node.dispatcher().WrongPassword(session);
+  // A joining node that does not know the user yet has tested no guess.
+  if (!access.IsLoadingUsers() || store::FindUser(access.table(), user) != nullptr) {
+    call.node.dispatcher().WrongPassword(session);
+  }
   // The password may be right. Clients retry after LOADING, but not after WRONGPASS.
   if (access.IsLoadingUsers()) return call.reply.Error(Access::kErrLoadingUsers), false;
   access.NoteWrongPassword(session, user);

@@ -284,5 +284,14 @@ TEST_F(BadInputs, Line53FullDisk) {
             "-MISCONF Errors writing to the AOF file: No space left on device\r\n$-1\r\n");
 }
 
+TEST(JoiningNode, DoesNotTakeLoginsOfUsersThatItLacksForGuesses) {
+  OneNode node;
+  node.node().config().users_known_at = Index(1000);
+  TestClient& client = node.Connect();
+  for (uint32_t i = 0; i < 2 * GuessGuard::kFree; ++i) {
+    EXPECT_TRUE(node.Send(client, "AUTH app right\r\n").starts_with("-LOADING")) << i;
+  }
+}
+
 }  // namespace
 }  // namespace kvorum::server
