@@ -82,8 +82,8 @@ void Relay::Leave(NodeId host, uint64_t visit) {
   around_.wire().SendToPeer(host, RelayLeft{carrier_.start(), visit});
 }
 
-void Relay::OnReplies(NodeId from, RelayReplies message) {
-  for (RelayedReply& reply : message.replies) {
+void Relay::OnReplies(NodeId from, const RelayReplies& message) {
+  for (const RelayedReply& reply : message.replies) {
     const auto found = visits_.find(reply.visit);
     if (reply.start != carrier_.start() || found == visits_.end() || found->second.host != from)
       continue;

@@ -40,7 +40,7 @@ class Relay {
   // Call it once a turn.
   void Send();
 
-  void OnReplies(NodeId from, RelayReplies message);
+  void OnReplies(NodeId from, const RelayReplies& message);
   void OnLinkReset(NodeId host);
   // Gives up hosts that have been silent for indoubt-timeout, or are members no more.
   void GiveUpSilent();
