@@ -258,6 +258,7 @@ void Node::EndTurn(Now time) {
 
 void Node::TendGroups() {
   parts_->slots.NoticeScripts();
+  parts_->slots.NoticeSplit();
   if (parts_->group_teller.Tell(draining())) {
     parts_->relay.GiveUpSilent();
     parts_->replies.Resume(Stall::kParked);

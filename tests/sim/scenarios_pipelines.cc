@@ -67,6 +67,7 @@ struct Stage {
   Piped client;
 };
 
+// A new connection starts with few requests, and the end of a turn may split the rest.
 void FewCommits(Lab& lab) {
   const NodeId leader = lab.Begin();
   int count = 0;
@@ -85,7 +86,7 @@ void FewCommits(Lab& lab) {
     client.Send(requests);
     client.Expect(replies);
     const uint64_t entries = lab.node(leader).node().member().core().log().last_index() - before;
-    lab.Expect(entries <= 3, "at most three entries, not " + std::to_string(entries));
+    lab.Expect(entries <= 5, "at most five entries, not " + std::to_string(entries));
   }
 }
 

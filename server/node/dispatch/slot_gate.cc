@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/node/dispatch/slot_gate.h"
 
+#include <algorithm>
+
 #include "server/node/cluster/group_map.h"
 #include "server/node/cluster/neighbours.h"
 #include "server/node/dispatch/router.h"
@@ -83,9 +85,22 @@ std::optional<std::string> SlotGate::Queue(Session& session, const Request& requ
 
 // A follower that does not know of the split may have let this write pass reads whose slot is
 // closed by the time that the write is applied.
-bool SlotGate::MissesSplit(const Session& session, const store::CommandRow& row) const {
-  return row.route == store::Route::kWrite && around_.IsSplitting() &&
-         session.remote.acknowledged < around_.member().core().configuration_index();
+bool SlotGate::MissesSplit(const Session& session, const store::CommandRow& row) {
+  NoticeSplit();
+  return row.route == store::Route::kWrite && session.remote.acknowledged < split_at_;
+}
+
+// A split may be over before the slowest follower has heard of it.
+void SlotGate::NoticeSplit() {
+  const Micros now = around_.now().boot_us;
+  if (around_.IsSplitting()) {
+    split_at_ = around_.member().core().configuration_index();
+    split_until_ = now + Micros{around_.config().indoubt_timeout_ms} * 1000;
+  } else if (now >= split_until_) {
+    split_at_ = Index();
+  } else {
+    split_at_ = std::min(split_at_, around_.member().core().configuration_index());  // if truncated
+  }
 }
 
 std::optional<Verdict> SlotGate::Decide(Session& session, const Request& request,

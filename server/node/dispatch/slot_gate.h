@@ -47,7 +47,8 @@ class SlotGate {
   // Nothing: the request runs in this group.
   std::optional<Verdict> Pass(Session& session, const Request& request,
                               const store::CommandRow& row) {
-    if (!session.remote.sent_back && !session.across.waits && IsPlainlyHere(request, row))
+    if (!session.remote.sent_back && !session.across.waits && split_at_ == Index() &&
+        IsPlainlyHere(request, row))
       return std::nullopt;
     return Decide(session, request, row);
   }
@@ -58,8 +59,9 @@ class SlotGate {
   // Counts a request with several slots, and returns whether it gets CROSSSLOT.
   bool RefusesSeveral(Session& session, uint64_t sequence);
 
-  // Call it once a turn.
+  // Call these once a turn.
   void NoticeScripts();
+  void NoticeSplit();
   // When a request or a script has last used several slots, and was not refused.
   [[nodiscard]] std::optional<Micros> several_at() const { return several_at_; }
 
@@ -85,7 +87,7 @@ class SlotGate {
                                 const store::CommandRow& row);
   Place PlaceOf(Session& session, const Request& request, const store::CommandRow& row);
   [[nodiscard]] Place PlaceOf(const Session& session, uint16_t slot) const;
-  [[nodiscard]] bool MissesSplit(const Session& session, const store::CommandRow& row) const;
+  [[nodiscard]] bool MissesSplit(const Session& session, const store::CommandRow& row);
   Verdict Redirect(Session& session, const Request& request, std::string_view moved);
   Verdict RelayTo(NodeId host, Session& session, const Request& request,
                   const store::CommandRow& row);
@@ -102,6 +104,8 @@ class SlotGate {
   Router& router_;
   std::optional<Micros> several_at_;
   uint64_t undeclared_seen_ = 0;
+  Index split_at_;  // an entry of a split that is open, or was until lately
+  Micros split_until_ = 0;
 };
 
 }  // namespace kvorum::server
