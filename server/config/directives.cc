@@ -348,7 +348,7 @@ constexpr Directive kClientBuffers[] = {
         kRuntime),
     {"maxmemory-clients",
      "Limit for all client buffers together: bytes, or a percentage of maxmemory. 0: no limit. "
-     "auto: a quarter of the machine's memory.",
+     "auto: a quarter of the machine's memory, or less if the data nearly fills it.",
      SetClientMemory, GetClientMemory, kRuntime},
     Bytes<&C::output_soft_limit, 64 * 1024, kMaxBytes>(
         "output-soft-limit", "Bytes of unread replies at which a client's next commands wait.",

@@ -51,7 +51,7 @@ inline constexpr size_t kShareReplyBytes = size_t{1} << 20;
 inline constexpr Micros kBatchUs = 2'000;
 
 // A larger request or transaction is refused if the node lacks the memory for its copies.
-inline constexpr size_t kAlwaysFitsBytes = size_t{16} << 20;
+inline constexpr size_t kAlwaysFitsBytes = size_t{4} << 20;
 
 // The size of all commands between MULTI and EXEC together, because they travel as one request.
 inline constexpr size_t kMaxTransactionBytes = size_t{512} << 20;

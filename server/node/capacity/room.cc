@@ -33,7 +33,13 @@ uint64_t Room::Limit() const {
 }
 
 uint64_t Room::ClientsLimit() const {
-  const uint64_t bytes = ClientMemoryLimit(around_.config(), Limit());
+  constexpr uint64_t kLeastByDefault = uint64_t{32} << 20;
+  uint64_t bytes = ClientMemoryLimit(around_.config(), Limit());
+  // The default must leave room for the log and for copies when the data has filled the machine.
+  if (!around_.config().maxmemory_clients) {
+    const uint64_t free = MemoryBesideData(Facts(around_.config().machine_memory));
+    bytes = std::min(bytes, std::max(free / 3, kLeastByDefault));
+  }
   return bytes == 0 ? 0 : std::max<uint64_t>(bytes, kLeastClientMemoryBytes);
 }
 
