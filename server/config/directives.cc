@@ -235,7 +235,9 @@ std::string GetClientMemory(const Config& config) {
 
 constexpr Directive kMembership[] = {
     {"node-id", "This node's id in cluster-nodes.", SetNodeId, GetNodeId},
-    {"cluster-nodes", "The members at bootstrap: 1=host:port@peer-port 2=... Empty: a single node.",
+    {"cluster-nodes",
+     "The members at the first start, each written as id=host:port@peer-port. Empty: a single "
+     "node.",
      SetClusterNodes, GetClusterNodes, false, true},
     Text<&C::join>(
         "join",
@@ -244,7 +246,8 @@ constexpr Directive kMembership[] = {
         "learner",
         "With join: stay a learner (non-voter), for example to become part of a new shard."),
     {.name = "cluster-group",
-     .doc = "Bootstrap several shards, one line each: 0-8191 1=host:port@peer-port ...",
+     .doc = "Starts a cluster with several shards. Write one line for each shard: its slots, such "
+            "as 0-8191, and then its members as in cluster-nodes.",
      .set = SetFirstGroups,
      .get = GetFirstGroups,
      .list = true,
@@ -259,12 +262,14 @@ constexpr Directive kMembership[] = {
     Number<&C::cluster_id, 0, UINT64_MAX>(
         "cluster-id", "Number that all members of a cluster share. 0: derived from the node ids."),
     {"cluster-secret",
-     "Shared secret for peer authentication, at least 16 characters. A second one is accepted "
-     "during rotation.",
+     "Shared secret for peer authentication, at least 16 characters. To rotate it, give two "
+     "values, the new secret and then the old one: the node accepts both.",
      SetClusterSecret, GetClusterSecret, false, true, true},
     {"cluster-secret-file", "File that contains cluster-secret.", SetClusterSecretFile,
      GetText<&C::cluster_secret_file>},
-    {"cluster-trust", "Networks whose peers are trusted without cluster-secret: 10.1.0.0/16 ...",
+    {"cluster-trust",
+     "Networks whose peers may connect without cluster-secret, for example 10.1.0.0/16. Separate "
+     "several with spaces.",
      SetClusterTrust, GetClusterTrust, false, true},
     {"dir", "Data directory, for the write-ahead log (WAL), snapshots and the node's identity.",
      SetDir, GetText<&C::dir>},
