@@ -14,7 +14,7 @@ import time
 import unittest
 from pathlib import Path
 
-from kvorum_cluster import Client, Cluster, ReplyError, free_port, wait_until
+from kvorum_cluster import LEVEL, Client, Cluster, ReplyError, free_port, wait_until
 from redis_server import Redis, content, differences, fill, info
 
 SERVER = sys.argv.pop(1)
@@ -39,6 +39,12 @@ class Journey(unittest.TestCase):
     def loaded(self, cluster, number=1):
         client = self.connect(cluster, number)
         wait_until(lambda: client("DBSIZE") >= 0, "the end of the import")
+
+        def has_level():
+            fields = client("RAFT", "INFO")
+            return fields[fields.index(b"feature_level") + 1] == LEVEL
+        # A new cluster does not know REPLICAOF before that.
+        wait_until(has_level, "the newest feature level")
         return client
 
     def error_of(self, client):
