@@ -300,6 +300,9 @@ void Core::ContinueTransfer(Leader& leader, Output& out) {
   if (!leader.transfer || leader.transfer->told) return;
   const Peer* target = FindPeer(leader.transfer->target);
   if (target == nullptr || target->progress.match() != log_.last_index()) return;
+  // Clients get their replies from this leader, before they hear of the next one. But its disk may
+  // be the reason for the transfer, so it waits only for half of its time.
+  if (commit() != log_.last_index() && now_ < leader.transfer->deadline - timeout_us_ / 2) return;
   // From here on no read uses the lease: every promise excepts the target.
   leader.lease_released = true;
   leader.transfer->told = true;
