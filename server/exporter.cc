@@ -157,6 +157,9 @@ void Exporter::AddClients() {
   catalog_.Add("kvorum_parked_total", "Times a client had to wait for a leader.",
                stats.parked_total);
   catalog_.Add("kvorum_park_timeouts_total", "Commands answered CLUSTERDOWN.", stats.park_timeouts);
+  catalog_.Add("kvorum_abandoned_commands_total",
+               "Delayed commands that were not executed because their client had closed.",
+               stats.abandoned);
   catalog_.Add("kvorum_redirected_total", "Commands answered MOVED.", stats.redirected);
   catalog_.Add("kvorum_forwarded_total", "Commands forwarded to the leader.", stats.forwarded);
   catalog_.Add("kvorum_forwards_resent_total", "Forwarded commands that were retried.",

@@ -10,6 +10,7 @@
 #include "server/commands/subcommands.h"
 #include "server/config/boot.h"
 #include "server/node/cluster/group_map.h"
+#include "server/node/cluster/leader_watch.h"
 #include "server/node/cluster/neighbours.h"
 #include "store/keyspace/slot.h"
 
@@ -19,9 +20,10 @@ namespace {
 constexpr int64_t kLastSlot = store::kSlots - 1;
 
 void Slots(LocalCall& call) {
-  const std::vector<Shard> shards = ShardsOf(call);
+  std::vector<Shard> shards = ShardsOf(call);
   std::map<uint16_t, std::pair<uint16_t, const Shard*>> ranges;
-  for (const Shard& shard : shards) {
+  for (Shard& shard : shards) {
+    std::erase_if(shard.members, [](const Shard::Member& one) { return one.failed && !one.leads; });
     for (const SlotRange range : shard.slots.ranges) ranges[range.first] = {range.last, &shard};
   }
   call.reply.Array(ranges.size());
@@ -69,7 +71,7 @@ void ReplyShard(LocalCall& call, const Shard& shard) {
     call.reply.Bulk("replication-offset");
     call.reply.Integer(static_cast<int64_t>(member.offset.value()));
     call.reply.Bulk("health");
-    call.reply.Bulk(member.connected ? "online" : "fail");
+    call.reply.Bulk(member.connected && !member.failed ? "online" : "fail");
   }
 }
 
@@ -87,7 +89,9 @@ std::string LineOf(Node& node, const Shard::Member& member, const Shard& shard) 
   std::string text = member.name + " " + member.address.host + ":" +
                      std::to_string(member.address.port) + "@" + std::to_string(peer_port) + " ";
   if (member.id == core.id()) text += "myself,";
-  text += member.leads ? "master -" : "slave " + shard.members.front().name;
+  text += member.leads ? "master" : "slave";
+  if (member.failed) text += ",fail";
+  text += member.leads ? " -" : " " + shard.members.front().name;
   text += " 0 0 " + std::to_string(shard.term.value()) +
           (member.connected ? " connected" : " disconnected");
   if (member.leads) text += " " + shard.slots.Text();
@@ -143,15 +147,17 @@ void Links(LocalCall& call) {
 
 void Info(LocalCall& call) {
   const raft::Core& core = call.node.member().core();
-  const bool ok = call.node.last_leader() != NodeId();
+  const bool ok = call.node.leader_watch().NamedLeader() != NodeId();
   const std::vector<Shard> shards = ShardsOf(call);
   size_t slots = 0;
   size_t failing = 0;
+  size_t failed = 0;
   size_t nodes = 0;
   Term newest;
   for (const Shard& shard : shards) {
     slots += shard.slots.size();
     if (!shard.own && !shard.up) failing += shard.slots.size();
+    if (shard.own && call.node.leader_watch().cut_off()) failed += shard.slots.size();
     nodes += shard.members.size();
     newest = std::max(newest, shard.term);
   }
@@ -160,9 +166,9 @@ void Info(LocalCall& call) {
     text += "cluster_" + name + ":" + std::to_string(value) + "\r\n";
   };
   add("slots_assigned", slots);
-  add("slots_ok", slots - failing);
+  add("slots_ok", slots - failing - failed);
   add("slots_pfail", failing);
-  add("slots_fail", 0);
+  add("slots_fail", failed);
   add("known_nodes", nodes);
   add("size", shards.size());
   add("current_epoch", newest.value());

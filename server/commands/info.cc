@@ -13,6 +13,7 @@
 #include "server/config/boot.h"
 #include "server/config/version.h"
 #include "server/node/capacity/room.h"
+#include "server/node/cluster/leader_watch.h"
 #include "server/node/cluster/neighbours.h"
 #include "server/node/forward/carrier.h"
 #include "server/node/migration/importer.h"
@@ -310,7 +311,7 @@ void Replication(const Scene& scene, Lines& lines) {
   if (master) {
     AddFollowers(scene, lines);
   } else {
-    const NodeId leader = scene.node.last_leader();
+    const NodeId leader = scene.node.leader_watch().Followed();
     const bool up = core.leader() != NodeId() && scene.node.wire().IsConnected(core.leader());
     const Address address = scene.node.neighbours().AddressOf(leader, scene.tls);
     lines.Add("master_host", address.host);

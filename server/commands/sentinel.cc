@@ -21,6 +21,7 @@
 #include "server/commands/local_call.h"
 #include "server/config/boot.h"
 #include "server/config/cluster_nodes.h"
+#include "server/node/cluster/leader_watch.h"
 #include "server/node/cluster/neighbours.h"
 
 namespace kvorum::server {
@@ -57,7 +58,8 @@ bool IsOurs(const LocalCall& call, std::string_view name) {
 }
 
 bool IsLinked(const Node& node, NodeId id) {
-  return id == node.config().node_id || node.wire().IsConnected(id);
+  return id == node.config().node_id ||
+         (node.wire().IsConnected(id) && !node.liveness().HasFailed(id));
 }
 
 std::vector<NodeId> MembersBut(const Node& node, NodeId one) {
@@ -93,8 +95,9 @@ void WriteMaster(LocalCall& call) {
   const Node& node = call.node;
   const raft::Core& core = node.member().core();
   const bool led = core.leader() != NodeId();
-  SentinelFields fields = FieldsOf(call, node.last_leader(), node.config().sentinel_master_name,
-                                   led ? "master" : "s_down,o_down,master");
+  SentinelFields fields =
+      FieldsOf(call, node.leader_watch().NamedLeader(), node.config().sentinel_master_name,
+               led ? "master" : "s_down,o_down,master");
   const auto members = static_cast<int64_t>(core.configuration().Members().size());
   fields.Add("info-refresh", 0);
   fields.Add("role-reported", "master");
@@ -109,21 +112,21 @@ void WriteMaster(LocalCall& call) {
 }
 
 void Masters(LocalCall& call) {
-  const bool known = call.node.last_leader() != NodeId();
+  const bool known = call.node.leader_watch().NamedLeader() != NodeId();
   call.reply.Array(known ? 1 : 0);
   if (known) WriteMaster(call);
 }
 
 void Master(LocalCall& call) {
-  if (!IsOurs(call, call.argv[2]) || call.node.last_leader() == NodeId()) {
+  if (!IsOurs(call, call.argv[2]) || call.node.leader_watch().NamedLeader() == NodeId()) {
     return call.reply.Error(kErrName);
   }
   WriteMaster(call);
 }
 
 void GetMasterAddress(LocalCall& call) {
-  // A node that has not heard of a leader yet says nothing, so that its clients ask another one.
-  const NodeId leader = call.node.last_leader();
+  // A node that knows of no recent leader says nothing, so that its clients ask another one.
+  const NodeId leader = call.node.leader_watch().NamedLeader();
   if (!IsOurs(call, call.argv[2]) || leader == NodeId()) return call.reply.NullArray();
   const Address address = call.node.neighbours().AddressOf(leader, call.session.tls);
   call.reply.Array(2);
@@ -135,8 +138,9 @@ void Replicas(LocalCall& call) {
   const Node& node = call.node;
   if (!IsOurs(call, call.argv[2])) return call.reply.Error(kErrName);
   const raft::Core& core = node.member().core();
-  const Address master = node.neighbours().AddressOf(node.last_leader(), call.session.tls);
-  const std::vector<NodeId> replicas = MembersBut(node, node.last_leader());
+  const Address master =
+      node.neighbours().AddressOf(node.leader_watch().NamedLeader(), call.session.tls);
+  const std::vector<NodeId> replicas = MembersBut(node, node.leader_watch().NamedLeader());
   call.reply.Array(replicas.size());
   for (const NodeId id : replicas) {
     const bool linked = IsLinked(node, id);

@@ -6,6 +6,7 @@
 #include "server/commands/families.h"
 #include "server/commands/info.h"
 #include "server/commands/local_call.h"
+#include "server/node/cluster/leader_watch.h"
 #include "server/node/cluster/neighbours.h"
 #include "store/command/options.h"
 
@@ -57,7 +58,7 @@ void Role(LocalCall& call) {
     return WriteReplicas(call, core);
   }
   const Address address =
-      call.node.neighbours().AddressOf(call.node.last_leader(), call.session.tls);
+      call.node.neighbours().AddressOf(call.node.leader_watch().Followed(), call.session.tls);
   const bool known = core.leader() != NodeId();
   call.reply.Array(5);
   call.reply.Bulk("slave");

@@ -9,6 +9,7 @@
 #include "server/config/boot.h"
 #include "server/node/cluster/group_map.h"
 #include "server/node/cluster/group_teller.h"
+#include "server/node/cluster/leader_watch.h"
 #include "server/node/cluster/neighbours.h"
 
 namespace kvorum::server {
@@ -16,10 +17,22 @@ namespace {
 
 Shard::Member& AddMember(const LocalCall& call, Shard& shard, NodeId id, NodeId master) {
   const Node& node = call.node;
-  return *shard.members.insert(id == master ? shard.members.begin() : shard.members.end(),
-                               {id, ClusterNodeName(ClusterIdOf(node.config()), id),
-                                node.neighbours().AddressOf(id, call.session.tls), id == master,
-                                id == node.config().node_id || node.wire().IsConnected(id)});
+  return *shard.members.insert(
+      id == master ? shard.members.begin() : shard.members.end(),
+      {id, ClusterNodeName(ClusterIdOf(node.config()), id),
+       node.neighbours().AddressOf(id, call.session.tls), id == master,
+       id == node.config().node_id || node.wire().IsConnected(id), node.liveness().HasFailed(id)});
+}
+
+// Before the first leader is known, any member will do, if all nodes name the same one.
+NodeId MasterAmong(const Node& node, const raft::Configuration::Ids& ids) {
+  const LeaderWatch& watch = node.leader_watch();
+  const NodeId self = node.config().node_id;
+  const NodeId master =
+      std::ranges::count(ids, watch.last_leader()) > 0 ? watch.last_leader() : ids.front();
+  if (master != self || !watch.cut_off()) return master;
+  const auto other = std::ranges::find_if(ids, [self](NodeId id) { return id != self; });
+  return other == ids.end() ? self : *other;
 }
 
 // A follower does not know the logs of the others, so it names the index that a majority certainly
@@ -40,9 +53,7 @@ Shard OwnShard(const LocalCall& call) {
   }
   std::erase_if(ids, [&](NodeId id) { return groups.far_nodes().contains(id); });
   if (ids.empty()) ids = {core.id()};  // this node joins, and has not heard from the leader yet
-  // Before the first leader is known, any member will do, if all nodes name the same one.
-  const NodeId master =
-      std::ranges::count(ids, node.last_leader()) > 0 ? node.last_leader() : ids.front();
+  const NodeId master = MasterAmong(node, ids);
   for (const NodeId id : ids) {
     const raft::Progress* progress = core.ProgressOf(id);
     AddMember(call, shard, id, master).offset = id == core.id()       ? core.log().last_index()

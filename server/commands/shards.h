@@ -3,6 +3,7 @@
 // The groups of the cluster in the terms of Redis Cluster: a leader is a master, and the other
 // members are its replicas. All nodes give the same answers, because clients compare them. During
 // an election they go on naming a master, because clients give up when they are told of none.
+// A node that is cut off names another member, which can redirect the client.
 #pragma once
 
 #include <string>
@@ -20,6 +21,7 @@ struct Shard {
     Address address;
     bool leads = false;
     bool connected = true;
+    bool failed = false;  // server/node/cluster/liveness.h
     Index offset{};
   };
 

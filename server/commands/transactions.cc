@@ -11,6 +11,7 @@
 #include "server/commands/local_call.h"
 #include "server/config/limits.h"
 #include "server/node/acl/access.h"
+#include "server/node/cluster/leader_watch.h"
 #include "server/node/dispatch/dispatcher.h"
 #include "server/node/dispatch/slot_gate.h"
 #include "server/node/execute/blocked_clients.h"
@@ -212,8 +213,11 @@ void Exec(LocalCall& call) {
     watchers.Unwatch(session);
     return call.reply.Error("EXECABORT SELECT within a transaction that has watched keys");
   }
-  // This node may not have applied a change of a watched key yet.
-  if (steps->needs_log || watches) return Propose(call, *transaction, database, *steps);
+  // This node may not have applied a change of a watched key yet. And while it is cut off, messages
+  // would reach no subscriber.
+  const bool unheard =
+      call.node.leader_watch().cut_off() && session.epilogues.contains(call.sequence);
+  if (steps->needs_log || watches || unheard) return Propose(call, *transaction, database, *steps);
   watchers.Unwatch(session);
   call.reply.Array(steps->encoded.size());
   for (const std::string& step : steps->encoded) call.reply.Raw(std::string_view(step).substr(1));

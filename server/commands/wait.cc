@@ -7,6 +7,7 @@
 
 #include "server/commands/families.h"
 #include "server/commands/local_call.h"
+#include "server/node/cluster/leader_watch.h"
 #include "server/node/cluster/neighbours.h"
 #include "server/node/execute/wait_list.h"
 
@@ -73,7 +74,7 @@ void WaitFor(LocalCall& call, size_t wanted, Micros deadline, bool array) {
   const raft::Core& core = call.node.member().core();
   const size_t have = FollowersAt(core, session.last_write);
   const bool expired = deadline != 0 && call.node.now().boot_us >= deadline;
-  const bool patient = !expired && !call.in_transaction;
+  const bool patient = !expired && !call.in_transaction && !call.node.leader_watch().cut_off();
   if (!core.IsLeader() && patient && !call.node.neighbours().Removed()) {
     if (core.leader() != NodeId()) return AskLeader(call, deadline);
     call.next = next::Again{Stall::kRoom};  // there will be a leader soon

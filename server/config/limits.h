@@ -97,6 +97,28 @@ inline constexpr Micros kTellFeatureEveryUs = 300'000;
 // them who leads now.
 inline constexpr Micros kRedirectPatienceUs = 1'000'000;
 
+// A process was paused if so much time lies between two readings of its clock. An idle one reads it
+// four times a second. It then needs up to kCatchUpAfterPauseUs to look at all its sockets.
+inline constexpr Micros kPausedUs = 500'000;
+inline constexpr Micros kCatchUpAfterPauseUs = 250'000;
+
+// A node is cut off only after so many election timeouts, however short election-park-timeout is.
+// While it hears no majority, commands then wait for kCutOffParkUs. It disconnects new subscribers
+// every kDismissEveryUs.
+inline constexpr Micros kOrdinaryElectionTimeouts = 4;
+inline constexpr Micros kCutOffParkUs = 100'000;
+inline constexpr Micros kDismissEveryUs = 1'000'000;
+
+// Without a leader, a blocking command is answered so long after its timeout. That outlasts most
+// elections, and some libraries wait only half a second longer than the timeout.
+inline constexpr Micros kBlockingGraceUs = 300'000;
+
+// Nodes send each other their status once a second. A node is silent after kSilentAfterS seconds
+// without a message, and is reported as failed after kFailedAfterS.
+inline constexpr Micros kReportSilenceEveryUs = 1'000'000;
+inline constexpr uint32_t kSilentAfterS = 3;
+inline constexpr uint32_t kFailedAfterS = 5;
+
 // Peer frames. Each carries one message. The largest is an entry with one huge value.
 inline constexpr size_t kMaxFrameBytes = size_t{600} << 20;
 // The largest request, as the parser counts. It must fit into a frame, in a batch or carried.

@@ -40,7 +40,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   // Afterwards: waits for the socket if it did not accept all, closes if the session wants to end,
   // and reads again if the session wants input.
   void Transmitted();
-  // The client sends no more, but this node does not read what it has sent, because it waits.
+  // The client sends no more. This node may not have read all that it has sent.
   void HungUp();
   // The socket accepts more again.
   void Writable();

@@ -9,6 +9,7 @@
 
 #include "resp/format.h"
 #include "server/config/user_files.h"
+#include "server/node/session/connection_setup.h"
 
 namespace kvorum::server {
 
@@ -80,7 +81,7 @@ MovingSockets LoadingDoor::HandOver() {
   }
   for (const std::shared_ptr<Client>& client : clients_) {
     // With half a command or half a reply on the way, only a new connection helps.
-    if (!client->input.empty() || !client->output.empty()) {
+    if (!client->input.empty() || !client->output.empty() || client->misses_setup) {
       error_code ignored;
       client->socket.close(ignored);
       continue;
@@ -153,6 +154,7 @@ std::string_view LoadingDoor::ReplyTo(std::span<const std::string_view> argv, Cl
   }
   const bool begin = argv.size() == 2 && resp::EqualsIgnoreCase(argv[0], "raft") &&
                      resp::EqualsIgnoreCase(argv[1], "begin");
+  client.misses_setup |= SetsUpConnection(argv);
   if (!begin) return reply_;
   if (!client.trusted) {
     return open_ ? "-DENIED RAFT BEGIN is for clients of this machine\r\n"

@@ -3,9 +3,10 @@
 // Opens the doors for clients, and answers while the node cannot: it loads its data, which may take
 // minutes, or waits for the others before its first start. Every command gets -LOADING, as from
 // Redis: client libraries know it and try again. Then the reactor takes over the open sockets, so
-// no client is refused or loses its connection. A thread of its own answers, because the main
-// thread loads. The links of other nodes stay closed meanwhile. A refused link is their evidence
-// that this node does not lead.
+// no client is refused. A connection is closed only if it has tried to set itself up (AUTH, SELECT,
+// SUBSCRIBE ...): libraries do that once per connection. A thread of its own answers, because the
+// main thread loads. The links of other nodes stay closed meanwhile. A refused link is their
+// evidence that this node does not lead.
 #pragma once
 
 #include <atomic>
@@ -59,8 +60,9 @@ class LoadingDoor {
     std::unique_ptr<TlsChannel> tls;  // null: a plain client
     resp::Parser parser{resp::ParserLimits{.authenticated = false}};
     std::string input;
-    std::string output;    // being sent
-    bool trusted = false;  // has sent the password, or needs none
+    std::string output;         // being sent
+    bool trusted = false;       // has sent the password, or needs none
+    bool misses_setup = false;  // a command that sets up the connection was refused
   };
 
   struct Door {

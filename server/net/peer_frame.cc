@@ -16,7 +16,8 @@
 namespace kvorum::server {
 namespace {
 
-constexpr size_t kHeaderBytes = 8;  // length and its CRC
+constexpr size_t kHeaderBytes = 8;                    // length and its CRC
+constexpr size_t kMostSilentNodes = size_t{1} << 20;  // more than any cluster has
 
 // Append-only: the numbers are the peer protocol.
 enum class Kind : uint8_t {
@@ -37,6 +38,7 @@ enum class Kind : uint8_t {
   kRelayed = 15,
   kRelayLeft = 16,
   kRelayReplies = 17,
+  kSilentNodes = 18,
 };
 
 // Fills in the header of the bytes behind `at` and adds the tag. The tag also covers payloads that
@@ -148,6 +150,10 @@ struct PutMessage {
     PutVarint(out, m.memory);
     PutVarint(out, m.keys.size());
     for (const uint64_t key : m.keys) PutU64(out, key);
+  }
+  void operator()(const SilentNodes& m) const {
+    PutU8(out, static_cast<uint8_t>(Kind::kSilentNodes));
+    for (const NodeId id : m.nodes) PutVarint(out, id.value());
   }
   void operator()(const Busy& m) const {
     if (m.term == Term()) return PutU8(out, static_cast<uint8_t>(Kind::kBusy));
@@ -262,6 +268,13 @@ bool GetKeyUses(Reader& in, KeyUses* m) {
   return in.Done();
 }
 
+bool GetSilentNodes(Reader& in, SilentNodes* m) {
+  while (in.ok() && in.remaining() > 0 && m->nodes.size() < kMostSilentNodes) {
+    m->nodes.emplace_back(in.Varint());
+  }
+  return in.Done();
+}
+
 // The messages of a cluster with several groups.
 bool GetBetweenGroups(Kind kind, Reader& in, PeerMessage* message) {
   if (kind == Kind::kRelayed)
@@ -355,6 +368,8 @@ bool GetMessage(std::string_view body, const raft::Whole& whole, PeerMessage* me
       *message = digest;
       return true;
     }
+    case Kind::kSilentNodes:
+      return GetSilentNodes(in, &message->emplace<SilentNodes>());
     case Kind::kTlsPorts:
       *message = TlsPorts{in.U16(), in.U16()};
       return in.Done();

@@ -135,9 +135,8 @@ size_t Reactor::ServeClients() {
       connection->Received();
     } else if (readiness.broken) {
       connection->Close();
-    } else if (readiness.ended) {
-      connection->HungUp();
     }
+    if (readiness.ended) connection->HungUp();
     if (readiness.write) connection->Writable();
   }
   const size_t served = ready_.size();

@@ -1,8 +1,8 @@
 kvorum_library(node
   SOURCES
     node.cc
-    dispatch/dispatcher.cc dispatch/farewell.cc dispatch/input.cc dispatch/parting.cc dispatch/router.cc
-    dispatch/slot_gate.cc
+    dispatch/abandoned.cc dispatch/dispatcher.cc dispatch/farewell.cc dispatch/input.cc
+    dispatch/parting.cc dispatch/router.cc dispatch/slot_gate.cc
     forward/carrier.cc forward/every_group.cc forward/guests.cc
     forward/relay.cc forward/relay_host.cc
     execute/batch_sink.cc execute/batches.cc execute/blocked_clients.cc execute/inner_counts.cc
@@ -12,7 +12,8 @@ kvorum_library(node
     push/key_watchers.cc push/monitors.cc push/notifications.cc push/pubsub.cc push/tracking.cc
     capacity/room.cc capacity/save_points.cc capacity/use_exchange.cc
     cluster/consistency_watch.cc cluster/feature_teller.cc cluster/group_map.cc
-    cluster/group_settings.cc cluster/group_teller.cc cluster/neighbours.cc
+    cluster/group_settings.cc cluster/group_teller.cc cluster/leader_watch.cc
+    cluster/liveness.cc cluster/neighbours.cc
     session/client_memory.cc session/login.cc session/request_queue.cc
     session/session.cc session/sessions.cc session/slow_log.cc
     session/statistics.cc

@@ -17,8 +17,11 @@
 #include "server/node/cluster/group_map.h"
 #include "server/node/cluster/group_settings.h"
 #include "server/node/cluster/group_teller.h"
+#include "server/node/cluster/leader_watch.h"
+#include "server/node/cluster/liveness.h"
 #include "server/node/cluster/neighbours.h"
 #include "server/node/context/turn_budget.h"
+#include "server/node/dispatch/abandoned.h"
 #include "server/node/dispatch/dispatcher.h"
 #include "server/node/dispatch/farewell.h"
 #include "server/node/dispatch/input.h"
@@ -91,6 +94,8 @@ struct Node::Parts {
         groups(node),
         group_teller(node, groups, batches),
         neighbours(node, groups),
+        liveness(node, groups, neighbours),
+        leader(node, liveness, now.boot_us),
         feature(node, now.boot_us),
         settings(node, batches),
         save_points(node, now.boot_us),
@@ -110,11 +115,12 @@ struct Node::Parts {
                 }),
         carrier(node, stats, replies, reads, start),
         waits(node, sessions, replies),
-        farewell(node, sessions, neighbours, blocked),
+        farewell(node, sessions, neighbours, leader, blocked),
+        abandoned(node, sessions),
         inner(node, index, stats, notifications, access),
         sink(node, stats, replies, reads, inner),
-        router(node, node, stats, sessions, access, neighbours, room, carrier, blocked, replies,
-               reads, batches, farewell, budget,
+        router(node, node, stats, sessions, access, neighbours, leader, room, carrier, blocked,
+               replies, reads, batches, farewell, budget,
                [this](Session& session) { input.ProcessBacklog(session); }),
         relay(node, stats, sessions, groups, replies, carrier),
         relay_host(
@@ -126,7 +132,7 @@ struct Node::Parts {
         slots(node, stats, groups, neighbours, guests, blocked, relay, every_group, router),
         parting(node, sessions, groups, guests, notifications, blocked, replies, reads, carrier),
         dispatcher(node, index, stats, sessions, neighbours, room, notifications, pause, access,
-                   reads, importer, router, slots),
+                   reads, importer, abandoned, router, slots),
         input(node, stats, sessions, replies, router, dispatcher, budget) {}
 
   store::CommandIndex index;
@@ -137,6 +143,8 @@ struct Node::Parts {
   GroupMap groups;
   GroupTeller group_teller;
   Neighbours neighbours;
+  Liveness liveness;
+  LeaderWatch leader;
   FeatureTeller feature;
   GroupSettings settings;
   SavePoints save_points;
@@ -154,6 +162,7 @@ struct Node::Parts {
   Carrier carrier;
   WaitList waits;
   Farewell farewell;
+  AbandonedRequests abandoned;
   InnerCounts inner;
   BatchSink sink;
   Pause pause;
@@ -194,9 +203,24 @@ Node::~Node() = default;
 
 // ---- a turn -----------------------------------------------------------------------------------
 
-// An older reading of the clock is ignored.
-void Node::TellTime(Now time) {
-  if (time.boot_us >= member_.now().boot_us) member_.BeginTurn(time);
+// An older reading of the clock is ignored. True: the process was paused since the last reading.
+bool Node::TellTime(Now time) {
+  if (time.boot_us < member_.now().boot_us) return false;
+  const bool paused = parts_->abandoned.NoticePause(time);
+  member_.BeginTurn(time);
+  return paused;
+}
+
+// Raft may learn of a leader with any message, and requests must not be routed to it before this.
+void Node::FollowLeadership() {
+  LeaderWatch& leader = parts_->leader;
+  const NodeId before = leader.last_leader();
+  if (leader.Look()) {
+    parts_->abandoned.DelayAll();
+    parts_->notifications.TellSwitch(before, leader.last_leader());
+  }
+  if (leader.EndHandOver()) parts_->replies.Resume(Stall::kPaused);
+  parts_->sessions.SetParkTimeout(leader.ParkTimeout());
 }
 
 void Node::BeginTurn(Now time) {
@@ -212,10 +236,13 @@ void Node::BeginTurn(Now time) {
 }
 
 void Node::EndTurn(Now time) {
-  TellTime(time);
+  const bool paused = TellTime(time);
+  FollowLeadership();
+  parts_->farewell.DismissIfCutOff();
   parts_->sessions.ResumeExpired();
   if (now().boot_us >= parts_->pause.until()) EndPause();
-  parts_->input.ProcessSessions();
+  // After a pause within this turn, the sockets are read first: their clients may have closed.
+  if (!paused) parts_->input.ProcessSessions();
   machine().changes().Listen(parts_->notifications.listens() || !parts_->blocked.empty(),
                              /*messages=*/HasGroups());
   parts_->batches.ProposeOpen();
@@ -235,6 +262,7 @@ void Node::EndTurn(Now time) {
   parts_->carrier.Send();
   parts_->relay.Send();
   parts_->feature.Tell();
+  parts_->liveness.ReportIfDue();
   parts_->uses.TellIfDue();
   parts_->blocked.EndExpired();
   member_.EndTurn();
@@ -269,11 +297,11 @@ void Node::TendGroups() {
 }
 
 Micros Node::NextWakeup() const {
-  return std::min({member_.NextWakeup(), parts_->sessions.NextExpiry(),
-                   parts_->feature.NextTelling(),
-                   parts_->carrier.NextExpiry(Micros{config().indoubt_timeout_ms} * 1000),
-                   parts_->blocked.NextDeadline(), parts_->waits.NextDeadline(),
-                   parts_->pause.until(), parts_->group_teller.NextTelling()});
+  return std::min(
+      {member_.NextWakeup(), parts_->sessions.NextExpiry(), parts_->feature.NextTelling(),
+       parts_->carrier.NextExpiry(Micros{config().indoubt_timeout_ms} * 1000),
+       parts_->blocked.NextDeadline(), parts_->waits.NextDeadline(), parts_->pause.until(),
+       parts_->leader.hand_over_until(), parts_->group_teller.NextTelling()});
 }
 
 // ---- sessions ---------------------------------------------------------------------------------
@@ -298,6 +326,7 @@ void Node::InputEnded(Session* session) {
 
 void Node::HungUp(Session* session) {
   session->hung_up = true;
+  parts_->abandoned.HungUp(*session);
   if (session->blocked != nullptr) parts_->blocked.ClientLeft(*session);
   parts_->relay.HungUp(*session);
 }
@@ -351,6 +380,9 @@ struct Node::PeerHandlers {
   void operator()(const KeyUses& uses) {
     if (own_group) parts.uses.OnKeyUses(from, uses);
   }
+  void operator()(SilentNodes& report) {
+    if (own_group) parts.liveness.OnReport(from, std::move(report));
+  }
   void operator()(ForwardReply& reply) { parts.carrier.OnReply(from, std::move(reply)); }
   void operator()(Published& published) {
     if (!own_group) published.seen = Index();
@@ -375,6 +407,7 @@ struct Node::PeerHandlers {
 
 bool Node::OnPeer(NodeId from, PeerMessage message, Now arrived, Branch branch) {
   TellTime(arrived);
+  parts_->liveness.Heard(from);
   if (std::holds_alternative<raft::Message>(message)) parts_->groups.AdoptIfNew(branch);
   if (branch != parts_->groups.branch()) parts_->parting.HeardOf(branch);
   PeerHandlers handlers{*this, *parts_, from, branch, branch == parts_->groups.branch()};
@@ -428,8 +461,8 @@ void Node::StateReplaced() {
 void Node::LeadershipChanged() {
   const raft::Core& core = member_.core();
   parts_->carrier.OnLeadership(core.leader(), core.term());
+  FollowLeadership();
   if (core.leader() != NodeId()) {
-    parts_->notifications.TellSwitch(std::exchange(last_leader_, core.leader()), core.leader());
     for (const auto& [id, session] : parts_->sessions.all()) session->parked_at = 0;
   }
   parts_->replies.Resume(Stall::kParked);
@@ -498,6 +531,8 @@ Statistics& Node::stats() { return parts_->stats; }
 const Statistics& Node::stats() const { return parts_->stats; }
 Neighbours& Node::neighbours() { return parts_->neighbours; }
 const Neighbours& Node::neighbours() const { return parts_->neighbours; }
+const LeaderWatch& Node::leader_watch() const { return parts_->leader; }
+const Liveness& Node::liveness() const { return parts_->liveness; }
 FeatureTeller& Node::feature() { return parts_->feature; }
 const FeatureTeller& Node::feature() const { return parts_->feature; }
 Room& Node::room() { return parts_->room; }

@@ -40,6 +40,8 @@ class FeatureTeller;
 class GroupMap;
 class GroupTeller;
 class Importer;
+class LeaderWatch;
+class Liveness;
 class Neighbours;
 class Notifications;
 class Pause;
@@ -108,6 +110,8 @@ class Node final : public Surroundings, private replica::Clients, private replic
   [[nodiscard]] const Statistics& stats() const;
   [[nodiscard]] Neighbours& neighbours();
   [[nodiscard]] const Neighbours& neighbours() const;
+  [[nodiscard]] const LeaderWatch& leader_watch() const;
+  [[nodiscard]] const Liveness& liveness() const;
   [[nodiscard]] FeatureTeller& feature();
   [[nodiscard]] const FeatureTeller& feature() const;
   [[nodiscard]] Room& room();
@@ -132,8 +136,6 @@ class Node final : public Surroundings, private replica::Clients, private replic
   [[nodiscard]] SlotGate& slots();
 
   // ---- for local commands -----------------------------------------------------------------------
-  // The last known leader; 0: none since the start.
-  [[nodiscard]] NodeId last_leader() const { return last_leader_; }
   // For CLIENT UNBLOCK: the client gets `reply`, or with WAIT the number of copies if `reply` is no
   // error. False: the session does not wait.
   bool Unblock(Session& session, std::string_view reply);
@@ -149,7 +151,8 @@ class Node final : public Surroundings, private replica::Clients, private replic
   struct Parts;
   struct PeerHandlers;
 
-  void TellTime(Now time);
+  bool TellTime(Now time);
+  void FollowLeadership();
   void TendGroups();
 
   // replica::Clients, Transport
@@ -172,7 +175,6 @@ class Node final : public Surroundings, private replica::Clients, private replic
   disk::SnapshotStore& snapshots_;
   replica::Background& background_;
   std::unique_ptr<Parts> parts_;
-  NodeId last_leader_;
   replica::Member member_;  // last: it calls back into everything above
 };
 

@@ -30,7 +30,7 @@ kvorum_e2e(
   status_page_test unix_socket_test untrusted_text_test users_test
   WITH ${SERVER})
 # These test timeouts and elections, or need one leader throughout.
-kvorum_e2e(bad_inputs_test leadership_test long_commands_test pauses_test proxy_port_test
+kvorum_e2e(bad_inputs_test leadership_test long_commands_test pauses_test proxy_port_test timeouts_test
   ALONE WITH ${SERVER})
 # These write so much that the syncs of other nodes would take long enough for an election.
 kvorum_e2e(large_string_test limits_test ALONE WITH ${SERVER})

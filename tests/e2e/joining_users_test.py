@@ -59,11 +59,10 @@ class NewNode(unittest.TestCase):
             if restart:
                 cluster.kill(2)
             cluster.start(2)
+            for command in *FORBIDDEN, ("AUTH", "admin", "pw"):
+                self.assertRaisesRegex(ReplyError, "^LOADING", self.connect(cluster, 2), *command)
             stranger = self.connect(cluster, 2)
             self.assertEqual(raft_info(stranger)[b"applied_index"], 0)
-            for command in FORBIDDEN:
-                self.assertRaisesRegex(ReplyError, "^LOADING", stranger, *command)
-            self.assertRaisesRegex(ReplyError, "^LOADING", stranger, "AUTH", "admin", "pw")
             self.assertRegex(str(stranger.pipeline([("MULTI",), FORBIDDEN[0], ("EXEC",)])[-1]), "^EXECABORT")
         with cluster.client(1) as admin:
             admin("AUTH", "admin", "pw")

@@ -17,6 +17,8 @@ class Drain : public ::testing::Test {
     node().Input([this] { node().node().BeginDrain(); });
     group_.Settle();
     ASSERT_FALSE(node().LeadsAndServes());
+    EXPECT_FALSE(node().node().Drained()) << "it holds writes around +switch-master";
+    group_.Advance(100'000);
   }
 
   TestGroup group_{3};

@@ -295,10 +295,11 @@ TEST_F(Group, WhoWasToldThatNobodyLeadsIsParkedAgainTheNextTime) {
   TestNode& node = group_.at(follower_);
   TestClient& client = node.Connect(PortKind::kProxy);
   const Micros patience = Micros{node.config().election_park_timeout_ms} * 1000;
+  // A command without keys leaves the connection open.
   for (int outage = 0; outage < 2; ++outage) {
     group_.Cut({NodeId(follower_)});
     group_.Advance(2'000'000);
-    EXPECT_EQ(Exchange(group_, node, client, "SET k 1\r\n"), "");
+    EXPECT_EQ(Exchange(group_, node, client, "DBSIZE\r\n"), "");
     EXPECT_EQ(node.node().stats().count().parked.Get(), 1);
     group_.Advance(patience + 10'000);
     EXPECT_EQ(Exchange(group_, node, client, ""), "-CLUSTERDOWN The cluster is down\r\n");
@@ -307,7 +308,7 @@ TEST_F(Group, WhoWasToldThatNobodyLeadsIsParkedAgainTheNextTime) {
     group_.Heal();
     group_.ElectLeader();
     EXPECT_EQ(node.node().stats().count().parked.Get(), 0);
-    EXPECT_EQ(Exchange(group_, node, client, "SET k 1\r\n"), "+OK\r\n");
+    EXPECT_EQ(Exchange(group_, node, client, "DBSIZE\r\n"), ":0\r\n");
   }
 }
 
@@ -416,9 +417,9 @@ TEST_F(Group, ParkedCommandsAreGivenUpInTime) {
   group_.Advance(1'000'000);
   TestClient& client = group_.at(follower_).Connect();
   EXPECT_EQ(Exchange(group_, group_.at(follower_), client, "SET k v\r\nPING\r\n"), "");
-  group_.Advance(4'900'000);
+  group_.Advance(3'900'000);
   EXPECT_EQ(client.received, "");
-  group_.Advance(200'000);
+  group_.Advance(500'000);
   EXPECT_EQ(client.received, "-CLUSTERDOWN The cluster is down\r\n+PONG\r\n");
 }
 

@@ -67,16 +67,18 @@ TEST_P(MixedPipelines, ATransactionThatIsNotExecutedPublishesNothing) {
   const Client subscriber = Subscriber();
   const std::string transaction = "MULTI\nSET k 1\nPUBLISH c no\nEXEC";
   EXPECT_TRUE(client("WATCH k\nMULTI\nSELECT 1\nPUBLISH c no\nEXEC").ends_with("keys\r\n"));
+  group.at(here).config().election_park_timeout_ms = 30'000;  // the node keeps its clients
   group.Cut({NodeId(here)});
   std::string replies = client(transaction);
   group.Advance(20'000'000);
   replies += client.Heard();
   EXPECT_NE(replies.find("-INDOUBT"), std::string::npos) << replies;
   EXPECT_TRUE(client(transaction).ends_with("+QUEUED\r\n"));
+  EXPECT_EQ(subscriber.Heard(), "");
+  EXPECT_EQ(client.socket.session->epilogues.size(), 1U);
   group.Advance(20'000'000);
   EXPECT_TRUE(client.Heard().starts_with("-CLUSTERDOWN"));
-  EXPECT_EQ(subscriber.Heard(), "");
-  EXPECT_TRUE(client.socket.session->epilogues.empty());
+  EXPECT_EQ(subscriber.Heard(), "(closed)");
 }
 
 TEST_P(MixedPipelines, AWatchCountsForATransactionOfLocalCommands) {

@@ -115,6 +115,7 @@ TEST(PeerWire, MessagesBetweenGroupsHaveTheseBytes) {
        "\x0e\4\2\1" + eight(1) + eight(2) + eight(3) + eight(9) + "\1\5\1\1\0\2\0\0\1\2\1y"s},
       {Relayed{{.start = 7, .commands = {command}, .has_logins = true}},
        "\x0f" + eight(0) + '\0' + eight(7) + "\1\1\3\0\2\0\1\1X\1u"s},
+      {SilentNodes{{NodeId(2), NodeId(300)}}, "\x12\2\xac\2"},
       {RelayLeft{7, 3}, "\x10" + eight(7) + "\3"},
       {RelayReplies{{{7, 3, 4, 1, true, {Index(5), 6}, "r"}}},
        "\x11" + eight(7) + "\3\4\1\1\5\6\0\0\0\1r"s}};

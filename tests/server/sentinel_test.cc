@@ -5,6 +5,7 @@
 
 #include <string>
 
+#include "server/node/cluster/leader_watch.h"
 #include "server/node/cluster/neighbours.h"
 #include "tests/server/node_fixture.h"
 
@@ -107,7 +108,7 @@ TEST_F(SentinelClients, SubscribersOfOtherNodesHearOfTheNextLeader) {
   Exchange(group_, group_.at(follower_), subscriber, "SUBSCRIBE +switch-master\r\n");
   group_.Cut({NodeId(leader_)});
   group_.Advance(3'000'000);
-  const NodeId next = group_.at(follower_).node().last_leader();
+  const NodeId next = group_.at(follower_).node().leader_watch().last_leader();
   ASSERT_NE(next, NodeId(leader_));
   const std::string from = std::to_string(leader_);
   const std::string to = std::to_string(next.value());

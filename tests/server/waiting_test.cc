@@ -272,9 +272,9 @@ TEST_F(WaitingInAGroup, ANodeThatReachesNobodyDoesNotSayNull) {
   TestClient& client = follower().Connect(PortKind::kProxy);
   group_.Cut({NodeId(follower_)});
   EXPECT_EQ(Exchange(group_, follower(), client, "BLPOP l 0.1\r\nPING\r\n"), "");
-  group_.Advance(4'000'000);
+  group_.Advance(300'000);
   EXPECT_EQ(client.received, "");
-  group_.Advance(3'000'000);
+  group_.Advance(500'000);
   EXPECT_EQ(client.received, "-CLUSTERDOWN The cluster is down\r\n+PONG\r\n");
 }
 

@@ -5,14 +5,9 @@
 
 #include "server/config/cluster_nodes.h"
 #include "server/config/first_groups.h"
+#include "server/config/limits.h"
 
 namespace kvorum::server {
-namespace {
-
-// Nodes tell their news once a second.
-constexpr uint32_t kSilentAfterS = 3;
-
-}  // namespace
 
 GroupMap::GroupMap(Surroundings& around)
     : around_(around), records_(FirstRecordsOf(around.config())) {}

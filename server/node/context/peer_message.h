@@ -155,8 +155,13 @@ struct RelayReplies {
   std::vector<RelayedReply> replies;
 };
 
+// The nodes of all shards that the sender has not heard from (server/node/cluster/liveness.h).
+struct SilentNodes {
+  std::vector<NodeId> nodes;
+};
+
 using PeerMessage = std::variant<raft::Message, Forward, ForwardReply, ForwardClose, StateDigest,
                                  FeatureAbility, Published, KeyUses, Busy, TlsPorts, OnBranch,
-                                 GroupNews, Relayed, RelayLeft, RelayReplies>;
+                                 GroupNews, Relayed, RelayLeft, RelayReplies, SilentNodes>;
 
 }  // namespace kvorum::server

@@ -9,11 +9,13 @@
 #include "server/node/acl/access.h"
 #include "server/node/capacity/room.h"
 #include "server/node/cluster/neighbours.h"
+#include "server/node/dispatch/abandoned.h"
 #include "server/node/dispatch/router.h"
 #include "server/node/dispatch/slot_gate.h"
 #include "server/node/execute/reads.h"
 #include "server/node/migration/importer.h"
 #include "server/node/push/notifications.h"
+#include "server/node/session/connection_setup.h"
 #include "server/node/session/pause.h"
 #include "store/command/opcode.h"
 
@@ -63,8 +65,15 @@ Verdict Dispatcher::Dispatch(Session& session, const Request& request) {
     return refused;
   }
   session.last_command = row;
+  if (abandoned_.Includes(session, *row)) {
+    stats_.count().abandoned.Add();
+    return router_.Refuse(session, request, kAbandoned);
+  }
+  if (session.blocked != nullptr && session.blocked->given_up) {
+    return router_.RefuseWithoutLeader(session, request);
+  }
   if (const std::optional<Verdict> refused = CheckUser(session, request, *row)) return *refused;
-  if (IsPaused(session, request, *row)) return sessions_.Stalled(session, Stall::kPaused);
+  if (IsPaused(session, request, *row)) return router_.Delay(session);
   if (IsTooLarge(request.bytes())) return Reject(session, request, *row, store::kErrMaxmemoryHard);
   if (const std::optional<Verdict> taken = slots_.Pass(session, request, *row)) {
     if (taken == Verdict::kDone) ShowToMonitors(session, request, *row);
@@ -73,6 +82,9 @@ Verdict Dispatcher::Dispatch(Session& session, const Request& request) {
   if (importer_.AwaitsLog() && row->route != store::Route::kLocal && !row->Has(store::kFlagAdmin))
     return router_.AwaitEntry(session, request);
   if (const char* refusal = Gate(session, *row, request.argv)) {
+    if (refusal == Access::kErrLoadingUsers && SetsUpConnection(request.argv)) {
+      sessions_.Dismiss(session);
+    }
     return Reject(session, request, *row, refusal);
   }
   // The leader decides by the level in force. So check with the highest level that this release

@@ -12,6 +12,7 @@
 
 namespace kvorum::server {
 
+class AbandonedRequests;
 class Access;
 class Importer;
 class Neighbours;
@@ -28,7 +29,8 @@ class Dispatcher {
   Dispatcher(Surroundings& around, const store::CommandIndex& index, Statistics& stats,
              Sessions& sessions, const Neighbours& neighbours, Room& room,
              Notifications& notifications, const Pause& pause, Access& access, Reads& reads,
-             const Importer& importer, Router& router, SlotGate& slots)
+             const Importer& importer, const AbandonedRequests& abandoned, Router& router,
+             SlotGate& slots)
       : around_(around),
         index_(index),
         stats_(stats),
@@ -40,6 +42,7 @@ class Dispatcher {
         access_(access),
         reads_(reads),
         importer_(importer),
+        abandoned_(abandoned),
         router_(router),
         slots_(slots) {}
 
@@ -81,6 +84,7 @@ class Dispatcher {
   Access& access_;
   Reads& reads_;
   const Importer& importer_;
+  const AbandonedRequests& abandoned_;
   Router& router_;
   SlotGate& slots_;
   GuessGuard guesses_;

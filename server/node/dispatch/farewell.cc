@@ -6,6 +6,17 @@
 #include "server/config/limits.h"
 
 namespace kvorum::server {
+namespace {
+
+// Judged by its last command. Monitoring and administration name no keys.
+bool NeedsLeader(const Session& session) {
+  const store::CommandRow* const row = session.last_command;
+  if (row == nullptr) return false;
+  const bool writes = row->route == store::Route::kWrite || row->Has(store::kFlagMayReplicate);
+  return writes || (row->TakesKeys() && !session.readonly);
+}
+
+}  // namespace
 
 void Farewell::BeginDrain() {
   if (draining_) return;
@@ -32,7 +43,7 @@ bool Farewell::IsOver() const {
   const raft::Core& core = around_.member().core();
   const bool redirected =
       redirects_owed_ == 0 || core.IsLeader() || around_.now().boot_us >= redirect_until_;
-  return draining_ && redirected && !core.IsTransferring();
+  return draining_ && redirected && !core.IsTransferring() && !leader_.hands_over();
 }
 
 // This node serves nobody any more, and hears nothing more of the others. So clients that wait for
@@ -44,6 +55,31 @@ void Farewell::SendAway() {
     if (!listens || session->closed) continue;
     session->closing = true;
     sessions_.MarkOutput(*session);
+  }
+}
+
+// A closed connection makes a library refresh its topology, subscribe again and drop its cache. A
+// new subscriber is accepted first, because many libraries never repeat a SUBSCRIBE that has
+// failed.
+void Farewell::DismissIfCutOff() {
+  if (!leader_.cut_off()) dismiss_at_ = 0;
+  if (!leader_.cut_off() || around_.now().boot_us < dismiss_at_) return;
+  // Clients that come later may be served by other shards, so they go only after an error.
+  const bool first = std::exchange(dismiss_at_, around_.now().boot_us + kDismissEveryUs) == 0;
+  for (const auto& [id, session] : sessions_.all()) {
+    if (!IsOwnClient(session->source) || session->closed) continue;
+    const bool waits = session->blocked != nullptr;
+    const bool caches = session->tracking != nullptr && !session->readonly;
+    if (waits) blocked_.GiveUp(*session);
+    if (waits || session->SubscriptionCount() > 0 || (first && (caches || NeedsLeader(*session)))) {
+      sessions_.Dismiss(*session);
+    }
+  }
+}
+
+void Farewell::Refused(Session& session) {
+  if (leader_.cut_off() && IsOwnClient(session.source) && NeedsLeader(session)) {
+    sessions_.Dismiss(session);
   }
 }
 

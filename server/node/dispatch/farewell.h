@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// How a node parts from its clients: when it stops, and when it was removed from the cluster.
+// How a node parts from its clients: when it stops, is cut off, or was removed from the cluster.
 #pragma once
 
 #include <cstddef>
 
+#include "server/node/cluster/leader_watch.h"
 #include "server/node/cluster/neighbours.h"
 #include "server/node/execute/blocked_clients.h"
 #include "server/node/session/sessions.h"
@@ -15,8 +16,12 @@ namespace kvorum::server {
 class Farewell {
  public:
   Farewell(Surroundings& around, Sessions& sessions, const Neighbours& neighbours,
-           BlockedClients& blocked)
-      : around_(around), sessions_(sessions), neighbours_(neighbours), blocked_(blocked) {}
+           const LeaderWatch& leader, BlockedClients& blocked)
+      : around_(around),
+        sessions_(sessions),
+        neighbours_(neighbours),
+        leader_(leader),
+        blocked_(blocked) {}
 
   // The node stops. Hands leadership on if a follower can take it. Idempotent.
   void BeginDrain();
@@ -25,15 +30,21 @@ class Farewell {
   // The hand-over has ended. Recent clients were told where to go, or a short time has passed.
   [[nodiscard]] bool IsOver() const;
   void SendAway();
+  // Call it once a turn.
+  void DismissIfCutOff();
+  // The session's command has got CLUSTERDOWN.
+  void Refused(Session& session);
 
  private:
   Surroundings& around_;
   Sessions& sessions_;
   const Neighbours& neighbours_;
+  const LeaderWatch& leader_;
   BlockedClients& blocked_;
   bool draining_ = false;
   size_t redirects_owed_ = 0;  // sessions
   Micros redirect_until_ = 0;  // they are waited for until then
+  Micros dismiss_at_ = 0;      // 0: this node is not cut off
 };
 
 }  // namespace kvorum::server

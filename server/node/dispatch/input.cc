@@ -60,7 +60,7 @@ void Input::Process(Session& session) {
     if (session.link != nullptr) session.link->BecameIdle(session);
   }
   // A command under way may come back, because its leader was deposed.
-  if (session.input_ended && !session.closing && !session.HasWork() && !session.Owed()) {
+  if (session.EndsWhenIdle() && !session.closing && !session.HasWork() && !session.Owed()) {
     session.closing = true;
     sessions_.MarkOutput(session);
   }

@@ -143,6 +143,10 @@ bool Router::IsAboutToApply(Index index) const {
 
 Verdict Router::RunLocal(Session& session, const Request& request, const store::CommandRow& row) {
   if (IsBarrier(row) && session.Owed()) return sessions_.Stalled(session, Stall::kOrder);
+  // A message would reach no subscriber.
+  if (leader_.cut_off() && row.Has(store::kFlagPubsub) && row.Has(store::kFlagMayReplicate)) {
+    return Park(session, request);
+  }
   if (IsBarrier(row) && IsAboutToApply(session.last_write)) {
     sessions_.MarkDirty(session);
     return sessions_.Stalled(session, Stall::kOrder);
@@ -155,6 +159,7 @@ Verdict Router::RunLocal(Session& session, const Request& request, const store::
   const ReplyMode mode = session.reply_mode;
   Next step = CallHandler(session, request, row, bytes);
   if (const auto* again = std::get_if<next::Again>(&step)) {
+    if (again->why == Stall::kPaused) return Delay(session);
     return again->why == Stall::kParked ? Park(session, request)
                                         : sessions_.Stalled(session, again->why);
   }
@@ -317,6 +322,10 @@ Verdict Router::ForwardToLeader(Session& session, const Request& request,
   if (!admitted || session.queue.in_flight() >= replies_.Allowed(session)) {
     return sessions_.Stalled(session, Stall::kOrder);
   }
+  if (write && leader_.hands_over() && session.kind == PortKind::kProxy &&
+      IsOwnClient(session.source)) {
+    return Delay(session);
+  }
   if (carrier_.Refused(to.term)) return Park(session, request);
   if (carrier_.LacksSlots()) return AwaitEntry(session, request);
   stats_.count().forwarded.Add();
@@ -332,10 +341,8 @@ Verdict Router::Park(Session& session, const Request& request) {
   // A carried command also waits at its client's node, which sends the error.
   const bool timed = WaitsHere(session.source);
   if (timed && session.parked_at == 0) session.parked_at = around_.now().boot_us;
-  if (timed && around_.now().boot_us - session.parked_at >=
-                   Micros{around_.config().election_park_timeout_ms} * 1000) {
-    stats_.count().park_timeouts.Add();
-    return Refuse(session, request, kClusterDown);
+  if (timed && around_.now().boot_us >= sessions_.ParkedUntil(session)) {
+    return RefuseWithoutLeader(session, request);
   }
   if (!neighbours_.Retired().empty()) {  // for good: the client should go elsewhere
     stats_.count().park_timeouts.Add();
@@ -348,6 +355,17 @@ Verdict Router::Park(Session& session, const Request& request) {
   }
   if (session.stall != Stall::kParked) stats_.count().parked_total.Add();
   return sessions_.Stalled(session, Stall::kParked);
+}
+
+Verdict Router::RefuseWithoutLeader(Session& session, const Request& request) {
+  stats_.count().park_timeouts.Add();
+  farewell_.Refused(session);
+  return Refuse(session, request, kClusterDown);
+}
+
+Verdict Router::Delay(Session& session) {
+  session.delayed = true;
+  return sessions_.Stalled(session, Stall::kPaused);
 }
 
 }  // namespace kvorum::server

@@ -35,15 +35,16 @@ inline bool IsBarrier(const store::CommandRow& row) {
 class Router {
  public:
   Router(Node& node, Surroundings& around, Statistics& stats, Sessions& sessions, Access& access,
-         const Neighbours& neighbours, Room& room, Carrier& carrier, BlockedClients& blocked,
-         Replies& replies, Reads& reads, Batches& batches, Farewell& farewell, TurnBudget& budget,
-         std::function<void(Session&)> run_backlog)
+         const Neighbours& neighbours, const LeaderWatch& leader, Room& room, Carrier& carrier,
+         BlockedClients& blocked, Replies& replies, Reads& reads, Batches& batches,
+         Farewell& farewell, TurnBudget& budget, std::function<void(Session&)> run_backlog)
       : node_(node),
         around_(around),
         stats_(stats),
         sessions_(sessions),
         access_(access),
         neighbours_(neighbours),
+        leader_(leader),
         room_(room),
         carrier_(carrier),
         blocked_(blocked),
@@ -67,6 +68,10 @@ class Router {
   [[nodiscard]] bool Admits(const Session& session) const { return replies_.Admits(session); }
   // The request waits for a leader, or gets CLUSTERDOWN when that takes too long.
   Verdict Park(Session& session, const Request& request);
+  // Answers CLUSTERDOWN now.
+  Verdict RefuseWithoutLeader(Session& session, const Request& request);
+  // The request waits until a pause or a hand-over has ended.
+  Verdict Delay(Session& session);
   // Parks the request until the next entry is applied.
   Verdict AwaitEntry(Session& session, const Request& request);
   void EntryApplied();
@@ -99,6 +104,7 @@ class Router {
   Sessions& sessions_;
   Access& access_;
   const Neighbours& neighbours_;
+  const LeaderWatch& leader_;
   Room& room_;
   Carrier& carrier_;
   BlockedClients& blocked_;

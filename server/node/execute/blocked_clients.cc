@@ -5,6 +5,7 @@
 #include <limits>
 #include <utility>
 
+#include "server/config/limits.h"
 #include "server/node/execute/replies.h"
 #include "store/entry/exec.h"
 
@@ -288,13 +289,17 @@ void BlockedClients::EndExpired() {
   while (!deadlines_.empty() && deadlines_.begin()->first <= now) {
     Session& session = *by_ticket_.at(deadlines_.begin()->second);
     BlockedCommand& command = *session.blocked;
-    if (!command.end.empty()) {
+    const bool reaches_leader =
+        around_.member().core().leader() != NodeId() && around_.member().KeepsUp();
+    if (command.end.empty()) {
+      command.end = NullArray(command.request.protocol);
+      command.timed_out_at = now;
+    } else if (!reaches_leader || now - command.timed_out_at >= park) {
       deadlines_.erase(deadlines_.begin());
-      if (command.state == State::kAsking) Finish(session, Error(kClusterDown));
+      GiveUp(session);
       continue;
     }
-    command.end = NullArray(command.request.protocol);
-    SetDeadline(command, now + std::max<Micros>(park, 1));
+    SetDeadline(command, now + std::clamp<Micros>(park, 1, kBlockingGraceUs));
     if (command.state == State::kWaiting) Ask(session);
   }
   asks_soon_ = false;
@@ -338,6 +343,12 @@ void BlockedClients::Drop(Session& session) {
 void BlockedClients::DecideAnew(Session& session) {
   sessions_.PutBack(session, session.blocked->request);
   End(session);
+}
+
+void BlockedClients::GiveUp(Session& session) {
+  if (!IsTrying(*session.blocked)) return Finish(session, Error(kClusterDown));
+  session.blocked->given_up = true;
+  sessions_.MarkDirty(session);
 }
 
 void BlockedClients::SendAway(std::string_view error) {

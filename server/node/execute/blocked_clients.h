@@ -24,13 +24,13 @@
 // What ends a wait without an element:
 //
 // - Its time. This node may be behind: the element may be pushed and not applied here yet. So the
-//   client gets its null only when this node has applied all that was acknowledged before. While no
-//   node leads, that question waits as parked commands do. Then the reply is CLUSTERDOWN. A pop
-//   that is under way is waited for: its element would be lost otherwise.
+//   client gets its null only when this node has applied all that was acknowledged before. If no
+//   leader can confirm that within kBlockingGraceUs, the reply is CLUSTERDOWN. A pop that is under
+//   way is waited for: its element would be lost otherwise.
 // - CLIENT UNBLOCK.
 // - Its client has gone. Nothing is taken for it any more, and the requests that it sent behind the
 //   wait are dropped, as in Redis: it may have expected the reply before they run.
-// - This node was removed from the cluster, and never hears of an element again.
+// - This node was removed from the cluster or is cut off, and does not hear of elements.
 //
 // Nothing behind a waiting command runs before its reply. EXEC with watched keys uses the same way
 // to look at its reply first: see BlockedCommand::exec.
@@ -120,6 +120,8 @@ class BlockedClients {
   void Forget(Session& session) { End(session); }
   // The key has moved to another group. The command begins anew, with its whole time.
   void DecideAnew(Session& session);
+  // The client gets CLUSTERDOWN, unless a pop that is under way finds something.
+  void GiveUp(Session& session);
   // This node serves nobody any more.
   void SendAway(std::string_view error);
 

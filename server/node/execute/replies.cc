@@ -231,8 +231,11 @@ void Replies::Pop(Session& session) {
 
 void Replies::Retry(Session& session) {
   // A follower sees in its log that a former term's commands are lost, and forwards them again.
-  const bool known_lost = IsBoundToTerm(session.source) &&
-                          session.queue.destination().term != around_.member().core().term();
+  const Destination& to = session.queue.destination();
+  const bool former_term =
+      to.kind != Destination::Kind::kRelayHost && to.term != around_.member().core().term();
+  const bool known_lost = IsBoundToTerm(session.source) && former_term;
+  session.delayed |= former_term;
   std::vector<OwnedRequest> requests = session.queue.TakeAll();
   for (auto request = requests.rbegin(); request != requests.rend(); ++request) {
     if (known_lost) {
@@ -267,7 +270,7 @@ void Replies::RunEpilogue(Session& session, uint64_t sequence, std::string& repl
 
 void Replies::NoticeIdle(Session& session) {
   if (session.Owed()) return;
-  if (session.HasWork() || session.input_ended) sessions_.MarkDirty(session);
+  if (session.HasWork() || session.EndsWhenIdle()) sessions_.MarkDirty(session);
   if (session.closing) sessions_.MarkOutput(session);
   if (session.link != nullptr) session.link->BecameIdle(session);
 }

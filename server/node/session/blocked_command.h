@@ -29,12 +29,14 @@ struct BlockedCommand {
   // sends EXEC again.
   bool exec = false;
   int tries = 0;
-  Micros deadline = 0;  // 0: none. Once its time is over: until when to wait for a read point.
+  Micros deadline = 0;  // 0: none. Once its time is over: when to look whether it can be answered.
+  Micros timed_out_at = 0;
   uint64_t ticket = 0;  // a smaller one came first
   State state = State::kTrying;
-  bool again = false;   // one of its keys got something while it tried
-  bool waited = false;  // at least once, for an element or for a leader
-  std::string end;      // not empty: the reply if the command under way finds nothing
+  bool again = false;     // one of its keys got something while it tried
+  bool waited = false;    // at least once, for an element or for a leader
+  bool given_up = false;  // it gets CLUSTERDOWN instead of another try
+  std::string end;        // not empty: the reply if the command under way finds nothing
 };
 
 }  // namespace kvorum::server

@@ -83,7 +83,7 @@ enum class Stall : uint8_t {
   kPeer,     // the link back is full of replies
   kHeld,     // wrong passwords came from its address
   kOverdue,  // its read met an overdue key, and waits for an entry that removes it
-  kPaused,   // CLIENT PAUSE
+  kPaused,   // CLIENT PAUSE, or a hand-over (server/node/cluster/leader_watch.h)
 };
 
 // Whether a request has found its place. A stalled one is decided again later.
@@ -207,6 +207,9 @@ struct Session {
   bool hung_up = false;        // the client sends no more, but may read
   bool input_ended = false;    // the same, and all that it has sent is in `input`
   bool input_waits = false;    // for the session's next turn, and not for more bytes
+  bool delayed = false;        // its waiting requests (server/node/dispatch/abandoned.h)
+  bool abandoned = false;      // none of its requests runs any more
+  bool dismissed = false;      // closed as soon as it has no open request
   bool closing = false;        // accepts no new command; closed when all replies are written
   bool parse_failed = false;   // a protocol error waits in the backlog for earlier replies
   bool kill_now = false;       // close without waiting for anything
@@ -251,6 +254,7 @@ struct Session {
   [[nodiscard]] bool HasWork() const {
     return !closed && !kill_now && (!backlog.empty() || (ParsesMore() && parsed < input.size()));
   }
+  [[nodiscard]] bool EndsWhenIdle() const { return input_ended || dismissed; }
   [[nodiscard]] bool ParsesMore() const { return !closing && !parse_failed; }
   // The client sends faster than its requests are executed. It is not in a long argument.
   [[nodiscard]] bool IsAhead() const {

@@ -96,10 +96,6 @@ void Sessions::Resume(Stall why, const std::function<void(Session&)>& visit) {
   });
 }
 
-Micros Sessions::ParkedUntil(const Session& session) const {
-  return session.parked_at + Micros{around_.config().election_park_timeout_ms} * 1000;
-}
-
 void Sessions::ResumeExpired() {
   const Micros now = around_.now().boot_us;
   std::erase_if(stalled_, [&](Session* session) {

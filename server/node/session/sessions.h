@@ -53,6 +53,10 @@ class Sessions {
   Verdict Stalled(Session& session, Stall why);
   // Lets sessions with this reason go on. First calls `visit` for each.
   void Resume(Stall why, const std::function<void(Session&)>& visit);
+  void SetParkTimeout(Micros timeout) { park_timeout_ = timeout; }
+  [[nodiscard]] Micros ParkedUntil(const Session& session) const {
+    return session.parked_at + park_timeout_;
+  }
   // Sessions whose waiting time is over go on, or are told that there is no leader.
   void ResumeExpired();
   [[nodiscard]] Micros NextExpiry() const;  // the greatest Micros: none
@@ -80,12 +84,16 @@ class Sessions {
   // ---- the end ----------------------------------------------------------------------------------
   // Closes the session without waiting for anything (CLIENT KILL, limits).
   void Kill(Session& session);
+  // Closes the session when it has answered all requests that it has received.
+  void Dismiss(Session& session) {
+    session.dismissed = true;
+    MarkDirty(session);
+  }
   // The client is gone. FreeClosed frees the session when nothing refers to it any more.
   void Forget(Session& session) { closed_.push_back(&session); }
   void FreeClosed();
 
  private:
-  [[nodiscard]] Micros ParkedUntil(const Session& session) const;
   void Evict();
   void KillAndFree(Session& session);
 
@@ -93,6 +101,7 @@ class Sessions {
   NodeCounters& count_;
   All all_;
   uint64_t last_id_ = 0;
+  Micros park_timeout_ = 0;
   ClientMemory memory_;
   ReplyObserver observer_;
   uint64_t replying_ = 0;  // the id of the last session that TakesReply has accepted

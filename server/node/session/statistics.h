@@ -32,6 +32,7 @@ struct NodeCounters {
   Gauge parked;                   // sessions
   Counter parked_total;           // times a session was parked
   Counter park_timeouts;          // CLUSTERDOWN
+  Counter abandoned;              // server/node/dispatch/abandoned.h
   Counter redirected;             // MOVED
   Counter forwarded;              // commands carried to the leader
   Counter forwards_resent;        // carried again after a leader died

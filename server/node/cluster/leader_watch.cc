@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/node/cluster/leader_watch.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "server/config/limits.h"
+
+namespace kvorum::server {
+
+bool LeaderWatch::Look() {
+  const raft::Core& core = around_.member().core();
+  const Micros now = around_.now().boot_us;
+  const NodeId leader = core.leader();
+  // The leader may have been lost only now, after a pause of this process.
+  if (leader != NodeId() || std::get<NodeId>(seen_) != NodeId()) led_at_ = now;
+  if (leader == NodeId()) {
+    const Micros patience = std::max(Micros{around_.config().election_park_timeout_ms} * 1000,
+                                     kOrdinaryElectionTimeouts * core.election_timeout_us());
+    if (now - led_at_ >= patience) SetCutOff(true);
+  } else {
+    SetCutOff(false);
+    const NodeId before = std::exchange(last_leader_, leader);
+    // The election timeout follows the network's latency.
+    if (before == core.id() && leader != before)
+      hand_over_until_ = now + core.election_timeout_us() / 2;
+  }
+  const std::tuple state(core.term(), leader, around_.member().Serves());
+  return std::exchange(seen_, state) != state;
+}
+
+bool LeaderWatch::EndHandOver() {
+  if (around_.now().boot_us < hand_over_until_) return false;
+  hand_over_until_ = kNever;
+  return true;
+}
+
+void LeaderWatch::SetCutOff(bool cut_off) {
+  if (std::exchange(cut_off_, cut_off) == cut_off || !cut_off) return;
+  around_.Happened({"cut-off", around_.member().core().term(), {}});
+  around_.host().Log(Host::Level::kWarning,
+                     "no leader within election-park-timeout: disconnecting clients, so that they "
+                     "look for another node");
+}
+
+// Without a majority no election can succeed. The short wait that remains slows down clients that
+// reconnect in a loop. A node that has just started may only be the first of its shard.
+Micros LeaderWatch::ParkTimeout() const {
+  const Micros timeout = Micros{around_.config().election_park_timeout_ms} * 1000;
+  const bool hopeless = cut_off_ && last_leader_ != NodeId() && !liveness_.HearsMajority();
+  return hopeless ? std::min(timeout, kCutOffParkUs) : timeout;
+}
+
+}  // namespace kvorum::server

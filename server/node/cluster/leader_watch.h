@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The leadership of this node's shard over time, as far as clients are concerned.
+//
+//   election   no leader for a moment: commands wait, and the last leader is still named
+//   cut off    no leader for election-park-timeout: the node stops naming a leader, and lets its
+//              clients go (server/node/dispatch/farewell.h)
+//   hand-over  this node has led, and all nodes have just published +switch-master
+//
+// At +switch-master some Sentinel clients close their connections to the old leader, and resend
+// what is unanswered. So during a hand-over their writes wait here, until a close would have
+// arrived.
+#pragma once
+
+#include <limits>
+#include <tuple>
+
+#include "server/node/cluster/liveness.h"
+
+namespace kvorum::server {
+
+// The node's thread.
+class LeaderWatch {
+ public:
+  LeaderWatch(Surroundings& around, const Liveness& liveness, Micros now)
+      : around_(around), liveness_(liveness), led_at_(now) {}
+
+  // True: the term or the leader has changed since the last call, or whether this node serves.
+  bool Look();
+  // True once, when the hand-over's time is over.
+  bool EndHandOver();
+
+  // 0: none since the start.
+  [[nodiscard]] NodeId last_leader() const { return last_leader_; }
+  // The same, but 0 while this node is cut off.
+  [[nodiscard]] NodeId NamedLeader() const { return cut_off_ ? NodeId() : last_leader_; }
+  // For a node that reports itself as a replica: the last leader, unless that was this node.
+  [[nodiscard]] NodeId Followed() const {
+    return last_leader_ == around_.config().node_id ? NodeId() : last_leader_;
+  }
+  [[nodiscard]] bool cut_off() const { return cut_off_; }
+  [[nodiscard]] bool hands_over() const { return hand_over_until_ != kNever; }
+  [[nodiscard]] Micros hand_over_until() const { return hand_over_until_; }
+  // How long a command may wait for a leader now.
+  [[nodiscard]] Micros ParkTimeout() const;
+
+ private:
+  static constexpr Micros kNever = std::numeric_limits<Micros>::max();
+
+  void SetCutOff(bool cut_off);
+
+  Surroundings& around_;
+  const Liveness& liveness_;
+  std::tuple<Term, NodeId, bool> seen_;
+  NodeId last_leader_;
+  Micros led_at_;  // when this node last knew a leader
+  bool cut_off_ = false;
+  Micros hand_over_until_ = kNever;
+};
+
+}  // namespace kvorum::server

@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/node/cluster/liveness.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "server/config/limits.h"
+
+namespace kvorum::server {
+
+void Liveness::ReportIfDue() {
+  if (around_.now().boot_us < report_at_) return;
+  report_at_ = around_.now().boot_us + kReportSilenceEveryUs;
+  std::map<NodeId, Peer> before = std::exchange(peers_, {});
+  silent_.clear();
+  for (const NodeAddress& address : neighbours_.Peers()) {
+    if (groups_.far_nodes().contains(address.id)) continue;
+    Peer& peer = peers_[address.id] = std::move(before[address.id]);
+    if (++peer.silent_s > kFailedAfterS) silent_.push_back(address.id);
+  }
+  for (const auto& [id, far] : groups_.far_nodes()) {
+    if (far.silent_s > kFailedAfterS) silent_.push_back(id);
+  }
+  // Below this level the followers send each other nothing, so their silence has no meaning.
+  if (around_.machine().feature_level() < store::kBoundsLevel) return silent_.clear();
+  for (const auto& [id, peer] : peers_) {
+    if (around_.wire().IsConnected(id)) around_.wire().SendToPeer(id, SilentNodes{silent_});
+  }
+}
+
+void Liveness::Heard(NodeId from) {
+  if (const auto peer = peers_.find(from); peer != peers_.end()) peer->second.silent_s = 0;
+}
+
+void Liveness::OnReport(NodeId from, SilentNodes report) {
+  if (const auto peer = peers_.find(from); peer != peers_.end()) {
+    peer->second.silent = std::move(report.nodes);
+  }
+}
+
+const Liveness::Peer* Liveness::FindLive(NodeId id) const {
+  const auto peer = peers_.find(id);
+  return peer != peers_.end() && peer->second.silent_s < kSilentAfterS ? &peer->second : nullptr;
+}
+
+template <class Predicate>
+bool Liveness::IsMajority(Predicate counts) const {
+  const raft::Configuration::Ids& voters = around_.member().core().configuration().voters;
+  return static_cast<size_t>(std::ranges::count_if(voters, counts)) > voters.size() / 2;
+}
+
+bool Liveness::HasFailed(NodeId id) const {
+  const NodeId self = around_.config().node_id;
+  return id != self && IsMajority([&](NodeId voter) {
+           if (voter == self) return std::ranges::count(silent_, id) > 0;
+           const Peer* const peer = FindLive(voter);
+           return peer != nullptr && std::ranges::count(peer->silent, id) > 0;
+         });
+}
+
+bool Liveness::HearsMajority() const {
+  return IsMajority([this](NodeId voter) {
+    return voter == around_.config().node_id || FindLive(voter) != nullptr;
+  });
+}
+
+}  // namespace kvorum::server

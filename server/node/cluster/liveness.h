@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Which nodes of the cluster have failed. Once a second, every member tells the other members of
+// its shard which nodes it has not heard from. A node has failed when a majority of this shard's
+// voters says so. So one broken link is no failure, and a partitioned node declares nobody failed.
+//
+// The result is only shown to clients and operators. Raft does not use it.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <vector>
+
+#include "server/node/cluster/neighbours.h"
+
+namespace kvorum::server {
+
+// The node's thread.
+class Liveness {
+ public:
+  Liveness(Surroundings& around, const GroupMap& groups, const Neighbours& neighbours)
+      : around_(around), groups_(groups), neighbours_(neighbours) {}
+
+  // Call it once a turn.
+  void ReportIfDue();
+  // Any message has arrived from this node.
+  void Heard(NodeId from);
+  void OnReport(NodeId from, SilentNodes report);
+
+  [[nodiscard]] bool HasFailed(NodeId id) const;
+  // Whether this node has lately heard from enough voters for an election.
+  [[nodiscard]] bool HearsMajority() const;
+
+ private:
+  struct Peer {
+    uint32_t silent_s = 0;       // counted by this node's turns, so its own pause is no silence
+    std::vector<NodeId> silent;  // the peer's last report
+  };
+
+  // nullptr: this node has not heard from the peer lately.
+  [[nodiscard]] const Peer* FindLive(NodeId id) const;
+  template <class Predicate>
+  [[nodiscard]] bool IsMajority(Predicate counts) const;
+
+  Surroundings& around_;
+  const GroupMap& groups_;
+  const Neighbours& neighbours_;
+  std::map<NodeId, Peer> peers_;  // of this shard
+  std::vector<NodeId> silent_;    // this node's last report
+  Micros report_at_ = 0;
+};
+
+}  // namespace kvorum::server

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Keeps a write from running late, after its client has timed out, closed the connection and
+// perhaps sent newer writes on another one (docs/decisions/0024-clients-that-give-up.md).
+//
+// A request is delayed if it has waited through a change of leader, CLIENT PAUSE or a pause of this
+// process. A delayed write of a client that has closed is abandoned, and so are all requests behind
+// it. Without a delay, a client may send its writes and close at once.
+#pragma once
+
+#include "base/time.h"
+#include "server/node/session/sessions.h"
+
+namespace kvorum::server {
+
+// The client may have closed only its sending side, so it gets a reply.
+inline constexpr std::string_view kAbandoned =
+    "CLUSTERDOWN The command was not executed: it was delayed, and the client has closed the "
+    "connection";
+
+// The node's thread.
+class AbandonedRequests {
+ public:
+  AbandonedRequests(Surroundings& around, Sessions& sessions)
+      : around_(around), sessions_(sessions) {}
+
+  // Call it before the node's time moves on to `time`. True: the process was paused in between.
+  bool NoticePause(Now time);
+  // Marks the requests that wait in this node now.
+  void DelayAll();
+  void HungUp(Session& session) const;
+  // Call it each time that a request is decided. True: it must not run.
+  [[nodiscard]] bool Includes(Session& session, const store::CommandRow& row) const {
+    if (session.hung_up) return IncludesOfClosed(session, row);
+    session.delayed = false;
+    return false;
+  }
+
+ private:
+  [[nodiscard]] bool IncludesOfClosed(Session& session, const store::CommandRow& row) const;
+
+  Surroundings& around_;
+  Sessions& sessions_;
+  Micros catching_up_until_ = 0;  // until then, input may have waited in a socket during a pause
+};
+
+}  // namespace kvorum::server
