@@ -24,6 +24,7 @@ kvorum_library(simulator
     scenarios_snapshots.cc
     scenarios_storage.cc
     scenarios_time.cc
+    scenarios_timeouts.cc
     scenarios_upgrades.cc
     scenarios_users.cc
     scenarios_waiting.cc

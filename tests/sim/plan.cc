@@ -144,6 +144,7 @@ Plan Plan::Swarm(uint64_t seed) {
   if (plan.upgrades) plan.release = Release::kOld;
   if (!plan.duel && rng.OneIn(1, 4)) plan.long_per_mille = static_cast<int>(rng.Between(1, 20));
   if (!plan.duel && rng.OneIn(1, 2)) plan.listeners = static_cast<int>(rng.Between(2, 4));
+  if (!plan.duel && rng.OneIn(1, 4)) plan.resend_us = rng.Between(200'000, 700'000);
   return plan;
 }
 

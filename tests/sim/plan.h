@@ -90,6 +90,7 @@ struct Plan {
   Micros think_most_us = 60'000;  // between operations
   int pipeline_percent = 10;      // how often a client sends several commands at once
   int long_per_mille = 0;  // writes that take long on every node, some longer than an election
+  Micros resend_us = 0;    // after so long a client closes its connection and resends; 0: never
 
   // Followers cut leaders off again and again, for just longer than a lease, and notice it at once.
   // Meanwhile all clients read and write the same key.

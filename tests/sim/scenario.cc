@@ -11,7 +11,7 @@ std::vector<Scenario> AllScenarios() {
        {GroupScenarios(), ElectionScenarios(), ReplicationScenarios(), SnapshotScenarios(),
         StorageScenarios(), ClientScenarios(), LeaseScenarios(), MembershipScenarios(),
         ReadScenarios(), UpgradeScenarios(), TimeScenarios(), WaitingScenarios(), WorkScenarios(),
-        UserScenarios(), ReplicaScenarios(), PipelineScenarios()}) {
+        UserScenarios(), ReplicaScenarios(), PipelineScenarios(), TimeoutScenarios()}) {
     all.insert(all.end(), group.begin(), group.end());
   }
   std::sort(all.begin(), all.end(),

@@ -31,6 +31,7 @@ std::span<const Scenario> ReadScenarios();
 std::span<const Scenario> ReplicaScenarios();
 std::span<const Scenario> UpgradeScenarios();
 std::span<const Scenario> TimeScenarios();
+std::span<const Scenario> TimeoutScenarios();
 std::span<const Scenario> WaitingScenarios();
 std::span<const Scenario> UserScenarios();
 std::span<const Scenario> WorkScenarios();

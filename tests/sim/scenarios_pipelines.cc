@@ -22,7 +22,7 @@ class Piped {
         at_(at),
         connection_(lab.node(at).Connect(
             server::PortKind::kProxy, [heard = heard_](const std::string& some) { *heard += some; },
-            [] {})) {}
+            [] {}, [](server::Position) {})) {}
 
   void Send(const std::string& lines) { lab_.node(at_).SendBytes(connection_, lines); }
   void Expect(const std::string& replies, Micros patience = 1'000'000) {
@@ -169,6 +169,28 @@ void PipelineOutlivesTheLeader(Lab& lab) {
   stage.client.Expect(replies, kLeaderPatienceUs);
 }
 
+// The replies are many times as large as the output limits, which must only slow the client down.
+void LargeRepliesArrive(Lab& lab) {
+  const NodeId leader = lab.Begin();
+  const std::string value(3'000, 'v');
+  const std::string bulk = "$3000\r\n" + value + "\r\n";
+  for (const NodeId at : {leader, lab.Others(leader).front()}) {
+    lab.node(at).config().output_soft_limit = 4 << 10;
+    lab.node(at).config().output_hard_limit = 8 << 10;
+    Piped client(lab, at);
+    std::string requests = "SET k " + value + "\r\n";
+    std::string replies = "+OK\r\n";
+    for (int i = 0; i < 60; ++i) {
+      requests += lab.rng.OneIn(1, 2) ? "GET k\r\n" : "GETEX k PERSIST\r\n";
+      replies += bulk;
+    }
+    client.Send(requests);
+    lab.Run(lab.Random(1, 5'000));
+    if (at != leader) lab.Kill(leader);
+    client.Expect(replies, kLeaderPatienceUs);
+  }
+}
+
 constexpr Scenario kScenarios[] = {
     {190, "a mixed pipeline takes few commits", FewCommits},
     {191, "a read behind an open write sees what was acknowledged before it", ReadArrivesLate},
@@ -177,6 +199,7 @@ constexpr Scenario kScenarios[] = {
     {194, "a read runs before the next write although an earlier one is open", RefusalComesLate},
     {195, "a read before a write in doubt is not retried", WriteBehindAReadIsInDoubt},
     {196, "a mixed pipeline outlives the leader", PipelineOutlivesTheLeader},
+    {197, "a client that reads is not disconnected for its replies", LargeRepliesArrive},
 };
 
 }  // namespace

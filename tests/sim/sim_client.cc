@@ -68,8 +68,7 @@ void SimClient::Next() {
     const bool several = rng_.OneIn(static_cast<uint64_t>(plan.pipeline_percent), 100);
     std::vector<std::vector<std::string>> commands(several ? 2 + rng_.Below(kMostAtOnce - 1) : 1);
     for (auto& command : commands) {
-      const std::string unique =
-          "c" + std::to_string(number_) + "." + std::to_string(++values_) + ";";
+      const std::string unique = Unique();
       command = DrawOperation(rng_, mix_, plan.keys, unique);
       // Some clients must read at the old leader, and not wait for a write there.
       if (plan.duel && number_ % 2 == 1) command = {"GET", "key0"};
@@ -79,6 +78,10 @@ void SimClient::Next() {
     }
     AskAll(commands);
   });
+}
+
+std::string SimClient::Unique() {
+  return "c" + std::to_string(number_) + "." + std::to_string(++values_) + ";";
 }
 
 SimClient::Pending SimClient::Begin(std::vector<std::string> argv) const {
@@ -199,6 +202,9 @@ void SimClient::Send(std::deque<Pending> batch) {
   sent_ = std::move(batch);
   if (!piecemeal) world_.node(node_).SendBytes(connection_, std::move(bytes));
   world_.events().After(kPatienceUs, [this, attempt = ++attempt_] { OnTimeout(attempt); });
+  if (const Micros after = world_.plan().resend_us; after != 0 && running_) {
+    world_.events().After(after, [this, attempt = attempt_] { Resend(attempt); });
+  }
 }
 
 void SimClient::SendAgain(Micros delay) {
@@ -227,6 +233,23 @@ void SimClient::OnTimeout(uint64_t attempt) {
   }
   Disconnect();
   OnClosed();
+}
+
+// The copies get new values, so that the checkers can tell them from the originals. After the
+// faults the client is patient again, so that a lost reply is noticed.
+void SimClient::Resend(uint64_t attempt) {
+  if (attempt != attempt_ || sent_.empty() || stopped_ || world_.WellFor(0)) return;
+  const std::string own = "c" + std::to_string(number_) + ".";
+  for (const Pending& pending : sent_) {
+    std::vector<std::string> argv = pending.op.argv;
+    for (std::string& argument : argv) {
+      const size_t at = argument.rfind(own);
+      if (at != std::string::npos && argument.ends_with(';'))
+        argument.replace(at, argument.size(), Unique());
+    }
+    again_.push_back(Begin(std::move(argv)));
+  }
+  Drop();
 }
 
 void SimClient::OnClosed() {

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A client of the simulated cluster. It sends one operation, or several at once, follows MOVED,
-// asks again after replies that promise "no effect", and writes down what it saw.
+// asks again after replies that promise "no effect", and writes down what it saw. With
+// Plan::resend_us it also times out early and resends, as many libraries do.
 #pragma once
 
 #include <deque>
@@ -60,6 +61,8 @@ class SimClient {
   void OnReply(const std::string& bytes);
   void OnClosed();
   void OnTimeout(uint64_t attempt);
+  void Resend(uint64_t attempt);
+  std::string Unique();
   std::vector<std::string> DrawCompanion();
   void CheckOrder(const Pending& pending, server::Position position);
   static std::string Outcome(Pending& pending);

@@ -25,6 +25,7 @@ constexpr Micros kCronUs = 250'000;
 constexpr int64_t kFullCacheBytes = (128 << 10) + 2'000;
 constexpr Micros kBootMostUs = 3'000;
 constexpr Micros kDoomMostUs = 100'000;
+constexpr Micros kLongPauseUs = 600'000;  // a node must notice it
 
 }  // namespace
 
@@ -93,6 +94,7 @@ Now SimNode::Clocks() {
   const Micros run = true_us / 1000 * rate_millionths_ / 1000 + true_us % 1000;
   // Like a real one, the boot clock never goes back.
   const Micros boot = std::max(boot_offset_ + run, process_->last_boot);
+  if (process_->last_boot != 0 && boot - process_->last_boot >= kLongPauseUs) woke_at_ = true_us;
   process_->last_boot = boot;
   return {boot, kWallEpochMs + run / 1000 + wall_offset_ms_};
 }
@@ -397,6 +399,7 @@ void SimNode::EndTurn(uint64_t life) {
   process.invariants.Check(process.node->member().core());
   world_.WatcherOf(id_).TurnEnded(*this);
   CheckReplies();
+  CheckClients();
   // The commands have done their work at once, but it ends now for nobody else.
   if (const Micros works = process.TakeWork(); works > 0) {
     Work(works);
@@ -431,6 +434,20 @@ void SimNode::CheckReplies() {
     world_.Fail("a client of node " + std::to_string(id_.value()) + " has " +
                 std::to_string(session->commands) + " replies for " +
                 std::to_string(session->last_sequence) + " requests");
+  }
+}
+
+void SimNode::CheckClients() {
+  for (const auto& [number, client] : process_->clients) {
+    const server::Session* const session = client.session;
+    if (session == nullptr) continue;
+    if (client.gave_up && session->queue.had_write()) {
+      world_.Fail(Name() + " executes a delayed write of a client that has closed");
+    }
+    // These clients read everything at once, and get nothing but replies.
+    if (client.position && session->kill_now && !session->hung_up) {
+      world_.Fail(Name() + " disconnects a client that reads its replies");
+    }
   }
 }
 
@@ -584,6 +601,10 @@ void SimNode::End(uint64_t connection) {
   const auto it = process_->clients.find(connection);
   if (it == process_->clients.end()) return;
   if (it->second.session == nullptr) return Close(connection);
+  const server::Session& session = *it->second.session;
+  const bool delayed =
+      node().member().core().leader() == NodeId() || woke_at_ == world_.events().now();
+  it->second.gave_up = delayed && !session.Owed();
   process_->node->InputEnded(it->second.session);
 }
 

@@ -125,6 +125,7 @@ class SimNode {
   void EndTurn(uint64_t life);
   void Replied(const server::Session& session, uint64_t sequence);
   void CheckReplies();
+  void CheckClients();
   void TurnEnded(uint64_t life);
   void Flush();
   void Wake();
@@ -153,6 +154,7 @@ class SimNode {
   int64_t rate_millionths_;  // of true time
   UnixMs wall_offset_ms_ = 0;
   Micros paused_until_ = 0;
+  Micros woke_at_ = -1;                        // when the process last went on after a long pause
   Micros machine_until_ = 0;                   // its boot clock was set back for a pause until then
   std::vector<std::function<void()>> asleep_;  // to run when the pause ends
   Micros disk_extra_us_ = 0;

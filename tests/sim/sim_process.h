@@ -34,6 +34,7 @@ class SimProcess final : public replica::LogDisk,
     std::function<void(server::Position)> position;
     Micros send_due = 0;  // arrival of the newest bytes
     Micros reply_due = 0;
+    bool gave_up = false;  // it has closed while all its requests were delayed
   };
 
   SimProcess(SimNode& owner, server::Booted found);
