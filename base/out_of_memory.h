@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A failed malloc ends the process in the same way as a failed `new`: through the program's new
-// handler, which says why and chooses the exit code.
+// A failed malloc is treated like a failed `new`: the program's new handler frees memory for
+// another try, or ends the process with a reason and an exit code.
 #pragma once
 
 #include <new>
@@ -10,13 +10,17 @@
 
 namespace kvorum {
 
-// Takes the result of malloc or a similar function. Never returns null.
-inline void* CheckAllocation(void* place) {
-  if (place == nullptr) [[unlikely]] {
-    if (const std::new_handler handler = std::get_new_handler()) handler();
-    CheckFailed(__FILE__, __LINE__, "place != nullptr", "out of memory");
+// `allocate` calls malloc or a similar function. Never returns null.
+template <class Allocate>
+void* AllocateOrEnd(const Allocate& allocate) {
+  for (;;) {
+    if (void* const place = allocate()) [[likely]] {
+      return place;
+    }
+    const std::new_handler handler = std::get_new_handler();
+    if (handler == nullptr) CheckFailed(__FILE__, __LINE__, "place != nullptr", "out of memory");
+    handler();
   }
-  return place;
 }
 
 }  // namespace kvorum

@@ -87,8 +87,8 @@ class PosixFile final : public File {
     if (kGatherAlignment % info.stx_dio_mem_align != 0) return false;
     const int flags = ::fcntl(fd_.get(), F_GETFL);
     if (flags < 0 || ::fcntl(fd_.get(), F_SETFL, flags | O_DIRECT) != 0) return false;
-    gather_room_.reset(
-        static_cast<char*>(CheckAllocation(std::aligned_alloc(kGatherAlignment, kGatherBytes))));
+    gather_room_.reset(static_cast<char*>(
+        AllocateOrEnd([&] { return std::aligned_alloc(kGatherAlignment, kGatherBytes); })));
     return true;
 #else
     return false;

@@ -10,6 +10,10 @@
 #include <string>
 #include <system_error>
 
+// A function of jemalloc, if the process runs with it.
+extern "C" __attribute__((weak)) int mallctl(const char* name, void* old, size_t* old_size,
+                                             void* value, size_t value_size);
+
 namespace kvorum::metrics {
 namespace {
 
@@ -58,6 +62,11 @@ Process ReadProcess() {
   rlimit limit{};
   if (getrlimit(RLIMIT_NOFILE, &limit) == 0) process.max_fds = static_cast<double>(limit.rlim_cur);
   return process;
+}
+
+// 4096 means all arenas (MALLCTL_ARENAS_ALL).
+bool ReleaseFreedMemory() {
+  return mallctl == nullptr || mallctl("arena.4096.purge", nullptr, nullptr, nullptr, 0) == 0;
 }
 
 }  // namespace kvorum::metrics

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The kernel's figures for this process (proc(5)). Any thread.
+// The kernel's figures for this process (proc(5)), and its allocator. Any thread.
 #pragma once
 
 namespace kvorum::metrics {
@@ -15,5 +15,9 @@ struct Process {
 };
 
 Process ReadProcess();
+
+// Returns freed memory to the kernel now. jemalloc otherwise keeps it for some seconds. Allocates
+// nothing. False: that has failed.
+bool ReleaseFreedMemory();
 
 }  // namespace kvorum::metrics

@@ -29,4 +29,5 @@ if(TARGET PkgConfig::JEMALLOC)
   target_link_libraries(kvorum-server PRIVATE PkgConfig::JEMALLOC)
 endif()
 
-kvorum_program(kvorum-tool SOURCES crash_report.cc health.cc tool_main.cc LINK kvorum_tool)
+kvorum_program(kvorum-tool SOURCES crash_report.cc health.cc tool_main.cc
+  LINK kvorum_tool kvorum_metrics)

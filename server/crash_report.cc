@@ -2,12 +2,14 @@
 #include "server/crash_report.h"
 
 #include <array>
+#include <chrono>
 #include <csignal>
 #include <cstdlib>
 #include <initializer_list>
 #include <new>
 #include <span>
 
+#include "metrics/process.h"
 #include "server/net/log_lines.h"
 #include "store/apply_position.h"
 
@@ -54,7 +56,15 @@ void FlagCrash() {
   if (std::atomic<uint32_t>* const flag = crash_flag.load()) flag->store(1);
 }
 
-void ExitOutOfMemory() {
+// When this returns, the allocation is tried again. So a second call at once means that it has
+// failed again.
+void OnOutOfMemory() {
+  using Clock = std::chrono::steady_clock;
+  thread_local Clock::time_point released_at;
+  if (Clock::now() - released_at > std::chrono::milliseconds(1) && metrics::ReleaseFreedMemory()) {
+    released_at = Clock::now();
+    return;
+  }
   FlagCrash();
   SayWithPosition("out of memory", "", advice_on_memory);
   std::_Exit(kOutOfMemoryExitCode);
@@ -93,7 +103,7 @@ void HandleSignals(std::span<const ReportedSignal> signals,
 void ReportCrashes(std::string_view program, std::string_view memory_advice) {
   program_name = program;
   advice_on_memory = memory_advice;
-  std::set_new_handler(ExitOutOfMemory);
+  std::set_new_handler(OnOutOfMemory);
   static std::array<char, kSignalStackBytes> memory;
   stack_t stack = {};
   stack.ss_sp = memory.data();

@@ -14,8 +14,6 @@
 
 // A function of jemalloc, if the process runs with it.
 extern "C" {
-__attribute__((weak)) int mallctl(const char* name, void* old, size_t* old_size, void* value,
-                                  size_t value_size);
 __attribute__((weak)) void malloc_stats_print(void (*write)(void* to, const char* text), void* to,
                                               const char* options);
 }
@@ -103,8 +101,7 @@ void Doctor(LocalCall& call) {
 }
 
 void Purge(LocalCall& call) {
-  // 4096 means all arenas (MALLCTL_ARENAS_ALL).
-  if (mallctl != nullptr && mallctl("arena.4096.purge", nullptr, nullptr, nullptr, 0) != 0) {
+  if (!metrics::ReleaseFreedMemory()) {
     return call.reply.Error("ERR Error purging dirty pages");
   }
   call.reply.Ok();

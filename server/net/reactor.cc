@@ -13,6 +13,7 @@
 #include <csignal>
 #include <utility>
 
+#include "metrics/process.h"
 #include "server/config/limits.h"
 #include "server/net/clocks.h"
 #include "server/node/acl/access.h"
@@ -348,6 +349,8 @@ Status Reactor::UseTls(const TlsSettings& settings) {
 }
 
 TlsFacts Reactor::TlsInForce() const { return greeter_.certificates().facts(); }
+
+void Reactor::ReleaseFreedMemory() { (void)metrics::ReleaseFreedMemory(); }
 
 void Reactor::Halt(const Status& why) {
   Log(Level::kWarning, "this node stops: " + why.message());

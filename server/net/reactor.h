@@ -53,6 +53,7 @@ class Reactor final : public Host {
   int Run();
 
   void Halt(const Status& why) override;
+  void ReleaseFreedMemory() override;
   void RequestShutdown() override;
   void LogRarely(Nuisance kind, std::string_view line) override;
   void Log(Level level, std::string_view line) override;

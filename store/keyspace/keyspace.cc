@@ -25,7 +25,7 @@ uint64_t HashOfBoth(std::string& head, std::string_view value) {
     head.append(value);
     return XXH3_64bits(head.data(), head.size());
   }
-  auto* const state = static_cast<XXH3_state_t*>(CheckAllocation(XXH3_createState()));
+  auto* const state = static_cast<XXH3_state_t*>(AllocateOrEnd([&] { return XXH3_createState(); }));
   XXH3_64bits_reset(state);
   XXH3_64bits_update(state, head.data(), head.size());
   XXH3_64bits_update(state, value.data(), value.size());

@@ -56,15 +56,16 @@ void SlotTable::Page::Add(Record* record, uint64_t hash) {
 
 SlotTable::Page* SlotTable::NewPage(uint32_t capacity, uint32_t depth) {
   // Fingerprints are read eight at a time. With calloc the reader needs no check of bounds.
-  auto* page = static_cast<Page*>(CheckAllocation(std::calloc(1, Page::BytesFor(capacity))));
+  auto* page =
+      static_cast<Page*>(AllocateOrEnd([&] { return std::calloc(1, Page::BytesFor(capacity)); }));
   page->capacity = capacity & ((1U << 26) - 1);
   page->depth = depth & 63U;
   return page;
 }
 
 SlotTable::Directory* SlotTable::NewDirectory(uint32_t depth) {
-  auto* directory = static_cast<Directory*>(
-      CheckAllocation(std::malloc(sizeof(Directory) + (size_t{1} << depth) * sizeof(Page*))));
+  auto* directory = static_cast<Directory*>(AllocateOrEnd(
+      [&] { return std::malloc(sizeof(Directory) + (size_t{1} << depth) * sizeof(Page*)); }));
   directory->depth = depth;
   directory->deepest = 0;
   directory->count = 0;

@@ -28,7 +28,9 @@ constexpr size_t kSlabBytes = size_t{256} << 10;
 constexpr size_t kChunkBytes = size_t{2} << 20;
 constexpr size_t kChunkSlabs = kChunkBytes / kSlabBytes;
 
-void* AlignedOrEnd(size_t bytes) { return CheckAllocation(std::aligned_alloc(bytes, bytes)); }
+void* AlignedOrEnd(size_t bytes) {
+  return AllocateOrEnd([&] { return std::aligned_alloc(bytes, bytes); });
+}
 
 // jemalloc has four size classes for each power of two.
 size_t RoundingOf(size_t bytes) {
@@ -185,7 +187,7 @@ void* RecordHeap::Allocate(size_t bytes) {
   bytes_ += bytes;
   rounding_bytes_ += RoundingOf(bytes);
   ++blocks_;
-  if (bytes > kMostSlabBytes) return CheckAllocation(std::malloc(bytes));
+  if (bytes > kMostSlabBytes) return AllocateOrEnd([&] { return std::malloc(bytes); });
   const size_t size = SizeOf(bytes);
   Slab* const slab = with_room_[size] != nullptr ? with_room_[size] : NewSlab(size);
   void* const block = slab->Take(size * kStep);
@@ -215,7 +217,7 @@ void* RecordHeap::Resize(void* place, size_t bytes, size_t new_bytes) {
   if (bytes > kMostSlabBytes && new_bytes > kMostSlabBytes) {
     bytes_ += new_bytes - bytes;
     rounding_bytes_ += RoundingOf(new_bytes) - RoundingOf(bytes);
-    return CheckAllocation(std::realloc(place, new_bytes));
+    return AllocateOrEnd([&] { return std::realloc(place, new_bytes); });
   }
   void* const resized = Allocate(new_bytes);
   std::memcpy(resized, place, std::min(bytes, new_bytes));

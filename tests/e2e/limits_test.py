@@ -146,6 +146,27 @@ class Limits(unittest.TestCase):
                 self.assertGreater(client("DBSIZE"), 0)
             self.assertEqual(len(cluster.running()), 3)
 
+    def test_large_values_and_large_replies_of_transactions_at_a_nearly_full_node(self):
+        value = b"x" * (15 << 20)
+        transaction = [("MULTI",), ("SET", "small", 1), *[("GET", "large")] * 3, ("EXEC",)]
+
+        def send(commands):
+            for _ in range(3):
+                with contextlib.suppress(OSError), cluster.client(leader, timeout=60) as client:
+                    client.pipeline(commands)
+
+        with Cluster(SERVER, options=OPTIONS[2:], data_limit=640 << 20) as cluster, \
+                concurrent.futures.ThreadPoolExecutor(12) as clients:
+            leader = cluster.wait_for_leader()
+            send([("SET", "large", value)])
+            list(clients.map(send, [transaction * 3] * 6))
+            with cluster.client(leader, timeout=60) as client:
+                for number in range(200):
+                    client("SET", number, value[:1 << 20])
+                list(clients.map(send, [[("SET", "large", value)] * 2] * 12))
+                self.assertEqual(client("DBSIZE"), 202)
+            self.assertEqual(len(cluster.running()), 3)
+
     def test_a_fast_sender_is_not_read_ahead(self):
         self.configure("maxmemory-clients", "4mb")
         self.addCleanup(self.configure, "maxmemory-clients", "127mb")

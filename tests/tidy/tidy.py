@@ -77,7 +77,7 @@ ARROWS = {
     "server/commands": (("base", "resp", "raft", "disk", "store", "replica", "server/config",
                          "server/node"), ("metrics/process.h",)),
     "server/net": (("base", "resp", "raft", "disk", "store", "replica", "server/config",
-                    "server/node", "server/tls", "server/import"), ()),
+                    "server/node", "server/tls", "server/import"), ("metrics/process.h",)),
     "server/tool": (("base", "resp", "raft", "disk", "store", "replica", "server/config", "server/net",
                      "server/archive"), ()),
     "server": (("base", "resp", "raft", "disk", "store", "replica", "metrics", "server/config",

@@ -38,6 +38,8 @@ class Host {
  public:
   virtual ~Host() = default;
   virtual void Halt(const Status& why) = 0;
+  // Much memory was just freed, and the process may be close to its limit.
+  virtual void ReleaseFreedMemory() {}
   // SHUTDOWN was called.
   virtual void RequestShutdown() = 0;
   // Writes a line to the log. Text from clients must be escaped.

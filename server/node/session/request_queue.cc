@@ -88,6 +88,17 @@ void RequestQueue::RetryReads() {
   }
 }
 
+void RequestQueue::TruncateAnswers() {
+  for (size_t i = head_; i < items_.size(); ++i) {
+    std::string& bytes = items_[i].answer.bytes;
+    const size_t kept = std::min(bytes.find('\n'), bytes.size());
+    items_[i].bytes -= bytes.size() - kept;
+    run_.bytes -= bytes.size() - kept;
+    bytes.resize(kept);
+    bytes.shrink_to_fit();
+  }
+}
+
 RequestQueue::Answer RequestQueue::PopAnswered() {
   KV_CHECK(holds_reply());
   Answer answer = std::move(items_[head_].answer);

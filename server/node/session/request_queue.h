@@ -148,6 +148,8 @@ class RequestQueue {
   // The item was not executed. `argv`: the arguments of an item that was sent. Seals the queue.
   void SetRetry(QueuePlace place, std::vector<std::string> argv = {});
   void RetryReads();
+  // Frees the replies of a client that will never get them. Their first lines stay.
+  void TruncateAnswers();
 
   // ---- the exits --------------------------------------------------------------------------------
   Answer PopAnswered();

@@ -213,6 +213,7 @@ struct Session {
   bool closing = false;        // accepts no new command; closed when all replies are written
   bool parse_failed = false;   // a protocol error waits in the backlog for earlier replies
   bool kill_now = false;       // close without waiting for anything
+  bool evicted = false;        // for maxmemory-clients
   bool redirect_owed =
       false;            // this node led and stops, and has not told the client yet who leads now
   bool closed = false;  // the client is gone; freed when nothing refers to it

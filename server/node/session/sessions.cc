@@ -172,6 +172,7 @@ void Sessions::Evict() {
                                  std::to_string(session->counted_bytes) +
                                  " bytes of buffers: all clients exceed maxmemory-clients");
     count_.evicted_clients.Add();
+    session->evicted = true;
     KillAndFree(*session);
   }
 }
@@ -180,6 +181,8 @@ void Sessions::Evict() {
 void Sessions::KillAndFree(Session& session) {
   Kill(session);
   if (session.id != replying_) std::string().swap(session.output);
+  session.queue.TruncateAnswers();
+  for (auto& [sequence, epilogue] : session.epilogues) epilogue.withheld.clear();
 }
 
 // ---- the end ------------------------------------------------------------------------------------
@@ -190,16 +193,21 @@ void Sessions::Kill(Session& session) {
   MarkOutput(session);
 }
 
+// Clients that are evicted and reconnect leave freed buffers behind faster than the allocator
+// returns them by itself.
 void Sessions::FreeClosed() {
-  std::erase_if(closed_, [this](Session* session) {
+  bool evicted = false;
+  std::erase_if(closed_, [&](Session* session) {
     if (session->Owed() || session->dirty || session->has_output || session->in_stalled ||
         session->in_readers) {
       return false;
     }
     memory_.Count(*session);
+    evicted |= session->evicted;
     all_.erase(session->id);
     return true;
   });
+  if (evicted) around_.host().ReleaseFreedMemory();
 }
 
 }  // namespace kvorum::server
