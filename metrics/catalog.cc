@@ -81,36 +81,40 @@ struct Catalog::Registry final : prometheus::Collectable {
     metric.histogram.sample_sum = static_cast<double>(histogram.SumUs()) / 1e6;
   }
 
-  static void Fill(const Source& source, MetricType type, ClientMetric& metric) {
+  // False: the value is unknown.
+  static bool Fill(const Source& source, MetricType type, ClientMetric& metric) {
     if (const auto* histogram = std::get_if<const Histogram*>(&source)) {
       Fill(**histogram, metric);
-      return;
+      return true;
     }
     double value = 0;
     if (const auto* counter = std::get_if<const Counter*>(&source)) {
       value = static_cast<double>((*counter)->Get());
     } else if (const auto* gauge = std::get_if<ScaledGauge>(&source)) {
-      value = static_cast<double>(gauge->gauge->Get()) * gauge->unit;
+      const int64_t steps = gauge->gauge->Get();
+      if (steps == kUnknown) return false;
+      value = static_cast<double>(steps) * gauge->unit;
     } else {
       value = std::get<std::function<double()>>(source)();
     }
     (type == MetricType::Counter ? metric.counter.value : metric.gauge.value) = value;
+    return true;
   }
 
   [[nodiscard]] std::vector<MetricFamily> Collect() const override {
     const std::lock_guard lock(mutex);
     std::vector<MetricFamily> result;
     for (const auto& [name, family] : families) {
-      if (family.series.empty()) continue;
-      MetricFamily& out = result.emplace_back();
+      MetricFamily out;
       out.name = name;
       out.help = family.help;
       out.type = family.type;
       for (const Series& series : family.series) {
-        ClientMetric& metric = out.metric.emplace_back();
+        ClientMetric metric;
         metric.label = series.labels;
-        Fill(series.source, family.type, metric);
+        if (Fill(series.source, family.type, metric)) out.metric.push_back(std::move(metric));
       }
+      if (!out.metric.empty()) result.push_back(std::move(out));
     }
     return result;
   }

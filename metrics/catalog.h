@@ -8,7 +8,9 @@
 // counters. `promtool check metrics` is part of the tests.
 #pragma once
 
+#include <cstdint>
 #include <functional>
+#include <limits>
 #include <memory>
 #include <string>
 #include <utility>
@@ -19,6 +21,9 @@
 namespace kvorum::metrics {
 
 using Labels = std::vector<std::pair<std::string, std::string>>;
+
+// While a gauge has this value, its series is absent.
+inline constexpr int64_t kUnknown = std::numeric_limits<int64_t>::min();
 
 // Counters must outlive the catalog, or be removed before they are destroyed. Any thread: series
 // come and go with members while others scrape.

@@ -37,6 +37,7 @@ void DiskRoom::Look(uint64_t min_free, double left, bool running, std::function<
         min_free_ = min_free;
         wanted_ = wanted;
         free_ = found->free;
+        measured_ = true;
         newest_ = found->newest;
         // The size of the first snapshot is not known, because it will be compressed.
         const bool known = newest_ != 0 && min_free != 0;

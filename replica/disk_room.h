@@ -22,6 +22,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 
 #include "disk/snapshot_store.h"
 #include "replica/seams.h"
@@ -53,7 +54,12 @@ class DiskRoom {
   void SnapshotBegins() { memory_then_ = machine_.MemoryBytes(); }
 
   [[nodiscard]] bool spent() const { return free_ < min_free_ / 4 + (running_ ? owed_ : 0); }
-  [[nodiscard]] bool full() const { return free_ < min_free_ + owed_; }
+  [[nodiscard]] bool full() const { return free_ < reserved(); }
+  // In bytes. Nothing: not measured yet.
+  [[nodiscard]] std::optional<uint64_t> free() const {
+    return measured_ ? std::optional(free_) : std::nullopt;
+  }
+  [[nodiscard]] uint64_t reserved() const { return min_free_ + owed_; }
   [[nodiscard]] bool is_short() const { return free_ < wanted_; }
 
  private:
@@ -71,6 +77,7 @@ class DiskRoom {
   bool running_ = false;
   uint64_t wrote_ = 0;  // bytes written to the log since the measurement
   bool looking_ = false;
+  bool measured_ = false;
 };
 
 }  // namespace kvorum::replica

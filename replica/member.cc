@@ -189,9 +189,7 @@ ReadStart Member::StartRead() {
   return reads_.StartAtFollower();
 }
 
-bool Member::AppliesEntries() const {
-  return !restoring() && !disk_room_.spent() && inbox_.index() <= core_.commit();
-}
+bool Member::AppliesEntries() const { return !takes_snapshot() && !disk_room_.spent(); }
 
 bool Member::KeepsUp() const {
   return core_.IsLeader() || (AppliesEntries() && core_.MatchesLeader() &&

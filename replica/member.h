@@ -163,6 +163,11 @@ class Member {
   [[nodiscard]] Index applied() const { return machine_.applied(); }
   [[nodiscard]] const SnapshotTaker& taker() const { return cut_.taker(); }
   [[nodiscard]] bool restoring() const { return restore_.running(); }
+  // This member receives or loads a snapshot of the leader.
+  [[nodiscard]] bool takes_snapshot() const {
+    return restoring() || inbox_.index() > core_.commit();
+  }
+  [[nodiscard]] const SnapshotInbox& inbox() const { return inbox_; }
   [[nodiscard]] BatchNumber persisted() const { return persisted_; }
   [[nodiscard]] const LeaderHealth& health() const { return health_; }
   [[nodiscard]] const DiskRoom& disk_room() const { return disk_room_; }

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/exporter.h"
 
+#include <set>
+
+#include "server/commands/fields.h"
 #include "server/config/version.h"
 #include "server/node/cluster/consistency_watch.h"
 #include "server/node/cluster/neighbours.h"
@@ -8,11 +11,24 @@
 #include "server/node/migration/importer.h"
 #include "server/node/migration/replica_links.h"
 #include "server/node/session/statistics.h"
+#include "store/entry/envelope.h"
 
 namespace kvorum::server {
 namespace {
 
 constexpr const char* kPeerLabel = "peer";
+
+// The age of the oldest entry that the peer lacks, if the log in memory still has it.
+int64_t LagMs(const replica::Member& member, Index match) {
+  const raft::Log& log = member.core().log();
+  if (match < log.base_index()) return metrics::kUnknown;
+  for (Index index = match + 1; index <= log.last_index(); ++index) {
+    if (log.At(index).type != raft::EntryType::kBatch) continue;
+    const UnixMs proposed = store::EnvelopeReader(log.At(index).payload.view()).log_time();
+    return std::max<UnixMs>(member.log_time() - proposed, 0);
+  }
+  return 0;
+}
 
 }  // namespace
 
@@ -33,8 +49,10 @@ Exporter::Exporter(const Config& config, const Node& node, const WalThread& wal_
       "kvorum_build_info", "Version of the running server.",
       {{"version", std::string(kVersion)}, {"redis_version", std::string(kRedisVersion)}});
   AddConsensus();
+  AddExecution();
   AddDisk();
   AddClients();
+  AddCommands();
   AddData();
   AddReplicas();
   AddPeers();
@@ -52,7 +70,6 @@ Status Exporter::Start(const TlsService& tls, const ArchiveService& archive) {
 
 void Exporter::AddConsensus() {
   const raft::Core::Stats& raft = node_.member().core().stats();
-  const replica::MemberStats& member = node_.member().stats();
   catalog_.Add("kvorum_raft_elections_started_total", "Elections this node has started.",
                raft.elections_started);
   catalog_.Add("kvorum_raft_elections_won_total", "Elections this node has won.",
@@ -62,12 +79,13 @@ void Exporter::AddConsensus() {
   catalog_.Add("kvorum_raft_matches_lost_total",
                "Times a follower had lost Raft log entries that it had acknowledged.",
                raft.matches_lost);
-  catalog_.Add("kvorum_raft_role", "0 follower, 1 candidate, 2 leader.", role_);
+  catalog_.Add("kvorum_raft_role", "Raft role of this node: 0 follower, 1 candidate, 2 leader.",
+               role_);
   catalog_.Add("kvorum_raft_is_leader", "1 on the leader.", is_leader_);
   catalog_.Add("kvorum_raft_has_leader", "1 while a leader is known.", has_leader_);
   catalog_.Add("kvorum_acknowledged_lost",
-               "1 if the leader's log lacks entries committed on this node, which has stopped "
-               "participating.",
+               "1 if this node has committed entries that the leader lacks. The node then neither "
+               "votes nor serves.",
                lost_by_others_);
   catalog_.Add("kvorum_raft_term", "Current term.", term_);
   catalog_.Add("kvorum_feature_level", "Active feature level.", feature_level_);
@@ -83,6 +101,10 @@ void Exporter::AddConsensus() {
                election_timeout_us_, {}, 1e-6);
   catalog_.Add("kvorum_raft_uncommitted_bytes", "Bytes proposed but not yet committed.",
                uncommitted_bytes_);
+}
+
+void Exporter::AddExecution() {
+  const replica::MemberStats& member = node_.member().stats();
   catalog_.Add("kvorum_proposals_pending",
                "Log entries proposed by this node that are not applied yet.", proposals_pending_);
   catalog_.Add("kvorum_proposals_committed_total",
@@ -95,27 +117,28 @@ void Exporter::AddConsensus() {
   catalog_.Add("kvorum_time_pulses_total",
                "Empty log entries written so that keys expire while no client writes.",
                member.pulses_proposed);
-  catalog_.Add("kvorum_reads_total", "Reads, by the check that ruled out stale data.",
-               member.reads_by_lease, {{"mode", "lease"}});
-  catalog_.Add("kvorum_reads_total", "Reads, by the check that ruled out stale data.",
-               member.reads_by_quorum, {{"mode", "quorum"}});
-  catalog_.Add("kvorum_reads_total", "Reads, by the check that ruled out stale data.",
-               member.reads_by_leader, {{"mode", "leader"}});
+  for (const auto& [mode, reads] : {std::pair("lease", &member.reads_by_lease),
+                                    {"quorum", &member.reads_by_quorum},
+                                    {"leader", &member.reads_by_leader}}) {
+    catalog_.Add("kvorum_reads_total",
+                 "Linearizable reads, by mode: served under the leader's lease, confirmed by a "
+                 "quorum, or served by a follower that has asked the leader.",
+                 *reads, {{"mode", mode}});
+  }
   catalog_.Add("kvorum_leases_dropped_total",
-               "Read leases given up because this node's wall clock and monotonic clock disagreed.",
+               "Times the leader gave up its read lease because its wall clock and monotonic clock "
+               "disagreed, as after a VM pause.",
                member.leases_dropped);
   catalog_.Add("kvorum_clock_offset_seconds",
                "How far this node's wall clock is ahead of the cluster time used for TTLs.",
                clock_offset_ms_, {}, 1e-3);
-  catalog_.Add("kvorum_leadership_handed_over_total",
-               "Automatic leadership transfers from this node, by reason.", member.handed_over_disk,
-               {{"why", "disk"}});
-  catalog_.Add("kvorum_leadership_handed_over_total",
-               "Automatic leadership transfers from this node, by reason.", member.handed_over_loop,
-               {{"why", "loop"}});
-  catalog_.Add("kvorum_leadership_handed_over_total",
-               "Automatic leadership transfers from this node, by reason.", member.handed_over_wish,
-               {{"why", "priority"}});
+  for (const auto& [why, times] : {std::pair("disk", &member.handed_over_disk),
+                                   {"loop", &member.handed_over_loop},
+                                   {"priority", &member.handed_over_wish}}) {
+    catalog_.Add("kvorum_leadership_handed_over_total",
+                 "Automatic leadership transfers from this node, by reason.", *times,
+                 {{"why", why}});
+  }
   catalog_.Add("kvorum_commit_latency_seconds",
                "Time from the proposal of a log entry to its commit.", member.commit_us);
   catalog_.Add("kvorum_apply_latency_seconds", "Time to apply one log entry.", member.apply_us);
@@ -141,6 +164,8 @@ void Exporter::AddDisk() {
   catalog_.Add("kvorum_snapshot_bytes",
                "Size of the content of the last snapshot written since this process started.",
                taker.bytes);
+  catalog_.Add("kvorum_snapshot_received_bytes_total", "Bytes of snapshots received from leaders.",
+               node_.member().inbox().bytes_received());
   catalog_.Add("kvorum_snapshot_age_seconds",
                "Time since the last snapshot was written. 0 before the first.", snapshot_age_us_,
                {}, 1e-6);
@@ -165,8 +190,8 @@ void Exporter::AddClients() {
   catalog_.Add("kvorum_forwards_resent_total", "Forwarded commands that were retried.",
                stats.forwards_resent);
   catalog_.Add("kvorum_forwards_from_log_total",
-               "Forwarded commands whose reply this node computed from its own Raft log, instead "
-               "of getting it from the leader.",
+               "Forwarded writes whose reply did not come from the leader in time, so that this "
+               "node took it from its own copy of the Raft log.",
                stats.forwards_from_log);
   const ConsistencyWatch::Stats& watch = node_.watch().stats();
   catalog_.Add("kvorum_state_comparisons_total",
@@ -184,15 +209,18 @@ void Exporter::AddClients() {
                "1 if the migration has failed or is disconnected from its source.",
                import_trouble_);
   catalog_.Add("kvorum_import_offset_bytes",
-               "Applied offset in the migration's full sync or replication stream.",
+               "How far the migration from Redis has got: the offset in the source's RDB file or "
+               "replication stream that has been applied.",
                import_offset_);
   catalog_.Add("kvorum_import_lag_bytes", "Imported bytes that are not yet applied.", import_lag_);
   catalog_.Add("kvorum_indoubt_total", "Writes answered INDOUBT because their outcome is unknown.",
                stats.indoubt);
   catalog_.Add("kvorum_access_denied_total",
                "Failed logins and commands denied by ACL permissions.", stats.denied_total);
-  catalog_.Add("kvorum_commands_processed_total", "Commands accepted for execution.",
-               stats.commands);
+  catalog_.Add(
+      "kvorum_commands_processed_total",
+      "Commands of this node's clients that were executed: the sum of kvorum_commands_total.",
+      stats.commands);
   catalog_.Add("kvorum_received_bytes_total", "Bytes received from clients.", stats.bytes_in);
   catalog_.Add("kvorum_sent_bytes_total", "Bytes sent to clients.", stats.bytes_out);
   catalog_.Add("kvorum_error_replies_total", "Error replies to clients of this node.",
@@ -211,27 +239,29 @@ void Exporter::AddData() {
                expiry_held_);
   catalog_.Add("kvorum_store_bytes",
                "Memory of keys, values and hash tables, without allocator overhead.", store_bytes_);
-  const store::MachineStats& machine = node_.machine().stats();
-  catalog_.Add("kvorum_expired_keys_total", "Keys removed because their TTL ended.",
-               machine.expired_keys);
-  catalog_.Add("kvorum_evicted_keys_total", "Keys evicted to stay below maxmemory.",
-               machine.evicted_keys);
+  const NodeCounters& stats = node_.stats().count();
+  catalog_.Add("kvorum_expired_keys_total",
+               "Keys removed because their TTL ended. Only the leader counts them.",
+               stats.store.expired_keys);
+  catalog_.Add("kvorum_evicted_keys_total",
+               "Keys evicted to stay below maxmemory. Only the leader counts them.",
+               stats.store.evicted_keys);
   catalog_.Add("kvorum_hard_limit_refusals_total",
                "Commands refused because they would exceed maxmemory-hard.",
-               machine.refused_for_memory);
+               stats.store.refused_for_memory);
   catalog_.Add("kvorum_replies_too_large_total",
                "Replies that were too large, and were replaced by an error.",
-               machine.replies_too_large);
+               stats.store.replies_too_large);
   catalog_.Add("kvorum_scripts_stopped_total", "Scripts stopped at a work limit.",
-               machine.scripts_stopped);
+               stats.store.scripts_stopped);
   catalog_.Add(
       "kvorum_script_work_peak_seconds",
       "Estimated CPU time of the costliest script since startup, as counted for script-work-limit.",
-      machine.script_work_peak_ns, {}, 1e-9);
+      node_.machine().stats().script_work_peak_ns, {}, 1e-9);
   catalog_.Add("kvorum_keyspace_hits_total", "Key lookups that found the key.",
-               machine.keyspace_hits);
+               stats.keyspace_hits);
   catalog_.Add("kvorum_keyspace_misses_total", "Key lookups that did not find the key.",
-               machine.keyspace_misses);
+               stats.keyspace_misses);
 }
 
 void Exporter::AddReplicas() {
@@ -249,28 +279,56 @@ void Exporter::AddReplicas() {
                stats.hung_up);
 }
 
-// A command gets a series with its first call, because most are never called.
-void Exporter::FollowCommands() {
-  const auto follow = [this](const store::CommandRow& row) {
-    const CommandStats& stats = node_.stats().Of(row);
-    if (row.subcommand_count != 0 || commands_.contains(&row)) return;
-    if (stats.calls.Get() == 0 && stats.rejected.Get() == 0) return;
-    commands_.insert(&row);
-    const metrics::Labels labels{{"command", std::string(row.name)}};
-    catalog_.Add("kvorum_commands_total", "Calls by command.", stats.calls, labels);
-    catalog_.Add("kvorum_commands_rejected_total", "Calls refused before execution, by command.",
-                 stats.rejected, labels);
-    catalog_.Add("kvorum_commands_failed_total", "Calls answered with an error, by command.",
-                 stats.failed, labels);
-    catalog_.Add(
-        "kvorum_command_latency_seconds",
-        "Time from the event-loop iteration that starts a command to its reply, by command.",
-        stats.us, labels);
+// increase() misses the first call of a command unless its series exists before.
+void Exporter::AddCommands() {
+  const auto add = [this](const store::CommandRow& row) {
+    if (row.subcommand_count != 0) return;
+    uncalled_.push_back(&row);
+    catalog_.Add("kvorum_commands_total",
+                 "Calls by this node's clients, by command. Commands inside transactions and "
+                 "scripts are included.",
+                 node_.stats().Of(row).calls, {{"command", std::string(row.name)}});
   };
   for (const store::CommandRow* row : node_.commands().rows()) {
-    follow(*row);
-    for (const store::CommandRow& subcommand : row->subcommands()) follow(subcommand);
+    add(*row);
+    for (const store::CommandRow& subcommand : row->subcommands()) add(subcommand);
   }
+  const NodeCounters& stats = node_.stats().count();
+  for (const auto& [kind, counter] : {std::pair("read", &stats.reads), {"write", &stats.writes}}) {
+    catalog_.Add("kvorum_operations_total",
+                 "Commands of this node's clients that read or write keys, including those inside "
+                 "transactions and scripts.",
+                 *counter, {{"kind", kind}});
+  }
+  catalog_.Add("kvorum_replies_total",
+               "Replies to this node's clients, including errors. Each request gets one.",
+               stats.replies);
+  for (size_t i = 0; i < std::size(kErrorCodes); ++i) {
+    catalog_.Add("kvorum_errors_total",
+                 "Error replies to this node's clients, by their first word.", stats.errors[i],
+                 {{"code", std::string(kErrorCodes[i])}});
+  }
+}
+
+// A command gets its other series with its first call, because most are never called.
+void Exporter::FollowCommands() {
+  std::erase_if(uncalled_, [this](const store::CommandRow* row) {
+    const CommandStats& stats = node_.stats().Of(*row);
+    if (stats.calls.Get() == 0 && stats.rejected.Get() == 0) return false;
+    const metrics::Labels labels{{"command", std::string(row->name)}};
+    catalog_.Add(
+        "kvorum_commands_rejected_total",
+        "Calls refused before execution, such as by MOVED, CLUSTERDOWN or OOM, by command.",
+        stats.rejected, labels);
+    catalog_.Add("kvorum_commands_failed_total",
+                 "Calls that were executed and returned an error, by command.", stats.failed,
+                 labels);
+    catalog_.Add("kvorum_command_latency_seconds",
+                 "Time from the arrival of a request to its reply, by command. The time that a "
+                 "blocking command waits for data is not included.",
+                 stats.us, labels);
+    return true;
+  });
 }
 
 void Exporter::AddPeers() {
@@ -286,14 +344,16 @@ void Exporter::AddPeers() {
 
 void Exporter::AddPeer(NodeId peer) {
   auto& gauges = peers_[peer] = std::make_unique<PeerGauges>();
+  PublishPeer(peer, *gauges);
   const metrics::Labels labels{{kPeerLabel, std::to_string(peer.value())}};
-  catalog_.Add("kvorum_peer_connected", "1 while both connections with the peer are up.",
+  catalog_.Add("kvorum_peer_connected", "1 while this node's connections to the peer are up.",
                gauges->connected, labels);
   catalog_.Add("kvorum_peer_encrypted",
                "1 while the connections with the peer are up and encrypted.", gauges->encrypted,
                labels);
-  catalog_.Add("kvorum_peer_round_trip_seconds", "Heartbeat round trip, on the leader.",
-               gauges->round_trip_us, labels, 1e-6);
+  catalog_.Add("kvorum_peer_round_trip_seconds",
+               "Round-trip time of a heartbeat to the peer. Leader only.", gauges->round_trip_us,
+               labels, 1e-6);
   catalog_.Add("kvorum_peer_inflight_messages",
                "AppendEntries messages that the peer has not acknowledged yet. Leader only.",
                gauges->inflight_messages, labels);
@@ -302,9 +362,15 @@ void Exporter::AddPeer(NodeId peer) {
       "Bytes of log entries sent to the peer that it has not acknowledged yet. Leader only.",
       gauges->inflight_bytes, labels);
   catalog_.Add("kvorum_peer_lag_entries",
-               "Replication lag: entries not yet on the peer's disk, on the leader.",
+               "Replication lag: log entries that are not yet on the peer's disk. Leader only.",
                gauges->lag_entries, labels);
-  catalog_.Add("kvorum_peer_match_index", "Highest log index on the peer's disk, on the leader.",
+  catalog_.Add("kvorum_peer_lag_seconds",
+               "Replication lag: the age of the oldest log entry that is not yet on the peer's "
+               "disk. Leader only.",
+               gauges->lag_ms, labels, 1e-3);
+  catalog_.Add("kvorum_peer_snapshot_transfer", "1 while the leader sends a snapshot to the peer.",
+               gauges->gets_snapshot, labels);
+  catalog_.Add("kvorum_peer_match_index", "Highest log index on the peer's disk. Leader only.",
                gauges->match_index, labels);
 }
 
@@ -340,8 +406,9 @@ void Exporter::AddPages() {
     if (found != ReactorWatch::Finding::kTurns && found != ReactorWatch::Finding::kIsBusy) {
       return metrics::HttpReply{503, "the server's main thread hangs\n"};
     }
-    return ready_.Get() != 0 ? metrics::HttpReply{200, "ok\n"}
-                             : metrics::HttpReply{503, "no leader is known\n"};
+    const std::lock_guard lock(mutex_);
+    return not_ready_.empty() ? metrics::HttpReply{200, "ok\n"}
+                              : metrics::HttpReply{503, not_ready_};
   });
   http_.Handle("/version", [] {
     return metrics::HttpReply{200,
@@ -362,11 +429,12 @@ void Exporter::Publish() {
   if (core.IsLeader()) is_leader_.Set(1);
   has_leader_.Set(core.leader() != NodeId() ? 1 : 0);
   lost_by_others_.Set(core.lost_by_others() == Index() ? 0 : 1);
-  // Ready: this node serves, or it can reach the leader.
-  const bool reaches =
-      core.leader() != NodeId() && !core.IsLeader() && links_.IsConnected(core.leader());
-  ready_.Set((member.Serves() || reaches) && !node_.machine().import().hides_data() ? 1 : 0);
-  page_.Publish(ready_.Get() != 0);
+  const Diagnosis diagnosis = Diagnose(node_);
+  {
+    const std::lock_guard lock(mutex_);
+    not_ready_ = diagnosis.ready() ? "" : diagnosis.findings.front().Text() + "\n";
+  }
+  page_.Publish(diagnosis);
   commit_index_.Set(signed_value(core.commit().value()));
   applied_index_.Set(signed_value(member.applied().value()));
   last_index_.Set(signed_value(core.log().last_index().value()));
@@ -400,18 +468,25 @@ void Exporter::Publish() {
   carried_pending_.Set(signed_value(node_.carrier().pending()));
   FollowCommands();
   FollowPeers();
-  for (auto& [id, gauges] : peers_) {
-    gauges->connected.Set(links_.IsConnected(id) ? 1 : 0);
-    gauges->encrypted.Set(links_.IsEncrypted(id) ? 1 : 0);
-    const raft::Progress* progress = core.ProgressOf(id);
-    gauges->round_trip_us.Set(progress == nullptr ? 0 : progress->round_trip());
-    gauges->inflight_messages.Set(
-        progress == nullptr ? 0 : signed_value(progress->inflight_messages()));
-    gauges->inflight_bytes.Set(progress == nullptr ? 0 : signed_value(progress->inflight_bytes()));
-    gauges->match_index.Set(progress == nullptr ? 0 : signed_value(progress->match().value()));
-    gauges->lag_entries.Set(
-        progress == nullptr ? 0 : signed_value(core.log().last_index() - progress->match()));
-  }
+  for (auto& [id, gauges] : peers_) PublishPeer(id, *gauges);
+  health_.Publish(diagnosis);
+}
+
+void Exporter::PublishPeer(NodeId peer, PeerGauges& gauges) const {
+  gauges.connected.Set(links_.IsConnected(peer) ? 1 : 0);
+  gauges.encrypted.Set(links_.IsEncrypted(peer) ? 1 : 0);
+  const raft::Progress* const progress = node_.member().core().ProgressOf(peer);
+  const std::optional<uint64_t> lag = LagOf(node_, peer);
+  const bool leads = progress != nullptr;
+  constexpr int64_t kUnknown = metrics::kUnknown;
+  gauges.round_trip_us.Set(leads && progress->round_trip() != 0 ? progress->round_trip()
+                                                                : kUnknown);
+  gauges.inflight_messages.Set(leads ? Signed(progress->inflight_messages()) : kUnknown);
+  gauges.inflight_bytes.Set(leads ? Signed(progress->inflight_bytes()) : kUnknown);
+  gauges.gets_snapshot.Set(leads ? Signed(SendsSnapshotTo(node_, peer)) : kUnknown);
+  gauges.match_index.Set(leads && lag ? Signed(progress->match()) : kUnknown);
+  gauges.lag_entries.Set(lag ? Signed(*lag) : kUnknown);
+  gauges.lag_ms.Set(leads && lag ? LagMs(node_.member(), progress->match()) : kUnknown);
 }
 
 }  // namespace kvorum::server

@@ -9,13 +9,16 @@
 
 #include <map>
 #include <memory>
-#include <set>
+#include <mutex>
+#include <string>
+#include <vector>
 
 #include "disk/wal.h"
 #include "metrics/catalog.h"
 #include "metrics/http_endpoint.h"
 #include "server/archive_service.h"
 #include "server/group_metrics.h"
+#include "server/health_metrics.h"
 #include "server/net/log_lines.h"
 #include "server/net/peer_links.h"
 #include "server/net/reactor_watch.h"
@@ -44,18 +47,23 @@ class Exporter {
     Gauge inflight_messages;
     Gauge inflight_bytes;
     Gauge lag_entries;
+    Gauge lag_ms;
     Gauge match_index;
+    Gauge gets_snapshot;
     Gauge connected;
     Gauge encrypted;
   };
 
   void AddConsensus();
+  void AddExecution();
   void AddDisk();
   void AddClients();
   void AddData();
   void AddReplicas();
   void AddPeers();
   void AddPeer(NodeId peer);
+  void PublishPeer(NodeId peer, PeerGauges& gauges) const;
+  void AddCommands();
   void FollowPeers();
   void FollowCommands();
   void AddPages();
@@ -69,6 +77,7 @@ class Exporter {
   const LogLines& lines_;
   metrics::Catalog catalog_;
   GroupMetrics groups_{node_, catalog_};
+  HealthMetrics health_{node_, catalog_};
   metrics::HttpEndpoint http_;
   StatusPage page_{node_, wal_thread_.sync_us(), http_};
 
@@ -76,7 +85,6 @@ class Exporter {
   Gauge is_leader_;
   Gauge has_leader_;
   Gauge lost_by_others_;
-  Gauge ready_;
   Gauge term_;
   Gauge commit_index_;
   Gauge applied_index_;
@@ -100,7 +108,9 @@ class Exporter {
   Gauge import_lag_;
   Gauge expiry_held_;
   std::map<NodeId, std::unique_ptr<PeerGauges>> peers_;
-  std::set<const store::CommandRow*> commands_;  // those with a series
+  std::vector<const store::CommandRow*> uncalled_;  // these have only kvorum_commands_total
+  std::mutex mutex_;                                // guards not_ready_
+  std::string not_ready_;                           // why; empty: the node is ready
 };
 
 }  // namespace kvorum::server

@@ -24,9 +24,12 @@ GroupMetrics::GroupMetrics(const Node& node, metrics::Catalog& catalog) : node_(
   const NodeCounters& count = node.stats().count();
   catalog.Add("kvorum_relayed_total", "Commands forwarded to another shard.", count.relayed);
   catalog.Add("kvorum_cross_slot_commands_total",
-              "Requests with keys in several slots, whether refused or not.", count.several_slots);
+              "Requests with keys in several hash slots. They are counted whether or not they are "
+              "refused with CROSSSLOT.",
+              count.several_slots);
   catalog.Add("kvorum_cross_slot_scripts_total",
-              "Scripts and SORTs that used a key outside the slot of their request.",
+              "Scripts and SORT commands that used a key in a different hash slot than the keys "
+              "that they declared.",
               node.machine().stats().undeclared_slots);
 }
 

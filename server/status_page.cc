@@ -7,9 +7,11 @@
 #include <string_view>
 
 #include "base/json.h"
+#include "server/commands/shards.h"
 #include "server/commands/subcommands.h"
 #include "server/config/cluster_nodes.h"
 #include "server/config/version.h"
+#include "server/node/capacity/room.h"
 #include "server/node/cluster/neighbours.h"
 #include "server/node/session/statistics.h"
 #include "server/status_page_html.h"
@@ -34,22 +36,61 @@ struct Durations {
   }
 };
 
-void AddCommands(JsonObject& status, const Node& node, store::Route route,
-                 const std::string& name) {
-  uint64_t calls = 0;
+// EXEC counts as a write.
+std::string LatenciesOf(const Node& node, store::Route route) {
   Durations durations;
   const auto add = [&](const store::CommandRow& row) {
-    if (row.route != route) return;
-    const CommandStats& stats = node.stats().Of(row);
-    if (stats.calls.Get() == 0) return;
-    calls += stats.calls.Get();
-    durations.Add(stats.us);
+    const store::Route its = row.name == "exec" ? store::Route::kWrite : row.route;
+    if (its == route) durations.Add(node.stats().Of(row).us);
   };
   for (const store::CommandRow* row : node.commands().rows()) {
-    if (row->subcommand_count == 0) add(*row);
+    add(*row);
     for (const store::CommandRow& subcommand : row->subcommands()) add(subcommand);
   }
-  status.Number(name + "s", calls).Json(name + "_times", durations.Json());
+  return durations.Json();
+}
+
+// A redirection is no failure.
+uint64_t ErrorsOf(const NodeCounters& count) {
+  const auto* const moved = std::ranges::find(kErrorCodes, "MOVED");
+  return count.error_replies.Get() - count.errors[static_cast<size_t>(moved - kErrorCodes)].Get();
+}
+
+std::string ProblemOf(const Diagnosis::Finding& finding) {
+  const ProblemRow& row = RowOf(finding.problem);
+  return JsonObject()
+      .Text("name", row.name)
+      .Text("text", finding.Text())
+      .Flag("failing", row.impact != ProblemRow::Impact::kWarning)
+      .Finish();
+}
+
+std::string ShardOf(const Shard& shard) {
+  const auto connected = std::ranges::count_if(
+      shard.members, [](const Shard::Member& one) { return one.connected && !one.failed; });
+  const Shard::Member& master = shard.members.front();
+  return JsonObject()
+      .Text("slots", shard.slots.Text())
+      .Flag("own", shard.own)
+      .Number("leader", shard.up ? master.id.value() : 0)
+      .Text("address", AddressText({master.id, master.address.host, master.address.port}))
+      .Number("nodes", shard.members.size())
+      .Number("nodes_up", connected)
+      .Finish();
+}
+
+// A limit of 0 is none.
+void AddLimits(JsonObject& status, const Node& node) {
+  const Room& room = node.room();
+  const replica::DiskRoom& disk = node.member().disk_room();
+  const std::optional<uint64_t> free = disk.free();
+  status.Number("maxmemory", room.Limit())
+      .Number("maxmemory_hard", room.Ceiling() == store::kNoLimit ? 0 : room.Ceiling())
+      .Flag("evicts", node.machine().settings().Get(store::Setting::kMaxmemoryPolicy) != 0)
+      .Number("client_bytes", ClientMemory::BytesOf(node.sessions().all()))
+      .Number("maxmemory_clients", room.clients_limit())
+      .Json("disk_free", free ? std::to_string(*free) : "null")
+      .Number("disk_reserved", disk.reserved());
 }
 
 std::string MemberOf(const Node& node, NodeId id) {
@@ -60,13 +101,10 @@ std::string MemberOf(const Node& node, NodeId id) {
       .Text("address", AddressText({id, address.host, address.port}))
       .Text("membership", MembershipOf(core, id))
       .Flag("connected", id == core.id() || node.wire().IsConnected(id));
-  const raft::Progress* const progress = id == core.id() ? nullptr : core.ProgressOf(id);
-  if (progress != nullptr) {
-    const Index last = core.log().last_index();
-    member.Number("lag", last - std::min(last, progress->match()))
-        .Number("round_trip_us", progress->round_trip())
-        .Flag("silent",
-              node.now().boot_us - progress->last_heard() > 2 * core.election_timeout_us());
+  member.Flag("silent", !IsUp(node, id)).Flag("gets_snapshot", SendsSnapshotTo(node, id));
+  if (const std::optional<uint64_t> lag = LagOf(node, id)) member.Number("lag", *lag);
+  if (const raft::Progress* const progress = core.ProgressOf(id)) {
+    member.Number("round_trip_us", progress->round_trip());
   }
   return member.Finish();
 }
@@ -109,7 +147,7 @@ StatusPage::StatusPage(const Node& node, const Histogram& sync_us, metrics::Http
   });
 }
 
-void StatusPage::Publish(bool ready) {
+void StatusPage::Publish(const Diagnosis& diagnosis) {
   if (!shown_) return;
   const raft::Core& core = node_.member().core();
   const store::Machine& machine = node_.machine();
@@ -123,7 +161,9 @@ void StatusPage::Publish(bool ready) {
       .Number("leader", core.leader().value())
       .Number("term", core.term().value())
       .Number("commit_index", core.commit().value())
-      .Flag("ready", ready)
+      .Flag("ready", diagnosis.ready())
+      .Json("problems", JsonList(diagnosis.findings, ProblemOf))
+      .Json("shards", JsonList(ShardsOf(node_, node_.config().port == 0), ShardOf))
       .Text("retired", node_.neighbours().Retired())
       .Number("started_us", node_.stats().started_at())
       .Number("now_us", node_.now().boot_us)
@@ -140,8 +180,13 @@ void StatusPage::Publish(bool ready) {
       .Json("events", JsonList(events, [&core](const auto& event) {
               return EventLog::Line(core.id(), event);
             }));
-  AddCommands(status, node_, store::Route::kRead, "read");
-  AddCommands(status, node_, store::Route::kWrite, "write");
+  const NodeCounters& count = node_.stats().count();
+  status.Number("reads", count.reads.Get())
+      .Number("writes", count.writes.Get())
+      .Number("errors", ErrorsOf(count))
+      .Json("read_times", LatenciesOf(node_, store::Route::kRead))
+      .Json("write_times", LatenciesOf(node_, store::Route::kWrite));
+  AddLimits(status, node_);
   std::string json = status.Finish();
   const std::lock_guard lock(mutex_);
   json_.swap(json);

@@ -10,6 +10,7 @@
 
 #include "base/stats.h"
 #include "metrics/http_endpoint.h"
+#include "server/commands/diagnosis.h"
 #include "server/node/node.h"
 
 namespace kvorum::server {
@@ -19,8 +20,8 @@ class StatusPage {
   // All are borrowed. `sync_us`: the syncs of the log.
   StatusPage(const Node& node, const Histogram& sync_us, metrics::HttpEndpoint& http);
 
-  // Reactor's thread, a few times a second. `ready`: as /readyz says.
-  void Publish(bool ready);
+  // Reactor's thread, a few times a second.
+  void Publish(const Diagnosis& diagnosis);
 
  private:
   const Node& node_;

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include <map>
+#include "server/commands/diagnosis.h"
 #include "server/commands/families.h"
 #include "server/commands/local_call.h"
 #include "server/commands/shards.h"
@@ -147,7 +148,9 @@ void Links(LocalCall& call) {
 
 void Info(LocalCall& call) {
   const raft::Core& core = call.node.member().core();
-  const bool ok = call.node.leader_watch().NamedLeader() != NodeId();
+  // An ordinary election is no failure, because commands only wait.
+  const bool ok = call.node.leader_watch().NamedLeader() != NodeId() &&
+                  !Diagnose(call.node).Has(Problem::kRetired);
   const std::vector<Shard> shards = ShardsOf(call);
   size_t slots = 0;
   size_t failing = 0;
@@ -157,7 +160,7 @@ void Info(LocalCall& call) {
   for (const Shard& shard : shards) {
     slots += shard.slots.size();
     if (!shard.own && !shard.up) failing += shard.slots.size();
-    if (shard.own && call.node.leader_watch().cut_off()) failed += shard.slots.size();
+    if (shard.own && !ok) failed += shard.slots.size();
     nodes += shard.members.size();
     newest = std::max(newest, shard.term);
   }

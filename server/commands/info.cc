@@ -7,9 +7,11 @@
 
 #include <algorithm>
 #include <charconv>
+#include <numeric>
 
 #include "metrics/process.h"
 #include "resp/format.h"
+#include "server/commands/diagnosis.h"
 #include "server/config/boot.h"
 #include "server/config/version.h"
 #include "server/node/capacity/room.h"
@@ -105,7 +107,8 @@ void Server(const Scene& scene, Lines& lines) {
   lines.Add("multiplexing_api", "epoll");
   lines.Add("process_id", getpid());
   lines.Add("process_supervised", "no");
-  lines.Add("run_id", ClusterNodeName(ClusterIdOf(config), config.node_id));
+  lines.Add("run_id",
+            ClusterNodeName(ClusterIdOf(config) ^ scene.node.carrier().start(), config.node_id));
   lines.Add("tcp_port", scene.sentinel() ? config.sentinel_port
                         : scene.cluster()
                             ? (scene.tls ? config.tls_port : config.port)
@@ -163,11 +166,7 @@ void Memory(const Scene& scene, Lines& lines) {
                                                    settings.Get(store::Setting::kMaxmemoryPolicy)));
   lines.Add("mem_fragmentation_ratio",
             Fixed(used == 0 ? 1.0 : static_cast<double>(resident) / static_cast<double>(used)));
-  size_t clients = 0;
-  for (const auto& [id, session] : scene.node.sessions().all()) {
-    clients += ClientMemory::BytesOf(*session);
-  }
-  lines.Add("mem_clients_normal", clients);
+  lines.Add("mem_clients_normal", ClientMemory::BytesOf(scene.node.sessions().all()));
   lines.Add("mem_raft_log", scene.core().log().bytes());
   const store::Machine::ScriptCounts scripts = scene.node.machine().scripts();
   lines.Add("number_of_cached_scripts", scripts.cached_scripts);
@@ -206,7 +205,6 @@ void Persistence(const Scene& scene, Lines& lines) {
 void Stats(const Scene& scene, Lines& lines) {
   const NodeCounters& stats = scene.node.stats().count();
   const Statistics::Base& base = scene.node.stats().base();
-  const store::MachineStats& machine = scene.node.machine().stats();
   lines.Add("total_connections_received", stats.connections_total.Get() - base.connections_total);
   lines.Add("total_commands_processed", stats.commands.Get() - base.commands);
   const Rates::PerSecond rates = scene.node.stats().PerSecond();
@@ -222,20 +220,22 @@ void Stats(const Scene& scene, Lines& lines) {
   lines.Add("rejected_connections", stats.connections_rejected.Get() - base.connections_rejected);
   lines.Add("sync_full", scene.node.replicas().stats().full_syncs.Get());
   lines.Add("sync_partial_ok", scene.node.replicas().stats().partial_syncs.Get());
-  lines.Add("expired_keys", machine.expired_keys.Get() - base.expired_keys);
-  lines.Add("expired_fields", machine.expired_fields.Get() - base.expired_fields);
-  lines.Add("evicted_keys", machine.evicted_keys.Get() - base.evicted_keys);
+  lines.Add("expired_keys", stats.store.expired_keys.Get() - base.expired_keys);
+  lines.Add("expired_fields", stats.store.expired_fields.Get() - base.expired_fields);
+  lines.Add("evicted_keys", stats.store.evicted_keys.Get() - base.evicted_keys);
   lines.Add("evicted_clients",
             scene.node.stats().count().evicted_clients.Get() - base.evicted_clients);
-  lines.Add("refused_by_maxmemory_hard", machine.refused_for_memory.Get());
-  lines.Add("replies_too_large", machine.replies_too_large.Get());
-  lines.Add("scripts_stopped", machine.scripts_stopped.Get());
-  lines.Add("script_work_peak_ms", machine.script_work_peak_ns.Get() / 1'000'000);
-  lines.Add("keyspace_hits", machine.keyspace_hits.Get() - base.keyspace_hits);
-  lines.Add("keyspace_misses", machine.keyspace_misses.Get() - base.keyspace_misses);
+  lines.Add("refused_by_maxmemory_hard", stats.store.refused_for_memory.Get());
+  lines.Add("replies_too_large", stats.store.replies_too_large.Get());
+  lines.Add("scripts_stopped", stats.store.scripts_stopped.Get());
+  lines.Add("script_work_peak_ms",
+            scene.node.machine().stats().script_work_peak_ns.Get() / 1'000'000);
+  lines.Add("keyspace_hits", stats.keyspace_hits.Get() - base.keyspace_hits);
+  lines.Add("keyspace_misses", stats.keyspace_misses.Get() - base.keyspace_misses);
   lines.Add("pubsub_channels", scene.node.notifications().pubsub().Names(Subject::kChannel).size());
   lines.Add("pubsub_patterns", scene.node.notifications().pubsub().patterns());
-  lines.Add("pubsubshard_channels", 0);
+  lines.Add("pubsubshard_channels",
+            scene.node.notifications().pubsub().Names(Subject::kShardChannel).size());
   lines.Add("tracking_total_keys", scene.node.notifications().tracking().keys());
   lines.Add("tracking_total_items", scene.node.notifications().tracking().items());
   lines.Add("tracking_total_prefixes", scene.node.notifications().tracking().prefixes());
@@ -251,11 +251,11 @@ void AddFollowers(const Scene& scene, Lines& lines) {
     if (progress == nullptr || !scene.node.wire().IsConnected(id)) continue;
     const Address address = scene.node.neighbours().AddressOf(id, scene.tls);
     const Micros lag_s = (scene.node.now().boot_us - progress->last_heard()) / 1'000'000;
-    followers.emplace_back("slave" + std::to_string(number++),
-                           "ip=" + address.host +
-                               ",port=" + std::to_string(address.PortFor(scene.kind)) +
-                               ",state=online,offset=" + std::to_string(progress->match().value()) +
-                               ",lag=" + std::to_string(lag_s));
+    followers.emplace_back(
+        "slave" + std::to_string(number++),
+        "ip=" + address.host + ",port=" + std::to_string(address.PortFor(scene.kind)) +
+            ",state=" + (SendsSnapshotTo(scene.node, id) ? "send_bulk" : "online") + ",offset=" +
+            std::to_string(progress->match().value()) + ",lag=" + std::to_string(lag_s));
   }
   lines.Add("connected_slaves", followers.size());
   for (const auto& [name, value] : followers) lines.Add(name, value);
@@ -312,13 +312,15 @@ void Replication(const Scene& scene, Lines& lines) {
     AddFollowers(scene, lines);
   } else {
     const NodeId leader = scene.node.leader_watch().Followed();
-    const bool up = core.leader() != NodeId() && scene.node.wire().IsConnected(core.leader());
+    const bool syncs = scene.node.member().takes_snapshot();
+    const bool up =
+        !syncs && core.leader() != NodeId() && scene.node.wire().IsConnected(core.leader());
     const Address address = scene.node.neighbours().AddressOf(leader, scene.tls);
     lines.Add("master_host", address.host);
     lines.Add("master_port", address.PortFor(scene.kind));
     lines.Add("master_link_status", up ? "up" : "down");
     lines.Add("master_last_io_seconds_ago", up ? 0 : -1);
-    lines.Add("master_sync_in_progress", scene.node.member().restoring() ? 1 : 0);
+    lines.Add("master_sync_in_progress", syncs ? 1 : 0);
     lines.Add("slave_repl_offset", last);
     lines.Add("slave_priority", 100);
     lines.Add("slave_read_only", 1);
@@ -363,10 +365,30 @@ void AddCommandStats(const Scene& scene, const store::CommandRow& row, Lines& li
                 std::to_string(totals.rejected) + ",failed_calls=" + std::to_string(totals.failed));
 }
 
-void Commandstats(const Scene& scene, Lines& lines) {
+// The upper bound of the bucket that has this percentile.
+Micros PercentileOf(const CommandTotals& totals, uint64_t count, uint64_t per_mille) {
+  uint64_t below = 0;
+  size_t bucket = 0;
+  while ((below += totals.histogram[bucket]) * 1000 < count * per_mille) ++bucket;
+  return Histogram::BoundUs(bucket);
+}
+
+void AddLatencyStats(const Scene& scene, const store::CommandRow& row, Lines& lines) {
+  const CommandTotals totals = scene.node.stats().SinceReset(row);
+  const uint64_t count = std::reduce(totals.histogram.begin(), totals.histogram.end());
+  if (count == 0) return;
+  const auto at = [&](uint64_t per_mille) {
+    return std::to_string(PercentileOf(totals, count, per_mille)) + ".000";
+  };
+  lines.Add("latency_percentiles_usec_" + std::string(row.name),
+            "p50=" + at(500) + ",p99=" + at(990) + ",p99.9=" + at(999));
+}
+
+template <void (*kAdd)(const Scene&, const store::CommandRow&, Lines&)>
+void EachCommand(const Scene& scene, Lines& lines) {
   for (const store::CommandRow* row : scene.node.commands().rows()) {
-    AddCommandStats(scene, *row, lines);
-    for (const store::CommandRow& below : row->subcommands()) AddCommandStats(scene, below, lines);
+    kAdd(scene, *row, lines);
+    for (const store::CommandRow& below : row->subcommands()) kAdd(scene, below, lines);
   }
 }
 
@@ -437,19 +459,21 @@ struct Section {
   bool by_default;
   void (*write)(const Scene&, Lines&);
 };
-constexpr Section kSections[] = {{"server", "Server", true, Server},
-                                 {"tls", "TLS", false, Tls},
-                                 {"clients", "Clients", true, Clients},
-                                 {"memory", "Memory", true, Memory},
-                                 {"persistence", "Persistence", true, Persistence},
-                                 {"stats", "Stats", true, Stats},
-                                 {"replication", "Replication", true, Replication},
-                                 {"cpu", "CPU", true, Cpu},
-                                 {"commandstats", "Commandstats", false, Commandstats},
-                                 {"errorstats", "Errorstats", true, Errorstats},
-                                 {"cluster", "Cluster", true, Cluster},
-                                 {"keyspace", "Keyspace", true, Keyspace},
-                                 {"kvorum", "Kvorum", true, Kvorum}};
+constexpr Section kSections[] = {
+    {"server", "Server", true, Server},
+    {"tls", "TLS", false, Tls},
+    {"clients", "Clients", true, Clients},
+    {"memory", "Memory", true, Memory},
+    {"persistence", "Persistence", true, Persistence},
+    {"stats", "Stats", true, Stats},
+    {"replication", "Replication", true, Replication},
+    {"cpu", "CPU", true, Cpu},
+    {"commandstats", "Commandstats", false, EachCommand<AddCommandStats>},
+    {"errorstats", "Errorstats", true, Errorstats},
+    {"latencystats", "Latencystats", false, EachCommand<AddLatencyStats>},
+    {"cluster", "Cluster", true, Cluster},
+    {"keyspace", "Keyspace", true, Keyspace},
+    {"kvorum", "Kvorum", true, Kvorum}};
 
 bool Wanted(const Section& section, std::span<const std::string_view> names) {
   if (names.empty()) return section.by_default;

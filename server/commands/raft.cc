@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "disk/files.h"
+#include "server/commands/diagnosis.h"
 #include "server/commands/families.h"
 #include "server/commands/fields.h"
 #include "server/commands/local_call.h"
@@ -53,7 +54,8 @@ std::string_view StateName(raft::Progress::State state) {
 // has not applied, and the time since it last heard the leader.
 void AddReadLag(Fields& fields, const replica::Member& member) {
   const raft::Core& core = member.core();
-  fields.Add("lag_entries", core.known_commit() - std::min(core.known_commit(), member.applied()));
+  const Index committed = std::max(core.known_commit(), member.inbox().index());
+  fields.Add("lag_entries", committed - std::min(committed, member.applied()));
   if (core.leader() == NodeId()) {
     fields.AddNull("lag_ms");
   } else {
@@ -70,6 +72,17 @@ void AddGroup(Fields& fields, const Node& node) {
   fields.AddBool("removes_moved_keys", group.sweeps());
   fields.Add("cross_slot_commands", node.stats().count().several_slots.Get());
   fields.Add("cross_slot_scripts", node.machine().stats().undeclared_slots.Get());
+}
+
+void AddDiagnosis(Fields& fields, const Node& node) {
+  const Diagnosis diagnosis = Diagnose(node);
+  std::string names;
+  for (size_t i = 0; i < std::size(kProblems); ++i) {
+    if (!diagnosis.Has(static_cast<Problem>(i))) continue;
+    names += (names.empty() ? "" : " ") + std::string(kProblems[i].name);
+  }
+  fields.AddBool("ready", diagnosis.ready());
+  fields.Add("problems", names.empty() ? "none" : names);
 }
 
 void Info(LocalCall& call) {
@@ -137,6 +150,7 @@ void Info(LocalCall& call) {
   fields.Add("elections_won", core.stats().elections_won.Get());
   fields.Add("leader_changes", core.stats().leader_changes.Get());
   AddGroup(fields, call.node);
+  AddDiagnosis(fields, call.node);
   fields.WriteTo(call.reply);
 }
 

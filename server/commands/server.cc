@@ -64,7 +64,7 @@ void Role(LocalCall& call) {
   call.reply.Bulk("slave");
   call.reply.Bulk(address.host);
   call.reply.Integer(address.PortFor(call.session.kind));
-  call.reply.Bulk(!known ? "connect" : call.node.member().restoring() ? "sync" : "connected");
+  call.reply.Bulk(!known ? "connect" : call.node.member().takes_snapshot() ? "sync" : "connected");
   call.reply.Integer(offset);
 }
 

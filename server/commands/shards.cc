@@ -15,13 +15,12 @@
 namespace kvorum::server {
 namespace {
 
-Shard::Member& AddMember(const LocalCall& call, Shard& shard, NodeId id, NodeId master) {
-  const Node& node = call.node;
+Shard::Member& AddMember(const Node& node, bool tls, Shard& shard, NodeId id, NodeId master) {
   return *shard.members.insert(
       id == master ? shard.members.begin() : shard.members.end(),
-      {id, ClusterNodeName(ClusterIdOf(node.config()), id),
-       node.neighbours().AddressOf(id, call.session.tls), id == master,
-       id == node.config().node_id || node.wire().IsConnected(id), node.liveness().HasFailed(id)});
+      {id, ClusterNodeName(ClusterIdOf(node.config()), id), node.neighbours().AddressOf(id, tls),
+       id == master, id == node.config().node_id || node.wire().IsConnected(id),
+       node.liveness().HasFailed(id)});
 }
 
 // Before the first leader is known, any member will do, if all nodes name the same one.
@@ -37,8 +36,7 @@ NodeId MasterAmong(const Node& node, const raft::Configuration::Ids& ids) {
 
 // A follower does not know the logs of the others, so it names the index that a majority certainly
 // has.
-Shard OwnShard(const LocalCall& call) {
-  const Node& node = call.node;
+Shard OwnShard(const Node& node, bool tls) {
   const raft::Core& core = node.member().core();
   const GroupMap& groups = node.groups();
   Shard shard{groups.branch(), {}, core.term(), true, core.leader() != NodeId()};
@@ -56,19 +54,19 @@ Shard OwnShard(const LocalCall& call) {
   const NodeId master = MasterAmong(node, ids);
   for (const NodeId id : ids) {
     const raft::Progress* progress = core.ProgressOf(id);
-    AddMember(call, shard, id, master).offset = id == core.id()       ? core.log().last_index()
-                                                : progress != nullptr ? progress->match()
-                                                                      : core.commit();
+    AddMember(node, tls, shard, id, master).offset = id == core.id()       ? core.log().last_index()
+                                                     : progress != nullptr ? progress->match()
+                                                                           : core.commit();
   }
   return shard;
 }
 
-Shard FarShard(const LocalCall& call, const store::GroupRecord& group) {
-  const GroupMap& groups = call.node.groups();
+Shard FarShard(const Node& node, bool tls, const store::GroupRecord& group) {
+  const GroupMap& groups = node.groups();
   Shard shard{group.branch, {}, groups.LeadershipOf(group.branch).term, false, groups.IsUp(group)};
   const NodeId master = groups.MasterOf(group);
   for (const auto& [id, address] : group.members)
-    AddMember(call, shard, id, master).offset = group.version;
+    AddMember(node, tls, shard, id, master).offset = group.version;
   return shard;
 }
 
@@ -87,12 +85,12 @@ SlotSet SlotsOf(const GroupMap& groups, const store::GroupRecord& group) {
 
 }  // namespace
 
-std::vector<Shard> ShardsOf(const LocalCall& call) {
-  const GroupMap& groups = call.node.groups();
-  if (groups.records().empty()) return {OwnShard(call)};
+std::vector<Shard> ShardsOf(const Node& node, bool tls) {
+  const GroupMap& groups = node.groups();
+  if (groups.records().empty()) return {OwnShard(node, tls)};
   std::vector<Shard> shards;
   for (const auto& [branch, group] : groups.records()) {
-    Shard shard = branch == groups.branch() ? OwnShard(call) : FarShard(call, group);
+    Shard shard = branch == groups.branch() ? OwnShard(node, tls) : FarShard(node, tls, group);
     shard.slots = SlotsOf(groups, group);
     if (!shard.slots.ranges.empty()) shards.push_back(std::move(shard));
   }

@@ -34,6 +34,10 @@ struct Shard {
 };
 
 // In the order of their first slots.
-[[nodiscard]] std::vector<Shard> ShardsOf(const LocalCall& call);
+// `tls`: for a client that uses it.
+[[nodiscard]] std::vector<Shard> ShardsOf(const Node& node, bool tls);
+[[nodiscard]] inline std::vector<Shard> ShardsOf(const LocalCall& call) {
+  return ShardsOf(call.node, call.session.tls);
+}
 
 }  // namespace kvorum::server

@@ -57,6 +57,7 @@ std::string RunLocalStep(LocalCall& call, const CommandRow& row, store::Argv arg
   }
   const auto* const logged = std::get_if<next::AtLeader>(&inner.next);
   if (logged == nullptr) {
+    call.node.stats().CountInner(row, 1, /*us=*/0, bytes.starts_with('-') ? 1 : 0);
     steps.replies.push_back(steps.encoded.size());
     return store::EncodeReplyStep(bytes);
   }
@@ -158,7 +159,7 @@ void Propose(LocalCall& call, const OpenTransaction& transaction, uint8_t databa
 }
 
 void AbortBecause(LocalCall& call, std::string_view error) {
-  call.reply.Error("EXECABORT Transaction discarded because of: " + std::string(error));
+  call.reply.Error(std::string(kExecAborted) + std::string(error));
 }
 
 void Exec(LocalCall& call) {

@@ -74,6 +74,7 @@ void Connection::Received() {
   const size_t got = received_ > 0 ? static_cast<size_t>(received_) : 0;
   session_->bytes_in += got;
   session_->input_waits |= got > 0;
+  if (got > 0) session_->input_at = node_.now().boot_us;
   if (got > 0 && slow_since_ != 0) slow_since_ = node_.now().boot_us;
   node_.stats().count().bytes_in.Add(got);
   const size_t waiting = session_->input.size() - session_->parsed;

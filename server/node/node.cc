@@ -12,6 +12,7 @@
 #include "server/node/capacity/room.h"
 #include "server/node/capacity/save_points.h"
 #include "server/node/capacity/use_exchange.h"
+#include "server/node/cluster/catch_up.h"
 #include "server/node/cluster/consistency_watch.h"
 #include "server/node/cluster/feature_teller.h"
 #include "server/node/cluster/group_map.h"
@@ -96,6 +97,7 @@ struct Node::Parts {
         neighbours(node, groups),
         liveness(node, groups, neighbours),
         leader(node, liveness, now.boot_us),
+        catch_up(node),
         feature(node, now.boot_us),
         settings(node, batches),
         save_points(node, now.boot_us),
@@ -113,7 +115,7 @@ struct Node::Parts {
                 [this](Session& session, const Request& request, const store::CommandRow& row) {
                   return router.RunDeferred(session, request, row);
                 }),
-        carrier(node, stats, replies, reads, start),
+        carrier(node, stats, replies, reads, inner, start),
         waits(node, sessions, replies),
         farewell(node, sessions, neighbours, leader, blocked),
         abandoned(node, sessions),
@@ -131,8 +133,8 @@ struct Node::Parts {
                     [&node](Session& session) { node.Closed(&session); }),
         slots(node, stats, groups, neighbours, guests, blocked, relay, every_group, router),
         parting(node, sessions, groups, guests, notifications, blocked, replies, reads, carrier),
-        dispatcher(node, index, stats, sessions, neighbours, room, notifications, pause, access,
-                   reads, importer, abandoned, router, slots),
+        dispatcher(node, index, sessions, neighbours, room, notifications, pause, access, reads,
+                   importer, abandoned, router, slots),
         input(node, stats, sessions, replies, router, dispatcher, budget) {}
 
   store::CommandIndex index;
@@ -145,6 +147,7 @@ struct Node::Parts {
   Neighbours neighbours;
   Liveness liveness;
   LeaderWatch leader;
+  CatchUp catch_up;
   FeatureTeller feature;
   GroupSettings settings;
   SavePoints save_points;
@@ -195,6 +198,7 @@ Node::Node(Config& config, raft::Restart restart, store::Machine& machine,
       parts_->stats.AddCommand(subcommand);
   }
   member_.SetFeatureCan(parts_->feature.Can());
+  parts_->stats.FollowStore(/*counts=*/false);
   parts_->groups.FollowLog();
   parts_->neighbours.Look();
 }
@@ -227,7 +231,7 @@ void Node::BeginTurn(Now time) {
   TellTime(time);
   parts_->batches.BeginTurn();
   parts_->room.BeginTurn();
-  parts_->sessions.memory().SetLimit(parts_->room.ClientsLimit());
+  parts_->sessions.memory().SetLimit(parts_->room.clients_limit());
   if (parts_->batches.log_has_room()) {
     parts_->room.ClientsGoOn();
     parts_->replies.Resume(Stall::kRoom);
@@ -237,12 +241,14 @@ void Node::BeginTurn(Now time) {
 
 void Node::EndTurn(Now time) {
   const bool paused = TellTime(time);
+  const Micros began = stopwatch().Read();
   FollowLeadership();
   parts_->farewell.DismissIfCutOff();
   parts_->sessions.ResumeExpired();
   if (now().boot_us >= parts_->pause.until()) EndPause();
   // After a pause within this turn, the sockets are read first: their clients may have closed.
   if (!paused) parts_->input.ProcessSessions();
+  parts_->stats.FollowStore(/*counts=*/true);
   machine().changes().Listen(parts_->notifications.listens() || !parts_->blocked.empty(),
                              /*messages=*/HasGroups());
   parts_->batches.ProposeOpen();
@@ -265,10 +271,12 @@ void Node::EndTurn(Now time) {
   parts_->liveness.ReportIfDue();
   parts_->uses.TellIfDue();
   parts_->blocked.EndExpired();
+  parts_->catch_up.Look(parts_->leader.cut_off());
   member_.EndTurn();
   parts_->parting.FollowLog();
   parts_->carrier.Expire(Micros{config().indoubt_timeout_ms} * 1000);
   parts_->reads.Serve();
+  parts_->stats.FollowStore(/*counts=*/true);
   if (member_.disk_room().IsStale()) parts_->room.LookAtMachine();
   parts_->waits.Check();
   // The leader's address may be known now, or this node may have been removed.
@@ -282,6 +290,8 @@ void Node::EndTurn(Now time) {
   parts_->guests.SendReplies();
   TendGroups();
   parts_->sessions.FreeClosed();
+  if (parts_->stats.has_replies())
+    parts_->stats.EndTurn(now().boot_us + stopwatch().Read() - began);
 }
 
 void Node::TendGroups() {
@@ -433,6 +443,8 @@ void Node::OnLinkReset(NodeId peer) {
 // ---- what the member tells ----------------------------------------------------------------------
 
 void Node::EntryApplied(Index index) {
+  // A leader has not replayed an entry of its own term.
+  parts_->stats.FollowStore(member_.core().IsLeader() && member_.KnowsFeatureLevel());
   parts_->watch.EntryApplied(index);
   if (archive() != nullptr) archive()->Add(member_.core().log().At(index));
   parts_->access.EntryApplied();
@@ -449,6 +461,7 @@ void Node::EntryApplied(Index index) {
 }
 
 void Node::StateReplaced() {
+  parts_->stats.FollowStore(/*counts=*/false);
   parts_->notifications.StateReplaced();  // before any reply from the new state
   parts_->access.Follow();
   parts_->router.EntryApplied();
@@ -497,6 +510,8 @@ bool Node::WantsTurn() const {
 
 void Node::BeginDrain() { parts_->farewell.BeginDrain(); }
 
+bool Node::caught_up() const { return parts_->catch_up.done(); }
+
 bool Node::draining() const { return parts_->farewell.draining(); }
 
 bool Node::Unblock(Session& session, std::string_view reply) {
@@ -518,9 +533,15 @@ store::ReplySink* Node::ApplyingForeign() { return parts_->carrier.Watch(); }
 
 void Node::TermApplied(Term term) { parts_->carrier.TermApplied(term); }
 
-void Node::ReadsReady(replica::ReadTicket up_to) { parts_->reads.Ready(up_to); }
+void Node::ReadsReady(replica::ReadTicket up_to) {
+  parts_->reads.Ready(up_to);
+  parts_->catch_up.ReadsReady(up_to);
+}
 
-void Node::ReadsLost() { parts_->reads.Lost(); }
+void Node::ReadsLost() {
+  parts_->reads.Lost();
+  parts_->catch_up.ReadsLost();
+}
 
 // ---- parts --------------------------------------------------------------------------------------
 

@@ -136,6 +136,8 @@ class Node final : public Surroundings, private replica::Clients, private replic
   [[nodiscard]] SlotGate& slots();
 
   // ---- for local commands -----------------------------------------------------------------------
+  // See server/node/cluster/catch_up.h.
+  [[nodiscard]] bool caught_up() const;
   // For CLIENT UNBLOCK: the client gets `reply`, or with WAIT the number of copies if `reply` is no
   // error. False: the session does not wait.
   bool Unblock(Session& session, std::string_view reply);

@@ -14,6 +14,7 @@
 
 #include "base/json.h"
 #include "server/config/cluster_nodes.h"
+#include "server/config/problems.h"
 #include "server/tool/commands.h"
 #include "server/tool/remote.h"
 
@@ -21,7 +22,6 @@ namespace kvorum::server {
 namespace {
 
 constexpr std::chrono::seconds kNodeTimeout{3};
-constexpr uint64_t kMostLagEntries = 10'000;  // as in the alert KvorumFollowerLags
 
 using ReplyFields = std::map<std::string, std::string>;
 
@@ -70,13 +70,28 @@ std::string InfoField(const std::string& info, const std::string& name) {
   return info.substr(value, info.find('\r', value) - value);
 }
 
+// Releases before 0.4.0 do not name their problems.
+std::string ProblemNamesIn(ReplyFields& raft, const std::string& info) {
+  if (raft.contains("problems")) return raft["problems"];
+  const auto name = [](Problem problem) { return std::string(RowOf(problem).name); };
+  if (raft["leader"] == "0") return name(Problem::kNoLeader);
+  if (raft["restoring"] == "1") return name(Problem::kCatchingUp);
+  if (raft["state_divergences"] != "0") return name(Problem::kDiverged);
+  if (InfoField(info, "aof_last_write_status") == "err") return name(Problem::kDiskFull);
+  return "none";
+}
+
+// Problems of other nodes and shards are left to their own rows.
 std::string ProblemIn(ReplyFields& raft, const std::string& info) {
-  if (raft["leader"] == "0") return "no leader known";
-  if (raft["role"] == "leader" && raft["serves"] == "0") return "does not serve yet";
-  if (raft["restoring"] == "1") return "loading a snapshot";
-  if (raft["state_divergences"] != "0") return "has seen nodes with different data";
-  if (InfoField(info, "aof_last_write_status") == "err") return "disk full";
-  return {};
+  std::istringstream names(ProblemNamesIn(raft, info));
+  std::string text;
+  for (std::string name; names >> name && name != "none";) {
+    const auto* const row = std::ranges::find(kProblems, name, &ProblemRow::name);
+    const bool known = row != std::end(kProblems);
+    if (known && row->elsewhere) continue;
+    text += (text.empty() ? "" : ", ") + (known ? std::string(row->text) : name);
+  }
+  return text;
 }
 
 // Names the node, and the timeout if that was the reason.

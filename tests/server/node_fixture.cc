@@ -45,6 +45,7 @@ void TestNode::Push(TestClient& client, std::string_view bytes) {
   if (client.closed) return;
   client.session->input.append(bytes);
   client.session->bytes_in += bytes.size();
+  client.session->input_at = now().boot_us;
   node_->Touch(client.session);
 }
 

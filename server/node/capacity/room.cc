@@ -32,12 +32,11 @@ uint64_t Room::Limit() const {
   return uses_.SmallestMemory() / 100 * static_cast<uint64_t>(-set);
 }
 
-uint64_t Room::ClientsLimit() const {
+uint64_t Room::ClientsLimit(uint64_t free) const {
   constexpr uint64_t kLeastByDefault = uint64_t{32} << 20;
   uint64_t bytes = ClientMemoryLimit(around_.config(), Limit());
   // The default must leave room for the log and for copies when the data has filled the machine.
   if (!around_.config().maxmemory_clients) {
-    const uint64_t free = MemoryBesideData(Facts(around_.config().machine_memory));
     bytes = std::min(bytes, std::max(free / 3, kLeastByDefault));
   }
   return bytes == 0 ? 0 : std::max<uint64_t>(bytes, kLeastClientMemoryBytes);
@@ -69,6 +68,7 @@ void Room::BeginTurn() {
   // Growth and its copies may use much of the free memory at the same time.
   const uint64_t share = MemoryBesideData(facts) / 4;
   around_.member().SetMemoryForLog(share);
+  clients_limit_ = ClientsLimit(MemoryBesideData(facts));
   // The limits of an entry do not foresee the entries before it. If those could use up the
   // headroom, a bulk load would be refused where it should wait for evictions.
   facts.machine = uses_.SmallestMemory();

@@ -42,8 +42,12 @@ class Room {
   [[nodiscard]] std::optional<store::EntryLimits> EntryLimits() const;
   // The ceiling that this node would use as the leader; store::kNoLimit: none.
   [[nodiscard]] uint64_t Ceiling() const { return MemoryCeiling(Facts(uses_.SmallestMemory())); }
-  // maxmemory-clients in bytes; 0: no limit.
-  [[nodiscard]] uint64_t ClientsLimit() const;
+  // maxmemory-clients in bytes, as of this turn; 0: no limit.
+  [[nodiscard]] uint64_t clients_limit() const { return clients_limit_; }
+  // script-work-limit in nanoseconds; store::kNoLimit: none.
+  [[nodiscard]] uint64_t WorkLimit() const;
+  // The data exceeds maxmemory, and the policy evicts nothing.
+  [[nodiscard]] bool OutOfMemory() const;
 
   // Why the leader refuses this write. nullptr: there is room.
   [[nodiscard]] const char* Refusal(const store::CommandRow& row, store::Argv argv) const;
@@ -75,13 +79,12 @@ class Room {
   // The shard's value, or else that of this node's configuration.
   [[nodiscard]] uint64_t SettingOrOwn(store::Setting setting) const;
   [[nodiscard]] MemoryFacts Facts(uint64_t machine_memory) const;
-  [[nodiscard]] uint64_t WorkLimit() const;
   [[nodiscard]] size_t UsedBytes() const;
   [[nodiscard]] bool IsAboveMaxmemory() const;
   [[nodiscard]] size_t CopiesOfRequest() const;
   [[nodiscard]] bool MustSlowDown() const;
   [[nodiscard]] bool IsCrowded() const;
-  [[nodiscard]] bool OutOfMemory() const;
+  [[nodiscard]] uint64_t ClientsLimit(uint64_t free) const;
   // Whether the replicas do not know yet that memory is short, or that it is not.
   [[nodiscard]] bool MustTell() const;
 
@@ -94,8 +97,9 @@ class Room {
   replica::ProposalId telling_ = 0;            // the newest proposal of TellShortOfMemory
   Micros tell_at_ = 0;                         // not before
   uint64_t most_in_flight_ = store::kNoLimit;  // see OwnEntries::GrowthInFlight
-  bool log_is_full_ = false;                   // it has refused the last eviction
-  bool waited_for_ = false;                    // by writes
+  uint64_t clients_limit_ = 0;
+  bool log_is_full_ = false;  // it has refused the last eviction
+  bool waited_for_ = false;   // by writes
   bool disk_full_ = false;
   bool lacks_memory_ = false;
 };

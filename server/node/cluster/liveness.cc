@@ -58,6 +58,12 @@ bool Liveness::HasFailed(NodeId id) const {
          });
 }
 
+bool Liveness::IsSilent(NodeId id) const {
+  const bool expected = around_.member().core().IsLeader() ||
+                        around_.machine().feature_level() >= store::kBoundsLevel;
+  return expected && peers_.contains(id) && FindLive(id) == nullptr;
+}
+
 bool Liveness::HearsMajority() const {
   return IsMajority([this](NodeId voter) {
     return voter == around_.config().node_id || FindLive(voter) != nullptr;

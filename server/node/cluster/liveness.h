@@ -28,6 +28,8 @@ class Liveness {
   void OnReport(NodeId from, SilentNodes report);
 
   [[nodiscard]] bool HasFailed(NodeId id) const;
+  // Whether this node expects messages from this member of its shard, and has lately had none.
+  [[nodiscard]] bool IsSilent(NodeId id) const;
   // Whether this node has lately heard from enough voters for an election.
   [[nodiscard]] bool HearsMajority() const;
 

@@ -58,15 +58,17 @@ Verdict Dispatcher::Dispatch(Session& session, const Request& request) {
   }
   if (IsQueued(session, request, row)) return Queue(session, request, row, std::move(error));
   if (row == nullptr) {
-    const Verdict refused = router_.Deliver(session, request, error);
-    const store::CommandRow* const known =
-        refused == Verdict::kDone ? index_.FindFor(request.argv) : nullptr;
-    if (known != nullptr) stats_.Of(*known).rejected.Add();
-    return refused;
+    NoteRefused(session, request);
+    return router_.Deliver(session, request, error);
   }
+  // A command keeps its name when the node rewrites it.
+  OpenCall& call = session.calls[request.sequence];
+  if (call.row == nullptr) call.row = row;
+  if (row->route == store::Route::kLocal && row->Has(store::kFlagBlocking))
+    call.since = OpenCall::kUntimed;
   session.last_command = row;
   if (abandoned_.Includes(session, *row)) {
-    stats_.count().abandoned.Add();
+    call.fate = OpenCall::Fate::kAbandoned;
     return router_.Refuse(session, request, kAbandoned);
   }
   if (session.blocked != nullptr && session.blocked->given_up) {
@@ -91,38 +93,31 @@ Verdict Dispatcher::Dispatch(Session& session, const Request& request) {
   // knows.
   if (row->check != nullptr &&
       !row->check(request.argv, around_.machine().options().level_known, reply)) {
-    const Verdict refused = router_.Deliver(session, request, error);
-    if (refused == Verdict::kDone) {
-      stats_.count().commands.Add();
-      stats_.Of(*row).calls.Add();
-      stats_.Of(*row).failed.Add();
-    }
-    return refused;
+    return router_.Deliver(session, request, error);
   }
   const bool may_guess = !session.authenticated || row->Has(store::kFlagNoAuth);
   if (may_guess && DelayGuesser(session)) return sessions_.Stalled(session, Stall::kHeld);
-  // A blocked command comes again when its keys get something. It counts once, as a retry does.
-  const bool again = session.blocked != nullptr || request.again;
   // Commands from other nodes wait at the client's own node.
   const bool waits = session.blocked != nullptr ||
                      (row->timeout != store::Timeout::kNone && WaitsHere(session.source));
   const Verdict verdict =
       waits ? router_.RunWaiting(session, request, *row) : router_.Run(session, request, *row);
-  if (verdict == Verdict::kDone) {
-    if (!again) stats_.count().commands.Add();
-    if (!again) stats_.Of(*row).calls.Add();
-    ShowToMonitors(session, request, *row);
-  }
+  if (verdict == Verdict::kDone) ShowToMonitors(session, request, *row);
   return verdict;
+}
+
+// Also finds the command if its arguments are wrong.
+void Dispatcher::NoteRefused(Session& session, const Request& request) const {
+  OpenCall& call = session.calls[request.sequence];
+  call.row = index_.FindFor(request.argv);
+  call.fate = OpenCall::Fate::kRejected;
 }
 
 Verdict Dispatcher::Reject(Session& session, const Request& request, const store::CommandRow& row,
                            std::string_view error) {
-  stats_.Of(row).rejected.Add();
   const bool whole = row.opcode == store::Opcode::kExec;
-  return router_.Refuse(
-      session, request,
-      (whole ? "EXECABORT Transaction discarded because of: " : "") + std::string(error));
+  return router_.Refuse(session, request,
+                        std::string(whole ? kExecAborted : "") + std::string(error));
 }
 
 // Each node on a request's way asks this, because each makes copies.
@@ -182,7 +177,6 @@ std::optional<Verdict> Dispatcher::CheckUser(Session& session, const Request& re
     return sessions_.Stalled(session, Stall::kOrder);
   }
   if (!denial) return std::nullopt;
-  stats_.Of(row).rejected.Add();
   const std::string error = access_.Refuse(session, *denial, "toplevel");
   if (session.transaction != nullptr && request.sequence > session.transaction->from) {
     session.transaction->refused = true;
@@ -277,7 +271,7 @@ Verdict Dispatcher::Queue(Session& session, const Request& request, const store:
     }
   }
   const bool queued = error.empty();
-  if (queued) reply.Simple("QUEUED");
+  queued ? reply.Simple("QUEUED") : NoteRefused(session, request);
   const Verdict verdict = router_.Deliver(session, request, error);
   if (verdict == Verdict::kStalled) return verdict;  // the command is decided again later
   if (queued) {

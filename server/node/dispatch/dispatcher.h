@@ -26,14 +26,12 @@ class SlotGate;
 // The node's thread.
 class Dispatcher {
  public:
-  Dispatcher(Surroundings& around, const store::CommandIndex& index, Statistics& stats,
-             Sessions& sessions, const Neighbours& neighbours, Room& room,
-             Notifications& notifications, const Pause& pause, Access& access, Reads& reads,
-             const Importer& importer, const AbandonedRequests& abandoned, Router& router,
-             SlotGate& slots)
+  Dispatcher(Surroundings& around, const store::CommandIndex& index, Sessions& sessions,
+             const Neighbours& neighbours, Room& room, Notifications& notifications,
+             const Pause& pause, Access& access, Reads& reads, const Importer& importer,
+             const AbandonedRequests& abandoned, Router& router, SlotGate& slots)
       : around_(around),
         index_(index),
-        stats_(stats),
         sessions_(sessions),
         neighbours_(neighbours),
         room_(room),
@@ -63,6 +61,7 @@ class Dispatcher {
                                    const store::CommandRow& row);
   Verdict Reject(Session& session, const Request& request, const store::CommandRow& row,
                  std::string_view error);
+  void NoteRefused(Session& session, const Request& request) const;
   [[nodiscard]] bool IsPaused(const Session& session, const Request& request,
                               const store::CommandRow& row) const;
   void ShowToMonitors(Session& session, const Request& request, const store::CommandRow& row);
@@ -75,7 +74,6 @@ class Dispatcher {
 
   Surroundings& around_;
   const store::CommandIndex& index_;
-  Statistics& stats_;
   Sessions& sessions_;
   const Neighbours& neighbours_;
   Room& room_;

@@ -80,9 +80,8 @@ bool Input::ProcessBacklog(Session& session) {
     OwnedRequest owned = session.backlog.TakeFirst();
     const BorrowedArgv argv = owned.arguments();
     const Request request = owned.With(argv);
-    const Verdict verdict = owned.argv.empty()
-                                ? router_.DeliverCounted(session, request, owned.reply)
-                                : dispatcher_.Dispatch(session, request);
+    const Verdict verdict = owned.argv.empty() ? router_.Deliver(session, request, owned.reply)
+                                               : dispatcher_.Dispatch(session, request);
     if (verdict == Verdict::kDone) continue;
     const bool dirty =
         std::exchange(session.dirty, true);  // keeps PutBack from adding it to the list
@@ -142,6 +141,7 @@ bool Input::ProcessInput(Session& session) {
     if (session.reply_mode == ReplyMode::kSkip) session.reply_mode = ReplyMode::kOn;
     const Request request{result.argv, session.database, session.protocol, mute,
                           ++session.last_sequence};
+    session.calls.Begin(request.sequence, session.input_at);
     if (dispatcher_.Dispatch(session, request) == Verdict::kDone) continue;
     session.backlog.Insert(Own(request));
     stalled = true;
@@ -174,10 +174,10 @@ void Input::ProtocolError(Session& session, const resp::ParseResult& result) {
     return;
   }
   Request request{.protocol = session.protocol, .sequence = ++session.last_sequence};
+  session.calls.Begin(request.sequence, session.input_at);
   std::string bytes;
   resp::Reply(&bytes, session.protocol).Error("ERR " + std::string(result.error));
-  stats_.CountError(session, bytes);
-  if (router_.DeliverCounted(session, request, bytes) == Verdict::kStalled) {
+  if (router_.Deliver(session, request, bytes) == Verdict::kStalled) {
     OwnedRequest owned = Own(request);
     owned.reply = std::move(bytes);
     session.backlog.Insert(std::move(owned));

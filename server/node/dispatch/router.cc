@@ -86,11 +86,6 @@ Verdict Router::RunWaiting(Session& session, const Request& request, const store
 }
 
 Verdict Router::Deliver(Session& session, const Request& request, std::string_view bytes) {
-  if (bytes.starts_with('-') && Admits(session)) stats_.CountError(session, bytes);
-  return DeliverCounted(session, request, bytes);
-}
-
-Verdict Router::DeliverCounted(Session& session, const Request& request, std::string_view bytes) {
   if (!Admits(session)) return sessions_.Stalled(session, Stall::kOrder);
   replies_.Answer(session, request, std::string(bytes));
   if (session.parse_failed) session.closing = true;
@@ -100,6 +95,8 @@ Verdict Router::DeliverCounted(Session& session, const Request& request, std::st
 Verdict Router::Refuse(Session& session, const Request& request, std::string_view error) {
   std::string bytes;
   resp::Reply(&bytes, request.protocol).Error(error);
+  OpenCall& call = session.calls[request.sequence];
+  if (Admits(session) && call.fate == OpenCall::Fate::kRuns) call.fate = OpenCall::Fate::kRejected;
   return Deliver(session, request, bytes);
 }
 
@@ -115,9 +112,7 @@ Next Router::CallHandler(Session& session, const Request& request, const store::
   budget_.Worked(ended);
   budget_.Replied(bytes.size());
   if (!std::holds_alternative<next::Again>(call.next)) {
-    stats_.Of(row).us.Observe(ended - started);
     stats_.NoteDuration(session, row, request.argv, ended - started);
-    if (bytes.starts_with('-')) stats_.Of(row).failed.Add();
   }
   return std::move(call.next);
 }
@@ -175,7 +170,6 @@ Verdict Router::RunLocal(Session& session, const Request& request, const store::
   Request answered = request;
   if (session.reply_mode != mode) answered.mute = session.reply_mode != ReplyMode::kOn;
   if (reply.unmute) answered.mute = false;
-  if (bytes.starts_with('-')) stats_.CountError(session, bytes);
   replies_.Answer(session, answered, std::move(bytes), reply.position);
   // QUIT and similar commands end the session, but their reply is still sent.
   if (session.closing) sessions_.MarkOutput(session);
@@ -345,7 +339,6 @@ Verdict Router::Park(Session& session, const Request& request) {
     return RefuseWithoutLeader(session, request);
   }
   if (!neighbours_.Retired().empty()) {  // for good: the client should go elsewhere
-    stats_.count().park_timeouts.Add();
     const Verdict verdict = Refuse(session, request, neighbours_.Retired());
     if (verdict == Verdict::kDone) {
       session.closing = true;
@@ -358,7 +351,6 @@ Verdict Router::Park(Session& session, const Request& request) {
 }
 
 Verdict Router::RefuseWithoutLeader(Session& session, const Request& request) {
-  stats_.count().park_timeouts.Add();
   farewell_.Refused(session);
   return Refuse(session, request, kClusterDown);
 }

@@ -60,8 +60,6 @@ class Router {
   Verdict RunWaiting(Session& session, const Request& request, const store::CommandRow& row);
   // Answers the request with these bytes, or with this error, behind all earlier replies.
   Verdict Deliver(Session& session, const Request& request, std::string_view bytes);
-  // The same for a reply that the statistics have seen.
-  Verdict DeliverCounted(Session& session, const Request& request, std::string_view bytes);
   Verdict Refuse(Session& session, const Request& request, std::string_view error);
   // See Replies::RunDeferred.
   std::string RunDeferred(Session& session, const Request& request, const store::CommandRow& row);

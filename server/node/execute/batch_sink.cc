@@ -22,7 +22,7 @@ resp::Reply* BatchSink::Begin(uint32_t command, const store::Origin* /*origin*/)
     reads_.RunBefore(session, waiter.place, command);
     last_end_ = around_.stopwatch().Read();
   }
-  inner_.RunFor(session);
+  inner_.RunFor(&session);
   return replies_.BeginReply(session, session.queue[waiter.place].request.With({}), waiter.place);
 }
 
@@ -36,9 +36,9 @@ void BatchSink::End(uint32_t command) {
   session.last_write = index_;
   session.Confirm();
   CommandStats& stats = stats_.Of(*waiter.row);
-  stats.us.Observe(around_.now().boot_us - batch_->at);
   stats.run_us -= (stats.run_us + 7) / 8;
-  stats_.CountReply(session, *waiter.row, replies_.written());
+  // The client's node applies this entry too, and counts there.
+  if (!IsBoundToTerm(session.source)) inner_.Count();
   replies_.Executed(session, waiter.place, {index_, command + 1}, /*logged=*/true);
 }
 

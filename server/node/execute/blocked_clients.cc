@@ -92,12 +92,20 @@ void BlockedClients::BeginExec(Session& session, OwnedRequest request) {
 void BlockedClients::Try(Session& session) {
   session.blocked->state = State::kTrying;
   ++session.blocked->tries;
+  RestartLatency(session);
   sessions_.SetStall(session, Stall::kNone);
   sessions_.PutBack(session, session.blocked->request);
 }
 
+// The time that a client waits for an element is no latency.
+void BlockedClients::RestartLatency(Session& session) const {
+  OpenCall& call = session.calls[session.blocked->request.sequence];
+  if (call.since == OpenCall::kUntimed) call.since = around_.now().boot_us;
+}
+
 void BlockedClients::Wait(Session& session) {
   session.blocked->state = State::kWaiting;
+  session.calls[session.blocked->request.sequence].since = OpenCall::kUntimed;
   session.blocked->waited = true;
   sessions_.SetStall(session, Stall::kWait);
   if (session.hung_up) Drop(session);
@@ -294,6 +302,7 @@ void BlockedClients::EndExpired() {
     if (command.end.empty()) {
       command.end = NullArray(command.request.protocol);
       command.timed_out_at = now;
+      RestartLatency(session);
     } else if (!reaches_leader || now - command.timed_out_at >= park) {
       deadlines_.erase(deadlines_.begin());
       GiveUp(session);

@@ -136,6 +136,7 @@ class BlockedClients {
   [[nodiscard]] Session* NextFor(const store::WatchedKey& key) const;
   [[nodiscard]] bool FindsSomething(const BlockedCommand& command) const;
   void Try(Session& session);
+  void RestartLatency(Session& session) const;
   void Wait(Session& session);
   void Drop(Session& session);
   void Wake(Session& session);

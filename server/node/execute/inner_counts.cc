@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/node/execute/inner_counts.h"
 
+#include <algorithm>
+
 namespace kvorum::server {
 
 // EXEC has shown its commands already.
 int64_t InnerCounts::BeforeInner(const Inner& inner) {
-  if (inner.by_script && !notifications_.monitors().empty()) {
+  if (inner.by_script && session_ != nullptr && !notifications_.monitors().empty()) {
     const store::CommandRow* const row = RowOf(inner);
     if (row != nullptr) {
       notifications_.ShowCall(inner.database, *row, inner.argv, around_.WallMicros());
@@ -16,7 +18,12 @@ int64_t InnerCounts::BeforeInner(const Inner& inner) {
 
 void InnerCounts::AfterInner(const Inner& inner, int64_t before, bool failed) {
   const store::CommandRow* const row = RowOf(inner);
-  if (row != nullptr) stats_.CountInner(*row, around_.stopwatch().Read() - before, failed);
+  if (row == nullptr) return;
+  auto calls = std::ranges::find(calls_, row, &Calls::row);
+  if (calls == calls_.end()) calls = calls_.insert(calls, {row});
+  ++calls->count;
+  calls->us += around_.stopwatch().Read() - before;
+  calls->failed += failed ? 1 : 0;
 }
 
 }  // namespace kvorum::server

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Counts the commands that transactions and scripts call, and shows those of scripts to monitors.
+// Counts what happens inside of a command: its key lookups, and the commands that a transaction or
+// script calls. Also shows those of scripts to monitors.
 #pragma once
 
 #include <cstdint>
+#include <vector>
 
 #include "server/node/acl/access.h"
 #include "server/node/push/notifications.h"
@@ -27,12 +29,32 @@ class InnerCounts final : public store::InnerCalls {
   int64_t BeforeInner(const Inner& inner) override;
   void AfterInner(const Inner& inner, int64_t before, bool failed) override;
   void InnerDenied(const store::Denial& denial, bool by_script) override {
-    access_.Refuse(*session_, denial, by_script ? "lua" : "multi");
+    if (session_ != nullptr) access_.Refuse(*session_, denial, by_script ? "lua" : "multi");
   }
-  // The client whose command runs next.
-  void RunFor(const Session& session) { session_ = &session; }
+  // A command runs next for this client. nullptr: for one whose command the leader has executed,
+  // and has shown to its monitors and in its ACL log.
+  void RunFor(const Session* session) {
+    session_ = session;
+    calls_.clear();
+    hits_ = around_.machine().stats().keyspace_hits.Get();
+    misses_ = around_.machine().stats().keyspace_misses.Get();
+  }
+  // Adds that command to the statistics. A try that is dropped adds nothing.
+  void Count() {
+    const store::MachineStats& store = around_.machine().stats();
+    stats_.count().keyspace_hits.Add(store.keyspace_hits.Get() - hits_);
+    stats_.count().keyspace_misses.Add(store.keyspace_misses.Get() - misses_);
+    for (const Calls& one : calls_) stats_.CountInner(*one.row, one.count, one.us, one.failed);
+  }
 
  private:
+  struct Calls {
+    const store::CommandRow* row;
+    uint64_t count = 0;
+    Micros us = 0;
+    uint64_t failed = 0;
+  };
+
   [[nodiscard]] const store::CommandRow* RowOf(const Inner& inner) const {
     return inner.row != nullptr ? inner.row : index_.FindFor(inner.argv);
   }
@@ -43,6 +65,9 @@ class InnerCounts final : public store::InnerCalls {
   Notifications& notifications_;
   Access& access_;
   const Session* session_ = nullptr;
+  std::vector<Calls> calls_;  // one for each command name
+  uint64_t hits_ = 0;         // the store's count before the command
+  uint64_t misses_ = 0;
 };
 
 }  // namespace kvorum::server

@@ -25,7 +25,7 @@ void Reads::RunLater(Session& session, const Request& request, const store::Comm
   const auto kind =
       row.route == store::Route::kRead ? RequestQueue::Kind::kRead : RequestQueue::Kind::kTentative;
   replies_.Add(session, kind, request, &row, replies_.To(Destination::Kind::kThisShard));
-  session.queue.NoteRead(ticket, around_.now().boot_us);
+  session.queue.NoteRead(ticket);
   if (!std::exchange(session.in_readers, true)) readers_.push_back(&session);
 }
 
@@ -71,11 +71,10 @@ bool Reads::Execute(const Moment& moment, Session& session, const Request& reque
   resp::Reply& reply = wanted == nullptr ? discarded : *wanted;
   if (!denial.empty() || gone) {
     if (!denial.empty()) reply.Error(denial);
-    stats_.CountReply(session, row, replies_.written());
     replies_.Executed(session, place, {}, /*logged=*/false);
     return true;
   }
-  inner_.RunFor(session);
+  inner_.RunFor(&session);
   const bool exact = around_.machine().Read(row, request.argv, request.database, moment.time, reply,
                                             &inner_, session.login.limits.get());
   const Micros ended = around_.stopwatch().Read();
@@ -87,12 +86,9 @@ bool Reads::Execute(const Moment& moment, Session& session, const Request& reque
     if (store::IsScript(row)) scripts_.NeededLog(request.argv[1]);
     return false;
   }
-  CommandStats& stats = stats_.Of(row);
-  stats.run_us = ended - started;
-  stats.us.Observe(place == kNotQueued ? ended - started
-                                       : around_.now().boot_us - session.queue[place].at);
+  inner_.Count();
+  stats_.Of(row).run_us = ended - started;
   stats_.NoteDuration(session, row, request.argv, ended - started);
-  stats_.CountReply(session, row, replies_.written());
   budget_.Replied(replies_.written().size());
   if (!session.readonly) session.Confirm();
   // WAIT then covers the writes that made this one a no-op.

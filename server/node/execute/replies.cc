@@ -119,10 +119,12 @@ resp::Reply* Replies::BeginReply(Session& session, const Request& request, Queue
 }
 
 void Replies::Executed(Session& session, QueuePlace place, Position position, bool logged) {
+  session.NoteReply(written().size());
   if (buffer_ == &spare_) {
     TakeBuffered(session, place, {std::exchange(spare_, {}), position, /*ran=*/true, logged});
   } else {
     if (place != kNotQueued) session.queue.PopExecuted(position);
+    Count(session, request_.sequence, written(), position);
     sessions_.EndReply(session, request_.sequence, position, logged);
   }
   notifications_.AfterCommand(session);
@@ -141,7 +143,6 @@ void Replies::TakeBuffered(Session& session, QueuePlace place, RequestQueue::Ans
 // ---- other outcomes -----------------------------------------------------------------------------
 
 void Replies::SetAnswer(Session& session, QueuePlace place, RequestQueue::Answer answer) {
-  if (answer.bytes.starts_with('-')) stats_.CountError(session, answer.bytes);
   // This node will not see the write being applied, so earlier reads could not run before it.
   while (answer.ran && session.queue.HasReadBefore(place)) {
     SetError(session, session.queue.first_read(), kReadInDoubt);
@@ -153,7 +154,6 @@ void Replies::SetAnswer(Session& session, QueuePlace place, RequestQueue::Answer
 void Replies::SetError(Session& session, QueuePlace place, std::string_view error) {
   std::string bytes;
   resp::Reply(&bytes, session.queue[place].request.protocol).Error(error);
-  stats_.CountError(session, bytes);
   session.queue.SetAnswer(place, {std::move(bytes)});
 }
 
@@ -166,7 +166,6 @@ void Replies::ExecutedElsewhere(Session& session, QueuePlace place, std::string 
 }
 
 void Replies::Unknown(Session& session, QueuePlace place) {
-  stats_.count().indoubt.Add();
   std::string bytes;
   resp::Reply(&bytes, session.queue[place].request.protocol).Error(kInDoubt);
   SetAnswer(session, place, {.bytes = std::move(bytes), .ran = true});
@@ -256,7 +255,19 @@ void Replies::End(Session& session, const Request& request, RequestQueue::Answer
     session.output.append(answer.bytes);
   }
   if (answer.untracked) notifications_.tracking().Distrust(session);
+  Count(session, request.sequence, answer.bytes, answer.position);
   sessions_.EndReply(session, request.sequence, answer.position, answer.logged);
+}
+
+// The requests behind a blocking command do not count its wait either.
+void Replies::Count(Session& session, uint64_t sequence, std::string_view reply,
+                    Position position) {
+  const OpenCall call = session.calls.End(sequence);
+  if (!IsOwnClient(session.source)) return;
+  stats_.CountReply(call, reply, position);
+  if (call.row != nullptr && call.row->Has(store::kFlagBlocking)) {
+    session.input_at = around_.now().boot_us;
+  }
 }
 
 void Replies::RunEpilogue(Session& session, uint64_t sequence, std::string& reply) {

@@ -6,9 +6,8 @@
 // head when its read index is applied, or just before this node applies the session's next write,
 // whichever comes first (server/node/execute/reads.h).
 //
-//   One exit.         Only the head ends a reply. It writes straight into the output, other items
-//   into
-//                     buffers of their own.
+//   One exit.         Only the head ends a reply. It writes straight into the output, and other
+//                     items write into buffers of their own.
 //   One destination.  All items go to the same place, in the same term and configuration.
 //   One retry.        If the head was not executed and nothing behind it has run, the whole queue
 //                     returns to the backlog. While a later outcome is open, the head waits. If a
@@ -48,8 +47,8 @@ class Replies {
         blocked_(blocked),
         run_deferred_(std::move(run_deferred)) {}
 
-  // ---- admission. A request that is not admitted waits until the queue is empty.
-  // -----------------
+  // ---- admission --------------------------------------------------------------------------------
+  // A request that is not admitted waits until the queue is empty.
   [[nodiscard]] Destination To(Destination::Kind kind) const {
     const raft::Core& core = around_.member().core();
     return {kind, core.term(), core.configuration_index(), NodeId()};
@@ -116,6 +115,7 @@ class Replies {
   void Pop(Session& session);
   void Retry(Session& session);
   void End(Session& session, const Request& request, RequestQueue::Answer& answer);
+  void Count(Session& session, uint64_t sequence, std::string_view reply, Position position);
   void RunEpilogue(Session& session, uint64_t sequence, std::string& reply);
   void NoticeIdle(Session& session);
 

@@ -26,19 +26,29 @@ class Carrier::LogWatcher final : public store::ReplySink {
   explicit LogWatcher(Carrier& carrier) : carrier_(carrier) {}
 
   resp::Reply* Begin(uint32_t command, const store::Origin* origin) override {
-    found_ = carrier_.pending_.end();
-    if (origin == nullptr || origin->node != carrier_.around_.config().node_id ||
-        origin->start != carrier_.start_) {
-      return nullptr;
-    }
+    own_ = origin != nullptr && origin->node == carrier_.around_.config().node_id &&
+           origin->start == carrier_.start_;
+    if (!own_) return nullptr;
     found_ = carrier_.pending_.find(origin->sequence);
-    if (found_ == carrier_.pending_.end()) return nullptr;  // the leader's reply was faster
-    Session& session = *found_->second.session;
-    const QueuePlace place = found_->second.place;
-    carrier_.reads_.RunBefore(session, place, command);
-    return carrier_.replies_.BeginReply(session, session.queue[place].request.With({}), place);
+    resp::Reply* reply = nullptr;
+    if (found_ != carrier_.pending_.end()) {  // otherwise the leader's reply was faster
+      Session& session = *found_->second.session;
+      const QueuePlace place = found_->second.place;
+      carrier_.reads_.RunBefore(session, place, command);
+      reply = carrier_.replies_.BeginReply(session, session.queue[place].request.With({}), place);
+    }
+    carrier_.inner_.RunFor(nullptr);
+    return reply;
+  }
+  int64_t BeforeInner(const Inner& inner) override {
+    return own_ ? carrier_.inner_.BeforeInner(inner) : 0;
+  }
+  void AfterInner(const Inner& inner, int64_t before, bool failed) override {
+    if (own_) carrier_.inner_.AfterInner(inner, before, failed);
   }
   void End(uint32_t command) override {
+    if (!own_) return;
+    carrier_.inner_.Count();
     if (found_ == carrier_.pending_.end()) return;
     store::Machine& machine = carrier_.around_.machine();
     const Position position{machine.applied() + 1, command + 1};
@@ -46,9 +56,6 @@ class Carrier::LogWatcher final : public store::ReplySink {
     const QueuePlace place = found_->second.place;
     if (!found_->second.answered) carrier_.stats_.count().forwards_from_log.Add();
     carrier_.pending_.erase(std::exchange(found_, carrier_.pending_.end()));
-    const std::string_view reply = carrier_.replies_.written();
-    session.NoteReply(reply.size());
-    if (reply.starts_with('-')) carrier_.stats_.CountError(session, reply);
     NoteSeen(session, position);
     machine.reads().ForgetMisses();  // the leader has reported them
     carrier_.replies_.Executed(session, place, position, /*logged=*/true);
@@ -56,15 +63,17 @@ class Carrier::LogWatcher final : public store::ReplySink {
 
  private:
   Carrier& carrier_;
+  bool own_ = false;  // the command that is being applied came from this node
   Iterator found_;
 };
 
 Carrier::Carrier(Surroundings& around, Statistics& stats, Replies& replies, Reads& reads,
-                 uint64_t start)
+                 InnerCounts& inner, uint64_t start)
     : around_(around),
       stats_(stats),
       replies_(replies),
       reads_(reads),
+      inner_(inner),
       start_(start),
       watcher_(std::make_unique<LogWatcher>(*this)) {}
 
@@ -175,6 +184,7 @@ void Carrier::OnReply(NodeId from, ForwardReply reply) {
   }
   // The leader has applied these commands, so their entries are committed and can be applied here.
   if (applied_there.index != Index()) {
+    answered_to_ = std::max(answered_to_, applied_there.index);
     around_.member().LearnCommit(from, applied_there.term, applied_there.index);
   }
 }
@@ -213,7 +223,10 @@ void Carrier::OnLeadership(NodeId leader, Term term) {
   });
 }
 
-store::ReplySink* Carrier::Watch() { return pending_.empty() ? nullptr : watcher_.get(); }
+store::ReplySink* Carrier::Watch() {
+  const bool expects_own = !pending_.empty() || around_.machine().applied() < answered_to_;
+  return expects_own ? watcher_.get() : nullptr;
+}
 
 void Carrier::TermApplied(Term term) {
   Settle(Outcome::kNotExecuted, [&](const Pending& pending) { return pending.term < term; });

@@ -48,7 +48,8 @@ namespace kvorum::server {
 class Carrier {
  public:
   // The node's id and `start` make the origin ids.
-  Carrier(Surroundings& around, Statistics& stats, Replies& replies, Reads& reads, uint64_t start);
+  Carrier(Surroundings& around, Statistics& stats, Replies& replies, Reads& reads,
+          InnerCounts& inner, uint64_t start);
   ~Carrier();
 
   // Adds the request to the session's queue, which must admit it, and carries it to the leader.
@@ -62,7 +63,7 @@ class Carrier {
   void OnReply(NodeId from, ForwardReply reply);
   void OnLinkReset(NodeId peer);
   void OnLeadership(NodeId leader, Term term);
-  // Watches an entry that is applied. nullptr: nothing is pending.
+  // Watches an entry that is applied. nullptr: it has no command of this node's clients.
   store::ReplySink* Watch();
   void TermApplied(Term term);
   void StateReplaced();
@@ -132,11 +133,13 @@ class Carrier {
   Statistics& stats_;
   Replies& replies_;
   Reads& reads_;
+  InnerCounts& inner_;
   uint64_t start_;
   uint64_t last_sequence_ = 0;
   Term refused_term_;
   raft::Proposed slots_at_;
   Index looked_to_;                      // FindCommitted has looked at the entries up to here
+  Index answered_to_;                    // the newest entry for which a leader has sent a reply
   std::map<uint64_t, Pending> pending_;  // by sequence
   std::map<NodeId, Outgoing> outgoing_;
   std::vector<uint64_t> gone_;    // clients; the leader hears of them after their commands

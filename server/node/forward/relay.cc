@@ -52,6 +52,8 @@ Verdict Relay::Take(Session& session, const Request& request, const store::Comma
   const auto kind = HasEffect(row) ? RequestQueue::Kind::kWrite : RequestQueue::Kind::kRemoteRead;
   const QueuePlace place = replies_.Add(session, kind, request, &row, to, request.bytes());
   if (TravelsAlone(row)) session.queue.Seal();
+  if (row.timeout != store::Timeout::kNone)
+    session.calls[request.sequence].since = OpenCall::kUntimed;
   visit.open.push_back({&row, place, {request.argv.begin(), request.argv.end()}});
   ++pending_;
   stats_.count().relayed.Add();

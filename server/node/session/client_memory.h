@@ -36,6 +36,11 @@ class ClientMemory {
     }
     return session.BufferedBytes();
   }
+  [[nodiscard]] static size_t BytesOf(const std::map<uint64_t, std::unique_ptr<Session>>& all) {
+    size_t bytes = 0;
+    for (const auto& [id, session] : all) bytes += BytesOf(*session);
+    return bytes;
+  }
   void Count(Session& session) {
     const size_t bytes = BytesOf(session);
     total_ += bytes - std::exchange(session.counted_bytes, bytes);

@@ -26,7 +26,6 @@ struct Request {
   // For requests that a node writes itself, such as EXEC: the command, whatever argv[0] says.
   store::Opcode form = store::kNoOpcode;
   bool tried = false;  // a write that was tried as a read, and now needs the log
-  bool again = false;  // it has returned from the session's queue
 
   [[nodiscard]] size_t bytes() const {
     size_t all = 0;
@@ -48,12 +47,11 @@ struct OwnedRequest {
   uint64_t sequence = 0;
   store::Opcode form = store::kNoOpcode;
   bool tried = false;
-  bool again = false;
 
   [[nodiscard]] BorrowedArgv arguments() const { return {argv.begin(), argv.end()}; }
   // This request, with these arguments.
   [[nodiscard]] Request With(store::Argv borrowed) const {
-    return {borrowed, database, protocol, mute, sequence, form, tried, again};
+    return {borrowed, database, protocol, mute, sequence, form, tried};
   }
   [[nodiscard]] size_t bytes() const {
     size_t all = reply.size();
@@ -68,8 +66,7 @@ inline OwnedRequest WithoutArguments(const Request& request) {
           .mute = request.mute,
           .sequence = request.sequence,
           .form = request.form,
-          .tried = request.tried,
-          .again = request.again};
+          .tried = request.tried};
 }
 
 inline OwnedRequest Own(const Request& request) {

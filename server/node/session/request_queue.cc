@@ -33,11 +33,6 @@ QueuePlace RequestQueue::Push(Kind kind, const Request& request, const store::Co
   return place;
 }
 
-void RequestQueue::NoteRead(uint64_t ticket, Micros at) {
-  items_.back().ticket = ticket;
-  items_.back().at = at;
-}
-
 Micros RequestQueue::TakeNewReadUs() { return std::exchange(run_.new_read_us, 0); }
 
 void RequestQueue::Release() {
@@ -125,7 +120,6 @@ std::vector<OwnedRequest> RequestQueue::TakeAll() {
   for (size_t i = head_; i < items_.size(); ++i) {
     Item& item = items_[i];
     OwnedRequest& request = requests.emplace_back(std::move(item.request));
-    request.again = true;
     request.tried |= item.kind == Kind::kTentative;
     if (item.state != State::kAnswered) continue;
     request.argv.clear();

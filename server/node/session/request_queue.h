@@ -75,7 +75,6 @@ class RequestQueue {
     const store::CommandRow* row;
     OwnedRequest request;
     uint64_t ticket = 0;  // of a read: see replica::ReadLater; 0: its read index is applied
-    Micros at = 0;        // when a read was admitted
     size_t bytes = 0;     // held for it, here or elsewhere
     Answer answer;
 
@@ -120,7 +119,7 @@ class RequestQueue {
   QueuePlace Push(Kind kind, const Request& request, const store::CommandRow* row, size_t bytes);
   void SetDestination(const Destination& destination) { run_.destination = destination; }
   // The newest item is a read, and needs this ticket.
-  void NoteRead(uint64_t ticket, Micros at);
+  void NoteRead(uint64_t ticket) { items_.back().ticket = ticket; }
   void NoteMessage() { run_.had_message = true; }
   // Adds up what the unanswered reads are expected to cost. `guess` sees each read once.
   template <class Guess>

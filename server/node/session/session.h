@@ -29,6 +29,7 @@
 #include "server/node/session/backlog.h"
 #include "server/node/session/exec_epilogue.h"
 #include "server/node/session/login.h"
+#include "server/node/session/open_calls.h"
 #include "server/node/session/reply_link.h"
 #include "server/node/session/request.h"
 #include "server/node/session/request_queue.h"
@@ -58,6 +59,9 @@ inline constexpr std::string_view kRemoved = "CLUSTERDOWN This node was removed 
 inline constexpr std::string_view kLostByOthers =
     "CLUSTERDOWN Acknowledged writes are missing in this cluster; this node still has them, and "
     "serves nobody";
+
+// Comes before the reason why a whole transaction is refused.
+inline constexpr std::string_view kExecAborted = "EXECABORT Transaction discarded because of: ";
 
 enum class ReplyMode : uint8_t { kOn, kOff, kSkip };
 
@@ -151,7 +155,8 @@ struct Session {
 
   // ---- bytes ----------------------------------------------------------------------------------
   std::string input;
-  size_t parsed = 0;  // of input
+  size_t parsed = 0;    // of input
+  Micros input_at = 0;  // when its newest bytes arrived
   std::string output;
   resp::Parser parser;
   size_t pushed_bytes = 0;   // of output: messages, invalidations and lines of MONITOR
@@ -182,6 +187,7 @@ struct Session {
   // ---- open requests --------------------------------------------------------------------------
   Backlog backlog;
   RequestQueue queue;
+  OpenCalls calls;
   Index last_write;            // the newest log index of its writes; for WAIT, PUBLISH
   size_t largest_reply = 0;    // recent replies to reads and carried commands; 0: none yet
   Position position;           // the state that its newest reply shows

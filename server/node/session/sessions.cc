@@ -18,7 +18,7 @@ Session& Sessions::Open(Source source, PortKind kind, ReplyLink* link) {
   session->source = source;
   session->kind = kind;
   session->link = link;
-  session->opened_at = session->stranger_since = session->last_active = now;
+  session->opened_at = session->stranger_since = session->last_active = session->input_at = now;
   resp::ParserLimits limits;
   limits.max_bulk_bytes = config.proto_max_bulk_len;
   limits.max_argument_bytes_total =

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Counts clients and commands of a node, for INFO, SLOWLOG, LATENCY and the metrics. Any thread may
-// read counters and histograms. The rest belongs to the node's thread.
+// Counts clients and commands of a node, for INFO, SLOWLOG, LATENCY and the metrics. A request is
+// counted at its client's node, when it gets its reply, so sums over all nodes are right. Any
+// thread may read counters and histograms. The rest belongs to the node's thread.
 #pragma once
 
 #include <array>
@@ -11,11 +12,14 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "absl/container/flat_hash_map.h"
 #include "base/stats.h"
 #include "base/time.h"
+#include "server/node/context/peer_message.h"
 #include "server/node/context/surroundings.h"
+#include "server/node/session/open_calls.h"
 #include "server/node/session/rates.h"
 #include "server/node/session/slow_log.h"
 #include "store/command/command.h"
@@ -23,6 +27,23 @@
 namespace kvorum::server {
 
 struct Session;
+
+// The errors that the metrics count separately. Scripts can invent any number of others.
+inline constexpr std::string_view kErrorCodes[] = {
+    "BUSYGROUP", "BUSYKEY",    "CLUSTERDOWN", "CROSSSLOT", "ERR",       "EXECABORT", "INDOUBT",
+    "LOADING",   "MASTERDOWN", "MISCONF",     "MOVED",     "NOAUTH",    "NOGROUP",   "NOPERM",
+    "NOSCRIPT",  "OOM",        "READONLY",    "TRYAGAIN",  "WRONGPASS", "WRONGTYPE", "OTHER"};
+
+// The store counts on every replica, and again when it replays the log. These count once: for a
+// logged command on the leader, and for a read on the node that serves it.
+struct StoreCounters {
+  Counter expired_keys;
+  Counter expired_fields;
+  Counter evicted_keys;
+  Counter refused_for_memory;
+  Counter replies_too_large;
+  Counter scripts_stopped;
+};
 
 struct NodeCounters {
   Gauge connections;
@@ -43,7 +64,14 @@ struct NodeCounters {
   std::array<Counter, 5> denied;  // by store::Denial::Reason
   Counter denied_total;
   Counter commands;
+  Counter reads;   // those of them that read keys
+  Counter writes;  // and those that write
+  Counter keyspace_hits;
+  Counter keyspace_misses;
+  StoreCounters store;
+  Counter replies;
   Counter error_replies;
+  std::array<Counter, std::size(kErrorCodes)> errors;
   Counter protocol_errors;
   Counter bytes_in;
   Counter bytes_out;
@@ -59,13 +87,12 @@ struct CommandTotals {
 };
 
 struct CommandStats {
-  Counter calls;
-  Counter rejected;  // by a gate, or because of the number of arguments
+  Counter calls;     // also inside of transactions and scripts
+  Counter rejected;  // refused before the execution
   Counter failed;    // executed, and the reply is an error
-  Histogram us;
-  // The same for calls inside of transactions and scripts. For them nobody waits, so they do not
-  // belong to the times that the metrics show.
-  Counter inner_failed;
+  Histogram us;      // from the arrival of a request to the end of the turn that answers it
+  // The execution time of calls inside of transactions and scripts. The metrics leave it out,
+  // because no client waits for one of them.
   Histogram inner_us;
   // How long a call took lately, to limit the commands of an entry. Node's thread only.
   Micros run_us = 0;
@@ -108,12 +135,18 @@ class Statistics {
     return *commands_.at(&row);
   }
 
-  // Counts a command that ran inside of a transaction or a script.
-  void CountInner(const store::CommandRow& row, Micros took, bool failed);
-  // Counts an error reply to `session`. It begins with '-' and the kind of the error.
-  void CountError(const Session& session, std::string_view reply);
-  // Counts a reply of the keyspace.
-  void CountReply(Session& session, const store::CommandRow& row, std::string_view reply);
+  // Counts `calls` commands that ran inside of a transaction or a script, and took `us` together.
+  void CountInner(const store::CommandRow& row, uint64_t calls, Micros us, uint64_t failed);
+  // `reply` is empty if nobody wants it. `position`: see Session::position.
+  void CountReply(const OpenCall& call, std::string_view reply, Position position);
+  // Takes over what the store has counted since the last call, or else forgets it.
+  void FollowStore(bool counts);
+  // Whether EndTurn has replies to time.
+  [[nodiscard]] bool has_replies() const { return !answered_.empty(); }
+  // The replies of this turn leave now.
+  void EndTurn(Micros now);
+  // When a client last got OOM or MISCONF. 0: never.
+  [[nodiscard]] Micros no_room_at() const { return no_room_at_; }
   // IsSlow: whether SLOWLOG or LATENCY wants commands that took so long. NoteDuration records one.
   [[nodiscard]] bool IsSlow(Micros took) const;
   void NoteDuration(const Session& session, const store::CommandRow& row, store::Argv argv,
@@ -136,6 +169,13 @@ class Statistics {
   [[nodiscard]] LatencyMonitor& latency() { return latency_; }
 
  private:
+  struct Answered {
+    Histogram* us;
+    Micros since;
+  };
+
+  void CountCalls(const store::CommandRow& row, uint64_t calls);
+  void CountError(std::string_view code);
   [[nodiscard]] Rates::Totals Totals() const {
     return {count_.commands.Get(), count_.bytes_in.Get(), count_.bytes_out.Get()};
   }
@@ -147,6 +187,9 @@ class Statistics {
   const store::CommandRow* last_row_ = nullptr;
   CommandStats* last_stats_ = nullptr;
   Base base_;
+  std::vector<Answered> answered_;  // in this turn
+  std::array<uint64_t, sizeof(StoreCounters) / sizeof(Counter)> store_seen_{};
+  Micros no_room_at_ = 0;
   std::map<std::string, uint64_t, std::less<>> errors_;
   Rates rates_;
   size_t memory_peak_ = 0;

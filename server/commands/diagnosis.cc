@@ -1,0 +1,132 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/commands/diagnosis.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "server/commands/shards.h"
+#include "server/node/capacity/room.h"
+#include "server/node/cluster/consistency_watch.h"
+#include "server/node/cluster/group_teller.h"
+#include "server/node/cluster/liveness.h"
+#include "server/node/session/statistics.h"
+
+namespace kvorum::server {
+namespace {
+
+constexpr Micros kRefusalShownUs = 10'000'000;
+constexpr int64_t kCertificateWarningS = int64_t{7} * 86'400;
+
+using Findings = std::vector<Diagnosis::Finding>;
+
+void CheckReadiness(const Node& node, Findings& found) {
+  const replica::Member& member = node.member();
+  const raft::Core& core = member.core();
+  const bool reaches_leader =
+      core.IsLeader() ? member.Serves()
+                      : core.leader() != NodeId() && node.wire().IsConnected(core.leader());
+  if (const std::string_view error = node.neighbours().Retired(); !error.empty()) {
+    found.push_back({Problem::kRetired, std::string(error.substr(error.find(' ') + 1))});
+  } else if (!reaches_leader) {
+    found.push_back({Problem::kNoLeader, ""});
+  } else if (!node.caught_up()) {
+    found.push_back({Problem::kCatchingUp, member.takes_snapshot() ? "snapshot transfer" : ""});
+  } else if (raft::Configuration::Has(core.configuration().joining, core.id())) {
+    found.push_back({Problem::kJoining, ""});
+  }
+  if (node.machine().import().hides_data()) found.push_back({Problem::kImporting, ""});
+}
+
+// Only the leader knows whether a volatile policy has keys left to evict, and tells the followers.
+void CheckLimits(const Node& node, Findings& found) {
+  const Room& room = node.room();
+  const bool leads = node.member().core().IsLeader();
+  if (leads ? room.OutOfMemory() : node.machine().short_of_memory()) {
+    found.push_back({Problem::kOutOfMemory, "maxmemory is reached, and writes get OOM"});
+  } else if (node.machine().MemoryBytes() >= room.Ceiling() - room.Ceiling() / 100) {
+    found.push_back({Problem::kOutOfMemory, "maxmemory-hard is reached, and writes get OOM"});
+  }
+  if (room.disk_full()) found.push_back({Problem::kDiskFull, leads ? "writes get MISCONF" : ""});
+  if (node.stats().count().connections.Get() >= node.config().maxclients) {
+    found.push_back({Problem::kClientsFull, ""});
+  }
+  const Micros refused_at = node.stats().no_room_at();
+  if (refused_at != 0 && node.now().boot_us - refused_at < kRefusalShownUs) {
+    found.push_back({Problem::kRefusingWrites, ""});
+  }
+}
+
+void CheckOthers(const Node& node, Findings& found) {
+  for (const NodeId id : node.member().core().configuration().Members()) {
+    const std::string name = "node " + std::to_string(id.value());
+    if (!IsUp(node, id)) {
+      found.push_back({Problem::kMemberDown, name});
+    } else if (SendsSnapshotTo(node, id) || LagOf(node, id).value_or(0) > kMostLagEntries) {
+      found.push_back({Problem::kMemberLagging, name});
+    }
+  }
+  for (const Shard& shard : ShardsOf(node, /*tls=*/false)) {
+    if (shard.own) continue;
+    const std::string name = "slots " + shard.slots.Text();
+    if (!shard.up) found.push_back({Problem::kShardDown, name});
+    if (!node.group_teller().DifferencesOf(shard.branch).empty()) {
+      found.push_back({Problem::kShardsDiffer, name});
+    }
+  }
+  if (node.watch().stats().divergences.Get() != 0) found.push_back({Problem::kDiverged, ""});
+}
+
+void CheckServices(const Node& node, Findings& found) {
+  if (!node.machine().import().trouble.empty()) found.push_back({Problem::kImportFailed, ""});
+  if (node.archive() != nullptr && !node.archive()->facts().trouble.empty()) {
+    found.push_back({Problem::kArchiveFails, ""});
+  }
+  const TlsFacts tls = node.host().TlsInForce();
+  const auto expires = [&node](const CertificateFacts& one) {
+    return !one.serial.empty() && one.expires_s - node.now().wall_ms / 1000 < kCertificateWarningS;
+  };
+  if (expires(tls.own) || expires(tls.authority)) {
+    found.push_back({Problem::kCertificateExpires, ""});
+  }
+  if (node.machine().holds_expiry()) found.push_back({Problem::kExpiryHeld, ""});
+}
+
+}  // namespace
+
+std::string Diagnosis::Finding::Text() const {
+  return std::string(RowOf(problem).text) + (detail.empty() ? "" : ": " + detail);
+}
+
+bool Diagnosis::Has(Problem problem) const {
+  return std::ranges::count(findings, problem, &Finding::problem) > 0;
+}
+
+Diagnosis Diagnose(const Node& node) {
+  Findings found;
+  CheckReadiness(node, found);
+  CheckLimits(node, found);
+  CheckOthers(node, found);
+  CheckServices(node, found);
+  std::ranges::stable_sort(found, {}, &Diagnosis::Finding::problem);
+  return {std::move(found)};
+}
+
+bool IsUp(const Node& node, NodeId member) {
+  return member == node.config().node_id ||
+         (node.wire().IsConnected(member) && !node.liveness().IsSilent(member));
+}
+
+// A new leader starts with a match index of 0 for all members.
+std::optional<uint64_t> LagOf(const Node& node, NodeId member) {
+  const raft::Core& core = node.member().core();
+  const raft::Progress* const progress = core.ProgressOf(member);
+  if (progress == nullptr || progress->match() == Index()) return std::nullopt;
+  return core.log().last_index() - std::min(core.log().last_index(), progress->match());
+}
+
+bool SendsSnapshotTo(const Node& node, NodeId member) {
+  const raft::Progress* const progress = node.member().core().ProgressOf(member);
+  return progress != nullptr && progress->state() == raft::Progress::State::kSnapshot;
+}
+
+}  // namespace kvorum::server
