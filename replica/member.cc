@@ -185,7 +185,7 @@ ReadStart Member::StartRead() {
   if (!KnowsTime()) return ReadElsewhere{};
   if (core_.IsLeader()) return reads_.StartAtLeader();
   // A node that takes no entries may not reach the leader's read point for long.
-  if (core_.leader() == NodeId() || !AppliesEntries()) return ReadElsewhere{};
+  if (core_.leader() == NodeId() || unheard_ || !AppliesEntries()) return ReadElsewhere{};
   return reads_.StartAtFollower();
 }
 

@@ -124,6 +124,9 @@ class Member {
 
   // This machine is too small for the data. A learner that says so is not promoted.
   void SetLacksMemory(bool lacks) { lacks_memory_ = lacks; }
+  // The leader says that it gets no messages from this member. So no read point would come.
+  void SetUnheard(bool unheard) { unheard_ = unheard; }
+  [[nodiscard]] bool unheard() const { return unheard_; }
   void SetMemoryForLog(size_t bytes) { cut_.SetMemoryForLog(bytes); }
   // The log has used up its memory, and should not grow until a snapshot is written or loaded.
   [[nodiscard]] bool LogFillsMemory() const {
@@ -225,6 +228,7 @@ class Member {
   Term applied_term_;        // of the newest entry applied in this life
   Micros told_busy_at_ = 0;  // the leader was last told then that this member is busy
   bool lacks_memory_ = false;
+  bool unheard_ = false;
   bool halted_ = false;
   bool housekeeping_ = false;
 

@@ -27,7 +27,7 @@ void CheckReadiness(const Node& node, Findings& found) {
                       : core.leader() != NodeId() && node.wire().IsConnected(core.leader());
   if (const std::string_view error = node.neighbours().Retired(); !error.empty()) {
     found.push_back({Problem::kRetired, std::string(error.substr(error.find(' ') + 1))});
-  } else if (!reaches_leader) {
+  } else if (!reaches_leader || member.unheard()) {
     found.push_back({Problem::kNoLeader, ""});
   } else if (!node.caught_up()) {
     found.push_back({Problem::kCatchingUp, member.takes_snapshot() ? "snapshot transfer" : ""});

@@ -85,7 +85,7 @@ inline bool IsAtReadPoint(LocalCall& call) {
     case ReadPoints::Answer::kUnknown: {
       // A node that has just joined may know its leader, but no read point yet.
       const bool soon = call.node.member().core().leader() != NodeId() &&
-                        call.node.neighbours().Retired().empty();
+                        !call.node.member().unheard() && call.node.neighbours().Retired().empty();
       call.next = next::Again{soon ? Stall::kRoom : Stall::kParked};
       return false;
     }

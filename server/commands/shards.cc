@@ -30,6 +30,7 @@ NodeId MasterAmong(const Node& node, const raft::Configuration::Ids& ids) {
   const NodeId master =
       std::ranges::count(ids, watch.last_leader()) > 0 ? watch.last_leader() : ids.front();
   if (master != self || !watch.cut_off()) return master;
+  if (std::ranges::count(ids, watch.GuessServingNode()) > 0) return watch.GuessServingNode();
   const auto other = std::ranges::find_if(ids, [self](NodeId id) { return id != self; });
   return other == ids.end() ? self : *other;
 }

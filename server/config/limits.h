@@ -98,7 +98,7 @@ inline constexpr Micros kTellFeatureEveryUs = 300'000;
 inline constexpr Micros kRedirectPatienceUs = 1'000'000;
 
 // A process was paused if so much time lies between two readings of its clock. An idle one reads it
-// four times a second. It then needs up to kCatchUpAfterPauseUs to look at all its sockets.
+// four times a second. It then needs at most kCatchUpAfterPauseUs to look at all its sockets.
 inline constexpr Micros kPausedUs = 500'000;
 inline constexpr Micros kCatchUpAfterPauseUs = 250'000;
 

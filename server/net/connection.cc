@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "server/config/limits.h"
+#include "server/node/session/sessions.h"
 #include "server/node/session/statistics.h"
 
 namespace kvorum::server {
@@ -62,11 +63,8 @@ void Connection::Receive(ReadBuffer& buffer, bool ended, bool urgent) {
 void Connection::Received() {
   if (closed_) return;
   events_.input();
-  if (ReadBuffer::Failed(received_)) {
-    Close();
-    return;
-  }
-  if (received_ == 0) {
+  if (ReadBuffer::Failed(received_)) Broken();
+  if (received_ == 0 || ReadBuffer::Failed(received_)) {
     node_.InputEnded(session_);
     TellPoll();
     return;
@@ -97,10 +95,17 @@ void Connection::HungUp() {
   node_.HungUp(session_);
 }
 
+void Connection::Broken() {
+  if (closed_ || std::exchange(broken_, true)) return;
+  HungUp();
+  writing_ = false;
+  node_.sessions().MarkOutput(*session_);
+}
+
 void Connection::Transmit() {
   sent_ = 0;
   const std::string& output = session_->output;
-  if (session_->kill_now || writing_ || written_ == output.size()) return;
+  if (session_->kill_now || broken_ || writing_ || written_ == output.size()) return;
   sent_ = SendSome(socket_, tls_.get(), std::string_view(output).substr(written_));
 }
 
@@ -108,6 +113,7 @@ void Connection::Writable() {
   if (closed_) return;
   events_.input();
   writing_ = false;
+  session_->replied_at = node_.now().boot_us;  // the client itself has caused this wait
   Transmit();
   Transmitted();
 }
@@ -116,7 +122,9 @@ void Connection::Transmitted() {
   if (closed_) return;
   const std::shared_ptr<Connection> self =
       shared_from_this();  // Close may drop all other references
-  if (session_->kill_now || ReadBuffer::Failed(sent_)) {
+  if (ReadBuffer::Failed(sent_)) Broken();
+  // The stream for a replica has no end.
+  if (session_->kill_now || (broken_ && session_->replica.follows_by != nullptr)) {
     Close();
     return;
   }
@@ -126,7 +134,7 @@ void Connection::Transmitted() {
   if (sent > 0) session_->last_active = node_.now().boot_us;
   node_.stats().count().bytes_out.Add(sent);
   std::string& output = session_->output;
-  writing_ = written_ < output.size();
+  writing_ = !broken_ && written_ < output.size();
   if (!writing_ || sent > 0 || session_->unread_since == 0) {
     session_->unread_since = writing_ ? node_.now().boot_us : 0;
   }
@@ -190,7 +198,7 @@ void Connection::Close() {
   const std::shared_ptr<Connection> self = shared_from_this();
   events_.input();
   closed_ = true;
-  if (tls_ != nullptr) tls_->SayGoodbye();
+  if (tls_ != nullptr && !broken_) tls_->SayGoodbye();
   ::close(socket_);  // the socket also leaves the set
   session_->owner = nullptr;
   node_.Closed(session_);

@@ -42,6 +42,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void Transmitted();
   // The client sends no more. This node may not have read all that it has sent.
   void HungUp();
+  // The client can read no more. What it has sent is still executed, and the replies are dropped.
+  void Broken();
   // The socket accepts more again.
   void Writable();
   void Close();
@@ -76,6 +78,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   uint64_t partial_bytes_ = 0;   // received until partial_since_
   bool drained_ = true;          // the last call has read everything
   bool writing_ = false;         // the socket is full
+  bool broken_ = false;
   bool closed_ = false;
 };
 

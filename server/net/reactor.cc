@@ -113,11 +113,16 @@ void Reactor::RunReady() {
     handlers += static_cast<int>(context_.run_one_for(std::chrono::microseconds(away)));
   }
   const Micros until = BootMicros() + kHandlersUs;
-  while (handlers < kHandlersPerTurn && context_.poll_one() > 0 && BootMicros() < until) ++handlers;
-  if (poll_.armed()) return;
-  // More bytes arrive meanwhile. They share the turn and its entry in the log.
-  while (ServeClients() > 0 && BootMicros() < until) {
+  bool in_time = true;
+  while (handlers < kHandlersPerTurn && in_time && context_.poll_one() > 0) {
+    ++handlers;
+    in_time = BootMicros() < until;
   }
+  // More bytes arrive meanwhile. They share the turn and its entry in the log.
+  while (!poll_.armed() && ServeClients() > 0) {
+    if (BootMicros() >= until) return;
+  }
+  if (handlers < kHandlersPerTurn && in_time) node_->SocketsDrained();
 }
 
 size_t Reactor::ServeClients() {
@@ -132,11 +137,8 @@ size_t Reactor::ServeClients() {
     }
   });
   for (const auto& [connection, readiness] : ready_) {
-    if (readiness.read) {
-      connection->Received();
-    } else if (readiness.broken) {
-      connection->Close();
-    }
+    if (readiness.read) connection->Received();
+    if (readiness.broken) connection->Broken();
     if (readiness.ended) connection->HungUp();
     if (readiness.write) connection->Writable();
   }

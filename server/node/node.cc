@@ -219,9 +219,15 @@ bool Node::TellTime(Now time) {
 void Node::FollowLeadership() {
   LeaderWatch& leader = parts_->leader;
   const NodeId before = leader.last_leader();
+  const bool was_unheard = member_.unheard();
   if (leader.Look()) {
     parts_->abandoned.DelayAll();
     parts_->notifications.TellSwitch(before, leader.last_leader());
+  }
+  if (member_.unheard() != was_unheard) {
+    parts_->reads.Lost();
+    parts_->carrier.OnLeadership(NodeId(), member_.core().term());
+    parts_->replies.Resume(Stall::kParked);
   }
   if (leader.EndHandOver()) parts_->replies.Resume(Stall::kPaused);
   parts_->sessions.SetParkTimeout(leader.ParkTimeout());
@@ -340,6 +346,8 @@ void Node::HungUp(Session* session) {
   if (session->blocked != nullptr) parts_->blocked.ClientLeft(*session);
   parts_->relay.HungUp(*session);
 }
+
+void Node::SocketsDrained() { parts_->abandoned.SocketsDrained(); }
 
 void Node::Closed(Session* session) {
   if (session->closed) return;

@@ -83,6 +83,8 @@ class Node final : public Surroundings, private replica::Clients, private replic
   void InputEnded(Session* session);
   // The same, when bytes of the client may not have been read yet.
   void HungUp(Session* session);
+  // All connections and closes that the sockets had so far were reported.
+  void SocketsDrained();
   // The client is gone. The session is freed when nothing refers to it any more.
   void Closed(Session* session);
 

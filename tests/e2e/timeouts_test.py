@@ -56,6 +56,23 @@ class Timeouts(unittest.TestCase):
                     client.socket.shutdown(socket.SHUT_WR)
                     self.assertEqual([client.read() for _ in range(5000)][-1], 5000)
 
+    def test_so_it_does_if_the_client_reads_no_reply(self):
+        with Cluster(SERVER, start=False) as cluster:
+            paths = {number: f"{cluster.folder}/{number}.sock" for number in cluster.nodes}
+            for number, path in paths.items():
+                cluster.start(number, "--unixsocket", path)
+            for number in (cluster.wait_for_leader(), cluster.wait_for_follower()):
+                commands = [("SELECT", 0), ("CLIENT", "ID"), *[("INCR", number)] * 50]
+                for family, address in ((socket.AF_UNIX, paths[number]),
+                                        (socket.AF_INET, ("127.0.0.1", cluster.nodes[number].proxy_port))):
+                    for _ in range(10):
+                        with socket.socket(family) as once:
+                            once.connect(address)
+                            once.sendall(b"".join(map(Client.encode, commands)))
+                with cluster.client(number, proxy=True) as client:
+                    wait_until(lambda n=number, ask=client: ask("GET", n) == b"1000", "all increments")
+                    wait_until(lambda ask=client: ask("CLIENT", "LIST").count(b"cmd=incr") == 0, "the ends")
+
     def test_a_transfer_doubles_no_write_of_a_client_that_resends_at_switch_master(self):
         with Cluster(SERVER) as cluster:
             leader = cluster.wait_for_leader()

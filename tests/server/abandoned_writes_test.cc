@@ -78,6 +78,16 @@ TEST_F(AbandonedWrites, AnEarlierDelayDoesNotCountAgainstLaterWrites) {
   EXPECT_EQ(SendAndClose(client, "INCR n"), ":2\r\n(closed)");
 }
 
+TEST_F(AbandonedWrites, AWriteIsDelayedByALongWaitForAnEarlierReply) {
+  const Client client = At(follower);
+  group.Lose(NodeId(follower), NodeId(leader));
+  EXPECT_EQ(client("WATCH k\nINCR n"), "");
+  group.Advance(600'000);
+  client.node.HalfClose(client.socket);
+  Heal();
+  EXPECT_EQ(client.Heard(), "+OK\r\n" + Refusals(1) + "(closed)");
+}
+
 TEST_F(AbandonedWrites, ClientPauseDelaysAWriteToo) {
   EXPECT_EQ(At(leader)("CLIENT PAUSE 100 WRITE"), "+OK\r\n");
   const Client client = At(leader);

@@ -90,7 +90,8 @@ TEST_F(CutOff, AnOldLeaderStopsNamingItselfUntilItHasALeaderAgain) {
   EXPECT_TRUE(Has(client("CLUSTER INFO"), "cluster_state:ok"));
   EXPECT_FALSE(Has(client("ROLE"), PortOf(leader)));
   group.Advance(8'000'000);
-  EXPECT_EQ(client(ask), "*-1\r\n");
+  EXPECT_TRUE(client(ask).starts_with("*2") && !Has(client(ask), PortOf(leader))) << client(ask);
+  EXPECT_EQ(client("SENTINEL MASTERS"), "*0\r\n");
   EXPECT_TRUE(Has(client("CLUSTER INFO"), "cluster_state:fail"));
   const std::string nodes = client("CLUSTER NODES");
   EXPECT_TRUE(Has(nodes, "myself,slave") && Has(nodes, " 0-16383") && !Has(nodes, "fail")) << nodes;
@@ -131,11 +132,45 @@ TEST_F(CutOff, AllLiveNodesDropAFailedFollowerFromTheMapUntilItReturns) {
   }
 }
 
-TEST_F(CutOff, OneNodesReportIsNoFailure) {
-  Node& node = group.at(leader).node();
-  group.Advance(1'500'000);
-  node.OnPeer(NodeId(third), SilentNodes{{NodeId(follower)}}, group.now());
-  EXPECT_FALSE(node.liveness().HasFailed(NodeId(follower)));
+TEST_F(CutOff, ForwardedCommandsThatMayBlockGetAnAnswer) {
+  (void)At(leader).Patiently("RPUSH jobs a");
+  const Client worker = At(follower);
+  const Client waiter = At(follower);
+  group.Lose(NodeId(follower), NodeId(leader));
+  worker("BLPOP jobs 1");
+  waiter("WAIT 2 1000");
+  Isolate(follower, 1'500'000);
+  EXPECT_EQ(waiter.Heard(), ":1\r\n");
+  group.Advance(5'000'000);
+  EXPECT_EQ(worker.Heard(), "-" + std::string(kInDoubt) + "\r\n(closed)");
+}
+
+TEST_F(CutOff, AFollowerThatTheLeaderDoesNotHearLetsItsClientsGoButHasNotFailed) {
+  const Client reader = At(follower);
+  const Client worker = At(follower);
+  group.Lose(NodeId(follower), NodeId(leader));
+  EXPECT_EQ(reader("GET k\nWATCH k") + worker("BLPOP jobs 0.1"), "");
+  group.Advance(1'100'000);
+  EXPECT_EQ(worker.Heard(), down);
+  group.Advance(10'000'000);
+  EXPECT_EQ(reader.Heard(), down + down + "(closed)");
+  EXPECT_TRUE(AtClusterPort(follower)("GET k").starts_with("-MOVED"));
+  for (const uint64_t id : {leader, third}) {
+    EXPECT_FALSE(group.at(id).node().liveness().HasFailed(NodeId(follower)));
+  }
+  group.Heal();
+  group.Advance(2'500'000);
+  EXPECT_EQ(At(follower).Patiently("SET k v\nGET k"), "+OK\r\n$1\r\nv\r\n");
+}
+
+TEST_F(CutOff, ANodeThatReturnsKeepsItsNewClients) {
+  Isolate(follower, 10'000'000);
+  group.Heal();
+  group.Advance(300'000);
+  const Client subscriber = At(follower);
+  subscriber("SUBSCRIBE news");
+  group.Advance(5'000'000);
+  EXPECT_EQ(subscriber.Heard(), "");
 }
 
 }  // namespace

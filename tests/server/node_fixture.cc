@@ -113,6 +113,7 @@ Micros TestNode::Read() {
 }
 
 void TestNode::SendToPeer(NodeId to, PeerMessage message) {
+  if (group_.IsLost(config_.node_id, to)) return;
   if (const auto* reply = std::get_if<ForwardReply>(&message)) {
     size_t bytes = 0;
     for (const ForwardedReply& one : reply->replies) bytes += one.bytes.size();

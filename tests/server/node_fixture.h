@@ -9,6 +9,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -132,7 +133,13 @@ class TestGroup {
 
   // Separates these nodes from the others until Heal.
   void Cut(std::set<NodeId> side) { cut_ = std::move(side); }
-  void Heal() { cut_.clear(); }
+  void Heal() {
+    cut_.clear();
+    lost_.reset();
+  }
+  // Drops the messages in this one direction until Heal, and leaves the link up.
+  void Lose(NodeId from, NodeId to) { lost_ = {from, to}; }
+  [[nodiscard]] bool IsLost(NodeId from, NodeId to) const { return lost_ == std::pair(from, to); }
   [[nodiscard]] bool IsCut(NodeId a, NodeId b) const {
     return cut_.contains(a) != cut_.contains(b);
   }
@@ -147,6 +154,7 @@ class TestGroup {
  private:
   std::map<NodeId, std::unique_ptr<TestNode>> nodes_;
   std::set<NodeId> cut_;
+  std::optional<std::pair<NodeId, NodeId>> lost_;
   Now now_{.boot_us = 1'000'000, .wall_ms = 1'700'000'000'000};
 };
 

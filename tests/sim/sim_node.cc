@@ -384,6 +384,7 @@ void SimNode::BeginTurn(uint64_t life) {
   std::vector<std::function<void()>> inputs;
   inputs.swap(process.inputs);
   for (const auto& input : inputs) input();
+  process.node->SocketsDrained();
   const Plan& plan = world_.plan();
   const bool interrupted = turn_rng_.OneIn(static_cast<uint64_t>(plan.long_turns_per_mille), 1000);
   const Micros most = interrupted ? plan.long_turn_most_us : plan.turn_most_us;

@@ -14,18 +14,20 @@ bool LeaderWatch::Look() {
   const NodeId leader = core.leader();
   // The leader may have been lost only now, after a pause of this process.
   if (leader != NodeId() || std::get<NodeId>(seen_) != NodeId()) led_at_ = now;
+  const bool unheard = leader != NodeId() && liveness_.IsUnheardBy(leader);
+  around_.member().SetUnheard(unheard);
   if (leader == NodeId()) {
     const Micros patience = std::max(Micros{around_.config().election_park_timeout_ms} * 1000,
                                      kOrdinaryElectionTimeouts * core.election_timeout_us());
     if (now - led_at_ >= patience) SetCutOff(true);
   } else {
-    SetCutOff(false);
+    SetCutOff(unheard);
     const NodeId before = std::exchange(last_leader_, leader);
     // The election timeout follows the network's latency.
     if (before == core.id() && leader != before)
       hand_over_until_ = now + core.election_timeout_us() / 2;
   }
-  const std::tuple state(core.term(), leader, around_.member().Serves());
+  const std::tuple state(core.term(), leader, around_.member().Serves(), unheard);
   return std::exchange(seen_, state) != state;
 }
 
@@ -33,6 +35,13 @@ bool LeaderWatch::EndHandOver() {
   if (around_.now().boot_us < hand_over_until_) return false;
   hand_over_until_ = kNever;
   return true;
+}
+
+NodeId LeaderWatch::GuessServingNode() const {
+  raft::Configuration::Ids voters = around_.member().core().configuration().voters;
+  std::erase_if(voters, [this](NodeId id) { return !liveness_.IsSilent(id); });
+  if (voters.empty() || last_leader_ == NodeId()) return {};
+  return voters[static_cast<size_t>(around_.now().boot_us / kDismissEveryUs) % voters.size()];
 }
 
 void LeaderWatch::SetCutOff(bool cut_off) {
@@ -47,7 +56,8 @@ void LeaderWatch::SetCutOff(bool cut_off) {
 // reconnect in a loop. A node that has just started may only be the first of its shard.
 Micros LeaderWatch::ParkTimeout() const {
   const Micros timeout = Micros{around_.config().election_park_timeout_ms} * 1000;
-  const bool hopeless = cut_off_ && last_leader_ != NodeId() && !liveness_.HearsMajority();
+  const bool hopeless = around_.member().unheard() ||
+                        (cut_off_ && last_leader_ != NodeId() && !liveness_.HearsMajority());
   return hopeless ? std::min(timeout, kCutOffParkUs) : timeout;
 }
 

@@ -3,8 +3,8 @@
 // The leadership of this node's shard over time, as far as clients are concerned.
 //
 //   election   no leader for a moment: commands wait, and the last leader is still named
-//   cut off    no leader for election-park-timeout: the node stops naming a leader, and lets its
-//              clients go (server/node/dispatch/farewell.h)
+//   cut off    no leader for election-park-timeout, or one that does not hear this node: the node
+//              stops naming a leader, and lets its clients go (server/node/dispatch/farewell.h)
 //   hand-over  this node has led, and all nodes have just published +switch-master
 //
 // At +switch-master some Sentinel clients close their connections to the old leader, and resend
@@ -25,7 +25,8 @@ class LeaderWatch {
   LeaderWatch(Surroundings& around, const Liveness& liveness, Micros now)
       : around_(around), liveness_(liveness), led_at_(now) {}
 
-  // True: the term or the leader has changed since the last call, or whether this node serves.
+  // True: the term or the leader has changed since the last call, or whether this node serves or is
+  // heard.
   bool Look();
   // True once, when the hand-over's time is over.
   bool EndHandOver();
@@ -38,6 +39,9 @@ class LeaderWatch {
   [[nodiscard]] NodeId Followed() const {
     return last_leader_ == around_.config().node_id ? NodeId() : last_leader_;
   }
+  // For a node that is cut off: a voter that it does not hear, and that may be on the majority's
+  // side. They take turns, because one may be down. 0: there is none.
+  [[nodiscard]] NodeId GuessServingNode() const;
   [[nodiscard]] bool cut_off() const { return cut_off_; }
   [[nodiscard]] bool hands_over() const { return hand_over_until_ != kNever; }
   [[nodiscard]] Micros hand_over_until() const { return hand_over_until_; }
@@ -51,7 +55,7 @@ class LeaderWatch {
 
   Surroundings& around_;
   const Liveness& liveness_;
-  std::tuple<Term, NodeId, bool> seen_;
+  std::tuple<Term, NodeId, bool, bool> seen_;
   NodeId last_leader_;
   Micros led_at_;  // when this node last knew a leader
   bool cut_off_ = false;

@@ -17,6 +17,8 @@ void Liveness::ReportIfDue() {
     if (groups_.far_nodes().contains(address.id)) continue;
     Peer& peer = peers_[address.id] = std::move(before[address.id]);
     if (++peer.silent_s > kFailedAfterS) silent_.push_back(address.id);
+    const bool names_self = std::ranges::count(peer.silent, around_.config().node_id) > 0;
+    peer.unheard_s = names_self ? peer.unheard_s + 1 : 0;
   }
   for (const auto& [id, far] : groups_.far_nodes()) {
     if (far.silent_s > kFailedAfterS) silent_.push_back(id);
@@ -28,12 +30,17 @@ void Liveness::ReportIfDue() {
   }
 }
 
+// A report from before a silence is outdated.
 void Liveness::Heard(NodeId from) {
-  if (const auto peer = peers_.find(from); peer != peers_.end()) peer->second.silent_s = 0;
+  const auto peer = peers_.find(from);
+  if (peer != peers_.end() && std::exchange(peer->second.silent_s, 0) >= kSilentAfterS) {
+    peer->second = {};
+  }
 }
 
 void Liveness::OnReport(NodeId from, SilentNodes report) {
   if (const auto peer = peers_.find(from); peer != peers_.end()) {
+    if (std::ranges::count(report.nodes, around_.config().node_id) == 0) peer->second.unheard_s = 0;
     peer->second.silent = std::move(report.nodes);
   }
 }
@@ -62,6 +69,13 @@ bool Liveness::IsSilent(NodeId id) const {
   const bool expected = around_.member().core().IsLeader() ||
                         around_.machine().feature_level() >= store::kBoundsLevel;
   return expected && peers_.contains(id) && FindLive(id) == nullptr;
+}
+
+// A report may be from before a restart, a pause or a partition. So it must have stood for so many
+// of this node's own reports that the member would have heard them.
+bool Liveness::IsUnheardBy(NodeId id) const {
+  const Peer* const peer = FindLive(id);
+  return peer != nullptr && peer->unheard_s >= kSilentAfterS;
 }
 
 bool Liveness::HearsMajority() const {

@@ -30,6 +30,8 @@ class Liveness {
   [[nodiscard]] bool HasFailed(NodeId id) const;
   // Whether this node expects messages from this member of its shard, and has lately had none.
   [[nodiscard]] bool IsSilent(NodeId id) const;
+  // Whether that member has lately reported that it does not hear this node.
+  [[nodiscard]] bool IsUnheardBy(NodeId id) const;
   // Whether this node has lately heard from enough voters for an election.
   [[nodiscard]] bool HearsMajority() const;
 
@@ -37,6 +39,7 @@ class Liveness {
   struct Peer {
     uint32_t silent_s = 0;       // counted by this node's turns, so its own pause is no silence
     std::vector<NodeId> silent;  // the peer's last report
+    uint32_t unheard_s = 0;      // for how long its reports have named this node
   };
 
   // nullptr: this node has not heard from the peer lately.

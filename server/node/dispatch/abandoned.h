@@ -3,9 +3,10 @@
 // Keeps a write from running late, after its client has timed out, closed the connection and
 // perhaps sent newer writes on another one (docs/decisions/0024-clients-that-give-up.md).
 //
-// A request is delayed if it has waited through a change of leader, CLIENT PAUSE or a pause of this
-// process. A delayed write of a client that has closed is abandoned, and so are all requests behind
-// it. Without a delay, a client may send its writes and close at once.
+// A request is delayed if it has waited through a change of leader, CLIENT PAUSE, a pause of this
+// process, or a long wait for an earlier reply (Replies::NoteEnd). A delayed write of a client that
+// has closed is abandoned, and so are all requests behind it. Without a delay, a client may send
+// its writes and close at once.
 #pragma once
 
 #include "base/time.h"
@@ -29,6 +30,7 @@ class AbandonedRequests {
   // Marks the requests that wait in this node now.
   void DelayAll();
   void HungUp(Session& session) const;
+  void SocketsDrained() { catching_up_until_ = 0; }
   // Call it each time that a request is decided. True: it must not run.
   [[nodiscard]] bool Includes(Session& session, const store::CommandRow& row) const {
     if (session.hung_up) return IncludesOfClosed(session, row);

@@ -69,9 +69,9 @@ void Farewell::DismissIfCutOff() {
   for (const auto& [id, session] : sessions_.all()) {
     if (!IsOwnClient(session->source) || session->closed) continue;
     const bool waits = session->blocked != nullptr;
-    const bool caches = session->tracking != nullptr && !session->readonly;
+    const bool listens = session->SubscriptionCount() > 0 || session->tracking != nullptr;
     if (waits) blocked_.GiveUp(*session);
-    if (waits || session->SubscriptionCount() > 0 || (first && (caches || NeedsLeader(*session)))) {
+    if (waits || listens || (first && NeedsLeader(*session))) {
       sessions_.Dismiss(*session);
     }
   }

@@ -303,6 +303,7 @@ Verdict Router::Elsewhere(Session& session, const Request& request, const store:
     farewell_.PayRedirect(session);
     return Refuse(session, request, *moved);
   }
+  if (leader_.cut_off()) return Park(session, request);
   return ForwardToLeader(session, request, row);
 }
 

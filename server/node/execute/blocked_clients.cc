@@ -294,16 +294,18 @@ void BlockedClients::ReadPointLost(Session& session) {
 void BlockedClients::EndExpired() {
   const Micros now = around_.now().boot_us;
   const Micros park = Micros{around_.config().election_park_timeout_ms} * 1000;
+  const raft::Core& core = around_.member().core();
+  // With a leader, a read point may be slow. But this node may also lag, or the leader not hear it.
+  const Micros patience = std::min(park, kOrdinaryElectionTimeouts * core.election_timeout_us());
+  const Micros answer_time = around_.member().answer_clock().Now();
   while (!deadlines_.empty() && deadlines_.begin()->first <= now) {
     Session& session = *by_ticket_.at(deadlines_.begin()->second);
     BlockedCommand& command = *session.blocked;
-    const bool reaches_leader =
-        around_.member().core().leader() != NodeId() && around_.member().KeepsUp();
     if (command.end.empty()) {
       command.end = NullArray(command.request.protocol);
-      command.timed_out_at = now;
+      command.timed_out_at = answer_time;
       RestartLatency(session);
-    } else if (!reaches_leader || now - command.timed_out_at >= park) {
+    } else if (core.leader() == NodeId() || answer_time - command.timed_out_at >= patience) {
       deadlines_.erase(deadlines_.begin());
       GiveUp(session);
       continue;

@@ -124,7 +124,7 @@ void Replies::Executed(Session& session, QueuePlace place, Position position, bo
     TakeBuffered(session, place, {std::exchange(spare_, {}), position, /*ran=*/true, logged});
   } else {
     if (place != kNotQueued) session.queue.PopExecuted(position);
-    Count(session, request_.sequence, written(), position);
+    NoteEnd(session, request_.sequence, written(), position);
     sessions_.EndReply(session, request_.sequence, position, logged);
   }
   notifications_.AfterCommand(session);
@@ -255,19 +255,23 @@ void Replies::End(Session& session, const Request& request, RequestQueue::Answer
     session.output.append(answer.bytes);
   }
   if (answer.untracked) notifications_.tracking().Distrust(session);
-  Count(session, request.sequence, answer.bytes, answer.position);
+  NoteEnd(session, request.sequence, answer.bytes, answer.position);
   sessions_.EndReply(session, request.sequence, answer.position, answer.logged);
 }
 
-// The requests behind a blocking command do not count its wait either.
-void Replies::Count(Session& session, uint64_t sequence, std::string_view reply,
-                    Position position) {
+void Replies::NoteEnd(Session& session, uint64_t sequence, std::string_view reply,
+                      Position position) {
   const OpenCall call = session.calls.End(sequence);
   if (!IsOwnClient(session.source)) return;
   stats_.CountReply(call, reply, position);
-  if (call.row != nullptr && call.row->Has(store::kFlagBlocking)) {
-    session.input_at = around_.now().boot_us;
-  }
+  const Micros now = around_.now().boot_us;
+  const Micros waited = now - std::max(session.input_at, std::exchange(session.replied_at, now));
+  if (call.row == nullptr) return;
+  // A script that sends SAVE or RAFT ADD expects that it takes long.
+  if (waited >= kPausedUs && !call.row->Has(store::kFlagAdmin))
+    session.delayed |= session.HasWork();
+  // The latency of the requests behind a blocking command does not include its wait.
+  if (call.row->Has(store::kFlagBlocking)) session.input_at = now;
 }
 
 void Replies::RunEpilogue(Session& session, uint64_t sequence, std::string& reply) {

@@ -115,7 +115,7 @@ class Replies {
   void Pop(Session& session);
   void Retry(Session& session);
   void End(Session& session, const Request& request, RequestQueue::Answer& answer);
-  void Count(Session& session, uint64_t sequence, std::string_view reply, Position position);
+  void NoteEnd(Session& session, uint64_t sequence, std::string_view reply, Position position);
   void RunEpilogue(Session& session, uint64_t sequence, std::string& reply);
   void NoticeIdle(Session& session);
 

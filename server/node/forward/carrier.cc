@@ -106,7 +106,7 @@ void Carrier::Carry(Session& session, const Request& request, const store::Comma
   pending.place = replies_.Add(session, kind, request, &row, to, request.bytes());
   pending.argv.assign(request.argv.begin(), request.argv.end());
   pending.login = session.login.Encode();
-  pending.blocking = row.Has(store::kFlagBlocking);
+  pending.blocking = !pending.write && row.Has(store::kFlagBlocking);
   pending.leader = leader;
   pending.term = to.term;
   pending.at = around_.member().answer_clock().At(around_.now().boot_us);
@@ -218,8 +218,7 @@ Carrier::Outgoing Carrier::AllOpen(NodeId leader, Term term) const {
 
 void Carrier::OnLeadership(NodeId leader, Term term) {
   Settle(Outcome::kNotExecuted, [&](const Pending& pending) {
-    const bool stale = pending.term != term || (leader != NodeId() && pending.leader != leader);
-    return stale && !pending.write;
+    return !pending.write && (pending.term != term || pending.leader != leader);
   });
 }
 

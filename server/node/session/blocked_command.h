@@ -30,8 +30,8 @@ struct BlockedCommand {
   bool exec = false;
   int tries = 0;
   Micros deadline = 0;  // 0: none. Once its time is over: when to look whether it can be answered.
-  Micros timed_out_at = 0;
-  uint64_t ticket = 0;  // a smaller one came first
+  Micros timed_out_at = 0;  // as replica/answer_clock.h shows it
+  uint64_t ticket = 0;      // a smaller one came first
   State state = State::kTrying;
   bool again = false;     // one of its keys got something while it tried
   bool waited = false;    // at least once, for an element or for a leader

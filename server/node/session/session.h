@@ -191,6 +191,7 @@ struct Session {
   Index last_write;            // the newest log index of its writes; for WAIT, PUBLISH
   size_t largest_reply = 0;    // recent replies to reads and carried commands; 0: none yet
   Position position;           // the state that its newest reply shows
+  Micros replied_at = 0;       // of its newest reply
   uint64_t last_sequence = 0;  // given to a request
   uint64_t last_shown = 0;     // the last request that monitors have seen
 
