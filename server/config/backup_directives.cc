@@ -28,7 +28,7 @@ constexpr Directive kRows[] = {
     Number<&Config::archive_interval_ms, 10, 3'600'000>(
         "archive-interval", "Milliseconds between writes to the archive.", kRuntime),
     Number<&Config::archive_max_age_s, 1, UINT32_MAX>(
-        "archive-max-age", "Retention of the archive in seconds.", kRuntime),
+        "archive-max-age", "Seconds for which the archive keeps its files.", kRuntime),
     Bytes<&Config::archive_max_bytes, 1U << 20, INT64_MAX>(
         "archive-max-size",
         "Archive size, in bytes, above which the oldest files are deleted early.", kRuntime),
@@ -39,7 +39,9 @@ constexpr Directive kRows[] = {
         kRuntime),
     Number<&Config::repl_backlog_ttl_s, 0, INT64_MAX>(
         "repl-backlog-ttl",
-        "Seconds without Redis replicas until the replication stream ends. 0: never.", kRuntime),
+        "The replication backlog for Redis replicas is freed after this many seconds without a "
+        "connected replica. 0: never.",
+        kRuntime),
     {.name = "repl-ping-replica-period",
      .doc = "Seconds between pings to Redis replicas.",
      .set = SetNumber<&Config::repl_ping_period_s, 0, INT64_MAX>,
@@ -47,7 +49,8 @@ constexpr Directive kRows[] = {
      .runtime = true,
      .old_name = "repl-ping-slave-period"},
     {.name = "repl-field-deadlines",
-     .doc = "Format of hash field TTLs for replicas that report no version: auto, redis or valkey.",
+     .doc = "Redis and Valkey replicate the TTLs of hash fields in different formats. This selects "
+            "the format for a replica that does not report its version: auto, redis or valkey.",
      .set = SetRdbForm,
      .get = GetRdbForm,
      .runtime = true},

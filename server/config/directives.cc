@@ -242,9 +242,9 @@ constexpr Directive kMembership[] = {
     Text<&C::join>(
         "join",
         "Peer address (host:port) of any member. At its first start this node asks to be added."),
-    YesNo<&C::learner>(
-        "learner",
-        "With join: stay a learner (non-voter), for example to become part of a new shard."),
+    YesNo<&C::learner>("learner",
+                       "Use it with join: the node stays a learner, which replicates the data but "
+                       "does not vote. The nodes of a new shard start this way."),
     {.name = "cluster-group",
      .doc = "Starts a cluster with several shards. Write one line for each shard: its slots, such "
             "as 0-8191, and then its members as in cluster-nodes.",
@@ -254,13 +254,15 @@ constexpr Directive kMembership[] = {
      .adds = true},
     Number<&C::division_timeout_ms, 1, 600'000>(
         "division-timeout",
-        "Milliseconds that a shard split waits for the new shard's nodes before it is aborted. The "
-        "moving slots are unavailable meanwhile."),
+        "A shard split is aborted if the nodes of the new shard are not ready within this many "
+        "milliseconds. Commands for the slots that move wait until the split has ended."),
     YesNo<&C::strict_slots>("cluster-strict-slots",
-                            "Refuse multi-slot commands with CROSSSLOT, as a sharded cluster does.",
+                            "Refuse commands whose keys are in several hash slots with CROSSSLOT, "
+                            "even while the cluster has only one shard.",
                             kRuntime),
-    Number<&C::cluster_id, 0, UINT64_MAX>(
-        "cluster-id", "Number that all members of a cluster share. 0: derived from the node ids."),
+    Number<&C::cluster_id, 0, UINT64_MAX>("cluster-id",
+                                          "Identifies the cluster, and must be the same on all its "
+                                          "nodes. 0: derive it from the node ids."),
     {"cluster-secret",
      "Shared secret for peer authentication, at least 16 characters. To rotate it, give two "
      "values, the new secret and then the old one: the node accepts both.",
@@ -276,21 +278,24 @@ constexpr Directive kMembership[] = {
 };
 
 constexpr Directive kListeners[] = {
-    {"bind", "Addresses to listen on. A '-' prefix marks one that may be missing.", SetBind,
-     GetBind, false, true},
+    {"bind",
+     "Addresses to listen on. If an address has a '-' prefix, the server starts even when that "
+     "address is unavailable.",
+     SetBind, GetBind, false, true},
     Number<&C::port, 0, 65535>("port",
                                "Plaintext port for cluster clients, which follow MOVED. 0: off."),
     Number<&C::proxy_port, 0, 65535>(
         "proxy-port",
         "Plaintext port for standalone clients. Followers forward their commands. 0: off."),
-    Number<&C::raft_port, 0, 65535>("raft-port",
-                                    "Port for peer connections. 0: as in cluster-nodes."),
+    Number<&C::raft_port, 0, 65535>(
+        "raft-port", "Port for peer connections. 0: use this node's peer port from cluster-nodes."),
     Number<&C::metrics_port, 0, 65535>(
         "metrics-port",
         "HTTP port for Prometheus metrics, health probes and the status page. 0: off."),
     Text<&C::metrics_bind>("metrics-bind", "Address that metrics-port listens on."),
     {"metrics-page",
-     "Serve the status page, which shows node addresses. auto: only if metrics-bind is loopback.",
+     "Whether metrics-port serves the status page, which shows the addresses of all nodes. auto: "
+     "only if metrics-bind is a loopback address.",
      SetMetricsPage, GetMetricsPage},
 };
 
@@ -306,10 +311,11 @@ constexpr Directive kConnections[] = {
         kRuntime),
     Number<&C::timeout_s, 0, kMaxSeconds>(
         "timeout", "Seconds until an idle client is disconnected. 0: never.", kRuntime),
-    Number<&C::request_timeout_s, 0, kMaxSeconds>("request-timeout",
-                                                  "Seconds until a partial request times out. Each "
-                                                  "32 KiB received restarts the timer. 0: never.",
-                                                  kRuntime),
+    Number<&C::request_timeout_s, 0, kMaxSeconds>(
+        "request-timeout",
+        "A client is disconnected if it starts a request and does not finish it within this many "
+        "seconds. The timer restarts after every 32 KiB received. 0: never.",
+        kRuntime),
     Number<&C::auth_timeout_s, 0, kMaxSeconds>(
         "auth-timeout",
         "Seconds until a client that has not authenticated is disconnected. 0: never.", kRuntime),
@@ -345,7 +351,9 @@ constexpr Directive kClientBuffers[] = {
         "proto-max-bulk-len", "Maximum size of one argument in bytes. Applies to new connections.",
         kRuntime),
     Bytes<&C::client_query_buffer_limit, kMiB, kMaxBytes>(
-        "client-query-buffer-limit", "Maximum bytes of one client's input that wait for execution.",
+        "client-query-buffer-limit",
+        "Maximum size of one client's input that has not been executed yet. A client that exceeds "
+        "it is disconnected.",
         kRuntime),
     Bytes<&C::output_hard_limit, kMiB, kMaxBytes>(
         "output-hard-limit",
@@ -356,11 +364,13 @@ constexpr Directive kClientBuffers[] = {
      "auto: a quarter of the machine's memory, or less if the data nearly fills it.",
      SetClientMemory, GetClientMemory, kRuntime},
     Bytes<&C::output_soft_limit, 64 * 1024, kMaxBytes>(
-        "output-soft-limit", "Bytes of unread replies at which a client's next commands wait.",
+        "output-soft-limit",
+        "While a client has this many bytes of unread replies, its next commands are not executed.",
         kRuntime),
     Number<&C::output_soft_seconds, 0, kMaxSeconds>(
         "output-soft-seconds",
-        "Seconds above output-soft-limit until a client that does not read is disconnected. 0: "
+        "A client is disconnected if its unread replies exceed output-soft-limit and it reads "
+        "nothing for this many seconds. 0: "
         "never.",
         kRuntime),
     Number<&C::tracking_table_max_keys, 0, kMaxEntries>(
@@ -371,15 +381,17 @@ constexpr Directive kClientBuffers[] = {
 
 constexpr Directive kRouting[] = {
     {"cluster-announce-hostname",
-     "Host name of this node in redirects and CLUSTER replies. Empty: as in cluster-nodes.",
+     "Host name of this node in redirects and CLUSTER replies. Empty: use the host from "
+     "cluster-nodes.",
      SetHost<&C::cluster_announce_hostname>, GetText<&C::cluster_announce_hostname>},
     {"cluster-announce-ip", "Like cluster-announce-hostname, with an IP address.",
      SetHost<&C::cluster_announce_ip>, GetText<&C::cluster_announce_ip>},
     Number<&C::cluster_announce_port, 0, 65535>(
-        "cluster-announce-port", "Port of this node in redirects and CLUSTER replies. 0: port."),
+        "cluster-announce-port",
+        "Port of this node in redirects and CLUSTER replies. 0: use the value of port."),
     Number<&C::announce_proxy_port, 0, 65535>(
         "cluster-announce-proxy-port",
-        "Proxy port of this node in SENTINEL and ROLE replies. 0: proxy-port."),
+        "Proxy port of this node in SENTINEL and ROLE replies. 0: use the value of proxy-port."),
     {"proxy-role",
      "Which nodes report the role master on their proxy port. any: every node that can reach the "
      "leader. "
@@ -414,7 +426,8 @@ constexpr Directive kMigration[] = {
      .old_name = "primaryauth"},
     Text<&C::tls_client_cert_file>(
         "tls-client-cert-file",
-        "Client certificate for the source server of REPLICAOF. Empty: tls-cert-file.", kRuntime),
+        "Client certificate for the source server of REPLICAOF. Empty: use tls-cert-file.",
+        kRuntime),
     Text<&C::tls_client_key_file>("tls-client-key-file", "Private key of tls-client-cert-file.",
                                   kRuntime),
     {.name = "tls-client-key-file-pass",
@@ -447,27 +460,31 @@ constexpr Directive kRaft[] = {
         "answered it."),
     Number<&C::clock_drift_percent, 1, 1000>(
         "clock-drift-percent",
-        "Assumed maximum difference between the speeds of the nodes' clocks, for read leases."),
+        "How much faster, in percent, one node's clock may run than another's. Lease reads are "
+        "linearizable only within this bound."),
     Number<&C::leader_priority, 0, 255>(
         "leader-priority",
         "0 to 255. The leader transfers leadership to an up-to-date voter with a higher priority.",
         kRuntime),
     {"read-mode",
-     "How reads are made linearizable. lease: the leader answers alone while its lease lasts. "
-     "quorum: it asks a majority.",
+     "How reads are made linearizable. lease: the leader serves reads on its own for "
+     "lease-duration after a majority has answered it. quorum: it confirms its leadership with a "
+     "majority for each read.",
      SetReadMode, GetReadMode, kRuntime},
     Number<&C::election_park_timeout_ms, 0, kMaxMillis>(
         "election-park-timeout",
-        "Milliseconds that commands wait for a leader before they fail with CLUSTERDOWN.",
+        "Milliseconds that commands wait for a leader before they fail with CLUSTERDOWN. A node "
+        "that has no leader for this long also disconnects its clients.",
         kRuntime),
     Number<&C::indoubt_timeout_ms, 100, kMaxMillis>(
         "indoubt-timeout",
-        "Milliseconds that a write waits for its outcome after a failover before it gets INDOUBT.",
+        "If a node cannot find out within this many milliseconds whether a write was committed, it "
+        "replies INDOUBT.",
         kRuntime),
     Number<&C::feature_level_max, 0, UINT16_MAX>(
         "feature-level-max",
-        "Highest feature level that the cluster may activate, which keeps a rollback possible. 0: "
-        "no limit.",
+        "Highest feature level that the cluster may activate. Set it during an upgrade, so that "
+        "you can still return to the older release. 0: no limit.",
         kRuntime),
 };
 
@@ -481,8 +498,8 @@ constexpr Directive kStorage[] = {
         "Minimum Raft log size, in bytes, that triggers a snapshot and compaction."),
     Number<&C::snapshot_log_percentage, 0, 1'000>(
         "snapshot-log-percentage",
-        "Minimum Raft log size, as a percentage of the data, that triggers a snapshot. The log "
-        "must also reach snapshot-log-size. 0: only that applies."),
+        "A snapshot is taken when the Raft log has reached both snapshot-log-size and this "
+        "percentage of the data's size. 0: snapshot-log-size alone decides."),
     Number<&C::snapshot_log_entries, 1'000, kMaxEntries>(
         "snapshot-log-entries",
         "Number of Raft log entries that triggers a snapshot and compaction."),
@@ -491,14 +508,17 @@ constexpr Directive kStorage[] = {
         "Bytes per second for all snapshot transfers to followers together. 0: no limit.",
         kRuntime),
     Bytes<&C::keep_log_bytes, 0, kMaxBytes>(
-        "keep-log-size", "Bytes of Raft log kept after compaction, for followers that lag."),
+        "keep-log-size",
+        "Bytes of the Raft log that are kept after a snapshot, so that a lagging follower can "
+        "catch up without a snapshot transfer."),
     Bytes<&C::min_free_disk_bytes, 0, kMaxBytes>(
         "min-free-disk",
         "Free disk space, in bytes, below which writes that add data are refused. 0: no check.",
         kRuntime),
 
     {.name = "save",
-     .doc = "Pairs of seconds and changes that trigger a snapshot. Durability does not need them.",
+     .doc = "As in Redis, pairs of numbers: take a snapshot after this many seconds if there were "
+            "this many changes. Writes are durable without it.",
      .set = SetSave,
      .get = GetSave,
      .runtime = true,

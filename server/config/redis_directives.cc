@@ -27,7 +27,9 @@ struct Reason {
 constexpr Reason kSlices{Fate::kIgnored, "Large values are always freed incrementally."};
 constexpr Reason kAllocator{Fate::kIgnored, "The allocator returns unused memory automatically."};
 constexpr Reason kTables{Fate::kIgnored, "Kvorum's data structures and key expiry need no tuning."};
-constexpr Reason kNoSamples{Fate::kIgnored, "Eviction does not sample keys."};
+constexpr Reason kNoSamples{
+    Fate::kIgnored,
+    "Kvorum chooses the keys to evict with its own algorithm, which needs no tuning."};
 constexpr Reason kScripts{
     Fate::kIgnored,
     "Scripts are limited by the operations they perform, not by a clock: see script-work-limit."};
@@ -44,18 +46,22 @@ constexpr Reason kNoSuchType{Fate::kIgnored, "Kvorum does not have this data typ
 constexpr Reason kStop{Fate::kIgnored,
                        "Shutdown needs no options: a leader transfers leadership first, and every "
                        "write is already on disk."};
-constexpr Reason kTitle{Fate::kIgnored, "The process keeps its name."};
+constexpr Reason kTitle{Fate::kIgnored, "Kvorum does not change its process title."};
 constexpr Reason kNothing{Fate::kIgnored, "Kvorum has no such feature."};
-constexpr Reason kOldData{Fate::kTaken,
-                          "A new single node imports Redis data with this name from dir."};
+constexpr Reason kOldData{
+    Fate::kTaken,
+    "At its first start, a single node imports the Redis data in dir that has this name."};
 
 // ---- what differs, and what is refused ---------------------------------------------------------
 
-constexpr Reason kProcessors{Fate::kDiffers, "use taskset, or CPUAffinity= of systemd"};
-constexpr Reason kAnnounce{Fate::kDiffers, "write cluster-announce-ip and cluster-announce-port"};
+constexpr Reason kProcessors{Fate::kDiffers,
+                             "to pin the server to CPUs, use taskset or systemd's CPUAffinity="};
+constexpr Reason kAnnounce{Fate::kDiffers,
+                           "use cluster-announce-ip and cluster-announce-port instead"};
 constexpr Reason kPeerPort{Fate::kDiffers, "the port for other nodes is raft-port"};
-constexpr Reason kSyslog{Fate::kDiffers, "lines go to logfile, or to standard output"};
-constexpr Reason kNoSocket{Fate::kDiffers, "clients connect to port"};
+constexpr Reason kSyslog{Fate::kDiffers,
+                         "the server log goes to logfile or to standard output, never to syslog"};
+constexpr Reason kNoSocket{Fate::kDiffers, "kvorum does not support RDMA"};
 
 // The values that a row takes.
 struct Values {
@@ -177,7 +183,7 @@ constexpr Row kRows[] = {
     {"cluster-announce-client-tls-port",
      "0",
      kNumber,
-     {Fate::kDiffers, "write cluster-announce-tls-port"}},
+     {Fate::kDiffers, "use cluster-announce-tls-port instead"}},
     {"max-new-tls-connections-per-cycle", "1", kNumber, kHandshakes},
     {"tls-dh-params-file", "", kText, kCurves},
 
@@ -255,12 +261,18 @@ constexpr Row kRows[] = {
     {"appendfsync",
      "always",
      kText,
-     {Fate::kDiffers, "a write is on a majority's disks before its reply"}},
-    {"bind-source-addr", "", kText, {Fate::kDiffers, "the system chooses it"}},
+     {Fate::kDiffers,
+      "every write is synced to disk on a majority of the nodes before it is acknowledged"}},
+    {"bind-source-addr",
+     "",
+     kText,
+     {Fate::kDiffers, "the operating system chooses the source address of outgoing connections"}},
     {"cluster-allow-reads-when-down",
      "no",
      kYesNo,
-     {Fate::kDiffers, "reads need a majority, or they could be stale"}},
+     {Fate::kDiffers,
+      "a node without a leader refuses reads, because they could be stale. Use READONLY to accept "
+      "stale reads"}},
     {"cluster-announce-bus-port", "0", kNumber, kPeerPort},
     {"cluster-announce-client-ipv4", "", kText, kAnnounce},
     {"cluster-announce-client-ipv6", "", kText, kAnnounce},
@@ -269,20 +281,24 @@ constexpr Row kRows[] = {
     {"commandlog-large-reply-max-len",
      "128",
      kNumber,
-     {Fate::kDiffers, "there is only a log of slow commands"}},
+     {Fate::kDiffers, "kvorum logs slow commands, but not large requests or replies"}},
     {"commandlog-large-request-max-len",
      "128",
      kNumber,
-     {Fate::kDiffers, "there is only a log of slow commands"}},
+     {Fate::kDiffers, "kvorum logs slow commands, but not large requests or replies"}},
     {"commandlog-reply-larger-than",
      "1048576",
      kText,
-     {Fate::kDiffers, "there is only a log of slow commands"}},
+     {Fate::kDiffers, "kvorum logs slow commands, but not large requests or replies"}},
     {"commandlog-request-larger-than",
      "1048576",
      kText,
-     {Fate::kDiffers, "there is only a log of slow commands"}},
-    {"daemonize", "no", kYesNo, {Fate::kDiffers, "the server stays in the foreground"}},
+     {Fate::kDiffers, "kvorum logs slow commands, but not large requests or replies"}},
+    {"daemonize",
+     "no",
+     kYesNo,
+     {Fate::kDiffers,
+      "the server always runs in the foreground. Use systemd or another service manager"}},
     {"loadmodule",
      "",
      kLines,
@@ -294,7 +310,9 @@ constexpr Row kRows[] = {
     {"min-replicas-to-write",
      "0",
      kNumber,
-     {Fate::kDiffers, "a majority of all nodes has a write before its reply, no more and no less"},
+     {Fate::kDiffers,
+      "a write is always acknowledged when a majority of the voters has it on disk. That number "
+      "cannot be changed"},
      "min-slaves-to-write"},
     {"oom-score-adj", "no", kText, {Fate::kDiffers, "use OOMScoreAdjust= of systemd"}},
     {"oom-score-adj-values", "0 200 800", kText, kNothing},
@@ -304,17 +322,21 @@ constexpr Row kRows[] = {
     {"replica-priority",
      "100",
      kNumber,
-     {Fate::kDiffers, "write leader-priority, where the higher value wins"},
+     {Fate::kDiffers,
+      "use leader-priority instead. There, the node with the higher value is preferred"},
      "slave-priority"},
-    {"socket-mark-id", "0", kNumber, {Fate::kDiffers, "connections get no mark"}},
+    {"socket-mark-id",
+     "0",
+     kNumber,
+     {Fate::kDiffers, "kvorum does not set SO_MARK on its sockets"}},
     {"syslog-enabled", "no", kYesNo, kSyslog},
 
     {"rename-command",
      "",
      kLines,
      {Fate::kRefused,
-      "commands cannot be renamed, so every client could use this one: deny it with an ACL rule "
-      "instead, and remove this line"},
+      "kvorum cannot rename commands. To keep clients from using a command, deny it with an ACL "
+      "rule, and remove this line"},
      {},
      true},
     {"replicaof",
@@ -393,22 +415,23 @@ std::string GetOutputLimits(const Config& config) {
 
 std::vector<Directive> RedisDirectives() {
   std::vector<Directive> all = AllOf(std::make_index_sequence<std::size(kRows)>());
-  all.push_back({.name = "client-output-buffer-limit",
-                 .doc = "Has no effect here.",
-                 .set = Accept,
-                 .get = GetOutputLimits,
-                 .runtime = true,
-                 .list = true,
-                 .adds = true,
-                 .fate = Fate::kDiffers,
-                 .why = "all clients have output-hard-limit and output-soft-limit"});
+  all.push_back(
+      {.name = "client-output-buffer-limit",
+       .doc = "Has no effect here.",
+       .set = Accept,
+       .get = GetOutputLimits,
+       .runtime = true,
+       .list = true,
+       .adds = true,
+       .fate = Fate::kDiffers,
+       .why = "use output-hard-limit and output-soft-limit, which apply to all kinds of clients"});
   all.push_back({.name = "appendonly",
                  .doc = "Chooses between the AOF and the RDB file of Redis for an import.",
                  .set = SetYesNo<&Config::appendonly>,
                  .get = [](const Config& /*config*/) { return std::string("yes"); },
                  .runtime = true,
                  .fate = Fate::kDiffers,
-                 .why = "there is always a log"});
+                 .why = "every write always goes to the Raft log on disk"});
   return all;
 }
 

@@ -89,19 +89,22 @@ constexpr Directive kDirectives[] = {
                                kRuntime),
     Number<&T::session_cache_size, 0, INT32_MAX>(
         "tls-session-cache-size",
-        "Maximum number of cached TLS sessions, for clients without tickets. 0: no limit.",
+        "Maximum number of TLS sessions that the server caches for clients that do not use session "
+        "tickets. 0: no limit.",
         kRuntime),
     Number<&T::session_cache_timeout_s, 0, INT32_MAX>(
         "tls-session-cache-timeout", "Seconds for which a TLS session can be resumed.", kRuntime),
     Number<&Config::announce_tls_port, 0, 65535>(
         "cluster-announce-tls-port",
-        "TLS port of this node in redirects and CLUSTER replies. 0: tls-port."),
+        "TLS port of this node in redirects and CLUSTER replies. 0: use the value of tls-port."),
     Number<&Config::announce_tls_proxy_port, 0, 65535>(
         "cluster-announce-tls-proxy-port",
-        "TLS proxy port of this node in SENTINEL and ROLE replies. 0: tls-proxy-port."),
+        "TLS proxy port of this node in SENTINEL and ROLE replies. 0: use the value of "
+        "tls-proxy-port."),
     YesNo<&Config::tls_cluster>(
         "tls-cluster",
-        "Require encrypted peer connections at every feature level. They need no certificate."),
+        "Refuse unencrypted connections from other nodes, even from older releases that cannot "
+        "encrypt. The encryption between nodes needs no certificate."),
     YesNo<&Config::tls_replication>(
         "tls-replication",
         "Connect to the source server of REPLICAOF with TLS. Implies tls-cluster."),

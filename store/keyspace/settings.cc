@@ -22,16 +22,17 @@ constexpr int64_t kAllEventBits = (int64_t{1} << kAllEvents) - 1;
 
 constexpr SettingRow kSettings[] = {
     {Setting::kMaxmemory, "maxmemory", "", SettingKind::kMemory, 0, 0, kMostInt64,
-     "Data size above which maxmemory-policy applies: bytes, or a percentage of the smallest "
-     "voter's memory. 0: no limit."},
+     "Data size above which maxmemory-policy applies. Give it in bytes, or as a percentage of the "
+     "memory of the voter that has the least. 0: no limit."},
     {Setting::kMaxmemoryPolicy, "maxmemory-policy", "", SettingKind::kChoice, 0, 0, 7,
-     "Eviction policy above maxmemory. noeviction refuses writes instead.",
+     "Which keys are evicted when the data exceeds maxmemory. With noeviction, no keys are "
+     "evicted, and writes that add data are refused.",
      "noeviction allkeys-lru allkeys-lfu allkeys-random volatile-lru volatile-lfu volatile-random "
      "volatile-ttl"},
     {Setting::kNotifyKeyspaceEvents, "notify-keyspace-events", "", SettingKind::kEventClasses, 0, 0,
      kMostInt64,
-     "Keyspace notifications to publish, with the letters of Redis: K or E, and the event types "
-     "g$lshzxetdnm or A."},
+     "Which keyspace notifications to publish, written with the same letters as in Redis. K and E "
+     "select the channels, g$lshzxetdnm select event types, and A selects most types."},
     {Setting::kHashMaxListpackEntries, "hash-max-listpack-entries", "hash-max-ziplist-entries",
      SettingKind::kNumber, 512, 0, kMostInt64,
      "Fields of a hash that is kept as one packed block."},
@@ -68,9 +69,9 @@ constexpr SettingRow kSettings[] = {
      0,
      0,
      kMostInt64,
-     "Hard limit for the data, in bytes. One command may use at most half of the memory that "
-     "remains below this limit. 0: "
-     "derived from maxmemory and the smallest voter's memory.",
+     "Size in bytes that the data can never exceed, even within a transaction or script. One "
+     "command may use at most half of the memory that remains below it. 0: compute it from "
+     "maxmemory and the memory of the voter that has the least.",
      {},
      kBoundsLevel},
     {Setting::kScriptWorkLimit,

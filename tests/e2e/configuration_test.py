@@ -99,7 +99,7 @@ class FromRedis(InAFolder):
         self.assertEqual(self.read("pid"), f"{process.pid}\n")
         warnings = [line for line in self.read("log").splitlines() if " W " in line]
         self.assertEqual(len(warnings), 1, warnings)
-        self.assertIn("not as in Redis: appendonly no (there is always a log); ", warnings[0])
+        self.assertIn("not as in Redis: appendonly no (every write always goes to the Raft log on disk); ", warnings[0])
         self.stop(process)
         self.assertFalse(os.path.exists(self.path("pid")))
 
@@ -149,7 +149,7 @@ class FromRedis(InAFolder):
             for spelling in value, value.upper():
                 self.assertEqual(client("CONFIG", "SET", name, spelling), "OK")
             self.assertEqual(client("CONFIG", "GET", name)[1].decode(), value)
-        self.assertRaisesRegex(ReplyError, "majority's disks", client, "CONFIG", "SET", "appendfsync", "everysec")
+        self.assertRaisesRegex(ReplyError, "majority", client, "CONFIG", "SET", "appendfsync", "everysec")
 
     def test_check_config_starts_nothing(self):
         path = self.write("a.conf", f"port {self.port}\nreplicaof 10.0.0.1 6379\nprot 1\n")

@@ -90,9 +90,9 @@ TEST_F(ConfigChange, RewriteNeverPromisesTooMuch) {
 TEST_F(ConfigChange, SetRefusesWhatThisServerCannotHave) {
   ASSERT_EQ(Load({}), "ok");
   EXPECT_EQ(Set("appendonly", "yes"), "ok");
-  EXPECT_EQ(
-      Set("appendonly", "no"),
-      "CONFIG SET failed (possibly related to argument 'appendonly') - there is always a log");
+  EXPECT_EQ(Set("appendonly", "no"),
+            "CONFIG SET failed (possibly related to argument 'appendonly') - every write always "
+            "goes to the Raft log on disk");
   EXPECT_EQ(Set("loglevel", "nothing"),
             "CONFIG SET failed (possibly related to argument 'loglevel') - warnings are always "
             "written");

@@ -129,10 +129,10 @@ set-max-listpack-value 64
 )";
 
 constexpr std::string_view kWarning =
-    "appendonly no (there is always a log); appendfsync everysec (a write is on a majority's disks "
-    "before its reply); client-output-buffer-limit normal 0 0 0 (all clients have "
-    "output-hard-limit "
-    "and output-soft-limit)";
+    "appendonly no (every write always goes to the Raft log on disk); appendfsync everysec (every "
+    "write is synced to disk on a majority of the nodes before it is acknowledged); "
+    "client-output-buffer-limit normal 0 0 0 (use output-hard-limit and output-soft-limit, which "
+    "apply to all kinds of clients)";
 
 class RedisConfig : public ConfigLoad {};
 
@@ -145,8 +145,9 @@ TEST_F(RedisConfig, DeliveredFilesAreTaken) {
   EXPECT_EQ(WhatDiffers(line_), "not as in Redis: " + warning);
   const std::string debian = Write("redis.conf", all + std::string(kDebian));
   EXPECT_EQ(Load({debian}), "ok");
-  EXPECT_EQ(WhatDiffers(line_),
-            "not as in Redis: " + warning + "; daemonize yes (the server stays in the foreground)");
+  EXPECT_EQ(WhatDiffers(line_), "not as in Redis: " + warning +
+                                    "; daemonize yes (the server always runs in the foreground. "
+                                    "Use systemd or another service manager)");
   EXPECT_EQ(config_.dir, "/var/lib/redis");
   EXPECT_EQ(config_.pidfile, "/run/redis/redis-server.pid");
   // The unit of Debian's package.
@@ -181,7 +182,8 @@ TEST_F(RedisConfig, CommandLinesOfComposeFiles) {
   EXPECT_EQ(Load({"--maxmemory", "256mb", "--maxmemory-policy", "allkeys-lru"}), "ok");
   EXPECT_EQ(maxmemory(), 256 << 20);
   EXPECT_EQ(Load({"--save", "", "--appendonly", "no"}), "ok");
-  EXPECT_EQ(WhatDiffers(line_), "not as in Redis: appendonly no (there is always a log)");
+  EXPECT_EQ(WhatDiffers(line_),
+            "not as in Redis: appendonly no (every write always goes to the Raft log on disk)");
 }
 
 // Their value cannot be had here, but the server can serve.
@@ -196,8 +198,8 @@ TEST_F(RedisConfig, ValuesThatOnlyRedisHas) {
       WhatDiffers(line_),
       "not as in Redis: databases 64 (there are 16: SELECT takes 0 to 15); loglevel nothing "
       "(warnings are always written); maxmemory-policy allkeys-lrm (keys without recent reads "
-      "go first, as with lru); min-replicas-to-write 1 (a majority of all nodes has a write "
-      "before its reply, no more and no less)");
+      "go first, as with lru); min-replicas-to-write 1 (a write is always acknowledged when a "
+      "majority of the voters has it on disk. That number cannot be changed)");
 }
 
 // Each would let in more clients than before, or lose the data that clients expect.
@@ -247,13 +249,13 @@ TEST_F(RedisConfig, AReportForPeople) {
             "taken:\n  port requirepass\n"
             "without effect here:\n  hz\n"
             "not as in Redis:\n"
-            "  a.conf:3: appendonly no: there is always a log\n"
+            "  a.conf:3: appendonly no: every write always goes to the Raft log on disk\n"
             "The server starts with this configuration.\n");
   EXPECT_EQ(report(Status(StatusCode::kInvalid, "a.conf:9: unknown directive 'x'")),
             "taken:\n  port requirepass\n"
             "without effect here:\n  hz\n"
             "not as in Redis:\n"
-            "  a.conf:3: appendonly no: there is always a log\n"
+            "  a.conf:3: appendonly no: every write always goes to the Raft log on disk\n"
             "wrong:\n"
             "a.conf:9: unknown directive 'x'\n"
             "The server does not start with this configuration.\n");
