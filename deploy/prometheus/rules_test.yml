@@ -1,266 +1,397 @@
 # SPDX-License-Identifier: Apache-2.0
-# promtool test rules rules_test.yml
+#
+# promtool test rules rules_test.yml. Each check lists all alerts that fire at that time.
 rule_files: [rules.yml]
 evaluation_interval: 15s
 
 tests:
-  - name: a healthy cluster is silent
+  - name: a healthy cluster with a full cache and a dead learner raises only a warning
     interval: 15s
     input_series:
-      - {series: 'up{job="kvorum",instance="a"}', values: '1x60'}
-      - {series: 'up{job="kvorum",instance="b"}', values: '1x60'}
-      - {series: 'up{job="kvorum",instance="c"}', values: '1x60'}
-      - {series: 'kvorum_raft_is_leader{job="kvorum",instance="a"}', values: '1x60'}
-      - {series: 'kvorum_raft_is_leader{job="kvorum",instance="b"}', values: '0x60'}
-      - {series: 'kvorum_raft_has_leader{job="kvorum",instance="b"}', values: '1x60'}
-      - {series: 'kvorum_raft_term{job="kvorum",instance="a"}', values: '5x60'}
-      - {series: 'kvorum_raft_term{job="kvorum",instance="b"}', values: '5x60'}
-      - {series: 'kvorum_indoubt_total{job="kvorum",instance="a"}', values: '3x60'}
-      - {series: 'kvorum_peer_lag_entries{job="kvorum",instance="a",peer="2"}', values: '0 500 20 9000 0x60'}
-      - {series: 'kvorum_raft_leader_changes_total{job="kvorum",instance="a"}', values: '1x30 2x30'}
-    alert_rule_test:
-      - {alertname: KvorumNodeDown, eval_time: 10m}
-      - {alertname: KvorumMajorityLost, eval_time: 10m}
-      - {alertname: KvorumNoLeader, eval_time: 10m}
-      - {alertname: KvorumTwoLeadersInATerm, eval_time: 10m}
-      - {alertname: KvorumNodeSeesNoLeader, eval_time: 10m}
-      - {alertname: KvorumWritesInDoubt, eval_time: 10m}
-      - {alertname: KvorumFollowerLags, eval_time: 10m}
-      - {alertname: KvorumLeaderChangesOften, eval_time: 10m}
+      - {series: 'up{job="kvorum",instance="a"}', values: '1x90'}
+      - {series: 'kvorum_node_info{job="kvorum",instance="a",shard="0-16383",node_id="1"}', values: '1x90'}
+      - {series: 'up{job="kvorum",instance="d"}', values: '1x20 0x90'}
+      - {series: 'kvorum_node_info{job="kvorum",instance="d",shard="0-16383",node_id="4"}', values: '1x20 stale'}
+      - {series: 'kvorum_shard_voters{job="kvorum",instance="a",shard="0-16383"}', values: '3x90'}
+      - {series: 'kvorum_shard_voters_up{job="kvorum",instance="a",shard="0-16383"}', values: '3x90'}
+      - {series: 'kvorum_raft_has_leader{job="kvorum",instance="a"}', values: '1x90'}
+      - {series: 'kvorum_shard_up{job="kvorum",instance="a",shard="0-16383"}', values: '1x90'}
+      - {series: 'kvorum_store_bytes{job="kvorum",instance="a"}', values: '100x90'}
+      - {series: 'kvorum_maxmemory_bytes{job="kvorum",instance="a"}', values: '100x90'}
+      - {series: 'kvorum_maxmemory_hard_bytes{job="kvorum",instance="a"}', values: '125x90'}
+      - {series: 'kvorum_eviction_enabled{job="kvorum",instance="a"}', values: '1x90'}
+      - {series: 'kvorum_peer_connected{job="kvorum",peer="4",instance="a"}', values: '1x20 0x70'}
+      - {series: 'kvorum_errors_total{job="kvorum",code="WRONGTYPE",instance="a"}', values: '0+50x90'}
+      - {series: 'kvorum_replies_total{job="kvorum",instance="a"}', values: '0+100x90'}
+    promql_expr_test:
+      - expr: 'group by (alertname, shard, node_id) (ALERTS{alertstate="firing"})'
+        eval_time: 4m
+      - expr: 'group by (alertname, shard, node_id) (ALERTS{alertstate="firing"})'
+        eval_time: 8m
+        exp_samples:
+          - {labels: '{alertname="KvorumNodeDown",shard="0-16383",node_id="4"}', value: 1}
 
-  - name: two groups in the same term, until one of them fails
+  - name: one of two shards loses its majority
     interval: 15s
     input_series:
-      - {series: 'kvorum_raft_is_leader{job="kvorum",instance="a"}', values: '1x60'}
-      - {series: 'kvorum_raft_is_leader{job="kvorum",instance="d"}', values: '1x40 0x20'}
-      - {series: 'kvorum_raft_term{job="kvorum",instance="a"}', values: '5x60'}
-      - {series: 'kvorum_raft_term{job="kvorum",instance="d"}', values: '5x60'}
-      - {series: 'kvorum_group_first_slot{job="kvorum",instance="a"}', values: '0x60'}
-      - {series: 'kvorum_group_first_slot{job="kvorum",instance="d"}', values: '8192x60'}
-      - {series: 'kvorum_groups_down{job="kvorum",instance="a"}', values: '0x40 1x20'}
+      - {series: 'up{job="kvorum",instance="a"}', values: '1x90'}
+      - {series: 'kvorum_node_info{job="kvorum",instance="a",shard="0-99",node_id="1"}', values: '1x90'}
+      - {series: 'up{job="kvorum",instance="d"}', values: '1x90'}
+      - {series: 'kvorum_node_info{job="kvorum",instance="d",shard="100-16383",node_id="4"}', values: '1x90'}
+      - {series: 'kvorum_shard_voters{job="kvorum",instance="a",shard="0-99"}', values: '3x90'}
+      - {series: 'kvorum_shard_voters_up{job="kvorum",instance="a",shard="0-99"}', values: '3x90'}
+      - {series: 'kvorum_shard_voters{job="kvorum",instance="d",shard="100-16383"}', values: '3x90'}
+      - {series: 'kvorum_shard_voters_up{job="kvorum",instance="d",shard="100-16383"}', values: '3x20 1x70'}
+      - {series: 'kvorum_groups{job="kvorum",instance="a"}', values: '2x90'}
+      - {series: 'kvorum_raft_has_leader{job="kvorum",instance="a"}', values: '1x90'}
+      - {series: 'kvorum_raft_has_leader{job="kvorum",instance="d"}', values: '1x20 0x70'}
+      - {series: 'kvorum_shard_up{job="kvorum",shard="0-99",instance="a"}', values: '1x90'}
+      - {series: 'kvorum_shard_up{job="kvorum",shard="100-16383",instance="a"}', values: '1x20 0x70'}
+    promql_expr_test:
+      - expr: 'group by (alertname, shard) (ALERTS{alertstate="firing"})'
+        eval_time: 4m
+      - expr: 'group by (alertname, shard) (ALERTS{alertstate="firing"})'
+        eval_time: 8m
+        exp_samples:
+          - {labels: '{alertname="KvorumMajorityLost",shard="100-16383"}', value: 1}
+          - {labels: '{alertname="KvorumNoLeader",shard="100-16383"}', value: 1}
+          - {labels: '{alertname="KvorumGroupDown",shard="100-16383"}', value: 1}
+          - {labels: '{alertname="KvorumNodeSeesNoLeader"}', value: 1}
     alert_rule_test:
-      - {alertname: KvorumTwoLeadersInATerm, eval_time: 8m}
-      - {alertname: KvorumGroupDown, eval_time: 8m}
-      - alertname: KvorumGroupDown
-        eval_time: 12m
-        exp_alerts:
-          - exp_labels: {severity: critical, job: kvorum}
-            exp_annotations:
-              summary: "A shard has no leader or is unreachable"
-              description: >-
-                Its slots are unavailable. RAFT GROUPS on a node of another shard shows which one it is.
-
-  - name: one node down, then two
-    interval: 15s
-    input_series:
-      - {series: 'up{job="kvorum",instance="a"}', values: '1x60'}
-      - {series: 'up{job="kvorum",instance="b"}', values: '1x20 0x40'}
-      - {series: 'up{job="kvorum",instance="c"}', values: '1x40 0x20'}
-      - {series: 'kvorum_peer_connected{job="kvorum",instance="a",peer="2"}', values: '1x20 0x40'}
-    alert_rule_test:
-      - alertname: KvorumNodeDown
+      - alertname: KvorumMajorityLost
         eval_time: 8m
         exp_alerts:
-          - exp_labels: {severity: warning, job: kvorum, instance: b}
+          - exp_labels: {severity: critical, job: kvorum, shard: 100-16383}
             exp_annotations:
-              summary: "b is down"
+              runbook_url: docs/troubleshooting.md#availability-alerts
+              summary: "Quorum loss in shard 100-16383: 1 voters are up"
               description: >-
-                The cluster keeps serving while it has a quorum. Restart the node; it catches up
-                automatically.
-      - {alertname: KvorumMajorityLost, eval_time: 8m}
-      # A dead node has no links: do not report that a second time.
-      - {alertname: KvorumPeerDisconnected, eval_time: 8m}
-      - alertname: KvorumMajorityLost
-        eval_time: 12m
-        exp_alerts:
-          - exp_labels: {severity: critical, job: kvorum}
-            exp_annotations:
-              summary: "Quorum loss: only 1 nodes are up"
-              description: >-
-                The cluster is unavailable, but no data is lost. Start the missing nodes with their data
+                These slots are unavailable, but no data is lost. Start the missing nodes with their data
                 directories.
 
-  - name: a follower has lost what it had
+  - name: all nodes die, and then leave service discovery
     interval: 15s
     input_series:
-      - {series: 'kvorum_raft_matches_lost_total{job="kvorum",instance="a"}', values: '0x20 1x40'}
-    alert_rule_test:
-      - {alertname: KvorumMatchLost, eval_time: 4m}
-      - alertname: KvorumMatchLost
+      - {series: 'up{job="kvorum",instance="a"}', values: '1x20 0x20 stale'}
+    promql_expr_test:
+      - expr: 'group by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 4m
+      - expr: 'group by (alertname) (ALERTS{alertstate="firing"})'
         eval_time: 8m
-        exp_alerts:
-          - exp_labels: {severity: critical, job: kvorum, instance: a}
-            exp_annotations:
-              summary: "A follower of a has lost acknowledged log entries"
-              description: >-
-                Its disk was rolled back or has lost data. Remove that node and add an empty one under a new
-                id.
+        exp_samples:
+          - {labels: '{alertname="KvorumNodeDown"}', value: 1}
+          - {labels: '{alertname="KvorumMajorityLost"}', value: 1}
+          - {labels: '{alertname="KvorumNoNodes"}', value: 1}
+      - expr: 'group by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 12m
+        exp_samples:
+          - {labels: '{alertname="KvorumNoNodes"}', value: 1}
 
-  - name: nobody leads
+  - name: one dead node leaves service discovery
     interval: 15s
     input_series:
-      - {series: 'kvorum_raft_is_leader{job="kvorum",instance="a"}', values: '1x20 0x40'}
-      - {series: 'kvorum_raft_is_leader{job="kvorum",instance="b"}', values: '0x60'}
-    alert_rule_test:
-      - {alertname: KvorumNoLeader, eval_time: 5m}
-      - alertname: KvorumNoLeader
-        eval_time: 6m
-        exp_alerts:
-          - exp_labels: {severity: critical, job: kvorum}
-            exp_annotations:
-              summary: "The cluster has no leader"
-              description: >-
-                Commands wait and then get CLUSTERDOWN. Check the server logs and the network between the
-                nodes.
-
-  - name: two leaders are only wrong in one term
-    interval: 15s
-    input_series:
-      - {series: 'kvorum_raft_is_leader{job="kvorum",instance="a"}', values: '1x60'}
-      - {series: 'kvorum_raft_is_leader{job="kvorum",instance="b"}', values: '1x60'}
-      - {series: 'kvorum_raft_term{job="kvorum",instance="a"}', values: '5x60'}
-      - {series: 'kvorum_raft_term{job="kvorum",instance="b"}', values: '6x30 5x30'}
-    alert_rule_test:
-      - {alertname: KvorumTwoLeadersInATerm, eval_time: 5m}
-      - alertname: KvorumTwoLeadersInATerm
-        eval_time: 10m
-        exp_alerts:
-          - exp_labels: {severity: critical, job: kvorum, term: "5"}
-            exp_annotations:
-              summary: "2 leaders in term 5"
-              description: >-
-                This should be impossible. Stop the cluster, keep the data directories and report a bug.
-
-  - name: writes in doubt and a lagging follower
-    interval: 15s
-    input_series:
-      - {series: 'kvorum_indoubt_total{job="kvorum",instance="a"}', values: '0x20 4x40'}
-      - {series: 'kvorum_peer_lag_entries{job="kvorum",instance="a",peer="2"}', values: '20000x60'}
-      - {series: 'kvorum_peer_lag_entries{job="kvorum",instance="b",peer="3"}', values: '20000x60'}
-      - {series: 'kvorum_raft_is_leader{job="kvorum",instance="a"}', values: '1x60'}
-      - {series: 'kvorum_raft_is_leader{job="kvorum",instance="b"}', values: '0x60'}
-    alert_rule_test:
-      - alertname: KvorumWritesInDoubt
-        eval_time: 6m
-        exp_alerts:
-          - exp_labels: {severity: warning, job: kvorum}
-            exp_annotations:
-              summary: "4 writes got INDOUBT"
-              description: >-
-                A leader failed, and the outcome of its last writes could not be determined in time.
-                Applications must check whether they took effect.
-      - {alertname: KvorumWritesInDoubt, eval_time: 14m}
-      - alertname: KvorumFollowerLags
-        eval_time: 6m
-        exp_alerts:
-          - exp_labels: {severity: warning, job: kvorum, instance: a, peer: "2"}
-            exp_annotations:
-              summary: "Node 2 has a replication lag of 20k entries"
-              description: >-
-                Its disk, CPU or network cannot keep up with the writes. While it lags, one more failure may
-                stall the cluster.
-
-  - name: leaders come and go
-    interval: 15s
-    input_series:
-      - {series: 'kvorum_raft_leader_changes_total{job="kvorum",instance="a"}', values: '0+1x60'}
-    alert_rule_test:
-      - alertname: KvorumLeaderChangesOften
-        eval_time: 10m
-        exp_alerts:
-          - exp_labels: {severity: warning, job: kvorum}
-            exp_annotations:
-              summary: "40 leader changes in ten minutes"
-              description: >-
-                Likely causes are slow disks, CPU overload and network problems. Check fsync latency and
-                round-trip times before you raise election-timeout.
-
-  - name: one wrong clock
-    interval: 15s
-    input_series:
-      - {series: 'kvorum_clock_offset_seconds{job="kvorum",instance="a"}', values: '0.002x60'}
-      - {series: 'kvorum_clock_offset_seconds{job="kvorum",instance="b"}', values: '0x20 -90x40'}
-    alert_rule_test:
-      - {alertname: KvorumClockWrong, eval_time: 4m}
-      - alertname: KvorumClockWrong
+      - {series: 'up{job="kvorum",instance="a"}', values: '1x90'}
+      - {series: 'kvorum_node_info{job="kvorum",instance="a",shard="0-16383",node_id="1"}', values: '1x90'}
+      - {series: 'up{job="kvorum",instance="b"}', values: '1x20 stale'}
+      - {series: 'kvorum_node_info{job="kvorum",shard="0-16383",node_id="2",instance="b"}', values: '1x20 stale'}
+      - {series: 'kvorum_peer_connected{job="kvorum",peer="2",instance="a"}', values: '1x20 0x70'}
+    promql_expr_test:
+      - expr: 'group by (alertname, node_id) (ALERTS{alertstate="firing"})'
         eval_time: 8m
-        exp_alerts:
-          - exp_labels: {severity: warning, job: kvorum, instance: b}
-            exp_annotations:
-              summary: "Clock skew on b is 1m 30s"
-              description: >-
-                TTLs follow a majority of the clocks, so one wrong clock has no effect, but a second one
-                would. Check NTP.
+        exp_samples:
+          - {labels: '{alertname="KvorumNodeDown",node_id="2"}', value: 1}
 
-  - name: a certificate runs out
+  - name: links are broken between nodes that run
+    interval: 15s
+    input_series:
+      - {series: 'up{job="kvorum",instance="a"}', values: '1x90'}
+      - {series: 'kvorum_node_info{job="kvorum",instance="a",shard="0-99",node_id="1"}', values: '1x90'}
+      - {series: 'up{job="kvorum",instance="b"}', values: '1x90'}
+      - {series: 'kvorum_node_info{job="kvorum",instance="b",shard="0-99",node_id="2"}', values: '1x90'}
+      - {series: 'kvorum_peer_connected{job="kvorum",peer="2",instance="a"}', values: '0x90'}
+      - {series: 'kvorum_ready{job="kvorum",instance="a"}', values: '1x90'}
+      - {series: 'kvorum_shard_up{job="kvorum",shard="100-16383",instance="a"}', values: '0x90'}
+      - {series: 'kvorum_shard_up{job="kvorum",shard="100-16383",instance="b"}', values: '1x90'}
+    promql_expr_test:
+      - expr: 'group by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 4m
+        exp_samples:
+          - {labels: '{alertname="KvorumPeerDisconnected"}', value: 1}
+          - {labels: '{alertname="KvorumShardUnreachable"}', value: 1}
+
+  - name: a hung leader does not hide that its shard has none
+    interval: 15s
+    input_series:
+      - {series: 'up{job="kvorum",instance="a"}', values: '1x90'}
+      - {series: 'kvorum_node_info{job="kvorum",instance="a",shard="0-16383",node_id="1"}', values: '1x90'}
+      - {series: 'up{job="kvorum",instance="b"}', values: '1x90'}
+      - {series: 'kvorum_node_info{job="kvorum",instance="b",shard="0-16383",node_id="2"}', values: '1x90'}
+      - {series: 'kvorum_gauges_age_seconds{job="kvorum",instance="a"}', values: '0x20 15+15x70'}
+      - {series: 'kvorum_raft_has_leader{job="kvorum",instance="a"}', values: '1x90'}
+      - {series: 'kvorum_raft_has_leader{job="kvorum",instance="b"}', values: '1x20 0x70'}
+    promql_expr_test:
+      - expr: 'group by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 4m
+      - expr: 'group by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 8m
+        exp_samples:
+          - {labels: '{alertname="KvorumNodeHung"}', value: 1}
+          - {labels: '{alertname="KvorumNoLeader"}', value: 1}
+          - {labels: '{alertname="KvorumNodeSeesNoLeader"}', value: 1}
+
+  - name: the only node hangs
+    interval: 15s
+    input_series:
+      - {series: 'up{job="kvorum",instance="a"}', values: '1x90'}
+      - {series: 'kvorum_node_info{job="kvorum",instance="a",shard="0-16383",node_id="1"}', values: '1x90'}
+      - {series: 'kvorum_gauges_age_seconds{job="kvorum",instance="a"}', values: '0x20 15+15x70'}
+    promql_expr_test:
+      - expr: 'group by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 8m
+        exp_samples:
+          - {labels: '{alertname="KvorumNodeHung"}', value: 1}
+          - {labels: '{alertname="KvorumNoNodes"}', value: 1}
+
+  - name: memory fills up, and then writes fail
+    interval: 15s
+    input_series:
+      - {series: 'up{job="kvorum",instance="a"}', values: '1x90'}
+      - {series: 'kvorum_node_info{job="kvorum",instance="a",shard="0-16383",node_id="1"}', values: '1x90'}
+      - {series: 'kvorum_store_bytes{job="kvorum",instance="a"}', values: '50x20 90x20 100x50'}
+      - {series: 'kvorum_maxmemory_bytes{job="kvorum",instance="a"}', values: '100x90'}
+      - {series: 'kvorum_eviction_enabled{job="kvorum",instance="a"}', values: '0x90'}
+      - {series: 'kvorum_problem{job="kvorum",problem="out_of_memory",instance="a"}', values: '0x41 1x49'}
+      - {series: 'kvorum_errors_total{job="kvorum",code="OOM",instance="a"}', values: '0x41 0+50x49'}
+      - {series: 'kvorum_replies_total{job="kvorum",instance="a"}', values: '0+100x90'}
+    promql_expr_test:
+      - expr: 'group by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 4m
+      - expr: 'group by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 9m
+        exp_samples:
+          - {labels: '{alertname="KvorumMemoryNearLimit"}', value: 1}
+      - expr: 'group by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 14m
+        exp_samples:
+          - {labels: '{alertname="KvorumMemoryNearLimit"}', value: 1}
+          - {labels: '{alertname="KvorumOutOfMemory"}', value: 1}
+          - {labels: '{alertname="KvorumRequestsFail"}', value: 1}
+
+  - name: a disk fills up
     interval: 1m
     input_series:
-      - {series: 'kvorum_tls_certificate_expiry_seconds{job="kvorum",instance="a"}', values: '605040-60x10'}
-    alert_rule_test:
-      - {alertname: KvorumCertificateExpires, eval_time: 3m}
-      - alertname: KvorumCertificateExpires
+      - {series: 'up{job="kvorum",instance="a"}', values: '1x90'}
+      - {series: 'kvorum_node_info{job="kvorum",instance="a",shard="0-16383",node_id="1"}', values: '1x90'}
+      - {series: 'kvorum_disk_free_bytes{job="kvorum",instance="a"}', values: '10000-100x90'}
+      - {series: 'kvorum_disk_reserved_bytes{job="kvorum",instance="a"}', values: '1500x90'}
+      - {series: 'kvorum_problem{job="kvorum",problem="disk_full",instance="a"}', values: '0x85 1x5'}
+    promql_expr_test:
+      - expr: 'group by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 50m
+      - expr: 'group by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 67m
+        exp_samples:
+          - {labels: '{alertname="KvorumDiskNearLimit"}', value: 1}
+      - expr: 'group by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 89m
+        exp_samples:
+          - {labels: '{alertname="KvorumDiskNearLimit"}', value: 1}
+          - {labels: '{alertname="KvorumDiskFull"}', value: 1}
+
+  - name: clients reach their limits
+    interval: 15s
+    input_series:
+      - {series: 'up{job="kvorum",instance="a"}', values: '1x90'}
+      - {series: 'kvorum_node_info{job="kvorum",instance="a",shard="0-16383",node_id="1"}', values: '1x90'}
+      - {series: 'kvorum_connected_clients{job="kvorum",instance="a"}', values: '10x20 90x70'}
+      - {series: 'kvorum_maxclients{job="kvorum",instance="a"}', values: '100x90'}
+      - {series: 'kvorum_connections_rejected_total{job="kvorum",instance="a"}', values: '0x30 1x60'}
+      - {series: 'kvorum_evicted_clients_total{job="kvorum",instance="a"}', values: '0x30 1x60'}
+    promql_expr_test:
+      - expr: 'group by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 4m
+      - expr: 'group by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 9m
+        exp_samples:
+          - {labels: '{alertname="KvorumClientsNearLimit"}', value: 1}
+          - {labels: '{alertname="KvorumConnectionsRejected"}', value: 1}
+          - {labels: '{alertname="KvorumClientsEvicted"}', value: 1}
+
+  - name: a failover has hurt clients
+    interval: 15s
+    input_series:
+      - {series: 'up{job="kvorum",instance="a"}', values: '1x90'}
+      - {series: 'kvorum_node_info{job="kvorum",instance="a",shard="0-16383",node_id="1"}', values: '1x90'}
+      - {series: 'kvorum_indoubt_total{job="kvorum",instance="a"}', values: '3x20 4x70'}
+      - {series: 'kvorum_park_timeouts_total{job="kvorum",instance="a"}', values: '0x20 4x70'}
+    promql_expr_test:
+      - expr: 'group by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 4m
+      - expr: 'group by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 6m
+        exp_samples:
+          - {labels: '{alertname="KvorumWritesInDoubt"}', value: 1}
+          - {labels: '{alertname="KvorumCommandsTimedOut"}', value: 1}
+      - expr: 'group by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 14m
+
+  - name: two leaders are only wrong in one term of one shard
+    interval: 15s
+    input_series:
+      - {series: 'up{job="kvorum",instance="a"}', values: '1x90'}
+      - {series: 'kvorum_node_info{job="kvorum",instance="a",shard="0-16383",node_id="1"}', values: '1x90'}
+      - {series: 'kvorum_raft_is_leader{job="kvorum",instance="a"}', values: '1x90'}
+      - {series: 'kvorum_raft_term{job="kvorum",instance="a"}', values: '5x90'}
+      - {series: 'kvorum_group_first_slot{job="kvorum",instance="a"}', values: '0x90'}
+      - {series: 'kvorum_raft_is_leader{job="kvorum",instance="b"}', values: '1x90'}
+      - {series: 'kvorum_raft_term{job="kvorum",instance="b"}', values: '6x30 5x60'}
+      - {series: 'kvorum_group_first_slot{job="kvorum",instance="b"}', values: '0x90'}
+      - {series: 'kvorum_raft_is_leader{job="kvorum",instance="d"}', values: '1x90'}
+      - {series: 'kvorum_raft_term{job="kvorum",instance="d"}', values: '5x90'}
+      - {series: 'kvorum_group_first_slot{job="kvorum",instance="d"}', values: '8192x90'}
+    promql_expr_test:
+      - expr: 'group by (alertname) (ALERTS{alertstate="firing"})'
         eval_time: 5m
-        exp_alerts:
-          - exp_labels: {severity: warning, job: kvorum, instance: a}
-            exp_annotations:
-              summary: "A TLS certificate on a expires in 6d 23h 59m 0s"
-              description: >-
-                TLS clients cannot connect after that. INFO tls shows which certificate. Replace its file; no
-                restart is needed.
+      - expr: 'group by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="KvorumTwoLeadersInATerm"}', value: 1}
 
-  - name: a node has trouble with its archive
+  - name: data is at risk
+    interval: 15s
+    input_series:
+      - {series: 'up{job="kvorum",instance="a"}', values: '1x90'}
+      - {series: 'kvorum_node_info{job="kvorum",instance="a",shard="0-16383",node_id="1"}', values: '1x90'}
+      - {series: 'kvorum_state_divergences_total{job="kvorum",instance="a"}', values: '0x20 1x70'}
+      - {series: 'kvorum_raft_matches_lost_total{job="kvorum",instance="a"}', values: '0x20 1x70'}
+      - {series: 'kvorum_acknowledged_lost{job="kvorum",instance="a"}', values: '0x20 1x70'}
+    promql_expr_test:
+      - expr: 'group by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 4m
+      - expr: 'group by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 8m
+        exp_samples:
+          - {labels: '{alertname="KvorumStateDiverged"}', value: 1}
+          - {labels: '{alertname="KvorumMatchLost"}', value: 1}
+          - {labels: '{alertname="KvorumAcknowledgedWritesLost"}', value: 1}
+
+  - name: followers lag by entries or by time, or catch up
+    interval: 15s
+    input_series:
+      - {series: 'up{job="kvorum",instance="a"}', values: '1x90'}
+      - {series: 'kvorum_node_info{job="kvorum",instance="a",shard="0-16383",node_id="1"}', values: '1x90'}
+      - {series: 'kvorum_peer_connected{job="kvorum",peer="2",instance="a"}', values: '1x90'}
+      - {series: 'kvorum_peer_lag_entries{job="kvorum",peer="2",instance="a"}', values: '9000x20 20000x70'}
+      - {series: 'kvorum_peer_lag_seconds{job="kvorum",peer="2",instance="a"}', values: '0x90'}
+      - {series: 'kvorum_peer_connected{job="kvorum",peer="3",instance="a"}', values: '1x90'}
+      - {series: 'kvorum_peer_lag_entries{job="kvorum",peer="3",instance="a"}', values: '5x90'}
+      - {series: 'kvorum_peer_lag_seconds{job="kvorum",peer="3",instance="a"}', values: '1x20 60x70'}
+      - {series: 'kvorum_raft_commit_index{job="kvorum",instance="a"}', values: '0x20 20000x70'}
+      - {series: 'kvorum_raft_applied_index{job="kvorum",instance="a"}', values: '0x90'}
+      - {series: 'kvorum_problem{job="kvorum",problem="catching_up",instance="a"}', values: '1x90'}
+    promql_expr_test:
+      - expr: 'group by (alertname, peer) (ALERTS{alertstate="firing"})'
+        eval_time: 4m
+      - expr: 'group by (alertname, peer) (ALERTS{alertstate="firing"})'
+        eval_time: 11m
+        exp_samples:
+          - {labels: '{alertname="KvorumFollowerLags",peer="2"}', value: 1}
+          - {labels: '{alertname="KvorumFollowerLags",peer="3"}', value: 1}
+          - {labels: '{alertname="KvorumApplyLags"}', value: 1}
+          - {labels: '{alertname="KvorumNodeCatchingUp"}', value: 1}
+
+  - name: a slow disk makes leaders come and go
+    interval: 15s
+    input_series:
+      - {series: 'up{job="kvorum",instance="a"}', values: '1x90'}
+      - {series: 'kvorum_node_info{job="kvorum",instance="a",shard="0-16383",node_id="1"}', values: '1x90'}
+      - {series: 'kvorum_wal_fsync_latency_seconds_bucket{job="kvorum",le="0.2",instance="a"}', values: '0x90'}
+      - {series: 'kvorum_wal_fsync_latency_seconds_bucket{job="kvorum",le="1",instance="a"}', values: '0+10x90'}
+      - {series: 'kvorum_wal_fsync_latency_seconds_bucket{job="kvorum",le="+Inf",instance="a"}', values: '0+10x90'}
+      - {series: 'kvorum_commit_latency_seconds_bucket{job="kvorum",le="0.5",instance="a"}', values: '0x90'}
+      - {series: 'kvorum_commit_latency_seconds_bucket{job="kvorum",le="1",instance="a"}', values: '0+10x90'}
+      - {series: 'kvorum_commit_latency_seconds_bucket{job="kvorum",le="+Inf",instance="a"}', values: '0+10x90'}
+      - {series: 'kvorum_raft_leader_changes_total{job="kvorum",instance="a"}', values: '0+1x90'}
+      - {series: 'kvorum_leadership_handed_over_total{job="kvorum",why="disk",instance="a"}', values: '0x20 1x70'}
+    promql_expr_test:
+      - expr: 'group by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="KvorumFsyncSlow"}', value: 1}
+          - {labels: '{alertname="KvorumCommitSlow"}', value: 1}
+          - {labels: '{alertname="KvorumLeaderChangesOften"}', value: 1}
+          - {labels: '{alertname="KvorumLeaderSick"}', value: 1}
+
+  - name: snapshots fail, and the node restarts
+    interval: 15s
+    input_series:
+      - {series: 'up{job="kvorum",instance="a"}', values: '1x90'}
+      - {series: 'kvorum_node_info{job="kvorum",instance="a",shard="0-16383",node_id="1"}', values: '1x90'}
+      - {series: 'kvorum_snapshot_failures_total{job="kvorum",instance="a"}', values: '0x20 1x70'}
+      - {series: 'kvorum_wal_bytes{job="kvorum",instance="a"}', values: '1000x20 5000000000x70'}
+      - {series: 'process_start_time_seconds{job="kvorum",instance="a"}', values: '1x20 2+1x70'}
+    promql_expr_test:
+      - expr: 'group by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 4m
+      - expr: 'group by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 12m
+        exp_samples:
+          - {labels: '{alertname="KvorumSnapshotsFail"}', value: 1}
+          - {labels: '{alertname="KvorumLogGrows"}', value: 1}
+          - {labels: '{alertname="KvorumRestartsOften"}', value: 1}
+
+  - name: clocks and certificates need attention
+    interval: 15s
+    input_series:
+      - {series: 'up{job="kvorum",instance="a"}', values: '1x90'}
+      - {series: 'kvorum_node_info{job="kvorum",instance="a",shard="0-16383",node_id="1"}', values: '1x90'}
+      - {series: 'kvorum_clock_offset_seconds{job="kvorum",instance="a"}', values: '0.002x20 -90x70'}
+      - {series: 'kvorum_leases_dropped_total{job="kvorum",instance="a"}', values: '0x50 1x40'}
+      - {series: 'kvorum_tls_certificate_expiry_seconds{job="kvorum",instance="a"}', values: '605100-15x90'}
+      - {series: 'kvorum_tls_reload_failures_total{job="kvorum",instance="a"}', values: '0x20 1+1x70'}
+    promql_expr_test:
+      - expr: 'group by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 4m
+      - expr: 'group by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 18m
+        exp_samples:
+          - {labels: '{alertname="KvorumClockWrong"}', value: 1}
+          - {labels: '{alertname="KvorumClocksDisagree"}', value: 1}
+          - {labels: '{alertname="KvorumCertificateExpires"}', value: 1}
+          - {labels: '{alertname="KvorumCertificateNotTaken"}', value: 1}
+
+  - name: the archive, a replica, a restore and the shards need attention
     interval: 1m
     input_series:
+      - {series: 'up{job="kvorum",instance="a"}', values: '1x90'}
+      - {series: 'kvorum_node_info{job="kvorum",instance="a",shard="0-16383",node_id="1"}', values: '1x90'}
       - {series: 'kvorum_archive_trouble{job="kvorum",instance="a"}', values: '0x4 1x30'}
-    alert_rule_test:
-      - {alertname: KvorumArchiveFails, eval_time: 4m}
-      - alertname: KvorumArchiveFails
-        eval_time: 20m
-        exp_alerts:
-          - exp_labels: {severity: warning, job: kvorum, instance: a}
-            exp_annotations:
-              summary: "Archiving fails on a"
-              description: "Writes are not affected. archive_error in INFO persistence gives the reason."
-
-  - name: the archive of a node has a new gap
-    interval: 1m
-    input_series:
       - {series: 'kvorum_archive_gaps{job="kvorum",instance="a"}', values: '0x4 1x30'}
-    alert_rule_test:
-      - {alertname: KvorumArchiveHasGap, eval_time: 4m}
-      - alertname: KvorumArchiveHasGap
-        eval_time: 20m
-        exp_alerts:
-          - exp_labels: {severity: warning, job: kvorum, instance: a}
-            exp_annotations:
-              summary: "The archive of a has a new gap"
-              description: >-
-                Point-in-time recovery into the gap is impossible. The server log names the missing entries.
-
-  - name: no key expires at a node
-    interval: 1m
-    input_series:
       - {series: 'kvorum_expiry_held{job="kvorum",instance="a"}', values: '0x4 1x30'}
-    alert_rule_test:
-      - {alertname: KvorumExpiryHeld, eval_time: 4m}
-      - alertname: KvorumExpiryHeld
-        eval_time: 20m
-        exp_alerts:
-          - exp_labels: {severity: warning, job: kvorum, instance: a}
-            exp_annotations:
-              summary: "Key expiry is paused on a"
-              description: "The cluster was restored. Send RAFT RESUME-EXPIRY before clients connect."
-
-  - name: a node hangs up on a replica again and again
-    interval: 1m
-    input_series:
+      - {series: 'kvorum_groups_differing{job="kvorum",instance="a"}', values: '0x4 1x30'}
       - {series: 'kvorum_stream_hang_ups_total{job="kvorum",instance="a"}', values: '0x4 0+60x30'}
-    alert_rule_test:
-      - {alertname: KvorumReplicaCannotFollow, eval_time: 4m}
-      - alertname: KvorumReplicaCannotFollow
+    promql_expr_test:
+      - expr: 'group by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 4m
+      - expr: 'group by (alertname) (ALERTS{alertstate="firing"})'
         eval_time: 20m
-        exp_alerts:
-          - exp_labels: {severity: warning, job: kvorum, instance: a}
-            exp_annotations:
-              summary: "a keeps disconnecting a Redis replica"
-              description: "stream_last_error in INFO replication gives the reason."
+        exp_samples:
+          - {labels: '{alertname="KvorumArchiveFails"}', value: 1}
+          - {labels: '{alertname="KvorumArchiveHasGap"}', value: 1}
+          - {labels: '{alertname="KvorumExpiryHeld"}', value: 1}
+          - {labels: '{alertname="KvorumGroupsDiffer"}', value: 1}
+          - {labels: '{alertname="KvorumReplicaCannotFollow"}', value: 1}
+
+  - name: an upgrade is left unfinished
+    interval: 4m
+    input_series:
+      - {series: 'up{job="kvorum",instance="a"}', values: '1x400'}
+      - {series: 'kvorum_build_info{job="kvorum",version="0.3.0",instance="a"}', values: '1x400'}
+      - {series: 'kvorum_build_info{job="kvorum",version="0.4.0",instance="b"}', values: '1x400'}
+    promql_expr_test:
+      - expr: 'group by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 1h
+      - expr: 'group by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 25h
+        exp_samples:
+          - {labels: '{alertname="KvorumMixedVersions"}', value: 1}

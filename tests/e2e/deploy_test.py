@@ -68,6 +68,17 @@ class RulesTest(unittest.TestCase):
             checked = run("promtool", *argv, cwd=folder)
             self.assertEqual(checked.returncode, 0, checked.stdout + checked.stderr)
 
+    def test_every_alert_fires_in_a_test_and_links_to_its_runbook_section(self):
+        rules, tests, runbook = (pathlib.Path(SOURCE, path).read_text() for path in (
+            "deploy/prometheus/rules.yml", "deploy/prometheus/rules_test.yml", "docs/troubleshooting.md"))
+        sections = {title.lower().replace(" ", "-"): text
+                    for title, text in re.findall(r"^### (.* alerts)\n([^#]*(?:#[^#]+)*?)(?=^##)", runbook, re.M)}
+        for rule in rules.split("- alert: ")[1:]:
+            name = rule.split()[0]
+            self.assertIn(f'alertname="{name}"', tests)
+            anchor = re.search(r"runbook_url: docs/troubleshooting.md#(\S+)", rule)[1]
+            self.assertRegex(sections[anchor], rf"(?m)^\| [\w, ]*\b{name}\b")
+
 
 class EntrypointTest(unittest.TestCase):
     """Runs the script with substitutes for its programs. Each prints its arguments."""
