@@ -18,3 +18,15 @@ describe_sources() {
   cmake --preset release -B build/sources -DKVORUM_UNITS=OFF -DCMAKE_DISABLE_PRECOMPILE_HEADERS=ON >/dev/null
   ln -sfn build/sources/compile_commands.json compile_commands.json
 }
+
+# Prints the folder of a Python environment with scripts/requirements.txt, and installs it if necessary.
+python_tools() {
+  local tools
+  tools="$CACHE/python-$(cksum <scripts/requirements.txt | cut -d' ' -f1)"
+  if ! "$tools/bin/mypy" --version >/dev/null 2>&1; then
+    say "installing Python tools into $tools" >&2
+    python3 -m venv --clear "$tools" >&2 &&
+      "$tools/bin/pip" install --quiet --disable-pip-version-check -r scripts/requirements.txt >&2 || return
+  fi
+  echo "$tools"
+}

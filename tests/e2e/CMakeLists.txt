@@ -39,7 +39,7 @@ kvorum_e2e(tls_cluster_test tls_test WITH ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 kvorum_e2e(deploy_test recipes_test WITH ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${PROJECT_SOURCE_DIR})
 kvorum_e2e(compose_test kubernetes_test WITH ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${PROJECT_SOURCE_DIR})
 # An unplanned election would fire an alert.
-kvorum_e2e(observability_test ALONE WITH ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${PROJECT_SOURCE_DIR})
+kvorum_e2e(observability_test ALONE WITH ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 kvorum_e2e(install_test WITH ${PROJECT_BINARY_DIR} ${PROJECT_SOURCE_DIR})
 
 # The same server, with the feature level of the release before. recipes_test upgrades from it.

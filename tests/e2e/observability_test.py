@@ -1,29 +1,26 @@
 # SPDX-License-Identifier: Apache-2.0
-"""observability_test.py <bin folder> <source folder>
+"""observability_test.py <bin folder>
 
 Runs three real nodes under load, a real Prometheus with the rules of deploy/, and every query of
 the dashboard. An error or an empty panel fails. Also tests the pages beside /metrics, checks the
 names with promtool, and checks that every metric of a rule or a panel exists.
 """
 import json
-import math
 import os
 import re
-import shutil
 import subprocess
 import sys
 import threading
 import time
 import unittest
-import urllib.parse
-import urllib.request
 
-from kvorum_cluster import (Client, Cluster, ReplyError, die_with_parent, free_port, wait_until)
+from kvorum_cluster import Client, Cluster, ReplyError, wait_until
+from kvorum_prometheus import SAY_HOW_FAST_THE_MACHINE_IS, Prometheus, dashboard, filled_in, panel_queries
 
-BIN, SOURCE = None, None
+BIN = None
 SCRAPES = 4  # of each node before the queries; a rate needs two
-# A slow disk or a sanitizer may trigger these rules. They are evaluated, but may fire.
-SAY_HOW_FAST_THE_MACHINE_IS = {"KvorumFsyncSlow", "KvorumCommitSlow", "KvorumLeaderSick"}
+# These panels are empty while all is well, or without an archive and TLS.
+MAY_BE_EMPTY = {"Problems", "Archive lag", "Recovery window", "Certificate validity"}
 NAME = re.compile(r"\b(?:kvorum|process)_[a-z0-9_]+\b")
 
 
@@ -71,79 +68,6 @@ class Load(threading.Thread):
             raise self.failure
 
 
-class Prometheus:
-    def __init__(self, cluster):
-        self.port = free_port()
-        self.folder = os.path.join(cluster.folder, "prometheus")
-        os.makedirs(self.folder)
-        shutil.copy(os.path.join(SOURCE, "deploy/prometheus/rules.yml"), self.folder)
-        targets = [f"127.0.0.1:{node.metrics_port}" for node in cluster.nodes.values()]
-        config = {
-            "global": {"scrape_interval": "1s", "evaluation_interval": "1s"},
-            "rule_files": ["rules.yml"],
-            "scrape_configs": [
-                {"job_name": "kvorum", "static_configs": [{"targets": targets}]}],
-        }
-        # The file is JSON, which is also YAML.
-        with open(os.path.join(self.folder, "prometheus.yml"), "w") as file:
-            json.dump(config, file)
-        self.log = open(os.path.join(self.folder, "prometheus.log"), "wb")
-        self.process = subprocess.Popen(
-            ["prometheus", f"--config.file={self.folder}/prometheus.yml",
-             f"--storage.tsdb.path={self.folder}/data",
-             f"--web.listen-address=127.0.0.1:{self.port}"],
-            stdin=subprocess.DEVNULL, stdout=self.log, stderr=subprocess.STDOUT,
-            preexec_fn=die_with_parent)
-
-    def end(self):
-        self.process.kill()
-        self.process.wait()
-        self.log.close()
-
-    def api(self, path, **parameters):
-        url = f"http://127.0.0.1:{self.port}/api/v1/{path}?" + urllib.parse.urlencode(parameters)
-        try:
-            with urllib.request.urlopen(url, timeout=10) as reply:
-                return json.load(reply)
-        except urllib.error.HTTPError as error:
-            if error.code == 503:
-                raise ConnectionError("Prometheus has not started yet") from error
-            return json.load(error)
-
-    def query(self, expression):
-        """The samples of an instant query, without NaN."""
-        reply = self.api("query", query=expression)
-        if reply["status"] != "success":
-            raise ValueError(f"{reply['error']}: {expression}")
-        result = reply["data"]["result"]
-        if reply["data"]["resultType"] == "scalar":
-            return [result]
-        return [s for s in result if not math.isnan(float(s["value"][1]))]
-
-    def scraped(self, nodes):
-        try:
-            samples = self.query('count_over_time(up{job="kvorum"}[5m])')
-        except OSError:
-            return False  # it does not listen yet
-        return (len(samples) == nodes and all(int(s["value"][1]) >= SCRAPES for s in samples) and
-                len(self.query('up{job="kvorum"} == 1')) == nodes)
-
-
-def panel_queries(dashboard):
-    """(panel, expression), with values for Grafana's variables."""
-    for panel in dashboard["panels"] + [p for r in dashboard["panels"] for p in r.get("panels", [])]:
-        for target in panel.get("targets", []):
-            yield panel["title"], filled_in(target["expr"])
-
-
-def filled_in(expression):
-    for name, value in (("$__rate_interval", "30s"), ("$__interval", "5s"), ("$__range", "15m"),
-                        ("$node", ".+")):
-        expression = expression.replace(name, value)
-    assert "$" not in expression, f"a variable that this test does not know: {expression}"
-    return expression
-
-
 class ObservabilityTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -155,7 +79,7 @@ class ObservabilityTest(unittest.TestCase):
             cls.prometheus = Prometheus(cls.cluster)
             cls.load = Load(cls.cluster)
             cls.load.start()
-            wait_until(lambda: cls.load.failure or cls.prometheus.scraped(len(cls.cluster.nodes)),
+            wait_until(lambda: cls.load.failure or cls.prometheus.scraped(len(cls.cluster.nodes), SCRAPES),
                        f"{SCRAPES} scrapes of each node", patience=90, pause=0.2)
         except BaseException:
             cls.tearDownClass()
@@ -170,10 +94,6 @@ class ObservabilityTest(unittest.TestCase):
             if cls.prometheus:
                 cls.prometheus.end()
             cls.cluster.__exit__(*(sys.exc_info() if sys.exc_info()[0] else (None, None, None)))
-
-    def dashboard(self):
-        with open(os.path.join(SOURCE, "deploy/grafana/dashboards/kvorum.json")) as file:
-            return json.load(file)
 
     def rules(self):
         groups = self.prometheus.api("rules")["data"]["groups"]
@@ -203,15 +123,15 @@ class ObservabilityTest(unittest.TestCase):
     def test_every_panel_shows_something(self):
         empty = []
         asked = 0
-        for title, expression in panel_queries(self.dashboard()):
+        for title, expression in panel_queries():
             asked += 1
-            if not self.prometheus.query(expression):
+            if not self.prometheus.query(expression) and title not in MAY_BE_EMPTY:
                 empty.append(f"{title}: {expression}")
         self.assertGreater(asked, 30)
         self.assertEqual(empty, [])
 
     def test_annotations_can_be_asked(self):
-        for annotation in self.dashboard()["annotations"]["list"]:
+        for annotation in dashboard()["annotations"]["list"]:
             self.prometheus.query(filled_in(annotation["expr"]))
 
     def test_every_alert_can_be_asked_and_none_fires(self):
@@ -226,7 +146,7 @@ class ObservabilityTest(unittest.TestCase):
 
     def test_whatever_is_asked_for_exists(self):
         known = set(self.prometheus.api("label/__name__/values")["data"])
-        asked = [expression for _, expression in panel_queries(self.dashboard())]
+        asked = [expression for _, expression in panel_queries()]
         asked += [rule["query"] for rule in self.rules()]
         for expression in asked:
             self.assertEqual(set(NAME.findall(expression)) - known, set(), expression)
@@ -258,5 +178,5 @@ class ObservabilityTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    BIN, SOURCE = sys.argv[1:3]
+    BIN = sys.argv[1]
     unittest.main(argv=sys.argv[:1], verbosity=2)

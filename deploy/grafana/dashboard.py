@@ -1,0 +1,215 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Prints the Grafana dashboard. scripts/dashboard writes it to dashboards/kvorum.json."""
+from grafana_foundation_sdk.builders import dashboard
+from grafana_foundation_sdk.cog.encoder import JSONEncoder
+from grafana_foundation_sdk.models import dashboard as models
+from panels import SOURCE, Panel, graph, tile, timeline
+
+NODE = "{{instance}}"
+PEER = "node {{peer}}"
+JOB = 'job=~"$cluster"'
+# Only kvorum_node_info has the shard, so the shard selects nodes by a join.
+OTHER_SHARDS = f'kvorum_node_info{{{JOB},shard!~"$shard"}}'
+HUNG = f"kvorum_gauges_age_seconds{{{JOB}}} > 5"
+
+
+def series(name: str, match: str = "") -> str:
+    prefix = "" if name.startswith("process_") else "kvorum_"
+    return f'{prefix}{name}{{{JOB},instance=~"$node"{"," if match else ""}{match}}}'
+
+
+def gauge(name: str, match: str = "") -> str:
+    """Hung nodes are left out, because their gauges are stale."""
+    return f"({series(name, match)} unless on (job, instance) ({OTHER_SHARDS} or {HUNG}))"
+
+
+def rate(name: str, by: str = "", match: str = "") -> str:
+    rates = f"rate({series(name, match)}[$__rate_interval])"
+    return f"sum by ({by}) ({rates} unless on (job, instance) {OTHER_SHARDS})"
+
+
+def quantile(share: float, name: str, by: str = "") -> str:
+    buckets = rate(f"{name}_latency_seconds_bucket", f"le, {by}" if by else "le")
+    return f"histogram_quantile({share}, {buckets})"
+
+
+def of_shards(name: str) -> str:
+    """The best view that any running node has of each shard, whichever nodes are selected."""
+    return (f'max by (job, shard) (kvorum_{name}{{{JOB},shard=~"$shard"}} '
+            f"unless on (job, instance) {HUNG})")
+
+
+def each_node(name: str) -> dict[str, str]:
+    return {NODE: rate(name, "instance") if name.endswith("_total") else gauge(name)}
+
+
+def p50_p99(name: str) -> dict[str, str]:
+    return {f"p50 {NODE}": quantile(0.5, name, "instance"), f"p99 {NODE}": quantile(0.99, name, "instance")}
+
+
+HITS = rate("keyspace_hits_total")
+HIT_RATE = f"{HITS} / ({HITS} + {rate('keyspace_misses_total')} > 0)"
+ERRORS = rate("errors_total", match='code!="MOVED"')
+MEMORY_LIMIT = f"({gauge('maxmemory_bytes')} > 0 or {gauge('maxmemory_hard_bytes')} > 0)"
+# Every node can be out of memory, but only the leader's disk stops writes.
+REFUSES = (f"""{gauge("problem", 'problem="out_of_memory"')} == 1 or """
+           f"""{gauge("problem", 'problem="disk_full"')} == 1 and on (job, instance) """
+           f"{gauge('raft_is_leader')} == 1")
+SERVING = f"min({of_shards('shard_up')}) * (max({REFUSES}) or vector(2)) or vector(0)"
+
+ROWS: dict[str, list[Panel]] = {
+    "Overview": [
+        tile("Serving", "none", "Whether every selected shard has a leader and accepts writes.", SERVING,
+             states={0: ("Down", "red"), 1: ("Reads only", "orange"), 2: ("Yes", "green")}),
+        tile("Requests per second", "reqps", "Replies to clients, including errors.",
+             rate("replies_total"), color="text"),
+        tile("Latency, p99", "s", "From the arrival of a request to its reply.",
+             f"{quantile(0.99, 'command')} >= 0", steps=[(0.05, "orange"), (0.25, "red")]),
+        tile("Errors per second", "reqps", "Error replies, without MOVED.", ERRORS, steps=[(0.01, "orange")]),
+        tile("Memory used", "percentunit", "The fullest node. A cache that evicts is meant to be full.",
+             f"max({gauge('store_bytes')} / {MEMORY_LIMIT})", color="text"),
+        tile("Hit rate", "percentunit", "Key lookups that found the key.", HIT_RATE, color="text"),
+        graph("Commands per second", "ops", "Includes the commands inside transactions and scripts.",
+              {"{{command}}": f"{rate('commands_total', 'command')} > 0"}),
+        graph("Latency by command, p99", "s", "Includes waiting for a leader, but not for a blocked key.",
+              {"{{command}}": f"{quantile(0.99, 'command', 'command')} > 0"}),
+        timeline("Problems", "What each node reports. Empty while all is well.",
+                 {f"{{{{problem}}}} {NODE}": f"{gauge('problem')} == 1",
+                  f"hung {NODE}": f"{series('gauges_age_seconds')} > bool 5 == 1",
+                  f"down {NODE}": f'1 - up{{{JOB},instance=~"$node"}} == 1 and on (job) '
+                                  f"last_over_time(kvorum_build_info{{{JOB}}}[1d])"},
+                 {1: ("problem", "red")}),
+    ],
+    "Elections and commits": [
+        timeline("Role", "The Raft role of each node.", each_node("raft_role"),
+                 {0: ("follower", "blue"), 1: ("candidate", "orange"), 2: ("leader", "green")}),
+        graph("Elections", "short", "Elections started within each step of the graph.",
+              {NODE: f"increase({series('raft_elections_started_total')}[$__rate_interval]) "
+                     f"unless on (job, instance) {OTHER_SHARDS}"}),
+        graph("Commit latency", "s", "From proposing a log entry until a majority has it on disk.",
+              p50_p99("commit")),
+        graph("Log entries committed per second", "ops", "One entry holds a batch of writes.",
+              each_node("proposals_committed_total")),
+        graph("Apply latency", "s", "The time to execute one log entry.", p50_p99("apply")),
+        graph("Backlog", "short", "Log entries that wait to be committed or applied.",
+              {f"not committed {NODE}": f"{gauge('raft_last_index')} - {gauge('raft_commit_index')}",
+               f"not applied {NODE}": f"{gauge('raft_commit_index')} - {gauge('raft_applied_index')}"}),
+    ],
+    "Replication": [
+        graph("Lag in time", "s", "The age of the oldest entry that a follower lacks.",
+              {PEER: gauge("peer_lag_seconds")}),
+        graph("Lag in entries", "short", "Unknown until the follower has answered the leader.",
+              {PEER: gauge("peer_lag_entries")}),
+        graph("Round-trip time", "s", "Measured by the leader.", {PEER: gauge("peer_round_trip_seconds")}),
+        graph("Peer traffic", "Bps", "Replication and forwarded commands.",
+              {f"sent {NODE}": rate("peer_sent_bytes_total", "instance"),
+               f"received {NODE}": rate("peer_received_bytes_total", "instance")}),
+        graph("Snapshot transfers", "Bps", "Received by followers that were too far behind for the log.",
+              each_node("snapshot_received_bytes_total")),
+        graph("Clock offset", "s", "How far each wall clock is from the time that TTLs use.",
+              {NODE: f"abs({gauge('clock_offset_seconds')})"}),
+    ],
+    "Clients": [
+        graph("Reads per second", "ops", "Counted at the client's node.",
+              {NODE: rate("operations_total", "instance", 'kind="read"')}),
+        graph("Writes per second", "ops", "Counted at the client's node.",
+              {NODE: rate("operations_total", "instance", 'kind="write"')}),
+        graph("Errors by code", "reqps", "Empty while there are no errors.",
+              {"{{code}}": f"{rate('errors_total', 'code')} > 0"}),
+        graph("Connections", "short", "Open connections, and those that wait for a leader.",
+              {**each_node("connected_clients"), "waiting for a leader": f"sum({gauge('parked_clients')})"}),
+        graph("Client limits used", "percentunit", "At 100%, clients are refused or disconnected.",
+              {f"maxclients {NODE}": f"{gauge('connected_clients')} / {gauge('maxclients')}",
+               f"maxmemory-clients {NODE}":
+                   f"{gauge('client_buffer_bytes')} / ({gauge('maxmemory_clients_bytes')} > 0)"}),
+        graph("Client traffic", "Bps", "Requests and replies.",
+              {"received": rate("received_bytes_total"), "sent": rate("sent_bytes_total")}),
+        graph("Routing", "ops", "Commands that the client's node did not execute itself.",
+              {"forwarded to the leader": rate("forwarded_total"), "retried": rate("forwards_resent_total"),
+               "forwarded to another shard": rate("relayed_total"), "MOVED": rate("redirected_total"),
+               "dropped after the client closed": rate("abandoned_commands_total")}),
+        graph("New connections", "ops", "Per second.",
+              {"accepted": rate("connections_received_total"), "refused": rate("connections_rejected_total"),
+               "failed TLS handshakes": rate("tls_handshake_failures_total")}),
+        graph("CPU", "percentunit", "100% is one core.", each_node("process_cpu_seconds_total")),
+    ],
+    "Cache": [
+        graph("Hits and misses", "ops", "Key lookups.",
+              {"hits": HITS, "misses": rate("keyspace_misses_total")}),
+        graph("Evictions and expiries", "ops", "Keys removed per second.",
+              {"evicted": rate("evicted_keys_total"), "expired": rate("expired_keys_total")}),
+        graph("Keys", "short", "Summed over the leaders of the selected shards.",
+              {name: f"sum({gauge(metric)} and {gauge('raft_is_leader')} == 1)"
+               for name, metric in (("all", "keys"), ("with a TTL", "expiring_keys"))}),
+        graph("Data size", "bytes", "The limit is maxmemory, or else maxmemory-hard.",
+              {**each_node("store_bytes"), "limit": f"min({MEMORY_LIMIT})"}),
+        graph("Process memory", "bytes", "Resident memory, and the part of it that the Raft log uses.",
+              {**each_node("process_resident_memory_bytes"), f"Raft log {NODE}": gauge("raft_log_bytes")}),
+    ],
+    "Disk": [
+        graph("Free disk space", "bytes", "Below the limit, a leader refuses writes.",
+              {**each_node("disk_free_bytes"), "limit": f"max({gauge('disk_reserved_bytes')})"}),
+        graph("WAL fsync latency", "s", "Every write waits for one fsync on a majority of the nodes.",
+              p50_p99("wal_fsync")),
+        graph("WAL write rate", "Bps", "Appended to the write-ahead log.",
+              each_node("wal_appended_bytes_total")),
+        graph("WAL and snapshot size", "bytes", "The WAL is compacted after each snapshot.",
+              {f"WAL {NODE}": gauge("wal_bytes"), f"snapshot {NODE}": gauge("snapshot_bytes")}),
+        graph("Snapshot age", "s", "0 until a node has written its first.",
+              each_node("snapshot_age_seconds")),
+    ],
+    "Shards": [
+        timeline("Shard state", "Shards are named by their hash slots.", {"{{shard}}": of_shards("shard_up")},
+                 {0: ("down", "red"), 1: ("up", "green")}),
+        graph("Voters up", "short", "A shard needs more than half of its voters.",
+              {"{{shard}}": of_shards("shard_voters_up"),
+               "limit {{shard}}": f"floor({of_shards('shard_voters')} / 2) + 1"}),
+        graph("Cross-slot requests", "ops", "They fail once the cluster has several shards.",
+              {"commands": rate("cross_slot_commands_total"),
+               "scripts": f"max({rate('cross_slot_scripts_total', 'instance')})"}),
+    ],
+    "Archive, migration and TLS": [
+        graph("Archive lag", "short", "Log entries that are not archived. Empty without archive-dir.",
+              {NODE: f"clamp_min({gauge('raft_commit_index')} - ({gauge('archive_index')} > 0), 0)"}),
+        graph("Archive size", "bytes", "0 without archive-dir.", each_node("archive_bytes")),
+        graph("Recovery window", "s", "How far back point-in-time recovery reaches. Empty without an archive.",
+              {NODE: f"time() - ({gauge('archive_oldest_timestamp_seconds')} > 0)"}),
+        graph("Migration lag", "bytes", "Imported from Redis, but not applied yet.",
+              each_node("import_lag_bytes")),
+        graph("Certificate validity", "s", "Time until the certificate expires. Empty without TLS.",
+              {NODE: f"{gauge('tls_certificate_expiry_seconds')} < Inf"}),
+    ],
+}
+
+
+def variable(name: str, query: str) -> dashboard.QueryVariable:
+    return (dashboard.QueryVariable(name).label(name.capitalize()).datasource(SOURCE).query(query)
+            .refresh(models.VariableRefresh.ON_TIME_RANGE_CHANGED).sort(models.VariableSort.NUMERICAL_ASC))
+
+
+def with_all(choice: dashboard.QueryVariable) -> dashboard.QueryVariable:
+    everything = models.VariableOption(True, "All", "$__all")
+    return choice.multi(True).include_all(True).all_value(".+").current(everything)
+
+
+def build() -> models.Dashboard:
+    board = (
+        dashboard.Dashboard("Kvorum").uid("kvorum").tags(["kvorum"]).readonly().refresh("5s")
+        .time("now-15m", "now").timezone("browser").tooltip(models.DashboardCursorSync.CROSSHAIR)
+        .with_variable(dashboard.DatasourceVariable("datasource").label("Data source").type("prometheus"))
+        .with_variable(variable("cluster", "label_values(kvorum_build_info, job)"))
+        .with_variable(with_all(variable("shard", f"label_values(kvorum_shard_up{{{JOB}}}, shard)")))
+        .with_variable(with_all(variable(
+            "node", f'label_values(kvorum_node_info{{{JOB},shard=~"$shard"}}, instance)')))
+        .annotation(dashboard.AnnotationQuery().name("Elections won").datasource(SOURCE).enable(True)
+                    .icon_color("orange").expr(f"changes({series('raft_elections_won_total')}[30s]) > 0")))
+    number = 0
+    for title, row in ROWS.items():
+        board.with_row(dashboard.Row(title).id(number := number + 1))
+        for panel in row:
+            board.with_panel(panel.id(number := number + 1))
+    return board.build()
+
+
+if __name__ == "__main__":
+    print(JSONEncoder(sort_keys=True, indent=2).encode(build()))
