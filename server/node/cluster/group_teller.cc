@@ -100,11 +100,13 @@ void GroupTeller::Compare() {
   shared_ = SharedOf(around_.machine());
   const raft::Core& core = around_.member().core();
   if (core.leader() == NodeId() || !around_.member().KnowsFeatureLevel())
-    return;  // this state is old
+    return differences_.clear();  // this state is old
   for (const auto& [branch, record] : map_.records()) {
     const GroupNews::Shared theirs = map_.LeadershipOf(branch).shared.value_or(shared_);
     std::string what;
-    for (size_t i = 0; i < theirs.size() && branch != map_.branch(); ++i) {
+    // So is the last report of a shard that is down.
+    const bool comparable = branch != map_.branch() && map_.IsUp(record);
+    for (size_t i = 0; i < theirs.size() && comparable; ++i) {
       if (theirs[i] != shared_[i]) what += (what.empty() ? "" : " ") + std::string(kSharedNames[i]);
     }
     Difference& difference = differences_[branch];
