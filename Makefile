@@ -2,7 +2,7 @@
 # Every target installs its missing Debian or Ubuntu packages (with sudo when not root) and prints what
 # it does. The logic is in scripts/.
 .DEFAULT_GOAL := help
-.PHONY: help help-tests help-bench build install package cluster cluster-stop check test released ci format lint asan asan-all tsan chaos-scenarios bench bench-check bench-turns bench-large bench-cache bench-full bench-soak bench-types bench-commands bench-members bench-groups bench-prices bench-frameworks failover compat redis-suite campaign mutants fuzz chaos clean
+.PHONY: help help-tests help-bench build install package cluster cluster-stop check test released ci format lint asan asan-all tsan monitoring chaos-scenarios bench bench-check bench-turns bench-large bench-cache bench-full bench-soak bench-types bench-commands bench-members bench-groups bench-prices bench-frameworks failover compat redis-suite campaign mutants fuzz chaos clean
 # These variables are for the scripts: sizes of campaign, mutants, fuzz and chaos.
 export SEEDS FIRST SCENARIOS COURSE FUZZ CHAOS CHAOS_SEED
 .NOTPARALLEL:
@@ -141,6 +141,9 @@ mutants:        ##tests mutation testing: the simulator must find each bug in SE
 
 fuzz:           ##tests run libFuzzer on all parsers of untrusted input: FUZZ=1 scales the runs (10 million for RESP, 1 million for the others)
 	@scripts/fuzz $(or $(FUZZ),1)
+
+monitoring:     ##tests check the alerts, the dashboard and the status page during outages
+	@scripts/monitoring
 
 chaos-scenarios: ##tests fault injection on real processes: the scripted scenarios and a short random run
 	@scripts/chaos scenarios
