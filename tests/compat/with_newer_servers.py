@@ -2,7 +2,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Imports, exports, replicas and the refusals of users, beside the newest Redis and Valkey.
 
-Usage: with_newer_servers.py <kvorum-server> [another redis-server ...]"""
+Usage: with_newer_servers.py <kvorum-server> [another redis-server ...]
+
+It ends by listing the servers that it had to skip, with the reason."""
 import os
 import shlex
 import subprocess
@@ -16,12 +18,24 @@ import newer_servers  # noqa: E402
 TESTS = (["e2e/import_test.py"], ["e2e/backup_test.py", "-k", "export"], ["judge/rights_test.py"])
 
 
+def find_newer_servers():
+    """(commands by name, the reason why any are missing)"""
+    found, reason = newer_servers.prepare(ROOT / "build" / "bench" / newer_servers.SUITE)
+    return found, reason or f"Debian {newer_servers.SUITE} did not provide it."
+
+
+def print_skips(skips):
+    """In the form of scripts/list-skips, with which `make test` ends."""
+    print(f"== skipped: {len(skips) or 'nothing'}", *(f"  {skip}" for skip in skips), sep="\n")
+
+
 def main():
-    servers = sys.argv[2:]
+    servers, skips = sys.argv[2:], []
     if not servers:
-        found, missing = newer_servers.prepare(ROOT / "build" / "bench" / newer_servers.SUITE)
-        print(missing)
+        found, reason = find_newer_servers()
         servers = [shlex.join(command) for command in found.values()]
+        skips = [f"all tests with the newest {program}: {reason}"
+                 for name, program in newer_servers.PROGRAMS.items() if name not in found]
     failed = 0
     for server in servers:
         for test, *options in TESTS:
@@ -35,6 +49,7 @@ def main():
     replicas = subprocess.run(
         [sys.executable, ROOT / "tests/e2e/replicas_test.py", sys.argv[1]], check=False,
         env={**os.environ, "MORE_SERVERS": "\n".join(servers), "FAULTS": "24"})
+    print_skips(skips)
     return failed or replicas.returncode
 
 
