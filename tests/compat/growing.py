@@ -4,63 +4,42 @@
 
     growing.py build/release/bin/kvorum-server
 
-Each program in writers/ pushes ascending numbers to lists in all quarters of the slots. It prints
-"number began-ms ended-ms ok|error" for each. The first division is calm, and no client may see an
-error. In the other two, a founder and the leaders of both groups get kill -9.
+Each program in writers/ pushes ascending numbers to lists in all quarters of the slots. The first
+division is calm, and no client may see an error. In the other two, a founder and the leaders of both
+groups get kill -9.
 
 No acknowledged number may be missing. These libraries send a command again when its connection
 breaks. So a number may be there twice only if it was under way when a node was killed.
 """
 import collections
-import os
 import random
-import shutil
-import subprocess
 import sys
 import tempfile
 import time
 
-import run
-from kvorum_cluster import die_with_parent, wait_until
+import writer_programs
+from kvorum_cluster import wait_until
 from kvorum_groups import Groups, key_in
+from writer_programs import now_ms
 
-Push = collections.namedtuple("Push", "number began ended ok")
-
-
-def now_ms():
-    return time.time_ns() // 10**6
+# Lettuce refuses a node that its map lacks, so it must refresh the map by itself.
+LIBRARIES = ("redis-py", "go-redis", "ioredis", "jedis", "lettuce-refresh")
 
 
-def build_writers(scratch):
-    folder = shutil.copytree(os.path.join(run.HERE, "writers"), os.path.join(scratch, "writers"))
-    java = run.jedis(folder)
-    return {"go-redis": run.go_redis(folder), "jedis": [*java, "jedis"], "lettuce": [*java, "lettuce"],
-            "redis-py": run.python("writer.py")[1](folder),
-            "ioredis": run.node("writers", "writer.js")[1](folder)}
-
-
-class Writer:
+class Writer(writer_programs.Writer):
     def __init__(self, cluster, name, command):
-        self.name = name
-        self.keys = [key_in(first, first + 4095, name) for first in range(0, 16384, 4096)]
-        self.path = os.path.join(cluster.folder, name)
-        with open(self.path, "w") as out, open(self.path + ".log", "w") as log:
-            self.process = subprocess.Popen([*command, str(cluster.nodes[1].port), *self.keys],
-                                            stdout=out, stderr=log, preexec_fn=die_with_parent)
-
-    def pushes(self):
-        with open(self.path) as out:
-            lines = [line.split() for line in out if line.endswith("\n")]
-        return [Push(*map(int, words[:3]), words[3] == "ok") for words in lines]
+        keys = [key_in(first, first + 4095, name) for first in range(0, 16384, 4096)]
+        super().__init__(command, "cluster", [f"127.0.0.1:{cluster.nodes[1].port}"], cluster.folder,
+                         pause_ms=2, keys=keys)
 
     def await_success(self, since):
-        wait_until(lambda: sum(p.ok and p.began > since for p in self.pushes()[-100:]) == 100,
-                   f"{self.name} writes to all groups", patience=90, pause=0.2)
+        wait_until(lambda: self.has_written(since, count=100),
+                   f"{self.library} writes to all groups", patience=90, pause=0.2)
 
     def judge(self, cluster, calm, kills):
         stored = collections.Counter(
             int(n) for key in self.keys for n in cluster.ask(1, "LRANGE", key, 0, -1, proxy=True))
-        pushes = self.pushes()
+        pushes = self.writes
         lost = sum(p.ok and p.number not in stored for p in pushes)
         twice = [p for p in pushes if stored[p.number] > 1]
         resent = sum(any(p.began <= end and p.ended >= begin for begin, end in kills) for p in twice)
@@ -68,7 +47,7 @@ class Writer:
         stormy = [p for p in pushes if p.ended >= kills[0][0]]
         good = lost == 0 and resent == len(twice) and all(p.ok for p in quiet)
         longest = [max(p.ended - p.began for p in some) for some in (quiet, stormy)]
-        print(f"{'ok' if good else 'FAILED':7} {self.name:9} {len(pushes)} writes, {lost} lost, "
+        print(f"{'ok' if good else 'FAILED':7} {self.library:15} {len(pushes)} writes, {lost} lost, "
               f"{len(twice) - resent} doubled, {resent} resent by the library, "
               f"{sum(not p.ok for p in pushes)} errors; "
               f"longest wait {longest[0]} ms calm, {longest[1]} ms with kills")
@@ -122,14 +101,13 @@ def grow(cluster, writers):
 
 def main(server):
     with tempfile.TemporaryDirectory(prefix="kvorum-compat-") as scratch:
-        commands = build_writers(scratch)
+        commands = writer_programs.build(LIBRARIES, scratch)
         with Groups(server) as cluster:
             cluster.settle(1)
             writers = [Writer(cluster, name, command) for name, command in commands.items()]
             calm, kills = grow(cluster, writers)
             for writer in writers:
-                writer.process.kill()
-                writer.process.wait()
+                writer.stop()
             verdicts = [writer.judge(cluster, calm, kills) for writer in writers]
     return 0 if all(verdicts) else 1
 

@@ -1,0 +1,15 @@
+// SPDX-License-Identifier: Apache-2.0
+package writer;
+
+import java.util.function.Consumer;
+
+/** What the writer needs from a library. */
+interface Client {
+  void push(String key, String value);
+
+  /** Returns null after a second without an element. */
+  String pop(String key);
+
+  /** Returns or throws when the library ends the subscription. */
+  void listen(String channel, Consumer<String> heard) throws InterruptedException;
+}
