@@ -126,6 +126,7 @@ compat:         ##tests test client, queue, lock and rate limiter libraries; nee
 	@scripts/build release server
 	@python3 tests/compat/run.py --server build/release/bin/kvorum-server
 	@python3 tests/compat/growing.py build/release/bin/kvorum-server
+	@python3 tests/compat/failover.py build/release/bin/kvorum-server
 	@python3 tests/compat/with_newer_servers.py build/release/bin/kvorum-server
 
 redis-suite:    ##tests run Redis's test suite against Kvorum; downloads the distribution's source package
