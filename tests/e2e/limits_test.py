@@ -92,7 +92,8 @@ class Limits(unittest.TestCase):
             cluster.start(follower)
             # The follower drops its keys for the load. No stale read may see that.
             with wait_until(lambda: cluster.client(follower, timeout=60), "the follower") as reader:
-                wait_until(lambda: reader("READONLY"), "the follower has started")
+                wait_until(lambda: reader("PING"), "the follower has started")
+                reader("READONLY")
 
                 def has_loaded():
                     kept, deleted = reader.pipeline([("EXISTS", 1), ("EXISTS", 0)])

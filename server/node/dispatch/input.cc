@@ -156,8 +156,9 @@ bool Input::ProcessInput(Session& session) {
     session.input.erase(0, session.parsed);
     session.parsed = 0;
     // A large request that has to wait is in the backlog now, and must not take its memory twice.
-    const bool oversized = session.input.capacity() > session.input.size() + 2 * kKeptBufferBytes;
-    if (oversized && stalled) session.input.shrink_to_fit();
+    // And maxmemory-clients does not count unused space, so there must not be much of it.
+    const size_t unused = session.input.capacity() - session.input.size();
+    if (unused > (stalled ? 2 * kKeptBufferBytes : kAlwaysFitsBytes)) session.input.shrink_to_fit();
   }
   return !stalled;
 }

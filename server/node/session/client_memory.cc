@@ -23,7 +23,8 @@ std::vector<Session*> ClientMemory::ChooseVictims(
     if (session->no_evict || session->counted_bytes == 0) continue;
     candidates.push_back(session.get());
     const size_t bytes =
-        std::min(session->largest_reply, session->output.size() - session->pushed_bytes);
+        std::min(session->largest_reply, session->output.size() - session->pushed_bytes) +
+        (session->pushed_bytes == 0 ? UnusedOutputBytes(*session) : 0);
     if (bytes > reply_bytes && !is_stalled(*session)) {
       reader = session.get();
       reply_bytes = bytes;

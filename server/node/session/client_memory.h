@@ -13,6 +13,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -34,7 +35,7 @@ class ClientMemory {
         session.replica.follows_by != nullptr) {
       return 0;
     }
-    return session.BufferedBytes();
+    return session.BufferedBytes() + UnusedOutputBytes(session);
   }
   [[nodiscard]] static size_t BytesOf(const std::map<uint64_t, std::unique_ptr<Session>>& all) {
     size_t bytes = 0;
@@ -55,6 +56,12 @@ class ClientMemory {
       const std::map<uint64_t, std::unique_ptr<Session>>& all, Micros now);
 
  private:
+  // A large buffer can be twice as large as its content, and keeps its size while it is sent.
+  [[nodiscard]] static size_t UnusedOutputBytes(const Session& session) {
+    const std::string& output = session.output;
+    return output.capacity() > kAlwaysFitsBytes ? output.capacity() - output.size() : 0;
+  }
+
   uint64_t limit_ = 0;
   uint64_t total_ = 0;
   uint64_t tolerated_ = 0;  // above the limit, as found by the last ChooseVictims

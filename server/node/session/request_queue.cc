@@ -48,6 +48,8 @@ RequestQueue::Item& RequestQueue::At(QueuePlace place) {
 void RequestQueue::SetAnswer(QueuePlace place, Answer answer) {
   Item& item = At(place);
   NoteAnswered(place, answer.position);
+  if (answer.bytes.capacity() - answer.bytes.size() > kAlwaysFitsBytes)
+    answer.bytes.shrink_to_fit();
   item.bytes += answer.bytes.size();
   run_.bytes += answer.bytes.size();
   if (answer.ran) run_.last_ran = std::max(run_.last_ran, place);
