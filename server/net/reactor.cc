@@ -21,6 +21,7 @@
 #include "server/node/push/notifications.h"
 #include "server/node/session/sessions.h"
 #include "server/node/session/statistics.h"
+#include "store/entry/exec.h"
 
 namespace kvorum::server {
 
@@ -60,6 +61,16 @@ void KeepAlive(int socket, uint32_t seconds) {
   (void)::setsockopt(socket, IPPROTO_TCP, TCP_KEEPIDLE, &idle, sizeof(idle));
   (void)::setsockopt(socket, IPPROTO_TCP, TCP_KEEPINTVL, &between, sizeof(between));
   (void)::setsockopt(socket, IPPROTO_TCP, TCP_KEEPCNT, &probes, sizeof(probes));
+}
+
+// A client that has sent EXEC waits for its reply. So the replies to MULTI and the queued commands
+// can leave together with it, which saves a system call here and a wakeup of the client.
+bool WaitsForExec(const Session& session, Micros now) {
+  constexpr Micros kMostWaitUs = 10'000;
+  constexpr size_t kMostBytes = 4096;
+  return !session.queue.empty() && session.queue[session.queue.head()].row == &store::ExecRow() &&
+         !session.closing && session.output.size() < kMostBytes &&
+         now - session.input_at < kMostWaitUs;
 }
 
 // A certificate that names no user leaves the client as any other new one.
@@ -160,6 +171,7 @@ void Reactor::FinishTurn() {
 void Reactor::WriteReplies() {
   node_->sessions().Flush([this](Session& session) {
     if (session.owner == nullptr) return;
+    if (WaitsForExec(session, node_->now().boot_us)) return node_->sessions().MarkOutput(session);
     owed_.push_back(static_cast<Connection*>(session.owner)->shared_from_this());
   });
   io_threads_.ForEach(owed_.size(),
