@@ -66,6 +66,8 @@ class AtAFollower(unittest.TestCase):
         self.assertIsInstance(reply, ReplyError)
         self.assertIn("removed", str(reply))
         self.assertEqual(listens.socket.recv(1), b"")
+        self.assertRaisesRegex(ReplyError, "^CLUSTERDOWN .*removed", self.open(self.follower), "SET", "k", "v")
+        self.cluster.kill(self.follower)
         wait_until(lambda: self.cluster.leader(), "the others serve")
 
 

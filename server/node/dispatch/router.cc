@@ -303,7 +303,8 @@ Verdict Router::Elsewhere(Session& session, const Request& request, const store:
     farewell_.PayRedirect(session);
     return Refuse(session, request, *moved);
   }
-  if (leader_.cut_off()) return Park(session, request);
+  // The leader is about to close the link of a removed node, which would leave writes in doubt.
+  if (leader_.cut_off() || neighbours_.Removed()) return Park(session, request);
   return ForwardToLeader(session, request, row);
 }
 
