@@ -8,7 +8,8 @@ HEADINGS = {"kill": "`kill -9`", "restart": "rolling restart", "stop": "`SIGSTOP
 def describe(outcome):
     """Such as "2.1 (3) **1 doubled**": the pause in seconds, the errors, and any damage."""
     pause = f"{outcome.pause_s:.{1 if outcome.pause_s < 9.95 else 0}f}"
-    counts = {"lost": outcome.lost, "doubled": outcome.doubled, "late": outcome.late,
+    counts = {"write lost" if outcome.lost == 1 else "writes lost": outcome.lost,
+              "doubled": outcome.doubled, "late": outcome.late,
               "job lost" if outcome.jobs_lost == 1 else "jobs lost": outcome.jobs_lost}
     damage = [f"{count} {what}" for what, count in counts.items() if count] + ["deaf"] * outcome.deaf
     return (">" * outcome.stuck + pause + (f" ({outcome.errors})" if outcome.errors else "")
@@ -29,7 +30,8 @@ def tables(results):
                                      if any(its_way == way for _, its_way in outcomes)))
         if not libraries:
             continue
-        lines = [row([f"{title}: {' / '.join(systems)}", *(HEADINGS.get(event, event) for event in events)]),
+        lines = [row([f"{title}: pause in s (errors), {' / '.join(systems)}",
+                      *(HEADINGS.get(event, event) for event in events)]),
                  "|---" * (1 + len(events)) + "|"]
         for library in libraries:
             cells = (" / ".join(describe(results[system, event][library, way])
