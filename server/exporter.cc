@@ -82,7 +82,8 @@ void Exporter::AddConsensus() {
   catalog_.Add("kvorum_raft_role", "Raft role of this node: 0 follower, 1 candidate, 2 leader.",
                role_);
   catalog_.Add("kvorum_raft_is_leader", "1 on the leader.", is_leader_);
-  catalog_.Add("kvorum_raft_has_leader", "1 while a leader is known.", has_leader_);
+  catalog_.Add("kvorum_raft_has_leader",
+               "1 while this node knows a leader, and the leader hears it.", has_leader_);
   catalog_.Add("kvorum_acknowledged_lost",
                "1 if this node has committed entries that the leader lacks. The node then neither "
                "votes nor serves.",
@@ -427,7 +428,7 @@ void Exporter::Publish() {
   if (!core.IsLeader()) is_leader_.Set(0);
   term_.Set(signed_value(core.term().value()));
   if (core.IsLeader()) is_leader_.Set(1);
-  has_leader_.Set(core.leader() != NodeId() ? 1 : 0);
+  has_leader_.Set(core.leader() != NodeId() && !member.unheard() ? 1 : 0);
   lost_by_others_.Set(core.lost_by_others() == Index() ? 0 : 1);
   const Diagnosis diagnosis = Diagnose(node_);
   {

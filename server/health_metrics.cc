@@ -35,12 +35,15 @@ HealthMetrics::HealthMetrics(const Node& node, metrics::Catalog& catalog)
 void HealthMetrics::AddLimits() {
   catalog_.Add("kvorum_maxmemory_bytes",
                "The maxmemory limit for kvorum_store_bytes. 0 if there is none.", maxmemory_);
-  catalog_.Add(
-      "kvorum_maxmemory_hard_bytes",
-      "The size that kvorum_store_bytes can never exceed (maxmemory-hard). 0 if there is no limit.",
-      maxmemory_hard_);
+  catalog_.Add("kvorum_maxmemory_hard_bytes",
+               "The maxmemory-hard limit for kvorum_store_allocated_bytes. 0 if there is no limit.",
+               maxmemory_hard_);
+  catalog_.Add("kvorum_store_allocated_bytes",
+               "Like kvorum_store_bytes, but with the sizes that the allocator rounds up to.",
+               allocated_);
   catalog_.Add("kvorum_eviction_enabled",
-               "1 if the node evicts keys at maxmemory, and 0 if it refuses writes there.",
+               "1 if the node evicts keys at maxmemory. 0 if it refuses writes there, because "
+               "maxmemory-policy has no keys to evict.",
                evicts_);
   catalog_.Add("kvorum_disk_free_bytes", "Free space on the disk of the data directory.",
                disk_free_);
@@ -74,8 +77,9 @@ void HealthMetrics::Publish(const Diagnosis& diagnosis) {
 void HealthMetrics::PublishLimits() {
   const Room& room = node_.room();
   maxmemory_.Set(Signed(room.Limit()));
+  allocated_.Set(Signed(room.AllocatedBytes()));
   maxmemory_hard_.Set(ZeroIfNoLimit(room.Ceiling()));
-  evicts_.Set(node_.machine().settings().Get(store::Setting::kMaxmemoryPolicy) != 0 ? 1 : 0);
+  evicts_.Set(room.CanEvict() ? 1 : 0);
   const replica::DiskRoom& disk = node_.member().disk_room();
   const std::optional<uint64_t> free = disk.free();
   disk_free_.Set(free ? Signed(*free) : metrics::kUnknown);

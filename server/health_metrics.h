@@ -41,6 +41,7 @@ class HealthMetrics {
 
   Gauge maxmemory_;
   Gauge maxmemory_hard_;
+  Gauge allocated_;
   Gauge evicts_;
   Gauge disk_free_;
   Gauge disk_reserved_;

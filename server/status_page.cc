@@ -86,7 +86,8 @@ void AddLimits(JsonObject& status, const Node& node) {
   const std::optional<uint64_t> free = disk.free();
   status.Number("maxmemory", room.Limit())
       .Number("maxmemory_hard", room.Ceiling() == store::kNoLimit ? 0 : room.Ceiling())
-      .Flag("evicts", node.machine().settings().Get(store::Setting::kMaxmemoryPolicy) != 0)
+      .Flag("evicts", room.CanEvict())
+      .Number("allocated_bytes", room.AllocatedBytes())
       .Number("client_bytes", ClientMemory::BytesOf(node.sessions().all()))
       .Number("maxmemory_clients", room.clients_limit())
       .Json("disk_free", free ? std::to_string(*free) : "null")

@@ -14,7 +14,6 @@
 namespace kvorum::server {
 namespace {
 
-constexpr Micros kRefusalShownUs = 10'000'000;
 constexpr int64_t kCertificateWarningS = int64_t{7} * 86'400;
 
 using Findings = std::vector<Diagnosis::Finding>;
@@ -43,7 +42,7 @@ void CheckLimits(const Node& node, Findings& found) {
   const bool leads = node.member().core().IsLeader();
   if (leads ? room.OutOfMemory() : node.machine().short_of_memory()) {
     found.push_back({Problem::kOutOfMemory, "maxmemory is reached, and writes get OOM"});
-  } else if (node.machine().MemoryBytes() >= room.Ceiling() - room.Ceiling() / 100) {
+  } else if (room.IsAtCeiling()) {
     found.push_back({Problem::kOutOfMemory, "maxmemory-hard is reached, and writes get OOM"});
   }
   if (room.disk_full()) found.push_back({Problem::kDiskFull, leads ? "writes get MISCONF" : ""});

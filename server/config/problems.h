@@ -42,7 +42,7 @@ struct ProblemRow {
   std::string_view name;
   Impact impact;
   std::string_view text;
-  bool elsewhere = false;  // another node or shard has it
+  bool elsewhere = false;  // it shows at the node or shard that has it
 };
 
 inline constexpr ProblemRow kProblems[] = {
@@ -53,7 +53,7 @@ inline constexpr ProblemRow kProblems[] = {
     {"importing", ProblemRow::Impact::kNotReady, "the import has no complete data yet"},
     {"out_of_memory", ProblemRow::Impact::kFailing, "out of memory"},
     {"disk_full", ProblemRow::Impact::kFailing, "disk full"},
-    {"shard_down", ProblemRow::Impact::kFailing, "a shard is unavailable", true},
+    {"shard_down", ProblemRow::Impact::kFailing, "a shard is unavailable"},
     {"diverged", ProblemRow::Impact::kFailing, "has seen nodes with different data"},
     {"clients_full", ProblemRow::Impact::kFailing, "maxclients is reached"},
     {"refusing_writes", ProblemRow::Impact::kWarning, "writes have just got OOM or MISCONF"},

@@ -33,6 +33,7 @@ struct NodeStatus {
   uint64_t commit = 0;
   uint64_t applied = 0;
   std::optional<uint64_t> lag;  // entries behind the leader's commit index
+  bool knows_leader = false;
   std::string problem;
 };
 
@@ -81,7 +82,7 @@ std::string ProblemNamesIn(ReplyFields& raft, const std::string& info) {
   return "none";
 }
 
-// Problems of other nodes and shards are left to their own rows.
+// Problems of other members are left to their own rows.
 std::string ProblemIn(ReplyFields& raft, const std::string& info) {
   std::istringstream names(ProblemNamesIn(raft, info));
   std::string text;
@@ -165,6 +166,7 @@ class Survey {
     node.version = InfoField(info.value()[0], "kvorum_version");
     node.commit = NumberIn(raft["commit_index"]);
     node.applied = NumberIn(raft["applied_index"]);
+    node.knows_leader = raft["leader"] != "0";
     node.problem = ProblemIn(raft, info.value()[0]);
     return Status::Ok();
   }
@@ -184,7 +186,8 @@ class Survey {
     std::ranges::sort(shard.nodes, {}, &NodeStatus::id);
     const auto leader = std::ranges::find(shard.nodes, "leader", &NodeStatus::role);
     if (leader == shard.nodes.end()) {
-      shard.problem = "no leader";
+      const bool known = std::ranges::any_of(shard.nodes, &NodeStatus::knows_leader);
+      shard.problem = known ? "the leader did not answer" : "no leader";
       return shard;
     }
     if (group["differs_in"] != "nothing") shard.problem = "differs in " + group["differs_in"];

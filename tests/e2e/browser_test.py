@@ -50,7 +50,7 @@ class StatusPageInABrowser(unittest.TestCase):
         color, texts = self.look(leader, "healthy")
         self.assertEqual(color, "good", texts)
         self.assertRegex(texts["shards"], rf"^0-8191 this shard .* 3 of 3 8192-16383 .* up node {other} 3 of 3$")
-        self.assertRegex(texts["limits"], "Memory maxmemory, refuses writes .* 64 MiB Free disk .* maxclients")
+        self.assertRegex(texts["limits"], "Memory maxmemory, no eviction .* 64 MiB Free disk .* maxclients")
         self.assertIn("1 since startup", texts["errors"])
 
         cluster.kill(follower := leader % 3 + 1)

@@ -60,14 +60,17 @@ class StatusPage(unittest.TestCase):
     def test_the_leader_shows_a_dead_member_and_its_lag(self) -> None:
         cluster = self.enterContext(Cluster(SERVER))
         wait_until(lambda: all("ready for clients" in cluster.log_tail(n, 100) for n in cluster.nodes), "all began")
-        cluster.kill(3)
+        leader = cluster.wait_for_leader()
+        follower = leader % 3 + 1
+        wait_until(lambda: "lag" in status(cluster, leader)["members"][follower - 1], "the follower has answered")
+        cluster.kill(follower)
         with cluster.cluster_client() as client:
             client("SET", "k", "v")
 
         def shown() -> bool:
-            dead = status(cluster, cluster.wait_for_leader())["members"][2]
+            dead = status(cluster, leader)["members"][follower - 1]
             return not dead["connected"] and dead.get("lag", 0) > 0
-        wait_until(shown, "node 3 is behind")
+        wait_until(shown, "the follower is behind")
 
 
 if __name__ == "__main__":

@@ -51,6 +51,19 @@ TEST_P(Counting, CommandsAndLookupsInsideTransactionsAndScriptsCountOnce) {
   EXPECT_EQ(InAllNodes([&](uint64_t id) { return CountersOf(id).keyspace_misses.Get(); }), 1U);
 }
 
+TEST_P(Counting, WritesThatReturnAValueCountTheirLookups) {
+  (void)client.Patiently("SET a 1\nGETSET a 2\nGETDEL none");
+  EXPECT_EQ(CountersOf(here).keyspace_hits.Get(), 1U);
+  EXPECT_EQ(InAllNodes([&](uint64_t id) { return CountersOf(id).keyspace_misses.Get(); }), 1U);
+}
+
+TEST_P(Counting, LatencyLeavesOutTheWaitOfAnEarlierCommand) {
+  client("WAIT 5 400\nGET a");
+  group.Advance(500'000);
+  EXPECT_EQ(StatsOf(here, "get").calls.Get(), 1U);
+  EXPECT_LT(StatsOf(here, "get").us.SumUs(), 100'000U);
+}
+
 TEST_P(Counting, OnlyTheLeaderCountsExpiredKeys) {
   client("SET a 1 PX 10");
   group.Advance(1'000'000);

@@ -41,6 +41,26 @@ TEST_F(Problems, FullMemoryAndDisksLeaveANodeReady) {
   EXPECT_EQ(Of(follower), "ready out_of_memory refusing_writes");
 }
 
+TEST_F(Problems, RefusalsNearTheHardLimitMeanOutOfMemory) {
+  const Client client = At(leader);
+  group.Advance(1'000'000);
+  (void)client.Patiently("CONFIG SET maxmemory-hard 8mb");
+  EXPECT_TRUE(client("SETRANGE huge 9000000 x").starts_with("-OOM"));
+  group.at(leader).node().room().LookAtMachine();
+  EXPECT_EQ(Of(leader), "ready refusing_writes");
+  for (int i = 0; i < 20; ++i) client("SETRANGE " + std::to_string(i) + " 500000 x");
+  group.at(leader).node().room().LookAtMachine();
+  EXPECT_EQ(Of(leader), "ready out_of_memory refusing_writes");
+}
+
+TEST_F(Problems, AVolatilePolicyCanEvictOnlyKeysWithATtl) {
+  const Room& room = group.at(leader).node().room();
+  At(leader)("CONFIG SET maxmemory-policy volatile-lru\nSET k v");
+  EXPECT_FALSE(room.CanEvict());
+  At(leader)("EXPIRE k 100");
+  EXPECT_TRUE(room.CanEvict());
+}
+
 TEST_F(Problems, AFullCacheThatEvictsIsHealthy) {
   const Client client = At(leader);
   client("CONFIG SET maxmemory 1mb maxmemory-policy allkeys-lru");

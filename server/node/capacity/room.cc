@@ -10,6 +10,7 @@
 #include "server/config/limits.h"
 #include "store/command/opcode.h"
 #include "store/entry/exec.h"
+#include "store/keyspace/evictor.h"
 
 namespace kvorum::server {
 
@@ -50,7 +51,7 @@ uint64_t Room::SettingOrOwn(store::Setting setting) const {
 }
 
 MemoryFacts Room::Facts(uint64_t machine_memory) const {
-  return {.used = UsedBytes() + around_.machine().RoundingBytes(),
+  return {.used = AllocatedBytes(),
           .maxmemory = LimitInForce(),
           .maxmemory_hard = SettingOrOwn(store::Setting::kMaxmemoryHard),
           .machine = machine_memory};
@@ -154,6 +155,27 @@ bool Room::OutOfMemory() const {
   return IsAboveMaxmemory() && (policy == 0 || policy == sparing_policy_);
 }
 
+bool Room::CanEvict() const {
+  const auto policy = static_cast<store::EvictionPolicy>(
+      around_.machine().settings().Get(store::Setting::kMaxmemoryPolicy));
+  if (policy < store::EvictionPolicy::kVolatileLru) {
+    return policy != store::EvictionPolicy::kNoeviction;
+  }
+  for (int database = 0; database < store::kDatabases; ++database) {
+    if (around_.machine().ExpiryCount(database) > 0) return true;
+  }
+  return false;
+}
+
+// A write may use only half of what is left, so large values are refused well below the ceiling.
+// One huge command on a node with much room is its client's mistake.
+bool Room::IsAtCeiling() const {
+  const uint64_t hundredth = Ceiling() / 100;
+  const bool refuses =
+      hard_refusal_at_ != 0 && around_.now().boot_us - hard_refusal_at_ < kRefusalShownUs;
+  return AllocatedBytes() >= hundredth * (refuses ? 75 : 99);
+}
+
 void Room::EvictIfFull() {
   store::Machine& machine = around_.machine();
   const int64_t policy = machine.settings().Get(store::Setting::kMaxmemoryPolicy);
@@ -203,6 +225,8 @@ void Room::TellShortOfMemory() {
 // ---- disk ---------------------------------------------------------------------------------------
 
 void Room::LookAtMachine() {
+  const uint64_t refusals = around_.machine().stats().refused_for_memory.Get();
+  if (std::exchange(hard_refusals_, refusals) != refusals) hard_refusal_at_ = around_.now().boot_us;
   // Besides the data, the log, buffers and a snapshot that is being loaded need memory: a quarter
   // of the data's size.
   const uint64_t memory = around_.config().machine_memory;

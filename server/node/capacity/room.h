@@ -27,6 +27,9 @@
 
 namespace kvorum::server {
 
+// For so long after a write was refused for lack of room, the node reports a problem.
+inline constexpr Micros kRefusalShownUs = 10'000'000;
+
 // The node's thread.
 class Room {
  public:
@@ -46,6 +49,14 @@ class Room {
   [[nodiscard]] uint64_t clients_limit() const { return clients_limit_; }
   // script-work-limit in nanoseconds; store::kNoLimit: none.
   [[nodiscard]] uint64_t WorkLimit() const;
+  // Whether the policy has keys to choose from.
+  [[nodiscard]] bool CanEvict() const;
+  // The size of the data as maxmemory-hard counts it.
+  [[nodiscard]] uint64_t AllocatedBytes() const {
+    return UsedBytes() + around_.machine().RoundingBytes();
+  }
+  // The data is so close to maxmemory-hard that ordinary writes get OOM.
+  [[nodiscard]] bool IsAtCeiling() const;
   // The data exceeds maxmemory, and the policy evicts nothing.
   [[nodiscard]] bool OutOfMemory() const;
 
@@ -97,6 +108,8 @@ class Room {
   replica::ProposalId telling_ = 0;            // the newest proposal of TellShortOfMemory
   Micros tell_at_ = 0;                         // not before
   uint64_t most_in_flight_ = store::kNoLimit;  // see OwnEntries::GrowthInFlight
+  uint64_t hard_refusals_ = 0;                 // the store's count
+  Micros hard_refusal_at_ = 0;                 // when it last grew
   uint64_t clients_limit_ = 0;
   bool log_is_full_ = false;  // it has refused the last eviction
   bool waited_for_ = false;   // by writes

@@ -271,7 +271,9 @@ void Replies::NoteEnd(Session& session, uint64_t sequence, std::string_view repl
   if (waited >= kPausedUs && !call.row->Has(store::kFlagAdmin))
     session.delayed |= session.HasWork();
   // The latency of the requests behind a blocking command does not include its wait.
-  if (call.row->Has(store::kFlagBlocking)) session.input_at = now;
+  if (!call.row->Has(store::kFlagBlocking)) return;
+  session.input_at = now;
+  if (call.since == OpenCall::kUntimed && waited > 0) session.calls.Restart(now);
 }
 
 void Replies::RunEpilogue(Session& session, uint64_t sequence, std::string& reply) {

@@ -30,8 +30,10 @@ class Carrier::LogWatcher final : public store::ReplySink {
            origin->start == carrier_.start_;
     if (!own_) return nullptr;
     found_ = carrier_.pending_.find(origin->sequence);
-    resp::Reply* reply = nullptr;
-    if (found_ != carrier_.pending_.end()) {  // otherwise the leader's reply was faster
+    // If the leader's reply was faster, this one is dropped. But the store counts the lookups of a
+    // write only if somebody takes its reply.
+    resp::Reply* reply = &(unread_ = resp::Reply(&unread_bytes_, resp::Protocol::kResp2));
+    if (found_ != carrier_.pending_.end()) {
       Session& session = *found_->second.session;
       const QueuePlace place = found_->second.place;
       carrier_.reads_.RunBefore(session, place, command);
@@ -49,15 +51,16 @@ class Carrier::LogWatcher final : public store::ReplySink {
   void End(uint32_t command) override {
     if (!own_) return;
     carrier_.inner_.Count();
-    if (found_ == carrier_.pending_.end()) return;
     store::Machine& machine = carrier_.around_.machine();
+    machine.reads().ForgetMisses();  // the leader has reported them
+    std::string().swap(unread_bytes_);
+    if (found_ == carrier_.pending_.end()) return;
     const Position position{machine.applied() + 1, command + 1};
     Session& session = *found_->second.session;
     const QueuePlace place = found_->second.place;
     if (!found_->second.answered) carrier_.stats_.count().forwards_from_log.Add();
     carrier_.pending_.erase(std::exchange(found_, carrier_.pending_.end()));
     NoteSeen(session, position);
-    machine.reads().ForgetMisses();  // the leader has reported them
     carrier_.replies_.Executed(session, place, position, /*logged=*/true);
   }
 
@@ -65,6 +68,8 @@ class Carrier::LogWatcher final : public store::ReplySink {
   Carrier& carrier_;
   bool own_ = false;  // the command that is being applied came from this node
   Iterator found_;
+  std::string unread_bytes_;
+  resp::Reply unread_ = resp::Reply::Discard();
 };
 
 Carrier::Carrier(Surroundings& around, Statistics& stats, Replies& replies, Reads& reads,

@@ -39,6 +39,12 @@ class OpenCalls {
   [[nodiscard]] OpenCall& operator[](uint64_t sequence) {
     return sequence - first_ < calls_.size() ? calls_[sequence - first_] : unrecorded_;
   }
+  // The open requests count as if they had arrived now.
+  void Restart(Micros now) {
+    for (OpenCall& call : calls_) {
+      if (call.since != OpenCall::kUntimed) call.since = now;
+    }
+  }
   // The request has its reply. Earlier ones will get none.
   OpenCall End(uint64_t sequence) {
     const uint64_t ended = sequence - first_ + 1;

@@ -119,6 +119,8 @@ void Statistics::CountReply(const OpenCall& call, std::string_view reply, Positi
   const std::string_view code = error ? reply.substr(1, reply.find_first_of(" \r") - 1) : "";
   if (error) CountError(code);
   if (error && reply.substr(1).starts_with(kInDoubt)) count_.indoubt.Add();
+  // A script's error has a position.
+  if (code == "CLUSTERDOWN" && position.index == Index()) count_.park_timeouts.Add();
   if (call.row == nullptr) return;
   CommandStats& stats = Of(*call.row);
   const bool rejected = call.fate == OpenCall::Fate::kRejected ||
@@ -145,7 +147,6 @@ void Statistics::CountError(std::string_view code) {
   const auto* const other = std::prev(std::end(kErrorCodes));
   const auto* const known = std::find(std::begin(kErrorCodes), other, code);
   count_.errors[static_cast<size_t>(known - std::begin(kErrorCodes))].Add();
-  if (code == "CLUSTERDOWN") count_.park_timeouts.Add();
   if (code == "OOM" || code == "MISCONF") no_room_at_ = around_.now().boot_us;
   // A script chooses its own code, which becomes the name of a field in INFO.
   std::string kind(code);
