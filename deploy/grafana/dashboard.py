@@ -34,9 +34,11 @@ def quantile(share: float, name: str, by: str = "") -> str:
 
 
 def of_shards(name: str) -> str:
-    """The best view that any running node has of each shard, whichever nodes are selected."""
-    return (f'max by (job, shard) (kvorum_{name}{{{JOB},shard=~"$shard"}} '
-            f"unless on (job, instance) {HUNG})")
+    """The best view that any running node has of each shard, whichever nodes are selected. A node that
+    missed a split still reports the old shard, so the node that knows the most shards names them."""
+    views = f"kvorum_shard_up{{{JOB}}}"
+    return (f'max by (job, shard) (kvorum_{name}{{{JOB},shard=~"$shard"}} unless on (job, instance) {HUNG} '
+            f"and on (shard) ({views} and on (instance) topk(1, count by (instance) ({views}))))")
 
 
 def each_node(name: str) -> dict[str, str]:
@@ -52,9 +54,9 @@ HIT_RATE = f"{HITS} / ({HITS} + {rate('keyspace_misses_total')} > 0)"
 ERRORS = rate("errors_total", match='code!="MOVED"')
 MEMORY_LIMIT = f"({gauge('maxmemory_bytes')} > 0 or {gauge('maxmemory_hard_bytes')} > 0)"
 # Every node can be out of memory, but only the leader's disk stops writes.
-REFUSES = (f"""{gauge("problem", 'problem="out_of_memory"')} == 1 or """
-           f"""{gauge("problem", 'problem="disk_full"')} == 1 and on (job, instance) """
-           f"{gauge('raft_is_leader')} == 1")
+REFUSES = (f'(kvorum_problem{{{JOB},problem="out_of_memory"}} == 1 or '
+           f'kvorum_problem{{{JOB},problem="disk_full"}} == 1 and on (instance) kvorum_raft_is_leader{{{JOB}}} == 1) '
+           f"unless on (job, instance) ({OTHER_SHARDS} or {HUNG})")
 SERVING = f"min({of_shards('shard_up')}) * (max({REFUSES}) or vector(2)) or vector(0)"
 
 ROWS: dict[str, list[Panel]] = {
@@ -202,7 +204,7 @@ def build() -> models.Dashboard:
         .with_variable(with_all(variable(
             "node", f'label_values(kvorum_node_info{{{JOB},shard=~"$shard"}}, instance)')))
         .annotation(dashboard.AnnotationQuery().name("Elections won").datasource(SOURCE).enable(True)
-                    .icon_color("orange").expr(f"changes({series('raft_elections_won_total')}[30s]) > 0")))
+                    .icon_color("orange").expr(f"changes({series('raft_elections_won_total')}[1m]) > 0")))
     number = 0
     for title, row in ROWS.items():
         board.with_row(dashboard.Row(title).id(number := number + 1))

@@ -7,6 +7,12 @@
 groups:
   - name: kvorum
     rules:
+      # A node that missed a split still reports the old shard. The node that knows the most shards is right.
+      - record: shard:kvorum_superseded
+        expr: >-
+          group by (job, shard) (kvorum_shard_up) unless on (job, shard)
+          (kvorum_shard_up and on (job, instance) topk by (job) (1, count by (job, instance) (kvorum_shard_up)))
+
       - alert: KvorumNodeDown
         # A dead node has no series, so its shard comes from its last ones. If service discovery has
         # dropped the node, only the other members miss it.
@@ -46,7 +52,7 @@ groups:
       - alert: KvorumMajorityLost
         expr: >-
           max by (job, shard) (kvorum_shard_voters_up unless on (job, instance) kvorum_gauges_age_seconds > 5)
-          <= max by (job, shard) (kvorum_shard_voters) / 2
+          <= max by (job, shard) (kvorum_shard_voters) / 2 unless shard:kvorum_superseded
           or max by (job) (up{job="kvorum"}) == 0
         for: 15s
         labels: {severity: critical}
@@ -59,8 +65,9 @@ groups:
 
       - alert: KvorumNoLeader
         expr: >-
-          max by (job, shard) (kvorum_raft_has_leader * on (job, instance) group_left (shard) kvorum_node_info
-          unless on (job, instance) kvorum_gauges_age_seconds > 5) == 0
+          max by (job, shard) (kvorum_raft_has_leader
+          * on (job, instance) group_left (shard) kvorum_node_info{membership=~"voter|joining|leaving"}
+          unless on (job, instance) kvorum_gauges_age_seconds > 5) == 0 unless shard:kvorum_superseded
         for: 15s
         labels: {severity: critical}
         annotations:
@@ -72,7 +79,7 @@ groups:
       - alert: KvorumGroupDown
         expr: >-
           max by (job, shard) (kvorum_shard_up unless on (job, instance) kvorum_gauges_age_seconds > 5) == 0
-          and on (job) max by (job) (kvorum_groups) > 1
+          and on (job) max by (job) (kvorum_groups) > 1 unless shard:kvorum_superseded
         for: 15s
         labels: {severity: critical}
         annotations:
@@ -118,7 +125,7 @@ groups:
         expr: >-
           max by (job, shard) (
           ((kvorum_store_bytes / (kvorum_maxmemory_bytes > 0) and kvorum_eviction_enabled == 0)
-          or kvorum_store_bytes / (kvorum_maxmemory_hard_bytes > 0))
+          or kvorum_store_allocated_bytes / (kvorum_maxmemory_hard_bytes > 0))
           * on (job, instance) group_left (shard) kvorum_node_info) > 0.85
         for: 2m
         labels: {severity: warning}

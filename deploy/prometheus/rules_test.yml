@@ -9,15 +9,16 @@ tests:
     interval: 15s
     input_series:
       - {series: 'up{job="kvorum",instance="a"}', values: '1x90'}
-      - {series: 'kvorum_node_info{job="kvorum",instance="a",shard="0-16383",node_id="1"}', values: '1x90'}
+      - {series: 'kvorum_node_info{job="kvorum",instance="a",shard="0-16383",node_id="1",membership="voter"}', values: '1x90'}
       - {series: 'up{job="kvorum",instance="d"}', values: '1x20 0x90'}
-      - {series: 'kvorum_node_info{job="kvorum",instance="d",shard="0-16383",node_id="4"}', values: '1x20 stale'}
+      - {series: 'kvorum_node_info{job="kvorum",instance="d",shard="0-16383",node_id="4",membership="voter"}', values: '1x20 stale'}
       - {series: 'kvorum_shard_voters{job="kvorum",instance="a",shard="0-16383"}', values: '3x90'}
       - {series: 'kvorum_shard_voters_up{job="kvorum",instance="a",shard="0-16383"}', values: '3x90'}
       - {series: 'kvorum_raft_has_leader{job="kvorum",instance="a"}', values: '1x90'}
       - {series: 'kvorum_shard_up{job="kvorum",instance="a",shard="0-16383"}', values: '1x90'}
       - {series: 'kvorum_store_bytes{job="kvorum",instance="a"}', values: '100x90'}
       - {series: 'kvorum_maxmemory_bytes{job="kvorum",instance="a"}', values: '100x90'}
+      - {series: 'kvorum_store_allocated_bytes{job="kvorum",instance="a"}', values: '101x90'}
       - {series: 'kvorum_maxmemory_hard_bytes{job="kvorum",instance="a"}', values: '125x90'}
       - {series: 'kvorum_eviction_enabled{job="kvorum",instance="a"}', values: '1x90'}
       - {series: 'kvorum_peer_connected{job="kvorum",peer="4",instance="a"}', values: '1x20 0x70'}
@@ -35,9 +36,9 @@ tests:
     interval: 15s
     input_series:
       - {series: 'up{job="kvorum",instance="a"}', values: '1x90'}
-      - {series: 'kvorum_node_info{job="kvorum",instance="a",shard="0-99",node_id="1"}', values: '1x90'}
+      - {series: 'kvorum_node_info{job="kvorum",instance="a",shard="0-99",node_id="1",membership="voter"}', values: '1x90'}
       - {series: 'up{job="kvorum",instance="d"}', values: '1x90'}
-      - {series: 'kvorum_node_info{job="kvorum",instance="d",shard="100-16383",node_id="4"}', values: '1x90'}
+      - {series: 'kvorum_node_info{job="kvorum",instance="d",shard="100-16383",node_id="4",membership="voter"}', values: '1x90'}
       - {series: 'kvorum_shard_voters{job="kvorum",instance="a",shard="0-99"}', values: '3x90'}
       - {series: 'kvorum_shard_voters_up{job="kvorum",instance="a",shard="0-99"}', values: '3x90'}
       - {series: 'kvorum_shard_voters{job="kvorum",instance="d",shard="100-16383"}', values: '3x90'}
@@ -69,6 +70,23 @@ tests:
                 These slots are unavailable, but no data is lost. Start the missing nodes with their data
                 directories.
 
+  - name: a voter that missed a split raises no critical alert
+    interval: 15s
+    input_series:
+      - {series: 'up{job="kvorum",instance="a"}', values: '1x90'}
+      - {series: 'kvorum_groups{job="kvorum",instance="a"}', values: '2x90'}
+      - {series: 'kvorum_shard_up{job="kvorum",instance="a",shard="0-99"}', values: '1x90'}
+      - {series: 'kvorum_shard_up{job="kvorum",instance="a",shard="100-16383"}', values: '1x90'}
+      - {series: 'up{job="kvorum",instance="b"}', values: '1x90'}
+      - {series: 'kvorum_node_info{job="kvorum",instance="b",shard="0-16383",membership="voter"}', values: '1x90'}
+      - {series: 'kvorum_shard_up{job="kvorum",instance="b",shard="0-16383"}', values: '0x90'}
+      - {series: 'kvorum_shard_voters{job="kvorum",instance="b",shard="0-16383"}', values: '6x90'}
+      - {series: 'kvorum_shard_voters_up{job="kvorum",instance="b",shard="0-16383"}', values: '1x90'}
+      - {series: 'kvorum_raft_has_leader{job="kvorum",instance="b"}', values: '0x90'}
+    promql_expr_test:
+      - expr: 'ALERTS{severity="critical"}'
+        eval_time: 8m
+
   - name: all nodes die, and then leave service discovery
     interval: 15s
     input_series:
@@ -91,9 +109,9 @@ tests:
     interval: 15s
     input_series:
       - {series: 'up{job="kvorum",instance="a"}', values: '1x90'}
-      - {series: 'kvorum_node_info{job="kvorum",instance="a",shard="0-16383",node_id="1"}', values: '1x90'}
+      - {series: 'kvorum_node_info{job="kvorum",instance="a",shard="0-16383",node_id="1",membership="voter"}', values: '1x90'}
       - {series: 'up{job="kvorum",instance="b"}', values: '1x20 stale'}
-      - {series: 'kvorum_node_info{job="kvorum",shard="0-16383",node_id="2",instance="b"}', values: '1x20 stale'}
+      - {series: 'kvorum_node_info{job="kvorum",shard="0-16383",node_id="2",instance="b",membership="voter"}', values: '1x20 stale'}
       - {series: 'kvorum_peer_connected{job="kvorum",peer="2",instance="a"}', values: '1x20 0x70'}
     promql_expr_test:
       - expr: 'group by (alertname, node_id) (ALERTS{alertstate="firing"})'
@@ -105,9 +123,9 @@ tests:
     interval: 15s
     input_series:
       - {series: 'up{job="kvorum",instance="a"}', values: '1x90'}
-      - {series: 'kvorum_node_info{job="kvorum",instance="a",shard="0-99",node_id="1"}', values: '1x90'}
+      - {series: 'kvorum_node_info{job="kvorum",instance="a",shard="0-99",node_id="1",membership="voter"}', values: '1x90'}
       - {series: 'up{job="kvorum",instance="b"}', values: '1x90'}
-      - {series: 'kvorum_node_info{job="kvorum",instance="b",shard="0-99",node_id="2"}', values: '1x90'}
+      - {series: 'kvorum_node_info{job="kvorum",instance="b",shard="0-99",node_id="2",membership="voter"}', values: '1x90'}
       - {series: 'kvorum_peer_connected{job="kvorum",peer="2",instance="a"}', values: '0x90'}
       - {series: 'kvorum_ready{job="kvorum",instance="a"}', values: '1x90'}
       - {series: 'kvorum_shard_up{job="kvorum",shard="100-16383",instance="a"}', values: '0x90'}
@@ -123,9 +141,9 @@ tests:
     interval: 15s
     input_series:
       - {series: 'up{job="kvorum",instance="a"}', values: '1x90'}
-      - {series: 'kvorum_node_info{job="kvorum",instance="a",shard="0-16383",node_id="1"}', values: '1x90'}
+      - {series: 'kvorum_node_info{job="kvorum",instance="a",shard="0-16383",node_id="1",membership="voter"}', values: '1x90'}
       - {series: 'up{job="kvorum",instance="b"}', values: '1x90'}
-      - {series: 'kvorum_node_info{job="kvorum",instance="b",shard="0-16383",node_id="2"}', values: '1x90'}
+      - {series: 'kvorum_node_info{job="kvorum",instance="b",shard="0-16383",node_id="2",membership="voter"}', values: '1x90'}
       - {series: 'kvorum_gauges_age_seconds{job="kvorum",instance="a"}', values: '0x20 15+15x70'}
       - {series: 'kvorum_raft_has_leader{job="kvorum",instance="a"}', values: '1x90'}
       - {series: 'kvorum_raft_has_leader{job="kvorum",instance="b"}', values: '1x20 0x70'}
@@ -143,7 +161,7 @@ tests:
     interval: 15s
     input_series:
       - {series: 'up{job="kvorum",instance="a"}', values: '1x90'}
-      - {series: 'kvorum_node_info{job="kvorum",instance="a",shard="0-16383",node_id="1"}', values: '1x90'}
+      - {series: 'kvorum_node_info{job="kvorum",instance="a",shard="0-16383",node_id="1",membership="voter"}', values: '1x90'}
       - {series: 'kvorum_gauges_age_seconds{job="kvorum",instance="a"}', values: '0x20 15+15x70'}
     promql_expr_test:
       - expr: 'group by (alertname) (ALERTS{alertstate="firing"})'
@@ -156,7 +174,7 @@ tests:
     interval: 15s
     input_series:
       - {series: 'up{job="kvorum",instance="a"}', values: '1x90'}
-      - {series: 'kvorum_node_info{job="kvorum",instance="a",shard="0-16383",node_id="1"}', values: '1x90'}
+      - {series: 'kvorum_node_info{job="kvorum",instance="a",shard="0-16383",node_id="1",membership="voter"}', values: '1x90'}
       - {series: 'kvorum_store_bytes{job="kvorum",instance="a"}', values: '50x20 90x20 100x50'}
       - {series: 'kvorum_maxmemory_bytes{job="kvorum",instance="a"}', values: '100x90'}
       - {series: 'kvorum_eviction_enabled{job="kvorum",instance="a"}', values: '0x90'}
@@ -181,7 +199,7 @@ tests:
     interval: 1m
     input_series:
       - {series: 'up{job="kvorum",instance="a"}', values: '1x90'}
-      - {series: 'kvorum_node_info{job="kvorum",instance="a",shard="0-16383",node_id="1"}', values: '1x90'}
+      - {series: 'kvorum_node_info{job="kvorum",instance="a",shard="0-16383",node_id="1",membership="voter"}', values: '1x90'}
       - {series: 'kvorum_disk_free_bytes{job="kvorum",instance="a"}', values: '10000-100x90'}
       - {series: 'kvorum_disk_reserved_bytes{job="kvorum",instance="a"}', values: '1500x90'}
       - {series: 'kvorum_problem{job="kvorum",problem="disk_full",instance="a"}', values: '0x85 1x5'}
@@ -202,7 +220,7 @@ tests:
     interval: 15s
     input_series:
       - {series: 'up{job="kvorum",instance="a"}', values: '1x90'}
-      - {series: 'kvorum_node_info{job="kvorum",instance="a",shard="0-16383",node_id="1"}', values: '1x90'}
+      - {series: 'kvorum_node_info{job="kvorum",instance="a",shard="0-16383",node_id="1",membership="voter"}', values: '1x90'}
       - {series: 'kvorum_connected_clients{job="kvorum",instance="a"}', values: '10x20 90x70'}
       - {series: 'kvorum_maxclients{job="kvorum",instance="a"}', values: '100x90'}
       - {series: 'kvorum_connections_rejected_total{job="kvorum",instance="a"}', values: '0x30 1x60'}
@@ -221,7 +239,7 @@ tests:
     interval: 15s
     input_series:
       - {series: 'up{job="kvorum",instance="a"}', values: '1x90'}
-      - {series: 'kvorum_node_info{job="kvorum",instance="a",shard="0-16383",node_id="1"}', values: '1x90'}
+      - {series: 'kvorum_node_info{job="kvorum",instance="a",shard="0-16383",node_id="1",membership="voter"}', values: '1x90'}
       - {series: 'kvorum_indoubt_total{job="kvorum",instance="a"}', values: '3x20 4x70'}
       - {series: 'kvorum_park_timeouts_total{job="kvorum",instance="a"}', values: '0x20 4x70'}
     promql_expr_test:
@@ -239,7 +257,7 @@ tests:
     interval: 15s
     input_series:
       - {series: 'up{job="kvorum",instance="a"}', values: '1x90'}
-      - {series: 'kvorum_node_info{job="kvorum",instance="a",shard="0-16383",node_id="1"}', values: '1x90'}
+      - {series: 'kvorum_node_info{job="kvorum",instance="a",shard="0-16383",node_id="1",membership="voter"}', values: '1x90'}
       - {series: 'kvorum_raft_is_leader{job="kvorum",instance="a"}', values: '1x90'}
       - {series: 'kvorum_raft_term{job="kvorum",instance="a"}', values: '5x90'}
       - {series: 'kvorum_group_first_slot{job="kvorum",instance="a"}', values: '0x90'}
@@ -261,7 +279,7 @@ tests:
     interval: 15s
     input_series:
       - {series: 'up{job="kvorum",instance="a"}', values: '1x90'}
-      - {series: 'kvorum_node_info{job="kvorum",instance="a",shard="0-16383",node_id="1"}', values: '1x90'}
+      - {series: 'kvorum_node_info{job="kvorum",instance="a",shard="0-16383",node_id="1",membership="voter"}', values: '1x90'}
       - {series: 'kvorum_state_divergences_total{job="kvorum",instance="a"}', values: '0x20 1x70'}
       - {series: 'kvorum_raft_matches_lost_total{job="kvorum",instance="a"}', values: '0x20 1x70'}
       - {series: 'kvorum_acknowledged_lost{job="kvorum",instance="a"}', values: '0x20 1x70'}
@@ -279,7 +297,7 @@ tests:
     interval: 15s
     input_series:
       - {series: 'up{job="kvorum",instance="a"}', values: '1x90'}
-      - {series: 'kvorum_node_info{job="kvorum",instance="a",shard="0-16383",node_id="1"}', values: '1x90'}
+      - {series: 'kvorum_node_info{job="kvorum",instance="a",shard="0-16383",node_id="1",membership="voter"}', values: '1x90'}
       - {series: 'kvorum_peer_connected{job="kvorum",peer="2",instance="a"}', values: '1x90'}
       - {series: 'kvorum_peer_lag_entries{job="kvorum",peer="2",instance="a"}', values: '9000x20 20000x70'}
       - {series: 'kvorum_peer_lag_seconds{job="kvorum",peer="2",instance="a"}', values: '0x90'}
@@ -304,7 +322,7 @@ tests:
     interval: 15s
     input_series:
       - {series: 'up{job="kvorum",instance="a"}', values: '1x90'}
-      - {series: 'kvorum_node_info{job="kvorum",instance="a",shard="0-16383",node_id="1"}', values: '1x90'}
+      - {series: 'kvorum_node_info{job="kvorum",instance="a",shard="0-16383",node_id="1",membership="voter"}', values: '1x90'}
       - {series: 'kvorum_wal_fsync_latency_seconds_bucket{job="kvorum",le="0.2",instance="a"}', values: '0x90'}
       - {series: 'kvorum_wal_fsync_latency_seconds_bucket{job="kvorum",le="1",instance="a"}', values: '0+10x90'}
       - {series: 'kvorum_wal_fsync_latency_seconds_bucket{job="kvorum",le="+Inf",instance="a"}', values: '0+10x90'}
@@ -326,7 +344,7 @@ tests:
     interval: 15s
     input_series:
       - {series: 'up{job="kvorum",instance="a"}', values: '1x90'}
-      - {series: 'kvorum_node_info{job="kvorum",instance="a",shard="0-16383",node_id="1"}', values: '1x90'}
+      - {series: 'kvorum_node_info{job="kvorum",instance="a",shard="0-16383",node_id="1",membership="voter"}', values: '1x90'}
       - {series: 'kvorum_snapshot_failures_total{job="kvorum",instance="a"}', values: '0x20 1x70'}
       - {series: 'kvorum_wal_bytes{job="kvorum",instance="a"}', values: '1000x20 5000000000x70'}
       - {series: 'process_start_time_seconds{job="kvorum",instance="a"}', values: '1x20 2+1x70'}
@@ -344,7 +362,7 @@ tests:
     interval: 15s
     input_series:
       - {series: 'up{job="kvorum",instance="a"}', values: '1x90'}
-      - {series: 'kvorum_node_info{job="kvorum",instance="a",shard="0-16383",node_id="1"}', values: '1x90'}
+      - {series: 'kvorum_node_info{job="kvorum",instance="a",shard="0-16383",node_id="1",membership="voter"}', values: '1x90'}
       - {series: 'kvorum_clock_offset_seconds{job="kvorum",instance="a"}', values: '0.002x20 -90x70'}
       - {series: 'kvorum_leases_dropped_total{job="kvorum",instance="a"}', values: '0x50 1x40'}
       - {series: 'kvorum_tls_certificate_expiry_seconds{job="kvorum",instance="a"}', values: '605100-15x90'}
@@ -364,7 +382,7 @@ tests:
     interval: 1m
     input_series:
       - {series: 'up{job="kvorum",instance="a"}', values: '1x90'}
-      - {series: 'kvorum_node_info{job="kvorum",instance="a",shard="0-16383",node_id="1"}', values: '1x90'}
+      - {series: 'kvorum_node_info{job="kvorum",instance="a",shard="0-16383",node_id="1",membership="voter"}', values: '1x90'}
       - {series: 'kvorum_archive_trouble{job="kvorum",instance="a"}', values: '0x4 1x30'}
       - {series: 'kvorum_archive_gaps{job="kvorum",instance="a"}', values: '0x4 1x30'}
       - {series: 'kvorum_expiry_held{job="kvorum",instance="a"}', values: '0x4 1x30'}

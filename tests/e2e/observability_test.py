@@ -21,7 +21,7 @@ BIN = None
 SCRAPES = 4  # of each node before the queries; a rate needs two
 # These panels are empty while all is well, or without an archive and TLS.
 MAY_BE_EMPTY = {"Problems", "Archive lag", "Recovery window", "Certificate validity"}
-NAME = re.compile(r"\b(?:kvorum|process)_[a-z0-9_]+\b")
+NAME = re.compile(r"(?<!:)\b(?:kvorum|process)_[a-z0-9_]+\b")
 
 
 class Load(threading.Thread):
@@ -141,7 +141,7 @@ class ObservabilityTest(unittest.TestCase):
         for rule in rules:
             self.prometheus.query(rule["query"])
             self.assertEqual(rule["health"], "ok", rule)
-            if rule["name"] not in SAY_HOW_FAST_THE_MACHINE_IS:
+            if rule["type"] == "alerting" and rule["name"] not in SAY_HOW_FAST_THE_MACHINE_IS:
                 self.assertEqual(rule["alerts"], [], rule["name"])
 
     def test_whatever_is_asked_for_exists(self):
