@@ -79,13 +79,18 @@ class Session:
             requests.append(request)
         return requests
 
+    def may_close(self, node, process):
+        """Only a node that was killed or cut off may close a connection."""
+        since_start = self.cluster.log_tail(node, 1000).rpartition(", pid ")[2]
+        return process in self.run.nemesis.killed or "disconnecting clients" in since_start
+
     def send(self, client, requests, node, process):
         """Returns whether to keep the connection."""
         self.run.requests.extend(requests)
         try:
             exchange(client, requests)
         except (ReplyMismatch, OSError) as error:
-            if not isinstance(error, ReplyMismatch | TimeoutError) and process in self.run.nemesis.killed:
+            if not isinstance(error, ReplyMismatch | TimeoutError) and self.may_close(node, process):
                 return False
             self.run.report.add("\n  ".join([f"node {node}: {error!r}", *map(str, requests)]))
             return False
