@@ -29,11 +29,11 @@ PARTITION_LIMIT_S = PARK_TIMEOUT_S + 2
 NO_REFRESH_AFTER_CLOSE = {
     # Their reconnect succeeds, and CLUSTERDOWN does not make them reload the slot map.
     *((library, "cluster") for library in ("glide", "go-redis", "lettuce", "spring")),
-    # It reloads the slot map only after two connection failures in a row.
+    # The library reloads the slot map only after two connection failures in a row.
     ("jedis", "cluster"),
-    # It reloads the slot map only after 5 s of failed attempts to reconnect.
+    # The library reloads the slot map only after 5 s of failed attempts to reconnect.
     ("node-redis", "cluster"),
-    # It reloads it only if reconnecting takes more than an instant.
+    # The library reloads the slot map only if reconnecting takes more than an instant.
     ("node-redis-tuned", "cluster"),
     # These reload it on a timer, and Jedis may ask the partitioned node.
     *((f"{library}-tuned", "cluster") for library in ("go-redis", "jedis", "lettuce", "spring")),
@@ -41,7 +41,7 @@ NO_REFRESH_AFTER_CLOSE = {
 
 
 def faults(event, client, outcome):
-    """What Kvorum must not do to this client."""
+    """The damage that Kvorum must not do to this client."""
     if outcome.lost:
         yield "an acknowledged write is lost"
     if outcome.late:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What failover.py does to a system. Each event begins with node 1 as the leader, and undoes its fault."""
+"""The faults that failover.py injects. Each event begins with node 1 as the leader, and undoes its fault."""
 import contextlib
 import time
 

@@ -27,7 +27,7 @@ KEY, MISSING = (key_in(SLOTS // 2, SLOTS - 1, prefix) for prefix in ("key", "mis
 
 
 class Seen:
-    """What one client has seen."""
+    """The results that one client has seen."""
 
     def __init__(self):
         self.requests = self.errors = self.hits = self.lookups = 0

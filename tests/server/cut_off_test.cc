@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a node without a leader does with its clients, and what nodes say about each other
+// The clients of a node without a leader, and the nodes' reports about each other
 // (server/node/cluster/leader_watch.h, liveness.h).
 #include <gtest/gtest.h>
 #include <string>

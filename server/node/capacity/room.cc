@@ -168,7 +168,7 @@ bool Room::CanEvict() const {
 }
 
 // A write may use only half of what is left, so large values are refused well below the ceiling.
-// One huge command on a node with much room is its client's mistake.
+// A single huge command on a node with much free memory is its client's mistake.
 bool Room::IsAtCeiling() const {
   const uint64_t hundredth = Ceiling() / 100;
   const bool refuses =

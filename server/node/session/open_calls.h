@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the statistics need to know of a client's requests, from their arrival until their reply.
+// Statistics data for a client's requests, kept from their arrival until their reply.
 // Requests keep their sequence through retries and forwarding, so each is counted once.
 #pragma once
 
