@@ -13,7 +13,20 @@ inline constexpr size_t kMostLengthDigits = 9;
 
 // Removes "<kind><length>\r\n" from the front. False: the line is unfinished, unusual or wrong.
 inline bool TakeLengthLine(std::string_view& in, char kind, size_t& length) {
-  if (in.empty() || in[0] != kind) return false;
+  if (in.size() < 4 || in[0] != kind) return false;
+  // Most lengths have one or two digits.
+  const size_t first = static_cast<unsigned char>(in[1]) - size_t{'0'};
+  if (first <= 9 && in.substr(2, 2) == "\r\n") {
+    length = first;
+    in.remove_prefix(4);
+    return true;
+  }
+  const size_t second = static_cast<unsigned char>(in[2]) - size_t{'0'};
+  if (first - 1 <= 8 && second <= 9 && in.size() > 4 && in.substr(3, 2) == "\r\n") {
+    length = first * 10 + second;
+    in.remove_prefix(5);
+    return true;
+  }
   length = 0;
   size_t at = 1;
   for (; at <= kMostLengthDigits && at < in.size() && in[at] >= '0' && in[at] <= '9'; ++at) {

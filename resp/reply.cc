@@ -23,8 +23,13 @@ void Reply::ReplaceByError(bool executed) {
 void Reply::Header(char type, int64_t value) {
   char line[1 + kIntegerChars + 2];
   line[0] = type;
-  const std::string_view digits = FormatInteger(value, line + 1);
-  const size_t size = 1 + digits.size();
+  size_t size = 1;
+  if (value >= 0 && value < 100) {
+    if (value >= 10) line[size++] = static_cast<char>('0' + value / 10);
+    line[size++] = static_cast<char>('0' + value % 10);
+  } else {
+    size += FormatInteger(value, line + 1).size();
+  }
   line[size] = '\r';
   line[size + 1] = '\n';
   out_->append(line, size + 2);
@@ -58,7 +63,9 @@ void Reply::Bulk(std::string_view bytes) {
   Header('$', static_cast<int64_t>(bytes.size()));
   if (bytes.size() >= kLongBulkBytes) out_->reserve(out_->size() + bytes.size() + kLongBulkBytes);
   out_->append(bytes);
-  out_->append(kEnd);
+  // Unlike append, these two are inlined.
+  out_->push_back('\r');
+  out_->push_back('\n');
 }
 
 void Reply::BulkInteger(int64_t value) {
