@@ -48,19 +48,13 @@ const Record* Database::Find(KeyPlace place) const {
 
 void Database::Prefetch(std::span<const std::string_view> keys) const {
   if (slots_ == nullptr) return;
-  struct Target {
-    const SlotTable* table;
-    uint64_t hash;
-  };
-  std::array<Target, kPrefetchKeys> targets;
-  const size_t count = std::min(keys.size(), targets.size());
+  std::array<SlotTable::Probe, kPrefetchKeys> probes;
+  const size_t count = std::min(keys.size(), probes.size());
   for (size_t i = 0; i < count; ++i) {
-    targets[i] = {&(*slots_)[SlotOf(keys[i])], shared_.key_hash(keys[i])};
-    PrefetchLine(targets[i].table);
+    probes[i] = {&(*slots_)[SlotOf(keys[i])], shared_.key_hash(keys[i]), nullptr};
+    PrefetchLine(probes[i].table);
   }
-  for (unsigned step = 0; step < SlotTable::kPrefetchSteps; ++step) {
-    for (size_t i = 0; i < count; ++i) targets[i].table->Prefetch(targets[i].hash, step);
-  }
+  SlotTable::Prefetch({probes.data(), count});
 }
 
 void Database::PrefetchPages(Position position, size_t pages) const {

@@ -93,24 +93,36 @@ Record** SlotTable::Find(std::string_view key, uint64_t hash) const {
   return nullptr;
 }
 
-void SlotTable::Prefetch(uint64_t hash, unsigned step) const {
-  if (root_ == 0) return;
-  if (step == 0) {  // the only page, or the directory
-    PrefetchLine(reinterpret_cast<const void*>(root_ & ~uintptr_t{1}));
-  } else if (step == 1) {
-    if (!has_directory()) return;
-    const Page* const& entry = directory()->pages()[hash >> (64 - directory()->depth)];
-    PrefetchLine(static_cast<const void*>(&entry));
-  } else if (step == 2) {
-    PrefetchLine(PageOf(hash));
-  } else {
-    const Page* const page = PageOf(hash);
-    const auto* const first = page->fingerprints();
+void SlotTable::Prefetch(std::span<Probe> probes) {
+  size_t count = 0;
+  bool any_directory = false;
+  for (const Probe& probe : probes) {
+    if (probe.table->root_ == 0) continue;
+    // The only page, or the directory.
+    PrefetchLine(reinterpret_cast<const void*>(probe.table->root_ & ~uintptr_t{1}));
+    any_directory |= probe.table->has_directory();
+    probes[count++] = probe;
+  }
+  probes = probes.first(count);
+  if (any_directory) {
+    for (const Probe& probe : probes) {
+      if (!probe.table->has_directory()) continue;
+      Directory* const directory = probe.table->directory();
+      PrefetchLine(
+          static_cast<const void*>(&directory->pages()[probe.hash >> (64 - directory->depth)]));
+    }
+    for (const Probe& probe : probes) PrefetchLine(probe.table->PageOf(probe.hash));
+  }
+  for (Probe& probe : probes) {
+    const Page* const page = probe.table->PageOf(probe.hash);
+    const uint8_t* const first = page->fingerprints();
     const auto* const hit =
-        static_cast<const uint8_t*>(std::memchr(first, Fingerprint(hash), page->count));
-    if (hit == nullptr) return;
-    Record* const& place = page->records()[hit - first];
-    step == 3 ? PrefetchLine(static_cast<const void*>(&place)) : place->Prefetch();
+        static_cast<const uint8_t*>(std::memchr(first, Fingerprint(probe.hash), page->count));
+    probe.place = hit == nullptr ? nullptr : &page->records()[hit - first];
+    if (hit != nullptr) PrefetchLine(static_cast<const void*>(probe.place));
+  }
+  for (const Probe& probe : probes) {
+    if (probe.place != nullptr) (*probe.place)->Prefetch();
   }
 }
 

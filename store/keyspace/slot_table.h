@@ -29,6 +29,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <string_view>
 
 #include "store/keyspace/limits.h"
@@ -70,11 +71,14 @@ class SlotTable {
     }
     return nullptr;
   }
-  // Asks the processor to fetch the memory that Find will read, without waiting. Each step needs
-  // the memory of the step before. So take several keys through step 0, then through step 1, and so
-  // on.
-  static constexpr unsigned kPrefetchSteps = 5;
-  void Prefetch(uint64_t hash, unsigned step) const;
+  struct Probe {
+    const SlotTable* table;
+    uint64_t hash;
+    Record* const* place;  // for Prefetch's own use
+  };
+  // Asks the processor to fetch the memory that Find will read. Each step needs the memory of the
+  // step before, so all probes go through one step before the next. It overwrites them.
+  static void Prefetch(std::span<Probe> probes);
   // The key must not be there. kSorted: many keys come in hash order (a load). The directory grows
   // with the number of records, so for the first pages it is always too shallow, and pages that are
   // not touched again would stay large. With kSorted they are split when the directory doubles.
