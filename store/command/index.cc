@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "store/command/index.h"
 
+#include <atomic>
 #include <cstdlib>
 #include <string>
 
@@ -89,10 +90,16 @@ void CommandIndex::AddLogOnly(std::span<const CommandRow> rows) {
   for (const CommandRow& row : rows) AddRow(row);
 }
 
+// Pipelines repeat a command, and the steps of a transaction are looked up several times.
 const CommandRow* CommandIndex::Find(std::string_view name) const {
+  const std::atomic_ref last_found(last_found_);
+  const CommandRow* const last = last_found.load(std::memory_order_relaxed);
+  if (last != nullptr && resp::EqualsIgnoreCase(name, last->name)) return last;
   if (name.size() > kMaxCommandNameBytes) return nullptr;
   const auto found = by_name_.find(name);
-  return found == by_name_.end() ? nullptr : found->second;
+  if (found == by_name_.end()) return nullptr;
+  last_found.store(found->second, std::memory_order_relaxed);
+  return found->second;
 }
 
 const CommandRow* CommandIndex::FindSubcommand(const CommandRow& container, std::string_view word) {

@@ -21,8 +21,8 @@ void ReplyUnknownCommand(Argv argv, resp::Reply& reply);
 void ReplyUnknownSubcommand(const CommandRow& container, std::string_view word, resp::Reply& reply);
 void ReplyWrongArity(const CommandRow& row, resp::Reply& reply);
 
-// Finds rows by name. It is built once at the start and only read afterwards, so any thread may use
-// it. The rows live in constexpr tables.
+// Finds rows by name. It is built once at the start, and then any thread may use it. The rows live
+// in constexpr tables.
 class CommandIndex {
  public:
   // A name that is there already is a broken invariant.
@@ -59,6 +59,7 @@ class CommandIndex {
   std::vector<const CommandRow*> rows_;
   std::vector<const CommandRow*> by_opcode_;
   absl::flat_hash_map<std::string_view, const CommandRow*, AnyCaseHash, AnyCaseEqual> by_name_;
+  mutable const CommandRow* last_found_ = nullptr;  // accessed atomically
 };
 
 }  // namespace kvorum::store

@@ -135,6 +135,7 @@ const CommandRow* AdminStepRow(Argv argv) {
   if (argv.size() < 2) return nullptr;
   for (const std::span<const CommandRow> family : {FeatureCommands(), UserCommands()}) {
     for (const CommandRow& row : family) {
+      if (row.name.size() != argv[0].size() + 1 + argv[1].size()) continue;
       if (row.Has(kFlagAdmin) && resp::EqualsIgnoreCase(argv[1], row.ShortName()) &&
           resp::EqualsIgnoreCase(argv[0], row.name.substr(0, row.name.find('|'))) &&
           CheckArity(row, argv.size()))
@@ -194,6 +195,7 @@ bool DecodeStep(std::string_view bytes, uint8_t& database, std::vector<std::stri
   database = reader.U8();
   const uint64_t count = reader.Varint();
   argv.clear();
+  argv.reserve(std::min<uint64_t>(count, reader.remaining()));
   for (uint64_t i = 0; i < count && reader.ok(); ++i) argv.push_back(reader.String());
   return reader.Done() && !argv.empty() && database < kDatabases;
 }
