@@ -150,7 +150,7 @@ void Info(LocalCall& call) {
   const raft::Core& core = call.node.member().core();
   // An ordinary election is no failure, because commands only wait.
   const bool ok = call.node.leader_watch().NamedLeader() != NodeId() &&
-                  !Diagnose(call.node).Has(Problem::kRetired);
+                  call.node.neighbours().Retired().empty();
   const std::vector<Shard> shards = ShardsOf(call);
   size_t slots = 0;
   size_t failing = 0;

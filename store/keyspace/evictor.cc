@@ -10,7 +10,6 @@ namespace {
 
 constexpr size_t kNewcomersShare = 10;  // a tenth of the memory
 
-bool NeedsDeadline(EvictionPolicy policy) { return policy >= EvictionPolicy::kVolatileLru; }
 bool IsRandom(EvictionPolicy policy) {
   return policy == EvictionPolicy::kAllkeysRandom || policy == EvictionPolicy::kVolatileRandom;
 }

@@ -40,6 +40,9 @@ enum class EvictionPolicy : uint8_t {
   kVolatileTtl,
 };
 
+// Whether the policy evicts only keys with a TTL.
+inline bool NeedsDeadline(EvictionPolicy policy) { return policy >= EvictionPolicy::kVolatileLru; }
+
 class Evictor {
  public:
   // How many records are compared for one victim, and how many one call may pass.

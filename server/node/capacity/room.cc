@@ -158,9 +158,7 @@ bool Room::OutOfMemory() const {
 bool Room::CanEvict() const {
   const auto policy = static_cast<store::EvictionPolicy>(
       around_.machine().settings().Get(store::Setting::kMaxmemoryPolicy));
-  if (policy < store::EvictionPolicy::kVolatileLru) {
-    return policy != store::EvictionPolicy::kNoeviction;
-  }
+  if (!store::NeedsDeadline(policy)) return policy != store::EvictionPolicy::kNoeviction;
   for (int database = 0; database < store::kDatabases; ++database) {
     if (around_.machine().ExpiryCount(database) > 0) return true;
   }
