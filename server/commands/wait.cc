@@ -7,6 +7,7 @@
 
 #include "server/commands/families.h"
 #include "server/commands/local_call.h"
+#include "server/config/limits.h"
 #include "server/node/cluster/leader_watch.h"
 #include "server/node/cluster/neighbours.h"
 #include "server/node/execute/wait_list.h"
@@ -24,7 +25,7 @@ std::optional<Micros> DeadlineArgument(LocalCall& call, size_t at) {
     return std::nullopt;
   }
   const Micros now = call.node.now().boot_us;
-  if (*timeout_ms > (std::numeric_limits<Micros>::max() - now) / 1000) {
+  if (*timeout_ms > (std::numeric_limits<Micros>::max() - now - kBlockingGraceUs) / 1000) {
     call.reply.Error("ERR timeout is out of range");
     return std::nullopt;
   }
@@ -63,14 +64,9 @@ void AskLeader(LocalCall& call, Micros deadline) {
 }
 
 void WaitFor(LocalCall& call, size_t wanted, Micros deadline, bool array) {
-  // The deadline stays the same while one leader after the other is asked.
   Session& session = call.session;
-  if (session.asked_sequence == call.sequence) {
-    deadline = session.asked_for;
-  } else {
-    session.asked_sequence = call.sequence;
-    session.asked_for = deadline;
-  }
+  if (session.wait.sequence != call.sequence) session.wait = {call.sequence, deadline};
+  deadline = session.wait.deadline;
   const raft::Core& core = call.node.member().core();
   const size_t have = FollowersAt(core, session.last_write);
   const bool expired = deadline != 0 && call.node.now().boot_us >= deadline;

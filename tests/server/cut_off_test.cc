@@ -163,6 +163,24 @@ TEST_F(CutOff, AFollowerThatTheLeaderDoesNotHearLetsItsClientsGoButHasNotFailed)
   EXPECT_EQ(At(follower).Patiently("SET k v\nGET k"), "+OK\r\n$1\r\nv\r\n");
 }
 
+TEST_F(CutOff, TimeoutsHoldAtAFollowerThatTheLeaderDoesNotHear) {
+  const Client reader = At(follower);
+  const Client waiter = At(follower);
+  const Client disk_waiter = At(follower);
+  group.Lose(NodeId(follower), NodeId(leader));
+  EXPECT_EQ(reader("XREAD BLOCK 100 STREAMS stream $\nPING"), "");
+  EXPECT_EQ(waiter("WAIT 2 100\nPING") + disk_waiter("WAITAOF 1 2 100"), "");
+  group.Advance(450'000);
+  EXPECT_EQ(waiter.Heard(), ":1\r\n+PONG\r\n");
+  EXPECT_EQ(disk_waiter.Heard(), "*2\r\n:1\r\n:1\r\n");
+  group.Advance(650'000);
+  EXPECT_EQ(reader.Heard(), down + "+PONG\r\n");
+  group.Heal();
+  group.Advance(500'000);
+  EXPECT_EQ(waiter.Patiently("INCR n"), ":1\r\n");
+  EXPECT_EQ(reader.Patiently("GET n"), "$1\r\n1\r\n");
+}
+
 TEST_F(CutOff, ANodeThatReturnsKeepsItsNewClients) {
   Isolate(follower, 10'000'000);
   group.Heal();

@@ -359,6 +359,7 @@ void BlockedClients::DecideAnew(Session& session) {
 void BlockedClients::GiveUp(Session& session) {
   if (!IsTrying(*session.blocked)) return Finish(session, Error(kClusterDown));
   session.blocked->given_up = true;
+  replies_.RetryReads(session);  // XREAD may be waiting for a read index
   sessions_.MarkDirty(session);
 }
 

@@ -115,6 +115,9 @@ void Carrier::Carry(Session& session, const Request& request, const store::Comma
   pending.leader = leader;
   pending.term = to.term;
   pending.at = around_.member().answer_clock().At(around_.now().boot_us);
+  if (pending.blocking && session.wait.sequence == request.sequence && session.wait.deadline != 0) {
+    deadlines_[sequence] = session.wait.deadline + kBlockingGraceUs;
+  }
   outgoing_[leader].sequences.push_back(sequence);
 }
 
@@ -253,7 +256,18 @@ void Carrier::LeftGroup() {
          [](const Pending& pending) { return !pending.write || pending.answered; });
 }
 
+void Carrier::ExpireWaits() {
+  std::erase_if(deadlines_, [this](const auto& deadline) {
+    const Iterator it = pending_.find(deadline.first);
+    if (it == pending_.end()) return true;
+    if (around_.now().boot_us < deadline.second) return false;
+    GiveBack(it);
+    return true;
+  });
+}
+
 void Carrier::Expire(Micros timeout) {
+  ExpireWaits();
   const Micros now = around_.member().answer_clock().Now();
   const auto expires = [&](const Pending& pending) {
     return MayExpire(pending) && now - pending.at >= timeout;
@@ -287,12 +301,14 @@ void Carrier::FindCommitted() {
 }
 
 Micros Carrier::NextExpiry(Micros timeout) const {
+  Micros next = std::numeric_limits<Micros>::max();
+  for (const auto& [sequence, deadline] : deadlines_) next = std::min(next, deadline);
   for (const auto& [sequence, pending] : pending_) {
     if (MayExpire(pending)) {
-      return around_.member().answer_clock().WakeFor(pending.at + timeout);
+      return std::min(next, around_.member().answer_clock().WakeFor(pending.at + timeout));
     }
   }
-  return std::numeric_limits<Micros>::max();
+  return next;
 }
 
 // Tells the leader that the client is gone. Without a link the leader forgets clients that have no

@@ -70,7 +70,8 @@ class Carrier {
   // This node has founded a group. Its log no longer tells what becomes of pending writes, but
   // their leader may still answer.
   void LeftGroup();
-  // Ends commands that have waited too long for their outcome.
+  // Ends commands that have waited too long for their outcome. A WAIT whose own timeout has passed
+  // is decided anew, and so answered by this node.
   void Expire(Micros timeout);
   // The boot time at which to call Expire again.
   [[nodiscard]] Micros NextExpiry(Micros timeout) const;
@@ -111,6 +112,7 @@ class Carrier {
   [[nodiscard]] static bool MayExpire(const Pending& pending) {
     return !pending.blocking && !pending.committed;
   }
+  void ExpireWaits();
   void FindCommitted();
   void OnRefusal(Iterator it, Position position);
   // Gives unanswered writes this outcome. Reads have no effect, so they can always be decided anew.
@@ -138,9 +140,10 @@ class Carrier {
   uint64_t last_sequence_ = 0;
   Term refused_term_;
   raft::Proposed slots_at_;
-  Index looked_to_;                      // FindCommitted has looked at the entries up to here
-  Index answered_to_;                    // the newest entry for which a leader has sent a reply
-  std::map<uint64_t, Pending> pending_;  // by sequence
+  Index looked_to_;                       // FindCommitted has looked at the entries up to here
+  Index answered_to_;                     // the newest entry for which a leader has sent a reply
+  std::map<uint64_t, Pending> pending_;   // by sequence
+  std::map<uint64_t, Micros> deadlines_;  // of forwarded WAITs, by sequence
   std::map<NodeId, Outgoing> outgoing_;
   std::vector<uint64_t> gone_;    // clients; the leader hears of them after their commands
   std::set<NodeId> interrupted_;  // there, commands that may be lost must be repeated first

@@ -201,6 +201,11 @@ struct Session {
   // For a command that runs again until it can be answered: its sequence, and what it waits for.
   uint64_t asked_sequence = 0;
   int64_t asked_for = 0;
+  // The newest WAIT or WAITAOF. Its deadline stays while one leader after the other is asked.
+  struct {
+    uint64_t sequence = 0;
+    Micros deadline = 0;  // 0: none
+  } wait;
   // The last request that has asked for a read point before its rights were judged, and the last
   // one that has got it.
   uint64_t users_asked = 0;
