@@ -50,7 +50,7 @@ inline constexpr size_t kShareReplyBytes = size_t{1} << 20;
 // writes.
 inline constexpr Micros kBatchUs = 2'000;
 
-// A larger request or transaction is refused if the node lacks the memory for its copies.
+// A larger request, transaction or reply is refused if the node lacks the memory for its copies.
 inline constexpr size_t kAlwaysFitsBytes = size_t{4} << 20;
 
 // The size of all commands between MULTI and EXEC together, because they travel as one request.
@@ -70,12 +70,10 @@ inline constexpr size_t kFirstForwards = 32;
 
 // While a link has so many bytes queued, carried commands and their replies wait at the node that
 // sends them. They travel in messages of about kCarriedMessageBytes. While replies wait, the leader
-// executes no more commands for that node.
+// executes no more commands for that node. Replies to writes beyond this size are dropped: the
+// client's node computes them when it applies the entry. This is also the size of a SendWindow.
 inline constexpr size_t kCarriedBytes = size_t{8} << 20;
 inline constexpr size_t kCarriedMessageBytes = size_t{1} << 20;
-// While so many bytes of replies wait for a node, it gets no more replies to writes. It computes
-// them itself when it applies the entry.
-inline constexpr size_t kWaitingReplyBytes = size_t{64} << 20;
 
 // Prefixes that one client can be told of (CLIENT TRACKING ... BCAST). Each is compared with all.
 inline constexpr size_t kTrackedPrefixes = 1024;

@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include <string>
+#include <vector>
 
 #include "server/config/limits.h"
 #include "server/node/forward/carrier.h"
@@ -110,6 +111,25 @@ TEST_F(Carried, CommandsWaitUntilTheLinkTakesThem) {
   follower().Turn();
   group_.Settle();
   EXPECT_EQ(client.received, "+OK\r\n:0\r\n");
+}
+
+TEST_F(Carried, LargeCommandsWaitForTheOutcomeOfEarlierOnes) {
+  const std::string request = Multibulk({"SET", "k", std::string(kCarriedBytes / 2, 'v')});
+  std::vector<TestClient*> clients(5);
+  for (TestClient*& client : clients) client = &Pipeline(request);
+  EXPECT_EQ(follower().node().carrier().pending(), 2U);
+  group_.Advance(200'000);
+  for (const TestClient* client : clients) EXPECT_EQ(client->received, "+OK\r\n");
+}
+
+TEST_F(Carried, ALargeReplyToAWriteIsComputedFromTheLog) {
+  Exchange(group_, leader(), leader().Connect(),
+           "SETRANGE big " + std::to_string(kCarriedBytes - 1) + " x\r\n");
+  TestClient& client = Pipeline("GETDEL big\r\nINCR n\r\n");
+  group_.Advance(200'000);
+  EXPECT_EQ(client.received.size(), kCarriedBytes + 16);
+  EXPECT_TRUE(client.received.ends_with("x\r\n:1\r\n"));
+  EXPECT_LT(leader().largest_reply_message(), 100U);
 }
 
 // A former leader gets no message about closed clients.

@@ -115,6 +115,7 @@ void Carrier::Carry(Session& session, const Request& request, const store::Comma
   pending.leader = leader;
   pending.term = to.term;
   pending.at = around_.member().answer_clock().At(around_.now().boot_us);
+  pending.share = window_.Take(request.bytes());
   if (pending.blocking && session.wait.sequence == request.sequence && session.wait.deadline != 0) {
     deadlines_[sequence] = session.wait.deadline + kBlockingGraceUs;
   }

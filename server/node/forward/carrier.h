@@ -40,6 +40,7 @@
 #include "server/node/context/surroundings.h"
 #include "server/node/execute/reads.h"
 #include "server/node/execute/replies.h"
+#include "server/node/forward/send_window.h"
 #include "server/node/session/session.h"
 #include "store/machine.h"
 
@@ -84,6 +85,8 @@ class Carrier {
     return slots_at_.term == around_.member().core().term() &&
            around_.machine().applied() < slots_at_.index;
   }
+  // Further commands must wait for the outcome of earlier ones.
+  [[nodiscard]] bool IsFull() const { return window_.full(); }
   [[nodiscard]] size_t pending() const { return pending_.size(); }
   [[nodiscard]] uint64_t start() const { return start_; }
 
@@ -98,7 +101,8 @@ class Carrier {
     bool blocking = false;  // the reply may take long (WAIT), so only its own timeout counts
     NodeId leader;
     Term term;
-    Micros at = 0;           // as replica/answer_clock.h shows it
+    Micros at = 0;  // as replica/answer_clock.h shows it
+    SendWindow::Share share;
     bool committed = false;  // its entry is in this node's log and waits to be applied
     bool answered = false;   // by the leader, with these bytes and this position
     std::string bytes;
@@ -140,8 +144,9 @@ class Carrier {
   uint64_t last_sequence_ = 0;
   Term refused_term_;
   raft::Proposed slots_at_;
-  Index looked_to_;                       // FindCommitted has looked at the entries up to here
-  Index answered_to_;                     // the newest entry for which a leader has sent a reply
+  Index looked_to_;    // FindCommitted has looked at the entries up to here
+  Index answered_to_;  // the newest entry for which a leader has sent a reply
+  SendWindow window_;
   std::map<uint64_t, Pending> pending_;   // by sequence
   std::map<uint64_t, Micros> deadlines_;  // of forwarded WAITs, by sequence
   std::map<NodeId, Outgoing> outgoing_;

@@ -123,9 +123,8 @@ Guests::Replies& Guests::RepliesFor(NodeId node, uint64_t start) {
 void Guests::Reply(const Session& session, ForwardedReply reply, bool logged) {
   if (session.closed) return;
   Replies& replies = RepliesFor(session.remote.node, session.remote.start);
-  const bool fits = reply.bytes.size() <= kMaxRequestBytes;
-  if (logged && (!fits || replies.bytes > kWaitingReplyBytes)) return;
-  if (!fits) reply.bytes = "-ERR reply too large\r\n";
+  if (logged && replies.bytes + reply.bytes.size() > kCarriedBytes) return;
+  if (reply.bytes.size() > kMaxRequestBytes) reply.bytes = "-ERR reply too large\r\n";
   replies.bytes += reply.bytes.size();
   replies.replies.push_back(std::move(reply));
 }

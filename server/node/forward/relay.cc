@@ -46,15 +46,20 @@ Verdict Relay::Take(Session& session, const Request& request, const store::Comma
     visits_[id] = {.session = &session, .host = host};
   }
   Visit& visit = visits_.at(id);
-  if (around_.wire().QueuedBytes(host) >= kCarriedBytes)
+  SendWindow& window = windows_[host];
+  if (window.full() || around_.wire().QueuedBytes(host) >= kCarriedBytes)
     return sessions_.Stalled(session, Stall::kPeer);
 
   const auto kind = HasEffect(row) ? RequestQueue::Kind::kWrite : RequestQueue::Kind::kRemoteRead;
   const QueuePlace place = replies_.Add(session, kind, request, &row, to, request.bytes());
   if (TravelsAlone(row)) session.queue.Seal();
-  if (row.timeout != store::Timeout::kNone)
-    session.calls[request.sequence].since = OpenCall::kUntimed;
-  visit.open.push_back({&row, place, {request.argv.begin(), request.argv.end()}});
+  // A command that may block for ever must not keep the window closed.
+  const bool blocks = row.timeout != store::Timeout::kNone;
+  if (blocks) session.calls[request.sequence].since = OpenCall::kUntimed;
+  visit.open.push_back({&row,
+                        place,
+                        {request.argv.begin(), request.argv.end()},
+                        window.Take(blocks ? 0 : request.bytes())});
   ++pending_;
   stats_.count().relayed.Add();
   Outgoing& outgoing = outgoing_[host];

@@ -19,6 +19,7 @@
 #include "server/node/cluster/group_map.h"
 #include "server/node/execute/replies.h"
 #include "server/node/forward/carrier.h"
+#include "server/node/forward/send_window.h"
 #include "server/node/session/sessions.h"
 #include "server/node/session/statistics.h"
 
@@ -56,6 +57,7 @@ class Relay {
     const store::CommandRow* row;
     QueuePlace place;
     std::vector<std::string> argv;
+    SendWindow::Share share;
   };
   struct Visit {
     Session* session = nullptr;
@@ -83,6 +85,7 @@ class Relay {
   const Carrier& carrier_;
   uint64_t last_visit_ = 0;
   size_t pending_ = 0;
+  std::map<NodeId, SendWindow> windows_;
   std::map<uint64_t, Visit> visits_;
   std::map<NodeId, Outgoing> outgoing_;
 };

@@ -84,7 +84,7 @@ enum class Stall : uint8_t {
   kParked,   // no leader
   kRoom,     // the log accepts no more for now, or memory
   kWait,     // WAIT, or server/node/execute/blocked_clients.h
-  kPeer,     // the link back is full of replies
+  kPeer,     // the link to another node, or its SendWindow, is full
   kHeld,     // wrong passwords came from its address
   kOverdue,  // its read met an overdue key, and waits for an entry that removes it
   kPaused,   // CLIENT PAUSE, or a hand-over (server/node/cluster/leader_watch.h)
