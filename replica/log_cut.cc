@@ -12,6 +12,8 @@ constexpr Micros kSnapshotRetryUs = 1'000'000;
 constexpr Micros kFullDiskRetryUs = 10'000'000;
 // The cost of an entry in the log besides its payload.
 constexpr size_t kEntryOverheadBytes = 64;
+// With less than this, snapshots would follow each other and free next to nothing.
+constexpr size_t kLeastLogBytes = size_t{16} << 20;
 
 size_t LogCost(const raft::Log& log) {
   return log.bytes() + kEntryOverheadBytes * (log.last_index() - log.base_index());
@@ -81,9 +83,11 @@ bool LogCut::SomebodyCatchesUp() const {
   });
 }
 
-// With less than this, snapshots would follow each other and free nothing.
+// A snapshot should free much more than keep_log_bytes. A node that is short of memory keeps less.
 size_t LogCut::MostLogBytes() const {
-  return std::max(memory_for_log_, 4 * member_.options.keep_log_bytes);
+  const size_t wanted = 4 * member_.options.keep_log_bytes;
+  if (memory_for_log_ >= wanted) return memory_for_log_;
+  return std::min(wanted, std::max(2 * memory_for_log_, kLeastLogBytes));
 }
 
 bool LogCut::LogIsAtLimit() const { return LogCost(member_.core.log()) >= MostLogBytes(); }
@@ -130,11 +134,12 @@ void LogCut::OnSnapshotWritten(const raft::SnapshotMeta& meta) {
   work_saved_us_ = work_begun_us_;
   const raft::Log& log = member_.core.log();
   Index keep_from = meta.index;
+  const size_t most_kept =
+      disk_room_.is_short() ? 0 : std::min(member_.options.keep_log_bytes, MostLogBytes() / 4);
   size_t kept = 0;
   while (keep_from > log.base_index()) {
     kept += log.At(keep_from).payload.size() + kEntryOverheadBytes;
-    if (kept > (disk_room_.is_short() ? 0 : member_.options.keep_log_bytes) ||
-        keep_from + member_.options.snapshot_log_entries / 4 < meta.index) {
+    if (kept > most_kept || keep_from + member_.options.snapshot_log_entries / 4 < meta.index) {
       break;
     }
     keep_from = keep_from - 1;

@@ -44,10 +44,10 @@ class Reply {
   // How Double writes.
   void SetLongNumbers(LongNumbers form) { long_numbers_ = form; }
 
-  // Limits what is written from now on, until EndLimit.
+  // Limits what is written from now on, until EndLimit. Of two limits, the lower one holds.
   void Limit(size_t bytes) {
     begin_ = size();
-    end_ = begin_ + std::min(bytes, SIZE_MAX - begin_);
+    end_ = std::min(end_, begin_ + std::min(bytes, SIZE_MAX - begin_));
   }
   [[nodiscard]] bool too_large() const { return too_large_; }
   // Treats the reply as too large, whatever its size.

@@ -237,7 +237,7 @@ void Node::BeginTurn(Now time) {
   TellTime(time);
   parts_->batches.BeginTurn();
   parts_->room.BeginTurn();
-  parts_->sessions.memory().SetLimit(parts_->room.clients_limit());
+  parts_->sessions.memory().SetLimit(parts_->room.clients_limit(), parts_->room.available());
   if (parts_->batches.log_has_room()) {
     parts_->room.ClientsGoOn();
     parts_->replies.Resume(Stall::kRoom);

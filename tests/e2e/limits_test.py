@@ -8,6 +8,7 @@ import sys
 import unittest
 
 from kvorum_cluster import Cluster, ReplyError, wait_until
+from kvorum_groups import Groups, key_in
 
 SERVER = None
 DATA_LIMIT = 700 << 20
@@ -147,26 +148,29 @@ class Limits(unittest.TestCase):
                 self.assertGreater(client("DBSIZE"), 0)
             self.assertEqual(len(cluster.running()), 3)
 
-    def test_large_values_and_large_replies_of_transactions_at_a_nearly_full_node(self):
-        value = b"x" * (15 << 20)
-        transaction = [("MULTI",), ("SET", "small", 1), *[("GET", "large")] * 3, ("EXEC",)]
+    def test_large_values_and_large_replies_on_each_route_to_a_nearly_full_shard(self):
+        mib = b"x" * (1 << 20)
+        tag = "{" + key_in(0, 8000) + "}"
+        transaction = [("MULTI",), ("SET", tag + "small", 1), *[("GET", tag + "large")] * 3, ("EXEC",)]
 
-        def send(commands):
-            for _ in range(3):
-                with contextlib.suppress(OSError), cluster.client(leader, timeout=60) as client:
-                    client.pipeline(commands)
+        def send(number, commands):
+            # Beyond maxmemory-clients, some clients are disconnected.
+            with contextlib.suppress(OSError), cluster.client(number, proxy=True, timeout=60) as client:
+                client.pipeline(commands)
 
-        with Cluster(SERVER, options=OPTIONS[2:], data_limit=640 << 20) as cluster, \
-                concurrent.futures.ThreadPoolExecutor(12) as clients:
-            leader = cluster.wait_for_leader()
-            send([("SET", "large", value)])
-            list(clients.map(send, [transaction * 3] * 6))
-            with cluster.client(leader, timeout=60) as client:
-                for number in range(200):
-                    client("SET", number, value[:1 << 20])
-                list(clients.map(send, [[("SET", "large", value)] * 2] * 12))
-                self.assertEqual(client("DBSIZE"), 202)
-            self.assertEqual(len(cluster.running()), 3)
+        with Groups(SERVER, first=2, options=OPTIONS[2:], data_limit=640 << 20) as cluster, \
+                concurrent.futures.ThreadPoolExecutor(24) as clients:
+            leader, other_shard = cluster.settle(2)
+            with cluster.client(leader, proxy=True, timeout=60) as client:
+                client("SET", tag + "large", mib * 15)
+                for number in range(190):
+                    client("SET", f"{tag}{number}", mib[:1_000_000])
+            for number in (leader, leader % 3 + 1, other_shard):
+                list(clients.map(send, [number] * 6, [transaction * 3] * 6))
+                list(clients.map(send, [number] * 12, [[("SET", tag + "large", mib * 15)] * 2] * 12))
+                list(clients.map(send, [number] * 24, [[("SET", tag + "page", mib * 3)] * 2] * 24))
+                self.assertEqual(len(cluster.running()), 6, f"after the clients of node {number}")
+            self.assertEqual(cluster.ask(leader, "STRLEN", tag + "large", proxy=True), 15 << 20)
 
     def test_a_fast_sender_is_not_read_ahead(self):
         self.configure("maxmemory-clients", "4mb")

@@ -90,6 +90,22 @@ TEST_F(MemoryLimits, ARequestWhoseCopiesDoNotFitStaysOutOfTheLog) {
   EXPECT_EQ(node.member().core().log().last_index(), last);
 }
 
+TEST_F(MemoryLimits, AReplyMustFitBesideTheRepliesOfOtherClients) {
+  constexpr std::string_view kEight = "MGET k k k k k k k k";
+  At(leader)("SETRANGE k " + std::to_string(kOneMiB) + " x");
+  Config& config = group.at(leader).node().config();
+  config.machine_memory = 40 * kOneMiB;
+  config.maxmemory_clients = 0;
+  EXPECT_GT(At(leader)(std::string(kEight)).size(), 8 * kOneMiB);
+  for (int i = 0; i < 2; ++i) {
+    const Client stalled = At(leader);
+    stalled.socket.reads = false;
+    stalled(std::string(kEight));
+  }
+  EXPECT_EQ(At(leader)(std::string(kEight)), "-ERR reply too large\r\n");
+  EXPECT_GT(At(leader)("MGET k k k").size(), 3 * kOneMiB);
+}
+
 TEST_F(MemoryLimits, TheWorkLimitHoldsForWritesAndReadsOnEachNode) {
   EXPECT_EQ(At(follower)("CONFIG SET script-work-limit 1"), "+OK\r\n");
   group.Advance(100'000);

@@ -67,9 +67,11 @@ void Room::BeginTurn() {
   MemoryFacts facts = Facts(around_.config().machine_memory);
   around_.machine().SetLocalLimits({Headroom(facts), WorkLimit()});
   // Growth and its copies may use much of the free memory at the same time.
-  const uint64_t share = MemoryBesideData(facts) / 4;
+  const uint64_t free = MemoryBesideData(facts);
+  const uint64_t share = free / 4;
   around_.member().SetMemoryForLog(share);
-  clients_limit_ = ClientsLimit(MemoryBesideData(facts));
+  clients_limit_ = ClientsLimit(free);
+  available_ = free - std::min<uint64_t>(free, around_.member().core().log().bytes());
   // The limits of an entry do not foresee the entries before it. If those could use up the
   // headroom, a bulk load would be refused where it should wait for evictions.
   facts.machine = uses_.SmallestMemory();

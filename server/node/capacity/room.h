@@ -47,6 +47,8 @@ class Room {
   [[nodiscard]] uint64_t Ceiling() const { return MemoryCeiling(Facts(uses_.SmallestMemory())); }
   // maxmemory-clients in bytes, as of this turn; 0: no limit.
   [[nodiscard]] uint64_t clients_limit() const { return clients_limit_; }
+  // The memory that neither the data nor the log uses, as of this turn.
+  [[nodiscard]] uint64_t available() const { return available_; }
   // script-work-limit in nanoseconds; store::kNoLimit: none.
   [[nodiscard]] uint64_t WorkLimit() const;
   // Whether the policy has keys to choose from.
@@ -111,6 +113,7 @@ class Room {
   uint64_t hard_refusals_ = 0;                 // the store's count
   Micros hard_refusal_at_ = 0;                 // when it last grew
   uint64_t clients_limit_ = 0;
+  uint64_t available_ = store::kNoLimit;
   bool log_is_full_ = false;  // it has refused the last eviction
   bool waited_for_ = false;   // by writes
   bool disk_full_ = false;

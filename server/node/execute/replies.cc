@@ -115,6 +115,7 @@ resp::Reply* Replies::BeginReply(Session& session, const Request& request, Queue
   begin_ = buffer_->size();
   if (!wanted && !inspected) return nullptr;
   reply_ = resp::Reply(buffer_, request.protocol);
+  reply_.Limit(sessions_.memory().MostReplyBytes());
   return &reply_;
 }
 
@@ -251,11 +252,12 @@ void Replies::End(Session& session, const Request& request, RequestQueue::Answer
   if (session.blocked != nullptr && blocked_.GoesOnWaiting(session, answer.bytes)) return;
   if (!session.epilogues.empty()) RunEpilogue(session, request.sequence, answer.bytes);
   if (answer.untracked) notifications_.tracking().Distrust(session);
+  NoteEnd(session, request.sequence, answer.bytes, answer.position);
   if (!answer.bytes.empty() && !request.mute && !session.closed && sessions_.TakesReply(session)) {
-    session.output.append(answer.bytes);
+    const bool moves = session.output.empty() && answer.bytes.size() > kKeptBufferBytes;
+    moves ? session.output = std::move(answer.bytes) : session.output += answer.bytes;
   }
   if (answer.untracked) notifications_.tracking().Distrust(session);
-  NoteEnd(session, request.sequence, answer.bytes, answer.position);
   sessions_.EndReply(session, request.sequence, answer.position, answer.logged);
 }
 

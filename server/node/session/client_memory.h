@@ -25,8 +25,16 @@ namespace kvorum::server {
 // The node's thread.
 class ClientMemory {
  public:
-  // 0: no limit.
-  void SetLimit(uint64_t bytes) { limit_ = bytes; }
+  // `limit` 0: none. `available`: the node's memory that neither the data nor the log uses.
+  void SetLimit(uint64_t limit, uint64_t available) {
+    limit_ = limit;
+    available_ = available;
+  }
+  // The largest reply that can be built now. A buffer that doubles briefly needs three times its
+  // size.
+  [[nodiscard]] size_t MostReplyBytes() const {
+    return std::max<uint64_t>((available_ - std::min(available_, total_)) / 3, kAlwaysFitsBytes);
+  }
 
   // Replicas have a backlog with its own limit, and forwarded commands count at their client's
   // node.
@@ -63,6 +71,7 @@ class ClientMemory {
   }
 
   uint64_t limit_ = 0;
+  uint64_t available_ = UINT64_MAX;
   uint64_t total_ = 0;
   uint64_t tolerated_ = 0;  // above the limit, as found by the last ChooseVictims
 };
