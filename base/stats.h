@@ -41,12 +41,12 @@ class Histogram {
   static constexpr size_t kBuckets = 22;
   static constexpr int64_t BoundUs(size_t bucket) { return int64_t{10} << bucket; }
 
-  void Observe(int64_t us) {
+  void Observe(int64_t us, uint64_t times = 1) {
     const uint64_t steps = us <= 10 ? 0 : (static_cast<uint64_t>(us) - 1) / 10;
     size_t bucket = static_cast<size_t>(std::bit_width(steps));
     if (bucket >= kBuckets) bucket = kBuckets - 1;
-    buckets_[bucket].Add();
-    sum_us_.Add(us > 0 ? static_cast<uint64_t>(us) : 0);
+    buckets_[bucket].Add(times);
+    sum_us_.Add(us > 0 ? static_cast<uint64_t>(us) * times : 0);
   }
   // Not cumulative.
   [[nodiscard]] uint64_t CountIn(size_t bucket) const { return buckets_[bucket].Get(); }

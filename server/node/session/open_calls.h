@@ -50,10 +50,12 @@ class OpenCalls {
     const uint64_t ended = sequence - first_ + 1;
     if (ended == 0 || ended > calls_.size()) return {};
     const OpenCall call = calls_[ended - 1];
-    if (ended == calls_.size() || ended > std::max(calls_.size() / 2, kKeptQueueItems)) {
+    if (ended == calls_.size()) {
+      calls_.clear();
+      if (calls_.capacity() > kKeptQueueItems) calls_.shrink_to_fit();
+    } else if (ended > std::max(calls_.size() / 2, kKeptQueueItems)) {
       calls_.erase(calls_.begin(), calls_.begin() + static_cast<ptrdiff_t>(ended));
       first_ += ended;
-      if (calls_.empty() && calls_.capacity() > kKeptQueueItems) calls_.shrink_to_fit();
     }
     return call;
   }

@@ -70,8 +70,8 @@ void Statistics::CountCalls(const store::CommandRow& row, uint64_t calls) {
   Of(row).calls.Add(calls);
   count_.commands.Add(calls);
   // Scripts and transactions count by the commands inside.
-  if (row.route == store::Route::kLocal || store::IsScript(row)) return;
-  (row.route == store::Route::kRead ? count_.reads : count_.writes).Add(calls);
+  if (row.route == store::Route::kRead) count_.reads.Add(calls);
+  if (row.route == store::Route::kWrite && !store::IsScript(row)) count_.writes.Add(calls);
 }
 
 void Statistics::CountInner(const store::CommandRow& row, uint64_t calls, Micros us,
@@ -115,30 +115,44 @@ void Statistics::Sample() {
 void Statistics::CountReply(const OpenCall& call, std::string_view reply, Position position) {
   if (call.fate == OpenCall::Fate::kAbandoned) return count_.abandoned.Add();
   count_.replies.Add();
-  const bool error = reply.starts_with('-');
-  const std::string_view code = error ? reply.substr(1, reply.find_first_of(" \r") - 1) : "";
-  if (error) CountError(code);
-  if (error && reply.substr(1).starts_with(kInDoubt)) count_.indoubt.Add();
+  if (reply.starts_with('-')) return CountErrorReply(call, reply.substr(1), position);
+  if (call.row == nullptr) return;
+  CommandStats& stats = Of(*call.row);
+  if (call.fate == OpenCall::Fate::kRejected) return stats.rejected.Add();
+  CountCalls(*call.row, 1);
+  NoteLatency(stats, call.since);
+}
+
+void Statistics::CountErrorReply(const OpenCall& call, std::string_view error, Position position) {
+  const std::string_view code = error.substr(0, error.find_first_of(" \r"));
+  CountError(code);
+  // A script may use these codes for errors of its own.
+  for (const std::string_view start : {"OOM command ", "OOM allow-oom ", "MISCONF Errors "}) {
+    if (error.starts_with(start)) no_room_at_ = around_.now().boot_us;
+  }
+  if (error.starts_with(kInDoubt)) count_.indoubt.Add();
   // A script's error has a position.
   if (code == "CLUSTERDOWN" && position.index == Index()) count_.park_timeouts.Add();
   if (call.row == nullptr) return;
   CommandStats& stats = Of(*call.row);
-  const bool rejected = call.fate == OpenCall::Fate::kRejected ||
-                        (error && position.index == Index() && IsRefusal(code));
-  if (rejected) {
-    stats.rejected.Add();
-  } else {
-    CountCalls(*call.row, 1);
-    if (error) stats.failed.Add();
-  }
+  const bool rejected =
+      call.fate == OpenCall::Fate::kRejected || (position.index == Index() && IsRefusal(code));
+  (rejected ? stats.rejected : stats.failed).Add();
+  if (!rejected) CountCalls(*call.row, 1);
   // Quick refusals would make the latency look better than it is.
-  if (call.since != OpenCall::kUntimed && (!rejected || code == "CLUSTERDOWN")) {
-    answered_.push_back({&stats.us, call.since});
+  if (!rejected || code == "CLUSTERDOWN") NoteLatency(stats, call.since);
+}
+
+void Statistics::NoteLatency(CommandStats& stats, Micros since) {
+  if (since == OpenCall::kUntimed) return;
+  if (answered_.empty() || answered_.back().us != &stats.us || answered_.back().since != since) {
+    answered_.push_back({&stats.us, since, 0});
   }
+  ++answered_.back().count;
 }
 
 void Statistics::EndTurn(Micros now) {
-  for (const Answered& one : answered_) one.us->Observe(now - one.since);
+  for (const Answered& one : answered_) one.us->Observe(now - one.since, one.count);
   answered_.clear();
 }
 
@@ -147,7 +161,6 @@ void Statistics::CountError(std::string_view code) {
   const auto* const other = std::prev(std::end(kErrorCodes));
   const auto* const known = std::find(std::begin(kErrorCodes), other, code);
   count_.errors[static_cast<size_t>(known - std::begin(kErrorCodes))].Add();
-  if (code == "OOM" || code == "MISCONF") no_room_at_ = around_.now().boot_us;
   // A script chooses its own code, which becomes the name of a field in INFO.
   std::string kind(code);
   std::ranges::replace_if(
@@ -156,16 +169,8 @@ void Statistics::CountError(std::string_view code) {
   ++errors_[fits ? kind : "OTHER"];
 }
 
-bool Statistics::IsSlow(Micros took) const {
-  const Config& config = around_.config();
-  const Micros latency = Micros{1000} * static_cast<Micros>(config.latency_threshold_ms);
-  return (config.slowlog_slower_than_us >= 0 && took >= config.slowlog_slower_than_us) ||
-         (latency != 0 && took >= latency);
-}
-
-void Statistics::NoteDuration(const Session& session, const store::CommandRow& row,
-                              store::Argv argv, Micros took) {
-  if (!IsSlow(took)) return;
+void Statistics::NoteSlow(const Session& session, const store::CommandRow& row, store::Argv argv,
+                          Micros took) {
   const Config& config = around_.config();
   const int64_t at_s = around_.now().wall_ms / 1000;
   const auto threshold_ms = static_cast<int64_t>(config.latency_threshold_ms);

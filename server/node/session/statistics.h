@@ -148,9 +148,16 @@ class Statistics {
   // When a client last got OOM or MISCONF. 0: never.
   [[nodiscard]] Micros no_room_at() const { return no_room_at_; }
   // IsSlow: whether SLOWLOG or LATENCY wants commands that took so long. NoteDuration records one.
-  [[nodiscard]] bool IsSlow(Micros took) const;
+  [[nodiscard]] bool IsSlow(Micros took) const {
+    const Config& config = around_.config();
+    const Micros latency = Micros{1000} * static_cast<Micros>(config.latency_threshold_ms);
+    return (config.slowlog_slower_than_us >= 0 && took >= config.slowlog_slower_than_us) ||
+           (latency != 0 && took >= latency);
+  }
   void NoteDuration(const Session& session, const store::CommandRow& row, store::Argv argv,
-                    Micros took);
+                    Micros took) {
+    if (IsSlow(took)) NoteSlow(session, row, argv, took);
+  }
   // Once a turn.
   void Sample();
 
@@ -169,13 +176,19 @@ class Statistics {
   [[nodiscard]] LatencyMonitor& latency() { return latency_; }
 
  private:
+  // The requests of a pipeline arrive together, so they share one of these.
   struct Answered {
     Histogram* us;
     Micros since;
+    uint64_t count;
   };
 
   void CountCalls(const store::CommandRow& row, uint64_t calls);
+  void CountErrorReply(const OpenCall& call, std::string_view error, Position position);
   void CountError(std::string_view code);
+  void NoteLatency(CommandStats& stats, Micros since);
+  void NoteSlow(const Session& session, const store::CommandRow& row, store::Argv argv,
+                Micros took);
   [[nodiscard]] Rates::Totals Totals() const {
     return {count_.commands.Get(), count_.bytes_in.Get(), count_.bytes_out.Get()};
   }
