@@ -1,3 +1,5 @@
+# The path of every request.
+set(KVORUM_HOT_SOURCES "^(session|dispatch|execute|push)/")
 kvorum_library(node
   SOURCES
     node.cc

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "server/config/limits.h"
+#include "server/node/session/statistics.h"
 #include "tests/server/node_fixture.h"
 
 namespace kvorum::server {
@@ -64,6 +65,25 @@ TEST_P(SlowPipeline, DoesNotKeepTheOthersWaiting) {
 }
 
 INSTANTIATE_TEST_SUITE_P(ByQuorumOrLease, SlowPipeline, ::testing::Bool());
+
+// Each reading of the clock adds the command time, so every command that is timed seems slow.
+TEST(Turn, AFastCommandIsTimedIfItIsLargeOrTheSlowLogAsksForIt) {
+  OneNode node;
+  TestClient& client = node.Connect();
+  node.Send(client, "SET short v\r\nSETRANGE long 100000 v\r\n");
+  node.node().SetCommandUs(20'000);
+  const auto is_logged = [&](const std::string& command) {
+    node.node().node().stats().slow_log().Clear();
+    node.Send(client, command + "\r\n");
+    return !node.node().node().stats().slow_log().entries().empty();
+  };
+  EXPECT_FALSE(is_logged("GET short"));
+  EXPECT_TRUE(is_logged("GET long"));
+  EXPECT_TRUE(is_logged("EXISTS" + Times(100, " short")));
+  EXPECT_TRUE(is_logged("KEYS *"));
+  node.node().config().slowlog_slower_than_us = 0;
+  EXPECT_TRUE(is_logged("GET short"));
+}
 
 // All replicas execute an entry without a break. So a slow command gets an entry of its own.
 TEST(Turn, SlowWritesDoNotShareAnEntry) {

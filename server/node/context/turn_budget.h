@@ -6,7 +6,6 @@
 #pragma once
 
 #include <cstddef>
-#include <optional>
 
 #include "base/time.h"
 #include "server/config/limits.h"
@@ -18,24 +17,21 @@ class TurnBudget {
   // `clock` is the stopwatch's time. It need not be read for every command.
   void BeginTurn(Micros clock) {
     turn_ = {clock, 0};
-    clock_ = clock;
+    Worked(clock);
     BeginShare();
   }
   void BeginShare() {
     share_ = {clock_, 0};
     commands_ = 0;
-    fresh_until_ = kStale;
   }
   void Command() { ++commands_; }
   void Worked(Micros clock) {
     clock_ = clock;
-    fresh_until_ = commands_ + 2;
+    untimed_ = 0;
   }
-  // The last reading, if no command of this share has run since. In a pipeline of reads, the end of
-  // one is then the start of the next, which saves half of the readings.
-  [[nodiscard]] std::optional<Micros> FreshClock() const {
-    return commands_ < fresh_until_ ? std::optional(clock_) : std::nullopt;
-  }
+  // Call it for a command that was not timed. True: there were so many that Worked is due.
+  [[nodiscard]] bool NeedsClock() { return ++untimed_ > kMostUntimed; }
+  [[nodiscard]] Micros last_reading() const { return clock_; }
   void Replied(size_t bytes) {
     turn_.bytes += bytes;
     share_.bytes += bytes;
@@ -49,7 +45,7 @@ class TurnBudget {
   }
 
  private:
-  static constexpr size_t kStale = 0;
+  static constexpr size_t kMostUntimed = 32;
 
   struct Used {
     Micros from = 0;
@@ -57,9 +53,9 @@ class TurnBudget {
   };
   Used turn_;
   Used share_;
-  size_t commands_ = 0;          // in this share
-  size_t fresh_until_ = kStale;  // as a value of commands_
-  Micros clock_ = 0;             // the last reading
+  size_t commands_ = 0;  // in this share
+  size_t untimed_ = 0;   // commands since the last reading
+  Micros clock_ = 0;     // the last reading
 };
 
 }  // namespace kvorum::server

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "server/node/execute/command_timer.h"
 #include "store/command/timeout.h"
 #include "store/keyspace/slot.h"
 
@@ -104,15 +105,13 @@ Next Router::CallHandler(Session& session, const Request& request, const store::
                          std::string& bytes) {
   resp::Reply reply(&bytes, request.protocol);
   store::LocalCall call{node_, session, request.argv, row, reply, request.sequence, request.mute};
-  const Micros started = around_.stopwatch().Read();
+  CommandTimer timer(around_.stopwatch(), budget_, stats_, row, request);
   reply.Limit(around_.machine().most_reply_bytes());
   row.local(call);
   reply.EndLimit(/*executed=*/true);
-  const Micros ended = around_.stopwatch().Read();
-  budget_.Worked(ended);
-  budget_.Replied(bytes.size());
+  const Micros took = timer.Stop(bytes.size());
   if (!std::holds_alternative<next::Again>(call.next)) {
-    stats_.NoteDuration(session, row, request.argv, ended - started);
+    stats_.NoteDuration(session, row, request.argv, took);
   }
   return std::move(call.next);
 }

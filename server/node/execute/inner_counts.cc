@@ -4,6 +4,15 @@
 #include <algorithm>
 
 namespace kvorum::server {
+namespace {
+
+// Such a command takes less time than two readings of the clock.
+bool IsUntimed(const store::CommandRow* row) {
+  return row != nullptr && row->route == store::Route::kRead && row->Has(store::kFlagFast) &&
+         row->arity > 0;
+}
+
+}  // namespace
 
 // EXEC has shown its commands already.
 int64_t InnerCounts::BeforeInner(const Inner& inner) {
@@ -13,7 +22,7 @@ int64_t InnerCounts::BeforeInner(const Inner& inner) {
       notifications_.ShowCall(inner.database, *row, inner.argv, around_.WallMicros());
     }
   }
-  return around_.stopwatch().Read();
+  return IsUntimed(inner.row) ? 0 : around_.stopwatch().Read();
 }
 
 void InnerCounts::AfterInner(const Inner& inner, int64_t before, bool failed) {
@@ -22,7 +31,7 @@ void InnerCounts::AfterInner(const Inner& inner, int64_t before, bool failed) {
   auto calls = std::ranges::find(calls_, row, &Calls::row);
   if (calls == calls_.end()) calls = calls_.insert(calls, {row});
   ++calls->count;
-  calls->us += around_.stopwatch().Read() - before;
+  if (!IsUntimed(inner.row)) calls->us += around_.stopwatch().Read() - before;
   calls->failed += failed ? 1 : 0;
 }
 

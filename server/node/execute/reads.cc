@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "server/node/execute/command_timer.h"
 #include "store/entry/slot_use.h"
 
 namespace kvorum::server {
@@ -38,6 +39,7 @@ Verdict Reads::RunHere(Session& session, const Request& request, const store::Co
 
 void Reads::RunBefore(Session& session, QueuePlace write, uint32_t command) {
   const store::Machine& machine = around_.machine();
+  if (session.queue.unanswered_reads() > 0) budget_.Worked(around_.stopwatch().Read());
   while (session.queue.HasReadBefore(write)) {
     const QueuePlace place = session.queue.first_read();
     const RequestQueue::Item& read = session.queue[place];
@@ -46,8 +48,7 @@ void Reads::RunBefore(Session& session, QueuePlace write, uint32_t command) {
       replies_.ReadInDoubt(session);
       continue;
     }
-    const Moment moment{
-        {machine.applied() + 1, command}, machine.log_time(), /*exact=*/true, /*in_entry=*/true};
+    const Moment moment{{machine.applied() + 1, command}, machine.log_time(), /*exact=*/true};
     KV_CHECK(Execute(moment, session, read.request.With(argv), *read.row, place));
   }
 }
@@ -57,28 +58,31 @@ Reads::Moment Reads::Present(const Session& session) const {
   return {{around_.machine().applied()}, around_.member().log_time(), accepts_stale};
 }
 
+// Ends a read whose client is gone, or may no longer run it. False: it must run.
+bool Reads::Skip(Session& session, const Request& request, const store::CommandRow& row,
+                 QueuePlace place) {
+  const bool gone = session.closed || session.kill_now;
+  const std::string denial = gone ? "" : access_.CheckAgain(session, row, request);
+  if (!gone && denial.empty()) return false;
+  resp::Reply* const reply = replies_.BeginReply(session, request, place);
+  if (reply != nullptr && !gone) reply->Error(denial);
+  replies_.Executed(session, place, {}, /*logged=*/false);
+  return true;
+}
+
 bool Reads::Execute(const Moment& moment, Session& session, const Request& request,
                     const store::CommandRow& row, QueuePlace place) {
   const bool gone = session.closed || session.kill_now;
   // Nothing behind a write may run if the write itself is dropped.
   if (gone && row.route == store::Route::kWrite) return false;
-  std::string denial;
-  if (access_.MayDeny(session)) denial = access_.CheckAgain(session, row, request);
-  const std::optional<Micros> fresh = moment.in_entry ? std::nullopt : budget_.FreshClock();
-  const Micros started = fresh ? *fresh : around_.stopwatch().Read();
-  resp::Reply discarded = resp::Reply::Discard();
+  if ((access_.MayDeny(session) || gone) && Skip(session, request, row, place)) return true;
+  CommandTimer timer(around_.stopwatch(), budget_, stats_, row, request);
   resp::Reply* const wanted = replies_.BeginReply(session, request, place);
-  resp::Reply& reply = wanted == nullptr ? discarded : *wanted;
-  if (!denial.empty() || gone) {
-    if (!denial.empty()) reply.Error(denial);
-    replies_.Executed(session, place, {}, /*logged=*/false);
-    return true;
-  }
+  resp::Reply& reply = wanted == nullptr ? (discarded_ = resp::Reply::Discard()) : *wanted;
   inner_.RunFor(&session);
   const bool exact = around_.machine().Read(row, request.argv, request.database, moment.time, reply,
                                             &inner_, session.login.limits.get());
-  const Micros ended = around_.stopwatch().Read();
-  budget_.Worked(ended);
+  const Micros took = timer.Stop(replies_.written().size());
   if (!exact && !moment.exact) {
     replies_.DropReply();
     around_.machine().reads().Forget();
@@ -87,9 +91,8 @@ bool Reads::Execute(const Moment& moment, Session& session, const Request& reque
     return false;
   }
   inner_.Count();
-  stats_.Of(row).run_us = ended - started;
-  stats_.NoteDuration(session, row, request.argv, ended - started);
-  budget_.Replied(replies_.written().size());
+  stats_.Of(row).run_us = took;
+  stats_.NoteDuration(session, row, request.argv, took);
   if (!session.readonly) session.Confirm();
   // WAIT then covers the writes that made this one a no-op.
   if (row.route == store::Route::kWrite) {

@@ -5,8 +5,7 @@
 // (server/node/execute/replies.h), and run at the first of two moments:
 //
 //   Serve      The read is the head, and this node has applied its read index (replica/member.h)
-//   and
-//              the session's earlier writes.
+//              and the session's earlier writes.
 //   RunBefore  This node is about to apply a later write of the session. That write was appended
 //              after the read arrived, so the state before it has all that was acknowledged by
 //              then.
@@ -78,13 +77,14 @@ class Reads final : public ReadPoints {
     Position position;
     UnixMs time;
     bool exact;  // the reply stands even if the read meets an overdue key
-    bool in_entry = false;
   };
 
   [[nodiscard]] Moment Present(const Session& session) const;
   // False: the read met an overdue key, or is a write that needs the log. It has left no trace.
   [[nodiscard]] bool Execute(const Moment& moment, Session& session, const Request& request,
                              const store::CommandRow& row, QueuePlace place);
+  [[nodiscard]] bool Skip(Session& session, const Request& request, const store::CommandRow& row,
+                          QueuePlace place);
   [[nodiscard]] const RequestQueue::Item* ReadyHead(const Session& session) const;
   void ServeHeads(Session& session);
   void AtReadPoint(Session& session);
@@ -102,6 +102,7 @@ class Reads final : public ReadPoints {
   InnerCounts& inner_;
   TurnBudget& budget_;
   ScriptHints scripts_;
+  resp::Reply discarded_ = resp::Reply::Discard();
   std::vector<Session*> readers_;  // sessions with reads in their queues
   std::deque<Question> questions_;
   replica::ReadTicket ready_ = 0;  // reads up to this ticket may be served
