@@ -64,13 +64,14 @@ class RulesTest(unittest.TestCase):
     def test_promtool_agrees(self):
         folder = os.path.join(SOURCE, "deploy/prometheus")
         for argv in (("check", "rules", "rules.yml"), ("check", "config", "prometheus.yml"),
-                     ("test", "rules", "rules_test.yml")):
+                     ("test", "rules", "rules_test.yml", "rules_day_test.yml")):
             checked = run("promtool", *argv, cwd=folder)
             self.assertEqual(checked.returncode, 0, checked.stdout + checked.stderr)
 
     def test_every_alert_fires_in_a_test_and_links_to_its_runbook_section(self):
-        rules, tests, runbook = (pathlib.Path(SOURCE, path).read_text() for path in (
-            "deploy/prometheus/rules.yml", "deploy/prometheus/rules_test.yml", "docs/troubleshooting.md"))
+        rules, runbook = (pathlib.Path(SOURCE, path).read_text() for path in (
+            "deploy/prometheus/rules.yml", "docs/troubleshooting.md"))
+        tests = "".join(path.read_text() for path in pathlib.Path(SOURCE, "deploy/prometheus").glob("*_test.yml"))
         sections = {title.lower().replace(" ", "-"): text
                     for title, text in re.findall(r"^### (.* alerts)\n([^#]*(?:#[^#]+)*?)(?=^##)", runbook, re.M)}
         for rule in rules.split("- alert: ")[1:]:
