@@ -80,12 +80,9 @@ TEST_F(AbandonedWrites, AnEarlierDelayDoesNotCountAgainstLaterWrites) {
 
 TEST_F(AbandonedWrites, AWriteIsDelayedByALongWaitForAnEarlierReply) {
   const Client client = At(follower);
-  group.Lose(NodeId(follower), NodeId(leader));
-  EXPECT_EQ(client("WATCH k\nINCR n"), "");
-  group.Advance(600'000);
-  client.node.HalfClose(client.socket);
-  Heal();
-  EXPECT_EQ(client.Heard(), "+OK\r\n" + Refusals(1) + "(closed)");
+  EXPECT_EQ(SendAndClose(client, "WAIT 5 600\nINCR n"), "");
+  group.Advance(700'000);
+  EXPECT_EQ(client.Heard(), ":2\r\n" + Refusals(1) + "(closed)");
 }
 
 TEST_F(AbandonedWrites, ClientPauseDelaysAWriteToo) {
@@ -95,6 +92,21 @@ TEST_F(AbandonedWrites, ClientPauseDelaysAWriteToo) {
   client.node.HalfClose(client.socket);
   group.Advance(200'000);
   EXPECT_EQ(client.Heard(), Refusals(1) + "(closed)");
+}
+
+TEST_F(AbandonedWrites, AWriteThatWaitsLongBehindThoseOfOtherClientsIsRefused) {
+  const Client loader = At(follower);
+  const Client early = At(follower);
+  const Client late = At(follower);
+  group.at(follower).SetQueuedBytes(kCarriedBytes);
+  EXPECT_EQ(loader(Multibulk({"SET", "k", std::string(kCarriedBytes, 'v')})), "");
+  EXPECT_EQ(SendAndClose(early, "INCR n"), "");
+  group.Advance(kPausedUs);
+  EXPECT_EQ(SendAndClose(late, "INCR n"), "");
+  group.at(follower).SetQueuedBytes(0);
+  group.Advance(200'000);
+  EXPECT_EQ(early.Heard(), Refusals(1) + "(closed)");
+  EXPECT_EQ(late.Heard(), ":1\r\n(closed)");
 }
 
 TEST_F(AbandonedWrites, AdministrationWorksWithoutALeader) {

@@ -578,6 +578,7 @@ void SimNode::SendBytes(uint64_t connection, std::string bytes) {
       const auto it = process_->clients.find(connection);
       if (it == process_->clients.end() || it->second.session == nullptr) return;
       it->second.session->input += bytes;
+      it->second.session->input_at = process_->node->now().boot_us;
       process_->node->Touch(it->second.session);
     });
   });
