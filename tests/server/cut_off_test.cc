@@ -181,6 +181,17 @@ TEST_F(CutOff, TimeoutsHoldAtAFollowerThatTheLeaderDoesNotHear) {
   EXPECT_EQ(reader.Patiently("GET n"), "$1\r\n1\r\n");
 }
 
+TEST_F(CutOff, AWaitThatTheFollowerHasAnsweredDelaysNoLaterWrite) {
+  const Client waiter = At(follower);
+  group.at(follower).SetQueuedBytes(kCarriedBytes);
+  EXPECT_EQ(waiter("WAIT 5 1000"), "");
+  group.Advance(1'000'000);
+  group.at(follower).SetQueuedBytes(0);
+  group.Advance(400'000);
+  EXPECT_EQ(waiter.Heard(), ":1\r\n");
+  EXPECT_EQ(waiter.Patiently("INCR n"), ":1\r\n");
+}
+
 TEST_F(CutOff, ANodeThatReturnsKeepsItsNewClients) {
   Isolate(follower, 10'000'000);
   group.Heal();

@@ -262,6 +262,8 @@ void Carrier::ExpireWaits() {
     const Iterator it = pending_.find(deadline.first);
     if (it == pending_.end()) return true;
     if (around_.now().boot_us < deadline.second) return false;
+    // The leader may still be waiting, and the client's next command must not queue behind that.
+    it->second.session->was_sent_back = true;
     GiveBack(it);
     return true;
   });
