@@ -33,6 +33,8 @@ def parse(argv):
                         "follower's proxy port")
     parser.add_argument("--loads", default="set-50,set-50x16,get-50,get-50x16",
                         help="separated by commas: " + " ".join(shape.name for shape in every))
+    parser.add_argument("--base", help="a load that runs right before each of the others. Each system's "
+                        "rate is then also given relative to its own rate with this load")
     parser.add_argument("--rounds", type=int, default=10)
     parser.add_argument("--duration", type=float, default=0.5, help="seconds of each load")
     parser.add_argument("--keys", type=int, default=100000)
@@ -41,6 +43,9 @@ def parse(argv):
     arguments = parser.parse_args(argv)
     known = {shape.name: shape for shape in every}
     unknown = [name for name in arguments.loads.split(",") if name not in known]
+    if arguments.base and arguments.base not in known:
+        parser.error(f"--base: no such load: {arguments.base}")
+    arguments.base = known.get(arguments.base)
     if unknown:
         parser.error(f"--loads: no such load: {', '.join(unknown)}")
     if arguments.rounds < 1:
@@ -109,15 +114,22 @@ def main():
             measure.fill(systems[-1])
         for shape in arguments.loads:
             rounds = [[] for _ in systems]
+            bases = [[] for _ in systems]
             for system in systems:  # warm up
                 measured(system, measure, shape)
             for number in range(arguments.rounds):
                 order = range(len(systems)) if number % 2 == 0 else reversed(range(len(systems)))
                 for i in order:
+                    if arguments.base:
+                        bases[i].append(measured(systems[i], measure, arguments.base))
                     rounds[i].append(measured(systems[i], measure, shape))
             print(f"{shape.title}, relative to {arguments.systems[0].title}:")
             for peer, figures in zip(arguments.systems, rounds):
                 print(line(peer.title, figures, rounds[0]), flush=True)
+            if arguments.base:
+                print(f"The same, relative to each system's {arguments.base.title}:")
+                for peer, figures, base in zip(arguments.systems, rounds, bases, strict=True):
+                    print(line(peer.title, figures, base), flush=True)
             if shape.name == "set-50":
                 draw_picture(arguments.systems, rounds)
     finally:

@@ -189,6 +189,12 @@ class ProgramsTest(unittest.TestCase):
         self.assertIn("GET, 50 clients, relative to Kvorum, 1 node:", said)
         self.assertEqual(said.count("processor time"), 2 * 3, said)
 
+    def test_in_turn_relative_to_another_load(self):
+        said = self.run_tiny("in_turn.py", "kvorum-1", "--loads", "read-only-multi", "--base", "two-gets",
+                             "--rounds", "1", "--duration", "0.1", "--keys", "500")
+        self.assertIn("relative to each system's 1 x (GET", said)
+        self.assertEqual(said.count("processor time"), 2, said)
+
     def test_in_turn_with_several_commands_or_connections(self):
         said = self.run_tiny("in_turn.py", "kvorum-1", os.path.join(FOLDER, "kvorum-server"),
                              "--loads", "transaction,queue,channel", "--rounds", "1", "--duration", "0.1", "--keys", "500")
