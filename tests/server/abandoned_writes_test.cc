@@ -100,13 +100,14 @@ TEST_F(AbandonedWrites, AWriteThatWaitsLongBehindThoseOfOtherClientsIsRefused) {
   const Client late = At(follower);
   group.at(follower).SetQueuedBytes(kCarriedBytes);
   EXPECT_EQ(loader(Multibulk({"SET", "k", std::string(kCarriedBytes, 'v')})), "");
-  EXPECT_EQ(SendAndClose(early, "INCR n"), "");
+  const std::string append = "APPEND n " + std::string(2000, 'v');
+  EXPECT_EQ(SendAndClose(early, append), "");
   group.Advance(kPausedUs);
-  EXPECT_EQ(SendAndClose(late, "INCR n"), "");
+  EXPECT_EQ(SendAndClose(late, append), "");
   group.at(follower).SetQueuedBytes(0);
   group.Advance(200'000);
   EXPECT_EQ(early.Heard(), Refusals(1) + "(closed)");
-  EXPECT_EQ(late.Heard(), ":1\r\n(closed)");
+  EXPECT_EQ(late.Heard(), ":2000\r\n(closed)");
 }
 
 TEST_F(AbandonedWrites, AdministrationWorksWithoutALeader) {

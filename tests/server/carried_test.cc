@@ -118,6 +118,8 @@ TEST_F(Carried, LargeCommandsWaitForTheOutcomeOfEarlierOnes) {
   std::vector<TestClient*> clients(5);
   for (TestClient*& client : clients) client = &Pipeline(request);
   EXPECT_EQ(follower().node().carrier().pending(), 2U);
+  clients.push_back(&Pipeline("SET short v\r\n"));
+  EXPECT_EQ(follower().node().carrier().pending(), 3U);
   group_.Advance(200'000);
   for (const TestClient* client : clients) EXPECT_EQ(client->received, "+OK\r\n");
 }

@@ -323,7 +323,7 @@ Verdict Router::ForwardToLeader(Session& session, const Request& request,
   }
   if (carrier_.Refused(to.term)) return Park(session, request);
   if (carrier_.LacksSlots()) return AwaitEntry(session, request);
-  if (carrier_.IsFull()) return sessions_.Stalled(session, Stall::kPeer);
+  if (!carrier_.window().Admits(session, request)) return sessions_.Stalled(session, Stall::kPeer);
   stats_.count().forwarded.Add();
   carrier_.Carry(session, request, row, to);
   if (row.route == store::Route::kLocal) session.queue.Seal();

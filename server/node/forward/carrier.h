@@ -85,8 +85,7 @@ class Carrier {
     return slots_at_.term == around_.member().core().term() &&
            around_.machine().applied() < slots_at_.index;
   }
-  // Further commands must wait for the outcome of earlier ones.
-  [[nodiscard]] bool IsFull() const { return window_.full(); }
+  [[nodiscard]] const SendWindow& window() const { return window_; }
   [[nodiscard]] size_t pending() const { return pending_.size(); }
   [[nodiscard]] uint64_t start() const { return start_; }
 

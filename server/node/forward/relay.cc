@@ -47,7 +47,7 @@ Verdict Relay::Take(Session& session, const Request& request, const store::Comma
   }
   Visit& visit = visits_.at(id);
   SendWindow& window = windows_[host];
-  if (window.full() || around_.wire().QueuedBytes(host) >= kCarriedBytes)
+  if (!window.Admits(session, request) || around_.wire().QueuedBytes(host) >= kCarriedBytes)
     return sessions_.Stalled(session, Stall::kPeer);
 
   const auto kind = HasEffect(row) ? RequestQueue::Kind::kWrite : RequestQueue::Kind::kRemoteRead;

@@ -9,6 +9,7 @@
 #include <memory>
 
 #include "server/config/limits.h"
+#include "server/node/session/session.h"
 
 namespace kvorum::server {
 
@@ -26,10 +27,15 @@ class SendWindow {
     open_bytes_ += bytes;
     return {this, Return{bytes}};
   }
-  // Until then a command of any size may be sent.
-  [[nodiscard]] bool full() const { return open_bytes_ >= kCarriedBytes; }
+  // While the window is open, a command of any size passes. A short one always does if it is its
+  // client's only one, so that the pipelines of other clients cannot starve it.
+  [[nodiscard]] bool Admits(const Session& session, const Request& request) const {
+    return open_bytes_ < kCarriedBytes || (!session.Owed() && request.bytes() <= kShortBytes);
+  }
 
  private:
+  static constexpr size_t kShortBytes = 1024;
+
   size_t open_bytes_ = 0;
 };
 
