@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "resp/format.h"
 #include "store/command/call.h"
 #include "store/command/families.h"
 #include "store/command/help.h"
@@ -131,7 +132,9 @@ void Evalsha(Call& call) {
   if (known == nullptr) return call.reply.Error(kErrNoScript);
   // Copy the script: it may flush the cache.
   const std::string body = *known;
-  Run(call, body, ScriptName(body), !kMayWrite);
+  std::string name(call.Arg(1));
+  std::ranges::transform(name, name.begin(), resp::ToLower);
+  Run(call, body, std::move(name), !kMayWrite);
 }
 
 void Load(Call& call) {
