@@ -91,13 +91,25 @@ KeyFlags SetsOrReads(Argv argv) {
   return kKeyOw | kKeyUpdate;
 }
 
+bool HasOverdueKeys(const Call& call) {
+  const auto deadline = call.Db() == nullptr ? std::nullopt : call.Db()->next_deadline();
+  return deadline.has_value() && *deadline <= call.now();
+}
+
 void Set(Call& call) {
   StringOptions set;
   std::optional<UnixMs> deadline;
   if (!ParseSet(call.argv, call.feature_level(), call.log_time(), call.reply, set, deadline))
     return;
   const std::string_view key = call.Arg(1);
-  const Record* const old = set.get ? call.LookupForWrite(key) : call.FindForWrite(key);
+  // An unconditional SET needs the old record only to report that it has expired.
+  const bool needs_old = set.nx || set.xx || set.ifeq || set.keep_ttl || HasOverdueKeys(call);
+  const Record* old = nullptr;
+  if (set.get) {
+    old = call.LookupForWrite(key);
+  } else if (needs_old) {
+    old = call.FindForWrite(key);
+  }
   if ((set.get || set.ifeq.has_value()) && !call.WantString(old)) return;
   if (set.get) ReplyText(call, old);
   const bool differs = set.ifeq.has_value() && !IsText(old, *set.ifeq);
