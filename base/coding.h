@@ -62,6 +62,8 @@ class Reader {
   uint64_t U64() { return Fixed<uint64_t>(); }
 
   uint64_t Varint() {
+    if (!in_.empty() && static_cast<uint8_t>(in_.front()) < 0x80) [[likely]]
+      return U8();
     uint64_t v = 0;
     for (unsigned shift = 0; shift < 64; shift += 7) {
       if (in_.empty()) break;

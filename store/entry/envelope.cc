@@ -23,8 +23,8 @@ void EnvelopeWriter::Begin() {
   bytes_.assign(kEnvelopeHeaderBytes + kEnvelopeLimitsBytes, '\0');
 }
 
-void EnvelopeWriter::Add(Opcode opcode, uint8_t database, const Origin* origin,
-                         std::span<const std::string_view> argv) {
+[[gnu::flatten]] void EnvelopeWriter::Add(Opcode opcode, uint8_t database, const Origin* origin,
+                                          std::span<const std::string_view> argv) {
   KV_CHECK(opcode != Opcode::kNone && !argv.empty());
   if (count_ == 0) Begin();
   PutVarint(bytes_, static_cast<uint64_t>(opcode));
@@ -69,34 +69,29 @@ EnvelopeReader::EnvelopeReader(std::string_view bytes) : reader_(bytes) {
   }
 }
 
-// Each node runs this for each write. Without inlining, the calls cost more than the reading.
+// Each node runs this for each write. Without inlining, the calls cost more than the reading. The
+// compiler keeps a local copy of the reader in registers.
 [[gnu::flatten]] bool EnvelopeReader::Next(EnvelopeCommand& command) {
   if (!reader_.ok() || read_ == count_) return false;
-  const uint64_t opcode = reader_.Varint();
-  command.database = reader_.U8();
-  const uint8_t has_origin = reader_.U8();
+  Reader in = reader_;
+  const uint64_t opcode = in.Varint();
+  command.database = in.U8();
+  const uint8_t has_origin = in.U8();
   command.origin.reset();
-  if (has_origin == 1) {
-    Origin& origin = command.origin.emplace();
-    origin.node = NodeId(reader_.Varint());
-    origin.start = reader_.U64();
-    origin.sequence = reader_.Varint();
-  }
-  const uint64_t argc = reader_.Varint();
+  if (has_origin == 1) command.origin = Origin{NodeId(in.Varint()), in.U64(), in.Varint()};
+  const uint64_t argc = in.Varint();
   // Each argument takes at least a byte, so a wrong count cannot make this allocate more than the
   // bytes allow.
-  if (opcode == 0 || opcode > UINT16_MAX || has_origin > 1 || argc > reader_.remaining()) {
+  if (opcode == 0 || opcode > UINT16_MAX || has_origin > 1 || argc > in.remaining()) {
     reader_.Fail();
     return false;
   }
   command.opcode = static_cast<Opcode>(opcode);
-  command.args.clear();
-  command.args.emplace_back();
-  for (uint64_t i = 0; i < argc && reader_.ok(); ++i) {
-    const std::string_view argument = reader_.String();
-    command.args.emplace_back(argument.data(), argument.size());
-  }
-  if (!reader_.ok()) return false;
+  command.args.resize(1 + argc);
+  command.args[0] = {};
+  for (std::string_view& argument : std::span(command.args).subspan(1)) argument = in.String();
+  reader_ = in;
+  if (!in.ok()) return false;
   ++read_;
   return true;
 }

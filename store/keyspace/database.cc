@@ -25,17 +25,17 @@ Database::~Database() {
   }
 }
 
-SlotTable& Database::TableFor(std::string_view key) {
+SlotTable& Database::TableFor(const LocatedKey& at) {
   if (slots_ == nullptr) slots_ = std::make_unique<Slots>();
-  return (*slots_)[SlotOf(key)];
+  return (*slots_)[at.slot];
 }
 
-Record** Database::Place(std::string_view key, uint64_t hash) const {
-  return slots_ == nullptr ? nullptr : (*slots_)[SlotOf(key)].Find(key, hash);
+Record** Database::Place(const LocatedKey& at) const {
+  return slots_ == nullptr ? nullptr : (*slots_)[at.slot].Find(at.key, at.hash);
 }
 
 const Record* Database::Find(std::string_view key) const {
-  Record** const place = Place(key, shared_.key_hash(key));
+  Record** const place = Place(Locate(key));
   return place == nullptr ? nullptr : *place;
 }
 
@@ -46,12 +46,12 @@ const Record* Database::Find(KeyPlace place) const {
   });
 }
 
-void Database::Prefetch(std::span<const std::string_view> keys) const {
+void Database::Prefetch(std::span<const LocatedKey> keys) const {
   if (slots_ == nullptr) return;
   std::array<SlotTable::Probe, kPrefetchKeys> probes;
   const size_t count = std::min(keys.size(), probes.size());
   for (size_t i = 0; i < count; ++i) {
-    probes[i] = {&(*slots_)[SlotOf(keys[i])], shared_.key_hash(keys[i]), nullptr};
+    probes[i] = {&(*slots_)[keys[i].slot], keys[i].hash, nullptr};
     PrefetchLine(probes[i].table);
   }
   SlotTable::Prefetch({probes.data(), count});
@@ -134,11 +134,11 @@ void Database::Add(SlotTable& table, Record* record, uint64_t hash, SlotTable::A
 
 void Database::Set(std::string_view key, const Record::Value& value,
                    std::optional<UnixMs> deadline) {
-  SlotTable& table = TableFor(key);
-  const uint64_t hash = shared_.key_hash(key);
-  Record** const place = table.Find(key, hash);
+  const LocatedKey at = Locate(key);
+  SlotTable& table = TableFor(at);
+  Record** const place = table.Find(key, at.hash);
   if (place == nullptr) {
-    Add(table, Record::Create(*shared_.heap, key, value, deadline, epoch()), hash);
+    Add(table, Record::Create(*shared_.heap, key, value, deadline, epoch()), at.hash);
     return;
   }
   Record* const old = *place;
@@ -156,36 +156,35 @@ void Database::Set(std::string_view key, const Record::Value& value,
 }
 
 bool Database::Load(Record* record) {
-  SlotTable& table = TableFor(record->key());
-  const uint64_t hash = shared_.key_hash(record->key());
-  if (table.Find(record->key(), hash) != nullptr) return false;
-  Add(table, record, hash, SlotTable::Arrival::kSorted);
+  const LocatedKey at = Locate(record->key());
+  SlotTable& table = TableFor(at);
+  if (table.Find(at.key, at.hash) != nullptr) return false;
+  Add(table, record, at.hash, SlotTable::Arrival::kSorted);
   return true;
 }
 
 void Database::Put(Record* record) {
-  SlotTable& table = TableFor(record->key());
-  const uint64_t hash = shared_.key_hash(record->key());
-  if (Record** const place = table.Find(record->key(), hash)) {
+  const LocatedKey at = Locate(record->key());
+  SlotTable& table = TableFor(at);
+  if (Record** const place = table.Find(at.key, at.hash)) {
     Detach(*place);
     record->set_use((*place)->use());
     Record::Free(*shared_.heap, *place);
     *place = record;
     Attach(record);
   } else {
-    Add(table, record, hash);
+    Add(table, record, at.hash);
   }
 }
 
 bool Database::Remove(std::string_view key) {
-  const uint64_t hash = shared_.key_hash(key);
-  Record** const place = Place(key, hash);
+  const LocatedKey at = Locate(key);
+  Record** const place = Place(at);
   if (place == nullptr) return false;
   Record* const record = *place;
   Detach(record);
-  const uint32_t slot = SlotOf(key);
-  (*slots_)[slot].Erase(place, hash, shared_.key_hash);
-  KeyWent(slot);
+  (*slots_)[at.slot].Erase(place, at.hash, shared_.key_hash);
+  KeyWent(at.slot);
   Record::Free(*shared_.heap, record);
   return true;
 }
@@ -204,19 +203,18 @@ size_t Database::RemoveSlot(uint16_t slot) {
 }
 
 Record* Database::MoveOut(std::string_view key, std::string_view new_key) {
-  const uint64_t hash = shared_.key_hash(key);
-  Record** const place = Place(key, hash);
+  const LocatedKey at = Locate(key);
+  Record** const place = Place(at);
   KV_CHECK(place != nullptr);
   Record* const record = *place;
   Detach(record);
-  const uint32_t slot = SlotOf(key);
-  (*slots_)[slot].Erase(place, hash, shared_.key_hash);
-  KeyWent(slot);
+  (*slots_)[at.slot].Erase(place, at.hash, shared_.key_hash);
+  KeyWent(at.slot);
   return Record::Rebuild(*shared_.heap, record, new_key, record->deadline(), epoch());
 }
 
 void Database::SetDeadline(std::string_view key, std::optional<UnixMs> deadline) {
-  Record** const place = Place(key, shared_.key_hash(key));
+  Record** const place = Place(Locate(key));
   KV_CHECK(place != nullptr);
   Record* const record = *place;
   if (record->deadline() == deadline) return;
@@ -230,7 +228,7 @@ void Database::SetDeadline(std::string_view key, std::optional<UnixMs> deadline)
 }
 
 char* Database::Grow(std::string_view key, size_t size) {
-  Record** const place = Place(key, shared_.key_hash(key));
+  Record** const place = Place(Locate(key));
   KV_CHECK(place != nullptr);
   Detach(*place);
   *place = Record::Resize(*shared_.heap, *place, size);

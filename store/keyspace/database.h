@@ -35,6 +35,17 @@ struct Expired {
   size_t fields = 0;
 };
 
+// A key with its slot and its hash, which are the same in every database.
+struct LocatedKey {
+  LocatedKey() = default;
+  LocatedKey(std::string_view its_key, const KeyHash& key_hash)
+      : key(its_key), slot(SlotOf(its_key)), hash(key_hash(its_key)) {}
+
+  std::string_view key;
+  uint16_t slot = 0;
+  uint64_t hash = 0;
+};
+
 class Database {
  public:
   // Objects that all databases of a keyspace share. The pointers must be valid for every change,
@@ -44,7 +55,8 @@ class Database {
     SnapshotWriter* snapshot;
     RecentChanges* recent;
     Newcomers* newcomers;
-    uint64_t* data_bytes;  // the sum over all databases that are not dropped
+    uint64_t* data_bytes;           // the sum over all databases that are not dropped
+    const LocatedKey* current_key;  // see Keyspace::SetCurrentKey
     std::shared_ptr<RecordHeap> heap;
   };
   Database(Shared shared, uint8_t number) : shared_(std::move(shared)), number_(number) {}
@@ -60,7 +72,7 @@ class Database {
   // These keys will be looked for soon. The processor fetches the memory for all of them at the
   // same time (for the first kPrefetchKeys). It pays from two keys on.
   static constexpr size_t kPrefetchKeys = 16;
-  void Prefetch(std::span<const std::string_view> keys) const;
+  void Prefetch(std::span<const LocatedKey> keys) const;
 
   // --- Changes. Each invalidates every Record* of this database.
 
@@ -210,7 +222,12 @@ class Database {
   // So many slots are counted together, so that SlotAt looks at few of them.
   static constexpr uint32_t kSlotsInGroup = 128;
 
-  SlotTable& TableFor(std::string_view key);
+  [[nodiscard]] LocatedKey Locate(std::string_view key) const {
+    const LocatedKey& current = *shared_.current_key;
+    const bool same = key.data() == current.key.data() && key.size() == current.key.size();
+    return same && !key.empty() ? current : LocatedKey(key, shared_.key_hash);
+  }
+  SlotTable& TableFor(const LocatedKey& at);
   void KeyCame(uint32_t slot) {
     ++count_;
     ++in_group_[slot / kSlotsInGroup];
@@ -221,7 +238,7 @@ class Database {
     --in_group_[slot / kSlotsInGroup];
     if ((*slots_)[slot].empty()) occupied_[slot / 64] &= ~(uint64_t{1} << (slot % 64));
   }
-  [[nodiscard]] Record** Place(std::string_view key, uint64_t hash) const;
+  [[nodiscard]] Record** Place(const LocatedKey& at) const;
   // Before a change: lets the snapshot save the record, and takes it out of index and counts.
   void Detach(Record* record);
   void DetachSilently(Record* record);

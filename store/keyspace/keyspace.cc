@@ -37,8 +37,13 @@ uint64_t HashOfBoth(std::string& head, std::string_view value) {
 
 Keyspace::Keyspace(const KeyHash& key_hash, int databases, ChangeFeed& feed)
     : recent_(feed),
-      shared_{key_hash,    &snapshot_,   &recent_,
-              &newcomers_, &data_bytes_, std::make_shared<RecordHeap>()},
+      shared_{key_hash,
+              &snapshot_,
+              &recent_,
+              &newcomers_,
+              &data_bytes_,
+              &current_key_,
+              std::make_shared<RecordHeap>()},
       databases_(static_cast<size_t>(databases)) {}
 
 Keyspace::~Keyspace() {

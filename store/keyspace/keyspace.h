@@ -45,6 +45,11 @@ class Keyspace {
   // Creates the database if necessary.
   Database& Open(size_t number);
 
+  [[nodiscard]] LocatedKey Locate(std::string_view key) const { return {key, shared_.key_hash}; }
+  // Databases recognise this key by its address in memory, and do not hash it again. So its bytes
+  // must not change or be freed before the next call.
+  void SetCurrentKey(const LocatedKey& key) { current_key_ = key; }
+
   // FLUSHDB. A large database is freed in slices.
   void Drop(size_t number);
   void Swap(size_t a, size_t b);
@@ -140,6 +145,7 @@ class Keyspace {
   SnapshotWriter snapshot_;
   uint64_t data_bytes_ = 0;
   size_t heap_bytes_ = 0;  // at the last FreeForGrowth
+  LocatedKey current_key_;
   Database::Shared shared_;
   std::vector<std::unique_ptr<Database>> databases_;
   std::vector<std::unique_ptr<Database>> dropped_;
