@@ -4,7 +4,9 @@
 #pragma once
 
 #include <algorithm>
+#include <array>
 #include <functional>
+#include <span>
 #include <vector>
 
 #include "base/check.h"
@@ -16,7 +18,7 @@ inline constexpr size_t Majority(size_t voters) { return voters / 2 + 1; }
 
 // The greatest value that a majority has reached. `values` has one per voter and is reordered.
 template <class T>
-T QuorumValue(std::vector<T>& values) {
+T QuorumValue(std::span<T> values) {
   KV_CHECK(!values.empty());
   const auto nth = values.begin() + static_cast<std::ptrdiff_t>(Majority(values.size()) - 1);
   std::nth_element(values.begin(), nth, values.end(), std::greater<T>());
@@ -29,11 +31,11 @@ T QuorumValue(std::vector<T>& values) {
 template <class ValueOf>
 auto QuorumValue(const Configuration& configuration, ValueOf value_of) {
   using T = decltype(value_of(NodeId()));
-  std::vector<T> values;
   const auto among = [&](const Configuration::Ids& ids) {
-    values.clear();
-    for (const NodeId id : ids) values.push_back(value_of(id));
-    return QuorumValue(values);
+    std::array<T, kMaxMembers> values{};
+    KV_CHECK(ids.size() <= values.size());
+    std::ranges::transform(ids, values.begin(), value_of);
+    return QuorumValue(std::span(values).first(ids.size()));
   };
   const T agreed = among(configuration.voters);
   return configuration.IsJoint() ? std::min(agreed, among(configuration.old_voters)) : agreed;

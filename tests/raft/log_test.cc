@@ -117,13 +117,13 @@ TEST(Log, SliceHonoursItsLimitsButTakesAtLeastOne) {
 
 TEST(Quorum, ValueThatAMajorityHasReached) {
   std::vector<int> one{7};
-  EXPECT_EQ(QuorumValue(one), 7);
+  EXPECT_EQ(QuorumValue(std::span(one)), 7);
   std::vector<int> three{5, 9, 1};
-  EXPECT_EQ(QuorumValue(three), 5);
+  EXPECT_EQ(QuorumValue(std::span(three)), 5);
   std::vector<int> four{4, 1, 3, 2};
-  EXPECT_EQ(QuorumValue(four), 2);
+  EXPECT_EQ(QuorumValue(std::span(four)), 2);
   std::vector<int> five{1, 2, 3, 4, 5};
-  EXPECT_EQ(QuorumValue(five), 3);
+  EXPECT_EQ(QuorumValue(std::span(five)), 3);
 }
 
 }  // namespace
