@@ -44,6 +44,8 @@ endif()
 # The same options for libraries and programs, so that all can use the same precompiled headers.
 target_compile_options(kvorum_options INTERFACE -fPIE)
 target_link_options(kvorum_options INTERFACE -pie -Wl,-z,relro,-z,now)
+# All symbols are bound at the start, so calls into shared libraries need no stubs.
+target_compile_options(kvorum_options INTERFACE -fno-plt)
 
 # PRECOMPILED <header> ...: headers of ours that nearly every source of the target includes. They are
 # parsed once for the target, and a change of theirs rebuilds it as a whole.

@@ -41,6 +41,7 @@ struct WitnessSlot {
 
 std::string StartSlot(uint64_t magic, uint64_t sequence, const Owner& owner) {
   std::string slot;
+  slot.reserve(kCrcAt + sizeof(uint32_t));
   PutU64(slot, magic);
   PutU32(slot, kVersion);
   PutU64(slot, sequence);

@@ -25,10 +25,13 @@ class ReadBuffer {
   // Reads once, at most `most` bytes, without waiting. Returns how many; 0 at the end of the
   // stream; or -errno. `bytes` is valid until the next read with this buffer.
   ssize_t Read(int socket, size_t most, std::span<char>& bytes) {
-    return Read(socket, {}, most, bytes);
+    const ssize_t got = ::recv(socket, bytes_.get(), std::min(most, kBytes), MSG_DONTWAIT);
+    bytes = {bytes_.get(), static_cast<size_t>(std::max<ssize_t>(got, 0))};
+    return got < 0 ? -errno : got;
   }
   // The same, but fills `room` first. `bytes` has what came after that.
   ssize_t Read(int socket, std::span<char> room, size_t most, std::span<char>& bytes) {
+    if (room.empty()) return Read(socket, most, bytes);  // recv is cheaper than recvmsg
     iovec pieces[] = {{room.data(), room.size()}, {bytes_.get(), std::min(most, kBytes)}};
     msghdr message = {};
     message.msg_iov = pieces;

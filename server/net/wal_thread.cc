@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/net/wal_thread.h"
 
-#include <chrono>
+#include <cerrno>
+#include <ctime>
 #include <utility>
 
+#include "base/check.h"
 #include "server/net/clocks.h"
 #include "server/net/thread_name.h"
 
@@ -11,15 +13,28 @@ namespace kvorum::server {
 namespace {
 
 // Work that arrives while a piece of a spare segment is written has to wait. So pieces are rare.
-constexpr std::chrono::milliseconds kBetweenPieces{5};
+constexpr Micros kBetweenPiecesUs = 5'000;
+
+// False: the time has passed, and nobody has posted.
+bool WaitFor(sem_t& semaphore, Micros us) {
+  timespec until{};
+  ::clock_gettime(CLOCK_MONOTONIC, &until);
+  const int64_t ns = until.tv_nsec + us * 1000;
+  until = {until.tv_sec + ns / 1'000'000'000, ns % 1'000'000'000};
+  return ::sem_clockwait(&semaphore, CLOCK_MONOTONIC, &until) == 0 || errno != ETIMEDOUT;
+}
 
 }  // namespace
 
 WalThread::WalThread(disk::Wal& wal, Events events) : wal_(wal), events_(std::move(events)) {
+  KV_CHECK(::sem_init(&wake_, /*pshared=*/0, 0) == 0);
   thread_ = std::thread([this] { Run(); });
 }
 
-WalThread::~WalThread() { Stop(); }
+WalThread::~WalThread() {
+  Stop();
+  ::sem_destroy(&wake_);
+}
 
 void WalThread::Save(raft::Save save) { Push(std::move(save)); }
 void WalThread::Compact(raft::SnapshotMeta base) { Push(std::move(base)); }
@@ -31,8 +46,9 @@ void WalThread::Push(Item item) {
   {
     const std::lock_guard lock(mutex_);
     queue_.push_back(std::move(item));
+    if (queue_.size() > 1) return;
   }
-  wake_.notify_one();
+  ::sem_post(&wake_);
 }
 
 void WalThread::Stop() {
@@ -40,39 +56,36 @@ void WalThread::Stop() {
     const std::lock_guard lock(mutex_);
     stop_ = true;
   }
-  wake_.notify_one();
+  ::sem_post(&wake_);
   if (thread_.joinable()) thread_.join();
+}
+
+// False: the thread must end.
+bool WalThread::TakeQueue(std::vector<Item>& items) {
+  items.clear();
+  const std::lock_guard lock(mutex_);
+  items.swap(queue_);
+  return !items.empty() || !stop_;
 }
 
 void WalThread::Run() {
   NameThread("kvorum-log");
   std::vector<Item> items;
   bool spares_tended = false;
-  std::chrono::steady_clock::time_point next_piece;
-  for (;;) {
-    {
-      std::unique_lock lock(mutex_);
-      const auto called = [this] { return stop_ || !queue_.empty(); };
-      if (!spares_tended && !wake_.wait_until(lock, next_piece, called)) {
-        // Nothing to do: write a part of the next spare segment, or remove one that is not needed.
-        lock.unlock();
-        const Result<bool> worked = wal_.TendSpares();
-        if (!worked.ok()) return events_.failed(worked.status());
-        spares_tended = !worked.value();
-        next_piece = std::chrono::steady_clock::now() + kBetweenPieces;
-        continue;
-      }
-      wake_.wait(lock, called);
-      if (queue_.empty()) return;
-      items.swap(queue_);
+  Micros next_piece = 0;
+  while (TakeQueue(items)) {
+    if (!items.empty()) {
+      if (const Status status = Carry(items); !status.ok()) return events_.failed(status);
+      spares_tended = false;
+    } else if (spares_tended) {
+      ::sem_wait(&wake_);
+    } else if (const Micros wait = next_piece - BootMicros(); wait <= 0 || !WaitFor(wake_, wait)) {
+      // Nothing to do: write a part of the next spare segment, or remove one that is not needed.
+      const Result<bool> worked = wal_.TendSpares();
+      if (!worked.ok()) return events_.failed(worked.status());
+      spares_tended = !worked.value();
+      next_piece = BootMicros() + kBetweenPiecesUs;
     }
-    const Status status = Carry(items);
-    if (!status.ok()) {
-      events_.failed(status);
-      return;
-    }
-    items.clear();
-    spares_tended = false;
   }
 }
 

@@ -12,7 +12,8 @@
 //   But on a busy machine, the kernel's threads finish one batch in ten 4 ms late.
 #pragma once
 
-#include <condition_variable>
+#include <semaphore.h>
+
 #include <functional>
 #include <mutex>
 #include <thread>
@@ -55,6 +56,7 @@ class WalThread final : public replica::LogDisk {
 
   void Push(Item item);
   void Run();
+  bool TakeQueue(std::vector<Item>& items);
   Status Carry(std::vector<Item>& items);
   Status WriteSaves(std::vector<raft::Save>& saves);
 
@@ -62,7 +64,8 @@ class WalThread final : public replica::LogDisk {
   Events events_;
   Histogram sync_us_;
   std::mutex mutex_;  // guards queue_ and stop_ only
-  std::condition_variable wake_;
+  // A condition variable would cost one more system call for each batch.
+  sem_t wake_{};
   std::vector<Item> queue_;
   bool stop_ = false;
   std::thread thread_;
