@@ -60,8 +60,11 @@ void Reply::Integer(int64_t value) {
 
 void Reply::Bulk(std::string_view bytes) {
   if (!Accepts()) return;
+  if (bytes.size() >= kLongBulkBytes) {
+    if (bytes.size() > most_value_) return Refuse();
+    out_->reserve(out_->size() + bytes.size() + kLongBulkBytes);
+  }
   Header('$', static_cast<int64_t>(bytes.size()));
-  if (bytes.size() >= kLongBulkBytes) out_->reserve(out_->size() + bytes.size() + kLongBulkBytes);
   out_->append(bytes);
   // Unlike append, these two are inlined.
   out_->push_back('\r');

@@ -8,7 +8,8 @@
 // That is a null pointer, not a virtual function, because on the leader every write pays for it.
 //
 // A Reply may have a size limit. Once it is exceeded, further elements are dropped, and the owner
-// replaces the reply by an error. So a handler needs no checks, and a single value always fits.
+// replaces the reply by an error. So a handler needs no checks. The element that exceeds the limit
+// is still written, unless LimitValues forbids it.
 #pragma once
 
 #include <algorithm>
@@ -49,6 +50,8 @@ class Reply {
     begin_ = size();
     end_ = std::min(end_, begin_ + std::min(bytes, SIZE_MAX - begin_));
   }
+  // A longer string makes the reply too large. Only strings of a mebibyte or more are checked.
+  void LimitValues(size_t bytes) { most_value_ = bytes; }
   [[nodiscard]] bool too_large() const { return too_large_; }
   // Treats the reply as too large, whatever its size.
   void Refuse() {
@@ -121,6 +124,7 @@ class Reply {
   std::string* out_;
   size_t begin_ = 0;
   size_t end_ = SIZE_MAX;
+  size_t most_value_ = SIZE_MAX;
   Protocol protocol_;
   LongNumbers long_numbers_ = LongNumbers::kExact;
   bool too_large_ = false;

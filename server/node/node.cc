@@ -229,7 +229,7 @@ void Node::FollowLeadership() {
     parts_->carrier.OnLeadership(NodeId(), member_.core().term());
     parts_->replies.Resume(Stall::kParked);
   }
-  if (leader.EndHandOver()) parts_->replies.Resume(Stall::kPaused);
+  if (leader.EndStepDown()) parts_->replies.Resume(Stall::kPaused);
   parts_->sessions.SetParkTimeout(leader.ParkTimeout());
 }
 
@@ -237,7 +237,8 @@ void Node::BeginTurn(Now time) {
   TellTime(time);
   parts_->batches.BeginTurn();
   parts_->room.BeginTurn();
-  parts_->sessions.memory().SetLimit(parts_->room.clients_limit(), parts_->room.available());
+  parts_->sessions.memory().SetLimit(parts_->room.clients_limit(), parts_->room.available(),
+                                     parts_->relay_host.BytesInLinks());
   if (parts_->batches.log_has_room()) {
     parts_->room.ClientsGoOn();
     parts_->replies.Resume(Stall::kRoom);
@@ -317,7 +318,7 @@ Micros Node::NextWakeup() const {
       {member_.NextWakeup(), parts_->sessions.NextExpiry(), parts_->feature.NextTelling(),
        parts_->carrier.NextExpiry(Micros{config().indoubt_timeout_ms} * 1000),
        parts_->blocked.NextDeadline(), parts_->waits.NextDeadline(), parts_->pause.until(),
-       parts_->leader.hand_over_until(), parts_->group_teller.NextTelling()});
+       parts_->leader.step_down_until(), parts_->group_teller.NextTelling()});
 }
 
 // ---- sessions ---------------------------------------------------------------------------------
@@ -495,7 +496,7 @@ void Node::LeadershipChanged() {
   if (core.leader() == NodeId()) {
     line += ", no leader known";
   } else if (core.IsLeader()) {
-    line += member_.Serves()        ? ", this node leads and serves"
+    line += member_.Serves()        ? ", this node is the leader and serves clients"
             : core.IsTransferring() ? ", this node is transferring leadership"
                                     : ", this node was elected";
   } else {

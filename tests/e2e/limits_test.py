@@ -172,6 +172,32 @@ class Limits(unittest.TestCase):
                 self.assertEqual(len(cluster.running()), 6, f"after the clients of node {number}")
             self.assertEqual(cluster.ask(leader, "STRLEN", tag + "large", proxy=True), 15 << 20)
 
+    def test_many_clients_fetch_one_large_value_from_a_nearly_full_shard(self):
+        value = b"x" * (20 << 20)
+        tag = "{" + key_in(0, 8000) + "}"
+
+        def fetch(number, commands):
+            """Whether the client has got the value. Beyond maxmemory-clients, it is disconnected."""
+            with contextlib.suppress(OSError), cluster.client(number, proxy=True, timeout=60) as client:
+                replies = client.pipeline(commands)
+                errors = [str(reply) for reply in replies if reply != value]
+                self.assertEqual([e for e in errors if not re.search("reply too large|INDOUBT", e)], [])
+                return value in replies
+            return False
+
+        with Groups(SERVER, first=2, options=OPTIONS[2:], data_limit=640 << 20) as cluster, \
+                concurrent.futures.ThreadPoolExecutor(30) as clients:
+            leader, _ = cluster.settle(2)
+            with cluster.client(leader, proxy=True, timeout=60) as client:
+                client("SET", tag + "large", value)
+                for number in range(290):
+                    client("SET", f"{tag}{number}", value[:1_040_000])
+            self.assertIn(True, list(clients.map(fetch, [4, 5, 6] * 10, [[("GET", tag + "large")]] * 30)))
+            for number in (leader, leader % 3 + 1, 4):
+                list(clients.map(fetch, [number] * 20, [[("GETEX", tag + "large", "PERSIST")] * 3] * 20))
+                self.assertEqual(len(cluster.running()), 6, f"after the clients of node {number}")
+                wait_until(lambda n=number: fetch(n, [("GET", tag + "large")]), "a single client is served")
+
     def test_a_fast_sender_is_not_read_ahead(self):
         self.configure("maxmemory-clients", "4mb")
         self.addCleanup(self.configure, "maxmemory-clients", "127mb")

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Each request gets its reply, and maxmemory-clients bounds all clients together.
+#include "server/node/session/sessions.h"
 #include "tests/server/three_nodes.h"
 
 namespace kvorum::server {
@@ -100,6 +101,41 @@ TEST_F(ClientBuffers, OneValueMayExceedTheLimit) {
   client("GET job");
   EXPECT_EQ(At(leader)("PING\nINCR n"), "+PONG\r\n:1\r\n");
   EXPECT_EQ(client.socket.session->output.size(), kJobReplyBytes);
+}
+
+TEST_F(ClientBuffers, OnlyOneValueAtATimeMayExceedTheFreeMemory) {
+  const Client first = At(leader);
+  const Client second = At(leader);
+  first("SETRANGE page 9999999 x");
+  config().machine_memory = 40'000'000;
+  first.socket.reads = false;
+  first("GET page");
+  EXPECT_EQ(second("GET page\nGETEX page EX 100\nTTL page"),
+            "-ERR reply too large\r\n-ERR reply too large; the command was executed\r\n:100\r\n");
+  first.socket.reads = true;
+  group.at(leader).Resume(first.socket);
+  EXPECT_EQ(first.Heard().size(), 10'000'013U);
+  EXPECT_EQ(second("GET page").size(), 10'000'013U);
+}
+
+TEST_F(ClientBuffers, RelayedCommandsWaitWhileTheirLinkIsFull) {
+  constexpr uint64_t kClients = 30;
+  At(leader)("SETRANGE job " + std::to_string(kJobBytes - 1) + " x");
+  for (const uint64_t id : {leader, follower}) {
+    TestNode& host = group.at(id);
+    Relayed relayed{{.start = 1}};
+    for (uint64_t client = 1; client <= kClients; ++client) {
+      relayed.forward.commands.push_back({.sequence = 1, .client = client, .argv = {"GET", "job"}});
+    }
+    host.SetQueuedBytes(kCarriedBytes);
+    host.Input([&] { host.node().OnPeer(NodeId(id % 3 + 1), relayed, host.now()); });
+    group.Advance(10'000);
+    EXPECT_EQ(host.relayed_reply_bytes(), 0U) << id;
+    EXPECT_LE(ClientMemory::BytesOf(host.node().sessions().all()), 2 * kJobReplyBytes) << id;
+    host.SetQueuedBytes(0);
+    group.Advance(100'000);
+    EXPECT_EQ(host.relayed_reply_bytes(), kClients * kJobReplyBytes) << id;
+  }
 }
 
 TEST_F(ClientBuffers, OpenTransactionsCount) {

@@ -126,6 +126,9 @@ void TestNode::SendToPeer(NodeId to, PeerMessage message) {
     }
     largest_forward_ = std::max(largest_forward_, bytes);
   }
+  if (const auto* relayed = std::get_if<RelayReplies>(&message)) {
+    for (const RelayedReply& one : relayed->replies) relayed_reply_bytes_ += one.bytes.size();
+  }
   TestNode* peer = group_.Find(to);
   if (peer == nullptr || group_.IsCut(config_.node_id, to)) return;
   peer->Input([peer, from = config_.node_id, message = std::move(message)]() mutable {

@@ -64,6 +64,8 @@ class TestNode final : replica::LogDisk, replica::Background, replica::Stopwatch
   // The largest message with forwarded commands, and the largest with replies to them.
   [[nodiscard]] size_t largest_forward() const { return largest_forward_; }
   [[nodiscard]] size_t largest_reply_message() const { return largest_reply_message_; }
+  // The size of all replies that it has sent for relayed commands.
+  [[nodiscard]] size_t relayed_reply_bytes() const { return relayed_reply_bytes_; }
   // Allows the node to stop. Its message is kept, and it runs no more turns.
   void ExpectHalt() { may_halt_ = true; }
   [[nodiscard]] const std::string& halted() const { return halted_; }
@@ -114,6 +116,7 @@ class TestNode final : replica::LogDisk, replica::Background, replica::Stopwatch
   size_t queued_bytes_ = 0;
   size_t largest_forward_ = 0;
   size_t largest_reply_message_ = 0;
+  size_t relayed_reply_bytes_ = 0;
   uint64_t last_port_ = 50'000;
   bool shutdown_requested_ = false;
 };

@@ -25,15 +25,15 @@ bool LeaderWatch::Look() {
     const NodeId before = std::exchange(last_leader_, leader);
     // The election timeout follows the network's latency.
     if (before == core.id() && leader != before)
-      hand_over_until_ = now + core.election_timeout_us() / 2;
+      step_down_until_ = now + core.election_timeout_us() / 2;
   }
   const std::tuple state(core.term(), leader, around_.member().Serves(), unheard);
   return std::exchange(seen_, state) != state;
 }
 
-bool LeaderWatch::EndHandOver() {
-  if (around_.now().boot_us < hand_over_until_) return false;
-  hand_over_until_ = kNever;
+bool LeaderWatch::EndStepDown() {
+  if (around_.now().boot_us < step_down_until_) return false;
+  step_down_until_ = kNever;
   return true;
 }
 

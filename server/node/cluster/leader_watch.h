@@ -5,10 +5,10 @@
 //   election   no leader for a moment: commands wait, and the last leader is still named
 //   cut off    no leader for election-park-timeout, or one that does not hear this node: the node
 //              stops naming a leader, and lets its clients go (server/node/dispatch/farewell.h)
-//   hand-over  this node has led, and all nodes have just published +switch-master
+//   step-down  this node has led, and all nodes have just published +switch-master
 //
 // At +switch-master some Sentinel clients close their connections to the old leader, and resend
-// what is unanswered. So during a hand-over their writes wait here, until a close would have
+// what is unanswered. So during a step-down their writes wait here, until a close would have
 // arrived.
 #pragma once
 
@@ -28,8 +28,8 @@ class LeaderWatch {
   // True: the term or the leader has changed since the last call, or whether this node serves or is
   // heard.
   bool Look();
-  // True once, when the hand-over's time is over.
-  bool EndHandOver();
+  // True once, when the step-down's time is over.
+  bool EndStepDown();
 
   // 0: none since the start.
   [[nodiscard]] NodeId last_leader() const { return last_leader_; }
@@ -43,8 +43,8 @@ class LeaderWatch {
   // side. They take turns, because one may be down. 0: there is none.
   [[nodiscard]] NodeId GuessServingNode() const;
   [[nodiscard]] bool cut_off() const { return cut_off_; }
-  [[nodiscard]] bool hands_over() const { return hand_over_until_ != kNever; }
-  [[nodiscard]] Micros hand_over_until() const { return hand_over_until_; }
+  [[nodiscard]] bool steps_down() const { return step_down_until_ != kNever; }
+  [[nodiscard]] Micros step_down_until() const { return step_down_until_; }
   // How long a command may wait for a leader now.
   [[nodiscard]] Micros ParkTimeout() const;
 
@@ -59,7 +59,7 @@ class LeaderWatch {
   NodeId last_leader_;
   Micros led_at_;  // when this node last knew a leader
   bool cut_off_ = false;
-  Micros hand_over_until_ = kNever;
+  Micros step_down_until_ = kNever;
 };
 
 }  // namespace kvorum::server

@@ -40,7 +40,7 @@ bool AbandonedRequests::IncludesOfClosed(Session& session, const store::CommandR
   const bool would_wait =
       row.route == store::Route::kWrite && around_.member().core().leader() == NodeId();
   // The request may have waited for other clients' writes, in Stall::kRoom or Stall::kPeer.
-  const Micros waited = around_.now().boot_us - std::max(session.input_at, session.replied_at);
+  const Micros waited = session.WaitedUs(around_.now().boot_us);
   session.delayed |= IsOwnClient(session.source) && waited >= kPausedUs;
   session.abandoned |= would_wait || (session.delayed && HasEffects(row));
   return session.abandoned;

@@ -43,7 +43,7 @@ bool Farewell::IsOver() const {
   const raft::Core& core = around_.member().core();
   const bool redirected =
       redirects_owed_ == 0 || core.IsLeader() || around_.now().boot_us >= redirect_until_;
-  return draining_ && redirected && !core.IsTransferring() && !leader_.hands_over();
+  return draining_ && redirected && !core.IsTransferring() && !leader_.steps_down();
 }
 
 // This node serves nobody any more, and hears nothing more of the others. So clients that wait for

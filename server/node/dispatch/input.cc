@@ -19,12 +19,12 @@ bool WillRead(const Session& session) {
 }  // namespace
 
 void Input::ProcessSessions() {
-  const std::vector<Session*> sessions = sessions_.TakeDirty();
+  const std::span<Session* const> sessions = sessions_.TakeDirty();
   budget_.BeginTurn(around_.stopwatch().Read());
   size_t done = 0;
   for (; done < sessions.size(); ++done) {
     if (done % store::Machine::kKeysAhead == 0) {
-      FetchAhead(std::span(sessions).subspan(done));
+      FetchAhead(sessions.subspan(done));
       if (done > 0) budget_.Worked(around_.stopwatch().Read());
     }
     if (budget_.TurnIsOver())
@@ -33,13 +33,13 @@ void Input::ProcessSessions() {
     budget_.BeginShare();
     Process(*sessions[done]);
   }
-  sessions_.ReturnDirty(std::span(sessions).subspan(done));
+  sessions_.ReturnDirty(sessions.subspan(done));
 }
 
 void Input::Process(Session& session) {
   // Its socket may be read again.
   if (std::exchange(session.input_waits, false) && session.IsAhead()) sessions_.MarkOutput(session);
-  if (session.queue.holds_reply() && replies_.TakesMore(session)) replies_.Advance(session);
+  if (session.queue.holds_reply() && replies_.OutputHasRoom(session)) replies_.Advance(session);
   if (session.HasWork()) {
     const bool waited = session.stall == Stall::kOrder;
     if (waited) sessions_.SetStall(session, Stall::kNone);
@@ -69,7 +69,8 @@ void Input::Process(Session& session) {
 // A client of this node goes on when its output is sent. A client of another node has no output
 // here, so it waits for the link.
 void Input::WaitForLink(Session& session) {
-  if (session.link == nullptr || !session.HasWork() || session.in_stalled) return;
+  const bool resumed_otherwise = session.stall != Stall::kNone && session.stall != Stall::kOrder;
+  if (session.link == nullptr || !session.HasWork() || resumed_otherwise) return;
   if (!session.link->HasRoom(session)) sessions_.Stalled(session, Stall::kPeer);
 }
 

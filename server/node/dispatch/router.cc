@@ -317,7 +317,7 @@ Verdict Router::ForwardToLeader(Session& session, const Request& request,
   if (!admitted || session.queue.in_flight() >= replies_.Allowed(session)) {
     return sessions_.Stalled(session, Stall::kOrder);
   }
-  if (write && leader_.hands_over() && session.kind == PortKind::kProxy &&
+  if (write && leader_.steps_down() && session.kind == PortKind::kProxy &&
       IsOwnClient(session.source)) {
     return Delay(session);
   }

@@ -68,7 +68,7 @@ class Router {
   Verdict Park(Session& session, const Request& request);
   // Answers CLUSTERDOWN now.
   Verdict RefuseWithoutLeader(Session& session, const Request& request);
-  // The request waits until a pause or a hand-over has ended.
+  // The request waits until a pause or a step-down has ended.
   Verdict Delay(Session& session);
   // Parks the request until the next entry is applied.
   Verdict AwaitEntry(Session& session, const Request& request);

@@ -116,6 +116,7 @@ resp::Reply* Replies::BeginReply(Session& session, const Request& request, Queue
   if (!wanted && !inspected) return nullptr;
   reply_ = resp::Reply(buffer_, request.protocol);
   reply_.Limit(sessions_.memory().MostReplyBytes());
+  reply_.LimitValues(sessions_.memory().MostValueBytes());
   return &reply_;
 }
 
@@ -267,7 +268,8 @@ void Replies::NoteEnd(Session& session, uint64_t sequence, std::string_view repl
   if (!IsOwnClient(session.source)) return;
   stats_.CountReply(call, reply, position);
   const Micros now = around_.now().boot_us;
-  const Micros waited = now - std::max(session.input_at, std::exchange(session.replied_at, now));
+  const Micros waited = session.WaitedUs(now);
+  session.replied_at = now;
   if (call.row == nullptr) return;
   // A script that sends SAVE or RAFT ADD expects that it takes long.
   if (waited >= kPausedUs && !call.row->Has(store::kFlagAdmin))
@@ -309,8 +311,11 @@ bool Replies::GoesOn(const Session& session) const {
 }
 
 bool Replies::TakesMore(const Session& session) const {
-  return !session.kill_now && session.output.size() < around_.config().output_soft_limit &&
-         (session.link == nullptr || session.link->HasRoom(session));
+  return OutputHasRoom(session) && (session.link == nullptr || session.link->HasRoom(session));
+}
+
+bool Replies::OutputHasRoom(const Session& session) const {
+  return !session.kill_now && session.output.size() < around_.config().output_soft_limit;
 }
 
 }  // namespace kvorum::server

@@ -102,6 +102,7 @@ class Replies {
   void Resume(Stall why);
   [[nodiscard]] bool GoesOn(const Session& session) const;
   [[nodiscard]] bool TakesMore(const Session& session) const;
+  [[nodiscard]] bool OutputHasRoom(const Session& session) const;
 
  private:
   [[nodiscard]] bool MayPassReads(Session& session) const;

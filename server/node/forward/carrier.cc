@@ -99,7 +99,7 @@ void Carrier::Carry(Session& session, const Request& request, const store::Comma
                     const Destination& to) {
   const NodeId leader = around_.member().core().leader();
   // Nothing of this client is under way now, so the leader may forget that it refuses the client.
-  if (std::exchange(session.was_sent_back, false)) {
+  if (std::exchange(session.reopens_forward, false)) {
     around_.wire().SendToPeer(leader, ForwardClose{session.id});
   }
   session.has_forwarded = true;
@@ -202,7 +202,7 @@ void Carrier::OnRefusal(Iterator it, Position position) {
   const Pending& pending = it->second;
   if (position.index != Index()) {
     slots_at_ = {pending.term, position.index};
-    pending.session->was_sent_back = true;
+    pending.session->reopens_forward = true;
   } else if (pending.term != kOtherGroup) {
     refused_term_ = std::max(refused_term_, pending.term);
   }
@@ -263,7 +263,7 @@ void Carrier::ExpireWaits() {
     if (it == pending_.end()) return true;
     if (around_.now().boot_us < deadline.second) return false;
     // The leader may still be waiting, and the client's next command must not queue behind that.
-    it->second.session->was_sent_back = true;
+    it->second.session->reopens_forward = true;
     GiveBack(it);
     return true;
   });

@@ -59,6 +59,31 @@ void RelayHost::Drain() {
   HandBackWaiting();
 }
 
+size_t RelayHost::BytesInLink(NodeId node, const Outgoing& outgoing) const {
+  return outgoing.bytes + around_.wire().QueuedBytes(node);
+}
+
+size_t RelayHost::BytesInLinks() const {
+  size_t bytes = 0;
+  for (const auto& [node, outgoing] : outgoing_) bytes += BytesInLink(node, outgoing);
+  return bytes;
+}
+
+bool RelayHost::HasRoom(const Session& session) const {
+  const auto found = outgoing_.find(session.remote.node);
+  return found == outgoing_.end() ||
+         BytesInLink(found->first, found->second) + found->second.in_sessions < kCarriedBytes;
+}
+
+void RelayHost::OutputMarked(Session& session) {
+  NoteUnsent(session, session.output.size());
+  if (!std::exchange(session.has_output, true)) marked_.push_back(&session);
+}
+
+void RelayHost::NoteUnsent(Session& session, size_t bytes) {
+  outgoing_[session.remote.node].in_sessions += bytes - std::exchange(session.remote.unsent, bytes);
+}
+
 void RelayHost::Collect(Session& session) {
   const RemoteClient& remote = session.remote;
   const auto visit = visits_.find({remote.node, remote.start, remote.client});
@@ -73,6 +98,7 @@ void RelayHost::Collect(Session& session) {
   if (!session.kill_now) {
     reply.count = session.commands - before;
     reply.bytes = std::exchange(session.output, {});
+    sessions_.memory().Count(session);
   }
   if (reply.count == 0 && !last) return;
   Outgoing& outgoing = outgoing_[remote.node];
@@ -91,14 +117,16 @@ void RelayHost::SendReplies() {
   PeerWire& wire = around_.wire();
   for (Session* const session : std::exchange(marked_, {})) {
     session->has_output = false;
+    NoteUnsent(*session, 0);
     if (session->closed) continue;
     const NodeId node = session->remote.node;
-    const bool room = outgoing_[node].bytes + wire.QueuedBytes(node) < kCarriedBytes;
+    const bool room = BytesInLink(node, outgoing_[node]) < kCarriedBytes;
     room ? Collect(*session) : sessions_.MarkOutput(*session);
   }
   for (auto& [node, outgoing] : outgoing_) {
     if (outgoing.message.replies.empty() || !wire.IsConnected(node)) continue;
-    wire.SendToPeer(node, std::exchange(outgoing, {}).message);
+    outgoing.bytes = 0;
+    wire.SendToPeer(node, std::exchange(outgoing.message, {}));
   }
 }
 

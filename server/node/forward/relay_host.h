@@ -35,17 +35,16 @@ class RelayHost final : public ReplyLink {
   void OnLinkReset(NodeId peer);
   // Call it once a turn. Replies that the link does not accept yet stay with their session.
   void SendReplies();
+  // Replies that have left their sessions, but not this node.
+  [[nodiscard]] size_t BytesInLinks() const;
 
   void ReplyEnded(Session& session, uint64_t /*sequence*/, bool /*logged*/) override {
     sessions_.MarkOutput(session);
   }
   // The protocol cannot refuse a single command, so the visit ends.
   void Refuse(Session& session, uint64_t /*sequence*/) override { sessions_.Kill(session); }
-  void OutputMarked(Session& session) override {
-    if (!std::exchange(session.has_output, true)) marked_.push_back(&session);
-  }
-  // The replies wait in the session's output, where the limit of a socket's output applies.
-  [[nodiscard]] bool HasRoom(const Session& /*session*/) const override { return true; }
+  void OutputMarked(Session& session) override;
+  [[nodiscard]] bool HasRoom(const Session& session) const override;
   void BecameIdle(Session& /*session*/) override {}
 
   // The end of a leader would leave waiting pops in doubt. So they go to a follower, when the
@@ -68,9 +67,12 @@ class RelayHost final : public ReplyLink {
   };
   struct Outgoing {
     RelayReplies message;
-    size_t bytes = 0;
+    size_t bytes = 0;        // in `message`
+    size_t in_sessions = 0;  // the sum of RemoteClient::unsent
   };
 
+  [[nodiscard]] size_t BytesInLink(NodeId node, const Outgoing& outgoing) const;
+  void NoteUnsent(Session& session, size_t bytes);
   void Collect(Session& session);
   void HandBackWaiting();
 

@@ -26,14 +26,21 @@ namespace kvorum::server {
 class ClientMemory {
  public:
   // `limit` 0: none. `available`: the node's memory that neither the data nor the log uses.
-  void SetLimit(uint64_t limit, uint64_t available) {
+  // `relayed`: replies that have left their sessions, and wait for a link to another shard.
+  void SetLimit(uint64_t limit, uint64_t available, uint64_t relayed) {
     limit_ = limit;
     available_ = available;
+    relayed_ = relayed;
   }
   // The largest reply that can be built now. A buffer that doubles briefly needs three times its
   // size.
   [[nodiscard]] size_t MostReplyBytes() const {
-    return std::max<uint64_t>((available_ - std::min(available_, total_)) / 3, kAlwaysFitsBytes);
+    const uint64_t free = available_ - std::min(available_, total_ + relayed_);
+    return std::max<uint64_t>(free / 3, kAlwaysFitsBytes);
+  }
+  // A value of any size can be fetched, but only while the node holds no other large buffers.
+  [[nodiscard]] size_t MostValueBytes() const {
+    return total_ + relayed_ <= kAlwaysFitsBytes ? SIZE_MAX : MostReplyBytes();
   }
 
   // Replicas have a backlog with its own limit, and forwarded commands count at their client's
@@ -72,6 +79,7 @@ class ClientMemory {
 
   uint64_t limit_ = 0;
   uint64_t available_ = UINT64_MAX;
+  uint64_t relayed_ = 0;
   uint64_t total_ = 0;
   uint64_t tolerated_ = 0;  // above the limit, as found by the last ChooseVictims
 };

@@ -87,7 +87,7 @@ enum class Stall : uint8_t {
   kPeer,     // the link to another node, or its SendWindow, is full
   kHeld,     // wrong passwords came from its address
   kOverdue,  // its read met an overdue key, and waits for an entry that removes it
-  kPaused,   // CLIENT PAUSE, or a hand-over (server/node/cluster/leader_watch.h)
+  kPaused,   // CLIENT PAUSE, or a step-down (server/node/cluster/leader_watch.h)
 };
 
 // Whether a request has found its place. A stalled one is decided again later.
@@ -104,6 +104,7 @@ struct RemoteClient {
   bool unlinked = false;   // its node has lost the link; close it when its backlog is empty
   bool sent_back = false;  // a command was refused for its slot, so no later one may run
   Index acknowledged;      // by its node, when the oldest command of the backlog arrived
+  size_t unsent = 0;       // bytes of its output that RelayHost has counted
 };
 
 // A session's dealings with other groups.
@@ -210,22 +211,22 @@ struct Session {
   // one that has got it.
   uint64_t users_asked = 0;
   uint64_t users_fresh = 0;
-  bool dirty = false;          // in the list to be processed
-  bool has_output = false;     // in the list to be flushed
-  bool in_stalled = false;     // in the list of stalled ones
-  bool in_readers = false;     // in the list of those with reads in their queue
-  bool has_forwarded = false;  // the leader may have a session for this client
-  bool was_sent_back = false;  // that session refuses commands until it is closed
-  bool hung_up = false;        // the client sends no more, but may read
-  bool input_ended = false;    // the same, and all that it has sent is in `input`
-  bool input_waits = false;    // for the session's next turn, and not for more bytes
-  bool delayed = false;        // its waiting requests (server/node/dispatch/abandoned.h)
-  bool abandoned = false;      // none of its requests runs any more
-  bool dismissed = false;      // closed as soon as it has no open request
-  bool closing = false;        // accepts no new command; closed when all replies are written
-  bool parse_failed = false;   // a protocol error waits in the backlog for earlier replies
-  bool kill_now = false;       // close without waiting for anything
-  bool evicted = false;        // for maxmemory-clients
+  bool dirty = false;            // in the list to be processed
+  bool has_output = false;       // in the list to be flushed
+  bool in_stalled = false;       // in the list of stalled ones
+  bool in_readers = false;       // in the list of those with reads in their queue
+  bool has_forwarded = false;    // the leader may have a session for this client
+  bool reopens_forward = false;  // that session is closed before the next command is forwarded
+  bool hung_up = false;          // the client sends no more, but may read
+  bool input_ended = false;      // the same, and all that it has sent is in `input`
+  bool input_waits = false;      // for the session's next turn, and not for more bytes
+  bool delayed = false;          // its waiting requests (server/node/dispatch/abandoned.h)
+  bool abandoned = false;        // none of its requests runs any more
+  bool dismissed = false;        // closed as soon as it has no open request
+  bool closing = false;          // accepts no new command; closed when all replies are written
+  bool parse_failed = false;     // a protocol error waits in the backlog for earlier replies
+  bool kill_now = false;         // close without waiting for anything
+  bool evicted = false;          // for maxmemory-clients
   bool redirect_owed =
       false;            // this node led and stops, and has not told the client yet who leads now
   bool closed = false;  // the client is gone; freed when nothing refers to it
@@ -262,6 +263,8 @@ struct Session {
     return input.size() + backlog.bytes() + queue.bytes() + output.size() +
            (transaction == nullptr ? 0 : transaction->bytes);
   }
+  // How long its next request has waited, if that has arrived.
+  [[nodiscard]] Micros WaitedUs(Micros now) const { return now - std::max(input_at, replied_at); }
   [[nodiscard]] bool Owed() const { return !queue.idle(); }
   [[nodiscard]] std::string_view Unparsed() const { return std::string_view(input).substr(parsed); }
   [[nodiscard]] bool HasWork() const {

@@ -48,7 +48,11 @@ void Sessions::MarkDirty(Session& session) {
   dirty_.push_back(&session);
 }
 
-std::vector<Session*> Sessions::TakeDirty() { return std::exchange(dirty_, {}); }
+std::span<Session* const> Sessions::TakeDirty() {
+  visited_.clear();
+  visited_.swap(dirty_);
+  return visited_;
+}
 
 void Sessions::ReturnDirty(std::span<Session* const> sessions) {
   dirty_.insert(dirty_.begin(), sessions.begin(), sessions.end());
@@ -130,7 +134,9 @@ void Sessions::MarkOutput(Session& session) {
 }
 
 void Sessions::Flush(const std::function<void(Session&)>& flush) {
-  for (Session* session : std::exchange(outputs_, {})) {
+  flushed_.clear();
+  flushed_.swap(outputs_);
+  for (Session* session : flushed_) {
     session->has_output = false;
     flush(*session);
   }

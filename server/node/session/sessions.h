@@ -39,7 +39,8 @@ class Sessions {
   // ---- work -------------------------------------------------------------------------------------
   void MarkDirty(Session& session);
   [[nodiscard]] bool has_dirty() const { return !dirty_.empty(); }
-  [[nodiscard]] std::vector<Session*> TakeDirty();
+  // The list is valid until the next call.
+  [[nodiscard]] std::span<Session* const> TakeDirty();
   // These sessions had no turn. They come first in the next one.
   void ReturnDirty(std::span<Session* const> sessions);
   // Puts the request back among the waiting ones, by its sequence. It is decided again.
@@ -109,6 +110,9 @@ class Sessions {
   std::vector<Session*> stalled_;
   std::vector<Session*> outputs_;
   std::vector<Session*> closed_;
+  // Swapped with dirty_ and outputs_, so that a turn allocates no list.
+  std::vector<Session*> visited_;
+  std::vector<Session*> flushed_;
 };
 
 }  // namespace kvorum::server
