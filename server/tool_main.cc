@@ -11,6 +11,7 @@
 #include <span>
 #include "disk/inspect.h"
 #include "disk/posix_files.h"
+#include "server/config/cluster_nodes.h"
 #include "server/config/version.h"
 #include "server/crash_report.h"
 #include "server/health.h"
@@ -69,6 +70,11 @@ std::optional<int> RunOwnCommand(std::span<const std::string> line) {
   if (passes_on ? words < command->words : words != command->words) {
     std::cerr << "kvorum-tool: "
               << (parsed.ok() ? "wrong number of arguments" : parsed.status().message()) << '\n';
+    return kUsageError;
+  }
+  const std::string address = parsed.value().Option("--to", parsed.value().words[0]);
+  if (command->remote && !ParseAddress(NodeId(), address)) {
+    std::cerr << "kvorum-tool: '" << address << "' is not of the form host:port\n";
     return kUsageError;
   }
   // Scripts in a log run at fixed addresses. Later, other mappings may have taken them.

@@ -105,8 +105,12 @@ void RaftGroups(LocalCall& call) {
   call.reply.Array(shards.size());
   for (const Shard& shard : shards) {
     std::string nodes;
-    for (const Shard::Member& member : shard.members)
-      nodes += (nodes.empty() ? "" : " ") + std::to_string(member.id.value());
+    std::string addresses;
+    for (const Shard::Member& member : shard.members) {
+      const std::string space = nodes.empty() ? "" : " ";
+      nodes += space + std::to_string(member.id.value());
+      addresses += space + member.address.host + ":" + std::to_string(member.address.port);
+    }
     const Shard::Member& master = shard.members.front();
     const std::string differences = call.node.group_teller().DifferencesOf(shard.branch);
     Fields fields(call.reply.protocol());
@@ -117,6 +121,7 @@ void RaftGroups(LocalCall& call) {
     fields.Add("leader", shard.up ? master.id : NodeId());
     fields.Add("address", master.address.host + ":" + std::to_string(master.address.port));
     fields.Add("differs_in", differences.empty() ? "nothing" : differences);
+    fields.Add("addresses", addresses);
     fields.WriteTo(call.reply);
   }
 }

@@ -136,7 +136,7 @@ Result<std::string> BlockingClient::Take(size_t size) {
 
 Result<std::string> BlockingClient::Call(std::span<const std::string> argv) {
   if (Status status = Send(RequestOf(argv)); !status.ok()) return status;
-  const Status foreign(StatusCode::kCorrupt, "the reply is no RESP2");
+  const Status foreign(StatusCode::kCorrupt, "the reply is not valid RESP2");
   size_t end = 0;
   for (int64_t missing = 1; missing > 0;) {
     if (end < input_.size() &&
@@ -168,7 +168,8 @@ Status BlockingClient::Await(short event) const {
 Status BlockingClient::FailureOf(int error) const {
   if (tls_ != nullptr && !tls_->fault().empty()) return {StatusCode::kIo, "TLS: " + tls_->fault()};
   if (error == 0 || error == ECONNRESET)
-    return {StatusCode::kNotFound, "it has closed the connection"};
+    return {StatusCode::kNotFound,
+            "the server closed the connection (is TLS used on only one side?)"};
   return {StatusCode::kIo, std::generic_category().message(error)};
 }
 

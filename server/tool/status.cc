@@ -78,18 +78,23 @@ std::string ProblemNamesIn(ReplyFields& raft, const std::string& info) {
   if (raft["leader"] == "0") return name(Problem::kNoLeader);
   if (raft["restoring"] == "1") return name(Problem::kCatchingUp);
   if (raft["state_divergences"] != "0") return name(Problem::kDiverged);
+  const uint64_t maxmemory = NumberIn(InfoField(info, "maxmemory"));
+  if (maxmemory != 0 && NumberIn(InfoField(info, "used_memory")) > maxmemory &&
+      InfoField(info, "maxmemory_policy") == "noeviction") {
+    return name(Problem::kOutOfMemory);
+  }
   if (InfoField(info, "aof_last_write_status") == "err") return name(Problem::kDiskFull);
   return "none";
 }
 
-// Problems of other members are left to their own rows.
+// Problems of other members are left to their own rows. A single client can cause refused writes.
 std::string ProblemIn(ReplyFields& raft, const std::string& info) {
   std::istringstream names(ProblemNamesIn(raft, info));
   std::string text;
   for (std::string name; names >> name && name != "none";) {
     const auto* const row = std::ranges::find(kProblems, name, &ProblemRow::name);
     const bool known = row != std::end(kProblems);
-    if (known && row->elsewhere) continue;
+    if (known && (row->elsewhere || row == &RowOf(Problem::kRefusingWrites))) continue;
     text += (text.empty() ? "" : ", ") + (known ? std::string(row->text) : name);
   }
   return text;
@@ -116,6 +121,10 @@ class Survey {
     if (!self.ok()) return self.status();
     auto groups = AskForMaps(*client.value(), {"RAFT", "GROUPS"});
     if (!groups.ok()) return groups.status();
+    if (self.value()[0]["problems"].starts_with(RowOf(Problem::kRetired).name)) {
+      return Status(StatusCode::kInvalid,
+                    "this node no longer serves its cluster; ask another one");
+    }
     first_id_ = NumberIn(self.value()[0]["node_id"]);
     on_this_machine_ = IsLoopback(client.value()->there());
     std::vector<ShardStatus> shards;
@@ -135,7 +144,7 @@ class Survey {
     return Reach(arguments_, address, kNodeTimeout);
   }
 
-  // With their addresses if a member answers, otherwise only with their ids.
+  // A member knows them best. Releases before 0.4.0 do not list the addresses of other shards.
   std::vector<NodeStatus> MembersOf(ReplyFields& group) const {
     std::vector<NodeStatus> nodes;
     if (const auto client = Connect(group["own"] == "1", group["address"]); client.ok()) {
@@ -147,7 +156,8 @@ class Survey {
       }
     }
     std::istringstream ids(group["nodes"]);
-    for (uint64_t id = 0; ids >> id;) nodes.push_back({.id = id});
+    std::istringstream addresses(group["addresses"]);
+    for (uint64_t id = 0; ids >> id;) addresses >> nodes.emplace_back(NodeStatus{.id = id}).address;
     return nodes;
   }
 

@@ -44,8 +44,8 @@ constexpr ToolHelp kToolHelp[] = {
          R"(Asks every node. LAG counts the committed log entries that a node has not applied.
 The exit code is 1 if a shard has no leader, or if its users, functions or settings
 differ from those of other shards. It is also 1 if a node does not answer within
-3 seconds, knows no leader, does not serve yet, is loading a snapshot, lags by more
-than 10,000 entries, has a full disk or has seen replicas diverge.
+3 seconds, lags by more than 10,000 entries, or reports a problem of its own, such
+as no leader, a full disk, full memory or a certificate that expires soon.
     --json  print one JSON object instead of the table
 )",
      .connects = true},

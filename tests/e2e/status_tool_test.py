@@ -8,7 +8,7 @@ import sys
 import unittest
 
 from kvorum_cluster import Cluster, wait_until
-from kvorum_groups import Groups
+from kvorum_groups import Groups, key_in
 
 SERVER, TOOL = sys.argv.pop(1), sys.argv.pop(1)
 
@@ -56,6 +56,18 @@ class Status(unittest.TestCase):
             self.cluster.kill(number)
         shards = self.survey()["shards"]
         self.assertEqual([(s["problem"], len(s["nodes"])) for s in shards], [(None, 3), ("no leader", 3)])
+        self.assertEqual([n["address"] for n in shards[1]["nodes"]],
+                         [f"127.0.0.1:{self.cluster.nodes[number].port}" for number in (4, 5, 6)])
+
+    def test_a_refused_write_is_no_problem_but_full_memory_is(self):
+        wait_until(lambda: self.survey()["healthy"], "health")
+        with self.cluster.client(self.leaders[0], proxy=True) as client:
+            client("CONFIG", "SET", "maxmemory-hard", "10mb")
+            self.assertIn("OOM", str(client.pipeline([("SETRANGE", key_in(0, 8191), 20_000_000, "x")])))
+            wait_until(lambda: self.survey()["healthy"], "the shards have the same settings")
+            self.assertIn(b"refusing_writes", client("RAFT", "INFO"))
+            client("CONFIG", "SET", "maxmemory", 1)
+        wait_until(lambda: self.survey()["shards"][0]["nodes"][0]["problem"] == "out of memory", "OOM")
 
     def test_it_logs_in_at_every_node(self):
         self.cluster.tell_leader(1, "ACL", "SETUSER", "watcher", "on", ">pw", "+raft", "+info")
@@ -105,6 +117,14 @@ class Help(unittest.TestCase):
                 wrong = tool(command, "--no-such-option")
                 self.assertEqual(wrong.returncode, 2)
                 self.assertIn(asked.stdout, wrong.stderr)
+
+    def test_a_malformed_address_is_a_usage_error(self):
+        for words in (["status", "host"], ["call", "host:x", "PING"], ["backup", "host:99999", "file"],
+                      ["restore", "file", "--to", "host:0"]):
+            with self.subTest(words[0]):
+                done = tool(*words)
+                self.assertEqual(done.returncode, 2)
+                self.assertIn("is not of the form host:port", done.stderr)
 
 
 if __name__ == "__main__":
