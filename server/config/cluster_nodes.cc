@@ -43,7 +43,8 @@ std::string PlainHost(std::string_view host) {
   boost::system::error_code error;
   const auto address = boost::asio::ip::make_address(plain, error);
   if (!error) plain = address.to_string();
-  return IsLoopback(plain) ? "localhost" : plain;
+  // The name localhost stands for these two. Other loopback addresses have ports of their own.
+  return plain == "127.0.0.1" || plain == "::1" ? "localhost" : plain;
 }
 
 std::string PortFaultOf(const Config& config, const NodeAddress& self) {

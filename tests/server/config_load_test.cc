@@ -324,6 +324,7 @@ TEST_F(ConfigLoad, NearlyEqualAddressesAreEqual) {
   EXPECT_TRUE(share("[fd00::0:1]:1@2", "[fd00::1]:1@3"));
   EXPECT_FALSE(share("kv1.example:1@2", "kv2.example:1@2"));
   EXPECT_FALSE(share("127.0.0.1:1@2", "127.0.0.1:3@4"));
+  EXPECT_FALSE(share("127.0.0.11:1@2", "127.0.0.12:1@2"));
 }
 
 TEST_F(ConfigLoad, PortsMustNotContradict) {
