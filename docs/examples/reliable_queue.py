@@ -60,9 +60,16 @@ class Queue:
 
     def take(self, worker: str) -> Job | None:
         """Returns None if no job is available now."""
-        self.cursor, *job = self.kvorum("EVAL", TAKE, 1, self.stream, GROUP, worker,
-                                        self.redeliver_after_ms, self.cursor)
-        return Job(*job) if job else None
+        # One call looks at only ten pending jobs. Without a job, go on until a whole pass is done.
+        whole_pass = False
+        while True:
+            whole_pass |= self.cursor == "0-0"
+            self.cursor, *job = self.kvorum("EVAL", TAKE, 1, self.stream, GROUP, worker,
+                                            self.redeliver_after_ms, self.cursor)
+            if job:
+                return Job(*job)
+            if whole_pass and self.cursor == "0-0":
+                return None
 
     def finish(self, job: Job, result: str) -> None:
         self.kvorum("EVAL", FINISH, 2, self.stream, self.results, GROUP, job.id, result)

@@ -3,6 +3,7 @@
 
 A retry can execute a command twice. So send only commands that are safe to repeat.
 """
+import os
 import time
 from collections.abc import Sequence
 from typing import Any
@@ -28,13 +29,19 @@ def is_transient(error: Exception) -> bool:
 
 
 class RetryingClient:
-    """Call it with a command. `addresses` are the nodes' proxy ports. Use one instance per thread."""
+    """Call it with a command. `addresses` are the nodes' proxy ports. Use one instance per thread.
 
-    def __init__(self, addresses: Sequence[str], give_up_after_s: float = 60) -> None:
+    `options` go to redis.Redis, for example ssl=True. The default login comes from the environment
+    variables REDIS_USER and REDISCLI_AUTH.
+    """
+
+    def __init__(self, addresses: Sequence[str], give_up_after_s: float = 60, **options: Any) -> None:
+        options.setdefault("username", os.environ.get("REDIS_USER"))
+        options.setdefault("password", os.environ.get("REDISCLI_AUTH"))
         self.give_up_after_s = give_up_after_s
         self.nodes = [
             redis.Redis(host=host, port=int(port), decode_responses=True, socket_connect_timeout=1,
-                        socket_timeout=SOCKET_TIMEOUT_S, retry=Retry(NoBackoff(), 0))
+                        socket_timeout=SOCKET_TIMEOUT_S, retry=Retry(NoBackoff(), 0), **options)
             for host, _, port in (address.rpartition(":") for address in addresses)]
         for node in self.nodes:
             node.response_callbacks.clear()  # raw replies, which do not depend on the redis-py version

@@ -6,7 +6,9 @@ its reply, so the test also discards replies on purpose. Needs redis-py.
 """
 import concurrent.futures
 import itertools
+import os
 import pathlib
+import re
 import subprocess
 import sys
 import threading
@@ -142,10 +144,24 @@ class Examples(unittest.TestCase):
                    patience=4 * PATIENCE_S, pause=0)
         self.assertCountEqual(client("LRANGE", queue.results, 0, -1), payloads)
 
+    def test_an_abandoned_job_is_found_behind_many_that_are_being_worked_on(self):
+        client = retrying_client.RetryingClient(self.addresses)
+        self.addCleanup(client.close)
+        queue = reliable_queue.Queue(client, "mail")
+        for number in range(25):
+            queue.enqueue(str(number), str(number))
+        last = [queue.take("busy") for _ in range(25)][-1]
+        client("XCLAIM", queue.stream, reliable_queue.GROUP, "dead", 0, last.id, "IDLE", 60_000)
+        self.assertEqual(reliable_queue.Queue(client, "mail").take("new"), last)
+        self.assertIsNone(queue.take("new"))
+
     def test_the_programs_print_what_the_guide_shows(self):
         guide = (EXAMPLES.parent / "applications.md").read_text(encoding="utf-8")
+        rights = re.search(r"The user needs `(.*?)`", guide)[1].split()
+        self.client()("ACL", "SETUSER", "app", "on", ">secret", "~*", *rights)
+        login = {**os.environ, "REDIS_USER": "app", "REDISCLI_AUTH": "secret"}
         for program in ("fenced_lock.py", "idempotent_write.py", "reliable_queue.py"):
-            done = subprocess.run([sys.executable, "-B", EXAMPLES / program, *self.addresses],
+            done = subprocess.run([sys.executable, "-B", EXAMPLES / program, *self.addresses], env=login,
                                   capture_output=True, text=True, timeout=120, check=False)
             self.assertEqual(done.returncode, 0, done.stderr)
             self.assertIn(f"$ python3 docs/examples/{program}\n{done.stdout}```", guide)
