@@ -39,8 +39,10 @@ A replicated cache server that speaks the Redis protocol.
 Start a single node on port 6379:
     kvorum-server --dir ./data
 
-Start node 1 of three. The others differ only in --node-id:
-    kvorum-server --node-id 1 --bind 0.0.0.0 --cluster-secret-file secret \
+Start node 1 of three. The others differ only in --node-id. All need the same
+secret, such as the output of `openssl rand -hex 32`:
+    kvorum-server --node-id 1 --bind 0.0.0.0 --requirepass PASSWORD \
+      --cluster-secret-file secret \
       --cluster-nodes "1=kv1:6379@16379 2=kv2:6379@16379 3=kv3:6379@16379"
 
 See what each line of a redis.conf would do here, without starting:

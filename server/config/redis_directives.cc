@@ -36,7 +36,8 @@ constexpr Reason kScripts{
 constexpr Reason kLog{Fate::kIgnored,
                       "The Raft log and snapshots replace AOF and RDB: see snapshot-log-size."};
 constexpr Reason kFollowers{
-    Fate::kIgnored, "Nodes replicate with Raft instead: see heartbeat-interval and snapshot-rate."};
+    Fate::kIgnored,
+    "Nodes use Raft, not Redis replication: see heartbeat-interval and snapshot-rate."};
 constexpr Reason kElections{
     Fate::kIgnored,
     "Raft handles membership and failover instead: see cluster-nodes and election-timeout."};
@@ -322,8 +323,7 @@ constexpr Row kRows[] = {
     {"replica-priority",
      "100",
      kNumber,
-     {Fate::kDiffers,
-      "use leader-priority instead. There, the node with the higher value is preferred"},
+     {Fate::kDiffers, "use leader-priority instead, which prefers the node with the highest value"},
      "slave-priority"},
     {"socket-mark-id",
      "0",

@@ -359,7 +359,7 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagReadonly,
      .keys = {1, 1, 1},
      .key_use = {kKeyRo | kKeyAccess},
-     .docs = {"Like GEORADIUS, but a read: it cannot store.", "3.2.10", "geo",
+     .docs = {"Read-only GEORADIUS, without STORE and STOREDIST.", "3.2.10", "geo",
               "O(log N + M log M), for N members and M candidates near the area."},
      .syntax = "key longitude:double latitude:double radius:double <M | KM | FT | MI> [WITHCOORD] "
                "[WITHDIST] [WITHHASH] [COUNT count [ANY]] [ASC | DESC]",
@@ -370,7 +370,7 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagReadonly,
      .keys = {1, 1, 1},
      .key_use = {kKeyRo | kKeyAccess},
-     .docs = {"Like GEORADIUSBYMEMBER, but a read: it cannot store.", "3.2.10", "geo",
+     .docs = {"Read-only GEORADIUSBYMEMBER, without STORE and STOREDIST.", "3.2.10", "geo",
               "O(log N + M log M), for N members and M candidates near the area."},
      .syntax = "key member radius:double <M | KM | FT | MI> [WITHCOORD] [WITHDIST] [WITHHASH] "
                "[COUNT count [ANY]] [ASC | DESC]",

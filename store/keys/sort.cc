@@ -397,7 +397,7 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagReadonly | kAclDangerous | kAclCollections,
      .keys = {1, 1, 1},
      .find_keys = FindNoMoreKeys,
-     .docs = {"Like SORT, but a read: it cannot store.", "7.0.0", "generic",
+     .docs = {"Read-only SORT, without STORE.", "7.0.0", "generic",
               "O(N + M log M), for N elements and M up to the end of LIMIT."},
      .syntax = "key [BY pattern] [LIMIT offset count] [GET pattern [GET pattern ...]] [ASC | DESC] "
                "[ALPHA]",

@@ -249,8 +249,7 @@ constexpr CommandRow kRows[] = {
      .route = Route::kRead,
      .flags = kFlagReadonly | kFlagFast,
      .keys = {1, 1, 1},
-     .docs = {"Like BITFIELD, but a read: only GET is allowed.", "6.0.0", "bitmap",
-              "O(1) per operation."},
+     .docs = {"Read-only BITFIELD: only GET is allowed.", "6.0.0", "bitmap", "O(1) per operation."},
      .syntax = "key [GET encoding offset [GET encoding offset ...]]",
      .handler = BitfieldRo},
 };

@@ -16,7 +16,7 @@
 namespace kvorum::server {
 namespace {
 
-constexpr std::string_view kTableBegins = "| directive | here | |\n";
+constexpr std::string_view kTableBegins = "| directive | status in Kvorum | description |\n";
 
 std::string Row(const Directive& directive) {
   std::string row = "| `" + std::string(directive.name) + "`";
@@ -32,7 +32,7 @@ std::string Row(const Directive& directive) {
       row += " | no effect";
       break;
     case Fate::kDiffers:
-      row += own.empty() || directive.adds ? " | differs" : " | is `" + own + "`";
+      row += own.empty() || directive.adds ? " | differs" : " | always `" + own + "`";
       break;
     case Fate::kRefused:
       row += own.empty() ? " | refused" : " | must be `" + own + "`";
