@@ -61,7 +61,8 @@ void Reply::Integer(int64_t value) {
 void Reply::Bulk(std::string_view bytes) {
   if (!Accepts()) return;
   if (bytes.size() >= kLongBulkBytes) {
-    if (bytes.size() > most_value_) return Refuse();
+    if (bytes.size() > next_value_room_) return Refuse();
+    next_value_room_ = value_room_ -= std::min(value_room_, bytes.size());
     out_->reserve(out_->size() + bytes.size() + kLongBulkBytes);
   }
   Header('$', static_cast<int64_t>(bytes.size()));

@@ -50,8 +50,12 @@ class Reply {
     begin_ = size();
     end_ = std::min(end_, begin_ + std::min(bytes, SIZE_MAX - begin_));
   }
-  // A longer string makes the reply too large. Only strings of a mebibyte or more are checked.
-  void LimitValues(size_t bytes) { most_value_ = bytes; }
+  // Strings of a mebibyte or more may have `all` bytes together, or the first one `first` bytes.
+  // Unlike Limit, this refuses a string before it is written.
+  void LimitValues(size_t all, size_t first) {
+    value_room_ = all;
+    next_value_room_ = std::max(all, first);
+  }
   [[nodiscard]] bool too_large() const { return too_large_; }
   // Treats the reply as too large, whatever its size.
   void Refuse() {
@@ -124,7 +128,8 @@ class Reply {
   std::string* out_;
   size_t begin_ = 0;
   size_t end_ = SIZE_MAX;
-  size_t most_value_ = SIZE_MAX;
+  size_t value_room_ = SIZE_MAX;
+  size_t next_value_room_ = SIZE_MAX;
   Protocol protocol_;
   LongNumbers long_numbers_ = LongNumbers::kExact;
   bool too_large_ = false;

@@ -59,16 +59,40 @@ void Seal(std::string& out, size_t at, std::span<const raft::LeftOut> left_out, 
   out.append(tag.data(), tag.size());
 }
 
-// Makes room for all entries at once. Otherwise the tag behind a huge value would move the value.
-void ReserveFor(const PeerMessage& message, std::string& out) {
-  constexpr size_t kAroundPayloadBytes = 128;
-  const auto* append = std::get_if<raft::Append>(std::get_if<raft::Message>(&message));
-  if (append == nullptr) return;
-  size_t bytes = out.size();
-  for (const raft::Entry& entry : append->entries)
-    bytes += entry.payload.size() + kAroundPayloadBytes;
-  out.reserve(bytes);
-}
+// About the size of a message that may be large. Without a reservation, the few bytes behind a
+// large payload would double the buffer, and need three times its memory.
+struct ExpectedBytes {
+  static constexpr size_t kAroundPayload = 128;
+
+  template <class List, class SizeOf>
+  static size_t Sum(const List& list, SizeOf size_of) {
+    size_t bytes = kAroundPayload;
+    for (const auto& one : list) bytes += size_of(one) + kAroundPayload;
+    return bytes;
+  }
+  size_t operator()(const raft::Message& message) const {
+    const auto* append = std::get_if<raft::Append>(&message);
+    if (append == nullptr || !copies_entries) return 0;
+    return Sum(append->entries, [](const raft::Entry& entry) { return entry.payload.size(); });
+  }
+  size_t operator()(const Forward& forward) const {
+    return Sum(forward.commands, [](const ForwardedCommand& command) {
+      size_t bytes = command.login.size();
+      for (const std::string& argument : command.argv) bytes += argument.size() + sizeof(uint32_t);
+      return bytes;
+    });
+  }
+  size_t operator()(const Relayed& relayed) const { return (*this)(relayed.forward); }
+  size_t operator()(const ForwardReply& all) const {
+    return Sum(all.replies, [](const ForwardedReply& reply) { return reply.bytes.size(); });
+  }
+  size_t operator()(const RelayReplies& all) const {
+    return Sum(all.replies, [](const RelayedReply& reply) { return reply.bytes.size(); });
+  }
+  size_t operator()(const auto& /*small*/) const { return 0; }
+
+  bool copies_entries;
+};
 
 // Reads the header of the body that begins here.
 FrameState ReadHeader(std::string_view stream, size_t* length, std::string* why) {
@@ -395,10 +419,8 @@ bool GetMessage(std::string_view body, const raft::Whole& whole, PeerMessage* me
 
 void EncodeFrame(const PeerMessage& message, FrameSeal& seal, std::string& out,
                  std::vector<raft::LeftOut>* left_out) {
-  if (seal.encrypts()) {
-    left_out = nullptr;
-    ReserveFor(message, out);
-  }
+  if (seal.encrypts()) left_out = nullptr;
+  out.reserve(out.size() + std::visit(ExpectedBytes{left_out == nullptr}, message));
   const size_t at = out.size();
   const size_t before = left_out == nullptr ? 0 : left_out->size();
   out.append(kHeaderBytes, '\0');

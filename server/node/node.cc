@@ -421,7 +421,7 @@ struct Node::PeerHandlers {
     parts.relay_host.OnCommands(from, std::move(relayed.forward));
   }
   void operator()(const RelayLeft& left) { parts.relay_host.OnLeft(from, left); }
-  void operator()(const RelayReplies& replies) { parts.relay.OnReplies(from, replies); }
+  void operator()(RelayReplies& replies) { parts.relay.OnReplies(from, std::move(replies)); }
 };
 
 bool Node::OnPeer(NodeId from, PeerMessage message, Now arrived, Branch branch) {

@@ -192,6 +192,10 @@ class Limits(unittest.TestCase):
                 client("SET", tag + "large", value)
                 for number in range(290):
                     client("SET", f"{tag}{number}", value[:1_040_000])
+            with cluster.client(4, proxy=True, timeout=60) as client:
+                reply = client.pipeline([("MULTI",), ("SET", tag + "w", 1), *[("GET", tag + "large")] * 2,
+                                         ("EXEC",)])[-1]
+                self.assertTrue(reply == ["OK", value, value] or "reply too large" in str(reply)[:99])
             self.assertIn(True, list(clients.map(fetch, [4, 5, 6] * 10, [[("GET", tag + "large")]] * 30)))
             for number in (leader, leader % 3 + 1, 4):
                 list(clients.map(fetch, [number] * 20, [[("GETEX", tag + "large", "PERSIST")] * 3] * 20))
@@ -238,4 +242,4 @@ class Limits(unittest.TestCase):
 
 if __name__ == "__main__":
     SERVER = sys.argv.pop(1)
-    unittest.main()
+    unittest.main(verbosity=2)

@@ -57,6 +57,20 @@ TEST(Reply, BadInput20BytesOfValuesAreKept) {
   Expect([&](Reply& r) { r.Bulk(bytes); }, "$4\r\n" + bytes + "\r\n", "$4\r\n" + bytes + "\r\n");
 }
 
+TEST(Reply, OnlyTheFirstValueMayExceedTheLimitForValues) {
+  const std::string value(size_t{3} << 20, 'v');
+  const auto written = [&](size_t all, size_t first) {
+    std::string bytes;
+    Reply reply(&bytes);
+    reply.LimitValues(all, first);
+    for (int i = 0; i < 3; ++i) reply.Bulk(value);
+    return bytes.size() / value.size();
+  };
+  EXPECT_EQ(written(value.size() - 1, 0), 0U);
+  EXPECT_EQ(written(0, value.size()), 1U);
+  EXPECT_EQ(written(2 * value.size(), SIZE_MAX), 2U);
+}
+
 TEST(Reply, BadInput22ErrorsAreOneLine) {
   Expect([](Reply& r) { r.Error("ERR a\r\n+OK\r\nb"); }, "-ERR a  +OK  b\r\n",
          "-ERR a  +OK  b\r\n");

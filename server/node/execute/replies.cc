@@ -115,8 +115,9 @@ resp::Reply* Replies::BeginReply(Session& session, const Request& request, Queue
   begin_ = buffer_->size();
   if (!wanted && !inspected) return nullptr;
   reply_ = resp::Reply(buffer_, request.protocol);
-  reply_.Limit(sessions_.memory().MostReplyBytes());
-  reply_.LimitValues(sessions_.memory().MostValueBytes());
+  const size_t most = sessions_.memory().MostReplyBytes();
+  reply_.Limit(most);
+  reply_.LimitValues(most, sessions_.memory().MostValueBytes(session));
   return &reply_;
 }
 

@@ -33,6 +33,8 @@ class Carrier::LogWatcher final : public store::ReplySink {
     // If the leader's reply was faster, this one is dropped. But the store counts the lookups of a
     // write only if somebody takes its reply.
     resp::Reply* reply = &(unread_ = resp::Reply(&unread_bytes_, resp::Protocol::kResp2));
+    unread_.Limit(kAlwaysFitsBytes);
+    unread_.LimitValues(kAlwaysFitsBytes, 0);
     if (found_ != carrier_.pending_.end()) {
       Session& session = *found_->second.session;
       const QueuePlace place = found_->second.place;

@@ -89,8 +89,8 @@ void Relay::Leave(NodeId host, uint64_t visit) {
   around_.wire().SendToPeer(host, RelayLeft{carrier_.start(), visit});
 }
 
-void Relay::OnReplies(NodeId from, const RelayReplies& message) {
-  for (const RelayedReply& reply : message.replies) {
+void Relay::OnReplies(NodeId from, RelayReplies message) {
+  for (RelayedReply& reply : message.replies) {
     const auto found = visits_.find(reply.visit);
     if (reply.start != carrier_.start() || found == visits_.end() || found->second.host != from)
       continue;
@@ -103,14 +103,14 @@ void Relay::OnReplies(NodeId from, const RelayReplies& message) {
 }
 
 // The host sends several replies as one string, with the position of the last.
-void Relay::Answer(Visit& visit, const RelayedReply& reply) {
+void Relay::Answer(Visit& visit, RelayedReply& reply) {
   std::string_view rest = reply.bytes;
   for (uint64_t left = reply.count; left > 1; --left) {
     const size_t length = resp::ReplyLength(rest);
     AnswerFirst(visit, std::string(rest.substr(0, length)), {});
     rest.remove_prefix(length);
   }
-  AnswerFirst(visit, std::string(rest), reply.position);
+  AnswerFirst(visit, reply.count == 1 ? std::move(reply.bytes) : std::string(rest), reply.position);
 }
 
 void Relay::AnswerFirst(Visit& visit, std::string bytes, Position position) {

@@ -41,7 +41,7 @@ class Relay {
   // Call it once a turn.
   void Send();
 
-  void OnReplies(NodeId from, const RelayReplies& message);
+  void OnReplies(NodeId from, RelayReplies message);
   void OnLinkReset(NodeId host);
   // Gives up hosts that have been silent for indoubt-timeout, or are members no more.
   void GiveUpSilent();
@@ -72,7 +72,7 @@ class Relay {
 
   void SendTo(NodeId host);
   void Leave(NodeId host, uint64_t visit);
-  void Answer(Visit& visit, const RelayedReply& reply);
+  void Answer(Visit& visit, RelayedReply& reply);
   void AnswerFirst(Visit& visit, std::string bytes, Position position);
   void GiveBack(Session& session, Command& command);
   void End(uint64_t id);

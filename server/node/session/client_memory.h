@@ -35,12 +35,13 @@ class ClientMemory {
   // The largest reply that can be built now. A buffer that doubles briefly needs three times its
   // size.
   [[nodiscard]] size_t MostReplyBytes() const {
-    const uint64_t free = available_ - std::min(available_, total_ + relayed_);
-    return std::max<uint64_t>(free / 3, kAlwaysFitsBytes);
+    return std::max<uint64_t>(FreeBytes() / 3, kAlwaysFitsBytes);
   }
-  // A value of any size can be fetched, but only while the node holds no other large buffers.
-  [[nodiscard]] size_t MostValueBytes() const {
-    return total_ + relayed_ <= kAlwaysFitsBytes ? SIZE_MAX : MostReplyBytes();
+  // One value may be larger, but only while the node holds no other large buffers. For a client of
+  // another node, its copy in a frame must fit, too.
+  [[nodiscard]] size_t MostValueBytes(const Session& session) const {
+    if (total_ + relayed_ > kAlwaysFitsBytes) return 0;
+    return session.link == nullptr ? SIZE_MAX : FreeBytes() / 2;
   }
 
   // Replicas have a backlog with its own limit, and forwarded commands count at their client's
@@ -71,6 +72,9 @@ class ClientMemory {
       const std::map<uint64_t, std::unique_ptr<Session>>& all, Micros now);
 
  private:
+  [[nodiscard]] uint64_t FreeBytes() const {
+    return available_ - std::min(available_, total_ + relayed_);
+  }
   // A large buffer can be twice as large as its content, and keeps its size while it is sent.
   [[nodiscard]] static size_t UnusedOutputBytes(const Session& session) {
     const std::string& output = session.output;
