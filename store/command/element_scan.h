@@ -11,19 +11,21 @@
 
 #include "resp/reply.h"
 #include "store/command/command.h"
+#include "store/command/cursor.h"
 #include "store/command/glob.h"
 #include "store/keyspace/limits.h"
+#include "store/tree/scan_step.h"
 
 namespace kvorum::store {
 
-// Accepts a sign, as strtoul does: -1 is the largest cursor. Nothing: not a number.
-std::optional<uint64_t> ParseCursor(std::string_view text);
-
 struct ElementScan {
+  explicit ElementScan(FeatureLevel level) : format(level) {}
+
+  CursorFormat format;
   uint64_t cursor = 0;
-  size_t count = kScanCount;
+  ScanStep step{kScanCount, format.dropped_bits()};
   std::optional<Glob> match;
-  bool values = true;  // false: NOVALUES
+  bool values = true;  // false: NOVALUES or NOSCORES
   size_t seen = 0;
   size_t seen_bytes = 0;
 
@@ -31,7 +33,7 @@ struct ElementScan {
   bool ParseCursor(std::string_view text, resp::Reply& reply);
   // Reads the options from argv[from] on.
   // COUNT is a hint, so it is lowered to what the command may hold.
-  bool ParseOptions(Call& call, size_t from);
+  bool ParseOptions(Call& call, size_t from, Type type);
 
   [[nodiscard]] bool Matches(std::string_view name) {
     ++seen;
@@ -41,7 +43,7 @@ struct ElementScan {
   // For Call::Charge: the price of the elements that Matches has seen.
   [[nodiscard]] uint64_t Price() const;
   // Writes the next cursor and the header of the elements. The caller writes the elements.
-  static void ReplyHeader(resp::Reply& reply, uint64_t next, size_t elements);
+  void ReplyHeader(resp::Reply& reply, uint64_t next, size_t elements) const;
 };
 
 }  // namespace kvorum::store

@@ -12,27 +12,29 @@
 
 namespace kvorum::store {
 
-// write(element) writes `replies` replies for each element. MATCH is compared with
-// T::NameOf(element).
-template <class T, class Write>
-void ReplyMemberScan(Call& call, size_t replies, const Write& write) {
-  ElementScan scan;
+// write_score(element) follows each member of a sorted set.
+template <class T, class WriteScore>
+void ReplyMemberScan(Call& call, const WriteScore& write_score) {
+  ElementScan scan(call.feature_level());
   if (!scan.ParseCursor(call.Arg(2), call.reply)) return;
   const T* content = nullptr;
   if (!call.Want(call.Arg(1), content)) return;
   std::vector<std::string_view> elements;
   uint64_t next = 0;
   if (content != nullptr) {
-    if (!scan.ParseOptions(call, 3)) return;
-    if (!scan.values) return call.reply.Error("ERR NOVALUES option can only be used in HSCAN");
-    next = content->Scan(scan.cursor, scan.count, [&](std::string_view element) {
+    if (!scan.ParseOptions(call, 3, T::kType)) return;
+    next = content->Scan(scan.cursor, scan.step, [&](std::string_view element) {
       if (scan.Matches(T::NameOf(element))) elements.push_back(element);
     });
   }
   // A sorted set finds each member through its index.
   call.Charge(scan.Price() + (T::kType == Type::kZset ? price::Lookups(3 * scan.seen) : 0));
-  ElementScan::ReplyHeader(call.reply, next, elements.size() * replies);
-  for (const std::string_view element : elements) write(element);
+  const bool scores = T::kType == Type::kZset && scan.values;
+  scan.ReplyHeader(call.reply, next, elements.size() * (scores ? 2 : 1));
+  for (const std::string_view element : elements) {
+    call.reply.Bulk(T::NameOf(element));
+    if (scores) write_score(element);
+  }
 }
 
 }  // namespace kvorum::store

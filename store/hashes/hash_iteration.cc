@@ -45,19 +45,18 @@ void ReplyParts(Call& call) {
 }
 
 void Hscan(Call& call) {
-  ElementScan scan;
+  ElementScan scan(call.feature_level());
   if (!scan.ParseCursor(call.Arg(2), call.reply)) return;
   const HashValue* hash = nullptr;
   if (!call.Want(call.Arg(1), hash)) return;
-  if (hash == nullptr) return ElementScan::ReplyHeader(call.reply, 0, 0);
-  if (!scan.ParseOptions(call, 3)) return;
+  if (hash == nullptr) return scan.ReplyHeader(call.reply, 0, 0);
+  if (!scan.ParseOptions(call, 3, Type::kHash)) return;
   std::vector<HashField> found;
-  const uint64_t next =
-      hash->Scan(scan.cursor, scan.count, call.now(), [&](const HashField& field) {
-        if (scan.Matches(field.name)) found.push_back(field);
-      });
+  const uint64_t next = hash->Scan(scan.cursor, scan.step, call.now(), [&](const HashField& field) {
+    if (scan.Matches(field.name)) found.push_back(field);
+  });
   call.Charge(scan.Price() + price::Walks(hash->size() - hash->SizeAt(call.now())));
-  ElementScan::ReplyHeader(call.reply, next, found.size() * (scan.values ? 2 : 1));
+  scan.ReplyHeader(call.reply, next, found.size() * (scan.values ? 2 : 1));
   for (const HashField& field : found) {
     call.reply.Bulk(field.name);
     if (scan.values) call.reply.Bulk(field.value);

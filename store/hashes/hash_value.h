@@ -22,6 +22,7 @@
 #include "store/hashes/hash_field.h"
 #include "store/tree/collection.h"
 #include "store/tree/name_tree.h"
+#include "store/tree/scan_step.h"
 
 namespace kvorum::store {
 
@@ -39,7 +40,7 @@ class HashValue final : public CollectionOf<HashValue> {
   void ForEach(UnixMs now, const Visit& visit) const;
   // See NameTree::Scan.
   template <class Visit>
-  uint64_t Scan(uint64_t cursor, size_t count, UnixMs now, const Visit& visit) const;
+  uint64_t Scan(uint64_t cursor, ScanStep step, UnixMs now, const Visit& visit) const;
 
   // A command is about to add so many fields: if the small form cannot hold them, change it now.
   void Expect(size_t fields);
@@ -108,12 +109,12 @@ void HashValue::ForEach(UnixMs now, const Visit& visit) const {
 }
 
 template <class Visit>
-uint64_t HashValue::Scan(uint64_t cursor, size_t count, UnixMs now, const Visit& visit) const {
+uint64_t HashValue::Scan(uint64_t cursor, ScanStep step, UnixMs now, const Visit& visit) const {
   if (expiring_ == nullptr) {
-    return fields_.Scan(cursor, count,
+    return fields_.Scan(cursor, step,
                         [&](std::string_view element) { visit(HashField::Of(element)); });
   }
-  return fields_.ScanWith(expiring_->by_name(), cursor, count,
+  return fields_.ScanWith(expiring_->by_name(), cursor, step,
                           [&](std::string_view element, bool expiring) {
                             if (!expiring) return visit(HashField::Of(element));
                             const HashField field = ExpiringFields::FieldOf(element);

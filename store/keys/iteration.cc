@@ -2,10 +2,10 @@
 //
 // SCAN, KEYS, RANDOMKEY, DBSIZE.
 //
-// A SCAN cursor is only a position: the slot in the upper 14 of 63 bits, and below it the top 49
-// bits of the hash. Keys are visited in the order of (slot, hash), which no split, merge, copy or
-// restart changes. So a key that is there during a whole iteration is returned exactly once,
-// whichever nodes answer (if all have the same hash seed).
+// A SCAN cursor is only a position (store/command/cursor.h): the slot in the upper 14 of 63 bits,
+// and below it the top bits of the hash. Keys are visited in the order of (slot, hash), which no
+// split, merge, copy or restart changes. So a key that is there during a whole iteration is
+// returned exactly once, whichever nodes answer (if all have the same hash seed).
 //
 // Within a page the order of keys, and how many keys a page has, depends on the node: one has
 // inserted them one by one, another has loaded a snapshot. A script may write what it reads, and
@@ -19,7 +19,7 @@
 #include <span>
 #include <utility>
 #include "store/command/call.h"
-#include "store/command/element_scan.h"
+#include "store/command/cursor.h"
 #include "store/command/families.h"
 #include "store/command/glob.h"
 #include "store/command/options.h"
@@ -30,6 +30,7 @@ namespace kvorum::store {
 namespace {
 
 constexpr unsigned kHashShift = 64 - kCursorHashBits;
+static_assert(kSlotBits + kMaxDirectoryDepth <= CursorFormat::kKeptBits);
 
 uint64_t ToCursor(const Database::Position& position) {
   if (position.AtEnd()) return 0;
@@ -51,9 +52,9 @@ struct ScanOptions {
   std::optional<std::string_view> type;
 };
 
-bool ParseScan(Argv argv, resp::Reply& reply, ScanOptions& scan) {
+bool ParseScan(Argv argv, CursorFormat format, resp::Reply& reply, ScanOptions& scan) {
   Options options(argv, 2);
-  const auto cursor = ParseCursor(argv[1]);
+  const auto cursor = format.Parse(argv[1]);
   if (!cursor.has_value()) options.Fail(kErrCursor);
   scan.cursor = cursor.value_or(0);
   while (options.Next()) {
@@ -136,12 +137,11 @@ Database::Position CollectKeys(const Call& call, const ScanOptions& scan,
 
 void Scan(Call& call) {
   ScanOptions scan;
-  if (!ParseScan(call.argv, call.reply, scan)) return;
+  const CursorFormat format(call.feature_level());
+  if (!ParseScan(call.argv, format, call.reply, scan)) return;
   std::vector<std::string_view> keys;
   const Database::Position position = CollectKeys(call, scan, FromCursor(scan.cursor), keys);
-  char digits[resp::kIntegerChars];
-  call.reply.Array(2);
-  call.reply.Bulk(resp::FormatUnsigned(ToCursor(position), digits));
+  format.Reply(call.reply, ToCursor(position));
   ReplyKeys(call, keys);
 }
 

@@ -44,7 +44,7 @@ inline constexpr Feature kFeatures[] = {
     {6, "0.3.0", "imports; RESTORE of zipmaps and of streams of Redis 8.6"},
     {7, "0.3.0", "the stream for replicas; held expiry"},
     {8, "0.3.0", "several groups"},
-    {9, "0.4.0", "entries limit memory growth and the work of scripts"},
+    {9, "0.4.0", "limits for memory growth and scripts; see also kNewCommandsLevel"},
 };
 
 inline constexpr FeatureLevel kFirstFeatureLevel = 1;
@@ -59,6 +59,9 @@ inline constexpr FeatureLevel kImportLevel = 6;
 inline constexpr FeatureLevel kReplicasLevel = 7;
 inline constexpr FeatureLevel kGroupsLevel = 8;
 inline constexpr FeatureLevel kBoundsLevel = 9;
+// Commands and options of Redis 8 and Valkey 9, short cursors, a corrected lag of consumer groups,
+// and a separate cache for SCRIPT LOAD.
+inline constexpr FeatureLevel kNewCommandsLevel = 9;
 // The highest level that this release supports.
 inline constexpr FeatureLevel kFeatureLevel = std::size(kFeatures);
 inline constexpr size_t kMaxReleaseBytes = 32;

@@ -17,6 +17,7 @@
 
 #include "store/tree/collection.h"
 #include "store/tree/name_tree.h"
+#include "store/tree/scan_step.h"
 
 namespace kvorum::store {
 
@@ -39,8 +40,8 @@ class SetValue final : public CollectionOf<SetValue> {
   static std::string_view NameOf(std::string_view member) { return member; }
   // See NameTree::Scan.
   template <class Visit>
-  uint64_t Scan(uint64_t cursor, size_t count, const Visit& visit) const {
-    return members_.Scan(cursor, count, visit);
+  uint64_t Scan(uint64_t cursor, ScanStep step, const Visit& visit) const {
+    return members_.Scan(cursor, step, visit);
   }
 
   // False: it was there already.

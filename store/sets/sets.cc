@@ -76,7 +76,7 @@ void Smove(Call& call) {
 }
 
 void Sscan(Call& call) {
-  ReplyMemberScan<SetValue>(call, 1, [&](std::string_view member) { call.reply.Bulk(member); });
+  ReplyMemberScan<SetValue>(call, [](std::string_view /*member*/) {});
 }
 
 void Smembers(Call& call) {

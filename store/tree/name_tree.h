@@ -18,6 +18,7 @@
 #include <string_view>
 
 #include "store/tree/packed_tree.h"
+#include "store/tree/scan_step.h"
 
 namespace kvorum::store {
 
@@ -108,19 +109,19 @@ class NameTree {
   }
   void Free(RecordHeap& heap) { tree_.Free(heap); }
 
-  // The work of SSCAN and HSCAN. Visits about `count` elements from `cursor` on, and returns the
+  // The work of SSCAN and HSCAN. Visits one step of elements from `cursor` on, and returns the
   // next cursor; 0: the end. A cursor is only a hash. So an element that is there during a whole
   // iteration is visited exactly once, whatever changes meanwhile. A tree that is not hashed is
   // visited as a whole.
   template <class Visit>
-  uint64_t Scan(uint64_t cursor, size_t count, const Visit& visit) const {
+  uint64_t Scan(uint64_t cursor, ScanStep step, const Visit& visit) const {
     const auto none_before = [](std::string_view) { return false; };
     Cursor at = hashed_ ? tree_.Seek(KeyOf, cursor, none_before) : tree_.Begin();
     uint64_t last = 0;
     for (size_t seen = 0; !at.AtEnd(); at.Next(), ++seen) {
       if (hashed_) {
         const uint64_t hash = KeyOf(*at);
-        if (seen >= count && hash != last) return hash;
+        if (step.EndsBefore(hash, seen, last)) return hash;
         last = hash;
       }
       visit(*at);
@@ -131,7 +132,7 @@ class NameTree {
   // Scans this tree and `other`, both ordered by hash, as if they were one. Calls visit(element,
   // whether it is from `other`).
   template <class Visit>
-  uint64_t ScanWith(const NameTree& other, uint64_t cursor, size_t count,
+  uint64_t ScanWith(const NameTree& other, uint64_t cursor, ScanStep step,
                     const Visit& visit) const {
     const auto none_before = [](std::string_view) { return false; };
     Cursor mine = tree_.Seek(KeyOf, cursor, none_before);
@@ -141,7 +142,7 @@ class NameTree {
       const bool is_mine = others.AtEnd() || (!mine.AtEnd() && KeyOf(*mine) <= KeyOf(*others));
       Cursor& at = is_mine ? mine : others;
       const uint64_t hash = KeyOf(*at);
-      if (seen >= count && hash != last) return hash;
+      if (step.EndsBefore(hash, seen, last)) return hash;
       last = hash;
       visit(*at, !is_mine);
       at.Next();

@@ -260,7 +260,7 @@ void ZsetValue::CheckInvariants() const {
     KV_CHECK(RankOf(Find(NameOf(*at))) == RankOf(at));
     KV_CHECK(Score(NameOf(*at)) == ScoreOf(*at));
   }
-  Scan(0, SIZE_MAX, [&](std::string_view element) {
+  Scan(0, {SIZE_MAX}, [&](std::string_view element) {
     KV_CHECK(*Find(NameOf(element)) == element);
     ++scanned;
   });

@@ -22,6 +22,7 @@
 #include <optional>
 #include <span>
 #include "store/tree/collection.h"
+#include "store/tree/scan_step.h"
 #include "store/zsets/score.h"
 #include "store/zsets/score_index.h"
 
@@ -73,7 +74,7 @@ class ZsetValue final : public CollectionOf<ZsetValue> {
 
   // For ZSCAN, like NameTree::Scan. Calls visit(element).
   template <class Visit>
-  uint64_t Scan(uint64_t cursor, size_t count, const Visit& visit) const;
+  uint64_t Scan(uint64_t cursor, ScanStep step, const Visit& visit) const;
 
   // --- Collection.
   [[nodiscard]] std::string_view EncodingName() const override {
@@ -135,7 +136,7 @@ class ZsetValue final : public CollectionOf<ZsetValue> {
 };
 
 template <class Visit>
-uint64_t ZsetValue::Scan(uint64_t cursor, size_t count, const Visit& visit) const {
+uint64_t ZsetValue::Scan(uint64_t cursor, ScanStep step, const Visit& visit) const {
   if (index_ == nullptr) {
     for (Cursor at = Begin(); !at.AtEnd(); at.Next()) visit(*at);
     return 0;
@@ -146,7 +147,7 @@ uint64_t ZsetValue::Scan(uint64_t cursor, size_t count, const Visit& visit) cons
   for (Cursor at = index_->Seek(cursor); !at.AtEnd(); at.Next(), ++seen) {
     const uint64_t hash = ScoreIndex::HashIn(*at);
     if (seen > 0 && hash != last) {
-      if (seen >= count) return hash;
+      if (step.EndsBefore(hash, seen, last)) return hash;
       same_hash.clear();
     }
     last = hash;

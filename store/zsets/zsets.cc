@@ -123,9 +123,8 @@ void Zrank(Call& call) {
 }
 
 void Zscan(Call& call) {
-  ReplyMemberScan<ZsetValue>(call, 2, [&](std::string_view element) {
+  ReplyMemberScan<ZsetValue>(call, [&](std::string_view element) {
     char digits[resp::kDoubleChars];
-    call.reply.Bulk(ZsetValue::NameOf(element));
     call.reply.Bulk(resp::FormatDouble(ScoreOf(element), digits, call.long_numbers()));
   });
 }
@@ -226,7 +225,7 @@ constexpr CommandRow kRows[] = {
      .key_use = {kKeyRo | kKeyAccess},
      .docs = {"Reads the next part of a sorted set from a cursor.", "2.8.0", "sorted-set",
               "O(COUNT) per call. A small value is returned whole."},
-     .syntax = "key cursor [MATCH pattern] [COUNT count]",
+     .syntax = "key cursor [MATCH pattern] [COUNT count] [NOSCORES]",
      .handler = Zscan},
 };
 static_assert(ValidRows(kRows));

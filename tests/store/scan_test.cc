@@ -78,6 +78,44 @@ TEST(Scan, WhatStaysIsReturnedExactlyOnceWhateverElseHappens) {
   }
 }
 
+// Lua keeps the cursor as a double, and prints it with 14 digits.
+constexpr std::string_view kCountingWalk = R"(
+  local cursor, count = tonumber(ARGV[2]), 0
+  repeat
+    local page = KEYS[1] and redis.call(ARGV[1], KEYS[1], tostring(cursor), 'COUNT', 1)
+                         or redis.call(ARGV[1], tostring(cursor), 'COUNT', 1)
+    cursor, count = tonumber(page[1]), count + #page[2]
+  until cursor == 0
+  return count)";
+
+TEST(Scan, CursorsSurviveAsNumbers) {
+  Store store;
+  for (int i = 0; i < 600; ++i) {
+    const std::string name = "m" + std::to_string(i);
+    store.Run({"SADD", "set", name});
+    store.Run({"HSET", "hash", name, "1"});
+    store.Run({"ZADD", "zset", "1", name});
+    store.Run({"SET", name, "1"});
+  }
+  const std::string walk(kCountingWalk);
+  EXPECT_EQ(store.Run({"EVAL", walk, "1", "set", "SSCAN", "0"}), "(integer) 600");
+  EXPECT_EQ(store.Run({"EVAL", walk, "1", "hash", "HSCAN", "0"}), "(integer) 1200");
+  EXPECT_EQ(store.Run({"EVAL", walk, "1", "zset", "ZSCAN", "0"}), "(integer) 1200");
+  EXPECT_EQ(store.Run({"EVAL", walk, "0", "SCAN", "0"}), "(integer) 603");
+}
+
+TEST(Scan, AWalkGoesOnWhenTheCursorsBecomeShort) {
+  Store store({}, kNewCommandsLevel - 1);
+  for (uint64_t i = 0; i < 600; ++i) store.Run({"SET", KeyName(i), "v"});
+  const Page first = Scan(store.machine(), 0, 100);
+  EXPECT_GT(first.next, uint64_t{1} << 53);
+  store.RaiseFeatureLevel(kNewCommandsLevel);
+  const Page second = Scan(store.machine(), first.next, 100);
+  EXPECT_LT(second.next, uint64_t{1} << 46);
+  const Page last = Scan(store.machine(), second.next, 1000);
+  EXPECT_EQ(first.keys.size() + second.keys.size() + last.keys.size(), 600U);
+}
+
 TEST(Scan, CountBoundsTheWork) {
   Store store;
   for (uint64_t i = 0; i < 2000; ++i) store.Run({"SET", KeyName(i), "v"});

@@ -184,8 +184,9 @@ TEST(ZsetValue, AScanGivesEachMemberOnceWhateverItsScoreBecomes) {
     uint64_t cursor = 0;
     size_t calls = 0;
     do {
-      cursor = pair.zset->Scan(
-          cursor, 20, [&](std::string_view element) { seen.emplace(ZsetValue::NameOf(element)); });
+      cursor = pair.zset->Scan(cursor, {20}, [&](std::string_view element) {
+        seen.emplace(ZsetValue::NameOf(element));
+      });
       for (int i = 0; i < 100; ++i) {
         pair.Set(std::to_string(rng.Below(kMembers)), static_cast<double>(rng.Below(scores)));
       }
