@@ -80,6 +80,7 @@ class Call {
     // Not null: a write is tried as a read. Set when that is not enough.
     bool* needs_log = nullptr;
     bool imports = false;  // the command is the import's own
+    bool touches = true;   // false: CLIENT NO-TOUCH
   };
   // Where and when this command runs.
   struct Scene {
@@ -137,6 +138,8 @@ class Call {
   [[nodiscard]] Record::Use UseOf(const Record& record) const {
     return scene_.seed == 0 ? record.use() : Record::Use{};
   }
+  // Lookups count as uses although the client has turned that off.
+  void TouchAnyway() { context_.touches = true; }
   // Since when a key without hits was not used.
   [[nodiscard]] UnixMs idle_since() const {
     return scene_.seed == 0 ? context_.keyspace.newcomers().turn_began() : log_time();
@@ -356,7 +359,7 @@ class Call {
   const Record* Counted(const Record* record, std::string_view key) {
     (record != nullptr ? context_.stats.keyspace_hits : context_.stats.keyspace_misses).Add();
     if (record != nullptr) {
-      if (record->NoteHit() && context_.keyspace.newcomers().follows()) {
+      if (context_.touches && record->NoteHit() && context_.keyspace.newcomers().follows()) {
         context_.keyspace.NoteUse(scene_.database, key);
       }
     } else if ((setting(Setting::kNotifyKeyspaceEvents) & EventClass(events::kKeymiss.letter)) !=

@@ -26,6 +26,11 @@ void Exists(Call& call) {
   call.reply.Integer(found);
 }
 
+void TouchKeys(Call& call) {
+  call.TouchAnyway();
+  Exists(call);
+}
+
 void TypeOfKey(Call& call) {
   const Record* const record = call.Lookup(call.Arg(1));
   call.reply.Simple(record == nullptr ? "none" : TypeName(record->type()));
@@ -137,7 +142,7 @@ void Move(Call& call) {
   call.reply.Integer(1);
 }
 
-// There are no access times to update, so TOUCH only counts existing keys, and is a read.
+// Uses of keys are not replicated state, so TOUCH is a read.
 constexpr CommandRow kRows[] = {
     {.name = "del",
      .opcode = Opcode::kDel,
@@ -185,7 +190,7 @@ constexpr CommandRow kRows[] = {
               "generic", "O(1) per key."},
      .syntax = "key [key ...]",
      .tips = "request_policy:multi_shard response_policy:agg_sum",
-     .handler = Exists},
+     .handler = TouchKeys},
     {.name = "type",
      .arity = 2,
      .route = Route::kRead,

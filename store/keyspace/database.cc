@@ -71,14 +71,18 @@ void Database::Count(const Record& record) {
   const size_t bytes = record.DataBytes();
   data_bytes_ += bytes;
   *shared_.data_bytes += bytes;
-  record_bytes_ += record.AllocatedBytes();
+  const size_t allocated = record.AllocatedBytes();
+  record_bytes_ += allocated;
+  if (record.has_deadline()) volatile_bytes_ += allocated;
 }
 
 void Database::Uncount(const Record& record) {
   const size_t bytes = record.DataBytes();
   data_bytes_ -= bytes;
   *shared_.data_bytes -= bytes;
-  record_bytes_ -= record.AllocatedBytes();
+  const size_t allocated = record.AllocatedBytes();
+  record_bytes_ -= allocated;
+  if (record.has_deadline()) volatile_bytes_ -= allocated;
 }
 
 void Database::Detach(Record* record) {

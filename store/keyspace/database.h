@@ -13,6 +13,7 @@
 #include <memory>
 #include <optional>
 #include <span>
+#include <string>
 #include <string_view>
 #include <utility>
 
@@ -122,7 +123,23 @@ class Database {
   [[nodiscard]] const Record& FirstToExpire() const {
     return *(ElementsExpireFirst() ? element_deadlines_ : deadlines_).begin()->record;
   }
-  [[nodiscard]] bool has_element_deadlines() const { return !element_deadlines_.empty(); }
+  [[nodiscard]] size_t with_element_deadlines() const { return element_deadlines_.size(); }
+
+  // A place in the order of (deadline, key). It stays valid while keys come and go.
+  struct DeadlinePosition {
+    UnixMs at = 0;
+    std::string key;
+  };
+  // Visits the keys with a TTL from `position` on, until visit(record) is false, and moves
+  // `position` behind the last visited one. False: no keys are left.
+  template <class Visit>
+  bool VisitByDeadline(DeadlinePosition& position, Visit visit) const {
+    auto next = deadlines_.lower_bound(position);
+    for (bool more = true; more && next != deadlines_.end(); ++next) more = visit(next->record);
+    if (next == deadlines_.end()) return false;
+    position = {next->at, std::string(next->record->key())};
+    return true;
+  }
 
   [[nodiscard]] size_t size() const { return count_; }
   [[nodiscard]] size_t with_deadline() const { return deadlines_.size(); }
@@ -134,6 +151,8 @@ class Database {
   }
   [[nodiscard]] size_t MemoryBytes() const;
   [[nodiscard]] size_t record_bytes() const { return record_bytes_; }
+  // The share of keys with a TTL in record_bytes.
+  [[nodiscard]] size_t volatile_bytes() const { return volatile_bytes_; }
   // The sum of Record::DataBytes.
   [[nodiscard]] uint64_t data_bytes() const { return data_bytes_; }
   [[nodiscard]] size_t CountInSlot(uint16_t slot) const {
@@ -189,8 +208,12 @@ class Database {
   };
   // Equal deadlines are ordered by key, so the order of removal depends on the state alone.
   struct Earlier {
-    bool operator()(const Deadline& a, const Deadline& b) const {
-      return a.at != b.at ? a.at < b.at : a.record->key() < b.record->key();
+    using is_transparent = void;
+    static std::string_view KeyOf(const Deadline& one) { return one.record->key(); }
+    static std::string_view KeyOf(const DeadlinePosition& one) { return one.key; }
+    template <class A, class B>
+    bool operator()(const A& a, const B& b) const {
+      return a.at != b.at ? a.at < b.at : KeyOf(a) < KeyOf(b);
     }
   };
 
@@ -265,6 +288,7 @@ class Database {
   size_t count_ = 0;
   std::array<uint32_t, kSlots / kSlotsInGroup> in_group_{};  // keys
   size_t record_bytes_ = 0;
+  size_t volatile_bytes_ = 0;
   uint64_t data_bytes_ = 0;
   uint32_t freed_slots_ = 0;
   std::array<uint64_t, kSlots / 64> occupied_{};  // a bit for each slot that has keys

@@ -17,22 +17,63 @@ bool AsksForUse(EvictionPolicy policy) {
   return !IsRandom(policy) && policy != EvictionPolicy::kVolatileTtl;
 }
 
+// The keys that a policy may evict.
+struct Evictable {
+  size_t keys = 0;
+  size_t bytes = 0;
+};
+
+Evictable EvictableIn(const Database* database, EvictionPolicy policy) {
+  if (database == nullptr) return {};
+  if (NeedsDeadline(policy)) return {database->with_deadline(), database->volatile_bytes()};
+  return {database->size(), database->record_bytes()};
+}
+
+// Each database offers as much as is wanted, and the earliest of all those go.
+void ChooseByDeadline(const Keyspace& keyspace, size_t bytes, size_t most,
+                      std::vector<Victim>& victims) {
+  struct Offer {
+    UnixMs at;
+    uint8_t database;
+    const Record* record;
+  };
+  std::vector<Offer> offers;
+  for (int i = 0; i < keyspace.databases(); ++i) {
+    const auto number = static_cast<uint8_t>(i);
+    if (keyspace.Get(number) == nullptr) continue;
+    Evictable offered;
+    Database::DeadlinePosition first;
+    keyspace.Get(number)->VisitByDeadline(first, [&](const Record* record) {
+      offers.push_back({record->deadline().value_or(0), number, record});
+      offered = {offered.keys + 1, offered.bytes + record->AllocatedBytes()};
+      return offered.keys < most && offered.bytes < bytes;
+    });
+  }
+  std::ranges::stable_sort(offers, {}, &Offer::at);
+  size_t chosen = 0;
+  for (const auto& [at, database, record] : offers) {
+    if (chosen >= bytes || victims.size() >= most) return;
+    victims.push_back({database, std::string(record->key()), record->AllocatedBytes()});
+    chosen += victims.back().bytes;
+  }
+}
+
 }  // namespace
 
-bool Evictor::Settle(Keyspace& keyspace) {
+bool Evictor::Settle(const Search& search) {
+  Keyspace& keyspace = search.keyspace;
   // All databases, and the present one twice: the hand may have started in its middle.
   for (int i = 0; i <= keyspace.databases(); ++i) {
-    const Database* const database = keyspace.Get(database_);
-    if (database != nullptr && database->size() > 0 && !hand_.AtEnd()) return true;
+    if (EvictableIn(keyspace.Get(database_), search.policy).keys > 0 && !hand_.AtEnd()) return true;
     database_ = static_cast<uint8_t>((database_ + 1) % keyspace.databases());
     hand_ = {};
+    volatile_hand_ = {};
     if (database_ == 0) keyspace.newcomers().BeginTurn(keyspace.log_time());
   }
   return false;
 }
 
 uint64_t Evictor::WorthOf(const Record& record, EvictionPolicy policy) {
-  if (policy == EvictionPolicy::kVolatileTtl) return static_cast<uint64_t>(*record.deadline());
   if (IsRandom(policy)) return rng_.Below(kMostLooks);
   const Record::Use use = record.use();
   if (use.hits > 0) record.set_use({static_cast<uint8_t>(use.hits - 1), use.newcomer});
@@ -40,22 +81,28 @@ uint64_t Evictor::WorthOf(const Record& record, EvictionPolicy policy) {
 }
 
 // Chooses the first record that was not used lately, or the one of kMostLooks with the least worth.
-Evictor::Candidate Evictor::FromTable(Search& search) {
+Evictor::Candidate Evictor::FromHand(Search& search) {
   const EvictionPolicy policy = search.policy;
   Candidate best;
-  for (size_t looks = 0; best.worth > 0 && looks < kMostLooks && search.budget > 0;) {
-    if (!Settle(search.keyspace)) break;
-    const uint8_t number = database_;
-    --search.budget;  // an empty page is work, too
-    search.keyspace.Get(number)->VisitPage(hand_, [&](const Record* record) {
-      search.budget -= std::min<size_t>(search.budget, 1);
-      const bool spared = (NeedsDeadline(policy) && !record->has_deadline()) ||
-                          (AsksForUse(policy) && record->use().newcomer);
-      if (best.worth == 0 || spared) return;
+  size_t looks = 0;
+  const auto goes_on = [&] { return best.worth > 0 && looks < kMostLooks && search.budget > 0; };
+  const auto look = [&](const Record* record) {
+    search.budget -= std::min<size_t>(search.budget, 1);
+    if (best.worth > 0 && !(AsksForUse(policy) && record->use().newcomer)) {
       ++looks;
       const uint64_t worth = WorthOf(*record, policy);
-      if (worth < best.worth) best = {number, record, worth};
-    });
+      if (worth < best.worth) best = {database_, record, worth};
+    }
+    return goes_on();
+  };
+  while (goes_on() && Settle(search)) {
+    const Database& database = *search.keyspace.Get(database_);
+    if (!NeedsDeadline(policy)) {
+      --search.budget;  // an empty page is work, too
+      database.VisitPage(hand_, look);
+    } else if (!database.VisitByDeadline(volatile_hand_, look)) {
+      hand_ = {kSlots};
+    }
   }
   return best;
 }
@@ -85,10 +132,14 @@ bool Evictor::Choose(Keyspace& keyspace, EvictionPolicy policy, size_t bytes, si
   size_t keys = 0;
   size_t bytes_of_all = 0;
   for (int i = 0; i < keyspace.databases(); ++i) {
-    const Database* const database = keyspace.Get(static_cast<size_t>(i));
-    if (database == nullptr) continue;
-    keys += database->size();
-    bytes_of_all += database->record_bytes();
+    const Evictable evictable = EvictableIn(keyspace.Get(static_cast<size_t>(i)), policy);
+    keys += evictable.keys;
+    bytes_of_all += evictable.bytes;
+  }
+  if (keys == 0) return false;
+  if (policy == EvictionPolicy::kVolatileTtl) {
+    ChooseByDeadline(keyspace, bytes, most, victims);
+    return true;
   }
   if (AsksForUse(policy)) keyspace.newcomers().Follow(keys);
   const size_t newcomers_aim = bytes_of_all / kNewcomersShare;
@@ -99,8 +150,8 @@ bool Evictor::Choose(Keyspace& keyspace, EvictionPolicy policy, size_t bytes, si
   for (size_t chosen = 0; chosen < bytes && victims.size() < most;) {
     Candidate candidate;
     if (keyspace.newcomers().bytes() > newcomers_aim) candidate = FromNewcomers(search);
-    if (candidate.record == nullptr) candidate = FromTable(search);
-    // If the table has spared all keys on the way, the newcomers are left.
+    if (candidate.record == nullptr) candidate = FromHand(search);
+    // If the hand has spared all keys on the way, the newcomers are left.
     if (victims.empty()) search.budget = std::max(search.budget, kMostLooks);
     if (candidate.record == nullptr) candidate = FromNewcomers(search);
     if (candidate.record == nullptr) break;
@@ -115,6 +166,7 @@ bool Evictor::Choose(Keyspace& keyspace, EvictionPolicy policy, size_t bytes, si
 }
 
 void Evictor::Practise(Keyspace& keyspace, EvictionPolicy policy, size_t keys) {
+  if (!AsksForUse(policy)) return;
   std::vector<Victim> victims;
   Choose(keyspace, policy, SIZE_MAX, keys, victims);
   for (const Victim& victim : victims) {

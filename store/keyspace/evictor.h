@@ -15,6 +15,9 @@
 // queue. A hit costs two bits in a record, and a scan of keys that are read once pushes out little
 // else.
 //
+// For a volatile policy, the hand walks over the index of deadlines, so keys without a TTL cost
+// nothing. volatile-ttl needs no hand: it takes the earliest deadlines of all databases.
+//
 // Each node counts the uses of keys for itself. The counters are no part of the state.
 #pragma once
 
@@ -71,14 +74,15 @@ class Evictor {
     size_t budget;  // records that may still be passed
   };
   Candidate FromNewcomers(Search& search);
-  Candidate FromTable(Search& search);
+  Candidate FromHand(Search& search);
   uint64_t WorthOf(const Record& record, EvictionPolicy policy);
   // Moves the hand to a place that has keys. False: there is none.
-  bool Settle(Keyspace& keyspace);
+  bool Settle(const Search& search);
 
   Rng rng_;
   uint8_t database_ = 0;
-  Database::Position hand_;
+  Database::Position hand_;  // its end is that of both
+  Database::DeadlinePosition volatile_hand_;
   size_t in_vain_ = 0;  // records that were passed since the last victim
 };
 

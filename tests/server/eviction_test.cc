@@ -100,6 +100,33 @@ TEST_F(Eviction, WritesWaitForEvictions) {
   EXPECT_LT(largest, kLimit + 3 * kBatchBytes);
 }
 
+TEST_F(Eviction, AWriteDoesNotWaitForTheExcessOverALoweredLimit) {
+  EXPECT_EQ(Ask("EVAL \"for i = 1, 40000 do redis.call('set', i, i) end\" 0"), "$-1\r\n");
+  TestNode& leader = group_.at(leader_);
+  const auto until_replied = [&](const std::string& request) {
+    leader.Push(client_, request);
+    for (client_.received.clear(); client_.received.empty();) {
+      for (uint64_t node = 1; node <= 3; ++node) group_.at(node).Turn();
+    }
+    EXPECT_EQ(client_.received, "+OK\r\n");
+  };
+  until_replied("CONFIG SET maxmemory 400000 maxmemory-policy allkeys-lru\r\n");
+  until_replied("SET first v\r\n");
+  EXPECT_GT(leader.node().machine().KeyCount(0), 30'000U);
+  // Writes that never pause must not keep the excess alive.
+  for (int i = 0; i < 200; ++i)
+    until_replied(Multibulk({"SET", "l" + std::to_string(i), std::string(50'000, 'v')}));
+  EXPECT_LT(leader.node().machine().MemoryBytes(), kLimit + 150'000);
+}
+
+TEST_F(Eviction, ReadsOfAClientWithNoTouchDoNotCount) {
+  Limit("allkeys-lfu");
+  EXPECT_EQ(Ask("SET k v\r\nCLIENT NO-TOUCH ON\r\nGET k\r\nOBJECT FREQ k"),
+            "+OK\r\n+OK\r\n$1\r\nv\r\n:0\r\n");
+  EXPECT_EQ(Ask("TOUCH k\r\nOBJECT FREQ k"), ":1\r\n:1\r\n");
+  EXPECT_EQ(Ask("CLIENT NO-TOUCH OFF\r\nEXISTS k\r\nOBJECT FREQ k"), "+OK\r\n:1\r\n:2\r\n");
+}
+
 // Followers tell the leader what their clients read, because the leader chooses the keys to evict.
 TEST_F(Eviction, AKeyThatIsReadAtAFollowerStays) {
   Limit("allkeys-lru");

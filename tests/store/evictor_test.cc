@@ -94,6 +94,46 @@ TEST_F(EvictorTest, DatabasesThatChangePlaces) {
   EXPECT_GT(keys.size(), kRoom / 4);
 }
 
+TEST_F(EvictorTest, VolatileTtlTakesTheEarliestDeadlinesOfAllDatabases) {
+  store_.Configure("maxmemory-policy", "volatile-ttl");
+  store_.Run({"HSETEX", "fields", "EX", "1", "FIELDS", "1", "f", "v"});
+  for (size_t i = 0; i < kRoom; ++i) {
+    store_.SetDatabase(static_cast<uint8_t>(i % 3));
+    store_.Run({"SET", Key("k", i), "v", "EX", std::to_string(1000 - i)});
+  }
+  std::vector<Victim> victims;
+  ASSERT_TRUE(store_.machine().ChooseVictims(SIZE_MAX, 10, victims));
+  ASSERT_EQ(victims.size(), 10U);
+  for (size_t i = 0; i < victims.size(); ++i) EXPECT_EQ(victims[i].key, Key("k", kRoom - 1 - i));
+}
+
+// One call passes at most kMostPassed records, so it could not find them all in the table.
+TEST_F(EvictorTest, VolatilePoliciesDoNotLookAtKeysWithoutATtl) {
+  store_.Run({"EVAL", "for i = 1, ARGV[1] do redis.call('SET', i, 1) end", "0",
+              std::to_string(2 * Evictor::kMostPassed)});
+  for (const std::string policy : {"volatile-lru", "volatile-ttl"}) {
+    store_.Configure("maxmemory-policy", policy);
+    std::vector<Victim> victims;
+    EXPECT_FALSE(store_.machine().ChooseVictims(1, 1, victims)) << policy;
+    for (size_t i = 0; i < kRoom; ++i) store_.Run({"SET", Key("page", i), "v", "EX", "100"});
+    ASSERT_TRUE(store_.machine().ChooseVictims(SIZE_MAX, kRoom, victims));
+    std::set<std::string> keys;
+    for (const Victim& victim : victims) keys.insert(victim.key);
+    EXPECT_EQ(keys.size(), kRoom) << policy;
+    for (const std::string& key : keys) store_.Run({"DEL", key});
+  }
+}
+
+TEST_F(EvictorTest, VolatileKeysThatAreReadStay) {
+  store_.Configure("maxmemory-policy", "volatile-lru");
+  for (size_t i = 0; i < 10 * kRoom; ++i) {
+    store_.Run({"SET", Key(i < kRoom / 4 ? "read" : "new", i), "v", "EX", "100"});
+    for (size_t read = 0; i % 20 == 0 && read < kRoom / 4; ++read) Read(Key("read", read));
+    MakeRoom();
+  }
+  EXPECT_EQ(evicted_["r"], 0U);
+}
+
 TEST_F(EvictorTest, ObjectTellsHowAKeyIsUsed) {
   Write("k");
   EXPECT_EQ(store_.Run({"OBJECT", "IDLETIME", "k"}), "(integer) 0");

@@ -63,7 +63,14 @@ uint64_t Room::WorkLimit() const {
   return ms == 0 ? store::kNoLimit : ms * kNsPerMs;
 }
 
+void Room::FollowLimit() {
+  const uint64_t most = LimitInForce();
+  if (std::exchange(followed_limit_, most) != most) tolerated_ = most == 0 ? 0 : store::kNoLimit;
+  if (tolerated_ != 0) tolerated_ = std::min(tolerated_, std::max(UsedBytes(), most) - most);
+}
+
 void Room::BeginTurn() {
+  FollowLimit();
   MemoryFacts facts = Facts(around_.config().machine_memory);
   around_.machine().SetLocalLimits({Headroom(facts), WorkLimit()});
   // Growth and its copies may use much of the free memory at the same time.
@@ -148,7 +155,8 @@ bool Room::IsCrowded() const {
   const uint64_t most = LimitInForce();
   if (most == 0) return false;
   const size_t under_way = around_.member().core().uncommitted_bytes();
-  if (around_.machine().MemoryBytes() + under_way <= most + most / kMostOvershoot) return false;
+  if (around_.machine().MemoryBytes() + under_way <= most + most / kMostOvershoot + tolerated_)
+    return false;
   return !OutOfMemory() && around_.member().Serves();
 }
 
@@ -199,6 +207,7 @@ void Room::EvictIfFull() {
     std::vector<std::string_view> argv{"evict", chosen_at};
     for (; i < victims.size() && victims[i].database == database; ++i) {
       argv.push_back(victims[i].key);
+      tolerated_ -= std::min(tolerated_, victims[i].bytes / 2);
     }
     writer.Add(store::Opcode::kEvict, database, nullptr, argv);
   }

@@ -6,7 +6,8 @@
 // (store/keyspace/evictor.h), and an entry of the log removes them on every node
 // (store/entry/evict.cc). Writes wait for that only if memory exceeds the limit by a sixteenth.
 // Otherwise clients that write large values where small ones were would be faster than the
-// evictions.
+// evictions. After maxmemory was lowered, they need not wait for the whole excess: they may use
+// half of the memory that evictions free.
 //
 // Scripts also wait until all replicas know whether memory is short. So a script that follows
 // CONFIG SET maxmemory finds the new limit.
@@ -97,6 +98,7 @@ class Room {
   [[nodiscard]] size_t CopiesOfRequest() const;
   [[nodiscard]] bool MustSlowDown() const;
   [[nodiscard]] bool IsCrowded() const;
+  void FollowLimit();
   [[nodiscard]] uint64_t ClientsLimit(uint64_t free) const;
   // Whether the replicas do not know yet that memory is short, or that it is not.
   [[nodiscard]] bool MustTell() const;
@@ -112,6 +114,8 @@ class Room {
   uint64_t most_in_flight_ = store::kNoLimit;  // see OwnEntries::GrowthInFlight
   uint64_t hard_refusals_ = 0;                 // the store's count
   Micros hard_refusal_at_ = 0;                 // when it last grew
+  uint64_t followed_limit_ = 0;
+  uint64_t tolerated_ = 0;  // bytes above that limit, because it was lowered
   uint64_t clients_limit_ = 0;
   uint64_t available_ = store::kNoLimit;
   bool log_is_full_ = false;  // it has refused the last eviction

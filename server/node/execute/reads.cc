@@ -81,7 +81,7 @@ bool Reads::Execute(const Moment& moment, Session& session, const Request& reque
   resp::Reply& reply = wanted == nullptr ? (discarded_ = resp::Reply::Discard()) : *wanted;
   inner_.RunFor(&session);
   const bool exact = around_.machine().Read(row, request.argv, request.database, moment.time, reply,
-                                            &inner_, session.login.limits.get());
+                                            &inner_, session.login.limits.get(), !session.no_touch);
   const Micros took = timer.Stop(replies_.written().size());
   if (!exact && !moment.exact) {
     replies_.DropReply();
