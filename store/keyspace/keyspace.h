@@ -99,6 +99,8 @@ class Keyspace {
   void BeginSnapshot() {
     snapshot_.Begin(databases_, log_time_, feature_level_, settings_, recent_, scripts_,
                     functions_);
+    if (scripts_.loaded().size() > 0)
+      snapshot_.Add(SnapshotKind::kLoadedScripts, scripts_.loaded());
     if (short_of_memory_) snapshot_.Mark(SnapshotKind::kShortOfMemory);
     if (users_.exists()) snapshot_.Add(SnapshotKind::kUsers, users_);
     if (group_.InUse()) snapshot_.Add(SnapshotKind::kGroup, group_);

@@ -29,33 +29,59 @@ std::string ScriptName(std::string_view body) {
   return name;
 }
 
-const std::string* ScriptCache::Find(std::string_view name) const {
-  std::string lower(name.substr(0, 2 * SHA_DIGEST_LENGTH + 1));
-  std::transform(lower.begin(), lower.end(), lower.begin(), resp::ToLower);
-  const auto it = bodies_.find(lower);
+const std::string* ScriptQueue::Find(const std::string& name) const {
+  const auto it = bodies_.find(name);
   return it == bodies_.end() ? nullptr : &it->second;
 }
 
-void ScriptCache::Add(const std::string& name, std::string_view body) {
+void ScriptQueue::Add(const std::string& name, std::string_view body) {
   if (!bodies_.emplace(name, body).second) return;
   order_.push_back(name);
   bytes_ += body.size() + 2 * name.size();
   sum_ += XXH3_64bits(name.data(), name.size());
-  while (bytes_ > kMaxBytes) {
-    const std::string& oldest = order_.front();
-    const auto it = bodies_.find(oldest);
-    bytes_ -= it->second.size() + 2 * oldest.size();
-    sum_ -= XXH3_64bits(oldest.data(), oldest.size());
-    bodies_.erase(it);
-    order_.pop_front();
+  for (; bytes_ > kMaxBytes; order_.pop_front()) Forget(order_.front());
+}
+
+void ScriptQueue::Remove(const std::string& name) {
+  if (Find(name) == nullptr) return;
+  Forget(name);
+  std::erase(order_, name);
+}
+
+void ScriptQueue::Forget(const std::string& name) {
+  bytes_ -= bodies_.extract(name).mapped().size() + 2 * name.size();
+  sum_ -= XXH3_64bits(name.data(), name.size());
+}
+
+void ScriptQueue::Save(std::string& out) const {
+  for (const std::string& name : order_) PutString(out, bodies_.at(name));
+}
+
+bool ScriptQueue::Load(std::string_view bytes) {
+  Reader reader(bytes);
+  while (reader.ok() && reader.remaining() > 0) {
+    const std::string_view body = reader.String();
+    if (body.size() > ScriptCache::kMaxScriptBytes) return false;
+    Add(ScriptName(body), body);
   }
+  return reader.ok();
+}
+
+const std::string* ScriptCache::Find(std::string_view name) const {
+  std::string lower(name.substr(0, 2 * SHA_DIGEST_LENGTH + 1));
+  std::transform(lower.begin(), lower.end(), lower.begin(), resp::ToLower);
+  const std::string* const loaded = loaded_.Find(lower);
+  return loaded != nullptr ? loaded : evaluated_.Find(lower);
+}
+
+void ScriptCache::AddLoaded(const std::string& name, std::string_view body) {
+  evaluated_.Remove(name);
+  loaded_.Add(name, body);
 }
 
 void ScriptCache::Clear() {
-  bodies_.clear();
-  order_.clear();
-  bytes_ = 0;
-  sum_ = 0;
+  evaluated_ = {};
+  loaded_ = {};
 }
 
 int64_t ScriptCache::NextTime(UnixMs now) {
@@ -65,23 +91,19 @@ int64_t ScriptCache::NextTime(UnixMs now) {
 }
 
 uint64_t ScriptCache::Fingerprint() const {
-  return sum_ + static_cast<uint64_t>(last_time_) * 0x9E3779B97F4A7C15ULL;
+  return evaluated_.Fingerprint() + 3 * loaded_.Fingerprint() +
+         static_cast<uint64_t>(last_time_) * 0x9E3779B97F4A7C15ULL;
 }
 
 void ScriptCache::Save(std::string& out) const {
   PutFixed(out, last_time_);
-  for (const std::string& name : order_) PutString(out, bodies_.at(name));
+  evaluated_.Save(out);
 }
 
 bool ScriptCache::Load(std::string_view bytes) {
   Reader reader(bytes);
   last_time_ = reader.Fixed<int64_t>();
-  while (reader.ok() && reader.remaining() > 0) {
-    const std::string_view body = reader.String();
-    if (body.size() > kMaxScriptBytes) return false;
-    Add(ScriptName(body), body);
-  }
-  return reader.ok();
+  return reader.ok() && evaluated_.Load(reader.Take(reader.remaining()));
 }
 
 }  // namespace kvorum::store

@@ -97,6 +97,8 @@ Status SnapshotReader::TakeFrame(uint8_t kind, std::string_view body) {
       return TakeState(keyspace_->recent(), body, "bad recent changes");
     case SnapshotKind::kScripts:
       return TakeState(keyspace_->scripts(), body, "bad scripts");
+    case SnapshotKind::kLoadedScripts:
+      return TakeState(keyspace_->scripts().loaded(), body, "bad loaded scripts");
     case SnapshotKind::kFunctions:
       return TakeState(keyspace_->functions(), body, "bad functions");
     case SnapshotKind::kShortOfMemory:

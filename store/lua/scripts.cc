@@ -144,8 +144,15 @@ void Load(Call& call) {
   }
   const std::string name = ScriptName(body);
   if (!Compiles(body, name, call.reply)) return;
-  call.WritableKeyspace().scripts().Add(name, body);
+  ScriptCache& scripts = call.WritableKeyspace().scripts();
+  call.feature_level() >= kNewCommandsLevel ? scripts.AddLoaded(name, body)
+                                            : scripts.Add(name, body);
   call.reply.Bulk(name);
+}
+
+void ShowScript(Call& call) {
+  const std::string* const body = call.FindScript(call.Arg(2));
+  body == nullptr ? call.reply.Error("NOSCRIPT No matching script.") : call.reply.Bulk(*body);
 }
 
 void Exists(Call& call) {
@@ -200,6 +207,15 @@ constexpr CommandRow kSubcommands[] = {
               "O(1) per argument."},
      .syntax = "sha1 [sha1 ...]",
      .handler = Exists},
+    {.name = "script|show",
+     .level = kNewCommandsLevel,
+     .arity = 3,
+     .route = Route::kRead,
+     .flags = kFlagReadonly | kFlagNoScript | kAclNoData,
+     .docs = {"Shows the source of a cached script.", "8.0.0", "scripting",
+              "O(N), for N bytes of code."},
+     .syntax = "sha1",
+     .handler = ShowScript},
     {.name = "script|flush",
      .opcode = Opcode::kScriptFlush,
      .arity = -2,

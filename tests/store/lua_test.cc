@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/rng.h"
+#include "store/keyspace/script_cache.h"
 #include "store/lua/lua_libraries.h"
 #include "store/lua/lua_math.h"
 #include "store/lua/lua_meter.h"
@@ -127,6 +128,22 @@ TEST(Lua, AScriptDoesNotSeeWhatRanBeforeIt) {
 }
 
 // A size beyond the last class once read past the table of free blocks, and Lua wrote there.
+TEST(Lua, GeneratedScriptsDoNotPushOutLoadedOnes) {
+  Store store;
+  const std::string loaded = ScriptName("return 1");
+  store.Run({"EVAL", "return 1", "0"});
+  store.Run({"EVAL", "return 2", "0"});
+  store.Run({"SCRIPT", "LOAD", "return 1"});
+  EXPECT_EQ(store.machine().scripts().cached_scripts, 2U);
+  store.Reload();
+  for (int i = 0; i < 20; ++i)
+    store.Run({"EVAL", "--" + std::to_string(i) + std::string(1'000'000, 'x'), "0"});
+  EXPECT_EQ(store.Run({"EVALSHA", loaded, "0"}), "(integer) 1");
+  EXPECT_TRUE(store.Run({"EVALSHA", ScriptName("return 2"), "0"}).starts_with("(error) NOSCRIPT"));
+  store.Run({"SCRIPT", "FLUSH"});
+  EXPECT_EQ(store.machine().scripts().cached_scripts, 0U);
+}
+
 TEST(Lua, NoBlockIsLargerThanTheRegion) {
   LuaRegion& region = LuaRegion::Get();
   const std::string image = region.Image();
