@@ -11,6 +11,7 @@ kvorum_library(store
     command/help.cc
     command/index.cc
     command/keys.cc
+    command/memory_usage.cc
     command/picks.cc
     command/syntax.cc
     command/timeout.cc
@@ -103,6 +104,7 @@ kvorum_library(store
     streams/consumer_groups.cc
     streams/pending_entries.cc
     streams/rdb_stream.cc
+    streams/stream_deletions.cc
     streams/stream_groups.cc
     streams/stream_id.cc
     streams/stream_info.cc
@@ -116,6 +118,8 @@ kvorum_library(store
     strings/bit_operation.cc
     strings/bitfield.cc
     strings/bits.cc
+    strings/bounded_counter.cc
+    strings/comparison.cc
     strings/counters.cc
     strings/hyperloglog.cc
     strings/hyperloglogs.cc

@@ -7,19 +7,20 @@ namespace kvorum::store {
 
 std::span<const std::span<const CommandRow>> StoreFamilies() {
   static const std::array families = {
-      StringCommands(),        StringPartCommands(),  CounterCommands(),
-      KeyCommands(),           ExpiryCommands(),      IterationCommands(),
-      DatabaseCommands(),      ObjectCommands(),      SetCommands(),
-      WaitingPopCommands(),    ScriptCommands(),      FunctionCommands(),
-      StreamCommands(),        StreamReadCommands(),  ConsumerGroupCommands(),
-      PendingEntryCommands(),  StreamInfoCommands(),  ListCommands(),
-      ListEditCommands(),      ListMoveCommands(),    HashCommands(),
-      HashIterationCommands(), HashExpiryCommands(),  HashExtendedCommands(),
-      BitCommands(),           BitfieldCommands(),    LcsCommands(),
-      HyperLogLogCommands(),   SortCommands(),        DumpCommands(),
-      SetPickCommands(),       SetAlgebraCommands(),  ZsetCommands(),
-      ZsetRangeCommands(),     ZsetRemovalCommands(), ZsetAlgebraCommands(),
-      GeoCommands(),           GeoSearchCommands(),   ReplicaOfCommands()};
+      StringCommands(),        StringPartCommands(),     CounterCommands(),
+      KeyCommands(),           ExpiryCommands(),         IterationCommands(),
+      DatabaseCommands(),      ObjectCommands(),         SetCommands(),
+      WaitingPopCommands(),    ScriptCommands(),         FunctionCommands(),
+      StreamCommands(),        StreamReadCommands(),     ConsumerGroupCommands(),
+      PendingEntryCommands(),  StreamInfoCommands(),     ListCommands(),
+      ListEditCommands(),      ListMoveCommands(),       HashCommands(),
+      HashIterationCommands(), HashExpiryCommands(),     HashExtendedCommands(),
+      BitCommands(),           BitfieldCommands(),       LcsCommands(),
+      HyperLogLogCommands(),   SortCommands(),           DumpCommands(),
+      SetPickCommands(),       SetAlgebraCommands(),     ZsetCommands(),
+      ZsetRangeCommands(),     ZsetRemovalCommands(),    ZsetAlgebraCommands(),
+      GeoCommands(),           GeoSearchCommands(),      ReplicaOfCommands(),
+      ComparisonCommands(),    BoundedCounterCommands(), StreamDeletionCommands()};
   return families;
 }
 

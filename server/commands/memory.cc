@@ -10,7 +10,7 @@
 #include "server/node/session/sessions.h"
 #include "server/node/session/statistics.h"
 #include "store/command/call.h"
-#include "store/command/options.h"
+#include "store/command/memory_usage.h"
 
 // A function of jemalloc, if the process runs with it.
 extern "C" {
@@ -20,20 +20,6 @@ __attribute__((weak)) void malloc_stats_print(void (*write)(void* to, const char
 
 namespace kvorum::server {
 namespace {
-
-// A key also takes a place in a page of the slot's table.
-constexpr size_t kTableBytes = 11;
-
-void Usage(store::Call& call) {
-  store::Options options(call.argv, 3);
-  while (options.Next()) {
-    if (!options.Is("samples") || options.Integer() < 0) options.Syntax();
-  }
-  if (!options.Finish(call.reply)) return;
-  const store::Record* const record = call.Find(call.Arg(2));
-  if (record == nullptr) return call.reply.Null();
-  call.reply.Integer(static_cast<int64_t>(record->AllocatedBytes() + kTableBytes));
-}
 
 void MemoryStats(LocalCall& call) {
   const Node& node = call.node;
@@ -119,16 +105,7 @@ void MallocStats(LocalCall& call) {
 }
 
 constexpr CommandRow kSubcommands[] = {
-    {.name = "memory|usage",
-     .arity = -3,
-     .route = store::Route::kRead,
-     .flags = store::kFlagReadonly,
-     .keys = {2, 2, 1},
-     .key_use = {store::kKeyRo},
-     .docs = {"Shows how many bytes a key and its value use on this node.", "4.0.0", "server",
-              "O(N) at most, for a value with N elements."},
-     .syntax = "key [SAMPLES count]",
-     .handler = Usage},
+    store::kMemoryUsageRow,
     {.name = "memory|stats",
      .arity = 2,
      .docs = {"Breaks this node's memory use down by purpose.", "4.0.0", "server",

@@ -26,6 +26,12 @@ class Decimal {
   // or undefined.
   static std::optional<std::string> Sum(const Decimal& a, const Decimal& b);
 
+  [[nodiscard]] Decimal Negated() const {
+    Decimal negated = *this;
+    negated.negative_ = !negative_;
+    return negated;
+  }
+  [[nodiscard]] bool negative() const { return negative_; }
   [[nodiscard]] bool infinite() const { return infinite_; }
 
  private:

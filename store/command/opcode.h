@@ -152,8 +152,12 @@ enum class Opcode : uint16_t {
   kEndStream = 138,
   kResumeExpiry = 139,
   kNoteGroup = 140,  // written by the leader alone
+  kDelex = 141,
+  kIncrex = 142,
+  kXdelex = 143,
+  kXackdel = 144,
 };
 
-inline constexpr uint16_t kOpcodeEnd = 141;  // one past the last
+inline constexpr uint16_t kOpcodeEnd = 145;  // one past the last
 
 }  // namespace kvorum::store

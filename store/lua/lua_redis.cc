@@ -11,6 +11,7 @@
 #include "resp/format.h"
 #include "store/command/database_number.h"
 #include "store/command/families.h"
+#include "store/command/memory_usage.h"
 #include "store/keyspace/script_cache.h"
 #include "store/lua/lua_meter.h"
 #include "store/lua/lua_replies.h"
@@ -138,10 +139,18 @@ bool RunOwn(Argv words, resp::Reply& reply) {
   return true;
 }
 
+// A script may store an error, so a command that an older node lacks must be just as unknown here.
+// Scripts have always seen the rows up to kGroupsLevel.
 const CommandRow* RowOf(const std::vector<std::string_view>& argv) {
-  const CommandRow* const row = StoreIndex().Find(argv[0]);
-  if (row == nullptr || row->subcommand_count == 0) return row;
-  return argv.size() < 2 ? nullptr : CommandIndex::FindSubcommand(*row, argv[1]);
+  const FeatureLevel level = std::max(ScriptRun::current->call.feature_level(), kGroupsLevel);
+  if (level >= kNewCommandsLevel && argv.size() > 1 && resp::EqualsIgnoreCase(argv[0], "memory") &&
+      resp::EqualsIgnoreCase(argv[1], "usage")) {
+    return &kMemoryUsageRow;
+  }
+  const CommandRow* row = StoreIndex().Find(argv[0]);
+  if (row != nullptr && row->subcommand_count != 0)
+    row = argv.size() < 2 ? nullptr : CommandIndex::FindSubcommand(*row, argv[1]);
+  return row != nullptr && row->level <= level ? row : nullptr;
 }
 
 const CommandRow* RowForRights(const std::vector<std::string_view>& argv) {
@@ -151,11 +160,23 @@ const CommandRow* RowForRights(const std::vector<std::string_view>& argv) {
   return RowOf(argv);
 }
 
+// A SET as older nodes judge it: they do not know that these options read the key.
+std::vector<std::string_view> WithoutNewComparisons(std::vector<std::string_view> argv) {
+  for (std::string_view& word : std::span(argv).subspan(3)) {
+    for (const std::string_view option : {"ifne", "ifdeq", "ifdne"}) {
+      if (resp::EqualsIgnoreCase(word, option)) word = "unknown";
+    }
+  }
+  return argv;
+}
+
 std::optional<Denial> DenialOf(const std::vector<std::string_view>& argv) {
   const ScriptRun& run = *ScriptRun::current;
   if (run.call.user() == nullptr) return std::nullopt;
   const CommandRow* const row = RowForRights(argv);
   if (row == nullptr || !CheckArity(*row, argv.size())) return std::nullopt;
+  if (row->opcode == Opcode::kSet && run.call.feature_level() < kNewCommandsLevel)
+    return run.call.user()->Check(*row, WithoutNewComparisons(argv), run.database);
   return run.call.user()->Check(*row, argv, run.database);
 }
 

@@ -20,6 +20,7 @@ namespace kvorum::store {
 namespace {
 
 constexpr std::string_view kLast = "$";
+constexpr std::string_view kLastEntry = "+";
 constexpr std::string_view kNew = ">";
 
 struct ReadOptions {
@@ -36,8 +37,14 @@ struct ReadOptions {
   }
 };
 
-void CheckReadId(std::string_view text, bool grouped, Options& options) {
-  if (text == kLast && grouped) {
+void CheckReadId(std::string_view text, bool grouped, FeatureLevel level, Options& options) {
+  if (text == kLastEntry && level >= kNewCommandsLevel) {
+    if (!grouped) return;
+    options.Fail(
+        "ERR The + ID is meaningless in the context of XREADGROUP: you want to read the history of "
+        "this consumer by specifying a proper ID, or use the > ID to get new messages. The + ID "
+        "would just return an empty result set.");
+  } else if (text == kLast && grouped) {
     options.Fail(
         "ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history of "
         "this consumer by specifying a proper ID, or use the > ID to get new messages. The $ ID "
@@ -52,7 +59,7 @@ void CheckReadId(std::string_view text, bool grouped, Options& options) {
 }
 
 template <bool kGrouped>
-bool ParseRead(Argv argv, resp::Reply& reply, ReadOptions& read) {
+bool ParseRead(Argv argv, FeatureLevel level, resp::Reply& reply, ReadOptions& read) {
   Options options(argv, 1);
   while (read.first_key == 0 && options.Next()) {
     if (options.Is("block") && options.HasMore()) {
@@ -92,7 +99,7 @@ bool ParseRead(Argv argv, resp::Reply& reply, ReadOptions& read) {
   }
   read.streams = words / 2;
   for (size_t i = 0; options.ok() && i < read.streams; ++i) {
-    CheckReadId(read.Id(argv, i), kGrouped, options);
+    CheckReadId(read.Id(argv, i), kGrouped, level, options);
   }
   return options.Finish(reply);
 }
@@ -136,9 +143,22 @@ std::vector<StreamValue::Entry> EntriesBehind(const StreamValue& stream, StreamI
   return entries;
 }
 
+// The id behind which XREAD reads.
+StreamId StartOf(const StreamValue& stream, std::string_view from) {
+  if (from != kLast && from != kLastEntry) return *StreamId::Parse(from, 0);
+  if (from == kLast || stream.first_id() == StreamId{}) return stream.last_id();
+  StreamId before_last;
+  size_t seen = 0;
+  stream.ForEach({}, StreamId::Max(), true, [&](const StreamValue::Entry& entry) {
+    if (++seen == 2) before_last = entry.id;
+    return seen < 2;
+  });
+  return before_last;
+}
+
 void Xread(Call& call) {
   ReadOptions read;
-  if (!ParseRead<false>(call.argv, call.reply, read)) return;
+  if (!ParseRead<false>(call.argv, call.feature_level(), call.reply, read)) return;
   StreamsReply replies(call.reply);
   for (size_t i = 0; i < read.streams; ++i) {
     const std::string_view key = read.Key(call.argv, i);
@@ -147,8 +167,8 @@ void Xread(Call& call) {
     if (!call.Want(key, stream)) return;
     if (stream == nullptr || from == kLast) continue;
     if (!replies.wanted()) continue;
-    const auto entries = EntriesBehind(*stream, *StreamId::Parse(from, 0),
-                                       std::min(read.count, call.most_items() + 1));
+    const auto entries =
+        EntriesBehind(*stream, StartOf(*stream, from), std::min(read.count, call.most_items() + 1));
     call.Charge(price::Lookups(entries.size()));
     if (!call.ReserveItems(entries.size())) return;
     if (entries.empty()) continue;
@@ -158,19 +178,27 @@ void Xread(Call& call) {
   replies.Finish();
 }
 
-// "$" means the last id now, not the one at the moment when the client is served.
+// "$" and "+" refer to the stream as it is now, not at the moment when the client is served.
 void PinXread(Call& call, std::vector<std::string>& argv) {
   ReadOptions read;
   resp::Reply ignored = resp::Reply::Discard();
-  if (!ParseRead<false>(call.argv, ignored, read)) return;
+  if (!ParseRead<false>(call.argv, call.feature_level(), ignored, read)) return;
   for (size_t i = 0; i < read.streams; ++i) {
     std::string& id = argv[read.first_key + read.streams + i];
-    if (id != kLast) continue;
+    if (id != kLast && id != kLastEntry) continue;
     const Record* const record = call.Find(read.Key(call.argv, i));
     const bool there = record != nullptr && record->type() == Type::kStream;
-    id = (there ? static_cast<const StreamValue*>(record->collection())->last_id() : StreamId{})
+    id = (there ? StartOf(*static_cast<const StreamValue*>(record->collection()), id) : StreamId{})
              .Text();
   }
+}
+
+// Whether entries between the group's position and `next` may have been deleted or trimmed. Before
+// kNewCommandsLevel they were overlooked, and stayed in the group's lag for ever.
+bool MaySkipEntries(const Call& call, const StreamValue& stream, const StreamValue::Group& group,
+                    StreamId first, StreamId next) {
+  if (call.feature_level() < kNewCommandsLevel) return stream.HasTombstoneFrom(next);
+  return group.last_delivered < first || stream.HasTombstoneFrom(group.last_delivered);
 }
 
 // Reads new entries. They belong to the consumer until it acknowledges them.
@@ -180,9 +208,10 @@ void ReadNew(Call& call, const ReadOptions& read, StreamValue& stream, StreamVal
   if (entries.empty()) return;
   call.Charge(price::Changes(read.noack ? 1 : 4) * entries.size());
   resp::Reply& part = replies.Add(key, entries.size());
+  const StreamId first = stream.first_id();
   for (const StreamValue::Entry& entry : entries) {
     ReplyEntry(part, entry);
-    if (group.entries_read != -1 && !stream.HasTombstoneFrom(entry.id)) {
+    if (group.entries_read != -1 && !MaySkipEntries(call, stream, group, first, entry.id)) {
       ++group.entries_read;
     } else {
       group.entries_read = stream.EntriesReadUpTo(entry.id);
@@ -276,7 +305,8 @@ bool HaveGroup(Call& call, const ReadOptions& read) {
 
 void Xreadgroup(Call& call) {
   ReadOptions read;
-  if (!ParseRead<true>(call.argv, call.reply, read) || !HaveGroup(call, read)) return;
+  if (!ParseRead<true>(call.argv, call.feature_level(), call.reply, read) || !HaveGroup(call, read))
+    return;
   if (!ReserveRead(call, read)) return;
   StreamsReply replies(call.reply);
   for (size_t i = 0; i < read.streams; ++i) {
@@ -303,10 +333,10 @@ void Xreadgroup(Call& call) {
 }
 
 template <bool kGrouped>
-bool CheckRead(Argv argv, FeatureLevel /*level*/, resp::Reply& error) {
+bool CheckRead(Argv argv, FeatureLevel level, resp::Reply& error) {
   ReadOptions read;
   return PatienceOf({.timeout = Timeout::kBlockOption}, argv, error) &&
-         ParseRead<kGrouped>(argv, error, read);
+         ParseRead<kGrouped>(argv, level, error, read);
 }
 
 constexpr CommandRow kRows[] = {

@@ -10,6 +10,7 @@
 #include "store/command/families.h"
 #include "store/command/options.h"
 #include "store/keyspace/key_events.h"
+#include "store/strings/comparison.h"
 
 namespace kvorum::store {
 
@@ -42,13 +43,13 @@ void SetUntil(Call& call, std::string_view key, const Record::Value& value,
   if (deadline.has_value() && !kept) call.Report(events::kExpire, key);
 }
 
-// The options of SET and GETEX. IFEQ works as in Valkey 8.1: with GET the reply is the old value,
+// The options of SET and GETEX. With a comparison and GET the reply is the old value,
 // whether or not it was replaced.
 struct StringOptions : ExpiryOptions {
   bool nx = false;
   bool xx = false;
   bool get = false;
-  std::optional<std::string_view> ifeq;
+  std::optional<Comparison> comparison;
 };
 
 bool ParseSet(Argv argv, FeatureLevel level, UnixMs now, resp::Reply& reply, StringOptions& set,
@@ -56,14 +57,14 @@ bool ParseSet(Argv argv, FeatureLevel level, UnixMs now, resp::Reply& reply, Str
   Options options(argv, 3);
   while (options.Next()) {
     if (options.Is("nx")) {
-      if (set.xx || set.ifeq.has_value()) options.Syntax();
+      if (set.xx || set.comparison.has_value()) options.Syntax();
       set.nx = true;
     } else if (options.Is("xx")) {
-      if (set.nx || set.ifeq.has_value()) options.Syntax();
+      if (set.nx || set.comparison.has_value()) options.Syntax();
       set.xx = true;
-    } else if (level >= kIfeqLevel && options.Is("ifeq")) {
-      if (set.nx || set.xx || set.ifeq.has_value()) options.Syntax();
-      set.ifeq = options.Argument();
+    } else if (const auto comparison = Comparison::Named(options.word(), level)) {
+      if (set.nx || set.xx || set.comparison.has_value()) options.Syntax();
+      set.comparison = {comparison->by_digest, comparison->wants_equal, options.Argument()};
     } else if (options.Is("get")) {
       set.get = true;
     } else if (options.Is("keepttl")) {
@@ -81,10 +82,10 @@ bool CheckSet(Argv argv, FeatureLevel level, resp::Reply& error) {
   return ParseSet(argv, level, 0, error, set, deadline);
 }
 
-// Without GET and IFEQ the old value does not matter.
+// Without GET and a comparison the old value does not matter.
 KeyFlags SetsOrReads(Argv argv) {
   for (size_t i = 3; i < argv.size(); ++i) {
-    if (resp::EqualsIgnoreCase(argv[i], "get") || resp::EqualsIgnoreCase(argv[i], "ifeq")) {
+    if (resp::EqualsIgnoreCase(argv[i], "get") || Comparison::Named(argv[i], kFeatureLevel)) {
       return kKeyRw | kKeyAccess | kKeyUpdate;
     }
   }
@@ -103,17 +104,18 @@ void Set(Call& call) {
     return;
   const std::string_view key = call.Arg(1);
   // An unconditional SET needs the old record only to report that it has expired.
-  const bool needs_old = set.nx || set.xx || set.ifeq || set.keep_ttl || HasOverdueKeys(call);
+  const bool needs_old = set.nx || set.xx || set.comparison || set.keep_ttl || HasOverdueKeys(call);
   const Record* old = nullptr;
   if (set.get) {
     old = call.LookupForWrite(key);
   } else if (needs_old) {
     old = call.FindForWrite(key);
   }
-  if ((set.get || set.ifeq.has_value()) && !call.WantString(old)) return;
+  if ((set.get || set.comparison.has_value()) && !call.WantString(old)) return;
+  const std::optional<bool> holds = set.comparison ? set.comparison->Holds(call, old) : true;
+  if (!holds.has_value()) return;
   if (set.get) ReplyText(call, old);
-  const bool differs = set.ifeq.has_value() && !IsText(old, *set.ifeq);
-  if ((set.nx && old != nullptr) || (set.xx && old == nullptr) || differs) {
+  if ((set.nx && old != nullptr) || (set.xx && old == nullptr) || !*holds) {
     if (!set.get) call.reply.Null();
     return;
   }
@@ -349,9 +351,10 @@ constexpr CommandRow kRows[] = {
      .key_use_of = SetsOrReads,
      .docs = {"Writes a string over any value, optionally with a TTL or only under a condition.",
               "1.0.0", "string", "O(1)"},
-     .syntax = "key value [NX | XX | IFEQ comparison-value] [GET] [EX seconds | PX milliseconds | "
-               "EXAT unix-time-seconds | "
-               "PXAT unix-time-milliseconds | KEEPTTL]",
+     .syntax =
+         "key value [NX | XX | IFEQ comparison-value | IFNE ifne-value | IFDEQ ifdeq-digest | "
+         "IFDNE ifdne-digest] [GET] [EX seconds | PX milliseconds | EXAT unix-time-seconds | "
+         "PXAT unix-time-milliseconds | KEEPTTL]",
      .handler = Set,
      .check = CheckSet,
      .changes_nothing = IsSetNxOfPresentKey},

@@ -22,12 +22,12 @@ constexpr std::string_view kErrBehindAllChannels =
 
 // Commands of Redis and Valkey that Kvorum lacks. A file of rules that names them must load.
 constexpr std::string_view kForeignCommands =
-    " client|capa client|import-source cluster|addslots cluster|addslotsrange cluster|bumpepoch "
+    " client|import-source cluster|addslots cluster|addslotsrange cluster|bumpepoch "
     "cluster|count-failure-reports cluster|delslots cluster|delslotsrange cluster|flushslots "
     "cluster|forget cluster|meet cluster|replicate cluster|reset cluster|saveconfig "
     "cluster|set-config-epoch cluster|setslot cluster|slot-stats clusterscan commandlog "
     "commandlog|get commandlog|help commandlog|len commandlog|reset debug failover lolwut migrate "
-    "module|load module|loadex module|unload pfdebug pfselftest script|show ";
+    "module|load module|loadex module|unload pfdebug pfselftest ";
 
 bool IsForeign(std::string_view name) {
   return kForeignCommands.find(" " + std::string(name) + " ") != std::string_view::npos;

@@ -29,13 +29,15 @@ struct Combination {
   Argv keys;
   absl::InlinedVector<double, 4> weights;
   Aggregate aggregate = Aggregate::kSum;
+  bool counts = false;  // AGGREGATE COUNT
   Scores scores = Scores::kWithout;
   int64_t limit = 0;  // for ZINTERCARD; 0: none
 };
 
 // The number of keys is at argv[first].
 template <Operation kOperation, Form kForm>
-bool Parse(Argv argv, resp::Reply& reply, std::string_view command, Combination& wanted) {
+bool Parse(Argv argv, FeatureLevel level, resp::Reply& reply, std::string_view command,
+           Combination& wanted) {
   constexpr size_t kFirst = kForm == Form::kStore ? 2 : 1;
   Options number(argv, kFirst);
   const int64_t keys = number.Integer();
@@ -61,7 +63,8 @@ bool Parse(Argv argv, resp::Reply& reply, std::string_view command, Combination&
       }
     } else if (kScored && options.Is("aggregate") && options.HasMore()) {
       const std::string_view how = options.Argument();
-      if (resp::EqualsIgnoreCase(how, "sum")) {
+      wanted.counts = level >= kNewCommandsLevel && resp::EqualsIgnoreCase(how, "count");
+      if (wanted.counts || resp::EqualsIgnoreCase(how, "sum")) {
         wanted.aggregate = Aggregate::kSum;
       } else if (resp::EqualsIgnoreCase(how, "min")) {
         wanted.aggregate = Aggregate::kMin;
@@ -91,6 +94,7 @@ bool FindInputs(Call& call, const Combination& wanted, Inputs& inputs) {
     if (!(is_set ? call.WantFrom(record, inputs[i].set) : call.WantFrom(record, inputs[i].zset)))
       return false;
     inputs[i].weight = wanted.weights[i];
+    inputs[i].counts = wanted.counts;
   }
   return true;
 }
@@ -110,7 +114,8 @@ bool ReserveJoin(Call& call, const ScoredInput& first, const Inputs& inputs) {
 template <Operation kOperation, Form kForm>
 bool Compute(Call& call, Combination& wanted, Result& result) {
   Inputs inputs;
-  if (!Parse<kOperation, kForm>(call.argv, call.reply, call.row().name, wanted) ||
+  if (!Parse<kOperation, kForm>(call.argv, call.feature_level(), call.reply, call.row().name,
+                                wanted) ||
       !FindInputs(call, wanted, inputs)) {
     return false;
   }
@@ -154,16 +159,18 @@ void StoreCombined(Call& call) {
 }
 
 template <Operation kOperation>
-bool CheckStore(Argv argv, FeatureLevel, resp::Reply& error) {
+bool CheckStore(Argv argv, FeatureLevel level, resp::Reply& error) {
   constexpr std::string_view kNames[] = {"zunionstore", "zinterstore", "zdiffstore"};
   Combination wanted;
-  return Parse<kOperation, Form::kStore>(argv, error, kNames[static_cast<int>(kOperation)], wanted);
+  return Parse<kOperation, Form::kStore>(argv, level, error, kNames[static_cast<int>(kOperation)],
+                                         wanted);
 }
 
 void Zintercard(Call& call) {
   Combination wanted;
   Inputs inputs;
-  if (!Parse<Operation::kInter, Form::kCard>(call.argv, call.reply, call.row().name, wanted) ||
+  if (!Parse<Operation::kInter, Form::kCard>(call.argv, call.feature_level(), call.reply,
+                                             call.row().name, wanted) ||
       !FindInputs(call, wanted, inputs)) {
     return;
   }
@@ -186,7 +193,8 @@ constexpr CommandRow kRows[] = {
      .movable_keys = {.count_at = 1},
      .docs = {"Lists the members that any of the sorted sets has, with combined scores.", "6.2.0",
               "sorted-set", "O(N + M log M), for N members in all and M in the result."},
-     .syntax = "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>] "
+     .syntax = "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX | "
+               "COUNT>] "
                "[WITHSCORES]",
      .handler = ReplyCombined<Operation::kUnion>},
     {.name = "zinter",
@@ -198,7 +206,8 @@ constexpr CommandRow kRows[] = {
      .docs = {"Lists the members that all the sorted sets have, with combined scores.", "6.2.0",
               "sorted-set",
               "O(K M log N), for K keys with M members in the smallest and N in the largest."},
-     .syntax = "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>] "
+     .syntax = "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX | "
+               "COUNT>] "
                "[WITHSCORES]",
      .handler = ReplyCombined<Operation::kInter>},
     {.name = "zdiff",
@@ -223,7 +232,7 @@ constexpr CommandRow kRows[] = {
      .docs = {"Like ZUNION, but stores the result and counts it.", "2.0.0", "sorted-set",
               "O(N + M log M), for N members in all and M in the result."},
      .syntax = "destination:key numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE "
-               "<SUM | MIN | MAX>]",
+               "<SUM | MIN | MAX | COUNT>]",
      .handler = StoreCombined<Operation::kUnion>,
      .check = CheckStore<Operation::kUnion>,
      .growth = SizeOfKeys},
@@ -239,7 +248,7 @@ constexpr CommandRow kRows[] = {
      .docs = {"Like ZINTER, but stores the result and counts it.", "2.0.0", "sorted-set",
               "O(K M log N), for K keys with M members in the smallest and N in the largest."},
      .syntax = "destination:key numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE "
-               "<SUM | MIN | MAX>]",
+               "<SUM | MIN | MAX | COUNT>]",
      .handler = StoreCombined<Operation::kInter>,
      .check = CheckStore<Operation::kInter>},
     {.name = "zdiffstore",

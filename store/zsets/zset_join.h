@@ -27,6 +27,7 @@ struct ScoredInput {
   const SetValue* set = nullptr;
   const ZsetValue* zset = nullptr;
   double weight = 1;
+  bool counts = false;  // the members of a sorted set have the score 1, too
 
   [[nodiscard]] size_t size() const {
     if (set != nullptr) return set->size();
@@ -45,7 +46,7 @@ struct ScoredInput {
     if (zset == nullptr) return false;
     const auto at = zset->Find(member);
     if (at.AtEnd()) return false;
-    score = ScoreOf(*at);
+    score = counts ? 1 : ScoreOf(*at);
     return true;
   }
   // Visits all members until visit(member, score) returns false.
@@ -56,7 +57,7 @@ struct ScoredInput {
       }
     } else if (zset != nullptr) {
       for (auto at = zset->Begin(); !at.AtEnd(); at.Next()) {
-        if (!visit(ZsetValue::NameOf(*at), ScoreOf(*at))) return;
+        if (!visit(ZsetValue::NameOf(*at), counts ? 1 : ScoreOf(*at))) return;
       }
     }
   }

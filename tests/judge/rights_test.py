@@ -72,6 +72,8 @@ class Rights(unittest.TestCase):
                 refused += refusal(ours) is not None
                 # Unbalanced streams name no keys here. Redis 7.0 loses the flags of PFMERGE without a source.
                 meant = "Unbalanced" in str(ours) or command[:-1] == ["PFMERGE"]
+                # A server without IFNE does not know that it reads the key.
+                meant |= bool({"IFNE", "IFDNE"} & set(command)) and refusal(ours) is not None
                 if refusal(theirs) != refusal(ours) and not meant:
                     different[command[0]] = f"{' '.join(rules)}: {' '.join(command)}: Redis {theirs}, Kvorum {ours}"
         self.assertFalse(bool(different), "\n" + "\n".join(different.values()))

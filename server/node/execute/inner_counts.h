@@ -12,6 +12,7 @@
 #include "server/node/session/statistics.h"
 #include "store/command/index.h"
 #include "store/command/inner_calls.h"
+#include "store/command/memory_usage.h"
 
 namespace kvorum::server {
 
@@ -56,7 +57,8 @@ class InnerCounts final : public store::InnerCalls {
   };
 
   [[nodiscard]] const store::CommandRow* RowOf(const Inner& inner) const {
-    return inner.row != nullptr ? inner.row : index_.FindFor(inner.argv);
+    const bool indexed = inner.row != nullptr && inner.row != &store::kMemoryUsageRow;
+    return indexed ? inner.row : index_.FindFor(inner.argv);
   }
 
   Surroundings& around_;
