@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // CLIENT: lists connections, gives them names, and closes them.
+#include <algorithm>
 #include <vector>
 
-#include "absl/container/flat_hash_set.h"
+#include "server/commands/client_filter.h"
 #include "server/commands/families.h"
 #include "server/commands/local_call.h"
 #include "server/commands/tracking.h"
@@ -12,13 +13,12 @@
 #include "server/node/push/notifications.h"
 #include "server/node/session/pause.h"
 #include "server/node/session/sessions.h"
-#include "store/command/options.h"
+#include "store/command/errors.h"
 
 namespace kvorum::server {
 namespace {
 
 constexpr int64_t kMostPauseMs = int64_t{365} * 24 * 3600 * 1000;
-constexpr std::string_view kErrClientId = "ERR client-id should be greater than 0";
 
 // All sessions but those that stand for clients of other nodes.
 std::vector<Session*> VisibleSessions(const Node& node) {
@@ -32,22 +32,6 @@ std::vector<Session*> VisibleSessions(const Node& node) {
 std::string Describe(const Node& node, const Session& session) {
   return ClientLine(session, node.notifications().monitors().Has(session), node.now().boot_us) +
          "\n";
-}
-
-// The type in Redis's sense. Other nodes are not clients here, so no client is a master.
-std::string_view TypeOf(const Session& session) {
-  if (session.replica.follows_by != nullptr) return "replica";
-  return session.SubscriptionCount() > 0 ? "pubsub" : "normal";
-}
-
-bool ParseType(LocalCall& call, std::string_view word, std::optional<std::string_view>& wanted) {
-  for (const std::string_view type : {"normal", "master", "slave", "replica", "pubsub"}) {
-    if (!resp::EqualsIgnoreCase(word, type)) continue;
-    wanted = type == "slave" ? "replica" : type;
-    return true;
-  }
-  call.reply.Error("ERR Unknown client type '" + std::string(word.substr(0, 128)) + "'");
-  return false;
 }
 
 void Id(LocalCall& call) { call.reply.Integer(static_cast<int64_t>(call.session.id)); }
@@ -79,92 +63,32 @@ void SetInfo(LocalCall& call) {
 
 void Info(LocalCall& call) { call.reply.Verbatim("txt", Describe(call.node, call.session)); }
 
+void Capabilities(LocalCall& call) {
+  for (const std::string_view word : call.argv.subspan(2))
+    call.session.takes_redirects |= resp::EqualsIgnoreCase(word, "redirect");
+  call.reply.Ok();
+}
+
 void List(LocalCall& call) {
-  std::optional<std::string_view> type;
-  absl::flat_hash_set<uint64_t> ids;
-  const store::Argv argv = call.argv;
-  if (argv.size() == 4 && resp::EqualsIgnoreCase(argv[2], "type")) {
-    if (!ParseType(call, argv[3], type)) return;
-  } else if (argv.size() > 3 && resp::EqualsIgnoreCase(argv[2], "id")) {
-    for (size_t i = 3; i < argv.size(); ++i) {
-      const auto id = IntegerArgument(call, i, "ERR Invalid client ID");
-      if (!id) return;
-      ids.insert(static_cast<uint64_t>(*id));
-    }
-  } else if (argv.size() != 2) {
-    return call.reply.Error(store::kErrSyntax);
-  }
+  ClientFilter filter(call, /*kills=*/false);
+  if (!filter.Parse()) return;
   std::string text;
   for (const Session* session : VisibleSessions(call.node)) {
-    if (!ids.empty() && !ids.contains(session->id)) continue;
-    if (type && TypeOf(*session) != *type) continue;
-    text += Describe(call.node, *session);
+    if (filter.Matches(*session)) text += Describe(call.node, *session);
   }
   call.reply.Verbatim("txt", text);
 }
 
-struct KillFilter {
-  std::optional<uint64_t> id;
-  std::optional<std::string_view> address;
-  std::optional<std::string_view> local_address;
-  std::optional<std::string_view> type;
-  std::optional<std::string_view> user;
-  bool skip_me = true;
-
-  [[nodiscard]] bool Matches(const Session& session) const {
-    return (!type || TypeOf(session) == *type) && (!id || session.id == *id) &&
-           (!user || session.login.name == *user) &&
-           (!address || session.peer_address == *address) &&
-           (!local_address || session.local_address == *local_address);
-  }
-};
-
-bool ParseKill(LocalCall& call, KillFilter& filter) {
-  store::Options options(call.argv, 2);
-  while (options.Next()) {
-    if (options.Is("id")) {
-      const int64_t id = options.Integer(kErrClientId);
-      if (id < 1) options.Fail(kErrClientId);
-      filter.id = static_cast<uint64_t>(id);
-    } else if (options.Is("addr")) {
-      filter.address = options.Argument();
-    } else if (options.Is("laddr")) {
-      filter.local_address = options.Argument();
-    } else if (options.Is("type")) {
-      const std::string_view word = options.Argument();
-      if (options.ok() && !ParseType(call, word, filter.type)) return false;
-    } else if (options.Is("user")) {
-      const std::string_view user = options.Argument();
-      filter.user = user;
-      if (options.ok() && !call.node.access().table().users.contains(user)) {
-        call.reply.Error("ERR No such user '" + std::string(user.substr(0, 128)) + "'");
-        return false;
-      }
-    } else if (options.Is("skipme")) {
-      const std::string_view word = options.Argument();
-      filter.skip_me = resp::EqualsIgnoreCase(word, "yes");
-      if (!filter.skip_me && !resp::EqualsIgnoreCase(word, "no")) options.Syntax();
-    } else {
-      options.Syntax();
-    }
-  }
-  return options.Finish(call.reply);
-}
-
 void Kill(LocalCall& call) {
   const bool by_address = call.argv.size() == 3;
-  KillFilter filter;
-  if (by_address) {
-    filter.address = call.argv[2];
-    filter.skip_me = false;
-  } else if (!ParseKill(call, filter)) {
-    return;
-  }
+  ClientFilter filter(call, /*kills=*/true);
+  if (!by_address && !filter.Parse()) return;
   int64_t killed = 0;
   for (Session* session : VisibleSessions(call.node)) {
-    if (!IsOwnClient(session->source) || !filter.Matches(*session)) continue;
+    const bool matches =
+        by_address ? session->peer_address == call.argv[2] : filter.Matches(*session);
+    if (!IsOwnClient(session->source) || !matches) continue;
     if (session == &call.session) {
-      if (filter.skip_me) continue;
       session->closing = true;  // after this reply
     } else {
       call.node.sessions().Kill(*session);
@@ -224,13 +148,14 @@ void PauseClients(LocalCall& call) {
       IntegerArgument(call, 2, "ERR timeout is not an integer or out of range");
   if (!ms) return;
   if (*ms < 0) return call.reply.Error("ERR timeout is negative");
-  if (*ms > kMostPauseMs) return call.reply.Error("ERR timeout is out of range");
+  if (*ms > INT64_MAX - call.node.now().wall_ms)
+    return call.reply.Error("ERR timeout is out of range");
   if (call.argv.size() > 4) return store::ReplyWrongArity(call.row, call.reply);
   const bool writes = call.argv.size() == 4 && resp::EqualsIgnoreCase(call.argv[3], "write");
   if (call.argv.size() == 4 && !writes && !resp::EqualsIgnoreCase(call.argv[3], "all")) {
     return call.reply.Error("ERR CLIENT PAUSE mode must be WRITE or ALL");
   }
-  call.node.pause().Begin(call.node.now().boot_us + *ms * 1000, writes);
+  call.node.pause().Begin(call.node.now().boot_us + std::min(*ms, kMostPauseMs) * 1000, writes);
   call.reply.Ok();
 }
 
@@ -240,6 +165,17 @@ void Unpause(LocalCall& call) {
 }
 
 constexpr uint32_t kFlagsAdmin = kFlagsLocal | store::kFlagAdmin;
+
+constexpr std::string_view kKillSyntax =
+    "<ip:port | [ID client-id [client-id ...]] [TYPE <NORMAL | MASTER | PRIMARY | REPLICA | "
+    "PUBSUB>] [USER username] [ADDR ip:port] [LADDR ip:port] [SKIPME yes/no] [MAXAGE "
+    "maxage:integer] [NAME name] [IDLE idle:integer] [FLAGS flags] [LIB-NAME lib-name] [LIB-VER "
+    "lib-ver] [DB db] [CAPA capa] [IP ip] [NOT-ID client-id [client-id ...]] [NOT-TYPE type] "
+    "[NOT-USER username] [NOT-ADDR ip:port] [NOT-LADDR ip:port] [NOT-NAME name] [NOT-FLAGS flags] "
+    "[NOT-LIB-NAME lib-name] [NOT-LIB-VER lib-ver] [NOT-DB db] [NOT-CAPA capa] [NOT-IP ip]>";
+// The filters alone.
+constexpr std::string_view kFilterSyntax =
+    kKillSyntax.substr(0, kKillSyntax.size() - 1).substr(kKillSyntax.find('['));
 
 constexpr CommandRow kSubcommands[] = {
     {.name = "client|id",
@@ -267,6 +203,13 @@ constexpr CommandRow kSubcommands[] = {
               "connection", "O(1)"},
      .syntax = "<LIB-NAME libname | LIB-VER libver>",
      .local = SetInfo},
+    {.name = "client|capa",
+     .arity = -3,
+     .flags = kFlagsLocal | store::kFlagWhileJoining | store::kFlagImmediate,
+     .docs = {"Records what the client library supports, for CLIENT LIST.", "8.0.0", "connection",
+              "O(1)"},
+     .syntax = "capability [capability ...]",
+     .local = Capabilities},
     {.name = "client|info",
      .arity = 2,
      .flags = kFlagsLocal,
@@ -278,7 +221,7 @@ constexpr CommandRow kSubcommands[] = {
      .flags = kFlagsAdmin,
      .docs = {"Describes this node's connections, one per line.", "2.4.0", "connection",
               "O(C), for C connections."},
-     .syntax = "[TYPE <NORMAL | MASTER | REPLICA | PUBSUB>] [ID client-id [client-id ...]]",
+     .syntax = kFilterSyntax,
      .tips = "nondeterministic_output",
      .local = List},
     {.name = "client|kill",
@@ -286,8 +229,7 @@ constexpr CommandRow kSubcommands[] = {
      .flags = kFlagsAdmin,
      .docs = {"Disconnects the clients of this node that match an address or all filters.", "2.4.0",
               "connection", "O(C), for C connections."},
-     .syntax = "<ip:port | [ID client-id] [TYPE <NORMAL | MASTER | REPLICA | PUBSUB>] [USER "
-               "username] [ADDR ip:port] [LADDR ip:port] [SKIPME yes/no]>",
+     .syntax = kKillSyntax,
      .local = Kill},
     {.name = "client|unblock",
      .arity = -3,
@@ -313,8 +255,8 @@ constexpr CommandRow kSubcommands[] = {
     {.name = "client|no-touch",
      .arity = 3,
      .flags = kFlagsLocal,
-     .docs = {"Sets a flag that CLIENT LIST shows. Reads still count for eviction.", "7.2.0",
-              "connection", "O(1)"},
+     .docs = {"Keeps this connection's reads, except TOUCH, from protecting keys against eviction.",
+              "7.2.0", "connection", "O(1)"},
      .syntax = "<ON | OFF>",
      .local = NoTouch},
     {.name = "client|pause",

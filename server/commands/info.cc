@@ -221,10 +221,15 @@ void Stats(const Scene& scene, Lines& lines) {
   lines.Add("sync_full", scene.node.replicas().stats().full_syncs.Get());
   lines.Add("sync_partial_ok", scene.node.replicas().stats().partial_syncs.Get());
   lines.Add("expired_keys", stats.store.expired_keys.Get() - base.expired_keys);
-  lines.Add("expired_fields", stats.store.expired_fields.Get() - base.expired_fields);
+  for (const std::string_view name : {"expired_fields", "expired_subkeys"})  // Valkey's and Redis's
+    lines.Add(name, stats.store.expired_fields.Get() - base.expired_fields);
   lines.Add("evicted_keys", stats.store.evicted_keys.Get() - base.evicted_keys);
   lines.Add("evicted_clients",
             scene.node.stats().count().evicted_clients.Get() - base.evicted_clients);
+  lines.Add("client_query_buffer_limit_disconnections",
+            stats.input_disconnections.Get() - base.input_disconnections);
+  lines.Add("client_output_buffer_limit_disconnections",
+            stats.output_disconnections.Get() - base.output_disconnections);
   lines.Add("refused_by_maxmemory_hard", stats.store.refused_for_memory.Get());
   lines.Add("replies_too_large", stats.store.replies_too_large.Get());
   lines.Add("scripts_stopped", stats.store.scripts_stopped.Get());
@@ -410,7 +415,8 @@ void Keyspace(const Scene& scene, Lines& lines) {
     lines.Add("db" + std::to_string(number),
               "keys=" + std::to_string(keys) +
                   ",expires=" + std::to_string(machine.ExpiryCount(number)) +
-                  ",avg_ttl=" + std::to_string(machine.AverageTtl(number)));
+                  ",avg_ttl=" + std::to_string(machine.AverageTtl(number)) +
+                  ",subexpiry=" + std::to_string(machine.FieldExpiryCount(number)));
   }
 }
 

@@ -79,6 +79,7 @@ void Connection::Received() {
   const size_t most =
       session_->authenticated ? node_.config().client_query_buffer_limit : kStrangerInputBytes;
   if (waiting > most) {
+    node_.stats().count().input_disconnections.Add();
     node_.host().LogRarely(Host::Nuisance::kTooMuchInput,
                            "Closing client that reached max query buffer length");
     Close();
@@ -164,8 +165,7 @@ void Connection::TransmittedPart() {
   }
   // The limits for authenticated clients are in Sessions and output-soft-seconds.
   if (!session_->authenticated && output.size() - written_ > kStrangerOutputBytes) {
-    node_.host().LogRarely(Host::Nuisance::kUnreadReplies,
-                           "Closing client that does not read its replies (output buffer limit)");
+    node_.sessions().NoteUnread(*session_);
     Close();
     return;
   }

@@ -225,6 +225,7 @@ void Reactor::CloseOverdue() {
         !session.authenticated && since(session.stranger_since, config_.auth_timeout_s);
     const bool slow = since(connection->slow_since(), config_.output_soft_seconds);
     const bool partial = since(connection->PartialSince(now), config_.request_timeout_s);
+    if (slow) node_->sessions().NoteUnread(session);
     if (idle || stranger || slow || partial) overdue.push_back(connection);
   }
   for (const std::shared_ptr<Connection>& connection : overdue) connection->Close();

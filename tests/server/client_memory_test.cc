@@ -138,6 +138,29 @@ TEST_F(ClientBuffers, RelayedCommandsWaitWhileTheirLinkIsFull) {
   }
 }
 
+TEST_F(ClientBuffers, ARelayedClientWithShortRepliesPassesAFullLink) {
+  TestNode& host = group.at(leader);
+  const auto relay = [&](uint64_t sequence) {
+    const Relayed relayed{
+        {.start = 1, .commands = {{.sequence = sequence, .client = 1, .argv = {"INCR", "n"}}}}};
+    host.Input([&] { host.node().OnPeer(NodeId(follower), relayed, host.now()); });
+    group.Advance(10'000);
+  };
+  relay(1);
+  host.SetQueuedBytes(kCarriedBytes);
+  relay(2);
+  EXPECT_EQ(At(leader)("GET n"), "$1\r\n2\r\n");
+}
+
+TEST_F(ClientBuffers, AClientThatDoesNotReadShowsInTheLogAndInInfo) {
+  config().output_hard_limit = 1 << 20;
+  const std::string address = StalledSubscriber().socket.session->peer_address;
+  Publish(25);
+  EXPECT_NE(group.at(leader).logged().back().find(address), std::string::npos);
+  EXPECT_NE(At(leader)("INFO stats").find("client_output_buffer_limit_disconnections:1\r"),
+            std::string::npos);
+}
+
 TEST_F(ClientBuffers, OpenTransactionsCount) {
   EXPECT_EQ(At(leader)("CONFIG SET maxmemory 10000000 maxmemory-clients 5%"), "+OK\r\n");
   const Client client = At(leader);

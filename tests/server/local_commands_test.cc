@@ -46,13 +46,27 @@ TEST_F(LocalCommands, InfoHasWhatClientsParse) {
   Send("GET nosuch");
   const auto fields = Info();
   const std::pair<const char*, const char*> expected[] = {
-      {"loading", "0"},          {"redis_version", "7.2.0"}, {"redis_mode", "cluster"},
-      {"role", "master"},        {"connected_slaves", "0"},  {"maxmemory_policy", "noeviction"},
-      {"cluster_enabled", "1"},  {"connected_clients", "1"}, {"master_repl_offset", "3"},
-      {"keyspace_hits", "1"},    {"keyspace_misses", "1"},   {"db0", "keys=1,expires=0,avg_ttl=0"},
-      {"kvorum_role", "leader"}, {"kvorum_node_id", "1"},    {"kvorum_read_mode", "lease"},
-      {"kvorum_term", "1"},      {"kvorum_leader", "1"},     {"kvorum_commit_index", "3"},
-      {"tcp_port", "7001"},      {"blocked_clients", "0"},   {"kvorum_applied_index", "3"}};
+      {"loading", "0"},
+      {"redis_version", "7.2.0"},
+      {"redis_mode", "cluster"},
+      {"role", "master"},
+      {"connected_slaves", "0"},
+      {"maxmemory_policy", "noeviction"},
+      {"cluster_enabled", "1"},
+      {"connected_clients", "1"},
+      {"master_repl_offset", "3"},
+      {"keyspace_hits", "1"},
+      {"keyspace_misses", "1"},
+      {"db0", "keys=1,expires=0,avg_ttl=0,subexpiry=0"},
+      {"kvorum_role", "leader"},
+      {"kvorum_node_id", "1"},
+      {"kvorum_read_mode", "lease"},
+      {"kvorum_term", "1"},
+      {"kvorum_leader", "1"},
+      {"kvorum_commit_index", "3"},
+      {"tcp_port", "7001"},
+      {"blocked_clients", "0"},
+      {"kvorum_applied_index", "3"}};
   for (const auto& [name, value] : expected) {
     ASSERT_TRUE(fields.contains(name)) << name;
     EXPECT_EQ(fields.at(name), value) << name;
@@ -134,7 +148,7 @@ TEST_F(LocalCommands, InfoSaysWhatHappensNow) {
     node_.group().Advance(100'000);
   }
   EXPECT_NEAR(std::stod(Info("stats")["instantaneous_ops_per_sec"]), 100, 15);
-  EXPECT_EQ(Info("keyspace")["db0"], "keys=1,expires=1,avg_ttl=60000");
+  EXPECT_EQ(Info("keyspace")["db0"], "keys=1,expires=1,avg_ttl=60000,subexpiry=0");
   Send("SET large " + std::string(50'000, 'x'));
   node_.group().Advance(200'000);
   const double peak = std::stod(Info("memory")["used_memory_peak"]);
@@ -224,14 +238,16 @@ TEST_F(LocalCommands, ClientListShowsEveryConnection) {
                       "flags=N db=0 sub=0 psub=0 ssub=0 multi=-1 qbuf=0 qbuf-free="),
             std::string::npos)
       << list;
-  EXPECT_NE(list.find(" cmd=client|list user=default redir=-1 resp=2 lib-name= lib-ver=\n"),
+  EXPECT_NE(list.find(" cmd=client|list user=default redir=-1 resp=2 lib-name= lib-ver= watch=0 "
+                      "capa= tot-net-in="),
             std::string::npos)
       << list;
   EXPECT_NE(list.find("\nid=2 addr=127.0.0.1:50002 laddr=127.0.0.1:7001 fd=9 name=worker age=2 "
                       "idle=2 flags=r db=3 "),
             std::string::npos)
       << list;
-  EXPECT_NE(list.find(" cmd=readonly user=default redir=-1 resp=3 lib-name=lib lib-ver=\n"),
+  EXPECT_NE(list.find(" cmd=readonly user=default redir=-1 resp=3 lib-name=lib lib-ver= watch=0 "
+                      "capa= tot-net-in="),
             std::string::npos)
       << list;
   EXPECT_EQ(Send("CLIENT LIST ID 2").find("id=1 "), std::string::npos);

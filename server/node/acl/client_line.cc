@@ -4,9 +4,8 @@
 #include "server/node/push/tracking.h"
 
 namespace kvorum::server {
-namespace {
 
-std::string Flags(const Session& session, bool monitors) {
+std::string ClientFlags(const Session& session, bool monitors) {
   std::string flags;
   if (monitors) flags += 'O';
   if (session.replica.follows_by != nullptr) flags += 'S';
@@ -26,8 +25,6 @@ std::string Flags(const Session& session, bool monitors) {
   return flags.empty() ? "N" : flags;
 }
 
-}  // namespace
-
 std::string ClientLine(const Session& session, bool monitors, Micros now) {
   const auto number = [](auto value) { return std::to_string(value); };
   const size_t unparsed = session.input.size() - session.parsed;
@@ -43,7 +40,7 @@ std::string ClientLine(const Session& session, bool monitors, Micros now) {
   add("name", session.name);
   add("age", number((now - session.opened_at) / 1'000'000));
   add("idle", number((now - session.last_active) / 1'000'000));
-  add("flags", Flags(session, monitors));
+  add("flags", ClientFlags(session, monitors));
   add("db", number(unsigned{session.database}));
   add("sub", number(session.subscriptions[static_cast<size_t>(Subject::kChannel)].size()));
   add("psub", number(session.subscriptions[static_cast<size_t>(Subject::kPattern)].size()));
@@ -67,6 +64,11 @@ std::string ClientLine(const Session& session, bool monitors, Micros now) {
   add("resp", number(static_cast<int>(session.protocol)));
   add("lib-name", session.library_name);
   add("lib-ver", session.library_version);
+  add("watch", number(session.watched.size() + session.across.watched.size()));
+  add("capa", session.takes_redirects ? "r" : "");
+  add("tot-net-in", number(session.bytes_in));
+  add("tot-net-out", number(session.bytes_out));
+  add("tot-cmds", number(session.commands));
   return line;
 }
 

@@ -7,6 +7,8 @@
 
 namespace kvorum::server {
 
+// The letters of its field `flags`.
+std::string ClientFlags(const Session& session, bool monitors);
 // The session as CLIENT LIST shows it, without the end of the line.
 std::string ClientLine(const Session& session, bool monitors, Micros now);
 

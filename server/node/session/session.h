@@ -183,6 +183,7 @@ struct Session {
   std::string library_version;
   bool no_evict = false;
   bool no_touch = false;
+  bool takes_redirects = false;  // CLIENT CAPA; only shown, because a proxy port never redirects
   ReplicaTraits replica;
 
   // ---- open requests --------------------------------------------------------------------------

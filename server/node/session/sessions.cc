@@ -161,14 +161,21 @@ void Sessions::Push(Session& session, std::string_view bytes) {
   if (session.closed || session.kill_now || !session.authenticated) return;
   memory_.Count(session);
   if (session.pushed_bytes > around_.config().output_hard_limit) {
-    around_.host().LogRarely(Host::Nuisance::kUnreadReplies,
-                             "Closing client that does not read its replies (output buffer limit)");
+    NoteUnread(session);
     return KillAndFree(session);
   }
   session.output.append(bytes);
   session.pushed_bytes += bytes.size();
   MarkOutput(session);
   EvictIfOverLimit();
+}
+
+void Sessions::NoteUnread(const Session& session) {
+  count_.output_disconnections.Add();
+  around_.host().LogRarely(Host::Nuisance::kUnreadReplies,
+                           "Closing client that does not read its replies (output buffer limit): " +
+                               session.peer_address + " with " +
+                               std::to_string(session.output.size()) + " bytes");
 }
 
 void Sessions::Evict() {

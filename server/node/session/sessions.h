@@ -77,6 +77,8 @@ class Sessions {
   // Adds bytes between two replies: a message, an invalidation, a line of MONITOR.
   void Push(Session& session, std::string_view bytes);
   [[nodiscard]] ClientMemory& memory() { return memory_; }
+  // Logs and counts a client that is being disconnected because it does not read its output.
+  void NoteUnread(const Session& session);
   // Enforces maxmemory-clients.
   void EvictIfOverLimit() {
     if (memory_.MayBeOverLimit()) Evict();

@@ -39,6 +39,8 @@ void Statistics::Reset() {
   base_ = {.connections_total = count_.connections_total.Get(),
            .connections_rejected = count_.connections_rejected.Get(),
            .evicted_clients = count_.evicted_clients.Get(),
+           .input_disconnections = count_.input_disconnections.Get(),
+           .output_disconnections = count_.output_disconnections.Get(),
            .commands = count_.commands.Get(),
            .bytes_in = count_.bytes_in.Get(),
            .bytes_out = count_.bytes_out.Get(),

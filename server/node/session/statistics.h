@@ -50,6 +50,8 @@ struct NodeCounters {
   Counter connections_total;
   Counter connections_rejected;
   Counter evicted_clients;        // for maxmemory-clients
+  Counter input_disconnections;   // for client-query-buffer-limit
+  Counter output_disconnections;  // of clients that do not read
   Gauge parked;                   // sessions
   Counter parked_total;           // times a session was parked
   Counter park_timeouts;          // CLUSTERDOWN
@@ -106,6 +108,8 @@ class Statistics {
     uint64_t connections_total = 0;
     uint64_t connections_rejected = 0;
     uint64_t evicted_clients = 0;
+    uint64_t input_disconnections = 0;
+    uint64_t output_disconnections = 0;
     uint64_t commands = 0;
     uint64_t bytes_in = 0;
     uint64_t bytes_out = 0;
