@@ -11,6 +11,7 @@
 #include "server/net/peer_frame.h"
 #include "store/command/opcode.h"
 #include "tests/server/node_fixture.h"
+#include "tests/server/three_nodes.h"
 
 namespace kvorum::server {
 namespace {
@@ -186,6 +187,28 @@ TEST(FeatureLevel, IsToldInAFrameOfItsOwn) {
   EncodeFrame(ForwardClose{77}, out, bytes);
   ASSERT_EQ(DecodeFrame(bytes, {}, in, &message, &size, &why), FrameState::kReady);
   EXPECT_EQ(std::get<ForwardClose>(message).client, 77U);
+}
+
+class BelowNewCommands : public ThreeNodes {
+ protected:
+  BelowNewCommands()
+      : ThreeNodes(
+            [](Config& config) { config.feature_level_max = store::kNewCommandsLevel - 1; }) {}
+};
+
+TEST_F(BelowNewCommands, ATransactionWithOneIsAbortedAtEveryNode) {
+  for (const uint64_t id : {leader, follower}) {
+    const std::string replies = At(id).Patiently("MULTI\nINCR n\nDELEX k\nEXEC\nEXISTS n");
+    EXPECT_NE(replies.find("-EXECABORT"), std::string::npos) << id;
+    EXPECT_TRUE(replies.ends_with(":0\r\n")) << id;
+  }
+}
+
+TEST_F(BelowNewCommands, AScriptIsJudgedAsOlderNodesJudgeIt) {
+  const Client client = At(leader);
+  (void)client.Patiently("ACL SETUSER writer on nopass %W~* +@all\nAUTH writer any");
+  EXPECT_EQ(client.Patiently("EVAL \"return redis.pcall('SET', 'k', 1, 'IFNE', 2).err\" 0"),
+            "$16\r\nERR syntax error\r\n");
 }
 
 }  // namespace

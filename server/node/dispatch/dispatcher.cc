@@ -250,7 +250,9 @@ Verdict Dispatcher::Queue(Session& session, const Request& request, const store:
     const std::optional<std::string> moved = router_.Redirection(session, *row, request.argv);
     const std::optional<store::Denial> denial =
         Access::Check(session, *row, {request.argv, transaction.database});
-    if (denial && AskForNewestUsers(session, request.sequence))
+    // A follower may not have applied the newest users or the raise of the level yet.
+    const bool too_new = row->level > around_.machine().feature_level();
+    if ((denial || too_new) && AskForNewestUsers(session, request.sequence))
       return sessions_.Stalled(session, Stall::kOrder);
     if (denial) {
       reply.Error(access_.Refuse(session, *denial, "multi"));
@@ -262,9 +264,7 @@ Verdict Dispatcher::Queue(Session& session, const Request& request, const store:
       reply.Error("ERR Command not allowed inside a transaction");
     } else if (moved.has_value()) {
       reply.Error(*moved);
-    } else if (row->level > around_.machine().feature_level() &&
-               around_.member().core().IsLeader() && around_.member().KnowsFeatureLevel()) {
-      // A follower may not have applied the raise yet, so there EXEC decides.
+    } else if (too_new && session.users_fresh == request.sequence) {
       store::ReplyUnknownCommand(request.argv, reply);
     } else if (transaction.bytes + bytes > kMaxTransactionBytes) {
       reply.Error("ERR the transaction is too large");
