@@ -138,18 +138,14 @@ TEST_F(ClientBuffers, RelayedCommandsWaitWhileTheirLinkIsFull) {
   }
 }
 
-TEST_F(ClientBuffers, ARelayedClientWithShortRepliesPassesAFullLink) {
+TEST_F(ClientBuffers, ARelayedCommandWithAShortReplyPassesAFullLink) {
   TestNode& host = group.at(leader);
-  const auto relay = [&](uint64_t sequence) {
-    const Relayed relayed{
-        {.start = 1, .commands = {{.sequence = sequence, .client = 1, .argv = {"INCR", "n"}}}}};
-    host.Input([&] { host.node().OnPeer(NodeId(follower), relayed, host.now()); });
-    group.Advance(10'000);
-  };
-  relay(1);
+  const Relayed relayed{
+      {.start = 1, .commands = {{.sequence = 1, .client = 1, .argv = {"INCR", "n"}}}}};
   host.SetQueuedBytes(kCarriedBytes);
-  relay(2);
-  EXPECT_EQ(At(leader)("GET n"), "$1\r\n2\r\n");
+  host.Input([&] { host.node().OnPeer(NodeId(follower), relayed, host.now()); });
+  group.Advance(10'000);
+  EXPECT_EQ(At(leader)("GET n"), "$1\r\n1\r\n");
 }
 
 TEST_F(ClientBuffers, AClientThatDoesNotReadShowsInTheLogAndInInfo) {

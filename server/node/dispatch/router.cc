@@ -12,6 +12,8 @@
 namespace kvorum::server {
 
 Verdict Router::Run(Session& session, const Request& request, const store::CommandRow& row) {
+  if (replies_.WaitsForLink(session, request, row) && session.blocked == nullptr)
+    return sessions_.Stalled(session, Stall::kPeer);
   switch (row.route) {
     case store::Route::kLocal:
       return RunLocal(session, request, row);

@@ -157,9 +157,11 @@ void Reads::ServeHeads(Session& session) {
     if (done % store::Machine::kKeysAhead == 1) FetchHeads({&only, 1});
     const QueuePlace place = session.queue.head();
     const BorrowedArgv argv = read->request.arguments();
-    const bool has_room = session.closed || replies_.TakesMore(session);
+    const Request request = read->request.With(argv);
+    const bool has_room = session.closed || (replies_.TakesMore(session) &&
+                                             !replies_.WaitsForLink(session, request, *read->row));
     if (misses_write || !has_room || LostItsSlot(session, *read->row, argv) ||
-        !Execute(Present(session), session, read->request.With(argv), *read->row, place)) {
+        !Execute(Present(session), session, request, *read->row, place)) {
       return replies_.NotExecuted(session, place);
     }
   }

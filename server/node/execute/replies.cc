@@ -315,6 +315,11 @@ bool Replies::TakesMore(const Session& session) const {
   return OutputHasRoom(session) && (session.link == nullptr || session.link->HasRoom(session));
 }
 
+bool Replies::ExpectsLongReply(const Request& request, const store::CommandRow& row) const {
+  constexpr size_t kShortReplyBytes = size_t{64} << 10;
+  return around_.machine().ExpectedReply(row, request.argv, request.database) > kShortReplyBytes;
+}
+
 bool Replies::OutputHasRoom(const Session& session) const {
   return !session.kill_now && session.output.size() < around_.config().output_soft_limit;
 }

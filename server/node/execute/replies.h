@@ -103,8 +103,15 @@ class Replies {
   [[nodiscard]] bool GoesOn(const Session& session) const;
   [[nodiscard]] bool TakesMore(const Session& session) const;
   [[nodiscard]] bool OutputHasRoom(const Session& session) const;
+  // Whether the request's keys suggest a long reply, for which the session's link has no room.
+  [[nodiscard]] bool WaitsForLink(const Session& session, const Request& request,
+                                  const store::CommandRow& row) const {
+    return session.link != nullptr && !session.link->HasRoomForLong(session) &&
+           ExpectsLongReply(request, row);
+  }
 
  private:
+  [[nodiscard]] bool ExpectsLongReply(const Request& request, const store::CommandRow& row) const;
   [[nodiscard]] bool MayPassReads(Session& session) const;
   [[nodiscard]] bool CanPublish(const store::CommandRow& row, store::Argv argv) const;
   [[nodiscard]] bool IsNext(const Session& session, QueuePlace place) const;

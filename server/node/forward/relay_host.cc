@@ -69,12 +69,7 @@ size_t RelayHost::BytesInLinks() const {
   return bytes;
 }
 
-// A client with short replies need not wait until all those with long ones have had their turn.
-bool RelayHost::HasRoom(const Session& session) const {
-  constexpr size_t kShortReplyBytes = size_t{16} << 10;
-  if (session.largest_reply != 0 &&
-      session.largest_reply + session.output.size() <= kShortReplyBytes)
-    return true;
+bool RelayHost::HasRoomForLong(const Session& session) const {
   const auto found = outgoing_.find(session.remote.node);
   return found == outgoing_.end() ||
          BytesInLink(found->first, found->second) + found->second.in_sessions < kCarriedBytes;

@@ -44,7 +44,9 @@ class RelayHost final : public ReplyLink {
   // The protocol cannot refuse a single command, so the visit ends.
   void Refuse(Session& session, uint64_t /*sequence*/) override { sessions_.Kill(session); }
   void OutputMarked(Session& session) override;
-  [[nodiscard]] bool HasRoom(const Session& session) const override;
+  // Short replies wait in the session's output, where the limits of a socket's output apply.
+  [[nodiscard]] bool HasRoom(const Session& /*session*/) const override { return true; }
+  [[nodiscard]] bool HasRoomForLong(const Session& session) const override;
   void BecameIdle(Session& /*session*/) override {}
 
   // The end of a leader would leave waiting pops in doubt. So they go to a follower, when the

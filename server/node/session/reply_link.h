@@ -21,6 +21,8 @@ class ReplyLink {
   virtual void OutputMarked(Session& session) = 0;
   // Whether the link takes more replies of this session.
   [[nodiscard]] virtual bool HasRoom(const Session& session) const = 0;
+  // Whether it takes a long one, too. Requests with short replies pass those that must wait.
+  [[nodiscard]] virtual bool HasRoomForLong(const Session& /*session*/) const { return true; }
   // The session may have nothing left to do.
   virtual void BecameIdle(Session& session) = 0;
 
