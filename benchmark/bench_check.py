@@ -19,6 +19,8 @@ from peers import kvorum, peers
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 KEYS = 100000  # more than the processor's cache holds
+# With the default, a leader whose disk stalls for a moment transfers leadership, and the load gets MOVED.
+KEEP_LEADER = ("--election-timeout", 2000)
 
 
 def parse(argv):
@@ -76,10 +78,10 @@ def main():
     with open(arguments.expected) as file:
         expected = json.load(file)
     by_name = {peer.name: peer for peer in peers(arguments.bin, {})}
-    ours = by_name["kvorum-3"].start
+    ours = kvorum(os.path.abspath(os.path.join(arguments.bin, "kvorum-server")), 3, *KEEP_LEADER)
     if arguments.baseline:
         name, title = "baseline", arguments.baseline
-        theirs = kvorum(os.path.abspath(arguments.baseline), 3)
+        theirs = kvorum(os.path.abspath(arguments.baseline), 3, *KEEP_LEADER)
     else:
         name = "redis7-always"
         title, theirs = by_name[name].title, by_name[name].start
