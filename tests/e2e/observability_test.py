@@ -71,7 +71,8 @@ class Load(threading.Thread):
 class ObservabilityTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.cluster = Cluster(os.path.join(BIN, "kvorum-server"))
+        # The load needs one leader throughout, also if the disk stalls for a moment.
+        cls.cluster = Cluster(os.path.join(BIN, "kvorum-server"), options=["--election-timeout", 2000])
         cls.cluster.__enter__()
         cls.prometheus = cls.load = None
         try:
