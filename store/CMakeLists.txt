@@ -103,13 +103,16 @@ kvorum_library(store
     sets/sets.cc
     streams/consumer_groups.cc
     streams/pending_entries.cc
+    streams/producer_ids.cc
     streams/rdb_stream.cc
     streams/stream_deletions.cc
     streams/stream_groups.cc
     streams/stream_id.cc
+    streams/stream_idempotence.cc
     streams/stream_info.cc
     streams/stream_pending.cc
     streams/stream_reads.cc
+    streams/stream_release.cc
     streams/stream_replies.cc
     streams/stream_trim.cc
     streams/stream_value.cc

@@ -241,8 +241,6 @@ constexpr Row kRows[] = {
     {"rdma-rx-size", "1048576", kNumber, kNothing},
     {"slowlog-entry-max-argc", "32", kNumber, kNothing},
     {"slowlog-entry-max-string-len", "128", kNumber, kNothing},
-    {"stream-idmp-duration", "100", kNumber, kNothing},
-    {"stream-idmp-maxsize", "100", kNumber, kNothing},
     {"syslog-facility", "local0", kText, kNothing},
     {"syslog-ident", "redis", kText, kNothing},
     {"tcp-keepalive-probes", "3", kNumber, kNothing},

@@ -277,6 +277,8 @@ class Call {
   }
   // The commands inside this one run although an import is active.
   void PassImport() { context_.imports = true; }
+  // This command comes from the source of an import.
+  [[nodiscard]] bool imports() const { return context_.imports; }
   // For EXEC: whether a watched key has changed since the entry `since`.
   [[nodiscard]] RecentChanges::Changed ChangedSince(Index since, uint8_t number,
                                                     std::string_view key) const {

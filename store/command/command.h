@@ -11,6 +11,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -222,6 +223,9 @@ struct CommandRow {
   // Called before the command waits. Replaces words that depend on the moment ("$") by their
   // present value.
   void (*pin)(Call&, std::vector<std::string>& argv) = nullptr;
+  // For a request that can find something just because time passes: in how many milliseconds that
+  // may be. Nothing: only a change of its keys ends its wait.
+  std::optional<int64_t> (*ms_until_ready)(const Call&) = nullptr;
   // A container (OBJECT) has rows below it and needs no handler of its own.
   const CommandRow* subcommand_rows = nullptr;
   size_t subcommand_count = 0;

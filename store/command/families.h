@@ -56,9 +56,11 @@ std::span<const CommandRow> ZsetAlgebraCommands();    // zset_algebra.cc: ZUNION
 std::span<const CommandRow> GeoCommands();            // geo.cc: GEOADD, GEOPOS, GEODIST, GEOHASH
 std::span<const CommandRow> GeoSearchCommands();      // geo_search.cc
 
-std::span<const CommandRow> ComparisonCommands();      // comparison.cc: DELEX, DIGEST
-std::span<const CommandRow> BoundedCounterCommands();  // bounded_counter.cc: INCREX
-std::span<const CommandRow> StreamDeletionCommands();  // stream_deletions.cc: XDELEX, XACKDEL
+std::span<const CommandRow> ComparisonCommands();         // comparison.cc: DELEX, DIGEST
+std::span<const CommandRow> BoundedCounterCommands();     // bounded_counter.cc: INCREX
+std::span<const CommandRow> StreamDeletionCommands();     // stream_deletions.cc: XDELEX, XACKDEL
+std::span<const CommandRow> StreamReleaseCommands();      // stream_release.cc: XNACK
+std::span<const CommandRow> StreamIdempotenceCommands();  // stream_idempotence.cc: XCFGSET ...
 
 // Commands that only entries hold. Clients cannot name them: they are found by opcode alone.
 std::span<const std::span<const CommandRow>> LogOnlyFamilies();

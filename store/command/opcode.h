@@ -156,8 +156,11 @@ enum class Opcode : uint16_t {
   kIncrex = 142,
   kXdelex = 143,
   kXackdel = 144,
+  kXnack = 145,
+  kXcfgset = 146,
+  kXidmprecord = 147,
 };
 
-inline constexpr uint16_t kOpcodeEnd = 145;  // one past the last
+inline constexpr uint16_t kOpcodeEnd = 148;  // one past the last
 
 }  // namespace kvorum::store

@@ -51,6 +51,11 @@ class Options {
     }
     return argv_[next_++];
   }
+  // The next `count` words, which must be there.
+  Argv Arguments(size_t count) {
+    next_ += count;
+    return argv_.subspan(next_ - count, count);
+  }
   // Argument as an integer; 0 after an error.
   int64_t Integer(std::string_view error = kErrNotInteger) {
     const std::string_view text = Argument();

@@ -85,6 +85,30 @@ constexpr SettingRow kSettings[] = {
      "the script's operations, not from a clock. 0: no limit.",
      {},
      kBoundsLevel},
+    {Setting::kStreamIdmpDuration,
+     "stream-idmp-duration",
+     "",
+     SettingKind::kNumber,
+     100,
+     1,
+     86'400,
+     "Seconds for which a stream remembers an idempotent id of XADD. A stream takes the value when "
+     "it "
+     "gets its first id, and XCFGSET changes it.",
+     {},
+     kNewCommandsLevel},
+    {Setting::kStreamIdmpMaxsize,
+     "stream-idmp-maxsize",
+     "",
+     SettingKind::kNumber,
+     100,
+     1,
+     10'000,
+     "How many idempotent ids a stream remembers for each producer. A stream takes the value when "
+     "it "
+     "gets its first id, and XCFGSET changes it.",
+     {},
+     kNewCommandsLevel},
 };
 
 consteval bool ValidSettings() {

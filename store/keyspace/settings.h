@@ -40,6 +40,8 @@ enum class Setting : uint8_t {
   kStreamNodeMaxEntries,
   kMaxmemoryHard,
   kScriptWorkLimit,
+  kStreamIdmpDuration,
+  kStreamIdmpMaxsize,
   kEnd,
 };
 inline constexpr size_t kSettingCount = static_cast<size_t>(Setting::kEnd);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Commands that bring a replica's consumer group to the same state. Reads and claims depend on the
-// time, so replicas get their results.
+// Changes of a consumer group, and the commands that bring a replica to the same state. Reads and
+// claims depend on the time, so replicas get their results.
 #pragma once
 
 #include <algorithm>
@@ -21,13 +21,36 @@ inline void ReplicatePosition(Call& call, std::string_view key, const StreamValu
 
 // The entry must be in the stream.
 inline void ReplicatePending(Call& call, std::string_view key, const StreamValue::Group& group,
-                             const StreamValue::Consumer& consumer,
-                             const StreamValue::Pending& pending) {
+                             std::string_view consumer, const StreamValue::Pending& pending) {
   if (!call.replicates()) return;
-  call.Replicate({"XCLAIM", key, group.name, consumer.name, "0", pending.id.Text(), "TIME",
-                  std::to_string(pending.delivered), "RETRYCOUNT",
+  call.Replicate({"XCLAIM", key, group.name, consumer, "0", pending.id.Text(), "TIME",
+                  std::to_string(pending.DeliveredAt()), "RETRYCOUNT",
                   std::to_string(std::min<uint64_t>(pending.deliveries, INT64_MAX)), "FORCE",
                   "JUSTID"});
+}
+
+// Counts one more delivery. The count of XNACK FATAL stays.
+inline void CountDelivery(const Call& call, StreamValue::Pending& pending) {
+  if (pending.deliveries < INT64_MAX || call.feature_level() < kNewCommandsLevel)
+    ++pending.deliveries;
+}
+
+// The entry must be in the stream.
+inline void GivePending(Call& call, std::string_view key, StreamValue& stream,
+                        const StreamValue::Group& group, const StreamValue::Consumer& consumer,
+                        StreamValue::Pending pending) {
+  pending.consumer = consumer.number;
+  pending.released = false;
+  stream.SavePending(group, pending);
+  ReplicatePending(call, key, group, consumer.name, pending);
+}
+
+// False: the entry was not pending.
+inline bool Acknowledge(Call& call, StreamValue& stream, const StreamValue::Group& group,
+                        StreamId id) {
+  if (!stream.RemovePending(group, id)) return false;
+  if (call.replicates()) call.Replicate({"XACK", call.Arg(1), group.name, id.Text()});
+  return true;
 }
 
 }  // namespace kvorum::store

@@ -19,11 +19,6 @@ namespace kvorum::store {
 
 namespace {
 
-void ReplyNoGroup(Call& call) {
-  call.reply.Error("NOGROUP No such key '" + std::string(call.Arg(1)) + "' or consumer group '" +
-                   std::string(call.Arg(2)) + "'");
-}
-
 // ---- XPENDING ----------------------------------------------------------------------------------
 
 struct PendingOptions {
@@ -104,7 +99,7 @@ void Xpending(Call& call) {
   const auto take = [&](const StreamValue::Pending& pending) {
     if (pending.id > options.last || found.size() >= most) return false;
     call.Charge(price::Lookups(1));
-    if (call.display_now() - pending.delivered >= options.min_idle) found.push_back(pending);
+    if (pending.IsIdleFor(options.min_idle, call.display_now())) found.push_back(pending);
     return true;
   };
   if (options.consumer) {
@@ -122,7 +117,8 @@ void Xpending(Call& call) {
     call.reply.Array(4);
     ReplyId(call.reply, pending.id);
     call.reply.Bulk(names[pending.consumer]);
-    call.reply.Integer(std::max<int64_t>(call.display_now() - pending.delivered, 0));
+    call.reply.Integer(
+        pending.released ? -1 : std::max<int64_t>(call.display_now() - pending.delivered, 0));
     call.reply.Integer(static_cast<int64_t>(pending.deliveries));
   }
 }
@@ -193,12 +189,6 @@ StreamValue::Consumer Claimer(Call& call, StreamValue& stream, const StreamValue
   return *consumer;
 }
 
-// The entry was deleted, so no consumer can work on it.
-void DropPending(Call& call, StreamValue& stream, const StreamValue::Group& group, StreamId id) {
-  stream.RemovePending(group, id);
-  if (call.replicates()) call.Replicate({"XACK", call.Arg(1), group.name, id.Text()});
-}
-
 void ReplyClaimed(Call& call, const StreamValue& stream, const std::vector<StreamId>& claimed,
                   bool just_id) {
   call.reply.Array(claimed.size());
@@ -228,21 +218,19 @@ void Xclaim(Call& call) {
   for (const StreamId id : options.ids) {
     std::optional<StreamValue::Pending> pending = stream->FindPending(*group, id);
     if (!stream->Find(id)) {
-      if (pending) DropPending(call, *stream, *group, id);
+      Acknowledge(call, *stream, *group, id);  // no consumer can work on a deleted entry
       continue;
     }
     if (!pending && !options.force) continue;
-    if (pending && call.log_time() - pending->delivered < options.min_idle) continue;
+    if (pending && !pending->IsIdleFor(options.min_idle, call.log_time())) continue;
     StreamValue::Pending claim = pending.value_or(StreamValue::Pending{id, 0, 0, 0});
-    claim.consumer = consumer.number;
     claim.delivered = delivered;
     if (options.retry_count) {
       claim.deliveries = static_cast<uint64_t>(*options.retry_count);
     } else if (!options.just_id) {
-      ++claim.deliveries;
+      CountDelivery(call, claim);
     }
-    stream->SavePending(*group, claim);
-    ReplicatePending(call, call.Arg(1), *group, consumer, claim);
+    GivePending(call, call.Arg(1), *stream, *group, consumer, claim);
     consumer.active = call.log_time();
     claimed.push_back(id);
   }
@@ -319,16 +307,14 @@ void Xautoclaim(Call& call) {
       break;
     }
     if (!stream->Find(pending.id)) {
-      DropPending(call, *stream, *group, pending.id);
+      Acknowledge(call, *stream, *group, pending.id);
       deleted.push_back(pending.id);
       continue;
     }
-    if (call.log_time() - pending.delivered < options.min_idle) continue;
-    pending.consumer = consumer.number;
+    if (!pending.IsIdleFor(options.min_idle, call.log_time())) continue;
     pending.delivered = call.log_time();
-    if (!options.just_id) ++pending.deliveries;
-    stream->SavePending(*group, pending);
-    ReplicatePending(call, call.Arg(1), *group, consumer, pending);
+    if (!options.just_id) CountDelivery(call, pending);
+    GivePending(call, call.Arg(1), *stream, *group, consumer, pending);
     consumer.active = call.log_time();
     claimed.push_back(pending.id);
   }

@@ -128,20 +128,27 @@ void SaveGroup(const StreamValue& stream, const StreamValue::Group& group, std::
   PutRdbLength(out, stream.PendingOf(group));
   stream.ForEachPending(group, {}, [&](const StreamValue::Pending& pending) {
     PutId(out, pending.id);
-    PutFixed(out, pending.delivered);
+    PutFixed(out, pending.DeliveredAt());
     PutRdbLength(out, pending.deliveries);
     return true;
   });
-  const std::vector<StreamValue::Consumer> consumers = stream.Consumers(group);
+  // In this format every pending entry has a consumer. Released ones go to one without a name.
+  std::vector<StreamValue::Consumer> consumers = stream.Consumers(group);
+  const StreamValue::Consumer released{.number = group.number};
+  const bool has_nameless = !consumers.empty() && consumers.front().name.empty();
+  if (stream.ReleasedOf(group) > 0 && !has_nameless) consumers.insert(consumers.begin(), released);
   PutRdbLength(out, consumers.size());
+  const auto put_id = [&](const StreamValue::Pending& pending) {
+    PutId(out, pending.id);
+    return true;
+  };
   for (const StreamValue::Consumer& consumer : consumers) {
+    const bool adopts = has_nameless && consumer.name.empty();
     PutRdbString(out, consumer.name);
     PutFixed(out, consumer.seen);
-    PutRdbLength(out, stream.PendingOf(consumer));
-    stream.ForEachPending(group, consumer, {}, [&](const StreamValue::Pending& pending) {
-      PutId(out, pending.id);
-      return true;
-    });
+    PutRdbLength(out, stream.PendingOf(consumer) + (adopts ? stream.ReleasedOf(group) : 0));
+    stream.ForEachPending(group, consumer, {}, put_id);
+    if (adopts) stream.ForEachPending(group, released, {}, put_id);
   }
 }
 
@@ -224,26 +231,50 @@ bool GiveEntries(RdbReader& in, uint64_t count, const StreamValue::Group& group,
     const auto owned = pending.find(TakeId(in.raw()));
     if (!in.ok() || owned == pending.end()) return false;
     owned->second.consumer = consumer.number;
+    if (consumer.number == group.number)
+      owned->second.delivered = static_cast<UnixMs>(count - left);
     stream.SavePending(group, owned->second);
     pending.erase(owned);
   }
   return in.ok();
 }
 
-// XADD has no IDMP here, so the ids that producers have used lately are not needed.
-void SkipProducers(RdbReader& in) {
+// A stream that has never used idempotent ids gets no table for them, unless its limits are not
+// Redis's defaults. Before kNewCommandsLevel the ids are dropped.
+void LoadProducers(RdbReader& in, StreamValue& stream) {
+  constexpr ProducerIds::Limits kDefaultsOfRedis{100, 100};
+  const bool keeps = in.level() >= kNewCommandsLevel;
+  const auto limit = [&](uint32_t most) {
+    return static_cast<uint32_t>(std::clamp<uint64_t>(in.Length(), 1, most));
+  };
+  const ProducerIds::Limits limits{limit(ProducerIds::kMostLimits.duration_s),
+                                   limit(ProducerIds::kMostLimits.per_producer)};
+  ProducerIds& ids = stream.producer_ids();
+  std::string producer_room;
   std::string room;
-  in.Length();  // how long ids are kept
-  in.Length();  // and how many
   for (uint64_t producers = in.Length(); producers > 0 && in.ok(); --producers) {
-    in.String(room);
-    for (uint64_t ids = in.Length(); ids > 0 && in.ok(); --ids) {
-      in.String(room);
-      TakeIdAsLengths(in);
+    const std::string_view producer = in.String(producer_room);
+    for (uint64_t left = in.Length(); left > 0 && in.ok(); --left) {
+      const std::string_view id = in.String(room);
+      const StreamId entry = TakeIdAsLengths(in);
+      if (!keeps || id.empty() || !in.Expand(producer.size())) continue;
+      ids.SetLimits(stream.heap(), limits);
+      ids.Add(stream.heap(), {entry, producer, id});
     }
   }
-  in.Length();  // how many were added
-  in.Length();  // and how many came twice
+  const ProducerIds::Counts counts{in.Length(), in.Length()};
+  if (!keeps || (counts.added == 0 && limits == kDefaultsOfRedis)) return;
+  ids.SetLimits(stream.heap(), limits);
+  ids.counts() = counts;
+}
+
+// The owner of entries that XNACK has released. Before kNewCommandsLevel it is a consumer without a
+// name.
+StreamValue::Consumer OwnerOfReleased(FeatureLevel level, const StreamValue::Group& group,
+                                      StreamValue& stream) {
+  if (level >= kNewCommandsLevel) return {.number = group.number};
+  const auto known = stream.FindConsumer(group, "");
+  return known ? *known : stream.AddConsumer(group, "", 0);
 }
 
 bool LoadConsumer(RdbType type, RdbReader& in, const StreamValue::Group& group,
@@ -277,10 +308,8 @@ bool LoadGroup(RdbType type, RdbReader& in, StreamValue& stream) {
   for (uint64_t left = in.Length(); left > 0; --left) {
     if (!LoadConsumer(type, in, group, pending, stream)) return false;
   }
-  // Entries that XNACK has released. Redis's XPENDING shows them with an empty name, too.
   if (const uint64_t released = type >= RdbType::kStreamWithReleased ? in.Length() : 0) {
-    const auto known = stream.FindConsumer(group, "");
-    const StreamValue::Consumer nobody = known ? *known : stream.AddConsumer(group, "", 0);
+    const StreamValue::Consumer nobody = OwnerOfReleased(in.level(), group, stream);
     if (!GiveEntries(in, released, group, nobody, pending, stream)) return false;
   }
   // Each pending entry must belong to a consumer.
@@ -330,7 +359,7 @@ bool LoadRdb(RdbType type, RdbReader& in, StreamValue& stream) {
   for (uint64_t left = in.Length(); left > 0; --left) {
     if (!LoadGroup(type, in, stream)) return false;
   }
-  if (type >= RdbType::kStreamWithProducers) SkipProducers(in);
+  if (type >= RdbType::kStreamWithProducers) LoadProducers(in, stream);
   return in.ok();
 }
 

@@ -10,6 +10,8 @@
 #include "store/command/families.h"
 #include "store/command/options.h"
 #include "store/keyspace/key_events.h"
+#include "store/streams/entry_references.h"
+#include "store/streams/group_effects.h"
 #include "store/streams/stream_replies.h"
 #include "store/streams/stream_value.h"
 
@@ -23,37 +25,25 @@ constexpr int64_t kEntryDeleted = 1;
 constexpr int64_t kStillReferenced = 2;
 
 struct Deletion {
-  enum class References : uint8_t {
-    kKeep,    // KEEPREF: pending entries stay pending
-    kDelete,  // DELREF: they are acknowledged in all groups
-    kAcked,   // ACKED: delete only what all groups have read and acknowledged
-  };
   std::optional<References> references;
   Argv ids;
 };
 
-void TakeIds(Argv argv, Options& options, Deletion& deletion) {
+void TakeIds(Options& options, Deletion& deletion) {
   constexpr std::string_view kErrCount = "ERR Number of IDs must be a positive integer";
   const int64_t count = options.Integer(kErrCount);
   if (count < 1) return options.Fail(kErrCount);
   if (!options.HasMore(static_cast<size_t>(count)))
     return options.Fail("ERR The `numids` parameter must match the number of arguments");
-  deletion.ids = argv.subspan(options.position(), static_cast<size_t>(count));
-  for (int64_t i = 0; i < count; ++i) (void)options.Argument();
+  deletion.ids = options.Arguments(static_cast<size_t>(count));
 }
 
 bool ParseDeletion(Argv argv, size_t from, resp::Reply& reply, Deletion& deletion) {
   Options options(argv, from);
   while (options.Next()) {
-    const bool first = !deletion.references.has_value();
-    if (first && options.Is("keepref")) {
-      deletion.references = Deletion::References::kKeep;
-    } else if (first && options.Is("delref")) {
-      deletion.references = Deletion::References::kDelete;
-    } else if (first && options.Is("acked")) {
-      deletion.references = Deletion::References::kAcked;
-    } else if (options.Is("ids") && options.HasMore()) {
-      TakeIds(argv, options, deletion);
+    if (TakeReferences(options, deletion.references)) continue;
+    if (options.Is("ids") && options.HasMore()) {
+      TakeIds(options, deletion);
     } else {
       options.Syntax();
     }
@@ -72,26 +62,16 @@ bool CheckDeletion(Argv argv, FeatureLevel /*level*/, resp::Reply& error) {
 class EntryRemover {
  public:
   EntryRemover(Call& call, StreamValue& stream, const Deletion& deletion)
-      : call_(call),
-        stream_(stream),
-        references_(deletion.references.value_or(Deletion::References::kKeep)) {
-    if (references_ != Deletion::References::kKeep) groups_ = stream.Groups();
-  }
-
-  bool Acknowledge(const StreamValue::Group& group, StreamId id) {
-    if (!stream_.RemovePending(group, id)) return false;
-    if (call_.replicates()) call_.Replicate({"XACK", call_.Arg(1), group.name, id.Text()});
-    return true;
+      : call_(call), stream_(stream), references_(deletion.references.value_or(References::kKeep)) {
+    if (references_ != References::kKeep) groups_ = stream.Groups();
   }
 
   int64_t Delete(StreamId id) {
     call_.Charge(price::Lookups(groups_.size()));
-    for (const StreamValue::Group& group : groups_) {
-      if (references_ == Deletion::References::kDelete) {
-        Acknowledge(group, id);
-      } else if (group.last_delivered < id || stream_.FindPending(group, id)) {
-        return kStillReferenced;
-      }
+    if (references_ == References::kDelete) {
+      for (const StreamValue::Group& group : groups_) Acknowledge(call_, stream_, group, id);
+    } else if (IsReferenced(stream_, groups_, id)) {
+      return kStillReferenced;
     }
     if (!stream_.Delete(id)) return kNoSuchEntry;
     deleted_any_ = true;
@@ -104,7 +84,7 @@ class EntryRemover {
  private:
   Call& call_;
   StreamValue& stream_;
-  Deletion::References references_;
+  References references_;
   std::vector<StreamValue::Group> groups_;
   bool deleted_any_ = false;
 };
@@ -123,7 +103,7 @@ void DeleteEntries(Call& call) {
     return;
   }
   if (!AreIds(deletion.ids, 0, call.reply)) return;
-  const bool lists_groups = deletion.references > Deletion::References::kKeep;
+  const bool lists_groups = deletion.references > References::kKeep;
   if (lists_groups && !ReserveGroupLists(call, *old)) return;
   Edited<StreamValue> stream;
   if (!call.Edit(call.Arg(1), stream)) return;
@@ -133,7 +113,7 @@ void DeleteEntries(Call& call) {
     const StreamId id = StreamId::Parse(text, 0).value_or(StreamId{});
     if (!group) {
       call.reply.Integer(remover.Delete(id));
-    } else if (remover.Acknowledge(*group, id)) {
+    } else if (Acknowledge(call, *stream, *group, id)) {
       // The entry counts as deleted even if it was gone before.
       call.reply.Integer(std::max(remover.Delete(id), kEntryDeleted));
     } else {

@@ -143,6 +143,7 @@ void StreamValue::SaveGroup(const Group& group) {
 
 void StreamValue::RemoveGroup(const Group& group) {
   for (const Consumer& consumer : Consumers(group)) RemoveConsumer(group, consumer);
+  RemoveOwned(group, group.number);
   groups_.Erase(heap(), NamedKey, SeekNamed(groups_, kNoOwner, group.name));
 }
 
@@ -213,13 +214,7 @@ void StreamValue::SaveConsumer(const Group& group, const Consumer& consumer) {
 }
 
 size_t StreamValue::RemoveConsumer(const Group& group, const Consumer& consumer) {
-  const size_t first = owned_.RankOf(Seek(owned_, {consumer.number, {}}));
-  const size_t count = PendingOf(consumer);
-  for (size_t i = 0; i < count; ++i) {
-    const Place place = PlaceOf(*owned_.At(first + i));
-    pending_.Erase(heap(), PendingKey, Seek(pending_, {group.number, place.id}));
-  }
-  owned_.EraseRange(heap(), PendingKey, first, count);
+  const size_t count = RemoveOwned(group, consumer.number);
   consumers_.Erase(heap(), NamedKey, SeekNamed(consumers_, group.number, consumer.name));
   return count;
 }

@@ -52,9 +52,22 @@ void ReplyEdge(Call& call, const StreamValue& stream, std::string_view name, boo
   if (!found) call.reply.Null();
 }
 
-// Both forms of XINFO STREAM begin with these seven pairs. A stream is no radix tree here. The
-// numbers are those of a tree with a node for each stream-node-max-entries entries.
-void ReplyHead(Call& call, const StreamValue& stream) {
+void ReplyProducers(Call& call, const ProducerIds& ids) {
+  const size_t tracked = ids.CountUnexpired(call.display_now());
+  ReplyCount(call, "idmp-duration", ids.limits().duration_s);
+  ReplyCount(call, "idmp-maxsize", ids.limits().per_producer);
+  ReplyCount(call, "pids-tracked", std::min<uint64_t>(ids.producers(), tracked));
+  ReplyCount(call, "iids-tracked", tracked);
+  ReplyCount(call, "iids-added", ids.counts().added);
+  ReplyCount(call, "iids-duplicates", ids.counts().duplicates);
+}
+
+// Both forms of XINFO STREAM begin so, and have `more` pairs. A stream is no radix tree here. The
+// numbers are those of a tree with a node for each stream-node-max-entries entries. Some libraries
+// refuse fields that they do not know, so those of Redis 8 appear only where they are in use.
+void ReplyHead(Call& call, const StreamValue& stream, size_t more) {
+  const bool idempotent = stream.producer_ids().in_use();
+  call.reply.Map((idempotent ? 13 : 7) + more);
   const uint64_t nodes = (stream.size() + 99) / 100;
   ReplyCount(call, "length", stream.size());
   ReplyCount(call, "radix-tree-keys", nodes);
@@ -63,6 +76,7 @@ void ReplyHead(Call& call, const StreamValue& stream) {
   ReplyNamedId(call, "max-deleted-entry-id", stream.max_deleted_id());
   ReplyCount(call, "entries-added", stream.entries_added());
   ReplyNamedId(call, "recorded-first-entry-id", stream.first_id());
+  if (idempotent) ReplyProducers(call, stream.producer_ids());
 }
 
 size_t Shown(size_t there, int64_t count) {
@@ -93,12 +107,14 @@ void ReplyFullConsumer(Call& call, const StreamValue& stream, const StreamValue:
 
 void ReplyFullGroup(Call& call, const StreamValue& stream, const StreamValue::Group& group,
                     int64_t count) {
-  call.reply.Map(7);
+  const size_t released = stream.ReleasedOf(group);
+  call.reply.Map(released > 0 ? 8 : 7);
   call.reply.Bulk("name");
   call.reply.Bulk(group.name);
   ReplyNamedId(call, "last-delivered-id", group.last_delivered);
   ReplyReadAndLag(call, stream, group);
   ReplyCount(call, "pel-count", stream.PendingOf(group));
+  if (released > 0) ReplyCount(call, "nacked-count", released);
   call.reply.Bulk("pending");
   std::map<uint32_t, std::string> names = stream.ConsumerNames(group);
   size_t left = Shown(stream.PendingOf(group), count);
@@ -108,7 +124,7 @@ void ReplyFullGroup(Call& call, const StreamValue& stream, const StreamValue::Gr
     call.reply.Array(4);
     ReplyId(call.reply, pending.id);
     call.reply.Bulk(names[pending.consumer]);
-    call.reply.Integer(pending.delivered);
+    call.reply.Integer(pending.DeliveredAt());
     call.reply.Integer(static_cast<int64_t>(pending.deliveries));
     return true;
   });
@@ -139,14 +155,12 @@ void Stream(Call& call) {
   if (stream == nullptr) return;
   const std::vector<StreamValue::Group> groups = stream->Groups();
   if (!full) {
-    call.reply.Map(10);
-    ReplyHead(call, *stream);
+    ReplyHead(call, *stream, 3);
     ReplyCount(call, "groups", groups.size());
     ReplyEdge(call, *stream, "first-entry", false);
     return ReplyEdge(call, *stream, "last-entry", true);
   }
-  call.reply.Map(9);
-  ReplyHead(call, *stream);
+  ReplyHead(call, *stream, 2);
   call.reply.Bulk("entries");
   size_t left = Shown(stream->size(), count);
   call.reply.Array(left);

@@ -2,6 +2,8 @@
 //
 // The entries that consumers got and have not acknowledged.
 #include <algorithm>
+#include <tuple>
+#include <utility>
 
 #include "base/coding.h"
 #include "store/streams/stream_value.h"
@@ -44,13 +46,14 @@ size_t StreamValue::CountOf(const PackedTree& tree, uint32_t owner) {
 
 StreamValue::Pending StreamValue::PendingFrom(std::string_view element) {
   Reader reader(element);
-  (void)reader.U32();
+  const uint32_t group = reader.U32();
   Pending pending;
   pending.id.ms = reader.Varint();
   pending.id.sequence = reader.Varint();
   pending.consumer = static_cast<uint32_t>(reader.Varint());
   pending.delivered = static_cast<UnixMs>(reader.Varint());
   pending.deliveries = reader.Varint();
+  pending.released = pending.consumer == group;
   return pending;
 }
 
@@ -74,12 +77,19 @@ std::optional<StreamValue::Pending> StreamValue::FindPending(const Group& group,
   return PendingFrom(*at);
 }
 
-void StreamValue::SavePending(const Group& group, const Pending& pending) {
-  std::string element = PlaceBytes({group.number, pending.id});
+std::string StreamValue::PendingBytes(uint32_t group, const Pending& pending) {
+  std::string element = PlaceBytes({group, pending.id});
   PutVarint(element, pending.consumer);
   PutVarint(element, static_cast<uint64_t>(pending.delivered));
   PutVarint(element, pending.deliveries);
+  return element;
+}
+
+void StreamValue::SavePending(const Group& group, const Pending& pending) {
+  const std::string element = PendingBytes(group.number, pending);
   const std::optional<Pending> old = FindPending(group, pending.id);
+  if (old.has_value()) ForgetIdle(group.number, *old);
+  NoteIdle(group.number, pending);
   const PackedTree::Cursor at = Seek(pending_, {group.number, pending.id});
   if (old.has_value()) {
     pending_.Replace(heap(), PendingKey, at, element);
@@ -97,7 +107,81 @@ bool StreamValue::RemovePending(const Group& group, StreamId id) {
   if (!pending) return false;
   pending_.Erase(heap(), PendingKey, Seek(pending_, {group.number, id}));
   owned_.Erase(heap(), PendingKey, Seek(owned_, {pending->consumer, id}));
+  ForgetIdle(group.number, *pending);
   return true;
+}
+
+size_t StreamValue::RemoveOwned(const Group& group, uint32_t owner) {
+  const size_t first = owned_.RankOf(Seek(owned_, {owner, {}}));
+  const size_t count = CountOf(owned_, owner);
+  for (size_t i = 0; i < count; ++i) {
+    const PackedTree::Cursor at = Seek(pending_, {group.number, PlaceOf(*owned_.At(first + i)).id});
+    ForgetIdle(group.number, PendingFrom(*at));
+    pending_.Erase(heap(), PendingKey, at);
+  }
+  owned_.EraseRange(heap(), PendingKey, first, count);
+  return count;
+}
+
+// ---- by idle time ------------------------------------------------------------------------------
+
+uint64_t StreamValue::IdleKey(std::string_view element) {
+  const UnixMs delivered = std::max<UnixMs>(PendingFrom(element).DeliveredAt(), 0);
+  constexpr unsigned kSecondShift = 10;
+  return uint64_t{PlaceOf(element).owner} << 32 |
+         std::min<uint64_t>(static_cast<uint64_t>(delivered) >> kSecondShift, UINT32_MAX);
+}
+
+PackedTree::Cursor StreamValue::SeekIdle(uint32_t group, const Pending& pending) const {
+  const auto order = [group](const Pending& one) {
+    return std::tuple(one.consumer != group, one.delivered, one.id);
+  };
+  return idle_.Seek(IdleKey, IdleKey(PendingBytes(group, pending)), [&](std::string_view element) {
+    return order(PendingFrom(element)) < order(pending);
+  });
+}
+
+void StreamValue::NoteIdle(uint32_t group, const Pending& pending) {
+  if (keeps_idle_)
+    idle_.Insert(heap(), IdleKey, SeekIdle(group, pending), PendingBytes(group, pending));
+}
+
+void StreamValue::ForgetIdle(uint32_t group, const Pending& pending) {
+  if (!keeps_idle_) return;
+  const PackedTree::Cursor at = SeekIdle(group, pending);
+  if (!at.AtEnd() && PlaceOf(*at) == Place{group, pending.id}) idle_.Erase(heap(), IdleKey, at);
+}
+
+std::vector<StreamValue::Pending> StreamValue::FindIdle(const Group& group, int64_t ms, UnixMs now,
+                                                        size_t count) {
+  if (!std::exchange(keeps_idle_, true)) {
+    for (auto at = pending_.Begin(); !at.AtEnd(); at.Next())
+      NoteIdle(PlaceOf(*at).owner, PendingFrom(*at));
+  }
+  std::vector<Pending> found;
+  auto at = SeekIdle(group.number, {.consumer = group.number});
+  while (found.size() < count && !at.AtEnd() && PlaceOf(*at).owner == group.number) {
+    const Pending pending = PendingFrom(*at);
+    if (!pending.IsIdleFor(ms, now)) break;
+    const bool there = Find(pending.id).has_value();
+    if (there) found.push_back(pending);
+    // XADD may yet bring an id above the last one. No search has to pass any other one again.
+    if (there || pending.id > last_id_) {
+      at.Next();
+    } else {
+      idle_.Erase(heap(), IdleKey, at);
+      at = SeekIdle(group.number, pending);
+    }
+  }
+  return found;
+}
+
+int64_t StreamValue::MsUntilIdle(const Group& group, int64_t ms, UnixMs now) const {
+  if (!keeps_idle_) return 0;
+  const PackedTree::Cursor at = SeekIdle(group.number, {.consumer = group.number});
+  if (at.AtEnd() || PlaceOf(*at).owner != group.number) return INT64_MAX;
+  const Pending first = PendingFrom(*at);
+  return first.IsIdleFor(ms, now) ? 0 : ms - std::max<int64_t>(now - first.delivered, 0);
 }
 
 bool StreamValue::LoadPending(std::string_view element) {

@@ -28,6 +28,7 @@ struct ReadOptions {
   std::string_view consumer;
   size_t count = SIZE_MAX;
   bool noack = false;
+  std::optional<int64_t> claim_after_ms;
   size_t first_key = 0;
   size_t streams = 0;
 
@@ -58,6 +59,14 @@ void CheckReadId(std::string_view text, bool grouped, FeatureLevel level, Option
   }
 }
 
+int64_t TakeClaim(Options& options, bool grouped) {
+  if (!grouped)
+    options.Fail("ERR The CLAIM option is only supported by XREADGROUP. You called XREAD instead.");
+  const int64_t ms = options.Integer("ERR min-idle-time is not an integer or out of range");
+  if (ms < 0) options.Fail("ERR min-idle-time must be a positive integer");
+  return ms;
+}
+
 template <bool kGrouped>
 bool ParseRead(Argv argv, FeatureLevel level, resp::Reply& reply, ReadOptions& read) {
   Options options(argv, 1);
@@ -76,6 +85,8 @@ bool ParseRead(Argv argv, FeatureLevel level, resp::Reply& reply, ReadOptions& r
       }
       read.group = options.Argument();
       read.consumer = options.Argument();
+    } else if (options.Is("claim") && options.HasMore() && level >= kNewCommandsLevel) {
+      read.claim_after_ms = TakeClaim(options, kGrouped);
     } else if (options.Is("noack")) {
       if (!kGrouped) {
         options.Fail(
@@ -135,7 +146,7 @@ std::vector<StreamValue::Entry> EntriesBehind(const StreamValue& stream, StreamI
                                               size_t count) {
   std::vector<StreamValue::Entry> entries;
   const std::optional<StreamId> first = id.Next();
-  if (!first) return entries;
+  if (!first || count == 0) return entries;
   stream.ForEach(*first, StreamId::Max(), false, [&](const StreamValue::Entry& entry) {
     entries.push_back(entry);
     return entries.size() < count;
@@ -201,16 +212,45 @@ bool MaySkipEntries(const Call& call, const StreamValue& stream, const StreamVal
   return group.last_delivered < first || stream.HasTombstoneFrom(group.last_delivered);
 }
 
-// Reads new entries. They belong to the consumer until it acknowledges them.
+// With CLAIM, each entry comes with its idle time and the number of its earlier deliveries.
+void ReplyWithHistory(resp::Reply& reply, const StreamValue::Entry& entry, int64_t idle_ms,
+                      uint64_t deliveries) {
+  ReplyEntry(reply, entry, 2);
+  reply.Integer(idle_ms);
+  reply.Integer(static_cast<int64_t>(deliveries));
+}
+
+void ClaimIdle(Call& call, std::string_view key, StreamValue& stream,
+               const StreamValue::Group& group, const StreamValue::Consumer& consumer,
+               StreamValue::Pending pending, resp::Reply& reply) {
+  const int64_t idle_ms = call.log_time() - pending.DeliveredAt();
+  if (const auto entry = stream.Find(pending.id))
+    ReplyWithHistory(reply, *entry, idle_ms, pending.deliveries);
+  pending.delivered = call.log_time();
+  CountDelivery(call, pending);
+  GivePending(call, key, stream, group, consumer, pending);
+}
+
+// Reads idle entries if asked to, and then new ones. They belong to the consumer until it
+// acknowledges them.
 void ReadNew(Call& call, const ReadOptions& read, StreamValue& stream, StreamValue::Group& group,
              StreamValue::Consumer& consumer, std::string_view key, StreamsReply& replies) {
-  const auto entries = EntriesBehind(stream, group.last_delivered, read.count);
+  std::vector<StreamValue::Pending> idle;
+  if (read.claim_after_ms)
+    idle = stream.FindIdle(group, *read.claim_after_ms, call.log_time(),
+                           std::min(read.count, call.most_items()));
+  const auto entries = EntriesBehind(stream, group.last_delivered, read.count - idle.size());
+  if (entries.empty() && idle.empty()) return;
+  call.Charge(price::Changes(read.noack ? 1 : 4) * entries.size() +
+              price::Changes(6 * idle.size()));
+  resp::Reply& part = replies.Add(key, idle.size() + entries.size());
+  consumer.active = call.log_time();
+  for (const StreamValue::Pending& pending : idle)
+    ClaimIdle(call, key, stream, group, consumer, pending, part);
   if (entries.empty()) return;
-  call.Charge(price::Changes(read.noack ? 1 : 4) * entries.size());
-  resp::Reply& part = replies.Add(key, entries.size());
   const StreamId first = stream.first_id();
   for (const StreamValue::Entry& entry : entries) {
-    ReplyEntry(part, entry);
+    read.claim_after_ms ? ReplyWithHistory(part, entry, 0, 0) : ReplyEntry(part, entry);
     if (group.entries_read != -1 && !MaySkipEntries(call, stream, group, first, entry.id)) {
       ++group.entries_read;
     } else {
@@ -221,15 +261,11 @@ void ReadNew(Call& call, const ReadOptions& read, StreamValue& stream, StreamVal
   std::vector<StreamId> ids;
   ids.reserve(entries.size());
   for (const StreamValue::Entry& entry : entries) ids.push_back(entry.id);
-  consumer.active = call.log_time();
   stream.SaveGroup(group);
   ReplicatePosition(call, key, group);
   if (read.noack) return;
-  for (const StreamId id : ids) {
-    const StreamValue::Pending pending{id, consumer.number, call.log_time(), 1};
-    stream.SavePending(group, pending);
-    ReplicatePending(call, key, group, consumer, pending);
-  }
+  for (const StreamId id : ids)
+    GivePending(call, key, stream, group, consumer, {id, 0, call.log_time(), 1});
 }
 
 // Reads the entries that the consumer got before and has not acknowledged. Deleted entries come
@@ -250,15 +286,14 @@ void ReadHistory(Call& call, const ReadOptions& read, StreamValue& stream,
     if (const auto entry = stream.Find(pending.id)) {
       ReplyEntry(part, *entry);
       pending.delivered = call.log_time();
-      ++pending.deliveries;
+      CountDelivery(call, pending);
     } else {
       part.Array(2);
       ReplyId(part, pending.id);
       part.NullArray();
       continue;
     }
-    stream.SavePending(group, pending);
-    ReplicatePending(call, key, group, consumer, pending);
+    GivePending(call, key, stream, group, consumer, pending);
   }
 }
 
@@ -332,6 +367,22 @@ void Xreadgroup(Call& call) {
   replies.Finish();
 }
 
+std::optional<int64_t> MsUntilClaim(const Call& call) {
+  ReadOptions read;
+  resp::Reply ignored = resp::Reply::Discard();
+  if (!ParseRead<true>(call.argv, call.feature_level(), ignored, read) || !read.claim_after_ms)
+    return std::nullopt;
+  int64_t ms = INT64_MAX;
+  for (size_t i = 0; i < read.streams; ++i) {
+    const Record* const record = call.Find(read.Key(call.argv, i));
+    if (record == nullptr || record->type() != Type::kStream) continue;
+    const auto& stream = *static_cast<const StreamValue*>(record->collection());
+    if (const auto group = stream.FindGroup(read.group.value_or("")))
+      ms = std::min(ms, stream.MsUntilIdle(*group, *read.claim_after_ms, call.display_now()));
+  }
+  return ms;
+}
+
 template <bool kGrouped>
 bool CheckRead(Argv argv, FeatureLevel level, resp::Reply& error) {
   ReadOptions read;
@@ -364,12 +415,13 @@ constexpr CommandRow kRows[] = {
      .docs =
          {"Delivers a group's new entries to a consumer, or rereads its pending ones. Can block.",
           "5.0.0", "stream", "O(M log N), for M entries delivered from N."},
-     .syntax = "GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] STREAMS key [key "
-               "...] id [id ...]",
+     .syntax = "GROUP group consumer [COUNT count] [BLOCK milliseconds] [CLAIM "
+               "min-idle-time:integer] [NOACK] STREAMS key [key ...] id [id ...]",
      .handler = Xreadgroup,
      .check = CheckRead<true>,
      .timeout = Timeout::kBlockOption,
-     .waits_for = Type::kStream},
+     .waits_for = Type::kStream,
+     .ms_until_ready = MsUntilClaim},
 };
 static_assert(ValidRows(kRows));
 

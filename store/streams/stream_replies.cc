@@ -9,9 +9,9 @@ void ReplyId(resp::Reply& reply, StreamId id) {
   if (reply.wanted()) reply.Bulk(id.Text());
 }
 
-void ReplyEntry(resp::Reply& reply, const StreamValue::Entry& entry) {
+void ReplyEntry(resp::Reply& reply, const StreamValue::Entry& entry, size_t more) {
   if (!reply.wanted()) return;
-  reply.Array(2);
+  reply.Array(2 + more);
   ReplyId(reply, entry.id);
   reply.Array(entry.field_count);
   ForEachField(entry, [&](std::string_view text) { reply.Bulk(text); });
@@ -58,6 +58,11 @@ bool AreIds(Argv argv, size_t from, resp::Reply& reply) {
     }
   }
   return true;
+}
+
+void ReplyNoGroup(Call& call) {
+  call.reply.Error("NOGROUP No such key '" + std::string(call.Arg(1)) + "' or consumer group '" +
+                   std::string(call.Arg(2)) + "'");
 }
 
 bool ReserveGroupLists(Call& call, const StreamValue& stream) {

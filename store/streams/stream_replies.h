@@ -12,7 +12,8 @@
 namespace kvorum::store {
 
 // [id, [field, value, ...]]
-void ReplyEntry(resp::Reply& reply, const StreamValue::Entry& entry);
+// The caller adds `more` elements to the outer array.
+void ReplyEntry(resp::Reply& reply, const StreamValue::Entry& entry, size_t more = 0);
 void ReplyId(resp::Reply& reply, StreamId id);
 
 // Parses "-", "+", "ms" or "ms-sequence". A "(" before one of the last two excludes it. Nothing:
@@ -23,7 +24,8 @@ std::optional<StreamId> ParseRangeEnd(std::string_view text, resp::Reply& reply)
 // Whether all of argv[from...] are ids. False: the error was written.
 bool AreIds(Argv argv, size_t from, resp::Reply& reply);
 
-class Call;
+// For a command whose first arguments are key and group.
+void ReplyNoGroup(Call& call);
 
 // For a command that lists the stream's groups or consumers, each many times larger in memory than
 // in the stream. False: the error was written.

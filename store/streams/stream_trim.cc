@@ -3,11 +3,14 @@
 
 #include <algorithm>
 
+#include "store/streams/group_effects.h"
+#include "store/streams/stream_replies.h"
 #include "store/tree/shapes.h"
 
 namespace kvorum::store {
 
-bool StreamTrim::Take(Options& options) {
+bool StreamTrim::Take(Options& options, FeatureLevel level) {
+  if (level >= kNewCommandsLevel && TakeReferences(options, references_)) return true;
   const bool maxlen = options.Is("maxlen");
   if (options.Is("limit") && options.HasMore()) {
     limit_ = options.Integer();
@@ -69,6 +72,24 @@ size_t InWholeNodes(const StreamValue& stream, size_t count, size_t max_entries,
   return seen == count ? count : whole;
 }
 
+// Acknowledges the `count` oldest entries in all groups.
+void AcknowledgeOldest(Call& call, StreamValue& stream, size_t count) {
+  for (const StreamValue::Group& group : stream.Groups()) {
+    // Pending entries that were deleted earlier stay, so the search goes on behind each one.
+    for (std::optional<StreamId> from = stream.first_id(); from.has_value();) {
+      std::optional<StreamId> next;
+      stream.ForEachPending(group, *from, [&](const StreamValue::Pending& pending) {
+        next = pending.id;
+        return false;
+      });
+      if (!next || stream.CountBefore(*next) >= count) break;
+      call.Charge(price::Changes(2));
+      if (stream.Find(*next)) Acknowledge(call, stream, group, *next);
+      from = next->Next();
+    }
+  }
+}
+
 }  // namespace
 
 // As Redis. Before kCorrectedLevel each node had 100 entries, whatever their size, and the last one
@@ -95,13 +116,54 @@ size_t StreamTrim::ByNodes(const Call& call, const StreamValue& stream, size_t c
                       limit_of(call.setting(Setting::kStreamNodeMaxBytes)));
 }
 
-size_t StreamTrim::Apply(const Call& call, StreamValue& stream) const {
+// An exact MAXLEN passes over entries that must stay, and removes newer ones in their place.
+size_t StreamTrim::TrimAcknowledged(Call& call, StreamValue& stream, size_t count) const {
+  const std::vector<StreamValue::Group> groups = stream.Groups();
+  StreamId read_by_all = StreamId::Max();
+  for (const StreamValue::Group& group : groups)
+    read_by_all = std::min(read_by_all, group.last_delivered);
+  size_t looks = maxlen_ && !about_ ? stream.size() : count;
+  size_t removed = 0;
+  for (std::optional<StreamId> from = StreamId{}; from && looks > 0 && removed < count; --looks) {
+    std::optional<StreamId> next;
+    stream.ForEach(*from, read_by_all, false, [&](const StreamValue::Entry& entry) {
+      next = entry.id;
+      return false;
+    });
+    if (!next) break;
+    from = next->Next();
+    call.Charge(price::Lookups(2 + groups.size()));
+    if (IsReferenced(stream, groups, *next)) continue;
+    // Replicas get a trim of the oldest entries at the end.
+    if (call.replicates() && *next != stream.first_id())
+      call.Replicate({"XDEL", call.Arg(1), next->Text()});
+    stream.TrimOne(*next);
+    ++removed;
+  }
+  return removed;
+}
+
+bool StreamTrim::Reserve(Call& call, const StreamValue* stream) const {
+  return stream == nullptr || references_ <= References::kKeep || ReserveGroupLists(call, *stream);
+}
+
+size_t StreamTrim::Apply(Call& call, StreamValue& stream) const {
   size_t count = 0;
   if (maxlen_) count = stream.size() - std::min<size_t>(stream.size(), *maxlen_);
   if (minid_) count = stream.CountBefore(*minid_);
   if (about_ && count > 0) count = ByNodes(call, stream, count);
-  if (count > 0) stream.Trim(count);
+  if (count == 0) return 0;
+  if (references_ == References::kAcked) {
+    count = TrimAcknowledged(call, stream, count);
+    if (count == 0) return 0;
+  } else {
+    if (references_ == References::kDelete) AcknowledgeOldest(call, stream, count);
+    stream.Trim(count);
+  }
   call.Charge(price::Lookups(2 * count));
+  call.Report(events::kXtrim, call.Arg(1));
+  if (call.replicates())
+    call.Replicate({"XTRIM", call.Arg(1), "MAXLEN", std::to_string(stream.size())});
   return count;
 }
 

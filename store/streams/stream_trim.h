@@ -12,26 +12,31 @@
 
 #include "store/command/call.h"
 #include "store/command/options.h"
+#include "store/streams/entry_references.h"
 #include "store/streams/stream_value.h"
 
 namespace kvorum::store {
 
 class StreamTrim {
  public:
-  // Whether the current word was MAXLEN, MINID or LIMIT.
-  bool Take(Options& options);
+  // Whether the current word was MAXLEN, MINID, LIMIT or one of References.
+  bool Take(Options& options, FeatureLevel level);
   // Call it after the last option.
   void Check(Options& options) const;
   [[nodiscard]] bool given() const { return maxlen_.has_value() || minid_.has_value(); }
-  // Returns how many entries were removed.
-  size_t Apply(const Call& call, StreamValue& stream) const;
+  // Call it before the stream is edited. False: the error was written.
+  [[nodiscard]] bool Reserve(Call& call, const StreamValue* stream) const;
+  // Also tells listeners and replicas. Returns how many entries were removed.
+  size_t Apply(Call& call, StreamValue& stream) const;
 
  private:
   [[nodiscard]] size_t ByNodes(const Call& call, const StreamValue& stream, size_t count) const;
+  size_t TrimAcknowledged(Call& call, StreamValue& stream, size_t count) const;
 
   std::optional<uint64_t> maxlen_;
   std::optional<StreamId> minid_;
   std::optional<int64_t> limit_;
+  std::optional<References> references_;
   bool about_ = false;  // '~'
 };
 

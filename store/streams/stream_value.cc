@@ -6,6 +6,7 @@
 #include <xxhash.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "base/coding.h"
 
@@ -122,12 +123,17 @@ std::optional<StreamValue::Entry> StreamValue::Find(StreamId id) const {
   return EntryOf(*at);
 }
 
-bool StreamValue::Delete(StreamId id) {
+bool StreamValue::TrimOne(StreamId id) {
   const PackedTree::Cursor at = SeekEntry(id);
   if (at.AtEnd() || EntryOf(*at).id != id) return false;
   std::string room;
   Uncount(*at, room);
   entries_.Erase(heap(), EntryKey, at);
+  return true;
+}
+
+bool StreamValue::Delete(StreamId id) {
+  if (!TrimOne(id)) return false;
   max_deleted_id_ = std::max(max_deleted_id_, id);
   return true;
 }
@@ -143,6 +149,8 @@ void StreamValue::Trim(size_t count) {
 
 void StreamValue::SetLastId(StreamId last, std::optional<uint64_t> entries_added,
                             std::optional<StreamId> max_deleted) {
+  // An id that is gone may come again, and its pending entry must be found then.
+  if (last < last_id_ && std::exchange(keeps_idle_, false)) idle_.Free(heap());
   last_id_ = last;
   if (entries_added) entries_added_ = *entries_added;
   if (max_deleted) max_deleted_id_ = *max_deleted;
@@ -151,7 +159,7 @@ void StreamValue::SetLastId(StreamId last, std::optional<uint64_t> entries_added
 // ---- Collection -------------------------------------------------------------------------------
 
 size_t StreamValue::MemoryBytes() const {
-  size_t bytes = sizeof(*this) + usual_.size();
+  size_t bytes = sizeof(*this) + usual_.size() + idle_.MemoryBytes() + producer_ids_.MemoryBytes();
   for (const PackedTree* const tree : Trees()) bytes += tree->MemoryBytes();
   return bytes;
 }
@@ -165,7 +173,7 @@ uint64_t StreamValue::Fingerprint() const {
   PutU64(numbers, entries_added_);
   PutU32(numbers, last_number_);
   // Each tree has a factor of its own, so an element that moved to another tree would be noticed.
-  uint64_t sum = XXH3_64bits(numbers.data(), numbers.size());
+  uint64_t sum = XXH3_64bits(numbers.data(), numbers.size()) + producer_ids_.Fingerprint();
   uint64_t factor = 1;
   for (const PackedTree* const tree : Trees()) {
     sum += (tree == &entries_ ? entries_sum_ : tree->Fingerprint(EntryKey)) * factor;
@@ -180,6 +188,9 @@ void StreamValue::ShareTo(StreamValue& copy) {
   copy.consumers_ = consumers_.Share(heap());
   copy.pending_ = pending_.Share(heap());
   copy.owned_ = owned_.Share(heap());
+  copy.idle_ = idle_.Share(heap());
+  copy.keeps_idle_ = keeps_idle_;
+  copy.producer_ids_ = producer_ids_.Share(heap());
   copy.usual_ = usual_;
   copy.most_entry_bytes_ = most_entry_bytes_;
   copy.entries_sum_ = entries_sum_;
@@ -191,9 +202,10 @@ void StreamValue::ShareTo(StreamValue& copy) {
 }
 
 void StreamValue::FreeTrees() {
-  for (PackedTree* const tree : {&entries_, &groups_, &consumers_, &pending_, &owned_}) {
+  for (PackedTree* const tree : {&entries_, &groups_, &consumers_, &pending_, &owned_, &idle_}) {
     tree->Free(heap());
   }
+  producer_ids_.Free(heap());
 }
 
 namespace {
@@ -230,10 +242,17 @@ uint64_t StreamValue::Save(uint64_t from, size_t budget, std::string& out) const
   const uint64_t tree = from >> kTreeShift;
   PutU8(out, static_cast<uint8_t>(tree));
   // owned_ is not saved: loading makes it again from the pending entries.
-  const uint64_t next = tree == 0 ? SaveEntries(from, budget, out)
-                                  : SaveTree(*Trees()[tree], from & kElementMask, budget, out);
+  const uint64_t element = from & kElementMask;
+  uint64_t next = 0;
+  if (tree == kProducersTree) {
+    next = producer_ids_.Save(element, budget, out);
+  } else {
+    next = tree == 0 ? SaveEntries(element, budget, out)
+                     : SaveTree(*Trees()[tree], element, budget, out);
+  }
   if (next != kSaved) return tree << kTreeShift | next;
-  return tree + 1 == kSavedTrees ? kSaved : (tree + 1) << kTreeShift;
+  const uint64_t last = producer_ids_.in_use() ? kProducersTree : kSavedTrees - 1;
+  return tree == last ? kSaved : (tree + 1) << kTreeShift;
 }
 
 bool StreamValue::Load(std::string_view part) {
@@ -248,7 +267,7 @@ bool StreamValue::Load(std::string_view part) {
     loading_ = 0;
   }
   const uint8_t tree = reader.U8();
-  if (!reader.ok() || tree >= kSavedTrees || tree < *loading_ || tree > *loading_ + 1U) {
+  if (!reader.ok() || tree > kProducersTree || tree < *loading_ || tree > *loading_ + 1U) {
     return false;
   }
   loading_ = tree;
@@ -260,6 +279,8 @@ bool StreamValue::Load(std::string_view part) {
         return LoadNamed(groups_, element);
       case 2:
         return LoadNamed(consumers_, element);
+      case kProducersTree:
+        return producer_ids_.Load(heap(), element);
       default:
         return LoadPending(element);
     }

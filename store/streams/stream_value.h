@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The value of a stream: its entries in the order of their ids, and its consumer groups. It is all
-// in five trees. So a snapshot or a copy shares a stream in constant time, even with ten million
+// in trees. So a snapshot or a copy shares a stream in constant time, even with ten million
 // entries and as many pending ones.
 //
 //   entries     id -> fields
@@ -9,6 +9,10 @@
 //   consumers   (group, name) -> its number, when it was last seen and last got something
 //   pending     (group, id) -> consumer, when it was delivered, how often
 //   owned       (consumer, id): finds a consumer's pending entries without reading the others'
+//   idle        (group, when it was delivered, id): finds the entries that XREADGROUP may claim
+//
+// An entry that XNACK has released has the number of its group in place of a consumer's. The idle
+// tree is made when a command first needs it, and is no part of the state.
 //
 // Groups and consumers have numbers that are never used again within a stream. Replies list them in
 // the order of their names, as Redis does.
@@ -28,6 +32,7 @@
 #include <vector>
 
 #include "base/time.h"
+#include "store/streams/producer_ids.h"
 #include "store/streams/stream_id.h"
 #include "store/tree/collection.h"
 #include "store/tree/packed_tree.h"
@@ -59,8 +64,14 @@ class StreamValue final : public CollectionOf<StreamValue> {
   struct Pending {
     StreamId id;
     uint32_t consumer = 0;
-    UnixMs delivered = 0;
+    UnixMs delivered = 0;  // of a released entry: a number that orders the releases
     uint64_t deliveries = 0;
+    bool released = false;  // SavePending looks only at `consumer`
+
+    [[nodiscard]] UnixMs DeliveredAt() const { return released ? 0 : delivered; }
+    [[nodiscard]] bool IsIdleFor(int64_t ms, UnixMs now) const {
+      return released || now - delivered >= ms;
+    }
   };
 
   // ---- entries
@@ -83,6 +94,8 @@ class StreamValue final : public CollectionOf<StreamValue> {
   [[nodiscard]] size_t most_entry_bytes() const { return most_entry_bytes_; }
   [[nodiscard]] std::optional<Entry> Find(StreamId id) const;
   bool Delete(StreamId id);
+  // Like Delete, but counts as trimming: max_deleted_id stays.
+  bool TrimOne(StreamId id);
   // How many entries have a smaller id.
   [[nodiscard]] size_t CountBefore(StreamId id) const;
   // Removes the `count` oldest entries.
@@ -122,6 +135,9 @@ class StreamValue final : public CollectionOf<StreamValue> {
   // ---- pending entries (stream_pending.cc)
   [[nodiscard]] size_t PendingOf(const Group& group) const;
   [[nodiscard]] size_t PendingOf(const Consumer& consumer) const;
+  [[nodiscard]] size_t ReleasedOf(const Group& group) const {
+    return CountOf(owned_, group.number);
+  }
   // The group must have pending entries.
   [[nodiscard]] StreamId LastPending(const Group& group) const;
   [[nodiscard]] std::optional<Pending> FindPending(const Group& group, StreamId id) const;
@@ -135,6 +151,16 @@ class StreamValue final : public CollectionOf<StreamValue> {
   template <class Visit>
   void ForEachPending(const Group& group, const Consumer& consumer, StreamId first,
                       const Visit& visit) const;
+  // At most `count` pending entries that are still in the stream and idle for so long. Released
+  // ones come first, then those that have been idle longest.
+  std::vector<Pending> FindIdle(const Group& group, int64_t ms, UnixMs now, size_t count);
+  // FindIdle finds nothing for at least so many milliseconds, unless the stream changes.
+  [[nodiscard]] int64_t MsUntilIdle(const Group& group, int64_t ms, UnixMs now) const;
+
+  // ---- idempotent ids. Pass heap() to change them.
+  [[nodiscard]] const ProducerIds& producer_ids() const { return producer_ids_; }
+  [[nodiscard]] ProducerIds& producer_ids() { return producer_ids_; }
+  using Collection::heap;
 
   // ---- Collection.
   [[nodiscard]] std::string_view EncodingName() const override { return "stream"; }
@@ -142,18 +168,20 @@ class StreamValue final : public CollectionOf<StreamValue> {
   [[nodiscard]] size_t MemoryBytes() const override;
   [[nodiscard]] size_t DataBytes() const override {
     constexpr size_t kWeight = 200;  // of the object, beyond that of other collections
-    return kWeight + entry_bytes_ + BytesOfGroups() + pending_.DataBytes() + owned_.DataBytes();
+    return kWeight + entry_bytes_ + BytesOfGroups() + pending_.DataBytes() + owned_.DataBytes() +
+           producer_ids_.DataBytes();
   }
   [[nodiscard]] uint64_t Fingerprint() const override;
   uint64_t Save(uint64_t from, size_t budget, std::string& out) const override;
   bool Load(std::string_view part) override;
-  bool FinishLoad() override { return loading_ == kSavedTrees - 1; }
+  bool FinishLoad() override { return loading_ >= kSavedTrees - 1; }
   void ShareTo(StreamValue& copy);
   void FreeTrees();
 
  private:
   static constexpr size_t kTrees = 5;
-  static constexpr uint32_t kSavedTrees = 4;  // without owned_
+  static constexpr uint32_t kSavedTrees = 4;     // without owned_
+  static constexpr uint32_t kProducersTree = 4;  // saved only if it is in use
 
   // The common part of pending_ and owned_: a number, then an id.
   struct Place {
@@ -179,9 +207,16 @@ class StreamValue final : public CollectionOf<StreamValue> {
   static uint64_t PlaceKey(const Place& place);
   static uint64_t PendingKey(std::string_view element) { return PlaceKey(PlaceOf(element)); }
   static Pending PendingFrom(std::string_view element);
+  static std::string PendingBytes(uint32_t group, const Pending& pending);
   static std::string PlaceBytes(const Place& place);
   [[nodiscard]] static PackedTree::Cursor Seek(const PackedTree& tree, const Place& place);
   [[nodiscard]] static size_t CountOf(const PackedTree& tree, uint32_t owner);
+  [[nodiscard]] PackedTree::Cursor SeekIdle(uint32_t group, const Pending& pending) const;
+  void NoteIdle(uint32_t group, const Pending& pending);
+  void ForgetIdle(uint32_t group, const Pending& pending);
+  static uint64_t IdleKey(std::string_view element);
+  // Removes the pending entries of a consumer, or the released ones of the group.
+  size_t RemoveOwned(const Group& group, uint32_t owner);
   [[nodiscard]] PackedTree::Cursor SeekEntry(StreamId id) const;
   // Groups and consumers: an owner's number (0 for groups), a name, and the other data.
   struct Named {
@@ -205,6 +240,8 @@ class StreamValue final : public CollectionOf<StreamValue> {
   PackedTree consumers_;
   PackedTree pending_;
   PackedTree owned_;
+  PackedTree idle_;  // elements as in pending_; may lack those whose entries are gone
+  ProducerIds producer_ids_;
   // The usual names: the number of names and values, then the names. Empty: there are none.
   std::string usual_;
   uint64_t entries_sum_ = 0;  // of the hashes of all entries in their full form
@@ -215,6 +252,7 @@ class StreamValue final : public CollectionOf<StreamValue> {
   uint32_t last_number_ = 0;         // the last one given to a group or consumer
   std::optional<uint32_t> loading_;  // the tree of the last elements that were loaded
   uint32_t most_entry_bytes_ = 0;
+  bool keeps_idle_ = false;
 };
 
 // Calls visit(text) for each name and value.

@@ -8,6 +8,7 @@
 #include "store/command/families.h"
 #include "store/command/options.h"
 #include "store/keyspace/key_events.h"
+#include "store/streams/stream_idempotence.h"
 #include "store/streams/stream_replies.h"
 #include "store/streams/stream_trim.h"
 #include "store/streams/stream_value.h"
@@ -18,6 +19,7 @@ namespace {
 
 struct AddOptions {
   StreamTrim trim;
+  Idempotence idempotence;
   bool create = true;
   bool auto_ms = false;        // "*"
   bool auto_sequence = false;  // "ms-*", or "*"
@@ -37,18 +39,21 @@ void ParseNewId(std::string_view text, Options& options, AddOptions& add) {
   }
 }
 
-bool ParseAdd(Argv argv, resp::Reply& reply, AddOptions& add) {
+// In its stream for replicas, Redis writes the id of an idempotent entry in place of "*".
+bool ParseAdd(Argv argv, FeatureLevel level, bool imports, resp::Reply& reply, AddOptions& add) {
   Options options(argv, 2);
   bool has_id = false;
   while (!has_id && options.Next()) {
     if (options.Is("nomkstream")) {
       add.create = false;
-    } else if (!add.trim.Take(options)) {
+    } else if (!add.trim.Take(options, level) && !add.idempotence.Take(options, level)) {
       add.fields_from = options.position();
       ParseNewId(options.word(), options, add);
       has_id = true;
     }
   }
+  if (has_id && add.idempotence.given() && !add.auto_ms && !imports)
+    options.Fail("ERR syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs");
   if (options.ok() &&
       (!has_id || argv.size() == add.fields_from || (argv.size() - add.fields_from) % 2 != 0)) {
     options.Fail("ERR wrong number of arguments for 'xadd' command");
@@ -57,9 +62,9 @@ bool ParseAdd(Argv argv, resp::Reply& reply, AddOptions& add) {
   return options.Finish(reply);
 }
 
-bool CheckXadd(Argv argv, FeatureLevel /*level*/, resp::Reply& error) {
+bool CheckXadd(Argv argv, FeatureLevel level, resp::Reply& error) {
   AddOptions add;
-  return ParseAdd(argv, error, add);
+  return ParseAdd(argv, level, /*imports=*/false, error, add);
 }
 
 // The id of the new entry. Nothing: the error was written.
@@ -83,27 +88,40 @@ std::optional<StreamId> NewId(Call& call, const AddOptions& add, StreamId last) 
   return std::nullopt;
 }
 
-void ReportTrim(Call& call, const StreamValue& stream) {
-  call.Report(events::kXtrim, call.Arg(1));
-  if (call.replicates())
-    call.Replicate({"XTRIM", call.Arg(1), "MAXLEN", std::to_string(stream.size())});
+// True: the entry was added before, and the reply was written. Redis leaves "*" in its stream for
+// replicas only if it has found a duplicate.
+bool RepliedToDuplicate(Call& call, const AddOptions& add, const StreamValue& old) {
+  if (!add.idempotence.given() || !add.auto_ms) return false;
+  const std::optional<StreamId> earlier = add.idempotence.FindEarlier(call, old);
+  if (!earlier) {
+    if (call.imports()) call.reply.Null();
+    return call.imports();
+  }
+  Edited<StreamValue> stream;
+  if (call.Edit(call.Arg(1), stream)) ++stream->producer_ids().counts().duplicates;
+  ReplyId(call.reply, *earlier);
+  return true;
 }
 
 // The words of XADD are parsed before the log and behind it. The entry is encoded twice: in full
 // for the fingerprint, and without its usual names for the tree. Valkey does each of these once.
 void Xadd(Call& call) {
   AddOptions add;
-  if (!ParseAdd(call.argv, call.reply, add)) return;
+  if (!ParseAdd(call.argv, call.feature_level(), call.imports(), call.reply, add)) return;
   const std::string_view key = call.Arg(1);
   const StreamValue* old = nullptr;
   if (!call.WantFrom(call.FindForWrite(key), old)) return;
   if (old == nullptr && !add.create) return call.reply.Null();
+  add.idempotence.SetFields(call.argv.subspan(add.fields_from));
+  if ((old != nullptr && RepliedToDuplicate(call, add, *old)) || !add.trim.Reserve(call, old))
+    return;
   const std::optional<StreamId> id = NewId(call, add, old == nullptr ? StreamId{} : old->last_id());
   if (!id) return;
   Edited<StreamValue> stream;
   if (!call.EditOrCreate(key, stream)) return;
   stream->Append(*id,
                  {call.argv.begin() + static_cast<ptrdiff_t>(add.fields_from), call.argv.end()});
+  add.idempotence.Remember(call, *stream, *id);
   call.Report(events::kXadd, key);
   if (call.replicates()) {
     const std::string text = id->Text();
@@ -111,7 +129,7 @@ void Xadd(Call& call) {
     for (const std::string_view word : call.argv.subspan(add.fields_from)) command.push_back(word);
     call.Replicate(command);
   }
-  if (add.trim.given() && add.trim.Apply(call, *stream) > 0) ReportTrim(call, *stream);
+  add.trim.Apply(call, *stream);
   ReplyId(call.reply, *id);
 }
 
@@ -171,10 +189,10 @@ void Xdel(Call& call) {
   call.reply.Integer(deleted);
 }
 
-bool ParseTrim(Argv argv, resp::Reply& reply, StreamTrim& trim) {
+bool ParseTrim(Argv argv, FeatureLevel level, resp::Reply& reply, StreamTrim& trim) {
   Options options(argv, 2);
   while (options.Next()) {
-    if (!trim.Take(options)) options.Syntax();
+    if (!trim.Take(options, level)) options.Syntax();
   }
   trim.Check(options);
   if (options.ok() && !trim.given()) {
@@ -183,18 +201,19 @@ bool ParseTrim(Argv argv, resp::Reply& reply, StreamTrim& trim) {
   return options.Finish(reply);
 }
 
-bool CheckXtrim(Argv argv, FeatureLevel /*level*/, resp::Reply& error) {
+bool CheckXtrim(Argv argv, FeatureLevel level, resp::Reply& error) {
   StreamTrim trim;
-  return ParseTrim(argv, error, trim);
+  return ParseTrim(argv, level, error, trim);
 }
 
 void Xtrim(Call& call) {
   StreamTrim trim;
-  if (!ParseTrim(call.argv, call.reply, trim)) return;
+  if (!ParseTrim(call.argv, call.feature_level(), call.reply, trim)) return;
+  const StreamValue* old = nullptr;
+  if (!call.WantFrom(call.FindForWrite(call.Arg(1)), old) || !trim.Reserve(call, old)) return;
   Edited<StreamValue> stream;
   if (!call.Edit(call.Arg(1), stream)) return;
   const size_t trimmed = stream ? trim.Apply(call, *stream) : 0;
-  if (trimmed > 0) ReportTrim(call, *stream);
   call.reply.Integer(static_cast<int64_t>(trimmed));
 }
 
@@ -272,8 +291,8 @@ constexpr CommandRow kRows[] = {
      .keys = {1, 1, 1},
      .docs = {"Adds an entry at the end of a stream, and can trim the stream.", "5.0.0", "stream",
               "O(log N + M), for N entries of which M are trimmed."},
-     .syntax = "key [NOMKSTREAM] [<MAXLEN | MINID> [= | ~] threshold [LIMIT count]] <* | id> field "
-               "value [field value ...]",
+     .syntax = "key [NOMKSTREAM] [KEEPREF | DELREF | ACKED] [IDMPAUTO pid | IDMP pid iid] [<MAXLEN "
+               "| MINID> [= | ~] threshold [LIMIT count]] <* | id> field value [field value ...]",
      .tips = "nondeterministic_output",
      .handler = Xadd,
      .check = CheckXadd},
@@ -327,7 +346,7 @@ constexpr CommandRow kRows[] = {
      .key_use = {kKeyRw | kKeyDelete},
      .docs = {"Deletes the oldest entries of a stream, down to a length or an id.", "5.0.0",
               "stream", "O(log N + M), for M elements removed from N."},
-     .syntax = "key <MAXLEN | MINID> [= | ~] threshold [LIMIT count]",
+     .syntax = "key <MAXLEN | MINID> [= | ~] threshold [LIMIT count] [KEEPREF | DELREF | ACKED]",
      .tips = "nondeterministic_output",
      .handler = Xtrim,
      .check = CheckXtrim},

@@ -20,6 +20,9 @@ constexpr size_t kMostPassed = 16;
 constexpr int kMostExecs = 16;
 // A chain of BLMOVEs in one entry is not longer, because each move calls the next one.
 constexpr int kMostMovesBehind = 16;
+// The time between two looks for idle entries. Other consumers' claims change them without notice.
+constexpr int64_t kLeastLookMs = 5;
+constexpr int64_t kMostLookMs = 200;
 
 bool IsNull(std::string_view reply) {
   return reply == "*-1\r\n" || reply == "$-1\r\n" || reply == "_\r\n";
@@ -108,7 +111,32 @@ void BlockedClients::Wait(Session& session) {
   session.calls[session.blocked->request.sequence].since = OpenCall::kUntimed;
   session.blocked->waited = true;
   sessions_.SetStall(session, Stall::kWait);
-  if (session.hung_up) Drop(session);
+  session.hung_up ? Drop(session) : LookAgainLater(*session.blocked);
+}
+
+std::optional<int64_t> BlockedClients::MsUntilReady(const BlockedCommand& command) const {
+  if (command.row->ms_until_ready == nullptr) return std::nullopt;
+  return around_.machine().MsUntilReady(*command.row, command.request.arguments(),
+                                        command.request.database, around_.member().log_time());
+}
+
+void BlockedClients::LookAgainLater(BlockedCommand& command) {
+  const std::optional<int64_t> ms = MsUntilReady(command);
+  if (!ms) return;
+  looks_.erase({command.look_at, command.ticket});
+  command.look_at = around_.now().boot_us + 1000 * std::clamp(*ms, kLeastLookMs, kMostLookMs);
+  looks_.emplace(command.look_at, command.ticket);
+}
+
+void BlockedClients::LookAgain() {
+  while (!looks_.empty() && looks_.begin()->first <= around_.now().boot_us) {
+    Session& session = *by_ticket_.at(looks_.extract(looks_.begin()).value().second);
+    if (session.blocked->state != State::kWaiting) continue;
+    // Without a leader, a try would end the wait with an error.
+    const bool ready =
+        around_.member().core().leader() != NodeId() && MsUntilReady(*session.blocked) == 0;
+    ready ? Try(session) : LookAgainLater(*session.blocked);
+  }
 }
 
 void BlockedClients::SetDeadline(BlockedCommand& command, Micros deadline) {
@@ -292,6 +320,7 @@ void BlockedClients::ReadPointLost(Session& session) {
 }
 
 void BlockedClients::EndExpired() {
+  LookAgain();
   const Micros now = around_.now().boot_us;
   const Micros park = Micros{around_.config().election_park_timeout_ms} * 1000;
   const raft::Core& core = around_.member().core();
@@ -322,7 +351,8 @@ void BlockedClients::EndExpired() {
 }
 
 Micros BlockedClients::NextDeadline() const {
-  return deadlines_.empty() ? std::numeric_limits<Micros>::max() : deadlines_.begin()->first;
+  const Micros look = looks_.empty() ? std::numeric_limits<Micros>::max() : looks_.begin()->first;
+  return deadlines_.empty() ? look : std::min(look, deadlines_.begin()->first);
 }
 
 // ---- the end ------------------------------------------------------------------------------------
@@ -404,6 +434,7 @@ void BlockedClients::Remove(Session& session) {
   const BlockedCommand& command = *session.blocked;
   by_ticket_.erase(command.ticket);
   deadlines_.erase({command.deadline, command.ticket});
+  looks_.erase({command.look_at, command.ticket});
   for (const store::WatchedKey& key : command.keys) {
     const auto it = by_key_.find(key);
     if (it == by_key_.end()) continue;  // the command names this key twice

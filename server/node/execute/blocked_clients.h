@@ -21,6 +21,9 @@
 // A client has at most one pop under way. If one of its keys gets something meanwhile, or a
 // snapshot replaces the state, it tries once more.
 //
+// XREADGROUP with CLAIM may also find something when a pending entry has been idle long enough. The
+// node looks for that in its own state from time to time, and only then tries.
+//
 // What ends a wait without an element:
 //
 // - Its time. This node may be behind: the element may be pushed and not applied here yet. So the
@@ -39,6 +42,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -129,6 +133,7 @@ class BlockedClients {
   // EndExpired has something to do now.
   [[nodiscard]] bool WantsTurn() const { return asks_soon_; }
   [[nodiscard]] size_t size() const { return by_ticket_.size(); }
+  [[nodiscard]] size_t keys() const { return by_key_.size(); }
   [[nodiscard]] bool empty() const { return by_ticket_.empty(); }
 
  private:
@@ -138,6 +143,10 @@ class BlockedClients {
   void Try(Session& session);
   void RestartLatency(Session& session) const;
   void Wait(Session& session);
+  // Nothing: time alone brings this command nothing.
+  [[nodiscard]] std::optional<int64_t> MsUntilReady(const BlockedCommand& command) const;
+  void LookAgainLater(BlockedCommand& command);
+  void LookAgain();
   void Drop(Session& session);
   void Wake(Session& session);
   // Wakes clients that wait for this key, at most as many as it has elements.
@@ -160,8 +169,9 @@ class BlockedClients {
   std::map<uint64_t, Session*> by_ticket_;
   std::map<store::WatchedKey, std::map<uint64_t, Session*>> by_key_;
   std::set<std::pair<Micros, uint64_t>> deadlines_;
-  std::set<uint64_t> unasked_;  // kAsking, but nobody was asked yet
-  bool asks_soon_ = false;      // somebody may be there to ask
+  std::set<std::pair<Micros, uint64_t>> looks_;  // when to call MsUntilReady, and the ticket
+  std::set<uint64_t> unasked_;                   // kAsking, but nobody was asked yet
+  bool asks_soon_ = false;                       // somebody may be there to ask
 };
 
 }  // namespace kvorum::server

@@ -31,6 +31,7 @@ struct BlockedCommand {
   int tries = 0;
   Micros deadline = 0;  // 0: none. Once its time is over: when to look whether it can be answered.
   Micros timed_out_at = 0;  // as replica/answer_clock.h shows it
+  Micros look_at = 0;       // see BlockedClients::LookAgain
   uint64_t ticket = 0;      // a smaller one came first
   State state = State::kTrying;
   bool again = false;     // one of its keys got something while it tried
