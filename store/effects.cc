@@ -7,6 +7,7 @@
 
 #include "resp/format.h"
 #include "store/command/call.h"
+#include "store/command/opcode.h"
 #include "store/hashes/fields_clause.h"
 #include "store/hashes/hash_value.h"
 #include "store/rdb/rdb.h"
@@ -28,10 +29,9 @@ void ReplicateFields(Call& call, const Record& record) {
   Argv words = call.argv.subspan(2, 1);
   size_t step = 1;
   if (call.row().effect == Effect::kFields) {
-    const size_t at = FindFields(call.argv, 2);
-    words = call.argv.subspan(at + 2);
-    // HSETEX has a value behind each name.
-    if (resp::ParseUnsigned(call.Arg(at + 1)) != words.size()) step = 2;
+    if (call.row().opcode == Opcode::kHsetex) step = 2;  // it has a value behind each name
+    const OptionsAndFields parts(call.argv, 2, step, call.feature_level());
+    words = parts.head.subspan(parts.at + 2);
   }
   const auto& hash = *static_cast<const HashValue*>(record.collection());
   for (size_t i = 0; i < words.size(); i += step) {

@@ -16,6 +16,25 @@ size_t FindFields(Argv argv, size_t from) {
   return 0;
 }
 
+OptionsAndFields::OptionsAndFields(Argv argv, size_t from, size_t each, FeatureLevel level)
+    : head(argv), at(FindFields(argv, from)) {
+  if (at == 0) return;
+  options.assign(argv.begin() + static_cast<ptrdiff_t>(from),
+                 argv.begin() + static_cast<ptrdiff_t>(at));
+  const uint64_t count = resp::ParseUnsigned(argv[at + 1]).value_or(0);
+  const size_t end = at + 2 + std::min(count, argv.size()) * each;
+  if (level < kNewCommandsLevel || count == 0 || end >= argv.size()) return;
+  // Any other word means that numfields is too small.
+  constexpr std::string_view kOptions[] = {"nx", "xx", "gt",   "lt",   "fnx",     "fxx",
+                                           "ex", "px", "exat", "pxat", "keepttl", "persist"};
+  const auto is_next = [&](std::string_view word) {
+    return resp::EqualsIgnoreCase(argv[end], word);
+  };
+  if (std::ranges::none_of(kOptions, is_next)) return;
+  options.insert(options.end(), argv.begin() + static_cast<ptrdiff_t>(end), argv.end());
+  head = argv.first(end);
+}
+
 bool TakeFields(Argv argv, size_t at, size_t each, resp::Reply& reply, Argv& fields,
                 std::string_view mismatch) {
   int64_t count = 0;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // "FIELDS numfields field ...": the last arguments of commands about deadlines of fields. Options
-// stand before it and are checked first, as in Valkey.
+// stand before it and are checked first, as in Valkey. Redis 8 also takes them behind it.
 #pragma once
 
 #include <cstddef>
@@ -14,6 +14,16 @@ namespace kvorum::store {
 
 // The position of the word, from argv[from] on. 0: it is missing.
 size_t FindFields(Argv argv, size_t from);
+
+// A request, split into its options and the clause.
+struct OptionsAndFields {
+  // Options may begin at argv[from]. A field has `each` words.
+  OptionsAndFields(Argv argv, size_t from, size_t each, FeatureLevel level);
+
+  absl::InlinedVector<std::string_view, 4> options;
+  Argv head;  // the request up to its last field
+  size_t at;  // see FindFields
+};
 
 inline constexpr std::string_view kErrNumfields =
     "ERR numfields should be greater than 0 and match the provided number of fields";

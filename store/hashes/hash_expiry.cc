@@ -34,26 +34,26 @@ struct HexpireOptions {
   Argv names;
 };
 
-bool ParseHexpire(const HexpireForm& form, Argv argv, UnixMs now, resp::Reply& reply,
-                  HexpireOptions& hexpire) {
-  const size_t fields = FindFields(argv, 3);
-  const Argv words = fields == 0 ? Argv() : argv.subspan(3, fields - 3);
-  return hexpire.condition.Parse(words, reply) &&
-         TakeFields(argv, fields, 1, reply, hexpire.names) &&
+bool ParseHexpire(const HexpireForm& form, Argv argv, FeatureLevel level, UnixMs now,
+                  resp::Reply& reply, HexpireOptions& hexpire) {
+  const OptionsAndFields parts(argv, 3, 1, level);
+  return hexpire.condition.Parse(parts.options, reply) &&
+         TakeFields(parts.head, parts.at, 1, reply, hexpire.names) &&
          ResolveExpiry({argv[2], form.seconds, form.absolute, true}, form.name, now, reply,
                        hexpire.deadline);
 }
 
 template <const HexpireForm& kForm>
-bool CheckHexpire(Argv argv, FeatureLevel /*level*/, resp::Reply& error) {
+bool CheckHexpire(Argv argv, FeatureLevel level, resp::Reply& error) {
   HexpireOptions hexpire;
-  return ParseHexpire(kForm, argv, 0, error, hexpire);
+  return ParseHexpire(kForm, argv, level, 0, error, hexpire);
 }
 
 template <const HexpireForm& kForm>
 void Hexpire(Call& call) {
   HexpireOptions hexpire;
-  if (!ParseHexpire(kForm, call.argv, call.log_time(), call.reply, hexpire)) return;
+  if (!ParseHexpire(kForm, call.argv, call.feature_level(), call.log_time(), call.reply, hexpire))
+    return;
   if (!ReserveFieldCopies(call, hexpire.names)) return;
   Edited<HashValue> hash;
   if (!call.Edit(call.Arg(1), hash)) return;
@@ -69,6 +69,7 @@ void Hexpire(Call& call) {
     } else {
       if (at_once) {
         hash->Remove(name, call.now());
+        call.stats().expired_fields.Add();
       } else {
         hash->Set({name, field->value, hexpire.deadline}, call.now());
       }

@@ -20,9 +20,10 @@ struct HgetexOptions : ExpiryOptions {
   Argv names;
 };
 
-bool ParseHgetex(Argv argv, UnixMs now, resp::Reply& reply, HgetexOptions& hgetex) {
-  const size_t fields = FindFields(argv, 2);
-  Options options(argv.first(fields), 2);
+bool ParseHgetex(Argv argv, FeatureLevel level, UnixMs now, resp::Reply& reply,
+                 HgetexOptions& hgetex) {
+  const OptionsAndFields parts(argv, 2, 1, level);
+  Options options(parts.options, 0);
   while (options.Next()) {
     if (options.Is("persist")) {
       hgetex.TakePersist(options);
@@ -31,18 +32,18 @@ bool ParseHgetex(Argv argv, UnixMs now, resp::Reply& reply, HgetexOptions& hgete
     }
   }
   if (hgetex.expiry.has_value()) hgetex.expiry->zero = true;
-  return options.Finish(reply) && TakeFields(argv, fields, 1, reply, hgetex.names) &&
+  return options.Finish(reply) && TakeFields(parts.head, parts.at, 1, reply, hgetex.names) &&
          hgetex.Finish(options, "hgetex", now, reply, hgetex.deadline);
 }
 
-bool CheckHgetex(Argv argv, FeatureLevel /*level*/, resp::Reply& error) {
+bool CheckHgetex(Argv argv, FeatureLevel level, resp::Reply& error) {
   HgetexOptions hgetex;
-  return ParseHgetex(argv, 0, error, hgetex);
+  return ParseHgetex(argv, level, 0, error, hgetex);
 }
 
 void Hgetex(Call& call) {
   HgetexOptions hgetex;
-  if (!ParseHgetex(call.argv, call.log_time(), call.reply, hgetex)) return;
+  if (!ParseHgetex(call.argv, call.feature_level(), call.log_time(), call.reply, hgetex)) return;
   if ((hgetex.deadline || hgetex.persist) && !ReserveFieldCopies(call, hgetex.names)) return;
   Edited<HashValue> hash;
   if (!call.Edit(call.Arg(1), hash)) return;
@@ -55,6 +56,7 @@ void Hgetex(Call& call) {
     if (!field.has_value()) continue;
     if (at_once) {
       hash->Remove(name, call.now());
+      call.stats().expired_fields.Add();
     } else if (hgetex.deadline.has_value() || (hgetex.persist && field->deadline.has_value())) {
       hash->Set({name, field->value, hgetex.deadline}, call.now());
     } else {
@@ -87,9 +89,10 @@ struct HsetexOptions : ExpiryOptions {
   }
 };
 
-bool ParseHsetex(Argv argv, UnixMs now, resp::Reply& reply, HsetexOptions& hsetex) {
-  const size_t fields = FindFields(argv, 2);
-  Options options(argv.first(fields), 2);
+bool ParseHsetex(Argv argv, FeatureLevel level, UnixMs now, resp::Reply& reply,
+                 HsetexOptions& hsetex) {
+  const OptionsAndFields parts(argv, 2, 2, level);
+  Options options(parts.options, 0);
   while (options.Next()) {
     if (hsetex.Take(options, "nx", hsetex.nx, hsetex.xx) ||
         hsetex.Take(options, "xx", hsetex.xx, hsetex.nx) ||
@@ -104,13 +107,13 @@ bool ParseHsetex(Argv argv, UnixMs now, resp::Reply& reply, HsetexOptions& hsete
     }
   }
   if (hsetex.expiry.has_value()) hsetex.expiry->zero = true;
-  return options.Finish(reply) && TakeFields(argv, fields, 2, reply, hsetex.pairs) &&
+  return options.Finish(reply) && TakeFields(parts.head, parts.at, 2, reply, hsetex.pairs) &&
          hsetex.Finish(options, "hsetex", now, reply, hsetex.deadline);
 }
 
-bool CheckHsetex(Argv argv, FeatureLevel /*level*/, resp::Reply& error) {
+bool CheckHsetex(Argv argv, FeatureLevel level, resp::Reply& error) {
   HsetexOptions hsetex;
-  return ParseHsetex(argv, 0, error, hsetex);
+  return ParseHsetex(argv, level, 0, error, hsetex);
 }
 
 // Whether the conditions on key and fields are met. `hash` is null when there is no such key.
@@ -124,9 +127,9 @@ bool Allows(const HsetexOptions& hsetex, const HashValue* hash, UnixMs now) {
   return true;
 }
 
-void SetFields(Call& call, const HsetexOptions& hsetex, HashValue& hash) {
+void SetFields(Call& call, const HsetexOptions& hsetex, bool at_once, HashValue& hash) {
   for (size_t i = 0; i < hsetex.pairs.size(); i += 2) {
-    HashField field{hsetex.pairs[i], hsetex.pairs[i + 1], hsetex.deadline};
+    HashField field{hsetex.pairs[i], hsetex.pairs[i + 1], at_once ? std::nullopt : hsetex.deadline};
     if (hsetex.keep_ttl) {
       if (const auto old = hash.Find(field.name, call.now())) field.deadline = old->deadline;
     }
@@ -138,21 +141,23 @@ void SetFields(Call& call, const HsetexOptions& hsetex, HashValue& hash) {
 
 void Hsetex(Call& call) {
   HsetexOptions hsetex;
-  if (!ParseHsetex(call.argv, call.log_time(), call.reply, hsetex)) return;
+  if (!ParseHsetex(call.argv, call.feature_level(), call.log_time(), call.reply, hsetex)) return;
   Edited<HashValue> hash;
   if (!call.Edit(call.Arg(1), hash)) return;
   if (!Allows(hsetex, hash ? &*hash : nullptr, call.now())) return call.reply.Integer(0);
   call.reply.Integer(1);
-  if (!hsetex.deadline.has_value() || *hsetex.deadline > call.now()) {
-    if (hash || call.EditOrCreate(call.Arg(1), hash)) SetFields(call, hsetex, *hash);
-    return;
+  const bool at_once = hsetex.deadline.has_value() && *hsetex.deadline <= call.now();
+  // Before kNewCommandsLevel, fields that expire at once caused no events of their own.
+  if (!at_once || call.feature_level() >= kNewCommandsLevel) {
+    if (hash || call.EditOrCreate(call.Arg(1), hash)) SetFields(call, hsetex, at_once, *hash);
   }
-  // The deadline has passed already: remove the old fields and store nothing.
-  bool removed = false;
+  if (!at_once) return;
+  size_t removed = 0;
   for (size_t i = 0; hash && i < hsetex.pairs.size(); i += 2) {
-    removed |= hash->Remove(hsetex.pairs[i], call.now());
+    removed += hash->Remove(hsetex.pairs[i], call.now()) ? 1 : 0;
   }
-  if (removed) call.Report(events::kHexpired, call.Arg(1));
+  call.stats().expired_fields.Add(removed);
+  if (removed > 0) call.Report(events::kHexpired, call.Arg(1));
 }
 
 // ---- HGETDEL ------------------------------------------------------------------------------------
