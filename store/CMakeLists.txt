@@ -30,6 +30,7 @@ kvorum_library(store
     geo/geo_options.cc
     geo/geo_search.cc
     geo/geohash.cc
+    geo/polygon.cc
     hashes/expiring_fields.cc
     hashes/fields_clause.cc
     hashes/hash_expiry.cc

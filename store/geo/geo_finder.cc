@@ -115,7 +115,7 @@ class Finder {
     for (size_t rank = range.first; rank < range.end && found_.size() < most_; ++rank, at.Next()) {
       GeoMatch one{*at, GeoCell::FromScore(ScoreOf(*at)).Center()};
       if (!window_.Has(one.position)) continue;
-      if (shape_.is_box) {
+      if (shape_.is_box || !shape_.polygon.empty()) {
         if (shape_.Contains(one.position, one.distance)) Keep(one);
         continue;
       }

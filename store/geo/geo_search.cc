@@ -11,6 +11,7 @@
 #include "store/geo/geo_finder.h"
 #include "store/geo/geo_options.h"
 #include "store/geo/geohash.h"
+#include "store/geo/polygon.h"
 #include "store/keyspace/key_events.h"
 #include "store/zsets/store_members.h"
 #include "store/zsets/zset_value.h"
@@ -25,6 +26,7 @@ enum class Order : uint8_t { kNone, kNearest, kFarthest };
 struct Query {
   std::string_view key;
   GeoShape shape;
+  std::vector<Position> vertices;
   std::optional<std::string_view> member;  // it is at the center
   double unit = 1;
   bool has_position = false;
@@ -42,8 +44,13 @@ struct Query {
 
 class Parser {
  public:
-  Parser(Argv argv, Form form, bool may_store, Query& query)
-      : argv_(argv), form_(form), may_store_(may_store), query_(query), options_(argv, Fixed()) {}
+  Parser(Argv argv, FeatureLevel level, Form form, bool may_store, Query& query)
+      : argv_(argv),
+        level_(level),
+        form_(form),
+        may_store_(may_store),
+        query_(query),
+        options_(argv, Fixed()) {}
 
   bool Parse(resp::Reply& reply) {
     query_.key = argv_[form_ == Form::kSearchStore ? 2 : 1];
@@ -145,7 +152,27 @@ class Parser {
   [[nodiscard]] bool HasMore(size_t words) const {
     return argv_.size() - options_.position() >= words;
   }
+  void TakePolygon() {
+    const int64_t count = options_.Integer("ERR invalid number of vertices");
+    if (count < 3 || !HasMore(2 * static_cast<size_t>(count)))
+      return options_.Fail("ERR GEOSEARCH BYPOLYGON must have at least 3 vertices");
+    const Argv words = options_.Arguments(2 * static_cast<size_t>(count));
+    query_.vertices.clear();
+    for (size_t i = 0; i < words.size() && options_.ok(); i += 2)
+      query_.vertices.push_back(ParsePosition(words[i], words[i + 1], options_, error_));
+    if (options_.ok()) query_.shape = ShapeOfPolygon(query_.vertices);
+    query_.has_position = query_.has_shape = true;
+  }
+  // A polygon has its own center, and excludes the other shapes.
   bool TakeShape() {
+    if (!options_.Is("bypolygon") || level_ < kNewCommandsLevel)
+      return query_.vertices.empty() && TakeCircleOrBox();
+    if (!HasMore(3) || (query_.vertices.empty() && (query_.has_position || query_.has_shape)))
+      return false;
+    TakePolygon();
+    return true;
+  }
+  bool TakeCircleOrBox() {
     const bool from_position = query_.has_position && !query_.member.has_value();
     if (options_.Is("frommember") && options_.HasMore() && !from_position) {
       SetMember(options_.Argument());
@@ -188,6 +215,7 @@ class Parser {
   }
 
   Argv argv_;
+  FeatureLevel level_;
   Form form_;
   bool may_store_;
   Query& query_;
@@ -199,7 +227,7 @@ class Parser {
 std::vector<GeoMatch> Search(const ZsetValue& zset, const Query& query, size_t most) {
   const auto count = static_cast<size_t>(query.count);
   if (query.any) return FindInShape(zset, query.shape, std::min(count, most));
-  if (count > 0 && query.order != Order::kFarthest) {
+  if (count > 0 && query.order != Order::kFarthest && query.vertices.empty()) {
     return FindNearest(zset, query.shape, count, most);
   }
   return FindInShape(zset, query.shape, most);
@@ -211,6 +239,19 @@ uint64_t SearchPrice(const ZsetValue& zset, const Query& query, size_t found) {
   const bool early = count > 0 && found >= count && (query.any || query.order != Order::kFarthest);
   if (early) return price::Changes(count + 3) + price::Lookups(4 * found);
   return price::Walks(CountAround(zset, query.shape)) + price::Lookups(4 * found);
+}
+
+// Each member near a polygon is compared with all its edges. False: the error was written.
+bool PayForPolygon(Call& call, const ZsetValue& zset, const Query& query) {
+  constexpr uint64_t kMostComparisons = 1'000'000'000;
+  if (query.vertices.empty()) return true;
+  const uint64_t comparisons = query.vertices.size() * CountAround(zset, query.shape);
+  if (comparisons > kMostComparisons) {
+    call.reply.Error("ERR the polygon has too many vertices for so many members");
+    return false;
+  }
+  call.Charge(price::Walks(comparisons) + price::Changes(4 * query.vertices.size()));
+  return true;
 }
 
 // Members at equal distances stay in the order in which they were found.
@@ -257,7 +298,7 @@ void StoreFound(Call& call, const Query& query, const std::vector<GeoMatch>& fou
 template <Form kForm, bool kMayStore>
 void Geosearch(Call& call) {
   Query query;
-  if (!Parser(call.argv, kForm, kMayStore, query).Parse(call.reply)) return;
+  if (!Parser(call.argv, call.feature_level(), kForm, kMayStore, query).Parse(call.reply)) return;
   const ZsetValue* zset = nullptr;
   if (!call.Want(query.key, zset)) return;
   std::vector<GeoMatch> found;
@@ -267,6 +308,7 @@ void Geosearch(Call& call) {
       if (at.AtEnd()) return call.reply.Error("ERR could not decode requested zset member");
       query.shape.center = GeoCell::FromScore(ScoreOf(*at)).Center();
     }
+    if (!PayForPolygon(call, *zset, query)) return;
     found = Search(*zset, query, call.most_items() + 1);
     if (call.in_script()) call.Charge(SearchPrice(*zset, query, found.size()));
     if (!call.ReserveItems(found.size())) return;
@@ -279,9 +321,9 @@ void Geosearch(Call& call) {
 }
 
 template <Form kForm>
-bool CheckGeosearch(Argv argv, FeatureLevel, resp::Reply& error) {
+bool CheckGeosearch(Argv argv, FeatureLevel level, resp::Reply& error) {
   Query query;
-  return Parser(argv, kForm, true, query).Parse(error);
+  return Parser(argv, level, kForm, true, query).Parse(error);
 }
 
 // STORE and STOREDIST stand behind the shape, which has at least four words.
@@ -302,11 +344,13 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagReadonly,
      .keys = {1, 1, 1},
      .key_use = {kKeyRo | kKeyAccess},
-     .docs = {"Finds the members inside a circle or box around a point or a member.", "6.2.0",
-              "geo", "O(log N + M log M), for N members and M candidates near the area."},
-     .syntax = "key <FROMMEMBER member | FROMLONLAT longitude:double latitude:double> <BYRADIUS "
-               "radius:double <M | KM | FT | MI> | BYBOX width:double height:double <M | KM | FT | "
-               "MI>> [ASC | DESC] [COUNT count [ANY]] [WITHCOORD] [WITHDIST] [WITHHASH]",
+     .docs = {"Finds the members inside a circle, a box or a polygon.", "6.2.0", "geo",
+              "O(log N + M log M), for N members and M candidates near the area."},
+     .syntax =
+         "key [FROMMEMBER member | FROMLONLAT longitude:double latitude:double] <BYRADIUS "
+         "radius:double <M | KM | FT | MI> | BYBOX width:double height:double <M | KM | FT | MI> | "
+         "BYPOLYGON num-vertices:integer longitude:double latitude:double [longitude:double "
+         "latitude:double ...]> [ASC | DESC] [COUNT count [ANY]] [WITHCOORD] [WITHDIST] [WITHHASH]",
      .handler = Geosearch<Form::kSearch, false>},
     {.name = "geosearchstore",
      .opcode = Opcode::kGeosearchstore,
@@ -318,9 +362,11 @@ constexpr CommandRow kRows[] = {
      .key_use = {kKeyOw | kKeyUpdate, kKeyRo | kKeyAccess},
      .docs = {"Like GEOSEARCH, but stores the members in a sorted set.", "6.2.0", "geo",
               "O(log N + M log M), for N members and M candidates near the area."},
-     .syntax = "destination:key source:key <FROMMEMBER member | FROMLONLAT longitude:double "
-               "latitude:double> <BYRADIUS radius:double <M | KM | FT | MI> | BYBOX width:double "
-               "height:double <M | KM | FT | MI>> [ASC | DESC] [COUNT count [ANY]] [STOREDIST]",
+     .syntax = "destination:key source:key [FROMMEMBER member | FROMLONLAT longitude:double "
+               "latitude:double] <BYRADIUS radius:double <M | KM | FT | MI> | BYBOX width:double "
+               "height:double <M | KM | FT | MI> | BYPOLYGON num-vertices:integer longitude:double "
+               "latitude:double [longitude:double latitude:double ...]> [ASC | DESC] [COUNT count "
+               "[ANY]] [STOREDIST]",
      .handler = Geosearch<Form::kSearchStore, true>,
      .check = CheckGeosearch<Form::kSearchStore>},
     {.name = "georadius",

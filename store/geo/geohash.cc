@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "store/geo/geohash.h"
 
+#include "store/geo/polygon.h"
+
 #include <algorithm>
 #include <cmath>
 
@@ -127,6 +129,7 @@ Position GeoCell::Center() const {
 }
 
 bool GeoShape::Contains(const Position& position, double& distance) const {
+  if (!polygon.empty() && !IsInPolygon(polygon, position)) return false;
   if (is_box) {
     if (Distance(position.latitude, center.latitude) > height / 2) return false;
     const Position beside{center.longitude, position.latitude};

@@ -7,6 +7,7 @@
 
 #include <array>
 #include <cstdint>
+#include <span>
 
 #include "absl/container/inlined_vector.h"
 #include "store/geo/earth.h"
@@ -66,13 +67,15 @@ class GeoCell {
   unsigned steps_ = 0;
 };
 
-// The shape of a GEOSEARCH: a circle, or a box with sides `width` and `height`.
+// The shape of a GEOSEARCH: a circle, a box with sides `width` and `height`, or a polygon within
+// the circle.
 struct GeoShape {
   Position center;
   bool is_box = false;
   double radius = 0;  // all in metres
   double width = 0;
   double height = 0;
+  std::span<const Position> polygon = {};
 
   // Whether the position is in the shape, and how far from the center.
   bool Contains(const Position& position, double& distance) const;
