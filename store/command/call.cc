@@ -167,6 +167,13 @@ bool Call::Remove(std::string_view key) {
   return true;
 }
 
+void Call::TellOverwrite(uint8_t number, std::string_view key, Type type) {
+  const Record* const old = FindIn(number, key);
+  if (old == nullptr) return;
+  context_.keyspace.recent().Happened(number, key, events::kOverwritten);
+  if (old->type() != type) context_.keyspace.recent().Happened(number, key, events::kTypeChanged);
+}
+
 void Call::Evict(std::string_view key) {
   WritableDb().Remove(key);
   Report(events::kEvicted, key);

@@ -259,11 +259,6 @@ class Call {
     if (!edited) edited.Begin(WritableDb(), Create(key, T::kType));
     return true;
   }
-  // Puts a new collection in place of the key's value, whatever that is.
-  template <class T>
-  void Replace(std::string_view key, Edited<T>& edited) {
-    edited.Begin(WritableDb(), Create(key, T::kType));
-  }
 
   // Runs another command in place of this one.
   void RunAs(const CommandRow& row, Argv arguments);
@@ -331,6 +326,12 @@ class Call {
       reported_->push_back(key);
   }
 
+  // Call it before a new value of this type replaces whatever the key may hold.
+  void ReportOverwrite(uint8_t number, std::string_view key, Type type) {
+    if ((setting(Setting::kNotifyKeyspaceEvents) & kOverwriteEvents) != 0)
+      TellOverwrite(number, key, type);
+  }
+
   // --- For rows with Effect::kOwn. Ask replicates() before work that only serves replicas.
   [[nodiscard]] bool replicates() const { return context_.keyspace.replication().on(); }
   void Replicate(Argv command) {
@@ -356,6 +357,7 @@ class Call {
   }
   // Writes the error, and returns false.
   bool RefuseForMemory();
+  void TellOverwrite(uint8_t number, std::string_view key, Type type);
   void CompareSlots(const InnerCalls::Inner& inner);
   const Record* Create(std::string_view key, Type type);
   const Record* Counted(const Record* record, std::string_view key) {

@@ -31,6 +31,7 @@ void StoreValue(Call& call, std::string_view key, NewValue<T> content, const Key
     call.Remove(key);
     return;
   }
+  call.ReportOverwrite(call.database(), key, T::kType);
   Database& database = call.WritableDb();
   database.Put(Record::Create(database.heap(), key, T::kType, content.release(), std::nullopt,
                               database.epoch()));

@@ -38,10 +38,13 @@ void Raise(Call& call) {
 bool CheckSettings(Argv argv, FeatureLevel level, resp::Reply& error) {
   for (size_t i = 2; i < argv.size(); i += 2) {
     const SettingRow* const row = FindSetting(argv[i]);
-    if (row == nullptr || row->level <= level) continue;
+    if (row == nullptr) continue;
+    int64_t value = 0;
+    const bool valid = i + 1 < argv.size() && ParseSetting(*row, argv[i + 1], value).empty();
+    const FeatureLevel needed = valid ? LevelOf(*row, value) : row->level;
+    if (needed <= level) continue;
     error.Error("ERR CONFIG SET failed (possibly related to argument '" + std::string(row->name) +
-                "') - all nodes must run Kvorum " + std::string(ReleaseOf(row->level)) +
-                " or newer");
+                "') - all nodes must run Kvorum " + std::string(ReleaseOf(needed)) + " or newer");
     return false;
   }
   return true;
@@ -57,8 +60,9 @@ void ChangeSettings(Call& call) {
     if (call.Arg(i) == kRequirepass && call.feature_level() >= kUsersLevel) continue;
     const SettingRow* const row = FindSetting(call.Arg(i));
     int64_t value = 0;
-    if (row == nullptr || row->level > call.feature_level() || i + 1 == call.argc() ||
-        !ParseSetting(*row, call.Arg(i + 1), value).empty()) {
+    if (row == nullptr || i + 1 == call.argc() ||
+        !ParseSetting(*row, call.Arg(i + 1), value).empty() ||
+        LevelOf(*row, value) > call.feature_level()) {
       call.reply.Error(kErrSyntax);
       return;
     }

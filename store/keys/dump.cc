@@ -171,6 +171,7 @@ void Restore(Call& call) {
     call.Remove(key);
     return;
   }
+  call.ReportOverwrite(call.database(), key, record->type());
   call.WritableDb().Put(record);
   call.Report(events::kRestore, key);
 }

@@ -54,6 +54,7 @@ void Rename(Call& call) {
   }
   if (!call.ReserveRebuild(*call.Find(from))) return;
   Database& db = call.WritableDb();
+  call.ReportOverwrite(db.number(), to, call.Find(from)->type());
   db.Put(db.MoveOut(from, to));
   call.Report(events::kRenameFrom, from);
   call.Report(events::kRenameTo, to);
@@ -105,6 +106,7 @@ void Copy(Call& call) {
   if (!call.Reserve(record->DataBytes())) return;
   if (record->is_string()) call.Charge(price::Copy(record->DataBytes()));
   Database& db = call.WritableDb(target);
+  call.ReportOverwrite(db.number(), to, record->type());
   db.Put(record->CopyAs(db.heap(), to, db.epoch()));
   call.Report(events::kCopyTo, db.number(), to);
   call.reply.Integer(1);

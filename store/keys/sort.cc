@@ -311,6 +311,7 @@ void Store(Call& call, const SortOptions& sort, std::span<const Item> items) {
   call.Charge(price::Changes(list->size()) / 2 + price::Bytes(list->DataBytes()));
   if (!call.Reserve(bytes)) return list->Free();
   call.reply.Integer(static_cast<int64_t>(list->size()));
+  call.ReportOverwrite(db.number(), key, Type::kList);
   db.Put(Record::Create(db.heap(), key, Type::kList, list, std::nullopt, db.epoch()));
   call.Report(events::kSortstore, key);
 }

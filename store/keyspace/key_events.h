@@ -21,6 +21,8 @@ inline constexpr KeyEvent kRestore{"restore", 'g'};
 inline constexpr KeyEvent kExpired{"expired", 'x'};
 inline constexpr KeyEvent kEvicted{"evicted", 'e'};
 inline constexpr KeyEvent kNew{"new", 'n'};
+inline constexpr KeyEvent kOverwritten{"overwritten", 'o'};
+inline constexpr KeyEvent kTypeChanged{"type_changed", 'c'};
 // For reads. The node that served the read tells it (store/command/read_feed.h).
 inline constexpr KeyEvent kKeymiss{"keymiss", 'm'};
 

@@ -32,7 +32,7 @@ constexpr SettingRow kSettings[] = {
     {Setting::kNotifyKeyspaceEvents, "notify-keyspace-events", "", SettingKind::kEventClasses, 0, 0,
      kMostInt64,
      "Which keyspace notifications to publish, written with the same letters as in Redis. K and E "
-     "select the channels, g$lshzxetdnm select event types, and A selects most types."},
+     "select the channels, g$lshzxetdnmoc select event types, and A selects most types."},
     {Setting::kHashMaxListpackEntries, "hash-max-listpack-entries", "hash-max-ziplist-entries",
      SettingKind::kNumber, 512, 0, kMostInt64,
      "Fields of a hash that is kept as one packed block."},
@@ -158,7 +158,7 @@ std::string ParseEvents(std::string_view text, int64_t& value) {
     } else if (kEventClasses.find(letter) != std::string_view::npos) {
       bits |= EventClass(letter);
     } else {
-      return "Invalid event class character. Use 'Ag$lshzxeKEtmdn'.";
+      return "Invalid event class character. Use 'Ag$lshzxeKEtmdnoc'.";
     }
   }
   value = bits;
@@ -206,6 +206,11 @@ std::string ParseSetting(const SettingRow& row, std::string_view text, int64_t& 
   }
   value = *number;
   return {};
+}
+
+FeatureLevel LevelOf(const SettingRow& row, int64_t value) {
+  const bool newer = row.kind == SettingKind::kEventClasses && (value & kOverwriteEvents) != 0;
+  return newer ? kNewCommandsLevel : row.level;
 }
 
 std::string SettingText(const SettingRow& row, int64_t value) {

@@ -57,8 +57,9 @@ enum class SettingKind : uint8_t {
 
 // Redis's letters for the classes of keyspace events. kEventClasses[i] is bit i of a value. "A"
 // stands for the first ten.
-inline constexpr std::string_view kEventClasses = "g$lshzxetdnKEm";
+inline constexpr std::string_view kEventClasses = "g$lshzxetdnKEmoc";
 constexpr int64_t EventClass(char letter) { return int64_t{1} << kEventClasses.find(letter); }
+inline constexpr int64_t kOverwriteEvents = EventClass('o') | EventClass('c');
 
 // Everything but `doc` is replicated behaviour: the same on all nodes of a group.
 struct SettingRow {
@@ -83,6 +84,8 @@ struct SettingRow {
 // Parses `text` into `value`. Returns an empty string, or what is wrong, for people.
 [[nodiscard]] std::string ParseSetting(const SettingRow& row, std::string_view text,
                                        int64_t& value);
+// The feature level that brought the setting, or this value of it.
+[[nodiscard]] FeatureLevel LevelOf(const SettingRow& row, int64_t value);
 // A text that ParseSetting reads as this value.
 [[nodiscard]] std::string SettingText(const SettingRow& row, int64_t value);
 

@@ -243,6 +243,7 @@ void Bitop(Call& call) {
   if (size == 0) {
     call.Remove(target);
   } else if (FitsInPlace(call, target, size)) {
+    call.ReportOverwrite(call.database(), target, Type::kString);
     CombineBits(operation, sources, {call.WritableDb().Grow(target, size), size});
     call.Report(events::kSet, target);
   } else {
@@ -250,6 +251,7 @@ void Bitop(Call& call) {
     call.Charge(price::Copy(size));
     const auto result = std::make_unique_for_overwrite<char[]>(size);
     CombineBits(operation, sources, {result.get(), size});
+    call.ReportOverwrite(call.database(), target, Type::kString);
     call.WritableDb().Set(target, {Encoding::kRaw, {result.get(), size}, 0}, std::nullopt);
     call.Report(events::kSet, target);
   }

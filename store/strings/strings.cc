@@ -38,6 +38,7 @@ void SetUntil(Call& call, std::string_view key, const Record::Value& value,
     call.Remove(key);
     return;
   }
+  call.ReportOverwrite(call.database(), key, Type::kString);
   call.WritableDb().Set(key, value, deadline);
   call.Report(events::kSet, key);
   if (deadline.has_value() && !kept) call.Report(events::kExpire, key);

@@ -24,7 +24,7 @@ void GroupSettings::Found() {
     if (!own) continue;
     const auto setting = static_cast<store::Setting>(i);
     const store::SettingRow& row = store::RowOf(setting);
-    if (row.level > level) continue;
+    if (store::LevelOf(row, *own) > level) continue;
     if (!settings.IsSet(setting)) {
       words.emplace_back(row.name);
       words.push_back(store::SettingText(row, *own));
