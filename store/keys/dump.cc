@@ -6,6 +6,7 @@
 //
 // The version is that of Redis 7.0, so all later ones accept it. If fields of a hash have
 // deadlines, it is Valkey 9.0's.
+#include <algorithm>
 #include <optional>
 
 #include "store/command/call.h"
@@ -39,9 +40,10 @@ void Dump(Call& call) {
 struct RestoreOptions {
   bool replace = false;
   bool absolute = false;
+  std::optional<uint8_t> hits;
 };
 
-// IDLETIME and FREQ are checked and ignored: see OBJECT.
+// A key has only a short count of its uses (see OBJECT). FREQ sets it, and IDLETIME clears it.
 bool ParseRestore(Argv argv, resp::Reply& reply, RestoreOptions& restore) {
   Options options(argv, 4);
   bool idle = false;
@@ -53,13 +55,16 @@ bool ParseRestore(Argv argv, resp::Reply& reply, RestoreOptions& restore) {
       restore.absolute = true;
     } else if (options.Is("idletime") && options.HasMore() && !frequency) {
       idle = true;
-      if (options.Integer() < 0) options.Fail("ERR Invalid IDLETIME value, must be >= 0");
+      const int64_t seconds = options.Integer();
+      if (seconds < 0) options.Fail("ERR Invalid IDLETIME value, must be >= 0");
+      if (seconds > 0) restore.hits = 0;
     } else if (options.Is("freq") && options.HasMore() && !idle) {
       frequency = true;
       const int64_t value = options.Integer();
       if (value < 0 || value > UINT8_MAX) {
         options.Fail("ERR Invalid FREQ value, must be >= 0 and <= 255");
       }
+      restore.hits = static_cast<uint8_t>(std::min<int64_t>(value, Record::kMostHits));
     } else {
       options.Syntax();
     }
@@ -173,6 +178,7 @@ void Restore(Call& call) {
   }
   call.ReportOverwrite(call.database(), key, record->type());
   call.WritableDb().Put(record);
+  if (restore.hits) record->set_use({*restore.hits, record->use().newcomer});
   call.Report(events::kRestore, key);
 }
 
