@@ -95,8 +95,18 @@ LuaInterpreter& LuaInterpreter::Get() {
   return interpreter;
 }
 
-LuaInterpreter::LuaInterpreter() {
+LuaInterpreter::LuaInterpreter() : empty_(region_.Image()) {}
+
+LuaInterpreter::Images& LuaInterpreter::images() {
+  Images& images = images_[HasNewerLibraries() ? 1 : 0];
+  if (images.base.empty()) images.base = MakeBase();
+  return images;
+}
+
+// The state is the first block of the region, so it has the same address in all images.
+std::string LuaInterpreter::MakeBase() {
   const LuaMeter::WorkLimit unmetered(kNoLimit);  // the first script of a process comes here
+  region_.Restore(empty_);
   lua_ = lua_newstate(LuaRegion::Allocate, nullptr);
   KV_CHECK(lua_ != nullptr);
   lua_atpanic(lua_, OnPanic);
@@ -105,7 +115,7 @@ LuaInterpreter::LuaInterpreter() {
   lua_sethook(lua_, OnInstructions, LUA_MASKCOUNT, kInstructions);
   lua_pushcfunction(lua_, OnError);
   lua_gc(lua_, LUA_GCCOLLECT, 0);
-  base_ = region_.Image();
+  return region_.Image();
 }
 
 bool LuaInterpreter::Protect(absl::FunctionRef<void()> work) {
@@ -118,22 +128,22 @@ bool LuaInterpreter::Protect(absl::FunctionRef<void()> work) {
 void LuaInterpreter::Keep(const std::string& name) {
   std::string image = region_.Image();
   if (image_bytes_ + image.size() > kMaxImageBytes) {
-    images_.clear();
+    for (Images& some : images_) some.by_name.clear();
     image_bytes_ = 0;
   }
-  std::string& kept = images_[name];
+  std::string& kept = images().by_name[name];
   image_bytes_ += image.size() - kept.size();
   kept = std::move(image);
 }
 
 bool LuaInterpreter::LoadScript(const std::string& name, std::string_view code,
                                 resp::Reply& error) {
-  const auto known = images_.find(name);
-  if (known != images_.end()) {
+  const auto known = images().by_name.find(name);
+  if (known != images().by_name.end()) {
     region_.Restore(known->second);
     return true;
   }
-  region_.Restore(base_);
+  region_.Restore(images().base);
   if (const std::string why = Compile(lua_, code, "@user_script"); !why.empty()) {
     error.Error("ERR Error compiling script (new function): " + why);
     return false;
@@ -143,7 +153,7 @@ bool LuaInterpreter::LoadScript(const std::string& name, std::string_view code,
 }
 
 std::string LuaInterpreter::RunLibrary(FunctionLibrary& library) {
-  region_.Restore(base_);
+  region_.Restore(images().base);
   std::string error = "ERR Error registering functions: ERR not enough memory";
   Protect([&] { error = Register(library); });
   // Only now: inside Protect, the image would hold a pointer into this thread's stack.
@@ -178,8 +188,8 @@ std::string LuaInterpreter::Register(FunctionLibrary& library) {
 }
 
 bool LuaInterpreter::LoadLibrary(const FunctionLibrary& library, resp::Reply& error) {
-  const auto known = images_.find(library.id);
-  if (known != images_.end()) {
+  const auto known = images().by_name.find(library.id);
+  if (known != images().by_name.end()) {
     region_.Restore(known->second);
     return true;
   }

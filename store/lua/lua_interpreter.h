@@ -5,6 +5,7 @@
 // one. A library's variables keep the values that its code set when it was loaded.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <string>
 #include <string_view>
@@ -43,14 +44,22 @@ class LuaInterpreter {
   [[nodiscard]] lua_State* lua() const { return lua_; }
 
  private:
+  struct Images {
+    std::string base;
+    absl::flat_hash_map<std::string, std::string> by_name;  // of the script or library
+  };
+
   LuaInterpreter();
+  // The images for the feature level in force.
+  Images& images();
+  std::string MakeBase();
   std::string Register(FunctionLibrary& library);
   void Keep(const std::string& name);
 
   LuaRegion& region_ = LuaRegion::Get();
+  std::string empty_;  // the image of the region before Lua
   lua_State* lua_ = nullptr;
-  std::string base_;
-  absl::flat_hash_map<std::string, std::string> images_;  // by the name of the script or library
+  std::array<Images, 2> images_;  // by HasNewerLibraries
   size_t image_bytes_ = 0;
 };
 

@@ -7,6 +7,7 @@
 #include "store/lua/lua_json.h"
 
 #include <climits>
+#include <span>
 #include <string>
 
 namespace kvorum::store {
@@ -15,8 +16,9 @@ namespace {
 
 // One argument of a function like cjson.encode_max_depth: a number in a range, or one of `names`.
 struct JsonOption {
-  int JsonSettings::* field;
+  int8_t JsonSettings::* choice = nullptr;
   const char* const* names = nullptr;
+  int JsonSettings::* field = nullptr;
   int least = 1;
   int most = INT_MAX;
 };
@@ -27,12 +29,13 @@ constexpr const char* kOffOnNull[] = {"off", "on", "null", nullptr};
 constexpr JsonOption kSparseConvert{&JsonSettings::sparse_convert, kOffOn};
 constexpr JsonOption kSparseRatio{.field = &JsonSettings::sparse_ratio, .least = 0};
 constexpr JsonOption kSparseSafe{.field = &JsonSettings::sparse_safe, .least = 0};
-constexpr JsonOption kEncodeDepth{&JsonSettings::encode_max_depth};
-constexpr JsonOption kDecodeDepth{&JsonSettings::decode_max_depth};
+constexpr JsonOption kEncodeDepth{.field = &JsonSettings::encode_max_depth};
+constexpr JsonOption kDecodeDepth{.field = &JsonSettings::decode_max_depth};
 constexpr JsonOption kJsonPrecision{.field = &JsonSettings::precision, .most = 14};
 constexpr JsonOption kKeepBuffer{&JsonSettings::keep_buffer, kOffOn};
 constexpr JsonOption kEncodeInvalid{&JsonSettings::encode_invalid_numbers, kOffOnNull};
 constexpr JsonOption kDecodeInvalid{&JsonSettings::decode_invalid_numbers, kOffOn};
+constexpr JsonOption kMarksArrays{&JsonSettings::marks_arrays, kOffOn};
 
 JsonSettings& JsonSettingsOf(lua_State* lua) {
   return *static_cast<JsonSettings*>(lua_touserdata(lua, lua_upvalueindex(1)));
@@ -58,12 +61,16 @@ int ConfigureJson(lua_State* lua) {
   lua_settop(lua, kCount);
   int at = 0;
   for (const JsonOption& option : {kOptions...}) {
-    int& value = JsonSettingsOf(lua).*option.field;
-    ++at;
-    if (!lua_isnil(lua, at)) value = ReadJsonOption(lua, at, option);
+    JsonSettings& settings = JsonSettingsOf(lua);
+    const bool given = !lua_isnil(lua, ++at);
     if (option.names == nullptr) {
-      lua_pushinteger(lua, value);
-    } else if (value == JsonSettings::kAsNull) {
+      if (given) settings.*option.field = ReadJsonOption(lua, at, option);
+      lua_pushinteger(lua, settings.*option.field);
+      continue;
+    }
+    int8_t& value = settings.*option.choice;
+    if (given) value = static_cast<int8_t>(ReadJsonOption(lua, at, option));
+    if (value == JsonSettings::kAsNull) {
       lua_pushstring(lua, option.names[value]);
     } else {
       lua_pushboolean(lua, value);
@@ -96,10 +103,12 @@ int CjsonNew(lua_State* lua) {
       {"encode_keep_buffer", ConfigureJson<kKeepBuffer>},
       {"encode_invalid_numbers", ConfigureJson<kEncodeInvalid>},
       {"decode_invalid_numbers", ConfigureJson<kDecodeInvalid>},
-      {"new", CjsonNew}};
+      {"new", CjsonNew},
+      {"decode_array_with_array_mt", ConfigureJson<kMarksArrays>}};
+  const size_t count = std::size(kFunctions) - (HasNewerLibraries() ? 0 : 1);
   lua_newtable(lua);
-  *static_cast<JsonSettings*>(lua_newuserdata(lua, sizeof(JsonSettings))) = JsonSettings();
-  for (const luaL_Reg& function : kFunctions) {
+  *static_cast<JsonSettings*>(lua_newuserdata(lua, JsonSettings::kBytes)) = JsonSettings();
+  for (const luaL_Reg& function : std::span(kFunctions).first(count)) {
     lua_pushvalue(lua, -1);
     lua_pushcclosure(lua, function.func, 1);
     lua_setfield(lua, -3, function.name);

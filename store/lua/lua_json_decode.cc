@@ -91,10 +91,19 @@ class JsonDecoder {
                  static_cast<int>(scanner_.offset()));
     }
     lua_newtable(lua_);
+    if (!table.is_object && settings_.marks_arrays != JsonSettings::kOff) MarkAsArray();
     Advance();
     if (token_.IsMark(table.closing())) return true;
     open_.push_back(table);
     return false;
+  }
+
+  void MarkAsArray() {
+    luaL_checkstack(lua_, 2, "too many nested data structures");
+    lua_createtable(lua_, 0, 1);
+    lua_pushboolean(lua_, 1);
+    lua_setfield(lua_, -2, kJsonArrayMark);
+    lua_setmetatable(lua_, -2);
   }
 
   void PushKey() {

@@ -40,7 +40,7 @@ class JsonEncoder {
         PopIfMember();
       }
       while (!open_.empty() && !PushNextMember(open_.back())) {
-        Write(open_.back().length > 0 ? "]" : "}");
+        Write(open_.back().is_array ? "]" : "}");
         open_.pop_back();
         PopIfMember();
       }
@@ -50,7 +50,8 @@ class JsonEncoder {
 
  private:
   struct OpenedTable {
-    int length;  // of an array; 0: it is an object
+    bool is_array;
+    int length;
     int written = 0;
   };
 
@@ -128,20 +129,31 @@ class JsonEncoder {
     return 0;
   }
 
+  bool IsMarkedAsArray() {
+    if (!HasNewerLibraries() || lua_checkstack(lua_, 2) == 0 ||
+        luaL_getmetafield(lua_, -1, kJsonArrayMark) == 0)
+      return false;
+    const bool marked = lua_toboolean(lua_, -1) != 0;
+    lua_pop(lua_, 1);
+    return marked;
+  }
+
   void OpenTable() {
-    const int length = LengthAsArray();
-    open_.push_back({length});
+    const bool marked = IsMarkedAsArray();
+    const int length = marked ? static_cast<int>(lua_objlen(lua_, -1)) : LengthAsArray();
+    const bool array = marked || length > 0;
+    open_.push_back({array, length});
     const auto depth = static_cast<int>(open_.size());
     if (depth > settings_.encode_max_depth || lua_checkstack(lua_, 3) == 0) {
       luaL_error(lua_, "Cannot serialise, excessive nesting (%d)", depth);
     }
-    Write(length > 0 ? "[" : "{");
-    if (length == 0) lua_pushnil(lua_);
+    Write(array ? "[" : "{");
+    if (!array) lua_pushnil(lua_);
   }
 
   // Writes what comes before the value, too. False: the table has no more.
   bool PushNextMember(OpenedTable& table) {
-    const bool array = table.length > 0;
+    const bool array = table.is_array;
     if (array ? table.written == table.length : lua_next(lua_, -2) == 0) return false;
     if (table.written++ > 0) Write(",");
     array ? lua_rawgeti(lua_, -1, table.written) : WriteKey();

@@ -167,4 +167,6 @@ void ProtectTable(lua_State* lua) {
 
 void SetLuaLevel(FeatureLevel level) { active_level = level; }
 
+bool HasNewerLibraries() { return active_level >= kNewCommandsLevel; }
+
 }  // namespace kvorum::store

@@ -44,5 +44,8 @@ inline std::string_view TextAt(lua_State* lua, int at) {
 // Call it before Lua runs. From kImportLevel on, `server` is a second name of `redis`, as in
 // Valkey.
 void SetLuaLevel(FeatureLevel level);
+// Whether the libraries are those of kNewCommandsLevel. Scripts see addresses, so at lower levels
+// nothing may be added to them.
+[[nodiscard]] bool HasNewerLibraries();
 
 }  // namespace kvorum::store

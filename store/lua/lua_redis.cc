@@ -374,8 +374,8 @@ void AddConstants(lua_State* lua) {
                    {"LOG_VERBOSE", 1},
                    {"LOG_NOTICE", 2},
                    {"LOG_WARNING", 3},
-                   {"REDIS_VERSION_NUM", 0x00070200}});
-  lua_pushliteral(lua, "7.2.0");
+                   {"REDIS_VERSION_NUM", HasNewerLibraries() ? 0x00070400 : 0x00070200}});
+  PushText(lua, HasNewerLibraries() ? "7.4.0" : "7.2.0");
   lua_setfield(lua, -2, "REDIS_VERSION");
 }
 
