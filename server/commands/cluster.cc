@@ -296,6 +296,7 @@ constexpr CommandRow kSubcommands[] = {
      .arity = 2,
      .flags = store::kFlagStale,
      .docs = {"Shows the 40-character id of this node's shard.", "7.2.0", "cluster", "O(1)"},
+     .tips = "nondeterministic_output",
      .local = MyShardId},
     {.name = "cluster|keyslot",
      .arity = 3,

@@ -247,7 +247,7 @@ constexpr CommandRow kLatencyRows[] = {
      .docs = {"Forgets the latency spikes of the named events, or of all.", "2.8.13", "server",
               "O(1)"},
      .syntax = "[event [event ...]]",
-     .tips = "request_policy:all_nodes response_policy:all_succeeded",
+     .tips = "request_policy:all_nodes response_policy:agg_sum",
      .local = ResetLatency},
     {.name = "latency|graph",
      .arity = 3,

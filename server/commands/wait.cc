@@ -129,6 +129,7 @@ constexpr CommandRow kRows[] = {
      .docs = {"Waits until this node and that many followers have the connection's writes on disk.",
               "7.2.0", "connection", "O(N), for N nodes."},
      .syntax = "numlocal numreplicas timeout:integer",
+     .tips = "request_policy:all_shards response_policy:agg_min",
      .local = Waitaof},
 };
 static_assert(store::ValidRows(kRows));

@@ -82,6 +82,8 @@ constexpr GroupCategory kGroupCategories[] = {
 void FlagNames(const CommandRow& row, NameList& out) {
   for (const NamedFlag& named : kFlagNames) {
     const bool derived = named.flag == kFlagMovableKeys && row.MovesKeys();
+    // EVAL and similar commands go through the log, but need not write.
+    if (named.flag == kFlagWrite && row.Has(kAclNoData)) continue;
     if (row.Has(named.flag) || derived) out.push_back(named.name);
   }
 }

@@ -79,6 +79,7 @@ constexpr CommandRow kRows[] = {
      .docs = {"Takes random members out of a set.", "1.0.0", "set",
               "O(M log N), for M elements removed from N."},
      .syntax = "key [count]",
+     .tips = "nondeterministic_output",
      .handler = Spop,
      .check = CheckPopCount,
      .changes_nothing = LacksAllKeys},
@@ -91,6 +92,7 @@ constexpr CommandRow kRows[] = {
      .docs = {"Picks random members of a set. A negative count allows repeats.", "1.0.0", "set",
               "O(M log N), for M picks from N elements."},
      .syntax = "key [count]",
+     .tips = "nondeterministic_output",
      .handler = Srandmember},
 };
 static_assert(ValidRows(kRows));

@@ -162,6 +162,7 @@ constexpr CommandRow kRows[] = {
      .docs = {"Reads the next part of a set from a cursor.", "2.8.0", "set",
               "O(COUNT) per call. A small value is returned whole."},
      .syntax = "key cursor [MATCH pattern] [COUNT count]",
+     .tips = "nondeterministic_output",
      .handler = Sscan},
     {.name = "smembers",
      .arity = 2,
@@ -171,6 +172,7 @@ constexpr CommandRow kRows[] = {
      .key_use = {kKeyRo | kKeyAccess},
      .docs = {"Reads a whole set.", "1.0.0", "set", "O(N), for a value with N elements."},
      .syntax = "key",
+     .tips = "nondeterministic_output_order",
      .handler = Smembers},
 };
 static_assert(ValidRows(kRows));

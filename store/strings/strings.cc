@@ -466,7 +466,6 @@ constexpr CommandRow kRows[] = {
      .docs = {"Writes several strings, or none if one of the keys exists.", "1.0.1", "string",
               "O(1) per key."},
      .syntax = "key value [key value ...]",
-     .tips = "request_policy:multi_shard response_policy:agg_min",
      .handler = Msetnx,
      .check = CheckMset<true>},
     {.name = "msetex",

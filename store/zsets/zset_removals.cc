@@ -243,6 +243,7 @@ constexpr CommandRow kRows[] = {
      .docs = {"Picks random members of a sorted set. A negative count allows repeats.", "6.2.0",
               "sorted-set", "O(M log N), for M picks from N elements."},
      .syntax = "key [count [WITHSCORES]]",
+     .tips = "nondeterministic_output",
      .handler = Zrandmember},
 };
 static_assert(ValidRows(kRows));

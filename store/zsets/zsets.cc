@@ -226,6 +226,7 @@ constexpr CommandRow kRows[] = {
      .docs = {"Reads the next part of a sorted set from a cursor.", "2.8.0", "sorted-set",
               "O(COUNT) per call. A small value is returned whole."},
      .syntax = "key cursor [MATCH pattern] [COUNT count] [NOSCORES]",
+     .tips = "nondeterministic_output",
      .handler = Zscan},
 };
 static_assert(ValidRows(kRows));
