@@ -178,6 +178,34 @@ void Core::SnapshotSaved(const SnapshotMeta& meta, Index compact_to) {
   ForgetOldConfigurations();
 }
 
+Index Core::Forgettable() const {
+  Index up_to = std::min(applied_, log_.durable_index());
+  const auto* const leader = std::get_if<Leader>(&role_);
+  if (leader == nullptr) return up_to;
+  for (const Peer& peer : leader->peers) {
+    const Progress& progress = peer.progress;
+    if (progress.state() == Progress::State::kReplicate) {
+      up_to = std::min(up_to, progress.match());
+    } else if (!LacksOldEntries(progress) || !IsAway(progress)) {
+      return log_.base_index();
+    }
+  }
+  return std::max(up_to, log_.base_index());
+}
+
+void Core::Forget(Index up_to) {
+  KV_CHECK(up_to <= applied_ && up_to <= log_.durable_index());
+  log_.CompactTo(up_to);
+}
+
+bool Core::NeedsNewerSnapshot() const {
+  const auto* const leader = std::get_if<Leader>(&role_);
+  if (leader == nullptr || snapshot_.index >= log_.base_index()) return false;
+  return std::ranges::any_of(leader->peers, [this](const Peer& peer) {
+    return LacksOldEntries(peer.progress) && !IsAway(peer.progress);
+  });
+}
+
 void Core::Take(Output& out) {
   out.Clear();
   if (IsLeader()) TakeLeader(std::get<Leader>(role_), out);

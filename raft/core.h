@@ -187,6 +187,13 @@ class Core {
   void Applied(Index index);
   // A snapshot of this member's state is durable. The log may be dropped up to `compact_to`.
   void SnapshotSaved(const SnapshotMeta& meta, Index compact_to);
+  // Applied entries may also leave the memory without a snapshot, while the disk keeps them. A
+  // leader keeps what its followers still need.
+  [[nodiscard]] Index Forgettable() const;
+  void Forget(Index up_to);
+  // A follower waits for a snapshot, and the newest one is too old: the entries behind it are
+  // forgotten.
+  [[nodiscard]] bool NeedsNewerSnapshot() const;
   // A link to `peer` was reset and could not be made again.
   void PeerUnreachable(NodeId peer);
   // The process of `peer` lives and is at one long command (server/net/busy_beat.h). That holds off
@@ -395,6 +402,14 @@ class Core {
   void TickLeader(Leader& leader);
   void CommitTo(Index index);
   void MaybeCommit();
+  // It may be dead for good.
+  [[nodiscard]] bool IsAway(const Progress& peer) const {
+    return now_ - peer.last_heard() > timeout_us_;
+  }
+  // The peer needs a snapshot, and gets none yet.
+  [[nodiscard]] bool LacksOldEntries(const Progress& peer) const {
+    return peer.state() == Progress::State::kProbe && peer.next() <= log_.base_index();
+  }
   void SendAppends(Leader& leader, Peer& peer, Output& out);
   void SendHeartbeats(Leader& leader, Output& out);
   void SendHeartbeat(const Leader& leader, Peer& peer, Output& out) const;

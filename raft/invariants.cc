@@ -39,7 +39,7 @@ void InvariantChecker::CheckLog(const Core& core) {
   KV_CHECK(log.base_index() <= core.commit() && core.commit() <= log.last_index());
   KV_CHECK(core.applied() <= core.commit());
   KV_CHECK(core.snapshot().index <= core.applied());
-  KV_CHECK(log.base_index() <= core.snapshot().index);
+  KV_CHECK(log.base_index() <= core.applied());
   KV_CHECK(log.last_term() <= core.term());
   // Only the newest entries can have changed since the last check.
   if (log.last_index() == seen_last_ && log.last_term() == seen_term_) return;

@@ -6,8 +6,8 @@
 //   ......|--------------------------|-------------|------------|
 //   gone    entries_[0] ...                        not yet acknowledged by the disk
 //
-// The whole retained log is in memory (docs/decisions/0002), and compaction bounds it. So the core
-// never waits for a disk read: a slow peer is served from here or gets a snapshot.
+// The disk may have older entries, too (docs/decisions/0002). The core never waits for a disk read:
+// a slow peer is served from here or gets a snapshot.
 //
 // An index can be written, truncated and written again with another entry while the first write is
 // still in flight. The acknowledgement of the first write must not count for the new entry. So each
@@ -59,7 +59,7 @@ class Log {
   void Append(Entry entry);
   // Drops every entry at and after `index`.
   void TruncateFrom(Index index);
-  // Forgets the prefix up to `index`, which a durable snapshot covers.
+  // Forgets the prefix up to `index`, which is on the disk or in a durable snapshot.
   void CompactTo(Index index);
   // A snapshot replaces the whole log. The reset itself is saved, so all of it counts as durable.
   void Reset(Index index, Term term);

@@ -30,7 +30,7 @@ void Core::OnAppend(NodeId from, const Append& m) {
 }
 
 void Core::AppendEntries(const Append& m) {
-  // A snapshot here covers committed entries, which are equal everywhere: start behind it.
+  // The entries before this log are committed, and so equal everywhere: start behind them.
   Index prev = m.prev_index;
   Term prev_term = m.prev_term;
   uint32_t prev_mark = m.prev_mark;
@@ -299,9 +299,7 @@ void Core::SendAppends(Leader& leader, Peer& peer, Output& out) {
     if (!probe && progress.next() > limit) return;
     const Index prev = progress.next() - 1;
     if (prev < log_.base_index()) {
-      KV_CHECK(snapshot_.index >= log_.base_index());
-      const bool away = now_ - progress.last_heard() > timeout_us_;  // it may be dead for good
-      if (away || snapshot_.index > limit) {
+      if (IsAway(progress) || snapshot_.index > limit || snapshot_.index < log_.base_index()) {
         progress.BecomeProbe();
         progress.Sent(prev, 0, now_);  // look again when a probe would be due
         return;

@@ -2,6 +2,7 @@
 #include "replica/log_cut.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace kvorum::replica {
 
@@ -15,10 +16,6 @@ constexpr size_t kEntryOverheadBytes = 64;
 // With less than this, snapshots would follow each other and free next to nothing.
 constexpr size_t kLeastLogBytes = size_t{16} << 20;
 
-size_t LogCost(const raft::Log& log) {
-  return log.bytes() + kEntryOverheadBytes * (log.last_index() - log.base_index());
-}
-
 }  // namespace
 
 LogCut::LogCut(const Context& member, disk::SnapshotStore& snapshots, DiskRoom& disk_room)
@@ -26,8 +23,47 @@ LogCut::LogCut(const Context& member, disk::SnapshotStore& snapshots, DiskRoom& 
       disk_room_(disk_room),
       taker_(member.machine, snapshots, member.seams.background,
              [this](const raft::SnapshotMeta& meta) { OnSnapshotWritten(meta); }),
+      stored_base_(member.core.log().base_index()),
       snapshot_tried_at_(member.now.boot_us),
       applied_at_(member.now.boot_us) {}
+
+StoredLog LogCut::stored() const {
+  const raft::Log& log = member_.core.log();
+  return {stored_base_, log.last_index() - stored_base_, forgotten_bytes_ + log.bytes()};
+}
+
+size_t LogCut::LogCost() const {
+  const StoredLog log = stored();
+  return log.bytes + kEntryOverheadBytes * log.entries;
+}
+
+void LogCut::ForgetOldEntries() {
+  const raft::Log& log = member_.core.log();
+  size_t cost = log.bytes() + kEntryOverheadBytes * (log.last_index() - log.base_index());
+  const size_t kept = std::max(member_.options.keep_log_bytes, member_.options.least_log_in_memory);
+  if (cost <= kept) return;
+  const Index most = member_.core.Forgettable();
+  Index up_to = log.base_index();
+  for (; up_to < most; ++up_to) {
+    const size_t bytes = log.At(up_to + 1).payload.size();
+    cost -= bytes + kEntryOverheadBytes;
+    if (cost < kept) break;
+    forgotten_bytes_ += bytes;
+  }
+  if (up_to > log.base_index()) member_.core.Forget(up_to);
+}
+
+bool LogCut::CancelSnapshot() {
+  const bool serializes = taker_.running() && member_.machine.snapshot_running();
+  if (serializes) taker_.Abort();
+  return std::exchange(snapshot_requested_, false) || serializes;
+}
+
+void LogCut::RestoreBegins() {
+  taker_.Abort();
+  stored_base_ = member_.core.log().base_index();
+  forgotten_bytes_ = 0;
+}
 
 void LogCut::Restored() {
   work_saved_us_ = static_cast<Micros>(member_.stats.apply_us.SumUs());
@@ -48,13 +84,14 @@ void LogCut::MaybeTakeSnapshot() {
   const std::optional<Micros> quiet = QuietCutAt();
   const bool worth_it =
       LogIsLarge() || WorkIsLarge() || DiskNeedsACut() || (quiet && *quiet <= member_.now.boot_us);
-  const bool due = (worth_it || SnapshotSuspect()) && !rests;
+  const bool due = (worth_it || SnapshotSuspect() || member_.core.NeedsNewerSnapshot()) && !rests;
   if (!snapshot_requested_ && !due) return;
   snapshot_requested_ = false;
   snapshot_tried_at_ = member_.now.boot_us;
   work_begun_us_ = static_cast<Micros>(member_.stats.apply_us.SumUs());
   disk_room_.SnapshotBegins();
   const Index index = member_.machine.applied();
+  covered_bytes_ = stored().bytes - member_.core.log().BytesAfter(index);
   taker_.Begin({index, member_.core.log().TermAt(index), member_.core.ConfigurationAt(index)});
 }
 
@@ -90,16 +127,15 @@ size_t LogCut::MostLogBytes() const {
   return std::min(wanted, std::max(2 * memory_for_log_, kLeastLogBytes));
 }
 
-bool LogCut::LogIsAtLimit() const { return LogCost(member_.core.log()) >= MostLogBytes(); }
+bool LogCut::LogIsAtLimit() const { return LogCost() >= MostLogBytes(); }
 
 bool LogCut::LogIsLarge() const {
-  const raft::Log& log = member_.core.log();
-  const size_t cost = LogCost(log);
+  const size_t cost = LogCost();
   if (LogIsAtLimit() || (cost >= MostLogBytes() / 4 * 3 && !SomebodyCatchesUp())) return true;
   const size_t limit =
       std::max(member_.options.snapshot_log_bytes,
                member_.machine.MemoryBytes() / 100 * member_.options.snapshot_log_percent);
-  const uint64_t entries = log.last_index() - log.base_index();
+  const uint64_t entries = stored().entries;
   const auto is_beyond = [&](size_t times) {
     return cost >= times * limit || entries >= times * member_.options.snapshot_log_entries;
   };
@@ -118,14 +154,14 @@ bool LogCut::WorkIsLarge() const {
 // before the next one.
 bool LogCut::DiskNeedsACut() const {
   if (!disk_room_.is_short()) return false;
-  if (LogCost(member_.core.log()) >= 2 * member_.options.keep_log_bytes) return true;
+  if (LogCost() >= 2 * member_.options.keep_log_bytes) return true;
   return disk_room_.full() && member_.now.boot_us - snapshot_tried_at_ >= kFullDiskRetryUs;
 }
 
 std::optional<Micros> LogCut::QuietCutAt() const {
   const bool may = !taker_.running() && member_.machine.applied() > member_.core.snapshot().index;
   const size_t worth = member_.options.keep_log_bytes + member_.options.snapshot_log_bytes / 4;
-  if (!may || LogCost(member_.core.log()) < worth) return std::nullopt;
+  if (!may || LogCost() < worth) return std::nullopt;
   return applied_at_ + kQuietUs;
 }
 
@@ -146,7 +182,11 @@ void LogCut::OnSnapshotWritten(const raft::SnapshotMeta& meta) {
   }
   member_.core.SnapshotSaved(meta, keep_from);
   member_.Tell("snapshot-written", {{"index", meta.index.value()}});
-  member_.seams.disk.Compact({log.base_index(), log.base_term(), meta.configuration});
+  // Entries that were written and forgotten while the snapshot ran must stay on the disk.
+  const bool gap = log.base_index() > meta.index;
+  forgotten_bytes_ = gap ? forgotten_bytes_ - covered_bytes_ : 0;
+  stored_base_ = gap ? meta.index : log.base_index();
+  member_.seams.disk.Compact({stored_base_, gap ? meta.term : log.base_term(), meta.configuration});
 }
 
 }  // namespace kvorum::replica

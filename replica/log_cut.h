@@ -6,7 +6,10 @@
 //   - the log is large, or its commands have taken long
 //   - room on the disk is short
 //   - nobody has written for a while, and the log is not small
-//   - followers cannot read the newest snapshot
+//   - followers cannot read the newest snapshot, or need a newer one
+//
+// Between snapshots, old entries stay only on the disk (docs/decisions/0002). Limits count the log
+// on the disk, because a restart loads all of it.
 #pragma once
 
 #include <optional>
@@ -19,6 +22,13 @@
 
 namespace kvorum::replica {
 
+// The log on the disk.
+struct StoredLog {
+  Index base;  // it begins behind this index
+  uint64_t entries = 0;
+  size_t bytes = 0;
+};
+
 class LogCut {
  public:
   LogCut(const Context& member, disk::SnapshotStore& snapshots, DiskRoom& disk_room);
@@ -26,6 +36,8 @@ class LogCut {
   LogCut& operator=(const LogCut&) = delete;
 
   void RequestSnapshot() { snapshot_requested_ = true; }
+  // False: none is requested, and none runs that can still be stopped.
+  bool CancelSnapshot();
   // The memory that is left for the log. A snapshot is due at three quarters of it, or at all of it
   // while a follower catches up.
   void SetMemoryForLog(size_t bytes) { memory_for_log_ = bytes; }
@@ -34,10 +46,11 @@ class LogCut {
   void Suspect(Index index) { suspect_ = index; }
   void EntriesApplied() { applied_at_ = member_.now.boot_us; }
   // The leader's snapshot begins to replace the state; it has replaced the state.
-  void RestoreBegins() { taker_.Abort(); }
+  void RestoreBegins();
   void Restored();
 
-  // Once a turn, unless a snapshot is being loaded.
+  // Both once a turn, unless a snapshot is being loaded.
+  void ForgetOldEntries();
   void MaybeTakeSnapshot();
   // Once a turn. `applied_us`: how long the entries of this turn took.
   void ContinueSnapshot(Micros applied_us);
@@ -54,6 +67,7 @@ class LogCut {
   [[nodiscard]] Micros SnapshotTakes() const {
     return static_cast<Micros>(member_.machine.MemoryBytes() / kSnapshotBytesPerUs);
   }
+  [[nodiscard]] StoredLog stored() const;
   [[nodiscard]] const SnapshotTaker& taker() const { return taker_; }
 
  private:
@@ -61,6 +75,7 @@ class LogCut {
   [[nodiscard]] bool SnapshotSuspect() const {
     return suspect_ != Index() && suspect_ == member_.core.snapshot().index;
   }
+  [[nodiscard]] size_t LogCost() const;
   [[nodiscard]] bool SomebodyCatchesUp() const;
   [[nodiscard]] bool LogIsLarge() const;
   [[nodiscard]] size_t MostLogBytes() const;
@@ -73,6 +88,9 @@ class LogCut {
   Context member_;
   DiskRoom& disk_room_;
   SnapshotTaker taker_;
+  Index stored_base_;
+  size_t forgotten_bytes_ = 0;  // of the entries that only the disk has
+  size_t covered_bytes_ = 0;    // of the stored entries that the running snapshot contains
   size_t memory_for_log_ = SIZE_MAX;
   Micros work_saved_us_ = 0;  // how long all entries took that the newest snapshot contains
   Micros work_begun_us_ = 0;  // the same for the snapshot that was begun last

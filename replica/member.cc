@@ -67,6 +67,7 @@ void Member::BeginTurn(Now now) {
 }
 
 void Member::EndTurn() {
+  if (!restoring()) cut_.ForgetOldEntries();
   MaybeRaiseFeature();
   divider_.DecideIfDue();
   if (proposals_.empty()) time_.ProposePulse(cut_.NeedsEntry());

@@ -108,6 +108,8 @@ class Member {
   }
   // Takes a snapshot as soon as possible; no effect while one is running.
   void RequestSnapshot() { cut_.RequestSnapshot(); }
+  bool CancelSnapshot() { return cut_.CancelSnapshot(); }
+  [[nodiscard]] StoredLog stored_log() const { return cut_.stored(); }
   // How long the entries behind the newest snapshot have taken here. A restart executes them again.
   [[nodiscard]] Micros WorkToRepeat() const { return cut_.WorkToRepeat(); }
   // An estimate of how long a snapshot will take.

@@ -23,6 +23,8 @@ struct Options {
   uint64_t snapshot_log_entries = 1'000'000;
   uint64_t snapshot_rate = 0;           // to followers, bytes a second; 0: no limit
   size_t keep_log_bytes = 16ULL << 20;  // kept behind a snapshot for slow followers
+  // The memory keeps so much even with a lower keep_log_bytes, for the next leader's followers.
+  size_t least_log_in_memory = 16ULL << 20;
   Micros indoubt_timeout_us = 5'000'000;
   Micros division_timeout_us = 2'000'000;  // so long a leader waits for founders
   // The highest feature level that this member may be raised to. 1: it proposes no raise.

@@ -444,7 +444,7 @@ void Exporter::Publish() {
   uncommitted_bytes_.Set(signed_value(core.uncommitted_bytes()));
   election_timeout_us_.Set(core.election_timeout_us());
   clock_offset_ms_.Set(member.wall_ahead_ms());
-  log_bytes_.Set(signed_value(core.log().bytes()));
+  log_bytes_.Set(signed_value(member.stored_log().bytes));
   const Micros finished = member.taker().stats().finished_at.Get();
   snapshot_age_us_.Set(finished == 0 ? 0 : node_.now().boot_us - finished);
   const store::Machine& machine = node_.machine();

@@ -172,7 +172,7 @@ void StatusPage::Publish(const Diagnosis& diagnosis) {
       .Number("maxclients", node_.config().maxclients)
       .Number("keys", keys)
       .Number("data_bytes", machine.MemoryBytes())
-      .Number("log_bytes", core.log().bytes())
+      .Number("log_bytes", node_.member().stored_log().bytes)
       .Number("first_bucket_us", Histogram::BoundUs(0))
       .Json("commit_times", Durations().Add(node_.member().stats().commit_us).Json())
       .Json("sync_times", Durations().Add(sync_us_).Json())

@@ -191,7 +191,7 @@ void Persistence(const Scene& scene, Lines& lines) {
   lines.Add("aof_rewrite_scheduled", 0);
   lines.Add("aof_last_bgrewrite_status", taker.last_failed() ? "err" : "ok");
   lines.Add("aof_last_write_status", scene.node.room().disk_full() ? "err" : "ok");
-  lines.Add("aof_current_size", scene.core().log().bytes());
+  lines.Add("aof_current_size", scene.node.member().stored_log().bytes);
   if (scene.node.machine().holds_expiry()) lines.Add("expiry_held", 1);
   if (scene.node.archive() == nullptr) return;
   const EntryArchive::Facts& archive = scene.node.archive()->facts();

@@ -118,9 +118,9 @@ void Info(LocalCall& call) {
   fields.Add("snapshot_index", core.snapshot().index);
   fields.AddBool("snapshot_running", member.taker().running());
   fields.AddBool("restoring", member.restoring());
-  fields.Add("log_first_index", core.log().base_index() + 1);
-  fields.Add("log_entries", core.log().last_index() - core.log().base_index());
-  fields.Add("log_bytes", core.log().bytes());
+  fields.Add("log_first_index", member.stored_log().base + 1);
+  fields.Add("log_entries", member.stored_log().entries);
+  fields.Add("log_bytes", member.stored_log().bytes);
   fields.Add("uncommitted_bytes", core.uncommitted_bytes());
   fields.Add("proposals_pending", member.proposals_pending());
   fields.Add("proposals_committed", member.stats().proposals_committed.Get());

@@ -163,6 +163,7 @@ struct Config {
   uint32_t snapshot_log_entries = 1'000'000;
   uint64_t snapshot_rate = 64ULL << 20;  // bytes a second to followers; 0: no limit
   uint64_t keep_log_bytes = 16ULL << 20;
+  uint64_t least_log_in_memory = 16ULL << 20;  // no directive; the simulator lowers it
   uint64_t min_free_disk_bytes = 64ULL << 20;
   std::vector<SavePoint> save;
 

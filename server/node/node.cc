@@ -70,6 +70,7 @@ replica::Options MemberOptions(const Config& config, uint64_t start, uint64_t se
   options.snapshot_log_entries = config.snapshot_log_entries;
   options.snapshot_rate = config.snapshot_rate;
   options.keep_log_bytes = config.keep_log_bytes;
+  options.least_log_in_memory = config.least_log_in_memory;
   options.indoubt_timeout_us = Micros{config.indoubt_timeout_ms} * 1000;
   options.division_timeout_us = Micros{config.division_timeout_ms} * 1000;
   return options;

@@ -126,10 +126,11 @@ struct Plan {
   uint64_t segment_bytes = 32 << 10;
   uint64_t snapshot_log_bytes = 16 << 10;
   uint64_t keep_log_bytes = 4 << 10;
-  uint64_t snapshot_rate = 0;   // to followers, bytes a second; 0: no limit
-  bool wishes = false;          // nodes have different priorities
-  uint32_t drift_percent = 50;  // the drift bound in the nodes' configuration
-  bool equal_timeouts = false;  // every node draws the same random numbers
+  bool forgets_entries = false;  // the memory keeps only keep_log_bytes
+  uint64_t snapshot_rate = 0;    // to followers, bytes a second; 0: no limit
+  bool wishes = false;           // nodes have different priorities
+  uint32_t drift_percent = 50;   // the drift bound in the nodes' configuration
+  bool equal_timeouts = false;   // every node draws the same random numbers
   int skew_percent = 10;  // how much clocks differ from true time, either way; within the bound
 
   Micros chaos_us = 6'000'000;    // the time with faults

@@ -69,6 +69,7 @@ SimNode::SimNode(World& world, NodeId id, uint64_t seed)
   // In these runs the log is small even beside an empty keyspace.
   config_.snapshot_log_percentage = 0;
   config_.keep_log_bytes = plan.keep_log_bytes;
+  if (plan.forgets_entries) config_.least_log_in_memory = 0;
   config_.snapshot_rate = plan.snapshot_rate;
   if (plan.wishes) config_.leader_priority = 50 + 20 * static_cast<uint32_t>(id.value() % 5);
   config_.wal_segment_bytes = plan.segment_bytes;
