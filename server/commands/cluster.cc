@@ -194,12 +194,6 @@ void MyShardId(LocalCall& call) {
 
 void KeySlot(LocalCall& call) { call.reply.Integer(store::SlotOf(call.argv[2])); }
 
-// A follower drops its keys before it loads a snapshot. False: the error was written.
-bool HasItsKeys(LocalCall& call) {
-  if (call.node.member().restoring()) call.reply.Error("LOADING this node is loading a snapshot");
-  return !call.node.member().restoring();
-}
-
 void CountKeysInSlot(LocalCall& call) {
   const std::optional<int64_t> slot = IntegerArgument(call, 2);
   if (!slot) return;
@@ -319,6 +313,15 @@ constexpr CommandRow kSubcommands[] = {
      .syntax = "slot count",
      .tips = "nondeterministic_output",
      .local = GetKeysInSlot},
+    {.name = "cluster|slot-stats",
+     .arity = -4,
+     .flags = store::kFlagLoading | store::kFlagStale,
+     .docs = {"Shows this node's key count and load for a range of slots, or for the top slots.",
+              "8.0.0", "cluster", "O(N log N), for N slots."},
+     .syntax = "<SLOTSRANGE start-slot:integer end-slot:integer | ORDERBY metric [LIMIT limit] "
+               "[ASC | DESC]>",
+     .tips = "nondeterministic_output request_policy:all_shards",
+     .local = ClusterSlotStats},
     {.name = "cluster|failover",
      .arity = -2,
      .flags = store::kFlagAdmin | store::kFlagNoScript | store::kFlagStale,

@@ -44,7 +44,7 @@ void Spread(Node& node) {
   node.member().SetPriority(static_cast<uint8_t>(config.leader_priority));
   node.member().SetSnapshotRate(config.snapshot_rate);
   node.member().SetIndoubtTimeout(Micros{config.indoubt_timeout_ms} * 1000);
-  node.stats().slow_log().Trim(config.slowlog_max_len);
+  node.stats().profiler().FollowConfig();
   node.host().SetLogLevel(config.loglevel);
   if (!node.access().IsOpen()) return;
   // Without a password all clients count as authenticated: they could not send one.

@@ -403,6 +403,10 @@ void Errorstats(const Scene& scene, Lines& lines) {
   }
 }
 
+void Hotkeys(const Scene& scene, Lines& lines) {
+  lines.Add("hotkeys-tracking-active", scene.node.stats().profiler().tracks_hot_keys() ? 1 : 0);
+}
+
 void Cluster(const Scene& scene, Lines& lines) {
   lines.Add("cluster_enabled", scene.cluster() ? 1 : 0);
 }
@@ -477,6 +481,7 @@ constexpr Section kSections[] = {
     {"commandstats", "Commandstats", false, EachCommand<AddCommandStats>},
     {"errorstats", "Errorstats", true, Errorstats},
     {"latencystats", "Latencystats", false, EachCommand<AddLatencyStats>},
+    {"hotkeys", "Hotkeys", false, Hotkeys},
     {"cluster", "Cluster", true, Cluster},
     {"keyspace", "Keyspace", true, Keyspace},
     {"kvorum", "Kvorum", true, Kvorum}};

@@ -99,6 +99,7 @@ inline bool IsPlainName(std::string_view text) {
   return std::all_of(text.begin(), text.end(), [](char c) { return c >= '!' && c <= '~'; });
 }
 
+inline constexpr std::string_view kErrSlotRange = "ERR Invalid or out of range slot";
 inline constexpr std::string_view kErrClientName =
     "ERR Client names cannot contain spaces, newlines or special characters.";
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// SLOWLOG and LATENCY: commands that took this node's thread long (server/node/session/slow_log.h),
-// and histograms of the time that clients waited.
+// SLOWLOG, COMMANDLOG and LATENCY: slow and large commands (server/node/session/profiler.h), and
+// histograms of the time that clients waited.
 #include <vector>
 
 #include "server/commands/families.h"
@@ -11,20 +11,36 @@
 namespace kvorum::server {
 namespace {
 
-// ---- SLOWLOG ------------------------------------------------------------------------------------
+// ---- SLOWLOG and COMMANDLOG ---------------------------------------------------------------------
 
-void SlowGet(LocalCall& call) {
+// The log that SLOWLOG means, or that the last word of COMMANDLOG names. nullptr: the error was
+// written.
+template <bool kNamed>
+SlowLog* LogOf(LocalCall& call) {
+  constexpr std::string_view kNames[] = {"slow", "large-request", "large-reply"};
+  for (size_t kind = 0; kind < std::size(kNames); ++kind) {
+    if (!kNamed || resp::EqualsIgnoreCase(call.argv.back(), kNames[kind]))
+      return &call.node.stats().profiler().log(static_cast<Profiler::LogKind>(kind));
+  }
+  call.reply.Error("ERR type should be one of the following: slow, large-request, large-reply");
+  return nullptr;
+}
+
+template <bool kNamed>
+void LogGet(LocalCall& call) {
   constexpr int64_t kByDefault = 10;
-  if (call.argv.size() > 3) return store::ReplyWrongArity(call.row, call.reply);
+  if (!kNamed && call.argv.size() > 3) return store::ReplyWrongArity(call.row, call.reply);
   int64_t most = kByDefault;
-  if (call.argv.size() == 3) {
+  if (call.argv.size() >= 3) {
     constexpr std::string_view kError = "ERR count should be greater than or equal to -1";
     const std::optional<int64_t> asked = IntegerArgument(call, 2, kError);
     if (!asked) return;
     if (*asked < -1) return call.reply.Error(kError);
     most = *asked;
   }
-  const std::deque<SlowLog::Entry>& entries = call.node.stats().slow_log().entries();
+  const SlowLog* const log = LogOf<kNamed>(call);
+  if (log == nullptr) return;
+  const std::deque<SlowLog::Entry>& entries = log->entries();
   const size_t count =
       most == -1 ? entries.size() : std::min(entries.size(), static_cast<size_t>(most));
   call.reply.Array(count);
@@ -33,7 +49,7 @@ void SlowGet(LocalCall& call) {
     call.reply.Array(6);
     call.reply.Integer(static_cast<int64_t>(entry.id));
     call.reply.Integer(entry.at_s);
-    call.reply.Integer(entry.took);
+    call.reply.Integer(entry.amount);
     call.reply.Array(entry.argv.size());
     for (const std::string& word : entry.argv) call.reply.Bulk(word);
     call.reply.Bulk(entry.client);
@@ -41,19 +57,24 @@ void SlowGet(LocalCall& call) {
   }
 }
 
-void SlowLen(LocalCall& call) {
-  call.reply.Integer(static_cast<int64_t>(call.node.stats().slow_log().entries().size()));
+template <bool kNamed>
+void LogLen(LocalCall& call) {
+  if (const SlowLog* const log = LogOf<kNamed>(call))
+    call.reply.Integer(static_cast<int64_t>(log->entries().size()));
 }
 
-void SlowReset(LocalCall& call) {
-  call.node.stats().slow_log().Clear();
+template <bool kNamed>
+void LogReset(LocalCall& call) {
+  SlowLog* const log = LogOf<kNamed>(call);
+  if (log == nullptr) return;
+  log->Clear();
   call.reply.Ok();
 }
 
 // ---- LATENCY ------------------------------------------------------------------------------------
 
 void Latest(LocalCall& call) {
-  const auto& series = call.node.stats().latency().series();
+  const auto& series = call.node.stats().profiler().latency().series();
   call.reply.Array(series.size());
   for (const auto& [event, one] : series) {
     call.reply.Array(4);
@@ -65,7 +86,7 @@ void Latest(LocalCall& call) {
 }
 
 void History(LocalCall& call) {
-  const auto& series = call.node.stats().latency().series();
+  const auto& series = call.node.stats().profiler().latency().series();
   const auto found = series.find(call.argv[2]);
   if (found == series.end()) return call.reply.Array(0);
   call.reply.Array(found->second.samples.size());
@@ -77,7 +98,7 @@ void History(LocalCall& call) {
 }
 
 void ResetLatency(LocalCall& call) {
-  LatencyMonitor& latency = call.node.stats().latency();
+  LatencyMonitor& latency = call.node.stats().profiler().latency();
   std::vector<std::string> events(call.argv.begin() + 2, call.argv.end());
   if (events.empty()) {
     for (const auto& [event, one] : latency.series()) events.push_back(event);
@@ -109,7 +130,7 @@ std::string Columns(const LatencyMonitor::Series& series, int64_t now_s) {
 }
 
 void Graph(LocalCall& call) {
-  const auto& all = call.node.stats().latency().series();
+  const auto& all = call.node.stats().profiler().latency().series();
   const auto found = all.find(call.argv[2]);
   if (found == all.end()) {
     return call.reply.Error("ERR No samples available for event '" + std::string(call.argv[2]) +
@@ -127,7 +148,7 @@ void Graph(LocalCall& call) {
 }
 
 void Doctor(LocalCall& call) {
-  const auto& all = call.node.stats().latency().series();
+  const auto& all = call.node.stats().profiler().latency().series();
   if (call.node.config().latency_threshold_ms == 0 && all.empty()) {
     return call.reply.Verbatim(
         "txt",
@@ -204,19 +225,19 @@ constexpr CommandRow kSlowlogRows[] = {
               "server", "O(N), for N entries."},
      .syntax = "[count]",
      .tips = "request_policy:all_nodes nondeterministic_output",
-     .local = SlowGet},
+     .local = LogGet<false>},
     {.name = "slowlog|len",
      .arity = 2,
      .flags = store::kFlagAdmin | store::kFlagLoading | store::kFlagStale,
      .docs = {"Counts the entries of this node's slow log.", "2.2.12", "server", "O(1)"},
      .tips = "request_policy:all_nodes response_policy:agg_sum nondeterministic_output",
-     .local = SlowLen},
+     .local = LogLen<false>},
     {.name = "slowlog|reset",
      .arity = 2,
      .flags = store::kFlagAdmin | store::kFlagLoading | store::kFlagStale,
      .docs = {"Empties this node's slow log.", "2.2.12", "server", "O(N), for N entries."},
      .tips = "request_policy:all_nodes response_policy:all_succeeded",
-     .local = SlowReset},
+     .local = LogReset<false>},
     {.name = "slowlog|help",
      .arity = 2,
      .flags = store::kFlagLoading | store::kFlagStale,
@@ -224,6 +245,37 @@ constexpr CommandRow kSlowlogRows[] = {
      .local = LocalHelp},
 };
 static_assert(store::ValidRows(kSlowlogRows));
+
+constexpr CommandRow kCommandlogRows[] = {
+    {.name = "commandlog|get",
+     .arity = 4,
+     .flags = store::kFlagAdmin | store::kFlagLoading | store::kFlagStale,
+     .docs = {"Shows this node's latest slow commands, large requests or large replies.", "8.1.0",
+              "server", "O(N), for N entries."},
+     .syntax = "count <SLOW | LARGE-REQUEST | LARGE-REPLY>",
+     .tips = "request_policy:all_nodes nondeterministic_output",
+     .local = LogGet<true>},
+    {.name = "commandlog|len",
+     .arity = 3,
+     .flags = store::kFlagAdmin | store::kFlagLoading | store::kFlagStale,
+     .docs = {"Counts the entries of one of these logs.", "8.1.0", "server", "O(1)"},
+     .syntax = "<SLOW | LARGE-REQUEST | LARGE-REPLY>",
+     .tips = "request_policy:all_nodes response_policy:agg_sum nondeterministic_output",
+     .local = LogLen<true>},
+    {.name = "commandlog|reset",
+     .arity = 3,
+     .flags = store::kFlagAdmin | store::kFlagLoading | store::kFlagStale,
+     .docs = {"Empties one of these logs.", "8.1.0", "server", "O(N), for N entries."},
+     .syntax = "<SLOW | LARGE-REQUEST | LARGE-REPLY>",
+     .tips = "request_policy:all_nodes response_policy:all_succeeded",
+     .local = LogReset<true>},
+    {.name = "commandlog|help",
+     .arity = 2,
+     .flags = store::kFlagLoading | store::kFlagStale,
+     .docs = {"Lists the subcommands.", "8.1.0", "server", "O(1)"},
+     .local = LocalHelp},
+};
+static_assert(store::ValidRows(kCommandlogRows));
 
 constexpr CommandRow kLatencyRows[] = {
     {.name = "latency|latest",
@@ -286,6 +338,12 @@ constexpr CommandRow kRows[] = {
               "server", "That of the subcommand."},
      .subcommand_rows = kSlowlogRows,
      .subcommand_count = std::size(kSlowlogRows)},
+    {.name = "commandlog",
+     .arity = -2,
+     .docs = {"Inspects slow commands, and those with a large request or reply.", "8.1.0", "server",
+              "That of the subcommand."},
+     .subcommand_rows = kCommandlogRows,
+     .subcommand_count = std::size(kCommandlogRows)},
     {.name = "latency",
      .arity = -2,
      .docs = {"Inspects latency spikes and histograms.", "2.8.13", "server",

@@ -29,5 +29,12 @@ void RaftDigest(store::LocalCall& call);
 void RaftEvents(store::LocalCall& call);
 void RaftTransfer(store::LocalCall& call);
 void ClusterFailover(store::LocalCall& call);
+void ClusterSlotStats(store::LocalCall& call);
+
+// A follower drops its keys before it loads a snapshot. False: the error was written.
+inline bool HasItsKeys(LocalCall& call) {
+  if (call.node.member().restoring()) call.reply.Error("LOADING this node is loading a snapshot");
+  return !call.node.member().restoring();
+}
 
 }  // namespace kvorum::server

@@ -176,6 +176,11 @@ struct Config {
   // what operators look at
   int64_t slowlog_slower_than_us = 10'000;  // -1: no log
   uint64_t slowlog_max_len = 128;
+  int64_t large_request_bytes = 1 << 20;  // -1: no log
+  uint64_t large_request_max_len = 128;
+  int64_t large_reply_bytes = 1 << 20;  // -1: no log
+  uint64_t large_reply_max_len = 128;
+  bool slot_stats = false;
   uint64_t latency_threshold_ms = 0;  // 0: latencies are not watched
 
   // logging

@@ -163,11 +163,15 @@ std::string GetSave(const Config& config) {
   return text;
 }
 
-std::string SetSlowerThan(Config& config, Words words) {
-  const std::optional<int64_t> value = resp::ParseInteger(words[0]);
+// -1 turns a log of commands off.
+template <auto Field, bool kBytes>
+std::string SetThreshold(Config& config, Words words) {
+  const std::optional<int64_t> value = kBytes && !words[0].starts_with('-')
+                                           ? resp::ParseMemory(words[0])
+                                           : resp::ParseInteger(words[0]);
   if (!value) return "argument couldn't be parsed into an integer";
   if (*value < -1) return store::NotBetween("-1", std::to_string(kMaxBytes));
-  config.slowlog_slower_than_us = *value;
+  config.*Field = *value;
   return {};
 }
 
@@ -541,7 +545,7 @@ constexpr Directive kDiagnostics[] = {
     Text<&C::logfile>("logfile", "File for the server log. Empty: standard output."),
     {.name = "slowlog-log-slower-than",
      .doc = "Microseconds above which SLOWLOG records a command. -1: off.",
-     .set = SetSlowerThan,
+     .set = SetThreshold<&C::slowlog_slower_than_us, false>,
      .get = GetNumber<&C::slowlog_slower_than_us>,
      .runtime = true,
      .old_name = "commandlog-execution-slower-than"},
@@ -551,6 +555,26 @@ constexpr Directive kDiagnostics[] = {
      .get = GetNumber<&C::slowlog_max_len>,
      .runtime = true,
      .old_name = "commandlog-slow-execution-max-len"},
+    {.name = "commandlog-request-larger-than",
+     .doc = "Size in bytes of a request from which COMMANDLOG records its command. -1: off.",
+     .set = SetThreshold<&C::large_request_bytes, true>,
+     .get = GetNumber<&C::large_request_bytes>,
+     .runtime = true},
+    Bytes<&C::large_request_max_len, 0, INT64_MAX>(
+        "commandlog-large-request-max-len",
+        "Maximum number of entries in COMMANDLOG's large-request log.", kRuntime),
+    {.name = "commandlog-reply-larger-than",
+     .doc = "Size in bytes of a reply from which COMMANDLOG records its command. -1: off.",
+     .set = SetThreshold<&C::large_reply_bytes, true>,
+     .get = GetNumber<&C::large_reply_bytes>,
+     .runtime = true},
+    Bytes<&C::large_reply_max_len, 0, INT64_MAX>(
+        "commandlog-large-reply-max-len",
+        "Maximum number of entries in COMMANDLOG's large-reply log.", kRuntime),
+    YesNo<&C::slot_stats>("cluster-slot-stats-enabled",
+                          "Whether CLUSTER SLOT-STATS counts CPU time and network bytes. Every "
+                          "command is timed then.",
+                          kRuntime),
     Number<&C::latency_threshold_ms, 0, kMaxMillis>(
         "latency-monitor-threshold",
         "Minimum duration, in milliseconds, of an event that LATENCY records. 0: off.", kRuntime),

@@ -16,7 +16,8 @@ kvorum_library(node
     cluster/consistency_watch.cc cluster/feature_teller.cc cluster/group_map.cc
     cluster/group_settings.cc cluster/group_teller.cc cluster/leader_watch.cc
     cluster/liveness.cc cluster/neighbours.cc
-    session/client_memory.cc session/login.cc session/request_queue.cc
+    session/client_memory.cc session/hot_keys.cc session/login.cc session/profiler.cc
+    session/request_queue.cc
     session/session.cc session/sessions.cc session/slow_log.cc
     session/statistics.cc
     context/event_log.cc

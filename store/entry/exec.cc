@@ -145,6 +145,19 @@ const CommandRow* AdminStepRow(Argv argv) {
   return nullptr;
 }
 
+void ForEachCommandIn(const CommandRow& row, Argv argv,
+                      absl::FunctionRef<void(const CommandRow&, Argv)> visit) {
+  if (&row != &ExecRow()) return visit(row, argv);
+  std::vector<std::string_view> step;
+  for (const std::string_view bytes : argv.subspan(kExecWatchesAt + 1)) {
+    uint8_t database = 0;
+    if (!DecodeStep(bytes, database, step)) continue;
+    const CommandRow* inner = StoreIndex().FindFor(step);
+    if (inner == nullptr) inner = AdminStepRow(step);
+    if (inner != nullptr && CheckArity(*inner, step.size())) visit(*inner, step);
+  }
+}
+
 bool MayChangeUsers(const CommandRow& row, Argv argv) {
   return AnyOf(row, argv, [](const CommandRow& one) { return one.Has(kFlagChangesUsers); });
 }

@@ -23,6 +23,7 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "base/ids.h"
 #include "store/command/command.h"
 
@@ -62,5 +63,9 @@ const CommandRow* AdminStepRow(Argv argv);
 
 // The one row of the family TransactionCommands (store/command/families.h).
 const CommandRow& ExecRow();
+
+// Visits the command, or each valid step of a transaction.
+void ForEachCommandIn(const CommandRow& row, Argv argv,
+                      absl::FunctionRef<void(const CommandRow&, Argv)> visit);
 
 }  // namespace kvorum::store

@@ -2,8 +2,6 @@
 #include "store/entry/slot_use.h"
 
 #include "base/coding.h"
-#include "store/command/families.h"
-#include "store/command/index.h"
 #include "store/command/keys.h"
 #include "store/entry/exec.h"
 #include "store/keyspace/slot.h"
@@ -29,15 +27,9 @@ void SlotUse::Add(std::string_view key) {
 }
 
 void SlotUse::Add(const CommandRow& row, Argv argv) {
-  if (&row != &ExecRow()) return AddCommand(*this, row, argv);
-  std::vector<std::string_view> step;
-  for (const std::string_view bytes : argv.subspan(kExecWatchesAt + 1)) {
-    uint8_t database = 0;
-    if (!DecodeStep(bytes, database, step)) continue;
-    const CommandRow* inner = StoreIndex().FindFor(step);
-    if (inner == nullptr) inner = AdminStepRow(step);
-    if (inner != nullptr && CheckArity(*inner, step.size())) AddCommand(*this, *inner, step);
-  }
+  ForEachCommandIn(row, argv,
+                   [this](const CommandRow& one, Argv its) { AddCommand(*this, one, its); });
+  if (&row != &ExecRow()) return;
   Reader watches(argv[kExecWatchesAt]);
   watches.Varint();
   while (watches.ok() && watches.remaining() > 0) {

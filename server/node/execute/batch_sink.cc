@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/node/execute/batch_sink.h"
 
+#include <algorithm>
+
 #include "base/check.h"
 #include "store/entry/as_user.h"
 
@@ -31,7 +33,8 @@ void BatchSink::End(uint32_t command) {
   const Waiter& waiter = batch_->waiters[next_++];
   Session& session = *waiter.session;
   const Micros now = around_.stopwatch().Read();
-  if (stats_.IsSlow(now - last_end_)) NoteSlow(command, now - last_end_);
+  const size_t bytes = std::max(batch_->envelope.size(), replies_.written().size());
+  if (stats_.profiler().Wants(now - last_end_, bytes)) Profile(waiter, now - last_end_);
   last_end_ = now;
   session.last_write = index_;
   session.Confirm();
@@ -42,15 +45,12 @@ void BatchSink::End(uint32_t command) {
   replies_.Executed(session, waiter.place, {index_, command + 1}, /*logged=*/true);
 }
 
-// Finds the arguments in the envelope. That is slow, but slow commands are rare.
-void BatchSink::NoteSlow(uint32_t number, Micros took) {
-  const Waiter& waiter = batch_->waiters[number];
-  store::EnvelopeReader reader(batch_->envelope.view());
-  store::EnvelopeCommand command;
-  for (uint32_t i = 0; i <= number; ++i) KV_CHECK(reader.Next(command));
+void BatchSink::Profile(const Waiter& waiter, Micros took) {
+  store::EnvelopeCommand command = around_.machine().executed();
   store::LookThroughAs(command);
   command.args[0] = waiter.row->name.substr(0, waiter.row->name.find('|'));
-  stats_.NoteDuration(*waiter.session, *waiter.row, command.args, took);
+  stats_.profiler().Note(*waiter.session, *waiter.row, command.args, took,
+                         replies_.written().size());
 }
 
 }  // namespace kvorum::server

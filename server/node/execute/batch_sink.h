@@ -32,7 +32,7 @@ class BatchSink final : public store::ReplySink {
   }
 
  private:
-  void NoteSlow(uint32_t number, Micros took);
+  void Profile(const Waiter& waiter, Micros took);
 
   Surroundings& around_;
   Statistics& stats_;

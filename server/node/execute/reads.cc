@@ -76,7 +76,7 @@ bool Reads::Execute(const Moment& moment, Session& session, const Request& reque
   // Nothing behind a write may run if the write itself is dropped.
   if (gone && row.route == store::Route::kWrite) return false;
   if ((access_.MayDeny(session) || gone) && Skip(session, request, row, place)) return true;
-  CommandTimer timer(around_.stopwatch(), budget_, stats_, row, request);
+  CommandTimer timer(around_.stopwatch(), budget_, stats_.profiler(), row, request);
   resp::Reply* const wanted = replies_.BeginReply(session, request, place);
   resp::Reply& reply = wanted == nullptr ? (discarded_ = resp::Reply::Discard()) : *wanted;
   inner_.RunFor(&session);
@@ -92,7 +92,7 @@ bool Reads::Execute(const Moment& moment, Session& session, const Request& reque
   }
   inner_.Count();
   stats_.Of(row).run_us = took;
-  stats_.NoteDuration(session, row, request.argv, took);
+  timer.Report(session, took, replies_.written().size());
   if (!session.readonly) session.Confirm();
   // WAIT then covers the writes that made this one a no-op.
   if (row.route == store::Route::kWrite) {

@@ -19,13 +19,13 @@
 
 namespace kvorum::server {
 
-// The newest slow commands, newest first.
+// The newest slow commands, or those with a large request or reply. Newest first.
 class SlowLog {
  public:
   struct Entry {
     uint64_t id = 0;
-    int64_t at_s = 0;  // since 1970
-    Micros took = 0;
+    int64_t at_s = 0;               // since 1970
+    int64_t amount = 0;             // microseconds or bytes
     std::vector<std::string> argv;  // cut as Redis cuts them
     std::string client;             // its address
     std::string client_name;

@@ -4,8 +4,7 @@
 #include <algorithm>
 
 #include "server/config/limits.h"
-#include "server/node/session/session.h"
-#include "store/command/description.h"
+#include "store/entry/exec.h"
 
 namespace kvorum::server {
 
@@ -51,6 +50,7 @@ void Statistics::Reset() {
            .keyspace_hits = count_.keyspace_hits.Get(),
            .keyspace_misses = count_.keyspace_misses.Get()};
   errors_.clear();
+  profiler_.ResetSlotLoads();
   memory_peak_ = around_.machine().MemoryBytes();
   for (const auto& [row, command] : commands_) base_.by_command[row] = TotalsOf(*command);
 }
@@ -108,6 +108,7 @@ Rates::PerSecond Statistics::PerSecond() const {
 }
 
 void Statistics::Sample() {
+  profiler_.StopHotKeysIfDue();
   const Micros now = around_.now().boot_us;
   if (!rates_.Due(now)) return;
   rates_.Sample(now, Totals());
@@ -169,25 +170,6 @@ void Statistics::CountError(std::string_view code) {
       kind, [](unsigned char c) { return c == ':' || c == '#' || c < ' ' || c == 0x7F; }, '_');
   const bool fits = known != other || errors_.size() < kErrorKinds || errors_.contains(kind);
   ++errors_[fits ? kind : "OTHER"];
-}
-
-void Statistics::NoteSlow(const Session& session, const store::CommandRow& row, store::Argv argv,
-                          Micros took) {
-  const Config& config = around_.config();
-  const int64_t at_s = around_.now().wall_ms / 1000;
-  const auto threshold_ms = static_cast<int64_t>(config.latency_threshold_ms);
-  if (threshold_ms != 0 && took / 1000 >= threshold_ms) {
-    latency_.Add(row.Has(store::kFlagFast) ? "fast-command" : "command", at_s, took / 1000);
-  }
-  const bool logged = config.slowlog_slower_than_us >= 0 && took >= config.slowlog_slower_than_us &&
-                      !row.Has(store::kFlagSkipSlowlog);
-  if (!logged) return;
-  slow_log_.Add({.at_s = at_s,
-                 .took = took,
-                 .argv = SlowLog::Cut(store::WithoutSecrets(row, argv)),
-                 .client = session.peer_address,
-                 .client_name = session.name},
-                config.slowlog_max_len);
 }
 
 }  // namespace kvorum::server

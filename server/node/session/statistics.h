@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Counts clients and commands of a node, for INFO, SLOWLOG, LATENCY and the metrics. A request is
+// Counts clients and commands of a node, for INFO, LATENCY HISTOGRAM and the metrics. A request is
 // counted at its client's node, when it gets its reply, so sums over all nodes are right. Any
 // thread may read counters and histograms. The rest belongs to the node's thread.
 #pragma once
@@ -20,13 +20,11 @@
 #include "server/node/context/peer_message.h"
 #include "server/node/context/surroundings.h"
 #include "server/node/session/open_calls.h"
+#include "server/node/session/profiler.h"
 #include "server/node/session/rates.h"
-#include "server/node/session/slow_log.h"
 #include "store/command/command.h"
 
 namespace kvorum::server {
-
-struct Session;
 
 // The errors that the metrics count separately. Scripts can invent any number of others.
 inline constexpr std::string_view kErrorCodes[] = {
@@ -124,7 +122,7 @@ class Statistics {
 
   // `around` is borrowed.
   Statistics(const Surroundings& around, Micros now)
-      : around_(around), started_at_(now), rates_(now) {}
+      : around_(around), started_at_(now), rates_(now), profiler_(around) {}
   // Call it before anything is counted: the exporter reads the list from its own thread.
   void AddCommand(const store::CommandRow& row);
 
@@ -151,17 +149,6 @@ class Statistics {
   void EndTurn(Micros now);
   // When a client last got OOM or MISCONF. 0: never.
   [[nodiscard]] Micros no_room_at() const { return no_room_at_; }
-  // IsSlow: whether SLOWLOG or LATENCY wants commands that took so long. NoteDuration records one.
-  [[nodiscard]] bool IsSlow(Micros took) const {
-    const Config& config = around_.config();
-    const Micros latency = Micros{1000} * static_cast<Micros>(config.latency_threshold_ms);
-    return (config.slowlog_slower_than_us >= 0 && took >= config.slowlog_slower_than_us) ||
-           (latency != 0 && took >= latency);
-  }
-  void NoteDuration(const Session& session, const store::CommandRow& row, store::Argv argv,
-                    Micros took) {
-    if (IsSlow(took)) NoteSlow(session, row, argv, took);
-  }
   // Once a turn.
   void Sample();
 
@@ -176,8 +163,8 @@ class Statistics {
   [[nodiscard]] Rates::PerSecond PerSecond() const;
   [[nodiscard]] Micros started_at() const { return started_at_; }
   [[nodiscard]] size_t memory_peak() const { return memory_peak_; }
-  [[nodiscard]] SlowLog& slow_log() { return slow_log_; }
-  [[nodiscard]] LatencyMonitor& latency() { return latency_; }
+  [[nodiscard]] Profiler& profiler() { return profiler_; }
+  [[nodiscard]] const Profiler& profiler() const { return profiler_; }
 
  private:
   // The requests of a pipeline arrive together, so they share one of these.
@@ -191,8 +178,6 @@ class Statistics {
   void CountErrorReply(const OpenCall& call, std::string_view error, Position position);
   void CountError(std::string_view code);
   void NoteLatency(CommandStats& stats, Micros since);
-  void NoteSlow(const Session& session, const store::CommandRow& row, store::Argv argv,
-                Micros took);
   [[nodiscard]] Rates::Totals Totals() const {
     return {count_.commands.Get(), count_.bytes_in.Get(), count_.bytes_out.Get()};
   }
@@ -210,8 +195,7 @@ class Statistics {
   std::map<std::string, uint64_t, std::less<>> errors_;
   Rates rates_;
   size_t memory_peak_ = 0;
-  SlowLog slow_log_;
-  LatencyMonitor latency_;
+  Profiler profiler_;
 };
 
 }  // namespace kvorum::server
