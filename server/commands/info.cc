@@ -17,6 +17,7 @@
 #include "server/node/capacity/room.h"
 #include "server/node/cluster/leader_watch.h"
 #include "server/node/cluster/neighbours.h"
+#include "server/node/execute/blocked_clients.h"
 #include "server/node/forward/carrier.h"
 #include "server/node/migration/importer.h"
 #include "server/node/migration/replica_links.h"
@@ -136,6 +137,7 @@ void Clients(const Scene& scene, Lines& lines) {
   lines.Add("client_recent_max_input_buffer", largest_input);
   lines.Add("client_recent_max_output_buffer", largest_output);
   lines.Add("blocked_clients", blocked);
+  lines.Add("total_blocking_keys", scene.node.blocked().keys());
   lines.Add("tracking_clients", scene.node.notifications().tracking().clients());
   lines.Add("parked_clients", scene.node.stats().count().parked.Get());
 }

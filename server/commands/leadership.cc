@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// RAFT TRANSFER and CLUSTER FAILOVER: hand leadership on without losing anything acknowledged
-// (thesis 3.10). Any node accepts them; a follower carries the wish to the leader. Repeating one
-// does no harm: a node that leads already replies OK.
+// RAFT TRANSFER, CLUSTER FAILOVER and SENTINEL FAILOVER: hand leadership on without losing anything
+// acknowledged (thesis 3.10). Any node accepts them; a follower carries the wish to the leader.
+// Repeating one does no harm: a node that leads already replies OK.
 #include "server/commands/subcommands.h"
 
+#include <algorithm>
 #include <string>
 
 #include "server/commands/families.h"
@@ -64,6 +65,17 @@ void RaftTransfer(LocalCall& call) {
     return call.reply.Error("ERR this node does not lead: name the node that shall");
   }
   Carry(call, target);
+}
+
+// A follower names itself, so that a request that is sent again moves the leadership only once.
+void FailOverToAnyNode(LocalCall& call) {
+  const raft::Core& core = call.node.member().core();
+  if (core.IsTransferring()) return call.reply.Error("INPROG Failover already in progress");
+  const auto& voters = core.configuration().voters;
+  const auto other = std::ranges::find_if(voters, [&](NodeId id) { return id != core.leader(); });
+  if (other == voters.end()) return call.reply.Error("NOGOODSLAVE No suitable replica to promote");
+  if (core.IsLeader()) return BeginTransfer(call, NodeId());
+  Carry(call, raft::Configuration::Has(voters, core.id()) ? core.id() : *other);
 }
 
 void ClusterFailover(LocalCall& call) {

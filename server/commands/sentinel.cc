@@ -19,6 +19,7 @@
 
 #include "server/commands/families.h"
 #include "server/commands/local_call.h"
+#include "server/commands/subcommands.h"
 #include "server/config/boot.h"
 #include "server/config/cluster_nodes.h"
 #include "server/node/cluster/leader_watch.h"
@@ -199,6 +200,10 @@ void CheckQuorum(LocalCall& call) {
                    "Not enough available Sentinels to reach the specified quorum for this master");
 }
 
+void SentinelFailover(LocalCall& call) {
+  IsOurs(call, call.argv[2]) ? FailOverToAnyNode(call) : call.reply.Error(kErrName);
+}
+
 void MyId(LocalCall& call) {
   const Config& config = call.node.config();
   call.reply.Bulk(ClusterNodeName(ClusterIdOf(config), config.node_id));
@@ -214,6 +219,19 @@ constexpr CommandRow kSubcommands[] = {
               "O(N), for N nodes."},
      .syntax = "master-name",
      .local = CheckQuorum},
+    {.name = "sentinel|failover",
+     .arity = 3,
+     .flags = kFlags | store::kFlagBlocking | store::kFlagNoMulti,
+     .docs = {"Transfers the shard's leadership to a follower, and waits for it.", "2.8.4",
+              "sentinel", "O(1)"},
+     .syntax = "master-name",
+     .local = SentinelFailover},
+    {.name = "sentinel|get-primary-addr-by-name",
+     .arity = 3,
+     .flags = kFlags,
+     .docs = {"Valkey's name of SENTINEL GET-MASTER-ADDR-BY-NAME.", "8.0.0", "sentinel", "O(1)"},
+     .syntax = "primary-name",
+     .local = GetMasterAddress},
     {.name = "sentinel|get-master-addr-by-name",
      .arity = 3,
      .flags = kFlags,

@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The server itself: INFO, ROLE, TIME, SHUTDOWN.
+#include <algorithm>
 #include <vector>
 
 #include "server/commands/families.h"
 #include "server/commands/info.h"
 #include "server/commands/local_call.h"
+#include "server/config/version.h"
 #include "server/node/cluster/leader_watch.h"
+#include "server/node/cluster/liveness.h"
 #include "server/node/cluster/neighbours.h"
 #include "store/command/options.h"
 
@@ -75,12 +78,25 @@ void Time(LocalCall& call) {
   call.reply.BulkInteger(now % 1'000'000);
 }
 
-// The options make no difference. Acknowledged writes are on disk, open requests are answered
-// first, and leadership is handed on if a follower can take it.
+// Whether the other voters that this node hears are a majority.
+bool ShardServesWithoutThisNode(const Node& node) {
+  const raft::Core& core = node.member().core();
+  const auto& voters = core.configuration().voters;
+  const auto stays = [&](NodeId id) {
+    return id != core.id() && node.wire().IsConnected(id) && !node.liveness().HasFailed(id);
+  };
+  return !core.configuration().IsVoter(core.id()) ||
+         std::ranges::count_if(voters, stays) > std::ssize(voters) / 2;
+}
+
+// Only SAFE makes a difference. Acknowledged writes are on disk, open requests are answered first,
+// and leadership is handed on if a follower can take it.
 void Shutdown(LocalCall& call) {
   bool save = false;
   bool nosave = false;
   bool abort = false;
+  bool safe = false;
+  bool force = false;
   store::Options options(call.argv, 1);
   while (options.Next()) {
     if (options.Is("save")) {
@@ -89,7 +105,11 @@ void Shutdown(LocalCall& call) {
       nosave = true;
     } else if (options.Is("abort")) {
       abort = true;
-    } else if (!options.Is("now") && !options.Is("force")) {
+    } else if (options.Is("safe")) {
+      safe = true;
+    } else if (options.Is("force")) {
+      force = true;
+    } else if (!options.Is("now") && !options.Is("failover")) {
       options.Syntax();
     }
   }
@@ -99,8 +119,19 @@ void Shutdown(LocalCall& call) {
     return call.reply.Error(call.node.draining() ? "ERR The shutdown cannot be stopped any more"
                                                  : "ERR No shutdown in progress.");
   }
+  if (safe && !force && !ShardServesWithoutThisNode(call.node))
+    return call.reply.Error("ERR Errors trying to SHUTDOWN: the shard would lose its quorum");
   call.session.closing = true;
   call.node.host().RequestShutdown();
+}
+
+void Lolwut(LocalCall& call) {
+  if (call.argv.size() > 2 && resp::EqualsIgnoreCase(call.argv[1], "version") &&
+      !IntegerArgument(call, 2))
+    return;
+  call.reply.Verbatim("txt", "Kvorum ver. " + std::string(kVersion) +
+                                 ", for clients of Redis ver. " + std::string(kRedisVersion) +
+                                 "\n");
 }
 
 // Some clients ask whether there are modules.
@@ -154,12 +185,18 @@ constexpr CommandRow kRows[] = {
               "O(1)"},
      .tips = "nondeterministic_output",
      .local = Time},
+    {.name = "lolwut",
+     .arity = -1,
+     .flags = store::kFlagReadonly | store::kFlagFast,
+     .docs = {"Shows the server's version.", "5.0.0", "server", "O(1)"},
+     .syntax = "[VERSION version]",
+     .local = Lolwut},
     {.name = "shutdown",
      .arity = -1,
      .flags = kFlagsAdmin | store::kFlagNoMulti | store::kFlagAllowBusy,
      .docs = {"Stops this node gracefully. A leader first transfers leadership.", "1.0.0", "server",
               "O(N), for N keys if it takes a snapshot."},
-     .syntax = "[NOSAVE | SAVE] [NOW] [FORCE] [ABORT]",
+     .syntax = "[NOSAVE | SAVE] [NOW] [FORCE] [SAFE] [FAILOVER] [ABORT]",
      .local = Shutdown},
 };
 static_assert(store::ValidRows(kRows));

@@ -19,17 +19,22 @@ void Save(LocalCall& call) {
     if (Running(call)) return call.reply.Error("ERR Background save already in progress");
     session.asked_sequence = call.sequence;
     session.asked_for = static_cast<int64_t>(member.applied().value());
-    member.RequestSnapshot();
   } else if (!Running(call) && member.taker().last_failed()) {
     return call.reply.Error("ERR the snapshot could not be written: see the log");
   }
   if (member.core().snapshot().index.value() >= static_cast<uint64_t>(session.asked_for)) {
     return call.reply.Ok();
   }
+  if (!Running(call)) member.RequestSnapshot();  // also after BGSAVE CANCEL
   call.next = next::Again{Stall::kRoom};
 }
 
 void Bgsave(LocalCall& call) {
+  if (call.argv.size() == 2 && resp::EqualsIgnoreCase(call.argv[1], "cancel")) {
+    if (call.node.member().CancelSnapshot())
+      return call.reply.Simple("Background saving cancelled");
+    return call.reply.Error("ERR Background saving is currently not in progress or scheduled");
+  }
   const bool scheduled = call.argv.size() == 2 && resp::EqualsIgnoreCase(call.argv[1], "schedule");
   if (call.argv.size() > 1 && !scheduled) return call.reply.Error(store::kErrSyntax);
   if (Running(call) && !scheduled) {
@@ -62,7 +67,7 @@ constexpr CommandRow kRows[] = {
      .arity = -1,
      .flags = store::kFlagAdmin | store::kFlagNoScript,
      .docs = {"Starts a snapshot of this node and replies at once.", "1.0.0", "server", "O(1)"},
-     .syntax = "[SCHEDULE]",
+     .syntax = "[SCHEDULE | CANCEL]",
      .local = Bgsave},
     {.name = "bgrewriteaof",
      .arity = 1,

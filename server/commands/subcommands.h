@@ -28,6 +28,7 @@ void RaftResumeExpiry(store::LocalCall& call);
 void RaftDigest(store::LocalCall& call);
 void RaftEvents(store::LocalCall& call);
 void RaftTransfer(store::LocalCall& call);
+void FailOverToAnyNode(store::LocalCall& call);
 void ClusterFailover(store::LocalCall& call);
 void ClusterSlotStats(store::LocalCall& call);
 
