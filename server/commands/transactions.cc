@@ -243,6 +243,16 @@ void Watch(LocalCall& call) {
     return;
   }
   if (!IsAtReadPoint(call)) return;
+  // A key that has expired already is removed first. Otherwise its removal would break the watch.
+  const auto is_overdue = [&](std::string_view key) {
+    return call.node.machine().IsOverdue(call.session.database, key, call.node.member().log_time());
+  };
+  if (std::ranges::any_of(call.argv.subspan(1), is_overdue)) {
+    call.node.reads().AwaitExpiry();
+    call.session.asked_for = 0;
+    call.next = next::Again{Stall::kOverdue};
+    return;
+  }
   // The client's own node notes the keys, and this position (server/node/forward/relay.h).
   if (call.session.link != nullptr) {
     call.next = next::Reply{.position = {call.node.machine().applied()}};

@@ -58,6 +58,11 @@ class Reads final : public ReadPoints {
   void Serve();
   // The waiting reads get no read point here, and are decided again.
   void Lost();
+  // A session with Stall::kOverdue waits for the entry that removes an expired key.
+  void AwaitExpiry() {
+    around_.member().MetOverdue();
+    overdue_stalled_ = true;
+  }
   void EntryApplied() {
     if (std::exchange(overdue_stalled_, false)) replies_.Resume(Stall::kOverdue);
   }
