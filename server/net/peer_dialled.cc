@@ -133,7 +133,7 @@ void PeerLinks::Dialled::Connect(const PeerPlace::Endpoints& found) {
         // The port was open before, and is closed now: strong evidence that the process is dead.
         // A refusal at another candidate address proves nothing.
         if (error == boost::asio::error::connection_refused && self->place_ == self->worked_) {
-          self->links_.node_->member().PeerUnreachable(self->peer_);
+          self->links_.node_->PeerRefuses(self->peer_);
         }
         self->Complain(error.message());
         self->TryNextAddress();

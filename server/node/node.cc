@@ -234,6 +234,11 @@ void Node::FollowLeadership() {
   parts_->sessions.SetParkTimeout(leader.ParkTimeout());
 }
 
+void Node::PeerRefuses(NodeId peer) {
+  member_.PeerUnreachable(peer);
+  parts_->liveness.Refused(peer);
+}
+
 void Node::BeginTurn(Now time) {
   TellTime(time);
   parts_->batches.BeginTurn();

@@ -70,6 +70,8 @@ class Node final : public Surroundings, private replica::Clients, private replic
   // Any number of inputs come between the two. The time is given at both ends. A lease must hold at
   // a moment after the request arrived, so EndTurn needs the time after the last input.
   void BeginTurn(Now time);
+  // The peer's port was open, and now refuses connections: its process is probably dead.
+  void PeerRefuses(NodeId peer);
   void EndTurn(Now time);
   [[nodiscard]] bool WantsTurn() const;
   [[nodiscard]] Micros NextWakeup() const;

@@ -46,6 +46,25 @@ TEST_F(CutOff, ClientsStayThroughAnElectionAndGoAfterTheParkTimeout) {
   EXPECT_EQ(worker.Heard(), down + "(closed)");
 }
 
+TEST_F(CutOff, SubscribersAndWritersStayLongerWhileTheOtherProcessesAreDown) {
+  const Client subscriber = At(leader);
+  const Client cache = At(leader);
+  const Client writer = At(leader);
+  subscriber("SUBSCRIBE news");
+  cache("HELLO 3\nCLIENT TRACKING ON\nGET k\nPING");
+  (void)cache.Heard();
+  Isolate(leader, 1'000'000);
+  for (const uint64_t id : {leader % 3 + 1, (leader + 1) % 3 + 1})
+    group.at(leader).node().PeerRefuses(NodeId(id));
+  writer("SET k v");
+  group.Advance(8'000'000);
+  EXPECT_EQ(cache.Heard(), "(closed)");
+  EXPECT_EQ(subscriber.Heard(), "");
+  EXPECT_EQ(writer.Heard(), down);
+  group.Advance(4'000'000);
+  for (const Client& client : {subscriber, writer}) EXPECT_EQ(client.Heard(), "(closed)");
+}
+
 TEST_F(CutOff, EveryRequestOfAPipelineIsAnsweredBeforeTheConnectionCloses) {
   Isolate(follower, 5'000'000);
   const Client writer = At(follower);

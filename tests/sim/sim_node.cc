@@ -544,7 +544,7 @@ void SimNode::LinkUp() {
 }
 
 void SimNode::PeerUnreachable(NodeId peer) {
-  if (alive()) Input([this, peer] { process_->node->member().PeerUnreachable(peer); });
+  if (alive()) Input([this, peer] { process_->node->PeerRefuses(peer); });
 }
 
 // ---- clients ----------------------------------------------------------------------------------

@@ -7,6 +7,9 @@
 #include "server/config/limits.h"
 
 namespace kvorum::server {
+namespace {
+constexpr Micros kRestartPatiences = 3;
+}  // namespace
 
 bool LeaderWatch::Look() {
   const raft::Core& core = around_.member().core();
@@ -20,8 +23,15 @@ bool LeaderWatch::Look() {
     const Micros patience = std::max(Micros{around_.config().election_park_timeout_ms} * 1000,
                                      kOrdinaryElectionTimeouts * core.election_timeout_us());
     if (now - led_at_ >= patience) SetCutOff(true);
+    // While the other processes are down, clients have nowhere to go. But a firewall may refuse
+    // connections, too. And a process that is back needs a moment for the election.
+    if (liveness_.MajorityRefuses()) refused_at_ = now;
+    const bool awaits_restart = refused_at_ > led_at_ && now - refused_at_ < kDismissEveryUs &&
+                                now - led_at_ < kRestartPatiences * patience;
+    dismisses_ = cut_off_ && (dismisses_ || !awaits_restart);
   } else {
     SetCutOff(unheard);
+    dismisses_ = unheard;
     const NodeId before = std::exchange(last_leader_, leader);
     // The election timeout follows the network's latency.
     if (before == core.id() && leader != before)

@@ -43,6 +43,8 @@ class LeaderWatch {
   // side. They take turns, because one may be down. 0: there is none.
   [[nodiscard]] NodeId GuessServingNode() const;
   [[nodiscard]] bool cut_off() const { return cut_off_; }
+  // The node is cut off, and another one may serve its clients.
+  [[nodiscard]] bool dismisses() const { return dismisses_; }
   [[nodiscard]] bool steps_down() const { return step_down_until_ != kNever; }
   [[nodiscard]] Micros step_down_until() const { return step_down_until_; }
   // How long a command may wait for a leader now.
@@ -57,8 +59,10 @@ class LeaderWatch {
   const Liveness& liveness_;
   std::tuple<Term, NodeId, bool, bool> seen_;
   NodeId last_leader_;
-  Micros led_at_;  // when this node last knew a leader
+  Micros led_at_;          // when this node last knew a leader
+  Micros refused_at_ = 0;  // when a majority last refused connections
   bool cut_off_ = false;
+  bool dismisses_ = false;
   Micros step_down_until_ = kNever;
 };
 

@@ -33,9 +33,13 @@ void Liveness::ReportIfDue() {
 // A report from before a silence is outdated.
 void Liveness::Heard(NodeId from) {
   const auto peer = peers_.find(from);
-  if (peer != peers_.end() && std::exchange(peer->second.silent_s, 0) >= kSilentAfterS) {
-    peer->second = {};
-  }
+  if (peer == peers_.end()) return;
+  peer->second.refuses = false;
+  if (std::exchange(peer->second.silent_s, 0) >= kSilentAfterS) peer->second = {};
+}
+
+void Liveness::Refused(NodeId by) {
+  if (const auto peer = peers_.find(by); peer != peers_.end()) peer->second.refuses = true;
 }
 
 void Liveness::OnReport(NodeId from, SilentNodes report) {
@@ -76,6 +80,13 @@ bool Liveness::IsSilent(NodeId id) const {
 bool Liveness::IsUnheardBy(NodeId id) const {
   const Peer* const peer = FindLive(id);
   return peer != nullptr && peer->unheard_s >= kSilentAfterS;
+}
+
+bool Liveness::MajorityRefuses() const {
+  return !IsMajority([this](NodeId voter) {
+    const auto peer = peers_.find(voter);
+    return peer == peers_.end() || !peer->second.refuses;
+  });
 }
 
 bool Liveness::HearsMajority() const {

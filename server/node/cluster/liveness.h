@@ -25,6 +25,8 @@ class Liveness {
   void ReportIfDue();
   // Any message has arrived from this node.
   void Heard(NodeId from);
+  // The node's port was open, and now refuses connections.
+  void Refused(NodeId by);
   void OnReport(NodeId from, SilentNodes report);
 
   [[nodiscard]] bool HasFailed(NodeId id) const;
@@ -34,12 +36,15 @@ class Liveness {
   [[nodiscard]] bool IsUnheardBy(NodeId id) const;
   // Whether this node has lately heard from enough voters for an election.
   [[nodiscard]] bool HearsMajority() const;
+  // Whether so many voters refuse connections that the others cannot elect a leader.
+  [[nodiscard]] bool MajorityRefuses() const;
 
  private:
   struct Peer {
     uint32_t silent_s = 0;       // counted by this node's turns, so its own pause is no silence
     std::vector<NodeId> silent;  // the peer's last report
     uint32_t unheard_s = 0;      // for how long its reports have named this node
+    bool refuses = false;
   };
 
   // nullptr: this node has not heard from the peer lately.

@@ -62,14 +62,16 @@ void Farewell::SendAway() {
 // new subscriber is accepted first, because many libraries never repeat a SUBSCRIBE that has
 // failed.
 void Farewell::DismissIfCutOff() {
-  if (!leader_.cut_off()) dismiss_at_ = 0;
-  if (!leader_.cut_off() || around_.now().boot_us < dismiss_at_) return;
   // Clients that come later may be served by other shards, so they go only after an error.
-  const bool first = std::exchange(dismiss_at_, around_.now().boot_us + kDismissEveryUs) == 0;
+  const bool first = !std::exchange(dismisses_, leader_.dismisses()) && dismisses_;
+  if (!leader_.cut_off()) dismiss_at_ = 0;
+  if (!leader_.cut_off() || (!first && around_.now().boot_us < dismiss_at_)) return;
+  dismiss_at_ = around_.now().boot_us + kDismissEveryUs;
   for (const auto& [id, session] : sessions_.all()) {
     if (!IsOwnClient(session->source) || session->closed) continue;
     const bool waits = session->blocked != nullptr;
-    const bool listens = session->SubscriptionCount() > 0 || session->tracking != nullptr;
+    const bool listens =
+        (dismisses_ && session->SubscriptionCount() > 0) || session->tracking != nullptr;
     if (waits) blocked_.GiveUp(*session);
     if (waits || listens || (first && NeedsLeader(*session))) {
       sessions_.Dismiss(*session);
@@ -78,7 +80,7 @@ void Farewell::DismissIfCutOff() {
 }
 
 void Farewell::Refused(Session& session) {
-  if (leader_.cut_off() && IsOwnClient(session.source) && NeedsLeader(session)) {
+  if (leader_.dismisses() && IsOwnClient(session.source) && NeedsLeader(session)) {
     sessions_.Dismiss(session);
   }
 }

@@ -42,6 +42,7 @@ class Farewell {
   const LeaderWatch& leader_;
   BlockedClients& blocked_;
   bool draining_ = false;
+  bool dismisses_ = false;     // as LeaderWatch said at the last look
   size_t redirects_owed_ = 0;  // sessions
   Micros redirect_until_ = 0;  // they are waited for until then
   Micros dismiss_at_ = 0;      // 0: this node is not cut off
