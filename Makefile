@@ -122,8 +122,8 @@ failover:       ##bench failover time, compared with etcd, Sentinel and Cluster:
 	@python3 benchmark/failover.py --trials $(or $(TRIALS),20)
 
 compat:         ##tests test client, queue, lock and rate limiter libraries; needs their package registries
-	@scripts/install-packages compat bench
-	@scripts/build release server
+	@scripts/install-packages cli compat bench
+	@scripts/build release kvorum-server kvorum-tool kvorum-judge
 	@python3 tests/compat/run.py --server build/release/bin/kvorum-server
 	@python3 tests/compat/growing.py build/release/bin/kvorum-server
 	@python3 tests/compat/failover.py build/release/bin/kvorum-server

@@ -122,6 +122,8 @@ std::string Seconds(Arguments& a) {
 std::string Milliseconds(Arguments& a) {
   return a.rng().OneIn(1, 6) ? Integer(a) : Small(a.rng(), 1, 4000);
 }
+// Longer than any sequence lasts. Redis removes idempotent ids at moments of its own.
+std::string Hours(Arguments& a) { return a.rng().OneIn(1, 2) ? "3600" : "7200"; }
 // Never the present moment of the judge's clock, see clock.h.
 std::string UnixSeconds(Arguments& a) {
   return std::to_string(kFirstMs / 1000 + (a.rng().OneIn(1, 6) ? -1 : a.rng().Between(1, 4)));
@@ -246,6 +248,7 @@ constexpr Kind kKinds[] = {
     {"pattern", Pattern},
     {"db", Database},
     {"seconds", Seconds},
+    {"hours", Hours},
     {"milliseconds", Milliseconds},
     {"unix-time-seconds", UnixSeconds},
     {"unix-time-milliseconds", UnixMilliseconds},
@@ -257,6 +260,7 @@ constexpr Kind kKinds[] = {
     {"encoding", Encoding},
     {"id", StreamId},
     {"new-id", NewStreamId},
+    {"undelivered", [](Arguments&) { return std::string(">"); }},
     {"group", Group},
     {"consumer", Consumer},
     {"longitude", Longitude},

@@ -11,7 +11,8 @@ namespace kvorum::judge {
 namespace {
 
 // All keys of a database as one text. Scores become numbers, because releases print them
-// differently. Of a HyperLogLog only the count matters.
+// differently. Of a HyperLogLog only the count matters. A replica has a consumer without a name
+// for the entries that XNACK has released.
 constexpr const char* kDescribeKeys = R"(
 local out = {}
 local function add(value)
@@ -47,7 +48,9 @@ for _, key in ipairs(sorted(redis.call('KEYS', '*'))) do
       local group = named(fields)
       add({group.name, group['last-delivered-id']})
       for _, pending in ipairs(group.pending) do add({pending[1], pending[2], pending[4]}) end
-      for _, consumer in ipairs(group.consumers) do add(consumer[2]) end
+      for _, consumer in ipairs(group.consumers) do
+        if consumer[2] ~= '' then add(consumer[2]) end
+      end
     end
   end
 end
