@@ -57,6 +57,7 @@ TestMember::TestMember(FixtureOptions options) {
   member.snapshot_log_bytes = options.snapshot_log_bytes;
   member.snapshot_log_percent = options.snapshot_log_percent;
   member.keep_log_bytes = options.keep_log_bytes;
+  if (options.forgets_entries) member.least_log_in_memory = 0;
   member_ = std::make_unique<Member>(member, std::move(options.restart), machine_, *snapshots_,
                                      Seams{.disk = *this,
                                            .transport = *this,

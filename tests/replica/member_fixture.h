@@ -57,6 +57,7 @@ struct FixtureOptions {
   size_t snapshot_log_bytes = size_t{64} << 20;
   size_t snapshot_log_percent = 0;
   size_t keep_log_bytes = size_t{16} << 20;
+  bool forgets_entries = false;  // the memory keeps only keep_log_bytes
   raft::Restart restart = {};
 };
 

@@ -214,6 +214,61 @@ TEST(MemberSnapshotWaits, WhileAMemberThatAnswersCatchesUp) {
   }
 }
 
+class MemberForgets : public ::testing::Test {
+ protected:
+  MemberForgets() { node_.BecomeLeader(); }
+  // `followers` acknowledge each entry.
+  void Write(int count, std::initializer_list<NodeId> followers) {
+    for (int i = 0; i < count; ++i) {
+      node_.Turn([&] { ASSERT_FALSE(node_.Propose(1, {"SET", "k", std::string(200, 'v')})); });
+      node_.Persist();
+      for (const NodeId id : followers) node_.Receive(id, node_.Acknowledge(log_.last_index()));
+    }
+  }
+
+  TestMember node_{{.keep_log_bytes = kKeepBytes, .forgets_entries = true}};
+  const raft::Core& core_ = node_.member().core();
+  const raft::Log& log_ = core_.log();
+};
+
+TEST_F(MemberForgets, EntriesThatAllFollowersHaveAndLeavesThemOnTheDisk) {
+  Write(50, {kPeer, kOther});
+  EXPECT_LT(log_.bytes(), kKeepBytes + 500);
+  EXPECT_EQ(node_.member().stored_log().entries, log_.last_index().value());
+  EXPECT_GT(node_.member().stored_log().bytes, 50U * 200);
+  EXPECT_TRUE(node_.compactions().empty());
+
+  const Index last_of_other = log_.last_index();
+  Write(50, {kPeer});
+  EXPECT_EQ(log_.base_index(), last_of_other);
+}
+
+TEST_F(MemberForgets, AlsoWhileASnapshotRunsWhoseCompactionThenKeepsThem) {
+  Write(20, {kPeer, kOther});
+  node_.Turn([&] { node_.member().RequestSnapshot(); });
+  const Index cut = node_.member().applied();
+  const size_t covered = node_.member().stored_log().bytes;
+  Write(30, {kPeer, kOther});
+  const size_t stored = node_.member().stored_log().bytes;
+  ASSERT_GT(log_.base_index(), cut);
+  node_.Settle();
+  ASSERT_EQ(node_.compactions().size(), 1U);
+  EXPECT_EQ(node_.compactions()[0].index, cut);
+  EXPECT_EQ(node_.member().stored_log().base, cut);
+  EXPECT_EQ(node_.member().stored_log().bytes, stored - covered);
+}
+
+TEST_F(MemberForgets, AndTakesASnapshotForAFollowerThatHasLostThem) {
+  Write(50, {kPeer, kOther});
+  const raft::AppendReply empty{
+      .term = core_.term(), .round = Round(1'000), .prev_index = log_.last_index()};
+  node_.Receive(kOther, empty);
+  EXPECT_TRUE(node_.member().taker().running());
+  node_.Settle();
+  EXPECT_GE(core_.snapshot().index, log_.base_index());
+  EXPECT_FALSE(core_.NeedsNewerSnapshot());
+}
+
 TEST(MemberSnapshotOfLittleMemory, BeginsEarlyAndAFollowerTakesNoEntriesUntilItEnds) {
   constexpr size_t kMemory = 100'000;
   TestMember node{{.snapshot_log_bytes = 100 * kMemory, .keep_log_bytes = 0}};

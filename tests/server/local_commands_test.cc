@@ -47,7 +47,7 @@ TEST_F(LocalCommands, InfoHasWhatClientsParse) {
   const auto fields = Info();
   const std::pair<const char*, const char*> expected[] = {
       {"loading", "0"},
-      {"redis_version", "7.2.0"},
+      {"redis_version", "7.4.0"},
       {"redis_mode", "cluster"},
       {"role", "master"},
       {"connected_slaves", "0"},

@@ -42,6 +42,14 @@ class SentinelClients : public ::testing::Test {
 
 constexpr std::string_view kAsk = "SENTINEL get-master-addr-by-name mymaster\r\n";
 
+TEST_F(SentinelClients, FailoverAtAFollowerMakesItTheLeader) {
+  EXPECT_EQ(Ask(follower_, "SENTINEL FAILOVER other\r\n"),
+            "-ERR No such master with that name\r\n");
+  Ask(follower_, "SENTINEL FAILOVER mymaster\r\n");
+  group_.Advance(500'000);
+  EXPECT_EQ(Ask(leader_, "SENTINEL get-primary-addr-by-name mymaster\r\n"), AddressOf(follower_));
+}
+
 TEST_F(SentinelClients, EveryNodeNamesTheLeadersProxyPortOnBothPorts) {
   for (uint64_t id = 1; id <= 3; ++id) {
     EXPECT_EQ(Ask(id, kAsk), AddressOf(leader_));

@@ -73,9 +73,9 @@ TEST(Turn, AFastCommandIsTimedIfItIsLargeOrTheSlowLogAsksForIt) {
   node.Send(client, "SET short v\r\nSETRANGE long 100000 v\r\n");
   node.node().SetCommandUs(20'000);
   const auto is_logged = [&](const std::string& command) {
-    node.node().node().stats().slow_log().Clear();
+    node.node().node().stats().profiler().log(Profiler::LogKind::kSlow).Clear();
     node.Send(client, command + "\r\n");
-    return !node.node().node().stats().slow_log().entries().empty();
+    return !node.node().node().stats().profiler().log(Profiler::LogKind::kSlow).entries().empty();
   };
   EXPECT_FALSE(is_logged("GET short"));
   EXPECT_TRUE(is_logged("GET long"));

@@ -28,6 +28,22 @@ TEST_F(Waiting, WhatIsThereComesAtOnce) {
             ":2\r\n*2\r\n$1\r\nl\r\n$1\r\na\r\n*2\r\n$1\r\nl\r\n$1\r\nb\r\n+PONG\r\n");
 }
 
+TEST_F(Waiting, ClaimGetsAnEntryWhenItBecomesIdleOrIsReleased) {
+  Send(pusher_,
+       "XADD s 1-1 f v\r\nXGROUP CREATE s g 0\r\nXREADGROUP GROUP g first STREAMS s >\r\n");
+  EXPECT_EQ(Send(one_, "XREADGROUP GROUP g one BLOCK 0 CLAIM 1000 STREAMS s >\r\n"), "");
+  const Index applied = node_.node().node().member().applied();
+  node_.group().Advance(900'000);
+  EXPECT_EQ(Got(one_), "");
+  EXPECT_EQ(node_.node().node().member().applied(), applied) << "waiting needs no entries";
+  node_.group().Advance(200'000);
+  EXPECT_NE(Got(one_).find("1-1"), std::string::npos);
+
+  EXPECT_EQ(Send(two_, "XREADGROUP GROUP g two BLOCK 0 CLAIM 60000 STREAMS s >\r\n"), "");
+  EXPECT_EQ(Send(pusher_, "XNACK s g FAIL IDS 1 1-1\r\n"), ":1\r\n");
+  EXPECT_NE(Got(two_).find("1-1"), std::string::npos);
+}
+
 TEST_F(Waiting, ServesInTheOrderInWhichTheyCame) {
   EXPECT_EQ(Send(one_, "BLPOP l 0\r\nPING\r\n"), "") << "nothing behind it is executed";
   EXPECT_EQ(Send(two_, "BLPOP m l 0\r\n"), "");
