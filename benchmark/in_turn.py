@@ -16,7 +16,7 @@ import sys
 
 import newer_servers
 import picture
-from measure import in_rounds, Measure, pipelines, scripts, shapes
+from measure import cache_values, in_rounds, Measure, pipelines, scripts, shapes
 from peers import Peer, kvorum, peers, tls_peers
 from side_by_side import ROOT, commit
 
@@ -26,7 +26,7 @@ PICTURED = ("kvorum-3", "redis7-always", "redis8-waitaof", "valkey-waitaof")
 
 
 def parse(argv):
-    every = shapes(1) + in_rounds() + pipelines() + scripts()
+    every = shapes(1) + cache_values() + in_rounds() + pipelines() + scripts()
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("systems", nargs="+", help="names (side_by_side.py --list), or programs: another "
                         "kvorum-server as three nodes. With follower: in front, the load goes to a "

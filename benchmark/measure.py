@@ -48,6 +48,19 @@ def shapes(rate):
     ]
 
 
+def cache_values() -> list[Shape]:
+    """Pages and fragments. They replace the short values of the first keys."""
+    def shape(name: str, title: str, base: str, size: int, keys: int, clients: int = 50) -> Shape:
+        return Shape(name, title, base, "kvorum-bench", "--clients", clients, "--value-size", size,
+                     "--keys", keys, *(("--reads", 1) if base == "read" else ()))
+    return [
+        shape("get-200-1", "GET of 200 bytes, 1 client", "read", 200, 10000, clients=1),
+        shape("set-16k", "SET of 16 KB, 50 clients", "write", 16000, 2000),
+        shape("set-100k", "SET of 100 KB, 50 clients", "write", 100000, 500),
+        shape("get-100k", "GET of 100 KB, 50 clients", "read", 100000, 500),
+    ]
+
+
 class Script(Shape):
     """Calls a script by redis-benchmark, each time with a random key. The server already knows the
     script, as with every client library."""
@@ -151,6 +164,8 @@ class Measure:
         if shape.generator == "redis-benchmark":
             return self.redis_benchmark(system, shape)
         after = ["--after", system.after] if system.after else []
+        if shape.base == "read" and "--value-size" in shape.argv:
+            self.run_bench(system, "--fill", *shape.argv[:shape.argv.index("--reads")])
         cpu = system.cpu_seconds()
         result = self.run_bench(system, "--duration", self.duration_s, *shape.argv, *after)
         cpu = system.cpu_seconds() - cpu
