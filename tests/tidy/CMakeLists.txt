@@ -1,4 +1,6 @@
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 add_test(NAME tidy COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/tidy.py ${PROJECT_SOURCE_DIR})
 add_test(NAME tidy_self_test COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/tidy_test.py)
-set_tests_properties(tidy tidy_self_test PROPERTIES TIMEOUT 120 LABELS tidy)
+add_test(NAME install_packages_test
+  COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/install_packages_test.py)
+set_tests_properties(tidy tidy_self_test install_packages_test PROPERTIES TIMEOUT 120 LABELS tidy)

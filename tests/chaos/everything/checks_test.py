@@ -141,6 +141,10 @@ class Checks(unittest.TestCase):
         self.report.require("split")
         self.assertEqual(self.report.failures({"fault"}), ["the run did too little: no split"])
 
+    def test_the_list_of_known_faults_only_shrinks(self):
+        self.assertLessEqual(set(known_faults()), {"copy_has_moved_keys", "relayed_write_comes_late",
+                                                   "script_publish_lost", "script_publish_reordered"})
+
     def test_each_known_fault_has_a_check_that_names_it(self):
         source = "".join(file.read_text() for file in HERE.rglob("*.py") if file.name != "checks_test.py")
         self.assertEqual([name for name in known_faults() if f'"{name}"' not in source], [])

@@ -1,0 +1,36 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""scripts/install-packages with a mock apt that has no packages."""
+import os
+import subprocess
+import tempfile
+import unittest
+from pathlib import Path
+
+SCRIPT = Path(__file__).resolve().parents[2] / "scripts/install-packages"
+
+
+def updates(error, failures):
+    """How often the script runs `apt-get update` if that fails so many times with this error."""
+    with tempfile.TemporaryDirectory() as folder:
+        calls = Path(folder, "calls")
+        mocks = {"dpkg-query": "", "apt-cache": "", "sleep": "", "sudo": '"$@"',
+                 "apt-get": f'echo "$1" >>{calls}; [ $(wc -l <{calls}) -gt {failures} ] || ! echo {error}'}
+        for name, body in mocks.items():
+            Path(folder, name).write_text(f"#!/bin/sh\n{body}\n")
+            Path(folder, name).chmod(0o700)
+        subprocess.run([SCRIPT, "build"], env={"PATH": f"{folder}:{os.environ['PATH']}"}, check=False,
+                       capture_output=True)
+        return calls.read_text().split().count("update")
+
+
+class InstallPackages(unittest.TestCase):
+    def test_waits_while_another_apt_holds_the_lock(self):
+        self.assertEqual(updates("E: Could not get lock /var/lib/apt/lists/lock", 3), 4)
+
+    def test_does_not_wait_after_other_errors(self):
+        self.assertEqual(updates("E: Failed to fetch", 3), 1)
+
+
+if __name__ == "__main__":
+    unittest.main()
