@@ -347,9 +347,9 @@ constexpr CommandRow kRows[] = {
      .docs = {"Finds the members inside a circle, a box or a polygon.", "6.2.0", "geo",
               "O(log N + M log M), for N members and M candidates near the area."},
      .syntax =
-         "key [FROMMEMBER member | FROMLONLAT longitude:double latitude:double] <BYRADIUS "
-         "radius:double <M | KM | FT | MI> | BYBOX width:double height:double <M | KM | FT | MI> | "
-         "BYPOLYGON num-vertices:integer longitude:double latitude:double [longitude:double "
+         "key <<FROMMEMBER member | FROMLONLAT longitude:double latitude:double> <BYRADIUS "
+         "radius:double <M | KM | FT | MI> | BYBOX width:double height:double <M | KM | FT | MI>> "
+         "| BYPOLYGON num-vertices:integer longitude:double latitude:double [longitude:double "
          "latitude:double ...]> [ASC | DESC] [COUNT count [ANY]] [WITHCOORD] [WITHDIST] [WITHHASH]",
      .handler = Geosearch<Form::kSearch, false>},
     {.name = "geosearchstore",
@@ -362,11 +362,11 @@ constexpr CommandRow kRows[] = {
      .key_use = {kKeyOw | kKeyUpdate, kKeyRo | kKeyAccess},
      .docs = {"Like GEOSEARCH, but stores the members in a sorted set.", "6.2.0", "geo",
               "O(log N + M log M), for N members and M candidates near the area."},
-     .syntax = "destination:key source:key [FROMMEMBER member | FROMLONLAT longitude:double "
-               "latitude:double] <BYRADIUS radius:double <M | KM | FT | MI> | BYBOX width:double "
-               "height:double <M | KM | FT | MI> | BYPOLYGON num-vertices:integer longitude:double "
-               "latitude:double [longitude:double latitude:double ...]> [ASC | DESC] [COUNT count "
-               "[ANY]] [STOREDIST]",
+     .syntax = "destination:key source:key <<FROMMEMBER member | FROMLONLAT longitude:double "
+               "latitude:double> <BYRADIUS radius:double <M | KM | FT | MI> | BYBOX width:double "
+               "height:double <M | KM | FT | MI>> | BYPOLYGON num-vertices:integer "
+               "longitude:double latitude:double [longitude:double latitude:double ...]> [ASC | "
+               "DESC] [COUNT count [ANY]] [STOREDIST]",
      .handler = Geosearch<Form::kSearchStore, true>,
      .check = CheckGeosearch<Form::kSearchStore>},
     {.name = "georadius",

@@ -178,10 +178,13 @@ std::vector<StreamValue::Pending> StreamValue::FindIdle(const Group& group, int6
 
 int64_t StreamValue::MsUntilIdle(const Group& group, int64_t ms, UnixMs now) const {
   if (!keeps_idle_) return 0;
-  const PackedTree::Cursor at = SeekIdle(group.number, {.consumer = group.number});
-  if (at.AtEnd() || PlaceOf(*at).owner != group.number) return INT64_MAX;
-  const Pending first = PendingFrom(*at);
-  return first.IsIdleFor(ms, now) ? 0 : ms - std::max<int64_t>(now - first.delivered, 0);
+  for (auto at = SeekIdle(group.number, {.consumer = group.number});
+       !at.AtEnd() && PlaceOf(*at).owner == group.number; at.Next()) {
+    const Pending first = PendingFrom(*at);
+    if (!first.IsIdleFor(ms, now)) return ms - std::max<int64_t>(now - first.delivered, 0);
+    if (first.id <= last_id_) return 0;
+  }
+  return INT64_MAX;
 }
 
 bool StreamValue::LoadPending(std::string_view element) {

@@ -40,10 +40,10 @@ bool StreamTrim::Take(Options& options, FeatureLevel level) {
   return true;
 }
 
-void StreamTrim::Check(Options& options) const {
+void StreamTrim::Check(Options& options, bool imports) const {
   if (limit_ && !given()) {
     options.Fail("ERR syntax error, LIMIT cannot be used without specifying a trimming strategy");
-  } else if (limit_ && !about_) {
+  } else if (limit_ && !about_ && !imports) {
     options.Fail("ERR syntax error, LIMIT cannot be used without the special ~ option");
   }
 }

@@ -21,8 +21,9 @@ class StreamTrim {
  public:
   // Whether the current word was MAXLEN, MINID, LIMIT or one of References.
   bool Take(Options& options, FeatureLevel level);
-  // Call it after the last option.
-  void Check(Options& options) const;
+  // Call it after the last option. In its stream for replicas, Redis turns "~" into "=" and leaves
+  // LIMIT there, without effect.
+  void Check(Options& options, bool imports) const;
   [[nodiscard]] bool given() const { return maxlen_.has_value() || minid_.has_value(); }
   // Call it before the stream is edited. False: the error was written.
   [[nodiscard]] bool Reserve(Call& call, const StreamValue* stream) const;

@@ -58,7 +58,7 @@ bool ParseAdd(Argv argv, FeatureLevel level, bool imports, resp::Reply& reply, A
       (!has_id || argv.size() == add.fields_from || (argv.size() - add.fields_from) % 2 != 0)) {
     options.Fail("ERR wrong number of arguments for 'xadd' command");
   }
-  add.trim.Check(options);
+  add.trim.Check(options, imports && level >= kNewCommandsLevel);
   return options.Finish(reply);
 }
 
@@ -189,12 +189,12 @@ void Xdel(Call& call) {
   call.reply.Integer(deleted);
 }
 
-bool ParseTrim(Argv argv, FeatureLevel level, resp::Reply& reply, StreamTrim& trim) {
+bool ParseTrim(Argv argv, FeatureLevel level, bool imports, resp::Reply& reply, StreamTrim& trim) {
   Options options(argv, 2);
   while (options.Next()) {
     if (!trim.Take(options, level)) options.Syntax();
   }
-  trim.Check(options);
+  trim.Check(options, imports && level >= kNewCommandsLevel);
   if (options.ok() && !trim.given()) {
     options.Fail("ERR syntax error, XTRIM must be called with a trimming strategy");
   }
@@ -203,12 +203,12 @@ bool ParseTrim(Argv argv, FeatureLevel level, resp::Reply& reply, StreamTrim& tr
 
 bool CheckXtrim(Argv argv, FeatureLevel level, resp::Reply& error) {
   StreamTrim trim;
-  return ParseTrim(argv, level, error, trim);
+  return ParseTrim(argv, level, /*imports=*/false, error, trim);
 }
 
 void Xtrim(Call& call) {
   StreamTrim trim;
-  if (!ParseTrim(call.argv, call.feature_level(), call.reply, trim)) return;
+  if (!ParseTrim(call.argv, call.feature_level(), call.imports(), call.reply, trim)) return;
   const StreamValue* old = nullptr;
   if (!call.WantFrom(call.FindForWrite(call.Arg(1)), old) || !trim.Reserve(call, old)) return;
   Edited<StreamValue> stream;

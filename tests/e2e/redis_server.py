@@ -61,6 +61,8 @@ def fill(client, count, prefix="", field_deadlines=True):
         if i % 4 == 0:
             commands += [("EXPIRE", key, 10_000 + i) for key in (text, items, stream)]
             commands += [("SPOP", members), ("HINCRBYFLOAT", fields, "float", 0.5), ("XTRIM", stream, "MAXLEN", 400)]
+            commands += [("XADD", stream, "MAXLEN", "~", 300, "LIMIT", 100, "*", "field", "last"),
+                         ("XTRIM", stream, "MAXLEN", "~", 100, "LIMIT", 100)]
         if i % 5 == 0 and field_deadlines:
             commands.append(("HEXPIRE", fields, 10_000, "FIELDS", 1, words[0]))
         errors = [reply for reply in client.pipeline(commands) if isinstance(reply, ReplyError)]

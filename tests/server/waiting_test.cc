@@ -44,6 +44,17 @@ TEST_F(Waiting, ClaimGetsAnEntryWhenItBecomesIdleOrIsReleased) {
   EXPECT_NE(Got(two_).find("1-1"), std::string::npos);
 }
 
+TEST_F(Waiting, ClaimSleepsBesideADeletedEntryAboveTheLastId) {
+  Send(pusher_,
+       "XADD s 5-1 f v\r\nXGROUP CREATE s g 0\r\nXREADGROUP GROUP g first STREAMS s >\r\n"
+       "XTRIM s MAXLEN 0\r\nXSETID s 1-0\r\n");
+  EXPECT_EQ(Send(one_, "XREADGROUP GROUP g one BLOCK 0 CLAIM 10 STREAMS s >\r\n"), "");
+  node_.group().Advance(100'000);
+  const Index applied = node_.node().node().member().applied();
+  node_.group().Advance(900'000);
+  EXPECT_EQ(node_.node().node().member().applied(), applied);
+}
+
 TEST_F(Waiting, ServesInTheOrderInWhichTheyCame) {
   EXPECT_EQ(Send(one_, "BLPOP l 0\r\nPING\r\n"), "") << "nothing behind it is executed";
   EXPECT_EQ(Send(two_, "BLPOP m l 0\r\n"), "");

@@ -189,7 +189,9 @@ TEST(LuaJson, EncodesAsTheOriginal) {
       "local c = cjson.new() c.encode_number_precision(2) return c.encode(1/3) .. "
       "cjson.encode(1/3)",
       "return cjson._NAME .. cjson._VERSION .. tostring(cjson.null)",
-      "local t = {} for k in pairs(cjson) do t[#t + 1] = k end table.sort(t) return "
+      // Only Redis's copy of the original has the array mark.
+      "local t = {} for k in pairs(cjson) do t[#t + 1] = not k:find('array_mt') and k or nil end "
+      "table.sort(t) return "
       "table.concat(t)",
   };
   for (const std::string& body : bodies) EXPECT_EQ(ours.Run(body), original.Run(body)) << body;

@@ -51,7 +51,7 @@ TEST(Settings, EventClassesReadAsRedisWritesThem) {
   EXPECT_EQ(Parsed("notify-keyspace-events", "dtezxhsl$gKn"), "AnK");
   EXPECT_EQ(Parsed("notify-keyspace-events", ""), "");
   EXPECT_EQ(Parsed("notify-keyspace-events", "Q"),
-            "Invalid event class character. Use 'Ag$lshzxeKEtmdn'.");
+            "Invalid event class character. Use 'Ag$lshzxeKEtmdnoc'.");
 }
 
 TEST(Settings, WhatIsGivenBackIsTaken) {
