@@ -4,6 +4,7 @@
 // acknowledged (thesis 3.10). Any node accepts them; a follower carries the wish to the leader.
 // Repeating one does no harm: a node that leads already replies OK.
 #include "server/commands/subcommands.h"
+#include "server/node/cluster/liveness.h"
 
 #include <algorithm>
 #include <string>
@@ -72,7 +73,8 @@ void FailOverToAnyNode(LocalCall& call) {
   const raft::Core& core = call.node.member().core();
   if (core.IsTransferring()) return call.reply.Error("INPROG Failover already in progress");
   const auto& voters = core.configuration().voters;
-  const auto other = std::ranges::find_if(voters, [&](NodeId id) { return id != core.leader(); });
+  const auto other = std::ranges::find_if(
+      voters, [&](NodeId id) { return id != core.leader() && call.node.liveness().IsLinked(id); });
   if (other == voters.end()) return call.reply.Error("NOGOODSLAVE No suitable replica to promote");
   if (core.IsLeader()) return BeginTransfer(call, NodeId());
   Carry(call, raft::Configuration::Has(voters, core.id()) ? core.id() : *other);

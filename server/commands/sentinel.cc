@@ -58,11 +58,6 @@ bool IsOurs(const LocalCall& call, std::string_view name) {
   return name == call.node.config().sentinel_master_name;
 }
 
-bool IsLinked(const Node& node, NodeId id) {
-  return id == node.config().node_id ||
-         (node.wire().IsConnected(id) && !node.liveness().HasFailed(id));
-}
-
 std::vector<NodeId> MembersBut(const Node& node, NodeId one) {
   std::vector<NodeId> members;
   for (const NodeId id : node.member().core().configuration().Members()) {
@@ -148,7 +143,7 @@ void Replicas(LocalCall& call) {
   const std::vector<NodeId> replicas = MembersBut(node, node.leader_watch().NamedLeader());
   call.reply.Array(replicas.size());
   for (const NodeId id : replicas) {
-    const bool linked = IsLinked(node, id);
+    const bool linked = node.liveness().IsLinked(id);
     const raft::Progress* const progress = core.ProgressOf(id);
     const Index offset = id == core.id()       ? core.log().last_index()
                          : progress != nullptr ? progress->match()
@@ -174,7 +169,8 @@ void Sentinels(LocalCall& call) {
   const std::vector<NodeId> others = MembersBut(node, node.config().node_id);
   call.reply.Array(others.size());
   for (const NodeId id : others) {
-    const char* const flags = IsLinked(node, id) ? "sentinel" : "s_down,sentinel,disconnected";
+    const char* const flags =
+        node.liveness().IsLinked(id) ? "sentinel" : "s_down,sentinel,disconnected";
     SentinelFields fields =
         FieldsOf(call, id, ClusterNodeName(ClusterIdOf(node.config()), id), flags);
     // Nodes do not tell each other this port, so it is the same on all of them.
@@ -191,7 +187,7 @@ void CheckQuorum(LocalCall& call) {
   const Node& node = call.node;
   const auto& voters = node.member().core().configuration().voters;
   const auto usable = static_cast<size_t>(std::count_if(
-      voters.begin(), voters.end(), [&](NodeId voter) { return IsLinked(node, voter); }));
+      voters.begin(), voters.end(), [&](NodeId voter) { return node.liveness().IsLinked(voter); }));
   const std::string count = std::to_string(usable) + " usable Sentinels. ";
   if (usable > voters.size() / 2) {
     return call.reply.Simple("OK " + count + "Quorum and failover authorization can be reached");

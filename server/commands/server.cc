@@ -82,9 +82,7 @@ void Time(LocalCall& call) {
 bool ShardServesWithoutThisNode(const Node& node) {
   const raft::Core& core = node.member().core();
   const auto& voters = core.configuration().voters;
-  const auto stays = [&](NodeId id) {
-    return id != core.id() && node.wire().IsConnected(id) && !node.liveness().HasFailed(id);
-  };
+  const auto stays = [&](NodeId id) { return id != core.id() && node.liveness().IsLinked(id); };
   return !core.configuration().IsVoter(core.id()) ||
          std::ranges::count_if(voters, stays) > std::ssize(voters) / 2;
 }

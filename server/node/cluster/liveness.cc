@@ -60,6 +60,10 @@ bool Liveness::IsMajority(Predicate counts) const {
   return static_cast<size_t>(std::ranges::count_if(voters, counts)) > voters.size() / 2;
 }
 
+bool Liveness::IsLinked(NodeId id) const {
+  return id == around_.config().node_id || (around_.wire().IsConnected(id) && !HasFailed(id));
+}
+
 bool Liveness::HasFailed(NodeId id) const {
   const NodeId self = around_.config().node_id;
   return id != self && IsMajority([&](NodeId voter) {

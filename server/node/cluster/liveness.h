@@ -30,6 +30,8 @@ class Liveness {
   void OnReport(NodeId from, SilentNodes report);
 
   [[nodiscard]] bool HasFailed(NodeId id) const;
+  // Whether it is this node, or is connected and has not failed.
+  [[nodiscard]] bool IsLinked(NodeId id) const;
   // Whether this node expects messages from this member of its shard, and has lately had none.
   [[nodiscard]] bool IsSilent(NodeId id) const;
   // Whether that member has lately reported that it does not hear this node.
