@@ -131,11 +131,28 @@ TEST_F(ClientBuffers, RelayedCommandsWaitWhileTheirLinkIsFull) {
     host.Input([&] { host.node().OnPeer(NodeId(id % 3 + 1), relayed, host.now()); });
     group.Advance(10'000);
     EXPECT_EQ(host.relayed_reply_bytes(), 0U) << id;
-    EXPECT_LE(ClientMemory::BytesOf(host.node().sessions().all()), 2 * kJobReplyBytes) << id;
+    EXPECT_LE(ClientMemory::BytesOf(host.node().sessions().all()), 3 * kJobReplyBytes) << id;
     host.SetQueuedBytes(0);
     group.Advance(100'000);
     EXPECT_EQ(host.relayed_reply_bytes(), kClients * kJobReplyBytes) << id;
   }
+}
+
+TEST_F(ClientBuffers, RepliesOfUnexpectedLengthDoNotStarveOtherRelayedCommands) {
+  At(leader)("SETRANGE page 99999 x");
+  At(leader)(R"lua(EVAL "redis.call('HSET', 'h', 'f', ('x'):rep(2^21))" 0)lua");
+  TestNode& host = group.at(leader);
+  Relayed relayed{{.start = 1}};
+  for (uint64_t client = 1; client <= 5; ++client) {
+    relayed.forward.commands.push_back(
+        {.sequence = 1, .client = client, .argv = {"HGET", "h", "f"}});
+  }
+  relayed.forward.commands.push_back({.sequence = 1, .client = 6, .argv = {"GETDEL", "page"}});
+  ASSERT_EQ(At(leader)("HSTRLEN h f"), ":2097152\r\n");
+  host.SetQueuedBytes(kCarriedBytes);
+  host.Input([&] { host.node().OnPeer(NodeId(follower), relayed, host.now()); });
+  group.Advance(10'000);
+  EXPECT_EQ(At(leader)("EXISTS page"), ":0\r\n");
 }
 
 TEST_F(ClientBuffers, ARelayedCommandWithAShortReplyPassesAFullLink) {

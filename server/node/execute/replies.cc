@@ -317,7 +317,11 @@ bool Replies::TakesMore(const Session& session) const {
 
 bool Replies::ExpectsLongReply(const Request& request, const store::CommandRow& row) const {
   constexpr size_t kShortReplyBytes = size_t{64} << 10;
-  return around_.machine().ExpectedReply(row, request.argv, request.database) > kShortReplyBytes;
+  size_t bytes = 0;
+  store::ForEachCommandIn(row, request.argv, [&](const store::CommandRow& one, store::Argv argv) {
+    bytes += around_.machine().ExpectedReply(one, argv, request.database);
+  });
+  return bytes > kShortReplyBytes;
 }
 
 bool Replies::OutputHasRoom(const Session& session) const {

@@ -104,10 +104,10 @@ class Replies {
   [[nodiscard]] bool TakesMore(const Session& session) const;
   [[nodiscard]] bool OutputHasRoom(const Session& session) const;
   // Whether the request's keys suggest a long reply, for which the session's link has no room.
-  [[nodiscard]] bool WaitsForLink(const Session& session, const Request& request,
+  [[nodiscard]] bool WaitsForLink(Session& session, const Request& request,
                                   const store::CommandRow& row) const {
-    return session.link != nullptr && !session.link->HasRoomForLong(session) &&
-           ExpectsLongReply(request, row);
+    return session.link != nullptr && session.link->IsFull(session) &&
+           ExpectsLongReply(request, row) && !session.link->AdmitLong(session);
   }
 
  private:

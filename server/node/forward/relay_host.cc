@@ -69,10 +69,18 @@ size_t RelayHost::BytesInLinks() const {
   return bytes;
 }
 
-bool RelayHost::HasRoomForLong(const Session& session) const {
+bool RelayHost::IsFull(const Session& session) const {
   const auto found = outgoing_.find(session.remote.node);
-  return found == outgoing_.end() ||
-         BytesInLink(found->first, found->second) + found->second.in_sessions < kCarriedBytes;
+  return found != outgoing_.end() &&
+         BytesInLink(found->first, found->second) + found->second.in_sessions >= kCarriedBytes;
+}
+
+// Replies that nobody expected to be long can keep the link full for ever. So the expected ones
+// have a small budget of their own.
+bool RelayHost::AdmitLong(Session& session) {
+  if (outgoing_[session.remote.node].admitted >= kCarriedBytes / 16) return false;
+  session.remote.admitted = true;
+  return true;
 }
 
 void RelayHost::OutputMarked(Session& session) {
@@ -81,11 +89,16 @@ void RelayHost::OutputMarked(Session& session) {
 }
 
 void RelayHost::NoteUnsent(Session& session, size_t bytes) {
-  outgoing_[session.remote.node].in_sessions += bytes - std::exchange(session.remote.unsent, bytes);
+  RemoteClient& remote = session.remote;
+  Outgoing& outgoing = outgoing_[remote.node];
+  outgoing.in_sessions += bytes - std::exchange(remote.unsent, bytes);
+  const size_t admitted = remote.admitted ? bytes : 0;
+  outgoing.admitted += admitted - std::exchange(remote.unsent_admitted, admitted);
 }
 
 void RelayHost::Collect(Session& session) {
-  const RemoteClient& remote = session.remote;
+  RemoteClient& remote = session.remote;
+  remote.admitted = false;
   const auto visit = visits_.find({remote.node, remote.start, remote.client});
   // No frame can hold these replies. The client's node reports that their outcome is unknown.
   if (session.output.size() > kMaxRequestBytes) session.kill_now = true;

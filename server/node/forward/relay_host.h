@@ -46,7 +46,8 @@ class RelayHost final : public ReplyLink {
   void OutputMarked(Session& session) override;
   // Short replies wait in the session's output, where the limits of a socket's output apply.
   [[nodiscard]] bool HasRoom(const Session& /*session*/) const override { return true; }
-  [[nodiscard]] bool HasRoomForLong(const Session& session) const override;
+  [[nodiscard]] bool IsFull(const Session& session) const override;
+  bool AdmitLong(Session& session) override;
   void BecameIdle(Session& /*session*/) override {}
 
   // The end of a leader would leave waiting pops in doubt. So they go to a follower, when the
@@ -71,6 +72,7 @@ class RelayHost final : public ReplyLink {
     RelayReplies message;
     size_t bytes = 0;        // in `message`
     size_t in_sessions = 0;  // the sum of RemoteClient::unsent
+    size_t admitted = 0;     // the sum of RemoteClient::unsent_admitted
   };
 
   [[nodiscard]] size_t BytesInLink(NodeId node, const Outgoing& outgoing) const;

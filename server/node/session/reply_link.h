@@ -21,8 +21,9 @@ class ReplyLink {
   virtual void OutputMarked(Session& session) = 0;
   // Whether the link takes more replies of this session.
   [[nodiscard]] virtual bool HasRoom(const Session& session) const = 0;
-  // Whether it takes a long one, too. Requests with short replies pass those that must wait.
-  [[nodiscard]] virtual bool HasRoomForLong(const Session& /*session*/) const { return true; }
+  // While it is full, a request with a long reply runs only if AdmitLong says so.
+  [[nodiscard]] virtual bool IsFull(const Session& /*session*/) const { return false; }
+  virtual bool AdmitLong(Session& /*session*/) { return true; }
   // The session may have nothing left to do.
   virtual void BecameIdle(Session& session) = 0;
 

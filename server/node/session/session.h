@@ -105,6 +105,8 @@ struct RemoteClient {
   bool sent_back = false;  // a command was refused for its slot, so no later one may run
   Index acknowledged;      // by its node, when the oldest command of the backlog arrived
   size_t unsent = 0;       // bytes of its output that RelayHost has counted
+  bool admitted = false;   // it may add a long reply although its link is full
+  size_t unsent_admitted = 0;
 };
 
 // A session's dealings with other groups.
