@@ -2,7 +2,7 @@
 """released_scripts_test.py <kvorum-server> <folder of released programs>
 
 Lua's libraries are replicated behaviour. On random input, their results, errors, allocations and costs
-must be those of the released server.
+must be those of the released server, at that server's feature level.
 """
 import random
 import sys
@@ -90,7 +90,7 @@ class LikeTheRelease(unittest.TestCase):
         folder = cls.enterClassContext(tempfile.TemporaryDirectory())
         cls.clients = []
         for program in released_program(RELEASED, "8d9bd93", "kvorum-server", folder), SERVER:
-            cluster = cls.enterClassContext(Cluster(program, nodes=1))
+            cluster = cls.enterClassContext(Cluster(program, 1, ["--feature-level-max", "8"]))
             client = cls.enterClassContext(cluster.client(cluster.wait_for_leader(), timeout=120))
             wait_until(lambda c=client: fields_of(c("RAFT", "INFO"))["feature_level"] >= 8, "level 8")
             cls.clients.append(client)

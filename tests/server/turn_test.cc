@@ -72,16 +72,17 @@ TEST(Turn, AFastCommandIsTimedIfItIsLargeOrTheSlowLogAsksForIt) {
   TestClient& client = node.Connect();
   node.Send(client, "SET short v\r\nSETRANGE long 100000 v\r\n");
   node.node().SetCommandUs(20'000);
+  SlowLog& log = node.node().node().stats().profiler().log(Profiler::LogKind::kSlow);
   const auto is_logged = [&](const std::string& command) {
-    node.node().node().stats().profiler().log(Profiler::LogKind::kSlow).Clear();
+    log.Clear();
     node.Send(client, command + "\r\n");
-    return !node.node().node().stats().profiler().log(Profiler::LogKind::kSlow).entries().empty();
+    return !log.entries().empty();
   };
   EXPECT_FALSE(is_logged("GET short"));
   EXPECT_TRUE(is_logged("GET long"));
   EXPECT_TRUE(is_logged("EXISTS" + Times(100, " short")));
   EXPECT_TRUE(is_logged("KEYS *"));
-  node.node().config().slowlog_slower_than_us = 0;
+  node.Send(client, "CONFIG SET slowlog-log-slower-than 0\r\n");
   EXPECT_TRUE(is_logged("GET short"));
 }
 
