@@ -96,7 +96,7 @@ class JsonEncoder {
 
   void WriteNumberAt(int at) {
     const lua_Number number = lua_tonumber(lua_, at);
-    const int invalid = settings_.encode_invalid_numbers;
+    const int8_t invalid = settings_.encode_invalid_numbers;
     if (!std::isfinite(number) && invalid == JsonSettings::kAsNull) return Write("null");
     if (!std::isfinite(number) && invalid == JsonSettings::kOff)
       Refuse(at, "must not be NaN or Inf");
