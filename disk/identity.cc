@@ -7,7 +7,6 @@
 namespace kvorum::disk {
 namespace {
 
-constexpr const char* kIdentityName = "identity";
 constexpr uint64_t kMagic = 0x5344495F4D52564BULL;  // "KVRM_IDS"
 constexpr uint32_t kVersion = 2;
 
@@ -57,7 +56,20 @@ Status Write(Files& files, const std::string& dir, const char* name, const Ident
 }  // namespace
 
 Result<std::optional<Identity>> ReadIdentity(Files& files, const std::string& dir) {
-  return Read(files, JoinPath(dir, kIdentityName));
+  Result<std::optional<Identity>> found = Read(files, JoinPath(dir, kIdentityName));
+  if (!found.ok() || found.value().has_value()) return found;
+  const Result<bool> restoring = files.Exists(JoinPath(dir, kRestoringName));
+  if (!restoring.ok()) return restoring.status();
+  if (!restoring.value()) return found;
+  return Status(StatusCode::kInvalid,
+                "a restore into this data directory has not finished: run kvorum-tool restore "
+                "again, or empty the directory to start without data");
+}
+
+Status FinishRestoring(Files& files, const std::string& dir, const Identity& identity) {
+  if (Status s = Write(files, dir, kRestoringName, identity); !s.ok()) return s;
+  const Status s = files.Rename(JoinPath(dir, kRestoringName), JoinPath(dir, kIdentityName));
+  return s.ok() ? files.SyncDir(dir) : s;
 }
 
 Result<Joining> NoteJoining(Files& files, const std::string& dir, const Identity& wanted) {

@@ -17,7 +17,10 @@
 
 namespace kvorum::disk {
 
+inline constexpr const char* kIdentityName = "identity";
 inline constexpr const char* kLockName = "lock";
+// The first file of a restore. Its last step turns this file into the identity.
+inline constexpr const char* kRestoringName = "restoring";
 
 struct Identity {
   uint64_t cluster_id = 0;
@@ -29,13 +32,17 @@ struct Identity {
   friend bool operator==(const Identity&, const Identity&) = default;
 };
 
-// nullopt when the directory has none yet; kCorrupt when it is damaged.
+// nullopt when the directory has none yet; kCorrupt when it is damaged; kInvalid when a restore
+// into the directory has not finished.
 Result<std::optional<Identity>> ReadIdentity(Files& files, const std::string& dir);
 
 // Creates the directory and its identity, durably. Or checks that the identity there is the
 // `wanted` one: if not, kInvalid with a sentence for the operator. Returns the identity that is
 // there now.
 Result<Identity> EnsureIdentity(Files& files, const std::string& dir, const Identity& wanted);
+
+// The last step of a restore.
+Status FinishRestoring(Files& files, const std::string& dir, const Identity& identity);
 
 // A node that asks to be taken into a cluster notes first who asks. If it is killed before it has
 // an identity, its next start asks as the same node: the cluster may have taken it in. Returns what

@@ -229,13 +229,10 @@ Status RestoreAndTell(Files& files, const std::string& source, const std::string
                       uint64_t node, const Members& members, const StateMaker& make,
                       std::ostream& out) {
   const uint64_t cluster = members.cluster_id == 0 ? Entropy() | 1 : members.cluster_id;
-  Result<std::optional<MadeState>> made = std::optional<MadeState>();
-  // A target that Restore will refuse is not worth a long load.
-  if (Status status = CheckRestoreTarget(files, target); !status.ok()) return status;
-  if (make) made = make(cluster, members.voters.size());
-  if (!made.ok()) return made.status();
+  MakeState make_state;
+  if (make) make_state = [&] { return make(cluster, members.voters.size()); };
   const auto restored = Restore(files, source, target, {cluster, NodeId(node), Entropy() | 1},
-                                members.voters, made.value() ? &*made.value() : nullptr);
+                                members.voters, make_state);
   if (!restored.ok()) return restored.status();
   out << "node " << node << " of a new cluster, " << Hex16(restored.value().cluster_id)
       << ", with everything up to index " << restored.value().index.value()

@@ -102,64 +102,106 @@ raft::Save LogBehind(const raft::SnapshotMeta& snapshot, LogContents log,
   return save;
 }
 
-// Two restores into one directory would share their temporary files.
-Result<std::unique_ptr<Lock>> LockTarget(Files& files, const std::string& target) {
-  // Before the lock, so that a wrong target gets no lock file.
-  if (Status status = CheckRestoreTarget(files, target); !status.ok()) return status;
-  auto lock = LockDirectory(files, target);
-  if (!lock.ok()) return Status(lock.status().code(), target + ": " + lock.status().message());
-  if (Status status = CheckRestoreTarget(files, target); !status.ok()) return status;
-  return lock;
+constexpr const char* kFolders[] = {"snapshots", "wal"};
+
+// The paths of the snapshots and of the log's files in the target, finished or not.
+std::vector<std::string> FilesInFolders(Files& files, const std::string& target) {
+  std::vector<std::string> paths;
+  for (const char* folder : kFolders) {
+    const std::string dir = JoinPath(target, folder);
+    const auto names = files.List(dir);
+    if (!names.ok()) continue;
+    for (const std::string& name : names.value()) {
+      raft::SnapshotMeta ignored;
+      const bool ours = ParseSnapshotName(name, &ignored) || name == VoteFile::kName ||
+                        name.starts_with("wal-") || name.starts_with("spare-");
+      if (ours) paths.push_back(JoinPath(dir, name));
+    }
+  }
+  return paths;
 }
 
-}  // namespace
-
-Status CheckRestoreTarget(Files& files, const std::string& target) {
+Status CheckTarget(Files& files, const std::string& target) {
   const auto names = files.List(target);
-  const auto is_lock = [](const std::string& name) { return name == kLockName; };
-  if (!names.ok() || std::ranges::all_of(names.value(), is_lock)) return Status::Ok();
+  if (!names.ok()) return Status::Ok();
+  const auto has = [&](const char* name) { return std::ranges::count(names.value(), name); };
+  // A node that has refused to start there may have left its log file.
+  if (has(kRestoringName) != 0 && has(kIdentityName) == 0) return Status::Ok();
+  if (has(kLockName) == std::ssize(names.value()) && FilesInFolders(files, target).empty()) {
+    return Status::Ok();
+  }
   return {StatusCode::kInvalid, target + ": not empty"};
 }
 
-Result<Restored> Restore(Files& files, const std::string& source, const std::string& target,
-                         const Identity& identity, raft::Configuration::Ids voters,
-                         const MadeState* made) {
-  if (voters.empty()) voters = {identity.node};
-  std::sort(voters.begin(), voters.end());
-  if (!raft::Configuration::Has(voters, identity.node)) {
-    return Status(StatusCode::kInvalid, "the members must include this node");
+Status Mark(Files& files, const std::string& target) {
+  const auto mark = files.Open(JoinPath(target, kRestoringName), OpenMode::kCreate);
+  return mark.ok() ? files.SyncDir(target) : mark.status();
+}
+
+Status ClearFolders(Files& files, const std::string& target) {
+  for (const std::string& path : FilesInFolders(files, target)) {
+    if (Status status = files.Remove(path); !status.ok()) return status;
   }
-  const raft::Configuration members(voters);
-  const auto target_lock = LockTarget(files, target);
-  if (!target_lock.ok()) return target_lock.status();
+  for (const char* folder : kFolders) {
+    const Status synced = files.SyncDir(JoinPath(target, folder));
+    if (!synced.ok() && synced.code() != StatusCode::kNotFound) return synced;
+  }
+  return Status::Ok();
+}
+
+// What is known of the source before a byte is copied.
+struct Source {
+  std::optional<MadeState> made;
+  std::optional<LogContents> log;  // of a data directory
+  std::unique_ptr<Lock> lock;
+};
+
+Result<Source> OpenSource(Files& files, const std::string& path, size_t voters,
+                          const MakeState& make) {
+  Source source;
+  if (make) {
+    Result<std::optional<MadeState>> made = make();
+    if (!made.ok()) return made.status();
+    source.made = std::move(made).value();
+    if (source.made) return source;
+  }
+  if (!files.List(path).ok()) return source;
+  const Result<std::optional<Identity>> owner = ReadIdentity(files, path);
+  if (!owner.ok()) return owner.status();
+  if (!owner.value()) return Status(StatusCode::kInvalid, path + ": not a data directory");
+  // Entries that were never committed may differ from node to node, although they look alike.
+  if (voters > 1) {
+    return Status(StatusCode::kInvalid,
+                  path + ": restoring several members requires a snapshot file as the source");
+  }
+  auto lock = LockDirectory(files, path);
+  if (!lock.ok() && lock.status().code() == StatusCode::kBusy) {
+    return Status(StatusCode::kBusy, path + ": a node is using this directory: stop it first");
+  }
+  if (lock.ok()) source.lock = std::move(lock).value();
+  Status read = ReadLog(files, JoinPath(path, "wal"), nullptr, nullptr, &source.log.emplace());
+  if (!read.ok()) return read;
+  return source;
+}
+
+Result<Restored> Fill(Files& files, const std::string& path, Source source,
+                      const std::string& target, const Identity& identity,
+                      const raft::Configuration& members) {
+  if (Status status = ClearFolders(files, target); !status.ok()) return status;
   if (Status status = files.MakeDir(JoinPath(target, "snapshots")); !status.ok()) return status;
   auto store = SnapshotStore::Open(files, JoinPath(target, "snapshots"), identity.cluster_id);
   if (!store.ok()) return store.status();
-  LogContents log;
   Result<raft::SnapshotMeta> snapshot = raft::SnapshotMeta();
-  if (made != nullptr) {
-    snapshot = WriteMade(*made, members, *store.value());
-  } else if (files.List(source).ok()) {
-    const Result<std::optional<Identity>> owner = ReadIdentity(files, source);
-    if (!owner.ok()) return owner.status();
-    if (!owner.value()) return Status(StatusCode::kInvalid, source + ": not a data directory");
-    // Entries that were never committed may differ from node to node, although they look alike.
-    if (voters.size() > 1) {
-      return Status(StatusCode::kInvalid,
-                    source + ": restoring several members requires a snapshot file as the source");
-    }
-    const auto lock = LockDirectory(files, source);
-    if (!lock.ok() && lock.status().code() == StatusCode::kBusy) {
-      return Status(StatusCode::kBusy, source + ": a node is using this directory: stop it first");
-    }
-    Status read = ReadLog(files, JoinPath(source, "wal"), nullptr, nullptr, &log);
-    if (!read.ok()) return read;
-    snapshot = CopyNewest(files, JoinPath(source, "snapshots"), log, members, *store.value());
+  if (source.made) {
+    snapshot = WriteMade(*source.made, members, *store.value());
+  } else if (source.log) {
+    snapshot = CopyNewest(files, JoinPath(path, "snapshots"), *source.log, members, *store.value());
   } else {
-    snapshot = Copy(files, source, members, *store.value());
+    snapshot = Copy(files, path, members, *store.value());
   }
   if (!snapshot.ok()) return snapshot.status();
-  const raft::Save save = LogBehind(snapshot.value(), std::move(log), members);
+  const raft::Save save =
+      LogBehind(snapshot.value(), std::move(source.log).value_or(LogContents()), members);
 
   Recovered fresh;
   auto wal = Wal::Open(files, JoinPath(target, "wal"),
@@ -171,9 +213,35 @@ Result<Restored> Restore(Files& files, const std::string& source, const std::str
   if (!wal.ok()) return wal.status();
   if (Status status = wal.value()->Append({&save, 1}); !status.ok()) return status;
   if (Status status = wal.value()->Sync(); !status.ok()) return status;
-  const auto written = EnsureIdentity(files, target, identity);
-  if (!written.ok()) return written.status();
+  if (Status status = FinishRestoring(files, target, identity); !status.ok()) return status;
   return Restored{identity.cluster_id, save.entries.back().index};
+}
+
+}  // namespace
+
+Result<Restored> Restore(Files& files, const std::string& source, const std::string& target,
+                         const Identity& identity, raft::Configuration::Ids voters,
+                         const MakeState& make) {
+  if (voters.empty()) voters = {identity.node};
+  std::sort(voters.begin(), voters.end());
+  if (!raft::Configuration::Has(voters, identity.node)) {
+    return Status(StatusCode::kInvalid, "the members must include this node");
+  }
+  // The target stays unmarked: a script may start an empty node when there is no backup yet.
+  if (const Result<bool> exists = files.Exists(source); exists.ok() && !exists.value()) {
+    return files.Open(source, OpenMode::kRead).status();
+  }
+  // Before the lock, so that a wrong target gets no lock file.
+  if (Status status = CheckTarget(files, target); !status.ok()) return status;
+  // Two restores into one directory would share their temporary files.
+  const auto lock = LockDirectory(files, target);
+  if (!lock.ok()) return Status(lock.status().code(), target + ": " + lock.status().message());
+  if (Status status = CheckTarget(files, target); !status.ok()) return status;
+  if (Status status = Mark(files, target); !status.ok()) return status;
+  Result<Source> opened = OpenSource(files, source, voters.size(), make);
+  if (!opened.ok()) return opened.status();
+  return Fill(files, source, std::move(opened).value(), target, identity,
+              raft::Configuration(voters));
 }
 
 }  // namespace kvorum::disk

@@ -13,6 +13,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 
 #include "base/ids.h"
@@ -36,14 +37,14 @@ struct MadeState {
   raft::Group group{};
 };
 
-// Ok if `target` is missing, or has no file but its lock.
-Status CheckRestoreTarget(Files& files, const std::string& target);
+// Nothing: the source's files are copied as they are.
+using MakeState = std::function<Result<std::optional<MadeState>>()>;
 
-// `source` is only read. `target` must be empty or missing, and is locked meanwhile. The identity
-// is written last: without it, a directory that was left half made is no node. `voters`: the
-// members that begin together; none: this node alone.
+// `source` is only read. `target` must be missing, empty, or left by a restore that did not finish.
+// It is locked meanwhile, and marked from the first step to the last, so that no node starts on a
+// part of it. `voters`: the members that begin together; none: this node alone.
 Result<Restored> Restore(Files& files, const std::string& source, const std::string& target,
                          const Identity& identity, raft::Configuration::Ids voters = {},
-                         const MadeState* made = nullptr);
+                         const MakeState& make = nullptr);
 
 }  // namespace kvorum::disk

@@ -253,7 +253,7 @@ class Skip(WithTool):
         self.assertIn("no such command", self.tool("restore", data, target, 1, "--skip", last, "--index", last, code=1))
         self.assertIn("--skip needs", self.tool("restore", backup, target, 1, "--skip", last, code=1))
         self.assertIn("--skip once", self.tool("export", data, dump, "--skip", last, "--skip", last, code=2))
-        self.assertFalse(target.exists())
+        self.assertFalse((target / "identity").exists())
         for position in (f"{entry}.9", "99999.1", "1.1"):
             self.assertIn("no command at", self.tool("log", data, "--index", position, code=1))
 
