@@ -18,7 +18,6 @@ uint64_t BatchBuilder::BaseBytes(const raft::SnapshotMeta& base) {
 void BatchBuilder::Begin(uint32_t chain) {
   scratch_.clear();
   pieces_.clear();
-  views_.clear();
   flushed_ = 0;
   chain_ = chain;
   records_ = 0;
@@ -78,11 +77,17 @@ void BatchBuilder::Finish(uint64_t cluster_id, uint64_t seal, CommitBody commit)
   const uint64_t padding = RoundToSector(bytes_) - bytes_;
   scratch_.append(static_cast<size_t>(padding), '\0');
   bytes_ += padding;
+  records_ = 0;
+}
+
+std::span<const std::string_view> BatchBuilder::pieces() {
   FlushScratch();
+  views_.clear();
   for (const Piece& piece : pieces_) {
     views_.emplace_back(piece.outside != nullptr ? piece.outside : scratch_.data() + piece.at,
                         piece.size);
   }
+  return views_;
 }
 
 }  // namespace kvorum::disk

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Encodes one batch into a gather list: record headers and small payloads lie in one scratch
+// Encodes batches into a gather list: record headers and small payloads lie in one scratch
 // buffer, large payloads are written from where they are. Buffers are reused from batch to batch.
 //
 //   builder.Begin(chain); builder.Add...(); builder.Finish(cluster_id, seal, commit);
@@ -38,11 +38,12 @@ class BatchBuilder {
   void AddBase(GroupId group, const raft::SnapshotMeta& base, bool reset);
   // A record as it was read elsewhere; must stay alive until the batch is written.
   void AddBody(std::string_view body);
-  // Adds the commit record (its record count is filled in) and the padding to a whole sector.
+  // Adds the commit record (its record count is filled in) and the padding to kSectorBytes. Another
+  // batch may follow.
   void Finish(uint64_t cluster_id, uint64_t seal, CommitBody commit);
 
-  // Valid until the next Begin.
-  [[nodiscard]] std::span<const std::string_view> pieces() const { return views_; }
+  // All batches since Begin. Valid until the next change.
+  [[nodiscard]] std::span<const std::string_view> pieces();
   [[nodiscard]] uint64_t bytes() const { return bytes_; }
   [[nodiscard]] uint32_t chain() const { return chain_; }
   [[nodiscard]] uint32_t records() const { return records_; }

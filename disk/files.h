@@ -31,9 +31,9 @@ class File {
   virtual Status WriteAt(uint64_t offset, std::span<const std::string_view> pieces) = 0;
 
   // Promises that this file is not read from now on, and that all writes are whole, aligned sectors
-  // (kSectorBytes). Where the file system allows it, they then go to the device past the operating
-  // system's cache, so a sync has no pages to look for. Returns whether they do; if not, nothing
-  // changes.
+  // (Files::SectorBytes). Where the file system allows it, they then go to the device past the
+  // operating system's cache, so a sync has no pages to look for. Returns whether they do; if not,
+  // nothing changes.
   virtual bool UseDirectIo() = 0;
 
   // Appends at most `n` bytes from byte `offset` to `out` and says how many; fewer than `n` is no
@@ -49,6 +49,9 @@ class File {
   // Makes the file at least `size` bytes long and reserves room for them. New bytes are zero; most
   // file systems only note that and write nothing.
   virtual Status Allocate(uint64_t size) = 0;
+
+  // Whether it is certain that the file has no name and is open nowhere else.
+  virtual bool IsUnshared() = 0;
 
   Status Write(uint64_t offset, std::string_view bytes) { return WriteAt(offset, {&bytes, 1}); }
 };
@@ -88,6 +91,8 @@ class Files {
   virtual Result<bool> Exists(const std::string& path) = 0;
   // The free bytes on the device of `dir`, for an unprivileged process.
   virtual Result<uint64_t> FreeBytes(const std::string& dir) = 0;
+  // How many bytes around an unsynced write a power loss may damage. It divides kBlockBytes.
+  [[nodiscard]] virtual uint64_t SectorBytes() const = 0;
   // kBusy when another process holds it. Creates the file.
   virtual Result<std::unique_ptr<Lock>> LockFile(const std::string& path) = 0;
 };

@@ -10,10 +10,10 @@
 
 namespace kvorum::disk {
 
-// A disk writes whole sectors. Each batch of the log starts on a sector of its own. So a write that
-// a power loss cuts short damages only bytes that were never reported safe.
+// Each batch of the log starts at a multiple of this.
 inline constexpr uint64_t kSectorBytes = 512;
-// The distance between two things that must not share a physical block, on 4 KiB-sector disks too.
+// The physical sector of real disks, whatever they report. A write that a power loss cuts short may
+// damage all of it. So bytes that were reported safe never share one with a later write.
 inline constexpr uint64_t kBlockBytes = 4096;
 
 inline constexpr uint64_t kSegmentHeaderBytes = kBlockBytes;
@@ -49,7 +49,7 @@ inline constexpr uint64_t kSnapshotRemoveBytes = uint64_t{16} << 20;
 inline constexpr size_t kZeroPieceBytes = 256 * 1024;
 
 static_assert(kBlockBytes % kSectorBytes == 0);
-static_assert(kDefaultSegmentBytes % kSectorBytes == 0);
+static_assert(kDefaultSegmentBytes % kBlockBytes == 0);
 static_assert(kMinSegmentBytes > kSegmentHeaderBytes);
 static_assert(kSegmentHeaderBytes >= 256 + 8 * kMaxVoters, "a header restates the voters");
 static_assert(kSegmentHeaderBytes >= 256 + raft::kMaxConfigurationBytes, "or the configuration");

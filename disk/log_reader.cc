@@ -156,6 +156,10 @@ class Reading {
   }
 
   Status ReplayBatch(size_t i, const std::vector<Record>& records) {
+    const bool padding = records.size() == 1;
+    if (padding && replay_.last_index() > out_.segments.back().header.base.index) {
+      out_.padding_bytes += kSectorBytes;
+    }
     for (const Record& record : records) {
       if (record.type == RecordType::kCommit) {
         if (record.commit.vote_sequence > out_.vote.sequence) {
@@ -166,7 +170,8 @@ class Reading {
       if (const char* wrong = replay_.Apply(record, i); wrong != nullptr) {
         return Damaged(i, record.offset, wrong);
       }
-      if (visitor_ != nullptr) (*visitor_)(SegmentName(out_.segments[i].header.sequence), record);
+      if (visitor_ != nullptr && !padding)
+        (*visitor_)(SegmentName(out_.segments[i].header.sequence), record);
     }
     return Status::Ok();
   }

@@ -87,6 +87,7 @@ struct LogContents {
 
   raft::SnapshotMeta base;
   std::vector<raft::Entry> entries;
+  uint64_t padding_bytes = 0;  // about so much lies between these entries
   uint64_t last_batch = 0;
   Index last_index;
   Term last_term;
@@ -94,7 +95,7 @@ struct LogContents {
   std::string note;
 };
 
-// Called for each record that counts, commit records included.
+// Called for each record that counts, commit records included, but not for padding.
 using RecordVisitor = std::function<void(const std::string& file, const Record& record)>;
 
 // kCorrupt with file and offset; kInvalid when the log does not belong to `owner`, if one is given.

@@ -12,6 +12,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <climits>
+#include <csignal>
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
@@ -83,7 +84,7 @@ class PosixFile final : public File {
     struct statx info = {};
     if (::statx(fd_.get(), "", AT_EMPTY_PATH, STATX_DIOALIGN, &info) != 0) return false;
     if ((info.stx_mask & STATX_DIOALIGN) == 0 || info.stx_dio_offset_align == 0) return false;
-    if (kSectorBytes % info.stx_dio_offset_align != 0) return false;
+    if (kBlockBytes % info.stx_dio_offset_align != 0) return false;
     if (kGatherAlignment % info.stx_dio_mem_align != 0) return false;
     const int flags = ::fcntl(fd_.get(), F_GETFL);
     if (flags < 0 || ::fcntl(fd_.get(), F_SETFL, flags | O_DIRECT) != 0) return false;
@@ -141,6 +142,16 @@ class PosixFile final : public File {
     int error = EINTR;
     while (error == EINTR) error = ::posix_fallocate(fd_.get(), 0, static_cast<off_t>(size));
     return error == 0 ? Status::Ok() : Failed("posix_fallocate", path_, error);
+  }
+
+  // The kernel grants a write lease only to the last one who has the file open.
+  bool IsUnshared() override {
+    struct stat info = {};
+    if (::fstat(fd_.get(), &info) != 0 || info.st_nlink != 0) return false;
+    // The default signal of a broken lease would end the process.
+    return ::fcntl(fd_.get(), F_SETSIG, SIGURG) == 0 &&
+           ::fcntl(fd_.get(), F_SETLEASE, F_WRLCK) == 0 &&
+           ::fcntl(fd_.get(), F_SETLEASE, F_UNLCK) == 0;
   }
 
  private:
@@ -226,7 +237,10 @@ bool HasName(const Descriptor& fd, const std::string& path) {
 Status SyncPath(const std::string& path) {
   Result<Descriptor> fd = OpenPath(path, O_RDONLY | O_DIRECTORY);
   if (!fd.ok()) return fd.status();
-  if (Retried([&] { return ::fsync(fd.value().get()); }) != 0) return Failed("fsync", path, errno);
+  // EINVAL: this file system has no way to sync a directory.
+  if (Retried([&] { return ::fsync(fd.value().get()); }) != 0 && errno != EINVAL) {
+    return Failed("fsync", path, errno);
+  }
   return Status::Ok();
 }
 
@@ -285,8 +299,10 @@ Status PosixFiles::MakeDir(const std::string& dir) {
   const std::string path = Full(dir);
   struct stat info = {};
   if (::stat(path.c_str(), &info) == 0) {
-    if (S_ISDIR(info.st_mode)) return Status::Ok();
-    return Failed("mkdir", path, ENOTDIR);
+    if (!S_ISDIR(info.st_mode)) return Failed("mkdir", path, ENOTDIR);
+    // Whoever made it may not have synced its name. The parent need not be readable.
+    (void)SyncPath(JoinPath(path, ".."));
+    return Status::Ok();
   }
   const std::string parent = ParentOf(path);
   if (parent != path && ::stat(parent.c_str(), &info) != 0) {

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "disk/files.h"
+#include "disk/limits.h"
 
 namespace kvorum::disk {
 
@@ -23,6 +24,7 @@ class PosixFiles final : public Files {
   Status SyncDir(const std::string& dir) override;
   Result<bool> Exists(const std::string& path) override;
   Result<uint64_t> FreeBytes(const std::string& dir) override;
+  [[nodiscard]] uint64_t SectorBytes() const override { return kBlockBytes; }
   Result<std::unique_ptr<Lock>> LockFile(const std::string& path) override;
 
  private:

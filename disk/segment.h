@@ -71,8 +71,8 @@ void PutEntryBody(std::string& out, GroupId group, const raft::Entry& entry);
 void PutBaseBody(std::string& out, GroupId group, const raft::SnapshotMeta& base, bool reset);
 void PutCommitBody(std::string& out, uint64_t cluster_id, uint64_t seal, const CommitBody& commit);
 
-constexpr uint64_t RoundToSector(uint64_t bytes) {
-  return (bytes + kSectorBytes - 1) / kSectorBytes * kSectorBytes;
+constexpr uint64_t RoundToSector(uint64_t bytes, uint64_t sector_bytes = kSectorBytes) {
+  return (bytes + sector_bytes - 1) / sector_bytes * sector_bytes;
 }
 
 // A verified record; views point into the segment's bytes.

@@ -72,10 +72,14 @@ Result<std::unique_ptr<File>> SegmentFiles::Prepare(uint64_t sequence, uint64_t 
   return Open(temporary, OpenMode::kReadWrite);
 }
 
-Status SegmentFiles::Announce(uint64_t sequence) {
-  const Status s =
-      files_.Rename(JoinPath(dir_, TemporaryName(sequence)), JoinPath(dir_, SegmentName(sequence)));
-  return s.ok() ? files_.SyncDir(dir_) : s;
+Status SegmentFiles::Announce(uint64_t sequence, std::unique_ptr<File>* file) {
+  const std::string path = JoinPath(dir_, SegmentName(sequence));
+  if (Status s = files_.Rename(JoinPath(dir_, TemporaryName(sequence)), path); !s.ok()) return s;
+  if (Status s = files_.SyncDir(dir_); !s.ok()) return s;
+  Result<std::unique_ptr<File>> opened = Open(path, OpenMode::kReadWrite);
+  if (!opened.ok()) return opened.status();
+  *file = std::move(opened).value();
+  return Status::Ok();
 }
 
 Status SegmentFiles::Retire(uint64_t sequence, uint64_t file_bytes) {

@@ -46,8 +46,9 @@ class SegmentFiles {
   Status HaveSpare();
   // Returns a file for segment `sequence` of at least `bytes`, under its temporary name.
   Result<std::unique_ptr<File>> Prepare(uint64_t sequence, uint64_t bytes);
-  // Gives the file its real name, durably. The caller has synced the content before.
-  Status Announce(uint64_t sequence);
+  // Gives the file its real name, durably, and opens it under that name, which its errors will
+  // carry. The caller has synced the content before.
+  Status Announce(uint64_t sequence, std::unique_ptr<File>* file);
   // Makes a spare of the file, or removes it if its size is wrong. Does not sync the directory.
   Status Retire(uint64_t sequence, uint64_t file_bytes);
   // So many segments have retired together. Keep as many spares: the log will need them again.

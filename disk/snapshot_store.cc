@@ -11,8 +11,6 @@ namespace kvorum::disk {
 namespace {
 
 constexpr std::string_view kTemporarySuffix = ".tmp";
-constexpr std::string_view kOutgoingSuffix = ".outgoing.tmp";
-static_assert(kOutgoingSuffix.ends_with(kTemporarySuffix));
 
 bool Newer(const raft::SnapshotMeta& a, const raft::SnapshotMeta& b) {
   return a.index != b.index ? a.index > b.index : a.term > b.term;
@@ -183,16 +181,9 @@ Status SnapshotStore::ReadRaw(const raft::SnapshotMeta& meta, uint64_t offset, u
 }
 
 Result<bool> SnapshotStore::PruneSome() {
-  if (!outgoing_.empty()) return ShortenOutgoing();
+  if (outgoing_ != nullptr) return ShortenOutgoing();
   if (snapshots_.size() > kept_) {
-    // Under the temporary name it no longer counts as a snapshot, and the next start removes it.
-    const std::string path = PathOf(snapshots_.back());
-    const Status renamed = files_.Rename(path, path + std::string(kOutgoingSuffix));
-    const bool gone = renamed.code() == StatusCode::kNotFound;  // an operator has removed it
-    if (!renamed.ok() && !gone) return renamed;
-    if (!gone) outgoing_ = path + std::string(kOutgoingSuffix);
-    snapshots_.pop_back();
-    sizes_.pop_back();
+    if (Status s = RemoveOldest(); !s.ok()) return s;
     return true;
   }
   if (snapshots_.size() < kSnapshotsKept) return false;
@@ -200,24 +191,28 @@ Result<bool> SnapshotStore::PruneSome() {
   return false;
 }
 
+// The file stays open, so that its blocks can be freed a few at a time. But a hard link or a
+// running copy must stay whole: then the last of them frees the blocks.
+Status SnapshotStore::RemoveOldest() {
+  const std::string path = PathOf(snapshots_.back());
+  Result<std::unique_ptr<File>> file = files_.Open(path, OpenMode::kReadWrite);
+  Status removed = files_.Remove(path);
+  // An operator may have removed it.
+  if (!removed.ok() && removed.code() != StatusCode::kNotFound) return removed;
+  snapshots_.pop_back();
+  sizes_.pop_back();
+  if (Status s = files_.SyncDir(dir_); !s.ok()) return s;
+  if (file.ok() && file.value()->IsUnshared()) outgoing_ = std::move(file).value();
+  return Status::Ok();
+}
+
 Result<bool> SnapshotStore::ShortenOutgoing() {
-  Result<std::unique_ptr<File>> file = files_.Open(outgoing_, OpenMode::kReadWrite);
-  if (!file.ok() && file.status().code() == StatusCode::kNotFound) {
-    outgoing_.clear();
-    return true;
-  }
-  if (!file.ok()) return file.status();
-  Result<uint64_t> size = file.value()->Size();
+  std::unique_ptr<File> file = std::move(outgoing_);
+  const Result<uint64_t> size = file->Size();
   if (!size.ok()) return size.status();
-  if (size.value() > kSnapshotRemoveBytes) {
-    const Status cut = file.value()->Truncate(size.value() - kSnapshotRemoveBytes);
-    if (!cut.ok()) return cut;
-    return true;
-  }
-  if (Status s = files_.Remove(outgoing_); !s.ok()) return s;
-  outgoing_.clear();
-  const Status synced = files_.SyncDir(dir_);
-  if (!synced.ok()) return synced;
+  if (size.value() <= kSnapshotRemoveBytes) return true;
+  if (Status s = file->Truncate(size.value() - kSnapshotRemoveBytes); !s.ok()) return s;
+  outgoing_ = std::move(file);
   return true;
 }
 

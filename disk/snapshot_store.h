@@ -202,6 +202,7 @@ class SnapshotStore {
   Status Scan();
   Status Publish(const std::string& temporary, const raft::SnapshotMeta& meta, uint64_t bytes);
   [[nodiscard]] std::string PathOf(const raft::SnapshotMeta& meta) const;
+  Status RemoveOldest();
   Result<bool> ShortenOutgoing();
   Status RemoveDamaged();
   Status CheckRoom(uint64_t bytes);
@@ -211,7 +212,7 @@ class SnapshotStore {
   uint64_t cluster_id_;
   std::vector<raft::SnapshotMeta> snapshots_;  // newest first
   std::vector<uint64_t> sizes_;                // of the files, same order
-  std::string outgoing_;                       // the temporary name of a file that is being removed
+  std::unique_ptr<File> outgoing_;             // a removed snapshot whose blocks are being freed
   std::string note_;
   size_t kept_ = kSnapshotsKept;
   uint64_t leave_free_ = 0;

@@ -68,10 +68,10 @@ Status Wal::AppendInner(std::span<const raft::Save> saves) {
     for (const raft::Entry& entry : save.entries) record_bytes += BatchBuilder::EntryBytes(entry);
   }
   if (record_bytes > 0) {
-    if (Status s = MakeRoom(BatchBuilder::BatchBytes(record_bytes)); !s.ok()) return s;
+    if (Status s = MakeRoom(record_bytes); !s.ok()) return s;
+    // Only after MakeRoom: it syncs earlier batches, not this one.
+    BeginBatch(record_bytes);
   }
-  // Only after MakeRoom: it syncs earlier batches, not this one.
-  batch_builder_.Begin(chain_);
   for (const raft::Save& save : saves) {
     if (save.hard_state.has_value()) pending_hard_state_ = save.hard_state;
     commit_ = std::max(commit_, save.commit);
@@ -85,8 +85,13 @@ Status Wal::AppendInner(std::span<const raft::Save> saves) {
   return record_bytes > 0 ? WriteBatch() : Status::Ok();
 }
 
-// Makes sure that the current segment has room for a batch of this size, or starts a new one.
-Status Wal::MakeRoom(uint64_t batch_bytes) {
+uint64_t Wal::WriteBytes(uint64_t record_bytes) const {
+  return RoundToSector(BatchBuilder::BatchBytes(record_bytes), files_.SectorBytes());
+}
+
+// Makes sure that the current segment has room for a batch of these records, or starts a new one.
+Status Wal::MakeRoom(uint64_t record_bytes) {
+  const uint64_t batch_bytes = WriteBytes(record_bytes);
   if (segments_.back().file_bytes - std::min(offset_, segments_.back().file_bytes) >= batch_bytes) {
     return Status::Ok();
   }
@@ -98,24 +103,36 @@ Status Wal::MakeRoom(uint64_t batch_bytes) {
   if (!file.ok()) return file.status();
   if (Status s = file.value()->Write(0, EncodeHeader(HeaderHere(sequence))); !s.ok()) return s;
   if (Status s = file.value()->SyncData(); !s.ok()) return s;
-  if (Status s = segment_files_.Announce(sequence); !s.ok()) return s;
-  file_ = std::move(file).value();
+  if (Status s = segment_files_.Announce(sequence, &file_); !s.ok()) return s;
   segments_.push_back({sequence, file_bytes, kSegmentHeaderBytes, Index()});
   offset_ = kSegmentHeaderBytes;
   chain_ = ChainStart(sequence);
   return SyncWitness();
 }
 
-Status Wal::WriteBatch() {
+// The padding comes first, so that the last batch of a log is one with records.
+void Wal::BeginBatch(uint64_t record_bytes) {
+  const uint64_t padding = WriteBytes(record_bytes) - BatchBuilder::BatchBytes(record_bytes);
+  batch_builder_.Begin(chain_);
+  building_at_ = offset_;
+  while (batch_builder_.bytes() < padding) FinishBatch();
+  stats_.padding_bytes.Add(padding);
+}
+
+void Wal::FinishBatch() {
   CommitBody commit;
   commit.segment = segments_.back().sequence;
-  commit.offset = offset_;
-  commit.batch = batch_ + 1;
+  commit.offset = building_at_;
+  commit.batch = ++batch_;
   commit.synced_batch = synced_batch_;
   commit.vote_sequence = vote_->sequence();
   batch_builder_.Finish(options_.cluster_id, options_.seal, commit);
+  building_at_ = offset_ + batch_builder_.bytes();
+}
+
+Status Wal::WriteBatch() {
+  FinishBatch();
   if (Status s = file_->WriteAt(offset_, batch_builder_.pieces()); !s.ok()) return s;
-  ++batch_;
   dirty_ = true;
   offset_ += batch_builder_.bytes();
   KV_CHECK(offset_ <= segments_.back().file_bytes);
@@ -167,10 +184,9 @@ Status Wal::SyncInner() {
 Status Wal::CompactInner(const raft::SnapshotMeta& base) {
   if (base.index <= base_.index) return Status::Ok();
   KV_CHECK(base.index <= last_index_);
-  if (Status s = MakeRoom(BatchBuilder::BatchBytes(BatchBuilder::BaseBytes(base))); !s.ok()) {
-    return s;
-  }
-  batch_builder_.Begin(chain_);
+  const uint64_t record_bytes = BatchBuilder::BaseBytes(base);
+  if (Status s = MakeRoom(record_bytes); !s.ok()) return s;
+  BeginBatch(record_bytes);
   batch_builder_.AddBase(options_.group, base, false);
   base_ = base;
   if (Status s = WriteBatch(); !s.ok()) return s;

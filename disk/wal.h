@@ -7,10 +7,12 @@
 // file whose size and blocks do not change is up to twice as fast. They are recycled through
 // `spare-<n>.log`. When none is left, a new one is allocated without being written first.
 //
-// One Append is one batch. It is one gathered write that starts on a sector of its own, stays
-// within one segment, and ends in a commit record. A batch without its commit record did not
-// happen. A batch that does not fit starts a new segment, which is as large as the batch if
-// necessary.
+// One Append is one batch. It stays within one segment, and ends in a commit record. A batch
+// without its commit record did not happen. A batch that does not fit starts a new segment, which
+// is as large as the batch if necessary.
+//
+// The batch is one gathered write of whole physical sectors. Batches without records in front of it
+// are the padding: every release reads those, and none would skip more than 511 zeroes.
 //
 // After a crash exactly the unsynced tail may be cut, and the log itself can tell it from damage:
 //
@@ -164,7 +166,10 @@ class Wal {
   Status AppendInner(std::span<const raft::Save> saves);
   Status CompactInner(const raft::SnapshotMeta& base);
   Status SyncInner();
-  Status MakeRoom(uint64_t batch_bytes);
+  Status MakeRoom(uint64_t record_bytes);
+  [[nodiscard]] uint64_t WriteBytes(uint64_t record_bytes) const;
+  void BeginBatch(uint64_t record_bytes);
+  void FinishBatch();
   Status WriteBatch();
   void NoteEntries(std::span<const raft::Entry> entries);
   void NoteReset(const raft::SnapshotMeta& base);
@@ -189,6 +194,7 @@ class Wal {
   std::deque<Segment> segments_;  // oldest first; the last one is written to
   std::unique_ptr<File> file_;    // of segments_.back()
   uint64_t offset_ = 0;           // where the next batch goes
+  uint64_t building_at_ = 0;      // where the batch in batch_builder_ goes
   uint32_t chain_ = 0;            // checksum of the last record
   BatchBuilder batch_builder_;
   bool dirty_ = false;         // written since the last sync

@@ -20,7 +20,8 @@ Result<std::unique_ptr<Wal>> Wal::Open(Files& files, std::string dir, const WalO
                                        Recovered* out) {
   if (options.node.value() == 0) return Status(StatusCode::kInvalid, "the log needs a node id");
   WalOptions rounded = options;
-  rounded.segment_bytes = RoundToSector(std::max(options.segment_bytes, kMinSegmentBytes));
+  rounded.segment_bytes =
+      RoundToSector(std::max(options.segment_bytes, kMinSegmentBytes), files.SectorBytes());
   std::unique_ptr<Wal> wal(new Wal(files, std::move(dir), rounded));
   *out = {};
   if (Status s = wal->Recover(out); !s.ok()) return s;
@@ -77,8 +78,7 @@ Status Wal::StartFresh(const LogContents& found) {
   if (!file.ok()) return file.status();
   if (Status s = file.value()->Write(0, EncodeHeader(HeaderHere(1))); !s.ok()) return s;
   if (Status s = file.value()->SyncData(); !s.ok()) return s;
-  if (Status s = segment_files_.Announce(1); !s.ok()) return s;
-  file_ = std::move(file).value();
+  if (Status s = segment_files_.Announce(1, &file_); !s.ok()) return s;
   segments_.push_back({1, options_.segment_bytes, kSegmentHeaderBytes, Index()});
   offset_ = kSegmentHeaderBytes;
   chain_ = ChainStart(1);
@@ -123,7 +123,7 @@ Status Wal::ContinueInNewSegment(const LogContents& found) {
   const uint64_t sequence = found.next.sequence;
   uint64_t record_bytes = 0;
   for (const std::string_view body : found.unproven) record_bytes += BatchBuilder::BodyBytes(body);
-  const uint64_t batch_bytes = found.unproven.empty() ? 0 : BatchBuilder::BatchBytes(record_bytes);
+  const uint64_t batch_bytes = found.unproven.empty() ? 0 : WriteBytes(record_bytes);
   const uint64_t file_bytes = std::max(options_.segment_bytes, kSegmentHeaderBytes + batch_bytes);
 
   if (Status s = segment_files_.HaveSpare(); !s.ok()) return s;
@@ -138,13 +138,13 @@ Status Wal::ContinueInNewSegment(const LogContents& found) {
   chain_ = ChainStart(sequence);
   batch_ = synced_batch_ = found.durable_batch;
   if (!found.unproven.empty()) {
-    batch_builder_.Begin(chain_);
+    BeginBatch(record_bytes);
     for (const std::string_view body : found.unproven) batch_builder_.AddBody(body);
     if (Status s = WriteBatch(); !s.ok()) return s;
     segments_.back().last_live = found.last_index;
   }
   if (Status s = file_->SyncData(); !s.ok()) return s;
-  if (Status s = segment_files_.Announce(sequence); !s.ok()) return s;
+  if (Status s = segment_files_.Announce(sequence, &file_); !s.ok()) return s;
   dirty_ = false;
   synced_batch_ = batch_;
   base_ = found.base;
@@ -157,18 +157,21 @@ Status Wal::ContinueInNewSegment(const LogContents& found) {
 Status Wal::TruncateCutTail(const LogContents& found) {
   if (found.shorter_than_witness) return Status::Ok();
   Segment& old = segments_[segments_.size() - 2];
-  if (old.used_bytes >= old.file_bytes) return Status::Ok();
+  // A cut within a physical sector would write its synced bytes again.
+  const uint64_t kept = RoundToSector(old.used_bytes, files_.SectorBytes());
+  if (kept >= old.file_bytes) return Status::Ok();
   Result<std::unique_ptr<File>> file =
       files_.Open(JoinPath(dir_, SegmentName(old.sequence)), OpenMode::kReadWrite);
   if (!file.ok()) return file.status();
-  if (Status s = file.value()->Truncate(old.used_bytes); !s.ok()) return s;
-  old.file_bytes = old.used_bytes;
+  if (Status s = file.value()->Truncate(kept); !s.ok()) return s;
+  old.file_bytes = kept;
   return Status::Ok();
 }
 
 void Wal::Report(LogContents found, Recovered* out) {
   out->hard_state = found.vote.hard_state;
   if (last_term_ > out->hard_state.term) out->hard_state = {last_term_, NodeId()};
+  stats_.padding_bytes.Add(found.padding_bytes);
   out->base = base_;
   out->entries = std::move(found.entries);
   out->last_batch = batch_;

@@ -125,12 +125,15 @@ uint64_t ChangesOf(uint64_t seed, int steps) {
   return log.files.changes();
 }
 
-void CrashAndCheck(uint64_t seed, int steps, uint64_t stop, uint64_t crash_seed, CrashMode mode) {
+void CrashAndCheck(uint64_t seed, int steps, uint64_t stop, uint64_t crash_seed, CrashMode mode,
+                   uint64_t sector_bytes = kSectorBytes) {
   std::ostringstream trace;
   trace << "seed " << seed << " stop " << stop << " crash seed " << crash_seed << " mode "
         << static_cast<int>(mode);
   SCOPED_TRACE(trace.str());
   TestLog log;
+  log.files.SetSectorBytes(sector_bytes);
+  log.options.segment_bytes = kSegmentHeaderBytes + 8 * sector_bytes;
   log.files.StopAtChange(stop);
   Workload workload(seed);
   if (log.Open().ok()) (void)workload.Run(*log.wal, steps);
@@ -183,6 +186,27 @@ TEST(Crash, Scenario67ManySeedsOfRandomSectors) {
     CrashAndCheck(seed, 60, 20 + rng.Below(200), seed, CrashMode::kRandomSectors);
     if (testing::Test::HasFatalFailure()) return;
   }
+}
+
+TEST(Crash, TornSectorsOf4KiBLoseNoSyncedBatch) {
+  for (uint64_t seed = 100; seed < 500; ++seed) {
+    Rng rng(seed);
+    CrashAndCheck(seed, 60, 20 + rng.Below(200), seed, CrashMode::kRandomSectors, kBlockBytes);
+    if (testing::Test::HasFatalFailure()) return;
+  }
+}
+
+TEST(Crash, PaddingIsCountedAlsoAfterARestart) {
+  TestLog log;
+  log.files.SetSectorBytes(kBlockBytes);
+  log.options.segment_bytes = 16 * kBlockBytes;
+  ASSERT_TRUE(log.Open().ok());
+  for (uint64_t i = 1; i <= 3; ++i) ASSERT_TRUE(log.Write({SaveOf({MakeEntry(i, 1, "v")})}).ok());
+  EXPECT_EQ(log.wal->bytes(), 3 * kBlockBytes);
+  EXPECT_EQ(log.wal->stats().padding_bytes.Get(), 3 * (kBlockBytes - kSectorBytes));
+  ASSERT_TRUE(log.Open().ok());
+  EXPECT_EQ(log.recovered.entries.size(), 3U);
+  EXPECT_GE(log.wal->stats().padding_bytes.Get(), 2 * (kBlockBytes - kSectorBytes));
 }
 
 TEST(Crash, Scenario75FailedSyncThatThenSucceedsIsNeverBelieved) {

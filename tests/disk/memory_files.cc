@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "base/check.h"
-#include "disk/limits.h"
 
 namespace kvorum::disk {
 
@@ -62,13 +61,17 @@ void WriteInto(std::string& bytes, uint64_t offset, std::string_view what) {
 class MemoryFile final : public File {
  public:
   MemoryFile(MemoryFiles& owner, MemoryFiles::InodeRef inode, bool writable)
-      : owner_(owner), inode_(std::move(inode)), writable_(writable) {}
+      : owner_(owner), inode_(std::move(inode)), writable_(writable) {
+    std::erase_if(owner.open_, [](const auto& other) { return other.expired(); });
+    owner.open_.emplace_back(self_);
+  }
 
   Status WriteAt(uint64_t offset, std::span<const std::string_view> pieces) override {
     KV_CHECK(writable_);
     std::string bytes;
     for (const std::string_view piece : pieces) bytes.append(piece);
-    if (direct_io_) KV_CHECK(offset % kSectorBytes == 0 && bytes.size() % kSectorBytes == 0);
+    const uint64_t sector = owner_.sector_bytes_;
+    if (direct_io_) KV_CHECK(offset % sector == 0 && bytes.size() % sector == 0);
     FaultKind fault{};
     bool faulted = false;
     bool half = false;
@@ -152,6 +155,8 @@ class MemoryFile final : public File {
     return Status::Ok();
   }
 
+  bool IsUnshared() override { return inode_.use_count() == 1; }
+
  private:
   // Whether the disk has room for this file at that size.
   [[nodiscard]] bool HasRoom(uint64_t size) const {
@@ -161,6 +166,8 @@ class MemoryFile final : public File {
 
   MemoryFiles& owner_;
   MemoryFiles::InodeRef inode_;
+  // The disk may end before its files, so they cannot sign off.
+  std::shared_ptr<MemoryFile*> self_ = std::make_shared<MemoryFile*>(this);
   bool writable_;
   bool direct_io_ = false;
 };
@@ -324,7 +331,7 @@ Result<std::unique_ptr<Lock>> MemoryFiles::LockFile(const std::string& path) {
   return std::unique_ptr<Lock>(std::make_unique<MemoryLock>(*this, path));
 }
 
-void MemoryFiles::SettleData(Inode& inode, Rng& rng, CrashMode mode) {
+void MemoryFiles::SettleData(Inode& inode, Rng& rng, CrashMode mode) const {
   for (const Inode::Change& change : inode.unsynced) {
     if (mode == CrashMode::kDropUnsynced) break;
     if (change.truncate.has_value()) {
@@ -335,17 +342,17 @@ void MemoryFiles::SettleData(Inode& inode, Rng& rng, CrashMode mode) {
     }
     for (uint64_t at = 0; at < change.bytes.size();) {
       const uint64_t offset = change.offset + at;
-      const uint64_t sector = offset / kSectorBytes * kSectorBytes;
-      const uint64_t n = std::min(sector + kSectorBytes - offset, change.bytes.size() - at);
+      const uint64_t sector = offset / sector_bytes_ * sector_bytes_;
+      const uint64_t n = std::min(sector + sector_bytes_ - offset, change.bytes.size() - at);
       const uint64_t fate = mode == CrashMode::kKeepUnsynced ? 0 : rng.Below(3);
       if (fate == 0) WriteInto(inode.platter, offset, std::string_view(change.bytes).substr(at, n));
       if (fate == 2) {
         // The whole sector is lost, with its synced bytes: the worst case.
-        std::string garbage(kSectorBytes, '\0');
+        std::string garbage(sector_bytes_, '\0');
         for (char& c : garbage) c = static_cast<char>(rng.Next());
         const uint64_t end = std::max<uint64_t>(offset + n, inode.platter.size());
         WriteInto(inode.platter, sector,
-                  std::string_view(garbage).substr(0, std::min(kSectorBytes, end - sector)));
+                  std::string_view(garbage).substr(0, std::min(sector_bytes_, end - sector)));
       }
       at += n;
     }
@@ -403,6 +410,10 @@ uint64_t MemoryFiles::UsedBytes() const {
   uint64_t sum = 0;
   for (const auto& [path, dir] : dirs_) {
     for (const auto& [name, inode] : dir.cache) sum += inode->cache.size();
+  }
+  for (const auto& open : open_) {
+    const auto file = open.lock();
+    if (file != nullptr && (*file)->IsUnshared()) sum += (*file)->Size().value();
   }
   return sum;
 }

@@ -49,6 +49,8 @@ enum class FaultKind : unsigned char {
   kLost,             // kWrite: reported ok and visible, but never durable
 };
 
+class MemoryFile;
+
 class MemoryFiles final : public Files {
  public:
   MemoryFiles();
@@ -62,8 +64,11 @@ class MemoryFiles final : public Files {
   Status SyncDir(const std::string& dir) override;
   Result<bool> Exists(const std::string& path) override;
   Result<uint64_t> FreeBytes(const std::string& dir) override;
+  [[nodiscard]] uint64_t SectorBytes() const override { return sector_bytes_; }
   Result<std::unique_ptr<Lock>> LockFile(const std::string& path) override;
 
+  // The unit that a power loss keeps, drops or garbles.
+  void SetSectorBytes(uint64_t bytes) { sector_bytes_ = bytes; }
   void Crash(Rng& rng, CrashMode mode);
 
   // The `nth` next operation of that kind (1 = the next one) fails once. With `forever`, all later
@@ -114,12 +119,14 @@ class MemoryFiles final : public Files {
   Status Begin(Operation operation, FaultKind* fault, bool* faulted, bool* half);
   Directory* FindDir(const std::string& path, std::string* name);
   [[nodiscard]] InodeRef FindInode(const std::string& path) const;
-  static void SettleData(Inode& inode, Rng& rng, CrashMode mode);
+  void SettleData(Inode& inode, Rng& rng, CrashMode mode) const;
   static void SettleNames(Directory& dir, Rng& rng, CrashMode mode);
 
   std::map<std::string, Directory> dirs_;
   std::set<std::string> locks_;
+  std::vector<std::weak_ptr<MemoryFile*>> open_;  // a removed file takes room until it is closed
   std::vector<Fault> faults_;
+  uint64_t sector_bytes_ = 512;
   uint64_t changes_ = 0;
   uint64_t stop_at_ = UINT64_MAX;
   bool stopped_ = false;

@@ -72,7 +72,7 @@ TEST_P(FilesTest, WritesReadsAndNames) {
 
 // Without direct I/O the same bytes are written in the other way.
 TEST_P(FilesTest, WholeSectorsPastTheCacheAreTheSameBytes) {
-  std::string expected(3 * kSectorBytes, 'a');
+  std::string expected(3 * kBlockBytes, 'a');
   {
     auto file = files->Open("x", OpenMode::kCreate).value();
     ASSERT_TRUE(file->Write(0, expected).ok());
@@ -85,16 +85,26 @@ TEST_P(FilesTest, WholeSectorsPastTheCacheAreTheSameBytes) {
       texts.emplace_back(n, static_cast<char>('b' + n % 20));
       total += n;
     }
-    texts.emplace_back(RoundToSector(total) - total, '-');
+    texts.emplace_back(RoundToSector(total, kBlockBytes) - total, '-');
     const std::vector<std::string_view> pieces(texts.begin(), texts.end());
-    ASSERT_TRUE(file->WriteAt(kSectorBytes, pieces).ok());
-    ASSERT_TRUE(file->Write(2 * kSectorBytes, std::string(kSectorBytes, 'z')).ok());
+    ASSERT_TRUE(file->WriteAt(kBlockBytes, pieces).ok());
+    ASSERT_TRUE(file->Write(2 * kBlockBytes, std::string(kBlockBytes, 'z')).ok());
     ASSERT_TRUE(file->SyncData().ok());
-    expected.resize(kSectorBytes);
+    expected.resize(kBlockBytes);
     for (const std::string& text : texts) expected += text;
-    expected.replace(2 * kSectorBytes, kSectorBytes, kSectorBytes, 'z');
+    expected.replace(2 * kBlockBytes, kBlockBytes, kBlockBytes, 'z');
   }
   EXPECT_TRUE(ReadWhole(*files, "x").value() == expected);
+}
+
+TEST_P(FilesTest, AFileIsSharedWhileItHasANameOrAnotherReader) {
+  auto file = files->Open("x", OpenMode::kCreate).value();
+  EXPECT_FALSE(file->IsUnshared());
+  auto reader = files->Open("x", OpenMode::kRead).value();
+  ASSERT_TRUE(files->Remove("x").ok() && files->SyncDir("").ok());
+  EXPECT_FALSE(file->IsUnshared());
+  reader.reset();
+  EXPECT_TRUE(file->IsUnshared());
 }
 
 TEST_P(FilesTest, LocksExclude) {

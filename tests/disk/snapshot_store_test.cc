@@ -145,6 +145,7 @@ TEST(SnapshotStore, AnOldOneIsRemovedInShortSteps) {
     ASSERT_TRUE(writer.value()->Add(noise).ok());
   }
   ASSERT_TRUE(writer.value()->Finish().ok());
+  writer.value().reset();
   ASSERT_TRUE(WriteSnapshot(*store, MetaAt(2, 1), "second").ok());
   EXPECT_FALSE(store->PruneSome().value()) << "two are kept";
   ASSERT_TRUE(WriteSnapshot(*store, MetaAt(3, 1), "third").ok());
@@ -161,8 +162,22 @@ TEST(SnapshotStore, AnOldOneIsRemovedInShortSteps) {
     EXPECT_EQ(MustOpen(restarted)->List(), store->List());
     EXPECT_EQ(restarted.List(kDir).value().size(), 2U);
   }
-  EXPECT_EQ(steps, 5) << "renamed, cut twice, removed, nothing left";
+  EXPECT_EQ(steps, 5) << "removed, cut twice, closed, nothing left";
   EXPECT_EQ(files.List(kDir).value().size(), 2U);
+}
+
+TEST(SnapshotStore, AnOldOneStaysWholeForItsReader) {
+  MemoryFiles files;
+  auto store = MustOpen(files);
+  ASSERT_TRUE(WriteSnapshot(*store, MetaAt(1, 1), "first").ok());
+  const std::string path = JoinPath(kDir, SnapshotName(MetaAt(1, 1)));
+  files.Resize(path, 2 * kSnapshotRemoveBytes);
+  const auto reader = files.Open(path, OpenMode::kRead).value();
+  ASSERT_TRUE(WriteSnapshot(*store, MetaAt(2, 1), "second").ok());
+  ASSERT_TRUE(WriteSnapshot(*store, MetaAt(3, 1), "third").ok());
+  ASSERT_TRUE(store->Prune().ok());
+  EXPECT_FALSE(files.Exists(path).value());
+  EXPECT_EQ(reader->Size().value(), 2 * kSnapshotRemoveBytes);
 }
 
 TEST(SnapshotStore, Scenario53CrashAtEveryStepLeavesTheOldOrTheNewOne) {
