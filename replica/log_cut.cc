@@ -29,7 +29,8 @@ LogCut::LogCut(const Context& member, disk::SnapshotStore& snapshots, DiskRoom& 
 
 StoredLog LogCut::stored() const {
   const raft::Log& log = member_.core.log();
-  return {stored_base_, log.last_index() - stored_base_, forgotten_bytes_ + log.bytes()};
+  return {stored_base_, log.last_index() - stored_base_,
+          static_cast<size_t>(forgotten_bytes_ + static_cast<int64_t>(log.bytes()))};
 }
 
 size_t LogCut::LogCost() const {
@@ -48,7 +49,7 @@ void LogCut::ForgetOldEntries() {
     const size_t bytes = log.At(up_to + 1).payload.size();
     cost -= bytes + kEntryOverheadBytes;
     if (cost < kept) break;
-    forgotten_bytes_ += bytes;
+    forgotten_bytes_ += static_cast<int64_t>(bytes);
   }
   if (up_to > log.base_index()) member_.core.Forget(up_to);
 }
@@ -63,6 +64,8 @@ void LogCut::RestoreBegins() {
   taker_.Abort();
   stored_base_ = member_.core.log().base_index();
   forgotten_bytes_ = 0;
+  dropped_padding_ = member_.seams.disk.PaddingBytes();
+  compaction_.reset();
 }
 
 void LogCut::Restored() {
@@ -137,7 +140,7 @@ bool LogCut::LogIsLarge() const {
                member_.machine.MemoryBytes() / 100 * member_.options.snapshot_log_percent);
   const uint64_t entries = stored().entries;
   const auto is_beyond = [&](size_t times) {
-    return cost >= times * limit || entries >= times * member_.options.snapshot_log_entries;
+    return DiskCost() >= times * limit || entries >= times * member_.options.snapshot_log_entries;
   };
   return is_beyond(1) && (is_beyond(kCatchUpLogs) || !SomebodyCatchesUp());
 }
@@ -154,39 +157,62 @@ bool LogCut::WorkIsLarge() const {
 // before the next one.
 bool LogCut::DiskNeedsACut() const {
   if (!disk_room_.is_short()) return false;
-  if (LogCost() >= 2 * member_.options.keep_log_bytes) return true;
+  if (DiskCost() >= 2 * member_.options.keep_log_bytes) return true;
   return disk_room_.full() && member_.now.boot_us - snapshot_tried_at_ >= kFullDiskRetryUs;
 }
 
 std::optional<Micros> LogCut::QuietCutAt() const {
   const bool may = !taker_.running() && member_.machine.applied() > member_.core.snapshot().index;
   const size_t worth = member_.options.keep_log_bytes + member_.options.snapshot_log_bytes / 4;
-  if (!may || LogCost() < worth) return std::nullopt;
+  if (!may || DiskCost() < worth) return std::nullopt;
   return applied_at_ + kQuietUs;
+}
+
+// Where the entries begin that are kept for slow followers, behind a snapshot at this index.
+Index LogCut::KeepFrom(Index snapshot, size_t padding_each) const {
+  const raft::Log& log = member_.core.log();
+  Index keep_from = snapshot;
+  const size_t most_kept =
+      disk_room_.is_short() ? 0 : std::min(member_.options.keep_log_bytes, MostLogBytes() / 4);
+  size_t kept = 0;
+  while (keep_from > log.base_index()) {
+    kept += log.At(keep_from).payload.size() + kEntryOverheadBytes + padding_each;
+    if (kept > most_kept || keep_from + member_.options.snapshot_log_entries / 4 < snapshot) break;
+    keep_from = keep_from - 1;
+  }
+  return keep_from;
 }
 
 void LogCut::OnSnapshotWritten(const raft::SnapshotMeta& meta) {
   if (meta.index <= member_.core.snapshot().index) return;  // a newer one was installed meanwhile
   work_saved_us_ = work_begun_us_;
   const raft::Log& log = member_.core.log();
-  Index keep_from = meta.index;
-  const size_t most_kept =
-      disk_room_.is_short() ? 0 : std::min(member_.options.keep_log_bytes, MostLogBytes() / 4);
-  size_t kept = 0;
-  while (keep_from > log.base_index()) {
-    kept += log.At(keep_from).payload.size() + kEntryOverheadBytes;
-    if (kept > most_kept || keep_from + member_.options.snapshot_log_entries / 4 < meta.index) {
-      break;
-    }
-    keep_from = keep_from - 1;
-  }
-  member_.core.SnapshotSaved(meta, keep_from);
+  const size_t padding_each = Padding() / std::max<uint64_t>(stored().entries, 1);
+  member_.core.SnapshotSaved(meta, KeepFrom(meta.index, 0));
   member_.Tell("snapshot-written", {{"index", meta.index.value()}});
+  const Index old_base = stored_base_;
   // Entries that were written and forgotten while the snapshot ran must stay on the disk.
   const bool gap = log.base_index() > meta.index;
-  forgotten_bytes_ = gap ? forgotten_bytes_ - covered_bytes_ : 0;
-  stored_base_ = gap ? meta.index : log.base_index();
-  member_.seams.disk.Compact({stored_base_, gap ? meta.term : log.base_term(), meta.configuration});
+  if (gap) {
+    stored_base_ = meta.index;
+    forgotten_bytes_ -= static_cast<int64_t>(covered_bytes_);
+  } else {
+    stored_base_ = std::max(stored_base_, KeepFrom(meta.index, padding_each));
+    forgotten_bytes_ = -static_cast<int64_t>(log.bytes() - log.BytesAfter(stored_base_));
+  }
+  dropped_padding_ += padding_each * (stored_base_ - old_base);
+  CompactDisk();
+  compaction_ = {stored_base_, gap ? meta.term : log.TermAt(stored_base_), meta.configuration};
+  SetArchived(archived_);
+}
+
+void LogCut::SetArchived(Index index) {
+  archived_ = index;
+  if (compaction_ && (archived_ >= compaction_->index || disk_room_.is_short())) CompactDisk();
+}
+
+void LogCut::CompactDisk() {
+  if (compaction_) member_.seams.disk.Compact(*std::exchange(compaction_, std::nullopt));
 }
 
 }  // namespace kvorum::replica

@@ -9,7 +9,8 @@
 //   - followers cannot read the newest snapshot, or need a newer one
 //
 // Between snapshots, old entries stay only on the disk (docs/decisions/0002). Limits count the log
-// on the disk, because a restart loads all of it.
+// on the disk, because a restart loads all of it. Its padding counts for the limits of the disk,
+// but not for those of the memory.
 #pragma once
 
 #include <optional>
@@ -42,6 +43,9 @@ class LogCut {
   // while a follower catches up.
   void SetMemoryForLog(size_t bytes) { memory_for_log_ = bytes; }
   [[nodiscard]] bool LogIsAtLimit() const;
+  // The archive has the entries up to `index`. The disk keeps the others for it, but only until the
+  // next snapshot, and only while it has room.
+  void SetArchived(Index index);
   // Followers cannot read the snapshot at `index`: it may be damaged.
   void Suspect(Index index) { suspect_ = index; }
   void EntriesApplied() { applied_at_ = member_.now.boot_us; }
@@ -76,6 +80,12 @@ class LogCut {
     return suspect_ != Index() && suspect_ == member_.core.snapshot().index;
   }
   [[nodiscard]] size_t LogCost() const;
+  [[nodiscard]] size_t Padding() const {
+    return member_.seams.disk.PaddingBytes() - dropped_padding_;
+  }
+  [[nodiscard]] size_t DiskCost() const { return LogCost() + Padding(); }
+  [[nodiscard]] Index KeepFrom(Index snapshot, size_t padding_each) const;
+  void CompactDisk();
   [[nodiscard]] bool SomebodyCatchesUp() const;
   [[nodiscard]] bool LogIsLarge() const;
   [[nodiscard]] size_t MostLogBytes() const;
@@ -89,8 +99,12 @@ class LogCut {
   DiskRoom& disk_room_;
   SnapshotTaker taker_;
   Index stored_base_;
-  size_t forgotten_bytes_ = 0;  // of the entries that only the disk has
-  size_t covered_bytes_ = 0;    // of the stored entries that the running snapshot contains
+  // Of the entries that only the disk has. Negative: of those that only the memory has.
+  int64_t forgotten_bytes_ = 0;
+  uint64_t dropped_padding_ = 0;  // of LogDisk::PaddingBytes
+  Index archived_ = Index::Max();
+  std::optional<raft::SnapshotMeta> compaction_;  // waits for the archive
+  size_t covered_bytes_ = 0;  // of the stored entries that the running snapshot contains
   size_t memory_for_log_ = SIZE_MAX;
   Micros work_saved_us_ = 0;  // how long all entries took that the newest snapshot contains
   Micros work_begun_us_ = 0;  // the same for the snapshot that was begun last

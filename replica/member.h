@@ -130,6 +130,7 @@ class Member {
   void SetUnheard(bool unheard) { unheard_ = unheard; }
   [[nodiscard]] bool unheard() const { return unheard_; }
   void SetMemoryForLog(size_t bytes) { cut_.SetMemoryForLog(bytes); }
+  void SetArchived(Index index) { cut_.SetArchived(index); }
   // The log has used up its memory, and should not grow until a snapshot is written or loaded.
   [[nodiscard]] bool LogFillsMemory() const {
     return (taker().running() || restoring()) && cut_.LogIsAtLimit();

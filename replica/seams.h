@@ -35,6 +35,8 @@ class LogDisk {
   virtual void CaughtUp() = 0;
   // `few`: room on the disk is short, so spare files of the log are given back.
   virtual void KeepFewSpares(bool few) = 0;
+  // The room that small writes have taken on the disk beyond their size. It only grows.
+  [[nodiscard]] virtual uint64_t PaddingBytes() const = 0;
 };
 
 // Messages may be lost, and may overtake those to other peers. Calls never block. A message to an

@@ -8,6 +8,7 @@
 #include <condition_variable>
 #include <deque>
 #include <mutex>
+#include <utility>
 
 #include "disk/posix_files.h"
 #include "server/config/boot.h"
@@ -51,6 +52,7 @@ struct ArchiveService::Desk {
   std::chrono::milliseconds interval{};
   ArchiveWriter::Outcome outcome;
   Micros round_began = 0;  // 0: none runs
+  bool hurries = false;    // the log on the disk waits for the next round
   bool stops = false;
   bool ended = false;
 };
@@ -64,7 +66,7 @@ void ArchiveService::Desk::Work(const std::string& dir, const std::string& data,
   std::unique_lock lock(mutex);
   do {
     changed.wait_for(lock, interval, [&] {
-      return stops || outcome.goes_on ||
+      return stops || std::exchange(hurries, false) || outcome.goes_on ||
              (pile.entries.empty() && !waiting.empty() && waiting.back().bytes >= kWakingBytes);
     });
     if (pile.entries.empty() && !waiting.empty()) {
@@ -149,8 +151,14 @@ void ArchiveService::Tend() {
   ArchiveWriter::Outcome outcome = desk_->outcome;
   if (desk_->round_began != 0 && now - desk_->round_began > kArchiveHangsUs)
     outcome.status = {StatusCode::kIo, config_.archive_dir + " does not answer"};
+  const Index snapshot = member.core().snapshot().index;
+  if (std::exchange(seen_snapshot_, snapshot) != snapshot && snapshot > outcome.last) {
+    desk_->hurries = true;
+    desk_->changed.notify_all();
+  }
   lock.unlock();
   Report(outcome);
+  member.SetArchived(outcome.last);
   if (outcome.wanted_snapshot > member.core().snapshot().index &&
       outcome.wanted_snapshot <= member.applied() && !member.taker().running() &&
       now >= snapshot_at_) {

@@ -43,6 +43,7 @@ class ArchiveService final : public EntryArchive {
   std::shared_ptr<Desk> desk_;
   std::thread thread_;
   Facts facts_;
+  Index seen_snapshot_;
   Index named_gap_;         // the end of the newest gap that the log has named
   Micros snapshot_at_ = 0;  // no snapshot is asked for before
   Gauge trouble_;

@@ -41,6 +41,7 @@ class WalThread final : public replica::LogDisk {
   void Owes(Index index) override;
   void CaughtUp() override;
   void KeepFewSpares(bool few) override;
+  [[nodiscard]] uint64_t PaddingBytes() const override { return wal_.stats().padding_bytes.Get(); }
   // Finishes the queue and joins the thread.
   void Stop();
   [[nodiscard]] const Histogram& sync_us() const { return sync_us_; }

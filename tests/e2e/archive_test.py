@@ -107,6 +107,8 @@ class Archive(unittest.TestCase):
         self.assertEqual([client("INCR", "n") for _ in range(3)], [1, 2, 3])
         client("SAVE")
         client("SET", "late", 1)
+        client("SAVE")  # the log waits for the archive only until this second snapshot
+        client("SET", "late", 2)
         cluster.kill(1)
         cluster.start(1)
         self.await_metric(cluster, "kvorum_archive_gaps 1")
@@ -117,6 +119,19 @@ class Archive(unittest.TestCase):
         self.assertIn("not in the archive", self.tool(*export, "--before", lost, code=1))
         wait_until(lambda: b" 4 keys" in subprocess.run(
             [TOOL, *export], capture_output=True, check=False).stdout, "a snapshot behind the gap")
+
+    def test_a_crash_after_a_compaction_leaves_no_gap(self):
+        cluster = self.enterContext(Cluster(SERVER, 1, (*self.options, "--keep-log-size", 0)))
+        self.connect(cluster)("SET", "early", 1)
+        self.find("early")
+        cluster.kill(1)
+        cluster.start(1, "--snapshot-log-size", "1000000gb")  # the archive has no room
+        client = self.connect(cluster)
+        self.assertEqual([client("SET", "unarchived", 1), client("SAVE"), client("INCR", "n")], ["OK", "OK", 1])
+        cluster.kill(1)
+        cluster.start(1)
+        self.find("unarchived")
+        self.await_metric(cluster, "kvorum_archive_gaps 0")
 
     def test_a_folder_that_hangs_stops_neither_writes_nor_snapshots_nor_the_end(self):
         cluster = self.enterContext(Cluster(SERVER, 1, self.options))
@@ -147,7 +162,7 @@ class Archive(unittest.TestCase):
         self.assertIn(" 1 keys", self.tool("export", self.archive, self.folder / "dump.rdb"))
         os.truncate(max(self.archive.glob("*.log")), 20)
         self.assertIn("is damaged", self.tool(*restore, code=1))
-        self.assertFalse(restore[2].exists())
+        self.assertEqual(sorted(os.listdir(restore[2])), ["lock", "restoring"])
 
 
 if __name__ == "__main__":

@@ -85,6 +85,7 @@ class TestMember final : LogDisk, Transport, Stopwatch, Clients, store::ReplySin
   void SetCommandUs(Micros us) { command_us_ = us; }
   // Says how much processor time the member's thread has used.
   void Work(Micros us) { worked_us_ += us; }
+  void AddPadding(uint64_t bytes) { padding_bytes_ += bytes; }
   // Makes all saves durable.
   void Persist();
   // Runs jobs and saves until none is left.
@@ -128,6 +129,7 @@ class TestMember final : LogDisk, Transport, Stopwatch, Clients, store::ReplySin
   void Owes(Index index) override { events_ += "owes " + std::to_string(index.value()) + "\n"; }
   void CaughtUp() override { events_ += "caught up\n"; }
   void KeepFewSpares(bool few) override { events_ += few ? "few spares\n" : "spares\n"; }
+  [[nodiscard]] uint64_t PaddingBytes() const override { return padding_bytes_; }
   void Send(NodeId to, raft::Message message) override;
   void SendNow() override {}
   Micros Read() override { return commands_took_us_ += command_us_; }
@@ -154,6 +156,7 @@ class TestMember final : LogDisk, Transport, Stopwatch, Clients, store::ReplySin
   store::Machine machine_;
   FakeBackground background_;
   Now now_{.boot_us = 1'000'000, .wall_ms = 1'700'000'000'000};
+  uint64_t padding_bytes_ = 0;
   Micros worked_us_ = 0;
   Micros command_us_ = 0;
   Micros commands_took_us_ = 0;

@@ -72,6 +72,38 @@ TEST_F(MemberSnapshot, IsTakenWhenTheLogIsLargeAndTheTailIsKept) {
   EXPECT_GT(log.BytesAfter(base()) - log.BytesAfter(cut), kKeepBytes / 2);
 }
 
+TEST_F(MemberSnapshot, PaddingCountsOnTheDiskButNotInTheMemory) {
+  node_.Turn([] {}, 2'000'000);
+  while (!node_.member().taker().running()) {
+    node_.AddPadding(1'000);
+    Write(1);
+  }
+  EXPECT_LE(written_, 7);
+  node_.Settle();
+  EXPECT_EQ(base(), Index()) << "the memory keeps all of these few entries";
+  ASSERT_EQ(node_.compactions().size(), 1U);
+  const Index on_disk = node_.compactions()[0].index;
+  EXPECT_GE(on_disk + 2, cut_);
+  EXPECT_EQ(node_.member().stored_log().bytes, node_.member().core().log().BytesAfter(on_disk));
+  Write(1);
+  EXPECT_FALSE(node_.member().taker().running()) << "the dropped padding no longer counts";
+}
+
+TEST_F(MemberSnapshot, TheDiskKeepsEntriesForTheArchiveUntilTheNextOne) {
+  node_.member().SetArchived(Index(1));
+  WriteUntilFull();
+  node_.Settle();
+  const Index first = base();
+  EXPECT_TRUE(node_.compactions().empty());
+  WriteUntilFull();
+  node_.Settle();
+  ASSERT_EQ(node_.compactions().size(), 1U);
+  EXPECT_EQ(node_.compactions()[0].index, first);
+  node_.member().SetArchived(base());
+  ASSERT_EQ(node_.compactions().size(), 2U);
+  EXPECT_EQ(node_.compactions()[1].index, base());
+}
+
 // A group once wrote ten gigabytes of data for each 48 MiB of log.
 TEST(MemberSnapshotOfMuchData, WaitsForALogThatIsWorthIt) {
   constexpr size_t kPercent = 25;

@@ -82,6 +82,7 @@ class TestNode final : replica::LogDisk, replica::Background, replica::Stopwatch
   void Owes(Index index) override;
   void CaughtUp() override;
   void KeepFewSpares(bool few) override;
+  [[nodiscard]] uint64_t PaddingBytes() const override { return 0; }
   void Run(std::function<void()> work, std::function<void()> done) override;
   Micros Read() override;
   Micros Worked() override { return 0; }

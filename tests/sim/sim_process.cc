@@ -33,6 +33,7 @@ void SimProcess::Compact(raft::SnapshotMeta base) {
 void SimProcess::Owes(Index index) { Queue({DiskItem::Kind::kDebt, {}, {}, index}); }
 void SimProcess::CaughtUp() { Owes(Index()); }
 void SimProcess::KeepFewSpares(bool few) { Queue({DiskItem::Kind::kSpares, {}, {}, {}, few}); }
+uint64_t SimProcess::PaddingBytes() const { return booted.wal->stats().padding_bytes.Get(); }
 
 void SimProcess::Queue(DiskItem item) {
   disk_queue_.push_back(std::move(item));

@@ -46,6 +46,7 @@ class SimProcess final : public replica::LogDisk,
   void Owes(Index index) override;
   void CaughtUp() override;
   void KeepFewSpares(bool few) override;
+  [[nodiscard]] uint64_t PaddingBytes() const override;
   // replica::Background
   void Run(std::function<void()> work, std::function<void()> done) override;
   // replica::Stopwatch
