@@ -137,7 +137,7 @@ Status ArchiveWriter::Compare(const ArchiveFile& file, std::span<const raft::Ent
 
 // The mark outlives this process. Later entries lie behind the other history's end, and would fit.
 Status ArchiveWriter::Conflict() {
-  (void)files_.Open(ConflictPath(), disk::OpenMode::kCreate);
+  if (files_.Open(ConflictPath(), disk::OpenMode::kCreate).ok()) (void)files_.SyncDir(dir_);
   return {StatusCode::kInvalid, dir_ +
                                     " has entries of another cluster with the same id: move all "
                                     "its files away, or choose another archive-dir"};

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/import/import_files.h"
 
+#include <fcntl.h>
+#include <unistd.h>
+
 #include <filesystem>
 #include <fstream>
 #include <map>
@@ -18,6 +21,17 @@ namespace fs = std::filesystem;
 using Kind = PieceWriter::Kind;
 
 constexpr size_t kReadBytes = size_t{256} << 10;
+
+// An import that a power loss interrupts starts again, and must find the same bytes. A file that
+// cannot be synced is usually on a read-only mount.
+void MakeDurable(const fs::path& path) {
+  for (const fs::path& name : {path, path.parent_path() / "."}) {
+    const int file = ::open(name.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    if (file < 0) continue;
+    (void)::fsync(file);
+    ::close(file);
+  }
+}
 
 // A line is pairs of words: "file a.1.base.rdb seq 1 type b". The base (b) comes first, then the
 // increments (i) in their order. History (h) is in the base already.
@@ -41,6 +55,7 @@ Result<std::vector<fs::path>> ReadManifest(const fs::path& manifest) {
     parts.insert(type == "b" ? parts.begin() : parts.end(), manifest.parent_path() / name);
   }
   if (parts.empty() || !file.eof()) return wrong;
+  MakeDurable(manifest);
   return parts;
 }
 
@@ -85,7 +100,8 @@ Result<std::string> ReadPart(const fs::path& path, bool last, const PieceSink& s
   // Redis has died while it wrote this command. It would cut it off, too.
   if (last && has_commands && in.ended())
     return fault + "; the unfinished command or transaction is left out";
-  return Status(StatusCode::kCorrupt, fault);
+  const char* const advice = "; redis-check-aof --fix cuts off a damaged end";
+  return Status(StatusCode::kCorrupt, last && has_commands ? fault + advice : fault);
 }
 
 }  // namespace
@@ -94,6 +110,7 @@ void ImportFiles(const std::string& path, PieceSink& sink) {
   PieceWriter out(sink);
   const Result<std::vector<fs::path>> parts = PartsOf(path);
   if (!parts.ok()) return out.Say(Kind::kFailure, parts.status().message());
+  for (const fs::path& part : parts.value()) MakeDurable(part);
   out.Say(Kind::kBegin);
   for (const fs::path& part : parts.value()) {
     const bool last = &part == &parts.value().back();

@@ -29,7 +29,7 @@ Status EventFile::Open() {
   if (!size.ok()) return size.status();
   file_ = std::move(file.value());
   size_ = size.value();
-  return Status::Ok();
+  return files_.SyncDir("");
 }
 
 Status EventFile::Write() {
@@ -47,6 +47,7 @@ Status EventFile::Write() {
     if (Status status = Open(); !status.ok()) return status;
   }
   Status status = file_->Write(size_, lines);
+  if (status.ok()) status = file_->SyncData();
   if (status.ok()) {
     size_ += lines.size();
   } else {

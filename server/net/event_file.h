@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// events.jsonl in the data directory, for people. It is written without syncs, and nothing depends
-// on it. At kEventFileBytes it is renamed to events.1.jsonl, which replaces the older one.
+// events.jsonl in the data directory, for people. Each write is synced, so that it can explain a
+// power loss. Nothing depends on it. At kEventFileBytes it is renamed to events.1.jsonl, which
+// replaces the older one.
 #pragma once
 
 #include <cstdint>
