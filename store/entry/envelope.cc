@@ -14,12 +14,12 @@ constexpr size_t kLogTimeAt = 1;
 constexpr size_t kSeedAt = kLogTimeAt + 8;
 constexpr size_t kCountAt = kSeedAt + 8;
 // The buffer keeps at most so many bytes after a larger proposal.
-constexpr size_t kMostKeptBytes = size_t{1} << 20;
+constexpr size_t kMostKeptBytes = size_t{4} << 20;
 static_assert(kCountAt + 4 == kEnvelopeHeaderBytes);
 }  // namespace
 
 void EnvelopeWriter::Begin() {
-  if (bytes_.capacity() > kMostKeptBytes) bytes_ = {};
+  if (bytes_.capacity() > kMostKeptBytes) std::string().swap(bytes_);
   bytes_.assign(kEnvelopeHeaderBytes + kEnvelopeLimitsBytes, '\0');
 }
 

@@ -46,7 +46,7 @@ class ChangeFeed {
     messages_ = messages;
     wanted_ = wanted;
     if (wanted) return;
-    changes_ = {};
+    changes_ = std::vector<Change>();
     peeked_ = bytes_ = 0;
   }
   void Limit(size_t bytes) { most_bytes_ = bytes; }

@@ -20,7 +20,7 @@ constexpr size_t kBufferedStringBytes = size_t{16} << 20;
 Status SnapshotReader::Corrupt(std::string_view what) {
   failed_ = Status(StatusCode::kCorrupt,
                    "snapshot records, byte " + std::to_string(offset_) + ": " + std::string(what));
-  pending_ = {};
+  std::string().swap(pending_);
   return failed_;
 }
 

@@ -215,7 +215,7 @@ void SnapshotWriter::Abort() {
   if (!running_) return;
   running_ = false;
   parts_.clear();
-  side_ = {};
+  std::string().swap(side_);
   for (const Held& held : held_) {
     if (held.content != nullptr) held.content->Free();
   }
