@@ -4,7 +4,7 @@
 
 FROM debian:12-slim AS build
 WORKDIR /src
-COPY scripts/install-packages scripts/
+COPY scripts/install-packages scripts/lua-source scripts/
 RUN scripts/install-packages build && rm -rf /var/lib/apt/lists/*
 COPY CMakeLists.txt CMakePresets.json ./
 COPY cmake cmake

@@ -7,6 +7,10 @@ target_compile_options(kvorum_options INTERFACE
 # Sums and products of scores and positions are replicated. With a fused multiply-add, one CPU would
 # round once and another twice.
 target_compile_options(kvorum_options INTERFACE -ffp-contract=off)
+if(NOT CMAKE_SYSTEM_PROCESSOR MATCHES "x86_64")
+  # Bytes compare and widen as on x86-64. -Wpsabi only reports differences to g++ 10.
+  target_compile_options(kvorum_options INTERFACE -fsigned-char -Wno-psabi)
+endif()
 if(KVORUM_WERROR)
   target_compile_options(kvorum_options INTERFACE -Werror)
 endif()

@@ -31,12 +31,7 @@ kvorum_need(ISAL_FOUND libisal-dev)
 find_package(OpenSSL 3.0 QUIET COMPONENTS Crypto SSL)
 kvorum_need(OPENSSL_FOUND libssl-dev)
 
-# Lua 5.1 built as C++, so that its errors are exceptions. Static, because all replicas must run the
-# same Lua.
-find_library(LUA_LIBRARY liblua5.1-c++.a)
-kvorum_need(LUA_LIBRARY liblua5.1-0-dev)
-add_library(kvorum_lua INTERFACE)
-target_link_libraries(kvorum_lua INTERFACE ${LUA_LIBRARY} m)
+include(${CMAKE_CURRENT_LIST_DIR}/lua.cmake)
 # Tests compare store/lua/lua_json.cc with it.
 find_library(LUA_CJSON_LIBRARY liblua5.1-cjson.a)
 kvorum_need(LUA_CJSON_LIBRARY lua-cjson-dev)

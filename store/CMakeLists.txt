@@ -80,6 +80,7 @@ kvorum_library(store
     lua/lua_libraries.cc
     lua/lua_math.cc
     lua/lua_msgpack.cc
+    lua/lua_numbers.cc
     lua/lua_patterns.cc
     lua/lua_redis.cc
     lua/lua_region.cc
@@ -168,11 +169,14 @@ kvorum_library(store
     kvorum_lua)
 # The same bits on every CPU: Lua's operator ^ does not call the C library.
 target_link_options(kvorum_store INTERFACE -Wl,--wrap=pow)
-# Lua's calls of these functions pass lua/lua_work.cc, which must be linked before Lua asks for it.
-set(metered _Z12luaS_newlstrP9lua_StatePKcm _Z10luaO_str2dPKcPd _Z10luaD_throwP9lua_Statei
+# Lua's calls of these functions pass lua/lua_work.cc and lua/lua_numbers.cc, which must be linked
+# before Lua asks for them.
+set(wrapped _Z12luaS_newlstrP9lua_StatePKcm _Z10luaO_str2dPKcPd _Z10luaD_throwP9lua_Statei
   _Z12luaD_precallP9lua_StateP10lua_TValuei _Z13luaV_tostringP9lua_StateP10lua_TValue
   strcoll lua_newthread luaL_checkstack luaL_optinteger
-  luaL_addlstring luaL_prepbuffer luaL_pushresult lua_rawgeti lua_rawseti lua_next)
-list(TRANSFORM metered PREPEND "LINKER:--wrap=")
-target_link_options(kvorum_store INTERFACE ${metered} LINKER:--undefined=__wrap_strcoll)
+  luaL_addlstring luaL_prepbuffer luaL_pushresult lua_rawgeti lua_rawseti lua_next
+  lua_tonumber lua_tointeger luaL_register)
+list(TRANSFORM wrapped PREPEND "LINKER:--wrap=")
+target_link_options(kvorum_store INTERFACE ${wrapped}
+  LINKER:--undefined=__wrap_strcoll LINKER:--undefined=__wrap_luaL_register)
 kvorum_inline_more(kvorum_store)

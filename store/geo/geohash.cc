@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <cmath>
 
+#include "base/truncate.h"
+
 namespace kvorum::store {
 
 namespace {
@@ -37,7 +39,7 @@ uint32_t Gather(uint64_t x) {
 // The number of the cell with `value`, which lies between -most and most.
 uint32_t Halve(double value, double most, unsigned steps) {
   const double cells = static_cast<double>(uint64_t{1} << steps);
-  return static_cast<uint32_t>((value + most) / (2 * most) * cells);
+  return static_cast<uint32_t>(TruncateTo<int64_t>((value + most) / (2 * most) * cells));
 }
 
 double Border(double cell, double most, unsigned steps) {

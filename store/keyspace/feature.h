@@ -62,6 +62,10 @@ inline constexpr FeatureLevel kBoundsLevel = 9;
 // Commands and options of Redis 8 and Valkey 9, short cursors, a corrected lag of consumer groups,
 // and a separate cache for SCRIPT LOAD.
 inline constexpr FeatureLevel kNewCommandsLevel = 9;
+// Heartbeats may ask for a lease that fits the network.
+inline constexpr FeatureLevel kLongLeasesLevel = 9;
+// Scripts see every NaN with the same bits.
+inline constexpr FeatureLevel kOneNanLevel = 9;
 // The highest level that this release supports.
 inline constexpr FeatureLevel kFeatureLevel = std::size(kFeatures);
 inline constexpr size_t kMaxReleaseBytes = 32;

@@ -46,7 +46,8 @@ int Xor(lua_State* lua) {
 
 template <class Operation>
 int Shift(lua_State* lua, Operation operation) {
-  return Push(lua, operation(BitsAt(lua, 1), BitsAt(lua, 2) & 31));
+  const uint32_t places = BitsAt(lua, 2) & 31;  // checked first, on every CPU
+  return Push(lua, operation(BitsAt(lua, 1), places));
 }
 int Left(lua_State* lua) {
   return Shift(lua, [](uint32_t a, uint32_t n) { return a << n; });

@@ -167,6 +167,8 @@ void ProtectTable(lua_State* lua) {
 
 void SetLuaLevel(FeatureLevel level) { active_level = level; }
 
+FeatureLevel LuaLevel() { return active_level; }
+
 bool HasNewerLibraries() { return active_level >= kNewCommandsLevel; }
 
 }  // namespace kvorum::store

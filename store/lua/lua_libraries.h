@@ -44,6 +44,7 @@ inline std::string_view TextAt(lua_State* lua, int at) {
 // Call it before Lua runs. From kImportLevel on, `server` is a second name of `redis`, as in
 // Valkey.
 void SetLuaLevel(FeatureLevel level);
+[[nodiscard]] FeatureLevel LuaLevel();
 // Whether the libraries are those of kNewCommandsLevel. Scripts see addresses, so at lower levels
 // nothing may be added to them.
 [[nodiscard]] bool HasNewerLibraries();

@@ -8,6 +8,7 @@
 #include <cstring>
 #include <limits>
 
+#include "base/truncate.h"
 #include "store/geo/earth.h"
 #include "store/lua/lua_libraries.h"
 
@@ -165,12 +166,11 @@ double Log10(double x) {
   const double near = std::floor(log + 0.5);
   return std::fabs(near) <= 22 && SamePow(10, near) == x ? near : log;
 }
-int Atan2(lua_State* lua) {
-  lua_pushnumber(lua, SameAtan2(luaL_checknumber(lua, 1), luaL_checknumber(lua, 2)));
-  return 1;
-}
-int Pow(lua_State* lua) {
-  lua_pushnumber(lua, SamePow(luaL_checknumber(lua, 1), luaL_checknumber(lua, 2)));
+// The order of the checks is replicated behaviour, so it is not left to the compiler.
+template <double (*kFunction)(double, double)>
+int Two(lua_State* lua) {
+  const double second = luaL_checknumber(lua, 2);
+  lua_pushnumber(lua, kFunction(luaL_checknumber(lua, 1), second));
   return 1;
 }
 
@@ -205,7 +205,7 @@ int Random(lua_State* lua) {
   return 1;
 }
 int Randomseed(lua_State* lua) {
-  const auto seed = static_cast<uint32_t>(static_cast<int64_t>(luaL_checknumber(lua, 1)));
+  const auto seed = static_cast<uint32_t>(TruncateTo<int64_t>(luaL_checknumber(lua, 1)));
   Seed(lua, uint64_t{seed} << 16 | 0x330E);
   return 0;
 }
@@ -216,15 +216,13 @@ void OpenMath(lua_State* lua) {
   lua_pushcfunction(lua, luaopen_math);
   lua_call(lua, 0, 0);
   lua_getglobal(lua, "math");
-  constexpr luaL_Reg kFunctions[] = {{"exp", One<SameExp>},   {"log", One<SameLog>},
-                                     {"log10", One<Log10>},   {"pow", Pow},
-                                     {"sin", One<SameSin>},   {"cos", One<SameCos>},
-                                     {"tan", One<Tan>},       {"asin", One<SameAsin>},
-                                     {"acos", One<SameAcos>}, {"atan", One<SameAtan>},
-                                     {"atan2", Atan2},        {"sinh", One<SameSinh>},
-                                     {"cosh", One<SameCosh>}, {"tanh", One<SameTanh>},
-                                     {"random", Random},      {"randomseed", Randomseed},
-                                     {nullptr, nullptr}};
+  constexpr luaL_Reg kFunctions[] = {
+      {"exp", One<SameExp>},      {"log", One<SameLog>},     {"log10", One<Log10>},
+      {"pow", Two<SamePow>},      {"sin", One<SameSin>},     {"cos", One<SameCos>},
+      {"tan", One<Tan>},          {"asin", One<SameAsin>},   {"acos", One<SameAcos>},
+      {"atan", One<SameAtan>},    {"atan2", Two<SameAtan2>}, {"sinh", One<SameSinh>},
+      {"cosh", One<SameCosh>},    {"tanh", One<SameTanh>},   {"random", Random},
+      {"randomseed", Randomseed}, {nullptr, nullptr}};
   for (const luaL_Reg* function = kFunctions; function->name != nullptr; ++function) {
     lua_pushcfunction(lua, function->func);
     lua_setfield(lua, -2, function->name);

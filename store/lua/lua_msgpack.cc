@@ -304,7 +304,8 @@ int UnpackSome(lua_State* lua, lua_Integer limit, lua_Integer offset, bool tell_
 int Unpack(lua_State* lua) { return UnpackSome(lua, 0, 0, false); }
 int UnpackOne(lua_State* lua) { return UnpackSome(lua, 1, luaL_optinteger(lua, 2, 0), true); }
 int UnpackLimit(lua_State* lua) {
-  return UnpackSome(lua, luaL_checkinteger(lua, 2), luaL_optinteger(lua, 3, 0), true);
+  const lua_Integer offset = luaL_optinteger(lua, 3, 0);  // checked first, on every CPU
+  return UnpackSome(lua, luaL_checkinteger(lua, 2), offset, true);
 }
 
 }  // namespace

@@ -5,9 +5,11 @@
 
 #include <algorithm>
 #include <bit>
+#include <cerrno>
+#include <cstdio>
+#include <cstdlib>
 #include <cstring>
 
-#include "base/check.h"
 #include "store/lua/lua_meter.h"
 
 namespace kvorum::store {
@@ -36,6 +38,19 @@ size_t ClassBytes(size_t size) {
   return (4 + quarter + 1) << (power - 2);
 }
 
+const char* WhyNotMapped(int error) {
+  // The stack is at the top of the address space.
+  if (reinterpret_cast<uintptr_t>(__builtin_frame_address(0)) < LuaRegion::kAddress / 2) {
+    return "this kernel gives a process fewer than 47 address bits. On arm64, use a kernel that "
+           "was built with CONFIG_ARM64_VA_BITS=48.";
+  }
+  if (error == EEXIST) {
+    return "address randomization has put something else there. Start it again. With the sysctl "
+           "vm.mmap_rnd_bits=28 this does not happen.";
+  }
+  return "the kernel refuses the memory. Check ulimit -v and the sysctl vm.overcommit_memory.";
+}
+
 }  // namespace
 
 // The region begins with this head.
@@ -58,7 +73,12 @@ LuaRegion::LuaRegion() {
   const void* const mapped =
       mmap(place, kBytes, PROT_READ | PROT_WRITE,
            MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE | MAP_FIXED_NOREPLACE, -1, 0);
-  KV_CHECK_MSG(mapped == place, "the addresses that scripts run at are taken");
+  if (mapped != place) {
+    // An old kernel ignores the flag, and maps another address.
+    std::fprintf(stderr, "Kvorum cannot run here: scripts need 64 MiB at the address %p, but %s\n",
+                 place, WhyNotMapped(mapped == MAP_FAILED ? errno : EEXIST));
+    std::_Exit(1);
+  }
   Clear();
 }
 

@@ -13,6 +13,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/truncate.h"
 #include "store/lua/lua_libraries.h"
 #include "store/lua/lua_meter.h"
 
@@ -123,8 +124,7 @@ class Format {
 };
 
 void AppendInteger(std::string& out, const Format& format, double number) {
-  const uint64_t bits = number < 0 ? static_cast<uint64_t>(static_cast<int64_t>(number))
-                                   : static_cast<uint64_t>(number);
+  const uint64_t bits = TruncateToUnsigned(number);
   const char fill = number < 0 ? '\xFF' : '\0';
   std::string bytes(format.size, fill);
   for (size_t i = 0; i < std::min<size_t>(format.size, 8); ++i) {

@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Prices for the work that Lua does within one instruction: copying and comparing strings, loops in
-// library functions, exceptions. The linker sends calls between Lua's object files through these
-// functions (--wrap in store/CMakeLists.txt). Replacing the library functions in Lua instead would
-// move addresses that the scripts in existing logs see.
+// library functions, exceptions.
 //
 // A function that only C functions of libraries call may throw, and so ends a long loop. The others
 // are also called outside of protected code, or with Lua's state half changed, and only add.
@@ -12,14 +10,9 @@
 #include <lua5.1/lua.hpp>
 
 #include "store/lua/lua_meter.h"
+#include "store/lua/lua_wrap.h"
 
 namespace kvorum::store {
-
-// Declares Lua's function as Real<Name>, and begins the definition of its wrapper.
-#define KV_WRAP(Result, Name, symbol, parameters)         \
-  Result Real##Name parameters __asm__("__real_" symbol); \
-  Result Wrap##Name parameters __asm__("__wrap_" symbol); \
-  Result Wrap##Name parameters
 
 // NOLINTBEGIN(misc-use-internal-linkage): the linker needs them
 

@@ -8,6 +8,7 @@
 #include <limits>
 
 #include <utility>
+#include "base/truncate.h"
 #include "store/strings/vectors.h"
 #include "store/tree/shapes.h"
 
@@ -263,7 +264,7 @@ uint64_t HyperLogLog::Estimate(const Registers& registers) {
   double sum = kAll * Tau((kAll - with_value[kValueBits + 1]) / kAll);
   for (size_t value = kValueBits; value >= 1; --value) sum = (sum + with_value[value]) * 0.5;
   sum += kAll * Sigma(with_value[0] / kAll);
-  return static_cast<uint64_t>(std::llround(kAlpha * kAll * kAll / sum));
+  return static_cast<uint64_t>(TruncateTo<int64_t>(std::round(kAlpha * kAll * kAll / sum)));
 }
 
 bool HyperLogLog::KeptEstimate(std::string_view bytes, uint64_t& estimate) {

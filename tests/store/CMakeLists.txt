@@ -32,6 +32,7 @@ kvorum_test(store_test
     record_heap_test.cc
     record_test.cc
     replication_test.cc
+    same_on_every_cpu_test.cc
     scan_test.cc
     script_test.cc
     settings_test.cc
@@ -43,4 +44,4 @@ kvorum_test(store_test
   LINK
     kvorum_store_fixture
     ${LUA_CJSON_LIBRARY})
-kvorum_knows_source_dir(command_test.cc script_test.cc)
+kvorum_knows_source_dir(command_test.cc same_on_every_cpu_test.cc script_test.cc)
