@@ -52,6 +52,14 @@ UnixMs GetTime(Reader& in) {
   return static_cast<UnixMs>(value);
 }
 
+// A field at the end of a message, which is left out when it is 0.
+Micros GetLastMicros(Reader& in) {
+  if (in.remaining() == 0) return 0;
+  const UnixMs value = GetTime(in);
+  if (value == 0) in.Fail();
+  return value;
+}
+
 SnapshotMeta GetMeta(Reader& in) {
   SnapshotMeta meta;
   meta.index = GetId<Index>(in);
@@ -129,12 +137,16 @@ struct Put {
     PutU64(out, m.round.value());
     PutU32(out, static_cast<uint32_t>(m.timeout_us));
     PutU64(out, static_cast<uint64_t>(m.log_ms));
+    if (m.lease_us == 0) return;
+    PutU64(out, static_cast<uint64_t>(m.lease_us));
+    PutU64(out, static_cast<uint64_t>(m.sent_at));
   }
   void operator()(const HeartbeatReply& m) const {
     Head(Kind::kHeartbeatReply, m.term);
     PutU64(out, m.round.value());
     PutU8(out, m.priority);
     PutU64(out, static_cast<uint64_t>(m.wall_ms));
+    if (m.lease_until != 0) PutU64(out, static_cast<uint64_t>(m.lease_until));
   }
   void operator()(const InstallSnapshot& m) const {
     Head(Kind::kInstallSnapshot, m.term);
@@ -237,12 +249,14 @@ Message GetBody(Reader& in, Kind kind, Term term, const Whole& whole) {
       const Index commit = GetId<Index>(in);
       const Round round = GetId<Round>(in);
       const Micros timeout_us{in.U32()};
-      return Heartbeat{term, commit, round, timeout_us, GetTime(in)};
+      Heartbeat m{term, commit, round, timeout_us, GetTime(in), GetLastMicros(in)};
+      if (m.lease_us != 0) m.sent_at = GetTime(in);
+      return m;
     }
     case Kind::kHeartbeatReply: {
       const Round round = GetId<Round>(in);
       const uint8_t priority = in.U8();
-      return HeartbeatReply{term, round, priority, GetTime(in)};
+      return HeartbeatReply{term, round, priority, GetTime(in), GetLastMicros(in)};
     }
     case Kind::kInstallSnapshot: {
       InstallSnapshot m{.term = term, .meta = GetMeta(in)};

@@ -32,14 +32,18 @@
 // round, and counts when a majority has answered that round. A member that answers a round makes a
 // promise: it votes for nobody, itself included, until the lease has passed. It measures that time
 // on its own clock, from the arrival of the round, stretched by the drift bound. Promises are in
-// memory only, so a member that starts behaves as if it had just made one. RequestRead asks a
-// majority instead (thesis 6.4) and trusts no clock.
+// memory only, so a member that starts behaves as if it had just made its longest one. RequestRead
+// asks a majority instead (thesis 6.4) and trusts no clock.
+//
+// Every round gives a lease of Options::lease_us. If two round trips take longer, heartbeats ask
+// for that much. Each answer says how much its promise covers, and the leader relies on no more.
 //
 // Elections on evidence. PeerUnreachable(leader) makes a follower start a pre-vote within
 // milliseconds. Wrong evidence only makes an election start sooner; reads stay correct because of
 // the promise alone. Only members that have lost the leader themselves grant a pre-vote.
 #pragma once
 
+#include <algorithm>
 #include <deque>
 #include <limits>
 #include <optional>
@@ -73,6 +77,7 @@ struct Options {
   Micros election_timeout_most_us = 0;
   Micros heartbeat_us = 50'000;
   Micros lease_us = 10'000;
+  Micros lease_most_us = 0;  // the longest lease that is asked for or granted, if above lease_us
   // The fastest member's clock may run faster than the slowest one's by so many percent. Promises
   // are longer than leases by as much.
   int clock_drift_percent = 50;
@@ -237,6 +242,8 @@ class Core {
   [[nodiscard]] bool MatchesLeader() const;
   // This member's priority, for the leader to know. Elections ignore it.
   void SetPriority(uint8_t priority) { options_.priority = priority; }
+  // All members understand heartbeats that ask for a longer lease.
+  void AllowLongLeases() { long_leases_ = true; }
   // The times that heartbeats and their answers carry. The core does not use them.
   void SetTimes(UnixMs wall_ms, UnixMs log_ms) {
     wall_ms_ = wall_ms;
@@ -297,6 +304,8 @@ class Core {
   [[nodiscard]] size_t progress_count() const;
   [[nodiscard]] const Stats& stats() const { return stats_; }
   [[nodiscard]] const Options& options() const { return options_; }
+  // The lease that this member asks for as leader, or was last asked for.
+  [[nodiscard]] Micros lease_us() const { return lease_us_; }
   // The election timeout in force. The leader measures round trips to its members, and how long
   // appends take until a majority has them on disk. It takes ten times what nearly all of them stay
   // below, and tells the others with heartbeats. An election that runs out of time doubles the
@@ -323,6 +332,7 @@ class Core {
     BatchNumber vote_batch;     // when it is durable, the own vote counts; 0 in a pre-vote
     std::vector<NodeId> granted;
     std::vector<NodeId> refused;
+    bool yields = false;  // to another member's pre-vote: answers no longer count
   };
   struct OpenRound {
     Round round;
@@ -348,7 +358,8 @@ class Core {
     Index round_target;
     Micros round_began = 0;
     bool keeps_up = false;
-    Micros busy_until = 0;  // it has not applied what it has (InstallSnapshotReply)
+    Micros busy_until = 0;   // it has not applied what it has (InstallSnapshotReply)
+    Micros lease_until = 0;  // HeartbeatReply::lease_until
   };
   struct Leader {
     std::vector<Peer> peers;            // the other members, and those that were just removed
@@ -359,6 +370,8 @@ class Core {
     Round lease_floor;                 // rounds up to this one give no lease (DropLease)
     std::optional<Micros> lease_from;  // sending time of the newest round a majority answered
     bool lease_released = false;
+    Micros round_trip_us = 0;  // to a majority, on average
+    Micros asked_at = 0;       // the newest heartbeats to all
     std::deque<PendingRead> reads;
     std::optional<Transfer> transfer;
     Micros heartbeat_at = 0;    // send the next one then
@@ -384,7 +397,9 @@ class Core {
   [[nodiscard]] bool MayCampaign() const;
   [[nodiscard]] Micros RandomTimeout();
   [[nodiscard]] Micros Rank(NodeId leader) const;
-  [[nodiscard]] Micros PromiseUs() const;
+  [[nodiscard]] Micros FormerLeaseUs() const;
+  void YieldTo(NodeId from, const PreVote& m);
+  [[nodiscard]] Micros PromiseUs(Micros lease_us) const;
   // False: this term has another leader that is alive. A disk has forgotten a vote.
   [[nodiscard]] bool HeardFromLeader(NodeId from, Term term);
 
@@ -453,6 +468,11 @@ class Core {
   [[nodiscard]] Index LastIndexFor(NodeId peer) const;
 
   // reads.cc
+  void MeasureLease(Leader& leader);
+  [[nodiscard]] Micros GrantLease(const Heartbeat& m);
+  [[nodiscard]] Micros LongestLeaseUs() const {
+    return std::max(options_.lease_us, options_.lease_most_us);
+  }
   void AdvanceRounds(Leader& leader);
   void ResolveReads(Leader& leader, Output& out);
   [[nodiscard]] bool AskFew(Leader& leader, Output& out);
@@ -467,7 +487,8 @@ class Core {
   Rng rng_;
   Micros timeout_us_;  // the election timeout in force
   Micros now_;
-  Micros started_at_ = now_;
+  Micros lease_us_ = options_.lease_us;
+  bool long_leases_ = false;
   UnixMs wall_ms_ = 0;
   UnixMs log_ms_ = 0;
   HardState hard_state_;
@@ -487,7 +508,8 @@ class Core {
   Index lost_by_others_;
   Index commit_saved_;  // the newest Save::commit
   Micros commit_saved_at_ = 0;
-  Micros promise_until_;  // no vote before this time, whatever the role
+  Micros former_promise_until_;  // the end of any promise from before the start
+  Micros promise_until_;         // no vote before this time, whatever the role
   size_t uncommitted_bytes_ = 0;
   BatchNumber last_batch_;
   ReadId last_read_;

@@ -110,7 +110,7 @@ bool Core::Found(Branch branch) {
   follower.evidence_until = now_ + timeout_us_;
   follower.deadline = now_ + Rank(NodeId()) * options_.evidence_stagger_us;
   // The promise of a start stays: this member may have founded before, and lost FOUND in a crash.
-  promise_until_ = std::min(promise_until_, started_at_ + PromiseUs());
+  promise_until_ = std::min(promise_until_, former_promise_until_);
   TickFollower(follower);
   return true;
 }

@@ -46,8 +46,13 @@ Micros Core::Rank(NodeId leader) const {
          std::count_if(old_voters.begin(), old_voters.end(), only_before);
 }
 
-Micros Core::PromiseUs() const {
-  return options_.lease_us + options_.lease_us * options_.clock_drift_percent / 100;
+Micros Core::PromiseUs(Micros lease_us) const {
+  return lease_us + lease_us * options_.clock_drift_percent / 100;
+}
+
+// The longest lease that this member can have granted before its start (GrantLease).
+Micros Core::FormerLeaseUs() const {
+  return hard_state_.term == Term() ? options_.lease_us : LongestLeaseUs();
 }
 
 // Voters may campaign. So may a member that leaves by a configuration that is not known to be
@@ -189,6 +194,22 @@ void Core::OnPreVote(NodeId from, const PreVote& m) {
   const bool grant = m.term > hard_state_.term && log_.IsUpToDate(m.last_index, m.last_term) &&
                      now_ >= promise_until_ && !LeaderSeemsAlive() && MayVote();
   SendNow(from, PreVoteReply{grant ? m.term : hard_state_.term, grant});
+  if (grant) YieldTo(from, m);
+}
+
+// Where a round trip is longer than the wait between two ranks, both members would win their
+// pre-votes and split the vote. So the one with the worse log, or else the higher id, gives the
+// other the time to ask for its vote.
+void Core::YieldTo(NodeId from, const PreVote& m) {
+  const bool same_log = m.last_index == log_.last_index() && m.last_term == log_.last_term();
+  if (same_log && from > options_.id) return;
+  const Micros until = now_ + timeout_us_ / kAnswerParts;
+  if (auto* follower = std::get_if<Follower>(&role_)) {
+    follower->deadline = std::max(follower->deadline, until);
+  } else if (auto& candidate = std::get<Candidate>(role_); candidate.pre) {
+    candidate.yields = true;
+    candidate.deadline = until;
+  }
 }
 
 void Core::OnVote(NodeId from, const Vote& m) {
@@ -219,7 +240,7 @@ void Core::OnVoteReply(NodeId from, Term term, bool granted, bool pre) {
     return;
   }
   auto* candidate = std::get_if<Candidate>(&role_);
-  if (candidate == nullptr || candidate->pre != pre) return;
+  if (candidate == nullptr || candidate->pre != pre || candidate->yields) return;
   if (granted && term != hard_state_.term + (pre ? 1 : 0)) return;  // for an older campaign
   if (!granted && term < hard_state_.term && !pre) return;
   AddOnce(granted ? candidate->granted : candidate->refused, from);
@@ -275,7 +296,7 @@ bool Core::HeardFromLeader(NodeId from, Term term) {
   follower->heard_at = now_;
   follower->leader_lost = false;
   LeaderLives(*follower);
-  promise_until_ = std::max(promise_until_, now_ + PromiseUs());
+  promise_until_ = std::max(promise_until_, now_ + PromiseUs(options_.lease_us));
   return true;
 }
 

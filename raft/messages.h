@@ -71,12 +71,17 @@ struct Heartbeat {
   Round round;
   Micros timeout_us = 0;  // the election timeout that the leader has measured
   UnixMs log_ms = 0;      // the log's time (replica/log_clock.h); 0: not known yet
+  // Asks for a lease that is longer than Options::lease_us. 0: it does not.
+  Micros lease_us = 0;
+  Micros sent_at = 0;  // on the leader's clock; only with lease_us
 };
 struct HeartbeatReply {
   Term term;
   Round round;
   uint8_t priority = kDefaultPriority;  // the sender's leader-priority
   UnixMs wall_ms = 0;                   // the sender's wall clock; 0: not told
+  // The sender's promise covers a lease until this time on the leader's clock. 0: none was asked.
+  Micros lease_until = 0;
 };
 
 // 5.3. One piece of a snapshot file. The replica sends it; the core checks the term.

@@ -15,14 +15,42 @@ std::optional<Index> Core::LeaseRead() {
     return std::nullopt;
   }
   if (configuration().IsSoleVoter(options_.id)) return commit_;
-  const bool holds =
+  const bool holds_briefly =
       leader->lease_from.has_value() && now_ < *leader->lease_from + options_.lease_us;
-  if (!holds) return std::nullopt;
-  // While clients read, the lease is renewed before it runs out.
-  const Micros newest =
-      leader->open_rounds.empty() ? *leader->lease_from : leader->open_rounds.back().sent_at;
-  if (now_ - newest >= options_.lease_us / 2) leader->round_wanted = true;
+  // Long promises end at different times, so they count only for the voters of this moment.
+  const auto promised = [&](NodeId id) {
+    const Peer* const peer = FindPeer(id);
+    return id == options_.id ? kNever : peer != nullptr ? peer->lease_until : 0;
+  };
+  if (!holds_briefly && now_ >= QuorumValue(configuration(), promised)) return std::nullopt;
+  // While clients read, the lease is renewed so early that the answers come before it runs out.
+  // Only heartbeats renew a long one.
+  Micros newest = leader->asked_at;
+  if (holds_briefly && lease_us_ == options_.lease_us) {
+    newest = leader->open_rounds.empty() ? *leader->lease_from : leader->open_rounds.back().sent_at;
+  }
+  const Micros slack = std::max(lease_us_ - leader->round_trip_us, lease_us_ / 2);
+  if (now_ - newest >= slack / 2) leader->round_wanted = true;
   return commit_;
+}
+
+// A lease begins when its round is sent, so one round trip of it is over when it starts to count.
+void Core::MeasureLease(Leader& leader) {
+  leader.round_trip_us = -Agreed<Micros>(leader, 0, [this](const Progress& peer) {
+    return -(peer.beat().known() && !IsAway(peer) ? peer.beat().mean() : kNever);
+  });
+  if (leader.round_trip_us == kNever) leader.round_trip_us = 0;
+  const Micros most = long_leases_ ? LongestLeaseUs() : options_.lease_us;
+  lease_us_ = std::clamp(2 * leader.round_trip_us, options_.lease_us, most);
+}
+
+Micros Core::GrantLease(const Heartbeat& m) {
+  lease_us_ = std::clamp(m.lease_us, options_.lease_us, LongestLeaseUs());
+  // The next start must know that there may be such a promise. Until a member has entries on its
+  // disk, it may come back without a term.
+  if (m.lease_us == 0 || !long_leases_ || log_.durable_index() == Index()) return 0;
+  promise_until_ = std::max(promise_until_, now_ + PromiseUs(lease_us_));
+  return m.sent_at + lease_us_;
 }
 
 // A read does not wait until the round under way has ended, to share the next one with others: that
@@ -45,6 +73,7 @@ void Core::DropLease() {
   if (leader == nullptr) return;
   leader->lease_floor = leader->round;
   leader->lease_from.reset();
+  for (Peer& peer : leader->peers) peer.lease_until = 0;
 }
 
 // A round for reads alone goes to as few members as make a majority, because each answer wakes a

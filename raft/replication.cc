@@ -109,9 +109,11 @@ void Core::RejectAppend(Index prev, Index hint, Round round) {
 }
 
 void Core::OnHeartbeat(NodeId from, const Heartbeat& m) {
+  Micros lease_until = 0;
   if (m.term >= hard_state_.term) {
     SetTimeout(m.timeout_us);
     if (!HeardFromLeader(from, m.term)) return;
+    lease_until = GrantLease(m);
     CommitTo(std::min(m.commit, log_.last_index()));
     // The leader speaks of entries that it believes to be here. Without new entries it would not
     // find out that they are missing.
@@ -119,7 +121,7 @@ void Core::OnHeartbeat(NodeId from, const Heartbeat& m) {
   }
   // Rounds begin anew with each term, so the number of an older term means nothing in this one.
   const Round round = m.term < hard_state_.term ? Round() : m.round;
-  SendNow(from, HeartbeatReply{hard_state_.term, round, options_.priority, wall_ms_});
+  SendNow(from, HeartbeatReply{hard_state_.term, round, options_.priority, wall_ms_, lease_until});
 }
 
 void Core::OnMatchLost(NodeId from, const MatchLost& m) {
@@ -245,6 +247,7 @@ void Core::OnHeartbeatReply(NodeId from, const HeartbeatReply& m) {
   peer->progress.Wishes(m.priority);
   peer->progress.ToldWall(m.round, m.wall_ms, now_);
   peer->progress.BeatAnswered(m.round, now_);
+  if (m.round > leader.lease_floor) peer->lease_until = std::max(peer->lease_until, m.lease_until);
   peer->progress.AckRound(std::min(m.round, leader.round));
   AdvanceRounds(leader);
 }
@@ -352,6 +355,8 @@ void Core::MeasureTimeout(const Leader& leader) {
 
 void Core::SendHeartbeats(Leader& leader, Output& out) {
   MeasureTimeout(leader);
+  MeasureLease(leader);
+  leader.asked_at = now_;
   leader.heartbeat_at = now_ + options_.heartbeat_us;
   for (Peer& p : leader.peers) {
     p.progress.BeatSent(leader.round, now_);
@@ -368,8 +373,12 @@ Micros Core::HeartbeatsDue(const Leader& leader) {
 void Core::SendHeartbeat(const Leader& leader, Peer& peer, Output& out) const {
   const Index commit = std::min(commit_, peer.progress.match());
   peer.progress.ToldCommit(commit);
-  out.send_now.push_back(
-      {peer.id, Heartbeat{hard_state_.term, commit, leader.round, timeout_us_, log_ms_}});
+  Heartbeat beat{hard_state_.term, commit, leader.round, timeout_us_, log_ms_};
+  if (long_leases_ && lease_us_ > options_.lease_us) {
+    beat.lease_us = lease_us_;
+    beat.sent_at = now_;
+  }
+  out.send_now.push_back({peer.id, beat});
   if (peer.progress.lost() != Index()) {
     out.send_now.push_back({peer.id, MatchLost{hard_state_.term, peer.progress.lost()}});
   }

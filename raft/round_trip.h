@@ -23,6 +23,7 @@ class RoundTrip {
     mean_ += (sample - mean_) / 8;
   }
   [[nodiscard]] bool known() const { return known_; }
+  [[nodiscard]] Micros mean() const { return mean_; }
   // Nearly all round trips are shorter than this. 0 before the first.
   [[nodiscard]] Micros bound() const { return mean_ + 4 * deviation_; }
 

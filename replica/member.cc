@@ -62,6 +62,7 @@ void Member::BeginTurn(Now now) {
   now_ = now;
   answer_clock_.TurnBegins(now.boot_us);
   core_.SetTimes(now.wall_ms, KnowsTime() ? log_time() : 0);
+  if (machine_.feature_level() >= store::kLongLeasesLevel) core_.AllowLongLeases();
   hand_over_.TurnBegins();
   core_.Tick(now.boot_us);
 }

@@ -131,7 +131,7 @@ void Info(LocalCall& call) {
   fields.Add("reads_by_quorum", member.stats().reads_by_quorum.Get());
   fields.Add("reads_by_leader", member.stats().reads_by_leader.Get());
   AddReadLag(fields, member);
-  fields.Add("lease_duration_ms", options.lease_us / 1000);
+  fields.Add("lease_duration_ms", member.core().lease_us() / 1000);
   fields.Add("clock_drift_percent", options.clock_drift_percent);
   fields.Add("leases_dropped", member.stats().leases_dropped.Get());
   fields.Add("clock_offset_ms", member.wall_ahead_ms());

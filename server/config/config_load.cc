@@ -362,6 +362,7 @@ Status Loader::Finish() {
   const NodeAddress* self = config_.Find(config_.node_id);
   if (self != nullptr && !Given("port")) config_.port = self->port;
   // Defaults that depend on given values.
+  if (Given("lease-duration")) config_.lease_most_ms = 0;
   if (!Given("keep-log-size")) {
     config_.keep_log_bytes = std::min(config_.keep_log_bytes, config_.snapshot_log_bytes / 4);
   }

@@ -461,7 +461,7 @@ constexpr Directive kRaft[] = {
     Number<&C::lease_duration_ms, 1, kMaxMillis>(
         "lease-duration",
         "Milliseconds for which the leader may serve reads on its own after a majority has "
-        "answered it."),
+        "answered it. If it is not set, the lease grows to two round trips, up to 200 ms."),
     Number<&C::clock_drift_percent, 1, 1000>(
         "clock-drift-percent",
         "How much faster, in percent, one node's clock may run than another's. Lease reads are "

@@ -60,6 +60,7 @@ replica::Options MemberOptions(const Config& config, uint64_t start, uint64_t se
   options.raft.election_timeout_most_us = Micros{ElectionTimeoutMostMs(config)} * 1000;
   options.raft.heartbeat_us = Micros{config.heartbeat_interval_ms} * 1000;
   options.raft.lease_us = Micros{config.lease_duration_ms} * 1000;
+  options.raft.lease_most_us = Micros{config.lease_most_ms} * 1000;
   options.raft.clock_drift_percent = static_cast<int>(config.clock_drift_percent);
   options.raft.priority = static_cast<uint8_t>(config.leader_priority);
   options.raft.seed = seed;

@@ -140,5 +140,18 @@ TEST(Codec, RandomBytesNeverCrash) {
   }
 }
 
+// Released nodes read only the short forms.
+TEST(Codec, ALongLeaseIsAnOptionalEndOfAHeartbeat) {
+  const std::string plain = Bytes(Heartbeat{Term(7), Index(9), Round(100), 1, 2});
+  const std::string asks = Bytes(Heartbeat{Term(7), Index(9), Round(100), 1, 2, 80'000, 5});
+  EXPECT_EQ(asks.substr(0, asks.size() - 16), plain);
+  EXPECT_EQ(std::get<Heartbeat>(Decode(asks).value()).lease_us, 80'000);
+  EXPECT_EQ(std::get<Heartbeat>(Decode(asks).value()).sent_at, 5);
+  EXPECT_FALSE(Decode(asks.substr(0, asks.size() - 8)).has_value());
+  EXPECT_FALSE(Decode(plain + std::string(16, '\0')).has_value());
+  const std::string grants = Bytes(HeartbeatReply{Term(7), Round(100), 3, 4, 80'005});
+  EXPECT_EQ(std::get<HeartbeatReply>(Decode(grants).value()).lease_until, 80'005);
+}
+
 }  // namespace
 }  // namespace kvorum::raft

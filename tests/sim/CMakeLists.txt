@@ -13,7 +13,7 @@ kvorum_library(simulator
     report.cc
     scenario.cc
     scenarios_clients.cc
-    scenarios_elections.cc
+    scenarios_distance.cc scenarios_elections.cc
     scenarios_groups.cc
     scenarios_leases.cc
     scenarios_membership.cc

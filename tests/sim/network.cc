@@ -39,7 +39,8 @@ void Network::Added(NodeId node) {
 }
 
 Micros Network::Delay(Link& link) {
-  return link.rng.Between(kShortestDelayUs, world_.plan().delay_most_us) + link.extra;
+  const Plan& plan = world_.plan();
+  return link.rng.Between(kShortestDelayUs, plan.delay_most_us) + plan.distance_us + link.extra;
 }
 
 Micros Network::ClientDelay() {

@@ -95,6 +95,14 @@ void MakeDuel(Rng& rng, Plan& plan) {
   plan.lease_ms = static_cast<uint32_t>(rng.Between(20, 60));
 }
 
+// Short fixed leases, so that most reads rest on the measured ones.
+void MeasureLeases(Rng& rng, Plan& plan) {
+  plan.lease_most_ms = static_cast<uint32_t>(rng.Between(10, 200));
+  if (!plan.duel && rng.OneIn(1, 2)) return;
+  plan.lease_ms = 2;
+  plan.distance_us = rng.Between(1'000, 15'000);
+}
+
 }  // namespace
 
 Plan Plan::Calm(uint64_t seed, int nodes) {
@@ -146,6 +154,8 @@ Plan Plan::Swarm(uint64_t seed) {
   if (!plan.duel && rng.OneIn(1, 4)) plan.long_per_mille = static_cast<int>(rng.Between(1, 20));
   if (!plan.duel && rng.OneIn(1, 2)) plan.listeners = static_cast<int>(rng.Between(2, 4));
   if (!plan.duel && rng.OneIn(1, 4)) plan.resend_us = rng.Between(200'000, 700'000);
+  if (rng.OneIn(1, 6)) plan.sector_bytes = 4096;
+  if (rng.OneIn(1, 2)) MeasureLeases(rng, plan);
   return plan;
 }
 

@@ -108,10 +108,12 @@ struct Plan {
   int loss_percent = 0;
   int duplicate_percent = 0;
   Micros delay_most_us = 2'000;
+  Micros distance_us = 0;     // added to the delay of each message between nodes
   bool narrow_links = false;  // a few messages fill the queue between two nodes
 
   // disks and processors
   Micros sync_most_us = 3'000;
+  uint64_t sector_bytes = 512;
   Micros turn_most_us = 30;           // the usual length of a turn
   int long_turns_per_mille = 0;       // turns with an interruption in the middle,
   Micros long_turn_most_us = 30'000;  // which lasts so long at most
@@ -119,6 +121,7 @@ struct Plan {
   // settings
   bool lease_reads = true;
   uint32_t lease_ms = 10;
+  uint32_t lease_most_ms = 0;  // the lease grows with the round trip up to this
   uint32_t election_ms = 150;
   uint32_t election_most = 1;  // times election_ms
   uint32_t heartbeat_ms = 40;

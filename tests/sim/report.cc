@@ -14,6 +14,7 @@ constexpr const char* kMarkNames[] = {
     "leader stepped down by itself",
     "leadership handed on",
     "vote asked of a promised member",
+    "read on a long lease",
     "lease lapsed",
     "lease dropped",
     "log truncated",

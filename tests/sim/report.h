@@ -22,6 +22,7 @@ enum class Mark : uint8_t {
   kCheckQuorum,        // a leader stepped down by itself
   kTransferred,        // leadership was handed on
   kVoteWhilePromised,  // a member was asked for a vote while its promise bound it
+  kLongLease,          // a read rested on a measured lease
   kLeaseLapsed,        // the leader reads by lease, and had to ask a majority
   kLeaseDropped,       // wall and boot clock disagreed
   kLogTruncated,       // conflicting entries were removed

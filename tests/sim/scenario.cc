@@ -9,9 +9,10 @@ std::vector<Scenario> AllScenarios() {
   std::vector<Scenario> all;
   for (const std::span<const Scenario> group :
        {GroupScenarios(), ElectionScenarios(), ReplicationScenarios(), SnapshotScenarios(),
-        StorageScenarios(), ClientScenarios(), LeaseScenarios(), MembershipScenarios(),
-        ReadScenarios(), UpgradeScenarios(), TimeScenarios(), WaitingScenarios(), WorkScenarios(),
-        UserScenarios(), ReplicaScenarios(), PipelineScenarios(), TimeoutScenarios()}) {
+        StorageScenarios(), ClientScenarios(), LeaseScenarios(), DistanceScenarios(),
+        MembershipScenarios(), ReadScenarios(), UpgradeScenarios(), TimeScenarios(),
+        WaitingScenarios(), WorkScenarios(), UserScenarios(), ReplicaScenarios(),
+        PipelineScenarios(), TimeoutScenarios()}) {
     all.insert(all.end(), group.begin(), group.end());
   }
   std::sort(all.begin(), all.end(),

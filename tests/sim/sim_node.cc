@@ -64,6 +64,8 @@ SimNode::SimNode(World& world, NodeId id, uint64_t seed)
     config_.settings[static_cast<size_t>(store::Setting::kNotifyKeyspaceEvents)] = classes;
   }
   config_.lease_duration_ms = plan.lease_ms;
+  config_.lease_most_ms = plan.lease_most_ms;
+  files_.SetSectorBytes(plan.sector_bytes);
   config_.clock_drift_percent = plan.drift_percent;
   config_.snapshot_log_bytes = plan.snapshot_log_bytes;
   // In these runs the log is small even beside an empty keyspace.

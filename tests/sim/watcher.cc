@@ -136,8 +136,15 @@ void Watcher::Sent(NodeId from, NodeId to, const server::PeerMessage& message) {
     ExpectNoBarrier(from);
   } else if (const auto* beat = std::get_if<raft::Heartbeat>(raft)) {
     SentRound(from, beat->term, beat->round);
+    if (beat->lease_us == 0) return;
+    rounds_[beat->term].stamps[beat->round] = beat->sent_at;
+    if (world_.node(from).node().machine().feature_level() < store::kLongLeasesLevel) {
+      world_.Fail(N(from) + " asks for a long lease, which a released node cannot read");
+    }
   } else if (const auto* heard = std::get_if<raft::HeartbeatReply>(raft)) {
     Answered(from, to, heard->term, heard->round, Index());
+    Micros& bound = bound_until_[{from, heard->term}];
+    bound = std::max(bound, EndOfLongLease(*heard));
   } else if (const auto* got = std::get_if<raft::AppendReply>(raft)) {
     Answered(from, to, got->term, got->round, got->ok ? got->match : Index());
   } else if (const auto* holds = std::get_if<raft::InstallSnapshotReply>(raft)) {
@@ -177,6 +184,14 @@ void Watcher::Answered(NodeId from, NodeId to, Term term, Round round, Index mat
   bound = std::max(bound, sent->second + LeaseOf(to));
 }
 
+// In true time. 0: the answer grants none.
+Micros Watcher::EndOfLongLease(const raft::HeartbeatReply& reply) {
+  if (reply.lease_until == 0) return 0;
+  Rounds& rounds = rounds_[reply.term];
+  const Micros granted = reply.lease_until - rounds.stamps.at(reply.round);
+  return rounds.sent_at.at(reply.round) + world_.node(rounds.leader).TrueLength(granted);
+}
+
 Micros Watcher::LeaseOf(NodeId leader) const {
   return world_.node(leader).TrueLength(Micros{world_.plan().lease_ms} * 1000);
 }
@@ -214,7 +229,11 @@ void Watcher::Delivered(NodeId from, NodeId to, const server::PeerMessage& messa
   };
   if (const auto* beat = std::get_if<raft::Heartbeat>(raft)) arrived(beat->term, beat->round);
   if (const auto* append = std::get_if<raft::Append>(raft)) arrived(append->term, append->round);
-  if (const auto* reply = std::get_if<raft::HeartbeatReply>(raft)) heard(reply->term, reply->round);
+  if (const auto* reply = std::get_if<raft::HeartbeatReply>(raft)) {
+    heard(reply->term, reply->round);
+    Micros& until = life.long_leases[{from, reply->term}];
+    until = std::max(until, EndOfLongLease(*reply));
+  }
   if (const auto* reply = std::get_if<raft::AppendReply>(raft)) heard(reply->term, reply->round);
   if (!std::holds_alternative<raft::InstallSnapshot>(*raft)) return;
   if (life.snapshot_from != NodeId() && life.snapshot_from != from) {
@@ -322,6 +341,13 @@ void Watcher::SeeLease(SimNode& node, Life& life, const raft::Core& core) {
   const Micros end = behind == sent_at.begin() ? 0 : std::prev(behind)->second + LeaseOf(node.id());
   const Micros over = world_.events().now() - end;
   if (over <= kClockSlackUs) return;
+  const auto is_long_by = [&](const raft::Configuration& configuration) {
+    return !configuration.voters.empty() && raft::QuorumValue(configuration, [&](NodeId voter) {
+      return voter == node.id() ||
+             life.long_leases[{voter, core.term()}] + kClockSlackUs >= world_.events().now();
+    });
+  };
+  if (is_long_by(core.configuration()) || is_long_by(former)) return Hit(Mark::kLongLease);
   world_.Fail(N(node.id()) + " reads in " + T(core.term()) + " on a lease that is over since " +
               std::to_string(over) + " us; the newest round that a majority has answered is " +
               std::to_string(newest.value()));

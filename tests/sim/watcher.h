@@ -90,6 +90,7 @@ class Watcher {
     Index vote_barrier;
     raft::HardState ballot;                // the last term and vote that were checked
     std::map<NodeId, Round> rounds_heard;  // as leader: the newest answers that have arrived
+    std::map<std::pair<NodeId, Term>, Micros> long_leases;  // as leader: their ends, in true time
     NodeId snapshot_from;
     Index configuration;
     Index lease_configuration;  // in force when leases were last checked
@@ -107,6 +108,7 @@ class Watcher {
   struct Rounds {
     NodeId leader;
     std::map<Round, Micros> sent_at;
+    std::map<Round, Micros> stamps;  // Heartbeat::sent_at
   };
   // The content of the disk, across lives.
   struct Platter {
@@ -137,6 +139,7 @@ class Watcher {
   void Answered(NodeId from, NodeId to, Term term, Round round, Index match);
   void ExpectFree(NodeId voter, Term term);
   void ExpectNoBarrier(NodeId voter);
+  [[nodiscard]] Micros EndOfLongLease(const raft::HeartbeatReply& reply);
   // How long a lease of this node lasts in true time.
   [[nodiscard]] Micros LeaseOf(NodeId leader) const;
   void Voted(NodeId voter, Term term, NodeId candidate);
