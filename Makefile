@@ -2,7 +2,7 @@
 # Every target installs its missing Debian or Ubuntu packages (with sudo when not root) and prints what
 # it does. The logic is in scripts/.
 .DEFAULT_GOAL := help
-.PHONY: help help-tests help-bench build install package cluster cluster-stop check test released ci format lint asan asan-all tsan monitoring chaos-scenarios bench bench-check bench-turns bench-large bench-cache bench-full bench-soak bench-types bench-commands bench-members bench-groups bench-prices bench-frameworks failover compat redis-suite campaign mutants fuzz chaos clean
+.PHONY: help help-tests help-bench build install package cluster cluster-stop check test released ci format lint asan asan-all tsan monitoring chaos-scenarios bench bench-check bench-turns bench-large bench-cache bench-full bench-soak bench-types bench-commands bench-members bench-groups bench-prices bench-frameworks bench-distance bench-page cross power-loss failover compat redis-suite campaign mutants fuzz chaos clean
 # These variables are for the scripts: sizes of campaign, mutants, fuzz and chaos.
 export SEEDS FIRST SCENARIOS COURSE FUZZ CHAOS CHAOS_SEED
 .NOTPARALLEL:
@@ -116,6 +116,14 @@ bench-frameworks: ##bench jobs a second of Celery, RQ, Sidekiq and BullMQ, and D
 	@scripts/install-packages build bench compat
 	@benchmark/run frameworks $(ARGS)
 
+bench-distance: ##bench reads, writes and failover with 4 and 40 ms between the nodes, beside etcd; needs root
+	@scripts/install-packages build distance
+	@benchmark/run distance $(ARGS)
+
+bench-page:     ##bench measure all tables of benchmark/README.md again; needs root and half an hour
+	@scripts/install-packages build bench compat distance
+	@benchmark/run page $(ARGS)
+
 failover:       ##bench failover time, compared with etcd, Sentinel and Cluster: TRIALS=20
 	@scripts/install-packages build bench
 	@scripts/build release server
@@ -142,6 +150,14 @@ mutants:        ##tests mutation testing: the simulator must find each bug in SE
 
 fuzz:           ##tests run libFuzzer on all parsers of untrusted input: FUZZ=1 scales the runs (10 million for RESP, 1 million for the others)
 	@scripts/fuzz $(or $(FUZZ),1)
+
+cross:          ##tests build for arm64, and test that build in an emulator beside the x86-64 one
+	@scripts/cross
+
+power-loss:     ##tests cut the power of real nodes on ext4 and XFS: CUTS=5 for each test; needs root
+	@scripts/install-packages power
+	@scripts/build release server
+	@python3 tests/power/power_loss_test.py build/release/bin/kvorum-server $(CUTS)
 
 monitoring:     ##tests check the alerts, the dashboard and the status page during outages
 	@scripts/monitoring

@@ -4,8 +4,11 @@ import os
 import re
 import shutil
 import subprocess
+from contextlib import closing
+from pathlib import Path
 
-from peers import System, free_port, wait_until
+from measure import Measure
+from peers import System, free_port, kvorum, wait_until
 
 
 def writes_per_second(parent_folder):
@@ -33,3 +36,19 @@ def writes_per_second(parent_folder):
         return float(match.group(1)) if match else None
     finally:
         system.close()
+
+
+def main() -> None:
+    build = Path(__file__).resolve().parents[1] / "build"
+    (build / "bench").mkdir(exist_ok=True)
+    theirs = writes_per_second(build / "bench")
+    if theirs is None:
+        raise SystemExit("etcd_writes: etcd is missing, or its load generator said nothing")
+    with closing(kvorum(str(build / "release/bin/kvorum-server"), 3)(build / "bench")) as system:
+        load = ("--clients", 50, "--duration", 10)
+        ours = Measure(build / "release/bin", 100000, 0, 0).run_bench(system, *load)["per_s"]
+    print(f"etcd: {theirs:,.0f} writes a second. Kvorum with 50 clients: {ours:,.0f}, {ours / theirs:.1f} x.")
+
+
+if __name__ == "__main__":
+    main()

@@ -35,6 +35,7 @@ def parse(argv):
                         help="separated by commas: " + " ".join(shape.name for shape in every))
     parser.add_argument("--base", help="a load that runs right before each of the others. Each system's "
                         "rate is then also given relative to its own rate with this load")
+    parser.add_argument("--table", action="store_true", help="print one Markdown table")
     parser.add_argument("--rounds", type=int, default=10)
     parser.add_argument("--duration", type=float, default=0.5, help="seconds of each load")
     parser.add_argument("--keys", type=int, default=100000)
@@ -80,6 +81,30 @@ def line(title, rounds, first):
             f"{statistics.median(figure['per_s'] for figure in rounds):,.0f}/s")
 
 
+def cell(rounds: list[dict[str, float]], first: list[dict[str, float]]) -> str:
+    """The rate, and below it the CPU time for a request: of the busiest process + of the others."""
+    rates = [ours["per_s"] / theirs["per_s"] for ours, theirs in zip(rounds, first, strict=True)]
+    rate = (f"{statistics.median(figure['per_s'] for figure in rounds):,.0f}/s" if rounds is first
+            else f"**{statistics.median(rates):.2f}** ({middle(rates)})")
+    total, most = (statistics.mean(figure[what] for figure in rounds) for what in ("cpu", "cpu_most"))
+    parts = [most, total - most] if total > most else [most]
+    return f"{rate}<br>{' + '.join(f'{us:.1f}' if us < 10 else f'{us:.0f}' for us in parts)} µs"
+
+
+def report(arguments: argparse.Namespace, title: str, rounds: list[list[dict[str, float]]],
+           bases: list[list[dict[str, float]]]) -> None:
+    if arguments.table:
+        print(f"| {title} | {' | '.join(cell(figures, rounds[0]) for figures in rounds)} |", flush=True)
+        return
+    print(f"{title}, relative to {arguments.systems[0].title}:")
+    for peer, figures in zip(arguments.systems, rounds, strict=True):
+        print(line(peer.title, figures, rounds[0]), flush=True)
+    if arguments.base:
+        print(f"The same, relative to each system's {arguments.base.title}:")
+        for peer, figures, base in zip(arguments.systems, rounds, bases, strict=True):
+            print(line(peer.title, figures, base), flush=True)
+
+
 def measured(system, measure, shape):
     system.serve(system.serving)  # there may be another leader now
     figure = measure.figure(system, shape)
@@ -112,6 +137,9 @@ def main():
         for peer in arguments.systems:
             systems.append(peer.start(arguments.folder))
             measure.fill(systems[-1])
+        if arguments.table:
+            print(f"| | {' | '.join(peer.title for peer in arguments.systems)} |")
+            print("|---" * (len(systems) + 1) + "|")
         for shape in arguments.loads:
             rounds = [[] for _ in systems]
             bases = [[] for _ in systems]
@@ -123,13 +151,7 @@ def main():
                     if arguments.base:
                         bases[i].append(measured(systems[i], measure, arguments.base))
                     rounds[i].append(measured(systems[i], measure, shape))
-            print(f"{shape.title}, relative to {arguments.systems[0].title}:")
-            for peer, figures in zip(arguments.systems, rounds):
-                print(line(peer.title, figures, rounds[0]), flush=True)
-            if arguments.base:
-                print(f"The same, relative to each system's {arguments.base.title}:")
-                for peer, figures, base in zip(arguments.systems, rounds, bases, strict=True):
-                    print(line(peer.title, figures, base), flush=True)
+            report(arguments, shape.title, rounds, bases)
             if shape.name == "set-50":
                 draw_picture(arguments.systems, rounds)
     finally:

@@ -125,6 +125,11 @@ def pipelines() -> list[Shape]:
     ]
 
 
+def cpu_figures(seconds: list[float], requests: int) -> dict[str, float]:
+    """Microseconds for a request: of all processes, and of the busiest one."""
+    return {"cpu": sum(seconds) / max(1, requests) * 1e6, "cpu_most": max(seconds) / max(1, requests) * 1e6}
+
+
 class Measure:
     def __init__(self, bin_folder, keys, duration_s, requests):
         self.bench = os.path.join(os.path.abspath(bin_folder), "kvorum-bench")
@@ -166,43 +171,43 @@ class Measure:
         after = ["--after", system.after] if system.after else []
         if shape.base == "read" and "--value-size" in shape.argv:
             self.run_bench(system, "--fill", *shape.argv[:shape.argv.index("--reads")])
-        cpu = system.cpu_seconds()
+        cpu = system.cpu_seconds_each()
         result = self.run_bench(system, "--duration", self.duration_s, *shape.argv, *after)
-        cpu = system.cpu_seconds() - cpu
+        cpu = [now - before for now, before in zip(system.cpu_seconds_each(), cpu, strict=False)]
         failed = dict(result["errors"])
         for what in ("late", "unanswered", "misses"):
             if result[what]:
                 failed[what] = result[what]
         latencies = result["reads"] if "--reads" in shape.argv and shape.base == "read" else result["writes"]
         return {"per_s": result["per_s"], "p50": latencies["p50_us"], "p99": latencies["p99_us"],
-                "p99.9": latencies["p99.9_us"], "cpu": cpu / max(1, result["completed"]) * 1e6,
+                "p99.9": latencies["p99.9_us"], **cpu_figures(cpu, result["completed"]),
                 "failed": failed}
 
     def run_rounds(self, system, shape):
-        cpu = system.cpu_seconds()
+        cpu = system.cpu_seconds_each()
         argv = [self.rounds_program, "--port", system.port, "--duration", self.duration_s, "--value-size", VALUE_BYTES,
                 *shape.argv]
         done = subprocess.run([str(word) for word in argv], capture_output=True, text=True)
-        cpu = system.cpu_seconds() - cpu
+        cpu = [now - before for now, before in zip(system.cpu_seconds_each(), cpu, strict=False)]
         if done.returncode != 0:
             raise RuntimeError(done.stderr.strip())
         result = json.loads(done.stdout)
         return {"per_s": result["per_s"], "p50": result["p50_us"], "p99": result["p99_us"],
-                "p99.9": result["p99.9_us"], "cpu": cpu / result["completed"] * 1e6, "failed": {}}
+                "p99.9": result["p99.9_us"], **cpu_figures(cpu, result["completed"]), "failed": {}}
 
     def redis_benchmark(self, system, shape):
         requests = self.requests
         if isinstance(shape, Script):
             ask(system.port, "SCRIPT", "LOAD", shape.text)
             requests = shape.requests or requests
-        cpu = system.cpu_seconds()
+        cpu = system.cpu_seconds_each()
         port = [system.port]
         if system.tls_ports:
             port = [system.tls_ports[system.port], "--tls", "--cacert", system.authority.cert]
         argv = ["redis-benchmark", "-p", *port, "-d", VALUE_BYTES, "-r", self.keys, "-n", requests,
                 "--csv", *shape.argv]
         done = subprocess.run([str(word) for word in argv], capture_output=True, text=True)
-        cpu = system.cpu_seconds() - cpu
+        cpu = [now - before for now, before in zip(system.cpu_seconds_each(), cpu, strict=False)]
         fields = [field.strip('"') for field in done.stdout.strip().splitlines()[-1:][0].split(",")] \
             if done.stdout.strip() else []
         if len(fields) < 8 or fields[1] == "rps":  # its output after an error reply
@@ -212,7 +217,7 @@ class Measure:
         # commas.
         per_s, _, _, p50, _, p99, _ = (float(field) for field in fields[-7:])
         return {"per_s": per_s, "p50": p50 * 1000, "p99": p99 * 1000, "p99.9": None,
-                "cpu": cpu / requests * 1e6, "failed": {}}
+                **cpu_figures(cpu, requests), "failed": {}}
 
 
 def sampled_keys(keys, count):

@@ -89,12 +89,15 @@ class System:
         return found
 
     def cpu_seconds(self):
-        total = 0
+        return sum(self.cpu_seconds_each())
+
+    def cpu_seconds_each(self) -> list[float]:
+        each = []
         for pid in self.pids():
             with open(f"/proc/{pid}/stat") as stat:
                 fields = stat.read().rsplit(")", 1)[1].split()
-            total += int(fields[11]) + int(fields[12])
-        return total / TICKS_PER_S
+            each.append((int(fields[11]) + int(fields[12])) / TICKS_PER_S)
+        return each
 
     def rss_mib(self):
         """The memory of each process."""

@@ -1,0 +1,47 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Runs each command of README.md that is followed by its output, and replaces that output.
+
+The page is written after each command, so an interrupted run can go on with --resume."""
+import argparse
+import re
+import shlex
+import subprocess
+import sys
+from pathlib import Path
+
+from side_by_side import ROOT, commit
+
+PAGE = Path(ROOT, "benchmark/README.md")
+MEASUREMENT = re.compile(r"```\nbenchmark/run (?P<command>[^`]+?)\n```\n"
+                         r"<!-- output of (?P<commit>\w+) -->\n(?P<output>.*?)<!-- end -->", re.DOTALL)
+HEADLINE = re.compile(r"(?<=All tables are from commit )\w+")
+# Some programs begin with a paragraph that the page has in its own words.
+PREAMBLE = re.compile(r"\A(Kvorum at commit|\d+ trials each).*?\n\n", re.DOTALL)
+
+
+def run(command: str) -> str:
+    program, *arguments = shlex.split(command.replace("\\\n", " "))
+    output = subprocess.check_output([sys.executable, f"benchmark/{program}.py", *arguments], cwd=ROOT, text=True)
+    output = PREAMBLE.sub("", output).strip()
+    return f"\n{output}\n\n" if output.startswith("|") else f"```\n{output}\n```\n"
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--resume", action="store_true", help="keep the outputs of this commit")
+    options = parser.parse_args()
+    now = commit()
+    for number in range(len(MEASUREMENT.findall(PAGE.read_text("utf-8")))):
+        found = list(MEASUREMENT.finditer(PAGE.read_text("utf-8")))[number]
+        if options.resume and found["commit"] == now:
+            continue
+        print(f"== {found['command']}", flush=True)
+        output = run(found["command"])
+        text = found.string
+        PAGE.write_text(f"{text[:found.start('commit')]}{now} -->\n{output}{text[found.end('output'):]}", "utf-8")
+    PAGE.write_text(HEADLINE.sub(now, PAGE.read_text("utf-8")), "utf-8")
+
+
+if __name__ == "__main__":
+    main()
