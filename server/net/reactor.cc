@@ -129,10 +129,8 @@ void Reactor::RunReady() {
     ++handlers;
     in_time = BootMicros() < until;
   }
-  // While several clients are served, more bytes arrive. They share the turn and its entry in the
-  // log.
-  for (bool several = !poll_.armed(); several;) {
-    several = ServeClients() > 1;
+  // More bytes arrive meanwhile. They share the turn and its entry in the log.
+  while (!poll_.armed() && ServeClients() > 0) {
     if (BootMicros() >= until) return;
   }
   if (handlers < kHandlersPerTurn && in_time) node_->SocketsDrained();
