@@ -196,9 +196,9 @@ double FloatFrom(std::string bytes, bool big_endian) {
 int Unpack(lua_State* lua) {
   Format format(lua, TextAt(lua, 1));
   const std::string_view data = TextAt(lua, 2);
-  const lua_Integer from = luaL_optinteger(lua, 3, 1) - 1;
-  luaL_argcheck(lua, from >= 0, 3, "offset must be 1 or greater");
-  auto at = static_cast<size_t>(from);
+  const lua_Integer from = luaL_optinteger(lua, 3, 1);
+  luaL_argcheck(lua, from >= 1, 3, "offset must be 1 or greater");
+  auto at = static_cast<size_t>(from - 1);
   int results = 0;
   const auto take = [&](size_t size) {
     if (at > data.size() || size > data.size() - at) luaL_argerror(lua, 2, "data string too short");

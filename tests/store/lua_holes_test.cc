@@ -26,6 +26,7 @@ constexpr Hole kHoles[] = {
     {"the same", "return struct.unpack('c2147483647', 'abc')", "(error) ERR"},
     {"the same", "return struct.unpack('!4294967296 i', 'abcd')", "(error) ERR"},
     {"the same", "return struct.unpack('i', 'abcd', 2^31)", "(error) ERR"},
+    {"the same", "return struct.unpack('i', 'abcd', -2^63)", "(error) ERR"},
     {"the same", "return struct.size('c99999999999999999999')", "(error) ERR"},
     {"CVE-2018-11218: cmsgpack uses more of Lua's stack than there is",
      "return cmsgpack.unpack(string.rep('\\145', 100000))", "(error) ERR"},
