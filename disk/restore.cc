@@ -149,7 +149,7 @@ Status ClearFolders(Files& files, const std::string& target) {
   return Status::Ok();
 }
 
-// What is known of the source before a byte is copied.
+// The source, checked and opened before a byte is copied.
 struct Source {
   std::optional<MadeState> made;
   std::optional<LogContents> log;  // of a data directory

@@ -41,7 +41,7 @@ struct MadeState {
 using MakeState = std::function<Result<std::optional<MadeState>>()>;
 
 // `source` is only read. `target` must be missing, empty, or left by a restore that did not finish.
-// It is locked meanwhile, and marked from the first step to the last, so that no node starts on a
+// The target is locked, and marked from the first step to the last, so that no node starts on a
 // part of it. `voters`: the members that begin together; none: this node alone.
 Result<Restored> Restore(Files& files, const std::string& source, const std::string& target,
                          const Identity& identity, raft::Configuration::Ids voters = {},

@@ -2,6 +2,7 @@
 //
 // kvorum-tool restore SOURCE DIR ID. disk/restore.h copies files without loading them. Here the
 // state is loaded if the new cluster must begin with another one than the source's last.
+#include <filesystem>
 #include <iostream>
 
 #include "disk/inspect.h"
@@ -20,6 +21,13 @@ uint64_t ClusterOfSource(disk::Files& files, const std::string& source) {
     return owner.value()->cluster_id;
   const auto backup = disk::SnapshotReader::OpenFile(files, source);
   return backup.ok() ? backup.value()->cluster_id() : 0;
+}
+
+// A restore that is run again empties the target's snapshot folder.
+bool IsSnapshotOfTarget(const std::string& source, const std::filesystem::path& target) {
+  std::error_code missing;
+  const std::filesystem::path file = std::filesystem::canonical(source, missing);
+  return std::filesystem::equivalent(file.parent_path(), target / "snapshots", missing);
 }
 
 // Null: the source's files will do.
@@ -59,6 +67,11 @@ Result<std::unique_ptr<store::Machine>> FirstState(disk::Files& files,
 
 int BeginCluster(const ToolArguments& arguments) {
   static constexpr size_t kStepBytes = size_t{1} << 20;
+  if (arguments.words.size() > 1 && IsSnapshotOfTarget(arguments.words[0], arguments.words[1])) {
+    std::cerr << "kvorum-tool: " << arguments.words[0]
+              << " is inside the target: restore into another directory\n";
+    return 1;
+  }
   std::vector<std::string> line{"restore"};
   line.insert(line.end(), arguments.words.begin(), arguments.words.end());
   for (const char* option : {"--members", "--cluster-id"}) {

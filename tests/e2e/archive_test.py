@@ -164,6 +164,17 @@ class Archive(unittest.TestCase):
         self.assertIn("is damaged", self.tool(*restore, code=1))
         self.assertEqual(sorted(os.listdir(restore[2])), ["lock", "restoring"])
 
+    def test_a_repeated_restore_does_not_delete_its_source(self):
+        cluster = self.enterContext(Cluster(SERVER, 1, self.options))
+        wait_until(lambda: any(self.archive.glob("*.snap")), "a snapshot")
+        self.assertEqual(cluster.terminate(1), 0)
+        target = self.folder / "new"
+        self.tool("restore", self.archive, target, 1)
+        (target / "identity").rename(target / "restoring")
+        (source,) = (target / "snapshots").iterdir()
+        self.assertIn("inside the target", self.tool("restore", source, target, 1, code=1))
+        self.assertTrue(source.exists())
+
 
 if __name__ == "__main__":
     unittest.main(verbosity=2)
