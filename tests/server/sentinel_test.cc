@@ -50,6 +50,15 @@ TEST_F(SentinelClients, FailoverAtAFollowerMakesItTheLeader) {
   EXPECT_EQ(Ask(leader_, "SENTINEL get-primary-addr-by-name mymaster\r\n"), AddressOf(follower_));
 }
 
+TEST_F(SentinelClients, FailoverAtALearnerMovesTheLeadershipToAVoter) {
+  EXPECT_EQ(Ask(leader_, "RAFT DEMOTE " + std::to_string(follower_) + "\r\n"), "+OK\r\n");
+  group_.Advance(500'000);
+  Ask(follower_, "SENTINEL FAILOVER mymaster\r\n");
+  group_.Advance(500'000);
+  const uint64_t other_voter = 1 + 2 + 3 - leader_ - follower_;
+  EXPECT_EQ(Ask(leader_, kAsk), AddressOf(other_voter));
+}
+
 TEST_F(SentinelClients, EveryNodeNamesTheLeadersProxyPortOnBothPorts) {
   for (uint64_t id = 1; id <= 3; ++id) {
     EXPECT_EQ(Ask(id, kAsk), AddressOf(leader_));
