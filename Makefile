@@ -120,7 +120,7 @@ bench-distance: ##bench reads, writes and failover with 4 and 40 ms between the 
 	@scripts/install-packages build distance
 	@benchmark/run distance $(ARGS)
 
-bench-page:     ##bench measure the generated tables of benchmark/README.md again; needs root
+bench-page:     ##bench measure all tables of benchmark/README.md again; needs root
 	@scripts/install-packages build bench compat distance
 	@benchmark/run page $(ARGS)
 

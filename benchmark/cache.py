@@ -100,19 +100,17 @@ def main():
     parser.add_argument("--folder", default=os.path.join(ROOT, "build/bench"), help="where data goes")
     arguments = parser.parse_args()
     os.makedirs(arguments.folder, exist_ok=True)
-    newer, why_not = newer_servers.prepare(os.path.join(arguments.folder, newer_servers.SUITE))
-    if "valkey" not in newer:
-        sys.exit(f"cache: {why_not}")
+    valkey = newer_servers.valkey_or_exit(arguments.folder)
     # No figure here depends on a disk.
     folder = "/dev/shm" if os.access("/dev/shm", os.W_OK) else arguments.folder
     binary = os.path.join(os.path.abspath(arguments.bin), "kvorum-server")
     program = os.path.join(os.path.abspath(arguments.bin), "kvorum-cache")
     usual = (arguments.keys, arguments.requests, folder)
     ours = Cache(program, kvorum(binary, 1), *usual)
-    theirs = Cache(program, redis(newer["valkey"]), *usual)
+    theirs = Cache(program, redis(valkey), *usual)
     wanted = [one for one in STREAMS if arguments.only in (None, one[1])]
     rows = [compare(ours, theirs, *one, SHARES) for one in wanted]
-    print(f"Kvorum at commit {commit()}, Valkey {newer_servers.version(newer['valkey'])}; {arguments.keys:,} keys. "
+    print(f"Kvorum at commit {commit()}, Valkey {newer_servers.version(valkey)}; {arguments.keys:,} keys. "
           "Misses relative to the better of allkeys-lru and allkeys-lfu, at equal memory and, in brackets, at "
           "equal numbers of keys; then its own misses.\n")
     print("| room for | " + " | ".join(f"{share:.0%} of the keys" for share in SHARES) + " |")

@@ -45,11 +45,9 @@ def main() -> None:
     parser.add_argument("--folder", type=Path, default=Path(ROOT, "build/bench"), help="where data goes")
     options = parser.parse_args()
     options.folder.mkdir(parents=True, exist_ok=True)
-    newer, why_not = newer_servers.prepare(options.folder / newer_servers.SUITE)
-    if "valkey" not in newer:
-        sys.exit(f"eviction: {why_not}")
+    valkey = newer_servers.valkey_or_exit(options.folder)
     starts = {"Kvorum, 1 node": kvorum(str(options.bin.resolve() / "kvorum-server"), 1),
-              f"Valkey {newer_servers.version(newer['valkey'])}, no persistence": redis(newer["valkey"])}
+              f"Valkey {newer_servers.version(valkey)}, no persistence": redis(valkey)}
     print(f"| µs of CPU time | other keys | {' | '.join(f'`{policy}`' for policy in POLICIES)} |")
     print("|---" * (len(POLICIES) + 2) + "|")
     for title, start in starts.items():

@@ -65,12 +65,10 @@ def main() -> None:
     parser.add_argument("--folder", type=Path, default=Path(ROOT, "build/bench"), help="where data goes")
     options = parser.parse_args()
     options.folder.mkdir(parents=True, exist_ok=True)
-    newer, why_not = newer_servers.prepare(options.folder / newer_servers.SUITE)
-    if "valkey" not in newer:
-        sys.exit(f"footprint: {why_not}")
-    starts = (kvorum(str(options.bin.resolve() / "kvorum-server"), 3), redis(newer["valkey"]))
-    valkey = f"Valkey {newer_servers.version(newer['valkey'])}"
-    print(f"| `maxmemory` | values | Kvorum: peak | slowest write | {valkey}: peak | slowest write |")
+    valkey = newer_servers.valkey_or_exit(options.folder)
+    starts = (kvorum(str(options.bin.resolve() / "kvorum-server"), 3), redis(valkey))
+    title = f"Valkey {newer_servers.version(valkey)}"
+    print(f"| `maxmemory` | values | Kvorum: peak | slowest write | {title}: peak | slowest write |")
     print("|---|---|---|---|---|---|")
     for limit in options.limits:
         for size in options.sizes:

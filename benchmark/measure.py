@@ -5,7 +5,7 @@ import json
 import os
 import subprocess
 
-from peers import ask
+from peers import System, ask
 
 VALUE_BYTES = 64
 LARGE_VALUE_BYTES = 1024
@@ -125,6 +125,10 @@ def pipelines() -> list[Shape]:
     ]
 
 
+def cpu_since(system: System, before: list[float]) -> list[float]:
+    return [now - then for now, then in zip(system.cpu_seconds_each(), before, strict=False)]
+
+
 def cpu_figures(seconds: list[float], requests: int) -> dict[str, float]:
     """Microseconds for a request: of all processes, and of the busiest one."""
     return {"cpu": sum(seconds) / max(1, requests) * 1e6, "cpu_most": max(seconds) / max(1, requests) * 1e6}
@@ -173,7 +177,7 @@ class Measure:
             self.run_bench(system, "--fill", *shape.argv[:shape.argv.index("--reads")])
         cpu = system.cpu_seconds_each()
         result = self.run_bench(system, "--duration", self.duration_s, *shape.argv, *after)
-        cpu = [now - before for now, before in zip(system.cpu_seconds_each(), cpu, strict=False)]
+        cpu = cpu_since(system, cpu)
         failed = dict(result["errors"])
         for what in ("late", "unanswered", "misses"):
             if result[what]:
@@ -188,7 +192,7 @@ class Measure:
         argv = [self.rounds_program, "--port", system.port, "--duration", self.duration_s, "--value-size", VALUE_BYTES,
                 *shape.argv]
         done = subprocess.run([str(word) for word in argv], capture_output=True, text=True)
-        cpu = [now - before for now, before in zip(system.cpu_seconds_each(), cpu, strict=False)]
+        cpu = cpu_since(system, cpu)
         if done.returncode != 0:
             raise RuntimeError(done.stderr.strip())
         result = json.loads(done.stdout)
@@ -207,7 +211,7 @@ class Measure:
         argv = ["redis-benchmark", "-p", *port, "-d", VALUE_BYTES, "-r", self.keys, "-n", requests,
                 "--csv", *shape.argv]
         done = subprocess.run([str(word) for word in argv], capture_output=True, text=True)
-        cpu = [now - before for now, before in zip(system.cpu_seconds_each(), cpu, strict=False)]
+        cpu = cpu_since(system, cpu)
         fields = [field.strip('"') for field in done.stdout.strip().splitlines()[-1:][0].split(",")] \
             if done.stdout.strip() else []
         if len(fields) < 8 or fields[1] == "rps":  # its output after an error reply

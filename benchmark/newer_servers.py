@@ -8,6 +8,7 @@ import os
 import platform
 import shutil
 import subprocess
+import sys
 
 SUITE = "sid"
 PROGRAMS = {"redis8": "redis-server", "valkey": "valkey-server"}
@@ -53,6 +54,14 @@ def prepare(folder):
     if done.returncode != 0:
         return {}, f"The newest Redis and Valkey are left out: debootstrap failed, see {os.path.relpath(log)}."
     return find(folder), ""
+
+
+def valkey_or_exit(folder: str | os.PathLike[str]) -> list[str]:
+    """The command of the newest Valkey, which is kept below this folder."""
+    newer, why_not = prepare(os.path.join(folder, SUITE))
+    if "valkey" not in newer:
+        sys.exit(f"This comparison needs Valkey. {why_not}")
+    return list(newer["valkey"])
 
 
 def version(command):
