@@ -230,8 +230,11 @@ void RaftDivide(LocalCall& call) {
   const SlotSizes sizes = plan.dry_run || !plan.range ? SizesOf(call.node.machine()) : SlotSizes();
   if (!plan.range)
     plan.range = RangeWithShare(sizes, core.configuration().group.slots, plan.percent);
-  if (const auto error = core.CutRefusal(plan.founders, *plan.range))
-    return RefuseChange(call, *error);
+  if (const auto error = core.CutRefusal(plan.founders, *plan.range)) {
+    // An earlier try may have ended in the log. JoinEarlierTry sees that once it is applied.
+    const bool settled = call.node.machine().applied() >= core.configuration_index();
+    return RefuseChange(call, settled ? *error : raft::ChangeError::kInProgress);
+  }
   if (plan.dry_run) return ReplyDryRun(call, plan, sizes);
   if (const std::string warning = WarningOf(call.node, plan); !warning.empty() && !plan.force) {
     return call.reply.Error(warning + "; FORCE divides nevertheless");
