@@ -10,7 +10,6 @@
 namespace kvorum::disk {
 namespace {
 
-constexpr const char* kName = "peers";
 constexpr uint64_t kMagic = 0x5352505F4D52564BULL;  // "KVRM_PRS"
 constexpr uint32_t kVersion = 1;
 
@@ -31,7 +30,7 @@ std::string Encode(const std::map<NodeId, uint64_t>& met) {
 
 Result<Acquaintances> Acquaintances::Open(Files& files, const std::string& dir, uint64_t self) {
   Acquaintances known(files, dir, self);
-  const std::string path = JoinPath(dir, kName);
+  const std::string path = JoinPath(dir, kPeersName);
   const Result<std::string> bytes = ReadWhole(files, path);
   if (!bytes.ok()) {
     if (bytes.status().code() == StatusCode::kNotFound) return known;
@@ -71,7 +70,8 @@ Result<Acquaintances::Meeting> Acquaintances::Meet(NodeId node, uint64_t incarna
   if (met_.size() >= kMaxAcquaintances) return Meeting::kTooMany;
   std::map<NodeId, uint64_t> met = met_;
   met[node] = incarnation;
-  if (Status status = ReplaceFile(*files_, dir_, kName, Encode(met)); !status.ok()) return status;
+  if (Status status = ReplaceFile(*files_, dir_, kPeersName, Encode(met)); !status.ok())
+    return status;
   met_ = std::move(met);
   return Meeting::kWelcome;
 }

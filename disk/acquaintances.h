@@ -33,6 +33,8 @@
 
 namespace kvorum::disk {
 
+inline constexpr const char* kPeersName = "peers";
+
 // Used by the node's thread. `files` outlives it.
 class Acquaintances {
  public:

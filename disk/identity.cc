@@ -16,6 +16,7 @@ std::string Describe(const Identity& identity) {
 }
 
 constexpr const char* kJoiningName = "joining";
+constexpr const char* kDisownedName = "disowned";
 
 Result<std::optional<Identity>> Read(Files& files, const std::string& path) {
   Result<std::string> bytes = ReadWhole(files, path);
@@ -56,6 +57,10 @@ Status Write(Files& files, const std::string& dir, const char* name, const Ident
 }  // namespace
 
 Result<std::optional<Identity>> ReadIdentity(Files& files, const std::string& dir) {
+  if (const Result<std::string> why = ReadWhole(files, JoinPath(dir, kDisownedName)); why.ok()) {
+    return Status(StatusCode::kInvalid, why.value() + " (noted in the file '" + kDisownedName +
+                                            "'; delete it only if the other node was wrong)");
+  }
   Result<std::optional<Identity>> found = Read(files, JoinPath(dir, kIdentityName));
   if (!found.ok() || found.value().has_value()) return found;
   const Result<bool> restoring = files.Exists(JoinPath(dir, kRestoringName));
@@ -86,6 +91,15 @@ Result<Joining> NoteJoining(Files& files, const std::string& dir, const Identity
 Status ForgetJoining(Files& files, const std::string& dir) {
   const Status removed = files.Remove(JoinPath(dir, kJoiningName));
   return removed.code() == StatusCode::kNotFound ? Status::Ok() : removed;
+}
+
+uint64_t JoiningIncarnation(Files& files, const std::string& dir) {
+  const Result<std::optional<Identity>> found = Read(files, JoinPath(dir, kJoiningName));
+  return found.ok() ? found.value().value_or(Identity()).incarnation : 0;
+}
+
+Status NoteDisowned(Files& files, const std::string& dir, const std::string& why) {
+  return ReplaceFile(files, dir, kDisownedName, why);
 }
 
 Result<Identity> EnsureIdentity(Files& files, const std::string& dir, const Identity& wanted) {

@@ -33,7 +33,7 @@ struct Identity {
 };
 
 // nullopt when the directory has none yet; kCorrupt when it is damaged; kInvalid when a restore
-// into the directory has not finished.
+// into the directory has not finished, or after NoteDisowned.
 Result<std::optional<Identity>> ReadIdentity(Files& files, const std::string& dir);
 
 // Creates the directory and its identity, durably. Or checks that the identity there is the
@@ -54,6 +54,13 @@ struct Joining {
 Result<Joining> NoteJoining(Files& files, const std::string& dir, const Identity& wanted);
 // The cluster has refused it, or it has an identity.
 Status ForgetJoining(Files& files, const std::string& dir);
+
+// The incarnation in that note, or 0.
+uint64_t JoiningIncarnation(Files& files, const std::string& dir);
+
+// Notes that other nodes know this id with another directory. From then on ReadIdentity fails with
+// `why`, so a supervisor cannot start the node while those nodes are away.
+Status NoteDisowned(Files& files, const std::string& dir, const std::string& why);
 
 // Held for the life of the process. kBusy when another one runs on this directory.
 Result<std::unique_ptr<Lock>> LockDirectory(Files& files, const std::string& dir);
