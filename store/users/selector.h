@@ -25,6 +25,8 @@ inline constexpr std::string_view kCategories[] = {
     "keyspace", "read",   "write",       "set",       "sortedset",  "list",        "hash",
     "string",   "bitmap", "hyperloglog", "geo",       "stream",     "pubsub",      "admin",
     "fast",     "slow",   "blocking",    "dangerous", "connection", "transaction", "scripting"};
+// A category of Redis 8 that has no command here. Rules with it are accepted and dropped.
+inline constexpr std::string_view kForeignCategory = "@array";
 [[nodiscard]] bool IsInCategory(const CommandRow& row, std::string_view category);
 
 [[nodiscard]] std::string LowerCase(std::string_view text);

@@ -22,12 +22,15 @@ constexpr std::string_view kErrBehindAllChannels =
 
 // Commands of Redis and Valkey that Kvorum lacks. A file of rules that names them must load.
 constexpr std::string_view kForeignCommands =
-    " client|import-source cluster|addslots cluster|addslotsrange cluster|bumpepoch "
-    "cluster|count-failure-reports cluster|delslots cluster|delslotsrange cluster|flushslots "
-    "cluster|forget cluster|meet cluster|replicate cluster|reset cluster|saveconfig "
-    "cluster|set-config-epoch cluster|setslot cluster|slot-stats clusterscan commandlog "
-    "commandlog|get commandlog|help commandlog|len commandlog|reset debug failover lolwut migrate "
-    "module|load module|loadex module|unload pfdebug pfselftest ";
+    " arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget "
+    "armset arnext arop arring arscan arseek arset client|import-source cluster|addslots "
+    "cluster|addslotsrange cluster|bumpepoch cluster|cancelslotmigrations "
+    "cluster|count-failure-reports cluster|delslots cluster|delslotsrange cluster|flushslot "
+    "cluster|flushslots cluster|forget cluster|getslotmigrations cluster|meet cluster|migrateslots "
+    "cluster|migration cluster|replicate cluster|reset cluster|saveconfig cluster|set-config-epoch "
+    "cluster|setslot cluster|syncslots clusterscan debug failover migrate module|load "
+    "module|loadex module|unload pfdebug pfselftest trimslots vadd vcard vdim vemb vgetattr vinfo "
+    "vismember vlinks vrandmember vrange vrem vsetattr vsim ";
 
 bool IsForeign(std::string_view name) {
   return kForeignCommands.find(" " + std::string(name) + " ") != std::string_view::npos;
@@ -122,6 +125,7 @@ std::string_view Selector::AddKeys(std::string_view rule) {
 
 std::string_view Selector::AddCommand(CommandRule rule, const CommandIndex* known) {
   if (rule.name.empty()) return kErrName;
+  if (rule.name == kForeignCategory) return {};
   if (rule.name.starts_with('@')) {
     if (std::ranges::count(kCategories, rule.name.substr(1)) == 0) return kErrName;
   } else if (known != nullptr) {
