@@ -12,6 +12,7 @@
 #include <cerrno>
 #include <cstddef>
 #include <cstring>
+#include <span>
 #include <utility>
 
 namespace kvorum::metrics {
@@ -134,38 +135,54 @@ std::string HttpEndpoint::Respond(std::string_view request) const {
   return text;
 }
 
-Status HttpEndpoint::Start(const std::string& address, uint16_t port) {
-  const std::string where = address + ":" + std::to_string(port);
+Status HttpEndpoint::Listen(std::string address, uint16_t port, bool v6_only) {
+  const bool optional = address.starts_with('-');
+  if (optional) address.erase(0, 1);
+  if (address == "*") address = "0.0.0.0";
+  if (address == "::*") address = "::";
+  const std::string where = "cannot serve metrics on " + address + ":" + std::to_string(port);
   Endpoint endpoint;
-  if (!Parse(address, port, &endpoint)) {
-    return {StatusCode::kInvalid, "cannot serve metrics on " + where + ": not an address"};
-  }
-  listener_ = ::socket(endpoint.get()->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+  if (!Parse(address, port, &endpoint)) return {StatusCode::kInvalid, where + ": not an address"};
+  int listener = ::socket(endpoint.get()->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
   const int yes = 1;
-  (void)::setsockopt(listener_, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof(yes));
-  if (listener_ < 0 || ::bind(listener_, endpoint.get(), endpoint.length) != 0 ||
-      ::listen(listener_, SOMAXCONN) != 0 || ::pipe2(stop_, O_CLOEXEC) != 0) {
-    const int error = errno;
-    Close(listener_);
-    return {StatusCode::kBusy, "cannot serve metrics on " + where + ": " + std::strerror(error)};
+  (void)::setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof(yes));
+  if (v6_only) (void)::setsockopt(listener, IPPROTO_IPV6, IPV6_V6ONLY, &yes, sizeof(yes));
+  if (listener >= 0 && ::bind(listener, endpoint.get(), endpoint.length) == 0 &&
+      ::listen(listener, SOMAXCONN) == 0) {
+    listeners_.push_back(listener);
+    return Status::Ok();
   }
+  const int error = errno;
+  Close(listener);
+  if (optional && error != EADDRINUSE) return Status::Ok();
+  return {StatusCode::kBusy, where + ": " + std::strerror(error)};
+}
+
+// "::" alone also takes IPv4.
+Status HttpEndpoint::Start(const std::vector<std::string>& addresses, uint16_t port) {
+  for (const std::string& address : addresses) {
+    if (Status status = Listen(address, port, addresses.size() > 1); !status.ok()) return status;
+  }
+  if (listeners_.empty()) return {StatusCode::kBusy, "cannot serve metrics: no address to bind"};
+  if (::pipe2(stop_, O_CLOEXEC) != 0)
+    return {StatusCode::kBusy, std::string("cannot serve metrics: ") + std::strerror(errno)};
   thread_ = std::thread([this] { Serve(); });
   return Status::Ok();
 }
 
 void HttpEndpoint::Stop() {
-  if (!thread_.joinable()) return;
   Close(stop_[1]);
-  thread_.join();
+  if (thread_.joinable()) thread_.join();
   Close(stop_[0]);
-  Close(listener_);
+  for (int listener : std::exchange(listeners_, {})) Close(listener);
 }
 
 void HttpEndpoint::Serve() {
   (void)::pthread_setname_np(::pthread_self(), "kvorum-http");
   std::vector<pollfd> polled;
   for (;;) {
-    polled = {{stop_[0], POLLIN, 0}, {listener_, POLLIN, 0}};
+    polled = {{stop_[0], POLLIN, 0}};
+    for (const int listener : listeners_) polled.push_back({listener, POLLIN, 0});
     for (const Connection& connection : connections_) {
       const short wanted =
           connection.reply.empty() && !connection.stream->WantsToWrite() ? POLLIN : POLLOUT;
@@ -174,7 +191,7 @@ void HttpEndpoint::Serve() {
     const int look_again_ms = connections_.empty() ? -1 : 1'000;
     if (::poll(polled.data(), polled.size(), look_again_ms) < 0 && errno != EINTR) break;
     if (polled[0].revents != 0) break;
-    size_t next = 2;
+    size_t next = 1 + listeners_.size();
     for (auto it = connections_.begin(); it != connections_.end();) {
       const bool ready = polled[next++].revents != 0;
       const bool goes_on = !ready || (it->reply.empty() ? Read(*it) : Write(*it));
@@ -185,14 +202,16 @@ void HttpEndpoint::Serve() {
       it = connections_.erase(it);
     }
     // Accept a few at a time, so that each new connection is read before it can be the oldest.
-    for (size_t i = 0; polled[1].revents != 0 && i < kMaxConnections / 4 && Accept(); ++i) {
+    for (const pollfd& listener : std::span(polled).subspan(1, listeners_.size())) {
+      for (size_t i = 0; listener.revents != 0 && i < kMaxConnections / 4 && Accept(listener.fd);)
+        ++i;
     }
   }
   connections_.clear();
 }
 
-bool HttpEndpoint::Accept() {
-  const int socket = ::accept4(listener_, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
+bool HttpEndpoint::Accept(int listener) {
+  const int socket = ::accept4(listener, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
   const bool no_descriptors = socket < 0 && !TryLater(errno);
   if ((socket >= 0 && connections_.size() == kMaxConnections) ||
       (no_descriptors && !connections_.empty())) {

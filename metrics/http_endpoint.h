@@ -60,9 +60,9 @@ class HttpEndpoint {
   // Call it before Start, for HTTPS. A stream borrows its socket.
   using Wrap = std::function<std::unique_ptr<HttpStream>(int socket)>;
   void WrapWith(Wrap wrap) { wrap_ = std::move(wrap); }
-  // `address` is an IPv4 or IPv6 address, or "@name": an abstract socket of this machine, without a
-  // port.
-  Status Start(const std::string& address, uint16_t port);
+  // Each is an IPv4 or IPv6 address, or "@name": an abstract socket of this machine, without a
+  // port. One with a '-' before it may be missing on this machine.
+  Status Start(const std::vector<std::string>& addresses, uint16_t port);
   void Stop();
 
  private:
@@ -84,16 +84,17 @@ class HttpEndpoint {
 
   [[nodiscard]] HttpReply Answer(std::string_view method, std::string_view path) const;
   [[nodiscard]] std::string Respond(std::string_view request) const;
+  Status Listen(std::string address, uint16_t port, bool v6_only);
   void Serve();
   // False: no connection is waiting.
-  bool Accept();
+  bool Accept(int listener);
   // False: the connection has ended.
   [[nodiscard]] bool Read(Connection& connection) const;
   [[nodiscard]] static bool Write(Connection& connection);
 
   std::map<std::string, std::function<HttpReply()>, std::less<>> handlers_;
   Wrap wrap_;
-  int listener_ = -1;
+  std::vector<int> listeners_;
   int stop_[2] = {-1, -1};             // a pipe: closing its end wakes the thread
   std::list<Connection> connections_;  // the oldest first; only the thread uses it
   std::thread thread_;

@@ -20,6 +20,7 @@
 #include "metrics/http_endpoint.h"
 #include "server/archive_service.h"
 #include "server/commands/families.h"
+#include "server/config/auto_id.h"
 #include "server/config/boot.h"
 #include "server/config/cluster_nodes.h"
 #include "server/config/config_load.h"
@@ -50,6 +51,9 @@ extern char** environ;
 
 namespace kvorum::server {
 namespace {
+
+// In place of an exit code.
+constexpr int kRestart = -1;
 
 class BootStopwatch final : public replica::Stopwatch {
  public:
@@ -109,7 +113,7 @@ void Welcome(const Config& config, const Booted& booted) {
 
 // Clients are sent to the address that the other nodes know.
 void InviteClients(const Config& config) {
-  const NodeAddress* self = config.Find(config.node_id);
+  const NodeAddress* self = &config.Self();
   const uint16_t plain = config.port != 0 ? config.port : config.proxy_port;
   const uint16_t tls = config.tls_port != 0 ? config.tls_port : config.tls_proxy_port;
   if (plain != 0) spdlog::info("ready for clients: redis-cli -h {} -p {}", self->host, plain);
@@ -153,7 +157,7 @@ class Health {
       return lives ? metrics::HttpReply{200, "ok\n"}
                    : metrics::HttpReply{503, "main thread is stuck\n"};
     });
-    const Status status = endpoint_.Start(HealthAddress(getpid()), 0);
+    const Status status = endpoint_.Start({HealthAddress(getpid())}, 0);
     if (!status.ok()) spdlog::warn("no health check: {}", status.message());
   }
   // Until Stop, the reactor behind it must live.
@@ -181,12 +185,13 @@ int Serve(Config& config, const LogLines& lines, Booted& booted, LoadingDoor& do
       [&reactor](std::function<void()> function) { reactor.Post(std::move(function)); });
   SourceThread source(config, [&reactor] { reactor.Post([] {}); });
   BootStopwatch stopwatch;
+  disk::PosixFiles directory(config.dir);
   ArchiveService archive(config);
   const uint64_t seed = Entropy();
   const uint64_t start = static_cast<uint64_t>(ReadClocks().wall_ms) << 20 | (Entropy() & 0xFFFFF);
   Node node(config, std::move(booted.restart), *booted.machine, *booted.snapshots,
             {wal, worker, stopwatch, reactor.links(), reactor, LocalFamilies(), &source,
-             archive.IfWanted()},
+             archive.IfWanted(), &directory, &*booted.acquaintances},
             start, seed, ReadClocks());
   reactor.SetNode(&node, &*booted.acquaintances);
   archive.Start(node);
@@ -222,7 +227,9 @@ int Serve(Config& config, const LogLines& lines, Booted& booted, LoadingDoor& do
   (void)event_file.Write();
   exporter.Stop();
   spdlog::info("shutdown complete");
-  return code;
+  if (code != 0 || !reactor.restarts()) return code;
+  const Status noted = NoteRemoval(directory, core, Entropy());
+  return noted.ok() ? kRestart : Fail(noted);
 }
 
 // Process 1 of a container has no default action for signals.
@@ -237,9 +244,7 @@ Status LoadUsers(Config& config) {
   return users.status();
 }
 
-}  // namespace
-
-int RunServer(int argc, char** argv, store::FeatureLevel level_known) {
+int RunOnce(const std::vector<std::string>& arguments, store::FeatureLevel level_known) {
   // Scripts run at fixed addresses. Later, other mappings may have taken them.
   store::LuaRegion::Get();
   ReportCrashes("kvorum-server", kMemoryAdvice);
@@ -256,8 +261,6 @@ int RunServer(int argc, char** argv, store::FeatureLevel level_known) {
   Config config;
   config.feature_level_known = level_known;
   CommandLine line;
-  const std::vector<std::string> arguments(argv + 1, argv + argc);
-  HideSecrets({argv + 1, argv + argc});
   Status loaded = LoadConfig(arguments, environment, &config, &line);
   TlsService tls(config);
   if (loaded.ok()) loaded = tls.Start();
@@ -291,6 +294,23 @@ int RunServer(int argc, char** argv, store::FeatureLevel level_known) {
   if (!booted.ok()) return Fail(booted.status());
   Welcome(config, booted.value());
   return Serve(config, *lines.value(), booted.value(), door, health, tls);
+}
+
+}  // namespace
+
+int RunServer(int argc, char** argv, store::FeatureLevel level_known) {
+  std::vector<std::string> arguments(argv + 1, argv + argc);
+  HideSecrets({argv + 1, argv + argc});
+  const int code = RunOnce(arguments, level_known);
+  if (code != kRestart) return code;
+  // A configuration from standard input cannot be read twice, so a supervisor must restart that.
+  if (!arguments.empty() && arguments.front() == "-") return 1;
+  std::vector<char*> again{argv[0]};
+  for (std::string& argument : arguments) again.push_back(argument.data());
+  again.push_back(nullptr);
+  ::execvp(argv[0], again.data());
+  std::perror("kvorum-server: cannot restart");
+  return 1;
 }
 
 }  // namespace kvorum::server

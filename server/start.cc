@@ -52,10 +52,13 @@ Status JoinAgain(disk::Files& files, const Config& config) {
 // Answers probes from the first moment on: the process lives, and does not serve yet.
 class Probes {
  public:
-  Status Start(const Config& config, const TlsService& tls) {
+  Status Start(const Config& config, const TlsService& tls, const LoadingDoor& door) {
     tls.Protect(endpoint_);
     endpoint_.Handle("/livez", [] { return metrics::HttpReply{200, "ok\n"}; });
-    endpoint_.Handle("/readyz", [] { return metrics::HttpReply{503, "starting\n"}; });
+    endpoint_.Handle("/readyz", [&door] {
+      const std::string what = door.waits_for();
+      return metrics::HttpReply{503, what.empty() ? "starting\n" : "starting: " + what + "\n"};
+    });
     return config.metrics_port == 0 ? Status::Ok()
                                     : endpoint_.Start(config.metrics_bind, config.metrics_port);
   }
@@ -84,7 +87,11 @@ raft::Configuration MembersOnDisk(const raft::Restart& restart) {
 
 // A node without data, whose cluster-nodes name others. It begins with them, or joins them.
 Status FoundOrJoin(disk::Files& files, Config& config, LoadingDoor& door) {
-  const Result<Founding> founding = AwaitOthers(config, /*has_data=*/false, door);
+  const auto identity = disk::ReadIdentity(files, "");
+  if (!identity.ok()) return identity.status();
+  const uint64_t incarnation =
+      identity.value() ? identity.value()->incarnation : disk::JoiningIncarnation(files, "");
+  const Result<Founding> founding = AwaitOthers(config, /*has_data=*/false, incarnation, door);
   if (!founding.ok()) return founding.status();
   // The node was killed while it joined, and is a member by now.
   const Result<bool> asked = files.Exists("joining");
@@ -104,7 +111,7 @@ Status AwaitThoseWhoJoin(const Config& config, const raft::Configuration& member
     return node.id != config.node_id && node.id <= members.removed_up_to;
   });
   if (asked.cluster_nodes.size() < 2) return Status::Ok();
-  return AwaitOthers(asked, /*has_data=*/true, door).status();
+  return AwaitOthers(asked, /*has_data=*/true, /*incarnation=*/0, door).status();
 }
 
 // Other groups would serve slots whose keys are here.
@@ -125,16 +132,26 @@ Index FindUsersIndex(const Config& config, const raft::Restart& restart,
                      const raft::Configuration& members) {
   const bool was_added =
       members.Contains(config.node_id) || config.node_id <= members.removed_up_to;
-  const bool is_new =
-      members.empty() ? restart.entries.empty() || !config.join.empty() : !was_added;
-  if (!is_new) return {};
+  const bool joins = !config.join.empty() || config.learns_members;
+  const bool is_new = members.empty() ? restart.entries.empty() || joins : !was_added;
+  const bool has_only_founders =
+      config.auto_id && restart.base_index + restart.entries.size() == Index(1);
+  if (!is_new && !has_only_founders) return {};
   std::vector<NodeAddress> others = config.cluster_nodes;
   for (const auto& [id, text] : members.addresses) {
     const std::optional<MemberPlace> place = ParsePlace(id, text);
     if (place && config.Find(id) == nullptr) others.push_back(place->address);
   }
   const Index next = restart.base_index + restart.entries.size() + 1;
-  return AskForUsersIndex(config, others).value_or(config.join.empty() ? Index() : next);
+  return AskForUsersIndex(config, others).value_or(is_new && joins ? next : Index());
+}
+
+Status OtherFirstMembers(const Config& config) {
+  return {StatusCode::kInvalid,
+          config.dir +
+              " belongs to a cluster that began with other members than cluster-nodes names, and "
+              "does not record the current members: list the original members" +
+              (config.auto_id ? ", and send RAFT SNAPSHOT" : ", or set cluster-id")};
 }
 
 Status Take(StartStep step, disk::Files& files, Config& config, const raft::Configuration& members,
@@ -145,10 +162,40 @@ Status Take(StartStep step, disk::Files& files, Config& config, const raft::Conf
     if (Status status = FoundOrJoin(files, config, door); !status.ok()) return status;
   }
   if (step != StartStep::kRefuse && !config.join.empty()) return JoinAgain(files, config);
-  return {StatusCode::kInvalid,
-          config.dir +
-              " belongs to a cluster that began with other members than cluster-nodes names, and "
-              "does not record the current members: list the original members, or set cluster-id"};
+  return OtherFirstMembers(config);
+}
+
+// The node has written entries, and no other node was ever there to acknowledge them.
+bool BeganAlone(const Config& config, const Booted& booted, const raft::Configuration& members) {
+  return members.empty() && !booted.restart.entries.empty() &&
+         !booted.acquaintances->MetOthers(config.node_id);
+}
+
+Result<Booted> StartWithAutoId(disk::Files& files, Config& config, LoadingDoor& door) {
+  AutoId auto_id(files, config, Entropy);
+  {
+    const auto lock = disk::LockDirectory(files, "");
+    if (!lock.ok())
+      return Status(lock.status().code(), config.dir + ": " + lock.status().message());
+    Status status = auto_id.Open(BootMicros());
+    if (status.ok() && !auto_id.done()) status = AwaitId(config, auto_id, door);
+    if (status.ok()) status = auto_id.Adopt();
+    if (!status.ok()) return status;
+  }
+  Result<Booted> booted = LoadData(files, config, auto_id.incarnation());
+  if (!booted.ok()) return booted;
+  if (Status status = auto_id.Finish(booted.value()); !status.ok()) return status;
+  const raft::Configuration members = MembersOnDisk(booted.value().restart);
+  if (members.group.InUse())
+    return Status(StatusCode::kInvalid, "node-id auto is not supported with several shards");
+  // Data from before node-id auto, whose first members are in no entry.
+  if (members.empty() && config.Find(config.node_id) != nullptr) {
+    config.began_alone = BeganAlone(config, booted.value(), members);
+    if (!config.began_alone && config.learns_members) return OtherFirstMembers(config);
+    config.learns_members = false;
+  }
+  config.users_known_at = FindUsersIndex(config, booted.value().restart, members);
+  return booted;
 }
 
 }  // namespace
@@ -159,7 +206,8 @@ Result<Booted> StartNode(disk::Files& files, Config& config, LoadingDoor& door,
     spdlog::warn("{}", note);
   if (Status status = door.Open(config); !status.ok()) return status;
   Probes probes;
-  if (Status status = probes.Start(config, tls); !status.ok()) return status;
+  if (Status status = probes.Start(config, tls, door); !status.ok()) return status;
+  if (config.auto_id) return StartWithAutoId(files, config, door);
   const uint64_t named = ClusterIdOf(config);
   bool returning = false;
   if (Status status = LearnCluster(files, config, &returning); !status.ok()) return status;
@@ -180,9 +228,7 @@ Result<Booted> StartNode(disk::Files& files, Config& config, LoadingDoor& door,
   const raft::Configuration members = MembersOnDisk(restart);
   const bool has_entries = !restart.entries.empty();
   if (Status status = CheckFirstGroups(config, members, has_entries); !status.ok()) return status;
-  // The node has written entries, and no other node was ever there to acknowledge them.
-  config.began_alone = members.empty() && has_entries && names_others &&
-                       !booted.value().acquaintances->MetOthers(config.node_id);
+  config.began_alone = names_others && BeganAlone(config, booted.value(), members);
   const StartStep step =
       DecideStart({.returning = returning,
                    .joins = !config.join.empty(),

@@ -127,7 +127,10 @@ metrics::HttpReply Page() {
 }
 
 bool IsShown(const Config& config) {
-  const bool loopback = IsLoopback(config.metrics_bind) || config.metrics_bind == "[::1]";
+  const bool loopback = std::ranges::all_of(config.metrics_bind, [](std::string_view host) {
+    if (host.starts_with('-')) host.remove_prefix(1);
+    return IsLoopback(host) || host == "[::1]";
+  });
   return config.metrics_port != 0 && config.metrics_page.value_or(loopback);
 }
 

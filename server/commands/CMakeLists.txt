@@ -3,7 +3,7 @@ list(APPEND KVORUM_COMMON_NAMES Doctor Info MyId Nodes Replicas WriteEntry kFlag
 kvorum_library(commands
   SOURCES
     acl.cc backup.cc client.cc client_filter.cc cluster.cc config.cc connection.cc diagnosis.cc
-    digest.cc divide.cc events.cc families.cc hotkeys.cc info.cc introspection.cc leadership.cc
-    membership.cc memory.cc monitor.cc pubsub.cc raft.cc replication.cc sentinel.cc server.cc
+    digest.cc divide.cc events.cc families.cc hotkeys.cc info.cc introspection.cc join.cc
+    leadership.cc membership.cc memory.cc monitor.cc pubsub.cc raft.cc replication.cc sentinel.cc server.cc
     shards.cc slot_stats.cc slowness.cc snapshots.cc tracking.cc transactions.cc wait.cc
   LINK kvorum_node kvorum_metrics)

@@ -63,6 +63,12 @@ void SetUser(LocalCall& call) {
   const bool by_node = name == store::kDefaultUser && user->HasPassword(store::kNodePassword);
   const std::string own = store::HashPassword(config.requirepass);
   for (const std::string_view rule : rules) {
+    // An older release would refuse the entry that newer ones apply.
+    if (call.node.machine().feature_level() < store::kNewCommandsLevel && !rule.starts_with('>') &&
+        store::LowerCase(rule).find(store::kForeignCategory) != std::string::npos) {
+      return call.reply.Error("ERR rules with @array need feature level " +
+                              std::to_string(store::kNewCommandsLevel));
+    }
     std::string hashed = Hashed(rule);
     // A new password is added to the one that ACL GETUSER shows here, and that one can be removed.
     if (by_node && hashed == "!" + own)

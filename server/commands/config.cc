@@ -12,6 +12,8 @@
 #include "server/config/directives.h"
 #include "server/node/acl/access.h"
 #include "server/node/acl/user_file_teller.h"
+#include "server/node/cluster/edited_settings.h"
+#include "server/node/cluster/feature_teller.h"
 #include "server/node/session/sessions.h"
 #include "server/node/session/statistics.h"
 #include "store/command/families.h"
@@ -20,8 +22,14 @@
 namespace kvorum::server {
 namespace {
 
+bool WaitsIf(LocalCall& call, bool condition) {
+  const bool waits = condition && !call.in_transaction;
+  if (waits) call.next = next::Again{Stall::kRoom};
+  return waits;
+}
+
 void Get(LocalCall& call) {
-  if (!SeesItsWrites(call)) return;
+  if (!SeesItsWrites(call) || WaitsIf(call, call.node.edited_settings().MayFinishSoon())) return;
   std::vector<std::pair<std::string, std::string>> found;
   for (const std::string_view pattern : call.argv.subspan(2)) {
     for (auto& pair : ConfigGet(call.node.config(), call.node.machine().settings(), pattern)) {
@@ -114,6 +122,7 @@ void Set(LocalCall& call) {
   }
   const bool has_users = call.node.access().table().exists();
   std::vector<std::string> words = GroupPart(changed, call.argv, has_users);
+  if (WaitsIf(call, !words.empty() && call.node.feature().AwaitsFirstRaise())) return;
   changed.settings = call.node.config().settings;  // keep the settings from the file
   const bool password = changed.requirepass != call.node.config().requirepass;
   call.node.config() = std::move(changed);
@@ -143,9 +152,7 @@ std::string StaleUsers(const UserRewrite& users) {
 // So the reply waits for the log, and then the command runs once more. If the log takes no writes,
 // the wait ends, and UserFileTeller goes on trying.
 bool WaitsForUserFile(LocalCall& call) {
-  const bool waits = !call.in_transaction && call.node.user_file().MayFinishSoon();
-  if (waits) call.next = next::Again{Stall::kRoom};
-  return waits;
+  return WaitsIf(call, call.node.user_file().MayFinishSoon());
 }
 
 void Rewrite(LocalCall& call) {
@@ -167,6 +174,7 @@ void Rewrite(LocalCall& call) {
   const Status status =
       ConfigRewrite(config, node.machine().settings(), writes_users ? &users : nullptr);
   if (!status.ok()) return call.reply.Error("ERR " + status.message());
+  node.edited_settings().FileWasRewritten();
   if (config.changed.contains(store::kRequirepass)) file.FileHasPassword(config.requirepass);
   if (writes_users) file.FileHasLines(users.named);
   if (WaitsForUserFile(call)) return;

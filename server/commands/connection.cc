@@ -77,7 +77,8 @@ void Auth(LocalCall& call) {
 
 void WriteHello(LocalCall& call) {
   const PortKind kind = call.session.kind;
-  call.reply.Map(7);
+  const std::string& zone = call.node.config().availability_zone;
+  call.reply.Map(zone.empty() ? 7 : 8);
   call.reply.Bulk("server");
   call.reply.Bulk("redis");
   call.reply.Bulk("version");
@@ -96,6 +97,9 @@ void WriteHello(LocalCall& call) {
                                                              : "replica");
   call.reply.Bulk("modules");
   call.reply.Array(0);
+  if (zone.empty()) return;
+  call.reply.Bulk("availability_zone");
+  call.reply.Bulk(zone);
 }
 
 struct HelloOptions {

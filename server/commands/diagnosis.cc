@@ -6,6 +6,7 @@
 
 #include "server/commands/shards.h"
 #include "server/node/capacity/room.h"
+#include "server/node/cluster/auto_members.h"
 #include "server/node/cluster/consistency_watch.h"
 #include "server/node/cluster/group_teller.h"
 #include "server/node/cluster/liveness.h"
@@ -30,7 +31,8 @@ void CheckReadiness(const Node& node, Findings& found) {
     found.push_back({Problem::kNoLeader, ""});
   } else if (!node.caught_up()) {
     found.push_back({Problem::kCatchingUp, member.takes_snapshot() ? "snapshot transfer" : ""});
-  } else if (raft::Configuration::Has(core.configuration().joining, core.id())) {
+  } else if (raft::Configuration::Has(core.configuration().joining, core.id()) ||
+             node.auto_members().WantsVote()) {
     found.push_back({Problem::kJoining, ""});
   }
   if (node.machine().import().hides_data()) found.push_back({Problem::kImporting, ""});

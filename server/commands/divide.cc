@@ -218,6 +218,8 @@ bool JoinEarlierTry(LocalCall& call, const DivisionPlan& plan) {
 }  // namespace
 
 void RaftDivide(LocalCall& call) {
+  if (call.node.config().auto_id)
+    return call.reply.Error("ERR a cluster with node-id auto cannot be split into shards");
   DivisionPlan plan;
   if (!ParseDivision(call, plan)) return;
   const raft::Core& core = call.node.member().core();

@@ -118,6 +118,7 @@ void Server(const Scene& scene, Lines& lines) {
   lines.Add("uptime_in_seconds", scene.uptime_s());
   lines.Add("uptime_in_days", scene.uptime_s() / 86'400);
   lines.Add("config_file", config.config_file);
+  lines.Add("availability_zone", config.availability_zone);
 }
 
 void Clients(const Scene& scene, Lines& lines) {

@@ -224,6 +224,9 @@ void Nodes(LocalCall& call) {
     fields.AddBool("connected", self || call.node.wire().IsConnected(id));
     AddProgress(fields, call.node, id);
     AddFeature(fields, call.node, id);
+    const uint64_t incarnation = call.node.IncarnationOf(id);
+    incarnation == 0 ? fields.AddNull("incarnation")
+                     : fields.Add("incarnation", disk::Hex16(incarnation));
     fields.WriteTo(call.reply);
   }
 }
@@ -342,6 +345,15 @@ constexpr CommandRow kSubcommands[] = {
               "7.2.0", "raft", "O(N), for N nodes."},
      .syntax = "node host:port@peer-port [LEVEL level:integer] [INCARNATION incarnation] [LEARNER]",
      .local = RaftAdd},
+    {.name = "raft|join",
+     .arity = -5,
+     .flags = kFlagsAdmin | store::kFlagNoMulti | store::kFlagWhileJoining,
+     .docs = {"Asks for a node id. Sent by nodes with node-id auto.", "7.2.0", "raft",
+              "O(N), for N nodes."},
+     .syntax = "host:port@peer-port INCARNATION incarnation [LEVEL level:integer] "
+               "[ABOVE node] [REPLACES node] [CLUSTER cluster] [FORMERLY node incarnation] "
+               "[LEARNER]",
+     .local = RaftJoin},
     {.name = "raft|remove",
      .arity = -3,
      .flags = kFlagsAdmin | store::kFlagBlocking | store::kFlagNoMulti,

@@ -10,6 +10,7 @@
 namespace kvorum::server {
 
 void RaftAdd(store::LocalCall& call);
+void RaftJoin(store::LocalCall& call);
 void RaftRemove(store::LocalCall& call);
 void RaftPromote(store::LocalCall& call);
 void RaftDemote(store::LocalCall& call);

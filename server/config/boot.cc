@@ -65,10 +65,11 @@ Status Place(disk::Recovered recovered, const raft::SnapshotMeta& snapshot,
 
 // Whether the log knows no other node that could have what is missing here.
 bool IsAlone(const Config& config, const disk::Recovered& recovered) {
-  const bool changed =
-      std::any_of(recovered.entries.begin(), recovered.entries.end(),
-                  [](const raft::Entry& entry) { return entry.type == raft::EntryType::kConfig; });
+  const bool changed = std::ranges::any_of(recovered.entries, [](const raft::Entry& entry) {
+    return entry.type == raft::EntryType::kConfig && entry.index > Index(1);
+  });
   return !changed && config.join.empty() && config.cluster_nodes.size() == 1 &&
+         config.Self() == config.cluster_nodes.front() &&
          recovered.base.configuration.Members().size() <= 1;
 }
 

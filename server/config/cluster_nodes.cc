@@ -143,7 +143,7 @@ bool IsLoopback(std::string_view host) {
 
 raft::Configuration BootstrapOf(const Config& config) {
   raft::Configuration bootstrap;
-  if (!config.join.empty()) return bootstrap;
+  if (!config.join.empty() || config.learns_members) return bootstrap;
   bootstrap.group = FirstGroupOf(config);
   for (const NodeAddress& node : config.cluster_nodes) {
     if (config.began_alone && node.id != config.node_id) continue;
@@ -181,7 +181,8 @@ std::string GetClusterNodes(const Config& config) {
 }
 
 std::string ClusterFaultOf(const Config& config) {
-  const NodeAddress* self = config.Find(config.node_id);
+  const NodeAddress* self =
+      config.node_address ? &*config.node_address : config.Find(config.node_id);
   if (self == nullptr) {
     return "node-id " + std::to_string(config.node_id.value()) + " is not in cluster-nodes";
   }
@@ -196,7 +197,9 @@ std::string ClusterFaultOf(const Config& config) {
     }
   } else if (config.port != self->port && config.tls_port != self->port) {
     return (config.port != 0 ? "port (" : "tls-port (") + std::to_string(NamedPortOf(config)) +
-           ") is not what cluster-nodes says of node " + std::to_string(config.node_id.value()) +
+           (config.auto_id ? ") is not the port of node-address"
+                           : ") is not what cluster-nodes says of node " +
+                                 std::to_string(config.node_id.value())) +
            " (" + std::to_string(self->port) + ")";
   }
   for (const NodeAddress& node : config.cluster_nodes) {

@@ -55,6 +55,14 @@ struct Config {
   std::vector<std::string> cluster_trust;    // networks whose peers need no secret
   std::string dir = "./kvorum-data";
   bool dir_given = false;
+  std::string availability_zone;
+
+  // node-id auto (server/config/auto_id.h)
+  bool auto_id = false;
+  std::optional<NodeAddress> node_address;
+  std::vector<NodeAddress> extra_nodes;  // without ids
+  uint32_t forget_after_s = 0;           // 0: never
+  bool learns_members = false;           // no directive: cluster-nodes are not the first members
 
   // several groups
   std::vector<FirstGroup> first_groups;  // sorted by slots; empty: the cluster begins as one group
@@ -68,7 +76,7 @@ struct Config {
   uint16_t proxy_port = 0;                             // 0: off
   uint16_t raft_port = 0;     // 0: the peer port that cluster-nodes gives this node
   uint16_t metrics_port = 0;  // 0: off
-  std::string metrics_bind = "127.0.0.1";
+  std::vector<std::string> metrics_bind{"127.0.0.1"};
   std::optional<bool> metrics_page;  // nothing: if metrics_bind is loopback
   uint32_t maxclients = 10'000;
   uint32_t tcp_backlog = 511;
@@ -212,6 +220,9 @@ struct Config {
       if (node.id == id) return &node;
     }
     return nullptr;
+  }
+  [[nodiscard]] const NodeAddress& Self() const {
+    return node_address ? *node_address : *Find(node_id);
   }
 };
 

@@ -136,6 +136,7 @@ bool ConfigSet(Config& config, std::span<const std::pair<std::string_view, std::
     if (Differs(*directive, changed, {&value, 1})) return fail(name, directive->why);
     changed.changed.insert(directive->name);
   }
+  if (changed.proto_max_bulk_len == config.proto_max_bulk_len) FitBulkIntoQueryBuffer(changed);
   if (const std::string fault = FaultOf(changed); !fault.empty()) {
     return fail(pairs.empty() ? std::string_view() : pairs.front().first, fault);
   }
@@ -162,9 +163,14 @@ std::string Rewritten(std::string_view text, std::map<const Directive*, std::str
   std::vector<std::string> old;
   std::istringstream in{std::string(text)};
   for (std::string line; std::getline(in, line);) old.push_back(line);
-  // An included file could set the directive again. So the new line stands behind the last include.
+  // An included file could set the directive again. So the new line stands behind the last include,
+  // and lines that add up begin with an empty one.
   size_t first = old.size();
   while (first > 0 && !resp::EqualsIgnoreCase(NameIn(old[first - 1]), "include")) --first;
+  for (auto& [directive, line] : lines) {
+    const std::string reset = std::string(directive->name) + " \"\"";
+    if (first > 0 && directive->adds && line != reset) line.insert(0, reset + "\n");
+  }
   std::string out;
   std::set<const Directive*> written;
   for (size_t i = 0; i < old.size(); ++i) {

@@ -17,6 +17,7 @@
 #include "server/config/cluster_nodes.h"
 #include "server/config/first_groups.h"
 #include "server/config/peer_trust.h"
+#include "server/config/secrets.h"
 
 namespace kvorum::server {
 namespace {
@@ -64,6 +65,21 @@ bool SplitLine(std::string_view line, std::vector<std::string>* words) {
     begin = end;
   }
   return true;
+}
+
+// Relative paths begin at the working directory, and in Redis at `dir`.
+void LookForInputsInDir(Config& config) {
+  for (std::string* const path :
+       {&config.tls.cert_file, &config.tls.key_file, &config.tls.ca_cert_file,
+        &config.tls.ca_cert_dir, &config.tls_client_cert_file, &config.tls_client_key_file,
+        &config.aclfile}) {
+    const std::filesystem::path in_dir = std::filesystem::path(config.dir) / *path;
+    std::error_code ignored;
+    if (!path->empty() && !std::filesystem::exists(*path, ignored) &&
+        std::filesystem::exists(in_dir, ignored)) {
+      *path = in_dir;
+    }
+  }
 }
 
 // Collects directives from all places. Later ones win. Goes on after a fault, so that people see
@@ -275,17 +291,24 @@ void Loader::Options(std::span<const std::string> arguments) {
     }
     std::vector<std::string_view> words(inside.begin(), inside.end());
     const bool whole = end < option.size() && option[end] == '=';
+    if (i < arguments.size() && IsPasswordAfter(arguments[i - 1], arguments[i]))
+      words.push_back(arguments[i++]);
     while (!whole && i < arguments.size() && !arguments[i].starts_with("--")) {
       words.push_back(arguments[i++]);
     }
+    if (whole) words = {option.substr(end + 1)};
     const Directive* directive = FindDirective(name);
-    if (directive == nullptr) {
+    if (resp::EqualsIgnoreCase(name, "include")) {
+      words.size() == 1 ? Include(std::string(words[0]), where, {}, 0)
+                        : Wrong(where, "'include' takes one file");
+    } else if (directive == nullptr) {
       Wrong(where, "unknown option; try --help");
     } else if (whole) {
-      ApplyText(*directive, option.substr(end + 1), where);
+      ApplyText(*directive, words[0], where);
     } else {
-      // `--save` alone means no save points.
-      if (words.empty() && directive->adds) words.emplace_back();
+      // `--save` alone means no save points. Compose files also pass the quotes.
+      if (directive->adds && (words.empty() || words == std::vector<std::string_view>{R"("")"}))
+        words = {""};
       ApplyWords(*directive, std::move(words), where);
     }
   }
@@ -340,10 +363,13 @@ Status Loader::FinishJoiner() {
 // Sets values that depend on other directives, and checks the whole.
 Status Loader::Finish() {
   if (Status status = Faults(); !status.ok()) return status;
-  if (config_.learner && config_.join.empty())
+  if (config_.learner && config_.join.empty() && !config_.auto_id)
     return {StatusCode::kInvalid,
             "learner needs join: the initial members of a cluster are voters"};
-  if (!config_.join.empty()) {
+  if (config_.auto_id) {
+    if (Given("cluster-id") && config_.cluster_id != 0)
+      return {StatusCode::kInvalid, "node-id auto cannot be combined with cluster-id"};
+  } else if (!config_.join.empty()) {
     config_.first_groups.clear();  // the leader tells this node of all groups
     if (Status status = FinishJoiner(); !status.ok()) return status;
   } else if (!config_.first_groups.empty()) {
@@ -359,8 +385,10 @@ Status Loader::Finish() {
     }
     config_.node_id = config_.cluster_nodes.front().id;
   }
-  const NodeAddress* self = config_.Find(config_.node_id);
+  const NodeAddress* self =
+      config_.node_address ? &*config_.node_address : config_.Find(config_.node_id);
   if (self != nullptr && !Given("port")) config_.port = self->port;
+  if (config_.dir_given) LookForInputsInDir(config_);
   // Defaults that depend on given values.
   if (Given("lease-duration")) config_.lease_most_ms = 0;
   if (!Given("keep-log-size")) {
@@ -370,19 +398,18 @@ Status Loader::Finish() {
     config_.min_free_disk_bytes =
         std::max(config_.min_free_disk_bytes, 4 * config_.wal_segment_bytes);
   }
-  // A client that may send less than the longest argument cannot send that argument.
-  if (Given("client-query-buffer-limit") && !Given("proto-max-bulk-len")) {
-    const uint64_t limit = std::max(config_.client_query_buffer_limit, 2 * kBufferBeyondBulk);
-    config_.proto_max_bulk_len = std::min(config_.proto_max_bulk_len, limit - kBufferBeyondBulk);
-  }
+  if (Given("client-query-buffer-limit") && !Given("proto-max-bulk-len"))
+    FitBulkIntoQueryBuffer(config_);
   const std::string fault = FaultOf(config_);
   return fault.empty() ? Status::Ok() : Status(StatusCode::kInvalid, fault);
 }
 
 bool Contains(std::span<const std::string> arguments, std::initializer_list<std::string_view> any) {
-  return std::any_of(arguments.begin(), arguments.end(), [&](const std::string& argument) {
-    return std::find(any.begin(), any.end(), argument) != any.end();
-  });
+  for (size_t i = 0; i < arguments.size(); ++i) {
+    if (i > 0 && IsPasswordAfter(arguments[i - 1], arguments[i])) continue;
+    if (std::ranges::count(any, arguments[i]) > 0) return true;
+  }
+  return false;
 }
 
 }  // namespace

@@ -15,6 +15,7 @@
 #include "disk/limits.h"
 #include "resp/format.h"
 #include "resp/limits.h"
+#include "server/config/auto_id.h"
 #include "server/config/cluster_nodes.h"
 #include "server/config/directive_rows.h"
 #include "server/config/first_groups.h"
@@ -35,12 +36,56 @@ constexpr uint64_t kMaxEntries = 1'000'000'000;
 // ---- directives with a grammar of their own -----------------------------------------------------
 
 std::string SetNodeId(Config& config, Words words) {
+  config.auto_id = resp::EqualsIgnoreCase(words[0], "auto");
+  if (config.auto_id) return {};
   const std::optional<uint64_t> value = ParseNumber(words[0]);
-  if (!value || *value == 0) return "argument must be a number from 1 on";
+  if (!value || *value == 0) return "argument must be a number from 1 on, or auto";
   config.node_id = NodeId(*value);
   return {};
 }
-std::string GetNodeId(const Config& config) { return std::to_string(config.node_id.value()); }
+std::string GetNodeId(const Config& config) {
+  return config.auto_id ? "auto" : std::to_string(config.node_id.value());
+}
+
+std::string AddAddress(std::vector<NodeAddress>& to, std::string_view word) {
+  if (word.empty()) return {};
+  const std::optional<NodeAddress> address = ParseAddress(NodeId(), word);
+  if (!address || address->peer_port == 0)
+    return "'" + std::string(word) + "' is not of the form host:port@peer-port";
+  to.push_back(*address);
+  return {};
+}
+
+std::string SetNodeAddress(Config& config, Words words) {
+  std::vector<NodeAddress> parsed;
+  std::string fault = AddAddress(parsed, words[0]);
+  config.node_address = parsed.empty() ? std::nullopt : std::optional(parsed.front());
+  return fault;
+}
+std::string GetNodeAddress(const Config& config) {
+  return config.node_address ? AddressText(*config.node_address) : "";
+}
+
+std::string SetExtraNodes(Config& config, Words words) {
+  config.extra_nodes.clear();
+  for (const std::string_view word : words) {
+    if (std::string fault = AddAddress(config.extra_nodes, word); !fault.empty()) return fault;
+  }
+  return {};
+}
+std::string GetExtraNodes(const Config& config) {
+  std::string text;
+  for (const NodeAddress& node : config.extra_nodes)
+    text += (text.empty() ? "" : " ") + AddressText(node);
+  return text;
+}
+
+// INFO has one line for it.
+std::string SetZone(Config& config, Words words) {
+  config.availability_zone = Joined(words);
+  std::ranges::replace_if(config.availability_zone, [](unsigned char c) { return c < ' '; }, ' ');
+  return {};
+}
 
 std::string SetDir(Config& config, Words words) {
   if (words[0].empty()) return "argument must name a directory";
@@ -55,14 +100,16 @@ std::string SetHost(Config& config, Words words) {
   return SetText<Field>(config, words);
 }
 
+template <auto Field>
 std::string SetBind(Config& config, Words words) {
-  config.bind.assign(words.begin(), words.end());
-  std::erase(config.bind, "");
-  return config.bind.empty() ? "argument must name an address" : "";
+  (config.*Field).assign(words.begin(), words.end());
+  std::erase(config.*Field, "");
+  return (config.*Field).empty() ? "argument must name an address" : "";
 }
+template <auto Field>
 std::string GetBind(const Config& config) {
   std::string text;
-  for (const std::string& address : config.bind) text += (text.empty() ? "" : " ") + address;
+  for (const std::string& address : config.*Field) text += (text.empty() ? "" : " ") + address;
   return text;
 }
 
@@ -175,6 +222,12 @@ std::string SetThreshold(Config& config, Words words) {
   return {};
 }
 
+std::string SetBulkLength(Config& config, Words words) {
+  std::string fault = SetBytes<&Config::proto_max_bulk_len, kMiB, kMaxBytes>(config, words);
+  config.proto_max_bulk_len = std::min<uint64_t>(config.proto_max_bulk_len, resp::kMaxBulkBytes);
+  return fault;
+}
+
 // There are never more than kDatabases.
 std::string SetDatabases(Config& config, Words words) {
   const std::optional<uint64_t> value = ParseNumber(words[0]);
@@ -238,17 +291,33 @@ std::string GetClientMemory(const Config& config) {
 }
 
 constexpr Directive kMembership[] = {
-    {"node-id", "This node's id in cluster-nodes.", SetNodeId, GetNodeId},
+    {"node-id",
+     "This node's id in cluster-nodes. auto: the cluster assigns an id to an empty data directory, "
+     "and removes the member that had node-address before.",
+     SetNodeId, GetNodeId},
+    {"node-address",
+     "With node-id auto: where the other nodes reach this one, as host:port@peer-port.",
+     SetNodeAddress, GetNodeAddress},
     {"cluster-nodes",
      "The members at the first start, each written as id=host:port@peer-port. Empty: a single "
      "node.",
      SetClusterNodes, GetClusterNodes, false, true},
+    {"cluster-extra-nodes",
+     "With node-id auto: addresses at which further members may run. Empty nodes bootstrap a "
+     "cluster only if these are empty too, or their names do not resolve.",
+     SetExtraNodes, GetExtraNodes, false, true},
+    Number<&C::forget_after_s, 0, kMaxSeconds>(
+        "cluster-forget-after",
+        "With node-id auto: seconds of silence after which the leader removes a member whose "
+        "address is not in cluster-nodes. 0: never.",
+        kRuntime),
     Text<&C::join>(
         "join",
         "Peer address (host:port) of any member. At its first start this node asks to be added."),
-    YesNo<&C::learner>("learner",
-                       "Use it with join: the node stays a learner, which replicates the data but "
-                       "does not vote. The nodes of a new shard start this way."),
+    YesNo<&C::learner>(
+        "learner",
+        "Use it with join or node-id auto: the node stays a learner, which replicates the data but "
+        "does not vote. The nodes of a new shard start this way."),
     {.name = "cluster-group",
      .doc = "Starts a cluster with several shards. Write one line for each shard: its slots, such "
             "as 0-8191, and then its members as in cluster-nodes.",
@@ -285,7 +354,7 @@ constexpr Directive kListeners[] = {
     {"bind",
      "Addresses to listen on. If an address has a '-' prefix, the server starts even when that "
      "address is unavailable.",
-     SetBind, GetBind, false, true},
+     SetBind<&C::bind>, GetBind<&C::bind>, false, true},
     Number<&C::port, 0, 65535>("port",
                                "Plaintext port for cluster clients, which follow MOVED. 0: off."),
     Number<&C::proxy_port, 0, 65535>(
@@ -296,24 +365,25 @@ constexpr Directive kListeners[] = {
     Number<&C::metrics_port, 0, 65535>(
         "metrics-port",
         "HTTP port for Prometheus metrics, health probes and the status page. 0: off."),
-    Text<&C::metrics_bind>("metrics-bind", "Address that metrics-port listens on."),
+    {"metrics-bind", "Addresses that metrics-port listens on, written as in bind.",
+     SetBind<&C::metrics_bind>, GetBind<&C::metrics_bind>, false, true},
     {"metrics-page",
      "Whether metrics-port serves the status page, which shows the addresses of all nodes. auto: "
-     "only if metrics-bind is a loopback address.",
+     "only if metrics-bind has only loopback addresses.",
      SetMetricsPage, GetMetricsPage},
 };
 
 constexpr Directive kConnections[] = {
     Number<&C::maxclients, 1, 1'000'000>("maxclients", "Maximum number of client connections.",
                                          kRuntime),
-    Number<&C::tcp_backlog, 1, 65535>(
+    Number<&C::tcp_backlog, 1, INT32_MAX>(
         "tcp-backlog", "Length of the queue of connections that wait to be accepted."),
     Number<&C::io_threads, 1, 128>("io-threads",
                                    "Threads for client socket I/O. 1: only the main thread."),
     Number<&C::tcp_keepalive_s, 0, kMaxSeconds>(
         "tcp-keepalive", "Seconds of silence before TCP keepalive probes a client. 0: never.",
         kRuntime),
-    Number<&C::timeout_s, 0, kMaxSeconds>(
+    Number<&C::timeout_s, 0, INT32_MAX>(
         "timeout", "Seconds until an idle client is disconnected. 0: never.", kRuntime),
     Number<&C::request_timeout_s, 0, kMaxSeconds>(
         "request-timeout",
@@ -351,9 +421,12 @@ constexpr Directive kAuthentication[] = {
 };
 
 constexpr Directive kClientBuffers[] = {
-    Bytes<&C::proto_max_bulk_len, kMiB, resp::kMaxBulkBytes>(
-        "proto-max-bulk-len", "Maximum size of one argument in bytes. Applies to new connections.",
-        kRuntime),
+    {.name = "proto-max-bulk-len",
+     .doc = "Maximum size of one argument in bytes. Applies to new connections.",
+     .set = SetBulkLength,
+     .get = GetNumber<&C::proto_max_bulk_len>,
+     .runtime = true,
+     .why = "an argument has at most 512 MiB"},
     Bytes<&C::client_query_buffer_limit, kMiB, kMaxBytes>(
         "client-query-buffer-limit",
         "Maximum size of one client's input that has not been executed yet. A client that exceeds "
@@ -396,6 +469,9 @@ constexpr Directive kRouting[] = {
     Number<&C::announce_proxy_port, 0, 65535>(
         "cluster-announce-proxy-port",
         "Proxy port of this node in SENTINEL and ROLE replies. 0: use the value of proxy-port."),
+    {"availability-zone",
+     "Name of this node's zone in INFO and HELLO. Some clients use it to read from a nearby node.",
+     SetZone, GetText<&C::availability_zone>, kRuntime, true},
     {"proxy-role",
      "Which nodes report the role master on their proxy port. any: every node that can reach the "
      "leader. "
@@ -634,6 +710,11 @@ bool Differs(const Directive& directive, const Config& config, Words given) {
   return !number || number != resp::ParseMemory(here);
 }
 
+void FitBulkIntoQueryBuffer(Config& config) {
+  const uint64_t limit = std::max(config.client_query_buffer_limit, 2 * kBufferBeyondBulk);
+  config.proto_max_bulk_len = std::min(config.proto_max_bulk_len, limit - kBufferBeyondBulk);
+}
+
 std::string FaultOf(const Config& config) {
   const auto text = [](uint64_t number) { return std::to_string(number); };
   if (config.election_timeout_ms <= 2 * uint64_t{config.heartbeat_interval_ms}) {
@@ -674,6 +755,7 @@ std::string FaultOf(const Config& config) {
            "space for a new file";
   }
   if (std::string fault = TlsFaultOf(config); !fault.empty()) return fault;
+  if (std::string fault = AutoIdFaultOf(config); !fault.empty()) return fault;
   return ClusterFaultOf(config);
 }
 

@@ -68,6 +68,9 @@ std::string Joined(Words words);
 // Whether this server has another value after `set` than the one that was given.
 bool Differs(const Directive& directive, const Config& config, Words given);
 
+// Lowers proto-max-bulk-len to what client-query-buffer-limit lets a client send.
+void FitBulkIntoQueryBuffer(Config& config);
+
 // Returns an error in `config` as a whole, or "".
 std::string FaultOf(const Config& config);
 

@@ -3,9 +3,14 @@
 
 #include <charconv>
 
+#include "disk/files.h"
+
 namespace kvorum::server {
 
 Founding DecideFounding(bool has_data, const std::map<NodeId, OtherNode>& others, bool told) {
+  for (const auto& [id, other] : others) {
+    if (other == OtherNode::kKnowsOther) return {Founding::Kind::kRefuse, id};
+  }
   Founding waits{.kind = Founding::Kind::kBegin};
   for (const auto& [id, other] : others) {
     switch (other) {
@@ -23,13 +28,15 @@ Founding DecideFounding(bool has_data, const std::map<NodeId, OtherNode>& others
       case OtherNode::kWithoutUs:
         return {has_data ? Founding::Kind::kRefuse : Founding::Kind::kJoin, id};
       case OtherNode::kForeign:
+      case OtherNode::kKnowsOther:
         return {Founding::Kind::kRefuse, id};
     }
   }
   return waits;
 }
 
-OtherNode ReadOtherNode(std::string_view reply, NodeId self, const std::set<NodeId>& named) {
+OtherNode ReadOtherNode(std::string_view reply, NodeId self, const std::set<NodeId>& named,
+                        uint64_t incarnation) {
   if (reply == kEmptyNode) return OtherNode::kEmpty;
   if (reply == kNodeWithData) return OtherNode::kHasData;
   if (!reply.starts_with("*")) return OtherNode::kSilent;
@@ -39,7 +46,11 @@ OtherNode ReadOtherNode(std::string_view reply, NodeId self, const std::set<Node
     at += kId.size();
     uint64_t id = 0;
     std::from_chars(reply.data() + at, reply.data() + reply.size(), id);
-    if (NodeId(id) == self) return OtherNode::kWithUs;
+    if (NodeId(id) == self) {
+      const std::string known = FieldOf(reply.substr(at), "incarnation");
+      return known.empty() || known == disk::Hex16(incarnation) ? OtherNode::kWithUs
+                                                                : OtherNode::kKnowsOther;
+    }
     if (!named.contains(NodeId(id))) {
       other = OtherNode::kForeign;
     } else if (other == OtherNode::kSilent) {
@@ -60,6 +71,30 @@ std::string FoundingFault(bool has_data, NodeId other) {
          ", which cluster-nodes names: that would be a split brain. Keep the data that you want, "
          "and empty the data directory of the other node, which then joins. Or remove it from "
          "cluster-nodes";
+}
+
+std::string LostDirectoryFault(NodeId self, NodeId other) {
+  const std::string id = std::to_string(self.value());
+  return "node " + std::to_string(other.value()) + " knows node " + id +
+         " with another data directory: what node " + id +
+         " has promised and acknowledged is not in this one, so it must not take part under this "
+         "id again. Put its directory back; or RAFT REMOVE " +
+         id + " on the leader, and start this one empty with --join and a new id";
+}
+
+std::string FirstLine(std::string_view reply) {
+  return std::string(reply.substr(0, reply.find("\r\n")));
+}
+
+std::string FieldOf(std::string_view reply, const std::string& name) {
+  const std::string key = "$" + std::to_string(name.size()) + "\r\n" + name + "\r\n";
+  const size_t at = reply.find(key);
+  if (at == std::string_view::npos) return {};
+  reply.remove_prefix(at + key.size());
+  const size_t line = reply.find("\r\n");
+  if (line == std::string_view::npos || reply.starts_with("$-1")) return {};
+  reply.remove_prefix(reply.starts_with('$') ? line + 2 : 1);
+  return std::string(reply.substr(0, reply.find("\r\n")));
 }
 
 }  // namespace kvorum::server

@@ -25,11 +25,12 @@ namespace kvorum::server {
 
 enum class OtherNode : uint8_t {
   kSilent,
-  kEmpty,      // it waits to begin
-  kHasData,    // it is the only voter of its data, and waits to begin
-  kWithUs,     // it runs, and this node is one of its members
-  kWithoutUs,  // it runs, and all its members are in this node's cluster-nodes
-  kForeign,    // it runs, and has members that this node does not know
+  kEmpty,       // it waits to begin
+  kHasData,     // it is the only voter of its data, and waits to begin
+  kWithUs,      // it runs, and this node is one of its members
+  kWithoutUs,   // it runs, and all its members are in this node's cluster-nodes
+  kForeign,     // it runs, and has members that this node does not know
+  kKnowsOther,  // it runs, and knows this node's id with another data directory
 };
 
 struct Founding {
@@ -54,9 +55,16 @@ inline constexpr std::string_view kNodeWithData =
     "-LOADING This node has data, and waits for the others of cluster-nodes\r\n";
 
 // Understands these, and the reply to RAFT NODES in RESP2. `named`: the ids of cluster-nodes.
-OtherNode ReadOtherNode(std::string_view reply, NodeId self, const std::set<NodeId>& named);
+// `incarnation`: this node's, or 0 if it has none yet.
+OtherNode ReadOtherNode(std::string_view reply, NodeId self, const std::set<NodeId>& named,
+                        uint64_t incarnation = 0);
 
 // Why the start is refused, for people.
 std::string FoundingFault(bool has_data, NodeId other);
+std::string LostDirectoryFault(NodeId self, NodeId other);
+
+std::string FirstLine(std::string_view reply);
+// The first value of a field in a reply in RESP2 with names and values. Empty: none, or null.
+std::string FieldOf(std::string_view reply, const std::string& name);
 
 }  // namespace kvorum::server

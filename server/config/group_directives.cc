@@ -2,7 +2,7 @@
 //
 // Settings of the group (store/keyspace/settings.h). A leader proposes the values of its own file
 // that were never set (server/node/cluster/group_settings.h). Later the group's value counts,
-// whatever files say, and CONFIG SET changes it.
+// until CONFIG SET or an edit of a node's configuration changes it.
 #include <utility>
 
 #include "server/config/directives.h"
@@ -34,6 +34,7 @@ Directive GroupDirective() {
   };
   directive.old_name = row.old_name;
   directive.setting = kSetting;
+  directive.runtime = kSetting != store::Setting::kDisabledCommands;
   if (kSetting == store::Setting::kMaxmemoryPolicy) {
     directive.why = "keys without recent reads go first, as with lru";
   }

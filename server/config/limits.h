@@ -186,4 +186,7 @@ static_assert(kMaxRequestBytes + 2 * kCarriedMessageBytes + 2 * kBatchBytes < kM
 static_assert(kCarriedMessageBytes < kCarriedBytes && kCarriedBytes < kPeerQueueBytes);
 static_assert(replica::kSnapshotPieceBytes < kPeerQueueBytes);
 
+// How long a node that stops waits to become a learner (server/node/cluster/auto_members.h).
+inline constexpr Micros kDemotionPatienceUs = 10'000'000;
+
 }  // namespace kvorum::server

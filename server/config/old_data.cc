@@ -7,6 +7,7 @@
 
 #include "disk/identity.h"
 #include "disk/posix_files.h"
+#include "server/config/auto_id.h"
 #include "server/config/directives.h"
 
 namespace kvorum::server {
@@ -118,7 +119,8 @@ Status FindOldData(disk::Files& files, Config& config) {
   if (!chosen.ok()) return chosen.status();
   const std::string& name = chosen.value();
   const std::string path = disk::JoinPath(config.dir, name);
-  if (config.cluster_nodes.size() > 1 || !config.join.empty()) {
+  if (config.cluster_nodes.size() > 1 || !config.join.empty() ||
+      (config.auto_id && FindSeed(config, config.Self()) == nullptr)) {
     return {StatusCode::kInvalid,
             config.dir + " has Redis data (" + name +
                 "), and this node would start empty. Start one node of the cluster with --import " +

@@ -34,12 +34,12 @@ bool IsInNetwork(const std::string& network, const ip::address& address, bool* v
          ip::network_v6(address.to_v6(), v6.prefix_length()).canonical() == v6.canonical();
 }
 
-ip::address Plain(const ip::address& address) {
+}  // namespace
+
+ip::address Unmapped(const ip::address& address) {
   if (!address.is_v6() || !address.to_v6().is_v4_mapped()) return address;
   return ip::make_address_v4(ip::v4_mapped, address.to_v6());
 }
-
-}  // namespace
 
 std::string SetClusterSecret(Config& config, std::span<const std::string_view> words) {
   std::vector<std::string> secrets(words.begin(), words.end());
@@ -81,7 +81,7 @@ std::string GetClusterTrust(const Config& config) {
 }
 
 std::vector<std::string> SecretsFor(const Config& config, const ip::address& peer) {
-  const ip::address address = Plain(peer);
+  const ip::address address = Unmapped(peer);
   bool ignored = false;
   const bool trusted = std::any_of(
       config.cluster_trust.begin(), config.cluster_trust.end(),

@@ -28,4 +28,7 @@ std::vector<std::string> SecretsFor(const Config& config, const boost::asio::ip:
 // Why no peer can be at `host`, a name or an address. Empty: one can.
 std::string TrustFaultOf(const Config& config, std::string_view host);
 
+// A socket for both families shows an IPv4 peer as an IPv6 address. This undoes that.
+boost::asio::ip::address Unmapped(const boost::asio::ip::address& address);
+
 }  // namespace kvorum::server

@@ -205,7 +205,6 @@ constexpr Row kRows[] = {
      {Fate::kIgnored,
       "In a systemd unit with Type=notify, the server always reports when it is ready."}},
 
-    {"availability-zone", "", kText, kNothing},
     {"crash-log-enabled", "yes", kYesNo, kNothing},
     {"crash-memcheck-enabled", "yes", kYesNo, kNothing},
     {"enable-debug-command", "no", kText, kNothing},
@@ -312,14 +311,6 @@ constexpr Row kRows[] = {
      {Fate::kDiffers, "kvorum does not set SO_MARK on its sockets"}},
     {"syslog-enabled", "no", kYesNo, kSyslog},
 
-    {"rename-command",
-     "",
-     kLines,
-     {Fate::kRefused,
-      "kvorum cannot rename commands. To keep clients from using a command, deny it with an ACL "
-      "rule, and remove this line"},
-     {},
-     true},
     {"replicaof",
      "",
      kText,
@@ -384,6 +375,22 @@ std::vector<Directive> AllOf(std::index_sequence<kAt...> /*all*/) {
 
 std::string Accept(Config& /*config*/, Words /*words*/) { return {}; }
 
+// A new name is a secret, and is not repeated.
+std::string DisableCommand(Config& config, Words words) {
+  if (words.size() == 1 && words[0].empty()) return {};
+  if (words.size() != 2 || !(words[1].empty() || words[1] == R"("")")) {
+    return "kvorum can disable a command (rename-command NAME \"\"), but not rename it. To "
+           "reserve a command for some clients, use ACL users, and remove this line";
+  }
+  constexpr store::Setting kDisabled = store::Setting::kDisabledCommands;
+  int64_t bit = 0;
+  if (!store::ParseSetting(store::RowOf(kDisabled), words[0], bit).empty())
+    return std::string(words[0]) + " cannot be disabled this way: deny it with an ACL rule";
+  std::optional<int64_t>& disabled = config.settings[static_cast<size_t>(kDisabled)];
+  disabled = disabled.value_or(0) | bit;
+  return {};
+}
+
 // The limits of this server in Redis's form.
 std::string GetOutputLimits(const Config& config) {
   const std::string limits = std::to_string(config.output_hard_limit) + " " +
@@ -406,6 +413,13 @@ std::vector<Directive> RedisDirectives() {
        .adds = true,
        .fate = Fate::kDiffers,
        .why = "use output-hard-limit and output-soft-limit, which apply to all kinds of clients"});
+  all.push_back({.name = "rename-command",
+                 .doc = "With an empty new name, adds the command to disabled-commands.",
+                 .set = DisableCommand,
+                 .get = [](const Config& /*config*/) { return std::string(); },
+                 .list = true,
+                 .secret = true,
+                 .adds = true});
   all.push_back({.name = "appendonly",
                  .doc = "Chooses between the AOF and the RDB file of Redis for an import.",
                  .set = SetYesNo<&Config::appendonly>,

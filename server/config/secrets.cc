@@ -5,6 +5,7 @@
 #include <cstring>
 #include <fstream>
 #include <sstream>
+#include <utility>
 #include <vector>
 
 #include "server/config/directives.h"
@@ -53,12 +54,22 @@ std::string SetClusterSecretFile(Config& config, std::span<const std::string_vie
   return {};
 }
 
+bool IsPasswordAfter(std::string_view option, std::string_view argument) {
+  const auto find = [](std::string_view text) {
+    return text.starts_with("--") ? FindDirective(text.substr(2)) : nullptr;
+  };
+  const Directive* const directive = find(option);
+  return directive != nullptr && directive->secret && !directive->list &&
+         find(argument.substr(0, argument.find_first_of("= "))) == nullptr;
+}
+
 void HideSecrets(std::span<char*> arguments) {
   const auto hide = [](char* text) { std::memset(text, '*', std::strlen(text)); };
   bool secret = false;
+  std::string_view before;
   for (char* const argument : arguments) {
     const std::string_view text = argument;
-    if (!text.starts_with("--")) {
+    if (IsPasswordAfter(std::exchange(before, text), text) || !text.starts_with("--")) {
       if (secret) hide(argument);
       continue;
     }

@@ -19,4 +19,8 @@ std::string SetClusterSecretFile(Config& config, std::span<const std::string_vie
 // shows to everybody. The other arguments stay.
 void HideSecrets(std::span<char*> arguments);
 
+// Whether `argument` is the value of `option`, a password that may begin with dashes. Another
+// option is not: an unset shell variable must not become the password "--port".
+bool IsPasswordAfter(std::string_view option, std::string_view argument);
+
 }  // namespace kvorum::server

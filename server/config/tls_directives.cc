@@ -25,6 +25,8 @@ std::string GetClientAuth(const Config& config) {
 }
 
 std::string SetProtocols(Config& config, Words words) {
+  constexpr std::string_view kFault = "argument(s) must be one of the following: TLSv1.2, TLSv1.3";
+  bool obsolete = false;
   bool two = false;
   bool three = false;
   std::istringstream in(Joined(words));
@@ -33,10 +35,13 @@ std::string SetProtocols(Config& config, Words words) {
       two = true;
     } else if (resp::EqualsIgnoreCase(word, "tlsv1.3")) {
       three = true;
+    } else if (resp::EqualsIgnoreCase(word, "tlsv1") || resp::EqualsIgnoreCase(word, "tlsv1.1")) {
+      obsolete = true;
     } else {
-      return "argument(s) must be one of the following: TLSv1.2, TLSv1.3";
+      return std::string(kFault);
     }
   }
+  if (obsolete && !two && !three) return std::string(kFault);
   config.tls.protocols = two && three ? "TLSv1.2 TLSv1.3"
                          : two        ? "TLSv1.2"
                          : three      ? "TLSv1.3"
@@ -71,7 +76,7 @@ constexpr Directive kDirectives[] = {
         "tls-auto-reload-interval",
         "Seconds between checks for rotated certificates. 0: only on SIGHUP.", kRuntime),
     {.name = "tls-protocols",
-     .doc = "Allowed versions: TLSv1.2, TLSv1.3. Empty: both.",
+     .doc = "Allowed versions: TLSv1.2, TLSv1.3. Empty: both. Older ones in the list are ignored.",
      .set = SetProtocols,
      .get = GetText<&T::protocols>,
      .runtime = true,

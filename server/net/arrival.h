@@ -18,6 +18,7 @@ struct Arrival {
   PortKind kind{};
   std::unique_ptr<TlsChannel> tls = {};  // null: a plain client
   std::string input = {};                // what came with the end of the handshake
+  uint8_t answered = 0;                  // so many commands of `input` have got their reply
 };
 
 }  // namespace kvorum::server

@@ -22,6 +22,7 @@ Connection::Connection(Arrival arrival, ClientPoll& poll, Node& node, Session* s
       session_(session),
       events_(std::move(events)) {
   session_->input = std::move(arrival.input);
+  session_->answered_early = arrival.answered;
 }
 
 Connection::~Connection() {

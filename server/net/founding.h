@@ -5,6 +5,7 @@
 #pragma once
 
 #include "base/status.h"
+#include "server/config/auto_id.h"
 #include "server/config/config.h"
 #include "server/config/founding.h"
 #include "server/net/loading_door.h"
@@ -13,6 +14,11 @@ namespace kvorum::server {
 
 // Waits until this node may begin, and answers the others at the door meanwhile. kBegin or kJoin;
 // an error if the start is refused.
-Result<Founding> AwaitOthers(const Config& config, bool has_data, LoadingDoor& door);
+// `incarnation`: this node's, or 0 if it has none yet.
+Result<Founding> AwaitOthers(const Config& config, bool has_data, uint64_t incarnation,
+                             LoadingDoor& door);
+
+// The same for `node-id auto`: returns when `auto_id` is done, or the disk has failed.
+Status AwaitId(const Config& config, AutoId& auto_id, LoadingDoor& door);
 
 }  // namespace kvorum::server

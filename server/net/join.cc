@@ -14,6 +14,7 @@
 #include "disk/identity.h"
 #include "server/config/boot.h"
 #include "server/config/cluster_nodes.h"
+#include "server/config/founding.h"
 #include "server/net/peer_question.h"
 
 namespace kvorum::server {
@@ -24,24 +25,8 @@ constexpr std::chrono::seconds kPatience{10};
 constexpr std::chrono::milliseconds kBetweenTries{200};
 constexpr std::chrono::seconds kMemberPatience{1};
 
-std::string FirstLine(const std::string& reply) {
-  return reply.substr(0, std::min(reply.find("\r\n"), reply.size()));
-}
-
 Status Refused(const std::string& text) {
   return {StatusCode::kInvalid, "this node was not taken in: " + text};
-}
-
-// The first value of a field in a reply in RESP2 with names and values. Empty: none, or null.
-std::string FieldOf(std::string_view reply, const std::string& name) {
-  const std::string key = "$" + std::to_string(name.size()) + "\r\n" + name + "\r\n";
-  const size_t at = reply.find(key);
-  if (at == std::string_view::npos) return {};
-  reply.remove_prefix(at + key.size());
-  const size_t line = reply.find("\r\n");
-  if (line == std::string_view::npos || reply.starts_with("$-1")) return {};
-  reply.remove_prefix(reply.starts_with('$') ? line + 2 : 1);
-  return std::string(reply.substr(0, reply.find("\r\n")));
 }
 
 // In replies an IPv6 address has no brackets: clients split at the last colon.
@@ -155,7 +140,7 @@ JoinAnswer AskToJoin(const Config& config, uint64_t incarnation, bool again) {
   std::vector<std::string> request = {"RAFT",
                                       "ADD",
                                       std::to_string(config.node_id.value()),
-                                      AddressText(*config.Find(config.node_id)),
+                                      AddressText(config.Self()),
                                       "LEVEL",
                                       std::to_string(config.feature_level_known),
                                       "INCARNATION",

@@ -83,7 +83,7 @@ tcp::endpoint PeerEndpoint(tcp::acceptor& acceptor, const std::string& host, uin
       tcp::resolver(acceptor.get_executor()).resolve(host, std::to_string(port), flags, error);
   if (error || found.empty()) {
     *note = "this node's own host " + host + " does not resolve (" + error.message() +
-            "): the peer port listens on all IPv4 addresses";
+            "): the peer port listens on all addresses";
     return {tcp::v4(), port};
   }
   tcp::endpoint endpoint = found.begin()->endpoint();
@@ -145,14 +145,22 @@ Result<ClientAcceptor> ListenOnFile(boost::asio::io_context& context, const Conf
 }
 
 Status ListenForPeers(const Config& config, tcp::acceptor& acceptor, std::string* note) {
-  const NodeAddress* self = config.Find(config.node_id);
-  const uint16_t port = config.raft_port != 0 ? config.raft_port : self->peer_port;
-  const bool everywhere = std::ranges::any_of(
-      config.bind, [](const std::string& one) { return one == "*" || one == "0.0.0.0"; });
-  const std::string host = everywhere ? "0.0.0.0" : self->host;
-  const tcp::endpoint endpoint = PeerEndpoint(acceptor, host, port, note);
+  const uint16_t port = config.raft_port != 0 ? config.raft_port : config.Self().peer_port;
+  const auto binds = [&config](std::initializer_list<std::string_view> any) {
+    return std::ranges::find_first_of(config.bind, any) != config.bind.end();
+  };
+  const bool all_v6 = binds({"::", "::*", "-::", "-::*"});
+  const std::string host = binds({"*", "0.0.0.0"}) ? "0.0.0.0" : config.Self().host;
+  tcp::endpoint endpoint = PeerEndpoint(acceptor, host, port, note);
   error_code error;
-  acceptor.open(endpoint.protocol(), error);
+  // One socket takes both families, unless this machine has no IPv6.
+  if (all_v6 && endpoint.address().is_unspecified()) {
+    acceptor.open(tcp::v6(), error);
+    if (!error) acceptor.set_option(boost::asio::ip::v6_only(false), error);
+    if (!error) endpoint = {tcp::v6(), port};
+    if (error) acceptor.close(error);
+  }
+  if (!acceptor.is_open()) acceptor.open(endpoint.protocol(), error);
   if (!error) acceptor.set_option(tcp::acceptor::reuse_address(true), error);
   if (!error) BindWhenAvailable(acceptor, endpoint, /*optional=*/false, error);
   if (!error) acceptor.listen(128, error);

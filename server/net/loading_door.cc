@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/net/loading_door.h"
 
+#include <poll.h>
+
+#include <algorithm>
 #include <boost/asio/post.hpp>
 #include <chrono>
 #include <optional>
@@ -19,6 +22,26 @@ namespace {
 
 constexpr size_t kReadBytes = 4096;
 constexpr std::chrono::milliseconds kSendPatience{100};
+// Operators send RAFT and INFO to find out why a node waits.
+constexpr std::chrono::milliseconds kInquiryPatience{1000};
+constexpr uint8_t kMostSetupCommands = 16;
+
+bool HasHungUp(ClientSocket& socket) {
+  pollfd polled{socket.native_handle(), POLLRDHUP, 0};
+  return ::poll(&polled, 1, 0) != 0;
+}
+
+bool IsCommand(std::span<const std::string_view> argv, std::string_view name) {
+  return resp::EqualsIgnoreCase(argv[0], name);
+}
+
+// Libraries send these when they connect, and a running node would reply OK.
+bool IsHarmlessSetup(std::span<const std::string_view> argv, const Config& config) {
+  if (IsCommand(argv, "select") && argv.size() == 2)
+    return resp::ParseUnsigned(argv[1]).value_or(config.databases) < config.databases;
+  return IsCommand(argv, "client") && argv.size() > 2 &&
+         (resp::EqualsIgnoreCase(argv[1], "setinfo") || resp::EqualsIgnoreCase(argv[1], "setname"));
+}
 
 }  // namespace
 
@@ -63,8 +86,21 @@ Status LoadingDoor::OpenPort(const Config& config, uint16_t port, PortKind kind,
   return Status::Ok();
 }
 
-void LoadingDoor::Say(std::string_view reply) {
-  boost::asio::post(context_, [this, reply] { reply_ = reply; });
+void LoadingDoor::WaitFor(const std::string& what) {
+  holds_commands_ = true;
+  const std::scoped_lock lock(waits_for_mutex_);
+  waits_for_ = what;
+}
+
+std::string LoadingDoor::waits_for() const {
+  const std::scoped_lock lock(waits_for_mutex_);
+  return waits_for_;
+}
+
+std::string LoadingDoor::LoadingReply() const {
+  const std::string what = waits_for();
+  return std::string(kLoadingWord) +
+         (what.empty() ? "Kvorum is loading the data into memory" : what) + "\r\n";
 }
 
 MovingSockets LoadingDoor::HandOver() {
@@ -80,13 +116,15 @@ MovingSockets LoadingDoor::HandOver() {
     sockets.acceptors.push_back({protocol, door.acceptor.release(), door.kind, door.tls});
   }
   for (const std::shared_ptr<Client>& client : clients_) {
-    // With half a command or half a reply on the way, only a new connection helps.
-    if (!client->input.empty() || !client->output.empty() || client->misses_setup) {
+    // With half a reply on the way, only a new connection helps. A client that has given up must
+    // not have its command executed later.
+    if (!client->output.empty() || client->misses_setup || HasHungUp(client->socket)) {
       error_code ignored;
       client->socket.close(ignored);
       continue;
     }
-    sockets.clients.push_back({client->socket.release(), client->kind, std::move(client->tls)});
+    sockets.clients.push_back({client->socket.release(), client->kind, std::move(client->tls),
+                               client->setup + client->input, client->setup_count});
   }
   clients_.clear();
   doors_.clear();
@@ -102,6 +140,7 @@ void LoadingDoor::Finish() {
   for (Door& door : doors_) door.acceptor.cancel(ignored);
   for (const std::shared_ptr<Client>& client : clients_) {
     if (client->output.empty()) client->socket.cancel(ignored);
+    client->timer.cancel();
   }
 }
 
@@ -123,6 +162,7 @@ void LoadingDoor::Arrived(Arrival arrival) {
   if (clients_.size() == kMostClients) {
     error_code ignored;
     clients_.front()->socket.close(ignored);
+    clients_.front()->timer.cancel();
     clients_.erase(clients_.begin());
   }
   client->tls = std::move(arrival.tls);
@@ -147,15 +187,23 @@ void LoadingDoor::Read(const std::shared_ptr<Client>& client) {
   });
 }
 
-std::string_view LoadingDoor::ReplyTo(std::span<const std::string_view> argv, Client& client) {
-  if ((argv.size() == 2 || argv.size() == 3) && resp::EqualsIgnoreCase(argv[0], "auth") &&
-      IsAdministrator(config_, argv.size() == 3 ? argv[1] : "default", argv.back())) {
-    client.trusted = true;
+std::string_view LoadingDoor::ReplyTo(std::span<const std::string_view> argv,
+                                      std::string_view bytes, Client& client) {
+  const bool logs_in =
+      (argv.size() == 2 || argv.size() == 3) && IsCommand(argv, "auth") &&
+      IsAdministrator(config_, argv.size() == 3 ? argv[1] : "default", argv.back());
+  client.trusted |= logs_in;
+  if (holds_commands_ && argv.size() == 1 && IsCommand(argv, "ping"))
+    return open_ || client.trusted ? "+PONG\r\n" : "-NOAUTH Authentication required.\r\n";
+  if (holds_commands_ && client.setup_count < kMostSetupCommands &&
+      (logs_in || IsHarmlessSetup(argv, config_))) {
+    client.setup += bytes;
+    ++client.setup_count;
+    return "+OK\r\n";
   }
-  const bool begin = argv.size() == 2 && resp::EqualsIgnoreCase(argv[0], "raft") &&
-                     resp::EqualsIgnoreCase(argv[1], "begin");
-  client.misses_setup |= SetsUpConnection(argv);
-  if (!begin) return reply_;
+  if (argv.size() != 2 || !IsCommand(argv, "raft") || !resp::EqualsIgnoreCase(argv[1], "begin"))
+    return {};
+  if (config_.auto_id) return "-ERR RAFT BEGIN is not possible with node-id auto\r\n";
   if (!client.trusted) {
     return open_ ? "-DENIED RAFT BEGIN is for clients of this machine\r\n"
                  : "-NOAUTH Authentication required.\r\n";
@@ -164,23 +212,47 @@ std::string_view LoadingDoor::ReplyTo(std::span<const std::string_view> argv, Cl
   return "+OK\r\n";
 }
 
-void LoadingDoor::Answer(const std::shared_ptr<Client>& client) {
+void LoadingDoor::Answer(const std::shared_ptr<Client>& client, bool overdue) {
   client->output.clear();
+  std::optional<std::chrono::milliseconds> patience;
   size_t parsed = 0;
   for (;;) {
-    const resp::ParseResult result =
-        client->parser.Next(std::string_view(client->input).substr(parsed));
-    parsed += result.consumed;
-    if (result.kind == resp::ParseResult::Kind::kNeedMore) break;
-    if (result.kind != resp::ParseResult::Kind::kCommand) {
+    const std::string_view rest = std::string_view(client->input).substr(parsed);
+    const resp::ParseResult result = client->parser.Next(rest);
+    const bool command = result.kind == resp::ParseResult::Kind::kCommand;
+    if (result.kind == resp::ParseResult::Kind::kNeedMore) {
+      parsed += result.consumed;
+      break;
+    }
+    const std::string_view reply =
+        command ? ReplyTo(result.argv, rest.substr(0, result.consumed), *client) : "";
+    // A request that is too large for this parser waits, too.
+    if (reply.empty() && holds_commands_ && !overdue) {
+      patience.emplace(config_.election_park_timeout_ms);
+      if (command && (IsCommand(result.argv, "raft") || IsCommand(result.argv, "info")))
+        patience = std::min(*patience, kInquiryPatience);
+      client->parser = resp::Parser(resp::ParserLimits{.authenticated = false});
+      break;
+    }
+    if (!command) {
       std::erase(clients_, client);
       return;
     }
-    client->output.append(ReplyTo(result.argv, *client));
+    client->misses_setup |= reply.empty() && SetsUpConnection(result.argv);
+    client->output.append(reply.empty() ? LoadingReply() : std::string(reply));
+    parsed += result.consumed;
   }
   client->input.erase(0, parsed);
-  if (client->output.empty()) return Read(client);
-  Write(client);
+  if (!client->output.empty()) return Write(client);
+  patience ? Hold(client, *patience) : Read(client);
+}
+
+void LoadingDoor::Hold(const std::shared_ptr<Client>& client, std::chrono::milliseconds patience) {
+  if (finishing_) return;
+  client->timer.expires_after(patience);
+  client->timer.async_wait([this, client](const error_code& error) {
+    if (!error && !finishing_ && client->socket.is_open()) Answer(client, /*overdue=*/true);
+  });
 }
 
 void LoadingDoor::Write(const std::shared_ptr<Client>& client) {
@@ -190,7 +262,7 @@ void LoadingDoor::Write(const std::shared_ptr<Client>& client) {
     return;
   }
   if (sent > 0) client->output.erase(0, static_cast<size_t>(sent));
-  if (client->output.empty()) return Read(client);
+  if (client->output.empty()) return Answer(client);
   client->socket.async_wait(ClientSocket::wait_write, [this, client](const error_code& /*error*/) {
     if (client->socket.is_open()) Write(client);
   });

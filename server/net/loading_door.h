@@ -1,19 +1,27 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Opens the doors for clients, and answers while the node cannot: it loads its data, which may take
-// minutes, or waits for the others before its first start. Every command gets -LOADING, as from
+// minutes. Every command gets -LOADING, as from
 // Redis: client libraries know it and try again. Then the reactor takes over the open sockets, so
 // no client is refused. A connection is closed only if it has tried to set itself up (AUTH, SELECT,
 // SUBSCRIBE ...): libraries do that once per connection. A thread of its own answers, because the
 // main thread loads. The links of other nodes stay closed meanwhile. A refused link is their
 // evidence that this node does not lead.
+//
+// A node that waits for the others answers PING, because scripts wait for that before they start
+// the next node. Other commands wait for the reactor as in an election, and get -LOADING only after
+// election-park-timeout. The commands that come before a PING, such as AUTH, get OK at once, and
+// the reactor executes them without a reply.
 #pragma once
 
 #include <atomic>
 #include <boost/asio/io_context.hpp>
+#include <boost/asio/steady_timer.hpp>
+#include <chrono>
 #include <cstddef>
 #include <future>
 #include <memory>
+#include <mutex>
 #include <span>
 #include <string>
 #include <string_view>
@@ -31,7 +39,7 @@
 
 namespace kvorum::server {
 
-constexpr std::string_view kLoading = "-LOADING Kvorum is loading the data into memory\r\n";
+constexpr std::string_view kLoadingWord = "-LOADING ";
 
 class LoadingDoor {
  public:
@@ -45,8 +53,11 @@ class LoadingDoor {
 
   // Listens for clients wherever the configuration says.
   Status Open(const Config& config);
-  // What clients hear from now on: a whole RESP error, and a constant.
-  void Say(std::string_view reply);
+  // The node waits for others, and this line says for what. Empty: the wait is over, and the node
+  // is about to serve.
+  void WaitFor(const std::string& what);
+  // That line. Any thread.
+  [[nodiscard]] std::string waits_for() const;
   // Ends the answers, and returns the open sockets.
   MovingSockets HandOver();
   // Somebody has sent RAFT BEGIN. Any thread.
@@ -54,13 +65,17 @@ class LoadingDoor {
 
  private:
   struct Client {
-    Client(ClientSocket&& from, PortKind at) : socket(std::move(from)), kind(at) {}
+    Client(ClientSocket&& from, PortKind at)
+        : socket(std::move(from)), timer(socket.get_executor()), kind(at) {}
     ClientSocket socket;
+    boost::asio::steady_timer timer;  // runs while the first command of `input` waits
     const PortKind kind;
     std::unique_ptr<TlsChannel> tls;  // null: a plain client
     resp::Parser parser{resp::ParserLimits{.authenticated = false}};
     std::string input;
-    std::string output;         // being sent
+    std::string output;  // being sent
+    std::string setup;   // commands that have got OK, and are still to be executed
+    uint8_t setup_count = 0;
     bool trusted = false;       // has sent the password, or needs none
     bool misses_setup = false;  // a command that sets up the connection was refused
   };
@@ -76,11 +91,18 @@ class LoadingDoor {
   void Arrived(Arrival arrival);
   void Finish();
   void Read(const std::shared_ptr<Client>& client);
-  void Answer(const std::shared_ptr<Client>& client);
+  // `overdue`: the commands that are here have waited for long enough.
+  void Answer(const std::shared_ptr<Client>& client, bool overdue = false);
+  void Hold(const std::shared_ptr<Client>& client, std::chrono::milliseconds patience);
   void Write(const std::shared_ptr<Client>& client);
-  std::string_view ReplyTo(std::span<const std::string_view> argv, Client& client);
+  // Empty: the command gets -LOADING, or waits.
+  std::string_view ReplyTo(std::span<const std::string_view> argv, std::string_view bytes,
+                           Client& client);
+  [[nodiscard]] std::string LoadingReply() const;
 
-  std::string_view reply_ = kLoading;
+  std::atomic<bool> holds_commands_ = false;
+  mutable std::mutex waits_for_mutex_;
+  std::string waits_for_;
   Config config_;      // a copy, because the start changes the original
   bool open_ = false;  // no password is needed
   std::atomic<bool> told_to_begin_ = false;

@@ -39,6 +39,7 @@ enum class Kind : uint8_t {
   kRelayLeft = 16,
   kRelayReplies = 17,
   kSilentNodes = 18,
+  kVoteWish = 19,
 };
 
 // Fills in the header of the bytes behind `at` and adds the tag. The tag also covers payloads that
@@ -178,6 +179,10 @@ struct PutMessage {
   void operator()(const SilentNodes& m) const {
     PutU8(out, static_cast<uint8_t>(Kind::kSilentNodes));
     for (const NodeId id : m.nodes) PutVarint(out, id.value());
+  }
+  void operator()(const VoteWish& m) const {
+    PutU8(out, static_cast<uint8_t>(Kind::kVoteWish));
+    PutU8(out, m.vote ? 1 : 0);
   }
   void operator()(const Busy& m) const {
     if (m.term == Term()) return PutU8(out, static_cast<uint8_t>(Kind::kBusy));
@@ -372,18 +377,10 @@ bool GetMessage(std::string_view body, const raft::Whole& whole, PeerMessage* me
       *message = FeatureAbility{static_cast<uint16_t>(level)};
       return in.Done() && level > 0 && level <= UINT16_MAX;
     }
-    case Kind::kKeyUses: {
-      KeyUses uses;
-      if (!GetKeyUses(in, &uses)) return false;
-      *message = std::move(uses);
-      return true;
-    }
-    case Kind::kPublished: {
-      Published published;
-      if (!GetPublished(in, &published)) return false;
-      *message = std::move(published);
-      return true;
-    }
+    case Kind::kKeyUses:
+      return GetKeyUses(in, &message->emplace<KeyUses>());
+    case Kind::kPublished:
+      return GetPublished(in, &message->emplace<Published>());
     case Kind::kStateDigest: {
       StateDigest digest{Index(in.Varint()), in.U64()};
       const uint8_t odd = in.U8();
@@ -394,6 +391,11 @@ bool GetMessage(std::string_view body, const raft::Whole& whole, PeerMessage* me
     }
     case Kind::kSilentNodes:
       return GetSilentNodes(in, &message->emplace<SilentNodes>());
+    case Kind::kVoteWish: {
+      const uint8_t vote = in.U8();
+      *message = VoteWish{vote == 1};
+      return in.Done() && vote <= 1;
+    }
     case Kind::kTlsPorts:
       *message = TlsPorts{in.U16(), in.U16()};
       return in.Done();

@@ -47,7 +47,7 @@ void PeerLinks::Heard::Start() {
   SetTcpOption(socket_, TCP_KEEPCNT, kAskTimes);
   const tcp::endpoint there = socket_.remote_endpoint(error);
   if (error) return Close();
-  source_ip_ = there.address().to_string();
+  source_ip_ = Unmapped(there.address()).to_string();
   secrets_ = SecretsFor(links_.config_, there.address());
   if (secrets_.empty()) {
     return Reject("there is no cluster-secret, and " + source_ip_ + " is another machine");
@@ -214,6 +214,9 @@ std::string PeerLinks::Heard::Judge(LinkVerdict* verdict) {
   if (hello_.cluster_id != links_.cluster_id_) return "another cluster's " + sender;
   const bool knocks = hello_.kind == LinkKind::kKnock;
   if (hello_.to != links_.config_.node_id && !(knocks && hello_.to == NodeId())) {
+    // While it was away, all members that it knows may have been replaced.
+    if (links_.config_.auto_id && links_.node_->neighbours().WasRemoved(hello_.from))
+      *verdict = LinkVerdict::kYouWereRemoved;
     return sender + ", which looks for node " + std::to_string(hello_.to.value());
   }
   std::string why;

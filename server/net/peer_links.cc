@@ -35,7 +35,7 @@ PeerLinks::~PeerLinks() { lookups_->Close(); }
 
 Status PeerLinks::Start(const Address& self) {
   self_ = self;
-  const uint16_t named = config_.Find(config_.node_id)->peer_port;
+  const uint16_t named = config_.Self().peer_port;
   peer_port_ = named != 0 ? named : config_.raft_port;
   if (peer_port_ == 0) return Status::Ok();
   std::string note;

@@ -79,13 +79,15 @@ Result<std::string> AskAsClient(const Config& config, const NodeAddress& node,
 }  // namespace
 
 bool IsPeerQuestion(std::string_view request) {
-  resp::Parser parser(resp::ParserLimits{.authenticated = false});
+  constexpr size_t kMostQuestionBytes = 16 << 10;
+  if (request.size() > kMostQuestionBytes) return false;
+  resp::Parser parser(resp::ParserLimits{.authenticated = true});
   const resp::ParseResult parsed = parser.Next(request);
   if (parsed.kind != resp::ParseResult::Kind::kCommand || parsed.consumed != request.size())
     return false;
   const auto argv = parsed.argv;
   return argv.size() >= 2 && argv[0] == "RAFT" &&
-         (argv[1] == "NODES" || argv[1] == "INFO" || argv[1] == "ADD");
+         (argv[1] == "NODES" || argv[1] == "INFO" || argv[1] == "ADD" || argv[1] == "JOIN");
 }
 
 Result<std::string> AskNode(const Config& config, const NodeAddress& node,

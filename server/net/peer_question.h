@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a node asks others before it is a member: RAFT NODES, RAFT INFO and RAFT ADD. A question
+// What a node asks others before it is a member: RAFT NODES, INFO, ADD and JOIN. A question
 // goes to the peer port, over an encrypted link of its own. So it needs the cluster's secret, and
 // neither a password nor a certificate. This blocks, and runs before the loop.
 //

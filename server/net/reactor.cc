@@ -338,14 +338,20 @@ void Reactor::WatchSignals() {
 }
 
 void Reactor::RequestShutdown() {
+  restarts_ = false;
   if (drain_until_ != 0) return;
-  drain_until_ = BootMicros() + kDrainPatienceUs;
+  drain_until_ = BootMicros() + (config_.auto_id ? kDemotionPatienceUs : kDrainPatienceUs);
   for (const std::unique_ptr<Listener>& listener : listeners_) {
     error_code ignored;
     listener->acceptor.close(ignored);
   }
   if (!config_.unixsocket.empty()) ::unlink(config_.unixsocket.c_str());
   node_->BeginDrain();
+}
+
+void Reactor::RestartAsNewNode() {
+  RequestShutdown();
+  restarts_ = true;
 }
 
 bool Reactor::DrainFinished() const {

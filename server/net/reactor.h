@@ -51,10 +51,13 @@ class Reactor final : public Host {
   Status Listen(MovingSockets sockets);
   // Serves until a signal or SHUTDOWN has drained the node. Returns the process's exit code.
   int Run();
+  // Whether Run has ended because of RestartAsNewNode.
+  [[nodiscard]] bool restarts() const { return restarts_; }
 
   void Halt(const Status& why) override;
   void ReleaseFreedMemory() override;
   void RequestShutdown() override;
+  void RestartAsNewNode() override;
   void LogRarely(Nuisance kind, std::string_view line) override;
   void Log(Level level, std::string_view line) override;
   void SetLogLevel(std::string_view loglevel) override { server::SetLogLevel(loglevel); }
@@ -117,6 +120,7 @@ class Reactor final : public Host {
   std::function<void(std::string_view)> record_ = [](std::string_view) {};
   bool in_turn_ = false;
   bool halted_ = false;
+  bool restarts_ = false;
   Micros drain_until_ = 0;  // 0: not draining
   Micros next_cron_ = 0;
   std::map<Nuisance, Micros> logged_at_;

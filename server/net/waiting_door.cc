@@ -38,6 +38,16 @@ Status WaitingDoor::Open() {
   return Status::Ok();
 }
 
+void WaitingDoor::Say(std::string reply) {
+  const std::scoped_lock lock(mutex_);
+  reply_ = std::move(reply);
+}
+
+MemberCall WaitingDoor::TakeCall() {
+  const std::scoped_lock lock(mutex_);
+  return std::exchange(call_, {});
+}
+
 void WaitingDoor::Accept() {
   acceptor_.async_accept([this](const error_code& error, tcp::socket socket) {
     if (error) {
@@ -66,7 +76,7 @@ void WaitingDoor::Read(const std::shared_ptr<Link>& link) {
 }
 
 // False: the link ends. The reply does not wait for the question, which is read and dropped.
-bool WaitingDoor::Hear(Link& link, std::string_view bytes) const {
+bool WaitingDoor::Hear(Link& link, std::string_view bytes) {
   ListenerHandshake& handshake = link.handshake;
   if (handshake.proved()) return true;
   link.greeting += bytes;
@@ -77,6 +87,8 @@ bool WaitingDoor::Hear(Link& link, std::string_view bytes) const {
   std::string why;
   const FrameState state = handshake.Read(link.greeting, secrets, &hello, &size, &why);
   if (state != FrameState::kReady) return state == FrameState::kNeedMore;
+  const std::scoped_lock lock(mutex_);
+  if (handshake.proved() && hello.kind == LinkKind::kControl) call_ = {hello.cluster_id, hello.to};
   if (error || hello.kind != LinkKind::kQuestion) return false;
   const bool welcome = handshake.proved() && handshake.keys().back.encrypts;
   std::string answer = handshake.Answer(welcome ? LinkVerdict::kWelcome : LinkVerdict::kRefused);

@@ -9,33 +9,40 @@
 #include <boost/asio/ip/tcp.hpp>
 #include <deque>
 #include <memory>
+#include <mutex>
+#include <string>
 #include <string_view>
 #include <thread>
 
 #include "base/status.h"
+#include "server/config/auto_id.h"
 #include "server/config/config.h"
 
 namespace kvorum::server {
 
 class WaitingDoor {
  public:
-  // Both are borrowed.
   WaitingDoor(const Config& config, std::string_view reply) : config_(config), reply_(reply) {}
   ~WaitingDoor();
   WaitingDoor(const WaitingDoor&) = delete;
   WaitingDoor& operator=(const WaitingDoor&) = delete;
 
   Status Open();
+  void Say(std::string reply);
+  // Returns the newest call of a member, and forgets it.
+  MemberCall TakeCall();
 
  private:
   struct Link;
 
   void Accept();
   void Read(const std::shared_ptr<Link>& link);
-  [[nodiscard]] bool Hear(Link& link, std::string_view bytes) const;
+  [[nodiscard]] bool Hear(Link& link, std::string_view bytes);
 
   const Config& config_;
-  std::string_view reply_;
+  std::mutex mutex_;  // for the next two
+  std::string reply_;
+  MemberCall call_;
   boost::asio::io_context context_{1};
   boost::asio::ip::tcp::acceptor acceptor_{context_};
   std::deque<std::weak_ptr<Link>> links_;  // the oldest first

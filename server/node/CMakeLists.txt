@@ -13,7 +13,8 @@ kvorum_library(node
     acl/access.cc acl/client_line.cc acl/user_file_teller.cc
     push/key_watchers.cc push/monitors.cc push/notifications.cc push/pubsub.cc push/tracking.cc
     capacity/room.cc capacity/save_points.cc capacity/use_exchange.cc
-    cluster/consistency_watch.cc cluster/feature_teller.cc cluster/group_map.cc
+    cluster/auto_members.cc cluster/consistency_watch.cc cluster/edited_settings.cc
+    cluster/feature_teller.cc cluster/group_map.cc
     cluster/group_settings.cc cluster/group_teller.cc cluster/leader_watch.cc
     cluster/liveness.cc cluster/neighbours.cc
     session/client_memory.cc session/hot_keys.cc session/login.cc session/profiler.cc

@@ -12,8 +12,10 @@
 #include "server/node/capacity/room.h"
 #include "server/node/capacity/save_points.h"
 #include "server/node/capacity/use_exchange.h"
+#include "server/node/cluster/auto_members.h"
 #include "server/node/cluster/catch_up.h"
 #include "server/node/cluster/consistency_watch.h"
+#include "server/node/cluster/edited_settings.h"
 #include "server/node/cluster/feature_teller.h"
 #include "server/node/cluster/group_map.h"
 #include "server/node/cluster/group_settings.h"
@@ -100,8 +102,10 @@ struct Node::Parts {
         liveness(node, groups, neighbours),
         leader(node, liveness, now.boot_us),
         catch_up(node),
+        auto_members(node, neighbours, now.boot_us),
         feature(node, now.boot_us),
         settings(node, batches),
+        edited_settings(node, sessions),
         save_points(node, now.boot_us),
         uses(node, neighbours),
         room(node, batches, uses),
@@ -136,7 +140,7 @@ struct Node::Parts {
         slots(node, stats, groups, neighbours, guests, blocked, relay, every_group, router),
         parting(node, sessions, groups, guests, notifications, blocked, replies, reads, carrier),
         dispatcher(node, index, sessions, neighbours, room, notifications, pause, access, reads,
-                   importer, abandoned, router, slots),
+                   importer, abandoned, feature, edited_settings, router, slots),
         input(node, stats, sessions, replies, router, dispatcher, budget) {}
 
   store::CommandIndex index;
@@ -150,8 +154,10 @@ struct Node::Parts {
   Liveness liveness;
   LeaderWatch leader;
   CatchUp catch_up;
+  AutoMembers auto_members;
   FeatureTeller feature;
   GroupSettings settings;
+  EditedSettings edited_settings;
   SavePoints save_points;
   UseExchange uses;
   Room room;
@@ -266,7 +272,7 @@ void Node::EndTurn(Now time) {
   machine().changes().Listen(parts_->notifications.listens() || !parts_->blocked.empty(),
                              /*messages=*/HasGroups());
   parts_->batches.ProposeOpen();
-  parts_->settings.Found();
+  parts_->settings.Found(parts_->edited_settings.MayFinishSoon());
   parts_->group_teller.NoteInLog();
   const bool awaited = parts_->importer.AwaitsLog();
   parts_->importer.Tend();
@@ -286,6 +292,7 @@ void Node::EndTurn(Now time) {
   parts_->uses.TellIfDue();
   parts_->blocked.EndExpired();
   parts_->catch_up.Look(parts_->leader.cut_off());
+  parts_->auto_members.Tend(caught_up(), draining());
   member_.EndTurn();
   parts_->parting.FollowLog();
   parts_->carrier.Expire(Micros{config().indoubt_timeout_ms} * 1000);
@@ -299,6 +306,7 @@ void Node::EndTurn(Now time) {
     if (!parts_->neighbours.Retired().empty()) parts_->farewell.SendAway();
   }
   parts_->user_file.TellIfDue();
+  parts_->edited_settings.TellIfDue();
   parts_->replicas.Tend(parts_->neighbours.Retired());
   parts_->notifications.Deliver();
   parts_->guests.SendReplies();
@@ -321,11 +329,12 @@ void Node::TendGroups() {
 }
 
 Micros Node::NextWakeup() const {
-  return std::min(
-      {member_.NextWakeup(), parts_->sessions.NextExpiry(), parts_->feature.NextTelling(),
-       parts_->carrier.NextExpiry(Micros{config().indoubt_timeout_ms} * 1000),
-       parts_->blocked.NextDeadline(), parts_->waits.NextDeadline(), parts_->pause.until(),
-       parts_->leader.step_down_until(), parts_->group_teller.NextTelling()});
+  return std::min({member_.NextWakeup(), parts_->sessions.NextExpiry(),
+                   parts_->feature.NextTelling(),
+                   parts_->carrier.NextExpiry(Micros{config().indoubt_timeout_ms} * 1000),
+                   parts_->blocked.NextDeadline(), parts_->waits.NextDeadline(),
+                   parts_->pause.until(), parts_->leader.step_down_until(),
+                   parts_->group_teller.NextTelling(), parts_->auto_members.NextWakeup()});
 }
 
 // ---- sessions ---------------------------------------------------------------------------------
@@ -408,6 +417,9 @@ struct Node::PeerHandlers {
   }
   void operator()(SilentNodes& report) {
     if (own_group) parts.liveness.OnReport(from, std::move(report));
+  }
+  void operator()(const VoteWish& wish) {
+    if (own_group) parts.auto_members.OnWish(from, wish);
   }
   void operator()(ForwardReply& reply) { parts.carrier.OnReply(from, std::move(reply)); }
   void operator()(Published& published) {
@@ -513,8 +525,9 @@ void Node::LeadershipChanged() {
 }
 
 bool Node::Drained() const {
-  return parts_->farewell.IsOver() && parts_->relay_host.Drained() &&
-         parts_->save_points.SavedForStop() && parts_->batches.empty() && parts_->reads.empty() &&
+  return parts_->farewell.IsOver() && !parts_->auto_members.HoldsShutdown() &&
+         parts_->relay_host.Drained() && parts_->save_points.SavedForStop() &&
+         parts_->batches.empty() && parts_->reads.empty() &&
          parts_->carrier.pending() + parts_->relay.pending() == 0 && !parts_->sessions.has_dirty();
 }
 
@@ -525,6 +538,9 @@ bool Node::WantsTurn() const {
 }
 
 void Node::BeginDrain() { parts_->farewell.BeginDrain(); }
+
+const AutoMembers& Node::auto_members() const { return parts_->auto_members; }
+EditedSettings& Node::edited_settings() { return parts_->edited_settings; }
 
 bool Node::caught_up() const { return parts_->catch_up.done(); }
 

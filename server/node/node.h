@@ -32,10 +32,12 @@ namespace kvorum::server {
 
 // Callers include the headers of the parts that they use.
 class Access;
+class AutoMembers;
 class BlockedClients;
 class Carrier;
 class ConsistencyWatch;
 class Dispatcher;
+class EditedSettings;
 class FeatureTeller;
 class GroupMap;
 class GroupTeller;
@@ -116,6 +118,8 @@ class Node final : public Surroundings, private replica::Clients, private replic
   [[nodiscard]] const Neighbours& neighbours() const;
   [[nodiscard]] const LeaderWatch& leader_watch() const;
   [[nodiscard]] const Liveness& liveness() const;
+  [[nodiscard]] const AutoMembers& auto_members() const;
+  [[nodiscard]] EditedSettings& edited_settings();
   [[nodiscard]] FeatureTeller& feature();
   [[nodiscard]] const FeatureTeller& feature() const;
   [[nodiscard]] Room& room();

@@ -22,7 +22,7 @@ namespace {
 using Certificate = Owned<X509, X509_free>;
 
 // Named here, because a system's openssl.cnf may prefer P-384, which costs eight times as much.
-constexpr const char* kGroups = "X25519:P-256:P-384";
+constexpr const char* kGroups = "X25519:P-256:P-384:P-521";
 constexpr const char* kCiphers = "ECDHE+AESGCM:ECDHE+CHACHA20";
 
 Status Wrong(const std::string& what, const std::string& why) {

@@ -2,6 +2,9 @@
 //
 // kvorum-tool restore SOURCE DIR ID. disk/restore.h copies files without loading them. Here the
 // state is loaded if the new cluster must begin with another one than the source's last.
+#include <sys/stat.h>
+#include <unistd.h>
+
 #include <filesystem>
 #include <iostream>
 
@@ -28,6 +31,18 @@ bool IsSnapshotOfTarget(const std::string& source, const std::filesystem::path& 
   std::error_code missing;
   const std::filesystem::path file = std::filesystem::canonical(source, missing);
   return std::filesystem::equivalent(file.parent_path(), target / "snapshots", missing);
+}
+
+// The server runs as the owner of its directory, and could not read files of root.
+void GiveFilesToOwner(const std::string& target) {
+  struct stat folder{};
+  if (::geteuid() != 0 || ::stat(target.c_str(), &folder) != 0 || folder.st_uid == 0) return;
+  std::error_code error;
+  for (std::filesystem::recursive_directory_iterator it(target, error), end; it != end;
+       it.increment(error)) {
+    if (::lchown(it->path().c_str(), folder.st_uid, folder.st_gid) != 0)
+      std::cerr << "kvorum-tool: cannot change the owner of " << it->path().string() << '\n';
+  }
 }
 
 // Null: the source's files will do.
@@ -94,6 +109,7 @@ int BeginCluster(const ToolArguments& arguments) {
         {own.branch, own.epoch, own.slots, std::nullopt}});
   };
   const int code = disk::RunTool(files, line, std::cout, std::cerr, make);
+  if (code == 0) GiveFilesToOwner(arguments.words[1]);
   if (code != 0 || machine == nullptr) return code;
   if (machine->holds_expiry()) std::cout << "No key expires until you send RAFT RESUME-EXPIRY.\n";
   if (machine->users().exists())

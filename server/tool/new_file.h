@@ -29,6 +29,9 @@ class NewFile {
   // source is read, so that an older state cannot replace a newer one.
   Status Begin() {
     if (busy()) return {StatusCode::kBusy, path_ + ": another kvorum-tool is writing this file"};
+    std::error_code ignored;
+    if (std::filesystem::is_other(path_, ignored))
+      return {StatusCode::kInvalid, path_ + " is a pipe or a device: give the name of a file"};
     auto opened = files_.Open(draft_, disk::OpenMode::kCreate);
     if (!opened.ok()) return opened.status();
     file_ = std::move(opened).value();

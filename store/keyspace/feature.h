@@ -66,6 +66,8 @@ inline constexpr FeatureLevel kNewCommandsLevel = 9;
 inline constexpr FeatureLevel kLongLeasesLevel = 9;
 // Scripts see every NaN with the same bits.
 inline constexpr FeatureLevel kOneNanLevel = 9;
+// Members may ask the leader for their own promotion and demotion.
+inline constexpr FeatureLevel kVoteWishLevel = 9;
 // The highest level that this release supports.
 inline constexpr FeatureLevel kFeatureLevel = std::size(kFeatures);
 inline constexpr size_t kMaxReleaseBytes = 32;

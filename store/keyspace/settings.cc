@@ -109,6 +109,15 @@ constexpr SettingRow kSettings[] = {
      "gets its first id, and XCFGSET changes it.",
      {},
      kNewCommandsLevel},
+    {Setting::kDisabledCommands, "disabled-commands", "", SettingKind::kChoices, 0, 0, kMostInt64,
+     "Commands that count as unknown for all clients and scripts, separated by commas. "
+     "rename-command NAME \"\" adds one. CONFIG SET cannot change it.",
+     "acl bgrewriteaof bgsave client cluster config debug del dump eval eval_ro evalsha evalsha_ro "
+     "expire failover fcall fcall_ro flushall flushdb function info keys lastsave latency memory "
+     "migrate module monitor move object pexpire pfdebug pfselftest psync randomkey rename "
+     "renamenx replconf replicaof restore role save scan script select shutdown slaveof slowlog "
+     "sort spop srem swapdb sync unlink",
+     kNewCommandsLevel},
 };
 
 consteval bool ValidSettings() {
@@ -140,6 +149,28 @@ std::string ParseChoice(const SettingRow& row, std::string_view text, int64_t& v
   if (!found) return fault;
   value = *found;
   return {};
+}
+
+std::string ParseChoices(const SettingRow& row, std::string_view text, int64_t& value) {
+  int64_t bits = 0;
+  while (!text.empty()) {
+    const size_t size = std::min(text.find(','), text.size());
+    int64_t number = 0;
+    if (std::string fault = ParseChoice(row, text.substr(0, size), number); !fault.empty())
+      return fault;
+    bits |= int64_t{1} << number;
+    text.remove_prefix(std::min(size + 1, text.size()));
+  }
+  value = bits;
+  return {};
+}
+
+template <class Visit>
+void ForEachChosen(const SettingRow& row, int64_t bits, const Visit& visit) {
+  ForEachWord(row.choices, [&](std::string_view word) {
+    if ((bits & 1) != 0) visit(word);
+    bits >>= 1;
+  });
 }
 
 std::string ParseShare(std::string_view text, int64_t& value) {
@@ -192,6 +223,7 @@ std::string NotBetween(const std::string& least, const std::string& most) {
 
 std::string ParseSetting(const SettingRow& row, std::string_view text, int64_t& value) {
   if (row.kind == SettingKind::kChoice) return ParseChoice(row, text, value);
+  if (row.kind == SettingKind::kChoices) return ParseChoices(row, text, value);
   if (row.kind == SettingKind::kEventClasses) return ParseEvents(text, value);
   const bool memory = row.kind == SettingKind::kMemory;
   if (memory && text.ends_with('%')) return ParseShare(text, value);
@@ -216,12 +248,25 @@ FeatureLevel LevelOf(const SettingRow& row, int64_t value) {
 std::string SettingText(const SettingRow& row, int64_t value) {
   if (row.kind == SettingKind::kEventClasses) return EventsText(value);
   if (row.kind == SettingKind::kMemory && value < 0) return std::to_string(-value) + "%";
-  if (row.kind != SettingKind::kChoice) return std::to_string(value);
   std::string text;
+  if (row.kind == SettingKind::kChoices) {
+    ForEachChosen(row, value, [&](std::string_view word) {
+      text.append(text.empty() ? "" : ",").append(word);
+    });
+    return text;
+  }
+  if (row.kind != SettingKind::kChoice) return std::to_string(value);
   ForEachWord(row.choices, [&](std::string_view word) {
     if (value-- == 0) text = word;
   });
   return text;
+}
+
+bool IsDisabled(int64_t disabled, std::string_view command) {
+  bool found = false;
+  ForEachChosen(RowOf(Setting::kDisabledCommands), disabled,
+                [&](std::string_view word) { found |= resp::EqualsIgnoreCase(word, command); });
+  return found;
 }
 
 Settings::Settings() {

@@ -42,6 +42,7 @@ enum class Setting : uint8_t {
   kScriptWorkLimit,
   kStreamIdmpDuration,
   kStreamIdmpMaxsize,
+  kDisabledCommands,
   kEnd,
 };
 inline constexpr size_t kSettingCount = static_cast<size_t>(Setting::kEnd);
@@ -52,6 +53,7 @@ enum class SettingKind : uint8_t {
   kBytes,         // accepts "100mb", too
   kMemory,        // the same, or "50%" of a node's memory, which is stored as -50
   kChoice,        // the number of a word in `choices`
+  kChoices,       // "a,b": a bit for each word of `choices`
   kEventClasses,  // "KEA": bits, see EventClass
 };
 
@@ -71,7 +73,8 @@ struct SettingRow {
   int64_t least;
   int64_t most;
   std::string_view doc;
-  // For kChoice: words between blanks. Append-only, because the number of a word is stored.
+  // For kChoice and kChoices: words between blanks. Append-only, because the number of a word is
+  // stored.
   std::string_view choices = {};
   // The feature level that brought it. An older release rejects an entry that sets it.
   FeatureLevel level = kFirstFeatureLevel;
@@ -88,6 +91,9 @@ struct SettingRow {
 [[nodiscard]] FeatureLevel LevelOf(const SettingRow& row, int64_t value);
 // A text that ParseSetting reads as this value.
 [[nodiscard]] std::string SettingText(const SettingRow& row, int64_t value);
+
+// Whether this value of kDisabledCommands has the command, whose name may be in any case.
+[[nodiscard]] bool IsDisabled(int64_t disabled, std::string_view command);
 
 class Settings {
  public:

@@ -207,9 +207,13 @@ void RunCommandOf(const std::vector<std::string_view>& argv, resp::Reply& reply)
     run.call.NoteDenied(*denial, /*by_script=*/true);
     return reply.Error("ERR ACL failure in script: " + denial->Text(run.call.user()->name()));
   }
+  constexpr std::string_view kErrUnknown = "ERR Unknown Redis command called from script";
+  const int64_t disabled = run.call.setting(Setting::kDisabledCommands);
+  if (disabled != 0 && !run.call.imports() && IsDisabled(disabled, argv[0]))
+    return reply.Error(kErrUnknown);
   if (RunOwn(argv, reply)) return run.call.NoteInner({nullptr, argv, database, true});
   const CommandRow* const row = RowOf(argv);
-  if (row == nullptr) return reply.Error("ERR Unknown Redis command called from script");
+  if (row == nullptr) return reply.Error(kErrUnknown);
   if (!CheckArity(*row, argv.size())) {
     return reply.Error("ERR Wrong number of args calling Redis command from script");
   }

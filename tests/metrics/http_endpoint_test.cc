@@ -81,7 +81,7 @@ class HttpEndpointTest : public testing::Test {
     endpoint_->Handle("/version", [] { return HttpReply{200, "{}\n", "application/json"}; });
     endpoint_->Handle("/large", [] { return HttpReply{200, std::string(size_t{8} << 20, 'x')}; });
     port_ = FreePort();
-    const Status status = endpoint_->Start("127.0.0.1", port_);
+    const Status status = endpoint_->Start({"127.0.0.1"}, port_);
     EXPECT_TRUE(status.ok()) << status.message();
   }
   static void TearDownTestSuite() { endpoint_.reset(); }
@@ -170,7 +170,7 @@ TEST_F(HttpEndpointTest, ATakenPortIsAnErrorThatNamesIt) {
   const uint16_t port = holder.Bind();
   holder.Listen();
   HttpEndpoint second;
-  const Status status = second.Start("127.0.0.1", port);
+  const Status status = second.Start({"127.0.0.1"}, port);
   ASSERT_FALSE(status.ok());
   EXPECT_EQ(status.code(), StatusCode::kBusy);
   EXPECT_NE(status.message().find("127.0.0.1:" + std::to_string(port)), std::string::npos);
@@ -179,12 +179,12 @@ TEST_F(HttpEndpointTest, ATakenPortIsAnErrorThatNamesIt) {
 TEST_F(HttpEndpointTest, StopFreesThePort) {
   const uint16_t port = FreePort();
   HttpEndpoint first;
-  ASSERT_TRUE(first.Start("127.0.0.1", port).ok());
+  ASSERT_TRUE(first.Start({"127.0.0.1"}, port).ok());
   first.Stop();
   first.Stop();
   EXPECT_FALSE(Socket().Connect(port));
   HttpEndpoint second;
-  EXPECT_TRUE(second.Start("127.0.0.1", port).ok());
+  EXPECT_TRUE(second.Start({"127.0.0.1"}, port).ok());
 }
 
 }  // namespace

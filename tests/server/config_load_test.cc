@@ -94,7 +94,8 @@ TEST_F(ConfigLoad, PortsWithTls) {
   EXPECT_EQ(LoadFile("port 0\nunixsocket s\nraft-port 1\n"),
             "port is 0: a member of a cluster needs port or tls-port");
   EXPECT_NE(LoadFile(files + "tls-port 6380\ntls-auth-clients optional\n"), "ok");
-  EXPECT_NE(LoadFile("tls-protocols \"TLSv1.1 TLSv1.2\"\n"), "ok");
+  EXPECT_EQ(LoadFile("tls-protocols \"TLSv1.1 TLSv1.2\"\n"), "ok");
+  EXPECT_NE(LoadFile("tls-protocols TLSv1.1\n"), "ok");
 }
 
 TEST_F(ConfigLoad, PasswordsAreNotRepeated) {

@@ -18,6 +18,8 @@ namespace {
 
 constexpr const char* kSyntax = "-ERR syntax error\r\n";
 constexpr Micros kAWhile = 1'000'000;
+// By then, a node no longer expects the first level to rise.
+constexpr Micros kSettled = 10'000'000;
 
 std::string Ask(TestGroup& group, uint64_t node, const std::string& line,
                 PortKind kind = PortKind::kCluster) {
@@ -65,7 +67,7 @@ TEST(FeatureLevel, WaitsForTheLast) {
   for (const auto change : {Hold, Old}) {
     TestGroup group(3, change);
     const uint64_t leader = group.ElectLeader();
-    group.Advance(kAWhile);
+    group.Advance(kSettled);
     for (uint64_t id = 1; id <= 3; ++id) EXPECT_EQ(LevelOf(group, id), 1) << id;
     EXPECT_EQ(Ask(group, leader, "SET k w IFEQ v"), kSyntax);
     const Index before = group.at(leader).node().member().core().log().last_index();
@@ -81,7 +83,7 @@ TEST(FeatureLevel, ANewerWriteIsRefusedBeforeItIsProposed) {
   families.emplace_back(kNewerRows);
   TestGroup group(3, Old, families);
   const uint64_t leader = group.ElectLeader();
-  group.Advance(kAWhile);
+  group.Advance(kSettled);
   const std::string unknown = "-ERR unknown command 'newer', with args beginning with: 'k' \r\n";
   const raft::Log& log = group.at(leader).node().member().core().log();
   const Index before = log.last_index();
@@ -120,16 +122,20 @@ TEST(FeatureLevel, IsHeldAtRunTime) {
   EXPECT_EQ(LevelOf(group, leader), 1);
 }
 
-// A follower may not know the new level yet. The leader decides, so the follower must not refuse.
-TEST(FeatureLevel, TheLeaderDecidesForAFollower) {
+TEST(FeatureLevel, ANewClusterHoldsNewerCommandsUntilItsLevelRises) {
   TestGroup group(3);
   const uint64_t leader = group.ElectLeader();
   const uint64_t follower = leader == 1 ? 2 : 1;
   EXPECT_EQ(LevelOf(group, follower), 1);
-  EXPECT_EQ(Ask(group, follower, "SET k w IFEQ v").substr(0, 6), "-MOVED");
-  EXPECT_EQ(Ask(group, follower, "SET k w IFEQ").substr(0, 6), "-ERR s");
+  TestNode& node = group.at(follower);
+  const auto direct = node.Connect(PortKind::kCluster);
+  const auto proxy = node.Connect(PortKind::kProxy);
+  EXPECT_EQ(Exchange(group, node, direct, "SET k w IFEQ v\r\nSET k w IFEQ\r\n"), "");
+  EXPECT_EQ(Exchange(group, node, proxy, "SET k w IFEQ v\r\n"), "");
   group.Advance(kAWhile);
-  EXPECT_EQ(Ask(group, follower, "SET k w IFEQ v", PortKind::kProxy), "$-1\r\n");
+  const std::string replies = Exchange(group, node, direct, "");
+  EXPECT_TRUE(replies.starts_with("-MOVED") && replies.ends_with(kSyntax)) << replies;
+  EXPECT_EQ(Exchange(group, node, proxy, ""), "$-1\r\n");
 }
 
 TEST(FeatureLevel, OlderNodesAreNotTakenIn) {

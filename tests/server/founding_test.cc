@@ -33,6 +33,7 @@ constexpr Case kCases[] = {
     {false, OtherNode::kWithUs, OtherNode::kSilent, false, Kind::kBegin, 2},
     {false, OtherNode::kEmpty, OtherNode::kWithoutUs, false, Kind::kJoin, 3},
     {false, OtherNode::kForeign, OtherNode::kEmpty, true, Kind::kRefuse, 2},
+    {false, OtherNode::kWithUs, OtherNode::kKnowsOther, true, Kind::kRefuse, 3},
     // a node with data, which is the only voter of them
     {true, OtherNode::kEmpty, OtherNode::kEmpty, false, Kind::kBegin, 0},
     {true, OtherNode::kSilent, OtherNode::kEmpty, false, Kind::kWait, 2},

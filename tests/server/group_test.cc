@@ -315,7 +315,9 @@ TEST_F(Group, WhoWasToldThatNobodyLeadsIsParkedAgainTheNextTime) {
 TEST_F(Group, RaftNodesKnowsWhatItsNodeKnows) {
   const std::string leader = Ask(leader_, "RAFT NODES");
   EXPECT_NE(leader.find("$5\r\nstate\r\n$9\r\nreplicate\r\n"), std::string::npos) << leader;
-  EXPECT_EQ(leader.find("$-1"), std::string::npos) << leader;
+  // Only an incarnation may be unknown.
+  for (size_t at = 0; (at = leader.find("$-1", at + 1)) != std::string::npos;)
+    EXPECT_TRUE(leader.substr(0, at).ends_with("incarnation\r\n")) << leader;
   const std::string follower = Ask(follower_, "RAFT NODES");
   EXPECT_NE(follower.find("$4\r\nrole\r\n$6\r\nleader\r\n"), std::string::npos) << follower;
   EXPECT_NE(follower.find("$11\r\nmatch_index\r\n$-1\r\n"), std::string::npos) << follower;

@@ -23,7 +23,8 @@ TestNode::TestNode(TestGroup& group, Config config, CommandFamilies commands)
   booted_ = std::move(booted).value();
   node_ = std::make_unique<Node>(config_, std::move(booted_.restart), *booted_.machine,
                                  *booted_.snapshots,
-                                 NodeSeams{*this, *this, *this, *this, *this, commands},
+                                 NodeSeams{*this, *this, *this, *this, *this, commands, nullptr,
+                                           nullptr, &files_, &*booted_.acquaintances},
                                  /*start=*/config_.node_id.value(),
                                  /*seed=*/7 + config_.node_id.value(), group.now());
 }

@@ -205,7 +205,7 @@ TEST_F(RedisConfig, ValuesThatOnlyRedisHas) {
 // Each would let in more clients than before, or lose the data that clients expect.
 TEST_F(RedisConfig, WhatIsRefused) {
   for (const char* line :
-       {"rename-command CONFIG \"\"", "slaveof 10.0.0.1 6379", "sentinel monitor m 1 2 3"}) {
+       {"rename-command CONFIG other", "slaveof 10.0.0.1 6379", "sentinel monitor m 1 2 3"}) {
     const std::string answer = LoadFile(std::string(line) + "\n");
     EXPECT_TRUE(answer.starts_with("a.conf:1: '")) << line << ": " << answer;
   }

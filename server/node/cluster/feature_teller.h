@@ -25,6 +25,11 @@ class FeatureTeller {
   [[nodiscard]] store::FeatureLevel Can() const;
   // In the first seconds of a node, its leader may be about to raise the level to this one.
   [[nodiscard]] bool MayRiseSoon(store::FeatureLevel level) const;
+  // A new cluster begins at the first level, and raises it within moments.
+  [[nodiscard]] bool AwaitsFirstRaise() const {
+    return around_.machine().feature_level() == store::kFirstFeatureLevel &&
+           MayRiseSoon(store::kFirstFeatureLevel + 1);
+  }
   // Once a turn.
   void Tell();
   [[nodiscard]] Micros NextTelling() const;  // the greatest Micros: none

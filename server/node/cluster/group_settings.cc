@@ -9,12 +9,12 @@
 
 namespace kvorum::server {
 
-void GroupSettings::Found() {
+void GroupSettings::Found(bool edit_pending) {
   const replica::Member& member = around_.member();
   const Term term = member.core().term();
   const store::FeatureLevel level = around_.machine().feature_level();
   if ((founded_ == term && founded_level_ == level) || entries_.IsUnderWay(founding_) ||
-      !member.Serves() || !member.KnowsFeatureLevel()) {
+      edit_pending || !member.Serves() || !member.KnowsFeatureLevel()) {
     return;
   }
   const store::Settings& settings = around_.machine().settings();
@@ -29,7 +29,7 @@ void GroupSettings::Found() {
       words.emplace_back(row.name);
       words.push_back(store::SettingText(row, *own));
     } else if (settings.Get(setting) != *own) {
-      around_.host().Log(Host::Level::kNotice,
+      around_.host().Log(Host::Level::kWarning,
                          std::string(row.name) + " is " +
                              store::SettingText(row, settings.Get(setting)) +
                              " in this shard, not " + store::SettingText(row, *own) +

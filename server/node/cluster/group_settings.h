@@ -4,8 +4,9 @@
 // configuration names them.
 //
 // The files of two nodes may differ, so the group's value is the one in the log. A leader proposes
-// values of its own file that were never set. Later only CONFIG SET changes a value. The log for
-// people then names a file with another value.
+// values of its own file that were never set. Later, CONFIG SET or an edit of a file
+// (server/node/cluster/edited_settings.h) changes a value. The server log names a file that has
+// another one.
 #pragma once
 
 #include "server/node/context/own_entries.h"
@@ -19,7 +20,7 @@ class GroupSettings {
   GroupSettings(Surroundings& around, OwnEntries& entries) : around_(around), entries_(entries) {}
 
   // Once a turn.
-  void Found();
+  void Found(bool edit_pending);
 
  private:
   Surroundings& around_;

@@ -3,7 +3,9 @@
 
 #include <algorithm>
 
+#include "disk/identity.h"
 #include "server/config/cluster_nodes.h"
+#include "server/config/founding.h"
 #include "server/node/session/session.h"
 
 namespace kvorum::server {
@@ -42,7 +44,7 @@ TlsPorts Neighbours::TlsPortsOf(NodeId id) const {
 Address Neighbours::PlainAddressOf(NodeId id) const {
   const Config& config = around_.config();
   if (id == config.node_id) {
-    const NodeAddress* self = config.Find(id);
+    const NodeAddress* self = &config.Self();
     Address address{self->host, self->port, config.proxy_port};
     if (self->port == config.tls_port && config.port != 0) address.port = config.port;
     if (!config.cluster_announce_ip.empty()) address.host = config.cluster_announce_ip;
@@ -60,6 +62,7 @@ Address Neighbours::PlainAddressOf(NodeId id) const {
 }
 
 std::optional<NodeAddress> Neighbours::PlaceOf(NodeId id) const {
+  if (id == around_.config().node_id) return around_.config().Self();
   if (const NodeAddress* node = around_.config().Find(id)) return *node;
   const auto far = groups_.far_nodes().find(id);
   if (far != groups_.far_nodes().end()) return far->second.place;
@@ -162,15 +165,13 @@ Result<std::string> Neighbours::Meet(disk::Acquaintances& met, NodeId other, uin
     case disk::Acquaintances::Meeting::kForgotten:
       break;
   }
-  if (!secret && !around_.member().core().configuration().Contains(other)) {
+  // A wiped node knows no later members, and has no entries either.
+  const raft::Core& core = around_.member().core();
+  if (!core.configuration().Contains(other) && (!secret || core.log().last_index() > Index())) {
     return name + ", which is no member and looks for another node of this id";
   }
-  const std::string self = std::to_string(around_.config().node_id.value());
-  const std::string why =
-      name + " knows node " + self + " with another data directory: what node " + self +
-      " has promised and acknowledged is not in this one, so it must not take part under this id "
-      "again. Put its directory back; or RAFT REMOVE " +
-      self + " on the leader, and start this one empty with --join and a new id";
+  const std::string why = LostDirectoryFault(core.id(), other);
+  if (around_.directory() != nullptr) (void)disk::NoteDisowned(*around_.directory(), "", why);
   around_.host().Halt({StatusCode::kInvalid, why});
   return why;
 }
@@ -257,8 +258,8 @@ void Neighbours::ReportLoss() {
 void Neighbours::ReportRemoval() {
   removed_at_ = around_.now().boot_us;
   around_.Happened({"removed", around_.member().core().term(), {}});
-  std::string line =
-      "this node was removed from the cluster and can be stopped; its id cannot be reused";
+  std::string line = "this node was removed from the cluster";
+  if (!around_.config().auto_id) line += " and can be stopped; its id cannot be reused";
   if (removed_says_ != NodeId()) {
     line += " (node " + std::to_string(removed_says_.value()) + " says so)";
   }

@@ -68,9 +68,9 @@ class Neighbours {
   [[nodiscard]] bool Admits(NodeId id) const;
   [[nodiscard]] bool WasRemoved(NodeId id) const;
   // Checks that both nodes still have the data directories that they have met before. "" or why
-  // not. If others know this node with another directory, it halts. Without the cluster's `secret`
-  // only a member can cause that, because any other node may belong to another cluster. An error:
-  // the disk failed.
+  // not. If others know this node with another directory, it halts for good. A node that is no
+  // member may belong to another cluster, and causes that only with the cluster's `secret`, and
+  // only while this node's log is empty. An error: the disk failed.
   Result<std::string> Meet(disk::Acquaintances& met, NodeId other, uint64_t incarnation,
                            uint64_t knows_this_as, bool secret);
 

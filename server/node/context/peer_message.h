@@ -160,8 +160,14 @@ struct SilentNodes {
   std::vector<NodeId> nodes;
 };
 
-using PeerMessage = std::variant<raft::Message, Forward, ForwardReply, ForwardClose, StateDigest,
-                                 FeatureAbility, Published, KeyUses, Busy, TlsPorts, OnBranch,
-                                 GroupNews, Relayed, RelayLeft, RelayReplies, SilentNodes>;
+// The sender asks the leader to promote or to demote it (server/node/cluster/auto_members.h).
+struct VoteWish {
+  bool vote = false;
+};
+
+using PeerMessage =
+    std::variant<raft::Message, Forward, ForwardReply, ForwardClose, StateDigest, FeatureAbility,
+                 Published, KeyUses, Busy, TlsPorts, OnBranch, GroupNews, Relayed, RelayLeft,
+                 RelayReplies, SilentNodes, VoteWish>;
 
 }  // namespace kvorum::server

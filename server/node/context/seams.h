@@ -12,6 +12,7 @@
 #include <optional>
 #include "base/ids.h"
 #include "base/status.h"
+#include "disk/acquaintances.h"
 #include "replica/member.h"
 #include "server/config/config.h"
 #include "server/node/context/peer_message.h"
@@ -42,6 +43,8 @@ class Host {
   virtual void ReleaseFreedMemory() {}
   // SHUTDOWN was called.
   virtual void RequestShutdown() = 0;
+  // The node shuts down, and the process starts again to get a new id (server/config/auto_id.h).
+  virtual void RestartAsNewNode() {}
   // Writes a line to the log. Text from clients must be escaped.
   enum class Level : uint8_t { kDebug, kVerbose, kNotice, kWarning };
   virtual void Log(Level level, std::string_view line) = 0;
@@ -107,6 +110,8 @@ struct NodeSeams {
   CommandFamilies commands;
   ImportSource* source = nullptr;
   EntryArchive* archive = nullptr;
+  disk::Files* directory = nullptr;  // begins at the data directory
+  const disk::Acquaintances* acquaintances = nullptr;
 };
 
 }  // namespace kvorum::server

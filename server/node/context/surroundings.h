@@ -32,7 +32,12 @@ class Surroundings {
   [[nodiscard]] PeerWire& wire() const { return seams_.wire; }
   [[nodiscard]] Host& host() const { return seams_.host; }
   [[nodiscard]] replica::Stopwatch& stopwatch() const { return seams_.stopwatch; }
-  [[nodiscard]] EntryArchive* archive() const { return seams_.archive; }  // may be null
+  [[nodiscard]] EntryArchive* archive() const { return seams_.archive; }     // may be null
+  [[nodiscard]] disk::Files* directory() const { return seams_.directory; }  // may be null
+  // The incarnation with which this node has met that id. 0: never met.
+  [[nodiscard]] uint64_t IncarnationOf(NodeId id) const {
+    return seams_.acquaintances == nullptr ? 0 : seams_.acquaintances->KnownAs(id);
+  }
   [[nodiscard]] Now now() const { return member_.now(); }
   // Whether the cluster has several groups, or is about to.
   [[nodiscard]] bool HasGroups() const {

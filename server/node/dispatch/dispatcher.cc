@@ -8,6 +8,8 @@
 #include "server/config/limits.h"
 #include "server/node/acl/access.h"
 #include "server/node/capacity/room.h"
+#include "server/node/cluster/edited_settings.h"
+#include "server/node/cluster/feature_teller.h"
 #include "server/node/cluster/neighbours.h"
 #include "server/node/dispatch/abandoned.h"
 #include "server/node/dispatch/router.h"
@@ -31,12 +33,41 @@ bool MayShowSecrets(const store::CommandRow& row) {
 }  // namespace
 
 // nullptr: the error was written.
-const store::CommandRow* Dispatcher::RowOf(const Request& request, resp::Reply& error) const {
-  if (request.form == store::kNoOpcode) return index_.Resolve(request.argv, error);
-  const store::CommandRow* const row = index_.Find(request.form);
+const store::CommandRow* Dispatcher::RowOf(const Session& session, const Request& request,
+                                           resp::Reply& error) const {
+  if (request.form == store::kNoOpcode) {
+    // This node's own file counts at once, also while the feature level is too low for the shard's.
+    constexpr store::Setting kDisabled = store::Setting::kDisabledCommands;
+    const int64_t disabled = around_.machine().settings().Get(kDisabled) |
+                             around_.config().settings[static_cast<size_t>(kDisabled)].value_or(0);
+    if (disabled == 0 || !IsOwnClient(session.source) ||
+        !store::IsDisabled(disabled, request.argv[0])) {
+      return index_.Resolve(request.argv, error);
+    }
+  }
+  const store::CommandRow* const row =
+      request.form == store::kNoOpcode ? nullptr : index_.Find(request.form);
   if (row != nullptr && store::CheckArity(*row, request.argv.size())) return row;
   store::ReplyUnknownCommand(request.argv, error);
   return nullptr;
+}
+
+// In a node's first moments, the feature level or an edited setting may be about to change what the
+// command does.
+bool Dispatcher::AwaitsStart(const Session& session, const Request& request,
+                             const store::CommandRow& row) const {
+  const bool awaits_level = feature_.AwaitsFirstRaise();
+  const bool awaits_edit = edited_settings_.MayFinishSoon();
+  if ((!awaits_level && !awaits_edit) || !IsOwnClient(session.source) || !session.authenticated ||
+      session.blocked != nullptr || around_.member().core().leader() == NodeId()) {
+    return false;
+  }
+  if (awaits_edit && row.route == store::Route::kWrite) return true;
+  std::string ignored;
+  resp::Reply error(&ignored, request.protocol);
+  return awaits_level &&
+         (row.level > store::kFirstFeatureLevel || store::IsScript(row) ||
+          (row.check != nullptr && !row.check(request.argv, store::kFirstFeatureLevel, error)));
 }
 
 Verdict Dispatcher::Dispatch(Session& session, const Request& request) {
@@ -47,7 +78,9 @@ Verdict Dispatcher::Dispatch(Session& session, const Request& request) {
   if (!router_.Admits(session)) return sessions_.Stalled(session, Stall::kOrder);
   std::string error;
   resp::Reply reply(&error, request.protocol);
-  const store::CommandRow* const row = RowOf(request, reply);
+  const store::CommandRow* const row = RowOf(session, request, reply);
+  if (row != nullptr && AwaitsStart(session, request, *row))
+    return sessions_.Stalled(session, Stall::kRoom);
   if (row != nullptr && session.protocol == resp::Protocol::kResp2 &&
       session.SubscriptionCount() > 0 && !row->Has(store::kFlagWhileSubscribed)) {
     return router_.Refuse(

@@ -14,6 +14,8 @@ namespace kvorum::server {
 
 class AbandonedRequests;
 class Access;
+class EditedSettings;
+class FeatureTeller;
 class Importer;
 class Neighbours;
 class Notifications;
@@ -29,7 +31,8 @@ class Dispatcher {
   Dispatcher(Surroundings& around, const store::CommandIndex& index, Sessions& sessions,
              const Neighbours& neighbours, Room& room, Notifications& notifications,
              const Pause& pause, Access& access, Reads& reads, const Importer& importer,
-             const AbandonedRequests& abandoned, Router& router, SlotGate& slots)
+             const AbandonedRequests& abandoned, const FeatureTeller& feature,
+             const EditedSettings& edited_settings, Router& router, SlotGate& slots)
       : around_(around),
         index_(index),
         sessions_(sessions),
@@ -41,6 +44,8 @@ class Dispatcher {
         reads_(reads),
         importer_(importer),
         abandoned_(abandoned),
+        feature_(feature),
+        edited_settings_(edited_settings),
         router_(router),
         slots_(slots) {}
 
@@ -54,7 +59,10 @@ class Dispatcher {
   bool AskForNewestUsers(Session& session, uint64_t sequence);
 
  private:
-  const store::CommandRow* RowOf(const Request& request, resp::Reply& error) const;
+  const store::CommandRow* RowOf(const Session& session, const Request& request,
+                                 resp::Reply& error) const;
+  [[nodiscard]] bool AwaitsStart(const Session& session, const Request& request,
+                                 const store::CommandRow& row) const;
   const char* Gate(const Session& session, const store::CommandRow& row, store::Argv argv) const;
   // Nothing: the request may run, as far as its user is concerned.
   std::optional<Verdict> CheckUser(Session& session, const Request& request,
@@ -83,6 +91,8 @@ class Dispatcher {
   Reads& reads_;
   const Importer& importer_;
   const AbandonedRequests& abandoned_;
+  const FeatureTeller& feature_;
+  const EditedSettings& edited_settings_;
   Router& router_;
   SlotGate& slots_;
   GuessGuard guesses_;

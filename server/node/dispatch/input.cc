@@ -138,7 +138,8 @@ bool Input::ProcessInput(Session& session) {
       stalled = session.parse_failed;
       break;
     }
-    const bool mute = session.reply_mode != ReplyMode::kOn;
+    const bool mute =
+        session.reply_mode != ReplyMode::kOn || session.last_sequence < session.answered_early;
     if (session.reply_mode == ReplyMode::kSkip) session.reply_mode = ReplyMode::kOn;
     const Request request{result.argv, session.database, session.protocol, mute,
                           ++session.last_sequence};

@@ -173,6 +173,7 @@ struct Session {
   Login login;
   bool readonly = false;
   ReplyMode reply_mode = ReplyMode::kOn;
+  uint8_t answered_early = 0;  // so many of the first commands have their reply (Arrival)
   std::unique_ptr<OpenTransaction> transaction;
   std::map<uint64_t, ExecEpilogue> epilogues;  // by the sequence of their EXEC
   std::unique_ptr<BlockedCommand> blocked;     // the command that waits, or tries to end the wait

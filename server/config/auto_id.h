@@ -1,0 +1,109 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// How a node with `node-id auto` gets its id (docs/decisions/0026-automatic-node-ids.md). It sends
+// RAFT JOIN to the seeds, the addresses of cluster-nodes, in rounds.
+//
+// - A running node answers with the id, or the leader takes one step towards it. After any answer
+//   of a running node, this directory never bootstraps.
+// - If all seeds are empty, each proposes to bootstrap with the incarnations that it has heard. A
+//   seed bootstraps when all have made the same proposal. An incarnation makes one proposal in its
+//   life, so it belongs to one cluster at most. A seed whose proposal fails draws a new one.
+//
+// This class has no sockets and no clock: server/net/founding.cc and the simulator drive it.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/time.h"
+#include "disk/identity.h"
+#include "disk/new_node.h"
+#include "server/config/boot.h"
+#include "server/config/config.h"
+
+namespace kvorum::server {
+
+// The beginnings of two errors of RAFT JOIN.
+inline constexpr std::string_view kJoinAtLeader = "TRYAGAIN ask the leader at ";
+inline constexpr std::string_view kJoinNeverMet = "ERR this node has never met ";
+
+// Longer than the 30 seconds for which the DNS of Kubernetes caches a missing name.
+inline constexpr Micros kAbsentAfterUs = 45'000'000;
+
+// A member has connected to a node that waits for its id.
+struct MemberCall {
+  uint64_t cluster_id = 0;  // 0: none has
+  NodeId wanted;
+};
+
+class AutoId {
+ public:
+  struct Answer {
+    enum class Kind : uint8_t { kReply, kSilent, kUnresolved };
+    NodeAddress from;
+    Kind kind = Kind::kSilent;
+    std::string text = {};  // the reply in RESP2, or why there is none
+  };
+
+  // `files` begins at the data directory, whose lock the caller holds.
+  AutoId(disk::Files& files, Config& config, std::function<uint64_t()> random)
+      : files_(files), config_(config), random_(std::move(random)) {}
+
+  Status Open(Micros now);
+  [[nodiscard]] bool done() const { return identity_.has_value(); }
+
+  // ---- until done -----------------------------------------------------------------------------
+  [[nodiscard]] std::vector<NodeAddress> Addressees() const;
+  [[nodiscard]] std::vector<std::string> Question() const;
+  // This node's reply to the questions of others.
+  [[nodiscard]] std::string OwnReply() const;
+  // Ends a round, with one answer for each addressee. `call` is the round's last one.
+  Status Hear(std::span<const Answer> answers, MemberCall call, Micros now);
+  // For the operator.
+  [[nodiscard]] const std::string& waits_for() const { return waits_for_; }
+
+  // ---- when done ------------------------------------------------------------------------------
+  // Puts the ids into the configuration, and deletes the data of a former id.
+  Status Adopt();
+  [[nodiscard]] uint64_t incarnation() const { return identity_->incarnation; }
+  // Call it after Boot. A founder writes the first members into its log.
+  Status Finish(Booted& booted);
+
+ private:
+  [[nodiscard]] bool MayBootstrap() const;
+  [[nodiscard]] uint64_t ProposedCluster() const;
+  Status Save(const disk::NewNode& node);
+  void HearCluster(const Answer& answer);
+  [[nodiscard]] std::string Obstacle(const Answer& answer, Micros now) const;
+  void BecomeFounder();
+  Status TryBootstrap(std::span<const Answer> answers, Micros now);
+
+  disk::Files& files_;
+  Config& config_;
+  std::function<uint64_t()> random_;
+  std::optional<disk::NewNode> node_;       // as on the disk
+  std::optional<disk::Identity> identity_;  // the result
+  std::optional<disk::Identity> former_;    // of data that is still in the directory
+  bool needs_witness_ = false;              // no node has said yet that it has met `former_`
+  std::optional<NodeAddress> leader_;
+  NodeId dialled_as_;
+  Micros opened_at_ = 0;
+  std::optional<Micros> contradicted_since_;
+  std::string waits_for_ = "waiting for the nodes of cluster-nodes";
+};
+
+// Makes the next start of this removed node ask for a new id.
+Status NoteRemoval(disk::Files& files, const raft::Core& core, uint64_t random);
+
+// The seed at this address, or nullptr.
+const NodeAddress* FindSeed(const Config& config, const NodeAddress& address);
+
+// Returns an error in the directives that belong to `node-id auto`, or "".
+std::string AutoIdFaultOf(const Config& config);
+
+}  // namespace kvorum::server
