@@ -1,7 +1,7 @@
 # Tests mirror the folders. `unit-tests` builds all tests but those of the source text and those
 # with real processes. Sanitizers run what it builds, the simulator included.
 add_custom_target(unit-tests)
-foreach(folder base resp raft disk store bounds model twins check replica metrics server benchmark fuzz sim judge tidy mutants e2e chaos)
+foreach(folder base resp raft disk store bounds model twins check replica metrics server benchmark fuzz sim pods judge tidy mutants e2e chaos)
   if(NOT EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)
     continue()
   endif()
