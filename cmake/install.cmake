@@ -17,6 +17,7 @@ install(FILES README.md CHANGELOG.md LICENSE NOTICE DESTINATION share/doc/kvorum
 install(PROGRAMS scripts/move-from-redis DESTINATION share/kvorum)
 install(DIRECTORY docs DESTINATION share/doc/kvorum)
 install(DIRECTORY deploy/grafana deploy/kubernetes deploy/prometheus DESTINATION share/doc/kvorum/deploy)
+install(DIRECTORY deploy/helm DESTINATION share/doc/kvorum/deploy)
 install(FILES deploy/README.md deploy/kvorum.conf DESTINATION share/doc/kvorum/deploy)
 install(CODE "set(KVORUM_DEPLOY \"${PROJECT_SOURCE_DIR}/deploy\")
 set(KVORUM_MADE \"${CMAKE_BINARY_DIR}/installed\")")

@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """kubernetes_test.py <bin folder> <source folder>
 
-Starts three nodes as deploy/kubernetes/kvorum.yaml does: with its environment, the image's script
+Starts five nodes as deploy/kubernetes/kvorum.yaml does: with its environment, the image's script
 and configuration, and a user without rights. Only host names, ports and folders differ. Each node
-has a loopback address of its own in place of a pod's IP.
+has a loopback address of its own in place of a pod's IP. tests/compat/helm_test.py uses a real
+control plane.
 """
 import os
 import re
@@ -13,7 +14,7 @@ import sys
 import unittest
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from kvorum_cluster import Cluster, wait_until  # noqa: E402
+from kvorum_cluster import RELEASE, Cluster, wait_until  # noqa: E402
 
 BIN, SOURCE = None, None
 USER = "54321"  # has no name, owns nothing
@@ -23,7 +24,7 @@ PASSWORD, SECRET = "a password", "0123456789abcdef"
 def environment(text):
     """The variables of the manifest, and their values. None: Kubernetes fills them in."""
     found = {}
-    for name, rest in re.findall(r"- \{?name: (KVORUM_\w+)(.*?)(?=\n {12}- |\n {10}\w)", text, re.S):
+    for name, rest in re.findall(r"- \{?name: (KVORUM_\w+)(.*?)(?=\n {12}[-#] |\n {10}\w)", text, re.S):
         value = re.search(r'value: (?:"(.*?)"|>-(.*))', rest, re.S)
         found[name] = value and " ".join((value.group(1) or value.group(2)).split())
     return found
@@ -31,7 +32,7 @@ def environment(text):
 
 class Pods(Cluster):
     def __init__(self, variables):
-        super().__init__(os.path.join(BIN, "kvorum-server"), start=False)
+        super().__init__(os.path.join(BIN, "kvorum-server"), nodes=5, start=False)
         self.variables = variables
         # The user must be able to read the programs, wherever they were built.
         self.image = os.path.join(self.folder, "image")
@@ -48,12 +49,14 @@ class Pods(Cluster):
 
     def arguments(self, number):
         node = self.nodes[number]
-        members = self.variables["KVORUM_CLUSTER_NODES"]
-        for other in self.nodes.values():
-            members = members.replace(f"kvorum-{other.number}.kvorum-nodes:6379@16379",
-                                      f"{other.host}:{other.port}@{other.peer_port}")
-        values = {**self.variables,
-                  "KVORUM_NODE_ID": number, "KVORUM_CLUSTER_NODES": members,
+        values = {}
+        for name, value in self.variables.items():
+            values[name] = (value or "").replace("$(POD_NAME)", f"kvorum-{number}")
+            for other in self.nodes.values():
+                values[name] = values[name].replace(
+                    f"kvorum-{other.number}.kvorum-nodes.$(POD_NAMESPACE).svc.cluster.local:6379@16379",
+                    f"{other.host}:{other.port}@{other.peer_port}")
+        values = {**values,
                   "KVORUM_CLUSTER_SECRET": SECRET, "KVORUM_REQUIREPASS": PASSWORD,
                   "KVORUM_PROXY_PORT": node.proxy_port, "KVORUM_METRICS_PORT": node.metrics_port,
                   "KVORUM_DIR": node.dir, "KVORUM_BIND": node.host, "KVORUM_METRICS_BIND": node.host}
@@ -83,7 +86,10 @@ class ManifestTest(unittest.TestCase):
                                  "proxy": self.variables["KVORUM_PROXY_PORT"],
                                  "metrics": self.variables["KVORUM_METRICS_PORT"]})
 
-    def test_three_nodes_start_with_its_environment(self):
+    def test_the_image_is_of_this_release(self):
+        self.assertIn(f'image: "kvorum:{RELEASE}"', self.text)
+
+    def test_five_nodes_start_with_its_environment(self):
         probes = re.findall(r"httpGet: \{path: (\S+), port: metrics\}", self.text)
         self.assertEqual(probes, ["/livez", "/readyz"])
         with Pods(self.variables) as pods:

@@ -1,0 +1,51 @@
+{{/* Short enough for the label that the StatefulSet controller derives from it. */}}
+{{- define "kvorum.name" -}}
+{{- $name := contains "kvorum" .Release.Name | ternary .Release.Name (printf "%s-kvorum" .Release.Name) -}}
+{{- if gt (len $name) 45 }}{{ fail (printf "the name %s is longer than 45 characters" $name) }}{{ end -}}
+{{- $name -}}
+{{- end -}}
+
+{{- define "kvorum.image" -}}
+{{- printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote -}}
+{{- end -}}
+
+{{- define "kvorum.secret" -}}
+{{- .Values.existingSecret | default (include "kvorum.name" .) | quote -}}
+{{- end -}}
+
+{{/* The headless Service. Kubernetes fills in the namespace, so the plain manifest works in any. */}}
+{{- define "kvorum.domain" -}}
+{{ include "kvorum.name" . }}-nodes.$(POD_NAMESPACE).svc.{{ .Values.clusterDomain }}
+{{- end -}}
+
+{{/* The Prometheus job. The alerts treat each job as one cluster. */}}
+{{- define "kvorum.job" -}}
+{{ .Release.Namespace }}/{{ include "kvorum.name" . }}
+{{- end -}}
+
+{{- define "kvorum.podDefaults" -}}
+automountServiceAccountToken: false
+enableServiceLinks: false
+securityContext:
+  runAsNonRoot: true
+  # The image's user kvorum. The volume's files belong to its group.
+  runAsUser: 999
+  runAsGroup: 999
+  fsGroup: 999
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: {type: RuntimeDefault}
+{{- range $field := list "imagePullSecrets" "nodeSelector" "tolerations" "priorityClassName" }}
+{{- with index $.Values $field }}
+{{ $field }}: {{ toJson . }}
+{{- end }}
+{{- end }}
+{{- end -}}
+
+{{- define "kvorum.containerDefaults" -}}
+image: {{ include "kvorum.image" . }}
+imagePullPolicy: {{ .Values.image.pullPolicy }}
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: {drop: [ALL]}
+{{- end -}}

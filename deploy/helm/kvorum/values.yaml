@@ -1,0 +1,84 @@
+# SPDX-License-Identifier: Apache-2.0
+
+# 1, 3 or 5. You can change it at any time, except back to 1.
+replicas: 3
+
+image:
+  repository: kvorum
+  # Empty: the chart's appVersion.
+  tag: ""
+  pullPolicy: IfNotPresent
+imagePullSecrets: []
+
+# maxmemory is a third of the memory limit, unless `config` sets it.
+resources:
+  requests: {cpu: 500m, memory: 3Gi}
+  limits: {memory: 3Gi}
+
+# Kubernetes does not let you change these after the installation.
+storage:
+  size: 10Gi
+  # Empty: the default storage class.
+  className: ""
+
+# A Secret with the keys `password` and `cluster-secret`. Empty: the chart generates one. Tools that
+# run `helm template`, such as Argo CD, would generate another one each time, so they need this.
+existingSecret: ""
+
+tls:
+  # A Secret with tls.crt, tls.key and ca.crt. With it, clients must use TLS.
+  existingSecret: ""
+  # Whether clients need a certificate.
+  authClients: false
+
+# Directives, as in a configuration file. A change restarts the pods one by one.
+config: ""
+#  maxmemory-policy allkeys-lru
+#  rename-command FLUSHALL ""
+
+clusterDomain: cluster.local
+
+service:
+  type: ClusterIP
+  annotations: {}
+
+# Two pods never share a machine. Turn this off only for a test on one machine.
+podAntiAffinity: true
+nodeAffinity: {}
+nodeSelector: {}
+tolerations: []
+priorityClassName: ""
+podLabels: {}
+podAnnotations: {}
+
+# These two need the Prometheus Operator. Its selectors may require labels.
+podMonitor:
+  enabled: false
+  labels: {}
+  interval: 15s
+prometheusRule:
+  enabled: false
+  labels: {}
+
+# A ConfigMap for Grafana's dashboard sidecar.
+dashboard:
+  enabled: false
+  labels: {grafana_dashboard: "1"}
+
+networkPolicy:
+  enabled: false
+  # The NetworkPolicy peers that may reach the client ports, and the metrics port.
+  clients:
+    - podSelector: {}
+  monitoring:
+    - namespaceSelector: {}
+
+backup:
+  enabled: false
+  schedule: "17 3 * * *"
+  # The PersistentVolumeClaim for the files.
+  existingClaim: ""
+  # So many of the newest files are kept.
+  keep: 7
+  resources:
+    requests: {cpu: 100m, memory: 256Mi}
