@@ -11,6 +11,7 @@ import subprocess
 import sys
 import time
 import unittest
+from pathlib import Path
 
 from kvorum_cluster import Cluster, ReplyError, wait_until
 
@@ -134,12 +135,78 @@ class Founding(unittest.TestCase):
         wait_until(lambda: "waiting to hear from node 3" in cluster.log_tail(1), "it says so")
         self.assertIsNone(cluster.leader())
         with cluster.client(1) as client, self.assertRaisesRegex(ReplyError, "LOADING"):
-            client("PING")
+            client("RAFT", "INFO")
         with cluster.client(1) as client:  # node 2 begins when it sees that node 1 has
             self.assertEqual(client("RAFT", "BEGIN"), "OK")
         cluster.wait_for_leader()
         cluster.start(3)
         wait_until(lambda: self.words(cluster, 3) == [], "the late node serves")
+
+    def test_a_waiting_node_answers_ping_and_keeps_other_commands_for_later(self):
+        cluster = self.three()
+        cluster.options = ["--requirepass", "secret", "--election-park-timeout", 60000]
+        cluster.start(1)
+        client, impatient = (wait_until(lambda: cluster.client(1, proxy=True, timeout=60), "a port") for _ in range(2))
+        wait_until(lambda: "NOAUTH" in str(client.pipeline([("PING",)])), "it waits for the others")
+        for each, key in ((client, "kept"), (impatient, "abandoned")):
+            self.assertEqual(each.pipeline([("AUTH", "secret"), ("SELECT", 2), ("PING",)]), ["OK", "OK", "PONG"])
+            each.send(("SET", key, "x" * 20000))
+        impatient.close()
+        # These need a feature level that the new cluster does not have in its first moments.
+        later = [("REPLICAOF", "NO", "ONE"), ("EVAL", "return redis.call('DELEX', 'none')", 0), ("KEYS", "*")]
+        for command in later:
+            client.send(command)
+        cluster.start(2)
+        cluster.start(3)
+        with client:
+            self.assertEqual([client.read() for _ in range(4)], ["OK", "OK", 0, [b"kept"]])
+            self.assertIn(b"db2:keys=1", client("INFO", "keyspace"))
+
+    def test_wiped_nodes_do_not_bootstrap_while_the_survivor_is_away(self):
+        cluster = self.three()
+        cluster.start_all()
+        wait_until(lambda: all(cluster.page(number, "/readyz")[0] == 200 for number in cluster.nodes), "all serve")
+        for number in (2, 3):
+            cluster.kill(number)
+            shutil.rmtree(cluster.nodes[number].dir)
+        for number in (2, 3):
+            cluster.start(number)
+            self.assertEqual(cluster.nodes[number].process.wait(30), 1)
+            self.assertIn("with another data directory", cluster.log_tail(number))
+        cluster.kill(1)
+        cluster.start(2)
+        cluster.start(3)
+        wait_until(lambda: "waiting to hear from node 1" in cluster.log_tail(2), "they wait")
+        self.assertIsNone(cluster.leader())
+
+    def test_a_node_of_a_former_cluster_does_not_stop_the_new_one(self):
+        cluster = self.enterContext(Cluster(SERVER, nodes=4, options=("--cluster-id", 7)))
+        wait_until(lambda: all(cluster.page(number, "/readyz")[0] == 200 for number in cluster.nodes), "all serve")
+        cluster.kill_all()
+        former_arguments, former = cluster.arguments(4), cluster.nodes.pop(4)
+        for node in cluster.nodes.values():
+            shutil.rmtree(node.dir)
+        cluster.start_all()
+        wait_until(lambda: all(cluster.page(number, "/readyz")[0] == 200 for number in cluster.nodes), "all serve")
+        cluster.nodes[4] = former
+        cluster.arguments = lambda _: former_arguments
+        cluster.start(4)
+        for number in (1, 2, 3):
+            wait_until(lambda number=number: "node 4, which is no member" in cluster.log_tail(number), "a refusal")
+            self.assertEqual(self.words(cluster, number), [])
+
+    def test_peers_and_probes_follow_both_families_of_bind(self):
+        if not Path("/proc/net/if_inet6").exists() or not Path("/proc/net/if_inet6").read_text():
+            self.skipTest("this machine has no IPv6")
+        cluster = self.three()
+        cluster.options = ["--bind", "0.0.0.0", "-::", "--metrics-bind", "127.0.0.1", "-::1"]
+        plain = cluster.arguments
+        cluster.arguments = lambda number: [word.replace("=127.0.0.1", "=[::1]") for word in plain(number)]
+        cluster.start_all()
+        wait_until(lambda: self.voters(cluster) == 3, "three voters")
+        for host in ("127.0.0.1", "[::1]"):
+            cluster.nodes[1].host = host
+            wait_until(lambda: cluster.page(1, "/readyz")[0] == 200, f"the probe at {host}")
 
 
 if __name__ == "__main__":
