@@ -129,13 +129,14 @@ failover:       ##bench failover time, compared with etcd, Sentinel and Cluster:
 	@scripts/build release server
 	@python3 benchmark/failover.py --trials $(or $(TRIALS),20)
 
-compat:         ##tests test client, queue, lock and rate limiter libraries; needs their package registries
+compat:         ##tests test client, queue and lock libraries, and the Helm chart; needs their package registries
 	@scripts/install-packages cli compat bench
 	@scripts/build release kvorum-server kvorum-tool kvorum-judge
 	@python3 tests/compat/run.py --server build/release/bin/kvorum-server
 	@python3 tests/compat/growing.py build/release/bin/kvorum-server
 	@python3 tests/compat/failover.py build/release/bin/kvorum-server
 	@python3 tests/compat/with_newer_servers.py build/release/bin/kvorum-server
+	@python3 tests/compat/helm_test.py build/release/bin
 
 redis-suite:    ##tests run Redis's test suite against Kvorum; downloads the distribution's source package
 	@scripts/install-packages build suite

@@ -1,0 +1,260 @@
+# SPDX-License-Identifier: Apache-2.0
+"""helm_test.py <bin folder> [unittest options]
+
+Installs the Helm chart and the plain manifest on a real Kubernetes control plane (control_plane.py), and
+runs their pods as real processes (pod_runner.py). A client writes all the time. Only helm and kubectl are
+used to change anything. Without root, only the rendering is tested.
+"""
+import base64
+import random
+import re
+import shutil
+import ssl
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+import unittest
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(ROOT / "tests/e2e"))
+import firewall  # noqa: E402
+from control_plane import ControlPlane, find_programs  # noqa: E402
+from kvorum_cluster import RELEASE, Client, ReplyError, wait_until  # noqa: E402
+from kvorum_tls import Authority  # noqa: E402
+from pod_runner import GATEWAY, PodRunner  # noqa: E402
+from released_programs import released_program  # noqa: E402
+
+BIN = None
+CHART = ROOT / "deploy/helm/kvorum"
+MANIFEST = ROOT / "deploy/kubernetes/kvorum.yaml"
+RELEASED = "8d9bd93"
+PROXY_PORT = 6479
+PATIENCE_S = 240
+
+
+def setUpModule():
+    if missing := find_programs(ROOT / "build/kubernetes"):
+        raise unittest.SkipTest(f"not installed, and no micromamba to get them: {', '.join(missing)}")
+
+
+def output_of(*words, text=None):
+    return subprocess.run(list(map(str, words)), input=text, capture_output=True, text=True, check=True).stdout
+
+
+class Rendering(unittest.TestCase):
+    def test_the_plain_manifest_is_the_rendered_chart(self):
+        self.assertEqual(MANIFEST.read_text(), output_of(ROOT / "scripts/manifest"))
+
+    def test_wrong_values_are_refused(self):
+        for values in ("replicas=4", "replica=3", "backup.enabled=true"):
+            with self.subTest(values), self.assertRaises(subprocess.CalledProcessError):
+                output_of("helm", "template", CHART, "--set", values)
+
+    def test_alerts_see_only_their_release(self):
+        rendered = output_of("helm", "template", "cache", CHART, "-n", "shop", "--set", "prometheusRule.enabled=true",
+                             "--show-only", "templates/monitoring.yaml")
+        rules = rendered[rendered.index("spec:\n") + len("spec:\n"):]
+        expressions = " ".join(re.findall(r"^ +expr: (.*(?:\n {8}.*)*)", rules, re.M))
+        expressions = expressions.replace("on (job, instance) up", "")  # limited by the other operand
+        selectors = re.findall(r"\b(?:kvorum_\w+|process_\w+|up)\b(\{.*?[,}])?", expressions)
+        self.assertGreater(len(selectors), 50)
+        self.assertEqual({selector[:-1] for selector in selectors}, {'{job="shop/cache-kvorum"'})
+        self.assertIn("SUCCESS", output_of("promtool", "check", "rules", "/dev/stdin", text=rules))
+
+
+class Writer(threading.Thread):
+    """Adds numbers to a set, through any ready pod, as through the Service."""
+
+    def __init__(self, test):
+        super().__init__(daemon=True)
+        self.test = test
+        self.acknowledged = set()
+        self.errors = 0
+        self.longest_pause = 0.0
+        self.ending = threading.Event()
+
+    def run(self):
+        last, number = time.monotonic(), 0
+        while not self.ending.wait(0.02):
+            number += 1
+            try:
+                with self.test.connect() as client:
+                    client("SADD", "written", number)
+            except (OSError, ReplyError, IndexError):
+                self.errors += 1
+                continue
+            self.acknowledged.add(str(number).encode())
+            self.longest_pause = max(self.longest_pause, time.monotonic() - last)
+            last = time.monotonic()
+
+
+class Lifecycle(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        if why_not := firewall.enter_private_network():
+            raise unittest.SkipTest(why_not)
+        cls.folder = Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
+        cls.plane = cls.enterClassContext(ControlPlane(cls.folder, GATEWAY))
+        cls.runner = PodRunner(cls.plane, cls.folder)
+        cls.runner.add_image(f"kvorum:{RELEASE}", BIN / "kvorum-server", BIN / "kvorum-tool")
+        cls.plane.start()
+        cls.runner.start()
+        cls.addClassCleanup(cls.runner.stop)
+
+    def setUp(self):
+        self.namespace = f"test-{random.getrandbits(32):x}"
+        self.kubectl("create", "namespace", self.namespace)
+        self.kubectl("label", "namespace", self.namespace, "pod-security.kubernetes.io/enforce=restricted")
+        self.addCleanup(self.kubectl, "delete", "statefulset", "kvorum", "--ignore-not-found")
+        self.tls = self.password = self.writer = None
+
+    def kubectl(self, *words, text=None):
+        return self.plane.run("kubectl", self.namespace, *words, text=text)
+
+    def helm(self, *values, config=""):
+        self.plane.run("helm", self.namespace, "upgrade", "--install", "kvorum", CHART, "--reuse-values",
+                       *(f"--set={value}" for value in values), *([f"--set-literal=config={config}"] if config else []))
+
+    def pods(self):
+        return self.runner.of(self.namespace)
+
+    def connect(self, pod=None):
+        pod = pod or random.choice([pod for pod in self.pods().values() if pod.ready])
+        client = Client(PROXY_PORT, pod.address, tls=self.tls)
+        client("AUTH", self.password)
+        return client
+
+    def ask(self, *command):
+        with self.connect() as client:
+            return client(*command)
+
+    def members(self):
+        """Memberships by id."""
+        rows = (dict(zip(row[::2], row[1::2], strict=True)) for row in self.ask("RAFT", "NODES"))
+        return {row[b"id"]: row[b"membership"].decode() for row in rows}
+
+    def wait_for(self, condition, what):
+        def check():
+            if self.runner.failure:
+                raise AssertionError("a pod could not be run") from self.runner.failure
+            return condition()
+        try:
+            return wait_until(check, what, PATIENCE_S, 0.5)
+        except (TimeoutError, AssertionError):
+            for name, pod in self.pods().items():
+                print(f"---- {name}: {pod.probe()[1]}\n{(pod.folder / 'log').read_text()[-3000:]}", file=sys.stderr)
+            raise
+
+    def settle(self, voters, learners=0):
+        def rolled_out():
+            found = self.plane.request("GET", f"/apis/apps/v1/namespaces/{self.namespace}/statefulsets/kvorum")
+            status, pods = found["status"], self.pods().values()
+            return (status.get("observedGeneration") == found["metadata"]["generation"]
+                    and status.get("updatedReplicas") == len(pods) == voters and all(pod.ready for pod in pods))
+        self.wait_for(rolled_out, f"{voters} ready pods")
+        self.password = self.password or base64.b64decode(
+            self.kubectl("get", "secret", "kvorum", "-o", "jsonpath={.data.password}"))
+        wanted = ["learner"] * learners + ["voter"] * voters
+        self.wait_for(lambda: sorted(self.members().values()) == wanted, f"the members {wanted}")
+        if not self.writer:
+            self.writer = Writer(self)
+            self.writer.start()
+            self.addCleanup(self.writer.ending.set)
+
+    def lose_volume(self, ordinal):
+        name = f"kvorum-{ordinal}"
+        before, old_ids = self.pods()[name], set(self.members())
+        self.kubectl("delete", "pvc", f"data-{name}", "--wait=false")
+        self.kubectl("delete", "pod", name, "--force", "--grace-period=0")
+        self.wait_for(lambda: self.pods().get(name, before) is not before, f"another {name}")
+        self.settle(len(old_ids))
+        self.assertEqual(len(set(self.members()) - old_ids), 1)
+
+    def check_writes(self):
+        self.writer.ending.set()
+        self.writer.join()
+        self.assertGreater(len(self.writer.acknowledged), 100)
+        for pod in self.pods().values():
+            with self.connect(pod) as client:
+                self.assertEqual(self.writer.acknowledged - set(client("SMEMBERS", "written")), set())
+        print(f"{len(self.writer.acknowledged)} writes, {self.writer.errors} errors, longest pause "
+              f"{self.writer.longest_pause:.1f} s", file=sys.stderr)
+
+    def test_update_lost_volumes_and_scaling(self):
+        self.helm("networkPolicy.enabled=true", "dashboard.enabled=true")
+        self.settle(3)
+        self.helm(config='maxmemory-policy volatile-lru\nrename-command FLUSHALL ""\n')
+        self.settle(3)
+        self.assertEqual(self.ask("CONFIG", "GET", "maxmemory-policy")[1], b"volatile-lru")
+        self.assertRaisesRegex(ReplyError, "unknown command", self.ask, "FLUSHALL")
+        for ordinal in (1, 2, 3):
+            self.lose_volume(ordinal)
+        seeds = self.pods()
+        self.helm("replicas=5")
+        self.settle(5)
+        ids = set(self.members())
+        self.helm("replicas=3")
+        self.settle(3, learners=2)
+        self.helm("replicas=5")
+        self.settle(5)
+        self.assertEqual(set(self.members()), ids)
+        self.assertLessEqual(seeds.items(), self.pods().items(), "scaling restarts nothing")
+        # The restarts also show that the three have a quorum of their own.
+        self.helm("replicas=3", config="cluster-forget-after 3\n")
+        self.settle(3)
+        self.helm("replicas=5")
+        self.settle(5)
+        self.assertEqual(len(set(self.members()) - ids), 2)
+        self.assertRaisesRegex(RuntimeError, "cannot go back to 1", self.helm, "replicas=1")
+        self.check_writes()
+
+    def test_one_node_with_tls_and_backups_grows_to_three(self):
+        authority = Authority(self.folder)
+        domain = f"kvorum-nodes.{self.namespace}.svc.cluster.local"
+        pair = authority.issue("kvorum", f"DNS:{domain},DNS:*.{domain}")
+        self.kubectl("create", "secret", "generic", "tls", f"--from-file=tls.crt={pair.cert}",
+                     f"--from-file=tls.key={pair.key}", f"--from-file=ca.crt={authority.cert}")
+        self.plane.request("POST", f"/api/v1/namespaces/{self.namespace}/persistentvolumeclaims", {
+            "metadata": {"name": "backups"},
+            "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}})
+        self.tls = ssl.create_default_context(cafile=authority.cert)
+        self.tls.check_hostname = False
+        self.tls.load_cert_chain(*pair)
+        self.helm("replicas=1", "tls.existingSecret=tls", "tls.authClients=true", "backup.enabled=true",
+                  "backup.existingClaim=backups", "backup.keep=1")
+        self.settle(1)
+        self.helm("replicas=3")
+        self.settle(3)
+        backups = self.runner.volume(self.namespace, "backups")
+        (backups / "kvorum.20200101T000000Z.snap").touch()
+        self.kubectl("create", "job", "now", "--from=cronjob/kvorum-backup")
+        self.kubectl("wait", "job/now", "--for=condition=Complete", "--timeout=90s")
+        (backup,) = backups.iterdir()
+        self.assertIn(" 1 keys", output_of(BIN / "kvorum-tool", "export", backup, self.folder / "dump.rdb"))
+        self.lose_volume(1)
+        self.check_writes()
+
+    def test_volumes_of_the_released_manifest_go_on_working(self):
+        program = released_program(ROOT / "../shared/released", RELEASED, "kvorum-server", self.folder)
+        image = self.runner.add_image("kvorum")
+        shutil.copy(program, image / "kvorum-server")
+        for name in ("entrypoint.sh", "kvorum.conf"):
+            (image / name).write_text(output_of("git", "-C", ROOT, "show", f"{RELEASED}:deploy/docker/{name}"))
+        self.kubectl("create", "secret", "generic", "kvorum", "--from-literal=password=a password",
+                     "--from-literal=cluster-secret=0123456789abcdef")
+        self.kubectl("apply", "-f", "-",
+                     text=output_of("git", "-C", ROOT, "show", f"{RELEASED}:{MANIFEST.relative_to(ROOT)}"))
+        self.settle(3)
+        self.kubectl("apply", "-f", MANIFEST)
+        self.settle(3)
+        self.assertEqual(set(self.members()), {1, 2, 3})
+        self.lose_volume(2)
+        self.check_writes()
+
+
+if __name__ == "__main__":
+    BIN = Path(sys.argv.pop(1)).resolve()
+    unittest.main(verbosity=2)
