@@ -71,8 +71,7 @@ bool SplitLine(std::string_view line, std::vector<std::string>* words) {
 void LookForInputsInDir(Config& config) {
   for (std::string* const path :
        {&config.tls.cert_file, &config.tls.key_file, &config.tls.ca_cert_file,
-        &config.tls.ca_cert_dir, &config.tls_client_cert_file, &config.tls_client_key_file,
-        &config.aclfile}) {
+        &config.tls.ca_cert_dir, &config.tls_client_cert_file, &config.tls_client_key_file}) {
     const std::filesystem::path in_dir = std::filesystem::path(config.dir) / *path;
     std::error_code ignored;
     if (!path->empty() && !std::filesystem::exists(*path, ignored) &&

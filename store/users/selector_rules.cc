@@ -32,8 +32,14 @@ constexpr std::string_view kForeignCommands =
     "module|loadex module|unload pfdebug pfselftest trimslots vadd vcard vdim vemb vgetattr vinfo "
     "vismember vlinks vrandmember vrange vrem vsetattr vsim ";
 
+// The modules that come with Redis 8.
+constexpr std::string_view kForeignPrefixes[] = {"bf.",   "cf.",      "cms.",  "ft.",
+                                                 "json.", "tdigest.", "topk.", "ts."};
+
 bool IsForeign(std::string_view name) {
-  return kForeignCommands.find(" " + std::string(name) + " ") != std::string_view::npos;
+  const auto is_prefix = [name](std::string_view prefix) { return name.starts_with(prefix); };
+  return std::ranges::any_of(kForeignPrefixes, is_prefix) ||
+         kForeignCommands.find(" " + std::string(name) + " ") != std::string_view::npos;
 }
 
 const CommandRow* FindRow(const CommandIndex& known, std::string_view name) {

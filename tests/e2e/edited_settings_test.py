@@ -86,12 +86,18 @@ class EditedSettings(unittest.TestCase):
         wait_until(lambda: cluster.setting("disabled-commands") == "", "the line has gone")
         self.assertEqual(cluster.ask("FLUSHALL"), "OK")
 
+    def test_a_script_cannot_run_a_disabled_command_at_the_first_start(self):
+        cluster = self.enterContext(WithFiles(3))
+        cluster.restart('rename-command FLUSHALL ""\n')
+        with cluster.client(3, proxy=True) as client:
+            self.assertRaisesRegex(ReplyError, "Unknown Redis command", client, "EVAL", "redis.call('FLUSHALL')", 0)
+
     def test_options_of_charts_and_command_lines(self):
         node = self.enterContext(WithFiles(1))
         included = Path(node.folder, "included.conf")
         included.write_text("timeout 77\ntcp-keepalive 5\n")
         os.mkdir(node.nodes[1].dir)
-        Path(node.nodes[1].dir, "users.acl").write_text("user exporter on >p +info +arcount -@array +VSIM\n")
+        Path(node.nodes[1].dir, "users.acl").write_text("user exporter on >p +info +arcount -@array +VSIM -json.set\n")
         node.restart("aclfile users.acl\n", "--timeout", "31536000", "--include", str(included), "--tcp-keepalive", "6",
                      "--save", '""', "--proto-max-bulk-len", "2gb", "--tcp-backlog", "65536", "--masterauth", "-v",
                      "--tls-protocols", "TLSv1.1 TLSv1.2", "--availability-zone", "eu-1a")

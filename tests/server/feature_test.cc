@@ -128,8 +128,8 @@ TEST(FeatureLevel, ANewClusterHoldsNewerCommandsUntilItsLevelRises) {
   const uint64_t follower = leader == 1 ? 2 : 1;
   EXPECT_EQ(LevelOf(group, follower), 1);
   TestNode& node = group.at(follower);
-  const auto direct = node.Connect(PortKind::kCluster);
-  const auto proxy = node.Connect(PortKind::kProxy);
+  TestClient& direct = node.Connect(PortKind::kCluster);
+  TestClient& proxy = node.Connect(PortKind::kProxy);
   EXPECT_EQ(Exchange(group, node, direct, "SET k w IFEQ v\r\nSET k w IFEQ\r\n"), "");
   EXPECT_EQ(Exchange(group, node, proxy, "SET k w IFEQ v\r\n"), "");
   group.Advance(kAWhile);

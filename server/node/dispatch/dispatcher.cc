@@ -58,11 +58,17 @@ bool Dispatcher::AwaitsStart(const Session& session, const Request& request,
                              const store::CommandRow& row) const {
   const bool awaits_level = feature_.AwaitsFirstRaise();
   const bool awaits_edit = edited_settings_.MayFinishSoon();
-  if ((!awaits_level && !awaits_edit) || !IsOwnClient(session.source) || !session.authenticated ||
-      session.blocked != nullptr || around_.member().core().leader() == NodeId()) {
+  // Scripts see only the shard's list, which a new cluster takes from its leader's configuration.
+  constexpr store::Setting kList = store::Setting::kDisabledCommands;
+  const bool awaits_list = around_.config().settings[static_cast<size_t>(kList)] &&
+                           !around_.machine().settings().IsSet(kList) && store::IsScript(row) &&
+                           feature_.MayRiseSoon(store::kNewCommandsLevel);
+  if ((!awaits_level && !awaits_edit && !awaits_list) || !IsOwnClient(session.source) ||
+      !session.authenticated || session.blocked != nullptr ||
+      around_.member().core().leader() == NodeId()) {
     return false;
   }
-  if (awaits_edit && row.route == store::Route::kWrite) return true;
+  if (awaits_list || (awaits_edit && row.route == store::Route::kWrite)) return true;
   std::string ignored;
   resp::Reply error(&ignored, request.protocol);
   return awaits_level &&
