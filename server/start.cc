@@ -151,7 +151,9 @@ Status OtherFirstMembers(const Config& config) {
           config.dir +
               " belongs to a cluster that began with other members than cluster-nodes names, and "
               "does not record the current members: list the original members" +
-              (config.auto_id ? ", and send RAFT SNAPSHOT" : ", or set cluster-id")};
+              (config.auto_id ? ". Or start with the former node-id and cluster-id, send RAFT "
+                                "SNAPSHOT, and try again"
+                              : ", or set cluster-id")};
 }
 
 Status Take(StartStep step, disk::Files& files, Config& config, const raft::Configuration& members,
@@ -188,6 +190,7 @@ Result<Booted> StartWithAutoId(disk::Files& files, Config& config, LoadingDoor& 
   const raft::Configuration members = MembersOnDisk(booted.value().restart);
   if (members.group.InUse())
     return Status(StatusCode::kInvalid, "node-id auto is not supported with several shards");
+  if (Status status = CheckOwnAddress(config, members); !status.ok()) return status;
   // Data from before node-id auto, whose first members are in no entry.
   if (members.empty() && config.Find(config.node_id) != nullptr) {
     config.began_alone = BeganAlone(config, booted.value(), members);

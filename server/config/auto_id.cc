@@ -102,6 +102,24 @@ std::string AutoIdFaultOf(const Config& config) {
   return {};
 }
 
+Status CheckOwnAddress(const Config& config, const raft::Configuration& members) {
+  if (!members.Contains(config.node_id)) return Status::Ok();
+  for (const NodeId id : members.Members()) {
+    const auto text = members.addresses.find(id);
+    const std::optional<MemberPlace> place =
+        text == members.addresses.end() ? std::nullopt : ParsePlace(id, text->second);
+    const NodeAddress* const address = place ? &place->address : config.Find(id);
+    if (id == config.node_id || address == nullptr ||
+        !IsSameAddress(*address, *config.node_address))
+      continue;
+    return {StatusCode::kInvalid,
+            config.dir + " belongs to node " + std::to_string(config.node_id.value()) +
+                ", but node-address is that of node " + std::to_string(id.value()) +
+                ": check the configuration and the mount"};
+  }
+  return Status::Ok();
+}
+
 Status NoteRemoval(disk::Files& files, const raft::Core& core, uint64_t random) {
   return disk::WriteNewNode(files, {.incarnation = random | 1,
                                     .saw_cluster = true,
@@ -194,17 +212,18 @@ Status AutoId::Hear(std::span<const Answer> answers, MemberCall call, Micros now
   }
   if (MayBootstrap()) return TryBootstrap(answers, now);
   waits_for_ = "waiting to join the cluster";
-  bool has_leader = false;
+  bool has_other_reason = false;
   for (const Answer& answer : answers) {
     if (ShowsCluster(answer)) HearCluster(answer);
-    has_leader |= answer.text.starts_with("-TRYAGAIN");
+    has_other_reason |= answer.text.starts_with("-TRYAGAIN") ||
+                        (ShowsCluster(answer) && answer.text.starts_with("-ERR"));
     waits_for_ += "; " + Obstacle(answer, now);
   }
   if (needs_witness_) {
     waits_for_ += ". The data of the removed node " + std::to_string(former_->node.value()) +
                   " is kept until a member confirms that it is from this cluster. To join without "
                   "that, empty the data directory";
-  } else if (node_->saw_cluster && !has_leader) {
+  } else if (node_->saw_cluster && !has_other_reason) {
     waits_for_ += kLostMajority;
   }
   return Status::Ok();

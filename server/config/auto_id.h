@@ -100,6 +100,9 @@ class AutoId {
 // Makes the next start of this removed node ask for a new id.
 Status NoteRemoval(disk::Files& files, const raft::Core& core, uint64_t random);
 
+// Refuses a directory whose log has another member at this node's address.
+Status CheckOwnAddress(const Config& config, const raft::Configuration& members);
+
 // The seed at this address, or nullptr.
 const NodeAddress* FindSeed(const Config& config, const NodeAddress& address);
 

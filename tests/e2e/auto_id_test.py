@@ -130,6 +130,16 @@ class AutoId(unittest.TestCase):
         self.assertEqual(pods.nodes[1].process.wait(30), 1)
         self.assertIn("belongs to node 2", pods.log_tail(1))
 
+    def test_the_directory_of_a_later_member_is_refused_at_a_seed(self):
+        pods = self.three()
+        pods.run(4)
+        pods.expect((1, 2, 3, 4))
+        pods.kill_all()
+        pods.nodes[1].dir = pods.nodes[4].dir
+        pods.run(1)
+        self.assertEqual(pods.nodes[1].process.wait(30), 1)
+        self.assertIn("belongs to node 4", pods.log_tail(1))
+
     def test_a_removed_node_keeps_data_that_no_member_vouches_for(self):
         pods = self.three("--cluster-forget-after", 1)
         pods.run(4)
