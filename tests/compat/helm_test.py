@@ -49,7 +49,7 @@ class Rendering(unittest.TestCase):
         self.assertEqual(MANIFEST.read_text(), output_of(ROOT / "scripts/manifest"))
 
     def test_wrong_values_are_refused(self):
-        for values in ("replicas=4", "replica=3", "backup.enabled=true"):
+        for values in ("replicas=4", "replica=3", "backup.enabled=true", "podLabels.a=1", "tls=null"):
             with self.subTest(values), self.assertRaises(subprocess.CalledProcessError):
                 output_of("helm", "template", CHART, "--set", values)
 

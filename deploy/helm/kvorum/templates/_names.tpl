@@ -2,6 +2,7 @@
 {{- define "kvorum.name" -}}
 {{- $name := contains "kvorum" .Release.Name | ternary .Release.Name (printf "%s-kvorum" .Release.Name) -}}
 {{- if gt (len $name) 45 }}{{ fail (printf "the name %s is longer than 45 characters" $name) }}{{ end -}}
+{{- if not (regexMatch "^[a-z][a-z0-9-]*$" $name) }}{{ fail (printf "%s is not a valid name for a Service" $name) }}{{ end -}}
 {{- $name -}}
 {{- end -}}
 

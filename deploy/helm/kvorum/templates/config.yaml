@@ -5,5 +5,5 @@ metadata:
   name: {{ include "kvorum.name" . }}
   labels: {app: {{ include "kvorum.name" . }}}
 data:
-  kvorum.conf: {{ toJson .Values.config }}
+  kvorum.conf: {{ quote .Values.config }}
 {{- end }}
