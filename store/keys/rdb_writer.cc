@@ -48,7 +48,9 @@ Status RdbWriter::Add(std::string_view records) {
 }
 
 void RdbWriter::Write(uint8_t database, const Record& record) {
-  if (!wanted_(record)) return;
+  const GroupState& group = reader_.group();
+  const bool moved = group.sweeps() && !group.own.slots.Has(SlotOf(record.key()));
+  if (moved || !wanted_(record)) return;
   ++keys_;
   const bool newer = !record.is_string() && record.collection()->NextDeadline();
   if (newer && !newer_key_) newer_key_ = record.key();

@@ -17,7 +17,7 @@ namespace kvorum::store {
 class RdbWriter {
  public:
   using Filter = std::function<bool(const Record&)>;
-  // The file has all functions, and the keys that `wanted` accepts, with expired fields.
+  // The file has all functions, and the shard's keys that `wanted` accepts, with expired fields.
   RdbWriter(RdbForm form, Filter wanted);
 
   // Takes the next bytes of the snapshot's records. kInvalid: the form cannot hold a key.

@@ -45,6 +45,8 @@ class SnapshotReader {
   Result<std::unique_ptr<Keyspace>> Finish();
   // Of the keys that have been loaded so far. Not valid after Finish.
   [[nodiscard]] size_t MemoryBytes() const { return keyspace_->MemoryBytes(); }
+  // It comes before the first record. Not valid after Finish.
+  [[nodiscard]] const GroupState& group() const { return keyspace_->group(); }
 
  private:
   enum class State : unsigned char { kHeader, kRecords, kEnded };
