@@ -182,8 +182,10 @@ Status SnapshotStore::ReadRaw(const raft::SnapshotMeta& meta, uint64_t offset, u
 
 Result<bool> SnapshotStore::PruneSome() {
   if (outgoing_ != nullptr) return ShortenOutgoing();
-  if (snapshots_.size() > kept_) {
-    if (Status s = RemoveOldest(); !s.ok()) return s;
+  for (size_t position = snapshots_.size(); position-- > kept_;) {
+    if (kept_ == kSnapshotsKept && std::ranges::count(spared_, snapshots_[position].index) != 0)
+      continue;
+    if (Status s = RemoveAt(position); !s.ok()) return s;
     return true;
   }
   if (snapshots_.size() < kSnapshotsKept) return false;
@@ -193,14 +195,14 @@ Result<bool> SnapshotStore::PruneSome() {
 
 // The file stays open, so that its blocks can be freed a few at a time. But a hard link or a
 // running copy must stay whole: then the last of them frees the blocks.
-Status SnapshotStore::RemoveOldest() {
-  const std::string path = PathOf(snapshots_.back());
+Status SnapshotStore::RemoveAt(size_t position) {
+  const std::string path = PathOf(snapshots_[position]);
   Result<std::unique_ptr<File>> file = files_.Open(path, OpenMode::kReadWrite);
   Status removed = files_.Remove(path);
   // An operator may have removed it.
   if (!removed.ok() && removed.code() != StatusCode::kNotFound) return removed;
-  snapshots_.pop_back();
-  sizes_.pop_back();
+  snapshots_.erase(snapshots_.begin() + static_cast<std::ptrdiff_t>(position));
+  sizes_.erase(sizes_.begin() + static_cast<std::ptrdiff_t>(position));
   if (Status s = files_.SyncDir(dir_); !s.ok()) return s;
   if (file.ok() && file.value()->IsUnshared()) outgoing_ = std::move(file).value();
   return Status::Ok();

@@ -18,6 +18,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/status.h"
@@ -178,6 +179,8 @@ class SnapshotStore {
   // a second, because its blocks are discarded.
   Result<bool> PruneSome();
   Status Prune();
+  // Pruning leaves the snapshots at these indexes, unless TendRoom needs their room.
+  void Spare(std::vector<Index> indexes) { spared_ = std::move(indexes); }
 
   // Free bytes on the disk, and the size of the newest snapshot's file.
   struct Room {
@@ -202,7 +205,7 @@ class SnapshotStore {
   Status Scan();
   Status Publish(const std::string& temporary, const raft::SnapshotMeta& meta, uint64_t bytes);
   [[nodiscard]] std::string PathOf(const raft::SnapshotMeta& meta) const;
-  Status RemoveOldest();
+  Status RemoveAt(size_t position);
   Result<bool> ShortenOutgoing();
   Status RemoveDamaged();
   Status CheckRoom(uint64_t bytes);
@@ -213,6 +216,7 @@ class SnapshotStore {
   std::vector<raft::SnapshotMeta> snapshots_;  // newest first
   std::vector<uint64_t> sizes_;                // of the files, same order
   std::unique_ptr<File> outgoing_;             // a removed snapshot whose blocks are being freed
+  std::vector<Index> spared_;
   std::string note_;
   size_t kept_ = kSnapshotsKept;
   uint64_t leave_free_ = 0;

@@ -419,6 +419,18 @@ groups:
           description: >-
             It keeps using the old ones, but would fail to restart. The server log gives the reason.
 
+      - alert: KvorumBackupOld
+        # Any node of the shard may send a backup, and forgets it at a restart.
+        expr: >-
+          time() - max by (job, shard) ((max_over_time(kvorum_backup_last_timestamp_seconds[7d]) != 0)
+          * on (job, instance) group_left (shard) topk by (job, instance) (1, kvorum_node_info)) > 26 * 3600
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          runbook_url: docs/troubleshooting.md#maintenance-alerts
+          summary: "The last backup of shard {{ $labels.shard }} is {{ $value | humanizeDuration }} old"
+          description: "Check the job that runs kvorum-tool backup."
+
       - alert: KvorumArchiveFails
         expr: kvorum_archive_trouble == 1
         for: 1m

@@ -378,6 +378,21 @@ tests:
           - {labels: '{alertname="KvorumCertificateExpires"}', value: 1}
           - {labels: '{alertname="KvorumCertificateNotTaken"}', value: 1}
 
+  - name: a backup counts for its whole shard, also after a restart
+    interval: 1m
+    input_series:
+      - {series: 'kvorum_node_info{job="kvorum",instance="a",shard="0-99",node_id="1",membership="voter"}', values: '1x30'}
+      - {series: 'kvorum_node_info{job="kvorum",instance="b",shard="0-99",node_id="2",membership="voter"}', values: '1x30'}
+      - {series: 'kvorum_node_info{job="kvorum",instance="c",shard="100-16383",node_id="3",membership="voter"}', values: '1x30'}
+      - {series: 'kvorum_backup_last_timestamp_seconds{job="kvorum",instance="a"}', values: '-100000x30'}
+      - {series: 'kvorum_backup_last_timestamp_seconds{job="kvorum",instance="b"}', values: '60x2 0x28'}
+      - {series: 'kvorum_backup_last_timestamp_seconds{job="kvorum",instance="c"}', values: '-100000x30'}
+    promql_expr_test:
+      - expr: 'group by (shard) (ALERTS{alertstate="firing",alertname="KvorumBackupOld"})'
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{shard="100-16383"}', value: 1}
+
   - name: the archive, a replica, a restore and the shards need attention
     interval: 1m
     input_series:

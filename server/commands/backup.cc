@@ -1,15 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// RAFT BACKUP, for kvorum-tool. The client asks for each part, so it decides the speed, and the
-// node keeps nothing for it.
+// RAFT BACKUP, for kvorum-tool. The client asks for each part, so it decides the speed.
 //
 //   RAFT BACKUP                     index and term of a snapshot with all that was acknowledged
 //   RAFT BACKUP index term offset   the size of its file, and bytes from there; none at the end
+//   RAFT BACKUP DONE                the client has verified and stored its file
 #include <memory>
 
 #include "disk/snapshot_store.h"
 #include "server/commands/subcommands.h"
 #include "server/node/execute/wait_list.h"
+#include "server/node/migration/snapshot_readers.h"
+#include "server/node/session/statistics.h"
 
 namespace kvorum::server {
 namespace {
@@ -23,9 +25,11 @@ void BeginBackup(LocalCall& call) {
   replica::Member& member = call.node.member();
   call.node.waits().Begin(
       call, 0,
-      [&member, wanted = member.applied(), began = false](resp::Reply& reply, bool last) mutable {
+      [&member, &readers = call.node.snapshot_readers(), wanted = member.applied(), began = false](
+          resp::Reply& reply, bool last) mutable {
         const raft::SnapshotMeta& snapshot = member.core().snapshot();
         if (snapshot.index >= wanted) {
+          readers.Keep(snapshot.index);
           reply.Array(2);
           reply.Integer(static_cast<int64_t>(snapshot.index.value()));
           reply.Integer(static_cast<int64_t>(snapshot.term.value()));
@@ -60,25 +64,37 @@ void SendPart(LocalCall& call, const raft::SnapshotMeta& meta, uint64_t offset) 
                            : size.status();
       },
       [part] { part->done = true; });
-  call.node.waits().Begin(call, 0, [part](resp::Reply& reply, bool last) {
-    if (!part->done && !last) return Wait::Answer::kNotYet;
-    if (!part->done || !part->status.ok()) {
-      reply.Error(
-          "ERR this snapshot cannot be read, or two newer ones have replaced it: take the backup "
-          "faster");
-      return Wait::Answer::kReplied;
-    }
-    reply.Array(2);
-    reply.Integer(static_cast<int64_t>(part->file_bytes));
-    reply.Bulk(part->bytes);
-    return Wait::Answer::kReplied;
-  });
+  SnapshotReaders& readers = call.node.snapshot_readers();
+  call.node.waits().Begin(
+      call, 0, [part, &readers, index = meta.index](resp::Reply& reply, bool last) {
+        if (!part->done && !last) return Wait::Answer::kNotYet;
+        if (!part->done || !part->status.ok()) {
+          reply.Error(
+              "ERR this snapshot cannot be read, or was removed because the disk is nearly full or "
+              "nobody has read it for a minute");
+          return Wait::Answer::kReplied;
+        }
+        readers.Keep(index);
+        reply.Array(2);
+        reply.Integer(static_cast<int64_t>(part->file_bytes));
+        reply.Bulk(part->bytes);
+        return Wait::Answer::kReplied;
+      });
+}
+
+void EndBackup(LocalCall& call) {
+  Node& node = call.node;
+  node.stats().count().backup_at_ms.Set(node.now().wall_ms);
+  node.Happened({"backup", node.member().core().term(), {{"client", call.session.peer_address}}});
+  node.host().Log(Host::Level::kNotice, call.session.peer_address + " has taken a backup");
+  call.reply.Ok();
 }
 
 }  // namespace
 
 void RaftBackup(LocalCall& call) {
   if (call.argv.size() == 2) return BeginBackup(call);
+  if (call.argv.size() == 3 && resp::EqualsIgnoreCase(call.argv[2], "done")) return EndBackup(call);
   if (call.argv.size() != 5) return store::ReplyWrongArity(call.row, call.reply);
   const std::optional<uint64_t> index = resp::ParseUnsigned(call.argv[2]);
   const std::optional<uint64_t> term = resp::ParseUnsigned(call.argv[3]);

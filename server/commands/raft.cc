@@ -404,7 +404,7 @@ constexpr CommandRow kSubcommands[] = {
      .flags = kFlagsAdmin | store::kFlagBlocking | store::kFlagNoMulti,
      .docs = {"Takes a snapshot, or reads a part of its file. Used by kvorum-tool backup.", "7.2.0",
               "server", "O(N), for N bytes."},
-     .syntax = "[index term offset]",
+     .syntax = "[DONE | index term offset]",
      .local = RaftBackup,
      .reach = store::Reach::kAllKeys},
     {.name = "raft|resume-expiry",

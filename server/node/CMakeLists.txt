@@ -10,6 +10,7 @@ kvorum_library(node
     execute/batch_sink.cc execute/batches.cc execute/blocked_clients.cc execute/inner_counts.cc
     execute/reads.cc execute/replies.cc execute/wait_list.cc
     migration/importer.cc migration/rdb_copy.cc migration/replica_links.cc
+    migration/snapshot_readers.cc
     acl/access.cc acl/client_line.cc acl/user_file_teller.cc
     push/key_watchers.cc push/monitors.cc push/notifications.cc push/pubsub.cc push/tracking.cc
     capacity/room.cc capacity/save_points.cc capacity/use_exchange.cc

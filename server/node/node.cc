@@ -45,6 +45,7 @@
 #include "server/node/forward/relay_host.h"
 #include "server/node/migration/importer.h"
 #include "server/node/migration/replica_links.h"
+#include "server/node/migration/snapshot_readers.h"
 #include "server/node/push/notifications.h"
 #include "server/node/session/pause.h"
 #include "server/node/session/sessions.h"
@@ -114,7 +115,8 @@ struct Node::Parts {
         access(node, index, stats, sessions, notifications.monitors(), restart),
         user_file(node, sessions),
         importer(node, sessions, batches, room, seams.source),
-        replicas(node, sessions, snapshots, seams.background),
+        snapshot_readers(node, snapshots, seams.background),
+        replicas(node, sessions, snapshots, snapshot_readers, seams.background),
         watch(node),
         blocked(node, sessions, notifications.watchers(), reads, replies),
         replies(node, stats, sessions, notifications, blocked,
@@ -166,6 +168,7 @@ struct Node::Parts {
   Access access;
   UserFileTeller user_file;
   Importer importer;
+  SnapshotReaders snapshot_readers;
   ReplicaLinks replicas;
   ConsistencyWatch watch;
   BlockedClients blocked;
@@ -308,6 +311,7 @@ void Node::EndTurn(Now time) {
   parts_->user_file.TellIfDue();
   parts_->edited_settings.TellIfDue();
   parts_->replicas.Tend(parts_->neighbours.Retired());
+  parts_->snapshot_readers.Tend();
   parts_->notifications.Deliver();
   parts_->guests.SendReplies();
   TendGroups();
@@ -599,6 +603,7 @@ const BlockedClients& Node::blocked() const { return parts_->blocked; }
 Access& Node::access() { return parts_->access; }
 UserFileTeller& Node::user_file() { return parts_->user_file; }
 const Importer& Node::importer() const { return parts_->importer; }
+SnapshotReaders& Node::snapshot_readers() { return parts_->snapshot_readers; }
 ReplicaLinks& Node::replicas() { return parts_->replicas; }
 const ReplicaLinks& Node::replicas() const { return parts_->replicas; }
 Reads& Node::reads() { return parts_->reads; }

@@ -52,6 +52,7 @@ class ReplicaLinks;
 class Room;
 class Sessions;
 class SlotGate;
+class SnapshotReaders;
 class Statistics;
 class UserFileTeller;
 class WaitList;
@@ -135,6 +136,7 @@ class Node final : public Surroundings, private replica::Clients, private replic
   [[nodiscard]] const Importer& importer() const;
   [[nodiscard]] ReplicaLinks& replicas();
   [[nodiscard]] const ReplicaLinks& replicas() const;
+  [[nodiscard]] SnapshotReaders& snapshot_readers();
   [[nodiscard]] Reads& reads();
   [[nodiscard]] WaitList& waits();
   [[nodiscard]] Dispatcher& dispatcher();

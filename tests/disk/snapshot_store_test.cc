@@ -180,6 +180,18 @@ TEST(SnapshotStore, AnOldOneStaysWholeForItsReader) {
   EXPECT_EQ(reader->Size().value(), 2 * kSnapshotRemoveBytes);
 }
 
+TEST(SnapshotStore, ASparedOneStaysUntilTheDiskIsFull) {
+  MemoryFiles files;
+  auto store = MustOpen(files);
+  store->Spare({Index(1)});
+  for (uint64_t index = 1; index <= 4; ++index)
+    ASSERT_TRUE(WriteSnapshot(*store, MetaAt(index, 1), "content").ok());
+  ASSERT_TRUE(store->Prune().ok());
+  EXPECT_EQ(store->List(), (std::vector{MetaAt(4, 1), MetaAt(3, 1), MetaAt(1, 1)}));
+  ASSERT_TRUE(store->TendRoom(UINT64_MAX).ok());
+  EXPECT_EQ(store->List(), (std::vector{MetaAt(4, 1)}));
+}
+
 TEST(SnapshotStore, Scenario53CrashAtEveryStepLeavesTheOldOrTheNewOne) {
   const std::string content = ContentOf(1, 300000);
   for (const CrashMode mode : {CrashMode::kDropUnsynced, CrashMode::kKeepUnsynced,

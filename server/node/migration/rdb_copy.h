@@ -22,6 +22,8 @@ class RdbCopy {
 
   // Does a few milliseconds of work, and appends bytes, if there are any yet. False: the last ones.
   Result<bool> Step(disk::SnapshotStore& snapshots, std::string& out);
+  // Any thread.
+  [[nodiscard]] Index index() const { return snapshot_.index; }
 
  private:
   raft::SnapshotMeta snapshot_;

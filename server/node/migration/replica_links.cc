@@ -223,6 +223,7 @@ std::string ReplicaLinks::SendCopy(Replica& replica, Session& session) {
   const std::shared_ptr<Copy> copy = replica.copy;
   if (copy->busy) return {};
   if (!copy->more.ok()) return "its copy has failed: " + copy->more.status().message();
+  readers_.Keep(copy->source.index());
   if (RoomIn(session) == 0)
     return around_.now().boot_us - replica.moved_at > kCopyPatienceUs ? "it does not read its copy"
                                                                       : "";

@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "base/stats.h"
+#include "server/node/migration/snapshot_readers.h"
 #include "server/node/session/own_client.h"
 
 namespace kvorum::server {
@@ -40,10 +41,11 @@ class ReplicaLinks {
   };
 
   ReplicaLinks(Surroundings& around, Sessions& sessions, disk::SnapshotStore& snapshots,
-               replica::Background& background)
+               SnapshotReaders& readers, replica::Background& background)
       : around_(around),
         sessions_(sessions),
         snapshots_(snapshots),
+        readers_(readers),
         background_(background),
         client_(around, sessions) {}
 
@@ -97,6 +99,7 @@ class ReplicaLinks {
   Surroundings& around_;
   Sessions& sessions_;
   disk::SnapshotStore& snapshots_;
+  SnapshotReaders& readers_;
   replica::Background& background_;
   OwnClient client_;
   std::vector<Replica> replicas_;

@@ -50,6 +50,7 @@ struct NodeCounters {
   Counter evicted_clients;        // for maxmemory-clients
   Counter input_disconnections;   // for client-query-buffer-limit
   Counter output_disconnections;  // of clients that do not read
+  Gauge backup_at_ms;             // the wall clock at the last RAFT BACKUP DONE
   Gauge parked;                   // sessions
   Counter parked_total;           // times a session was parked
   Counter park_timeouts;          // CLUSTERDOWN
