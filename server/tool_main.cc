@@ -17,6 +17,7 @@
 #include "server/health.h"
 #include "server/tool/commands.h"
 #include "server/tool/remote.h"
+#include "server/tool/spool.h"
 #include "server/tool/usage.h"
 #include "store/lua/lua_region.h"
 
@@ -37,22 +38,42 @@ constexpr ToolCommand kCommands[] = {
     {"call", 2, "", true, CallNode},
     {"status", 1, "--json ", true, ShowStatus},
     {"backup", 2, "--rate= ", true, TakeBackup},
-    {"restore", 1, "--to= --match= --index= --before= --skip= --history= --replace ", true,
+    {"restore", 1,
+     "--to= --match= --index= --before= --skip= --history= --replace --db= --dry-run ", true,
      RestoreKeys},
     {"export", 2, "--match= --index= --before= --skip= --history= --for= ", false, ExportRdb},
+    {"verify", 1, "--history= ", false, VerifySource},
+    {"migrate", 2,
+     "--yes --compare= --from-tls --from-cacert= --from-cert= --from-key= --from-sni= "
+     "--from-tls-verify= --from-user= ",
+     true, Migrate},
     {"log", 1, "--match= --index= --history= ", false, ListCommands},
 };
 
+bool TakeStandardInput(std::string& source) {
+  if (source != "-") return true;
+  const Result<std::string> path = SpoolStandardInput();
+  if (!path.ok()) std::cerr << "kvorum-tool: " << path.status().message() << '\n';
+  if (path.ok()) source = path.value();
+  return path.ok();
+}
+
+bool AreAddresses(const std::string& text, bool several) {
+  const size_t comma = several ? text.find(',') : std::string::npos;
+  return ParseAddress(NodeId(), text.substr(0, comma)) &&
+         (comma == std::string::npos || AreAddresses(text.substr(comma + 1), several));
+}
+
 // Prints nothing if the line is wrong.
 int RunRestore(std::span<const std::string> line) {
-  const auto parsed = ToolArguments::Parse(
+  auto parsed = ToolArguments::Parse(
       line,
       "--members= --cluster-id= --index= --before= --skip= --history= --hold-expiry "
       "--reset-users ",
       SIZE_MAX);
   if (!parsed.ok() || parsed.value().words.size() != 3) return kUsageError;
   store::LuaRegion::Get();
-  return BeginCluster(parsed.value());
+  return TakeStandardInput(parsed.value().words[0]) ? BeginCluster(parsed.value()) : 1;
 }
 
 // The exit code. Nothing: the command is one of disk/inspect.h.
@@ -63,7 +84,7 @@ std::optional<int> RunOwnCommand(std::span<const std::string> line) {
   if (command->run == RestoreKeys && std::ranges::count(line, "--to") == 0)
     return RunRestore(line.subspan(1));
   const bool passes_on = command->run == CallNode;
-  const auto parsed = ToolArguments::Parse(
+  auto parsed = ToolArguments::Parse(
       line.subspan(1), std::string(command->options).append(command->remote ? kRemoteOptions : ""),
       passes_on ? 1 : SIZE_MAX);
   const size_t words = parsed.ok() ? parsed.value().words.size() : 0;
@@ -73,12 +94,13 @@ std::optional<int> RunOwnCommand(std::span<const std::string> line) {
     return kUsageError;
   }
   const std::string address = parsed.value().Option("--to", parsed.value().words[0]);
-  if (command->remote && !ParseAddress(NodeId(), address)) {
+  if (command->remote && !AreAddresses(address, command->run == TakeBackup)) {
     std::cerr << "kvorum-tool: '" << address << "' is not of the form host:port\n";
     return kUsageError;
   }
   // Scripts in a log run at fixed addresses. Later, other mappings may have taken them.
   if (!passes_on) store::LuaRegion::Get();
+  if (!TakeStandardInput(parsed.value().words[0])) return 1;
   const Status status = command->run(parsed.value());
   if (!status.ok()) std::cerr << "kvorum-tool: " << status.message() << '\n';
   return status.ok() ? 0 : 1;

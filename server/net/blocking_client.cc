@@ -136,6 +136,10 @@ Result<std::string> BlockingClient::Take(size_t size) {
 
 Result<std::string> BlockingClient::Call(std::span<const std::string> argv) {
   if (Status status = Send(RequestOf(argv)); !status.ok()) return status;
+  return NextReply();
+}
+
+Result<std::string> BlockingClient::NextReply() {
   const Status foreign(StatusCode::kCorrupt, "the reply is not valid RESP2");
   size_t end = 0;
   for (int64_t missing = 1; missing > 0;) {

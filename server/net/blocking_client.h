@@ -45,6 +45,7 @@ class BlockingClient {
   Result<std::string> Take(size_t size);
   // Sends a command, and takes its reply in RESP2 as it came.
   Result<std::string> Call(std::span<const std::string> argv);
+  Result<std::string> NextReply();
 
   // The address of the other end, in numbers.
   [[nodiscard]] const std::string& there() const { return there_; }

@@ -12,7 +12,7 @@ Result<ToolArguments> ToolArguments::Parse(std::span<const std::string> line,
   ToolArguments arguments;
   for (size_t i = 0; i < line.size(); ++i) {
     const std::string& word = line[i];
-    if (!word.starts_with('-') || arguments.words.size() >= most_words) {
+    if (!word.starts_with('-') || word == "-" || arguments.words.size() >= most_words) {
       arguments.words.push_back(word);
     } else if (knows(word + "= ")) {
       if (++i == line.size()) return wrong(word + " needs a value");

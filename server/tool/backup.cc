@@ -11,21 +11,24 @@
 #include "server/tool/history.h"
 #include "server/tool/new_file.h"
 #include "server/tool/remote.h"
+#include "server/tool/state.h"
 
 namespace kvorum::server {
 namespace {
 
 using std::chrono::steady_clock;
 
-constexpr std::chrono::minutes kSnapshotPatience{30};
+// For a sign of life. The snapshot itself may take any time.
+constexpr std::chrono::seconds kPatience{10};
 constexpr std::chrono::seconds kProgressEvery{2};
 
 // Followers first. The given address comes last, because the others may not be in reach from here.
-Result<std::vector<std::string>> NodesToAsk(const ToolArguments& arguments) {
-  const auto client = Reach(arguments, arguments.words[0]);
+Result<std::vector<std::string>> NodesToAsk(const Credentials& credentials,
+                                            const std::string& given) {
+  const auto client = Reach(credentials, given, kPatience);
   if (!client.ok()) return client.status();
   const auto fields = Demand(*client.value(), {"RAFT", "NODES"});
-  if (!fields.ok()) return fields.status();
+  if (!fields.ok()) return Status(fields.status().code(), given + ": " + fields.status().message());
   std::vector<std::string> nodes;
   std::string address;
   for (size_t i = 0; i + 1 < fields.value().size(); i += 2) {
@@ -36,14 +39,37 @@ Result<std::vector<std::string>> NodesToAsk(const ToolArguments& arguments) {
         IsLoopback(address.substr(0, address.rfind(':'))) && !IsLoopback(client.value()->there());
     if (fields.value()[i] == "role" && value == "follower" && !elsewhere) nodes.push_back(address);
   }
-  nodes.push_back(arguments.words[0]);
+  nodes.push_back(given);
   return nodes;
 }
 
-Status Download(BlockingClient& client, double rate, NewFile& file) {
-  const auto snapshot = Demand(client, {"RAFT", "BACKUP"});
+Result<std::vector<std::string>> NodesBehindAnyOf(const Credentials& credentials,
+                                                  const std::string& addresses) {
+  const size_t comma = addresses.find(',');
+  auto nodes = NodesToAsk(credentials, addresses.substr(0, comma));
+  if (nodes.ok() || comma == std::string::npos) return nodes;
+  std::cerr << nodes.status().message() << '\n';
+  return NodesBehindAnyOf(credentials, addresses.substr(comma + 1));
+}
+
+// Its index and term. Any reply to `watcher` shows that the node is alive, also a refusal.
+Result<std::vector<std::string>> AwaitSnapshot(BlockingClient& client, BlockingClient& watcher) {
+  const std::string ping[] = {"RAFT", "NODES"};
+  const std::string backup[] = {"RAFT", "BACKUP"};
+  Status status = client.Call(ping).status();
+  if (status.ok()) status = client.Send(RequestOf(backup));
+  while (status.ok() && !client.Speaks(kProgressEvery)) status = watcher.Call(ping).status();
+  const Result<std::string> reply = status.ok() ? client.NextReply() : status;
+  if (!reply.ok()) return reply.status();
+  std::vector<std::string> values = ValuesIn(reply.value());
+  if (reply.value().starts_with('-')) return Status(StatusCode::kInvalid, values[0]);
+  if (values.size() != 2) return Status(StatusCode::kCorrupt, "the reply names no snapshot");
+  return values;
+}
+
+Status Download(BlockingClient& client, BlockingClient& watcher, double rate, NewFile& file) {
+  const auto snapshot = AwaitSnapshot(client, watcher);
   if (!snapshot.ok()) return snapshot.status();
-  if (snapshot.value().size() != 2) return {StatusCode::kCorrupt, "the reply names no snapshot"};
   const auto began = steady_clock::now();
   auto told = began;
   for (;;) {
@@ -62,18 +88,23 @@ Status Download(BlockingClient& client, double rate, NewFile& file) {
 
 Status BackupFrom(const ToolArguments& arguments, const std::string& address, double rate,
                   NewFile& file) {
-  const auto client = Reach(arguments, address, kSnapshotPatience);
+  const Credentials credentials = Credentials::From(arguments);
+  const auto client = Reach(credentials, address, kPatience);
   if (!client.ok()) return client.status();
-  if (Status status = Download(*client.value(), rate, file); !status.ok()) return status;
+  const auto watcher = Reach(credentials, address, kPatience);
+  if (!watcher.ok()) return watcher.status();
+  if (Status status = Download(*client.value(), *watcher.value(), rate, file); !status.ok())
+    return file.failed() ? status : Status(status.code(), address + ": " + status.message());
   const auto state = LoadState(file.draft());
   if (!state.ok()) return state.status();
   if (Status status = file.Keep(); !status.ok()) return status;
-  size_t keys = 0;
-  for (int database = 0; database < store::kDatabases; ++database)
-    keys += state.value()->KeyCount(database);
-  std::cout << arguments.words[1] << ": " << keys << " keys at index "
-            << state.value()->applied().value() << ", " << file.size() << " bytes from " << address
-            << ", verified\n";
+  // Only for the node's metric. Older releases refuse it.
+  if (const auto again = Reach(credentials, address, kPatience); again.ok())
+    (void)Demand(*again.value(), {"RAFT", "BACKUP", "DONE"});
+  file.report() << arguments.words[1] << ": " << CountKeys(*state.value()) << " keys at index "
+                << state.value()->applied().value() << ", " << file.size() << " bytes from "
+                << address << ", verified\n"
+                << MissingSlots(*state.value());
   return Status::Ok();
 }
 
@@ -82,7 +113,7 @@ Status BackupFrom(const ToolArguments& arguments, const std::string& address, do
 Status TakeBackup(const ToolArguments& arguments) {
   const int64_t rate = resp::ParseMemory(arguments.Option("--rate", "64mb")).value_or(0);
   if (rate <= 0) return {StatusCode::kInvalid, "--rate takes bytes per second, such as 64mb"};
-  const Result<std::vector<std::string>> nodes = NodesToAsk(arguments);
+  const auto nodes = NodesBehindAnyOf(Credentials::From(arguments), arguments.words[0]);
   if (!nodes.ok()) return nodes.status();
   NewFile file(arguments.words[1]);
   Status status;
@@ -90,7 +121,7 @@ Status TakeBackup(const ToolArguments& arguments) {
     if (Status begun = file.Begin(); !begun.ok()) return begun;
     if (!status.ok()) std::cerr << status.message() << "; asking " << address << '\n';
     status = BackupFrom(arguments, address, static_cast<double>(rate), file);
-    if (status.ok()) break;
+    if (status.ok() || file.failed()) break;
   }
   return status;
 }

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // kvorum-tool export: an RDB file. Without --for, Redis 7.0 and everything newer loads it.
-#include <iostream>
+#include <filesystem>
 
 #include "server/tool/commands.h"
 #include "server/tool/history.h"
 #include "server/tool/new_file.h"
+#include "server/tool/state.h"
 #include "store/command/glob.h"
 #include "store/entry/import.h"
 #include "store/keys/rdb_writer.h"
@@ -20,6 +21,9 @@ Status ExportRdb(const ToolArguments& arguments) {
   if (reader == "valkey") form = store::RdbForm::kValkey;
   if (!reader.empty() && form == store::RdbForm::kCommon)
     return {StatusCode::kInvalid, "--for takes redis or valkey"};
+  std::error_code ignored;
+  if (std::filesystem::equivalent(arguments.words[0], arguments.words[1], ignored))
+    return {StatusCode::kInvalid, "the RDB file would replace its source: choose another name"};
   NewFile file(arguments.words[1]);
   if (Status status = file.Begin(); !status.ok()) return status;
   const auto state = LoadState(arguments.words[0], arguments);
@@ -47,7 +51,9 @@ Status ExportRdb(const ToolArguments& arguments) {
                 "newer) or --for valkey (9.0 and newer)"};
   }
   if (status.ok()) status = file.Keep();
-  if (status.ok()) std::cout << arguments.words[1] << ": " << writer.keys() << " keys\n";
+  if (status.ok())
+    file.report() << MissingSlots(machine) << arguments.words[1] << ": " << writer.keys()
+                  << " keys\n";
   return status;
 }
 

@@ -15,6 +15,7 @@
 #include "replica/divider.h"
 #include "server/tool/archive_reader.h"
 #include "server/tool/commands.h"
+#include "server/tool/redis_file.h"
 #include "server/tool/skip_list.h"
 #include "store/command/description.h"
 #include "store/command/families.h"
@@ -329,7 +330,7 @@ Loaded LoadSource(const std::string& path, const std::string& history, const Mom
   if (archive.value()) return LoadFromArchive(files, path, *archive.value(), moment, skips);
   if (files.List(path).ok()) return LoadFromNode(files, path, moment, skips);
   if (moment.entry == Moment::kEnd && !moment.time && skips.empty())
-    return LoadSnapshot(files, path);
+    return IsRdbFile(path) ? LoadRdbFile(path) : LoadSnapshot(files, path);
   return Status(StatusCode::kInvalid,
                 path + " is neither an archive nor a data directory, which " +
                     (skips.empty() ? "--index and --before need" : "--skip needs"));

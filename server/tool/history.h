@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The state in a backup, in an archive, or in the data directory of a node that does not run.
+// The state in a backup, an RDB file, an archive, or the data directory of a stopped node.
 #pragma once
 
 #include <memory>

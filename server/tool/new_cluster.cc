@@ -14,6 +14,7 @@
 #include "server/archive/archive_files.h"
 #include "server/tool/commands.h"
 #include "server/tool/history.h"
+#include "server/tool/redis_file.h"
 
 namespace kvorum::server {
 namespace {
@@ -85,6 +86,10 @@ int BeginCluster(const ToolArguments& arguments) {
   if (arguments.words.size() > 1 && IsSnapshotOfTarget(arguments.words[0], arguments.words[1])) {
     std::cerr << "kvorum-tool: " << arguments.words[0]
               << " is inside the target: restore into another directory\n";
+    return 1;
+  }
+  if (IsRdbFile(arguments.words[0])) {
+    std::cerr << "kvorum-tool: this is an RDB file: start a node with --import, or use --to\n";
     return 1;
   }
   std::vector<std::string> line{"restore"};

@@ -7,41 +7,69 @@
 #include <iostream>
 
 #include "server/config/cluster_nodes.h"
+#include "server/tls/verify_mode.h"
 #include "server/tool/commands.h"
 
 namespace kvorum::server {
 namespace {
 
-Status Enter(BlockingClient& client, const ToolArguments& arguments, const NodeAddress& node) {
-  if (Status status = client.Connect(node.host, node.port); !status.ok()) return status;
-  const auto& options = arguments.options;
-  if (options.contains("--tls") || options.contains("--cacert") || options.contains("--cert") ||
-      options.contains("--sni")) {
-    const Result<TlsContext> context =
-        TlsContext::ForClient({.cert_file = arguments.Option("--cert"),
-                               .key_file = arguments.Option("--key"),
-                               .ca_cert_file = arguments.Option("--cacert")});
-    if (!context.ok()) return context.status();
-    if (Status status = client.StartTls(context.value(), arguments.Option("--sni", node.host));
-        !status.ok())
-      return status;
+// Nodes write an IPv6 address without brackets, as Redis does.
+std::string WithBrackets(const std::string& address) {
+  const size_t port = address.rfind(':');
+  if (address.starts_with('[') || address.find(':') == port) return address;
+  return "[" + address.substr(0, port) + "]" + address.substr(port);
+}
+
+Status StartTls(BlockingClient& client, const TlsSettings& settings, const std::string& verify,
+                const std::string& name) {
+  const Result<TlsContext> context = TlsContext::ForClient(settings);
+  if (!context.ok()) return context.status();
+  if (!SetVerifyMode(context.value(), verify))
+    return {StatusCode::kInvalid, "--tls-verify takes full, ca or none"};
+  return client.StartTls(context.value(), name);
+}
+
+Status Enter(BlockingClient& client, const Credentials& credentials, const NodeAddress& node) {
+  Status status = client.Connect(node.host, node.port);
+  if (status.ok() && credentials.tls) {
+    status = StartTls(client, *credentials.tls, credentials.verify,
+                      credentials.server_name.empty() ? node.host : credentials.server_name);
   }
-  const char* const password = std::getenv("REDISCLI_AUTH");
-  if (password == nullptr && !options.contains("--user")) return Status::Ok();
-  return Demand(client, {"AUTH", arguments.Option("--user", "default"),
-                         password == nullptr ? "" : password})
-      .status();
+  if (!status.ok() || (!credentials.password && !credentials.user)) return status;
+  // Redis before 6.0 takes no user name.
+  std::vector<std::string> auth{"AUTH", credentials.password.value_or("")};
+  if (credentials.user) auth.insert(auth.begin() + 1, *credentials.user);
+  status = Demand(client, auth).status();
+  const bool needs_none =
+      status.message().find("without any password configured") != std::string::npos;
+  return needs_none ? Status::Ok() : status;
 }
 
 }  // namespace
 
-Result<std::unique_ptr<BlockingClient>> Reach(const ToolArguments& arguments,
+Credentials Credentials::From(const ToolArguments& arguments, const std::string& prefix,
+                              const char* password_variable) {
+  const auto has = [&](const char* name) { return arguments.options.contains(prefix + name); };
+  Credentials credentials;
+  if (has("tls") || has("cacert") || has("cert") || has("sni") || has("tls-verify")) {
+    credentials.tls = TlsSettings{.cert_file = arguments.Option(prefix + "cert"),
+                                  .key_file = arguments.Option(prefix + "key"),
+                                  .ca_cert_file = arguments.Option(prefix + "cacert")};
+  }
+  credentials.server_name = arguments.Option(prefix + "sni");
+  credentials.verify = arguments.Option(prefix + "tls-verify", "full");
+  if (has("user")) credentials.user = arguments.Option(prefix + "user");
+  if (const char* const password = std::getenv(password_variable)) credentials.password = password;
+  return credentials;
+}
+
+Result<std::unique_ptr<BlockingClient>> Reach(const Credentials& credentials,
                                               const std::string& address,
                                               std::chrono::seconds patience) {
-  const std::optional<NodeAddress> node = ParseAddress(NodeId(), address);
+  const std::optional<NodeAddress> node = ParseAddress(NodeId(), WithBrackets(address));
   if (!node) return Status(StatusCode::kInvalid, "'" + address + "' is not of the form host:port");
   auto client = std::make_unique<BlockingClient>(patience);
-  const Status status = Enter(*client, arguments, *node);
+  const Status status = Enter(*client, credentials, *node);
   if (!status.ok()) return Status(status.code(), address + ": " + status.message());
   return client;
 }
@@ -77,7 +105,7 @@ std::vector<std::string> ValuesIn(std::string_view reply) {
 
 // One value a line, as redis-cli prints into a pipe.
 Status CallNode(const ToolArguments& arguments) {
-  const auto client = Reach(arguments, arguments.words[0]);
+  const auto client = Reach(Credentials::From(arguments), arguments.words[0]);
   if (!client.ok()) return client.status();
   const auto values = Demand(*client.value(), {arguments.words.begin() + 1, arguments.words.end()});
   if (!values.ok()) return values.status();

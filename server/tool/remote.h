@@ -5,6 +5,7 @@
 
 #include <chrono>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -14,11 +15,24 @@
 
 namespace kvorum::server {
 
-inline constexpr std::string_view kRemoteOptions = "--tls --cacert= --cert= --key= --sni= --user= ";
+inline constexpr std::string_view kRemoteOptions =
+    "--tls --cacert= --cert= --key= --sni= --tls-verify= --user= ";
 
-// Logs in with the password in REDISCLI_AUTH, if there is one.
+// How to connect and to log in.
+struct Credentials {
+  // From kRemoteOptions, with `prefix` in place of "--", and from an environment variable.
+  static Credentials From(const ToolArguments& arguments, const std::string& prefix = "--",
+                          const char* password_variable = "REDISCLI_AUTH");
+
+  std::optional<TlsSettings> tls;
+  std::string server_name;  // empty: the host
+  std::string verify;
+  std::optional<std::string> user;
+  std::optional<std::string> password;
+};
+
 Result<std::unique_ptr<BlockingClient>> Reach(
-    const ToolArguments& arguments, const std::string& address,
+    const Credentials& credentials, const std::string& address,
     std::chrono::seconds patience = std::chrono::seconds(30));
 // The values of the reply. An error reply is kInvalid.
 Result<std::vector<std::string>> Demand(BlockingClient& client,

@@ -5,113 +5,166 @@
 #include <algorithm>
 #include <iostream>
 
+#include "resp/format.h"
 #include "server/net/clocks.h"
 #include "server/tool/commands.h"
 #include "server/tool/history.h"
-#include "server/tool/remote.h"
+#include "server/tool/large_key.h"
 #include "server/tool/state.h"
+#include "store/entry/import.h"
 
 namespace kvorum::server {
 namespace {
 
-// Sends RESTOREs in pipelines, to the leader.
-class KeySender {
- public:
-  explicit KeySender(const ToolArguments& arguments)
-      : arguments_(arguments), address_(arguments.Option("--to")) {}
+constexpr size_t kMostCommands = 500;
+constexpr size_t kMostBytes = size_t{1} << 20;
+constexpr int64_t kLargeKeyBytes = int64_t{16} << 20;
+constexpr size_t kMostNamedKeys = 20;
 
-  Status Add(uint8_t database, std::string request) {
-    if (database != database_ || requests_.size() == kMostRequests || bytes_ >= kMostBytes) {
-      if (Status status = Flush(); !status.ok()) return status;
-    }
+std::string NameOf(uint8_t database, const std::string& key) {
+  return "db" + std::to_string(database) + " " + store::PlainLine(key, SIZE_MAX);
+}
+
+class KeyRestorer {
+ public:
+  KeyRestorer(const ToolArguments& arguments, store::Machine& source)
+      : source_(source),
+        target_(Credentials::From(arguments), arguments.Option("--to")),
+        replace_(arguments.options.contains("--replace")),
+        dry_run_(arguments.options.contains("--dry-run")) {
+    const bool held = source.holds_expiry() && !source.import().active();
+    then_ = held ? source.expiry_time() : source.log_time();
+  }
+
+  Status RestoreDatabase(uint8_t database, const std::string& pattern) {
     database_ = database;
-    bytes_ += request.size();
-    requests_.push_back(std::move(request));
-    return Status::Ok();
+    const Status status =
+        VisitKeys(source_, database, pattern, [this](const std::string& key) { return Add(key); });
+    return status.ok() ? Flush() : status;
+  }
+
+  // Whether all keys could be sent.
+  [[nodiscard]] bool Report() const {
+    if (!dry_run_ && kept_ > kMostNamedKeys)
+      std::cerr << "and " << kept_ - kMostNamedKeys << " more; --dry-run lists all keys\n";
+    std::cout << restored_ << (dry_run_ ? " keys would be restored, " : " keys restored, ") << kept_
+              << (dry_run_ ? " exist and would be" : " exist and were") << " left as they are\n";
+    return too_large_ == 0;
+  }
+
+ private:
+  Status Add(const std::string& name) {
+    if (dry_run_) return Queue({"EXISTS", name});
+    const UnixMs deadline = NumberFrom(source_, database_, {"pexpiretime", name});
+    const KeyCopy key{.database = database_,
+                      .name = name,
+                      .ttl = deadline <= 0 ? 0 : std::max<UnixMs>(deadline - then_, 1),
+                      .later = std::max<UnixMs>(ReadClocks().wall_ms - then_, 0),
+                      .replace = replace_};
+    if (IsLarge(name) && CanTravelInParts(source_, key)) {
+      const Result<bool> copied = CopyInParts(source_, key, target_);
+      if (copied.ok()) return Count(name, copied.value());
+      // A user who may only send RESTORE can still restore what fits into one argument.
+      if (!copied.status().message().starts_with("NOPERM"))
+        return Failure(name, copied.status().message());
+    }
+    Command command{"RESTORE", name, std::to_string(key.ttl)};
+    command.push_back(DumpOf(source_, database_, name, key.later));
+    if (command.back().size() > kMostBytes / 2 &&
+        std::ssize(command.back()) > MostArgumentBytes()) {
+      ++too_large_;
+      std::cerr << "too large for proto-max-bulk-len: " << NameOf(database_, name) << '\n';
+      return Status::Ok();
+    }
+    if (replace_) command.emplace_back("REPLACE");
+    return Queue(std::move(command));
+  }
+
+  bool IsLarge(const std::string& name) {
+    const int64_t bytes = MemoryOf(source_, database_, name);
+    return bytes > int64_t{kMostBytes} / 4 &&
+           bytes > std::min(kLargeKeyBytes, MostArgumentBytes() / 4);
+  }
+
+  // At least kMostBytes. The default if the user may not ask.
+  int64_t MostArgumentBytes() {
+    if (most_argument_bytes_ != 0) return most_argument_bytes_;
+    const auto setting = target_.Demand(database_, {{"CONFIG", "GET", "proto-max-bulk-len"}});
+    const bool known = setting.ok() && setting.value().size() == 2;
+    most_argument_bytes_ = resp::ParseInteger(known ? setting.value()[1] : "")
+                               .value_or(int64_t{store::kMaxStringBytes});
+    return most_argument_bytes_;
+  }
+
+  Status Queue(Command command) {
+    for (const std::string& word : command) bytes_ += word.size();
+    commands_.push_back(std::move(command));
+    return commands_.size() == kMostCommands || bytes_ >= kMostBytes ? Flush() : Status::Ok();
   }
 
   Status Flush() {
     bytes_ = 0;
-    for (int tries = 0; !requests_.empty(); ++tries) {
-      if (tries == kMostRedirections) return {StatusCode::kBusy, "the leader changes too often"};
-      if (Status status = SendAll(); !status.ok()) return status;
+    const std::vector<Command> commands = std::exchange(commands_, {});
+    const auto replies = target_.Pipeline(database_, commands);
+    if (!replies.ok()) return replies.status();
+    Status first;
+    for (size_t i = 0; i < commands.size(); ++i) {
+      const std::string& reply = replies.value()[i];
+      const std::string& name = commands[i][1];
+      const bool exists = reply.starts_with("-BUSYKEY") || reply == ":1\r\n";
+      const Status status = exists || !reply.starts_with('-') ? Count(name, replace_ || !exists)
+                                                              : Failure(name, ValuesIn(reply)[0]);
+      if (first.ok()) first = status;
+    }
+    return first;
+  }
+
+  Status Count(const std::string& name, bool restored) {
+    ++(restored ? restored_ : kept_);
+    if (dry_run_) {
+      std::cout << (restored ? "restore " : "skip ") << NameOf(database_, name) << '\n';
+    } else if (!restored && kept_ <= kMostNamedKeys) {
+      std::cerr << "skipped, because it exists: " << NameOf(database_, name) << '\n';
     }
     return Status::Ok();
   }
 
-  void Report() const {
-    std::cout << restored_ << " keys restored, " << kept_ << " exist and were left as they are\n";
+  [[nodiscard]] Status Failure(const std::string& name, const std::string& why) const {
+    return {StatusCode::kInvalid, NameOf(database_, name) + ": " + why};
   }
 
- private:
-  static constexpr size_t kMostRequests = 500;
-  static constexpr size_t kMostBytes = size_t{1} << 20;
-  static constexpr int kMostRedirections = 10 + store::kMaxGroups;
-
-  // Keeps the requests that were redirected.
-  Status SendAll() {
-    if (client_ == nullptr) {
-      auto reached = Reach(arguments_, address_);
-      if (!reached.ok()) return reached.status();
-      client_ = std::move(reached).value();
-    }
-    Status status = Demand(*client_, {"SELECT", std::to_string(database_)}).status();
-    std::string all;
-    for (const std::string& request : requests_) all += request;
-    if (status.ok()) status = client_->Send(all);
-    for (std::string& request : std::exchange(requests_, {})) {
-      while (status.ok() && client_->input().find('\n') == std::string::npos)
-        status = client_->Receive();
-      if (!status.ok()) return status;
-      std::string reply = client_->Take(client_->input().find('\n') + 1).value();
-      reply.erase(reply.find_first_of("\r\n"));
-      if (reply == "+OK") {
-        ++restored_;
-      } else if (reply.starts_with("-BUSYKEY")) {
-        ++kept_;
-      } else if (reply.starts_with("-MOVED")) {
-        address_ = reply.substr(reply.rfind(' ') + 1);
-        requests_.push_back(std::move(request));
-      } else {
-        return {StatusCode::kInvalid, reply};
-      }
-    }
-    if (!requests_.empty()) client_ = nullptr;
-    return status;
-  }
-
-  const ToolArguments& arguments_;
-  std::string address_;
-  std::unique_ptr<BlockingClient> client_;
-  std::vector<std::string> requests_;
-  size_t bytes_ = 0;
+  store::Machine& source_;
+  RoutedClient target_;
+  bool replace_;
+  bool dry_run_;
+  UnixMs then_ = 0;  // TTLs count from here
   uint8_t database_ = 0;
+  int64_t most_argument_bytes_ = 0;
+  std::vector<Command> commands_;
+  size_t bytes_ = 0;
   size_t restored_ = 0;
   size_t kept_ = 0;
+  size_t too_large_ = 0;
 };
 
 }  // namespace
 
 Status RestoreKeys(const ToolArguments& arguments) {
+  const std::optional<uint64_t> only = resp::ParseUnsigned(arguments.Option("--db"));
+  if (arguments.options.contains("--db") && only.value_or(store::kDatabases) >= store::kDatabases)
+    return {StatusCode::kInvalid, "--db takes a number from 0 to 15"};
   const auto state = LoadState(arguments.words[0], arguments);
   if (!state.ok()) return state.status();
-  const store::Machine& machine = *state.value();
-  const bool held = machine.holds_expiry() && !machine.import().active();
-  const UnixMs then = held ? machine.expiry_time() : machine.log_time();
-  KeySender sender(arguments);
-  Status status = VisitKeys(*state.value(), arguments.Option("--match", "*"), [&](DumpedKey& key) {
-    const bool field_deadlines = key.type == store::RdbType::kHashWithDeadlines;
-    if (field_deadlines) RewriteDeadlines(key, std::max<UnixMs>(ReadClocks().wall_ms - then, 0));
-    std::string dump = static_cast<char>(key.type) + key.value;
-    store::PutRdbFooter(dump, field_deadlines ? store::kRdbVersionOfValkey : store::kRdbVersion);
-    const UnixMs left = key.deadline == 0 ? 0 : std::max<UnixMs>(key.deadline - then, 1);
-    std::vector<std::string> argv{"RESTORE", key.name, std::to_string(left), std::move(dump)};
-    if (arguments.options.contains("--replace")) argv.emplace_back("REPLACE");
-    return sender.Add(key.database, RequestOf(argv));
-  });
-  if (status.ok()) status = sender.Flush();
-  sender.Report();
-  return status;
+  if (state.value()->import().hides_data())
+    return {StatusCode::kInvalid, "this state contains an unfinished import"};
+  KeyRestorer restorer(arguments, *state.value());
+  Status status;
+  for (uint8_t database = 0; database < store::kDatabases && status.ok(); ++database) {
+    if (only.value_or(database) == database)
+      status = restorer.RestoreDatabase(database, arguments.Option("--match", "*"));
+  }
+  if (restorer.Report() || !status.ok()) return status;
+  return {StatusCode::kInvalid, "some keys are too large: raise proto-max-bulk-len, and repeat"};
 }
 
 }  // namespace kvorum::server

@@ -1,30 +1,34 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The keys of a state that a tool has loaded, in the form of DUMP. Its clock stands still.
+// The keys of a state that a tool has loaded. Its clock stands still.
 #pragma once
 
 #include <functional>
+#include <initializer_list>
 #include <string>
 #include <vector>
 
 #include "store/machine.h"
-#include "store/rdb/rdb.h"
 
 namespace kvorum::server {
 
-struct DumpedKey {
-  uint8_t database = 0;
-  std::string name;
-  UnixMs deadline = 0;  // 0: none
-  store::RdbType type = store::RdbType::kString;
-  std::string value;  // behind the type, without the footer
-};
+// The values of the reply to a command that only reads.
+std::vector<std::string> ReadFrom(store::Machine& machine, uint8_t database,
+                                  std::initializer_list<std::string_view> argv);
+// The same for a reply that is one integer. Any other reply is 0.
+int64_t NumberFrom(store::Machine& machine, uint8_t database,
+                   std::initializer_list<std::string_view> argv);
 
-// By database. The first error of `visit` ends it.
-Status VisitKeys(store::Machine& machine, const std::string& pattern,
-                 const std::function<Status(DumpedKey&)>& visit);
+[[nodiscard]] int64_t MemoryOf(store::Machine& machine, uint8_t database, const std::string& key);
+[[nodiscard]] int64_t CountKeys(store::Machine& machine);
+// A line that names the slots of other shards, or "".
+[[nodiscard]] std::string MissingSlots(const store::Machine& machine);
 
-// For a key of RdbType::kHashWithDeadlines. Makes the deadlines of its fields later.
-void RewriteDeadlines(DumpedKey& key, UnixMs later);
+// The first error of `visit` ends it.
+Status VisitKeys(store::Machine& machine, uint8_t database, const std::string& pattern,
+                 const std::function<Status(const std::string& key)>& visit);
+
+// The argument of RESTORE. The deadlines of hash fields are `later` than in the state.
+std::string DumpOf(store::Machine& machine, uint8_t database, const std::string& key, UnixMs later);
 
 }  // namespace kvorum::server

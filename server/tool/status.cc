@@ -115,7 +115,7 @@ class Survey {
   explicit Survey(const ToolArguments& arguments) : arguments_(arguments) {}
 
   Result<std::vector<ShardStatus>> Run() {
-    const auto client = Reach(arguments_, arguments_.words[0], kNodeTimeout);
+    const auto client = Reach(Credentials::From(arguments_), arguments_.words[0], kNodeTimeout);
     if (!client.ok()) return client.status();
     auto self = AskForMaps(*client.value(), {"RAFT", "INFO"});
     if (!self.ok()) return self.status();
@@ -135,13 +135,13 @@ class Survey {
  private:
   [[nodiscard]] Result<std::unique_ptr<BlockingClient>> Connect(bool first,
                                                                 const std::string& address) const {
-    if (first) return Reach(arguments_, arguments_.words[0], kNodeTimeout);
+    if (first) return Reach(Credentials::From(arguments_), arguments_.words[0], kNodeTimeout);
     if (address.empty()) return Status(StatusCode::kNotFound, "its address is not known");
     // Such an address would lead to another server, which would get the password.
     if (!on_this_machine_ && IsLoopback(address.substr(0, address.rfind(':')))) {
       return Status(StatusCode::kInvalid, "it has a loopback address on another machine");
     }
-    return Reach(arguments_, address, kNodeTimeout);
+    return Reach(Credentials::From(arguments_), address, kNodeTimeout);
   }
 
   // A member knows them best. Releases before 0.4.0 do not list the addresses of other shards.

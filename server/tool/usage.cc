@@ -16,7 +16,8 @@ struct ToolHelp {
 };
 
 constexpr std::string_view kSourceHelp = R"(
-A source is a backup file, an archive, or the data directory of a stopped node.
+A source is a backup file, an RDB file, an archive, or the data directory of a
+stopped node. As a file name, - means standard input or output.
 MOMENT is --index POSITION or --before TIME: the state just before it.
 SKIP is --skip POSITION[,POSITION...]: replay the Raft log without these commands.
 'kvorum-tool log' prints positions (entry.command, such as 12.3) and times.
@@ -30,6 +31,7 @@ Commands that connect to a node read the password from REDISCLI_AUTH, and take:
     --cacert FILE           the CA certificates to trust
     --cert FILE --key FILE  the client certificate, for mutual TLS
     --sni NAME              the name expected in the server's certificate
+    --tls-verify MODE       full (the default); ca accepts any name; none checks nothing
 )";
 
 constexpr std::string_view kExitHelp = R"(
@@ -51,17 +53,24 @@ as no leader, a full disk, full memory or a certificate that expires soon.
      .connects = true},
     {.command = "backup",
      .summary = "Copy a snapshot of one shard into a file, and verify it.",
-     .synopsis = "       kvorum-tool backup <host:port> <file> [--rate BYTES]\n",
-     .details = R"(Prefers a follower of the node's shard. Back up each shard separately.
+     .synopsis = "       kvorum-tool backup <host:port[,host:port...]> <file> [--rate BYTES]\n",
+     .details = R"(Prefers a follower of the first node that answers. Back up each shard separately.
+The file - is standard output.
     --rate BYTES  the limit per second; 64mb by default
 )",
      .connects = true},
+    {.command = "verify",
+     .summary = "Check that a backup, or every file of an archive, can be restored.",
+     .synopsis = "       kvorum-tool verify <source> [--history NAME]\n",
+     .details = R"(The exit code is 1 if a file is damaged, or if an archive has a gap.
+    --history NAME  only this cluster or shard of an archive
+)"},
     {.command = "restore",
      .summary = "Create the data directory of a new cluster, or copy keys into a running one.",
      .synopsis = R"(       kvorum-tool restore <source> <new directory> <node id> [MOMENT] [SKIP]
                    [--members ID,ID... --cluster-id NUMBER] [--hold-expiry] [--reset-users]
        kvorum-tool restore <source> --to <host:port>
-                   [--match PATTERN] [MOMENT] [SKIP] [--replace]
+                   [--match PATTERN] [--db NUMBER] [MOMENT] [SKIP] [--replace] [--dry-run]
 )",
      .details = R"(The first form creates a single node, which other nodes can join.
     --members, --cluster-id  create each member from the same source instead
@@ -69,7 +78,9 @@ as no leader, a full disk, full memory or a certificate that expires soon.
     --reset-users            leave out the source's ACL users
 The second form writes the source's keys to a running cluster.
     --match PATTERN          only keys that match this glob pattern
+    --db NUMBER              only keys of this database
     --replace                overwrite keys that exist
+    --dry-run                list the keys that would be restored or skipped
 )",
      .reads_source = true,
      .connects = true},
@@ -82,6 +93,20 @@ The second form writes the source's keys to a running cluster.
     --for redis|valkey  the format of hash field TTLs; required if there are any
 )",
      .reads_source = true},
+    {.command = "migrate",
+     .summary = "Move the data of a running Redis or Valkey into an empty cluster.",
+     .synopsis =
+         R"(       kvorum-tool migrate <Redis host:port> <host:port> [--yes] [--compare KEYS]
+                   [--from-user NAME] [--from-tls] [--from-cacert FILE] [--from-sni NAME]
+                   [--from-cert FILE --from-key FILE] [--from-tls-verify MODE]
+)",
+     .details = R"(Checks Redis, replicates from it, asks for confirmation, pauses its writes, and
+cuts over. The options with --from- are for Redis, whose password is read from
+FROM_PASSWORD. The nodes need their own masterauth and tls-replication.
+    --yes           do not ask before the cutover
+    --compare KEYS  compare so many values in each database, or all; 100000 by default
+)",
+     .connects = true},
     {.command = "log",
      .summary = "List the commands in a Raft log, with their positions and times.",
      .synopsis = R"(       kvorum-tool log <archive or data directory>

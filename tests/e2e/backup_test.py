@@ -5,13 +5,15 @@
 Usage: backup_test.py <kvorum-server> [unittest arguments]"""
 import fcntl
 import os
+import signal
 import subprocess
 import sys
 import tempfile
 import unittest
 from pathlib import Path
 
-from kvorum_cluster import Cluster, wait_until
+from kvorum_cluster import Cluster, free_port, wait_until
+from kvorum_groups import Groups
 from redis_server import Redis, content, differences, fill, info
 
 SERVER = sys.argv.pop(1)
@@ -40,7 +42,10 @@ class Backups(unittest.TestCase):
         self.assertIn("4 keys", self.tool("backup", self.address, self.file))
         self.client.pipeline([("FLUSHALL",), ("SET", "cart:1", "new")])
         restore = "restore", self.file, "--to", self.address, "--match", "cart:*"
-        self.assertIn("2 keys restored, 1 exist", self.tool(*restore))
+        self.assertEqual(sorted(self.tool(*restore, "--dry-run").splitlines()[:-1]),
+                         ["restore db0 cart:2", "restore db0 cart:h", "skip db0 cart:1"])
+        self.assertIn("0 keys restored, 0 exist", self.tool(*restore, "--db", "1"))
+        self.assertRegex(self.tool(*restore, "--db", "0"), "2 keys restored, 1 exist.*\nskipped.* db0 cart:1\n")
         self.assertEqual(self.client("MGET", "cart:1", "cart:2", "other"), [b"new", b"old", None])
         for later, earlier in zip(self.client.pipeline(deadlines), before, strict=True):
             self.assertGreater(later, earlier)
@@ -62,6 +67,65 @@ class Backups(unittest.TestCase):
                 self.assertIn("30 keys", tool.communicate()[0])
             self.cluster.start(number)
         self.tool("restore", self.file, self.folder / "new", "1")
+
+    def test_a_frozen_follower_and_a_dead_address_are_passed_over(self):
+        leader = self.cluster.wait_for_leader()
+        first, second = (number for number in self.cluster.nodes if number != leader)
+        self.cluster.nodes[first].process.send_signal(signal.SIGSTOP)
+        addresses = f"127.0.0.1:{free_port()},127.0.0.1:{self.cluster.nodes[leader].port}"
+        self.assertIn(f"from 127.0.0.1:{self.cluster.nodes[second].port}", self.tool("backup", addresses, self.file))
+        wait_until(lambda: "kvorum_backup_last_timestamp_seconds 0\n" not in self.cluster.page(second, "/metrics")[1],
+                   "the time of the backup")
+        self.assertIn("kvorum_backup_last_timestamp_seconds 0\n", self.cluster.page(leader, "/metrics")[1])
+
+    def test_a_snapshot_stays_while_it_is_read(self):
+        self.client("SET", "a", 1)
+        with self.cluster.client(self.follower) as reader:
+            snapshot = reader("RAFT", "BACKUP")
+            whole = reader("RAFT", "BACKUP", *snapshot, 0)
+            for _ in range(4):
+                self.client.pipeline([("INCR", "a"), ("GET", "a")])
+                wait_until(lambda: info(reader, "persistence")["rdb_bgsave_in_progress"] == "0", "the last snapshot")
+                reader("SAVE")
+            self.assertEqual(reader("RAFT", "BACKUP", *snapshot, 0), whole)
+
+    def test_a_backup_travels_through_pipes(self):
+        def pipe(*arguments, data=None):
+            return subprocess.run([TOOL, *arguments], input=data, capture_output=True, timeout=120, check=True).stdout
+        self.client("SET", "a", 1)
+        backup = pipe("backup", self.address, "-")
+        self.assertIn(b"1 keys", pipe("verify", "-", data=backup))
+        self.assertRaises(subprocess.CalledProcessError, pipe, "verify", "-", data=backup[:-1])
+        pipe("restore", "-", self.folder / "new", "1", data=backup)
+        self.assertIn("1 keys", self.tool("verify", self.folder / "new"))
+        self.client("FLUSHALL")
+        pipe("restore", "-", "--to", self.address, data=pipe("export", "-", "-", data=backup))
+        self.assertEqual(self.client("GET", "a"), b"1")
+
+    def test_large_collections_travel_in_parts(self):
+        for start in range(0, 3000, 500):
+            words = [b"%d-%s" % (n, os.urandom(400)) for n in range(start, start + 500)]
+            self.client.pipeline([("RPUSH", "l}{", *words), ("SADD", "{s}1", *words),
+                                  ("ZADD", "z", *(x for n, word in enumerate(words) for x in (n / 3, word))),
+                                  ("HSET", "h", *(x for word in words for x in (word, start))),
+                                  ("XADD", "x", "*", *words)])
+        self.client.pipeline([("EXPIRE", "z", 1000), ("HEXPIRE", "h", 1000, "FIELDS", 1, words[0]), ("SET", "t", 1)])
+        self.tool("backup", self.address, self.file)
+        with Groups(SERVER, first=2, size=1, options=("--proto-max-bulk-len", "1mb")) as other:
+            other.settle(2)
+            restore = "restore", self.file, "--to", f"127.0.0.1:{other.nodes[1].port}"
+            self.assertRegex(self.tool(*restore, code=1), "5 keys restored.*\ntoo large.* db0 x\n")
+            other.ask(1, "LPOP", "l}{", proxy=True)
+            self.assertIn("0 keys restored, 5 exist", self.tool(*restore, code=1))
+            self.tool(*restore, "--replace", "--match", "l*")
+            for read in (("LRANGE", "l}{", 0, -1), ("ZRANGE", "z", 0, -1, "WITHSCORES"), ("TTL", "l}{")):
+                self.assertEqual(other.ask(1, *read, proxy=True), self.client(*read))
+            for read in (("SMEMBERS", "{s}1"), ("HGETALL", "h")):
+                self.assertEqual(sorted(other.ask(1, *read, proxy=True)), sorted(self.client(*read)))
+            self.assertGreater(other.ask(1, "TTL", "z", proxy=True), 700)
+            self.assertGreater(other.ask(1, "HTTL", "h", "FIELDS", 1, words[0], proxy=True)[0], 700)
+            self.assertEqual(other.ask(1, "DBSIZE") + other.ask(2, "DBSIZE"), 5)
+            self.assertIn("slots 8192-16383 are not included", self.tool("backup", restore[-1], self.file))
 
     def test_one_run_at_a_time_writes_a_file(self):
         self.client.pipeline([("SET", i, os.urandom(100_000)) for i in range(30)])
@@ -136,6 +200,7 @@ class Backups(unittest.TestCase):
                     if key.startswith(b"h:") and int(key[2:]) % 5 == 0:
                         self.client.pipeline([("SELECT", database), ("DEL", key)])
                 self.tool("backup", self.address, self.file)
+        self.assertIn("would replace its source", self.tool("export", self.file, self.file, code=1))
         self.tool(*export, *options)
         with Redis("--dir", self.folder, "--sanitize-dump-payload", "yes") as redis:
             self.assertEqual(differences(redis.client, self.client), [])

@@ -207,6 +207,8 @@ class Founding(unittest.TestCase):
         for host in ("127.0.0.1", "[::1]"):
             cluster.nodes[1].host = host
             wait_until(lambda: cluster.page(1, "/readyz")[0] == 200, f"the probe at {host}")
+        status = [TOOL, "status", f"[::1]:{cluster.nodes[1].port}"]
+        wait_until(lambda: subprocess.run(status, capture_output=True, check=False).returncode == 0, "the status")
 
 
 if __name__ == "__main__":

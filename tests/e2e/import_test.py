@@ -4,6 +4,7 @@
 
 Usage: import_test.py <kvorum-server> [unittest arguments]"""
 import json
+import os
 import shutil
 import socket
 import subprocess
@@ -170,7 +171,8 @@ class Live(Journey):
             self.assertRaisesRegex(ReplyError, "READONLY", client, "EVAL", "redis.call('set', 'mine', 1)", 0)
             moved = subprocess.run([ROOT / "scripts" / "move-from-redis", f"127.0.0.1:{redis.port}",
                                     f"127.0.0.1:{cluster.nodes[leader % 3 + 1].port}"], input="yes\n", text=True,
-                                   capture_output=True, timeout=120, check=False)
+                                   capture_output=True, timeout=120, check=False,
+                                   env={**os.environ, "KVORUM_TOOL": str(Path(SERVER).with_name("kvorum-tool"))})
             self.assertEqual(moved.returncode, 0, moved.stdout + moved.stderr)
             self.assertEqual(differences(redis.client, client), [])
             self.assertEqual(client("INCR", "mine"), 1)

@@ -79,7 +79,7 @@ ARROWS = {
     "server/net": (("base", "resp", "raft", "disk", "store", "replica", "server/config",
                     "server/node", "server/tls", "server/import"), ("metrics/process.h",)),
     "server/tool": (("base", "resp", "raft", "disk", "store", "replica", "server/config", "server/net",
-                     "server/archive"), ()),
+                     "server/archive", "server/import", "server/tls"), ()),
     "server": (("base", "resp", "raft", "disk", "store", "replica", "metrics", "server/config",
                 "server/node", "server/commands", "server/net", "server/tls", "server/tool",
                 "server/archive"), ()),

@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/tool/routed_client.h"
+
+#include <numeric>
+
+#include "store/keyspace/group_state.h"
+
+namespace kvorum::server {
+
+Result<BlockingClient*> RoutedClient::Connect(uint8_t database) {
+  Connection& connection = connections_[address_];
+  // A server may close a connection that was idle. Nothing else makes it speak unasked.
+  if (connection.client == nullptr || connection.client->Speaks({})) {
+    auto reached = Reach(credentials_, address_);
+    if (!reached.ok()) return reached.status();
+    connection = {std::move(reached).value()};
+  }
+  if (connection.database != database) {
+    const auto selected = server::Demand(*connection.client, {"SELECT", std::to_string(database)});
+    if (!selected.ok()) return selected.status();
+    connection.database = database;
+  }
+  return connection.client.get();
+}
+
+Result<std::vector<std::string>> RoutedClient::Pipeline(uint8_t database,
+                                                        const std::vector<Command>& commands) {
+  constexpr size_t kMostRedirections = 10 + store::kMaxGroups;
+  std::vector<std::string> replies(commands.size());
+  std::vector<size_t> open(commands.size());
+  std::iota(open.begin(), open.end(), 0);
+  for (size_t tries = 0; !open.empty(); ++tries) {
+    if (tries == kMostRedirections)
+      return Status(StatusCode::kBusy, "the leader changes too often");
+    const Result<BlockingClient*> client = Connect(database);
+    if (!client.ok()) return client.status();
+    std::string requests;
+    for (const size_t i : open) requests += RequestOf(commands[i]);
+    Status status = client.value()->Send(requests);
+    std::string next = address_;
+    for (const size_t i : std::exchange(open, {})) {
+      Result<std::string> reply = status.ok() ? client.value()->NextReply() : status;
+      if (!reply.ok()) {
+        connections_.erase(address_);
+        return Status(reply.status().code(), address_ + ": " + reply.status().message());
+      }
+      replies[i] = std::move(reply).value();
+      if (!replies[i].starts_with("-MOVED")) continue;
+      const std::string line = ValuesIn(replies[i])[0];
+      next = line.substr(line.rfind(' ') + 1);
+      open.push_back(i);
+    }
+    address_ = next;
+  }
+  return replies;
+}
+
+Result<std::vector<std::string>> RoutedClient::Demand(uint8_t database,
+                                                      const std::vector<Command>& commands) {
+  const auto replies = Pipeline(database, commands);
+  if (!replies.ok()) return replies.status();
+  for (const std::string& reply : replies.value()) {
+    if (reply.starts_with('-')) return Status(StatusCode::kInvalid, ValuesIn(reply)[0]);
+  }
+  return ValuesIn(replies.value().back());
+}
+
+}  // namespace kvorum::server

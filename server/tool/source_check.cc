@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/tool/source_check.h"
+
+#include <algorithm>
+#include <iostream>
+#include <sstream>
+
+#include "resp/format.h"
+#include "store/entry/import.h"
+#include "store/keyspace/limits.h"
+
+namespace kvorum::server {
+namespace {
+
+Status Refusal(const std::string& why) { return {StatusCode::kInvalid, "the source " + why}; }
+
+// The pause would also hold Sentinel's messages. It would then promote a replica that takes writes.
+Status CheckForSentinel(RoutedClient& source) {
+  const auto listeners = source.Demand(0, {{"PUBSUB", "NUMSUB", "__sentinel__:hello"}});
+  if (!listeners.ok() || listeners.value().size() != 2) {
+    std::cerr << "warning: cannot check that no Sentinel watches the source: "
+              << listeners.status().message() << '\n';
+    return Status::Ok();
+  }
+  if (listeners.value()[1] == "0") return Status::Ok();
+  return Refusal(
+      "is watched by Sentinel, which would fail over during the cutover and lose writes: send "
+      "SENTINEL REMOVE to every Sentinel first (docs/migration.md)");
+}
+
+}  // namespace
+
+Result<InfoFields> InfoOf(RoutedClient& server, const std::string& section) {
+  const auto text =
+      server.Demand(0, {section.empty() ? Command{"INFO"} : Command{"INFO", section}});
+  if (!text.ok()) return text.status();
+  InfoFields fields;
+  std::istringstream lines(text.value().empty() ? "" : text.value()[0]);
+  for (std::string line; std::getline(lines, line);) {
+    if (line.ends_with('\r')) line.pop_back();
+    const size_t colon = line.find(':');
+    if (colon != std::string::npos) fields[line.substr(0, colon)] = line.substr(colon + 1);
+  }
+  return fields;
+}
+
+Status CheckSource(RoutedClient& source) {
+  auto info = InfoOf(source);
+  if (!info.ok()) return info.status();
+  InfoFields& fields = info.value();
+  if (fields["cluster_enabled"] == "1") {
+    return Refusal(
+        "is a node of a Redis Cluster, and has only a part of the keys: load an RDB file of each "
+        "master with 'kvorum-tool restore FILE --to'");
+  }
+  if (fields["role"] != "master") return Refusal("is not a master");
+  for (const auto& [name, value] : fields) {
+    if (name.starts_with("db") &&
+        resp::ParseUnsigned(name.substr(2)).value_or(0) >= store::kDatabases)
+      return Refusal("has keys in " + name + ", and Kvorum has the databases 0 to 15");
+  }
+  return CheckForSentinel(source);
+}
+
+void WarnOfMissingFeatures(RoutedClient& source, RoutedClient& target) {
+  if (const auto modules = source.Demand(0, {{"MODULE", "LIST"}}); modules.ok()) {
+    const std::vector<std::string>& words = modules.value();
+    for (size_t i = 0; i + 1 < words.size(); ++i) {
+      if (words[i] != "name") continue;
+      std::cerr << "warning: the source has the module " << store::PlainLine(words[i + 1])
+                << ". Keys of its types stop the migration, and its other data stays behind\n";
+    }
+  }
+  const auto used = InfoOf(source, "commandstats");
+  if (!used.ok()) return;
+  constexpr std::string_view kPrefix = "cmdstat_";
+  for (const auto& [field, counts] : used.value()) {
+    if (!field.starts_with(kPrefix)) continue;
+    const std::string name = field.substr(kPrefix.size());
+    const auto known = target.Demand(0, {{"COMMAND", "INFO", name}});
+    if (!known.ok() || known.value().size() > 1) continue;
+    std::cerr << "warning: Kvorum lacks the command " << store::PlainLine(name)
+              << ", which clients of the source have used ("
+              << store::PlainLine(counts.substr(0, counts.find(','))) << ")\n";
+  }
+}
+
+}  // namespace kvorum::server

@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Whether a running Redis or Valkey can be migrated.
+#pragma once
+
+#include <map>
+#include <string>
+
+#include "server/tool/routed_client.h"
+
+namespace kvorum::server {
+
+using InfoFields = std::map<std::string, std::string>;
+
+// An empty `section` asks for the default ones.
+Result<InfoFields> InfoOf(RoutedClient& server, const std::string& section = {});
+
+// An error if the migration would lose data. A check that the ACL user may not make is a warning.
+Status CheckSource(RoutedClient& source);
+// Prints the source's modules, and the commands that its clients have used and Kvorum lacks.
+void WarnOfMissingFeatures(RoutedClient& source, RoutedClient& target);
+
+}  // namespace kvorum::server

@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/tool/spool.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstdlib>
+#include <string_view>
+#include <system_error>
+
+namespace kvorum::server {
+namespace {
+
+Status Failure(const std::string& what) {
+  return {StatusCode::kIo, what + ": " + std::generic_category().message(errno)};
+}
+
+bool CopyAll(int from, int to) {
+  std::string buffer(size_t{1} << 20, '\0');
+  for (;;) {
+    const ssize_t got = ::read(from, buffer.data(), buffer.size());
+    if (got <= 0) return got == 0;
+    for (std::string_view rest(buffer.data(), static_cast<size_t>(got)); !rest.empty();) {
+      const ssize_t put = ::write(to, rest.data(), rest.size());
+      if (put < 0) return false;
+      rest.remove_prefix(static_cast<size_t>(put));
+    }
+  }
+}
+
+Result<int> OpenNameless() {
+  const char* const chosen = std::getenv("TMPDIR");
+  const std::string folder = chosen != nullptr && *chosen != '\0' ? chosen : "/tmp";
+  std::string path = folder + "/kvorum-tool-XXXXXX";
+  const int file = ::mkstemp(path.data());
+  if (file < 0 || ::unlink(path.c_str()) != 0) return Failure("a temporary file in " + folder);
+  return file;
+}
+
+std::string PathOf(int file) { return "/proc/self/fd/" + std::to_string(file); }
+
+}  // namespace
+
+Result<std::string> NewSpoolFile() {
+  const Result<int> file = OpenNameless();
+  if (!file.ok()) return file.status();
+  return PathOf(file.value());
+}
+
+Result<std::string> SpoolStandardInput() {
+  const Result<int> file = OpenNameless();
+  if (!file.ok()) return file.status();
+  if (!CopyAll(STDIN_FILENO, file.value())) return Failure("copying standard input to $TMPDIR");
+  return PathOf(file.value());
+}
+
+Status CopyToStandardOutput(const std::string& path) {
+  const int file = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
+  if (file < 0) return Failure(path);
+  Status status = CopyAll(file, STDOUT_FILENO) ? Status::Ok() : Failure("standard output");
+  ::close(file);
+  return status;
+}
+
+}  // namespace kvorum::server

@@ -1,0 +1,102 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""kvorum-tool migrate, and RDB files that go into a running cluster. import_test.py has the replication itself.
+
+Usage: migrate_test.py <kvorum-server> [unittest arguments]"""
+import os
+import subprocess
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+from kvorum_cluster import Client, Cluster, free_port, wait_until
+from redis_server import Redis, content, differences, fill
+
+SERVER = sys.argv.pop(1)
+TOOL = Path(SERVER).resolve().with_name("kvorum-tool")
+SCRIPT = Path(__file__).resolve().parents[2] / "scripts/move-from-redis"
+
+
+class Migrate(unittest.TestCase):
+    def start(self, *redis_options, options=(), nodes=1):
+        self.redis = self.enterContext(Redis(*redis_options))
+        cluster = self.enterContext(Cluster(SERVER, nodes=nodes, options=options))
+        number = cluster.wait_for_follower() if nodes > 1 else cluster.wait_for_leader()
+        self.client = self.enterContext(cluster.client(number, proxy=True, timeout=60))
+        self.source = f"127.0.0.1:{self.redis.port}"
+        self.target = f"127.0.0.1:{cluster.nodes[number].port}"
+
+    def run_program(self, *line, code=0, answer="yes", **environment):
+        run = subprocess.run(line, input=answer, capture_output=True, text=True, timeout=120, check=False,
+                             env={**os.environ, **environment})
+        self.assertEqual(run.returncode, code, run.stdout + run.stderr)
+        return run.stdout + run.stderr
+
+    def keys(self):
+        return len(content(self.redis.client).keys() - {"functions"})
+
+    def migrate(self, *options, **more):
+        return self.run_program(TOOL, "migrate", self.source, self.target, *options, **more)
+
+    def test_all_types_are_compared_and_missing_commands_are_named(self):
+        self.start("--enable-debug-command", "yes", nodes=3)
+        fill(self.redis.client, 100)
+        self.redis("DEBUG", "SET-ACTIVE-EXPIRE", 1)
+        self.assertRegex(self.migrate(answer="no", code=1), "(?s)lacks the command debug.*no cutover")
+        self.redis("SET", "later", 1)
+        self.assertIn(f"{self.keys()} compared values are equal", self.migrate("--yes", answer=""))
+        self.assertEqual(differences(self.redis.client, self.client), [])
+        self.assertEqual(self.client("INCR", "later"), 2)
+
+    def test_a_different_value_stops_the_cutover(self):
+        self.start()
+        self.redis("ZADD", "z", 1, "member")
+        self.migrate(answer="no", code=1)
+        self.redis("EVAL", "redis.set_repl(redis.REPL_NONE); redis.call('ZADD', 'z', 2, 'member')", 0)
+        self.assertIn("the key 'z' of database 0 differs", self.migrate(code=1))
+        self.assertEqual(self.redis("SET", "unpaused", 1), "OK")
+
+    def test_sources_that_would_lose_data_are_refused(self):
+        self.start("--databases", 20)
+        with Client(self.redis.port) as sentinel:
+            sentinel("SUBSCRIBE", "__sentinel__:hello")
+            self.assertIn("SENTINEL REMOVE", self.migrate(code=1))
+        self.redis.client.pipeline([("SELECT", 17), ("SET", "a", 1)])
+        self.assertIn("has keys in db17", self.migrate(code=1))
+        with Redis("--cluster-enabled", "yes", "--cluster-port", free_port()) as shard:
+            self.source = f"127.0.0.1:{shard.port}"
+            self.assertIn("only a part of the keys", self.migrate(code=1))
+        self.assertEqual(self.client("SET", "writable", 1), "OK")
+
+    def test_the_script_takes_options_of_redis_cli_and_a_user_with_few_rights(self):
+        pem, port = self.enterContext(tempfile.TemporaryDirectory()) + "/both.pem", free_port()
+        subprocess.run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=source", "-addext",
+                        "subjectAltName=IP:127.0.0.1", "-keyout", pem, "-out", pem], check=True, capture_output=True)
+        self.start("--tls-port", port, "--tls-cert-file", pem, "--tls-key-file", pem, "--tls-auth-clients", "no",
+                   options=("--tls-replication", "yes", "--tls-ca-cert-file", pem))
+        self.source = f"127.0.0.1:{port}"
+        self.redis("ACL", "SETUSER", "mover", "on", ">secret", "+info", "+client")
+        self.redis("SET", "a", 1)
+        self.assertIn("TLS", self.migrate("--from-cacert", pem, "--from-sni", "other.example", code=1))
+        said = self.run_program(SCRIPT, self.source, self.target, KVORUM_TOOL=str(TOOL), FROM_PASSWORD="secret",
+                                FROM_OPTIONS=f"--user mover --tls --cacert {pem} --sni other.example")
+        self.assertIn("cannot compare the values", said)
+        self.assertEqual(self.client("INCR", "a"), 2)
+
+    def test_an_rdb_file_goes_into_a_running_cluster(self):
+        self.start()
+        fill(self.redis.client, 50)
+        self.redis("FUNCTION", "FLUSH")
+        self.redis.client.pipeline([("SET", "short", 1, "PX", 200), ("SAVE",)])
+        wait_until(lambda: not self.redis("EXISTS", "short"), "the expiry")
+        file = Path(self.redis.folder, "dump.rdb")
+        self.assertIn(f"{self.keys()} keys restored", self.run_program(TOOL, "restore", file, "--to", self.target))
+        self.assertEqual(content(self.client).keys(), content(self.redis.client).keys())
+        self.assertGreater(self.client("TTL", "t:4"), 9000)
+        file.write_bytes(file.read_bytes()[:-20])
+        self.assertIn("dump.rdb", self.run_program(TOOL, "restore", file, "--to", self.target, code=1))
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
