@@ -14,6 +14,7 @@ namespace {
 constexpr int64_t kMostElements = 1000;
 constexpr int64_t kMostBytes = int64_t{1} << 16;
 constexpr size_t kKeysAtOnce = 100;
+constexpr int kReadsInPause = 4;
 
 // In a form that does not depend on the server.
 struct Value {
@@ -26,11 +27,13 @@ struct Value {
 };
 
 Command SizeQuestion(const std::string& key, const Value& value) {
-  static const std::map<std::string, std::string> kCommands{
+  constexpr std::pair<std::string_view, const char*> kCommands[] = {
       {"string", "STRLEN"}, {"list", "LLEN"}, {"set", "SCARD"},
       {"zset", "ZCARD"},    {"hash", "HLEN"}, {"stream", "XLEN"}};
-  const auto found = kCommands.find(value.type);
-  return {found == kCommands.end() ? "EXISTS" : found->second, key};
+  for (const auto& [type, command] : kCommands) {
+    if (type == value.type) return {command, key};
+  }
+  return {"EXISTS", key};
 }
 
 Command ContentQuestion(const std::string& key, const Value& value) {
@@ -150,7 +153,10 @@ Status ValueComparison::Finish() {
   for (const auto& [database, keys] : suspects_) {
     for (size_t at = 0; at < keys.size(); at += kKeysAtOnce) {
       const auto some = std::span(keys).subspan(at, std::min(kKeysAtOnce, keys.size() - at));
-      const Result<Keys> differing = Differing(database, Keys(some.begin(), some.end()));
+      Result<Keys> differing = Keys(some.begin(), some.end());
+      // A key or field may expire between two of the questions about it.
+      for (int read = 0; read < kReadsInPause && differing.ok(); ++read)
+        differing = Differing(database, differing.value());
       if (!differing.ok()) return differing.status();
       if (differing.value().empty()) continue;
       return {StatusCode::kCorrupt,

@@ -66,6 +66,11 @@ class Migration {
     std::cout << "2. Replicating; clients keep using Redis" << std::endl;
     Status status =
         target_.Demand(0, {{"REPLICAOF", from_.host, std::to_string(from_.port)}}).status();
+    if (status.message().starts_with("ERR this cluster has keys")) {
+      return {StatusCode::kInvalid,
+              "Kvorum has keys or functions, perhaps from a migration that has finished: the "
+              "target must be empty"};
+    }
     if (status.ok()) status = CatchUp(kSyncPatience);
     if (status.ok()) status = CompareValues();
     if (status.ok()) status = Confirm();
@@ -97,7 +102,7 @@ class Migration {
       }
       std::this_thread::sleep_for(kLookEvery);
     }
-    return {StatusCode::kBusy, "Kvorum has not caught up"};
+    return {StatusCode::kBusy, IsInterrupted() ? "interrupted" : "Kvorum has not caught up"};
   }
 
   Status CompareValues() {

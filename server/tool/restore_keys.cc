@@ -11,7 +11,6 @@
 #include "server/tool/history.h"
 #include "server/tool/large_key.h"
 #include "server/tool/state.h"
-#include "store/entry/import.h"
 
 namespace kvorum::server {
 namespace {
@@ -22,7 +21,17 @@ constexpr int64_t kLargeKeyBytes = int64_t{16} << 20;
 constexpr size_t kMostNamedKeys = 20;
 
 std::string NameOf(uint8_t database, const std::string& key) {
-  return "db" + std::to_string(database) + " " + store::PlainLine(key, SIZE_MAX);
+  constexpr std::string_view kDigits = "0123456789abcdef";
+  std::string name = "db" + std::to_string(database) + " ";
+  for (const char letter : key) {
+    const auto byte = static_cast<uint8_t>(letter);
+    if (byte >= ' ' && byte <= '~' && byte != '\\') {
+      name += letter;
+    } else {
+      name += {'\\', 'x', kDigits[byte >> 4], kDigits[byte & 15]};
+    }
+  }
+  return name;
 }
 
 class KeyRestorer {

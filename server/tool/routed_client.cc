@@ -2,6 +2,7 @@
 #include "server/tool/routed_client.h"
 
 #include <numeric>
+#include <thread>
 
 #include "store/keyspace/group_state.h"
 
@@ -26,6 +27,7 @@ Result<BlockingClient*> RoutedClient::Connect(uint8_t database) {
 Result<std::vector<std::string>> RoutedClient::Pipeline(uint8_t database,
                                                         const std::vector<Command>& commands) {
   constexpr size_t kMostRedirections = 10 + store::kMaxGroups;
+  constexpr std::chrono::milliseconds kElectionPause{100};
   std::vector<std::string> replies(commands.size());
   std::vector<size_t> open(commands.size());
   std::iota(open.begin(), open.end(), 0);
@@ -33,6 +35,12 @@ Result<std::vector<std::string>> RoutedClient::Pipeline(uint8_t database,
     if (tries == kMostRedirections)
       return Status(StatusCode::kBusy, "the leader changes too often");
     const Result<BlockingClient*> client = Connect(database);
+    if (!client.ok() && address_ != given_ && tries + 2 < kMostRedirections) {
+      // The leader may have died. The given node will name its successor.
+      std::this_thread::sleep_for(kElectionPause);
+      address_ = given_;
+      continue;
+    }
     if (!client.ok()) return client.status();
     std::string requests;
     for (const size_t i : open) requests += RequestOf(commands[i]);

@@ -18,7 +18,7 @@ using Command = std::vector<std::string>;
 class RoutedClient {
  public:
   RoutedClient(Credentials credentials, std::string address)
-      : credentials_(std::move(credentials)), address_(std::move(address)) {}
+      : credentials_(std::move(credentials)), given_(std::move(address)), address_(given_) {}
 
   // The replies as they came, error replies too. A command that gets MOVED is sent again there.
   Result<std::vector<std::string>> Pipeline(uint8_t database, const std::vector<Command>& commands);
@@ -34,6 +34,7 @@ class RoutedClient {
   Result<BlockingClient*> Connect(uint8_t database);
 
   Credentials credentials_;
+  std::string given_;
   std::string address_;  // where the next commands go
   std::map<std::string, Connection> connections_;
 };

@@ -66,7 +66,7 @@ void WarnOfMissingFeatures(RoutedClient& source, RoutedClient& target) {
   if (const auto modules = source.Demand(0, {{"MODULE", "LIST"}}); modules.ok()) {
     const std::vector<std::string>& words = modules.value();
     for (size_t i = 0; i + 1 < words.size(); ++i) {
-      if (words[i] != "name") continue;
+      if (words[i] != "name" || words[i + 1] == "lua") continue;
       std::cerr << "warning: the source has the module " << store::PlainLine(words[i + 1])
                 << ". Keys of its types stop the migration, and its other data stays behind\n";
     }

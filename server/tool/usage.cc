@@ -101,7 +101,7 @@ The second form writes the source's keys to a running cluster.
                    [--from-cert FILE --from-key FILE] [--from-tls-verify MODE]
 )",
      .details = R"(Checks Redis, replicates from it, asks for confirmation, pauses its writes, and
-cuts over. The options with --from- are for Redis, whose password is read from
+cuts over. The options with "from" are for Redis, whose password is read from
 FROM_PASSWORD. The nodes need their own masterauth and tls-replication.
     --yes           do not ask before the cutover
     --compare KEYS  compare so many values in each database, or all; 100000 by default

@@ -172,7 +172,7 @@ class Live(Journey):
             moved = subprocess.run([ROOT / "scripts" / "move-from-redis", f"127.0.0.1:{redis.port}",
                                     f"127.0.0.1:{cluster.nodes[leader % 3 + 1].port}"], input="yes\n", text=True,
                                    capture_output=True, timeout=120, check=False,
-                                   env={**os.environ, "KVORUM_TOOL": str(Path(SERVER).with_name("kvorum-tool"))})
+                                   env={**os.environ, "MIGRATE_TOOL": str(Path(SERVER).with_name("kvorum-tool"))})
             self.assertEqual(moved.returncode, 0, moved.stdout + moved.stderr)
             self.assertEqual(differences(redis.client, client), [])
             self.assertEqual(client("INCR", "mine"), 1)

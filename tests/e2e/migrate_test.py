@@ -21,7 +21,7 @@ SCRIPT = Path(__file__).resolve().parents[2] / "scripts/move-from-redis"
 class Migrate(unittest.TestCase):
     def start(self, *redis_options, options=(), nodes=1):
         self.redis = self.enterContext(Redis(*redis_options))
-        cluster = self.enterContext(Cluster(SERVER, nodes=nodes, options=options))
+        cluster = self.cluster = self.enterContext(Cluster(SERVER, nodes=nodes, options=options))
         number = cluster.wait_for_follower() if nodes > 1 else cluster.wait_for_leader()
         self.client = self.enterContext(cluster.client(number, proxy=True, timeout=60))
         self.source = f"127.0.0.1:{self.redis.port}"
@@ -48,6 +48,19 @@ class Migrate(unittest.TestCase):
         self.assertIn(f"{self.keys()} compared values are equal", self.migrate("--yes", answer=""))
         self.assertEqual(differences(self.redis.client, self.client), [])
         self.assertEqual(self.client("INCR", "later"), 2)
+
+    def test_the_cutover_follows_a_new_leader(self):
+        self.start(nodes=3)
+        self.redis("SET", "a", 1)
+        leader = self.cluster.wait_for_leader()
+        with subprocess.Popen([TOOL, "migrate", self.source, self.target], stdin=subprocess.PIPE,
+                              stderr=subprocess.PIPE) as tool:
+            self.assertEqual(tool.stderr.read(6), b"Kvorum")
+            self.cluster.kill(leader)
+            self.assertEqual(self.redis.client.pipeline([("INCR", "a"), ("WAIT", 1, 30_000)]), [2, 1])
+            said = tool.communicate(b"yes\n", timeout=120)[1]
+        self.assertEqual(tool.returncode, 0, said)
+        self.assertEqual(self.client("INCR", "a"), 3)
 
     def test_a_different_value_stops_the_cutover(self):
         self.start()
@@ -79,8 +92,8 @@ class Migrate(unittest.TestCase):
         self.redis("ACL", "SETUSER", "mover", "on", ">secret", "+info", "+client")
         self.redis("SET", "a", 1)
         self.assertIn("TLS", self.migrate("--from-cacert", pem, "--from-sni", "other.example", code=1))
-        said = self.run_program(SCRIPT, self.source, self.target, KVORUM_TOOL=str(TOOL), FROM_PASSWORD="secret",
-                                FROM_OPTIONS=f"--user mover --tls --cacert {pem} --sni other.example")
+        said = self.run_program(SCRIPT, self.source, self.target, MIGRATE_TOOL=str(TOOL),
+                                FROM_OPTIONS=f"-u rediss://mover:s%65cret@{self.source} --cacert {pem} --sni other")
         self.assertIn("cannot compare the values", said)
         self.assertEqual(self.client("INCR", "a"), 2)
 
