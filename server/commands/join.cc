@@ -144,7 +144,7 @@ void RemovePredecessor(LocalCall& call, const JoinRequest& request, NodeId id) {
                        "removing " + name + ": a node with another data directory has its address");
 }
 
-void AddNewMember(LocalCall& call, JoinRequest request) {
+void AddNewMember(LocalCall& call, const JoinRequest& request) {
   const raft::Configuration& members = call.node.member().core().configuration();
   const NodeId highest = std::max({members.removed_up_to, members.Members().back(), request.above,
                                    call.node.config().cluster_nodes.back().id});
