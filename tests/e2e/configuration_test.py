@@ -166,7 +166,7 @@ class Listening(InAFolder):
         # The resolver refuses an empty label without asking a name server.
         self.start("--cluster-nodes", f"1=bad..name:{self.port}@{free_port()}")
         self.answers()
-        wait_until(lambda: "the peer port listens on all IPv4 addresses" in self.read("log"), "the warning")
+        wait_until(lambda: "the peer port listens on all addresses" in self.read("log"), "the warning")
 
     def test_under_systemd_a_missing_address_is_awaited(self) -> None:
         options = "--port", str(self.port), "--bind", "192.0.2.1"  # reserved for documentation

@@ -167,8 +167,7 @@ class ObservabilityTest(unittest.TestCase):
             wait_until(lambda: self.page_or_nothing(lonely, "/livez") == 200, "/livez")
             self.assertEqual(lonely.page(1, "/readyz")[0], 503)
             with Client(lonely.nodes[1].port) as client:
-                with self.assertRaisesRegex(ReplyError, "LOADING .* waits for the others"):
-                    client("PING")
+                self.assertEqual(client("PING"), "PONG")
 
     @staticmethod
     def page_or_nothing(cluster, path):

@@ -244,6 +244,9 @@ class PeerPort(unittest.TestCase):
         """It dials again and again, but with pauses."""
         others = Cluster(SERVER, nodes=3, options=["--cluster-id", CLUSTER_ID + 1], start=False)
         self.addCleanup(others.__exit__, None, None, None)
+        others.start_all()
+        others.wait_for_leader()
+        others.kill_all()
         for number, node in self.cluster.nodes.items():
             others.nodes[number].peer_port = node.peer_port
         lost = ({1, 2, 3} - {self.leader, self.follower}).pop()

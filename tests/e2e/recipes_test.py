@@ -315,7 +315,7 @@ class PointInTimeRecovery(ThreeNodes):
                    "the archive's snapshot, and a later time than that of the last write")
         self.send("FLUSHALL")
         self.send("SET", "since", 1)
-        self.find, self.undo = recipe("backup-and-recovery.md", "Undo a FLUSHALL")
+        self.find, self.dry_run, self.undo = recipe("backup-and-recovery.md", "Undo a FLUSHALL")
 
     def find_flushall(self):
         found = wait_until(lambda: self.run_line(self.find), "the FLUSHALL in the log")
@@ -324,6 +324,7 @@ class PointInTimeRecovery(ThreeNodes):
 
     def undo_flushall(self):
         self.find_flushall()
+        self.assertIn("restore db0 session", self.run_line(self.dry_run))
         self.run_line(self.undo)
         self.assert_has_carts()
         self.assertEqual(self.send("GET", "since"), b"1")
@@ -442,13 +443,10 @@ class Migration(ThreeNodes):
         self.assert_same_data()
         self.assertEqual(self.send("SET", "after", 1), "OK")
 
-    def test_from_redis_with_the_script(self):
+    def test_from_redis_with_the_tool(self):
         self.prepare_import()
-        (line,) = recipe("migration.md", "With the script")
-        script, *addresses = (self.examples.get(word, word) for word in line.split())
-        done = subprocess.run([os.path.join(kvorum_manual.DOCS, "..", script), *self.local(addresses)],
-                              input="yes\n", capture_output=True, text=True, timeout=120, check=False)
-        self.assertEqual(done.returncode, 0, done.stderr)
+        (line,) = recipe("migration.md", "With the tool")
+        self.run_line(line + " --yes")
         self.assert_same_data()
         self.assertEqual(self.send("SET", "after", 1), "OK")
 

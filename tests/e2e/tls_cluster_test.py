@@ -13,7 +13,7 @@ import threading
 import unittest
 from pathlib import Path
 
-from kvorum_cluster import PATIENCE_S, SECRET, Client, Cluster, ReplyError, free_port, wait_until
+from kvorum_cluster import PATIENCE_S, SECRET, Client, Cluster, free_port, wait_until
 from kvorum_tls import TlsCluster
 
 SERVER = Path(sys.argv.pop(1), "kvorum-server")
@@ -63,7 +63,7 @@ class Clusters(unittest.TestCase):
         cluster = self.enterContext(TlsCluster(SERVER, start=False))
         cluster.start(1)
         early = self.enterContext(wait_until(lambda: cluster.client(1, proxy=True), "the port is open"))
-        self.assertRaisesRegex(ReplyError, "LOADING", early, "PING")
+        self.assertEqual(early("PING"), "PONG")
         cluster.start_all()
         wait_until(lambda: "ready for clients" in cluster.log_tail(1, 100), "the node has begun")
         cluster.wait_for_leader()
