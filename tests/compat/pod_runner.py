@@ -134,7 +134,8 @@ class Pod:
     def report(self, phase, ready):
         now = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
         conditions = [{"type": "Ready", "status": str(ready), "lastTransitionTime": now}]
-        self.runner.plane.request("PATCH", f"{self.path}/status", {"status": {"phase": phase, "conditions": conditions}})
+        status = {"phase": phase, "conditions": conditions}
+        self.runner.plane.request("PATCH", f"{self.path}/status", {"status": status})
         self.ready = ready
 
     def tend(self):
