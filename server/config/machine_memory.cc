@@ -32,9 +32,10 @@ uint64_t TotalIn(const std::string& path) {
 
 // The lower of RLIMIT_DATA and RLIMIT_AS. A line is "Max data size  SOFT  HARD  bytes".
 uint64_t ResourceLimitIn(const std::string& path) {
-  // These limits also count what is mapped and never touched: most of the stacks and of Lua's
-  // region.
-  constexpr uint64_t kUntouchedBytes = uint64_t{192} << 20;
+  // These limits also count what is mapped and never touched. Half of it is stacks and Lua's
+  // region. The other half is the spare capacity of large buffers, while several large replies are
+  // built.
+  constexpr uint64_t kUntouchedBytes = uint64_t{256} << 20;
   uint64_t least = kUnlimited;
   std::ifstream file(path);
   for (std::string line; std::getline(file, line);) {

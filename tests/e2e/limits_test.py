@@ -11,7 +11,7 @@ from kvorum_cluster import Cluster, ReplyError, wait_until
 from kvorum_groups import Groups, key_in
 
 SERVER = None
-DATA_LIMIT = 700 << 20
+DATA_LIMIT = 764 << 20
 HARD = "OOM command would exceed 'maxmemory-hard'"
 # Slow commands on a busy machine must not cause an election.
 OPTIONS = ("--maxmemory", "32mb", "--election-timeout", 2000, "--indoubt-timeout", 60000)
@@ -120,7 +120,7 @@ class Limits(unittest.TestCase):
             self.assertTrue(replies == ["OK", *[value] * 20, "OK"])
 
     def test_a_string_that_grows_during_snapshots(self):
-        with Cluster(SERVER, options=OPTIONS[2:], data_limit=640 << 20) as cluster, \
+        with Cluster(SERVER, options=OPTIONS[2:], data_limit=704 << 20) as cluster, \
                 cluster.client(cluster.wait_for_leader(), timeout=60) as client:
             wait_until(lambda: client.pipeline([("CONFIG", "SET", "maxmemory-hard", 0)]) == ["OK"],
                        "the newest feature level")
@@ -140,7 +140,7 @@ class Limits(unittest.TestCase):
                 for turn in range(3):
                     client.pipeline([("SET", f"{number}:{turn}:{i}", value) for i in range(2)])
 
-        with Cluster(SERVER, options=OPTIONS[2:], data_limit=640 << 20) as cluster, \
+        with Cluster(SERVER, options=OPTIONS[2:], data_limit=704 << 20) as cluster, \
                 concurrent.futures.ThreadPoolExecutor(12) as clients:
             leader = cluster.wait_for_leader()
             list(clients.map(write, range(12)))
@@ -158,7 +158,7 @@ class Limits(unittest.TestCase):
             with contextlib.suppress(OSError), cluster.client(number, proxy=True, timeout=60) as client:
                 client.pipeline(commands)
 
-        with Groups(SERVER, first=2, options=OPTIONS[2:], data_limit=640 << 20) as cluster, \
+        with Groups(SERVER, first=2, options=OPTIONS[2:], data_limit=704 << 20) as cluster, \
                 concurrent.futures.ThreadPoolExecutor(24) as clients:
             leader, other_shard = cluster.settle(2)
             with cluster.client(leader, proxy=True, timeout=60) as client:
@@ -185,7 +185,7 @@ class Limits(unittest.TestCase):
                 return value in replies
             return False
 
-        with Groups(SERVER, first=2, options=OPTIONS[2:], data_limit=640 << 20) as cluster, \
+        with Groups(SERVER, first=2, options=OPTIONS[2:], data_limit=704 << 20) as cluster, \
                 concurrent.futures.ThreadPoolExecutor(30) as clients:
             leader, _ = cluster.settle(2)
             with cluster.client(leader, proxy=True, timeout=60) as client:
