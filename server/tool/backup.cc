@@ -59,11 +59,9 @@ Result<std::vector<std::string>> AwaitSnapshot(BlockingClient& client, BlockingC
   Status status = client.Call(ping).status();
   if (status.ok()) status = client.Send(RequestOf(backup));
   while (status.ok() && !client.Speaks(kProgressEvery)) status = watcher.Call(ping).status();
-  const Result<std::string> reply = status.ok() ? client.NextReply() : status;
-  if (!reply.ok()) return reply.status();
-  std::vector<std::string> values = ValuesIn(reply.value());
-  if (reply.value().starts_with('-')) return Status(StatusCode::kInvalid, values[0]);
-  if (values.size() != 2) return Status(StatusCode::kCorrupt, "the reply names no snapshot");
+  auto values = ValuesOrError(status.ok() ? client.NextReply() : status);
+  if (values.ok() && values.value().size() != 2)
+    return Status(StatusCode::kCorrupt, "the reply names no snapshot");
   return values;
 }
 

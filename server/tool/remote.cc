@@ -76,7 +76,10 @@ Result<std::unique_ptr<BlockingClient>> Reach(const Credentials& credentials,
 
 Result<std::vector<std::string>> Demand(BlockingClient& client,
                                         const std::vector<std::string>& argv) {
-  const Result<std::string> reply = client.Call(argv);
+  return ValuesOrError(client.Call(argv));
+}
+
+Result<std::vector<std::string>> ValuesOrError(const Result<std::string>& reply) {
   if (!reply.ok()) return reply.status();
   std::vector<std::string> values = ValuesIn(reply.value());
   if (reply.value().starts_with('-')) return Status(StatusCode::kInvalid, values[0]);
