@@ -43,6 +43,11 @@ def patiently(work):
 popped, heard = threading.Event(), threading.Event()
 
 
+def with_fresh_map(work):
+    """RedisCluster 4.3 may still name the dead node for slots that it has not used since."""
+    return patiently(lambda: work(connect())) if mode == "cluster" else work(client)
+
+
 def pop():
     patiently(lambda: check(connect().blpop("compat:queue", 0)[1] == b"job", "blpop"))
     popped.set()
@@ -102,8 +107,8 @@ while time.monotonic() < end:
     except redis.RedisError:
         errors += 1
         time.sleep(0.02)
-check(int(client.get("compat:seq")) >= acknowledged, "the last write")
-client.rpush("compat:queue", "job")
+check(int(with_fresh_map(lambda c: c.get("compat:seq"))) >= acknowledged, "the last write")
+with_fresh_map(lambda c: c.rpush("compat:queue", "job"))
 check(popped.wait(5), "the client that waits for a list got nothing")
 for _ in range(50):
     client.publish("compat:news", "hello") if mode != "cluster" else redis.Redis(port=port, **tls).publish("compat:news", "hello")
