@@ -37,7 +37,13 @@ class PieceWriter {
   // A piece without steps.
   void Say(Kind kind, std::string text = {}) {
     Flush();
-    sink_.Put({kind, std::move(text)});
+    sink_.Put(
+        {.kind = kind, .text = std::move(text), .warning = std::exchange(piece_.warning, {})});
+  }
+  // It travels with the next piece.
+  void Warn(const std::string& text) {
+    if (piece_.warning.find(text) == std::string::npos)
+      piece_.warning += (piece_.warning.empty() ? "" : "; ") + text;
   }
   // `steps` are never parted. Behind them the source is at `offset`, and in `database`.
   void Add(std::string_view steps, uint64_t offset, uint8_t database) {

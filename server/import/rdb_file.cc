@@ -140,11 +140,15 @@ class RdbFile {
     if (type == Mark::kArray && version_ < store::kRdbVersionOfValkey) return "an array";
     if (type != Mark::kModuleValue && type != Mark::kModuleValueOld)
       return "of type " + std::to_string(static_cast<int>(type));
-    // Nine letters of six bits, and a version of ten bits.
+    return "of the module type " + ModuleTypeName();
+  }
+
+  // Nine letters of six bits, and a version of ten bits.
+  std::string ModuleTypeName() {
     constexpr std::string_view kLetters =
         "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
     const uint64_t id = Length();
-    std::string name = "of the module type ";
+    std::string name;
     for (int shift = 58; shift >= 10; shift -= 6) name += kLetters[id >> shift & 63];
     return name;
   }
@@ -227,7 +231,8 @@ class RdbFile {
   // Data of a module beside its keys. Redis 8 writes some even if nobody has used a module.
   void SkipModuleData() {
     constexpr std::string_view kFields = "llfts";  // by their number, from 1
-    SkipLengths(1);
+    out_.Warn("data of the module type " + ModuleTypeName() +
+              " outside of keys, such as index definitions, are not imported");
     for (uint64_t kind = Length(); kind != 0; kind = Length()) {
       if (kind > kFields.size()) return in_.Fail("malformed data of a module");
       Skip(kFields.substr(kind - 1, 1));

@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <sstream>
+#include <utility>
 #include <vector>
 
 #include "resp/format.h"
@@ -61,6 +62,7 @@ class SourceLink {
       const std::string reply = Ask(auth);
       if (reply != "+OK") return Refused("masterauth", reply.substr(0, reply.find(' ')));
     }
+    if (from_.stage != store::ImportState::Stage::kFollowing) WarnOfCluster();
     // Older servers refuse these, and that does no harm. Without the version, Valkey cannot send
     // fields with deadlines.
     Ask({"REPLCONF", "listening-port",
@@ -68,6 +70,22 @@ class SourceLink {
     Ask({"REPLCONF", "capa", "eof", "capa", "psync2"});
     Ask({"REPLCONF", "version", "9.0.0"});
     return link_.ok();
+  }
+
+  // HELLO needs no permission. Its reply has no simple string, so that of REPLCONF ends it.
+  void WarnOfCluster() {
+    std::string line = Ask({"HELLO", "2"});
+    if (!line.starts_with('*')) return;
+    bool is_cluster = false;
+    line = Ask({"REPLCONF", "capa", "psync2"});
+    while (in_.ok() && !line.starts_with('+') && !line.starts_with('-')) {
+      const bool is_mode = std::exchange(line, NextLine()) == "mode";
+      if (is_mode) is_cluster = (line = NextLine()) == "cluster";
+    }
+    if (!is_cluster) return;
+    out_.Warn(
+        "the source is a node of a Redis Cluster, and only the keys of its own slots are copied. "
+        "For several shards, see docs/migration.md");
   }
 
   void Synchronize() {

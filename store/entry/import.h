@@ -40,6 +40,7 @@ struct ImportPiece {
   uint64_t offset = 0;
   uint8_t database = 0;
   std::string steps{};
+  std::string warning{};  // for the server log; not in the Raft log
 
   void AddTo(EnvelopeWriter& writer, uint64_t run, uint64_t number) const;
 };

@@ -49,6 +49,19 @@ class Migrate(unittest.TestCase):
         self.assertEqual(differences(self.redis.client, self.client), [])
         self.assertEqual(self.client("INCR", "later"), 2)
 
+    def test_replicaof_warns_of_a_redis_cluster(self):
+        self.start("--cluster-enabled", "yes", "--cluster-port", free_port())
+        self.client("REPLICAOF", "127.0.0.1", self.redis.port)
+        wait_until(lambda: "only the keys of its own slots" in self.cluster.log_tail(1), "the warning")
+
+    def test_module_data_outside_of_keys_are_named(self):
+        path = Path(self.enterContext(tempfile.TemporaryDirectory()), "dump.rdb")
+        module = 0xB1C76DCA97B4D01F.to_bytes(8, "big")
+        path.write_bytes(b"REDIS0010\xf7\x81" + module + b"\x02\x01\x00\xfe\x00\x00\x01k\x01v\xff" + bytes(8))
+        self.start(options=("--import", path))
+        wait_until(lambda: "import: ended, 1 keys" in self.cluster.log_tail(1), "the import")
+        self.assertRegex(self.cluster.log_tail(1), r"data of the module type sc\w{7} outside of keys")
+
     def test_the_cutover_follows_a_new_leader(self):
         self.start(nodes=3)
         self.redis("SET", "a", 1)

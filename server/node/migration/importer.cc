@@ -98,6 +98,8 @@ void Importer::ProposePieces(const store::ImportState& state) {
       if (!entries_.ProposeOwn(writer)) return;
       last_piece_ = {reading.term, around_.member().core().log().last_index()};
     }
+    if (!piece.warning.empty())
+      around_.host().Log(Host::Level::kWarning, "import: " + piece.warning);
     if (piece.kind == Kind::kEnd && !piece.text.empty())
       around_.host().Log(Host::Level::kWarning, "import: " + piece.text);
     if (piece.kind == Kind::kEnd || piece.kind == Kind::kLinkLost || piece.kind == Kind::kFailure) {
