@@ -57,6 +57,17 @@ struct SlotSet {
     }
     return {rest};
   }
+  // The result may have no ranges.
+  [[nodiscard]] SlotSet Minus(const SlotSet& other) const {
+    SlotSet rest = *this;
+    for (const SlotRange theirs : other.ranges) {
+      for (const SlotRange own : ranges) {
+        const SlotRange both{std::max(own.first, theirs.first), std::min(own.last, theirs.last)};
+        if (both.IsValid()) rest = rest.Without(both);
+      }
+    }
+    return rest;
+  }
   [[nodiscard]] bool IsValid() const {
     const auto overlap = [](SlotRange a, SlotRange b) { return a.last >= b.first; };
     return !ranges.empty() && ranges.size() <= kMaxSlotRanges &&

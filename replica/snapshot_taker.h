@@ -39,6 +39,8 @@ class SnapshotTaker {
                 std::function<void(const raft::SnapshotMeta&)> written);
 
   [[nodiscard]] bool running() const { return run_ != nullptr; }
+  // Of the snapshot that runs. Null: none does.
+  [[nodiscard]] const raft::SnapshotMeta* meta() const { return running() ? &run_->meta : nullptr; }
   // `meta` describes the machine as it is now. Do not call it while running.
   void Begin(const raft::SnapshotMeta& meta);
   // Once a turn. Serializes at most so many parts of kSnapshotBytesPerTurn.

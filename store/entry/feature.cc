@@ -108,12 +108,12 @@ std::string_view ReleaseOf(FeatureLevel level) {
   return kFeatures[level - 1].release;
 }
 
-std::string EncodeFeatureRaise(FeatureLevel level, UnixMs log_time) {
+std::string EncodeFeatureRaise(FeatureLevel level, UnixMs log_time, uint64_t seed) {
   const std::string number = std::to_string(level);
   const std::string_view argv[] = {kRows[0].name, number, ReleaseOf(level)};
   EnvelopeWriter writer;
   writer.Add(Opcode::kRaiseFeatureLevel, 0, nullptr, argv);
-  return writer.Finish(log_time, 0);
+  return writer.Finish(log_time, seed);
 }
 
 std::optional<FeatureRaise> FeatureRaiseIn(std::string_view envelope) {

@@ -25,7 +25,10 @@ bool CheckFlush(Argv argv, FeatureLevel /*level*/, resp::Reply& error) {
 void DropDatabase(Call& call, size_t number) {
   // The next key needs new tables for all slots.
   const Database* const database = call.WritableKeyspace().Get(number);
-  if (database != nullptr && database->size() > 0) call.Charge(price::Walks(kSlots));
+  if (database != nullptr && database->size() > 0) {
+    call.Charge(price::Walks(kSlots));
+    call.stats().flushed_keys.Add(database->size());
+  }
   call.WritableKeyspace().Drop(number);
 }
 

@@ -206,6 +206,26 @@ size_t Database::RemoveSlot(uint16_t slot) {
   return records.size();
 }
 
+// Not whole pages, because their bounds differ between replicas.
+void Database::RemoveFirstOfSlot(uint16_t slot, size_t count) {
+  std::vector<std::pair<uint64_t, std::string_view>> keys;
+  for (Position at{slot}; keys.size() < count;) {
+    VisitPage(at, [&](const Record* record) {
+      keys.emplace_back(shared_.key_hash(record->key()), record->key());
+    });
+  }
+  std::ranges::sort(keys);
+  SlotTable& table = (*slots_)[slot];
+  for (const auto& [hash, key] : std::span(keys).first(count)) {
+    Record** const place = table.Find(key, hash);
+    Record* const record = *place;
+    DetachSilently(record);
+    table.Erase(place, hash, shared_.key_hash);
+    KeyWent(slot);
+    Record::Free(*shared_.heap, record);
+  }
+}
+
 Record* Database::MoveOut(std::string_view key, std::string_view new_key) {
   const LocatedKey at = Locate(key);
   Record** const place = Place(at);

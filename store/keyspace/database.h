@@ -93,6 +93,8 @@ class Database {
   bool Remove(std::string_view key);
   // Tells no listener, because the keys live on in another group. Returns how many there were.
   size_t RemoveSlot(uint16_t slot);
+  // The same for the `count` keys with the lowest hashes. The slot must have more.
+  void RemoveFirstOfSlot(uint16_t slot, size_t count);
   // The key must be there.
   void SetDeadline(std::string_view key, std::optional<UnixMs> deadline);
   // The key must be there and hold a string. Makes it a raw string of `size` bytes, not shorter

@@ -68,6 +68,11 @@ inline constexpr FeatureLevel kLongLeasesLevel = 9;
 inline constexpr FeatureLevel kOneNanLevel = 9;
 // Members may ask the leader for their own promotion and demotion.
 inline constexpr FeatureLevel kVoteWishLevel = 9;
+// Restored shards rejoin their cluster, and members of shards record new addresses.
+inline constexpr FeatureLevel kRejoinLevel = 9;
+inline constexpr FeatureLevel kTimelineLevel = 9;
+// A large slot of another shard is removed over several entries.
+inline constexpr FeatureLevel kSlicedSweepLevel = 9;
 // The highest level that this release supports.
 inline constexpr FeatureLevel kFeatureLevel = std::size(kFeatures);
 inline constexpr size_t kMaxReleaseBytes = 32;
@@ -90,7 +95,8 @@ struct FeatureRaise {
 };
 
 // The envelope of a raise to a level that this release supports. It is alone in its entry.
-[[nodiscard]] std::string EncodeFeatureRaise(FeatureLevel level, UnixMs log_time);
+[[nodiscard]] std::string EncodeFeatureRaise(FeatureLevel level, UnixMs log_time,
+                                             uint64_t seed = 0);
 // Nothing: the envelope is no raise, or its arguments are wrong (EnvelopeReader::Validate refuses
 // those).
 [[nodiscard]] std::optional<FeatureRaise> FeatureRaiseIn(std::string_view envelope);

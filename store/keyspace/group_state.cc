@@ -55,11 +55,12 @@ bool GroupState::Follow(GroupRecord next, std::optional<GroupRecord> next_child)
   } else if (divided) {
     NoteRecord(others, *child);
   }
-  if (divided) sweep = 0;
+  const bool moved = divided || (next.generation() != 0 && next.slots != own.slots);
+  if (moved) sweep = 0;
   own = std::move(next);
   child = std::move(next_child);
   if (!InUse()) *this = {};
-  return divided;
+  return moved;
 }
 
 void GroupState::Save(std::string& out) const {

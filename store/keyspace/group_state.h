@@ -16,17 +16,30 @@
 namespace kvorum::store {
 
 inline constexpr size_t kMaxGroups = 32;
-// An entry removes whole slots of another group, until so many keys are gone.
+// An entry removes about so many keys of another group.
 inline constexpr size_t kSweptPerEntry = 1024;
 
 // A group as one of its committed configurations describes it.
 struct GroupRecord {
   Branch branch;
   uint64_t epoch = 0;
-  Index version;  // of that configuration, in the group's own log
+  Index version;  // see VersionOf
   SlotSet slots;
   NodeId removed_up_to;
   std::map<NodeId, std::string> members;  // with their addresses; "": not known
+
+  // The index of that configuration in the group's own log. A restored log is shorter than the
+  // lost one, so the generation stands above the index, where every release compares it.
+  static constexpr int kIndexBits = 48;
+  static Index VersionOf(uint16_t generation, Index index) {
+    return Index(uint64_t{generation} << kIndexBits | index.value());
+  }
+  [[nodiscard]] uint16_t generation() const {
+    return static_cast<uint16_t>(version.value() >> kIndexBits);
+  }
+  [[nodiscard]] Index index() const {
+    return Index(version.value() & ((uint64_t{1} << kIndexBits) - 1));
+  }
 
   void Save(std::string& out) const;
   // Fails the reader if the bytes are malformed.
@@ -54,7 +67,7 @@ struct GroupState {
   }
   [[nodiscard]] bool sweeps() const { return sweep <= kLastHashSlot; }
 
-  // The next configuration of the log. True: the group has just divided.
+  // The next configuration of the log. True: the group has other slots now.
   bool Follow(GroupRecord next, std::optional<GroupRecord> next_child);
 
   void Save(std::string& out) const;

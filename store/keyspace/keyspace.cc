@@ -131,12 +131,14 @@ Expired Keyspace::RemoveExpired(size_t limit) {
   return removed;
 }
 
-// Whole slots, because the order of keys within a slot differs between replicas.
 void Keyspace::Sweep(size_t limit) {
   for (size_t removed = 0; group_.sweeps() && removed < limit; ++group_.sweep) {
     if (group_.own.slots.Has(group_.sweep)) continue;
     for (const auto& database : databases_) {
-      if (database != nullptr) removed += database->RemoveSlot(group_.sweep);
+      if (database == nullptr) continue;
+      if (feature_level_ >= kSlicedSweepLevel && database->CountInSlot(group_.sweep) > limit)
+        return database->RemoveFirstOfSlot(group_.sweep, limit);
+      removed += database->RemoveSlot(group_.sweep);
     }
   }
 }

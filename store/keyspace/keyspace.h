@@ -27,6 +27,7 @@
 #include "store/keyspace/settings.h"
 #include "store/keyspace/slot.h"
 #include "store/keyspace/snapshot_writer.h"
+#include "store/keyspace/timeline.h"
 #include "store/keyspace/user_table.h"
 
 namespace kvorum::store {
@@ -94,6 +95,7 @@ class Keyspace {
   [[nodiscard]] ImportState& import() { return import_; }
   [[nodiscard]] ReplicationStream& replication() { return replication_; }
   [[nodiscard]] ExpiryHold& hold() { return hold_; }
+  [[nodiscard]] Timeline& timeline() { return timeline_; }
   SnapshotWriter& snapshot() { return snapshot_; }
   [[nodiscard]] const SnapshotWriter& snapshot() const { return snapshot_; }
   void BeginSnapshot() {
@@ -107,6 +109,7 @@ class Keyspace {
     if (import_.run != 0) snapshot_.Add(SnapshotKind::kImport, import_);
     if (replication_.on()) snapshot_.Add(SnapshotKind::kReplication, replication_);
     if (hold_.active()) snapshot_.Add(SnapshotKind::kExpiryHold, hold_);
+    if (timeline_.exists()) snapshot_.Add(SnapshotKind::kTimeline, timeline_);
   }
 
   // Takes over all databases of `old`, to free them in slices.
@@ -158,6 +161,7 @@ class Keyspace {
   GroupState group_;
   ImportState import_;
   ExpiryHold hold_;
+  Timeline timeline_;
   ReplicationStream replication_;
   bool short_of_memory_ = false;
 };

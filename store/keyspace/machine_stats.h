@@ -15,6 +15,7 @@ struct MachineStats {
   Counter expired_keys;
   Counter expired_fields;  // of hashes
   Counter evicted_keys;
+  Counter flushed_keys;
   Counter refused_for_memory;  // commands that would have exceeded the hard memory limit
   Counter replies_too_large;
   Counter scripts_stopped;    // for their work

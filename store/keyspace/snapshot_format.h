@@ -3,7 +3,7 @@
 // The bytes of a snapshot's records (docs/formats/snapshot-records.md):
 //
 //   stream  = header setting* recent scripts functions? loaded? short? users? group? import?
-//             replication? hold? (record | part)* end
+//             replication? hold? timeline? (record | part)* end
 //   each    = kind u8, body length varint, body
 //
 // A string is one record. A collection is a record without a value, and one or more parts behind
@@ -44,6 +44,7 @@ enum class SnapshotKind : uint8_t {
   kExpiryHold = 14,
   kGroup = 15,
   kLoadedScripts = 16,
+  kTimeline = 17,
 };
 
 struct SnapshotHeader {
