@@ -5,11 +5,32 @@
 #include "server/commands/families.h"
 #include "server/commands/info.h"
 #include "server/commands/local_call.h"
+#include "server/config/old_data.h"
 
 namespace kvorum::server {
 namespace {
 
-bool Running(const LocalCall& call) { return call.node.member().taker().running(); }
+// Not while older files are removed: SAVE has replied by then, and may be sent again.
+bool Running(const LocalCall& call) {
+  const replica::Member& member = call.node.member();
+  const raft::SnapshotMeta* const running = member.taker().meta();
+  return running != nullptr && running->index > member.core().snapshot().index;
+}
+
+// False: the error was written.
+bool LeavesNoStaleRdb(LocalCall& call) {
+  Node& node = call.node;
+  const bool is_needed = !node.config().import_path.empty() && !node.machine().import().files_done;
+  if (node.directory() == nullptr || is_needed) return true;
+  const Result<std::string> aside = SetOldRdbAside(*node.directory(), node.config());
+  if (!aside.ok()) {
+    call.reply.Error("ERR the RDB file in dir is stale, and cannot be renamed: move it away");
+  } else if (!aside.value().empty()) {
+    node.host().Log(Host::Level::kWarning, "the stale RDB file is now " + aside.value() +
+                                               ". Kvorum writes none: use kvorum-tool backup");
+  }
+  return aside.ok();
+}
 
 // Runs again each turn, until a snapshot has everything up to the first call.
 void Save(LocalCall& call) {
@@ -17,6 +38,7 @@ void Save(LocalCall& call) {
   replica::Member& member = call.node.member();
   if (session.asked_sequence != call.sequence) {
     if (Running(call)) return call.reply.Error("ERR Background save already in progress");
+    if (!LeavesNoStaleRdb(call)) return;
     session.asked_sequence = call.sequence;
     session.asked_for = static_cast<int64_t>(member.applied().value());
   } else if (!Running(call) && member.taker().last_failed()) {
@@ -40,6 +62,7 @@ void Bgsave(LocalCall& call) {
   if (Running(call) && !scheduled) {
     return call.reply.Error("ERR Background save already in progress");
   }
+  if (!LeavesNoStaleRdb(call)) return;
   const bool later = Running(call);
   call.node.member().RequestSnapshot();
   call.reply.Simple(later ? "Background saving scheduled" : "Background saving started");

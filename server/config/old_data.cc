@@ -130,6 +130,16 @@ Status FindOldData(disk::Files& files, Config& config) {
   return disk::ReplaceFile(files, "", kNoteFile, name + "\n");
 }
 
+Result<std::string> SetOldRdbAside(disk::Files& files, const Config& config) {
+  const std::string name = FindDirective("dbfilename")->get(config);
+  const Result<bool> exists = name.empty() ? Result<bool>(false) : files.Exists(name);
+  if (!exists.ok() || !exists.value()) return std::string();
+  const std::string aside = name + ".stale";
+  if (Status status = files.Rename(name, aside); !status.ok()) return status;
+  (void)files.SyncDir("");
+  return aside;
+}
+
 std::string IgnoredOldData(disk::Files& files, const Config& config) {
   if (!config.import_path.empty()) return {};
   const Result<RedisFiles> found = FindRedisFiles(files, config);

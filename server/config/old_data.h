@@ -20,4 +20,8 @@ Status FindOldData(disk::Files& files, Config& config);
 // After FindOldData: a warning about data of Redis that this node does not import, or "".
 std::string IgnoredOldData(disk::Files& files, const Config& config);
 
+// Redis replaces its RDB file at SAVE, and backup scripts copy it then. Here the file would stay as
+// it was, so it gets another name. Returns that name, or "" if there is no such file.
+Result<std::string> SetOldRdbAside(disk::Files& files, const Config& config);
+
 }  // namespace kvorum::server

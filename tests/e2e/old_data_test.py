@@ -102,6 +102,14 @@ class OldData(unittest.TestCase):
         self.assertIsNone(self.source("--dir", "./kvorum-data"))
         self.assertIsNone(self.source(), "an existing node keeps its directory")
 
+    def test_a_backup_script_finds_no_stale_file(self) -> None:
+        self.add("dump.rdb")
+        self.assertEqual(self.source("--dir", "."), "dump.rdb")
+        self.cluster.kill_all()
+        self.cluster.start(1, "--dir", ".")
+        self.cluster.client(self.cluster.wait_for_leader())("BGSAVE")
+        self.assertEqual([path.name for path in self.folder.glob("dump*")], ["dump.rdb.stale"])
+
     def test_a_file_that_comes_after_the_first_start_is_named(self) -> None:
         self.assertIsNone(self.source("--dir", "."))
         self.add("dump.rdb")
