@@ -14,6 +14,7 @@
 #include "server/config/boot.h"
 #include "server/net/clocks.h"
 #include "server/net/thread_name.h"
+#include "server/node/cluster/feature_teller.h"
 
 namespace kvorum::server {
 namespace {
@@ -147,7 +148,10 @@ void ArchiveService::Tend() {
                   .max_bytes = config_.archive_max_bytes,
                   .leave_free = config_.min_free_disk_bytes +
                                 2 * (config_.snapshot_log_bytes + node_->machine().MemoryBytes()),
-                  .leads = member.core().IsLeader()};
+                  .leads = member.core().IsLeader(),
+                  .timeline = node_->machine().timeline(),
+                  .level_may_rise = node_->machine().feature_level() < store::kTimelineLevel &&
+                                    node_->feature().MayRiseSoon(store::kTimelineLevel)};
   ArchiveWriter::Outcome outcome = desk_->outcome;
   if (desk_->round_began != 0 && now - desk_->round_began > kArchiveHangsUs)
     outcome.status = {StatusCode::kIo, config_.archive_dir + " does not answer"};

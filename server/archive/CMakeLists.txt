@@ -1,3 +1,3 @@
 kvorum_library(archive
-  SOURCES archive_files.cc archive_writer.cc snapshot_copy.cc
+  SOURCES archive_files.cc archive_writer.cc history_name.cc snapshot_copy.cc undo_folder.cc
   LINK kvorum_store kvorum_disk)

@@ -11,6 +11,9 @@ constexpr size_t kArchiveLogBytes = size_t{16} << 20;
 // A smaller log is written again with the next entries. So a quiet cluster makes few files.
 constexpr uint64_t kSmallLogBytes = uint64_t{256} << 10;
 
+// Until then, the disk may be full for a reason that passes.
+constexpr UnixMs kFullForLongMs = 60'000;
+
 // Another node may have been faster.
 Status UnlessGone(Status status) {
   return status.code() == StatusCode::kNotFound ? Status::Ok() : std::move(status);
@@ -18,12 +21,21 @@ Status UnlessGone(Status status) {
 
 }  // namespace
 
-const ArchiveWriter::Outcome& ArchiveWriter::Round(std::vector<raft::Entry>& entries,
-                                                   const Rules& rules) {
-  rules_ = rules;
-  outcome_.wanted_snapshot = Index();
-  Status status = files_.MakeDir(dir_);
-  if (status.ok()) status = Look();
+Status ArchiveWriter::Work(std::vector<raft::Entry>& entries) {
+  if (Status status = files_.MakeDir(dir_); !status.ok()) return status;
+  if (rules_.timeline.id == 0 && rules_.level_may_rise) return Status::Ok();
+  const auto chosen = name_.Choose(rules_.timeline);
+  if (!chosen.ok() || !chosen.value()) return chosen.status();
+  if (*chosen.value() != history_) {
+    copy_.reset();
+    (void)files_.Remove(DraftOf("snap"));
+    sizes_.clear();
+    history_ = *chosen.value();
+  }
+  // A replay from the first entry would need the cluster id, which this name does not have.
+  if (history_ != name_.usual() && !entries.empty() && entries.front().index == Index(1))
+    entries.erase(entries.begin());
+  Status status = Look();
   if (const auto marked = files_.Exists(ConflictPath()); marked.ok() && marked.value())
     status = Conflict();
   std::span<const raft::Entry> rest = entries;
@@ -32,8 +44,25 @@ const ArchiveWriter::Outcome& ArchiveWriter::Round(std::vector<raft::Entry>& ent
   if (status.ok()) status = copy_ ? ContinueCopy() : BeginCopy(WantedSnapshot());
   if (!status.ok()) copy_.reset();
   if (!copy_) (void)files_.Remove(DraftOf("snap"));
-  if (status.code() == StatusCode::kNoSpace) (void)Prune();
-  if (status.ok()) status = Prune();
+  if (status.code() != StatusCode::kNoSpace) {
+    full_since_.reset();
+    begins_anew_ = begins_anew_ && WantedSnapshot() != Index();
+    return status.ok() ? Prune() : status;
+  }
+  full_since_ = full_since_.value_or(rules_.now);
+  (void)Prune();
+  if (begins_anew_ || rules_.now - *full_since_ >= kFullForLongMs ||
+      BytesFrom(Index()) > rules_.max_bytes)
+    (void)BeginAnew(entries);
+  return status;
+}
+
+const ArchiveWriter::Outcome& ArchiveWriter::Round(std::vector<raft::Entry>& entries,
+                                                   const Rules& rules) {
+  rules_ = rules;
+  outcome_.wanted_snapshot = Index();
+  Status status = Work(entries);
+  if (status.code() == StatusCode::kBusy) status = Work(entries);  // under its timeline's name
   outcome_.status = std::move(status);
   outcome_.goes_on = copy_.has_value();
   outcome_.last = listing_.Last();
@@ -80,6 +109,15 @@ Status ArchiveWriter::Prune() {
     if (rules_.now - snapshot.time >= rules_.max_age_ms || BytesFrom(keep) > rules_.max_bytes)
       keep = snapshot.last;
   }
+  Status status = RemoveBefore(keep);
+  if (!status.ok() || listing_.snapshots.empty() ||
+      SizeOf(listing_.snapshots.back()) <= rules_.max_bytes / 3)
+    return status;
+  return {StatusCode::kInvalid,
+          "archive-max-size is less than three snapshots, so the archive hardly reaches back"};
+}
+
+Status ArchiveWriter::RemoveBefore(Index keep) {
   std::vector<ArchiveFile> old;
   for (const ArchiveFile& file : listing_.snapshots) {
     if (file.last < keep) old.push_back(file);
@@ -96,12 +134,43 @@ Status ArchiveWriter::Prune() {
   for (const ArchiveFile& file : old) {
     if (status.ok()) status = UnlessGone(files_.Remove(PathOf(file)));
   }
-  if (status.ok() && !old.empty()) status = Look();
-  if (!status.ok() || listing_.snapshots.empty() ||
-      SizeOf(listing_.snapshots.back()) <= rules_.max_bytes / 3)
-    return status;
-  return {StatusCode::kInvalid,
-          "archive-max-size is less than three snapshots, so the archive hardly reaches back"};
+  return status.ok() && !old.empty() ? Look() : status;
+}
+
+uint64_t ArchiveWriter::Capacity() const {
+  const Result<uint64_t> free = files_.FreeBytes(dir_);
+  if (!free.ok() || free.value() >= rules_.max_bytes + rules_.leave_free) return rules_.max_bytes;
+  const uint64_t room = free.value() + BytesFrom(Index());
+  return std::min(rules_.max_bytes, room - std::min(room, rules_.leave_free));
+}
+
+// The newest snapshot stays until the new one is there.
+Status ArchiveWriter::BeginAnew(std::vector<raft::Entry>& entries) {
+  const uint64_t kept = listing_.snapshots.empty() ? 0 : SizeOf(listing_.snapshots.back());
+  const uint64_t needed = NewestOwnSnapshotBytes();
+  if (Capacity() < std::min(rules_.max_bytes, kept + needed + needed / 4 + kSmallLogBytes))
+    return Status::Ok();
+  if (entries.size() > 1) entries.erase(entries.begin(), entries.end() - 1);
+  if (!listing_.snapshots.empty()) (void)RemoveBefore(listing_.snapshots.back().last);
+  // The newest log shows that a snapshot is missing.
+  for (size_t left = listing_.logs.size(); left > (entries.empty() ? 1 : 0); --left)
+    (void)files_.Remove(PathOf(listing_.logs[listing_.logs.size() - left]));
+  begins_anew_ = true;
+  return Look();
+}
+
+raft::SnapshotMeta ArchiveWriter::NewestOwnSnapshot() const {
+  raft::SnapshotMeta newest;
+  if (const auto names = files_.List(snapshots_); names.ok()) {
+    for (const std::string& name : names.value()) (void)disk::ParseSnapshotName(name, &newest);
+  }
+  return newest;
+}
+
+uint64_t ArchiveWriter::NewestOwnSnapshotBytes() const {
+  const auto file = disk::SnapshotReader::OpenFile(
+      files_, disk::JoinPath(snapshots_, disk::SnapshotName(NewestOwnSnapshot())));
+  return file.ok() ? file.value()->file_bytes() : 0;
 }
 
 Status ArchiveWriter::AddSome(std::span<const raft::Entry>& entries) {
@@ -137,6 +206,10 @@ Status ArchiveWriter::Compare(const ArchiveFile& file, std::span<const raft::Ent
 
 // The mark outlives this process. Later entries lie behind the other history's end, and would fit.
 Status ArchiveWriter::Conflict() {
+  if (rules_.timeline.id != 0 && history_ == name_.usual()) {
+    name_.Leave(rules_.timeline);
+    return {StatusCode::kBusy, dir_ + " has entries of another cluster with the same id"};
+  }
   if (files_.Open(ConflictPath(), disk::OpenMode::kCreate).ok()) (void)files_.SyncDir(dir_);
   return {StatusCode::kInvalid, dir_ +
                                     " has entries of another cluster with the same id: move all "
@@ -190,7 +263,10 @@ Index ArchiveWriter::WantedSnapshot() const {
   if (newest == nullptr || newest->last < missing) return std::max(missing, Index(1));
   if (newest->last == listing_.Last()) return {};
   const int generations = rules_.leads ? 4 : 3;
-  const bool due = BytesFrom(newest->last) - SizeOf(*newest) >= rules_.max_bytes / generations ||
+  // On a disk without room for two snapshots, a new one could not be copied.
+  const uint64_t capacity = Capacity();
+  const uint64_t most = capacity > 3 * SizeOf(*newest) ? capacity : rules_.max_bytes;
+  const bool due = BytesFrom(newest->last) - SizeOf(*newest) >= most / generations ||
                    rules_.now - newest->time >= rules_.max_age_ms / generations;
   if (!due) return {};
   return due_ > newest->last ? due_ : listing_.Last();
@@ -200,10 +276,7 @@ Status ArchiveWriter::BeginCopy(Index wanted) {
   due_ = wanted;
   if (wanted == Index()) return Status::Ok();
   wanted = std::max(wanted, damaged_ + 1);
-  const auto names = files_.List(snapshots_);
-  if (!names.ok()) return names.status();
-  raft::SnapshotMeta newest;
-  for (const std::string& name : names.value()) (void)disk::ParseSnapshotName(name, &newest);
+  const raft::SnapshotMeta newest = NewestOwnSnapshot();
   if (newest.index < wanted) outcome_.wanted_snapshot = wanted;
   // The entries up to the snapshot come first. Otherwise they would look like a gap.
   if (newest.index < wanted || newest.index > listing_.Last()) return Status::Ok();
@@ -237,6 +310,11 @@ Status ArchiveWriter::ContinueCopy() {
 Status ArchiveWriter::CheckRoom(uint64_t bytes) {
   const Result<uint64_t> free = files_.FreeBytes(dir_);
   if (!free.ok() || free.value() >= bytes + rules_.leave_free) return free.status();
+  // A full disk counts like archive-max-size: the oldest generations go.
+  for (const ArchiveFile& snapshot : listing_.snapshots) {
+    const uint64_t freed = BytesFrom(Index()) - BytesFrom(snapshot.last);
+    if (free.value() + freed >= bytes + rules_.leave_free) return RemoveBefore(snapshot.last);
+  }
   return {StatusCode::kNoSpace,
           dir_ + (rules_.leave_free == 0
                       ? " is full"

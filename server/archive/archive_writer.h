@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "server/archive/archive_files.h"
+#include "server/archive/history_name.h"
 #include "server/archive/snapshot_copy.h"
 
 namespace kvorum::server {
@@ -27,6 +28,8 @@ class ArchiveWriter {
     uint64_t max_bytes = 0;
     uint64_t leave_free = 0;  // bytes on the folder's disk
     bool leads = false;       // followers copy snapshots later, so that mostly one node does
+    store::Timeline timeline{};
+    bool level_may_rise = false;  // a new cluster is about to get its timeline
   };
   struct Outcome {
     Status status;
@@ -44,22 +47,32 @@ class ArchiveWriter {
       : files_(files),
         dir_(std::move(dir)),
         snapshots_(std::move(snapshots)),
+        name_(files, dir_, history),
         history_(history),
         node_(node) {}
 
   // `entries` are committed, and their indexes ascend. Those that could not be written stay there.
   const Outcome& Round(std::vector<raft::Entry>& entries, const Rules& rules);
-  [[nodiscard]] History history() const { return history_; }
+  [[nodiscard]] History history() const { return name_.usual(); }
 
  private:
+  Status Work(std::vector<raft::Entry>& entries);
   Status Look();
   Status Prune();
+  // Removes the snapshots before `keep`, and the logs that are of no use then.
+  Status RemoveBefore(Index keep);
+  // archive-max-size, or less if the disk cannot hold that much.
+  [[nodiscard]] uint64_t Capacity() const;
+  // Makes room for a new snapshot, at the price of a gap.
+  Status BeginAnew(std::vector<raft::Entry>& entries);
   // These take some entries from the front.
   Status AddSome(std::span<const raft::Entry>& entries);
   Status Compare(const ArchiveFile& file, std::span<const raft::Entry>& entries);
   Status WriteLog(std::span<const raft::Entry>& entries);
 
   [[nodiscard]] Index WantedSnapshot() const;
+  [[nodiscard]] raft::SnapshotMeta NewestOwnSnapshot() const;
+  [[nodiscard]] uint64_t NewestOwnSnapshotBytes() const;
   Status BeginCopy(Index wanted);
   Status ContinueCopy();
   Status CheckRoom(uint64_t bytes);
@@ -81,6 +94,7 @@ class ArchiveWriter {
   disk::Files& files_;
   std::string dir_;
   std::string snapshots_;
+  HistoryName name_;
   History history_;
   NodeId node_;
   Rules rules_;
@@ -89,6 +103,8 @@ class ArchiveWriter {
   std::optional<SnapshotCopy> copy_;
   Index due_;      // a new generation begins with the first snapshot from here on
   Index damaged_;  // the node's snapshot at this index cannot be read
+  std::optional<UnixMs> full_since_;
+  bool begins_anew_ = false;  // until the new snapshot is there
   Outcome outcome_;
 };
 

@@ -129,6 +129,65 @@ TEST_F(ArchiveFolder, AnotherClusterWithTheSameIdAddsNothing) {
   }
 }
 
+TEST_F(ArchiveFolder, AnotherTimelineLeavesTheOwnersHistoryAlone) {
+  Give(one, Entries(1, 5));
+  rules.timeline = {.id = 11};
+  Give(one, Entries(6, 7));
+  rules.timeline = {};
+  std::vector<raft::Entry> others = Entries(1, 3, 900'000);
+  EXPECT_TRUE(two.Round(others, rules).status.ok());
+  EXPECT_EQ(others.size(), 3U) << "they wait for a timeline";
+  rules.timeline = {.id = 13};
+  EXPECT_TRUE(Give(two, others).status.ok());
+  EXPECT_EQ(ListArchive(files, "archive").value()[(History{13, 0})].logs.at(0).first, Index(2));
+  rules.timeline = {.id = 11};
+  EXPECT_TRUE(Give(one, Entries(8, 9)).status.ok());
+  EXPECT_EQ(Shape(), "S5 1-5 6-9 ");
+}
+
+TEST_F(ArchiveFolder, AHistoryWithoutOwnerIsNotContinuedByAnotherCluster) {
+  Give(one, Entries(1, 5));
+  rules.timeline = {.id = 13};
+  EXPECT_TRUE(Give(two, Entries(4, 6, 900'000)).status.ok());
+  // Its entries would fit behind the end.
+  ArchiveWriter restored{files, "archive", "snapshots", kHistory, NodeId(3)};
+  rules.timeline = {.id = 15, .restored = true};
+  EXPECT_TRUE(Give(restored, Entries(6, 8, 900'000)).status.ok());
+  rules.timeline = {};
+  EXPECT_TRUE(Give(one, Entries(6, 7)).status.ok());
+  EXPECT_EQ(Shape(), "S5 1-5 6-7 ");
+  EXPECT_EQ(ListArchive(files, "archive").value().size(), 3U);
+}
+
+TEST_F(ArchiveFolder, ADiskThatIsSmallerThanTheLimitLosesOldGenerations) {
+  files.SetCapacity(files.UsedBytes() + 40'000);
+  for (uint64_t i = 1; i < 6'000; i += 50) {
+    const auto outcome = Give(one, Entries(i, i + 49));
+    ASSERT_TRUE(outcome.status.ok() && outcome.gaps.empty()) << i << outcome.status.message();
+    ASSERT_TRUE(snapshots->Prune().ok());
+  }
+  EXPECT_GT(Listing().snapshots.front().last, Index(1'000));
+}
+
+TEST_F(ArchiveFolder, ADiskThatStaysFullGetsANewSnapshot) {
+  rules.max_age_ms = 1'000'000'000;
+  rules.max_bytes = 1'000'000'000;
+  Give(one, Entries(1, 5));
+  Give(one, Entries(6, 40'000));
+  files.SetCapacity(files.UsedBytes() + 1'000);
+  std::vector<raft::Entry> waiting = Entries(40'001, 41'000);
+  EXPECT_EQ(one.Round(waiting, rules).status.code(), StatusCode::kNoSpace);
+  EXPECT_EQ(Shape(), "S5 1-5 6-40000 ");
+  rules.now += 60'000;
+  EXPECT_EQ(one.Round(waiting, rules).status.code(), StatusCode::kNoSpace);
+  EXPECT_TRUE(one.Round(waiting, rules).status.ok());
+  // The next entries do not fit either, and do not wait for another minute.
+  waiting = Entries(41'001, 99'000);
+  EXPECT_EQ(one.Round(waiting, rules).status.code(), StatusCode::kNoSpace);
+  EXPECT_TRUE(Give(one, waiting).status.ok());
+  EXPECT_EQ(Shape(), "S5 S99000 99000-99000 ");
+}
+
 TEST_F(ArchiveFolder, GoldenBytes) {
   const raft::Entry entries[] = {{Term(3), Index(16), raft::EntryType::kConfig, Payload("ab")}};
   const ArchiveFile file{{7, 1}, Index(16), Index(16), 255};
