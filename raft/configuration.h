@@ -90,6 +90,8 @@ struct Configuration {
 inline constexpr uint8_t kConfigurationVersion = 1;
 // Written only where the group is in use, because older releases cannot read it.
 inline constexpr uint8_t kConfigurationWithGroup = 2;
+// The same for a restored group.
+inline constexpr uint8_t kConfigurationWithGeneration = 3;
 
 // Room for a list of ids, five times, and an address for every member.
 inline constexpr size_t kMaxConfigurationBytes =
@@ -97,7 +99,9 @@ inline constexpr size_t kMaxConfigurationBytes =
 
 inline void EncodeConfiguration(const Configuration& configuration, std::string& out) {
   const Configuration& c = configuration;
-  PutU8(out, c.group.InUse() ? kConfigurationWithGroup : kConfigurationVersion);
+  uint8_t version = c.group.InUse() ? kConfigurationWithGroup : kConfigurationVersion;
+  if (c.group.IsRestored()) version = kConfigurationWithGeneration;
+  PutU8(out, version);
   for (const Configuration::Ids* ids : {&c.voters, &c.old_voters, &c.learners, &c.joining}) {
     PutVarint(out, ids->size());
     for (const NodeId id : *ids) PutU64(out, id.value());
@@ -108,7 +112,10 @@ inline void EncodeConfiguration(const Configuration& configuration, std::string&
     PutU64(out, id.value());
     PutString(out, address);
   }
-  if (c.group.InUse()) PutGroup(out, c.group);
+  if (version >= kConfigurationWithGroup) PutGroup(out, c.group);
+  if (version < kConfigurationWithGeneration) return;
+  PutU16(out, c.group.generation);
+  PutU8(out, static_cast<uint8_t>(c.group.rejoining));
 }
 
 // The rules for a configuration that comes from outside.
@@ -141,8 +148,8 @@ inline std::optional<Configuration> DecodeConfiguration(std::string_view bytes) 
   Reader in(bytes);
   Configuration c;
   const uint8_t version = in.U8();
-  if (bytes.size() > kMaxConfigurationBytes ||
-      (version != kConfigurationVersion && version != kConfigurationWithGroup)) {
+  if (bytes.size() > kMaxConfigurationBytes || version < kConfigurationVersion ||
+      version > kConfigurationWithGeneration) {
     return std::nullopt;
   }
   for (Configuration::Ids* ids : {&c.voters, &c.old_voters, &c.learners, &c.joining}) {
@@ -158,7 +165,13 @@ inline std::optional<Configuration> DecodeConfiguration(std::string_view bytes) 
     if (!c.addresses.empty() && id <= c.addresses.rbegin()->first) return std::nullopt;
     c.addresses.emplace(id, in.String());
   }
-  if (version == kConfigurationWithGroup) c.group = ReadGroup(in);
+  if (version >= kConfigurationWithGroup) c.group = ReadGroup(in);
+  if (version == kConfigurationWithGroup && !c.group.InUse()) return std::nullopt;
+  if (version == kConfigurationWithGeneration) {
+    c.group.generation = in.U16();
+    c.group.rejoining = static_cast<Rejoining>(in.U8());
+    if (!c.group.IsRestored()) return std::nullopt;
+  }
   if (!in.Done() || !IsValid(c)) return std::nullopt;
   return c;
 }

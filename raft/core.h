@@ -142,6 +142,7 @@ enum class ChangeError : uint8_t {
   kQuorum,      // too few of the new voters are known to be alive
   kNotFounder,  // a division: a founder must be a learner that stays one
   kBadRange,    // a division: the group lacks the range, or would keep no slot or too many ranges
+  kRejoins,     // a restored group does not have its place yet
 };
 using ChangeResult = std::variant<Proposed, ChangeError>;
 
@@ -220,6 +221,9 @@ class Core {
   // configuration; when that is committed, the leader of the day proposes the second step by
   // itself.
   ChangeResult ProposeChange(const Change& change);
+  // Proposes a configuration with the same members: other addresses, or the place of a restored
+  // group.
+  ChangeResult ProposeRevision(const Configuration& next);
   // A division (raft/division.cc). ProposeCut begins it, unless CutRefusal has a reason against
   // that. `founders` are sorted.
   [[nodiscard]] std::optional<ChangeError> CutRefusal(const Configuration::Ids& founders,

@@ -25,6 +25,20 @@ struct Division {
   friend bool operator==(const Division&, const Division&) = default;
 };
 
+// Where a restored group stands on its way back into a cluster (server/node/cluster/rejoin.h).
+// kvorum-tool chooses one of the first three. Append-only.
+enum class Rejoining : uint8_t {
+  kNo,       // it serves
+  kAsCopy,   // it has a new cluster id, so it waits only for shards that its nodes are told of
+  kUnsure,   // its backup had one shard, which may have been split since
+  kAsks,     // it has other shards, and has not heard from them
+  kClaims,   // it has published its record, and waits until the others have logged it
+  kRefused,  // other nodes lead this branch, so it never serves
+};
+
+// A generation stands above the log index in a record's version (store/keyspace/group_state.h).
+inline constexpr uint16_t kMaxGeneration = (1U << 14) - 1;
+
 struct Group {
   Branch branch;
   // Grows with each division, in both groups. So a slot's later owner has the higher epoch. 0: the
@@ -32,7 +46,11 @@ struct Group {
   uint64_t epoch = 0;
   SlotSet slots;  // with the range of an open division
   std::optional<Division> division;
+  uint16_t generation = 0;  // grows with each restore
+  Rejoining rejoining = Rejoining::kNo;
 
+  [[nodiscard]] bool Waits() const { return rejoining != Rejoining::kNo; }
+  [[nodiscard]] bool IsRestored() const { return generation != 0 || Waits(); }
   // False: the group is the only one, and does not divide.
   [[nodiscard]] bool InUse() const { return epoch != 0 || division.has_value(); }
   [[nodiscard]] bool Serves(uint32_t slot) const {
@@ -45,7 +63,7 @@ struct Group {
 };
 
 // Without the founders' ids.
-inline constexpr size_t kMaxGroupBytes = 40 + 4 * kMaxSlotRanges;
+inline constexpr size_t kMaxGroupBytes = 43 + 4 * kMaxSlotRanges;
 
 // The name of the log that forks at this entry. Never 0.
 inline Branch BranchBehind(Branch parent, Index cut, Term term) {
@@ -78,14 +96,15 @@ inline Group ReadGroup(Reader& in) {
     group.division =
         Division{Index(in.U64()), Branch(in.U64()), {in.U16(), in.U16()}, std::move(founders)};
   }
-  if (!group.InUse()) in.Fail();
   return group;
 }
 
 // `learners` are sorted.
 inline bool IsValid(const Group& group, const std::vector<NodeId>& learners) {
   if (!group.slots.IsValid()) return false;
-  if (group.epoch == 0 && (group.branch != Branch() || !group.slots.Covers({}))) return false;
+  if (group.generation > kMaxGeneration || group.rejoining > Rejoining::kRefused) return false;
+  const bool is_whole = group.branch == Branch() && group.slots.Covers({});
+  if (group.epoch == 0 && !is_whole && !group.Waits()) return false;
   if (!group.division) return true;
   const Division& division = *group.division;
   return group.slots.Covers(division.range) && group.slots.Without(division.range).IsValid() &&

@@ -100,11 +100,20 @@ std::optional<ChangeError> Core::ChangeRefusal() const {
 
 ChangeResult Core::ProposeChange(const Change& change) {
   if (const std::optional<ChangeError> error = ChangeRefusal()) return *error;
+  if (configuration().group.Waits()) return ChangeError::kRejoins;
   Configuration next = configuration();
   if (const std::optional<ChangeError> error = Apply(change, next)) return *error;
   if (next.IsJoint() && !change.force && !QuorumSeemsAlive(next.voters)) {
     return ChangeError::kQuorum;
   }
+  AppendConfiguration(next);
+  return Proposed{hard_state_.term, log_.last_index()};
+}
+
+ChangeResult Core::ProposeRevision(const Configuration& next) {
+  if (const std::optional<ChangeError> error = ChangeRefusal()) return *error;
+  KV_CHECK(IsValid(next) && next.voters == configuration().voters &&
+           next.Members() == configuration().Members());
   AppendConfiguration(next);
   return Proposed{hard_state_.term, log_.last_index()};
 }

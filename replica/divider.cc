@@ -20,9 +20,9 @@ void ApplyWithoutCommands(store::Machine& machine, const raft::Entry& entry) {
   if (const std::optional<raft::Division>& division = group.division) {
     child = record_of(division->branch, group.epoch + 1, {{division->range}}, division->founders);
   }
-  machine.ApplyGroup(entry.index,
-                     record_of(group.branch, group.epoch, group.slots, next->Members()),
-                     std::move(child));
+  store::GroupRecord own = record_of(group.branch, group.epoch, group.slots, next->Members());
+  own.version = store::GroupRecord::VersionOf(group.generation, entry.index);
+  machine.ApplyGroup(entry.index, std::move(own), std::move(child));
 }
 
 // The cut must be applied, because an import may have begun right before it.

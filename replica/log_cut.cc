@@ -79,9 +79,7 @@ void LogCut::MaybeTakeSnapshot() {
     snapshot_requested_ = false;
     return;
   }
-  // A new member that gets the log from its beginning does not know yet who the members are. No
-  // node accepts a snapshot without members.
-  if (member_.core.ConfigurationAt(member_.machine.applied()).voters.empty()) return;
+  if (!CanBegin()) return;
   const bool rests =
       taker_.last_failed() && member_.now.boot_us - snapshot_tried_at_ < kSnapshotRetryUs;
   const std::optional<Micros> quiet = QuietCutAt();
@@ -93,6 +91,7 @@ void LogCut::MaybeTakeSnapshot() {
   snapshot_tried_at_ = member_.now.boot_us;
   work_begun_us_ = static_cast<Micros>(member_.stats.apply_us.SumUs());
   disk_room_.SnapshotBegins();
+  member_.seams.clients.SnapshotBegins();
   const Index index = member_.machine.applied();
   covered_bytes_ = stored().bytes - member_.core.log().BytesAfter(index);
   taker_.Begin({index, member_.core.log().TermAt(index), member_.core.ConfigurationAt(index)});

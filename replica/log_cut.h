@@ -37,6 +37,10 @@ class LogCut {
   LogCut& operator=(const LogCut&) = delete;
 
   void RequestSnapshot() { snapshot_requested_ = true; }
+  // A requested snapshot can begin in the next turn.
+  [[nodiscard]] bool WantsTurn() const {
+    return snapshot_requested_ && !taker_.running() && CanBegin();
+  }
   // False: none is requested, and none runs that can still be stopped.
   bool CancelSnapshot();
   // The memory that is left for the log. A snapshot is due at three quarters of it, or at all of it
@@ -75,6 +79,11 @@ class LogCut {
   [[nodiscard]] const SnapshotTaker& taker() const { return taker_; }
 
  private:
+  // A new member that gets the log from its beginning does not know yet who the members are. No
+  // node accepts a snapshot without members.
+  [[nodiscard]] bool CanBegin() const {
+    return !member_.core.ConfigurationAt(member_.machine.applied()).voters.empty();
+  }
   void OnSnapshotWritten(const raft::SnapshotMeta& meta);
   [[nodiscard]] bool SnapshotSuspect() const {
     return suspect_ != Index() && suspect_ == member_.core.snapshot().index;

@@ -94,7 +94,8 @@ void Member::EndTurn() {
 
 bool Member::WantsTurn() const {
   const bool backlog = !restoring() && !halted_ && machine_.applied() < core_.commit();
-  return backlog || housekeeping_ || taker().WantsTurn() || divider_.WantsTurn();
+  return backlog || housekeeping_ || taker().WantsTurn() || divider_.WantsTurn() ||
+         (cut_.WantsTurn() && !restoring());
 }
 
 Micros Member::NextWakeup() const {
@@ -234,7 +235,7 @@ void Member::MaybeRaiseFeature() {
       features_.Common(core_.configuration(), core_.id(), options_.feature_can, now_.boot_us);
   if (!common || *common <= machine_.feature_level()) return;
   const raft::ProposeResult result =
-      core_.Propose(Payload(store::EncodeFeatureRaise(*common, log_time())));
+      core_.Propose(Payload(store::EncodeFeatureRaise(*common, log_time(), options_.raft.seed)));
   if (const auto* at = std::get_if<raft::Proposed>(&result)) {
     raise_ = at->index;
     raised_to_ = *common;

@@ -88,7 +88,10 @@ class Member {
   raft::ChangeResult ProposeChange(const raft::Change& change) {
     return core_.ProposeChange(change);
   }
-  // See raft::Core for both.
+  // See raft::Core for these three.
+  raft::ChangeResult ProposeRevision(const raft::Configuration& next) {
+    return core_.ProposeRevision(next);
+  }
   raft::ChangeResult ProposeCut(const raft::Configuration::Ids& founders, SlotRange range) {
     return core_.ProposeCut(founders, range);
   }

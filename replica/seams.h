@@ -89,6 +89,9 @@ class Clients {
   virtual void TermApplied(Term term) = 0;
   // The machine is in the state right behind entry `index`.
   virtual void EntryApplied(Index index) = 0;
+  // A snapshot of the present state is about to begin. Background jobs from this call end before
+  // the log is compacted behind it.
+  virtual void SnapshotBegins() {}
   // A snapshot has replaced the state, so the single changes up to its index are not known.
   virtual void StateReplaced() = 0;
   // Reads up to this ticket may be served now, from the machine as it is.

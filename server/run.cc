@@ -45,6 +45,7 @@
 #include "server/node/capacity/room.h"
 #include "server/start.h"
 #include "server/tls_service.h"
+#include "server/undo_service.h"
 #include "store/lua/lua_region.h"
 
 extern char** environ;
@@ -187,14 +188,16 @@ int Serve(Config& config, const LogLines& lines, Booted& booted, LoadingDoor& do
   BootStopwatch stopwatch;
   disk::PosixFiles directory(config.dir);
   ArchiveService archive(config);
+  UndoService undo(config, worker);
   const uint64_t seed = Entropy();
   const uint64_t start = static_cast<uint64_t>(ReadClocks().wall_ms) << 20 | (Entropy() & 0xFFFFF);
   Node node(config, std::move(booted.restart), *booted.machine, *booted.snapshots,
             {wal, worker, stopwatch, reactor.links(), reactor, LocalFamilies(), &source,
-             archive.IfWanted(), &directory, &*booted.acquaintances},
+             archive.IfWanted(), &directory, &*booted.acquaintances, &undo},
             start, seed, ReadClocks());
   reactor.SetNode(&node, &*booted.acquaintances);
   archive.Start(node);
+  undo.Start(node);
   reactor.OnRecord([&](std::string_view line) {
     event_file.Add(line);
     worker.Run([&event_file] { (void)event_file.Write(); }, [] {});
@@ -215,6 +218,7 @@ int Serve(Config& config, const LogLines& lines, Booted& booted, LoadingDoor& do
     node.room().LookAtMachine();
     tls.Tend(worker);
     archive.Tend();
+    undo.Tend();
   });
   reactor.OnHangup([&tls] { tls.RenewSoon(); });
   InviteClients(config);

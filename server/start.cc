@@ -11,6 +11,7 @@
 
 #include "base/entropy.h"
 #include "disk/identity.h"
+#include "disk/seeds.h"
 #include "metrics/http_endpoint.h"
 #include "server/config/cluster_nodes.h"
 #include "server/config/old_data.h"
@@ -118,12 +119,25 @@ Status AwaitThoseWhoJoin(const Config& config, const raft::Configuration& member
 Status CheckFirstGroups(const Config& config, const raft::Configuration& members,
                         bool has_entries) {
   const bool has_data = has_entries || !members.empty();
-  if (config.first_groups.empty() || !has_data || members.group.branch != Branch())
+  if (config.first_groups.empty() || !has_data || members.group.InUse() ||
+      members.group.IsRestored())
     return Status::Ok();
   return {StatusCode::kInvalid,
           config.dir +
               " has data of a cluster that was bootstrapped with one shard: use cluster-nodes "
               "instead of cluster-group. RAFT DIVIDE adds shards"};
+}
+
+// A restored node without cluster-group lines asks the nodes that its backup knew.
+Status ReadSeeds(disk::Files& files, Config& config) {
+  if (!config.shard_seeds.empty()) return Status::Ok();
+  const Result<disk::Seeds> seeds = disk::ReadSeeds(files, "");
+  if (!seeds.ok()) return seeds.status();
+  config.seeds_of_other_cluster = seeds.value().cluster_id != ClusterIdOf(config);
+  for (const auto& [id, text] : seeds.value().addresses) {
+    if (const auto place = ParsePlace(id, text)) config.shard_seeds.push_back(place->address);
+  }
+  return Status::Ok();
 }
 
 // An empty or partial log does not prove that the shard has no users. So a node that is new to a
@@ -231,6 +245,7 @@ Result<Booted> StartNode(disk::Files& files, Config& config, LoadingDoor& door,
   const raft::Configuration members = MembersOnDisk(restart);
   const bool has_entries = !restart.entries.empty();
   if (Status status = CheckFirstGroups(config, members, has_entries); !status.ok()) return status;
+  if (Status status = ReadSeeds(files, config); !status.ok()) return status;
   config.began_alone = names_others && BeganAlone(config, booted.value(), members);
   const StartStep step =
       DecideStart({.returning = returning,
@@ -239,7 +254,8 @@ Result<Booted> StartNode(disk::Files& files, Config& config, LoadingDoor& door,
                    .other_cluster = named != ClusterIdOf(config),
                    .knows_members = !members.empty(),
                    .has_entries = has_entries,
-                   .alone = (members.IsSoleVoter(config.node_id) && !members.group.InUse()) ||
+                   .alone = (members.IsSoleVoter(config.node_id) && !members.group.InUse() &&
+                             config.first_groups.empty()) ||
                             config.began_alone});
   if (Status status = Take(step, files, config, members, door); !status.ok()) return status;
   config.users_known_at = FindUsersIndex(config, restart, members);

@@ -5,10 +5,17 @@
 //   RAFT BACKUP                     index and term of a snapshot with all that was acknowledged
 //   RAFT BACKUP index term offset   the size of its file, and bytes from there; none at the end
 //   RAFT BACKUP DONE                the client has verified and stored its file
+//
+// For one moment in all shards, the tool sends MARK to each leader, and UNMARK when all have
+// replied. If each UNMARK says OK, no shard has taken a write between its mark and that moment.
+//
+//   RAFT BACKUP MARK milliseconds   holds writes for so long, and names a snapshot that has begun
+//   RAFT BACKUP UNMARK              lets them go on
 #include <memory>
 
 #include "disk/snapshot_store.h"
 #include "server/commands/subcommands.h"
+#include "server/node/execute/batches.h"
 #include "server/node/execute/wait_list.h"
 #include "server/node/migration/snapshot_readers.h"
 #include "server/node/session/statistics.h"
@@ -18,21 +25,69 @@ namespace {
 
 constexpr uint64_t kPartBytes = uint64_t{1} << 20;
 
+constexpr int64_t kMostHoldMs = 5'000;
+constexpr std::string_view kErrMarkLost = "TRYAGAIN the time is over, or the leader has changed";
+
+void NameSnapshot(const raft::SnapshotMeta& snapshot, SnapshotReaders& readers,
+                  resp::Reply& reply) {
+  readers.Keep(snapshot.index);
+  reply.Array(2);
+  reply.Integer(static_cast<int64_t>(snapshot.index.value()));
+  reply.Integer(static_cast<int64_t>(snapshot.term.value()));
+}
+
+void Mark(LocalCall& call) {
+  const int64_t ms = resp::ParseInteger(call.argv[3]).value_or(0);
+  if (ms < 1 || ms > kMostHoldMs) return call.reply.Error("ERR the time must be 1 to 5000 ms");
+  Node& node = call.node;
+  replica::Member& member = node.member();
+  if (!member.Serves() || node.IsSplitting() || node.batches().IsHeld() ||
+      member.core().configuration().group.Waits())
+    return call.reply.Error("TRYAGAIN this node does not lead, or a split or backup is under way");
+  const Micros until = node.now().boot_us + ms * 1000;
+  node.batches().SetHold({call.session.id, member.core().term(), until});
+  const auto check = [&node, &member, client = call.session.id,
+                      wanted = member.core().log().last_index()](resp::Reply& reply, bool last) {
+    if (last || !node.batches().IsHeldBy(client)) {
+      reply.Error(kErrMarkLost);
+      return Wait::Answer::kReplied;
+    }
+    for (const raft::SnapshotMeta* snapshot : {&member.core().snapshot(), member.taker().meta()}) {
+      if (snapshot == nullptr || snapshot->index < wanted) continue;
+      NameSnapshot(*snapshot, node.snapshot_readers(), reply);
+      return Wait::Answer::kReplied;
+    }
+    if (member.applied() >= wanted) {
+      member.CancelSnapshot();
+      member.RequestSnapshot();
+    }
+    return Wait::Answer::kNotYet;
+  };
+  node.waits().Begin(call, until, check);
+}
+
+void Unmark(LocalCall& call) {
+  Batches& batches = call.node.batches();
+  if (!batches.IsHeldBy(call.session.id)) return call.reply.Error(kErrMarkLost);
+  if (!IsAtReadPoint(call)) return;
+  batches.SetHold({});
+  call.reply.Ok();
+}
+
 void BeginBackup(LocalCall& call) {
   if (!IsAtReadPoint(call)) return;
   if (call.node.machine().import().hides_data())
     return call.reply.Error("ERR only a part of an import has come");
   replica::Member& member = call.node.member();
+  if (member.core().configuration().group.Waits())
+    return call.reply.Error("ERR this shard was restored, and has not rejoined its cluster yet");
   call.node.waits().Begin(
       call, 0,
       [&member, &readers = call.node.snapshot_readers(), wanted = member.applied(), began = false](
           resp::Reply& reply, bool last) mutable {
         const raft::SnapshotMeta& snapshot = member.core().snapshot();
         if (snapshot.index >= wanted) {
-          readers.Keep(snapshot.index);
-          reply.Array(2);
-          reply.Integer(static_cast<int64_t>(snapshot.index.value()));
-          reply.Integer(static_cast<int64_t>(snapshot.term.value()));
+          NameSnapshot(snapshot, readers, reply);
           return Wait::Answer::kReplied;
         }
         const bool running = member.taker().running();
@@ -54,6 +109,13 @@ struct BackupPart {
 };
 
 void SendPart(LocalCall& call, const raft::SnapshotMeta& meta, uint64_t offset) {
+  const replica::Member& member = call.node.member();
+  const raft::SnapshotMeta* const running = member.taker().meta();
+  if (running != nullptr && running->index == meta.index &&
+      member.core().snapshot().index < meta.index) {
+    call.node.snapshot_readers().Keep(meta.index);
+    return call.reply.Error("TRYAGAIN this snapshot is being written");
+  }
   const auto part = std::make_shared<BackupPart>();
   call.node.WithSnapshots(
       [part, meta, offset](disk::SnapshotStore& snapshots) {
@@ -95,6 +157,8 @@ void EndBackup(LocalCall& call) {
 void RaftBackup(LocalCall& call) {
   if (call.argv.size() == 2) return BeginBackup(call);
   if (call.argv.size() == 3 && resp::EqualsIgnoreCase(call.argv[2], "done")) return EndBackup(call);
+  if (call.argv.size() == 3 && resp::EqualsIgnoreCase(call.argv[2], "unmark")) return Unmark(call);
+  if (call.argv.size() == 4 && resp::EqualsIgnoreCase(call.argv[2], "mark")) return Mark(call);
   if (call.argv.size() != 5) return store::ReplyWrongArity(call.row, call.reply);
   const std::optional<uint64_t> index = resp::ParseUnsigned(call.argv[2]);
   const std::optional<uint64_t> term = resp::ParseUnsigned(call.argv[3]);

@@ -10,6 +10,7 @@
 #include "server/node/cluster/consistency_watch.h"
 #include "server/node/cluster/group_teller.h"
 #include "server/node/cluster/liveness.h"
+#include "server/node/cluster/rejoin.h"
 #include "server/node/session/statistics.h"
 
 namespace kvorum::server {
@@ -36,6 +37,8 @@ void CheckReadiness(const Node& node, Findings& found) {
     found.push_back({Problem::kJoining, ""});
   }
   if (node.machine().import().hides_data()) found.push_back({Problem::kImporting, ""});
+  if (core.configuration().group.Waits())
+    found.push_back({Problem::kRejoining, node.rejoin().Obstacle()});
 }
 
 // Only the leader knows whether a volatile policy has keys left to evict, and tells the followers.

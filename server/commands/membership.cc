@@ -15,6 +15,7 @@
 #include "server/node/cluster/feature_teller.h"
 #include "server/node/cluster/group_map.h"
 #include "server/node/cluster/neighbours.h"
+#include "server/node/cluster/rejoin.h"
 #include "server/node/execute/wait_list.h"
 #include "store/command/options.h"
 
@@ -61,6 +62,8 @@ std::string_view TextOf(ChangeError error) {
     case ChangeError::kBadRange:
       return "ERR this group must have all these slots, and keep others in at most 16 ranges: see "
              "RAFT GROUPS";
+    case ChangeError::kRejoins:
+      return "TRYAGAIN this shard was restored, and has not rejoined its cluster yet";
     case ChangeError::kLastVoter:
       return "ERR the last voter cannot go";
     case ChangeError::kQuorum:
@@ -93,8 +96,7 @@ std::optional<std::string_view> OutcomeOf(const raft::Core& core, const raft::Pr
   return std::string_view();
 }
 
-void Begin(LocalCall& call, const raft::Change& change) {
-  const raft::ChangeResult result = call.node.member().ProposeChange(change);
+void AwaitOutcome(LocalCall& call, const raft::ChangeResult& result) {
   if (const auto* error = std::get_if<ChangeError>(&result)) return RefuseChange(call, *error);
   const raft::Core& core = call.node.member().core();
   const auto proposed = std::get<raft::Proposed>(result);
@@ -107,6 +109,10 @@ void Begin(LocalCall& call, const raft::Change& change) {
         error.empty() ? reply.Ok() : reply.Error(error);
         return Wait::Answer::kReplied;
       });
+}
+
+void Begin(LocalCall& call, const raft::Change& change) {
+  AwaitOutcome(call, call.node.member().ProposeChange(change));
 }
 
 // RAFT <verb> id [FORCE]
@@ -185,6 +191,15 @@ void RefuseChange(LocalCall& call, ChangeError error) {
       call.session.kind == PortKind::kCluster;  // only cluster clients understand MOVED
   call.reply.Error((moved ? "MOVED 0 " : "ERR only the leader changes the members, ask ") +
                    address.host + ":" + std::to_string(address.port));
+}
+
+void RaftBegin(LocalCall& call) {
+  const raft::Core& core = call.node.member().core();
+  if (!core.IsLeader()) return RefuseChange(call, ChangeError::kNotLeader);
+  if (!core.configuration().group.Waits()) return call.reply.Ok();
+  if (const std::string why = call.node.rejoin().BeginRefusal(); !why.empty())
+    return call.reply.Error("ERR this restored shard cannot begin: " + why);
+  AwaitOutcome(call, call.node.member().ProposeRevision(call.node.rejoin().Begun()));
 }
 
 // RAFT ADD id address [LEVEL n] [INCARNATION hex] [LEARNER]

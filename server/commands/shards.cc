@@ -67,7 +67,7 @@ Shard FarShard(const Node& node, bool tls, const store::GroupRecord& group) {
   Shard shard{group.branch, {}, groups.LeadershipOf(group.branch).term, false, groups.IsUp(group)};
   const NodeId master = groups.MasterOf(group);
   for (const auto& [id, address] : group.members)
-    AddMember(node, tls, shard, id, master).offset = group.version;
+    AddMember(node, tls, shard, id, master).offset = group.index();
   return shard;
 }
 

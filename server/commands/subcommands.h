@@ -21,6 +21,7 @@ std::string_view MembershipOf(const raft::Core& core, NodeId id);
 // Replies with the error, or names the leader.
 void RefuseChange(store::LocalCall& call, raft::ChangeError error);
 
+void RaftBegin(store::LocalCall& call);
 void RaftDivide(store::LocalCall& call);
 void RaftGroups(store::LocalCall& call);
 void RaftBackup(store::LocalCall& call);

@@ -32,6 +32,10 @@ constexpr Directive kRows[] = {
     Bytes<&Config::archive_max_bytes, 1U << 20, INT64_MAX>(
         "archive-max-size",
         "Archive size, in bytes, above which the oldest files are deleted early.", kRuntime),
+    Number<&Config::flush_undo_s, 0, UINT32_MAX>(
+        "flush-undo-time",
+        "Seconds for which a node keeps the files that undo a FLUSHALL or FLUSHDB. 0: off.",
+        kRuntime),
     Bytes<&Config::repl_backlog_bytes, 1, INT64_MAX>(
         "repl-backlog-size",
         "Bytes of the replication stream kept for partial resyncs of Redis replicas. At least 16mb "

@@ -35,7 +35,7 @@ struct NodeAddress {
 
 // One line of `cluster-group`.
 struct FirstGroup {
-  SlotRange slots;
+  SlotSet slots;
   std::vector<NodeAddress> nodes;  // sorted by id
 };
 
@@ -66,7 +66,10 @@ struct Config {
 
   // several groups
   std::vector<FirstGroup> first_groups;  // sorted by slots; empty: the cluster begins as one group
-  bool learner = false;                  // this node joins as a learner that stays one
+  // No directive: nodes to ask for the shard map (server/node/cluster/shard_search.h).
+  std::vector<NodeAddress> shard_seeds;
+  bool seeds_of_other_cluster = false;  // they come from a backup with another cluster id
+  bool learner = false;                 // this node joins as a learner that stays one
   bool strict_slots = false;
   uint32_t division_timeout_ms = 2'000;
 
@@ -149,6 +152,7 @@ struct Config {
   uint32_t archive_interval_ms = 5'000;
   uint32_t archive_max_age_s = 7 * 86'400;
   uint64_t archive_max_bytes = 10ULL << 30;
+  uint32_t flush_undo_s = 3'600;  // 0: off
 
   // consensus
   uint32_t election_timeout_ms = 150;

@@ -365,6 +365,8 @@ Status Loader::Finish() {
   if (config_.learner && config_.join.empty() && !config_.auto_id)
     return {StatusCode::kInvalid,
             "learner needs join: the initial members of a cluster are voters"};
+  for (const FirstGroup& line : config_.first_groups)
+    config_.shard_seeds.insert(config_.shard_seeds.end(), line.nodes.begin(), line.nodes.end());
   if (config_.auto_id) {
     if (Given("cluster-id") && config_.cluster_id != 0)
       return {StatusCode::kInvalid, "node-id auto cannot be combined with cluster-id"};

@@ -319,8 +319,10 @@ constexpr Directive kMembership[] = {
         "Use it with join or node-id auto: the node stays a learner, which replicates the data but "
         "does not vote. The nodes of a new shard start this way."),
     {.name = "cluster-group",
-     .doc = "Starts a cluster with several shards. Write one line for each shard: its slots, such "
-            "as 0-8191, and then its members as in cluster-nodes.",
+     .doc =
+         "Starts a cluster with several shards. Write one line for each shard: its slots, such "
+         "as 0-8191, and then its members as in cluster-nodes. A node that has data uses only the "
+         "addresses.",
      .set = SetFirstGroups,
      .get = GetFirstGroups,
      .list = true,

@@ -21,12 +21,15 @@ std::optional<SlotRange> ParseSlotRange(std::string_view text) {
 }
 
 std::string SlotFaultOf(const std::vector<FirstGroup>& groups) {
+  std::vector<SlotRange> ranges;
+  for (const FirstGroup& group : groups)
+    ranges.insert(ranges.end(), group.slots.ranges.begin(), group.slots.ranges.end());
+  std::ranges::sort(ranges, {}, &SlotRange::first);
   int next = 0;
-  for (const FirstGroup& group : groups) {
-    if (group.slots.first < next)
-      return "two shards have slot " + std::to_string(group.slots.first);
-    if (group.slots.first > next) break;
-    next = group.slots.last + 1;
+  for (const SlotRange range : ranges) {
+    if (range.first < next) return "two shards have slot " + std::to_string(range.first);
+    if (range.first > next) break;
+    next = range.last + 1;
   }
   return next > kLastHashSlot ? "" : "no shard has slot " + std::to_string(next);
 }
@@ -55,19 +58,29 @@ std::string SetFirstGroups(Config& config, Words lines) {
   config.first_groups.clear();
   const std::string text = Joined(lines);
   const std::vector<std::string_view> all = store::WordsOf(text);
+  const auto is_node = [](std::string_view word) {
+    return word.find_first_of("=:,") != std::string_view::npos;
+  };
   for (Words words = all; !words.empty();) {
-    const std::optional<SlotRange> slots = ParseSlotRange(words[0]);
-    if (!slots) return "'" + std::string(words[0]) + "' is not a slot range within 0-16383";
-    size_t end = 1;
-    while (end < words.size() && words[end].find_first_of("=:,") != std::string_view::npos) ++end;
+    SlotSet slots{.ranges = {}};
+    for (; !words.empty() && (slots.ranges.empty() || !is_node(words[0]));
+         words = words.subspan(1)) {
+      const std::optional<SlotRange> range = ParseSlotRange(words[0]);
+      if (!range) return "'" + std::string(words[0]) + "' is not a slot range within 0-16383";
+      slots.ranges.push_back(*range);
+    }
+    if (!slots.IsValid()) return "the slots " + slots.Text() + " are not up to 16 ascending ranges";
+    const auto count =
+        static_cast<size_t>(std::ranges::find_if_not(words, is_node) - words.begin());
     Config parsed;
-    if (std::string fault = SetClusterNodes(parsed, words.subspan(1, end - 1)); !fault.empty())
+    if (std::string fault = SetClusterNodes(parsed, words.first(count)); !fault.empty())
       return fault;
-    if (parsed.cluster_nodes.empty()) return "no nodes follow the slots " + slots->Text();
-    config.first_groups.push_back({*slots, std::move(parsed.cluster_nodes)});
-    words = words.subspan(end);
+    if (parsed.cluster_nodes.empty()) return "no nodes follow the slots " + slots.Text();
+    config.first_groups.push_back({std::move(slots), std::move(parsed.cluster_nodes)});
+    words = words.subspan(count);
   }
-  std::ranges::sort(config.first_groups, {}, [](const FirstGroup& one) { return one.slots.first; });
+  std::ranges::sort(config.first_groups, {},
+                    [](const FirstGroup& one) { return one.slots.ranges.front().first; });
   return {};
 }
 
@@ -101,15 +114,17 @@ std::string ChooseOwnGroup(Config& config) {
 store::GroupRecords FirstRecordsOf(const Config& config) {
   Branch layout;
   for (const FirstGroup& group : config.first_groups) {
-    for (const NodeAddress& node : group.nodes)
-      layout = raft::BranchBehind(layout, Index(group.slots.last), Term(node.id.value()));
+    for (const SlotRange range : group.slots.ranges) {
+      for (const NodeAddress& node : group.nodes)
+        layout = raft::BranchBehind(layout, Index(range.last), Term(node.id.value()));
+    }
   }
   store::GroupRecords records;
   for (const FirstGroup& group : config.first_groups) {
     store::GroupRecord record{
-        .branch = raft::BranchBehind(layout, Index(group.slots.first), Term()),
+        .branch = raft::BranchBehind(layout, Index(group.slots.ranges.front().first), Term()),
         .epoch = 1,
-        .slots = {{group.slots}}};
+        .slots = group.slots};
     for (const NodeAddress& node : group.nodes) record.members[node.id] = AddressText(node);
     store::NoteRecord(records, record);
   }

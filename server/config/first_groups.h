@@ -5,7 +5,8 @@
 //   cluster-group 0-8191      1=a:6379@16379 2=b:6379@16379 3=c:6379@16379
 //   cluster-group 8192-16383  4=d:6379@16379 5=e:6379@16379 6=f:6379@16379
 //
-// The lines count only for the first start. Later the logs know the slots and the members.
+// The slots and members count only for the first start. Later the logs know them, and the lines
+// only give addresses.
 #pragma once
 
 #include <string>

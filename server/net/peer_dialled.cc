@@ -13,6 +13,7 @@
 #include "server/net/clocks.h"
 #include "server/node/cluster/group_map.h"
 #include "server/node/cluster/neighbours.h"
+#include "server/node/cluster/shard_search.h"
 
 namespace kvorum::server {
 
@@ -270,6 +271,7 @@ void PeerLinks::Dialled::Answered(LinkVerdict verdict) {
       return links_.node_->neighbours().ToldRemoved(peer_);
     case LinkVerdict::kRefused:
       place_->Failed();
+      links_.node_->shard_search().RefusedBy(peer_);
       return Complain("it refuses this node; its log says why");
     case LinkVerdict::kStranger:
       place_->Failed();

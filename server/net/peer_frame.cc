@@ -40,6 +40,8 @@ enum class Kind : uint8_t {
   kRelayReplies = 17,
   kSilentNodes = 18,
   kVoteWish = 19,
+  kShardMap = 20,
+  kNewAddress = 21,
 };
 
 // Fills in the header of the bytes behind `at` and adds the tag. The tag also covers payloads that
@@ -207,6 +209,16 @@ struct PutMessage {
     for (const uint64_t hash : m.shared) PutU64(out, hash);
     for (const store::GroupRecord& record : m.records) record.Save(out);
   }
+  void operator()(const ShardMap& m) const {
+    PutU8(out, static_cast<uint8_t>(Kind::kShardMap));
+    PutVarint(out, m.logged.value());
+    PutU8(out, m.asker_is_running ? 1 : 0);
+    for (const store::GroupRecord& record : m.records) record.Save(out);
+  }
+  void operator()(const NewAddress& m) const {
+    PutU8(out, static_cast<uint8_t>(Kind::kNewAddress));
+    PutString(out, m.text);
+  }
   void operator()(const RelayLeft& m) const {
     PutU8(out, static_cast<uint8_t>(Kind::kRelayLeft));
     PutU64(out, m.start);
@@ -317,6 +329,12 @@ bool GetBetweenGroups(Kind kind, Reader& in, PeerMessage* message) {
         Term(in.Varint()), NodeId(in.Varint()), in.U8() != 0, {in.U64(), in.U64(), in.U64()}, {}};
     while (in.ok() && in.remaining() > 0) news.records.push_back(store::GroupRecord::Load(in));
     *message = std::move(news);
+  } else if (kind == Kind::kShardMap) {
+    ShardMap map{Index(in.Varint()), in.U8() != 0, {}};
+    while (in.ok() && in.remaining() > 0) map.records.push_back(store::GroupRecord::Load(in));
+    *message = std::move(map);
+  } else if (kind == Kind::kNewAddress) {
+    *message = NewAddress{std::string(in.String())};
   } else if (kind == Kind::kRelayReplies) {
     RelayReplies& all = message->emplace<RelayReplies>();
     while (in.ok() && in.remaining() > 0) {
@@ -412,6 +430,8 @@ bool GetMessage(std::string_view body, const raft::Whole& whole, PeerMessage* me
     case Kind::kRelayed:
     case Kind::kRelayLeft:
     case Kind::kRelayReplies:
+    case Kind::kShardMap:
+    case Kind::kNewAddress:
       return GetBetweenGroups(static_cast<Kind>(body.front()), in, message);
   }
   return false;

@@ -10,9 +10,11 @@
 #include "server/config/limits.h"
 #include "server/config/peer_trust.h"
 #include "server/net/clocks.h"
+#include "server/net/peer_candidates.h"
 #include "server/net/peer_frame.h"
 #include "server/net/peer_question.h"
 #include "server/node/cluster/neighbours.h"
+#include "server/node/cluster/shard_search.h"
 
 namespace kvorum::server {
 
@@ -217,6 +219,8 @@ std::string PeerLinks::Heard::Judge(LinkVerdict* verdict) {
     // While it was away, all members that it knows may have been replaced.
     if (links_.config_.auto_id && links_.node_->neighbours().WasRemoved(hello_.from))
       *verdict = LinkVerdict::kYouWereRemoved;
+    const NodeAddress announced{hello_.from, hello_.host, hello_.port, hello_.peer_port};
+    links_.node_->shard_search().CalledBy(CandidatesOfCaller(announced, source_ip_));
     return sender + ", which looks for node " + std::to_string(hello_.to.value());
   }
   std::string why;

@@ -70,7 +70,7 @@ void PeerLinks::Reconcile() {
     return heard == nullptr || heard->closed();
   });
   std::map<NodeId, std::vector<NodeAddress>> wanted;
-  for (const NodeAddress& peer : peers_) wanted[peer.id] = {peer};
+  for (const NodeAddress& peer : peers_) wanted[peer.id].push_back(peer);
   for (const auto& [id, visitor] : visitors_) {
     for (const NodeAddress& address : visitor.addresses) wanted[id].push_back(address);
   }

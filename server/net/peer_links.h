@@ -61,8 +61,8 @@ class PeerLinks final : public PeerWire {
   }
   // Listens, if this node has a peer port. `self` is what it tells the others about itself.
   Status Start(const Address& self);
-  // Dials new peers, and hangs up on those that are gone or no longer admitted. Call it between
-  // turns.
+  // Dials new peers, and hangs up on those that are gone or no longer admitted. A peer may come
+  // with several addresses. Call it between turns.
   void SetPeers(std::vector<NodeAddress> peers);
   void Stop();
 

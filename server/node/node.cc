@@ -23,6 +23,9 @@
 #include "server/node/cluster/leader_watch.h"
 #include "server/node/cluster/liveness.h"
 #include "server/node/cluster/neighbours.h"
+#include "server/node/cluster/own_address.h"
+#include "server/node/cluster/rejoin.h"
+#include "server/node/cluster/shard_search.h"
 #include "server/node/context/turn_budget.h"
 #include "server/node/dispatch/abandoned.h"
 #include "server/node/dispatch/dispatcher.h"
@@ -99,7 +102,10 @@ struct Node::Parts {
         batches(node, stats, replies, room, sink, seed),
         groups(node),
         group_teller(node, groups, batches),
-        neighbours(node, groups),
+        search(node, groups, now.boot_us),
+        rejoin(node, groups, search),
+        own_address(node),
+        neighbours(node, groups, search),
         liveness(node, groups, neighbours),
         leader(node, liveness, now.boot_us),
         catch_up(node),
@@ -152,6 +158,9 @@ struct Node::Parts {
   Batches batches;
   GroupMap groups;
   GroupTeller group_teller;
+  ShardSearch search;
+  Rejoin rejoin;
+  OwnAddress own_address;
   Neighbours neighbours;
   Liveness liveness;
   LeaderWatch leader;
@@ -197,6 +206,7 @@ Node::Node(Config& config, raft::Restart restart, store::Machine& machine,
     : Surroundings(config, machine, member_, seams),
       snapshots_(snapshots),
       background_(seams.background),
+      undo_(seams.undo),
       parts_(std::make_unique<Parts>(*this, restart, snapshots, seams, start, seed, now)),
       member_(MemberOptions(config, start, seed), std::move(restart), machine, snapshots,
               {seams.disk, *this, seams.background, *this, seams.stopwatch}, now) {
@@ -296,6 +306,9 @@ void Node::EndTurn(Now time) {
   parts_->blocked.EndExpired();
   parts_->catch_up.Look(parts_->leader.cut_off());
   parts_->auto_members.Tend(caught_up(), draining());
+  parts_->search.Tend();
+  parts_->rejoin.Tend();
+  parts_->own_address.TellIfDue();
   member_.EndTurn();
   parts_->parting.FollowLog();
   parts_->carrier.Expire(Micros{config().indoubt_timeout_ms} * 1000);
@@ -338,7 +351,8 @@ Micros Node::NextWakeup() const {
                    parts_->carrier.NextExpiry(Micros{config().indoubt_timeout_ms} * 1000),
                    parts_->blocked.NextDeadline(), parts_->waits.NextDeadline(),
                    parts_->pause.until(), parts_->leader.step_down_until(),
-                   parts_->group_teller.NextTelling(), parts_->auto_members.NextWakeup()});
+                   parts_->group_teller.NextTelling(), parts_->auto_members.NextWakeup(),
+                   parts_->search.NextWakeup(), parts_->batches.HeldUntil()});
 }
 
 // ---- sessions ---------------------------------------------------------------------------------
@@ -415,6 +429,8 @@ struct Node::PeerHandlers {
   }
   void operator()(const FeatureAbility& ability) {
     if (own_group) node.member_.PeerCan(from, ability.level);
+    const bool is_member = own_group && node.member_.core().configuration().Contains(from);
+    if (!is_member && ability.level >= store::kRejoinLevel) parts.search.OnQuestion(from, branch);
   }
   void operator()(const KeyUses& uses) {
     if (own_group) parts.uses.OnKeyUses(from, uses);
@@ -430,13 +446,22 @@ struct Node::PeerHandlers {
     if (!own_group) published.seen = Index();
     parts.notifications.pubsub().Publish(std::move(published));
   }
-  void operator()(const TlsPorts& ports) { parts.neighbours.AnnouncedTls(from, ports); }
+  void operator()(const NewAddress& address) {
+    if (own_group) parts.own_address.OnNewAddress(from, address);
+  }
+  void operator()(const ShardMap& map) { parts.search.OnAnswer(from, branch, map); }
+  void operator()(const TlsPorts& ports) {
+    parts.neighbours.AnnouncedTls(from, ports);
+    parts.search.OnLink(from);
+  }
   void operator()(const Busy& busy) {
     node.member_.PeerBusy(from, busy.term, busy.commit);
     parts.groups.Heard(from);
   }
   void operator()(const OnBranch& /*on*/) {}  // the link has noted it
   void operator()(const GroupNews& news) {
+    if (!parts.search.OnNews(from, branch, news)) return;
+    if (news.records.empty()) parts.group_teller.TellStranger(from);
     for (const store::GroupRecord& record : news.records) parts.parting.HeardOf(record.branch);
     if (parts.groups.OnNews(from, branch, news)) parts.replies.Resume(Stall::kParked);
   }
@@ -492,6 +517,10 @@ void Node::EntryApplied(Index index) {
   }
 }
 
+void Node::SnapshotBegins() {
+  if (undo_ != nullptr) undo_->SnapshotBegins();
+}
+
 void Node::StateReplaced() {
   parts_->stats.FollowStore(/*counts=*/false);
   parts_->notifications.StateReplaced();  // before any reply from the new state
@@ -538,7 +567,8 @@ bool Node::Drained() const {
 bool Node::WantsTurn() const {
   return parts_->sessions.has_dirty() || parts_->reads.WantsTurn() || member_.WantsTurn() ||
          parts_->notifications.Due() || parts_->room.WantsTurn() || parts_->blocked.WantsTurn() ||
-         parts_->importer.WantsTurn() || parts_->replicas.WantsTurn();
+         parts_->batches.WantsTurn() || parts_->importer.WantsTurn() ||
+         parts_->replicas.WantsTurn();
 }
 
 void Node::BeginDrain() { parts_->farewell.BeginDrain(); }
@@ -612,6 +642,9 @@ Dispatcher& Node::dispatcher() { return parts_->dispatcher; }
 Pause& Node::pause() { return parts_->pause; }
 const GroupMap& Node::groups() const { return parts_->groups; }
 const GroupTeller& Node::group_teller() const { return parts_->group_teller; }
+ShardSearch& Node::shard_search() { return parts_->search; }
+const Rejoin& Node::rejoin() const { return parts_->rejoin; }
+Batches& Node::batches() { return parts_->batches; }
 SlotGate& Node::slots() { return parts_->slots; }
 
 }  // namespace kvorum::server

@@ -33,6 +33,7 @@ namespace kvorum::server {
 // Callers include the headers of the parts that they use.
 class Access;
 class AutoMembers;
+class Batches;
 class BlockedClients;
 class Carrier;
 class ConsistencyWatch;
@@ -48,9 +49,11 @@ class Neighbours;
 class Notifications;
 class Pause;
 class Reads;
+class Rejoin;
 class ReplicaLinks;
 class Room;
 class Sessions;
+class ShardSearch;
 class SlotGate;
 class SnapshotReaders;
 class Statistics;
@@ -143,6 +146,9 @@ class Node final : public Surroundings, private replica::Clients, private replic
   [[nodiscard]] Pause& pause();
   [[nodiscard]] const GroupMap& groups() const;
   [[nodiscard]] const GroupTeller& group_teller() const;
+  [[nodiscard]] ShardSearch& shard_search();
+  [[nodiscard]] const Rejoin& rejoin() const;
+  [[nodiscard]] Batches& batches();
   [[nodiscard]] SlotGate& slots();
 
   // ---- for local commands -----------------------------------------------------------------------
@@ -173,6 +179,7 @@ class Node final : public Surroundings, private replica::Clients, private replic
   void Lost(replica::ProposalId id, replica::Loss loss) override;
   store::ReplySink* ApplyingForeign() override;
   void TermApplied(Term term) override;
+  void SnapshotBegins() override;
   void StateReplaced() override;
   void EntryApplied(Index index) override;
   void ReadsReady(replica::ReadTicket up_to) override;
@@ -186,6 +193,7 @@ class Node final : public Surroundings, private replica::Clients, private replic
 
   disk::SnapshotStore& snapshots_;
   replica::Background& background_;
+  UndoFiles* undo_;
   std::unique_ptr<Parts> parts_;
   replica::Member member_;  // last: it calls back into everything above
 };

@@ -26,6 +26,13 @@ TEST_F(ConfigLoad, NodesOfAllFirstGroupsHaveOneClusterId) {
   EXPECT_NE(ClusterIdOf(config_), ClusterIdOf(first));
 }
 
+TEST_F(ConfigLoad, ALineMayHaveSeveralRanges) {
+  ASSERT_EQ(LoadFile("cluster-group 0-9 20-16383 1=a:1@2\ncluster-group 10-19 2=b:1@2\nnode-id 1"),
+            "ok");
+  EXPECT_EQ(BootstrapOf(config_).group.slots.Text(), "0-9 20-16383");
+  EXPECT_EQ(config_.shard_seeds.size(), 2U);
+}
+
 TEST_F(ConfigLoad, WrongFirstGroupsAreNamed) {
   const std::pair<std::string, std::string> cases[] = {
       {"101-16383 3=c:1@2", "no shard has slot 100"},

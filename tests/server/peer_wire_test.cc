@@ -117,6 +117,8 @@ TEST(PeerWire, MessagesBetweenGroupsHaveTheseBytes) {
        "\x0f" + eight(0) + '\0' + eight(7) + "\1\1\3\0\2\0\1\1X\1u"s},
       {SilentNodes{{NodeId(2), NodeId(300)}}, "\x12\2\xac\2"},
       {VoteWish{true}, "\x13\1"},
+      {ShardMap{Index(5), true, {}}, "\x14\5\1"},
+      {NewAddress{"a:1@2"}, "\x15\5a:1@2"},
       {RelayLeft{7, 3}, "\x10" + eight(7) + "\3"},
       {RelayReplies{{{7, 3, 4, 1, true, {Index(5), 6}, "r"}}},
        "\x11" + eight(7) + "\3\4\1\1\5\6\0\0\0\1r"s}};

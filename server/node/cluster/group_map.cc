@@ -9,13 +9,27 @@
 
 namespace kvorum::server {
 
-GroupMap::GroupMap(Surroundings& around)
-    : around_(around), records_(FirstRecordsOf(around.config())) {}
-
 bool GroupMap::IsMember() const {
   const raft::Core& core = around_.member().core();
   return core.configuration().Contains(core.id()) ||
          core.ConfigurationAt(core.commit()).Contains(core.id());
+}
+
+bool GroupMap::IsSuperseded() const {
+  if (records_.empty()) return false;
+  const raft::Group& group = around_.member().core().configuration().group;
+  const auto own = records_.find(branch());
+  return own != records_.end() && own->second.generation() > group.generation && !group.Waits() &&
+         !own->second.members.contains(around_.config().node_id) && IsMember();
+}
+
+bool GroupMap::IsIsolated() const {
+  const raft::Core& core = around_.member().core();
+  if (!core.configuration().group.IsRestored()) return false;
+  const raft::Rejoining logged = core.configuration().group.rejoining;
+  const raft::Group& applied = core.ConfigurationAt(around_.machine().applied()).group;
+  return logged == raft::Rejoining::kRefused ||
+         (applied.Waits() && applied.rejoining != raft::Rejoining::kClaims);
 }
 
 void GroupMap::AdoptIfNew(Branch branch) {
@@ -42,20 +56,45 @@ void GroupMap::FollowLog() {
   if (around_.machine().group().own.version != followed_ || built_for_ != branch()) ReadMachine();
 }
 
+// The terms of a restored shard begin anew.
+bool GroupMap::Note(const store::GroupRecord& record) {
+  if (!store::IsNews(records_, record)) return false;
+  store::GroupRecord& known = records_[record.branch];
+  if (known.generation() != record.generation()) leaders_.erase(record.branch);
+  known = record;
+  return true;
+}
+
+// Lines that did not bootstrap this shard would invent other shards. A snapshot knows better.
+void GroupMap::NoteFirstRecords() {
+  const store::GroupRecords first = FirstRecordsOf(around_.config());
+  if (first.contains(branch()) && around_.machine().applied() == Index()) records_ = first;
+}
+
 void GroupMap::ReadMachine() {
+  if (!built_for_) NoteFirstRecords();
   const store::GroupState& state = around_.machine().group();
   followed_ = state.own.version;
   epoch_ = state.own.epoch;
-  bool news = state.own.epoch != 0 && store::NoteRecord(records_, state.own);
-  for (const auto& [branch, record] : state.others) news |= store::NoteRecord(records_, record);
+  bool news = state.own.epoch != 0 && Note(state.own);
+  for (const auto& [branch, record] : state.others) news |= Note(record);
   if (news || built_for_ != branch()) Rebuild();
 }
 
-bool GroupMap::OnNews(NodeId from, Branch branch, const GroupNews& news) {
+bool GroupMap::Learn(std::span<const store::GroupRecord> records) {
   bool changed = false;
-  for (const store::GroupRecord& record : news.records)
-    changed |= store::NoteRecord(records_, record);
+  for (const store::GroupRecord& record : records) changed |= Note(record);
   if (changed) Rebuild();
+  return changed;
+}
+
+bool GroupMap::OnNews(NodeId from, Branch branch, const GroupNews& news) {
+  bool changed = Learn(news.records);
+  // A survivor of a lost shard has higher terms than the restored one.
+  const auto record = records_.find(branch);
+  if (record != records_.end() && record->second.generation() != 0 &&
+      !record->second.members.contains(from))
+    return changed;
   if (const auto far = far_nodes_.find(from); far != far_nodes_.end()) {
     far->second.hosts = news.hosts && far->second.branch == branch;
     changed |= std::exchange(far->second.silent_s, 0) >= kSilentAfterS;

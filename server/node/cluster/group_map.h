@@ -9,6 +9,7 @@
 
 #include <map>
 #include <optional>
+#include <span>
 #include <vector>
 
 #include "server/node/context/peer_message.h"
@@ -32,7 +33,7 @@ class GroupMap {
     std::optional<GroupNews::Shared> shared;  // as the leader has told it
   };
 
-  explicit GroupMap(Surroundings& around);
+  explicit GroupMap(Surroundings& around) : around_(around) {}
 
   // ---- this node
 
@@ -46,6 +47,11 @@ class GroupMap {
   // is a beginning of the new group's, too. True: it takes that branch now, like a new member.
   bool AdoptIfLeftBehind(Branch other);
   [[nodiscard]] bool IsMember() const;
+  // A restore has replaced this node's shard.
+  [[nodiscard]] bool IsSuperseded() const;
+  // This node's shard was restored, and has not taken its place. Until then the map has no other
+  // shard, so neither clients nor records go there.
+  [[nodiscard]] bool IsIsolated() const;
 
   // ---- what it learns
 
@@ -53,6 +59,8 @@ class GroupMap {
   void FollowLog();
   // True: clients that wait for another group should try again.
   bool OnNews(NodeId from, Branch branch, const GroupNews& news);
+  // Returns whether any of them was new.
+  bool Learn(std::span<const store::GroupRecord> records);
   void Heard(NodeId from);
   void SecondPassed();
 
@@ -81,6 +89,8 @@ class GroupMap {
 
  private:
   [[nodiscard]] bool IsLeftBehind(Branch other) const;
+  bool Note(const store::GroupRecord& record);
+  void NoteFirstRecords();
   void ReadMachine();
   void Rebuild();
 

@@ -60,7 +60,7 @@ void GroupTeller::NoteInLog() {
 }
 
 bool GroupTeller::Tell(bool stops) {
-  if (map_.far_nodes().empty()) return false;
+  if (map_.far_nodes().empty() || map_.IsIsolated()) return false;
   const bool due = around_.now().boot_us >= tell_at_;
   if (due) {
     tell_at_ = around_.now().boot_us + kTellGroupsEveryUs;
@@ -68,7 +68,8 @@ bool GroupTeller::Tell(bool stops) {
     Compare();
   }
   const raft::Core& core = around_.member().core();
-  const bool hosts = !stops && core.leader() != NodeId() && core.configuration().IsVoter(core.id());
+  const bool hosts = !stops && !map_.IsSuperseded() && core.leader() != NodeId() &&
+                     core.configuration().IsVoter(core.id());
   const Told now{map_.version(), core.term(), core.leader(), hosts};
   const Told before = std::exchange(told_, now);
   if (before.version != now.version) {
@@ -92,8 +93,18 @@ bool GroupTeller::Tell(bool stops) {
   return due || reached > 0;
 }
 
+void GroupTeller::TellStranger(NodeId id) {
+  if (map_.far_nodes().contains(id) || around_.member().core().configuration().Contains(id) ||
+      map_.records().empty() || map_.IsIsolated())
+    return;
+  GroupNews news;
+  for (const auto& [branch, record] : map_.records()) news.records.push_back(record);
+  around_.wire().SendToPeer(id, std::move(news));
+}
+
 Micros GroupTeller::NextTelling() const {
-  return map_.far_nodes().empty() ? std::numeric_limits<Micros>::max() : tell_at_;
+  return map_.far_nodes().empty() || map_.IsIsolated() ? std::numeric_limits<Micros>::max()
+                                                       : tell_at_;
 }
 
 void GroupTeller::Compare() {

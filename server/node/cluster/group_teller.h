@@ -24,6 +24,8 @@ class GroupTeller {
   void NoteInLog();
   // Call it once a turn. True: another node is reached now, or a second has passed.
   bool Tell(bool stops);
+  // Sends the records to a node that is in none of them. So it learns that it was replaced.
+  void TellStranger(NodeId id);
   void OnLinkReset(NodeId peer) {
     if (map_.far_nodes().contains(peer)) untold_.insert(peer);
   }

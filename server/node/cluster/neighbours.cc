@@ -112,6 +112,7 @@ std::vector<NodeAddress> Neighbours::PeersOfAllGroups() const {
     if (place && !FarewellOver() && std::ranges::count(peers, id, &NodeAddress::id) == 0)
       peers.push_back(*place);
   }
+  if (!FarewellOver()) peers.insert(peers.end(), search_.seeds().begin(), search_.seeds().end());
   return peers;
 }
 
@@ -127,7 +128,8 @@ std::vector<NodeId> Neighbours::ConnectedInAllGroups() const {
 bool Neighbours::PeersChanged() {
   const raft::Core& core = around_.member().core();
   const PeersStamp stamp{core.configuration_index(), core.configuration_index() <= core.commit(),
-                         FarewellOver(), core.progress_count(), groups_.version()};
+                         FarewellOver(), core.progress_count(),
+                         groups_.version() + search_.version()};
   if (peers_stamp_ == stamp) return false;
   peers_stamp_ = stamp;
   return true;
@@ -141,6 +143,7 @@ bool Neighbours::WasRemoved(NodeId id) const {
   // Only the committed configuration counts: a node that leaves may lead until then.
   const raft::Core& core = around_.member().core();
   const raft::Configuration& committed = core.ConfigurationAt(core.commit());
+  if (committed.group.Waits()) return false;  // it does not know the other shards' ids yet
   // The node may have gone to another group. The map knows that when the division is applied.
   if (groups_.far_nodes().contains(id) || committed.group.epoch != groups_.epoch()) return false;
   return id != NodeId() && id <= committed.removed_up_to && !committed.Contains(id) &&
@@ -197,6 +200,7 @@ bool Neighbours::Removed() const {
 
 std::string_view Neighbours::Retired() const {
   if (Removed()) return kRemoved;
+  if (groups_.IsSuperseded()) return kSuperseded;
   return around_.member().core().lost_by_others() == Index() ? "" : kLostByOthers;
 }
 
@@ -224,7 +228,9 @@ bool Neighbours::Look() {
   if (members) ReportMembers();
   if (loss) ReportLoss();
   if (removal) ReportRemoval();
-  return members || loss || removal;
+  const bool superseded = !superseded_told_ && groups_.IsSuperseded();
+  if (superseded) ReportSuperseded();
+  return members || loss || removal || superseded;
 }
 
 void Neighbours::ReportMembers() {
@@ -253,6 +259,14 @@ void Neighbours::ReportLoss() {
                          ", which was committed here. Some node runs on an old copy of its data. "
                          "This one keeps what it has, and neither votes nor serves: see "
                          "docs/troubleshooting.md, Acknowledged writes are lost");
+}
+
+void Neighbours::ReportSuperseded() {
+  superseded_told_ = true;
+  around_.Happened({"superseded", around_.member().core().term(), {}});
+  around_.host().Log(Host::Level::kWarning,
+                     "a restored shard has replaced this node's shard. This node keeps its data "
+                     "and serves nobody: stop it");
 }
 
 void Neighbours::ReportRemoval() {

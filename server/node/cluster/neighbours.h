@@ -14,6 +14,7 @@
 
 #include "disk/acquaintances.h"
 #include "server/node/cluster/group_map.h"
+#include "server/node/cluster/shard_search.h"
 #include "server/node/context/surroundings.h"
 #include "server/node/session/session.h"
 
@@ -34,7 +35,8 @@ struct Address {
 // The node's thread.
 class Neighbours {
  public:
-  Neighbours(Surroundings& around, const GroupMap& groups) : around_(around), groups_(groups) {}
+  Neighbours(Surroundings& around, const GroupMap& groups, const ShardSearch& search)
+      : around_(around), groups_(groups), search_(search) {}
 
   // Call it once a turn. Learns from the newest configuration, and reports changes. True: clients
   // that wait for a leader should try again.
@@ -58,7 +60,7 @@ class Neighbours {
   [[nodiscard]] std::vector<NodeAddress> Peers() const;
   // Those of them that a message reaches now.
   [[nodiscard]] std::vector<NodeId> ConnectedPeers() const;
-  // The same two, with the nodes of other groups.
+  // The same two, with the nodes of other groups. A seed may come with several addresses.
   [[nodiscard]] std::vector<NodeAddress> PeersOfAllGroups() const;
   [[nodiscard]] std::vector<NodeId> ConnectedInAllGroups() const;
   // Whether Peers() may have changed since the last call.
@@ -91,6 +93,7 @@ class Neighbours {
   void ReportMembers();
   void ReportLoss();
   void ReportRemoval();
+  void ReportSuperseded();
   // Whether removed nodes were told for long enough.
   [[nodiscard]] bool FarewellOver() const;
 
@@ -106,6 +109,7 @@ class Neighbours {
 
   Surroundings& around_;
   const GroupMap& groups_;
+  const ShardSearch& search_;
   std::map<NodeId, NodeAddress> places_;  // all members since the start
   std::map<NodeId, Address> announced_;
   std::map<NodeId, TlsPorts> tls_ports_;
@@ -114,6 +118,7 @@ class Neighbours {
   Micros removed_at_ = 0;  // 0: not removed
   NodeId removed_says_;    // the node that said so, or none
   bool loss_told_ = false;
+  bool superseded_told_ = false;
 };
 
 }  // namespace kvorum::server

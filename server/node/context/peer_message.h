@@ -75,7 +75,7 @@ struct StateDigest {
 };
 
 // The highest feature level (store/keyspace/feature.h) that the sender may be raised to. For the
-// leader.
+// leader. To a node of another shard it is the request for a ShardMap, which older releases ignore.
 struct FeatureAbility {
   uint16_t level = 0;
 };
@@ -165,9 +165,21 @@ struct VoteWish {
   bool vote = false;
 };
 
+// The answer to a node that looks for other shards (server/node/cluster/shard_search.h).
+struct ShardMap {
+  Index logged;                   // the version of the asker's shard in the sender's log
+  bool asker_is_running = false;  // the nodes that `records` name for that shard
+  std::vector<store::GroupRecord> records;
+};
+
+// The sender's address in its own configuration (server/node/cluster/own_address.h).
+struct NewAddress {
+  std::string text;
+};
+
 using PeerMessage =
     std::variant<raft::Message, Forward, ForwardReply, ForwardClose, StateDigest, FeatureAbility,
                  Published, KeyUses, Busy, TlsPorts, OnBranch, GroupNews, Relayed, RelayLeft,
-                 RelayReplies, SilentNodes, VoteWish>;
+                 RelayReplies, SilentNodes, VoteWish, ShardMap, NewAddress>;
 
 }  // namespace kvorum::server

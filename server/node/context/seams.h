@@ -97,6 +97,13 @@ class EntryArchive {
   [[nodiscard]] virtual const Facts& facts() const = 0;
 };
 
+// Keeps the state before a FLUSHALL or FLUSHDB when the log is compacted (server/undo_service.h).
+class UndoFiles {
+ public:
+  virtual ~UndoFiles() = default;
+  virtual void SnapshotBegins() = 0;
+};
+
 // The families of commands that the node answers without the log (server/commands/families.h).
 using CommandFamilies = std::span<const std::span<const store::CommandRow>>;
 
@@ -112,6 +119,7 @@ struct NodeSeams {
   EntryArchive* archive = nullptr;
   disk::Files* directory = nullptr;  // begins at the data directory
   const disk::Acquaintances* acquaintances = nullptr;
+  UndoFiles* undo = nullptr;
 };
 
 }  // namespace kvorum::server

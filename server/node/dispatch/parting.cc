@@ -35,11 +35,13 @@ void Parting::FollowLog() {
   replies_.Resume(Stall::kParked);
   const Term term = around_.member().core().term();
   if (state.child) {
-    around_.Happened({"slots-closed",
-                      term,
-                      {{"slots", state.child->slots.Text()}, {"index", version_.value()}}});
+    around_.Happened(
+        {"slots-closed",
+         term,
+         {{"slots", state.child->slots.Text()}, {"index", state.own.index().value()}}});
   }
-  if (std::exchange(epoch_, state.own.epoch) == state.own.epoch) return;
+  const bool other_slots = std::exchange(slots_, state.own.slots) != state.own.slots;
+  if (std::exchange(epoch_, state.own.epoch) == state.own.epoch && !other_slots) return;
   const std::string slots = state.own.slots.Text();
   around_.Happened({"slots", term, {{"slots", slots}, {"epoch", epoch_}}});
   around_.host().Log(Host::Level::kNotice, "this node's shard has slots " + slots);

@@ -47,6 +47,7 @@ class Parting {
   Reads& reads_;
   Carrier& carrier_;
   // Of the machine, at the last call.
+  SlotSet slots_ = around_.machine().group().own.slots;
   Index version_ = around_.machine().group().own.version;
   uint64_t epoch_ = around_.machine().group().own.epoch;
 };

@@ -37,6 +37,10 @@ void SlotGate::NoticeScripts() {
   if (std::exchange(undeclared_seen_, count) != count) several_at_ = around_.now().boot_us;
 }
 
+bool SlotGate::HasPlace() const {
+  return !around_.member().core().configuration().group.Waits() && !groups_.IsSuperseded();
+}
+
 SlotGate::Place SlotGate::PlaceOf(Session& session, const Request& request,
                                   const store::CommandRow& row) {
   const bool of_node =
@@ -46,6 +50,7 @@ SlotGate::Place SlotGate::PlaceOf(Session& session, const Request& request,
   use.Add(row, request.argv);
   if (use.several && RefusesSeveral(session, request.sequence))
     return {.kind = Place::Kind::kRefused, .error = std::string(store::kCrossSlot)};
+  if (!HasPlace() && ServesClient(session.source)) return {Place::Kind::kClosed};
   if (!around_.HasGroups() || !neighbours_.Retired().empty()) return {};
 
   const raft::Group& logged = around_.member().core().configuration().group;
@@ -92,6 +97,7 @@ bool SlotGate::MissesSplit(const Session& session, const store::CommandRow& row)
 
 // A split may be over before the slowest follower has heard of it.
 void SlotGate::NoticeSplit() {
+  has_place_ = HasPlace();
   const Micros now = around_.now().boot_us;
   if (around_.IsSplitting()) {
     split_at_ = around_.member().core().configuration_index();

@@ -4,6 +4,7 @@
 //
 //   this group serves the slot        the request goes on to the router
 //   a division has closed the slot    it waits, as in an election
+//   a restored group is rejoining     the same
 //   another group has the slot        MOVED, or relayed there (server/node/forward/relay.h)
 //   several slots                     CROSSSLOT
 //
@@ -47,7 +48,7 @@ class SlotGate {
   // Nothing: the request runs in this group.
   std::optional<Verdict> Pass(Session& session, const Request& request,
                               const store::CommandRow& row) {
-    if (!session.remote.sent_back && !session.across.waits && split_at_ == Index() &&
+    if (!session.remote.sent_back && !session.across.waits && split_at_ == Index() && has_place_ &&
         IsPlainlyHere(request, row))
       return std::nullopt;
     return Decide(session, request, row);
@@ -83,6 +84,8 @@ class SlotGate {
            around_.machine().applied() >= core.configuration_index() &&
            group.slots.Has(store::SlotOf(request.argv[1]));
   }
+  // False: the group is rejoining, or a restored one has replaced it.
+  [[nodiscard]] bool HasPlace() const;
   std::optional<Verdict> Decide(Session& session, const Request& request,
                                 const store::CommandRow& row);
   Place PlaceOf(Session& session, const Request& request, const store::CommandRow& row);
@@ -106,6 +109,7 @@ class SlotGate {
   uint64_t undeclared_seen_ = 0;
   Index split_at_;  // an entry of a split that is open, or was until lately
   Micros split_until_ = 0;
+  bool has_place_ = false;  // at the end of the last turn
 };
 
 }  // namespace kvorum::server

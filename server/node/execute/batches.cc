@@ -20,7 +20,16 @@ constexpr size_t kGrowthPerWrite = 64;
 
 void Batches::BeginTurn() {
   turn_bytes_ = 0;
-  log_has_room_ = around_.member().core().uncommitted_bytes() < raft::kMaxUncommittedBytes / 2;
+  was_held_ = IsHeld();
+  log_has_room_ =
+      around_.member().core().uncommitted_bytes() < raft::kMaxUncommittedBytes / 2 && !was_held_;
+}
+
+void Batches::SetHold(const Hold& hold) {
+  ProposeOpen();
+  hold_ = hold;
+  was_held_ = true;
+  log_has_room_ = false;
 }
 
 void Batches::MakeRoom(Micros run_us) {

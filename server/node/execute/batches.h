@@ -4,6 +4,7 @@
 #pragma once
 
 #include <deque>
+#include <limits>
 #include <optional>
 
 #include "base/rng.h"
@@ -23,6 +24,24 @@ class Batches final : public OwnEntries {
   void BeginTurn();
   [[nodiscard]] bool log_has_room() const { return log_has_room_; }
   [[nodiscard]] bool empty() const { return batches_.empty() && writer_.count() == 0; }
+
+  // Clients' writes wait until then, for a backup of all shards (server/commands/backup.cc).
+  struct Hold {
+    uint64_t client = 0;
+    Term term;
+    Micros until = 0;
+  };
+  void SetHold(const Hold& hold);
+  // Whether writes have waited since that client's SetHold.
+  [[nodiscard]] bool IsHeldBy(uint64_t client) const { return IsHeld() && hold_.client == client; }
+  [[nodiscard]] bool IsHeld() const {
+    return around_.now().boot_us < hold_.until && hold_.term == around_.member().core().term();
+  }
+  // The hold has ended in this turn.
+  [[nodiscard]] bool WantsTurn() const { return was_held_ && !IsHeld(); }
+  [[nodiscard]] Micros HeldUntil() const {
+    return IsHeld() ? hold_.until : std::numeric_limits<Micros>::max();
+  }
 
   // Leader only. Whether the log may hold a change of users that is not applied. No write is
   // admitted meanwhile, because its user may have lost the right by then.
@@ -65,6 +84,8 @@ class Batches final : public OwnEntries {
   Micros applying_since_ = 0;  // since when the front of batches_ is being applied
   size_t turn_bytes_ = 0;      // proposed in this turn
   uint64_t growth_ = 0;        // of open_ and batches_
+  Hold hold_;
+  bool was_held_ = false;  // in this turn
   bool log_has_room_ = true;
 };
 

@@ -56,6 +56,8 @@ inline constexpr std::string_view kReadInDoubt =
 // The reply to a command that was not executed, because no node leads.
 inline constexpr std::string_view kClusterDown = "CLUSTERDOWN The cluster is down";
 inline constexpr std::string_view kRemoved = "CLUSTERDOWN This node was removed from the cluster";
+inline constexpr std::string_view kSuperseded =
+    "CLUSTERDOWN This node's shard was replaced by a restored one";
 inline constexpr std::string_view kLostByOthers =
     "CLUSTERDOWN Acknowledged writes are missing in this cluster; this node still has them, and "
     "serves nobody";

@@ -79,4 +79,19 @@ constexpr bool LogsInElsewhere(Source source) {
   return false;
 }
 
+// Its commands come from a client, and not from a node.
+constexpr bool ServesClient(Source source) {
+  switch (source) {
+    case Source::kSocket:
+    case Source::kForwarded:
+    case Source::kRelayed:
+    case Source::kFanOut:
+      return true;
+    case Source::kOwnCommands:
+    case Source::kJoiningNode:
+      break;
+  }
+  return false;
+}
+
 }  // namespace kvorum::server

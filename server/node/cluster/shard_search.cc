@@ -1,0 +1,197 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/node/cluster/shard_search.h"
+
+#include <algorithm>
+#include <limits>
+#include <utility>
+
+#include "server/config/cluster_nodes.h"
+
+namespace kvorum::server {
+namespace {
+
+constexpr Micros kAskSeedsEveryUs = 1'000'000;
+constexpr Micros kAskWhileWaitingUs = 250'000;
+constexpr Micros kSeedPatienceUs = 2'000'000;
+// Longer than an election, so that a rival between two leaders still counts.
+constexpr Micros kRivalLastsUs = 3'000'000;
+// A node that has a link to this one, and does not answer for so long, does not know the question.
+constexpr Micros kOlderReleaseAfterUs = 5'000'000;
+constexpr Micros kCallerLastsUs = 5'000'000;
+constexpr size_t kMostCallers = 32;
+// The shards of a copy may run at the addresses in its backup. But mostly the source does, and
+// should be left alone. A shard that starts later does the asking.
+constexpr Micros kAskOtherClusterForUs = 30'000'000;
+
+}  // namespace
+
+bool ShardSearch::MissesShards() const {
+  if (members().group.Waits()) return true;
+  size_t slots = 0;
+  for (const auto& [branch, record] : map_.records()) {
+    if (branch != map_.branch() && map_.HostIn(record) == NodeId()) return true;
+    slots += record.slots.size();
+  }
+  return slots <= kLastHashSlot && (members().group.InUse() || members().group.IsRestored());
+}
+
+std::vector<NodeAddress> ShardSearch::ChooseSeeds() const {
+  const Config& config = around_.config();
+  const Micros now = around_.now().boot_us;
+  std::vector<NodeAddress> seeds;
+  if (members().group.rejoining == raft::Rejoining::kRefused) return seeds;
+  const bool tired = config.seeds_of_other_cluster && now - started_at_ > kAskOtherClusterForUs;
+  if (!tired && !config.shard_seeds.empty() && MissesShards()) seeds = config.shard_seeds;
+  for (const auto& [id, caller] : callers_)
+    seeds.insert(seeds.end(), caller.addresses.begin(), caller.addresses.end());
+  for (const auto& [branch, record] : heard_) {
+    if (branch == map_.branch() || !members().group.Waits()) continue;
+    for (const auto& [id, text] : record.members) {
+      if (const auto place = ParsePlace(id, text)) seeds.push_back(place->address);
+    }
+  }
+  std::erase_if(seeds, [&](const NodeAddress& seed) {
+    return seed.peer_port == 0 || members().Contains(seed.id) || config.Find(seed.id) != nullptr;
+  });
+  return seeds;
+}
+
+void ShardSearch::Tend() {
+  if (!heard_.empty() && !map_.IsIsolated()) {
+    for (const auto& [branch, record] : std::exchange(heard_, {})) map_.Learn({&record, 1});
+  }
+  const Micros now = around_.now().boot_us;
+  if (now < ask_at_) return;
+  ask_at_ = now + (members().group.Waits() ? kAskWhileWaitingUs : kAskSeedsEveryUs);
+  std::erase_if(callers_, [now](const auto& one) { return now - one.second.at > kCallerLastsUs; });
+  if (std::vector<NodeAddress> seeds = ChooseSeeds(); seeds != seeds_) {
+    seeds_ = std::move(seeds);
+    ++version_;
+  }
+  std::set<NodeId> ids;
+  for (const NodeAddress& seed : seeds_) ids.insert(seed.id);
+  if (members().group.rejoining == raft::Rejoining::kClaims) {
+    for (const auto& [id, far] : map_.far_nodes()) ids.insert(id);
+  }
+  for (const NodeId id : ids) Ask(id);
+}
+
+Micros ShardSearch::NextWakeup() const {
+  return seeds_.empty() && !members().group.Waits() ? std::numeric_limits<Micros>::max() : ask_at_;
+}
+
+void ShardSearch::Ask(NodeId id) {
+  PeerWire& wire = around_.wire();
+  if (!wire.IsConnected(id)) return;
+  if (around_.machine().options().level_known >= store::kRejoinLevel)
+    wire.SendToPeer(id, FeatureAbility{store::kRejoinLevel});
+  // An older release speaks only to the nodes in its records.
+  const store::GroupRecord& own = around_.machine().group().own;
+  if (own.epoch != 0 && IsOlderRelease(id) && !map_.IsIsolated() && !RivalSince() &&
+      !map_.far_nodes().contains(id))
+    wire.SendToPeer(id, GroupNews{.records = {own}});
+}
+
+// A majority without a leader is only in an election.
+bool ShardSearch::IsRunning(const store::GroupRecord& shard) const {
+  const bool is_own = shard.branch == map_.branch();
+  if (is_own && map_.IsSuperseded()) return false;
+  const auto is_reached = [this](const auto& member) {
+    return member.first == around_.config().node_id || around_.wire().IsConnected(member.first);
+  };
+  return 2 * std::ranges::count_if(shard.members, is_reached) > std::ssize(shard.members) ||
+         (is_own ? around_.member().core().leader() != NodeId() : map_.IsUp(shard));
+}
+
+void ShardSearch::OnQuestion(NodeId from, Branch branch) {
+  ShardMap answer;
+  if (!map_.IsIsolated()) {
+    for (const auto& [name, record] : map_.records()) answer.records.push_back(record);
+  }
+  const auto record = map_.records().find(branch);
+  answer.asker_is_running =
+      !map_.IsIsolated() && record != map_.records().end() && IsRunning(record->second);
+  const store::GroupRecords& logged = around_.machine().group().others;
+  if (logged.contains(branch)) answer.logged = logged.at(branch).version;
+  around_.wire().SendToPeer(from, std::move(answer));
+}
+
+void ShardSearch::OnAnswer(NodeId from, Branch branch, const ShardMap& answer) {
+  const Micros now = around_.now().boot_us;
+  asked_[from].has_answered = true;
+  const auto own = std::ranges::find(answer.records, map_.branch(), &store::GroupRecord::branch);
+  const auto is_here = [this](const auto& member) { return members().Contains(member.first); };
+  const bool rival = members().group.IsRestored() && answer.asker_is_running &&
+                     own != answer.records.end() && std::ranges::none_of(own->members, is_here);
+  if (rival) {
+    rival_since_ = RivalSince().value_or(now);
+    rival_at_ = now;
+    return;
+  }
+  if (branch != map_.branch()) logged_[branch] = std::max(logged_[branch], answer.logged);
+  if (branch != map_.branch() || !answer.records.empty())
+    first_answer_at_ = first_answer_at_.value_or(now);
+  Keep(answer.records);
+}
+
+void ShardSearch::Keep(const std::vector<store::GroupRecord>& records) {
+  if (!map_.IsIsolated()) return (void)map_.Learn(records);
+  for (const store::GroupRecord& record : records) store::NoteRecord(heard_, record);
+}
+
+// An older release says neither what it has logged nor who is up. That it speaks must do.
+bool ShardSearch::OnNews(NodeId from, Branch branch, const GroupNews& news) {
+  if (!members().group.IsRestored()) return true;
+  if (IsOlderRelease(from) && branch != map_.branch()) logged_[branch] = Index::Max();
+  if (map_.IsIsolated()) Keep(news.records);
+  return !map_.IsIsolated();
+}
+
+void ShardSearch::OnLink(NodeId from) {
+  if (members().group.IsRestored() && !members().Contains(from))
+    asked_[from].linked_at = around_.now().boot_us;
+}
+
+void ShardSearch::CalledBy(const std::vector<NodeAddress>& addresses) {
+  if (addresses.empty() || !members().group.IsRestored()) return;
+  const NodeId id = addresses.front().id;
+  if (!map_.far_nodes().contains(id) && (callers_.size() < kMostCallers || callers_.contains(id)))
+    callers_[id] = {addresses, around_.now().boot_us};
+}
+
+void ShardSearch::RefusedBy(NodeId id) {
+  if (std::ranges::count(seeds_, id, &NodeAddress::id) == 0) return;
+  refuser_ = id;
+  refused_at_ = around_.now().boot_us;
+}
+
+NodeId ShardSearch::Refuser() const {
+  return around_.now().boot_us - refused_at_ < kSeedPatienceUs ? refuser_ : NodeId();
+}
+
+bool ShardSearch::IsOlderRelease(NodeId id) const {
+  const auto asked = asked_.find(id);
+  return asked != asked_.end() && !asked->second.has_answered && asked->second.linked_at &&
+         around_.now().boot_us - *asked->second.linked_at >= kOlderReleaseAfterUs &&
+         around_.wire().IsConnected(id);
+}
+
+bool ShardSearch::HasAnswered(NodeId id) const {
+  return (asked_.contains(id) && asked_.at(id).has_answered) || IsOlderRelease(id);
+}
+
+bool ShardSearch::IsInformed() const {
+  const auto answered = [this](const NodeAddress& seed) { return HasAnswered(seed.id); };
+  if (first_answer_at_) {
+    return around_.now().boot_us - *first_answer_at_ >= kSeedPatienceUs ||
+           std::ranges::all_of(ChooseSeeds(), answered);
+  }
+  return std::ranges::any_of(seeds_,
+                             [this](const NodeAddress& seed) { return IsOlderRelease(seed.id); });
+}
+
+std::optional<Micros> ShardSearch::RivalSince() const {
+  return around_.now().boot_us - rival_at_ < kRivalLastsUs ? rival_since_ : std::nullopt;
+}
+
+}  // namespace kvorum::server

@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Looks for other shards while some are missing, by asking seeds for their map once a second. Seeds
+// are the nodes of the cluster-group lines, or those that a backup knew. A restored shard also asks
+// the nodes that call it, and those that the answers name. Clients never see a seed.
+//
+// While this node's shard is isolated (server/node/cluster/rejoin.h), the answers stay here.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <vector>
+
+#include "server/node/cluster/group_map.h"
+#include "server/node/context/surroundings.h"
+
+namespace kvorum::server {
+
+// The node's thread.
+class ShardSearch {
+ public:
+  ShardSearch(Surroundings& around, GroupMap& map, Micros now)
+      : around_(around), map_(map), started_at_(now) {}
+
+  // Call it once a turn.
+  void Tend();
+  [[nodiscard]] Micros NextWakeup() const;
+  void OnQuestion(NodeId from, Branch branch);
+  void OnAnswer(NodeId from, Branch branch, const ShardMap& answer);
+  // False: the map must not get this news.
+  bool OnNews(NodeId from, Branch branch, const GroupNews& news);
+  // A link from this node has opened.
+  void OnLink(NodeId from);
+  // A node of this cluster has dialled this address, and meant another id.
+  void CalledBy(const std::vector<NodeAddress>& addresses);
+
+  // The node at that address does not accept this one.
+  void RefusedBy(NodeId id);
+
+  // The nodes to dial. The version grows when they change.
+  [[nodiscard]] const std::vector<NodeAddress>& seeds() const { return seeds_; }
+  [[nodiscard]] uint64_t version() const { return version_; }
+
+  [[nodiscard]] Micros started_at() const { return started_at_; }
+  // The newest records in all answers.
+  [[nodiscard]] const store::GroupRecords& heard() const { return heard_; }
+  // Every seed has answered, or some have and the others had their time.
+  [[nodiscard]] bool IsInformed() const;
+  [[nodiscard]] bool HasAnswered(NodeId id) const;
+  // For each shard that has answered: the version of this shard's record in its log.
+  [[nodiscard]] const std::map<Branch, Index>& logged() const { return logged_; }
+  // Since when other nodes are reported to lead this branch. Nothing: they are not.
+  [[nodiscard]] std::optional<Micros> RivalSince() const;
+  [[nodiscard]] bool HasSeenRival() const { return rival_since_.has_value(); }
+  // A seed that has lately refused this node, or 0.
+  [[nodiscard]] NodeId Refuser() const;
+
+ private:
+  struct Asked {
+    std::optional<Micros> linked_at;
+    bool has_answered = false;
+  };
+  struct Caller {
+    std::vector<NodeAddress> addresses;
+    Micros at = 0;
+  };
+
+  [[nodiscard]] const raft::Configuration& members() const {
+    return around_.member().core().configuration();
+  }
+  [[nodiscard]] bool MissesShards() const;
+  [[nodiscard]] bool IsOlderRelease(NodeId id) const;
+  [[nodiscard]] std::vector<NodeAddress> ChooseSeeds() const;
+  [[nodiscard]] bool IsRunning(const store::GroupRecord& shard) const;
+  void Ask(NodeId id);
+  void Keep(const std::vector<store::GroupRecord>& records);
+
+  Surroundings& around_;
+  GroupMap& map_;
+  Micros started_at_;
+  Micros ask_at_ = 0;
+  std::vector<NodeAddress> seeds_;
+  uint64_t version_ = 0;
+  std::map<NodeId, Asked> asked_;
+  std::map<NodeId, Caller> callers_;
+  store::GroupRecords heard_;
+  std::map<Branch, Index> logged_;
+  std::optional<Micros> first_answer_at_;
+  std::optional<Micros> rival_since_;
+  Micros rival_at_ = 0;
+  NodeId refuser_;
+  Micros refused_at_ = 0;
+};
+
+}  // namespace kvorum::server
