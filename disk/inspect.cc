@@ -37,6 +37,7 @@ void PrintVoters(const raft::SnapshotMeta& meta, std::ostream& out) {
   if (!c.learners.empty()) list("learners", c.learners);
   if (c.group.InUse())
     out << " group " << Hex16(c.group.branch.value()) << " slots " << c.group.slots.Text();
+  if (c.group.IsRestored()) out << " generation " << c.group.generation;
   if (c.group.division) out << " closed " << c.group.division->range.Text();
 }
 
@@ -230,7 +231,9 @@ Status RestoreAndTell(Files& files, const std::string& source, const std::string
                       std::ostream& out) {
   const uint64_t cluster = members.cluster_id == 0 ? Entropy() | 1 : members.cluster_id;
   MakeState make_state;
-  if (make) make_state = [&] { return make(cluster, members.voters.size()); };
+  const raft::Configuration::Ids all =
+      members.voters.empty() ? raft::Configuration::Ids{NodeId(node)} : members.voters;
+  if (make) make_state = [&] { return make(cluster, all); };
   const auto restored = Restore(files, source, target, {cluster, NodeId(node), Entropy() | 1},
                                 members.voters, make_state);
   if (!restored.ok()) return restored.status();

@@ -18,10 +18,10 @@
 
 namespace kvorum::disk {
 
-// For restore. Makes the first state of a cluster with this id and so many named members. Nothing:
-// the source's files are copied as they are.
-using StateMaker =
-    std::function<Result<std::optional<MadeState>>(uint64_t cluster, size_t members)>;
+// For restore. Makes the first state of a cluster with this id and these members. Nothing: the
+// source's files are copied as they are.
+using StateMaker = std::function<Result<std::optional<MadeState>>(
+    uint64_t cluster, const raft::Configuration::Ids& members)>;
 
 struct DumpOptions {
   uint64_t from_index = 0;      // entries below this index are left out

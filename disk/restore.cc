@@ -50,7 +50,9 @@ Result<raft::SnapshotMeta> WriteMade(const MadeState& made, const raft::Configur
   if (!writer.ok()) return writer.status();
   for (bool more = true; more;) {
     std::string bytes;
-    more = made.next(bytes);
+    const Result<bool> next = made.next(bytes);
+    if (!next.ok()) return next.status();
+    more = next.value();
     if (Status status = writer.value()->Add(bytes); !status.ok()) return status;
   }
   if (Status status = writer.value()->Finish(); !status.ok()) return status;
@@ -213,6 +215,9 @@ Result<Restored> Fill(Files& files, const std::string& path, Source source,
   if (!wal.ok()) return wal.status();
   if (Status status = wal.value()->Append({&save, 1}); !status.ok()) return status;
   if (Status status = wal.value()->Sync(); !status.ok()) return status;
+  if (Status status = WriteSeeds(files, target, source.made ? source.made->seeds : Seeds());
+      !status.ok())
+    return status;
   if (Status status = FinishRestoring(files, target, identity); !status.ok()) return status;
   return Restored{identity.cluster_id, save.entries.back().index};
 }

@@ -20,6 +20,7 @@
 #include "base/status.h"
 #include "disk/files.h"
 #include "disk/identity.h"
+#include "disk/seeds.h"
 #include "raft/types.h"
 
 namespace kvorum::disk {
@@ -33,8 +34,9 @@ struct Restored {
 struct MadeState {
   Index index;
   // Appends the next bytes of its snapshot. False: they are the last ones.
-  std::function<bool(std::string&)> next;
+  std::function<Result<bool>(std::string&)> next;
   raft::Group group{};
+  Seeds seeds{};
 };
 
 // Nothing: the source's files are copied as they are.

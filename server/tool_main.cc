@@ -37,7 +37,7 @@ struct ToolCommand {
 constexpr ToolCommand kCommands[] = {
     {"call", 2, "", true, CallNode},
     {"status", 1, "--json ", true, ShowStatus},
-    {"backup", 2, "--rate= ", true, TakeBackup},
+    {"backup", 2, "--rate= --all-groups ", true, TakeBackup},
     {"restore", 1,
      "--to= --match= --index= --before= --skip= --history= --replace --db= --dry-run ", true,
      RestoreKeys},
@@ -69,7 +69,7 @@ int RunRestore(std::span<const std::string> line) {
   auto parsed = ToolArguments::Parse(
       line,
       "--members= --cluster-id= --index= --before= --skip= --history= --hold-expiry "
-      "--reset-users ",
+      "--reset-users --group= ",
       SIZE_MAX);
   if (!parsed.ok() || parsed.value().words.size() != 3) return kUsageError;
   store::LuaRegion::Get();

@@ -45,6 +45,7 @@ kvorum_library(store
     keys/iteration.cc
     keys/keys.cc
     keys/object.cc
+    keys/rdb_slices.cc
     keys/rdb_writer.cc
     keys/sort.cc
     keys/waiting_pops.cc

@@ -2,6 +2,8 @@
 //
 // kvorum-tool backup: fetches a new snapshot (server/commands/backup.cc), and loads it to verify
 // it.
+#include "server/tool/backup.h"
+
 #include <iostream>
 #include <thread>
 
@@ -18,14 +20,12 @@ namespace {
 
 using std::chrono::steady_clock;
 
-// For a sign of life. The snapshot itself may take any time.
-constexpr std::chrono::seconds kPatience{10};
 constexpr std::chrono::seconds kProgressEvery{2};
 
 // Followers first. The given address comes last, because the others may not be in reach from here.
 Result<std::vector<std::string>> NodesToAsk(const Credentials& credentials,
                                             const std::string& given) {
-  const auto client = Reach(credentials, given, kPatience);
+  const auto client = Reach(credentials, given, kBackupPatience);
   if (!client.ok()) return client.status();
   const auto fields = Demand(*client.value(), {"RAFT", "NODES"});
   if (!fields.ok()) return Status(fields.status().code(), given + ": " + fields.status().message());
@@ -71,13 +71,12 @@ Status Download(BlockingClient& client, BlockingClient& watcher, double rate, Ne
   const auto began = steady_clock::now();
   auto told = began;
   for (;;) {
-    const auto part = Demand(client, {"RAFT", "BACKUP", snapshot.value()[0], snapshot.value()[1],
-                                      std::to_string(file.size())});
-    if (!part.ok() || part.value().size() != 2 || part.value()[1].empty()) return part.status();
-    if (Status status = file.Append(part.value()[1]); !status.ok()) return status;
+    const auto part = ReadBackupPart(client, snapshot.value(), file.size());
+    if (!part.ok() || part.value().bytes.empty()) return part.status();
+    if (Status status = file.Append(part.value().bytes); !status.ok()) return status;
     if (steady_clock::now() - told >= kProgressEvery) {
       told = steady_clock::now();
-      std::cerr << file.size() << " of " << part.value()[0] << " bytes\n";
+      std::cerr << file.size() << " of " << part.value().file_size << " bytes\n";
     }
     std::this_thread::sleep_until(
         began + std::chrono::duration<double>(static_cast<double>(file.size()) / rate));
@@ -87,18 +86,16 @@ Status Download(BlockingClient& client, BlockingClient& watcher, double rate, Ne
 Status BackupFrom(const ToolArguments& arguments, const std::string& address, double rate,
                   NewFile& file) {
   const Credentials credentials = Credentials::From(arguments);
-  const auto client = Reach(credentials, address, kPatience);
+  const auto client = Reach(credentials, address, kBackupPatience);
   if (!client.ok()) return client.status();
-  const auto watcher = Reach(credentials, address, kPatience);
+  const auto watcher = Reach(credentials, address, kBackupPatience);
   if (!watcher.ok()) return watcher.status();
   if (Status status = Download(*client.value(), *watcher.value(), rate, file); !status.ok())
     return file.failed() ? status : Status(status.code(), address + ": " + status.message());
   const auto state = LoadState(file.draft());
   if (!state.ok()) return state.status();
   if (Status status = file.Keep(); !status.ok()) return status;
-  // Only for the node's metric. Older releases refuse it.
-  if (const auto again = Reach(credentials, address, kPatience); again.ok())
-    (void)Demand(*again.value(), {"RAFT", "BACKUP", "DONE"});
+  ReportBackup(credentials, address);
   file.report() << arguments.words[1] << ": " << CountKeys(*state.value()) << " keys at index "
                 << state.value()->applied().value() << ", " << file.size() << " bytes from "
                 << address << ", verified\n"
@@ -108,9 +105,24 @@ Status BackupFrom(const ToolArguments& arguments, const std::string& address, do
 
 }  // namespace
 
+Result<BackupBytes> ReadBackupPart(BlockingClient& client, const std::vector<std::string>& snapshot,
+                                   uint64_t offset) {
+  auto part = Demand(client, {"RAFT", "BACKUP", snapshot[0], snapshot[1], std::to_string(offset)});
+  if (!part.ok()) return part.status();
+  if (part.value().size() != 2) return Status(StatusCode::kCorrupt, "the reply has no bytes");
+  return BackupBytes{std::move(part.value()[0]), std::move(part.value()[1])};
+}
+
+void ReportBackup(const Credentials& credentials, const std::string& address) {
+  if (const auto client = Reach(credentials, address, kBackupPatience); client.ok())
+    (void)Demand(*client.value(), {"RAFT", "BACKUP", "DONE"});
+}
+
 Status TakeBackup(const ToolArguments& arguments) {
   const int64_t rate = resp::ParseMemory(arguments.Option("--rate", "64mb")).value_or(0);
   if (rate <= 0) return {StatusCode::kInvalid, "--rate takes bytes per second, such as 64mb"};
+  if (arguments.options.contains("--all-groups"))
+    return BackUpAllShards(arguments, static_cast<double>(rate));
   const auto nodes = NodesBehindAnyOf(Credentials::From(arguments), arguments.words[0]);
   if (!nodes.ok()) return nodes.status();
   NewFile file(arguments.words[1]);

@@ -5,6 +5,7 @@
 
 #include "server/tool/commands.h"
 #include "server/tool/history.h"
+#include "server/tool/manifest.h"
 #include "server/tool/new_file.h"
 #include "server/tool/state.h"
 #include "store/command/glob.h"
@@ -13,8 +14,35 @@
 
 namespace kvorum::server {
 
+namespace {
+
+Status WriteKeys(const store::Machine& machine, const ToolArguments& arguments,
+                 store::RdbWriter& writer, NewFile& file) {
+  if (machine.import().hides_data())
+    return {StatusCode::kInvalid, "this state contains an unfinished import"};
+  const bool all = !arguments.options.contains("--match");
+  const store::Glob wanted(arguments.Option("--match", "*"));
+  Status status;
+  machine.ForEachRecord([&](uint8_t database, const store::Record& record) {
+    if (!status.ok() || !(all || wanted.Matches(record.key()))) return;
+    writer.Write(database, record);
+    if (writer.newer_key() && arguments.Option("--for").empty()) {
+      status = {StatusCode::kInvalid,
+                "fields of '" + store::PlainLine(*writer.newer_key()) +
+                    "' have TTLs, which Redis and Valkey encode differently: add --for redis (7.4 "
+                    "and newer) or --for valkey (9.0 and newer)"};
+    }
+    while (writer.HasMore()) {
+      const std::string bytes = writer.Take();
+      if (status.ok()) status = file.Append(bytes);
+    }
+  });
+  return status;
+}
+
+}  // namespace
+
 Status ExportRdb(const ToolArguments& arguments) {
-  constexpr size_t kWriteBytes = size_t{1} << 20;
   const std::string reader = arguments.Option("--for");
   store::RdbForm form = store::RdbForm::kCommon;
   if (reader == "redis") form = store::RdbForm::kRedis;
@@ -26,34 +54,22 @@ Status ExportRdb(const ToolArguments& arguments) {
     return {StatusCode::kInvalid, "the RDB file would replace its source: choose another name"};
   NewFile file(arguments.words[1]);
   if (Status status = file.Begin(); !status.ok()) return status;
-  const auto state = LoadState(arguments.words[0], arguments);
-  if (!state.ok()) return state.status();
-  store::Machine& machine = *state.value();
-  if (machine.import().hides_data())
-    return {StatusCode::kInvalid, "this state contains an unfinished import"};
-  const store::Glob wanted(arguments.Option("--match", "*"));
-  store::RdbWriter writer(form, [&](const store::Record& record) {
-    return !arguments.options.contains("--match") || wanted.Matches(record.key());
-  });
-  Status status;
-  machine.BeginSnapshot();
-  for (bool more = true; more && status.ok();) {
-    std::string records;
-    more = machine.SnapshotStep(kWriteBytes, records);
-    status = writer.Add(records);
-    if (status.ok() && !more) status = writer.Finish();
-    if (status.ok()) status = file.Append(writer.Take());
+  const auto sources = SourcesIn(arguments.words[0]);
+  if (!sources.ok()) return sources.status();
+  store::RdbWriter writer(form);
+  std::string missing;
+  for (const std::string& source : sources.value()) {
+    const auto state = LoadState(source, arguments);
+    if (!state.ok()) return state.status();
+    if (Status status = WriteKeys(*state.value(), arguments, writer, file); !status.ok())
+      return status;
+    if (sources.value().size() == 1) missing = MissingSlots(*state.value());
+    if (&source == &sources.value().back()) writer.Finish(state.value()->functions());
   }
-  if (reader.empty() && writer.newer_key()) {
-    return {StatusCode::kInvalid,
-            "fields of '" + store::PlainLine(*writer.newer_key()) +
-                "' have TTLs, which Redis and Valkey encode differently: add --for redis (7.4 and "
-                "newer) or --for valkey (9.0 and newer)"};
-  }
+  Status status = file.Append(writer.Take());
   if (status.ok()) status = file.Keep();
   if (status.ok())
-    file.report() << MissingSlots(machine) << arguments.words[1] << ": " << writer.keys()
-                  << " keys\n";
+    file.report() << missing << arguments.words[1] << ": " << writer.keys() << " keys\n";
   return status;
 }
 

@@ -13,7 +13,9 @@
 #include "disk/snapshot_store.h"
 #include "disk/wal.h"
 #include "replica/divider.h"
+#include "server/archive/undo_folder.h"
 #include "server/tool/archive_reader.h"
+#include "server/tool/clean_break.h"
 #include "server/tool/commands.h"
 #include "server/tool/redis_file.h"
 #include "server/tool/skip_list.h"
@@ -106,7 +108,7 @@ Status ApplyFirst(store::Machine& machine, const raft::Entry& entry, uint64_t co
   if (Status status = machine.DemandOf(entry.payload.view()); !status.ok()) return status;
   if (Status status = store::EnvelopeReader::Validate(entry.payload.view()); !status.ok())
     return status;
-  const auto skipped = skips.Take(machine, entry.index, entry.payload.view(), count);
+  const auto skipped = skips.Take(entry.index, entry.payload.view(), count);
   if (!skipped.ok()) return skipped.status();
   machine.Apply(entry.index, entry.payload.view(), nullptr, skipped.value());
   machine.replication().DropBefore(machine.replication().offset());
@@ -228,6 +230,7 @@ Loaded LoadFromArchive(disk::Files& files, const std::string& path, ArchiveReade
       last > Index(1))
     last = last - 1;
   if (last > listing.Last()) return EndsAt(path, listing.Last());
+  // A history that is named by its timeline has no first entry, so it begins with a snapshot.
   std::unique_ptr<store::Machine> machine = MachineOf(archive.history().cluster);
   for (size_t i = listing.snapshots.size(); i-- > 0 && machine->applied() == Index();) {
     if (listing.snapshots[i].last >= std::min(moment.entry, skips.FirstEntry())) continue;
@@ -307,19 +310,54 @@ Status ShowPosition(disk::Files& files, const ToolArguments& arguments,
 }
 
 // A damaged file does not hide the commands behind it.
-Status PrintArchive(ArchiveReader& archive, const store::Glob& wanted) {
+Status PrintArchive(ArchiveReader& archive, const store::Glob& wanted, Index end = Moment::kEnd) {
   for (const auto& [first, last] : archive.listing().Gaps())
     std::cerr << "entries " << first.value() << " to " << last.value() << " are missing\n";
   Status result;
   Index reached;
   for (const ArchiveFile& log : std::vector(archive.listing().logs)) {
     Status status =
-        archive.Visit(std::max(log.first, reached + 1), log.last,
+        archive.Visit(std::max(log.first, reached + 1), std::min(log.last, end),
                       [&](const raft::Entry& entry) { return PrintCommands(entry, wanted); });
     if (result.ok()) result = std::move(status);
     reached = std::max(reached, log.last);
   }
   return result;
+}
+
+// The small archives in which a node keeps the state before a flush, the oldest first.
+std::vector<std::pair<std::string, ArchiveReader>> UndoArchivesOf(disk::Files& files,
+                                                                  const std::string& dir) {
+  std::vector<std::pair<std::string, ArchiveReader>> archives;
+  for (const UndoFolder& folder : ListUndoFolders(dir)) {
+    auto archive = ArchiveReader::Open(files, folder.path, "");
+    if (archive.ok() && archive.value()) archives.emplace_back(folder.path, *archive.value());
+  }
+  return archives;
+}
+
+Loaded LoadFromDirectory(disk::Files& files, const std::string& path, const Moment& moment,
+                         SkipList& skips) {
+  Loaded loaded = LoadFromNode(files, path, moment, skips);
+  if (loaded.status().code() != StatusCode::kNotFound || !skips.empty()) return loaded;
+  for (auto& [folder, archive] : UndoArchivesOf(files, path)) {
+    if (moment.time ? archive.FirstFrom(*moment.time).ok()
+                    : archive.listing().LogWith(moment.entry) != nullptr)
+      return LoadFromArchive(files, folder, archive, moment, skips);
+  }
+  return loaded;
+}
+
+bool MayBeginImport(const raft::Entry& entry) {
+  if (!store::EnvelopeReader::Validate(entry.payload.view()).ok()) return false;
+  store::EnvelopeReader reader(entry.payload.view());
+  for (store::EnvelopeCommand command; reader.Next(command);) {
+    store::LookThroughAs(command);
+    if (command.opcode == store::Opcode::kReplicaof || command.opcode == store::Opcode::kSlaveof ||
+        command.opcode == store::Opcode::kImportFiles || command.opcode == store::Opcode::kImport)
+      return true;
+  }
+  return false;
 }
 
 Loaded LoadSource(const std::string& path, const std::string& history, const Moment& moment,
@@ -328,7 +366,7 @@ Loaded LoadSource(const std::string& path, const std::string& history, const Mom
   auto archive = ArchiveReader::Open(files, path, history);
   if (!archive.ok()) return archive.status();
   if (archive.value()) return LoadFromArchive(files, path, *archive.value(), moment, skips);
-  if (files.List(path).ok()) return LoadFromNode(files, path, moment, skips);
+  if (files.List(path).ok()) return LoadFromDirectory(files, path, moment, skips);
   if (moment.entry == Moment::kEnd && !moment.time && skips.empty())
     return IsRdbFile(path) ? LoadRdbFile(path) : LoadSnapshot(files, path);
   return Status(StatusCode::kInvalid,
@@ -345,8 +383,29 @@ Loaded LoadState(const std::string& path, const ToolArguments& arguments) {
   if (!skips.ok()) return skips.status();
   Loaded loaded = LoadSource(path, arguments.Option("--history"), moment.value(), skips.value());
   if (!loaded.ok()) return loaded;
-  if (Status status = skips.value().Finish(*loaded.value()); !status.ok()) return status;
+  if (Status status = skips.value().Finish(); !status.ok()) return status;
   return loaded;
+}
+
+bool MayKnowOutside(const std::string& dir) {
+  disk::PosixFiles files("");
+  StoppedNode node;
+  if (!ReadNode(files, dir, node).ok()) return true;
+  for (const raft::Entry& entry : node.log.entries) {
+    if (entry.type == raft::EntryType::kBatch && MayBeginImport(entry)) return true;
+    if (entry.type != raft::EntryType::kConfig) continue;
+    const auto members = raft::DecodeConfiguration(entry.payload.view());
+    if (!members || members->group.InUse() || members->group.IsRestored()) return true;
+  }
+  const std::string snapshots = disk::JoinPath(dir, "snapshots");
+  const auto names = files.List(snapshots);
+  const raft::Group& group = node.log.base.configuration.group;
+  return group.InUse() || group.IsRestored() ||
+         (names.ok() && std::ranges::any_of(names.value(), [&](const std::string& name) {
+            raft::SnapshotMeta meta;
+            return disk::ParseSnapshotName(name, &meta) && meta.index >= node.log.base.index &&
+                   KnowsOutside(files, disk::JoinPath(snapshots, name));
+          }));
 }
 
 Status ListCommands(const ToolArguments& arguments) {
@@ -358,6 +417,10 @@ Status ListCommands(const ToolArguments& arguments) {
   if (archive.value()) return PrintArchive(*archive.value(), wanted);
   StoppedNode node;
   if (Status status = ReadNode(files, arguments.words[0], node); !status.ok()) return status;
+  for (auto& [folder, undo] : UndoArchivesOf(files, arguments.words[0])) {
+    if (Status status = PrintArchive(undo, wanted, node.log.base.index); !status.ok())
+      std::cerr << status.message() << '\n';
+  }
   for (const raft::Entry& entry : node.log.entries) {
     if (Status status = PrintCommands(entry, wanted); !status.ok()) return status;
   }

@@ -18,4 +18,7 @@ namespace kvorum::server {
 Result<std::unique_ptr<store::Machine>> LoadState(const std::string& path,
                                                   const ToolArguments& arguments = {});
 
+// Whether the state of a stopped node may have other shards or an import. It loads no key.
+[[nodiscard]] bool MayKnowOutside(const std::string& dir);
+
 }  // namespace kvorum::server

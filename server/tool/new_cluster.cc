@@ -1,31 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// kvorum-tool restore SOURCE DIR ID. disk/restore.h copies files without loading them. Here the
-// state is loaded if the new cluster must begin with another one than the source's last.
+// kvorum-tool restore SOURCE DIR ID. A backup file is not loaded, unless an option changes its
+// data. Nor is a data directory that knows nothing of the outside.
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include <filesystem>
 #include <iostream>
 
+#include "base/time_text.h"
 #include "disk/inspect.h"
 #include "disk/posix_files.h"
-#include "disk/snapshot_store.h"
+#include "resp/format.h"
 #include "server/archive/archive_files.h"
+#include "server/tool/clean_break.h"
 #include "server/tool/commands.h"
 #include "server/tool/history.h"
+#include "server/tool/manifest.h"
 #include "server/tool/redis_file.h"
 
 namespace kvorum::server {
 namespace {
-
-// 0: the source is neither a data directory nor a backup.
-uint64_t ClusterOfSource(disk::Files& files, const std::string& source) {
-  if (const auto owner = disk::ReadIdentity(files, source); owner.ok() && owner.value())
-    return owner.value()->cluster_id;
-  const auto backup = disk::SnapshotReader::OpenFile(files, source);
-  return backup.ok() ? backup.value()->cluster_id() : 0;
-}
 
 // A restore that is run again empties the target's snapshot folder.
 bool IsSnapshotOfTarget(const std::string& source, const std::filesystem::path& target) {
@@ -46,43 +41,120 @@ void GiveFilesToOwner(const std::string& target) {
   }
 }
 
-// Null: the source's files will do.
-Result<std::unique_ptr<store::Machine>> FirstState(disk::Files& files,
-                                                   const ToolArguments& arguments, uint64_t cluster,
-                                                   size_t members) {
-  const std::string& source = arguments.words[0];
-  const auto has = [&](const char* option) { return arguments.options.contains(option); };
-  const auto folder = ListArchive(files, source);
-  const bool archive = folder.ok() && !folder.value().empty();
-  const bool holds =
-      archive || has("--index") || has("--before") || has("--history") || has("--hold-expiry");
-  const bool changes = holds || has("--reset-users") || has("--skip");
-  // Under another id the nodes see by themselves that the stream for replicas is not theirs.
-  if (!changes && ClusterOfSource(files, source) != cluster) return {nullptr};
-  if (members > 1 && folder.ok() && !archive)
-    return Status(
-        StatusCode::kInvalid,
-        source +
-            ": restoring several members requires a snapshot file or an archive as the source");
-  if (members > 1 && archive && !has("--index") && !has("--before"))
-    return Status(StatusCode::kInvalid,
-                  source + " may grow: give each member the same --index or --before");
-  auto state = LoadState(source, arguments);
-  if (!state.ok()) return state;
-  store::Machine& machine = *state.value();
-  if (!changes && !machine.replication().on()) return {nullptr};
-  if (holds && machine.import().hides_data())
-    return Status(StatusCode::kInvalid, "this state contains an unfinished import");
-  machine.replication().End();
-  if (holds) machine.HoldExpiry();
-  if (has("--reset-users")) machine.ForgetUsers();
-  return state;
+// The file of one shard, if the source is the backup of a whole cluster.
+Result<std::string> ChooseSource(const ToolArguments& arguments, std::optional<Branch> branch) {
+  const auto manifest = ReadManifest(arguments.words[0]);
+  if (!manifest.ok()) return manifest.status();
+  if (!manifest.value()) return arguments.words[0];
+  const NodeId node(resp::ParseUnsigned(arguments.words[2]).value_or(0));
+  const std::vector<Manifest::Shard>& shards = manifest.value()->shards;
+  std::string choices;
+  for (const Manifest::Shard& shard : shards) {
+    if (shards.size() == 1 ||
+        (branch ? shard.branch == *branch : std::ranges::count(shard.nodes, node) > 0))
+      return disk::JoinPath(arguments.words[0], shard.file);
+    choices += "\n  --group " + disk::Hex16(shard.branch.value());
+  }
+  return Status(StatusCode::kInvalid, arguments.words[0] + ": choose one of its shards:" + choices);
+}
+
+class FirstState {
+ public:
+  FirstState(disk::Files& files, const ToolArguments& arguments, std::string source)
+      : files_(files), arguments_(arguments), source_(std::move(source)) {}
+
+  // Nothing: the source's files will do.
+  Result<std::optional<disk::MadeState>> Make(const RestoreTarget& target) {
+    const auto folder = ListArchive(files_, source_);
+    const bool archive = folder.ok() && !folder.value().empty();
+    const bool holds =
+        archive || Has("--index") || Has("--before") || Has("--history") || Has("--hold-expiry");
+    const bool changes = holds || Has("--reset-users") || Has("--skip");
+    if (folder.ok() && !archive) {
+      if (target.members.size() > 1) {
+        return Status(StatusCode::kInvalid, source_ +
+                                                ": restoring several members requires a "
+                                                "snapshot file or an archive as the source");
+      }
+      if (!changes && !target.names_cluster && !target.branch && !MayKnowOutside(source_))
+        return {std::nullopt};
+    }
+    if (target.members.size() > 1 && archive && !Has("--index") && !Has("--before"))
+      return Status(StatusCode::kInvalid,
+                    source_ + " may grow: give each member the same --index or --before");
+    auto source = changes || folder.ok() ? Load(holds) : SourceOfBackup(files_, source_);
+    if (!source.ok()) return source.status();
+    auto made = MakeCleanBreak(std::move(source).value(), target);
+    if (!made.ok()) return made.status();
+    group_ = made.value().group;
+    return std::optional(std::move(made).value());
+  }
+
+  void Report() const {
+    if (machine_ != nullptr) {
+      std::cout << "Its data are as of " << TimeText(machine_->log_time()) << ".\n";
+      if (machine_->holds_expiry())
+        std::cout << "No key expires until you send RAFT RESUME-EXPIRY.\n";
+      if (machine_->users().exists())
+        std::cout
+            << "It has the users and passwords of that time; --reset-users leaves them out.\n";
+    }
+    if (group_.rejoining == raft::Rejoining::kUnsure) {
+      std::cout << "If the cluster was split after this backup, start the nodes with cluster-group "
+                   "lines.\n";
+    } else if (group_.Waits()) {
+      std::cout << "This is one shard of several. If the others have new addresses, start the "
+                   "nodes with cluster-group lines.\n";
+    } else if (group_.InUse()) {
+      std::cout << "This is a copy of one shard, with slots " << group_.slots.Text()
+                << ". To replace a lost shard, restore with --members and --cluster-id.\n";
+    }
+  }
+
+ private:
+  [[nodiscard]] bool Has(const char* option) const { return arguments_.options.contains(option); }
+
+  // An archive does not say. Assuming the lowest id makes the restored shard wait, which is safe.
+  NodeId HighestNode() {
+    if (const auto backup = SourceOfBackup(files_, source_); backup.ok())
+      return backup.value().highest_node;
+    const auto owner = disk::ReadIdentity(files_, source_);
+    return owner.ok() && owner.value() ? owner.value()->node : NodeId(1);
+  }
+
+  Result<RestoreSource> Load(bool holds) {
+    static constexpr size_t kStepBytes = size_t{1} << 20;
+    auto state = LoadState(source_, arguments_);
+    if (!state.ok()) return state.status();
+    machine_ = std::move(state).value();
+    if (holds && machine_->import().hides_data())
+      return Status(StatusCode::kInvalid, "this state contains an unfinished import");
+    if (holds) machine_->HoldExpiry();
+    if (Has("--reset-users")) machine_->ForgetUsers();
+    machine_->BeginSnapshot();
+    return RestoreSource{machine_->options().hash_seed, std::max(machine_->applied(), Index(1)),
+                         HighestNode(), [this](std::string& out) -> Result<bool> {
+                           return machine_->SnapshotStep(kStepBytes, out);
+                         }};
+  }
+
+  disk::Files& files_;
+  const ToolArguments& arguments_;
+  std::string source_;
+  std::unique_ptr<store::Machine> machine_;
+  raft::Group group_;
+};
+
+Result<std::optional<Branch>> GroupOption(const ToolArguments& arguments) {
+  uint64_t branch = 0;
+  if (!arguments.options.contains("--group")) return std::optional<Branch>();
+  if (disk::ParseHex16(arguments.Option("--group"), &branch)) return std::optional(Branch(branch));
+  return Status(StatusCode::kInvalid, "--group takes 16 hex digits, as RAFT GROUPS shows them");
 }
 
 }  // namespace
 
 int BeginCluster(const ToolArguments& arguments) {
-  static constexpr size_t kStepBytes = size_t{1} << 20;
   if (arguments.words.size() > 1 && IsSnapshotOfTarget(arguments.words[0], arguments.words[1])) {
     std::cerr << "kvorum-tool: " << arguments.words[0]
               << " is inside the target: restore into another directory\n";
@@ -92,34 +164,29 @@ int BeginCluster(const ToolArguments& arguments) {
     std::cerr << "kvorum-tool: this is an RDB file: start a node with --import, or use --to\n";
     return 1;
   }
-  std::vector<std::string> line{"restore"};
-  line.insert(line.end(), arguments.words.begin(), arguments.words.end());
+  const Result<std::optional<Branch>> branch = GroupOption(arguments);
+  const Result<std::string> source =
+      branch.ok() ? ChooseSource(arguments, branch.value()) : branch.status();
+  if (!source.ok()) {
+    std::cerr << "kvorum-tool: " << source.status().message() << '\n';
+    return 1;
+  }
+  std::vector<std::string> line{"restore", source.value(), arguments.words[1], arguments.words[2]};
   for (const char* option : {"--members", "--cluster-id"}) {
     if (arguments.options.contains(option))
       line.insert(line.end(), {option, arguments.Option(option)});
   }
   disk::PosixFiles files("");
-  std::unique_ptr<store::Machine> machine;
-  const auto make = [&](uint64_t cluster,
-                        size_t members) -> Result<std::optional<disk::MadeState>> {
-    auto state = FirstState(files, arguments, cluster, members);
-    if (!state.ok()) return state.status();
-    machine = std::move(state).value();
-    if (machine == nullptr) return {std::nullopt};
-    machine->BeginSnapshot();
-    const store::GroupRecord& own = machine->group().own;
-    return std::optional(disk::MadeState{
-        std::max(machine->applied(), Index(1)),
-        [&machine](std::string& out) { return machine->SnapshotStep(kStepBytes, out); },
-        {own.branch, own.epoch, own.slots, std::nullopt}});
+  FirstState first(files, arguments, source.value());
+  const auto make = [&](uint64_t cluster, const raft::Configuration::Ids& members) {
+    return first.Make(
+        {cluster, arguments.options.contains("--cluster-id"), members, branch.value()});
   };
   const int code = disk::RunTool(files, line, std::cout, std::cerr, make);
-  if (code == 0) GiveFilesToOwner(arguments.words[1]);
-  if (code != 0 || machine == nullptr) return code;
-  if (machine->holds_expiry()) std::cout << "No key expires until you send RAFT RESUME-EXPIRY.\n";
-  if (machine->users().exists())
-    std::cout << "It has the users and passwords of that time; --reset-users leaves them out.\n";
-  return code;
+  if (code != 0) return code;
+  GiveFilesToOwner(arguments.words[1]);
+  first.Report();
+  return 0;
 }
 
 }  // namespace kvorum::server

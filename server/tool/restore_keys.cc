@@ -10,6 +10,7 @@
 #include "server/tool/commands.h"
 #include "server/tool/history.h"
 #include "server/tool/large_key.h"
+#include "server/tool/manifest.h"
 #include "server/tool/state.h"
 
 namespace kvorum::server {
@@ -17,7 +18,7 @@ namespace {
 
 constexpr size_t kMostCommands = 500;
 constexpr size_t kMostBytes = size_t{1} << 20;
-constexpr int64_t kLargeKeyBytes = int64_t{16} << 20;
+constexpr int64_t kLargeKeyBytes = int64_t{1} << 20;
 constexpr size_t kMostNamedKeys = 20;
 
 std::string NameOf(uint8_t database, const std::string& key) {
@@ -156,13 +157,9 @@ class KeyRestorer {
   size_t too_large_ = 0;
 };
 
-}  // namespace
-
-Status RestoreKeys(const ToolArguments& arguments) {
-  const std::optional<uint64_t> only = resp::ParseUnsigned(arguments.Option("--db"));
-  if (arguments.options.contains("--db") && only.value_or(store::kDatabases) >= store::kDatabases)
-    return {StatusCode::kInvalid, "--db takes a number from 0 to 15"};
-  const auto state = LoadState(arguments.words[0], arguments);
+Status RestoreKeysOf(const std::string& source, const ToolArguments& arguments,
+                     std::optional<uint64_t> only) {
+  const auto state = LoadState(source, arguments);
   if (!state.ok()) return state.status();
   if (state.value()->import().hides_data())
     return {StatusCode::kInvalid, "this state contains an unfinished import"};
@@ -174,6 +171,25 @@ Status RestoreKeys(const ToolArguments& arguments) {
   }
   if (restorer.Report() || !status.ok()) return status;
   return {StatusCode::kInvalid, "some keys are too large: raise proto-max-bulk-len, and repeat"};
+}
+
+}  // namespace
+
+Status RestoreKeys(const ToolArguments& arguments) {
+  const std::optional<uint64_t> only = resp::ParseUnsigned(arguments.Option("--db"));
+  if (arguments.options.contains("--db") && only.value_or(store::kDatabases) >= store::kDatabases)
+    return {StatusCode::kInvalid, "--db takes a number from 0 to 15"};
+  const auto sources = SourcesIn(arguments.words[0]);
+  if (!sources.ok()) return sources.status();
+  // One shard's failure does not keep the keys of the others back.
+  Status result;
+  for (const std::string& source : sources.value()) {
+    const Status status = RestoreKeysOf(source, arguments, only);
+    if (status.ok()) continue;
+    if (!result.ok()) std::cerr << result.message() << '\n';
+    result = status;
+  }
+  return result;
 }
 
 }  // namespace kvorum::server

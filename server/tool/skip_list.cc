@@ -31,12 +31,6 @@ std::string_view WhyRequired(store::Opcode opcode) {
   }
 }
 
-// The restored shard would need the old cluster id, which no longer fences off its old nodes.
-Status RefuseShard(const store::Machine& machine) {
-  if (!machine.group().InUse()) return Status::Ok();
-  return {StatusCode::kInvalid, "--skip is not supported for a cluster with several shards"};
-}
-
 }  // namespace
 
 std::optional<LogPosition> LogPosition::Parse(std::string_view text) {
@@ -77,12 +71,9 @@ Index SkipList::FirstEntry() const {
   return pending_.empty() ? Index(UINT64_MAX) : pending_.begin()->entry;
 }
 
-Result<std::vector<uint32_t>> SkipList::Take(const store::Machine& machine, Index index,
-                                             std::string_view envelope, uint64_t count) {
+Result<std::vector<uint32_t>> SkipList::Take(Index index, std::string_view envelope,
+                                             uint64_t count) {
   std::vector<uint32_t> numbers;
-  if (!empty()) {
-    if (Status status = RefuseShard(machine); !status.ok()) return status;
-  }
   store::EnvelopeReader reader(envelope);
   store::EnvelopeCommand command;
   for (uint32_t number = 0; reader.Next(command); ++number) {
@@ -101,9 +92,8 @@ Result<std::vector<uint32_t>> SkipList::Take(const store::Machine& machine, Inde
   return numbers;
 }
 
-Status SkipList::Finish(const store::Machine& machine) const {
+Status SkipList::Finish() const {
   if (empty()) return Status::Ok();
-  if (Status status = RefuseShard(machine); !status.ok()) return status;
   if (!pending_.empty()) {
     return CannotSkip(pending_.begin()->Text(), "the replayed log has no such command");
   }

@@ -38,10 +38,9 @@ class SkipList {
   [[nodiscard]] Index FirstEntry() const;
   // The numbers (from 0) for Machine::Apply, for a valid envelope of which the first `count`
   // commands are wanted. An error: one of the listed commands must not be skipped.
-  Result<std::vector<uint32_t>> Take(const store::Machine& machine, Index index,
-                                     std::string_view envelope, uint64_t count);
+  Result<std::vector<uint32_t>> Take(Index index, std::string_view envelope, uint64_t count);
   // Call it after the replay. Fails if a position was not met, and otherwise prints what was done.
-  [[nodiscard]] Status Finish(const store::Machine& machine) const;
+  [[nodiscard]] Status Finish() const;
 
  private:
   std::set<LogPosition> pending_;

@@ -60,8 +60,7 @@ int64_t CountKeys(store::Machine& machine) {
 }
 
 std::string MissingSlots(const store::Machine& machine) {
-  SlotSet missing;
-  for (const SlotRange range : machine.group().own.slots.ranges) missing = missing.Without(range);
+  const SlotSet missing = SlotSet().Minus(machine.group().own.slots);
   if (missing.ranges.empty()) return {};
   return "This is one shard of several: the keys of the slots " + missing.Text() +
          " are not included.\n";

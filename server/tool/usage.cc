@@ -16,8 +16,8 @@ struct ToolHelp {
 };
 
 constexpr std::string_view kSourceHelp = R"(
-A source is a backup file, an RDB file, an archive, or the data directory of a
-stopped node. As a file name, - means standard input or output.
+A source is a backup file or directory, an RDB file, an archive, or the data
+directory of a stopped node. As a file name, - means standard input or output.
 MOMENT is --index POSITION or --before TIME: the state just before it.
 SKIP is --skip POSITION[,POSITION...]: replay the Raft log without these commands.
 'kvorum-tool log' prints positions (entry.command, such as 12.3) and times.
@@ -52,10 +52,11 @@ as no leader, a full disk, full memory or a certificate that expires soon.
 )",
      .connects = true},
     {.command = "backup",
-     .summary = "Copy a snapshot of one shard into a file, and verify it.",
-     .synopsis = "       kvorum-tool backup <host:port[,host:port...]> <file> [--rate BYTES]\n",
-     .details = R"(Prefers a follower of the first node that answers. Back up each shard separately.
-The file - is standard output.
+     .summary = "Copy a snapshot of one shard or of all shards, and verify it.",
+     .synopsis = "       kvorum-tool backup <host:port[,host:port...]> <file> [--rate BYTES]\n"
+                 "       kvorum-tool backup <host:port[,host:port...]> <directory> --all-groups\n",
+     .details = R"(Prefers a follower of the first node that answers. The file - is standard output.
+    --all-groups  back up every shard at one moment, from its leader
     --rate BYTES  the limit per second; 64mb by default
 )",
      .connects = true},
@@ -68,12 +69,14 @@ The file - is standard output.
     {.command = "restore",
      .summary = "Create the data directory of a new cluster, or copy keys into a running one.",
      .synopsis = R"(       kvorum-tool restore <source> <new directory> <node id> [MOMENT] [SKIP]
-                   [--members ID,ID... --cluster-id NUMBER] [--hold-expiry] [--reset-users]
+                   [--members ID,ID... --cluster-id NUMBER] [--group GROUP]
+                   [--hold-expiry] [--reset-users]
        kvorum-tool restore <source> --to <host:port>
                    [--match PATTERN] [--db NUMBER] [MOMENT] [SKIP] [--replace] [--dry-run]
 )",
      .details = R"(The first form creates a single node, which other nodes can join.
     --members, --cluster-id  create each member from the same source instead
+    --group GROUP            the shard that the node is for, as in RAFT GROUPS
     --hold-expiry            let no key expire until RAFT RESUME-EXPIRY
     --reset-users            leave out the source's ACL users
 The second form writes the source's keys to a running cluster.

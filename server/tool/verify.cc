@@ -9,12 +9,14 @@
 #include "server/archive/archive_files.h"
 #include "server/tool/commands.h"
 #include "server/tool/history.h"
+#include "server/tool/manifest.h"
 #include "server/tool/state.h"
 
 namespace kvorum::server {
 namespace {
 
-Status VerifyState(const std::string& name, const ToolArguments& arguments) {
+Status VerifyState(const std::string& name, const ToolArguments& arguments,
+                   SlotSet* unverified = nullptr) {
   const auto state = LoadState(arguments.words[0], arguments);
   if (!state.ok()) return state.status();
   store::Machine& machine = *state.value();
@@ -22,8 +24,24 @@ Status VerifyState(const std::string& name, const ToolArguments& arguments) {
     return {StatusCode::kInvalid, name + " contains an unfinished import"};
   std::cout << name << ": " << CountKeys(machine) << " keys at index " << machine.applied().value()
             << ", as of " << TimeText(machine.log_time()) << ", verified\n"
-            << MissingSlots(machine);
+            << (unverified == nullptr ? MissingSlots(machine) : "");
+  if (unverified != nullptr) *unverified = unverified->Minus(machine.group().own.slots);
   return Status::Ok();
+}
+
+Status VerifyBackup(const ToolArguments& arguments) {
+  const std::string& path = arguments.words[0];
+  const auto sources = SourcesIn(path);
+  if (!sources.ok()) return sources.status();
+  if (sources.value().front() == path) return VerifyState(path, arguments);
+  SlotSet unverified;
+  for (const std::string& source : sources.value()) {
+    if (Status status = VerifyState(source, {{source}, arguments.options}, &unverified);
+        !status.ok())
+      return status;
+  }
+  if (unverified.ranges.empty()) return Status::Ok();
+  return {StatusCode::kCorrupt, path + " lacks the slots " + unverified.Text()};
 }
 
 // The number of faults, which it prints.
@@ -51,7 +69,7 @@ Status VerifySource(const ToolArguments& arguments) {
   const std::string& path = arguments.words[0];
   disk::PosixFiles files("");
   const auto archive = ListArchive(files, path);
-  if (!archive.ok() || archive.value().empty()) return VerifyState(path, arguments);
+  if (!archive.ok() || archive.value().empty()) return VerifyBackup(arguments);
   size_t histories = 0;
   size_t faults = 0;
   for (const auto& [history, listing] : archive.value()) {

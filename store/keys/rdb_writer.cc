@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "store/keys/rdb_writer.h"
 
-#include <algorithm>
 #include <utility>
 
+#include "base/check.h"
 #include "base/crc64.h"
-#include "store/hashes/hash_value.h"
 #include "store/rdb/rdb.h"
 
 namespace kvorum::store {
@@ -16,73 +15,51 @@ constexpr char kRdbDeadline = '\xFC';
 constexpr char kRdbDatabase = '\xFE';
 constexpr char kRdbEnd = '\xFF';
 
-// store/hashes/rdb_hash.cc reads this form.
-void SaveForRedis(const HashValue& hash, std::string& out) {
-  const UnixMs first = std::min(*hash.NextDeadline(), kLastFieldDeadlineOfRedis);
-  PutU8(out, static_cast<uint8_t>(RdbType::kHashWithDeadlinesOfRedis));
-  PutFixed(out, first);
-  PutRdbLength(out, hash.SizeAt(0));
-  hash.ForEach(0, [&](const HashField& field) {
-    PutRdbLength(
-        out, field.deadline ? std::min(*field.deadline, kLastFieldDeadlineOfRedis) - first + 1 : 0);
-    PutRdbString(out, field.name);
-    PutRdbString(out, field.value);
-  });
-}
+constexpr size_t kRdbSliceBytes = size_t{256} << 10;
 
 }  // namespace
 
-RdbWriter::RdbWriter(RdbForm form, Filter wanted)
-    : form_(form),
-      wanted_(std::move(wanted)),
-      reader_(KeyHash(0), kDatabases, feed_, kMaxStringBytes, kFeatureLevel),
-      bytes_(kRdbHeaders[static_cast<size_t>(form)]) {
-  reader_.Divert([this](uint8_t database, const Record& record) { Write(database, record); });
-}
-
-Status RdbWriter::Add(std::string_view records) {
-  Status status = reader_.Chunk(records);
-  if (newer_key_ && form_ == RdbForm::kCommon)
-    return {StatusCode::kInvalid, "fields of a hash have deadlines"};
-  return status;
-}
+RdbWriter::RdbWriter(RdbForm form) : form_(form), bytes_(kRdbHeaders[static_cast<size_t>(form)]) {}
 
 void RdbWriter::Write(uint8_t database, const Record& record) {
-  const GroupState& group = reader_.group();
-  const bool moved = group.sweeps() && !group.own.slots.Has(SlotOf(record.key()));
-  if (moved || !wanted_(record)) return;
   ++keys_;
   const bool newer = !record.is_string() && record.collection()->NextDeadline();
   if (newer && !newer_key_) newer_key_ = record.key();
-  value_.clear();
-  if (newer && form_ == RdbForm::kRedis) {
-    SaveForRedis(*static_cast<const HashValue*>(record.collection()), value_);
-  } else {
-    SaveRdb(record, 0, value_);
-  }
   if (std::exchange(database_, database) != database)
     PutRdbLength(bytes_ += kRdbDatabase, database);
   if (record.has_deadline()) PutFixed(bytes_ += kRdbDeadline, *record.deadline());
   // The key stands between the type and the value.
+  if (RdbSlices::CanWrite(record) &&
+      (newer || record.collection()->MemoryBytes() > kRdbSliceBytes)) {
+    RdbSlices value(record, form_);
+    PutRdbString(bytes_ += static_cast<char>(value.type()), record.key());
+    if (value.Next(kRdbSliceBytes, bytes_))
+      held_.push_back({std::exchange(bytes_, {}), std::move(value)});
+    return;
+  }
+  value_.clear();
+  SaveRdb(record, 0, value_);
   PutRdbString(bytes_ += value_[0], record.key());
   bytes_.append(value_, 1);
 }
 
-Status RdbWriter::Finish() {
-  const auto rest = reader_.Finish();
-  if (!rest.ok()) return rest.status();
-  for (const auto& [name, library] : rest.value()->functions().all()) {
+void RdbWriter::Finish(const FunctionLibraries& functions) {
+  KV_CHECK(held_.empty());
+  for (const auto& [name, library] : functions.all()) {
     PutU8(bytes_, kRdbFunction);
     PutRdbString(bytes_, library->text);
   }
   bytes_ += kRdbEnd;
   PutU64(bytes_, Crc64Jones(bytes_, checksum_));
-  return Status::Ok();
 }
 
+bool RdbWriter::HasMore() const { return !held_.empty() || bytes_.size() >= kRdbSliceBytes; }
+
 std::string RdbWriter::Take() {
-  checksum_ = Crc64Jones(bytes_, checksum_);
-  return std::exchange(bytes_, {});
+  std::string bytes = std::exchange(held_.empty() ? bytes_ : held_.front().before, {});
+  if (!held_.empty() && !held_.front().value.Next(kRdbSliceBytes, bytes)) held_.pop_front();
+  checksum_ = Crc64Jones(bytes, checksum_);
+  return bytes;
 }
 
 }  // namespace kvorum::store

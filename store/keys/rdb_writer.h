@@ -1,43 +1,47 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Turns the records of a snapshot into an RDB file, for a replica or for kvorum-tool export. Only
-// one key is in memory at a time. A writer shares nothing with a machine, so any thread may own it.
+// Turns records into an RDB file, for a replica or for kvorum-tool export. A large collection is
+// never in memory a second time. The thread that owns the records' heap owns the writer.
 #pragma once
 
-#include <functional>
+#include <deque>
 #include <optional>
 #include <string>
 #include <string_view>
 
-#include "store/keyspace/snapshot_reader.h"
+#include "store/keys/rdb_slices.h"
+#include "store/keyspace/function_libraries.h"
+#include "store/keyspace/limits.h"
 #include "store/rdb/rdb_form.h"
 
 namespace kvorum::store {
 
 class RdbWriter {
  public:
-  using Filter = std::function<bool(const Record&)>;
-  // The file has all functions, and the shard's keys that `wanted` accepts, with expired fields.
-  RdbWriter(RdbForm form, Filter wanted);
+  explicit RdbWriter(RdbForm form);
 
-  // Takes the next bytes of the snapshot's records. kInvalid: the form cannot hold a key.
-  Status Add(std::string_view records);
-  Status Finish();
-  // The file's bytes since the last call.
+  // With expired fields. The record may be freed afterwards, but not its heap while HasMore.
+  void Write(uint8_t database, const Record& record);
+  // Ends the file. HasMore must be false.
+  void Finish(const FunctionLibraries& functions);
+  // The next bytes of the file.
   [[nodiscard]] std::string Take();
+  // Take should be called before more is written.
+  [[nodiscard]] bool HasMore() const;
 
   [[nodiscard]] size_t keys() const { return keys_; }
   // The first key whose fields have deadlines. Without one, all forms differ only in their header.
   [[nodiscard]] const std::optional<std::string>& newer_key() const { return newer_key_; }
 
  private:
-  void Write(uint8_t database, const Record& record);
+  struct Held {
+    std::string before;
+    RdbSlices value;
+  };
 
   RdbForm form_;
-  Filter wanted_;
-  ChangeFeed feed_;
-  SnapshotReader reader_;
-  std::string bytes_;
+  std::deque<Held> held_;
+  std::string bytes_;  // behind held_
   std::string value_;
   uint64_t checksum_ = 0;  // of the bytes that were taken
   uint8_t database_ = kDatabases;

@@ -51,7 +51,7 @@ target_compile_definitions(kvorum-server-older PRIVATE KVORUM_LEVEL_KNOWN=2)
 # that run one are skipped, and `make test` lists them.
 set(RELEASED ${PROJECT_SOURCE_DIR}/../shared/released)
 kvorum_e2e(upgrade_test ALONE WITH ${SERVER} ${RELEASED})
-kvorum_e2e(released_data_test WITH ${SERVER} ${RELEASED})
+kvorum_e2e(rejoin_test released_data_test WITH ${SERVER} ${RELEASED})
 kvorum_e2e(released_scripts_test WITH ${SERVER} ${RELEASED})
 # unittest also says "Ran 0 tests" when setUpClass fails, so only "OK" marks a skip.
 set_tests_properties(upgrade_test released_scripts_test PROPERTIES

@@ -54,6 +54,20 @@ class Backups(unittest.TestCase):
         self.file.write_bytes(self.file.read_bytes()[:-1])
         self.tool(*restore, code=1)
 
+    def test_large_collections_reach_redis_in_a_file_and_in_a_full_sync(self):
+        self.client("EVAL", """for i = 1, 30000 do
+            local text = string.rep('x', 10) .. i
+            redis.call('RPUSH', 'list', text); redis.call('SADD', 'set', text)
+            redis.call('HSET', 'hash', text, i); redis.call('ZADD', 'zset', i % 7, text); redis.call('SET', i % 50, i)
+        end""", 0)
+        self.tool("backup", self.address, self.file)
+        self.tool("export", self.file, self.folder / "dump.rdb")
+        with Redis("--dir", self.folder) as loaded, Redis() as replica:
+            replica("REPLICAOF", "127.0.0.1", self.cluster.nodes[self.follower].proxy_port)
+            wait_until(lambda: info(replica)["master_link_status"] == "up", "the full sync")
+            for redis in (loaded, replica):
+                self.assertEqual(differences(redis.client, self.client), [])
+
     def test_a_backup_survives_the_death_of_any_node(self):
         self.client.pipeline([("SET", i, os.urandom(100_000)) for i in range(30)])
         draft = self.folder / "backup.partial"

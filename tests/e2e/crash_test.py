@@ -257,16 +257,6 @@ class Skip(WithTool):
         for position in (f"{entry}.9", "99999.1", "1.1"):
             self.assertIn("no command at", self.tool("log", data, "--index", position, code=1))
 
-    def test_one_of_several_shards_is_refused(self):
-        with Groups(SERVER, first=2, size=1) as cluster:
-            cluster.settle(2)
-            cluster.ask(1, "SET", "b", 1)
-            cluster.kill_all()
-            data = cluster.nodes[1].dir
-            self.assertIn("not supported for a cluster with several shards",
-                          self.tool("restore", data, self.folder / "new", 1, "--skip", self.position_of(data, "set b"),
-                                    code=1))
-
 
 if __name__ == "__main__":
     SERVER = Path(sys.argv.pop(1)).resolve()

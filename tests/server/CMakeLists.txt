@@ -16,4 +16,6 @@ kvorum_test(server_test
     client_filter_test.cc
   LINK kvorum_server kvorum_memory_files
   PRECOMPILED <tests/server/node_fixture.h>)
+kvorum_test(restore_simulation_test SOURCES node_fixture.cc restore_simulation_test.cc
+  LINK kvorum_commands kvorum_tool kvorum_memory_files)
 kvorum_knows_source_dir(configuration_page_test.cc script_test.cc users_test.cc)

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "server/node/cluster/group_map.h"
 #include "server/node/session/sessions.h"
 
 namespace kvorum::server {
@@ -14,10 +15,20 @@ namespace {
 constexpr int kMostTurns = 10'000;
 constexpr Micros kStepUs = 1'000;
 
+Config CommonConfig() {
+  Config config;
+  config.dir = "memory";
+  config.cluster_secrets = {"of the tests, long enough"};
+  config.wal_segment_bytes = 64 << 10;
+  return config;
+}
+
 }  // namespace
 
-TestNode::TestNode(TestGroup& group, Config config, CommandFamilies commands)
+TestNode::TestNode(TestGroup& group, Config config, CommandFamilies commands,
+                   const Prepare& prepare)
     : group_(group), config_(std::move(config)) {
+  if (prepare) prepare(files_, config_);
   Result<Booted> booted = Boot(files_, config_, config_.node_id.value());
   KV_CHECK(booted.ok());
   booted_ = std::move(booted).value();
@@ -130,15 +141,18 @@ void TestNode::SendToPeer(NodeId to, PeerMessage message) {
   if (const auto* relayed = std::get_if<RelayReplies>(&message)) {
     for (const RelayedReply& one : relayed->replies) relayed_reply_bytes_ += one.bytes.size();
   }
+  if (!IsConnected(to)) return;
   TestNode* peer = group_.Find(to);
-  if (peer == nullptr || group_.IsCut(config_.node_id, to)) return;
-  peer->Input([peer, from = config_.node_id, message = std::move(message)]() mutable {
-    peer->node_->OnPeer(from, std::move(message), peer->now());
+  peer->Input([peer, from = config_.node_id, branch = node_->groups().branch(),
+               message = std::move(message)]() mutable {
+    peer->node_->OnPeer(from, std::move(message), peer->now(), branch);
   });
 }
 
 bool TestNode::IsConnected(NodeId to) const {
-  return group_.Find(to) != nullptr && !group_.IsCut(config_.node_id, to);
+  const TestNode* const peer = group_.Find(to);
+  return peer != nullptr && !group_.IsCut(config_.node_id, to) &&
+         peer->config_.cluster_id == config_.cluster_id;
 }
 
 void TestNode::Halt(const Status& why) {
@@ -152,15 +166,9 @@ void TestNode::Log(Level /*level*/, std::string_view line) { logged_.emplace_bac
 
 TestGroup::TestGroup(int nodes, const std::function<void(Config&)>& change,
                      CommandFamilies commands) {
-  Config config;
-  config.dir = "memory";
-  config.cluster_secrets = {"of the tests, long enough"};
-  config.wal_segment_bytes = 64 << 10;
-  for (int i = 1; i <= nodes; ++i) {
-    config.cluster_nodes.push_back({NodeId(static_cast<uint64_t>(i)), "10.0.0." + std::to_string(i),
-                                    static_cast<uint16_t>(7000 + i),
-                                    static_cast<uint16_t>(17000 + i)});
-  }
+  Config config = CommonConfig();
+  for (int i = 1; i <= nodes; ++i)
+    config.cluster_nodes.push_back(AddressOf(NodeId(static_cast<uint64_t>(i))));
   for (const NodeAddress& address : config.cluster_nodes) {
     config.node_id = address.id;
     config.port = address.port;
@@ -168,6 +176,27 @@ TestGroup::TestGroup(int nodes, const std::function<void(Config&)>& change,
     change(own);
     nodes_[address.id] = std::make_unique<TestNode>(*this, std::move(own), commands);
   }
+}
+
+NodeAddress TestGroup::AddressOf(NodeId id) {
+  return {id, "10.0.0." + std::to_string(id.value()), static_cast<uint16_t>(7000 + id.value()),
+          static_cast<uint16_t>(17000 + id.value())};
+}
+
+TestNode& TestGroup::Add(NodeId id, const std::function<void(Config&)>& change,
+                         const TestNode::Prepare& prepare) {
+  Config config = CommonConfig();
+  config.node_id = id;
+  config.port = AddressOf(id).port;
+  change(config);
+  return *(nodes_[id] =
+               std::make_unique<TestNode>(*this, std::move(config), LocalFamilies(), prepare));
+}
+
+void TestGroup::Destroy(NodeId id) {
+  nodes_.erase(id);
+  for (auto& [other, node] : nodes_)
+    node->Input([id, &one = *node] { one.node().OnLinkReset(id); });
 }
 
 TestNode* TestGroup::Find(NodeId id) {

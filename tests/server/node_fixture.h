@@ -35,10 +35,13 @@ struct TestClient {
 
 class TestNode final : replica::LogDisk, replica::Background, replica::Stopwatch, PeerWire, Host {
  public:
-  TestNode(TestGroup& group, Config config, CommandFamilies commands);
+  // Fills the data directory before the start.
+  using Prepare = std::function<void(disk::MemoryFiles& files, Config& config)>;
+  TestNode(TestGroup& group, Config config, CommandFamilies commands, const Prepare& prepare = {});
 
   [[nodiscard]] Node& node() { return *node_; }
   [[nodiscard]] Config& config() { return config_; }
+  [[nodiscard]] disk::MemoryFiles& files() { return files_; }
   [[nodiscard]] bool LeadsAndServes() const { return node_->member().Serves(); }
   [[nodiscard]] const std::vector<std::string>& logged() const { return logged_; }
   // The lines of the event file.
@@ -134,6 +137,12 @@ class TestGroup {
   [[nodiscard]] TestNode& at(uint64_t id) { return *nodes_.at(NodeId(id)); }
   [[nodiscard]] TestNode* Find(NodeId id);
   [[nodiscard]] Now now() const { return now_; }
+
+  // Starts a further node, at the address of its id. `change` must set cluster_nodes.
+  TestNode& Add(NodeId id, const std::function<void(Config&)>& change,
+                const TestNode::Prepare& prepare = {});
+  void Destroy(NodeId id);
+  [[nodiscard]] static NodeAddress AddressOf(NodeId id);
 
   // Separates these nodes from the others until Heal.
   void Cut(std::set<NodeId> side) { cut_ = std::move(side); }

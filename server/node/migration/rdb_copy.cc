@@ -5,32 +5,57 @@
 
 namespace kvorum::server {
 
-Result<bool> RdbCopy::Step(disk::SnapshotStore& snapshots, std::string& out) {
-  constexpr int kChunksPerStep = 4;
-  if (reader_ == nullptr) {
-    auto opened = snapshots.Read(snapshot_);
-    if (!opened.ok()) return opened.status();
-    reader_ = std::move(opened).value();
-    writer_ = std::make_unique<store::RdbWriter>(
-        form_, [all = with_keys_](const store::Record&) { return all; });
-  }
-  std::string chunk;
+RdbCopy::Pass::Pass(std::unique_ptr<disk::SnapshotReader> from, store::RdbForm form, bool with_keys)
+    : file(std::move(from)),
+      records(store::KeyHash(0), store::kDatabases, feed, store::kMaxStringBytes,
+              store::kFeatureLevel),
+      writer(form) {
+  records.Divert([this, with_keys](uint8_t database, const store::Record& record) {
+    const store::GroupState& group = records.group();
+    const bool moved = group.sweeps() && !group.own.slots.Has(store::SlotOf(record.key()));
+    if (with_keys && !moved) writer.Write(database, record);
+  });
+}
+
+Result<bool> RdbCopy::Pass::Next(std::string& out) {
   bool more = true;
-  for (int i = 0; more && i < kChunksPerStep; ++i) {
-    const Result<bool> read = reader_->Next(chunk);
+  if (!writer.HasMore()) {
+    std::string chunk;
+    const Result<bool> read = file->Next(chunk);
     if (!read.ok()) return read.status();
     more = read.value();
-    if (Status status = more ? writer_->Add(chunk) : writer_->Finish(); !status.ok()) return status;
+    if (Status status = more ? records.Chunk(chunk) : Status::Ok(); !status.ok()) return status;
   }
-  if (!more) reader_.reset();
-  if (measured_) {
-    out += writer_->Take();
-    return more;
+  if (!more) {
+    const auto rest = records.Finish();
+    if (!rest.ok()) return rest.status();
+    writer.Finish(rest.value()->functions());
   }
-  length_ += writer_->Take().size();
-  if (more) return true;
-  measured_ = true;
-  if (!writer_->newer_key()) form_ = store::RdbForm::kCommon;
+  out += writer.Take();
+  return more;
+}
+
+Result<bool> RdbCopy::Step(disk::SnapshotStore& snapshots, std::string& out) {
+  constexpr int kChunksPerStep = 4;
+  if (pass_ == nullptr) {
+    auto opened = snapshots.Read(snapshot_);
+    if (!opened.ok()) return opened.status();
+    pass_ = std::make_unique<Pass>(std::move(opened).value(), form_, with_keys_);
+  }
+  std::string counted;
+  bool more = true;
+  for (int i = 0; more && i < kChunksPerStep; ++i) {
+    const Result<bool> next = pass_->Next(measured_ ? out : counted);
+    if (!next.ok()) return next.status();
+    more = next.value();
+  }
+  const bool has_deadlines = pass_->writer.newer_key().has_value();
+  if (has_deadlines && form_ == store::RdbForm::kCommon)
+    return Status(StatusCode::kInvalid, "fields of a hash have deadlines");
+  length_ += counted.size();
+  if (!more) pass_.reset();
+  if (more || std::exchange(measured_, true)) return more;
+  if (!has_deadlines) form_ = store::RdbForm::kCommon;
   out.append("$").append(std::to_string(length_)).append("\r\n");
   return true;
 }

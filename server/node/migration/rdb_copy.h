@@ -11,6 +11,7 @@
 
 #include "disk/snapshot_store.h"
 #include "store/keys/rdb_writer.h"
+#include "store/keyspace/snapshot_reader.h"
 
 namespace kvorum::server {
 
@@ -26,13 +27,24 @@ class RdbCopy {
   [[nodiscard]] Index index() const { return snapshot_.index; }
 
  private:
+  // Only one key is in memory at a time.
+  struct Pass {
+    Pass(std::unique_ptr<disk::SnapshotReader> from, store::RdbForm form, bool with_keys);
+    // False: the last bytes.
+    Result<bool> Next(std::string& out);
+
+    std::unique_ptr<disk::SnapshotReader> file;
+    store::ChangeFeed feed;
+    store::SnapshotReader records;
+    store::RdbWriter writer;  // shares collections of `records`
+  };
+
   raft::SnapshotMeta snapshot_;
   store::RdbForm form_;
   bool with_keys_;
   bool measured_ = false;
   uint64_t length_ = 0;
-  std::unique_ptr<disk::SnapshotReader> reader_;
-  std::unique_ptr<store::RdbWriter> writer_;
+  std::unique_ptr<Pass> pass_;
 };
 
 }  // namespace kvorum::server

@@ -228,7 +228,9 @@ std::string ReplicaLinks::SendCopy(Replica& replica, Session& session) {
     return around_.now().boot_us - replica.moved_at > kCopyPatienceUs ? "it does not read its copy"
                                                                       : "";
   replica.moved_at = around_.now().boot_us;
-  replica.in_data |= !copy->bytes.empty();
+  // The first pass is over. The allocator would not reuse its aligned blocks for the second one.
+  if (!copy->bytes.empty() && !std::exchange(replica.in_data, true))
+    around_.host().ReleaseFreedMemory();
   copy->sent += Send(session, std::string_view(copy->bytes).substr(copy->sent));
   if (copy->sent < copy->bytes.size()) return {};
   if (copy->more.value()) {

@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What the backup of one shard and the backup of all shards share.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "server/tool/remote.h"
+
+namespace kvorum::server {
+
+// For a sign of life. The snapshot itself may take any time.
+inline constexpr std::chrono::seconds kBackupPatience{10};
+
+struct BackupBytes {
+  std::string file_size;
+  std::string bytes;  // empty at the end
+};
+// `snapshot` is its index and term.
+Result<BackupBytes> ReadBackupPart(BlockingClient& client, const std::vector<std::string>& snapshot,
+                                   uint64_t offset);
+// Only for the node's metric, so errors are ignored.
+void ReportBackup(const Credentials& credentials, const std::string& address);
+
+Status BackUpAllShards(const ToolArguments& arguments, double rate);
+
+}  // namespace kvorum::server

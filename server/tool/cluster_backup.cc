@@ -1,0 +1,222 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// kvorum-tool backup --all-groups: snapshots of all shards at one moment
+// (server/commands/backup.cc). The files of an earlier backup stay until the new manifest is there.
+#include <algorithm>
+#include <deque>
+#include <iostream>
+#include <thread>
+
+#include "base/entropy.h"
+#include "disk/snapshot_store.h"
+#include "server/config/cluster_nodes.h"
+#include "server/tool/backup.h"
+#include "server/tool/history.h"
+#include "server/tool/manifest.h"
+#include "server/tool/new_file.h"
+#include "server/tool/state.h"
+
+namespace kvorum::server {
+namespace {
+
+constexpr int kMomentTries = 10;
+constexpr int kFirstHoldMs = 200;
+constexpr int kLongestHoldMs = 2'000;
+constexpr std::chrono::milliseconds kBetweenMoments{500};
+constexpr std::chrono::milliseconds kAwaitSnapshots{20};
+
+struct ShardDownload {
+  std::string group;
+  std::string address;
+  std::unique_ptr<BlockingClient> client{};
+  std::vector<std::string> snapshot{};  // index and term
+  std::string name{};
+  std::unique_ptr<NewFile> file{};
+  bool done = false;
+};
+using ShardDownloads = std::deque<ShardDownload>;
+
+// Another try may work, unless the node refuses the request itself.
+Status AtNode(const std::string& address, const Status& status) {
+  const std::string& text = status.message();
+  const bool refused =
+      text.starts_with("ERR") || text.starts_with("NO") || text.starts_with("WRONG");
+  const char* const hint = text.starts_with("ERR wrong number") ? " (it needs release 0.4.0)" : "";
+  return {refused ? StatusCode::kInvalid : StatusCode::kBusy, address + ": " + text + hint};
+}
+
+Result<ShardDownloads> FindLeaders(const Credentials& credentials, const std::string& addresses) {
+  const size_t comma = addresses.find(',');
+  const std::string given = addresses.substr(0, comma);
+  const auto client = Reach(credentials, given, kBackupPatience);
+  const auto fields = client.ok() ? Demand(*client.value(), {"RAFT", "GROUPS"}) : client.status();
+  if (!fields.ok() && comma == std::string::npos) return AtNode(given, fields.status());
+  if (!fields.ok()) return FindLeaders(credentials, addresses.substr(comma + 1));
+  ShardDownloads shards;
+  for (size_t i = 0; i + 1 < fields.value().size(); i += 2) {
+    const std::string& value = fields.value()[i + 1];
+    if (fields.value()[i] == "group") shards.push_back({value, ""});
+    if (fields.value()[i] == "address" && !shards.empty()) shards.back().address = value;
+  }
+  for (ShardDownload& shard : shards) {
+    // Such an address would lead to another server, which would get the password.
+    if (IsLoopback(shard.address.substr(0, shard.address.rfind(':'))) &&
+        !IsLoopback(client.value()->there()))
+      return Status(StatusCode::kInvalid, shard.address + " is on another machine: run this there");
+    auto leader = Reach(credentials, shard.address, kBackupPatience);
+    if (!leader.ok()) return AtNode(shard.address, leader.status());
+    shard.client = std::move(leader).value();
+  }
+  return shards;
+}
+
+// All leaders get the request before any reply is awaited.
+Status TellLeaders(ShardDownloads& shards, const std::vector<std::string>& argv) {
+  Status first;
+  for (ShardDownload& shard : shards) (void)shard.client->Send(RequestOf(argv));
+  for (ShardDownload& shard : shards) {
+    auto reply = ValuesOrError(shard.client->NextReply());
+    if (!reply.ok() && first.ok()) first = AtNode(shard.address, reply.status());
+    if (reply.ok() && reply.value().size() == 2) shard.snapshot = std::move(reply).value();
+  }
+  return first;
+}
+
+Status FixMoment(ShardDownloads& shards, int hold_ms) {
+  const Status marked = TellLeaders(shards, {"RAFT", "BACKUP", "MARK", std::to_string(hold_ms)});
+  const Status unmarked = TellLeaders(shards, {"RAFT", "BACKUP", "UNMARK"});
+  return marked.ok() ? unmarked : marked;
+}
+
+// In turns, because a node keeps only a snapshot that is being read.
+Status DownloadAll(ShardDownloads& shards, double rate) {
+  const auto began = std::chrono::steady_clock::now();
+  for (uint64_t bytes = 0; !std::ranges::all_of(shards, &ShardDownload::done);) {
+    const uint64_t before = bytes;
+    for (ShardDownload& shard : shards) {
+      if (shard.done) continue;
+      const auto part = ReadBackupPart(*shard.client, shard.snapshot, shard.file->size());
+      if (part.status().message().starts_with("TRYAGAIN")) continue;
+      if (!part.ok()) return {StatusCode::kBusy, shard.address + ": " + part.status().message()};
+      if (Status status = shard.file->Append(part.value().bytes); !status.ok()) return status;
+      shard.done = part.value().bytes.empty();
+      bytes += part.value().bytes.size();
+    }
+    if (bytes == before) std::this_thread::sleep_for(kAwaitSnapshots);
+    std::this_thread::sleep_until(began +
+                                  std::chrono::duration<double>(static_cast<double>(bytes) / rate));
+  }
+  return Status::Ok();
+}
+
+class ClusterBackup {
+ public:
+  ClusterBackup(const ToolArguments& arguments, double rate)
+      : arguments_(arguments),
+        credentials_(Credentials::From(arguments)),
+        rate_(rate),
+        manifest_file_(PathOf(kManifestName)) {}
+
+  Status Run() {
+    Status status = files_.MakeDir(arguments_.words[1]);
+    if (status.ok()) status = manifest_file_.Begin();
+    if (!status.ok()) return status;
+    for (int tries = 1;; ++tries) {
+      status = Try(std::min(kFirstHoldMs * tries, kLongestHoldMs));
+      if (status.code() != StatusCode::kBusy || tries == kMomentTries) return status;
+      std::cerr << status.message() << "; trying again\n";
+      std::this_thread::sleep_for(kBetweenMoments);
+    }
+  }
+
+ private:
+  [[nodiscard]] std::string PathOf(const std::string& name) const {
+    return disk::JoinPath(arguments_.words[1], name);
+  }
+
+  Status Try(int hold_ms) {
+    auto found = FindLeaders(credentials_, arguments_.words[0]);
+    if (!found.ok()) return found.status();
+    ShardDownloads& shards = found.value();
+    if (Status status = FixMoment(shards, hold_ms); !status.ok()) return status;
+    for (ShardDownload& shard : shards) {
+      uint64_t branch = 0;
+      if (shard.snapshot.empty() || !disk::ParseHex16(shard.group, &branch))
+        return {StatusCode::kCorrupt, shard.address + ": the reply names no snapshot"};
+      shard.name = shard.group + "-" + disk::Hex16(run_) + ".snap";
+      shard.file = std::make_unique<NewFile>(PathOf(shard.name));
+      if (Status status = shard.file->Begin(); !status.ok()) return status;
+    }
+    if (Status status = DownloadAll(shards, rate_); !status.ok()) return status;
+    manifest_ = {};
+    unsaved_ = {};
+    report_.clear();
+    for (const ShardDownload& shard : shards) {
+      if (Status status = Verify(shard); !status.ok()) return status;
+    }
+    if (!unsaved_.ranges.empty())
+      return {StatusCode::kBusy, "no known shard has the slots " + unsaved_.Text()};
+    return Publish(shards);
+  }
+
+  Status Verify(const ShardDownload& shard) {
+    const auto file = disk::SnapshotReader::OpenFile(files_, shard.file->draft());
+    if (!file.ok()) return file.status();
+    const auto state = LoadState(shard.file->draft());
+    if (!state.ok()) return state.status();
+    if (state.value()->import().hides_data())
+      return {StatusCode::kInvalid, "this state contains an unfinished import"};
+    const raft::Configuration& members = file.value()->meta().configuration;
+    const SlotSet& slots = members.group.slots;
+    if (members.group.division || !slots.Minus(unsaved_).ranges.empty())
+      return {StatusCode::kBusy, "the slots " + slots.Text() + " have no single owner"};
+    unsaved_ = unsaved_.Minus(slots);
+    cluster_id_ = file.value()->cluster_id();
+    std::string line = "cluster-group " + slots.Text();
+    for (const auto& [id, text] : members.addresses)
+      line += " " + std::to_string(id.value()) + "=" + text.substr(0, text.find('#'));
+    manifest_.shards.push_back({members.group.branch, shard.name, members.Members(), line});
+    report_ += PathOf(shard.name) + ": slots " + slots.Text() + ", " +
+               std::to_string(CountKeys(*state.value())) + " keys at index " +
+               std::to_string(state.value()->applied().value()) + ", verified\n";
+    return Status::Ok();
+  }
+
+  Status Publish(ShardDownloads& shards) {
+    const auto earlier = ReadManifest(arguments_.words[1]);
+    Status status = manifest_file_.Append(manifest_.Text(cluster_id_));
+    for (ShardDownload& shard : shards) {
+      if (status.ok()) status = shard.file->Keep();
+    }
+    if (status.ok()) status = manifest_file_.Keep();
+    if (!status.ok()) return status;
+    if (earlier.ok() && earlier.value()) {
+      for (const Manifest::Shard& old : earlier.value()->shards)
+        (void)files_.Remove(PathOf(old.file));
+    }
+    for (const ShardDownload& shard : shards) ReportBackup(credentials_, shard.address);
+    std::cout << report_ << arguments_.words[1] << ": all slots at one moment\n";
+    return Status::Ok();
+  }
+
+  const ToolArguments& arguments_;
+  Credentials credentials_;
+  double rate_;
+  disk::PosixFiles files_{""};
+  NewFile manifest_file_;
+  uint64_t run_ = Entropy();  // keeps the names apart from those of the earlier backup
+  Manifest manifest_;
+  SlotSet unsaved_;
+  uint64_t cluster_id_ = 0;
+  std::string report_;
+};
+
+}  // namespace
+
+Status BackUpAllShards(const ToolArguments& arguments, double rate) {
+  if (arguments.words[1] == "-")
+    return {StatusCode::kInvalid, "--all-groups writes a directory, not standard output"};
+  return ClusterBackup(arguments, rate).Run();
+}
+
+}  // namespace kvorum::server
