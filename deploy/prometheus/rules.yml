@@ -450,6 +450,15 @@ groups:
           description: >-
             Point-in-time recovery into the gap is impossible. The server log names the missing entries.
 
+      - alert: KvorumImportFails
+        expr: kvorum_import_trouble == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          runbook_url: docs/troubleshooting.md#maintenance-alerts
+          summary: "The migration from Redis has stopped on {{ $labels.instance }}"
+          description: "It has failed, or has lost its connection. import_error in INFO gives the reason."
+
       - alert: KvorumExpiryHeld
         expr: kvorum_expiry_held == 1
         for: 10m

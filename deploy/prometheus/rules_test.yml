@@ -401,6 +401,7 @@ tests:
       - {series: 'kvorum_archive_trouble{job="kvorum",instance="a"}', values: '0x4 1x30'}
       - {series: 'kvorum_archive_gaps{job="kvorum",instance="a"}', values: '0x4 1x30'}
       - {series: 'kvorum_expiry_held{job="kvorum",instance="a"}', values: '0x4 1x30'}
+      - {series: 'kvorum_import_trouble{job="kvorum",instance="a"}', values: '0x4 1x30'}
       - {series: 'kvorum_groups_differing{job="kvorum",instance="a"}', values: '0x4 1x30'}
       - {series: 'kvorum_stream_hang_ups_total{job="kvorum",instance="a"}', values: '0x4 0+60x30'}
     promql_expr_test:
@@ -413,4 +414,5 @@ tests:
           - {labels: '{alertname="KvorumArchiveHasGap"}', value: 1}
           - {labels: '{alertname="KvorumExpiryHeld"}', value: 1}
           - {labels: '{alertname="KvorumGroupsDiffer"}', value: 1}
+          - {labels: '{alertname="KvorumImportFails"}', value: 1}
           - {labels: '{alertname="KvorumReplicaCannotFollow"}', value: 1}
