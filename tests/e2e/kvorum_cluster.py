@@ -247,7 +247,8 @@ class ClusterClient:
     """Follows MOVED from any node. Repeats a command that certainly had no effect, for up to
     `patience` seconds. Raises a lost connection, because the command may have been executed."""
 
-    def __init__(self, ports, patience=PATIENCE_S):
+    def __init__(self, ports, patience=PATIENCE_S, open_client=Client):
+        self.open_client = open_client
         self.ports = list(ports)
         self.patience = patience
         self.client = None
@@ -269,7 +270,7 @@ class ClusterClient:
         deadline = time.monotonic() + self.patience
         while True:
             try:
-                self.client = Client(port or random.choice(self.ports))
+                self.client = self.open_client(port or random.choice(self.ports))
                 return
             except OSError:
                 port = None

@@ -8,7 +8,6 @@ import glob
 import os
 import re
 import shlex
-import shutil
 import signal
 import subprocess
 import sys
@@ -20,6 +19,7 @@ import kvorum_manual
 from kvorum_cluster import LEVEL, Client, ClusterClient, ReplyError, die_with_parent, free_port, wait_until
 from kvorum_groups import fields_of
 from kvorum_manual import recipe
+from kvorum_tls import Authority
 from redis_server import Redis, differences, fill, info
 
 BINARIES = None
@@ -46,7 +46,9 @@ class Recipes(unittest.TestCase):
         self.release = "kvorum-server"
         # What stands for the paths and example values of the pages.
         self.examples = {"/archive": self.path("archive"), "/backup/kvorum.snap": self.path("kvorum.snap"),
-                         "/etc/kvorum/kvorum.conf": self.path("kvorum.conf")}
+                         "/backup/kvorum": self.path("backup"), "/etc/kvorum/kvorum.conf": self.path("kvorum.conf")}
+        self.connection_options = []
+        self.environment = dict(os.environ)
 
     def path(self, name):
         return os.path.join(self.folder.name, name)
@@ -79,8 +81,8 @@ class Recipes(unittest.TestCase):
         if words[0] == "redis-cli":
             host = words[words.index("-h") + 1].split(".")[0]
             at = words.index("-h")
-            words[at:at + 2] = ["-h", "127.0.0.1", "-p", str(self.machine(host).port)]
-            done = subprocess.run(words, capture_output=True, text=True, timeout=60, check=False)
+            words[at:at + 2] = ["-h", "127.0.0.1", "-p", str(self.machine(host).port), *self.connection_options]
+            done = subprocess.run(words, capture_output=True, text=True, timeout=60, check=False, env=self.environment)
             if words[-1] == "SHUTDOWN":
                 (number,) = [n for n, port in self.port_of.items() if port == self.machine(host).port]
                 self.assertEqual(self.servers[number].wait(30), 0)
@@ -98,7 +100,10 @@ class Recipes(unittest.TestCase):
         if "NEW-DIR" in words:
             at = words.index("NEW-DIR")
             words[at] = self.path(f"NEW-DIR-{words[at + 1]}")
+        if words[0] in ("backup", "migrate") or "--to" in words:
+            words += self.connection_options
         done = subprocess.run([os.path.join(BINARIES, "kvorum-tool"), *self.local(words)], cwd=self.folder.name,
+                              env=self.environment,
                               capture_output=True, text=True, timeout=120, check=False)
         self.assertEqual(done.returncode, 0, f"{words}: {done.stderr}")
         return done.stdout
@@ -118,15 +123,21 @@ class Recipes(unittest.TestCase):
         words[0] = os.path.join(BINARIES, self.release)
         with open(os.path.join(machine.folder, "log"), "ab") as log:
             self.servers[number] = subprocess.Popen(
-                [*words, "--port", str(machine.port)], stdout=log, stderr=log, preexec_fn=die_with_parent,
+                [*words, *self.port_options(machine)], stdout=log, stderr=log, preexec_fn=die_with_parent,
                 cwd=self.folder.name,
                 env=dict(os.environ, KVORUM_CLUSTER_SECRET="what-the-document-has-drawn"))
         self.port_of[number] = machine.port
         return number
 
+    def port_options(self, machine):
+        return ["--port", str(machine.port)]
+
+    def connect(self, port):
+        return Client(port, timeout=5.0)
+
     def ask(self, number, *argv):
         try:
-            with Client(self.port_of[number], timeout=5.0) as client:
+            with self.connect(self.port_of[number]) as client:
                 return client(*argv)
         except (OSError, ReplyError):
             return None
@@ -227,10 +238,7 @@ class ThreeNodes(Recipes):
 
     def setUp(self):
         super().setUp()
-        members = self.here(" ".join(f"{n}=kv{n}.example:6379@16379" for n in (1, 2, 3)))
-        with open(self.path("kvorum.conf"), "w", encoding="utf-8") as file:
-            print(f"cluster-nodes {members}", "bind 127.0.0.1", "wal-segment-size 1mb", *self.directives,
-                  sep="\n", file=file)
+        self.configure(f"cluster-nodes {self.members(1, 2, 3)}")
         for number in (1, 2, 3):
             self.run_line(f"kvorum-server kvorum.conf --node-id {number}")
         self.wait_for_voters(1, 2, 3)
@@ -238,11 +246,19 @@ class ThreeNodes(Recipes):
         for key, value in CARTS.items():
             self.send("SET", key, value)
 
+    def members(self, *numbers):
+        return self.here(" ".join(f"{n}=kv{n}.example:6379@16379" for n in numbers))
+
+    def configure(self, *lines):
+        with open(self.path("kvorum.conf"), "w", encoding="utf-8") as file:
+            print(*lines, "bind 127.0.0.1", "wal-segment-size 1mb", *self.directives, sep="\n", file=file)
+
     def info(self, number):
         return fields_of(self.ask(number, "RAFT", "INFO") or [])
 
     def send(self, *argv):
-        with ClusterClient(self.port_of[n] for n, server in self.servers.items() if server.poll() is None) as client:
+        ports = (self.port_of[n] for n, server in self.servers.items() if server.poll() is None)
+        with ClusterClient(ports, open_client=self.connect) as client:
             return client(*argv)
 
     def assert_has_carts(self):
@@ -254,9 +270,18 @@ class ThreeNodes(Recipes):
             self.servers[number].wait()
 
     def wait_for_replication(self, number):
-        index = max(self.info(n)["commit_index"] for n in (1, 2, 3))
+        index = max(self.info(n)["commit_index"] for n in ((1, 2, 3) if number <= 3 else (4, 5, 6)))
         wait_until(lambda: min(self.info(number)[name] for name in ("applied_index", "durable_index")) >= index,
                    f"node {number} has all writes")
+
+    def undo_without_archive(self, host="kv1"):
+        save, find, undo = (line.replace("kv1", host)
+                            for line in recipe("backup-and-recovery.md", "Without an archive"))
+        wait_until(lambda: self.run_line(save) == "OK", "a snapshot")
+        (self.examples["/var/lib/kvorum/undo/5140-80000"],) = glob.glob(f"{self.machine(host).folder}/undo/*-*")
+        self.examples["5112.3"] = self.run_line(find).split()[0]
+        self.run_line(undo)
+        self.assert_has_carts()
 
     def start_new_cluster(self):
         """Starts node 1 in NEW-DIR, and lets the others join."""
@@ -266,7 +291,28 @@ class ThreeNodes(Recipes):
         self.wait_for_voters(1, 2, 3)
 
 
-class Backups(ThreeNodes):
+class Secured(ThreeNodes):
+    """Clients need TLS, a certificate and an ACL user."""
+
+    def configure(self, *lines):
+        if not self.connection_options:
+            self.authority = Authority(self.folder.name)
+            self.pair = self.authority.issue("node")
+            self.connection_options = ["--tls", "--cacert", self.authority.cert, "--cert", self.pair.cert,
+                                       "--key", self.pair.key, "--user", "admin"]
+            self.environment["REDISCLI_AUTH"] = "secret"
+        super().configure(*lines, "user default off", "user admin on >secret ~* &* +@all")
+
+    def port_options(self, machine):
+        return ["--port", "0", "--tls-port", str(machine.port), *self.authority.options(self.pair)]
+
+    def connect(self, port):
+        client = Client(port, timeout=5.0, tls=self.authority.context(self.pair))
+        client("AUTH", "admin", "secret")
+        return client
+
+
+class Backups(Secured):
     def back_up(self):
         (line,) = recipe("backup-and-recovery.md", "Take a backup")
         self.assertRegex(self.run_line(line), rf"{len(CARTS) + 1} keys .* verified")
@@ -304,7 +350,7 @@ class Backups(ThreeNodes):
         self.assert_has_carts()
 
 
-class PointInTimeRecovery(ThreeNodes):
+class PointInTimeRecovery(Secured):
     directives = ("archive-dir archive", "archive-interval 50")
 
     def setUp(self):
@@ -333,13 +379,9 @@ class PointInTimeRecovery(ThreeNodes):
         self.undo_flushall()
 
     def test_undo_a_flushall_without_the_archive(self):
-        follower = min({1, 2, 3} - {self.wait_for_voters(1, 2, 3)})
-        self.wait_for_replication(follower)
-        self.kill(follower)
-        self.examples["/archive"] = shutil.copytree(self.machine(f"kv{follower}").folder, self.path("copy"))
-        self.run_line(f"kvorum-server kvorum.conf --node-id {follower}")
-        wait_until(lambda: self.info(follower).get("leader"), "the follower is back")
-        self.undo_flushall()
+        self.wait_for_replication(1)
+        self.undo_without_archive()
+        self.assertEqual(self.send("GET", "since"), b"1")
 
     def test_a_new_cluster_at_a_time(self):
         self.find_flushall()
@@ -355,7 +397,7 @@ class PointInTimeRecovery(ThreeNodes):
         self.assertGreater(self.send("TTL", "session"), 0)
 
 
-class Trouble(ThreeNodes):
+class Trouble(Secured):
     def test_quorum_loss(self):
         self.wait_for_replication(3)
         self.kill(1, 2)
@@ -385,10 +427,11 @@ class Trouble(ThreeNodes):
         self.assertIn(".snap", snapshot)
 
 
-class Sharding(ThreeNodes):
-    directives = ("division-timeout 30000",)
+class Sharding(Secured):
+    directives = ("division-timeout 30000", "archive-dir archive", "archive-interval 50")
 
-    def test_split_a_shard(self):
+    def setUp(self):
+        super().setUp()
         learner, dry_run, split, show = recipe("sharding.md", "Split a shard")
         for number in "456":
             self.run_line(learner.replace("4", number))
@@ -398,6 +441,59 @@ class Sharding(ThreeNodes):
         self.assertEqual(self.run_line(split), "OK")
         wait_until(lambda: self.run_line(show).split().count("slots") == 2, "both shards in RAFT GROUPS")
         self.assert_has_carts()
+        backup, verify = recipe("backup-and-recovery.md", "Sharded clusters")
+        self.assertIn("all slots at one moment", self.run_line(backup))
+        self.assertEqual(self.run_line(verify).count("verified"), 2)
+        self.shards = [fields_of(shard) for shard in self.ask(1, "RAFT", "GROUPS")]
+
+    def flush_new_shard(self):
+        self.assertEqual(self.ask(self.wait_for_voters(4, 5, 6), "FLUSHALL"), "OK")
+
+    def test_keys_come_back_from_a_backup_from_the_archive_and_without_one(self):
+        (restore,) = recipe("backup-and-recovery.md", "Restore keys into a running cluster")
+        (export,) = recipe("backup-and-recovery.md", "Export an RDB file")
+        self.flush_new_shard()
+        self.wait_for_replication(4)
+        self.undo_without_archive("kv4")
+        self.flush_new_shard()
+        self.run_line(restore.replace("kvorum.snap", "kvorum"))
+        self.assert_has_carts()
+        self.assertIn(f"{len(CARTS)} keys", self.run_line(export.replace("kvorum.snap", "kvorum")))
+        self.flush_new_shard()
+        self.run_line(restore.replace("/backup/kvorum.snap", "dump.rdb"))
+        self.assert_has_carts()
+        history = f"{int(self.info(1)['cluster_id']):016x}-{self.shards[1]['group']}"
+        wait_until(lambda: glob.glob(self.path(f"archive/{history}*.snap")), "the new shard's archive")
+        self.flush_new_shard()
+        find, _, undo = (f"{line} --history {history}" for line in recipe("backup-and-recovery.md", "Undo a FLUSHALL"))
+        wait_until(lambda: self.run_line(find).count("\n") == 4, "the last FLUSHALL in the archive")
+        self.examples["5112.3"] = self.run_line(find).splitlines()[-1].split()[0]
+        self.run_line(undo)
+        self.assert_has_carts()
+
+    def test_restore_all_shards(self):
+        self.kill(*self.servers)
+        self.machines.clear()
+        self.configure(*(f"cluster-group {shard['slots']} {self.members(*numbers)}"
+                         for shard, numbers in zip(self.shards, ((1, 2, 3), (4, 5, 6)), strict=True)))
+        for line in recipe("backup-and-recovery.md", "Restore all shards"):
+            for more in range(3):
+                self.run_line(re.sub(r"(?<=DIR |-id )[14]\b", lambda m, more=more: str(int(m[0]) + more), line))
+        wait_until(lambda: all(self.info(n).get("ready") for n in self.servers), "all nodes")
+        self.assert_has_carts()
+
+    def test_replace_a_lost_shard(self):
+        self.examples |= {"6412908335": self.info(1)["cluster_id"], "5e1f0c2a9b7d3e41": self.shards[1]["group"]}
+        self.kill(4, 5, 6)
+        self.configure(f"cluster-nodes {self.members(7, 8, 9)}")
+        for line in recipe("backup-and-recovery.md", "Replace a lost shard"):
+            for number in "789":
+                self.run_line(re.sub(r"(?<=DIR |-id )7\b", number, line))
+        wait_until(lambda: all(self.info(n).get("ready") for n in (7, 8, 9)), "the new nodes")
+        self.assert_has_carts()
+        self.assertEqual(self.send("SET", "again", 1), "OK")
+
+    def test_back_up_one_shard(self):
         # Each key is in the backup of exactly one shard.
         (backup,) = recipe("backup-and-recovery.md", "Take a backup")
         wait_until(lambda: not any(self.info(n)["removes_moved_keys"] for n in self.servers), "moved keys are removed")
@@ -407,12 +503,17 @@ class Sharding(ThreeNodes):
         self.assertNotIn(0, counts)
 
 
-class Migration(ThreeNodes):
+class Migration(Secured):
+    directives = ("tls-replication yes", "masteruser admin", "masterauth secret")
+
     def setUp(self):
         super().setUp()
-        self.redis = self.enterContext(Redis())
-        self.machine("redis").port = self.redis.port
-        self.examples |= {"redis.example:6379": f"127.0.0.1:{self.redis.port}"}
+        port = self.machine("redis").port
+        self.redis = self.enterContext(Redis(
+            "--tls-port", port, *self.authority.options(self.pair), "--tls-replication", "yes", "--masteruser", "admin",
+            "--masterauth", "secret", "--user", "admin", "on", ">secret", "~*", "&*", "+@all"))
+        self.examples |= {"redis.example:6379": f"127.0.0.1:{port}"}
+        self.environment["FROM_PASSWORD"] = "secret"
 
     def run_line(self, line):
         return super().run_line(re.sub(r"REPLICAOF (\w+)\.example 6379",
@@ -423,7 +524,7 @@ class Migration(ThreeNodes):
         return found and found[1]
 
     def assert_same_data(self):
-        with Client(self.port_of[self.wait_for_voters(1, 2, 3)]) as leader:
+        with self.connect(self.port_of[self.wait_for_voters(1, 2, 3)]) as leader:
             self.assertEqual(differences(self.redis.client, leader), [])
 
     def prepare_import(self):
@@ -446,7 +547,8 @@ class Migration(ThreeNodes):
     def test_from_redis_with_the_tool(self):
         self.prepare_import()
         (line,) = recipe("migration.md", "With the tool")
-        self.run_line(line + " --yes")
+        self.run_line(shlex.join([*line.split(), "--yes", *(re.sub("^--", "--from-", word)
+                                                              for word in self.connection_options)]))
         self.assert_same_data()
         self.assertEqual(self.send("SET", "after", 1), "OK")
 
@@ -456,7 +558,7 @@ class Migration(ThreeNodes):
         wait_until(lambda: info(self.redis)["master_link_status"] == "up", "the full sync")
         self.send("SET", "last", "write")
         self.assertEqual([self.run_line(line) for line in pauses], ["OK"] * 3)
-        with Client(self.port_of[self.wait_for_voters(1, 2, 3)]) as leader:
+        with self.connect(self.port_of[self.wait_for_voters(1, 2, 3)]) as leader:
             offset = int(info(leader)["stream_offset"])
         wait_until(lambda: int(info(self.redis)["slave_repl_offset"]) >= offset, "the offset of Kvorum")
         self.assertEqual(self.run_line(cut_over), "OK")
@@ -510,4 +612,4 @@ class Tls(Recipes):
 if __name__ == "__main__":
     BINARIES = os.path.abspath(sys.argv.pop(1))
     kvorum_manual.DOCS = os.path.abspath(os.path.join(sys.argv.pop(1), "docs"))
-    unittest.main(verbosity=2)
+    unittest.main(verbosity=2, warnings="ignore")

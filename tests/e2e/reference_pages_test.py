@@ -107,8 +107,7 @@ class WithANode(unittest.TestCase):
         page = (DOCS / RAFT_PAGE).read_text(encoding="utf-8")
         documented = keywords([usage.removeprefix("`RAFT ") for usage, _ in rows(page, "command")])
         served = keywords([line for line in self.client("RAFT", "HELP")[1:] if not line.startswith(" ")])
-        # BEGIN is served only before the bootstrap.
-        self.assertEqual(documented, served | {"BEGIN": []})
+        self.assertEqual(documented, served)
 
     def test_the_acl_categories_of_raft(self) -> None:
         documented: dict[str, set[str]] = {}
