@@ -3,7 +3,7 @@
 from xml.sax.saxutils import escape
 
 WIDTH = 760
-LABEL = 230
+LABEL = 280
 BAR = 18
 GAP = 6
 HEAD = 34
