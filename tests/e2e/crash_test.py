@@ -17,7 +17,7 @@ import unittest
 from pathlib import Path
 
 from kvorum_cluster import PATIENCE_S, Cluster, ReplyError, Writer, limited_to, wait_until
-from kvorum_groups import Groups, fields_of
+from kvorum_groups import fields_of
 from kvorum_manual import recipe
 
 SERVER = TOOL = None
