@@ -74,6 +74,8 @@ class Rights(unittest.TestCase):
                 meant = "Unbalanced" in str(ours) or command[:-1] == ["PFMERGE"]
                 # A server without IFNE does not know that it reads the key.
                 meant |= bool({"IFNE", "IFDNE"} & set(command)) and refusal(ours) is not None
+                # Redis lets a user who may only write compare by DELEX, which reveals the value.
+                meant |= command[0] == "DELEX" and len(command) > 2 and refusal(ours) is not None
                 if refusal(theirs) != refusal(ours) and not meant:
                     different[command[0]] = f"{' '.join(rules)}: {' '.join(command)}: Redis {theirs}, Kvorum {ours}"
         self.assertFalse(bool(different), "\n" + "\n".join(different.values()))
