@@ -40,7 +40,7 @@ class PieceWriter {
     sink_.Put(
         {.kind = kind, .text = std::move(text), .warning = std::exchange(piece_.warning, {})});
   }
-  // It travels with the next piece.
+  // The warning travels with the next piece.
   void Warn(const std::string& text) {
     if (piece_.warning.find(text) == std::string::npos)
       piece_.warning += (piece_.warning.empty() ? "" : "; ") + text;

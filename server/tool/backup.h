@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the backup of one shard and the backup of all shards share.
+// The parts that the backup of one shard and the backup of all shards share.
 #pragma once
 
 #include <chrono>

@@ -181,7 +181,7 @@ Status RestoreKeys(const ToolArguments& arguments) {
     return {StatusCode::kInvalid, "--db takes a number from 0 to 15"};
   const auto sources = SourcesIn(arguments.words[0]);
   if (!sources.ok()) return sources.status();
-  // One shard's failure does not keep the keys of the others back.
+  // A failure in one shard does not keep the keys of the others back.
   Status result;
   for (const std::string& source : sources.value()) {
     const Status status = RestoreKeysOf(source, arguments, only);

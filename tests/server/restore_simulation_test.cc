@@ -104,7 +104,7 @@ class RestoreStory {
   static constexpr size_t kParts = 8;
   static constexpr size_t kPartSlots = (kLastHashSlot + 1) / kParts;
 
-  // It owns the keys from `first` to before `end`.
+  // A shard owns the keys from `first` to before `end`.
   struct Shard {
     Branch branch{};
     std::vector<NodeId> nodes;

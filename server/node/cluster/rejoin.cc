@@ -72,7 +72,7 @@ bool Rejoin::IsAlone() const {
           around_.now().boot_us - search_.started_at() >= kAwaitCallUs);
 }
 
-// What a shard that has published its record still waits for, or "".
+// Names the shard that is still awaited after the own record was published, or "".
 std::string Rejoin::Missing() const {
   const raft::Group& group = members().group;
   for (const FirstGroup& line : around_.config().first_groups) {
