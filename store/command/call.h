@@ -363,7 +363,7 @@ class Call {
   const Record* Counted(const Record* record, std::string_view key) {
     (record != nullptr ? context_.stats.keyspace_hits : context_.stats.keyspace_misses).Add();
     if (record != nullptr) {
-      if (context_.touches && record->NoteHit() && context_.keyspace.newcomers().follows()) {
+      if (context_.touches && record->NoteHit() && setting(Setting::kMaxmemory) != 0) {
         context_.keyspace.NoteUse(scene_.database, key);
       }
     } else if ((setting(Setting::kNotifyKeyspaceEvents) & EventClass(events::kKeymiss.letter)) !=

@@ -72,7 +72,6 @@ class Newcomers {
   void Used(KeyPlace place) {
     if (used_.size() < kMostUsed) used_.push_back(place.bits());
   }
-  [[nodiscard]] bool follows() const { return room_ != 0; }
   [[nodiscard]] std::vector<uint64_t> TakeUsed() { return std::exchange(used_, {}); }
   // Two databases have changed places.
   void Swap(uint8_t a, uint8_t b);

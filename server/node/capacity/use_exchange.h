@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The nodes tell each other how much memory their machines have, and in a full cache which keys
+// The nodes tell each other how much memory their machines have, and with `maxmemory` which keys
 // their clients have read.
 //
 // The leader chooses the keys to evict (server/node/capacity/room.h), so it must know the reads on
