@@ -8,6 +8,8 @@
 #include <cstddef>
 
 namespace kvorum::store {
+// In a namespace of their own, or g++ warns that the settings of the same names shadow them.
+inline namespace shapes {
 
 inline constexpr size_t kHashMaxListpackEntries = 512;
 inline constexpr size_t kHashMaxListpackValueBytes = 64;
@@ -21,4 +23,5 @@ inline constexpr size_t kHllSparseMaxBytes = 3000;
 inline constexpr size_t kStreamNodeMaxEntries = 100;
 inline constexpr size_t kStreamNodeMaxBytes = 4096;
 
+}  // namespace shapes
 }  // namespace kvorum::store
