@@ -27,6 +27,10 @@ GroupMetrics::GroupMetrics(const Node& node, metrics::Catalog& catalog) : node_(
               "Requests with keys in several hash slots. They are counted whether or not they are "
               "refused with CROSSSLOT.",
               count.several_slots);
+  catalog.Add("kvorum_whole_keyspace_commands_total",
+              "Requests on the proxy port that cover only one shard, or would fail with several: "
+              "BCAST tracking, flushes, and whole-database commands in scripts and transactions.",
+              count.whole_keyspace);
   catalog.Add("kvorum_cross_slot_scripts_total",
               "Scripts and SORT commands that used a key in a different hash slot than the keys "
               "that they declared.",

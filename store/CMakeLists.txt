@@ -54,6 +54,7 @@ kvorum_library(store
     keyspace/evictor.cc
     keyspace/function_libraries.cc
     keyspace/group_state.cc
+    keyspace/stamped_items.cc
     keyspace/keyspace.cc
     keyspace/newcomers.cc
     keyspace/recent_changes.cc
@@ -93,7 +94,9 @@ kvorum_library(store
     lua/script.cc
     lua/scripts.cc
     lua/shebang.cc
+    lua/stamped_functions.cc
     machine.cc
+    merge_shared.cc
     rdb/listpack.cc
     rdb/packed_entries.cc
     rdb/rdb.cc
@@ -153,6 +156,7 @@ kvorum_library(store
     users/denial.cc
     users/selector.cc
     users/selector_rules.cc
+    users/stamped_users.cc
     users/user.cc
     users/user_changes.cc
     entry/import.cc

@@ -24,7 +24,7 @@ constexpr int64_t kMostPauseMs = int64_t{365} * 24 * 3600 * 1000;
 std::vector<Session*> VisibleSessions(const Node& node) {
   std::vector<Session*> sessions;
   for (const auto& [id, session] : node.sessions().all()) {
-    if (WaitsHere(session->source) && !session->closed) sessions.push_back(session.get());
+    if (IsListed(session->source) && !session->closed) sessions.push_back(session.get());
   }
   return sessions;
 }

@@ -9,17 +9,14 @@
 #include "server/commands/local_call.h"
 #include "server/commands/subcommands.h"
 #include "server/node/cluster/group_map.h"
-#include "server/node/dispatch/slot_gate.h"
 #include "server/node/execute/wait_list.h"
 #include "server/node/session/sessions.h"
+#include "server/node/session/split_risks.h"
 #include "server/node/session/statistics.h"
 #include "store/command/options.h"
 
 namespace kvorum::server {
 namespace {
-
-// A division is refused for so long after a command with several slots.
-constexpr Micros kLatelyUs = 600'000'000;
 
 struct DivisionPlan {
   raft::Configuration::Ids founders;
@@ -113,17 +110,17 @@ std::string ObstacleOf(const Node& node) {
   return {};
 }
 
+std::string TextOf(const SplitRisk& risk) {
+  return risk.effect + ": " + risk.request + ", " + std::to_string(risk.age_s) + " s ago";
+}
+
 // A reason against the division that FORCE overrules, or "".
 std::string WarningOf(Node& node, const DivisionPlan& plan) {
   const raft::Core& core = node.member().core();
   if (plan.founders.size() < std::min<size_t>(core.voters().size(), 3))
     return "ERR a group of fewer than three nodes stops when one of them fails";
-  const std::optional<Micros> at = node.slots().several_at();
-  if (at && node.now().boot_us - *at < kLatelyUs) {
-    return "ERR a command or script used keys of several slots " +
-           std::to_string((node.now().boot_us - *at) / 1'000'000) +
-           " s ago, and such commands fail after a division";
-  }
+  if (const std::vector<SplitRisk> risks = node.split_risks().Recent(); !risks.empty())
+    return "ERR " + TextOf(risks.front());
   for (const NodeId id : plan.founders) {
     const bool ready = core.KeepsUp(id) && node.wire().IsConnected(id);
     if (!ready)
@@ -164,9 +161,13 @@ void ReplyDryRun(LocalCall& call, const DivisionPlan& plan, const SlotSizes& siz
              }));
   fields.Add("cross_slot_commands", node.stats().count().several_slots.Get());
   fields.Add("cross_slot_scripts", node.machine().stats().undeclared_slots.Get());
+  std::string would_break;
+  for (const SplitRisk& risk : node.split_risks().Recent())
+    would_break += (would_break.empty() ? "" : "; ") + TextOf(risk);
   fields.Add(
       "backups",
       "each group needs backups of its own afterwards; Redis replicas then follow only one group");
+  fields.Add("would_break", would_break.empty() ? "nothing" : would_break);
   fields.WriteTo(call.reply);
 }
 

@@ -127,7 +127,9 @@ void Clients(const Scene& scene, Lines& lines) {
   size_t largest_output = 0;
   for (const auto& [id, session] : scene.node.sessions().all()) {
     // As in Redis, CLIENT PAUSE blocks clients, too.
-    if (session->stall == Stall::kWait || session->stall == Stall::kPaused) ++blocked;
+    const bool waits = session->stall == Stall::kWait || session->across.blocked;
+    // A relayed client with a token is counted at its own node.
+    if ((waits || session->stall == Stall::kPaused) && session->remote.token == Index()) ++blocked;
     largest_input = std::max(largest_input, session->input.size());
     largest_output = std::max(largest_output, session->output.size());
   }

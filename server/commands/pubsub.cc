@@ -7,6 +7,7 @@
 #include "server/commands/families.h"
 #include "server/commands/local_call.h"
 #include "server/node/push/notifications.h"
+#include "server/node/session/split_risks.h"
 #include "store/command/glob.h"
 
 namespace kvorum::server {
@@ -27,6 +28,9 @@ int64_t CountFor(const Session& session, Subject subject) {
 template <Subject kSubject>
 void Subscribe(LocalCall& call) {
   call.next = next::Reply{.unmute = true};
+  const bool misses_events =
+      call.session.event_subscriptions == 0 && !call.node.config().proxy_all_events &&
+      call.node.machine().settings().Get(store::Setting::kNotifyKeyspaceEvents) != 0;
   for (const std::string_view name : call.argv.subspan(1)) {
     call.node.notifications().pubsub().Subscribe(call.session, kSubject, name);
     call.reply.Push(3);
@@ -34,6 +38,8 @@ void Subscribe(LocalCall& call) {
     call.reply.Bulk(name);
     call.reply.Integer(CountFor(call.session, kSubject));
   }
+  if (misses_events && call.session.event_subscriptions > 0)
+    call.node.split_risks().Note(SplitRisks::Kind::kKeyspaceEvents, "subscribe", &call.session);
 }
 
 template <Subject kSubject>

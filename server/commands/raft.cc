@@ -72,6 +72,7 @@ void AddGroup(Fields& fields, const Node& node) {
   fields.AddBool("removes_moved_keys", group.sweeps());
   fields.Add("cross_slot_commands", node.stats().count().several_slots.Get());
   fields.Add("cross_slot_scripts", node.machine().stats().undeclared_slots.Get());
+  fields.Add("whole_keyspace_commands", node.stats().count().whole_keyspace.Get());
 }
 
 void AddDiagnosis(Fields& fields, const Node& node) {

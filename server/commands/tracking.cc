@@ -8,6 +8,7 @@
 #include "server/node/push/notifications.h"
 #include "server/node/push/tracking.h"
 #include "server/node/session/sessions.h"
+#include "server/node/session/split_risks.h"
 #include "store/command/options.h"
 
 namespace kvorum::server {
@@ -126,6 +127,9 @@ void TrackClient(LocalCall& call) {
   if (const std::string overlap = OverlapOf(asked, now); !overlap.empty()) {
     return call.reply.Error(overlap);
   }
+  if (asked.broadcast && call.session.IsStandalone())
+    call.node.split_risks().Note(SplitRisks::Kind::kBroadcastTracking, call.row.name,
+                                 &call.session);
   asked.tracking.mode = asked.broadcast ? Mode::kBroadcast
                         : asked.opt_in  ? Mode::kOptIn
                         : asked.opt_out ? Mode::kOptOut

@@ -123,10 +123,9 @@ bool CrossesSlots(LocalCall& call, const OpenTransaction& transaction) {
     const std::vector<std::string_view> argv(queued.begin(), queued.end());
     use.Add(*call.node.commands().FindFor(argv), argv);
   }
-  for (const auto* all : {&call.session.watched, &call.session.across.watched}) {
-    for (const store::WatchedKey& watched : *all) use.Add(watched.key);
-  }
-  return use.several && call.node.slots().RefusesSeveral(call.session, call.sequence);
+  for (const store::WatchedKey& watched : call.session.watched) use.Add(watched.key);
+  for (const auto& [watched, since] : call.session.across.watched) use.Add(watched.key);
+  return use.several && call.node.slots().RefusesSeveral(call.session, call.sequence, call.row);
 }
 
 // The argument of EXEC with the watches. Keys of another group are watched by its log alone.
@@ -134,7 +133,12 @@ std::string TakeWatches(LocalCall& call) {
   AcrossGroups& across = call.session.across;
   if (across.watched.empty())
     return store::EncodeWatches(call.node.machine().applied(), call.session.watched);
-  return store::EncodeWatches(across.watched_at, std::exchange(across.watched, {}));
+  const Index first = across.watched.front().second;
+  std::vector<store::WatchedKey> earliest;
+  std::string later;
+  for (const auto& [watched, since] : std::exchange(across.watched, {}))
+    since == first ? earliest.push_back(watched) : store::AddLaterWatch(later, since, watched);
+  return store::EncodeWatches(first, earliest) + later;
 }
 
 // Replaces EXEC by its command of the log.

@@ -71,6 +71,9 @@ struct Config {
   bool seeds_of_other_cluster = false;  // they come from a backup with another cluster id
   bool learner = false;                 // this node joins as a learner that stays one
   bool strict_slots = false;
+  bool proxy_split_commands = false;
+  bool proxy_parallel_pipelines = false;
+  bool proxy_all_events = false;
   uint32_t division_timeout_ms = 2'000;
 
   // sockets

@@ -335,6 +335,21 @@ constexpr Directive kMembership[] = {
                             "Refuse commands whose keys are in several hash slots with CROSSSLOT, "
                             "even while the cluster has only one shard.",
                             kRuntime),
+    YesNo<&C::proxy_split_commands>(
+        "proxy-split-commands",
+        "On the proxy port of a sharded cluster, run MGET, MSET, DEL, UNLINK, EXISTS and TOUCH "
+        "across hash slots, and FLUSHDB and FLUSHALL in all shards. They are then not atomic.",
+        kRuntime),
+    YesNo<&C::proxy_parallel_pipelines>(
+        "proxy-parallel-pipelines",
+        "On the proxy port, send the commands of a pipeline to all shards at once. Replies keep "
+        "their order, but commands are executed in order only within a hash slot.",
+        kRuntime),
+    YesNo<&C::proxy_all_events>(
+        "proxy-all-events",
+        "Send subscribers on the proxy port the keyspace notifications of all shards. A failover "
+        "or a broken link in another shard can lose some.",
+        kRuntime),
     Number<&C::cluster_id, 0, UINT64_MAX>("cluster-id",
                                           "Identifies the cluster, and must be the same on all its "
                                           "nodes. 0: derive it from the node ids."),

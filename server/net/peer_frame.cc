@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/net/peer_frame.h"
 
+#include <algorithm>
 #include <span>
 #include <utility>
 
@@ -42,6 +43,12 @@ enum class Kind : uint8_t {
   kVoteWish = 19,
   kShardMap = 20,
   kNewAddress = 21,
+  kForwardWithTokens = 22,
+  kRelayedWithTokens = 23,
+  kGroupNewsWithReport = 24,
+  kFence = 25,
+  kSplitRisks = 26,
+  kFarEvent = 27,
 };
 
 // Fills in the header of the bytes behind `at` and adds the tag. The tag also covers payloads that
@@ -113,6 +120,11 @@ FrameState ReadHeader(std::string_view stream, size_t* length, std::string* why)
   return FrameState::kReady;
 }
 
+bool HasTokens(const Forward& forward) {
+  return std::ranges::any_of(forward.commands,
+                             [](const ForwardedCommand& one) { return one.token != Index(); });
+}
+
 struct PutMessage {
   std::string& out;
   std::vector<raft::LeftOut>* left_out;
@@ -122,14 +134,15 @@ struct PutMessage {
     raft::Encode(m, out, left_out);
   }
   void operator()(const Forward& m) const {
-    PutU8(out, static_cast<uint8_t>(m.has_logins ? Kind::kForwardWithLogins : Kind::kForward));
-    PutCommands(m);
+    const Kind plain = m.has_logins ? Kind::kForwardWithLogins : Kind::kForward;
+    PutCommands(m, plain, Kind::kForwardWithTokens);
   }
   void operator()(const Relayed& m) const {
-    PutU8(out, static_cast<uint8_t>(Kind::kRelayed));
-    PutCommands(m.forward);
+    PutCommands(m.forward, Kind::kRelayed, Kind::kRelayedWithTokens);
   }
-  void PutCommands(const Forward& m) const {
+  void PutCommands(const Forward& m, Kind plain, Kind with_tokens) const {
+    const bool has_tokens = HasTokens(m);
+    PutU8(out, static_cast<uint8_t>(has_tokens ? with_tokens : plain));
     PutU64(out, m.term.value());
     PutU8(out, m.repeated ? 1 : 0);
     PutU64(out, m.start);
@@ -142,7 +155,8 @@ struct PutMessage {
       PutVarint(out, static_cast<uint64_t>(command.form));
       PutVarint(out, command.argv.size());
       for (const std::string& arg : command.argv) PutString(out, arg);
-      if (m.has_logins) PutString(out, command.login);
+      if (m.has_logins || has_tokens) PutString(out, command.login);
+      if (has_tokens) PutVarint(out, command.token.value());
     }
   }
   void operator()(const ForwardReply& m) const {
@@ -158,7 +172,7 @@ struct PutMessage {
     }
   }
   void operator()(const Published& m) const {
-    PutU8(out, static_cast<uint8_t>(Kind::kPublished));
+    PutU8(out, static_cast<uint8_t>(m.far_event ? Kind::kFarEvent : Kind::kPublished));
     PutVarint(out, m.seen.value());
     PutU8(out, m.shard ? 1 : 0);
     PutString(out, m.channel);
@@ -202,11 +216,18 @@ struct PutMessage {
     PutU64(out, m.branch.value());
   }
   void operator()(const GroupNews& m) const {
-    PutU8(out, static_cast<uint8_t>(Kind::kGroupNews));
+    PutU8(out, static_cast<uint8_t>(m.report ? Kind::kGroupNewsWithReport : Kind::kGroupNews));
     PutVarint(out, m.term.value());
     PutVarint(out, m.leader.value());
     PutU8(out, m.hosts ? 1 : 0);
     for (const uint64_t hash : m.shared) PutU64(out, hash);
+    if (m.report) {
+      PutU16(out, m.report->level);
+      PutVarint(out, m.report->token.value());
+      PutU8(out, m.report->healthy ? 1 : 0);
+      PutU8(out, m.report->wants_events ? 1 : 0);
+      for (const uint64_t hash : m.report->stamped) PutU64(out, hash);
+    }
     for (const store::GroupRecord& record : m.records) record.Save(out);
   }
   void operator()(const ShardMap& m) const {
@@ -223,13 +244,28 @@ struct PutMessage {
     PutU8(out, static_cast<uint8_t>(Kind::kRelayLeft));
     PutU64(out, m.start);
     PutVarint(out, m.visit);
+    if (m.recall) PutU8(out, 1);
+  }
+  void operator()(const Fence& m) const {
+    PutU8(out, static_cast<uint8_t>(Kind::kFence));
+    for (const uint64_t number : {m.asker.value(), m.host.value(), m.token.value()})
+      PutVarint(out, number);
+    PutU8(out, m.done ? 1 : 0);
+  }
+  void operator()(const SplitRiskReport& m) const {
+    PutU8(out, static_cast<uint8_t>(Kind::kSplitRisks));
+    for (const SplitRisk& risk : m.risks) {
+      PutVarint(out, risk.age_s);
+      PutString(out, risk.effect);
+      PutString(out, risk.request);
+    }
   }
   void operator()(const RelayReplies& m) const {
     PutU8(out, static_cast<uint8_t>(Kind::kRelayReplies));
     for (const RelayedReply& reply : m.replies) {
       PutU64(out, reply.start);
       for (const uint64_t number : {reply.visit, reply.before, reply.count}) PutVarint(out, number);
-      PutU8(out, reply.last ? 1 : 0);
+      PutU8(out, static_cast<uint8_t>(reply.state));
       PutVarint(out, reply.position.index.value());
       PutU32(out, reply.position.rank);
       PutString(out, reply.bytes);
@@ -243,7 +279,7 @@ struct PutMessage {
   }
 };
 
-bool GetForward(Reader& in, Forward* m) {
+bool GetForward(Reader& in, bool has_tokens, Forward* m) {
   m->term = Term(in.U64());
   const uint8_t repeated = in.U8();
   if (repeated > 1) return false;
@@ -267,6 +303,7 @@ bool GetForward(Reader& in, Forward* m) {
     command.form = static_cast<store::Opcode>(form);
     for (uint64_t a = 0; in.ok() && a < args; ++a) command.argv.emplace_back(in.String());
     if (m->has_logins) command.login = in.String();
+    if (has_tokens) command.token = Index(in.Varint());
     m->commands.push_back(std::move(command));
   }
   return in.Done();
@@ -316,19 +353,50 @@ bool GetSilentNodes(Reader& in, SilentNodes* m) {
   return in.Done();
 }
 
+GroupNews GetGroupNews(Reader& in, bool has_report) {
+  GroupNews news{
+      Term(in.Varint()), NodeId(in.Varint()), in.U8() != 0, {in.U64(), in.U64(), in.U64()}, {}};
+  if (has_report) {
+    news.report = HostReport{
+        in.U16(), Index(in.Varint()), in.U8() != 0, in.U8() != 0, {in.U64(), in.U64(), in.U64()}};
+  }
+  while (in.ok() && in.remaining() > 0) news.records.push_back(store::GroupRecord::Load(in));
+  return news;
+}
+
+RelayReplies GetRelayReplies(Reader& in) {
+  RelayReplies all;
+  while (in.ok() && in.remaining() > 0) {
+    all.replies.push_back({in.U64(),
+                           in.Varint(),
+                           in.Varint(),
+                           in.Varint(),
+                           static_cast<VisitState>(in.U8()),
+                           {Index(in.Varint()), in.U32()},
+                           std::string(in.String())});
+    if (all.replies.back().state > VisitState::kBlocked) in.Fail();
+  }
+  return all;
+}
+
 // The messages of a cluster with several groups.
 bool GetBetweenGroups(Kind kind, Reader& in, PeerMessage* message) {
-  if (kind == Kind::kRelayed)
-    return GetForward(in, &message->emplace<Relayed>(Relayed{{.has_logins = true}}).forward);
+  if (kind == Kind::kRelayed || kind == Kind::kRelayedWithTokens) {
+    return GetForward(in, kind == Kind::kRelayedWithTokens,
+                      &message->emplace<Relayed>(Relayed{{.has_logins = true}}).forward);
+  }
   if (kind == Kind::kOnBranch) {
     *message = OnBranch{Branch(in.U64())};
   } else if (kind == Kind::kRelayLeft) {
-    *message = RelayLeft{in.U64(), in.Varint()};
-  } else if (kind == Kind::kGroupNews) {
-    GroupNews news{
-        Term(in.Varint()), NodeId(in.Varint()), in.U8() != 0, {in.U64(), in.U64(), in.U64()}, {}};
-    while (in.ok() && in.remaining() > 0) news.records.push_back(store::GroupRecord::Load(in));
-    *message = std::move(news);
+    *message = RelayLeft{in.U64(), in.Varint(), in.remaining() > 0 && in.U8() != 0};
+  } else if (kind == Kind::kGroupNews || kind == Kind::kGroupNewsWithReport) {
+    *message = GetGroupNews(in, kind == Kind::kGroupNewsWithReport);
+  } else if (kind == Kind::kFence) {
+    *message = Fence{NodeId(in.Varint()), NodeId(in.Varint()), Index(in.Varint()), in.U8() != 0};
+  } else if (kind == Kind::kSplitRisks) {
+    std::vector<SplitRisk>& risks = message->emplace<SplitRiskReport>().risks;
+    while (in.ok() && in.remaining() > 0)
+      risks.push_back({in.Varint(), std::string(in.String()), std::string(in.String())});
   } else if (kind == Kind::kShardMap) {
     ShardMap map{Index(in.Varint()), in.U8() != 0, {}};
     while (in.ok() && in.remaining() > 0) map.records.push_back(store::GroupRecord::Load(in));
@@ -336,16 +404,7 @@ bool GetBetweenGroups(Kind kind, Reader& in, PeerMessage* message) {
   } else if (kind == Kind::kNewAddress) {
     *message = NewAddress{std::string(in.String())};
   } else if (kind == Kind::kRelayReplies) {
-    RelayReplies& all = message->emplace<RelayReplies>();
-    while (in.ok() && in.remaining() > 0) {
-      all.replies.push_back({in.U64(),
-                             in.Varint(),
-                             in.Varint(),
-                             in.Varint(),
-                             in.U8() != 0,
-                             {Index(in.Varint()), in.U32()},
-                             std::string(in.String())});
-    }
+    *message = GetRelayReplies(in);
   } else {
     return false;
   }
@@ -374,9 +433,11 @@ bool GetMessage(std::string_view body, const raft::Whole& whole, PeerMessage* me
     case Kind::kRaft:
       return GetRaft(body.substr(1), whole, message);
     case Kind::kForward:
-    case Kind::kForwardWithLogins: {
-      Forward forward{.has_logins = static_cast<Kind>(body.front()) != Kind::kForward};
-      if (!GetForward(in, &forward)) return false;
+    case Kind::kForwardWithLogins:
+    case Kind::kForwardWithTokens: {
+      const auto kind = static_cast<Kind>(body.front());
+      Forward forward{.has_logins = kind != Kind::kForward};
+      if (!GetForward(in, kind == Kind::kForwardWithTokens, &forward)) return false;
       *message = std::move(forward);
       return true;
     }
@@ -399,6 +460,8 @@ bool GetMessage(std::string_view body, const raft::Whole& whole, PeerMessage* me
       return GetKeyUses(in, &message->emplace<KeyUses>());
     case Kind::kPublished:
       return GetPublished(in, &message->emplace<Published>());
+    case Kind::kFarEvent:
+      return GetPublished(in, &message->emplace<Published>(Published{.far_event = true}));
     case Kind::kStateDigest: {
       StateDigest digest{Index(in.Varint()), in.U64()};
       const uint8_t odd = in.U8();
@@ -432,6 +495,10 @@ bool GetMessage(std::string_view body, const raft::Whole& whole, PeerMessage* me
     case Kind::kRelayReplies:
     case Kind::kShardMap:
     case Kind::kNewAddress:
+    case Kind::kRelayedWithTokens:
+    case Kind::kGroupNewsWithReport:
+    case Kind::kFence:
+    case Kind::kSplitRisks:
       return GetBetweenGroups(static_cast<Kind>(body.front()), in, message);
   }
   return false;

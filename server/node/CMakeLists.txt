@@ -5,13 +5,15 @@ kvorum_library(node
     node.cc
     dispatch/abandoned.cc dispatch/dispatcher.cc dispatch/farewell.cc dispatch/input.cc
     dispatch/parting.cc dispatch/router.cc dispatch/slot_gate.cc
-    forward/carrier.cc forward/every_group.cc forward/guests.cc
-    forward/relay.cc forward/relay_host.cc
+    forward/carrier.cc forward/every_group.cc forward/fences.cc forward/guests.cc
+    forward/lane_plans.cc forward/lanes.cc forward/relay.cc forward/relay_host.cc
+    forward/shared_pull.cc
     execute/batch_sink.cc execute/batches.cc execute/blocked_clients.cc execute/inner_counts.cc
     execute/reads.cc execute/replies.cc execute/wait_list.cc
     migration/importer.cc migration/rdb_copy.cc migration/replica_links.cc
     migration/snapshot_readers.cc
     acl/access.cc acl/client_line.cc acl/user_file_teller.cc
+    push/far_messages.cc
     push/key_watchers.cc push/monitors.cc push/notifications.cc push/pubsub.cc push/tracking.cc
     capacity/room.cc capacity/save_points.cc capacity/use_exchange.cc
     cluster/auto_members.cc cluster/consistency_watch.cc cluster/edited_settings.cc
@@ -21,7 +23,7 @@ kvorum_library(node
     cluster/shard_search.cc
     session/client_memory.cc session/hot_keys.cc session/login.cc session/profiler.cc
     session/request_queue.cc
-    session/session.cc session/sessions.cc session/slow_log.cc
+    session/session.cc session/sessions.cc session/slow_log.cc session/split_risks.cc
     session/statistics.cc
     context/event_log.cc
   LINK kvorum_config kvorum_replica kvorum_store kvorum_disk kvorum_raft kvorum_resp kvorum_base)

@@ -20,6 +20,7 @@
 #include "server/node/cluster/group_map.h"
 #include "server/node/cluster/group_settings.h"
 #include "server/node/cluster/group_teller.h"
+#include "server/node/cluster/host_health.h"
 #include "server/node/cluster/leader_watch.h"
 #include "server/node/cluster/liveness.h"
 #include "server/node/cluster/neighbours.h"
@@ -43,15 +44,20 @@
 #include "server/node/execute/wait_list.h"
 #include "server/node/forward/carrier.h"
 #include "server/node/forward/every_group.h"
+#include "server/node/forward/fences.h"
 #include "server/node/forward/guests.h"
+#include "server/node/forward/lanes.h"
 #include "server/node/forward/relay.h"
 #include "server/node/forward/relay_host.h"
+#include "server/node/forward/shared_pull.h"
 #include "server/node/migration/importer.h"
 #include "server/node/migration/replica_links.h"
 #include "server/node/migration/snapshot_readers.h"
 #include "server/node/push/notifications.h"
+#include "server/node/session/inner_clients.h"
 #include "server/node/session/pause.h"
 #include "server/node/session/sessions.h"
+#include "server/node/session/split_risks.h"
 #include "server/node/session/statistics.h"
 #include "store/command/families.h"
 
@@ -98,10 +104,13 @@ struct Node::Parts {
       : index(AllCommands(seams.commands)),
         stats(node, now.boot_us),
         sessions(node, stats.count()),
+        inner_clients(node, sessions, [&node](Session& session) { node.Closed(&session); }),
+        risks(node, stats, sessions),
         reads(node, stats, sessions, notifications, access, blocked, replies, inner, budget),
         batches(node, stats, replies, room, sink, seed),
         groups(node),
-        group_teller(node, groups, batches),
+        health(node),
+        group_teller(node, groups, health, batches),
         search(node, groups, now.boot_us),
         rejoin(node, groups, search),
         own_address(node),
@@ -117,7 +126,7 @@ struct Node::Parts {
         uses(node, neighbours),
         room(node, batches, uses),
         guests(node, sessions, access, [&node](Session& session) { node.Closed(&session); }),
-        notifications(node, neighbours, sessions),
+        notifications(node, neighbours, groups, sessions),
         access(node, index, stats, sessions, notifications.monitors(), restart),
         user_file(node, sessions),
         importer(node, sessions, batches, room, seams.source),
@@ -133,19 +142,22 @@ struct Node::Parts {
         waits(node, sessions, replies),
         farewell(node, sessions, neighbours, leader, blocked),
         abandoned(node, sessions),
-        inner(node, index, stats, notifications, access),
+        inner(node, index, stats, notifications, access, risks),
         sink(node, stats, replies, reads, inner),
         router(node, node, stats, sessions, access, neighbours, leader, room, carrier, blocked,
                replies, reads, batches, farewell, budget,
                [this](Session& session) { input.ProcessBacklog(session); }),
         relay(node, stats, sessions, groups, replies, carrier),
         relay_host(
-            node, sessions, access, blocked,
+            node, sessions, access, blocked, group_teller,
             [&node](Session& session) { node.InputEnded(&session); },
             [&node](Session& session) { node.Closed(&session); }),
-        every_group(node, sessions, groups, waits,
-                    [&node](Session& session) { node.Closed(&session); }),
-        slots(node, stats, groups, neighbours, guests, blocked, relay, every_group, router),
+        fences(node, batches),
+        lanes(sessions, groups, replies, inner_clients),
+        every_group(node, sessions, groups, group_teller, waits, inner_clients),
+        repair(node, groups, inner_clients),
+        slots(node, stats, sessions, groups, neighbours, blocked, risks,
+              {guests, carrier, relay, relay_host, fences, lanes, every_group}, router),
         parting(node, sessions, groups, guests, notifications, blocked, replies, reads, carrier),
         dispatcher(node, index, sessions, neighbours, room, notifications, pause, access, reads,
                    importer, abandoned, feature, edited_settings, router, slots),
@@ -154,9 +166,12 @@ struct Node::Parts {
   store::CommandIndex index;
   Statistics stats;
   Sessions sessions;
+  InnerClients inner_clients;
+  SplitRisks risks;
   Reads reads;
   Batches batches;
   GroupMap groups;
+  HostHealth health;
   GroupTeller group_teller;
   ShardSearch search;
   Rejoin rejoin;
@@ -193,7 +208,10 @@ struct Node::Parts {
   Router router;
   Relay relay;
   RelayHost relay_host;
+  Fences fences;
+  Lanes lanes;
   EveryGroup every_group;
+  SharedRepair repair;
   SlotGate slots;
   Parting parting;
   Dispatcher dispatcher;
@@ -287,6 +305,7 @@ void Node::EndTurn(Now time) {
   parts_->batches.ProposeOpen();
   parts_->settings.Found(parts_->edited_settings.MayFinishSoon());
   parts_->group_teller.NoteInLog();
+  parts_->fences.Propose();
   const bool awaited = parts_->importer.AwaitsLog();
   parts_->importer.Tend();
   if (awaited && !parts_->importer.AwaitsLog()) parts_->router.EntryApplied();
@@ -305,6 +324,7 @@ void Node::EndTurn(Now time) {
   parts_->uses.TellIfDue();
   parts_->blocked.EndExpired();
   parts_->catch_up.Look(parts_->leader.cut_off());
+  if (!parts_->groups.far_nodes().empty()) parts_->health.Probe();
   parts_->auto_members.Tend(caught_up(), draining());
   parts_->search.Tend();
   parts_->rejoin.Tend();
@@ -336,13 +356,21 @@ void Node::EndTurn(Now time) {
 void Node::TendGroups() {
   parts_->slots.NoticeScripts();
   parts_->slots.NoticeSplit();
-  if (parts_->group_teller.Tell(draining())) {
-    parts_->relay.GiveUpSilent();
-    parts_->replies.Resume(Stall::kParked);
-  }
-  parts_->every_group.CloseFinished();
+  parts_->risks.Tend();
+  const bool wants_events =
+      config().proxy_all_events && parts_->notifications.pubsub().event_subscriptions() > 0;
+  if (parts_->group_teller.Tell(draining(), wants_events)) FollowHosts();
+  parts_->fences.Confirm();
+  parts_->lanes.Collect();
+  parts_->repair.Tend();
+  parts_->inner_clients.CloseReleased();
   if (draining()) parts_->relay_host.Drain();
   parts_->relay_host.SendReplies();
+}
+
+void Node::FollowHosts() {
+  parts_->relay.Tend();
+  parts_->replies.Resume(Stall::kParked);
 }
 
 Micros Node::NextWakeup() const {
@@ -380,6 +408,7 @@ void Node::HungUp(Session* session) {
   parts_->abandoned.HungUp(*session);
   if (session->blocked != nullptr) parts_->blocked.ClientLeft(*session);
   parts_->relay.HungUp(*session);
+  parts_->lanes.ForEachLane(*session, [this](Session& lane) { HungUp(&lane); });
 }
 
 void Node::SocketsDrained() { parts_->abandoned.SocketsDrained(); }
@@ -391,6 +420,7 @@ void Node::Closed(Session* session) {
   if (session->blocked != nullptr) parts_->blocked.Forget(*session);
   if (session->queue.holds_reply()) parts_->replies.Advance(*session);
   parts_->relay.Forget(*session);
+  parts_->lanes.Forget(*session);
   parts_->farewell.PayRedirect(*session);
   if (IsOwnClient(session->source)) parts_->stats.count().connections.Add(-1);
   if (IsBoundToTerm(session->source)) parts_->guests.Forget(*session);
@@ -430,7 +460,9 @@ struct Node::PeerHandlers {
   void operator()(const FeatureAbility& ability) {
     if (own_group) node.member_.PeerCan(from, ability.level);
     const bool is_member = own_group && node.member_.core().configuration().Contains(from);
-    if (!is_member && ability.level >= store::kRejoinLevel) parts.search.OnQuestion(from, branch);
+    if (std::min(ability.level, node.machine().options().level_known) < store::kRejoinLevel) return;
+    parts.groups.SetReports(from, true);
+    if (!is_member) parts.search.OnQuestion(from, branch);
   }
   void operator()(const KeyUses& uses) {
     if (own_group) parts.uses.OnKeyUses(from, uses);
@@ -449,7 +481,17 @@ struct Node::PeerHandlers {
   void operator()(const NewAddress& address) {
     if (own_group) parts.own_address.OnNewAddress(from, address);
   }
-  void operator()(const ShardMap& map) { parts.search.OnAnswer(from, branch, map); }
+  void operator()(const ShardMap& map) {
+    parts.groups.SetReports(from, true);
+    parts.search.OnAnswer(from, branch, map);
+  }
+  void operator()(SplitRiskReport& report) {
+    if (own_group) parts.risks.OnReport(from, std::move(report));
+  }
+  void operator()(const Fence& fence) {
+    const bool is_answer = fence.done && fence.asker == node.config().node_id;
+    is_answer ? parts.relay.OnFenced(fence) : parts.fences.OnFence(from, fence);
+  }
   void operator()(const TlsPorts& ports) {
     parts.neighbours.AnnouncedTls(from, ports);
     parts.search.OnLink(from);
@@ -463,7 +505,7 @@ struct Node::PeerHandlers {
     if (!parts.search.OnNews(from, branch, news)) return;
     if (news.records.empty()) parts.group_teller.TellStranger(from);
     for (const store::GroupRecord& record : news.records) parts.parting.HeardOf(record.branch);
-    if (parts.groups.OnNews(from, branch, news)) parts.replies.Resume(Stall::kParked);
+    if (parts.groups.OnNews(from, branch, news)) node.FollowHosts();
   }
   void operator()(Relayed& relayed) {
     parts.relay_host.OnCommands(from, std::move(relayed.forward));
@@ -478,6 +520,7 @@ bool Node::OnPeer(NodeId from, PeerMessage message, Now arrived, Branch branch) 
   if (std::holds_alternative<raft::Message>(message)) parts_->groups.AdoptIfNew(branch);
   if (branch != parts_->groups.branch()) parts_->parting.HeardOf(branch);
   PeerHandlers handlers{*this, *parts_, from, branch, branch == parts_->groups.branch()};
+  if (handlers.own_group) parts_->fences.Heard(from);
   std::visit(handlers, message);
   return handlers.plausible;
 }
@@ -544,6 +587,7 @@ void Node::LeadershipChanged() {
   parts_->replies.Resume(Stall::kOverdue);
   if (!core.IsLeader()) parts_->guests.Dismiss();
   if (core.IsLeader()) parts_->relay_host.Elected();
+  parts_->notifications.far().FollowLeadership();
   std::string line = "term " + std::to_string(core.term().value());
   if (core.leader() == NodeId()) {
     line += ", no leader known";
@@ -581,7 +625,8 @@ bool Node::caught_up() const { return parts_->catch_up.done(); }
 bool Node::draining() const { return parts_->farewell.draining(); }
 
 bool Node::Unblock(Session& session, std::string_view reply) {
-  return parts_->blocked.Unblock(session, reply) || parts_->waits.Unblock(session, reply);
+  return parts_->blocked.Unblock(session, reply) || parts_->relay.Unblock(session, reply) ||
+         parts_->waits.Unblock(session, reply);
 }
 
 raft::ChangeResult Node::ProposeCut(const raft::Configuration::Ids& founders, SlotRange range) {
@@ -602,11 +647,13 @@ void Node::TermApplied(Term term) { parts_->carrier.TermApplied(term); }
 void Node::ReadsReady(replica::ReadTicket up_to) {
   parts_->reads.Ready(up_to);
   parts_->catch_up.ReadsReady(up_to);
+  parts_->health.ReadsReady(up_to);
 }
 
 void Node::ReadsLost() {
   parts_->reads.Lost();
   parts_->catch_up.ReadsLost();
+  parts_->health.ReadsLost();
 }
 
 // ---- parts --------------------------------------------------------------------------------------
@@ -645,6 +692,7 @@ const GroupTeller& Node::group_teller() const { return parts_->group_teller; }
 ShardSearch& Node::shard_search() { return parts_->search; }
 const Rejoin& Node::rejoin() const { return parts_->rejoin; }
 Batches& Node::batches() { return parts_->batches; }
+SplitRisks& Node::split_risks() { return parts_->risks; }
 SlotGate& Node::slots() { return parts_->slots; }
 
 }  // namespace kvorum::server

@@ -55,6 +55,7 @@ class Room;
 class Sessions;
 class ShardSearch;
 class SlotGate;
+class SplitRisks;
 class SnapshotReaders;
 class Statistics;
 class UserFileTeller;
@@ -150,6 +151,7 @@ class Node final : public Surroundings, private replica::Clients, private replic
   [[nodiscard]] const Rejoin& rejoin() const;
   [[nodiscard]] Batches& batches();
   [[nodiscard]] SlotGate& slots();
+  [[nodiscard]] SplitRisks& split_risks();
 
   // ---- for local commands -----------------------------------------------------------------------
   // See server/node/cluster/catch_up.h.
@@ -172,6 +174,7 @@ class Node final : public Surroundings, private replica::Clients, private replic
   bool TellTime(Now time);
   void FollowLeadership();
   void TendGroups();
+  void FollowHosts();
 
   // replica::Clients, Transport
   store::ReplySink* Applying(replica::ProposalId id) override;

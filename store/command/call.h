@@ -117,6 +117,8 @@ class Call {
     return level >= kCorrectedLevel ? resp::LongNumbers::kExact : resp::LongNumbers::kRounded;
   }
   [[nodiscard]] bool in_script() const { return scene_.in_script; }
+  // It runs inside a script, a transaction or an import.
+  [[nodiscard]] bool is_inner() const { return scene_.inner; }
 
   // Keys expire by this time. It is the log's, but during an import or a hold, when nothing
   // expires.

@@ -73,6 +73,9 @@ std::span<const CommandRow> EvictionCommands();     // evict.cc
 std::span<const CommandRow> ReplicationCommands();  // replication.cc
 std::span<const CommandRow> GroupNoteCommands();    // note_group.cc
 
+std::span<const CommandRow> MergeSharedCommands();     // store/merge_shared.cc
+std::span<const CommandRow> SharedFunctionCommands();  // store/lua/functions.cc
+
 // An index of all commands, built on first use.
 const CommandIndex& StoreIndex();
 

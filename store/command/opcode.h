@@ -159,8 +159,13 @@ enum class Opcode : uint16_t {
   kXnack = 145,
   kXcfgset = 146,
   kXidmprecord = 147,
+  kMergeShared = 148,         // store/merge_shared.h
+  kSharedFunctionLoad = 149,  // these four: for all shards
+  kSharedFunctionDelete = 150,
+  kSharedFunctionFlush = 151,
+  kSharedFunctionRestore = 152,
 };
 
-inline constexpr uint16_t kOpcodeEnd = 148;  // one past the last
+inline constexpr uint16_t kOpcodeEnd = 153;  // one past the last
 
 }  // namespace kvorum::store

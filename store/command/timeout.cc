@@ -63,4 +63,16 @@ std::optional<Patience> PatienceOf(const CommandRow& row, Argv argv, resp::Reply
   return Patience{true, *ms};
 }
 
+void SetPatience(const CommandRow& row, std::vector<std::string>& argv, int64_t ms) {
+  if (row.timeout != Timeout::kBlockOption) {
+    (row.timeout == Timeout::kFirstArgument ? argv[1] : argv.back()) = std::to_string(ms) + "e-3";
+    return;
+  }
+  size_t at = 0;
+  for (size_t i = 1; i + 1 < argv.size() && !resp::EqualsIgnoreCase(argv[i], "streams"); ++i) {
+    if (resp::EqualsIgnoreCase(argv[i], "block")) at = i + 1;
+  }
+  if (at != 0) argv[at] = std::to_string(ms);
+}
+
 }  // namespace kvorum::store

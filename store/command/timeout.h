@@ -19,6 +19,9 @@ struct Patience {
 // Nothing: the timeout is invalid, and the error was written.
 std::optional<Patience> PatienceOf(const CommandRow& row, Argv argv, resp::Reply& error);
 
+// Replaces the timeout of a request that waits. `ms` must be positive.
+void SetPatience(const CommandRow& row, std::vector<std::string>& argv, int64_t ms);
+
 // The `check` for a row whose only option is its timeout.
 template <Timeout kTimeout>
 bool CheckTimeout(Argv argv, FeatureLevel /*level*/, resp::Reply& error) {

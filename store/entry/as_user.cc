@@ -11,6 +11,7 @@
 #include "store/command/index.h"
 #include "store/command/opcode.h"
 #include "store/entry/exec.h"
+#include "store/users/stamped_users.h"
 #include "store/users/user.h"
 #include "store/users/user_changes.h"
 
@@ -72,13 +73,22 @@ void LookThroughAs(EnvelopeCommand& command) {
   command.args.erase(command.args.begin() + 1, command.args.begin() + 1 + kOpcodeAt);
 }
 
-void ForeseeUsers(std::string_view envelope, UserTable& table) {
+void ForeseeUsers(std::string_view envelope, UserTable& table, SharedChanges& shared,
+                  std::optional<Branch> stamping) {
   resp::Reply ignored = resp::Reply::Discard();
-  const auto foresee = [&](const CommandRow* row, Argv argv) {
-    if (row != nullptr && row->Has(kFlagChangesUsers))
-      ChangeUsers(table, row->opcode, argv, ignored);
-  };
   EnvelopeReader reader(envelope);
+  const auto foresee = [&](const CommandRow* row, Argv argv) {
+    if (row == nullptr || !row->Has(kFlagChangesUsers)) return;
+    if (row->opcode == Opcode::kMergeShared) {
+      SharedChanges changes;
+      if (changes.Load(argv[1])) MergeUsers(table, shared, changes.of(SharedKind::kUsers));
+    } else if (stamping) {
+      const Stamp stamp = shared.of(SharedKind::kUsers).Next(reader.log_time(), *stamping);
+      ChangeStampedUsers(table, shared, stamp, row->opcode, argv, ignored);
+    } else {
+      ChangeUsers(table, row->opcode, argv, ignored);
+    }
+  };
   std::vector<std::string_view> step;
   for (EnvelopeCommand command; reader.Next(command);) {
     LookThroughAs(command);

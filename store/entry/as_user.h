@@ -13,6 +13,7 @@
 
 #include "store/command/command.h"
 #include "store/entry/envelope.h"
+#include "store/keyspace/stamped_items.h"
 #include "store/keyspace/user_table.h"
 
 namespace kvorum::store {
@@ -23,7 +24,9 @@ void AddAsUser(EnvelopeWriter& writer, std::string_view user, Opcode opcode, uin
 // Replaces an `as` by the command inside it. Leaves other commands as they are.
 void LookThroughAs(EnvelopeCommand& command);
 
-// Does to `table` what the entry will do to the users, and executes nothing else.
-void ForeseeUsers(std::string_view envelope, UserTable& table);
+// Does to `table` what the entry will do to the users, and executes nothing else. `stamping`: the
+// shard's branch, if it keeps stamps.
+void ForeseeUsers(std::string_view envelope, UserTable& table, SharedChanges& shared,
+                  std::optional<Branch> stamping);
 
 }  // namespace kvorum::store

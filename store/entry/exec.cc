@@ -20,20 +20,17 @@ constexpr std::string_view kErrStep = "ERR malformed command in a transaction";
 constexpr std::string_view kErrForgotten =
     "TRYAGAIN there were too many changes to tell whether a watched key is among them";
 
+constexpr uint8_t kOwnPosition = 0x80;
+
 using Changed = RecentChanges::Changed;
 
 Changed WatchedKeysChanged(Call& call, std::string_view bytes) {
-  Reader reader(bytes);
-  const Index looked_at(reader.Varint());
   Changed all = Changed::kNo;
-  while (reader.ok() && reader.remaining() > 0) {
-    const uint8_t database = reader.U8();
-    const std::string_view key = reader.String();
-    const Changed one = reader.ok() ? call.ChangedSince(looked_at, database, key) : Changed::kYes;
-    if (one == Changed::kYes) return one;
-    if (one == Changed::kForgotten) all = one;
-  }
-  return reader.ok() ? all : Changed::kYes;
+  const bool valid = ForEachWatch(bytes, [&](Index since, uint8_t database, std::string_view key) {
+    const Changed one = all == Changed::kYes ? all : call.ChangedSince(since, database, key);
+    if (one != Changed::kNo) all = one;
+  });
+  return valid ? all : Changed::kYes;
 }
 
 bool IsReplyStep(std::string_view bytes) {
@@ -193,6 +190,25 @@ std::string EncodeWatches(Index looked_at, const std::vector<WatchedKey>& watche
     PutString(bytes, watch.key);
   }
   return bytes;
+}
+
+void AddLaterWatch(std::string& watches, Index looked_at, const WatchedKey& watch) {
+  PutU8(watches, watch.database | kOwnPosition);
+  PutVarint(watches, looked_at.value());
+  PutString(watches, watch.key);
+}
+
+bool ForEachWatch(std::string_view watches,
+                  absl::FunctionRef<void(Index, uint8_t, std::string_view)> visit) {
+  Reader reader(watches);
+  const Index first(reader.Varint());
+  while (reader.ok() && reader.remaining() > 0) {
+    const uint8_t database = reader.U8();
+    const Index looked_at = (database & kOwnPosition) != 0 ? Index(reader.Varint()) : first;
+    const std::string_view key = reader.String();
+    if (reader.ok()) visit(looked_at, database % kOwnPosition, key);
+  }
+  return reader.ok();
 }
 
 std::string EncodeStep(uint8_t database, Argv argv) {

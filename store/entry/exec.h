@@ -7,7 +7,8 @@
 //
 //   first key  of all queued commands: the slot of a redirection
 //   watches    looked_at varint: the newest entry whose changes the client's node had looked at,
-//              then (database u8, key bytes)*
+//              then (database u8, key bytes)*. From kFencedRelayLevel on, a database with bit 7
+//              is followed by a looked_at of its own
 //   step       database u8, count varint, (argument bytes)*: a command of store/
 //              or 255, reply bytes: a command that needs no log (PING, CLIENT ...), executed
 //              already
@@ -38,6 +39,12 @@ struct WatchedKey {
 // The argument with the watches.
 inline constexpr size_t kExecWatchesAt = 2;
 std::string EncodeWatches(Index looked_at, const std::vector<WatchedKey>& watches);
+// Adds a key with a looked_at of its own.
+void AddLaterWatch(std::string& watches, Index looked_at, const WatchedKey& watch);
+// False: the argument is malformed.
+bool ForEachWatch(
+    std::string_view watches,
+    absl::FunctionRef<void(Index looked_at, uint8_t database, std::string_view key)> visit);
 std::string EncodeStep(uint8_t database, Argv argv);
 // False: the text is malformed, or is a reply.
 bool DecodeStep(std::string_view bytes, uint8_t& database, std::vector<std::string_view>& argv);

@@ -50,8 +50,8 @@ bool CheckSettings(Argv argv, FeatureLevel level, resp::Reply& error) {
   return true;
 }
 
-// The handler of "CONFIG SET name value ...", all or nothing. Also of "CONFIG FOUND name value
-// ...", which no client can send: it only sets what was never set.
+// The handler of "CONFIG SET name value ...", all or nothing. Also of two forms for values from a
+// node's file, which stay in this shard: EDITED, and FOUND, which only sets what was never set.
 // The proposer has checked the arguments, but a log may hold anything.
 void ChangeSettings(Call& call) {
   const bool founds = resp::EqualsIgnoreCase(call.Arg(1), "found");
@@ -68,11 +68,13 @@ void ChangeSettings(Call& call) {
     }
     changes.emplace_back(row->setting, value);
   }
-  Settings& settings = call.WritableKeyspace().settings();
+  Keyspace& keyspace = call.WritableKeyspace();
+  const bool is_local = founds || resp::EqualsIgnoreCase(call.Arg(1), "edited");
   for (const auto& [setting, value] : changes) {
-    if (!founds || !settings.IsSet(setting)) settings.Set(setting, value);
+    if (!founds || !keyspace.settings().IsSet(setting)) keyspace.settings().Set(setting, value);
+    if (!is_local) keyspace.StampSetting(setting);
   }
-  ChangeUsers(call.WritableKeyspace().users(), Opcode::kConfigSet, call.argv, call.reply);
+  ChangeUsersOf(call);
 }
 
 constexpr CommandRow kRows[] = {

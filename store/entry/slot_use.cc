@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "store/entry/slot_use.h"
 
-#include "base/coding.h"
 #include "store/command/keys.h"
 #include "store/entry/exec.h"
 #include "store/keyspace/slot.h"
@@ -30,12 +29,8 @@ void SlotUse::Add(const CommandRow& row, Argv argv) {
   ForEachCommandIn(row, argv,
                    [this](const CommandRow& one, Argv its) { AddCommand(*this, one, its); });
   if (&row != &ExecRow()) return;
-  Reader watches(argv[kExecWatchesAt]);
-  watches.Varint();
-  while (watches.ok() && watches.remaining() > 0) {
-    watches.U8();
-    Add(watches.String());
-  }
+  ForEachWatch(argv[kExecWatchesAt],
+               [this](Index /*since*/, uint8_t /*database*/, std::string_view key) { Add(key); });
 }
 
 }  // namespace kvorum::store

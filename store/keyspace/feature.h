@@ -73,6 +73,12 @@ inline constexpr FeatureLevel kRejoinLevel = 9;
 inline constexpr FeatureLevel kTimelineLevel = 9;
 // A large slot of another shard is removed over several entries.
 inline constexpr FeatureLevel kSlicedSweepLevel = 9;
+// Shards merge their changes of users, functions and settings.
+inline constexpr FeatureLevel kStampsLevel = 9;
+// Relayed writes are fenced, and a relay host runs its part of a command for all shards.
+inline constexpr FeatureLevel kFencedRelayLevel = 9;
+// Followers tell the leader what a split would break.
+inline constexpr FeatureLevel kSplitRisksLevel = 9;
 // The highest level that this release supports.
 inline constexpr FeatureLevel kFeatureLevel = std::size(kFeatures);
 inline constexpr size_t kMaxReleaseBytes = 32;

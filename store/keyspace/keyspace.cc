@@ -186,6 +186,19 @@ size_t Keyspace::MemoryBytes() const {
   return bytes;
 }
 
+std::optional<Stamp> Keyspace::NextStamp(SharedKind kind) const {
+  if (feature_level_ < kStampsLevel || !group_.InUse()) return std::nullopt;
+  return shared_changes_.of(kind).Next(log_time_, group_.own.branch);
+}
+
+void Keyspace::StampSetting(Setting setting) {
+  const std::optional<Stamp> stamp = NextStamp(SharedKind::kSettings);
+  if (!stamp) return;
+  const SettingRow& row = RowOf(setting);
+  shared_changes_.of(SharedKind::kSettings)
+      .Add(std::string(row.name), {*stamp, true, {SettingText(row, settings_.Get(setting))}});
+}
+
 uint64_t Keyspace::Digest() const { return DigestOfSlots(0, kSlots); }
 
 uint64_t Keyspace::DigestOfSlots(uint32_t first, uint32_t count) const {
@@ -204,6 +217,9 @@ uint64_t Keyspace::DigestOfSlots(uint32_t first, uint32_t count) const {
   if (import_.run != 0) import_.Save(bytes);
   if (replication_.on()) replication_.Save(bytes);
   if (hold_.active()) hold_.Save(bytes);
+  if (shared_changes_.exists()) {
+    for (const uint64_t hash : shared_changes_.Hashes()) PutFixed(bytes, hash);
+  }
   if (feature_level_ >= kBoundsLevel) PutFixed(bytes, data_bytes_);
   uint64_t digest = XXH3_64bits(bytes.data(), bytes.size());
   for (size_t i = 0; i < databases_.size(); ++i) {

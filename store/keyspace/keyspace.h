@@ -27,6 +27,7 @@
 #include "store/keyspace/settings.h"
 #include "store/keyspace/slot.h"
 #include "store/keyspace/snapshot_writer.h"
+#include "store/keyspace/stamped_items.h"
 #include "store/keyspace/timeline.h"
 #include "store/keyspace/user_table.h"
 
@@ -96,6 +97,11 @@ class Keyspace {
   [[nodiscard]] ReplicationStream& replication() { return replication_; }
   [[nodiscard]] ExpiryHold& hold() { return hold_; }
   [[nodiscard]] Timeline& timeline() { return timeline_; }
+  [[nodiscard]] SharedChanges& shared_changes() { return shared_changes_; }
+  // The stamp for a change now. Nothing: this shard keeps no stamps.
+  [[nodiscard]] std::optional<Stamp> NextStamp(SharedKind kind) const;
+  // Records the setting's present value as a change, if this shard keeps stamps.
+  void StampSetting(Setting setting);
   SnapshotWriter& snapshot() { return snapshot_; }
   [[nodiscard]] const SnapshotWriter& snapshot() const { return snapshot_; }
   void BeginSnapshot() {
@@ -110,6 +116,7 @@ class Keyspace {
     if (replication_.on()) snapshot_.Add(SnapshotKind::kReplication, replication_);
     if (hold_.active()) snapshot_.Add(SnapshotKind::kExpiryHold, hold_);
     if (timeline_.exists()) snapshot_.Add(SnapshotKind::kTimeline, timeline_);
+    if (shared_changes_.exists()) snapshot_.Add(SnapshotKind::kSharedChanges, shared_changes_);
   }
 
   // Takes over all databases of `old`, to free them in slices.
@@ -162,6 +169,7 @@ class Keyspace {
   ImportState import_;
   ExpiryHold hold_;
   Timeline timeline_;
+  SharedChanges shared_changes_;
   ReplicationStream replication_;
   bool short_of_memory_ = false;
 };

@@ -2,6 +2,7 @@
 //
 // FCALL and FUNCTION. A change of the libraries is a command of the log. So is FCALL, even of a
 // function that only reads: what a function does is known only where it runs. FCALL_RO is a read.
+#include <algorithm>
 #include <array>
 #include <bit>
 #include <string>
@@ -19,6 +20,7 @@
 #include "store/lua/lua_meter.h"
 #include "store/lua/script.h"
 #include "store/lua/shebang.h"
+#include "store/lua/stamped_functions.h"
 #include "store/rdb/rdb.h"
 
 namespace kvorum::store {
@@ -99,6 +101,19 @@ bool ReadLibrary(std::string_view text, resp::Reply& reply, FunctionLibrary& lib
   return true;
 }
 
+// Cluster clients send FUNCTION to each shard themselves, and would get "already exists" if it
+// spread. So only the forms for all shards and the steps of transactions get a stamp.
+void Install(Call& call, FunctionLibraries libraries, bool replaces_all) {
+  Keyspace& keyspace = call.WritableKeyspace();
+  const std::optional<Stamp> stamp = keyspace.NextStamp(SharedKind::kFunctions);
+  if (stamp && (call.is_inner() || call.row().level >= kStampsLevel)) {
+    StampedItems& items = keyspace.shared_changes().of(SharedKind::kFunctions);
+    if (replaces_all) items.Clear(*stamp);
+    StampLibraries(replaces_all ? FunctionLibraries() : call.functions(), libraries, *stamp, items);
+  }
+  keyspace.functions() = std::move(libraries);
+}
+
 // Returns an empty string, or the error.
 std::string RunAndAdd(FunctionLibraries& libraries, FunctionLibrary library, bool replace) {
   if (!replace && libraries.all().contains(library.name)) {
@@ -133,16 +148,20 @@ void Load(Call& call) {
   const std::string name = library.name;
   LuaMeter::Begin();
   const LuaMeter::WorkLimit work(call.bounds().limits.work);
-  const std::string error =
-      RunAndAdd(call.WritableKeyspace().functions(), std::move(library), replace);
-  if (error.empty()) call.ReplicateRequest();
-  error.empty() ? call.reply.Bulk(name) : call.reply.Error(error);
+  FunctionLibraries libraries = call.functions();
+  const std::string error = RunAndAdd(libraries, std::move(library), replace);
+  if (!error.empty()) return call.reply.Error(error);
+  Install(call, std::move(libraries), /*replaces_all=*/false);
+  call.ReplicateRequest();
+  call.reply.Bulk(name);
 }
 
 void Delete(Call& call) {
-  const bool known = call.WritableKeyspace().functions().Remove(call.Arg(2));
-  if (known) call.ReplicateRequest();
-  known ? call.reply.Ok() : call.reply.Error("ERR Library not found");
+  FunctionLibraries libraries = call.functions();
+  if (!libraries.Remove(call.Arg(2))) return call.reply.Error("ERR Library not found");
+  Install(call, std::move(libraries), /*replaces_all=*/false);
+  call.ReplicateRequest();
+  call.reply.Ok();
 }
 
 bool CheckFlush(Argv argv, FeatureLevel /*level*/, resp::Reply& error) {
@@ -157,7 +176,7 @@ bool CheckFlush(Argv argv, FeatureLevel /*level*/, resp::Reply& error) {
 
 void Flush(Call& call) {
   if (!CheckFlush(call.argv, call.feature_level(), call.reply)) return;
-  call.WritableKeyspace().functions() = {};
+  Install(call, {}, /*replaces_all=*/true);
   call.ReplicateRequest();
   call.reply.Ok();
 }
@@ -247,7 +266,7 @@ void Restore(Call& call) {
   if (policy != Policy::kFlush) libraries = call.functions();
   const std::string error = Join(libraries, restored, policy == Policy::kReplace);
   if (!error.empty()) return call.reply.Error(error);
-  call.WritableKeyspace().functions() = std::move(libraries);
+  Install(call, std::move(libraries), policy == Policy::kFlush);
   // A replica may be too old for the dump's version.
   call.Replicate({"FUNCTION", "FLUSH"});
   for (const auto& [name, library] : call.functions().all())
@@ -419,6 +438,21 @@ constexpr CommandRow kSubcommands[] = {
 };
 static_assert(ValidRows(kSubcommands));
 
+consteval CommandRow ForAllShards(Opcode local, Opcode shared) {
+  CommandRow row = *std::ranges::find(kSubcommands, local, &CommandRow::opcode);
+  row.opcode = shared;
+  row.level = kStampsLevel;
+  return row;
+}
+
+constexpr CommandRow kSharedRows[] = {
+    ForAllShards(Opcode::kFunctionLoad, Opcode::kSharedFunctionLoad),
+    ForAllShards(Opcode::kFunctionDelete, Opcode::kSharedFunctionDelete),
+    ForAllShards(Opcode::kFunctionFlush, Opcode::kSharedFunctionFlush),
+    ForAllShards(Opcode::kFunctionRestore, Opcode::kSharedFunctionRestore),
+};
+static_assert(ValidRows(kSharedRows));
+
 constexpr std::string_view kSyntax = "function numkeys [key ...] [arg ...]";
 
 constexpr CommandRow kRows[] = {
@@ -460,5 +494,15 @@ static_assert(ValidRows(kRows));
 }  // namespace
 
 std::span<const CommandRow> FunctionCommands() { return kRows; }
+
+std::span<const CommandRow> SharedFunctionCommands() { return kSharedRows; }
+
+bool CompileLibrary(Call& call, std::string_view text, FunctionLibrary& library) {
+  SetLuaLevel(call.feature_level());
+  LuaMeter::Begin();
+  const LuaMeter::WorkLimit work(call.bounds().limits.work);
+  resp::Reply ignored = resp::Reply::Discard();
+  return ReadLibrary(text, ignored, library) && LuaInterpreter::Get().RunLibrary(library).empty();
+}
 
 }  // namespace kvorum::store

@@ -10,41 +10,32 @@
 #include "store/command/families.h"
 #include "store/command/index.h"
 #include "store/command/opcode.h"
+#include "store/users/stamped_users.h"
 #include "store/users/user.h"
 
 namespace kvorum::store {
 namespace {
-
-void Put(UserTable& table, std::string_view name, std::string rules) {
-  const auto [at, is_new] = table.users.try_emplace(std::string(name));
-  if (is_new && name != kDefaultUser) at->second.serial = table.version;
-  at->second = {at->second.serial, std::move(rules)};
-}
-
-void BeginChange(UserTable& table) {
-  if (++table.version == 1) Put(table, kDefaultUser, FirstDefaultRules());
-}
 
 // All or nothing. Returns the error, or "".
 std::string SetUser(UserTable& table, std::string_view name, Argv rules, bool all_channels) {
   const std::shared_ptr<const User> old = FindUser(table, name);
   User user = old != nullptr ? *old : User(name, 0, all_channels);
   std::string fault = user.Apply(rules, {.all_channels = all_channels});
-  if (fault.empty()) Put(table, name, user.Text());
+  if (fault.empty()) PutUser(table, name, user.Text());
   return fault;
 }
 
 void SetDefaultPassword(UserTable& table, std::string_view hash) {
-  const std::string rules = hash.empty() ? "nopass" : "resetpass #" + std::string(hash);
-  (void)SetUser(table, kDefaultUser, WordsOf(rules), false);
+  (void)SetUser(table, kDefaultUser, WordsOf(DefaultPasswordRules(hash)), false);
 }
 
-void DeleteUsers(UserTable& table, Argv names, resp::Reply& reply) {
+bool DeleteUsers(UserTable& table, Argv names, resp::Reply& reply) {
   if (std::ranges::count(names, kDefaultUser) > 0)
-    return reply.Error("ERR The 'default' user cannot be removed");
+    return reply.Error("ERR The 'default' user cannot be removed"), false;
   size_t deleted = 0;
   for (const std::string_view name : names) deleted += table.users.erase(std::string(name));
   reply.Integer(static_cast<int64_t>(deleted));
+  return true;
 }
 
 // A line that was removed never opens `default`: it keeps its rules and its password.
@@ -56,7 +47,7 @@ void ApplyEdits(UserTable& table, const UserTable::FileHashes& before, const Use
     const auto old = before.find(name);
     if (old != before.end() && old->second == hash) continue;
     if (!name.empty()) {
-      Put(table, name, file.at(name));
+      PutUser(table, name, file.at(name));
     } else if (!FindUser(table, kDefaultUser)->HasPassword(kNodePassword)) {
       SetDefaultPassword(table, file.at(name));
     }
@@ -76,10 +67,6 @@ void TakeFile(UserTable& table, Opcode opcode, Argv argv) {
   table.files[node] = HashesOf(file);
 }
 
-void Change(Call& call) {
-  ChangeUsers(call.WritableKeyspace().users(), call.row().opcode, call.argv, call.reply);
-}
-
 constexpr CommandRow kRows[] = {
     {.name = "acl|setuser",
      .opcode = Opcode::kAclSetuser,
@@ -90,7 +77,7 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagWrite | kFlagAdmin | kFlagChangesUsers,
      .docs = {"Creates a user, or applies rules to one, on all nodes.", "6.0.0", "server",
               "O(N), for N rules."},
-     .handler = Change,
+     .handler = ChangeUsersOf,
      .secrets = {.from = 2}},
     {.name = "acl|deluser",
      .opcode = Opcode::kAclDeluser,
@@ -101,7 +88,7 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagWrite | kFlagAdmin | kFlagChangesUsers,
      .docs = {"Deletes users on all nodes and disconnects their clients.", "6.0.0", "server",
               "O(N), for N users."},
-     .handler = Change,
+     .handler = ChangeUsersOf,
      .secrets = {.from = 2}},
     {.name = "acl|load",
      .opcode = Opcode::kAclLoad,
@@ -112,7 +99,7 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagWrite | kFlagAdmin | kFlagChangesUsers,
      .docs = {"Replaces the users of all nodes with those in this node's ACL file.", "6.0.0",
               "server", "O(N), for N users."},
-     .handler = Change,
+     .handler = ChangeUsersOf,
      .secrets = {.from = 2}},
     {.name = "acl|save",
      .opcode = Opcode::kAclSave,
@@ -122,7 +109,7 @@ constexpr CommandRow kRows[] = {
      .effect = Effect::kNone,
      .flags = kFlagWrite | kFlagAdmin | kFlagChangesUsers,
      .docs = {"Writes all users to this node's ACL file.", "6.0.0", "server", "O(N), for N users."},
-     .handler = Change,
+     .handler = ChangeUsersOf,
      .secrets = {.from = 2}},
     {.name = "acl|start",
      .opcode = Opcode::kAclStart,
@@ -133,7 +120,7 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagWrite | kFlagAdmin | kFlagChangesUsers,
      .docs = {"Applies the changes made to a node's ACL file while it was stopped.", "6.0.0",
               "server", "O(N), for N users."},
-     .handler = Change,
+     .handler = ChangeUsersOf,
      .secrets = {.from = 2}},
 };
 static_assert(ValidRows(kRows));
@@ -141,6 +128,20 @@ static_assert(ValidRows(kRows));
 }  // namespace
 
 std::span<const CommandRow> UserCommands() { return kRows; }
+
+void PutUser(UserTable& table, std::string_view name, std::string rules) {
+  const auto [at, is_new] = table.users.try_emplace(std::string(name));
+  if (is_new && name != kDefaultUser) at->second.serial = table.version;
+  at->second = {at->second.serial, std::move(rules)};
+}
+
+void BeginUserChange(UserTable& table) {
+  if (++table.version == 1) PutUser(table, kDefaultUser, FirstDefaultRules());
+}
+
+std::string DefaultPasswordRules(std::string_view hash) {
+  return hash.empty() ? "nopass" : "resetpass #" + std::string(hash);
+}
 
 UserTable::FileHashes HashesOf(const UserFile& file) {
   UserTable::FileHashes hashes;
@@ -157,30 +158,40 @@ std::vector<std::string> FileCommand(Opcode opcode, uint64_t node, const UserFil
 
 void ReplaceUsers(UserTable& table, const UserFile& file) {
   std::erase_if(table.users, [&](const auto& user) { return !file.contains(user.first); });
-  Put(table, kDefaultUser, FirstDefaultRules());
+  PutUser(table, kDefaultUser, FirstDefaultRules());
   for (const auto& [name, rules] : file) {
-    if (!name.empty()) Put(table, name, rules);
+    if (!name.empty()) PutUser(table, name, rules);
   }
 }
 
-void ChangeUsers(UserTable& table, Opcode opcode, Argv argv, resp::Reply& reply) {
+bool ChangeUsers(UserTable& table, Opcode opcode, Argv argv, resp::Reply& reply) {
   if (opcode == Opcode::kConfigSet) {
     for (size_t i = 2; i + 1 < argv.size(); i += 2) {
       if (argv[i] != kRequirepass) continue;
-      BeginChange(table);
+      BeginUserChange(table);
       SetDefaultPassword(table, argv[i + 1]);
     }
-    return reply.Ok();
+    return reply.Ok(), true;
   }
-  BeginChange(table);
+  BeginUserChange(table);
   if (opcode == Opcode::kAclDeluser) return DeleteUsers(table, argv.subspan(2), reply);
   if (opcode == Opcode::kAclSetuser) {
     const std::string fault = SetUser(table, argv[3], argv.subspan(4), argv[2] == "allchannels");
-    if (!fault.empty()) return reply.Error("ERR " + fault);
+    if (!fault.empty()) return reply.Error("ERR " + fault), false;
   } else {
     TakeFile(table, opcode, argv);
   }
-  reply.Ok();
+  return reply.Ok(), true;
+}
+
+void ChangeUsersOf(Call& call) {
+  Keyspace& keyspace = call.WritableKeyspace();
+  if (const std::optional<Stamp> stamp = keyspace.NextStamp(SharedKind::kUsers)) {
+    ChangeStampedUsers(keyspace.users(), keyspace.shared_changes(), *stamp, call.row().opcode,
+                       call.argv, call.reply);
+  } else {
+    ChangeUsers(keyspace.users(), call.row().opcode, call.argv, call.reply);
+  }
 }
 
 }  // namespace kvorum::store

@@ -35,8 +35,16 @@ using UserFile = std::map<std::string, std::string>;
 // Makes the table hold the users of this file, and `default`.
 void ReplaceUsers(UserTable& table, const UserFile& file);
 
+// Counts a change of the table. The first one creates `default`.
+void BeginUserChange(UserTable& table);
+void PutUser(UserTable& table, std::string_view name, std::string rules);
+
 inline constexpr std::string_view kRequirepass = "requirepass";
-// Executes what a command of the log does to users, if anything.
-void ChangeUsers(UserTable& table, Opcode opcode, Argv argv, resp::Reply& reply);
+// The rules that give `default` the password with this hash; "": no password.
+[[nodiscard]] std::string DefaultPasswordRules(std::string_view hash);
+// Executes what a command of the log does to users, if anything. False: the reply is an error.
+bool ChangeUsers(UserTable& table, Opcode opcode, Argv argv, resp::Reply& reply);
+// The same as a handler. With several shards, the change gets a stamp.
+void ChangeUsersOf(Call& call);
 
 }  // namespace kvorum::store

@@ -59,6 +59,15 @@ bool SameReply(const Op& op, Model& model, UnixMs time) {
   return model.Step(op.argv, op.database, time, &op.reply);
 }
 
+// A blocking command that is relayed again has only the rest of its timeout.
+bool IsSameRequest(std::vector<std::string> sent, const std::vector<std::string>& logged) {
+  for (size_t i = 1; i < std::min(sent.size(), logged.size()); ++i) {
+    const bool in_seconds = sent[0].starts_with('B') && logged[i].ends_with("e-3");
+    if (in_seconds || sent[i - 1] == "BLOCK") sent[i] = logged[i];
+  }
+  return sent == logged;
+}
+
 class Replay {
  public:
   explicit Replay(std::vector<const Op*> ops) : ops_(std::move(ops)) {}
@@ -119,7 +128,7 @@ class Replay {
         op != nullptr && op->position == index && op->rank == rank && !RanAsRead(*op);
     if (claimed) {
       ++next_;
-      if (op->argv != command.argv || op->database != command.database) {
+      if (!IsSameRequest(op->argv, command.argv) || op->database != command.database) {
         return "another command stands in its place in the log: " + Describe(*op) + "\n";
       }
       const bool failed = command.looked_at != Index() && op->reply == "*-1\r\n";

@@ -124,6 +124,11 @@ Inputs Peer() {
   forward.has_logins = true;
   messages.emplace_back(server::Relayed{forward});
   messages.emplace_back(server::RelayReplies{{{.visit = 2, .count = 1, .bytes = "+OK\r\n"}}});
+  forward.commands.front().token = Index(3);
+  messages.emplace_back(server::Relayed{forward});
+  messages.emplace_back(server::GroupNews{.report = server::HostReport{.token = Index(3)}});
+  messages.emplace_back(server::Fence{NodeId(1), NodeId(2), Index(3)});
+  messages.emplace_back(server::SplitRiskReport{{{1, "effect", "request"}}});
   Inputs inputs;
   for (const server::PeerMessage& message : messages) {
     std::string frame;

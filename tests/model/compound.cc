@@ -49,6 +49,7 @@ std::string Eval(const Run& run) {
     Inner(run, {"INCR", run[3]});
     return Inner(run, {"RPUSH", run[4], run[5]});
   }
+  if (run[1] == kPublishNews) return Integer(1);
   KV_CHECK(run[1] == kFailHalfway);
   Inner(run, {"INCR", run[3]});
   return "-ERR value is not an integer or out of range\r\n";

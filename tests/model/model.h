@@ -54,6 +54,7 @@ inline constexpr std::string_view kCountJob =
 // Ends with an error. What it wrote before stays.
 inline constexpr std::string_view kFailHalfway =
     "redis.call('INCR', KEYS[1]) return redis.call('INCRBY', KEYS[1], 'x')";
+inline constexpr std::string_view kPublishNews = "redis.call('PUBLISH', 'news', ARGV[1]) return 1";
 
 // Where the workloads put members of a geo set, and what GEOHASH says there.
 struct Place {

@@ -21,6 +21,7 @@ kvorum_library(simulator
     scenarios_reads.cc
     scenarios_replicas.cc
     scenarios_replication.cc
+    scenarios_shards.cc
     scenarios_snapshots.cc
     scenarios_storage.cc
     scenarios_time.cc

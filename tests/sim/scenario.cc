@@ -12,7 +12,7 @@ std::vector<Scenario> AllScenarios() {
         StorageScenarios(), ClientScenarios(), LeaseScenarios(), DistanceScenarios(),
         MembershipScenarios(), ReadScenarios(), UpgradeScenarios(), TimeScenarios(),
         WaitingScenarios(), WorkScenarios(), UserScenarios(), ReplicaScenarios(),
-        PipelineScenarios(), TimeoutScenarios()}) {
+        PipelineScenarios(), TimeoutScenarios(), ShardScenarios()}) {
     all.insert(all.end(), group.begin(), group.end());
   }
   std::sort(all.begin(), all.end(),

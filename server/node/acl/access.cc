@@ -18,9 +18,18 @@ bool UsesNodePassword(const store::User& user) {
   return user.name() == store::kDefaultUser && user.HasPassword(store::kNodePassword);
 }
 
+// A confirmed login outlives a change of its user. With several shards, the change may have been
+// made elsewhere before the login. Then the login needs its proof again.
+bool NeedsNoProof(const store::User& user, const store::UserPast* past, const Login& login) {
+  if (!login.confirmed) return false;
+  if (past == nullptr) return !login.far || user.enabled();
+  return past->Keeps(login.version, login.time) || login.former_version == past->version;
+}
+
 // Whether requirepass was needed, and was right, is known only at the client's own node.
-bool Accepts(const store::User& user, const Login& login) {
-  if (login.confirmed) return user.serial() == login.serial;
+bool Accepts(const store::User& user, const store::UserPast* past, const Login& login) {
+  if (login.confirmed && !login.far && user.serial() != login.serial) return false;
+  if (NeedsNoProof(user, past, login)) return true;
   if (!user.enabled()) return false;
   if (user.nopass() || login.proof == Login::kByCertificate) return true;
   if (login.proof.empty()) return UsesNodePassword(user) && user.passwords().size() == 1;
@@ -40,13 +49,17 @@ Access::Access(Surroundings& around, const store::CommandIndex& index, Statistic
   store::ReplaceUsers(configured_, around.config().users);
   store::UserTable ahead = around.machine().users();
   followed_ = ahead.version;
+  store::SharedChanges shared = around.machine().shared_changes();
+  const store::GroupState& group = around.machine().group();
+  const bool stamps = group.InUse() && around.machine().feature_level() >= store::kStampsLevel;
   Index at = restart.base_index;
   for (const raft::Entry& entry : restart.entries) {
     at = at + 1;
     if (at <= around.machine().applied() || entry.type != raft::EntryType::kBatch) continue;
     if (!around.machine().DemandOf(entry.payload.view()).ok()) break;
     const uint64_t before = ahead.version;
-    store::ForeseeUsers(entry.payload.view(), ahead);
+    store::ForeseeUsers(entry.payload.view(), ahead, shared,
+                        stamps ? std::optional(group.own.branch) : std::nullopt);
     if (ahead.version != before) foreseen_to_ = at;
   }
   if (ahead.version != followed_) foreseen_ = std::move(ahead);
@@ -81,7 +94,7 @@ store::UserFile Access::ShownUsers() const {
 
 bool Access::IsOpen() const {
   const auto user = store::FindUser(table(), store::kDefaultUser);
-  return Accepts(*user, {}) && (user->nopass() || around_.config().requirepass.empty());
+  return Accepts(*user, nullptr, {}) && (user->nopass() || around_.config().requirepass.empty());
 }
 
 // Operators must be able to watch a join. SELECT and MULTI run, too: if they failed, the rest of a
@@ -94,7 +107,15 @@ bool Access::RunsWhileLoading(const Session& session, const store::CommandRow& r
 bool Access::Admit(Session& session, Login login) {
   if (!login.name.empty()) {
     const auto user = store::FindUser(table(), login.name);
-    if (user == nullptr || !Accepts(*user, login)) return false;
+    const store::UserPast* const past = around_.machine().shared_changes().PastOf(login.name);
+    if (user == nullptr || !Accepts(*user, past, login)) return false;
+    if (login.time == 0 && !LogsInElsewhere(session.source))
+      login.time = store::StampTimeOf(around_.member().log_time());
+    if (!login.far) {
+      login.version = past == nullptr ? 0 : past->version;
+      login.former_version =
+          past == nullptr || past->former.empty() ? 0 : past->former.back().version;
+    }
     login.serial = user->serial();
     login.limits = user->IsLimited() ? user : nullptr;
   }
@@ -161,9 +182,9 @@ void Access::Renew() {
     const bool stays = admitted ? MayListen(*session) : may_log_in;
     if (remote || session->closed || stays) continue;
     // A write that is under way gets its reply first.
-
     session->SetAuthenticated(false, around_.now().boot_us);
-    if (session->blocked != nullptr && !session->Owed()) sessions_.Kill(*session);
+    if (session->across.blocked || (session->blocked != nullptr && !session->Owed()))
+      sessions_.Kill(*session);
     session->closing = true;
     sessions_.MarkOutput(*session);
   }

@@ -82,7 +82,7 @@ void EditedSettings::TellIfDue() {
   }
   sent_ = Due();
   if (sent_.empty()) return;
-  std::vector<std::string> words{"config", "set"};
+  std::vector<std::string> words{"config", "edited"};
   for (const size_t i : sent_) {
     words.emplace_back(SettingAt(i).name);
     words.push_back(store::SettingText(SettingAt(i), values[i].value_or(SettingAt(i).by_default)));

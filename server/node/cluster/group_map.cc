@@ -8,6 +8,12 @@
 #include "server/config/limits.h"
 
 namespace kvorum::server {
+namespace {
+
+// About a second (server/node/cluster/group_teller.h).
+constexpr uint32_t kUnhealthyAfterTicks = 4;
+
+}  // namespace
 
 bool GroupMap::IsMember() const {
   const raft::Core& core = around_.member().core();
@@ -99,14 +105,50 @@ bool GroupMap::OnNews(NodeId from, Branch branch, const GroupNews& news) {
     far->second.hosts = news.hosts && far->second.branch == branch;
     changed |= std::exchange(far->second.silent_s, 0) >= kSilentAfterS;
   }
+  changed |= TakeReport(from, branch, news);
   Leadership& known = leaders_[branch];
   if (news.leader == NodeId() || news.term < known.term) return changed;
-  known = {news.term, news.leader, news.leader == from ? news.shared : known.shared};
+  known.term = news.term;
+  known.leader = news.leader;
+  if (news.leader != from) return changed;
+  known.shared = news.shared;
+  if (news.report && news.report->level != 0) known.stamped = news.report->stamped;
   return changed;
 }
 
+// True: commands may go to that node now, or should no longer.
+bool GroupMap::TakeReport(NodeId from, Branch branch, const GroupNews& news) {
+  const auto far = far_nodes_.find(from);
+  if (far == far_nodes_.end() || far->second.branch != branch) return false;
+  const auto use = [&] { return std::pair(IsHealthy(from), TokenOf(from).has_value()); };
+  const auto before = use();
+  far->second.silent_ticks = 0;
+  std::optional<store::FeatureLevel>& level = leaders_[branch].level;
+  if (news.report) {
+    reporting_.insert(from);
+    far->second.report = news.report;
+    news.report->wants_events ? (void)event_listeners_.insert(from)
+                              : (void)event_listeners_.erase(from);
+    if (news.report->level != 0) level = std::max(level.value_or(0), news.report->level);
+  } else if (news.hosts && !Reports(from)) {
+    level = level.value_or(store::kGroupsLevel);
+  }
+  return use() != before;
+}
+
 void GroupMap::Heard(NodeId from) {
-  if (const auto far = far_nodes_.find(from); far != far_nodes_.end()) far->second.silent_s = 0;
+  const auto far = far_nodes_.find(from);
+  if (far != far_nodes_.end()) far->second.silent_s = far->second.silent_ticks = 0;
+}
+
+void GroupMap::SetReports(NodeId id, bool reports) {
+  if (reports) return (void)reporting_.insert(id);
+  reporting_.erase(id);
+  event_listeners_.erase(id);
+}
+
+void GroupMap::TickPassed() {
+  for (auto& [id, far] : far_nodes_) ++far.silent_ticks;
 }
 
 void GroupMap::SecondPassed() {
@@ -165,14 +207,31 @@ NodeId GroupMap::MasterOf(const store::GroupRecord& group) const {
   return std::ranges::max_element(group.members, {}, rank)->first;
 }
 
+bool GroupMap::IsHealthy(NodeId far) const {
+  if (!Reaches(far)) return false;
+  const FarNode& node = far_nodes_.at(far);
+  if (!node.report) return node.hosts && !Reports(far);
+  return node.hosts && node.report->healthy && node.silent_ticks < kUnhealthyAfterTicks;
+}
+
+std::optional<Index> GroupMap::TokenOf(NodeId far) const {
+  const FarNode& node = far_nodes_.at(far);
+  const std::optional<store::FeatureLevel> level = LeadershipOf(node.branch).level;
+  if (level && *level < store::kFencedRelayLevel) return Index();
+  if (!level || !node.report || node.report->token == Index()) return std::nullopt;
+  return node.report->token;
+}
+
 // A follower learns the outcome of a write when its leader dies. Nodes choose different followers.
 NodeId GroupMap::HostIn(const store::GroupRecord& group) const {
   const NodeId leader = LeadershipOf(group.branch).leader;
   const auto rank = [&](const auto& member) {
     const NodeId id = member.first;
     const bool reached = Reaches(id);
-    return std::tuple(reached, reached && far_nodes_.at(id).hosts, id != leader,
-                      id.value() ^ around_.config().node_id.value());
+    const bool speaks = reached && far_nodes_.at(id).silent_ticks < kUnhealthyAfterTicks;
+    const bool healthy = IsHealthy(id);
+    return std::tuple(reached, healthy, healthy || speaks, reached && far_nodes_.at(id).hosts,
+                      id != leader, id.value() ^ around_.config().node_id.value());
   };
   const NodeId best = std::ranges::max_element(group.members, {}, rank)->first;
   return Reaches(best) ? best : NodeId();

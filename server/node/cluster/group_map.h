@@ -9,6 +9,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <span>
 #include <vector>
 
@@ -24,13 +25,18 @@ class GroupMap {
   struct FarNode {
     Branch branch;
     std::optional<NodeAddress> place;
-    bool hosts = false;     // GroupNews::hosts
-    uint32_t silent_s = 0;  // counted by this node's turns, so its own pause is no silence
+    bool hosts = false;         // GroupNews::hosts
+    uint32_t silent_s = 0;      // counted by this node's turns, so its own pause is no silence
+    uint32_t silent_ticks = 0;  // the same in calls of TickPassed
+    std::optional<HostReport> report{};
   };
   struct Leadership {
     Term term;
     NodeId leader;
-    std::optional<GroupNews::Shared> shared;  // as the leader has told it
+    std::optional<GroupNews::Shared> shared;       // as the leader has told it
+    std::optional<store::SharedHashes> stamped{};  // the same
+    // In force. A shard of an older release counts as store::kGroupsLevel.
+    std::optional<store::FeatureLevel> level{};
   };
 
   explicit GroupMap(Surroundings& around) : around_(around) {}
@@ -62,6 +68,9 @@ class GroupMap {
   // Returns whether any of them was new.
   bool Learn(std::span<const store::GroupRecord> records);
   void Heard(NodeId from);
+  // The node has shown that its release sends and understands a HostReport, or its link has ended.
+  void SetReports(NodeId id, bool reports);
+  void TickPassed();
   void SecondPassed();
 
   // ---- what it knows
@@ -84,8 +93,15 @@ class GroupMap {
   // Where clients of another group are sent: its leader, or else a node that will know the next
   // one.
   [[nodiscard]] NodeId MasterOf(const store::GroupRecord& group) const;
-  // Where commands for another group are relayed: a follower if there is one. 0: nobody is reached.
+  // Where commands for another group are relayed: a healthy follower, or else the leader. 0: nobody
+  // is reached.
   [[nodiscard]] NodeId HostIn(const store::GroupRecord& group) const;
+  [[nodiscard]] bool IsHealthy(NodeId far) const;
+  // For commands that are relayed to this node; 0: its shard takes none. Nothing: not known yet.
+  [[nodiscard]] std::optional<Index> TokenOf(NodeId far) const;
+  [[nodiscard]] bool Reports(NodeId id) const { return reporting_.contains(id); }
+  // The nodes of other shards that want this shard's keyspace notifications.
+  [[nodiscard]] const std::set<NodeId>& event_listeners() const { return event_listeners_; }
 
  private:
   [[nodiscard]] bool IsLeftBehind(Branch other) const;
@@ -93,11 +109,14 @@ class GroupMap {
   void NoteFirstRecords();
   void ReadMachine();
   void Rebuild();
+  bool TakeReport(NodeId from, Branch branch, const GroupNews& news);
 
   Surroundings& around_;
   std::optional<Branch> adopted_;
   store::GroupRecords records_;
   std::map<Branch, Leadership> leaders_;
+  std::set<NodeId> reporting_;
+  std::set<NodeId> event_listeners_;
   Index followed_;  // the version of the machine's own record
   uint64_t epoch_ = 0;
 

@@ -11,7 +11,8 @@
 namespace kvorum::server {
 namespace {
 
-constexpr Micros kTellGroupsEveryUs = 1'000'000;
+constexpr uint64_t kTicksPerSecond = 4;
+constexpr Micros kTickUs = 1'000'000 / kTicksPerSecond;
 // A change needs a moment to reach all groups, and the news of it needs another.
 constexpr uint32_t kDiffersAfterS = 3;
 constexpr std::string_view kSharedNames[] = {"users", "functions", "settings"};
@@ -59,38 +60,57 @@ void GroupTeller::NoteInLog() {
   }
 }
 
-bool GroupTeller::Tell(bool stops) {
+void GroupTeller::Send(NodeId id, bool with_records) {
+  PeerWire& wire = around_.wire();
+  if (!wire.IsConnected(id)) return;
+  // Older releases ignore this message from another shard, and know no report.
+  const bool reports = around_.machine().options().level_known >= store::kFencedRelayLevel;
+  if (reports && greeted_.insert(id).second)
+    wire.SendToPeer(id, FeatureAbility{store::kFencedRelayLevel});
+  GroupNews news{told_.term, told_.leader, told_.hosts, shared_, {}};
+  if (reports && map_.Reports(id)) {
+    reported_.insert(id);
+    news.report = told_.report;
+    if (around_.machine().feature_level() >= store::kFencedRelayLevel)
+      news.report->token = around_.machine().applied();
+  }
+  if (with_records) {
+    for (const auto& [branch, record] : map_.records()) news.records.push_back(record);
+  }
+  wire.SendToPeer(id, std::move(news));
+}
+
+bool GroupTeller::Tell(bool stops, bool wants_events) {
   if (map_.far_nodes().empty() || map_.IsIsolated()) return false;
   const bool due = around_.now().boot_us >= tell_at_;
   if (due) {
-    tell_at_ = around_.now().boot_us + kTellGroupsEveryUs;
+    tell_at_ = around_.now().boot_us + kTickUs;
+    map_.TickPassed();
+  }
+  if (due && ticks_++ % kTicksPerSecond == 0) {
     map_.SecondPassed();
     Compare();
   }
   const raft::Core& core = around_.member().core();
+  const store::Machine& machine = around_.machine();
   const bool hosts = !stops && !map_.IsSuperseded() && core.leader() != NodeId() &&
                      core.configuration().IsVoter(core.id());
-  const Told now{map_.version(), core.term(), core.leader(), hosts};
+  const HostReport report{health_.has_caught_up() ? machine.feature_level() : uint16_t{0}, Index(),
+                          health_.IsHealthy(), wants_events, machine.shared_changes().Hashes()};
+  const Told now{map_.version(), core.term(), core.leader(), hosts, report};
   const Told before = std::exchange(told_, now);
-  if (before.version != now.version) {
-    untold_.clear();
-    for (const auto& [id, far] : map_.far_nodes()) untold_.insert(id);
+  if (before.version != now.version) untold_.clear();
+  bool reached = false;
+  for (const auto& [id, far] : map_.far_nodes()) {
+    if (before.version != now.version) untold_.insert(id);
+    const bool untold = untold_.contains(id);
+    const bool owed =
+        untold || due || before != now || (map_.Reports(id) && !reported_.contains(id));
+    if (!owed || !around_.wire().IsConnected(id)) continue;
+    Send(id, untold);
+    reached |= untold_.erase(id) > 0;
   }
-  PeerWire& wire = around_.wire();
-  GroupNews news{now.term, now.leader, now.hosts, shared_, {}};
-  if (due || before != now) {
-    for (const auto& [id, far] : map_.far_nodes()) {
-      if (!untold_.contains(id) && wire.IsConnected(id)) wire.SendToPeer(id, news);
-    }
-  }
-  const size_t reached = std::erase_if(untold_, [&](NodeId id) {
-    if (!wire.IsConnected(id)) return false;
-    news.records.clear();
-    for (const auto& [branch, record] : map_.records()) news.records.push_back(record);
-    wire.SendToPeer(id, news);
-    return true;
-  });
-  return due || reached > 0;
+  return due || reached;
 }
 
 void GroupTeller::TellStranger(NodeId id) {
@@ -125,9 +145,10 @@ void GroupTeller::Compare() {
     if (difference.seconds != kDiffersAfterS) continue;
     around_.Happened(
         {"groups-differ", core.term(), {{"group", disk::Hex16(branch.value())}, {"in", what}}});
-    around_.host().Log(Host::Level::kWarning, "the shard with slots " + record.slots.Text() +
-                                                  " differs from this one in: " + what +
-                                                  "; send the last change again");
+    around_.host().Log(Host::Level::kWarning,
+                       "the shard with slots " + record.slots.Text() +
+                           " differs from this one in: " + what +
+                           "; values that were set in only one shard stay there");
   }
 }
 

@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Tells the nodes of other groups what this node knows: at each change, over each new link, and
-// without the records once a second. So the traffic between groups does not grow with keys or
-// requests. A leader also writes what it hears into its log.
+// without the records four times a second (a tick). So the traffic between groups does not grow
+// with keys or requests. A leader also writes what it hears into its log.
 #pragma once
 
 #include <set>
 #include <string>
 
 #include "server/node/cluster/group_map.h"
+#include "server/node/cluster/host_health.h"
 #include "server/node/context/own_entries.h"
 #include "server/node/context/surroundings.h"
 
@@ -17,17 +18,22 @@ namespace kvorum::server {
 // The node's thread.
 class GroupTeller {
  public:
-  GroupTeller(Surroundings& around, GroupMap& map, OwnEntries& entries)
-      : around_(around), map_(map), entries_(entries) {}
+  GroupTeller(Surroundings& around, GroupMap& map, const HostHealth& health, OwnEntries& entries)
+      : around_(around), map_(map), health_(health), entries_(entries) {}
 
   // Call it once a turn, between two batches.
   void NoteInLog();
-  // Call it once a turn. True: another node is reached now, or a second has passed.
-  bool Tell(bool stops);
+  // Call it once a turn. True: another node is reached now, or a tick has passed.
+  bool Tell(bool stops, bool wants_events);
+  // Sends that node the newest token.
+  void TellAgain(NodeId id) { Send(id, /*with_records=*/false); }
   // Sends the records to a node that is in none of them. So it learns that it was replaced.
   void TellStranger(NodeId id);
   void OnLinkReset(NodeId peer) {
     if (map_.far_nodes().contains(peer)) untold_.insert(peer);
+    greeted_.erase(peer);
+    reported_.erase(peer);
+    map_.SetReports(peer, false);
   }
   [[nodiscard]] Micros NextTelling() const;
 
@@ -41,6 +47,7 @@ class GroupTeller {
     Term term;
     NodeId leader;
     bool hosts = false;
+    HostReport report;  // without its token
     friend bool operator==(const Told&, const Told&) = default;
   };
   struct Difference {
@@ -49,13 +56,18 @@ class GroupTeller {
   };
 
   void Compare();
+  void Send(NodeId id, bool with_records);
 
   Surroundings& around_;
   GroupMap& map_;
+  const HostHealth& health_;
   OwnEntries& entries_;
   Told told_;
   std::set<NodeId> untold_;
+  std::set<NodeId> greeted_;   // they know that this release understands a HostReport
+  std::set<NodeId> reported_;  // they have had one since
   Micros tell_at_ = 0;
+  uint64_t ticks_ = 0;
   GroupNews::Shared shared_{};
   std::map<Branch, Difference> differences_;
   replica::ProposalId noting_ = 0;

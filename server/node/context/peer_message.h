@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <variant>
 #include <vector>
@@ -15,6 +16,7 @@
 #include "resp/reply.h"
 #include "store/command/opcode_type.h"
 #include "store/keyspace/group_state.h"
+#include "store/keyspace/stamped_items.h"
 
 namespace kvorum::server {
 
@@ -28,6 +30,7 @@ struct ForwardedCommand {
   store::Opcode form = store::kNoOpcode;  // if given: the command, whatever argv[0] says
   std::vector<std::string> argv;
   std::string login{};  // Login::Encode
+  Index token{};        // of a relayed command (server/node/forward/fences.h); 0: none
 };
 // `term` is that of the leader that is meant. A leader of another term refuses. `repeated`: these
 // commands were sent before over a link that broke, so a refusal would no longer mean "not
@@ -87,6 +90,7 @@ struct Published {
   std::string channel;
   std::string text;
   std::string tls_text = {};  // not empty: for subscribers with TLS instead. Stays on this node
+  bool far_event = false;     // a keyspace event of another shard, for standalone clients only
 };
 
 // A node's report for a full cache (server/node/capacity/use_exchange.h).
@@ -114,6 +118,16 @@ struct OnBranch {
   Branch branch;
 };
 
+// The part of GroupNews for nodes that have announced kFencedRelayLevel.
+struct HostReport {
+  uint16_t level = 0;         // in force; 0: the sender has not caught up yet
+  Index token;                // for commands that are relayed to the sender; 0: none
+  bool healthy = false;       // server/node/cluster/host_health.h
+  bool wants_events = false;  // proxy-all-events
+  store::SharedHashes stamped{};
+  friend bool operator==(const HostReport&, const HostReport&) = default;
+};
+
 // For the nodes of other groups (server/node/cluster/group_teller.h).
 struct GroupNews {
   using Shared = std::array<uint64_t, 3>;  // hashes of users, functions and settings
@@ -123,6 +137,7 @@ struct GroupNews {
   bool hosts = false;  // the sender is a voter that knows a leader, and does not stop
   Shared shared{};
   std::vector<store::GroupRecord> records;  // empty: as before
+  std::optional<HostReport> report{};
 };
 
 // Commands for another group (server/node/forward/relay.h). A command's `client` is a visit, and
@@ -131,10 +146,20 @@ struct Relayed {
   Forward forward;
 };
 
-// The client of this visit sends no more.
+// The client of this visit sends no more. `recall`: the host hands back the commands that it has
+// not executed, also one that waits for a key.
 struct RelayLeft {
   uint64_t start = 0;
   uint64_t visit = 0;
+  bool recall = false;
+};
+
+// The last two are only for visits with a token.
+enum class VisitState : uint8_t {
+  kOpen,
+  kEnded,       // its other commands may have been executed
+  kHandedBack,  // its other commands were not executed, and never will be
+  kBlocked,     // its command waits; `bytes` has the command with `$` resolved (store::EncodeStep)
 };
 
 // The replies to `count` commands of a visit.
@@ -143,7 +168,7 @@ struct RelayedReply {
   uint64_t visit = 0;
   uint64_t before = 0;  // so many replies of the visit were sent earlier
   uint64_t count = 0;
-  bool last = false;  // the visit is over; its other commands may have been executed
+  VisitState state = VisitState::kOpen;
   Position position;
   std::string bytes;
 };
@@ -177,9 +202,29 @@ struct NewAddress {
   std::string text;
 };
 
+// Asks a shard to refuse the writes that `host` has got with this token or an older one
+// (server/node/forward/fences.h). With `done`, the answer. Followers pass both on.
+struct Fence {
+  NodeId asker;
+  NodeId host;
+  Index token;
+  bool done = false;
+};
+
+// A recent request of the sender's clients that a split would break
+// (server/node/session/split_risks.h).
+struct SplitRisk {
+  uint64_t age_s = 0;
+  std::string effect;
+  std::string request;  // with its client and its node
+};
+struct SplitRiskReport {
+  std::vector<SplitRisk> risks;
+};
+
 using PeerMessage =
     std::variant<raft::Message, Forward, ForwardReply, ForwardClose, StateDigest, FeatureAbility,
                  Published, KeyUses, Busy, TlsPorts, OnBranch, GroupNews, Relayed, RelayLeft,
-                 RelayReplies, SilentNodes, VoteWish, ShardMap, NewAddress>;
+                 RelayReplies, SilentNodes, VoteWish, ShardMap, NewAddress, Fence, SplitRiskReport>;
 
 }  // namespace kvorum::server

@@ -55,7 +55,8 @@ class Host {
     kTooMuchInput,
     kUnreadReplies,
     kClientMemory,
-    kDroppedMessages
+    kDroppedMessages,
+    kPartialResult
   };
   virtual void LogRarely(Nuisance /*kind*/, std::string_view line) { Log(Level::kWarning, line); }
   // `loglevel` is the directive's value.

@@ -203,6 +203,8 @@ std::optional<Verdict> Dispatcher::CheckUser(Session& session, const Request& re
     if (acl || (unknown && (!local || row.Has(store::kFlagBlocking))))
       return router_.AwaitEntry(session, request);
   }
+  if (access_.AwaitsUsers() && row.opcode == store::Opcode::kMergeShared)
+    return router_.AwaitEntry(session, request);
   if (!local && session.authenticated && session.login.limits == nullptr) return std::nullopt;
   const std::optional<store::Denial> denial =
       session.authenticated ? Access::Check(session, row, request) : std::nullopt;

@@ -8,8 +8,13 @@
 #include "server/node/dispatch/router.h"
 #include "server/node/execute/blocked_clients.h"
 #include "server/node/forward/every_group.h"
+#include "server/node/forward/fences.h"
 #include "server/node/forward/guests.h"
+#include "server/node/forward/lane_plans.h"
 #include "server/node/forward/relay.h"
+#include "server/node/forward/relay_host.h"
+#include "server/node/session/split_risks.h"
+#include "store/command/opcode.h"
 #include "store/entry/exec.h"
 
 namespace kvorum::server {
@@ -18,39 +23,113 @@ namespace {
 constexpr std::string_view kErrWholeDatabase =
     "ERR this cluster has several groups, and the command would cover only one: send it to the "
     "cluster port of each group";
+constexpr std::string_view kOrSplitCommands = ", or set proxy-split-commands yes";
+constexpr std::string_view kUseSplitCommands = ": use a hash tag, or set proxy-split-commands yes";
 constexpr std::string_view kErrShardChannel =
     "ERR this shard channel belongs to another group: subscribe with a cluster client";
 
 }  // namespace
 
-bool SlotGate::RefusesSeveral(Session& session, uint64_t sequence) {
+bool SlotGate::RefusesSeveral(Session& session, uint64_t sequence, const store::CommandRow& row) {
   const bool counted = std::exchange(session.across.counted, sequence) == sequence;
   if (!counted && IsOwnClient(session.source)) stats_.count().several_slots.Add();
   if (around_.config().strict_slots || around_.member().core().configuration().group.epoch != 0)
     return true;
-  several_at_ = around_.now().boot_us;
+  // A follower reports its clients itself.
+  if (IsOwnClient(session.source) || around_.machine().feature_level() < store::kSplitRisksLevel)
+    risks_.Note(SplitRisks::Kind::kSeveralSlots, row.name, &session);
   return false;
 }
 
 void SlotGate::NoticeScripts() {
   const uint64_t count = around_.machine().stats().undeclared_slots.Get();
-  if (std::exchange(undeclared_seen_, count) != count) several_at_ = around_.now().boot_us;
+  if (std::exchange(undeclared_seen_, count) != count)
+    risks_.Note(SplitRisks::Kind::kSeveralSlots, SplitRisks::kUndeclaredKeys, nullptr);
+}
+
+void SlotGate::NoteRisks(Session& session, const Request& request, const store::CommandRow& row,
+                         bool queued) {
+  const bool whole = row.Has(store::kFlagWholeDatabase);
+  const bool flushes = row.route == store::Route::kWrite && !around_.config().proxy_split_commands;
+  const bool breaks = row.Has(store::kFlagOneGroup) ||
+                      (whole && session.kind == PortKind::kProxy && (queued || flushes));
+  if (!breaks || !IsOwnClient(session.source) || around_.HasGroups() ||
+      std::exchange(session.across.counted, request.sequence) == request.sequence)
+    return;
+  using Kind = SplitRisks::Kind;
+  const Kind kind = !whole   ? Kind::kOneShardOnly
+                    : queued ? Kind::kWholeInTransaction
+                             : Kind::kFlush;
+  risks_.Note(kind, row.name, &session);
 }
 
 bool SlotGate::HasPlace() const {
   return !around_.member().core().configuration().group.Waits() && !groups_.IsSuperseded();
 }
 
+// Nothing: the request runs whole, because the cluster has one shard.
+std::optional<SlotGate::Place> SlotGate::PlaceOfSeveral(Session& session, const Request& request,
+                                                        const store::CommandRow& row, bool queued) {
+  const Config& config = around_.config();
+  const bool splits = session.IsStandalone() && !queued && SplitsBySlot(row);
+  if (splits && config.proxy_split_commands) {
+    const bool strict =
+        config.strict_slots || around_.member().core().configuration().group.epoch != 0;
+    return strict ? std::optional(Place{Place::Kind::kSplit}) : std::nullopt;
+  }
+  if (!RefusesSeveral(session, request.sequence, row)) return std::nullopt;
+  return Place{
+      .kind = Place::Kind::kRefused,
+      .error = std::string(store::kCrossSlot) + std::string(splits ? kUseSplitCommands : "")};
+}
+
+// For a session of the proxy port that is no part of a command for all shards.
+SlotGate::Place SlotGate::PlaceOfDatabase(const Session& session, const store::CommandRow& row,
+                                          bool alone) const {
+  Place refused{.kind = Place::Kind::kRefused, .error = std::string(kErrWholeDatabase)};
+  if (!alone || !IsOwnClient(session.source)) return refused;
+  bool is_known = around_.member().KnowsFeatureLevel();
+  if (is_known && around_.machine().feature_level() < store::kFencedRelayLevel) return refused;
+  size_t slots = 0;
+  for (const auto& [branch, record] : groups_.records()) {
+    slots += record.slots.size();
+    if (branch == groups_.branch()) continue;
+    const std::optional<store::FeatureLevel> level = groups_.LeadershipOf(branch).level;
+    if (level && *level < store::kFencedRelayLevel) return refused;
+    is_known &= level.has_value();
+  }
+  if (row.route == store::Route::kWrite && !around_.config().proxy_split_commands) {
+    refused.error += kOrSplitCommands;
+    return refused;
+  }
+  bool is_whole = slots == store::kSlots;
+  for (uint16_t slot = 0; is_whole && slot <= kLastHashSlot; ++slot)
+    is_whole = groups_.OwnerOf(slot) != nullptr;
+  return {is_known && is_whole ? Place::Kind::kAllShards : Place::Kind::kClosed};
+}
+
+// A lane takes an extra turn, so a single request goes without.
+bool SlotGate::GoesInLane(const Session& session, const store::CommandRow& row) const {
+  return around_.config().proxy_parallel_pipelines && session.IsStandalone() &&
+         row.route != store::Route::kLocal && row.timeout == store::Timeout::kNone &&
+         session.tracking == nullptr &&
+         (session.Owed() ? Lanes::IsUsedBy(session) : session.HasWork());
+}
+
 SlotGate::Place SlotGate::PlaceOf(Session& session, const Request& request,
-                                  const store::CommandRow& row) {
+                                  const store::CommandRow& row, bool queued) {
   const bool of_node =
       row.route == store::Route::kLocal && (!row.TakesKeys() || row.Has(store::kFlagAnySlot));
   if (of_node || !session.authenticated || session.kind == PortKind::kSentinel) return {};
+  NoteRisks(session, request, row, queued);
   store::SlotUse use;
   use.Add(row, request.argv);
-  if (use.several && RefusesSeveral(session, request.sequence))
-    return {.kind = Place::Kind::kRefused, .error = std::string(store::kCrossSlot)};
-  if (!HasPlace() && ServesClient(session.source)) return {Place::Kind::kClosed};
+  if (use.several) {
+    if (std::optional<Place> place = PlaceOfSeveral(session, request, row, queued)) return *place;
+  }
+  // A restored shard merges the users of the others before it serves.
+  if (!HasPlace() && ServesClient(session.source) && row.opcode != store::Opcode::kMergeShared)
+    return {Place::Kind::kClosed};
   if (!around_.HasGroups() || !neighbours_.Retired().empty()) return {};
 
   const raft::Group& logged = around_.member().core().configuration().group;
@@ -60,11 +139,18 @@ SlotGate::Place SlotGate::PlaceOf(Session& session, const Request& request,
   const bool for_both = use.several || use.keyless_write || use.whole_database;
   if ((divides && for_both) || logged.IsFounder(around_.config().node_id))
     return {Place::Kind::kClosed};
-  if (use.whole_database && session.kind == PortKind::kProxy)
-    return {.kind = Place::Kind::kRefused, .error = std::string(kErrWholeDatabase)};
+  const bool alone = !queued && request.form == store::kNoOpcode;
+  const bool is_part = session.across.only || session.remote.token != Index();
+  if (use.whole_database && session.kind == PortKind::kProxy && !is_part)
+    return PlaceOfDatabase(session, row, alone);
   if (session.across.only && *session.across.only != groups_.branch())
     return {Place::Kind::kOther, &groups_.records().at(*session.across.only)};
-  if (!use.slot || (logged.Serves(*use.slot) && applied.Serves(*use.slot))) return {};
+  if (!use.slot) {
+    const bool everywhere = alone && session.IsStandalone() && AsksForScripts(row);
+    return {everywhere ? Place::Kind::kAllShards : Place::Kind::kHere};
+  }
+  if (alone && GoesInLane(session, row)) return {.kind = Place::Kind::kLane, .slot = *use.slot};
+  if (logged.Serves(*use.slot) && applied.Serves(*use.slot)) return {};
   return logged.Serves(*use.slot) ? Place{Place::Kind::kClosed} : PlaceOf(session, *use.slot);
 }
 
@@ -81,7 +167,7 @@ SlotGate::Place SlotGate::PlaceOf(const Session& session, uint16_t slot) const {
 
 std::optional<std::string> SlotGate::Queue(Session& session, const Request& request,
                                            const store::CommandRow& row) {
-  Place place = PlaceOf(session, request, row);
+  Place place = PlaceOf(session, request, row, /*queued=*/true);
   if (place.kind == Place::Kind::kHere || place.kind == Place::Kind::kClosed) return std::nullopt;
   if (place.error.empty() && row.route == store::Route::kLocal)
     return "ERR this command cannot be part of a transaction in another group";
@@ -111,25 +197,59 @@ void SlotGate::NoticeSplit() {
 
 std::optional<Verdict> SlotGate::Decide(Session& session, const Request& request,
                                         const store::CommandRow& row) {
-  const Place place = PlaceOf(session, request, row);
+  const Place place = PlaceOf(session, request, row, /*queued=*/false);
   const bool unserved = place.kind == Place::Kind::kClosed || place.kind == Place::Kind::kOther;
+  const Index floor = row.route == store::Route::kWrite ? ways_.fences.Refuses(session) : Index();
+  const bool refused = session.remote.sent_back || floor != Index();
   // The client's own node waits or relays, because only that node outlives this leader.
-  if (IsBoundToTerm(session.source) &&
-      (unserved || session.remote.sent_back || MissesSplit(session, row))) {
-    guests_.SendBack(session, request.sequence);
+  if (IsBoundToTerm(session.source) && (unserved || refused || MissesSplit(session, row))) {
+    ways_.guests.SendBack(session, request.sequence, floor);
     return Verdict::kDone;
   }
+  if (session.remote.token != Index() && (refused || place.kind == Place::Kind::kOther))
+    return HandBack(session, request, floor);
   if (place.kind == Place::Kind::kClosed) return Wait(session, request);
   const bool relayed = place.kind == Place::Kind::kOther && place.error.empty();
-  const NodeId host = relayed ? groups_.HostIn(*place.other) : NodeId();
-  if (relayed && host == NodeId()) return Wait(session, request);
+  const std::optional<NodeId> host = relayed ? ways_.relay.HostFor(*place.other) : std::nullopt;
+  if (relayed && !host) return Wait(session, request);
   if (std::exchange(session.across.waits, false)) session.parked_at = 0;
+  if (host) return RelayTo(*host, session, request, row);
   if (place.kind == Place::Kind::kRefused) return router_.Refuse(session, request, place.error);
-  if (relayed) return RelayTo(host, session, request, row);
   if (place.kind == Place::Kind::kOther) return Redirect(session, request, place.error);
-  if (groups_.records().empty() || !session.authenticated || !EveryGroup::IsFor(session, row))
+  if (place.kind != Place::Kind::kHere) return Spread(session, request, row, place);
+  if (groups_.records().empty() || !session.authenticated ||
+      !ways_.every_group.IsFor(session, request, row))
     return std::nullopt;
-  return every_group_.Run(session, request);
+  return ways_.every_group.Run(session, request, row);
+}
+
+// The origin sends the command again at once. So this node first applies the entry that has caused
+// the refusal, which gives it a valid token.
+Verdict SlotGate::HandBack(Session& session, const Request& request, Index floor) {
+  if (session.Owed()) return sessions_.Stalled(session, Stall::kOrder);
+  if (ways_.carrier.LacksSlots() || around_.machine().applied() < floor)
+    return router_.AwaitEntry(session, request);
+  ways_.relay_host.HandBack(session);
+  return Verdict::kDone;
+}
+
+Verdict SlotGate::Spread(Session& session, const Request& request, const store::CommandRow& row,
+                         const Place& place) {
+  const bool by_shard = place.kind == Place::Kind::kAllShards;
+  if (!ways_.lanes.Admits(session, by_shard)) return sessions_.Stalled(session, Stall::kOrder);
+  if (place.kind == Place::Kind::kLane) {
+    ways_.lanes.Take(session, request, row, PlanInSlot(groups_, place.slot, request.argv));
+    return Verdict::kDone;
+  }
+  std::string error;
+  resp::Reply reply(&error, request.protocol);
+  if (row.check != nullptr && !row.check(request.argv, around_.machine().feature_level(), reply))
+    return router_.Deliver(session, request, error);
+  const uint64_t seed = static_cast<uint64_t>(around_.now().boot_us) + (request.sequence << 32);
+  ways_.lanes.Take(session, request, row,
+                   by_shard ? PlanByShard(groups_, row, request.argv, seed)
+                            : PlanBySlot(groups_, row, request.argv));
+  return Verdict::kDone;
 }
 
 Verdict SlotGate::Wait(Session& session, const Request& request) {
@@ -149,7 +269,7 @@ Verdict SlotGate::RelayTo(NodeId host, Session& session, const Request& request,
                           const store::CommandRow& row) {
   if (row.Has(store::kFlagWhileSubscribed))
     return router_.Refuse(session, request, kErrShardChannel);
-  if (session.blocked == nullptr) return relay_.Take(session, request, row, host);
+  if (session.blocked == nullptr) return ways_.relay.Take(session, request, row, host);
   // Its keys were watched here, and may have changed there.
   if (session.blocked->exec && !session.watched.empty()) {
     std::string aborted;

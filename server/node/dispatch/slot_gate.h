@@ -6,7 +6,8 @@
 //   a division has closed the slot    it waits, as in an election
 //   a restored group is rejoining     the same
 //   another group has the slot        MOVED, or relayed there (server/node/forward/relay.h)
-//   several slots                     CROSSSLOT
+//   several slots                     CROSSSLOT, or split (server/node/forward/lanes.h)
+//   a whole database                  for a standalone client, in all shards
 //
 // The gate asks the newest configuration of the log, committed or not. A leader appends behind that
 // configuration. So no write for a closed slot enters the log, and none has to be taken back.
@@ -22,34 +23,50 @@
 namespace kvorum::server {
 
 class BlockedClients;
+class Carrier;
 class EveryGroup;
+class Fences;
 class GroupMap;
 class Guests;
+class Lanes;
 class Neighbours;
 class Relay;
+class RelayHost;
 class Router;
+class SplitRisks;
 
 // The node's thread.
 class SlotGate {
  public:
-  SlotGate(Surroundings& around, Statistics& stats, const GroupMap& groups,
-           const Neighbours& neighbours, Guests& guests, BlockedClients& blocked, Relay& relay,
-           EveryGroup& every_group, Router& router)
+  // The parts that take a request somewhere else.
+  struct Ways {
+    Guests& guests;
+    const Carrier& carrier;
+    Relay& relay;
+    RelayHost& relay_host;
+    Fences& fences;
+    Lanes& lanes;
+    EveryGroup& every_group;
+  };
+
+  SlotGate(Surroundings& around, Statistics& stats, Sessions& sessions, const GroupMap& groups,
+           const Neighbours& neighbours, BlockedClients& blocked, SplitRisks& risks,
+           const Ways& ways, Router& router)
       : around_(around),
         stats_(stats),
+        sessions_(sessions),
         groups_(groups),
         neighbours_(neighbours),
-        guests_(guests),
         blocked_(blocked),
-        relay_(relay),
-        every_group_(every_group),
+        risks_(risks),
+        ways_(ways),
         router_(router) {}
 
   // Nothing: the request runs in this group.
   std::optional<Verdict> Pass(Session& session, const Request& request,
                               const store::CommandRow& row) {
-    if (!session.remote.sent_back && !session.across.waits && split_at_ == Index() && has_place_ &&
-        IsPlainlyHere(request, row))
+    if (!session.remote.sent_back && session.remote.token == Index() && !session.across.waits &&
+        split_at_ == Index() && has_place_ && IsPlainlyHere(request, row))
       return std::nullopt;
     return Decide(session, request, row);
   }
@@ -58,29 +75,37 @@ class SlotGate {
   std::optional<std::string> Queue(Session& session, const Request& request,
                                    const store::CommandRow& row);
   // Counts a request with several slots, and returns whether it gets CROSSSLOT.
-  bool RefusesSeveral(Session& session, uint64_t sequence);
+  bool RefusesSeveral(Session& session, uint64_t sequence, const store::CommandRow& row);
 
   // Call these once a turn.
   void NoticeScripts();
   void NoticeSplit();
-  // When a request or a script has last used several slots, and was not refused.
-  [[nodiscard]] std::optional<Micros> several_at() const { return several_at_; }
 
  private:
   struct Place {
-    enum class Kind : uint8_t { kHere, kClosed, kOther, kRefused } kind = Kind::kHere;
+    enum class Kind : uint8_t {
+      kHere,
+      kClosed,
+      kOther,
+      kRefused,
+      kSplit,
+      kAllShards,
+      kLane
+    } kind = Kind::kHere;
     const store::GroupRecord* other = nullptr;
     std::string error{};  // kRefused; for kOther, the MOVED of a cluster client
+    uint16_t slot = 0;    // kLane
   };
 
   // The most common request: it has one key, this group has that key, and nothing moves.
   [[nodiscard]] bool IsPlainlyHere(const Request& request, const store::CommandRow& row) const {
     if (row.keys.first != row.keys.last || row.MovesKeys() || request.form != store::kNoOpcode)
       return false;
-    if (!around_.HasGroups()) return true;
+    if (!around_.HasGroups())
+      return !row.Has(store::kFlagWholeDatabase) && !row.Has(store::kFlagOneGroup);
     const raft::Core& core = around_.member().core();
     const raft::Group& group = core.configuration().group;
-    return row.keys.first == 1 && !group.division &&
+    return row.keys.first == 1 && !group.division && !around_.config().proxy_parallel_pipelines &&
            around_.machine().applied() >= core.configuration_index() &&
            group.slots.Has(store::SlotOf(request.argv[1]));
   }
@@ -88,24 +113,35 @@ class SlotGate {
   [[nodiscard]] bool HasPlace() const;
   std::optional<Verdict> Decide(Session& session, const Request& request,
                                 const store::CommandRow& row);
-  Place PlaceOf(Session& session, const Request& request, const store::CommandRow& row);
+  // `queued`: between MULTI and EXEC.
+  Place PlaceOf(Session& session, const Request& request, const store::CommandRow& row,
+                bool queued);
+  std::optional<Place> PlaceOfSeveral(Session& session, const Request& request,
+                                      const store::CommandRow& row, bool queued);
+  [[nodiscard]] Place PlaceOfDatabase(const Session& session, const store::CommandRow& row,
+                                      bool alone) const;
+  [[nodiscard]] bool GoesInLane(const Session& session, const store::CommandRow& row) const;
+  void NoteRisks(Session& session, const Request& request, const store::CommandRow& row,
+                 bool queued);
   [[nodiscard]] Place PlaceOf(const Session& session, uint16_t slot) const;
   [[nodiscard]] bool MissesSplit(const Session& session, const store::CommandRow& row);
   Verdict Redirect(Session& session, const Request& request, std::string_view moved);
   Verdict RelayTo(NodeId host, Session& session, const Request& request,
                   const store::CommandRow& row);
+  Verdict HandBack(Session& session, const Request& request, Index floor);
+  Verdict Spread(Session& session, const Request& request, const store::CommandRow& row,
+                 const Place& place);
   Verdict Wait(Session& session, const Request& request);
 
   Surroundings& around_;
   Statistics& stats_;
+  Sessions& sessions_;
   const GroupMap& groups_;
   const Neighbours& neighbours_;
-  Guests& guests_;
   BlockedClients& blocked_;
-  Relay& relay_;
-  EveryGroup& every_group_;
+  SplitRisks& risks_;
+  Ways ways_;
   Router& router_;
-  std::optional<Micros> several_at_;
   uint64_t undeclared_seen_ = 0;
   Index split_at_;  // an entry of a split that is open, or was until lately
   Micros split_until_ = 0;

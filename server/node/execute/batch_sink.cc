@@ -41,7 +41,7 @@ void BatchSink::End(uint32_t command) {
   CommandStats& stats = stats_.Of(*waiter.row);
   stats.run_us -= (stats.run_us + 7) / 8;
   // The client's node applies this entry too, and counts there.
-  if (!IsBoundToTerm(session.source)) inner_.Count();
+  IsBoundToTerm(session.source) ? inner_.NoteRisks() : inner_.Count();
   replies_.Executed(session, waiter.place, {index_, command + 1}, /*logged=*/true);
 }
 

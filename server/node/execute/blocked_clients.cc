@@ -382,6 +382,7 @@ void BlockedClients::Drop(Session& session) {
 }
 
 void BlockedClients::DecideAnew(Session& session) {
+  session.wait = {session.blocked->request.sequence, session.blocked->deadline};
   sessions_.PutBack(session, session.blocked->request);
   End(session);
 }

@@ -122,7 +122,7 @@ class BlockedClients {
   void ClientLeft(Session& session);
   // The session is closed.
   void Forget(Session& session) { End(session); }
-  // The key has moved to another group. The command begins anew, with its whole time.
+  // The key has moved to another group. The command begins anew, and keeps its deadline.
   void DecideAnew(Session& session);
   // The client gets CLUSTERDOWN, unless a pop that is under way finds something.
   void GiveUp(Session& session);

@@ -28,6 +28,7 @@ int64_t InnerCounts::BeforeInner(const Inner& inner) {
 void InnerCounts::AfterInner(const Inner& inner, int64_t before, bool failed) {
   const store::CommandRow* const row = RowOf(inner);
   if (row == nullptr) return;
+  if (inner.by_script && row->Has(store::kFlagWholeDatabase)) whole_ = row;
   auto calls = std::ranges::find(calls_, row, &Calls::row);
   if (calls == calls_.end()) calls = calls_.insert(calls, {row});
   ++calls->count;

@@ -9,6 +9,7 @@
 
 #include "server/node/acl/access.h"
 #include "server/node/push/notifications.h"
+#include "server/node/session/split_risks.h"
 #include "server/node/session/statistics.h"
 #include "store/command/index.h"
 #include "store/command/inner_calls.h"
@@ -20,12 +21,13 @@ namespace kvorum::server {
 class InnerCounts final : public store::InnerCalls {
  public:
   InnerCounts(Surroundings& around, const store::CommandIndex& index, Statistics& stats,
-              Notifications& notifications, Access& access)
+              Notifications& notifications, Access& access, SplitRisks& risks)
       : around_(around),
         index_(index),
         stats_(stats),
         notifications_(notifications),
-        access_(access) {}
+        access_(access),
+        risks_(risks) {}
 
   int64_t BeforeInner(const Inner& inner) override;
   void AfterInner(const Inner& inner, int64_t before, bool failed) override;
@@ -37,6 +39,8 @@ class InnerCounts final : public store::InnerCalls {
   void RunFor(const Session* session) {
     session_ = session;
     calls_.clear();
+    whole_ = nullptr;
+    undeclared_ = around_.machine().stats().undeclared_slots.Get();
     hits_ = around_.machine().stats().keyspace_hits.Get();
     misses_ = around_.machine().stats().keyspace_misses.Get();
   }
@@ -46,6 +50,17 @@ class InnerCounts final : public store::InnerCalls {
     stats_.count().keyspace_hits.Add(store.keyspace_hits.Get() - hits_);
     stats_.count().keyspace_misses.Add(store.keyspace_misses.Get() - misses_);
     for (const Calls& one : calls_) stats_.CountInner(*one.row, one.count, one.us, one.failed);
+    NoteRisks();
+  }
+  // Notes what a split would change for that command. Count does that, too.
+  void NoteRisks() {
+    const bool undeclared = around_.machine().stats().undeclared_slots.Get() != undeclared_;
+    if (session_ == nullptr) return;
+    if (undeclared)
+      risks_.Note(SplitRisks::Kind::kSeveralSlots, SplitRisks::kUndeclaredKeys, session_);
+    // The port of a forwarded command is not known here. Cluster clients hardly send any.
+    if (whole_ != nullptr && (session_->kind == PortKind::kProxy || session_->link != nullptr))
+      risks_.Note(SplitRisks::Kind::kWholeInScript, whole_->name, session_);
   }
 
  private:
@@ -66,10 +81,13 @@ class InnerCounts final : public store::InnerCalls {
   Statistics& stats_;
   Notifications& notifications_;
   Access& access_;
+  SplitRisks& risks_;
   const Session* session_ = nullptr;
-  std::vector<Calls> calls_;  // one for each command name
-  uint64_t hits_ = 0;         // the store's count before the command
+  std::vector<Calls> calls_;                  // one for each command name
+  const store::CommandRow* whole_ = nullptr;  // a script has called it for a whole database
+  uint64_t hits_ = 0;                         // the store's count before the command
   uint64_t misses_ = 0;
+  uint64_t undeclared_ = 0;
 };
 
 }  // namespace kvorum::server

@@ -110,7 +110,7 @@ bool Reads::LostItsSlot(const Session& session, const store::CommandRow& row,
   store::SlotUse use;
   use.Add(row, argv);
   return use.several || (use.slot && !group.Serves(*use.slot)) ||
-         (use.whole_database && session.kind == PortKind::kProxy);
+         (use.whole_database && session.IsStandalone());
 }
 
 // ---- reads at the head --------------------------------------------------------------------------

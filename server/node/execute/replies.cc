@@ -234,8 +234,9 @@ void Replies::Pop(Session& session) {
 void Replies::Retry(Session& session) {
   // A follower sees in its log that a former term's commands are lost, and forwards them again.
   const Destination& to = session.queue.destination();
-  const bool former_term =
-      to.kind != Destination::Kind::kRelayHost && to.term != around_.member().core().term();
+  const bool here =
+      to.kind != Destination::Kind::kRelayHost && to.kind != Destination::Kind::kLanes;
+  const bool former_term = here && to.term != around_.member().core().term();
   const bool known_lost = IsBoundToTerm(session.source) && former_term;
   session.delayed |= former_term;
   std::vector<OwnedRequest> requests = session.queue.TakeAll();

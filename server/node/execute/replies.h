@@ -13,7 +13,7 @@
 //                     returns to the backlog. While a later outcome is open, the head waits. If a
 //                     later request has run, it is too late, and the head gets an error.
 //
-// Batches, Carrier and Relay send items, and report one outcome for each, in any order.
+// Batches, Carrier, Relay and Lanes send items, and report one outcome for each, in any order.
 #pragma once
 
 #include <cstddef>

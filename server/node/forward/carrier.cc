@@ -94,7 +94,8 @@ ForwardedCommand Carrier::Encode(uint64_t sequence, const Pending& pending) cons
           .protocol = item.request.protocol,
           .form = item.request.form,
           .argv = pending.argv,
-          .login = pending.login};
+          .login = pending.login,
+          .token = pending.session->remote.token};
 }
 
 void Carrier::Carry(Session& session, const Request& request, const store::CommandRow& row,
@@ -205,6 +206,7 @@ void Carrier::OnRefusal(Iterator it, Position position) {
   if (position.index != Index()) {
     slots_at_ = {pending.term, position.index};
     pending.session->reopens_forward = true;
+    pending.session->remote.sent_back = pending.session->remote.token != Index();
   } else if (pending.term != kOtherGroup) {
     refused_term_ = std::max(refused_term_, pending.term);
   }

@@ -80,7 +80,7 @@ class Carrier {
   void Forget(const Session& session);
   // Whether the leader of this term has refused: then wait for the next one.
   [[nodiscard]] bool Refused(Term term) const { return term == refused_term_; }
-  // The leader has refused a slot, and this node has not applied the reason yet.
+  // The leader has refused a slot or a token, and this node has not applied the reason yet.
   [[nodiscard]] bool LacksSlots() const {
     return slots_at_.term == around_.member().core().term() &&
            around_.machine().applied() < slots_at_.index;

@@ -2,78 +2,178 @@
 #include "server/node/forward/every_group.h"
 
 #include <algorithm>
+#include <map>
+#include <memory>
 
+#include "server/node/forward/shared_pull.h"
+#include "store/command/families.h"
 #include "store/command/opcode.h"
+#include "store/entry/exec.h"
 
 namespace kvorum::server {
+namespace {
 
-bool EveryGroup::IsFor(const Session& session, const store::CommandRow& row) {
+// The form of a FUNCTION command that gets a stamp. nullptr: it is another command.
+const store::CommandRow* SharedFormOf(const store::CommandRow& row) {
+  const auto rows = store::SharedFunctionCommands();
+  const auto found = std::ranges::find(rows, row.name, &store::CommandRow::name);
+  return found == rows.end() ? nullptr : &*found;
+}
+
+bool IsError(const std::string& reply) { return reply.starts_with('-'); }
+
+}  // namespace
+
+class EveryGroup::Change {
+ public:
+  Change(EveryGroup& owner, Session& client, const Request& request, const store::CommandRow& row)
+      : owner_(owner), groups_(owner.groups_), client_(client), row_(row), request_(Own(request)) {
+    const bool has_stamp = row.Has(store::kFlagChangesUsers) || &row == &store::ExecRow() ||
+                           SharedFormOf(row) != nullptr;
+    if (!has_stamp || owner.around_.machine().feature_level() < store::kStampsLevel) return;
+    std::set<Branch> shards;
+    for (const auto& [branch, record] : groups_.records()) {
+      if (branch != groups_.branch() && MayKeepStamps(branch)) shards.insert(branch);
+    }
+    pull_.emplace(owner.around_, groups_, owner.inner_, shards, owner.AgreedTime());
+  }
+
+  // False: not yet. With `last`, it always replies.
+  bool Advance(resp::Reply& reply, bool last) {
+    if (own_ == nullptr && pull_) {
+      const bool pulled = pull_->Advance();
+      if (!pulled && !last) return false;
+      // The client may have sent a newer change elsewhere (server/node/dispatch/abandoned.h).
+      const bool is_late = client_.hung_up && client_.WaitedUs(now()) >= kPausedUs;
+      if (last || is_late || !pull_->failure().empty()) return reply.Error(kClusterDown), true;
+    }
+    if (own_ == nullptr) RunHere();
+    const bool pushes = pull_ && !own_->output.empty() && !IsError(own_->output);
+    const bool is_applied = owner_.around_.machine().applied() >= own_->last_write;
+    // A shard may split meanwhile.
+    for (const auto& [branch, record] : groups_.records()) {
+      if (!last) AddSender(record, pushes && is_applied);
+    }
+    const auto is_open = [](const auto& one) { return one.second->output.empty(); };
+    if (!last &&
+        (own_->output.empty() || (pushes && !is_applied) || std::ranges::any_of(others_, is_open)))
+      return false;
+    client_.last_write = std::max(client_.last_write, own_->last_write);
+    Reply(reply);
+    return true;
+  }
+
+ private:
+  [[nodiscard]] Micros now() const { return owner_.around_.now().boot_us; }
+  [[nodiscard]] bool IsMissed(Branch shard) const { return pull_ && pull_->Missed(shard); }
+  // The level of a shard that was never heard is not known. Nothing is relayed there until it is.
+  [[nodiscard]] bool MayKeepStamps(Branch shard) const {
+    return !groups_.LeadershipOf(shard).level || KeepsStamps(groups_, shard);
+  }
+  // A missing script only costs a NOSCRIPT, and a transaction has its own reply.
+  [[nodiscard]] bool IgnoresOthers() const {
+    return row_.opcode == store::Opcode::kScriptLoad || &row_ == &store::ExecRow();
+  }
+
+  void RunHere() {
+    OwnedRequest request = request_;
+    const store::CommandRow* const shared = SharedFormOf(row_);
+    if (pull_ && shared != nullptr) request.form = shared->opcode;
+    own_ = owner_.inner_.Ask(client_.login, std::nullopt, std::move(request));
+  }
+
+  void AddSender(const store::GroupRecord& shard, bool can_push) {
+    if (shard.branch == groups_.branch() || others_.contains(shard.branch)) return;
+    if (pull_ && MayKeepStamps(shard.branch)) {
+      if (can_push && !IsMissed(shard.branch))
+        others_[shard.branch] = owner_.inner_.Ask({}, shard.branch, pull_->PushFor(shard.branch));
+    } else if (&row_ != &store::ExecRow() &&
+               (!IgnoresOthers() || groups_.HostIn(shard) != NodeId())) {
+      others_[shard.branch] = owner_.inner_.Ask(client_.login, shard.branch, request_);
+    }
+  }
+
+  void Reply(resp::Reply& reply) const {
+    const std::string& here = own_->output;
+    if (IgnoresOthers()) return here.empty() ? reply.Error(kInDoubt) : reply.Raw(here);
+    std::string lacking;
+    bool alike = !here.empty();
+    for (const auto& [branch, record] : groups_.records()) {
+      const auto other = others_.find(branch);
+      const bool is_own = branch == groups_.branch();
+      // Nothing was pushed, because nothing has changed.
+      if (!is_own && other == others_.end() && pull_ && IsError(here)) continue;
+      const std::string output = is_own                   ? here
+                                 : other == others_.end() ? ""
+                                                          : other->second->output;
+      alike &= output == here;
+      if (!output.empty() && !IsError(output)) continue;
+      lacking += "; slots " + record.slots.Text() + ": " +
+                 (output.empty() ? "no answer" : output.substr(1, output.size() - 3));
+    }
+    if (alike || lacking.empty()) return reply.Raw(here);
+    reply.Error("INDOUBT some groups may lack this change" + lacking);
+  }
+
+  EveryGroup& owner_;
+  const GroupMap& groups_;
+  Session& client_;
+  const store::CommandRow& row_;
+  OwnedRequest request_;
+  std::optional<SharedPull> pull_;  // nothing: the change gets no stamp
+  InnerClients::Handle own_;
+  std::map<Branch, InnerClients::Handle> others_;
+};
+
+bool EveryGroup::IsFor(const Session& session, const Request& request,
+                       const store::CommandRow& row) const {
   if (LogsInElsewhere(session.source) || session.login.name.empty()) return false;
   if (row.Has(store::kFlagChangesUsers)) return row.opcode != store::Opcode::kAclSave;
+  if (&row == &store::ExecRow()) {
+    // The change of any other transaction spreads by itself, a moment after the reply.
+    if (session.blocked != nullptr || session.tracking != nullptr ||
+        around_.machine().feature_level() < store::kStampsLevel)
+      return false;
+    bool changes = store::MayChangeUsers(row, request.argv);
+    store::ForEachCommandIn(row, request.argv, [&](const store::CommandRow& step, store::Argv) {
+      changes |= SharedFormOf(step) != nullptr;
+    });
+    return changes;
+  }
   // Cluster clients send SCRIPT LOAD and FUNCTION LOAD to each group themselves.
   return session.kind == PortKind::kProxy && row.route == store::Route::kWrite &&
          !row.TakesKeys() && row.topic() == store::Topic::kScripting;
 }
 
-Verdict EveryGroup::Run(Session& session, const Request& request) {
+// A shard that has a change gives its next one a later stamp. Users from before the first stamp may
+// differ, and then the same changes have different results.
+uint64_t EveryGroup::AgreedTime() const {
+  constexpr auto kUsers = static_cast<size_t>(store::SharedKind::kUsers);
+  const store::StampedItems& users = around_.machine().shared_changes().kinds[kUsers];
+  for (const auto& [branch, record] : groups_.records()) {
+    if (branch == groups_.branch()) continue;
+    const std::optional<store::SharedHashes> theirs = groups_.LeadershipOf(branch).stamped;
+    if (!theirs || (*theirs)[kUsers] != users.hash() ||
+        teller_.DifferencesOf(branch).starts_with("users"))
+      return 0;
+  }
+  uint64_t newest = 0;
+  for (const auto& [name, item] : users.all()) newest = std::max(newest, item.last().time);
+  return newest;
+}
+
+Verdict EveryGroup::Run(Session& session, const Request& request, const store::CommandRow& row) {
   if (session.Owed()) return sessions_.Stalled(session, Stall::kOrder);
   const Config& config = around_.config();
   const Micros patience =
-      (Micros{config.election_park_timeout_ms} + config.indoubt_timeout_ms) * 1000;
-  const auto shared = runs_.emplace_back(std::make_shared<Senders>());
-  const auto check = [this, &session, login = session.login, owned = Own(request), shared](
-                         resp::Reply& reply, bool last) {
-    Senders& senders = *shared;
-    // A group may divide meanwhile.
-    if (!last) AddSenders(login, owned, senders);
-    const auto answered = [](const auto& one) { return !one.second->output.empty(); };
-    if (!last && !std::ranges::all_of(senders, answered)) return Wait::Answer::kNotYet;
-    Reply(senders, reply);
-    for (const auto& [branch, sender] : senders) {
-      session.last_write = std::max(session.last_write, sender->last_write);
-    }
-    return Wait::Answer::kReplied;
-  };
-  waits_.Begin(session, Own(request), around_.now().boot_us + patience, check);
+      (2 * Micros{config.election_park_timeout_ms} + config.indoubt_timeout_ms) * 1000;
+  const auto change = std::make_shared<Change>(*this, session, request, row);
+  waits_.Begin(session, WithoutArguments(request), around_.now().boot_us + patience,
+               [change](resp::Reply& reply, bool last) {
+                 return change->Advance(reply, last) ? Wait::Answer::kReplied
+                                                     : Wait::Answer::kNotYet;
+               });
   return Verdict::kDone;
-}
-
-void EveryGroup::AddSenders(const Login& login, const OwnedRequest& request, Senders& senders) {
-  for (const auto& [branch, record] : groups_.records()) {
-    if (senders.contains(branch)) continue;
-    Session& sender = *(senders[branch] = &sessions_.Open(Source::kFanOut, PortKind::kProxy));
-    sender.peer_address = "node-" + std::to_string(around_.config().node_id.value()) + ":0";
-    sender.authenticated = true;
-    sender.login = login;
-    sender.across.only = branch;
-    OwnedRequest copy = request;
-    copy.mute = false;
-    sessions_.PutBack(sender, std::move(copy));
-  }
-}
-
-void EveryGroup::Reply(const Senders& senders, resp::Reply& reply) const {
-  const auto own = senders.find(groups_.branch());
-  const std::string here = own == senders.end() ? "" : own->second->output;
-  std::string lacking;
-  bool alike = !here.empty();
-  for (const auto& [branch, sender] : senders) {
-    const std::string& output = sender->output;
-    alike &= output == here;
-    if (!output.empty() && !output.starts_with('-')) continue;
-    lacking += "; slots " + groups_.records().at(branch).slots.Text() + ": " +
-               (output.empty() ? "no answer" : output.substr(1, output.size() - 3));
-  }
-  if (alike || (lacking.empty() && !here.empty())) return reply.Raw(here);
-  reply.Error("INDOUBT some groups may lack this change" + lacking);
-}
-
-void EveryGroup::CloseFinished() {
-  std::erase_if(runs_, [this](const std::shared_ptr<Senders>& senders) {
-    if (senders.use_count() > 1) return false;
-    for (const auto& [branch, sender] : *senders) close_(*sender);
-    return true;
-  });
 }
 
 }  // namespace kvorum::server

@@ -1,50 +1,51 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Makes a change of users, settings, scripts or functions in every group. Each group gets the
-// command from a session of its own, with the client's login. The client gets its reply when all
-// have answered, or an error that names the groups that may lack the change.
+// Makes a change of users, settings, functions or scripts in every shard.
+//
+//   1. Pull the changes that this shard lacks (server/node/forward/shared_pull.h).
+//   2. Run the command in this shard, which stamps it.
+//   3. Push the result to the other shards.
+//
+// Shards that keep no stamps get the command itself in step 2, and so do all shards for SCRIPT. The
+// client gets its reply when all have answered, or an error that names those that may lack the
+// change (docs/decisions/0028-state-across-shards.md).
 #pragma once
 
-#include <functional>
-#include <map>
-
-#include <memory>
-#include <vector>
 #include "server/node/cluster/group_map.h"
+#include "server/node/cluster/group_teller.h"
 #include "server/node/execute/wait_list.h"
-#include "server/node/session/sessions.h"
+#include "server/node/session/inner_clients.h"
 
 namespace kvorum::server {
 
 // The node's thread.
 class EveryGroup {
  public:
-  // `close`: Node::Closed.
-  EveryGroup(Surroundings& around, Sessions& sessions, const GroupMap& groups, WaitList& waits,
-             std::function<void(Session&)> close)
+  EveryGroup(Surroundings& around, Sessions& sessions, const GroupMap& groups,
+             const GroupTeller& teller, WaitList& waits, InnerClients& inner)
       : around_(around),
         sessions_(sessions),
         groups_(groups),
+        teller_(teller),
         waits_(waits),
-        close_(std::move(close)) {}
+        inner_(inner) {}
 
-  [[nodiscard]] static bool IsFor(const Session& session, const store::CommandRow& row);
-  Verdict Run(Session& session, const Request& request);
-  // Call it once a turn. Closes the senders of waits that have ended.
-  void CloseFinished();
+  [[nodiscard]] bool IsFor(const Session& session, const Request& request,
+                           const store::CommandRow& row) const;
+  Verdict Run(Session& session, const Request& request, const store::CommandRow& row);
 
  private:
-  using Senders = std::map<Branch, Session*>;
+  class Change;
 
-  void AddSenders(const Login& login, const OwnedRequest& request, Senders& senders);
-  void Reply(const Senders& senders, resp::Reply& reply) const;
+  // See store::SharedChanges::agreed. 0: the shards do not agree right now.
+  [[nodiscard]] uint64_t AgreedTime() const;
 
   Surroundings& around_;
   Sessions& sessions_;
   const GroupMap& groups_;
+  const GroupTeller& teller_;
   WaitList& waits_;
-  std::function<void(Session&)> close_;
-  std::vector<std::shared_ptr<Senders>> runs_;  // each is shared with its wait
+  InnerClients& inner_;
 };
 
 }  // namespace kvorum::server

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/node/forward/guests.h"
 
+#include <algorithm>
+
 #include "server/config/limits.h"
 
 namespace kvorum::server {
@@ -68,6 +70,7 @@ void Guests::TakeOn(NodeId from, const Forward& forward, ForwardedCommand& comma
     const raft::Progress* const progress = around_.member().core().ProgressOf(from);
     session.remote.acknowledged = progress == nullptr ? Index() : progress->match();
   }
+  session.TakeToken(command.token);
   access_.TakeOver(session,
                    forward.has_logins ? std::optional(std::move(command.login)) : std::nullopt);
   sessions_.PutBack(session, {.argv = std::move(command.argv),
@@ -135,11 +138,12 @@ void Guests::ReplyEnded(Session& session, uint64_t sequence, bool logged) {
         logged);
 }
 
-void Guests::SendBack(Session& session, uint64_t sequence) {
+void Guests::SendBack(Session& session, uint64_t sequence, Index floor) {
   session.remote.sent_back = true;
   progress_[session.remote.node].sent_back.insert(sequence);
-  const Index slots_at = around_.member().core().configuration_index();
-  Reply(session, {.sequence = sequence, .refused = true, .position = {slots_at}});
+  const Index reason = std::max(around_.member().core().configuration_index(), floor);
+  // A position must not be 0. The first configuration of a cluster is in no entry.
+  Reply(session, {.sequence = sequence, .refused = true, .position = {std::max(reason, Index(1))}});
 }
 
 bool Guests::HasRoom(const Session& session) const {

@@ -54,8 +54,8 @@ class Guests final : public ReplyLink {
   // Closes the session of a client whose node has lost the link, when it has nothing left to do.
   void BecameIdle(Session& session) override;
 
-  // Refuses the command, because this group does not serve its slot.
-  void SendBack(Session& session, uint64_t sequence);
+  // Refuses the command, because this group does not serve its slot, or its token is below `floor`.
+  void SendBack(Session& session, uint64_t sequence, Index floor = {});
   // Ends the sessions of nodes that have gone to another group.
   void DismissFormerMembers();
   // Call it once a turn. Replies that the link does not accept yet stay here and are counted.
@@ -73,7 +73,7 @@ class Guests final : public ReplyLink {
     uint64_t sequence = 0;  // the newest that was accepted
     Term term;
     // The log does not show these refusals, so they are repeated after a lost link. Only commands
-    // that are under way during a division come here.
+    // that are under way during a division or a fence come here.
     std::set<uint64_t> sent_back{};
   };
 

@@ -2,6 +2,7 @@
 #include "server/node/forward/relay_host.h"
 
 #include "server/config/limits.h"
+#include "store/entry/exec.h"
 
 namespace kvorum::server {
 
@@ -17,11 +18,15 @@ void RelayHost::OnCommands(NodeId from, Forward forward) {
     const auto visit = visits_.find(key);
     if (visit == visits_.end()) {
       outgoing_[from].message.replies.push_back(
-          {.start = forward.start, .visit = command.client, .last = true});
+          {.start = forward.start, .visit = command.client, .state = VisitState::kEnded});
       continue;
     }
     Session& session = *visit->second.session;
+    if (session.remote.handed_back) continue;
     if (command.sequence != ++session.last_sequence) sessions_.Kill(session);
+    session.TakeToken(command.token);
+    if (command.token != Index() && !std::exchange(visit->second.may_block, true))
+      may_block_.push_back(key);
     session.database = command.database;
     session.protocol = command.protocol;
     access_.TakeOver(session, command.login);
@@ -35,7 +40,39 @@ void RelayHost::OnCommands(NodeId from, Forward forward) {
 
 void RelayHost::OnLeft(NodeId from, const RelayLeft& left) {
   const auto visit = visits_.find({from, left.start, left.visit});
-  if (visit != visits_.end()) end_input_(*visit->second.session);
+  if (visit == visits_.end()) return;
+  Session& session = *visit->second.session;
+  if (!left.recall) return end_input_(session);
+  session.remote.sent_back = true;
+  blocked_.Unblock(session, kWaitElsewhere);
+}
+
+void RelayHost::HandBack(Session& session) {
+  session.remote.handed_back = true;
+  session.backlog.Clear();
+  if (session.blocked != nullptr) blocked_.Forget(session);
+  sessions_.MarkOutput(session);
+}
+
+// Only this node knows what `$` has meant, and it could not say so after its death.
+void RelayHost::ReportBlocked() {
+  std::erase_if(may_block_, [this](const Key& key) {
+    const auto visit = visits_.find(key);
+    if (visit == visits_.end()) return true;
+    const Session& session = *visit->second.session;
+    const BlockedCommand* const command = session.blocked.get();
+    if (command == nullptr ? session.HasWork() : command->state != BlockedCommand::State::kWaiting)
+      return false;
+    visit->second.may_block = false;
+    if (command == nullptr) return true;
+    outgoing_[session.remote.node].message.replies.push_back(
+        {.start = session.remote.start,
+         .visit = session.remote.client,
+         .before = visit->second.answered,
+         .state = VisitState::kBlocked,
+         .bytes = store::EncodeStep(command->request.database, command->request.arguments())});
+    return true;
+  });
 }
 
 // The other node may have begun new visits since the link broke. So it is told of each end.
@@ -102,11 +139,19 @@ void RelayHost::Collect(Session& session) {
   const auto visit = visits_.find({remote.node, remote.start, remote.client});
   // No frame can hold these replies. The client's node reports that their outcome is unknown.
   if (session.output.size() > kMaxRequestBytes) session.kill_now = true;
-  const bool last =
+  const bool ended =
       session.kill_now || (session.closing && !session.Owed() && session.backlog.empty());
+  const bool last = ended || remote.handed_back;
   const uint64_t before = std::exchange(visit->second.answered, session.commands);
-  RelayedReply reply{
-      remote.start, remote.client, before, 0, last, std::exchange(session.position, {}), {}};
+  RelayedReply reply{.start = remote.start,
+                     .visit = remote.client,
+                     .before = before,
+                     .state = last ? VisitState::kEnded : VisitState::kOpen,
+                     .position = std::exchange(session.position, {})};
+  if (remote.handed_back && !session.kill_now) {
+    reply.state = VisitState::kHandedBack;
+    outgoing_[remote.node].hands_back = true;
+  }
   // The output of a killed session may lack replies.
   if (!session.kill_now) {
     reply.count = session.commands - before;
@@ -136,8 +181,10 @@ void RelayHost::SendReplies() {
     const bool room = BytesInLink(node, outgoing_[node]) < kCarriedBytes;
     room ? Collect(*session) : sessions_.MarkOutput(*session);
   }
+  ReportBlocked();
   for (auto& [node, outgoing] : outgoing_) {
     if (outgoing.message.replies.empty() || !wire.IsConnected(node)) continue;
+    if (std::exchange(outgoing.hands_back, false)) teller_.TellAgain(node);
     outgoing.bytes = 0;
     wire.SendToPeer(node, std::exchange(outgoing.message, {}));
   }

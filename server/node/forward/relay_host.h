@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "server/node/acl/access.h"
+#include "server/node/cluster/group_teller.h"
 #include "server/node/context/peer_message.h"
 #include "server/node/execute/blocked_clients.h"
 #include "server/node/session/sessions.h"
@@ -22,17 +23,22 @@ class RelayHost final : public ReplyLink {
  public:
   // `end_input` and `close`: Node::InputEnded and Node::Closed.
   RelayHost(Surroundings& around, Sessions& sessions, Access& access, BlockedClients& blocked,
-            std::function<void(Session&)> end_input, std::function<void(Session&)> close)
+            GroupTeller& teller, std::function<void(Session&)> end_input,
+            std::function<void(Session&)> close)
       : around_(around),
         sessions_(sessions),
         access_(access),
         blocked_(blocked),
+        teller_(teller),
         end_input_(std::move(end_input)),
         close_(std::move(close)) {}
 
   void OnCommands(NodeId from, Forward forward);
   void OnLeft(NodeId from, const RelayLeft& left);
   void OnLinkReset(NodeId peer);
+  // Ends a visit with a token, and tells its origin that its other commands were not executed. The
+  // session must be owed nothing.
+  void HandBack(Session& session);
   // Call it once a turn. Replies that the link does not accept yet stay with their session.
   void SendReplies();
   // Replies that have left their sessions, but not this node.
@@ -67,27 +73,32 @@ class RelayHost final : public ReplyLink {
   struct Visit {
     Session* session = nullptr;
     uint64_t answered = 0;
+    bool may_block = false;  // it is in may_block_
   };
   struct Outgoing {
     RelayReplies message;
-    size_t bytes = 0;        // in `message`
-    size_t in_sessions = 0;  // the sum of RemoteClient::unsent
-    size_t admitted = 0;     // the sum of RemoteClient::unsent_admitted
+    size_t bytes = 0;         // in `message`
+    size_t in_sessions = 0;   // the sum of RemoteClient::unsent
+    bool hands_back = false;  // so the origin needs a newer token
+    size_t admitted = 0;      // the sum of RemoteClient::unsent_admitted
   };
 
   [[nodiscard]] size_t BytesInLink(NodeId node, const Outgoing& outgoing) const;
   void NoteUnsent(Session& session, size_t bytes);
   void Collect(Session& session);
   void HandBackWaiting();
+  void ReportBlocked();
 
   Surroundings& around_;
   Sessions& sessions_;
   Access& access_;
   BlockedClients& blocked_;
+  GroupTeller& teller_;
   std::function<void(Session&)> end_input_;
   std::function<void(Session&)> close_;
   std::map<Key, Visit> visits_;
   std::vector<Session*> marked_;
+  std::vector<Key> may_block_;
   std::optional<Micros> drained_at_;
   std::optional<Micros> hand_back_at_;
   std::map<NodeId, Outgoing> outgoing_;

@@ -10,10 +10,12 @@
 
 namespace kvorum::server {
 
-Notifications::Notifications(Surroundings& around, const Neighbours& neighbours, Sessions& sessions)
+Notifications::Notifications(Surroundings& around, const Neighbours& neighbours,
+                             const GroupMap& groups, Sessions& sessions)
     : around_(around),
       neighbours_(neighbours),
       sessions_(sessions),
+      far_(around, groups),
       tracking_([&sessions](uint64_t id) { return sessions.FindClient(id); },
                 [&sessions](Session& session, std::string_view bytes) {
                   sessions.Push(session, bytes);
@@ -43,6 +45,7 @@ void Notifications::Send(NodeId to, const Published& message) {
 }
 
 void Notifications::Deliver() {
+  far_.FollowSplit();
   pubsub_.Flush(around_.machine().applied(), [this](Session& session, std::string_view bytes) {
     sessions_.Push(session, bytes);
   });
@@ -86,14 +89,7 @@ std::vector<Published> Notifications::MessagesOf(uint8_t database, std::string k
 void Notifications::OnChange(store::Change& change, Index index) {
   if (change.message) {  // a script has published it
     Published message{index, change.shard, std::move(change.key), std::move(*change.message)};
-    // The leader that has proposed the entry tells the other groups.
-    const raft::Core& core = around_.member().core();
-    if (around_.HasGroups() && !message.shard && core.IsLeader() &&
-        around_.member().KnowsFeatureLevel()) {
-      for (const NodeId peer : neighbours_.ConnectedInAllGroups()) {
-        if (!core.configuration().Contains(peer)) Send(peer, message);
-      }
-    }
+    if (!message.shard) far_.SendMessage(message);
     return pubsub_.PublishOfEntry(std::move(message));
   }
   // A key of another group may expire here before it is removed.
@@ -102,6 +98,7 @@ void Notifications::OnChange(store::Change& change, Index index) {
       (!group.sweeps() || group.own.slots.Has(store::SlotOf(change.key)))) {
     for (Published& message : MessagesOf(change.database, change.key, *change.event)) {
       message.seen = index;
+      far_.SendEvent(message);
       pubsub_.PublishOfEntry(std::move(message));
     }
   }
@@ -173,6 +170,7 @@ void Notifications::TellMisses() {
   for (store::ReadFeed::Miss& miss : machine.reads().TakeMisses()) {
     for (Published& message :
          MessagesOf(miss.database, std::move(miss.key), store::events::kKeymiss)) {
+      far_.SendToListeners(message);
       Publish(machine.applied(), std::move(message), /*all_groups=*/false);
     }
   }

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "server/node/cluster/neighbours.h"
+#include "server/node/push/far_messages.h"
 #include "server/node/push/key_watchers.h"
 #include "server/node/push/monitors.h"
 #include "server/node/push/pubsub.h"
@@ -25,7 +26,8 @@ namespace kvorum::server {
 // The node's thread.
 class Notifications {
  public:
-  Notifications(Surroundings& around, const Neighbours& neighbours, Sessions& sessions);
+  Notifications(Surroundings& around, const Neighbours& neighbours, const GroupMap& groups,
+                Sessions& sessions);
 
   [[nodiscard]] PubSub& pubsub() { return pubsub_; }
   [[nodiscard]] const PubSub& pubsub() const { return pubsub_; }
@@ -33,6 +35,7 @@ class Notifications {
   [[nodiscard]] const Tracking& tracking() const { return tracking_; }
   [[nodiscard]] Monitors& monitors() { return monitors_; }
   [[nodiscard]] const Monitors& monitors() const { return monitors_; }
+  [[nodiscard]] FarMessages& far() { return far_; }
   [[nodiscard]] KeyWatchers& watchers() { return watchers_; }
 
   // ---- messages --------------------------------------------------------------------------------
@@ -47,7 +50,8 @@ class Notifications {
   // ---- changes ---------------------------------------------------------------------------------
   // Whether the feed of changes is needed.
   [[nodiscard]] bool listens() const {
-    return !watchers_.empty() || pubsub_.clients() > 0 || !tracking_.empty();
+    return !watchers_.empty() || pubsub_.clients() > 0 || !tracking_.empty() ||
+           far_.has_listeners();
   }
   // Entry `index` was applied. Call it before OnChange for its changes.
   void EntryApplied() { tracking_.Follow(around_.machine().changes().Peek(), nullptr); }
@@ -94,6 +98,7 @@ class Notifications {
   Sessions& sessions_;
   KeyWatchers watchers_;
   PubSub pubsub_;
+  FarMessages far_;
   Tracking tracking_;
   Monitors monitors_;
 };

@@ -6,6 +6,17 @@
 #include "resp/reply.h"
 
 namespace kvorum::server {
+namespace {
+
+bool IsForEvents(const Session& session, Subject subject, std::string_view name) {
+  constexpr std::string_view kPrefix = "__key";
+  if (subject == Subject::kShardChannel || session.kind != PortKind::kProxy) return false;
+  const size_t wildcard = subject == Subject::kPattern ? name.find_first_of("*?[\\") : name.npos;
+  return name.starts_with(kPrefix) ||
+         (wildcard != name.npos && kPrefix.starts_with(name.substr(0, wildcard)));
+}
+
+}  // namespace
 
 bool PubSub::Subscribe(Session& session, Subject subject, std::string_view name) {
   auto& own = session.subscriptions[static_cast<size_t>(subject)];
@@ -14,6 +25,10 @@ bool PubSub::Subscribe(Session& session, Subject subject, std::string_view name)
   if (subject == Subject::kPattern && !subscription.pattern) subscription.pattern.emplace(name);
   subscription.sessions[session.id] = &session;
   clients_.insert(session.id);
+  if (IsForEvents(session, subject, name)) {
+    ++session.event_subscriptions;
+    ++event_subscriptions_;
+  }
   return true;
 }
 
@@ -25,6 +40,10 @@ bool PubSub::Unsubscribe(Session& session, Subject subject, std::string_view nam
   const auto subscription = all.find(name);
   subscription->second.sessions.erase(session.id);
   if (subscription->second.sessions.empty()) all.erase(subscription);
+  if (IsForEvents(session, subject, name)) {
+    --session.event_subscriptions;
+    --event_subscriptions_;
+  }
   own.erase(it);
   if (session.SubscriptionCount() == 0) clients_.erase(session.id);
   return true;
@@ -91,6 +110,7 @@ void PubSub::Hand(const Published& message, std::string_view pattern,
   // The bytes are made once for each protocol and text, not for each client.
   std::array<std::string, 4> bytes;
   for (const auto& [id, session] : subscription.sessions) {
+    if (message.far_event && session->kind != PortKind::kProxy) continue;
     const bool tls = session->tls && !message.tls_text.empty();
     std::string& text =
         bytes[(session->protocol == resp::Protocol::kResp3 ? 1 : 0) + (tls ? 2 : 0)];

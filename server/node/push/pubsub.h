@@ -66,6 +66,8 @@ class PubSub {
   // Names with subscribers, in order.
   [[nodiscard]] std::vector<std::string_view> Names(Subject subject) const;
   [[nodiscard]] size_t patterns() const { return Of(Subject::kPattern).size(); }
+  // Of standalone clients, to channels and patterns that keyspace notifications may match.
+  [[nodiscard]] size_t event_subscriptions() const { return event_subscriptions_; }
   // Clients with at least one subscription.
   [[nodiscard]] size_t clients() const { return clients_.size(); }
 
@@ -86,6 +88,7 @@ class PubSub {
 
   std::array<Subscriptions, 3> subscriptions_;
   std::set<uint64_t> clients_;  // their sessions' ids
+  size_t event_subscriptions_ = 0;
   std::deque<Published> messages_;
   std::deque<Published> of_entries_;
 };

@@ -21,6 +21,13 @@ struct Login {
   // The proof was accepted by a table that was not outdated. From then on it is not needed.
   bool confirmed = false;
 
+  // With several shards (store::UserPast): the stamp time of the login, and the last two versions
+  // of the user for which the client's node has accepted it.
+  uint64_t time = 0;
+  uint64_t version = 0;
+  uint64_t former_version = 0;
+  bool far = false;  // the client's node is in another shard, so `serial` means nothing here
+
   // The user, if it has limits. Not sent to other nodes.
   std::shared_ptr<const store::User> limits;
 

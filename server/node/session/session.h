@@ -103,24 +103,25 @@ struct RemoteClient {
   uint64_t start = 0;   // of that node's process
   Term term;            // of the leader to which its backlog was carried; no other runs it
   std::optional<std::string> login;  // as that node has sent it last
-  bool unlinked = false;   // its node has lost the link; close it when its backlog is empty
-  bool sent_back = false;  // a command was refused for its slot, so no later one may run
-  Index acknowledged;      // by its node, when the oldest command of the backlog arrived
-  size_t unsent = 0;       // bytes of its output that RelayHost has counted
-  bool admitted = false;   // it may add a long reply although its link is full
+  bool unlinked = false;     // its node has lost the link; close it when its backlog is empty
+  bool sent_back = false;    // a command was refused for its slot or token: no later one may run
+  bool handed_back = false;  // its node was told so, and sends the rest anew
+  Index token;               // of its relayed commands (server/node/forward/fences.h); 0: none
+  Index acknowledged;        // by its node, when the oldest command of the backlog arrived
+  size_t unsent = 0;         // bytes of its output that RelayHost has counted
+  bool admitted = false;     // it may add a long reply although its link is full
   size_t unsent_admitted = 0;
 };
 
 // A session's dealings with other groups.
 struct AcrossGroups {
   std::map<NodeId, uint64_t> visits;  // by host (server/node/forward/relay.h)
-  // Keys of another group, and the entry of that group's log from which on they are watched.
-  std::vector<store::WatchedKey> watched;
-  Index watched_at;
-  std::optional<Branch>
-      only;              // the session works for server/node/forward/every_group.h, in this group
-  bool waits = false;    // for a closed slot, or for another group
-  uint64_t counted = 0;  // the last request that was counted for using several slots
+  // Keys of another group, each with the entry of that group's log from which on it is watched.
+  std::vector<std::pair<store::WatchedKey, Index>> watched;
+  std::optional<Branch> only;  // the session runs one shard's part of a command for all shards
+  bool blocked = false;        // its command waits for a key at a relay host
+  bool waits = false;          // for a closed slot, or for another group
+  uint64_t counted = 0;        // the last request that was counted for using several slots
 };
 
 // A client's words in REPLCONF (server/node/migration/replica_links.h).
@@ -182,7 +183,8 @@ struct Session {
   std::unique_ptr<ClientTracking> tracking;
   std::vector<store::WatchedKey> watched;  // server/node/push/key_watchers.h
   std::array<std::set<std::string, std::less<>>, 3> subscriptions;  // by Subject
-  bool watch_broken = false;                                        // a watched key has changed
+  uint32_t event_subscriptions = 0;  // those of them that keyspace notifications may match
+  bool watch_broken = false;         // a watched key has changed
   std::string name;
   std::string library_name;
   std::string library_version;
@@ -208,7 +210,8 @@ struct Session {
   // For a command that runs again until it can be answered: its sequence, and what it waits for.
   uint64_t asked_sequence = 0;
   int64_t asked_for = 0;
-  // The newest WAIT or WAITAOF. Its deadline stays while one leader after the other is asked.
+  // The newest WAIT, WAITAOF or relayed blocking command. Its deadline stays while one node after
+  // the other is asked.
   struct {
     uint64_t sequence = 0;
     Micros deadline = 0;  // 0: none
@@ -261,6 +264,14 @@ struct Session {
   // This node's state was new at some moment since the session has logged in.
   void Confirm() {
     if (authenticated && !login.confirmed) login.Confirm();
+  }
+  // Open commands keep their token. It is the older one, so it never lets too much pass.
+  void TakeToken(Index token) {
+    if (!Owed() && backlog.empty() && blocked == nullptr) remote.token = token;
+  }
+  // A connection to the proxy port.
+  [[nodiscard]] bool IsStandalone() const {
+    return kind == PortKind::kProxy && IsOwnClient(source);
   }
   void NoteReply(size_t bytes) {
     largest_reply = std::max(bytes, largest_reply - largest_reply / 64);

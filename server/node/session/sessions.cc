@@ -36,7 +36,7 @@ Session& Sessions::Open(Source source, PortKind kind, ReplyLink* link) {
 Session* Sessions::FindClient(uint64_t id) const {
   const auto found = all_.find(id);
   const bool there =
-      found != all_.end() && !found->second->closed && WaitsHere(found->second->source);
+      found != all_.end() && !found->second->closed && IsListed(found->second->source);
   return there ? found->second.get() : nullptr;
 }
 

@@ -9,10 +9,10 @@
 namespace kvorum::server {
 
 enum class Source : uint8_t {
-  kSocket,     // a connection to this node
-  kForwarded,  // a client of a follower in this shard (server/node/forward/guests.h)
-  kRelayed,    // a client of a node in another shard (server/node/forward/relay_host.h)
-  kFanOut,     // sends a client's command to one of the shards (server/node/forward/every_group.h)
+  kSocket,       // a connection to this node
+  kForwarded,    // a client of a follower in this shard (server/node/forward/guests.h)
+  kRelayed,      // a client of a node in another shard (server/node/forward/relay_host.h)
+  kFanOut,       // sends a client's commands to one shard (server/node/session/inner_clients.h)
   kOwnCommands,  // server/node/session/own_client.h
   kJoiningNode,  // a question on the peer port
 };
@@ -33,7 +33,6 @@ constexpr bool IsOwnClient(Source source) {
 }
 
 // Its commands block, wait for a leader and time out here, and may be forwarded to the leader.
-// CLIENT LIST and MONITOR show it.
 constexpr bool WaitsHere(Source source) {
   switch (source) {
     case Source::kForwarded:
@@ -41,6 +40,21 @@ constexpr bool WaitsHere(Source source) {
     case Source::kSocket:
     case Source::kRelayed:
     case Source::kFanOut:
+    case Source::kOwnCommands:
+    case Source::kJoiningNode:
+      break;
+  }
+  return true;
+}
+
+// CLIENT LIST shows it.
+constexpr bool IsListed(Source source) {
+  switch (source) {
+    case Source::kForwarded:
+    case Source::kFanOut:
+      return false;
+    case Source::kSocket:
+    case Source::kRelayed:
     case Source::kOwnCommands:
     case Source::kJoiningNode:
       break;

@@ -62,6 +62,7 @@ struct NodeCounters {
   Counter indoubt;                // INDOUBT
   Counter relayed;                // commands sent to another group
   Counter several_slots;          // requests with keys of several slots, refused or not
+  Counter whole_keyspace;         // requests of standalone clients that cover only one shard
   std::array<Counter, 5> denied;  // by store::Denial::Reason
   Counter denied_total;
   Counter commands;

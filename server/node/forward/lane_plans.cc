@@ -1,0 +1,228 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/node/forward/lane_plans.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "base/rng.h"
+#include "resp/format.h"
+#include "resp/skip.h"
+#include "store/command/cursor.h"
+#include "store/keyspace/limits.h"
+#include "store/keyspace/slot.h"
+
+namespace kvorum::server {
+namespace {
+
+using PartReplies = std::span<const std::string>;
+using Words = std::vector<std::string>;
+
+enum class Merge : uint8_t {
+  kNone,
+  kByPosition,
+  kSum,
+  kOk,
+  kAppend,
+  kRandom,
+  kCursor,
+  kAllHave,
+};
+
+Merge MergeOf(const store::CommandRow& row) {
+  constexpr std::pair<std::string_view, Merge> kMerges[] = {
+      {"mget", Merge::kByPosition},      {"mset", Merge::kOk},     {"del", Merge::kSum},
+      {"unlink", Merge::kSum},           {"exists", Merge::kSum},  {"touch", Merge::kSum},
+      {"dbsize", Merge::kSum},           {"flushdb", Merge::kOk},  {"flushall", Merge::kOk},
+      {"keys", Merge::kAppend},          {"scan", Merge::kCursor}, {"randomkey", Merge::kRandom},
+      {"script|exists", Merge::kAllHave}};
+  for (const auto& [name, merge] : kMerges) {
+    if (name == row.name) return merge;
+  }
+  return Merge::kNone;
+}
+
+// ---- replies of parts ---------------------------------------------------------------------------
+
+bool IsError(std::string_view reply) { return reply.starts_with('-'); }
+
+int64_t NumberIn(std::string_view reply) {
+  return resp::ParseInteger(reply.substr(1, reply.find('\r') - 1)).value_or(0);
+}
+
+std::string_view BehindHeader(std::string_view reply) { return reply.substr(reply.find('\n') + 1); }
+
+std::string_view TextOfBulk(std::string_view bulk) {
+  return BehindHeader(bulk).substr(0, static_cast<size_t>(NumberIn(bulk)));
+}
+
+std::vector<std::string_view> ElementsOf(std::string_view array) {
+  std::vector<std::string_view> elements;
+  for (std::string_view rest = BehindHeader(array); !rest.empty();) {
+    elements.push_back(rest.substr(0, resp::ReplyLength(rest)));
+    rest.remove_prefix(elements.back().size());
+  }
+  return elements;
+}
+
+// A write that has run in part must not get an error that invites a retry. True: a part has failed,
+// and the error was written.
+bool ReplyFailure(PartReplies replies, bool writes, resp::Reply& reply) {
+  const auto failed = std::ranges::find_if(replies, IsError);
+  if (failed == replies.end()) return false;
+  const auto may_have_run = [](std::string_view one) {
+    return !IsError(one) || one.starts_with("-INDOUBT");
+  };
+  if (writes && std::ranges::any_of(replies, may_have_run)) {
+    reply.Error("INDOUBT this command may have changed only some of its keys: " +
+                failed->substr(1, failed->size() - 3));
+  } else {
+    reply.Raw(*failed);
+  }
+  return true;
+}
+
+void ReplyMerged(Merge merge, PartReplies replies, resp::Reply& reply) {
+  if (merge == Merge::kOk) return reply.Ok();
+  int64_t sum = 0;
+  for (const std::string& one : replies) sum += NumberIn(one);
+  if (merge == Merge::kSum) return reply.Integer(sum);
+  reply.Array(static_cast<size_t>(sum));
+  for (const std::string& one : replies) reply.Raw(BehindHeader(one));
+}
+
+// `part_of`: for each key, the part that has it.
+void ReplyByPosition(const std::vector<size_t>& part_of, PartReplies replies, resp::Reply& reply) {
+  std::vector<std::string_view> rests;
+  for (const std::string& one : replies) rests.push_back(BehindHeader(one));
+  reply.Array(part_of.size());
+  for (const size_t part : part_of) {
+    const size_t length = resp::ReplyLength(rests[part]);
+    reply.Raw(rests[part].substr(0, length));
+    rests[part].remove_prefix(length);
+  }
+}
+
+// The replies are a key and a size for each shard.
+void ReplyRandom(uint64_t seed, PartReplies replies, resp::Reply& reply) {
+  Rng rng(seed);
+  std::string_view chosen = replies.front();
+  uint64_t keys = 0;
+  for (size_t i = 0; i < replies.size(); i += 2) {
+    const bool has_key = replies[i].starts_with('$') && NumberIn(replies[i]) >= 0;
+    if (!has_key) continue;
+    const auto size = static_cast<uint64_t>(std::max<int64_t>(NumberIn(replies[i + 1]), 1));
+    keys += size;
+    if (rng.Below(keys) < size) chosen = replies[i];
+  }
+  reply.Raw(chosen);
+}
+
+// The first reply is from the client's own shard. A shard that fails has no say.
+void ReplyAllHave(PartReplies replies, resp::Reply& reply) {
+  if (IsError(replies.front())) return reply.Raw(replies.front());
+  std::vector<bool> known(ElementsOf(replies.front()).size(), true);
+  for (const std::string& one : replies) {
+    const std::vector<std::string_view> flags = ElementsOf(one);
+    for (size_t i = 0; i < std::min(flags.size(), known.size()); ++i)
+      known[i] = known[i] && NumberIn(flags[i]) != 0;
+  }
+  reply.Array(known.size());
+  for (const bool is_known : known) reply.Integer(is_known ? 1 : 0);
+}
+
+// ---- plans --------------------------------------------------------------------------------------
+
+Branch ShardOf(const GroupMap& groups, uint16_t slot) {
+  const store::GroupRecord* const owner = groups.OwnerOf(slot);
+  return owner == nullptr ? groups.branch() : owner->branch;
+}
+
+// A cursor is a slot and a hash, and all shards have the same hash seed. The shard of that slot
+// answers, and its reply is cut off at the end of the slot's range.
+LanePlan PlanScan(const GroupMap& groups, store::Argv argv) {
+  const store::CursorFormat format(store::kFencedRelayLevel);
+  const auto slot_at = [format](std::string_view cursor) {
+    return format.Parse(cursor).value_or(0) >> store::kCursorHashBits;
+  };
+  const auto slot = static_cast<uint16_t>(std::min<uint64_t>(slot_at(argv[1]), kLastHashSlot));
+  const store::GroupRecord& owner = *groups.OwnerOf(slot);
+  uint64_t end = slot;
+  while (end <= kLastHashSlot && groups.OwnerOf(static_cast<uint16_t>(end)) == &owner) ++end;
+  const auto combine = [format, slot_at, end](PartReplies replies, resp::Reply& reply) {
+    if (ReplyFailure(replies, /*writes=*/false, reply)) return;
+    const std::vector<std::string_view> answer = ElementsOf(replies.front());
+    const std::string_view cursor = TextOfBulk(answer.front());
+    if (end > kLastHashSlot || (cursor != "0" && slot_at(cursor) < end))
+      return reply.Raw(replies.front());
+    std::vector<std::string_view> keys = ElementsOf(answer.back());
+    std::erase_if(keys,
+                  [end](std::string_view key) { return store::SlotOf(TextOfBulk(key)) >= end; });
+    format.Reply(reply, end << store::kCursorHashBits);
+    reply.Array(keys.size());
+    for (const std::string_view key : keys) reply.Raw(key);
+  };
+  return {{{owner.branch, Words(argv.begin(), argv.end())}}, combine, /*by_shard=*/true};
+}
+
+}  // namespace
+
+bool SplitsBySlot(const store::CommandRow& row) {
+  return row.TakesKeys() && MergeOf(row) != Merge::kNone;
+}
+
+bool AsksForScripts(const store::CommandRow& row) {
+  return row.topic() == store::Topic::kScripting && MergeOf(row) == Merge::kAllHave;
+}
+
+LanePlan PlanInSlot(const GroupMap& groups, uint16_t slot, store::Argv argv) {
+  LanePlan plan;
+  plan.parts.push_back({ShardOf(groups, slot), Words(argv.begin(), argv.end())});
+  return plan;
+}
+
+LanePlan PlanBySlot(const GroupMap& groups, const store::CommandRow& row, store::Argv argv) {
+  LanePlan plan;
+  std::map<uint16_t, size_t> by_slot;
+  std::vector<size_t> part_of;
+  const auto step = static_cast<size_t>(row.keys.step);
+  for (size_t i = 1; i + step <= argv.size(); i += step) {
+    const uint16_t slot = store::SlotOf(argv[i]);
+    const auto [part, is_new] = by_slot.try_emplace(slot, plan.parts.size());
+    if (is_new) plan.parts.push_back({ShardOf(groups, slot), {std::string(argv[0])}});
+    for (const std::string_view word : argv.subspan(i, step))
+      plan.parts[part->second].argv.emplace_back(word);
+    part_of.push_back(part->second);
+  }
+  plan.combine = [&row, part_of = std::move(part_of)](PartReplies replies, resp::Reply& reply) {
+    if (ReplyFailure(replies, row.route == store::Route::kWrite, reply)) return;
+    const Merge merge = MergeOf(row);
+    merge == Merge::kByPosition ? ReplyByPosition(part_of, replies, reply)
+                                : ReplyMerged(merge, replies, reply);
+  };
+  return plan;
+}
+
+LanePlan PlanByShard(const GroupMap& groups, const store::CommandRow& row, store::Argv argv,
+                     uint64_t seed) {
+  const Merge merge = MergeOf(row);
+  if (merge == Merge::kCursor) return PlanScan(groups, argv);
+  LanePlan plan{.by_shard = true};
+  const auto add = [&](Branch shard) {
+    plan.parts.push_back({shard, Words(argv.begin(), argv.end())});
+    if (merge == Merge::kRandom) plan.parts.push_back({shard, {"dbsize"}, /*as_node=*/true});
+  };
+  add(groups.branch());
+  for (const auto& [branch, record] : groups.records()) {
+    if (branch != groups.branch() && (merge != Merge::kAllHave || groups.IsUp(record))) add(branch);
+  }
+  plan.combine = [&row, merge, seed](PartReplies replies, resp::Reply& reply) {
+    if (merge == Merge::kAllHave) return ReplyAllHave(replies, reply);
+    if (ReplyFailure(replies, row.route == store::Route::kWrite, reply)) return;
+    merge == Merge::kRandom ? ReplyRandom(seed, replies, reply)
+                            : ReplyMerged(merge, replies, reply);
+  };
+  return plan;
+}
+
+}  // namespace kvorum::server

@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// How a standalone client's command for several slots or shards is cut into parts, and how their
+// replies are put together (server/node/forward/lanes.h).
+#pragma once
+
+#include <cstdint>
+
+#include "server/node/cluster/group_map.h"
+#include "server/node/forward/lanes.h"
+
+namespace kvorum::server {
+
+// MGET, MSET, DEL and the like. Commands whose keys depend on each other are not among them.
+[[nodiscard]] bool SplitsBySlot(const store::CommandRow& row);
+// One part for each slot. The request's arguments must have been checked.
+[[nodiscard]] LanePlan PlanBySlot(const GroupMap& groups, const store::CommandRow& row,
+                                  store::Argv argv);
+// The request as it is, in the lane of its slot.
+[[nodiscard]] LanePlan PlanInSlot(const GroupMap& groups, uint16_t slot, store::Argv argv);
+
+[[nodiscard]] bool AsksForScripts(const store::CommandRow& row);
+// For SCRIPT EXISTS, and for rows with store::kFlagWholeDatabase. Each slot must have an owner.
+[[nodiscard]] LanePlan PlanByShard(const GroupMap& groups, const store::CommandRow& row,
+                                   store::Argv argv, uint64_t seed);
+
+}  // namespace kvorum::server

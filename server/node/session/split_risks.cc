@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/node/session/split_risks.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "server/node/session/client_tracking.h"
+
+namespace kvorum::server {
+namespace {
+
+using Kind = SplitRisks::Kind;
+
+constexpr Micros kSecondUs = 1'000'000;
+constexpr uint64_t kRecentS = 600;
+
+std::string_view EffectOf(Kind kind) {
+  switch (kind) {
+    case Kind::kSeveralSlots:
+      return "a command or script used keys of several slots";
+    case Kind::kFlush:
+      return "a flush on the proxy port needs proxy-split-commands";
+    case Kind::kWholeInTransaction:
+      return "a transaction on the proxy port cannot cover a whole database";
+    case Kind::kWholeInScript:
+      return "a script covers only its own shard";
+    case Kind::kBroadcastTracking:
+      return "BCAST tracking covers only the node's shard";
+    case Kind::kKeyspaceEvents:
+      return "keyspace notifications cover only the node's shard without proxy-all-events";
+    case Kind::kOneShardOnly:
+      return "a command needs an unsharded cluster";
+  }
+  return {};
+}
+
+// A setting of the client's node may have removed the risk since.
+bool IsCured(Kind kind, const Config& config) {
+  return (kind == Kind::kFlush && config.proxy_split_commands) ||
+         (kind == Kind::kKeyspaceEvents && config.proxy_all_events);
+}
+
+std::string ClientOf(const Session& session) {
+  if (session.link != nullptr)
+    return "a client of node " + std::to_string(session.remote.node.value());
+  return session.peer_address + (session.name.empty() ? "" : " (" + session.name + ")");
+}
+
+}  // namespace
+
+void SplitRisks::Note(Kind kind, std::string_view command, const Session* session) {
+  const bool is_partial = kind == Kind::kWholeInScript || kind == Kind::kBroadcastTracking;
+  if (is_partial || kind == Kind::kFlush || kind == Kind::kWholeInTransaction)
+    stats_.count().whole_keyspace.Add();
+  if ((is_partial || kind == Kind::kKeyspaceEvents) && around_.HasGroups() && session != nullptr) {
+    around_.host().LogRarely(
+        Host::Nuisance::kPartialResult,
+        std::string(command) + " from " + ClientOf(*session) + ": " + std::string(EffectOf(kind)));
+  }
+  Remember(kind, command, session);
+}
+
+void SplitRisks::Remember(Kind kind, std::string_view command, const Session* session) {
+  const Micros now = around_.now().boot_us;
+  auto noted = std::ranges::find_if(
+      noted_, [&](const Noted& one) { return one.kind == kind && one.command == command; });
+  if (noted == noted_.end()) {
+    noted = noted_.insert(noted, {kind, command});
+    tend_at_ = 0;
+  } else if (now - noted->at < kSecondUs) {
+    return;
+  }
+  noted->at = now;
+  noted->client = session == nullptr ? "" : ClientOf(*session);
+}
+
+// These clients may have sent their command long ago.
+void SplitRisks::LookAtSessions() {
+  const bool events = around_.machine().settings().Get(store::Setting::kNotifyKeyspaceEvents) != 0;
+  for (const auto& [id, session] : sessions_.all()) {
+    if (session->closed || !session->IsStandalone()) continue;
+    const ClientTracking* const tracking = session->tracking.get();
+    if (tracking != nullptr && tracking->mode == ClientTracking::Mode::kBroadcast)
+      Remember(Kind::kBroadcastTracking, "client|tracking", session.get());
+    if (events && session->event_subscriptions > 0)
+      Remember(Kind::kKeyspaceEvents, "subscribe", session.get());
+    if (!session->subscriptions[static_cast<size_t>(Subject::kShardChannel)].empty())
+      Remember(Kind::kOneShardOnly, "ssubscribe", session.get());
+  }
+}
+
+std::vector<SplitRisk> SplitRisks::Own() const {
+  std::vector<SplitRisk> risks;
+  for (const Noted& noted : noted_) {
+    const auto age_s = static_cast<uint64_t>((around_.now().boot_us - noted.at) / kSecondUs);
+    if (age_s >= kRecentS || IsCured(noted.kind, around_.config())) continue;
+    risks.push_back({age_s, std::string(EffectOf(noted.kind)),
+                     std::string(noted.command) + (noted.client.empty() ? "" : " from ") +
+                         noted.client + " at node " +
+                         std::to_string(around_.config().node_id.value())});
+  }
+  return risks;
+}
+
+// A split needs learners. Without them, nothing is looked at or sent.
+void SplitRisks::Tend() {
+  if (around_.now().boot_us < tend_at_) return;
+  const raft::Core& core = around_.member().core();
+  if (core.configuration().learners.empty()) return;
+  LookAtSessions();
+  tend_at_ = around_.now().boot_us + kSecondUs;
+  if (core.IsLeader() || core.leader() == NodeId() ||
+      around_.machine().feature_level() < store::kSplitRisksLevel)
+    return;
+  SplitRiskReport report{Own()};
+  if (std::exchange(reported_, !report.risks.empty()) || reported_)
+    around_.wire().SendToPeer(core.leader(), std::move(report));
+}
+
+void SplitRisks::OnReport(NodeId from, SplitRiskReport report) {
+  reports_[from] = {around_.now().boot_us, std::move(report.risks)};
+}
+
+std::vector<SplitRisk> SplitRisks::Recent() {
+  LookAtSessions();
+  std::vector<SplitRisk> risks = Own();
+  for (const auto& [node, report] : reports_) {
+    for (SplitRisk risk : report.risks) {
+      risk.age_s += static_cast<uint64_t>((around_.now().boot_us - report.at) / kSecondUs);
+      if (risk.age_s < kRecentS) risks.push_back(std::move(risk));
+    }
+  }
+  return risks;
+}
+
+}  // namespace kvorum::server

@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Remembers the recent requests that would fail, or cover only one shard, after a shard split.
+// Followers report theirs to the leader, which shows them in the dry run of RAFT DIVIDE.
+#pragma once
+
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "server/node/session/sessions.h"
+
+namespace kvorum::server {
+
+// The node's thread.
+class SplitRisks {
+ public:
+  enum class Kind : uint8_t {
+    kSeveralSlots,
+    kFlush,
+    kWholeInTransaction,
+    kWholeInScript,
+    kBroadcastTracking,
+    kKeyspaceEvents,
+    kOneShardOnly,
+  };
+  // Also for scripts whose client is not known.
+  static constexpr std::string_view kUndeclaredKeys = "a script or SORT";
+
+  SplitRisks(Surroundings& around, Statistics& stats, const Sessions& sessions)
+      : around_(around), stats_(stats), sessions_(sessions) {}
+
+  // `command` must outlive this object. `session` may be null.
+  void Note(Kind kind, std::string_view command, const Session* session);
+  // Call it once a turn.
+  void Tend();
+  void OnReport(NodeId from, SplitRiskReport report);
+
+  // Those of all members from the last ten minutes, this node's first.
+  [[nodiscard]] std::vector<SplitRisk> Recent();
+
+ private:
+  struct Noted {
+    Kind kind;
+    std::string_view command;
+    Micros at = 0;
+    std::string client{};
+  };
+  struct Report {
+    Micros at = 0;
+    std::vector<SplitRisk> risks;
+  };
+
+  void Remember(Kind kind, std::string_view command, const Session* session);
+  void LookAtSessions();
+  [[nodiscard]] std::vector<SplitRisk> Own() const;
+
+  Surroundings& around_;
+  Statistics& stats_;
+  const Sessions& sessions_;
+  std::vector<Noted> noted_;  // one for each kind and command
+  std::map<NodeId, Report> reports_;
+  Micros tend_at_ = 0;
+  bool reported_ = false;  // the last report was not empty
+};
+
+}  // namespace kvorum::server
