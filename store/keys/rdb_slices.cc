@@ -15,6 +15,7 @@ RdbType SlicedTypeOf(const Record& record, RdbForm form) {
   if (record.type() == Type::kList) return RdbType::kList;
   if (record.type() == Type::kSet) return RdbType::kSet;
   if (record.type() == Type::kZset) return RdbType::kZset2;
+  if (record.type() == Type::kStream) return RdbStreamSlices::kType;
   if (!record.collection()->NextDeadline()) return RdbType::kHash;
   return form == RdbForm::kRedis ? RdbType::kHashWithDeadlinesOfRedis : RdbType::kHashWithDeadlines;
 }
@@ -24,9 +25,13 @@ RdbType SlicedTypeOf(const Record& record, RdbForm form) {
 RdbSlices::RdbSlices(const Record& record, RdbForm form)
     : content_(record.collection()->Share()),
       type_(SlicedTypeOf(record, form)),
-      first_deadline_(std::min(content_->NextDeadline().value_or(0), kLastFieldDeadlineOfRedis)) {}
+      first_deadline_(std::min(content_->NextDeadline().value_or(0), kLastFieldDeadlineOfRedis)) {
+  if (record.type() == Type::kStream)
+    stream_ = std::make_unique<RdbStreamSlices>(static_cast<const StreamValue&>(*content_));
+}
 
 bool RdbSlices::Next(size_t budget, std::string& out) {
+  if (stream_ != nullptr) return stream_->Next(budget, out);
   if (next_ == 0) {
     if (type_ == RdbType::kHashWithDeadlinesOfRedis) PutFixed(out, first_deadline_);
     PutRdbLength(out, content_->size());

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Writes a large list, set, sorted set or hash as an RDB value, a slice at a time.
+// Writes a large collection as an RDB value, a slice at a time.
 #pragma once
 
 #include <cstddef>
@@ -10,14 +10,13 @@
 #include "store/keyspace/record.h"
 #include "store/rdb/rdb.h"
 #include "store/rdb/rdb_form.h"
+#include "store/streams/rdb_stream.h"
 
 namespace kvorum::store {
 
 class RdbSlices {
  public:
-  [[nodiscard]] static bool CanWrite(const Record& record) {
-    return !record.is_string() && record.type() != Type::kStream;
-  }
+  [[nodiscard]] static bool CanWrite(const Record& record) { return !record.is_string(); }
   // Shares the record's content. Its heap must outlive this object.
   RdbSlices(const Record& record, RdbForm form);
 
@@ -34,6 +33,7 @@ class RdbSlices {
   void AppendElement(size_t rank, std::string& out) const;
 
   std::unique_ptr<Collection, Release> content_;
+  std::unique_ptr<RdbStreamSlices> stream_;  // refers to content_
   RdbType type_;
   UnixMs first_deadline_ = 0;
   size_t next_ = 0;

@@ -8,8 +8,11 @@
 //             flags | ms | sequence | value * n              an entry with these names, or
 //             flags | ms | sequence | m | (name, value) * m  an entry with names of its own
 //   ms and sequence are counted from the block's id. The number of its elements follows each entry.
+#include "store/streams/rdb_stream.h"
+
 #include <algorithm>
 #include <map>
+#include <utility>
 #include <vector>
 
 #include "store/rdb/listpack.h"
@@ -50,9 +53,10 @@ class BlockWriter {
   // Names and values in turn.
   using Fields = std::vector<std::string_view>;
 
-  [[nodiscard]] bool Full() const {
-    return entries_.size() >= kStreamNodeMaxEntries || bytes_ >= kStreamNodeMaxBytes;
+  static bool IsFull(size_t entries, size_t bytes) {
+    return entries >= kStreamNodeMaxEntries || bytes >= kStreamNodeMaxBytes;
   }
+  [[nodiscard]] bool Full() const { return IsFull(entries_.size(), bytes_); }
   [[nodiscard]] bool empty() const { return entries_.empty(); }
   void Add(StreamId id, Fields fields) {
     for (const std::string_view text : fields) bytes_ += text.size();
@@ -71,7 +75,6 @@ class BlockWriter {
     PutId(id, entries_.front().id);
     PutRdbString(out, id);
     PutRdbString(out, listpack.Finish());
-    *this = {};
   }
 
  private:
@@ -100,57 +103,21 @@ class BlockWriter {
   size_t bytes_ = 0;
 };
 
-void SaveEntries(const StreamValue& stream, std::string& out) {
-  std::string blocks;
-  size_t count = 0;
-  BlockWriter block;
-  const auto finish = [&] {
-    if (block.empty()) return;
-    block.Finish(blocks);
-    ++count;
-  };
+// The count precedes the blocks.
+size_t CountBlocks(const StreamValue& stream) {
+  size_t blocks = 0;
+  size_t entries = 0;
+  size_t bytes = 0;
   stream.ForEach({}, StreamId::Max(), false, [&](const StreamValue::Entry& entry) {
-    if (block.Full()) finish();
-    BlockWriter::Fields fields;
-    ForEachField(entry, [&](std::string_view text) { fields.push_back(text); });
-    block.Add(entry.id, std::move(fields));
+    if (BlockWriter::IsFull(entries, bytes)) entries = bytes = 0;
+    if (entries++ == 0) ++blocks;
+    ForEachField(entry, [&](std::string_view text) { bytes += text.size(); });
     return true;
   });
-  finish();
-  PutRdbLength(out, count);
-  out.append(blocks);
+  return blocks;
 }
 
-void SaveGroup(const StreamValue& stream, const StreamValue::Group& group, std::string& out) {
-  PutRdbString(out, group.name);
-  PutIdAsLengths(out, group.last_delivered);
-  PutRdbLength(out, static_cast<uint64_t>(group.entries_read));
-  PutRdbLength(out, stream.PendingOf(group));
-  stream.ForEachPending(group, {}, [&](const StreamValue::Pending& pending) {
-    PutId(out, pending.id);
-    PutFixed(out, pending.DeliveredAt());
-    PutRdbLength(out, pending.deliveries);
-    return true;
-  });
-  // In this format every pending entry has a consumer. Released ones go to one without a name.
-  std::vector<StreamValue::Consumer> consumers = stream.Consumers(group);
-  const StreamValue::Consumer released{.number = group.number};
-  const bool has_nameless = !consumers.empty() && consumers.front().name.empty();
-  if (stream.ReleasedOf(group) > 0 && !has_nameless) consumers.insert(consumers.begin(), released);
-  PutRdbLength(out, consumers.size());
-  const auto put_id = [&](const StreamValue::Pending& pending) {
-    PutId(out, pending.id);
-    return true;
-  };
-  for (const StreamValue::Consumer& consumer : consumers) {
-    const bool adopts = has_nameless && consumer.name.empty();
-    PutRdbString(out, consumer.name);
-    PutFixed(out, consumer.seen);
-    PutRdbLength(out, stream.PendingOf(consumer) + (adopts ? stream.ReleasedOf(group) : 0));
-    stream.ForEachPending(group, consumer, {}, put_id);
-    if (adopts) stream.ForEachPending(group, released, {}, put_id);
-  }
-}
+constexpr size_t kPendingPerPiece = 256;
 
 // ---- read ---------------------------------------------------------------------------------------
 
@@ -318,17 +285,121 @@ bool LoadGroup(RdbType type, RdbReader& in, StreamValue& stream) {
 
 }  // namespace
 
+bool RdbStreamSlices::Next(size_t budget, std::string& out) {
+  for (const size_t begin = out.size(); stage_ != Stage::kEnd && out.size() - begin < budget;) {
+    switch (stage_) {
+      case Stage::kBegin:
+        PutRdbLength(out, CountBlocks(stream_));
+        stage_ = Stage::kBlocks;
+        break;
+      case Stage::kBlocks:
+        AppendBlock(out);
+        break;
+      case Stage::kGroup:
+        AppendGroup(out);
+        break;
+      case Stage::kPending:
+        AppendPending(out);
+        break;
+      case Stage::kConsumer:
+        AppendConsumer(out);
+        break;
+      case Stage::kOwned:
+        AppendOwned(out);
+        break;
+      case Stage::kEnd:
+        break;
+    }
+  }
+  return stage_ != Stage::kEnd;
+}
+
+void RdbStreamSlices::AppendBlock(std::string& out) {
+  BlockWriter block;
+  const StreamId first = std::exchange(next_, {});
+  stream_.ForEach(first, StreamId::Max(), false, [&](const StreamValue::Entry& entry) {
+    if (block.Full()) return next_ = entry.id, false;
+    BlockWriter::Fields fields;
+    fields.reserve(entry.field_count);
+    ForEachField(entry, [&](std::string_view text) { fields.push_back(text); });
+    block.Add(entry.id, std::move(fields));
+    return true;
+  });
+  if (!block.empty()) block.Finish(out);
+  if (next_ == StreamId()) AppendNumbers(out);
+}
+
+void RdbStreamSlices::AppendNumbers(std::string& out) {
+  PutRdbLength(out, stream_.size());
+  PutIdAsLengths(out, stream_.last_id());
+  PutIdAsLengths(out, stream_.first_id());
+  PutIdAsLengths(out, stream_.max_deleted_id());
+  PutRdbLength(out, stream_.entries_added());
+  PutRdbLength(out, groups_.size());
+  stage_ = Stage::kGroup;
+}
+
+void RdbStreamSlices::AppendGroup(std::string& out) {
+  stage_ = group_ == groups_.size() ? Stage::kEnd : Stage::kPending;
+  if (stage_ == Stage::kEnd) return;
+  PutRdbString(out, group().name);
+  PutIdAsLengths(out, group().last_delivered);
+  PutRdbLength(out, static_cast<uint64_t>(group().entries_read));
+  PutRdbLength(out, stream_.PendingOf(group()));
+}
+
+void RdbStreamSlices::AppendPending(std::string& out) {
+  size_t count = 0;
+  const StreamId first = std::exchange(next_, {});
+  stream_.ForEachPending(group(), first, [&](const StreamValue::Pending& pending) {
+    if (count++ == kPendingPerPiece) return next_ = pending.id, false;
+    PutId(out, pending.id);
+    PutFixed(out, pending.DeliveredAt());
+    PutRdbLength(out, pending.deliveries);
+    return true;
+  });
+  if (next_ != StreamId()) return;
+  // In this format every pending entry has a consumer. Released ones go to one without a name.
+  consumers_ = stream_.Consumers(group());
+  const bool has_nameless = !consumers_.empty() && consumers_.front().name.empty();
+  if (stream_.ReleasedOf(group()) > 0 && !has_nameless)
+    consumers_.insert(consumers_.begin(), {.number = group().number});
+  PutRdbLength(out, consumers_.size());
+  consumer_ = 0;
+  stage_ = Stage::kConsumer;
+}
+
+void RdbStreamSlices::AppendConsumer(std::string& out) {
+  if (consumer_ == consumers_.size()) {
+    ++group_;
+    stage_ = Stage::kGroup;
+    return;
+  }
+  const StreamValue::Consumer& consumer = consumers_[consumer_++];
+  const bool adopts = consumer.name.empty() && consumer.number != group().number;
+  PutRdbString(out, consumer.name);
+  PutFixed(out, consumer.seen);
+  PutRdbLength(out, stream_.PendingOf(consumer) + (adopts ? stream_.ReleasedOf(group()) : 0));
+  if (adopts) owners_.push_back({.number = group().number});
+  owners_.push_back({.number = consumer.number});
+  stage_ = Stage::kOwned;
+}
+
+void RdbStreamSlices::AppendOwned(std::string& out) {
+  size_t count = 0;
+  const StreamId first = std::exchange(next_, {});
+  stream_.ForEachPending(group(), owners_.back(), first, [&](const StreamValue::Pending& pending) {
+    if (count++ == kPendingPerPiece) return next_ = pending.id, false;
+    PutId(out, pending.id);
+    return true;
+  });
+  if (next_ == StreamId()) owners_.pop_back();
+  if (owners_.empty()) stage_ = Stage::kConsumer;
+}
+
 void SaveRdb(const StreamValue& stream, std::string& out) {
-  PutU8(out, static_cast<uint8_t>(RdbType::kStreamListpacks2));
-  SaveEntries(stream, out);
-  PutRdbLength(out, stream.size());
-  PutIdAsLengths(out, stream.last_id());
-  PutIdAsLengths(out, stream.first_id());
-  PutIdAsLengths(out, stream.max_deleted_id());
-  PutRdbLength(out, stream.entries_added());
-  const std::vector<StreamValue::Group> groups = stream.Groups();
-  PutRdbLength(out, groups.size());
-  for (const StreamValue::Group& group : groups) SaveGroup(stream, group, out);
+  PutU8(out, static_cast<uint8_t>(RdbStreamSlices::kType));
+  RdbStreamSlices(stream).Next(SIZE_MAX, out);
 }
 
 bool LoadRdb(RdbType type, RdbReader& in, StreamValue& stream) {
