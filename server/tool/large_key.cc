@@ -105,20 +105,23 @@ class PartReader {
   bool ended_ = false;
 };
 
-Status SendParts(PartReader parts, const KeyCopy& key, const std::string& temporary,
+Status SendParts(store::Machine& source, const KeyCopy& key, const std::string& temporary,
                  RoutedClient& target) {
-  for (bool begun = false; !parts.ended();) {
-    std::vector<Command> commands = parts.Next();
-    if (commands.empty()) continue;
+  bool begun = false;
+  const auto send = [&](std::vector<Command> commands) -> Status {
+    if (commands.empty()) return Status::Ok();
     commands.push_back({"PEXPIRE", temporary, kTemporaryTtlMs});
     // A key that was evicted and created again by this part has no TTL.
     if (std::exchange(begun, true)) commands.back().emplace_back("XX");
     const auto renewed = target.Demand(key.database, commands);
-    if (!renewed.ok()) return renewed.status();
-    if (renewed.value()[0] != "1")
-      return {StatusCode::kInvalid, "its temporary key was evicted or deleted"};
-  }
-  return Status::Ok();
+    if (!renewed.ok() || renewed.value()[0] == "1") return renewed.status();
+    return {StatusCode::kInvalid, "its temporary key was evicted or deleted"};
+  };
+  if (key.stream != nullptr) return RebuildStream(*key.stream, temporary, send);
+  Status status;
+  for (PartReader parts(source, key, temporary); status.ok() && !parts.ended();)
+    status = send(parts.Next());
+  return status;
 }
 
 // In one transaction, so that the temporary key never stays without a TTL.
@@ -140,7 +143,7 @@ Result<bool> Publish(const KeyCopy& key, const std::string& temporary, RoutedCli
 }  // namespace
 
 bool CanTravelInParts(store::Machine& source, const KeyCopy& key) {
-  return TypeOf(source, key) != nullptr;
+  return key.stream != nullptr ? CanRebuild(*key.stream) : TypeOf(source, key) != nullptr;
 }
 
 Result<bool> CopyInParts(store::Machine& source, const KeyCopy& key, RoutedClient& target) {
@@ -150,7 +153,7 @@ Result<bool> CopyInParts(store::Machine& source, const KeyCopy& key, RoutedClien
     if (exists.value()[0] == "1") return false;
   }
   const std::string temporary = TemporaryNameBeside(key.name);
-  const Status sent = SendParts(PartReader(source, key, temporary), key, temporary, target);
+  const Status sent = SendParts(source, key, temporary, target);
   Result<bool> published = sent.ok() ? Publish(key, temporary, target) : sent;
   if (!published.ok()) (void)target.Demand(key.database, {{"UNLINK", temporary}});
   return published;

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Copies a list, set, sorted set or hash into a running cluster in parts of about a megabyte. They
-// go into a temporary key of the same slot, which is renamed at the end. So clients never see a
-// part. If the tool dies, the temporary key expires.
+// Copies a collection into a running cluster in parts of at most about a megabyte. They go into a
+// temporary key of the same slot, which is renamed at the end. So clients never see a part. If the
+// tool dies, the temporary key expires.
 #pragma once
 
 #include <string>
 
+#include "server/tool/large_stream.h"
 #include "server/tool/routed_client.h"
 #include "store/machine.h"
 
@@ -18,6 +19,7 @@ struct KeyCopy {
   UnixMs ttl = 0;    // 0: none
   UnixMs later = 0;  // is added to the deadlines of hash fields
   bool replace = false;
+  const store::StreamValue* stream = nullptr;  // the value, if it is a large stream
 };
 
 [[nodiscard]] bool CanTravelInParts(store::Machine& source, const KeyCopy& key);

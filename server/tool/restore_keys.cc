@@ -4,6 +4,7 @@
 // left, so nothing dies at once because its deadline has passed since.
 #include <algorithm>
 #include <iostream>
+#include <map>
 
 #include "resp/format.h"
 #include "server/net/clocks.h"
@@ -12,6 +13,8 @@
 #include "server/tool/large_key.h"
 #include "server/tool/manifest.h"
 #include "server/tool/state.h"
+#include "store/keyspace/record.h"
+#include "store/streams/stream_value.h"
 
 namespace kvorum::server {
 namespace {
@@ -19,6 +22,7 @@ namespace {
 constexpr size_t kMostCommands = 500;
 constexpr size_t kMostBytes = size_t{1} << 20;
 constexpr int64_t kLargeKeyBytes = int64_t{1} << 20;
+constexpr int64_t kNeverLargeBytes = int64_t{kMostBytes} / 4;
 constexpr size_t kMostNamedKeys = 20;
 
 std::string NameOf(uint8_t database, const std::string& key) {
@@ -66,12 +70,14 @@ class KeyRestorer {
   Status Add(const std::string& name) {
     if (dry_run_) return Queue({"EXISTS", name});
     const UnixMs deadline = NumberFrom(source_, database_, {"pexpiretime", name});
+    const bool large = IsLarge(name);
     const KeyCopy key{.database = database_,
                       .name = name,
                       .ttl = deadline <= 0 ? 0 : std::max<UnixMs>(deadline - then_, 1),
                       .later = std::max<UnixMs>(ReadClocks().wall_ms - then_, 0),
-                      .replace = replace_};
-    if (IsLarge(name) && CanTravelInParts(source_, key)) {
+                      .replace = replace_,
+                      .stream = large ? FindLargeStream(name) : nullptr};
+    if (large && CanTravelInParts(source_, key)) {
       const Result<bool> copied = CopyInParts(source_, key, target_);
       if (copied.ok()) return Count(name, copied.value());
       // A user who may only send RESTORE can still restore what fits into one argument.
@@ -92,8 +98,22 @@ class KeyRestorer {
 
   bool IsLarge(const std::string& name) {
     const int64_t bytes = MemoryOf(source_, database_, name);
-    return bytes > int64_t{kMostBytes} / 4 &&
-           bytes > std::min(kLargeKeyBytes, MostArgumentBytes() / 4);
+    return bytes > kNeverLargeBytes && bytes > std::min(kLargeKeyBytes, MostArgumentBytes() / 4);
+  }
+
+  // The machine hands out values only in a pass over all keys, so one pass finds all streams.
+  const store::StreamValue* FindLargeStream(const std::string& name) {
+    if (ReadFrom(source_, database_, {"type", name})[0] != "stream") return nullptr;
+    if (streams_.empty()) {
+      source_.ForEachRecord([this](uint8_t database, const store::Record& record) {
+        if (record.type() != store::Type::kStream) return;
+        const auto* const stream = static_cast<const store::StreamValue*>(record.collection());
+        if (stream->MemoryBytes() > kNeverLargeBytes / 2)
+          streams_[{database, std::string(record.key())}] = stream;
+      });
+    }
+    const auto found = streams_.find({database_, name});
+    return found == streams_.end() ? nullptr : found->second;
   }
 
   // At least kMostBytes. The default if the user may not ask.
@@ -150,6 +170,7 @@ class KeyRestorer {
   UnixMs then_ = 0;  // TTLs count from here
   uint8_t database_ = 0;
   int64_t most_argument_bytes_ = 0;
+  std::map<std::pair<uint8_t, std::string>, const store::StreamValue*> streams_;
   std::vector<Command> commands_;
   size_t bytes_ = 0;
   size_t restored_ = 0;

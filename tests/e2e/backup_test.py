@@ -5,6 +5,7 @@
 Usage: backup_test.py <kvorum-server> [unittest arguments]"""
 import fcntl
 import os
+import random
 import signal
 import subprocess
 import sys
@@ -14,10 +15,41 @@ from pathlib import Path
 
 from kvorum_cluster import Cluster, free_port, wait_until
 from kvorum_groups import Groups
-from redis_server import Redis, content, differences, fill, info
+from redis_server import Redis, content, differences, fill, info, pairs
 
 SERVER = sys.argv.pop(1)
 TOOL = Path(SERVER).resolve().with_name("kvorum-tool")
+
+
+def fill_stream(client, key):
+    """About 2 MiB, with pending entries that were trimmed, deleted, claimed and released."""
+    chance = random.Random(1)
+    ids = [f"{n // 3 + 1}-{n % 3}" for n in range(4000)]
+    client.pipeline([("XADD", key, one, *("rare", n) * (n % 7 == 0), "text", chance.randbytes(500))
+                     for n, one in enumerate(ids)])
+    commands = [("XGROUP", "CREATE", key, "late", "$"), ("XGROUP", "CREATECONSUMER", key, "late", "idle")]
+    for group, consumers in (("all", ("a", "b")), ("nameless", ("", "c"))):
+        commands.append(("XGROUP", "CREATE", key, group, 0))
+        commands += [("XREADGROUP", "GROUP", group, chance.choice(consumers), "COUNT", 200, "STREAMS", key, ">")
+                     for _ in range(20 if group == "all" else 12)]
+        commands.append(("XACK", key, group, *chance.sample(ids, 300)))
+        commands += [("XCLAIM", key, group, "claimer", 0, one, "TIME", chance.randrange(10**12),
+                      "RETRYCOUNT", chance.randrange(9)) for one in chance.sample(ids, 100)]
+        commands.append(("XNACK", key, group, "FAIL", "IDS", 600, *chance.sample(ids, 600)))
+    commands += [("XTRIM", key, "MINID", ids[300]), ("XDEL", key, ids[-1], *chance.sample(ids, 200)),
+                 ("XSETID", key, "5000-5", "ENTRIESADDED", 9000, "MAXDELETEDID", "1000-0"), ("EXPIRE", key, 1000)]
+    for command in commands:
+        client(*command)
+
+
+def stream_state(client, key):
+    """What Redis 7.0 knows of a stream, except when its consumers were seen."""
+    full = pairs(client("XINFO", "STREAM", key, "FULL", "COUNT", 0))
+    names = b"entries", b"last-generated-id", b"entries-added", b"max-deleted-entry-id"
+    return [full[name] for name in names], [
+        (group[b"name"], group[b"last-delivered-id"], group[b"entries-read"], group[b"pending"],
+         [(one[b"name"], one[b"pending"]) for one in map(pairs, group[b"consumers"])])
+        for group in map(pairs, full[b"groups"])]
 
 
 class Backups(unittest.TestCase):
@@ -67,6 +99,38 @@ class Backups(unittest.TestCase):
             wait_until(lambda: info(replica)["master_link_status"] == "up", "the full sync")
             for redis in (loaded, replica):
                 self.assertEqual(differences(redis.client, self.client), [])
+
+    def test_a_large_stream_reaches_redis_in_a_file_and_in_a_full_sync(self):
+        fill_stream(self.client, "x")
+        self.tool("backup", self.address, self.file)
+        self.tool("export", self.file, self.folder / "dump.rdb")
+        with Redis("--dir", self.folder) as loaded, Redis() as replica, Redis() as whole:
+            whole("RESTORE", "x", 0, self.client("DUMP", "x"))
+            replica("REPLICAOF", "127.0.0.1", self.cluster.nodes[self.follower].proxy_port)
+            wait_until(lambda: info(replica)["master_link_status"] == "up", "the full sync")
+            for redis in (loaded, replica):
+                self.assertTrue(stream_state(redis, "x") == stream_state(whole, "x"))
+                self.assertEqual(redis("PEXPIRETIME", "x"), self.client("PEXPIRETIME", "x"))
+
+    def test_a_large_stream_is_restored_in_parts(self):
+        fill_stream(self.client, "x")
+        # Nothing but pending entries, and a last id below theirs.
+        self.client.pipeline([("COPY", "x", "empty"), ("XTRIM", "empty", "MAXLEN", 0), ("XSETID", "empty", "1000-0")])
+        self.client.pipeline([("XGROUP", "CREATECONSUMER", "empty", "late", f"{n:1000}") for n in range(500)])
+        self.tool("backup", self.address, self.file)
+        with Cluster(SERVER, nodes=1, options=("--proto-max-bulk-len", "1mb")) as other, Redis() as replica:
+            target = self.enterContext(other.client(other.wait_for_leader(), timeout=60))
+            replica("REPLICAOF", "127.0.0.1", other.nodes[1].port)
+            wait_until(lambda: info(replica)["master_link_status"] == "up", "the full sync")
+            self.assertIn("2 keys restored", self.tool("restore", self.file, "--to", f"127.0.0.1:{other.nodes[1].port}"))
+            self.assertEqual(sorted(target("KEYS", "*")), [b"empty", b"x"])
+            self.assertNotIn("cmdstat_restore", info(target, "commandstats"))
+            wait_until(lambda: replica("EXISTS", "empty", "x") == 2, "the replica")
+            for key in ("x", "empty"):
+                self.client("RESTORE", "whole", 0, self.client("DUMP", key), "REPLACE")
+                for copy in (target, replica):
+                    self.assertTrue(stream_state(copy, key) == stream_state(self.client, "whole"), key)
+                self.assertGreater(target("TTL", key), 700)
 
     def test_a_backup_survives_the_death_of_any_node(self):
         self.client.pipeline([("SET", i, os.urandom(100_000)) for i in range(30)])
@@ -122,7 +186,7 @@ class Backups(unittest.TestCase):
             self.client.pipeline([("RPUSH", "l}{", *words), ("SADD", "{s}1", *words),
                                   ("ZADD", "z", *(x for n, word in enumerate(words) for x in (n / 3, word))),
                                   ("HSET", "h", *(x for word in words for x in (word, start))),
-                                  ("XADD", "x", "*", *words)])
+                                  ("APPEND", "x", b"".join(words))])
         self.client.pipeline([("EXPIRE", "z", 1000), ("HEXPIRE", "h", 1000, "FIELDS", 1, words[0]), ("SET", "t", 1)])
         self.tool("backup", self.address, self.file)
         with Groups(SERVER, first=2, size=1, options=("--proto-max-bulk-len", "1mb")) as other:
