@@ -12,6 +12,9 @@ namespace kvorum::server {
 namespace {
 
 constexpr int64_t kPartBytes = int64_t{1} << 20;
+// An element takes several times its size while it is sent, so a part is a small share of the key.
+constexpr int64_t kPartsPerKey = 100;
+constexpr int64_t kUsualElementsInPart = 2'000;
 constexpr int64_t kMostElementsInPart = 10'000;
 constexpr const char* kTemporaryTtlMs = "600000";
 
@@ -49,7 +52,9 @@ class PartReader {
         type_(*TypeOf(source, key)),
         size_(NumberFrom(source, key.database, {type_.size, key.name})) {
     const int64_t bytes = MemoryOf(source, key.database, key.name);
-    step_ = std::clamp<int64_t>(kPartBytes / (bytes / size_ + 1), 1, kMostElementsInPart);
+    const int64_t most =
+        std::clamp(size_ / kPartsPerKey, kUsualElementsInPart, kMostElementsInPart);
+    step_ = std::clamp<int64_t>(kPartBytes / (bytes / size_ + 1), 1, most);
   }
 
   [[nodiscard]] bool ended() const { return ended_; }

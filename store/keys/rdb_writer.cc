@@ -15,7 +15,8 @@ constexpr char kRdbDeadline = '\xFC';
 constexpr char kRdbDatabase = '\xFE';
 constexpr char kRdbEnd = '\xFF';
 
-constexpr size_t kRdbSliceBytes = size_t{256} << 10;
+constexpr size_t kLargeCollectionBytes = size_t{256} << 10;
+constexpr size_t kRdbSliceBytes = size_t{64} << 10;
 
 }  // namespace
 
@@ -30,7 +31,7 @@ void RdbWriter::Write(uint8_t database, const Record& record) {
   if (record.has_deadline()) PutFixed(bytes_ += kRdbDeadline, *record.deadline());
   // The key stands between the type and the value.
   if (RdbSlices::CanWrite(record) &&
-      (newer || record.collection()->MemoryBytes() > kRdbSliceBytes)) {
+      (newer || record.collection()->MemoryBytes() > kLargeCollectionBytes)) {
     RdbSlices value(record, form_);
     PutRdbString(bytes_ += static_cast<char>(value.type()), record.key());
     if (value.Next(kRdbSliceBytes, bytes_))

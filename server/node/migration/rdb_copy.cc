@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/node/migration/rdb_copy.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace kvorum::server {
@@ -20,7 +21,6 @@ RdbCopy::Pass::Pass(std::unique_ptr<disk::SnapshotReader> from, store::RdbForm f
 Result<bool> RdbCopy::Pass::Next(std::string& out) {
   bool more = true;
   if (!writer.HasMore()) {
-    std::string chunk;
     const Result<bool> read = file->Next(chunk);
     if (!read.ok()) return read.status();
     more = read.value();
@@ -31,8 +31,14 @@ Result<bool> RdbCopy::Pass::Next(std::string& out) {
     if (!rest.ok()) return rest.status();
     writer.Finish(rest.value()->functions());
   }
-  out += writer.Take();
+  out = writer.Take();
   return more;
+}
+
+size_t RdbCopy::StepBytes() const {
+  constexpr uint64_t kLeastStepBytes = uint64_t{64} << 10;
+  constexpr uint64_t kMostStepBytes = uint64_t{1} << 20;
+  return measured_ ? std::clamp(length_ / 64, kLeastStepBytes, kMostStepBytes) : kMostStepBytes;
 }
 
 Result<bool> RdbCopy::Step(disk::SnapshotStore& snapshots, std::string& out) {
@@ -42,17 +48,21 @@ Result<bool> RdbCopy::Step(disk::SnapshotStore& snapshots, std::string& out) {
     if (!opened.ok()) return opened.status();
     pass_ = std::make_unique<Pass>(std::move(opened).value(), form_, with_keys_);
   }
-  std::string counted;
+  std::string slice;
+  size_t bytes = 0;
   bool more = true;
-  for (int i = 0; more && i < kChunksPerStep; ++i) {
-    const Result<bool> next = pass_->Next(measured_ ? out : counted);
+  for (int chunks = 0; more && chunks < kChunksPerStep && bytes < StepBytes();) {
+    if (!pass_->writer.HasMore()) ++chunks;
+    const Result<bool> next = pass_->Next(slice);
     if (!next.ok()) return next.status();
     more = next.value();
+    bytes += slice.size();
+    if (measured_) out += slice;
   }
   const bool has_deadlines = pass_->writer.newer_key().has_value();
   if (has_deadlines && form_ == store::RdbForm::kCommon)
     return Status(StatusCode::kInvalid, "fields of a hash have deadlines");
-  length_ += counted.size();
+  if (!measured_) length_ += bytes;
   if (!more) pass_.reset();
   if (more || std::exchange(measured_, true)) return more;
   if (!has_deadlines) form_ = store::RdbForm::kCommon;

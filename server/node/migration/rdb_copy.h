@@ -23,6 +23,9 @@ class RdbCopy {
 
   // Does a few milliseconds of work, and appends bytes, if there are any yet. False: the last ones.
   Result<bool> Step(disk::SnapshotStore& snapshots, std::string& out);
+  // About how many bytes a step appends. It grows with the copy, so that a small one needs little
+  // memory and a large one few steps. Not while a step runs.
+  [[nodiscard]] size_t StepBytes() const;
   // Any thread.
   [[nodiscard]] Index index() const { return snapshot_.index; }
 
@@ -30,10 +33,11 @@ class RdbCopy {
   // Only one key is in memory at a time.
   struct Pass {
     Pass(std::unique_ptr<disk::SnapshotReader> from, store::RdbForm form, bool with_keys);
-    // False: the last bytes.
+    // Replaces `out`. False: the last bytes.
     Result<bool> Next(std::string& out);
 
     std::unique_ptr<disk::SnapshotReader> file;
+    std::string chunk;
     store::ChangeFeed feed;
     store::SnapshotReader records;
     store::RdbWriter writer;  // shares collections of `records`

@@ -57,6 +57,11 @@ size_t ReplicaLinks::RoomIn(const Session& session) const {
   return window - std::min(window, session.output.size());
 }
 
+bool ReplicaLinks::TakesCopy(const Copy& copy, const Session& session) const {
+  constexpr size_t kStepsAhead = 2;
+  return RoomIn(session) > 0 && session.output.size() < kStepsAhead * copy.source.StepBytes();
+}
+
 size_t ReplicaLinks::Send(Session& session, std::string_view bytes) {
   bytes = bytes.substr(0, RoomIn(session));
   if (!bytes.empty()) sessions_.Push(session, bytes);
@@ -114,11 +119,13 @@ void ReplicaLinks::Tend(std::string_view retired) {
 
 bool ReplicaLinks::WantsTurn() const {
   return std::ranges::any_of(replicas_, [this](const Replica& replica) {
-    const bool has_bytes = replica.stage == Stage::kCopies ? !replica.copy->busy
-                                                           : replica.stage == Stage::kFollows &&
-                                                                 replica.offset < stream().offset();
+    const bool copies = replica.stage == Stage::kCopies;
+    const bool has_bytes =
+        copies ? !replica.copy->busy
+               : replica.stage == Stage::kFollows && replica.offset < stream().offset();
     const Session* const session = has_bytes ? sessions_.FindClient(replica.session) : nullptr;
-    return session != nullptr && RoomIn(*session) > 0;
+    return session != nullptr &&
+           (copies ? TakesCopy(*replica.copy, *session) : RoomIn(*session) > 0);
   });
 }
 
@@ -212,6 +219,7 @@ std::string ReplicaLinks::AwaitFile(Replica& replica, const Session& session) {
     const bool comes = newest.index < replica.snapshot && around_.member().taker().running();
     return comes ? "" : "the snapshot for its copy was not written";
   }
+  around_.host().ReleaseFreedMemory();  // the buffers that wrote the snapshot
   replica.stage = Stage::kCopies;
   replica.moved_at = around_.now().boot_us;
   replica.copy =
@@ -224,7 +232,7 @@ std::string ReplicaLinks::SendCopy(Replica& replica, Session& session) {
   if (copy->busy) return {};
   if (!copy->more.ok()) return "its copy has failed: " + copy->more.status().message();
   readers_.Keep(copy->source.index());
-  if (RoomIn(session) == 0)
+  if (!TakesCopy(*copy, session))
     return around_.now().boot_us - replica.moved_at > kCopyPatienceUs ? "it does not read its copy"
                                                                       : "";
   replica.moved_at = around_.now().boot_us;

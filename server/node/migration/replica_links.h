@@ -93,6 +93,8 @@ class ReplicaLinks {
   void HangUp(const Replica& replica, Session& session, const std::string& why);
   void TendStream();
   [[nodiscard]] size_t RoomIn(const Session& session) const;
+  // The copy must not be busy.
+  [[nodiscard]] bool TakesCopy(const Copy& copy, const Session& session) const;
   [[nodiscard]] uint64_t BacklogBytes() const;
   [[nodiscard]] store::ReplicationStream& stream() const { return around_.machine().replication(); }
 
