@@ -8,7 +8,6 @@
 #include <thread>
 
 #include "resp/format.h"
-#include "server/config/cluster_nodes.h"
 #include "server/tool/commands.h"
 #include "server/tool/history.h"
 #include "server/tool/new_file.h"
@@ -34,10 +33,9 @@ Result<std::vector<std::string>> NodesToAsk(const Credentials& credentials,
   for (size_t i = 0; i + 1 < fields.value().size(); i += 2) {
     const std::string& value = fields.value()[i + 1];
     if (fields.value()[i] == "address") address = value;
-    // Such an address would lead to another server, on this machine.
-    const bool elsewhere =
-        IsLoopback(address.substr(0, address.rfind(':'))) && !IsLoopback(client.value()->there());
-    if (fields.value()[i] == "role" && value == "follower" && !elsewhere) nodes.push_back(address);
+    if (fields.value()[i] == "role" && value == "follower" &&
+        !IsLoopbackElsewhere(address, *client.value()))
+      nodes.push_back(address);
   }
   nodes.push_back(given);
   return nodes;

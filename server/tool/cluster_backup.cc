@@ -59,9 +59,8 @@ Result<ShardDownloads> FindLeaders(const Credentials& credentials, const std::st
     if (fields.value()[i] == "address" && !shards.empty()) shards.back().address = value;
   }
   for (ShardDownload& shard : shards) {
-    // Such an address would lead to another server, which would get the password.
-    if (IsLoopback(shard.address.substr(0, shard.address.rfind(':'))) &&
-        !IsLoopback(client.value()->there()))
+    // The wrong server would get the password.
+    if (IsLoopbackElsewhere(shard.address, *client.value()))
       return Status(StatusCode::kInvalid, shard.address + " is on another machine: run this there");
     auto leader = Reach(credentials, shard.address, kBackupPatience);
     if (!leader.ok()) return AtNode(shard.address, leader.status());
@@ -162,7 +161,7 @@ class ClusterBackup {
   Status Verify(const ShardDownload& shard) {
     const auto file = disk::SnapshotReader::OpenFile(files_, shard.file->draft());
     if (!file.ok()) return file.status();
-    const auto state = LoadState(shard.file->draft());
+    const auto state = LoadOpenSnapshot(*file.value());
     if (!state.ok()) return state.status();
     if (state.value()->import().hides_data())
       return {StatusCode::kInvalid, "this state contains an unfinished import"};
@@ -173,8 +172,10 @@ class ClusterBackup {
     unsaved_ = unsaved_.Minus(slots);
     cluster_id_ = file.value()->cluster_id();
     std::string line = "cluster-group " + slots.Text();
-    for (const auto& [id, text] : members.addresses)
-      line += " " + std::to_string(id.value()) + "=" + text.substr(0, text.find('#'));
+    for (const auto& [id, text] : members.addresses) {
+      const std::optional<MemberPlace> place = ParsePlace(id, text);
+      line += " " + std::to_string(id.value()) + "=" + (place ? AddressText(place->address) : text);
+    }
     manifest_.shards.push_back({members.group.branch, shard.name, members.Members(), line});
     report_ += PathOf(shard.name) + ": slots " + slots.Text() + ", " +
                std::to_string(CountKeys(*state.value())) + " keys at index " +

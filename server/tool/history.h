@@ -7,6 +7,7 @@
 #include <string>
 
 #include "base/status.h"
+#include "disk/snapshot_store.h"
 #include "server/tool/arguments.h"
 #include "store/machine.h"
 
@@ -17,6 +18,9 @@ namespace kvorum::server {
 // commands out.
 Result<std::unique_ptr<store::Machine>> LoadState(const std::string& path,
                                                   const ToolArguments& arguments = {});
+
+// The state in a snapshot file of which no chunk has been read yet.
+Result<std::unique_ptr<store::Machine>> LoadOpenSnapshot(disk::SnapshotReader& reader);
 
 // Whether the state of a stopped node may have other shards or an import. It loads no key.
 [[nodiscard]] bool MayKnowOutside(const std::string& dir);

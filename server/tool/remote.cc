@@ -74,6 +74,11 @@ Result<std::unique_ptr<BlockingClient>> Reach(const Credentials& credentials,
   return client;
 }
 
+bool IsLoopbackElsewhere(const std::string& address, const BlockingClient& client) {
+  const std::optional<NodeAddress> node = ParseAddress(NodeId(), WithBrackets(address));
+  return node && IsLoopback(node->host) && !IsLoopback(client.there());
+}
+
 Result<std::vector<std::string>> Demand(BlockingClient& client,
                                         const std::vector<std::string>& argv) {
   return ValuesOrError(client.Call(argv));

@@ -34,6 +34,9 @@ struct Credentials {
 Result<std::unique_ptr<BlockingClient>> Reach(
     const Credentials& credentials, const std::string& address,
     std::chrono::seconds patience = std::chrono::seconds(30));
+// Whether `address`, which the node behind `client` has named, is a loopback address of another
+// machine. From here it would lead to a different server.
+[[nodiscard]] bool IsLoopbackElsewhere(const std::string& address, const BlockingClient& client);
 // The values of the reply. An error reply is kInvalid.
 Result<std::vector<std::string>> Demand(BlockingClient& client,
                                         const std::vector<std::string>& argv);
