@@ -18,6 +18,8 @@ import sys
 import tempfile
 import threading
 import time
+from collections.abc import Callable
+from typing import Any
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "..", "e2e"))
@@ -102,7 +104,12 @@ WITH_TLS = ["redis-cli", "redis-py", "ioredis", "go-redis", "jedis"]
 
 
 def prepare(name, scratch):
-    source, make = (CLIENTS | LIBRARIES)[name]
+    return prepare_program((CLIENTS | LIBRARIES)[name], scratch)
+
+
+def prepare_program(program: tuple[str, Callable[..., list[str]]], scratch: str) -> list[str]:
+    """Builds a copy of the program's folder. Returns its command."""
+    source, make = program
     if not source:
         return make(None)
     folder = os.path.join(scratch, source)
@@ -116,6 +123,24 @@ def end_all(process):
         os.killpg(process.pid, signal.SIGKILL)
 
 
+def run_program(command: list[str], fault: Callable[[], None], **options: Any) -> tuple[int, list[str]]:
+    """Returns the exit code and the output. Calls `fault` a second after READY. `options` are for Popen."""
+    process = subprocess.Popen(command, stdout=subprocess.PIPE, text=True, start_new_session=True, **options)
+    watchdog = threading.Timer(DEADLINE_S, end_all, [process])
+    watchdog.start()
+    lines = []
+    try:
+        for line in filter(None, map(str.strip, process.stdout)):
+            lines.append(line)
+            if line == "READY":
+                time.sleep(1)
+                fault()
+        return process.wait(), lines
+    finally:
+        watchdog.cancel()
+        end_all(process)
+
+
 def run_client(command, mode, server):
     """Runs one client against a new cluster. The leader is killed a second after READY."""
     mode, _, tls = mode.partition("+")
@@ -125,21 +150,8 @@ def run_client(command, mode, server):
         follower = next(n for n in cluster.nodes if n != leader)
         node = cluster.nodes[follower]
         port = node.proxy_port if mode == "plain" else node.port
-        process = subprocess.Popen(command + [mode, str(port), *authority], stdout=subprocess.PIPE, text=True,
-                                   start_new_session=True)
-        watchdog = threading.Timer(DEADLINE_S, end_all, [process])
-        watchdog.start()
-        last = ""
-        try:
-            for line in process.stdout:
-                last = line.strip() or last
-                if last == "READY":
-                    time.sleep(1)
-                    cluster.kill(leader)
-            code = process.wait()
-        finally:
-            watchdog.cancel()
-            end_all(process)
+        code, lines = run_program(command + [mode, str(port), *authority], lambda: cluster.kill(leader))
+        last = lines[-1] if lines else ""
         work = re.match(r"DONE \w+=(\d+)", last)
         return code == 0 and work is not None and int(work[1]) > 100, last or f"exit code {code}"
 
