@@ -134,6 +134,7 @@ compat:         ##tests test client, queue and lock libraries, and the Helm char
 	@scripts/build release kvorum-server kvorum-tool kvorum-judge
 	@python3 tests/compat/run.py --server build/release/bin/kvorum-server
 	@python3 tests/compat/growing.py build/release/bin/kvorum-server
+	@python3 tests/compat/sharded.py build/release/bin/kvorum-server
 	@python3 tests/compat/failover.py build/release/bin/kvorum-server
 	@python3 tests/compat/with_newer_servers.py build/release/bin/kvorum-server
 	@python3 tests/compat/helm_test.py build/release/bin

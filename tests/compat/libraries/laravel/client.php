@@ -64,6 +64,7 @@ function connect(): Container
 {
     $container = new Container;
     $container['redis'] = new RedisManager($container, 'phpredis', [
+        'options' => ['prefix' => (string) getenv('KEY_PREFIX')],
         'default' => ['host' => '127.0.0.1', 'port' => (int) $GLOBALS['argv'][2], 'database' => 0],
     ]);
     $container['events'] = new Dispatcher($container);

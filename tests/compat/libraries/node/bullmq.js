@@ -5,6 +5,7 @@ import { FlowProducer, Queue, Worker } from "bullmq";
 import { address, fail, pause, repeat, report, succeed } from "./common.js";
 
 const connection = { ...address, maxRetriesPerRequest: null };
+const shared = { connection, prefix: process.env.KEY_PREFIX ?? "bull" };
 const done = new Map(); // the number of a job, or the identity of a repeated one: how often
 const identities = new Map(); // the number of a job: its identity
 const stalled = new Set(); // identities
@@ -19,9 +20,9 @@ const work = async (job) => {
   done.set(key, (done.get(key) ?? 0) + 1);
 };
 
-const queue = new Queue("compat", { connection });
-const flows = new FlowProducer({ connection });
-const options = { connection, concurrency: 10, lockDuration: 3000, stalledInterval: 1000 };
+const queue = new Queue("compat", shared);
+const flows = new FlowProducer(shared);
+const options = { ...shared, concurrency: 10, lockDuration: 3000, stalledInterval: 1000 };
 const busy = []; // when each worker began its last job
 const start = (i) => (job) => {
   busy[i] = Date.now();

@@ -14,6 +14,9 @@ from common import fail, repeat, succeed
 NOTES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "celery-notes")
 PATIENCE_S = 15
 app = celery.Celery("celery_tasks")
+if prefix := os.environ.get("KEY_PREFIX"):
+    app.conf.broker_transport_options = {"global_keyprefix": prefix}
+    app.conf.result_backend_transport_options = {"global_keyprefix": prefix}
 
 
 def note(number):
