@@ -365,8 +365,10 @@ class Call {
   const Record* Counted(const Record* record, std::string_view key) {
     (record != nullptr ? context_.stats.keyspace_hits : context_.stats.keyspace_misses).Add();
     if (record != nullptr) {
-      if (context_.touches && record->NoteHit() && setting(Setting::kMaxmemory) != 0) {
-        context_.keyspace.NoteUse(scene_.database, key);
+      if (context_.touches) {
+        const bool rose = record->NoteHit();
+        if (setting(Setting::kMaxmemory) != 0 && context_.keyspace.newcomers().TakesUse(rose))
+          context_.keyspace.NoteUse(scene_.database, key);
       }
     } else if ((setting(Setting::kNotifyKeyspaceEvents) & EventClass(events::kKeymiss.letter)) !=
                0) {

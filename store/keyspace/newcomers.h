@@ -69,8 +69,12 @@ class Newcomers {
   // The key was not read, and was removed.
   void Left(KeyPlace place);
   // A client of this node has used a key again. The other nodes will be told.
-  void Used(KeyPlace place) {
-    if (used_.size() < kMostUsed) used_.push_back(place.bits());
+  void Used(KeyPlace place) { used_.push_back(place.bits()); }
+  // Whether there is room for that. A use that has raised the key's count is news to all nodes. Any
+  // other may be news to one that has restarted, or had no limit before, so those get half the
+  // room.
+  [[nodiscard]] bool TakesUse(bool rose) const {
+    return used_.size() < (rose ? kMostUsed : kMostUsed / 2);
   }
   [[nodiscard]] std::vector<uint64_t> TakeUsed() { return std::exchange(used_, {}); }
   // Two databases have changed places.

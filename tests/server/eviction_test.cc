@@ -141,6 +141,19 @@ TEST_F(Eviction, AKeyThatIsReadAtAFollowerStays) {
   }
 }
 
+// Its count at the follower is at the maximum before there is a limit.
+TEST_F(Eviction, AKeyThatWasHotAtAFollowerBeforeTheLimitStays) {
+  EXPECT_EQ(Ask("SET hot v EX 100"), "+OK\r\n");
+  TestNode& follower = group_.at(leader_ % 3 + 1);
+  TestClient& reader = follower.Connect(PortKind::kProxy);
+  for (int i = 0; i < 60; ++i) {
+    if (i == 5) Limit("volatile-lru");
+    ASSERT_EQ(Write("k" + std::to_string(i) + ":", i > 10 ? 100 : 0, " EX 200"), "");
+    group_.Advance(100'000);
+    EXPECT_EQ(Exchange(group_, follower, reader, "GET hot\r\n"), "$1\r\nv\r\n") << i;
+  }
+}
+
 // A percentage refers to the smallest of the voters' machines.
 TEST_F(Eviction, ALimitInPercent) {
   for (uint64_t node = 1; node <= 3; ++node) {

@@ -4,9 +4,9 @@
 // their clients have read.
 //
 // The leader chooses the keys to evict (server/node/capacity/room.h), so it must know the reads on
-// followers. Any node may lead next, so all nodes tell all others. A node names a key only when its
-// count of uses rises. That happens at most three times before the hand lowers it
-// (store/keyspace/evictor.h). The counts are estimates, so a lost message does no harm.
+// followers. Any node may lead next, so all nodes tell all others. A report has room for a few
+// thousand reads (store/keyspace/newcomers.h). The counts are estimates, so a lost message does no
+// harm.
 #pragma once
 
 #include <map>
