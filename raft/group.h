@@ -28,12 +28,13 @@ struct Division {
 // Where a restored group stands on its way back into a cluster (server/node/cluster/rejoin.h).
 // kvorum-tool chooses one of the first three. Append-only.
 enum class Rejoining : uint8_t {
-  kNo,       // it serves
-  kAsCopy,   // it has a new cluster id, so it waits only for shards that its nodes are told of
-  kUnsure,   // its backup had one shard, which may have been split since
-  kAsks,     // it has other shards, and has not heard from them
-  kClaims,   // it has published its record, and waits until the others have logged it
-  kRefused,  // other nodes lead this branch, so it never serves
+  kNo,           // it serves
+  kAsCopy,       // it has a new cluster id, so it waits only for shards that its nodes are told of
+  kUnsure,       // its backup had one shard, which may have been split since
+  kAsks,         // it has other shards, and has not heard from them
+  kClaims,       // it has published its record, and waits until the others have logged it
+  kRefused,      // other nodes lead this branch, so it never serves
+  kSawOriginal,  // other nodes have led this branch meanwhile, so only RAFT BEGIN lets it serve
 };
 
 // A generation stands above the log index in a record's version (store/keyspace/group_state.h).
@@ -102,7 +103,7 @@ inline Group ReadGroup(Reader& in) {
 // `learners` are sorted.
 inline bool IsValid(const Group& group, const std::vector<NodeId>& learners) {
   if (!group.slots.IsValid()) return false;
-  if (group.generation > kMaxGeneration || group.rejoining > Rejoining::kRefused) return false;
+  if (group.generation > kMaxGeneration || group.rejoining > Rejoining::kSawOriginal) return false;
   const bool is_whole = group.branch == Branch() && group.slots.Covers({});
   if (group.epoch == 0 && !is_whole && !group.Waits()) return false;
   if (!group.division) return true;

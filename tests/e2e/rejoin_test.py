@@ -125,6 +125,10 @@ class Copies(Restores):
         cluster.kill(2)
         eventually(lambda: "stopped for good" in cluster.page(9, "/readyz")[1] or
                    "never serve" in cluster.page(9, "/readyz")[1], "the copy gives no sign of serving")
+        cluster.kill(9)
+        cluster.start(9)
+        cluster.leader_of(9)
+        self.assertRegex(cluster.page(9, "/readyz")[1], "stopped for good|never serve")
         cluster.start(2)
         self.await_value(1, "a", b"old")
         self.assertEqual(cluster.groups(1)[1]["nodes"], "2")

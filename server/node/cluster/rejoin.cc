@@ -109,11 +109,14 @@ raft::Configuration Rejoin::Next() const {
     // A shard that serves is the real one only if others have accepted it.
     const bool refused = stage == Rejoining::kNo ? around_.machine().group().others.empty()
                                                  : around_.now().boot_us - *since >= kRefuseAfterUs;
+    if (stage != Rejoining::kNo && stage != Rejoining::kClaims)
+      next.group.rejoining = Rejoining::kSawOriginal;
     if (refused) next.group.rejoining = Rejoining::kRefused;
     return next;
   }
   // The original may only be restarting.
-  if (search_.HasSeenRival() && stage != Rejoining::kNo) return next;
+  if (stage == Rejoining::kSawOriginal || (search_.HasSeenRival() && stage != Rejoining::kNo))
+    return next;
   raft::Configuration placed = Placed();
   if (!placed.group.slots.IsValid()) {
     next.group.rejoining = Rejoining::kRefused;
@@ -170,7 +173,7 @@ void Rejoin::Report() {
 
 std::string Rejoin::Obstacle() const {
   if (std::string why = BeginRefusal(); !why.empty()) return why;
-  if (search_.HasSeenRival())
+  if (search_.HasSeenRival() || members().group.rejoining == Rejoining::kSawOriginal)
     return "the original shard was running; if it is stopped for good, send RAFT BEGIN";
   if (members().group.rejoining == Rejoining::kClaims) {
     const std::string missing = Missing();
