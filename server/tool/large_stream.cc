@@ -37,6 +37,12 @@ class StreamRebuilder {
     Add({"XSETID", key_, stream_.last_id().Text(), "ENTRIESADDED",
          std::to_string(stream_.entries_added()), "MAXDELETEDID", stream_.max_deleted_id().Text()});
     Flush();
+    // Only now: a replica with Redis 8 limits the count to the entries that were added so far.
+    for (const StreamValue::Group& group : stream_.Groups()) {
+      Add({"XGROUP", "SETID", key_, group.name, group.last_delivered.Text(), "ENTRIESREAD",
+           std::to_string(group.entries_read)});
+    }
+    Flush();
     return status_;
   }
 
@@ -47,8 +53,7 @@ class StreamRebuilder {
   using Names = std::map<uint32_t, std::string>;
 
   void AddGroup(const StreamValue::Group& group) {
-    Add({"XGROUP", "CREATE", key_, group.name, group.last_delivered.Text(), "ENTRIESREAD",
-         std::to_string(group.entries_read)});
+    Add({"XGROUP", "CREATE", key_, group.name, group.last_delivered.Text()});
     const Names names = stream_.ConsumerNames(group);
     for (const auto& [number, name] : names)
       Add({"XGROUP", "CREATECONSUMER", key_, group.name, name});
