@@ -75,6 +75,10 @@ void StartHotKeys(LocalCall& call) {
     }
   }
   if (!options.Finish(call.reply)) return;
+  for (uint16_t slot = 0; slot < store::kSlots; ++slot) {
+    if (settings.slots[slot] && !call.node.machine().group().own.slots.Has(slot))
+      return call.reply.Error("ERR slot " + std::to_string(slot) + " not handled by this node");
+  }
   profiler.StartHotKeys(settings);
   call.reply.Ok();
 }
@@ -94,11 +98,12 @@ void ResetHotKeys(LocalCall& call) {
   call.reply.Ok();
 }
 
-void ReplySelectedSlots(resp::Reply& reply, const std::bitset<store::kSlots>& slots) {
+void ReplySelectedSlots(resp::Reply& reply, const std::bitset<store::kSlots>& slots,
+                        const SlotSet& own) {
   const bool all = slots.none();
   std::vector<SlotRange> ranges;
   for (uint16_t slot = 0; slot < store::kSlots; ++slot) {
-    if (!all && !slots[slot]) continue;
+    if (all ? !own.Has(slot) : !slots[slot]) continue;
     if (ranges.empty() || ranges.back().last + 1 != slot) ranges.push_back({slot, slot});
     ranges.back().last = slot;
   }
@@ -156,7 +161,7 @@ void GetHotKeys(LocalCall& call) {
   reply.Integer(hot->ended ? 0 : 1);
   reply.Bulk("sample-ratio");
   reply.Integer(static_cast<int64_t>(settings.sample_ratio));
-  ReplySelectedSlots(reply, settings.slots);
+  ReplySelectedSlots(reply, settings.slots, call.node.machine().group().own.slots);
   for (const auto& [name, value] : sums) {
     reply.Bulk(name);
     reply.Integer(static_cast<int64_t>(value));
