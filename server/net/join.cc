@@ -64,6 +64,11 @@ Result<NodeAddress> FindLeader(const Config& config) {
   return Status(StatusCode::kBusy, "it knows no leader");
 }
 
+bool LeaderHasChanged(std::string_view reply) {
+  return reply.starts_with("-ERR the change was not made") ||
+         reply.starts_with("-ERR only the leader");
+}
+
 // Repeats a step, each time with the present leader, until it works or fails for good (kInvalid).
 Status WithLeader(const Config& config, const std::function<Status(const NodeAddress&)>& step) {
   Status status;
@@ -162,7 +167,7 @@ JoinAnswer AskToJoin(const Config& config, uint64_t incarnation, bool again) {
       request.resize(4);  // for a release without feature levels
     } else if (reply.starts_with("-ERR this id is a member already") && words < 8 && again) {
       return Status::Ok();
-    } else {
+    } else if (!LeaderHasChanged(reply)) {
       answer.refused = reply.starts_with("-ERR") || reply.starts_with("-NO") ||
                        reply.starts_with("-WRONG") || reply.starts_with("-DENIED");
     }
