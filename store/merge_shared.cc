@@ -31,7 +31,7 @@ void ReplyDifferences(Call& call, const SharedChanges& own) {
   SharedChanges answer;
   for (size_t kind = 0; kind < kSharedKinds; ++kind) {
     if (own.kinds[kind].hash() != hashes.U64()) answer.kinds[kind] = own.kinds[kind];
-    answer.kinds[kind].RaiseClock(std::max(own.kinds[kind].clock(), StampTimeOf(call.log_time())));
+    answer.kinds[kind].RaiseLatest(own.kinds[kind].latest());
   }
   std::string bytes;
   answer.Save(bytes);
@@ -43,6 +43,7 @@ void MergeShared(Call& call) {
   SharedChanges changes;
   if (!keyspace.group().InUse() || !changes.Load(call.Arg(1))) return call.reply.Error(kErrSyntax);
   SharedChanges& own = keyspace.shared_changes();
+  own.Begin(call.log_time());
   own.agreed = std::max(own.agreed, changes.agreed);
   MergeUsers(keyspace.users(), own, changes.of(SharedKind::kUsers));
   MergeLibraries(call, changes.of(SharedKind::kFunctions));
@@ -88,13 +89,14 @@ std::optional<SharedChanges> ChangesInReply(std::string_view reply) {
 }
 
 void StampAll(Keyspace& keyspace) {
-  const std::optional<Stamp> stamp = keyspace.NextStamp(SharedKind::kUsers);
-  if (!stamp) return;
+  if (keyspace.feature_level() < kStampsLevel) return;
   SharedChanges& shared = keyspace.shared_changes();
+  shared.Begin(keyspace.log_time());
+  const Stamp stamp = shared.of(SharedKind::kUsers).Next(0, keyspace.group().own.branch);
   if (keyspace.users().exists())
-    MergeUsers(keyspace.users(), shared, AllUsersAt(keyspace.users(), *stamp));
-  shared.of(SharedKind::kFunctions).Clear(*stamp);
-  StampLibraries({}, keyspace.functions(), *stamp, shared.of(SharedKind::kFunctions));
+    MergeUsers(keyspace.users(), shared, AllUsersAt(keyspace.users(), stamp));
+  shared.of(SharedKind::kFunctions).Clear(stamp);
+  StampLibraries({}, keyspace.functions(), stamp, shared.of(SharedKind::kFunctions));
   for (size_t i = 0; i < kSettingCount; ++i) {
     const auto setting = static_cast<Setting>(i);
     if (keyspace.settings().IsSet(setting)) keyspace.StampSetting(setting);

@@ -168,7 +168,8 @@ ROWS: dict[str, list[Panel]] = {
                "limit {{shard}}": f"floor({of_shards('shard_voters')} / 2) + 1"}),
         graph("Cross-slot requests", "ops", "They fail once the cluster has several shards.",
               {"commands": rate("cross_slot_commands_total"),
-               "scripts": f"max({rate('cross_slot_scripts_total', 'instance')})"}),
+               "scripts": f"max({rate('cross_slot_scripts_total', 'instance')})",
+               "whole keyspace": rate("whole_keyspace_commands_total")}),
     ],
     "Archive, migration and TLS": [
         graph("Archive lag", "short", "Log entries that are not archived. Empty without archive-dir.",

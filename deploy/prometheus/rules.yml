@@ -200,7 +200,7 @@ groups:
           runbook_url: docs/troubleshooting.md#maintenance-alerts
           summary: "Shards have different users, functions or settings"
           description: >-
-            A change did not reach every shard. RAFT GROUPS shows what differs; repeat that change.
+            A value was set in only one shard. RAFT GROUPS shows what differs; set it through a proxy port.
 
       - alert: KvorumStateDiverged
         expr: increase(kvorum_state_divergences_total{job="kvorum"}[1h]) > 0

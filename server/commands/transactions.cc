@@ -115,8 +115,14 @@ bool IsPaused(const LocalCall& call, const OpenTransaction& transaction) {
                      });
 }
 
+// As far as the session is concerned. The slot gate looks at the commands.
+bool MaySplit(const Session& session) {
+  return session.IsStandalone() && session.watched.empty() && session.across.watched.empty();
+}
+
 // Asked before any command of the transaction runs.
 bool CrossesSlots(LocalCall& call, const OpenTransaction& transaction) {
+  if (call.node.config().proxy_split_transactions && MaySplit(call.session)) return false;
   if (!call.node.HasGroups() && !call.node.config().strict_slots) return false;
   store::SlotUse use;
   for (const std::vector<std::string>& queued : transaction.queued) {
@@ -125,7 +131,7 @@ bool CrossesSlots(LocalCall& call, const OpenTransaction& transaction) {
   }
   for (const store::WatchedKey& watched : call.session.watched) use.Add(watched.key);
   for (const auto& [watched, since] : call.session.across.watched) use.Add(watched.key);
-  return use.several && call.node.slots().RefusesSeveral(call.session, call.sequence, call.row);
+  return use.several && call.node.slots().RefusesSeveral(call.session, call.sequence);
 }
 
 // The argument of EXEC with the watches. Keys of another group are watched by its log alone.
@@ -195,11 +201,14 @@ void Exec(LocalCall& call) {
   KeyWatchers& watchers = call.node.notifications().watchers();
   const bool broken = session.watch_broken;
   const bool crosses = !transaction->refused && CrossesSlots(call, *transaction);
+  const bool may_split = MaySplit(session);
   const bool too_large = call.node.dispatcher().IsTooLarge(transaction->bytes);
   if (transaction->refused || broken || crosses || too_large) watchers.Unwatch(session);
   if (transaction->refused) {
     return call.reply.Error("EXECABORT Transaction discarded because of previous errors.");
   }
+  if (crosses && may_split)
+    return call.reply.Error(SlotGate::CrossSlotError(/*in_transaction=*/true));
   if (crosses) return call.reply.Error(store::kCrossSlot);
   if (broken) return call.reply.NullArray();
   if (too_large) return AbortBecause(call, store::kErrMaxmemoryHard);

@@ -72,6 +72,7 @@ struct Config {
   bool learner = false;                 // this node joins as a learner that stays one
   bool strict_slots = false;
   bool proxy_split_commands = false;
+  bool proxy_split_transactions = false;
   bool proxy_parallel_pipelines = false;
   bool proxy_all_events = false;
   uint32_t division_timeout_ms = 2'000;

@@ -340,6 +340,12 @@ constexpr Directive kMembership[] = {
         "On the proxy port of a sharded cluster, run MGET, MSET, DEL, UNLINK, EXISTS and TOUCH "
         "across hash slots, and FLUSHDB and FLUSHALL in all shards. They are then not atomic.",
         kRuntime),
+    YesNo<&C::proxy_split_transactions>(
+        "proxy-split-transactions",
+        "On the proxy port of a sharded cluster, run a transaction without WATCH whose keys are in "
+        "several hash slots as one transaction for each slot. It is then atomic only within a "
+        "slot.",
+        kRuntime),
     YesNo<&C::proxy_parallel_pipelines>(
         "proxy-parallel-pipelines",
         "On the proxy port, send the commands of a pipeline to all shards at once. Replies keep "

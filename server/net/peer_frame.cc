@@ -49,6 +49,7 @@ enum class Kind : uint8_t {
   kFence = 25,
   kSplitRisks = 26,
   kFarEvent = 27,
+  kRelayRecall = 28,
 };
 
 // Fills in the header of the bytes behind `at` and adds the tag. The tag also covers payloads that
@@ -241,10 +242,9 @@ struct PutMessage {
     PutString(out, m.text);
   }
   void operator()(const RelayLeft& m) const {
-    PutU8(out, static_cast<uint8_t>(Kind::kRelayLeft));
+    PutU8(out, static_cast<uint8_t>(m.recall ? Kind::kRelayRecall : Kind::kRelayLeft));
     PutU64(out, m.start);
     PutVarint(out, m.visit);
-    if (m.recall) PutU8(out, 1);
   }
   void operator()(const Fence& m) const {
     PutU8(out, static_cast<uint8_t>(Kind::kFence));
@@ -254,6 +254,7 @@ struct PutMessage {
   }
   void operator()(const SplitRiskReport& m) const {
     PutU8(out, static_cast<uint8_t>(Kind::kSplitRisks));
+    PutU8(out, m.settings);
     for (const SplitRisk& risk : m.risks) {
       PutVarint(out, risk.age_s);
       PutString(out, risk.effect);
@@ -387,14 +388,15 @@ bool GetBetweenGroups(Kind kind, Reader& in, PeerMessage* message) {
   }
   if (kind == Kind::kOnBranch) {
     *message = OnBranch{Branch(in.U64())};
-  } else if (kind == Kind::kRelayLeft) {
-    *message = RelayLeft{in.U64(), in.Varint(), in.remaining() > 0 && in.U8() != 0};
+  } else if (kind == Kind::kRelayLeft || kind == Kind::kRelayRecall) {
+    *message = RelayLeft{in.U64(), in.Varint(), kind == Kind::kRelayRecall};
   } else if (kind == Kind::kGroupNews || kind == Kind::kGroupNewsWithReport) {
     *message = GetGroupNews(in, kind == Kind::kGroupNewsWithReport);
   } else if (kind == Kind::kFence) {
     *message = Fence{NodeId(in.Varint()), NodeId(in.Varint()), Index(in.Varint()), in.U8() != 0};
   } else if (kind == Kind::kSplitRisks) {
-    std::vector<SplitRisk>& risks = message->emplace<SplitRiskReport>().risks;
+    std::vector<SplitRisk>& risks =
+        message->emplace<SplitRiskReport>(SplitRiskReport{in.U8(), {}}).risks;
     while (in.ok() && in.remaining() > 0)
       risks.push_back({in.Varint(), std::string(in.String()), std::string(in.String())});
   } else if (kind == Kind::kShardMap) {
@@ -488,20 +490,9 @@ bool GetMessage(std::string_view body, const raft::Whole& whole, PeerMessage* me
       *message = Busy{term, Index(in.U64())};
       return in.Done() && term != Term();
     }
-    case Kind::kOnBranch:
-    case Kind::kGroupNews:
-    case Kind::kRelayed:
-    case Kind::kRelayLeft:
-    case Kind::kRelayReplies:
-    case Kind::kShardMap:
-    case Kind::kNewAddress:
-    case Kind::kRelayedWithTokens:
-    case Kind::kGroupNewsWithReport:
-    case Kind::kFence:
-    case Kind::kSplitRisks:
+    default:
       return GetBetweenGroups(static_cast<Kind>(body.front()), in, message);
   }
-  return false;
 }
 
 }  // namespace

@@ -153,7 +153,7 @@ struct Node::Parts {
             [&node](Session& session) { node.InputEnded(&session); },
             [&node](Session& session) { node.Closed(&session); }),
         fences(node, batches),
-        lanes(sessions, groups, replies, inner_clients),
+        lanes(node, sessions, groups, replies, inner_clients),
         every_group(node, sessions, groups, group_teller, waits, inner_clients),
         repair(node, groups, inner_clients),
         slots(node, stats, sessions, groups, neighbours, blocked, risks,
@@ -318,6 +318,7 @@ void Node::EndTurn(Now time) {
   }
   parts_->stats.Sample();
   parts_->carrier.Send();
+  if (parts_->pause.until() != Pause::kNever) parts_->relay.RecallPops();
   parts_->relay.Send();
   parts_->feature.Tell();
   parts_->liveness.ReportIfDue();

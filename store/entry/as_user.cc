@@ -74,16 +74,17 @@ void LookThroughAs(EnvelopeCommand& command) {
 }
 
 void ForeseeUsers(std::string_view envelope, UserTable& table, SharedChanges& shared,
-                  std::optional<Branch> stamping) {
+                  Branch branch) {
   resp::Reply ignored = resp::Reply::Discard();
   EnvelopeReader reader(envelope);
   const auto foresee = [&](const CommandRow* row, Argv argv) {
     if (row == nullptr || !row->Has(kFlagChangesUsers)) return;
     if (row->opcode == Opcode::kMergeShared) {
       SharedChanges changes;
+      shared.Begin(reader.log_time());
       if (changes.Load(argv[1])) MergeUsers(table, shared, changes.of(SharedKind::kUsers));
-    } else if (stamping) {
-      const Stamp stamp = shared.of(SharedKind::kUsers).Next(reader.log_time(), *stamping);
+    } else if (shared.exists()) {
+      const Stamp stamp = shared.of(SharedKind::kUsers).Next(reader.log_time(), branch);
       ChangeStampedUsers(table, shared, stamp, row->opcode, argv, ignored);
     } else {
       ChangeUsers(table, row->opcode, argv, ignored);

@@ -24,9 +24,8 @@ void AddAsUser(EnvelopeWriter& writer, std::string_view user, Opcode opcode, uin
 // Replaces an `as` by the command inside it. Leaves other commands as they are.
 void LookThroughAs(EnvelopeCommand& command);
 
-// Does to `table` what the entry will do to the users, and executes nothing else. `stamping`: the
-// shard's branch, if it keeps stamps.
+// Does to `table` what the entry will do to the users of this shard, and executes nothing else.
 void ForeseeUsers(std::string_view envelope, UserTable& table, SharedChanges& shared,
-                  std::optional<Branch> stamping);
+                  Branch branch);
 
 }  // namespace kvorum::store

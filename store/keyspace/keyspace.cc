@@ -187,7 +187,7 @@ size_t Keyspace::MemoryBytes() const {
 }
 
 std::optional<Stamp> Keyspace::NextStamp(SharedKind kind) const {
-  if (feature_level_ < kStampsLevel || !group_.InUse()) return std::nullopt;
+  if (!shared_changes_.exists()) return std::nullopt;
   return shared_changes_.of(kind).Next(log_time_, group_.own.branch);
 }
 

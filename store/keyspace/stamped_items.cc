@@ -78,16 +78,16 @@ uint64_t StampedItems::hash() const {
 }
 
 Stamp StampedItems::Next(UnixMs log_time, Branch branch) const {
-  return {std::max(StampTimeOf(log_time), clock_ + 1), branch.value()};
+  return {std::max(StampTimeOf(log_time), latest_ + 1), branch.value()};
 }
 
-void StampedItems::RaiseClock(uint64_t time) {
-  clock_ = std::max(clock_, std::min(time, kLatestTime));
+void StampedItems::RaiseLatest(uint64_t time) {
+  latest_ = std::max(latest_, std::min(time, kLatestTime));
 }
 
 void StampedItems::Put(const std::string& name, StampedItem item) {
   Normalize(item, cleared_);
-  RaiseClock(item.last().time);
+  RaiseLatest(item.last().time);
   if (const auto old = items_.extract(name)) sum_ -= HashOf(name, old.mapped());
   if (item.last() == Stamp()) return;
   sum_ += HashOf(name, item);
@@ -96,7 +96,7 @@ void StampedItems::Put(const std::string& name, StampedItem item) {
 
 void StampedItems::Clear(Stamp stamp) {
   cleared_ = std::max(cleared_, stamp);
-  RaiseClock(stamp.time);
+  RaiseLatest(stamp.time);
   sum_ = 0;
   for (auto& [name, item] : std::exchange(items_, {})) Put(name, std::move(item));
 }
@@ -115,7 +115,7 @@ void StampedItems::Delete(const std::string& name, Stamp stamp) {
 
 StampedItems::Effects StampedItems::Merge(const StampedItems& other) {
   Effects effects;
-  RaiseClock(other.clock_);
+  RaiseLatest(other.latest_);
   if (other.cleared_ > cleared_) {
     for (const auto& [name, item] : items_)
       effects[name] = {.oldest = other.cleared_.time, .newer = item.last() < other.cleared_};
@@ -149,7 +149,7 @@ StampedItems StampedItems::Since(uint64_t time) const {
 }
 
 void StampedItems::Save(std::string& out) const {
-  PutVarint(out, clock_);
+  PutVarint(out, latest_);
   PutStamp(out, cleared_);
   PutVarint(out, items_.size());
   for (const auto& [name, item] : items_) PutItem(out, name, item);
@@ -157,7 +157,7 @@ void StampedItems::Save(std::string& out) const {
 
 StampedItems StampedItems::Load(Reader& in) {
   StampedItems loaded;
-  loaded.RaiseClock(in.Varint());
+  loaded.RaiseLatest(in.Varint());
   loaded.Clear(GetStamp(in));
   for (uint64_t items = in.Varint(); items > 0 && in.ok(); --items) {
     const std::string name(in.String());
@@ -188,7 +188,11 @@ SharedHashes SharedChanges::Hashes() const {
 
 bool SharedChanges::exists() const {
   return agreed != 0 ||
-         std::ranges::any_of(kinds, [](const StampedItems& kind) { return kind.clock() != 0; });
+         std::ranges::any_of(kinds, [](const StampedItems& kind) { return kind.latest() != 0; });
+}
+
+void SharedChanges::Begin(UnixMs log_time) {
+  for (StampedItems& kind : kinds) kind.RaiseLatest(std::max<uint64_t>(StampTimeOf(log_time), 1));
 }
 
 void SharedChanges::Save(std::string& out) const {

@@ -62,12 +62,12 @@ class StampedItems {
   // All items were replaced at this stamp: older changes and values without a stamp are void.
   [[nodiscard]] Stamp cleared() const { return cleared_; }
   // No change has a later time, and the next one will.
-  [[nodiscard]] uint64_t clock() const { return clock_; }
+  [[nodiscard]] uint64_t latest() const { return latest_; }
   // Of the items and cleared(). 0: there are none.
   [[nodiscard]] uint64_t hash() const;
 
   [[nodiscard]] Stamp Next(UnixMs log_time, Branch branch) const;
-  void RaiseClock(uint64_t time);
+  void RaiseLatest(uint64_t time);
   void Clear(Stamp stamp);
   void Add(const std::string& name, StampedChange change);
   void Delete(const std::string& name, Stamp stamp);
@@ -85,7 +85,7 @@ class StampedItems {
 
   ByName items_;
   Stamp cleared_;
-  uint64_t clock_ = 0;
+  uint64_t latest_ = 0;
   uint64_t sum_ = 0;  // of the items' hashes
 };
 
@@ -120,7 +120,10 @@ struct SharedChanges {
   }
   [[nodiscard]] const UserPast* PastOf(std::string_view user) const;
   [[nodiscard]] SharedHashes Hashes() const;
+  // A shard keeps stamps from its first split or merge on. A merge begins only when all shards can
+  // keep them: otherwise a stamp would later win over a newer change that has none.
   [[nodiscard]] bool exists() const;
+  void Begin(UnixMs log_time);
 
   void Save(std::string& out) const;
   [[nodiscard]] bool Load(std::string_view bytes);

@@ -43,8 +43,7 @@ class TwoGroups(unittest.TestCase):
             client(*command)
 
     def blocked_in_far_group(self):
-        infos = (self.cluster.ask(n, "INFO", "clients") for n in (4, 5, 6))
-        return sum(b"blocked_clients:1" in info for info in infos)
+        return sum(b" flags=b " in self.cluster.ask(n, "CLIENT", "LIST") for n in (4, 5, 6))
 
     def test_every_node_shows_all_groups(self):
         cluster = self.cluster
@@ -127,8 +126,7 @@ class TwoGroups(unittest.TestCase):
         self.assertEqual(self.plain("CONFIG", "GET", "databases"), {b"databases": b"16"})
 
     def test_what_one_group_cannot_do_is_refused(self):
-        for command in (["FLUSHALL"], ["FLUSHDB"], ["DBSIZE"], ["SCAN", 0], ["KEYS", "*"],
-                        ["RANDOMKEY"], ["SWAPDB", 0, 1], ["REPLICAOF", "127.0.0.1", 1]):
+        for command in (["FLUSHALL"], ["FLUSHDB"], ["SWAPDB", 0, 1], ["REPLICAOF", "127.0.0.1", 1]):
             self.refused("several groups", self.plain, *command)
         self.refused("CROSSSLOT", self.plain, "MSET", NEAR, 1, "c", 2)
         replies = self.plain.pipeline([["MULTI"], ["SET", NEAR, 1], ["SET", FAR, 1], ["EXEC"]])
@@ -194,8 +192,7 @@ class TwoGroups(unittest.TestCase):
         self.cluster.ask(self.far, "FUNCTION", "LOAD", LIBRARY)
         wait_until(lambda: differences() == "functions", "a difference")
         wait_until(lambda: "kvorum_groups_differing 1" in self.cluster.page(1)[1], "its gauge")
-        self.refused("INDOUBT .* slots 8192-16383: ERR Library 'lib' already exists",
-                     self.plain, "FUNCTION", "LOAD", LIBRARY)
+        self.assertEqual(self.plain("FUNCTION", "LOAD", LIBRARY), b"lib")
         wait_until(lambda: differences() == "nothing", "no difference")
         self.assertEqual([self.plain("FCALL", "one", 1, key) for key in (NEAR, FAR)], [1, 1])
 
@@ -259,7 +256,7 @@ class Members(unittest.TestCase):
                 replies = client.pipeline([("INCR", FAR), ("INCR", NEAR),
                                            ("CONFIG", "SET", "maxmemory", "1gb")])
                 self.assertEqual((replies[0].word, replies[1]), ("CLUSTERDOWN", 1))
-                self.assertIn("slots 8192-16383: CLUSTERDOWN", str(replies[2]))
+                self.assertIn("slots 8192-16383: no answer", str(replies[2]))
                 cluster.start(2)
                 cluster.settle(2)
                 self.assertEqual(client("INCR", FAR), 2)

@@ -128,7 +128,7 @@ Inputs Peer() {
   messages.emplace_back(server::Relayed{forward});
   messages.emplace_back(server::GroupNews{.report = server::HostReport{.token = Index(3)}});
   messages.emplace_back(server::Fence{NodeId(1), NodeId(2), Index(3)});
-  messages.emplace_back(server::SplitRiskReport{{{1, "effect", "request"}}});
+  messages.emplace_back(server::SplitRiskReport{1, {{1, "effect", "request"}}});
   Inputs inputs;
   for (const server::PeerMessage& message : messages) {
     std::string frame;

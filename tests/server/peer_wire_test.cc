@@ -120,14 +120,14 @@ TEST(PeerWire, MessagesBetweenGroupsHaveTheseBytes) {
       {ShardMap{Index(5), true, {}}, "\x14\5\1"},
       {NewAddress{"a:1@2"}, "\x15\5a:1@2"},
       {RelayLeft{7, 3}, "\x10" + eight(7) + "\3"},
-      {RelayLeft{7, 3, true}, "\x10" + eight(7) + "\3\1"},
+      {RelayLeft{7, 3, true}, "\x1c" + eight(7) + "\3"},
       {Relayed{{.start = 7, .commands = {{.argv = {"x"}, .token = Index(9)}}, .has_logins = true}},
        "\x17" + eight(0) + "\0"s + eight(7) + "\1\0\0\0\2\0\1\1x\0\x09"s},
       {GroupNews{.report = HostReport{9, Index(5), true, false, {1, 2, 3}}},
        "\x18\0\0\0"s + eight(0) + eight(0) + eight(0) + "\x09\0\5\1\0"s + eight(1) + eight(2) +
            eight(3)},
       {Fence{NodeId(1), NodeId(4), Index(5), true}, "\x19\1\4\5\1"},
-      {SplitRiskReport{{{3, "e", "r"}}}, "\x1a\3\1e\1r"},
+      {SplitRiskReport{5, {{3, "e", "r"}}}, "\x1a\5\3\1e\1r"},
       {Published{.channel = "c", .text = "t", .far_event = true}, "\x1b\0\0\1c\1t"s},
       {RelayReplies{{{7, 3, 4, 1, VisitState::kEnded, {Index(5), 6}, "r"}}},
        "\x11" + eight(7) + "\3\4\1\1\5\6\0\0\0\1r"s}};

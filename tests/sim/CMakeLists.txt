@@ -54,7 +54,9 @@ add_test(NAME sim_thousand_seeds COMMAND kvorum-sim --seeds 1000)
 set_tests_properties(sim_thousand_seeds PROPERTIES TIMEOUT 1200 LABELS sim)
 add_test(NAME sim_scenarios COMMAND kvorum-sim --scenario all --seeds 3)
 add_test(NAME sim_groups COMMAND kvorum-sim --groups --seeds 500)
+add_test(NAME sim_two_shards COMMAND kvorum-sim --scenario 220 --seeds 300)
 add_test(NAME sim_course COMMAND kvorum-sim --course all --seeds 2)
-set_tests_properties(sim_scenarios sim_groups sim_course PROPERTIES TIMEOUT 600 LABELS sim)
+set_tests_properties(sim_scenarios sim_groups sim_two_shards sim_course
+  PROPERTIES TIMEOUT 600 LABELS sim)
 
 kvorum_test(sim_test SOURCES sim_test.cc LINK kvorum_simulator)

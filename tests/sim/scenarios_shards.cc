@@ -113,6 +113,8 @@ class ScriptMessages {
 class TwoShardStory {
  public:
   explicit TwoShardStory(Lab& lab) : lab_(lab), crowd_(lab) {
+    lab.plan.election_ms = 300;
+    lab.plan.heartbeat_ms = 90;
     BeginWithSixNodes(lab);
     if (lab.rng.OneIn(1, 2)) MustTell(lab, "ACL SETUSER app on >p0 ~* +@all");
     MustTell(lab, kSplitLine);
@@ -160,6 +162,17 @@ class TwoShardStory {
   NodeId NodeIn(size_t shard) { return NodeId(1 + 3 * shard + lab_.rng.Below(3)); }
   size_t ClientShard() { return one_follower_ ? 0 : lab_.rng.Below(2); }
   static std::string TagOf(size_t shard) { return shard == 0 ? "{b}" : "{a}"; }
+
+  // A node that was cut off refuses commands for a moment longer.
+  std::string Insist(const Words& command) {
+    std::string reply;
+    for (int tries = 0; tries < 10 && HasFailed(reply); ++tries) {
+      if (tries > 0) lab_.Run(300 * kMsUs);
+      reply = crowd_.Add(NodeIn(lab_.rng.Below(2))).Ask(command);
+    }
+    lab_.Expect(!HasFailed(reply), command[0] + " works after the faults, not: " + reply);
+    return reply;
+  }
 
   // ---- faults -----------------------------------------------------------------------------------
 
@@ -212,7 +225,7 @@ class TwoShardStory {
 
   void CheckWrites() {
     for (Log& log : logs_) {
-      const std::string list = crowd_.Add(NodeIn(0)).Ask({"LRANGE", log.key, "0", "-1"});
+      const std::string list = Insist({"LRANGE", log.key, "0", "-1"});
       int last = 0;
       for (const std::string& text : BulksIn(list)) {
         const int number = std::stoi(text);
@@ -243,9 +256,8 @@ class TwoShardStory {
   }
 
   void CheckStream() {
-    Talker& talker = crowd_.Add(NodeIn(1));
-    talker.Ask({"XADD", "{a}stream", "*", "f", "v"});
-    const Words first = BulksIn(talker.Ask({"XRANGE", "{a}stream", "-", "+", "COUNT", "1"}));
+    Insist({"XADD", "{a}stream", "*", "f", "v"});
+    const Words first = BulksIn(Insist({"XRANGE", "{a}stream", "-", "+", "COUNT", "1"}));
     lab_.Until([this] { return !stream_reply_.empty() || stream_reader_->closed(); }, kAnswerUs);
     if (!one_follower_ && (stream_reader_->closed() || stream_reply_.starts_with('-'))) return;
     const Words got = BulksIn(stream_reply_);

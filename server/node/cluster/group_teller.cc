@@ -145,10 +145,8 @@ void GroupTeller::Compare() {
     if (difference.seconds != kDiffersAfterS) continue;
     around_.Happened(
         {"groups-differ", core.term(), {{"group", disk::Hex16(branch.value())}, {"in", what}}});
-    around_.host().Log(Host::Level::kWarning,
-                       "the shard with slots " + record.slots.Text() +
-                           " differs from this one in: " + what +
-                           "; values that were set in only one shard stay there");
+    around_.host().Log(Host::Level::kWarning, "the shard with slots " + record.slots.Text() +
+                                                  " differs from this one in: " + what);
   }
 }
 

@@ -219,6 +219,7 @@ struct SplitRisk {
   std::string request;  // with its client and its node
 };
 struct SplitRiskReport {
+  uint8_t settings = 0;  // a bit for each proxy setting that is on
   std::vector<SplitRisk> risks;
 };
 

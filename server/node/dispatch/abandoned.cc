@@ -41,7 +41,7 @@ bool AbandonedRequests::IncludesOfClosed(Session& session, const store::CommandR
       row.route == store::Route::kWrite && around_.member().core().leader() == NodeId();
   // The request may have waited for other clients' writes, in Stall::kRoom or Stall::kPeer.
   const Micros waited = session.WaitedUs(around_.now().boot_us);
-  session.delayed |= IsOwnClient(session.source) && waited >= kPausedUs;
+  session.delayed |= CanGiveUp(session.source) && waited >= kPausedUs;
   session.abandoned |= would_wait || (session.delayed && HasEffects(row));
   return session.abandoned;
 }

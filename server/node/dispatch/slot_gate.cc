@@ -24,35 +24,36 @@ constexpr std::string_view kErrWholeDatabase =
     "ERR this cluster has several groups, and the command would cover only one: send it to the "
     "cluster port of each group";
 constexpr std::string_view kOrSplitCommands = ", or set proxy-split-commands yes";
-constexpr std::string_view kUseSplitCommands = ": use a hash tag, or set proxy-split-commands yes";
 constexpr std::string_view kErrShardChannel =
     "ERR this shard channel belongs to another group: subscribe with a cluster client";
 
 }  // namespace
 
-bool SlotGate::RefusesSeveral(Session& session, uint64_t sequence, const store::CommandRow& row) {
+bool SlotGate::RefusesSeveral(Session& session, uint64_t sequence) {
   const bool counted = std::exchange(session.across.counted, sequence) == sequence;
   if (!counted && IsOwnClient(session.source)) stats_.count().several_slots.Add();
-  if (around_.config().strict_slots || around_.member().core().configuration().group.epoch != 0)
-    return true;
-  // A follower reports its clients itself.
-  if (IsOwnClient(session.source) || around_.machine().feature_level() < store::kSplitRisksLevel)
-    risks_.Note(SplitRisks::Kind::kSeveralSlots, row.name, &session);
-  return false;
+  return IsStrict();
+}
+
+bool SlotGate::IsStrict() const {
+  return around_.config().strict_slots || around_.member().core().configuration().group.epoch != 0;
 }
 
 void SlotGate::NoticeScripts() {
   const uint64_t count = around_.machine().stats().undeclared_slots.Get();
-  if (std::exchange(undeclared_seen_, count) != count)
+  // Other nodes may be replaying old entries.
+  if (std::exchange(undeclared_seen_, count) != count && around_.member().Serves())
     risks_.Note(SplitRisks::Kind::kSeveralSlots, SplitRisks::kUndeclaredKeys, nullptr);
 }
 
 void SlotGate::NoteRisks(Session& session, const Request& request, const store::CommandRow& row,
                          bool queued) {
   const bool whole = row.Has(store::kFlagWholeDatabase);
-  const bool flushes = row.route == store::Route::kWrite && !around_.config().proxy_split_commands;
+  const bool on_proxy_port = session.kind == PortKind::kProxy;
+  // A transaction for another shard cannot hold a command that the client's node executes.
   const bool breaks = row.Has(store::kFlagOneGroup) ||
-                      (whole && session.kind == PortKind::kProxy && (queued || flushes));
+                      (on_proxy_port && whole && (queued || row.route == store::Route::kWrite)) ||
+                      (on_proxy_port && queued && row.route == store::Route::kLocal);
   if (!breaks || !IsOwnClient(session.source) || around_.HasGroups() ||
       std::exchange(session.across.counted, request.sequence) == request.sequence)
     return;
@@ -71,16 +72,28 @@ bool SlotGate::HasPlace() const {
 std::optional<SlotGate::Place> SlotGate::PlaceOfSeveral(Session& session, const Request& request,
                                                         const store::CommandRow& row, bool queued) {
   const Config& config = around_.config();
-  const bool splits = session.IsStandalone() && !queued && SplitsBySlot(row);
-  if (splits && config.proxy_split_commands) {
-    const bool strict =
-        config.strict_slots || around_.member().core().configuration().group.epoch != 0;
-    return strict ? std::optional(Place{Place::Kind::kSplit}) : std::nullopt;
+  const bool is_exec = &row == &store::ExecRow();
+  const bool splits = session.IsStandalone() &&
+                      (is_exec ? IsSplittableTransaction(request.argv) : SplitsBySlot(row));
+  const bool in_transaction = queued || is_exec;
+  // A follower reports its clients itself.
+  const bool is_risk =
+      IsOwnClient(session.source) || around_.machine().feature_level() < store::kSplitRisksLevel;
+  if (is_risk && !IsStrict()) {
+    using Kind = SplitRisks::Kind;
+    const Kind split = in_transaction ? Kind::kSplittableTransaction : Kind::kSplittableCommand;
+    risks_.Note(splits ? split : Kind::kSeveralSlots, row.name, &session);
   }
-  if (!RefusesSeveral(session, request.sequence, row)) return std::nullopt;
-  return Place{
-      .kind = Place::Kind::kRefused,
-      .error = std::string(store::kCrossSlot) + std::string(splits ? kUseSplitCommands : "")};
+  if (splits && (in_transaction ? config.proxy_split_transactions : config.proxy_split_commands))
+    return IsStrict() && !queued ? std::optional(Place{Place::Kind::kSplit}) : std::nullopt;
+  if (!RefusesSeveral(session, request.sequence)) return std::nullopt;
+  return Place{.kind = Place::Kind::kRefused,
+               .error = splits ? CrossSlotError(in_transaction) : std::string(store::kCrossSlot)};
+}
+
+std::string SlotGate::CrossSlotError(bool in_transaction) {
+  return std::string(store::kCrossSlot) + ": use a hash tag, or set proxy-split-" +
+         (in_transaction ? "transactions" : "commands") + " yes";
 }
 
 // For a session of the proxy port that is no part of a command for all shards.
@@ -213,14 +226,14 @@ std::optional<Verdict> SlotGate::Decide(Session& session, const Request& request
   const std::optional<NodeId> host = relayed ? ways_.relay.HostFor(*place.other) : std::nullopt;
   if (relayed && !host) return Wait(session, request);
   if (std::exchange(session.across.waits, false)) session.parked_at = 0;
+  const bool for_all = (host || place.kind == Place::Kind::kHere) && !groups_.records().empty() &&
+                       session.authenticated && ways_.every_group.IsFor(session, request, row);
+  if (for_all) return ways_.every_group.Run(session, request, row, host.has_value());
   if (host) return RelayTo(*host, session, request, row);
   if (place.kind == Place::Kind::kRefused) return router_.Refuse(session, request, place.error);
   if (place.kind == Place::Kind::kOther) return Redirect(session, request, place.error);
   if (place.kind != Place::Kind::kHere) return Spread(session, request, row, place);
-  if (groups_.records().empty() || !session.authenticated ||
-      !ways_.every_group.IsFor(session, request, row))
-    return std::nullopt;
-  return ways_.every_group.Run(session, request, row);
+  return std::nullopt;
 }
 
 // The origin sends the command again at once. So this node first applies the entry that has caused

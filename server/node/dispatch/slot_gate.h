@@ -75,7 +75,9 @@ class SlotGate {
   std::optional<std::string> Queue(Session& session, const Request& request,
                                    const store::CommandRow& row);
   // Counts a request with several slots, and returns whether it gets CROSSSLOT.
-  bool RefusesSeveral(Session& session, uint64_t sequence, const store::CommandRow& row);
+  bool RefusesSeveral(Session& session, uint64_t sequence);
+  // CROSSSLOT, with the setting that would allow the request.
+  [[nodiscard]] static std::string CrossSlotError(bool in_transaction);
 
   // Call these once a turn.
   void NoticeScripts();
@@ -111,6 +113,8 @@ class SlotGate {
   }
   // False: the group is rejoining, or a restored one has replaced it.
   [[nodiscard]] bool HasPlace() const;
+  // Requests must keep to one slot.
+  [[nodiscard]] bool IsStrict() const;
   std::optional<Verdict> Decide(Session& session, const Request& request,
                                 const store::CommandRow& row);
   // `queued`: between MULTI and EXEC.

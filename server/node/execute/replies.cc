@@ -267,8 +267,8 @@ void Replies::End(Session& session, const Request& request, RequestQueue::Answer
 void Replies::NoteEnd(Session& session, uint64_t sequence, std::string_view reply,
                       Position position) {
   const OpenCall call = session.calls.End(sequence);
-  if (!IsOwnClient(session.source)) return;
-  stats_.CountReply(call, reply, position);
+  if (!CanGiveUp(session.source)) return;
+  if (IsOwnClient(session.source)) stats_.CountReply(call, reply, position);
   const Micros now = around_.now().boot_us;
   const Micros waited = session.WaitedUs(now);
   session.replied_at = now;

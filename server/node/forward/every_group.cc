@@ -26,16 +26,17 @@ bool IsError(const std::string& reply) { return reply.starts_with('-'); }
 
 class EveryGroup::Change {
  public:
-  Change(EveryGroup& owner, Session& client, const Request& request, const store::CommandRow& row)
-      : owner_(owner), groups_(owner.groups_), client_(client), row_(row), request_(Own(request)) {
+  Change(EveryGroup& owner, Session& client, const Request& request, const store::CommandRow& row,
+         bool elsewhere)
+      : owner_(owner),
+        groups_(owner.groups_),
+        client_(client),
+        row_(row),
+        request_(Own(request)),
+        elsewhere_(elsewhere) {
     const bool has_stamp = row.Has(store::kFlagChangesUsers) || &row == &store::ExecRow() ||
                            SharedFormOf(row) != nullptr;
-    if (!has_stamp || owner.around_.machine().feature_level() < store::kStampsLevel) return;
-    std::set<Branch> shards;
-    for (const auto& [branch, record] : groups_.records()) {
-      if (branch != groups_.branch() && MayKeepStamps(branch)) shards.insert(branch);
-    }
-    pull_.emplace(owner.around_, groups_, owner.inner_, shards, owner.AgreedTime());
+    if (has_stamp && AllKeepStamps(owner.around_.machine(), groups_)) Pull();
   }
 
   // False: not yet. With `last`, it always replies.
@@ -49,6 +50,11 @@ class EveryGroup::Change {
     }
     if (own_ == nullptr) RunHere();
     const bool pushes = pull_ && !own_->output.empty() && !IsError(own_->output);
+    if (pushes && elsewhere_ && !last) {
+      if (!std::exchange(pulls_again_, true)) Pull();
+      if (!pull_->Advance()) return false;
+      own_->last_write = pull_->merged_at();
+    }
     const bool is_applied = owner_.around_.machine().applied() >= own_->last_write;
     // A shard may split meanwhile.
     for (const auto& [branch, record] : groups_.records()) {
@@ -66,13 +72,17 @@ class EveryGroup::Change {
  private:
   [[nodiscard]] Micros now() const { return owner_.around_.now().boot_us; }
   [[nodiscard]] bool IsMissed(Branch shard) const { return pull_ && pull_->Missed(shard); }
-  // The level of a shard that was never heard is not known. Nothing is relayed there until it is.
-  [[nodiscard]] bool MayKeepStamps(Branch shard) const {
-    return !groups_.LeadershipOf(shard).level || KeepsStamps(groups_, shard);
-  }
   // A missing script only costs a NOSCRIPT, and a transaction has its own reply.
   [[nodiscard]] bool IgnoresOthers() const {
     return row_.opcode == store::Opcode::kScriptLoad || &row_ == &store::ExecRow();
+  }
+
+  void Pull() {
+    std::set<Branch> shards;
+    for (const auto& [branch, record] : groups_.records()) {
+      if (branch != groups_.branch()) shards.insert(branch);
+    }
+    pull_.emplace(owner_.around_, groups_, owner_.inner_, shards, owner_.AgreedTime());
   }
 
   void RunHere() {
@@ -84,9 +94,10 @@ class EveryGroup::Change {
 
   void AddSender(const store::GroupRecord& shard, bool can_push) {
     if (shard.branch == groups_.branch() || others_.contains(shard.branch)) return;
-    if (pull_ && MayKeepStamps(shard.branch)) {
+    if (pull_) {
       if (can_push && !IsMissed(shard.branch))
-        others_[shard.branch] = owner_.inner_.Ask({}, shard.branch, pull_->PushFor(shard.branch));
+        others_[shard.branch] =
+            owner_.inner_.Ask({}, shard.branch, pull_->PushFor(shard.branch, elsewhere_));
     } else if (&row_ != &store::ExecRow() &&
                (!IgnoresOthers() || groups_.HostIn(shard) != NodeId())) {
       others_[shard.branch] = owner_.inner_.Ask(client_.login, shard.branch, request_);
@@ -120,6 +131,8 @@ class EveryGroup::Change {
   Session& client_;
   const store::CommandRow& row_;
   OwnedRequest request_;
+  bool elsewhere_;  // a transaction with keys of another shard, so its change is fetched from there
+  bool pulls_again_ = false;
   std::optional<SharedPull> pull_;  // nothing: the change gets no stamp
   InnerClients::Handle own_;
   std::map<Branch, InnerClients::Handle> others_;
@@ -131,14 +144,12 @@ bool EveryGroup::IsFor(const Session& session, const Request& request,
   if (row.Has(store::kFlagChangesUsers)) return row.opcode != store::Opcode::kAclSave;
   if (&row == &store::ExecRow()) {
     // The change of any other transaction spreads by itself, a moment after the reply.
-    if (session.blocked != nullptr || session.tracking != nullptr ||
-        around_.machine().feature_level() < store::kStampsLevel)
-      return false;
+    if (session.blocked != nullptr || session.tracking != nullptr) return false;
     bool changes = store::MayChangeUsers(row, request.argv);
     store::ForEachCommandIn(row, request.argv, [&](const store::CommandRow& step, store::Argv) {
       changes |= SharedFormOf(step) != nullptr;
     });
-    return changes;
+    return changes && AllKeepStamps(around_.machine(), groups_);
   }
   // Cluster clients send SCRIPT LOAD and FUNCTION LOAD to each group themselves.
   return session.kind == PortKind::kProxy && row.route == store::Route::kWrite &&
@@ -162,12 +173,13 @@ uint64_t EveryGroup::AgreedTime() const {
   return newest;
 }
 
-Verdict EveryGroup::Run(Session& session, const Request& request, const store::CommandRow& row) {
+Verdict EveryGroup::Run(Session& session, const Request& request, const store::CommandRow& row,
+                        bool elsewhere) {
   if (session.Owed()) return sessions_.Stalled(session, Stall::kOrder);
   const Config& config = around_.config();
   const Micros patience =
       (2 * Micros{config.election_park_timeout_ms} + config.indoubt_timeout_ms) * 1000;
-  const auto change = std::make_shared<Change>(*this, session, request, row);
+  const auto change = std::make_shared<Change>(*this, session, request, row, elsewhere);
   waits_.Begin(session, WithoutArguments(request), around_.now().boot_us + patience,
                [change](resp::Reply& reply, bool last) {
                  return change->Advance(reply, last) ? Wait::Answer::kReplied

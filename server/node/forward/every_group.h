@@ -6,7 +6,7 @@
 //   2. Run the command in this shard, which stamps it.
 //   3. Push the result to the other shards.
 //
-// Shards that keep no stamps get the command itself in step 2, and so do all shards for SCRIPT. The
+// Until all shards can keep stamps, and for SCRIPT, each shard gets the command itself instead. The
 // client gets its reply when all have answered, or an error that names those that may lack the
 // change (docs/decisions/0028-state-across-shards.md).
 #pragma once
@@ -32,7 +32,9 @@ class EveryGroup {
 
   [[nodiscard]] bool IsFor(const Session& session, const Request& request,
                            const store::CommandRow& row) const;
-  Verdict Run(Session& session, const Request& request, const store::CommandRow& row);
+  // `elsewhere`: its keys are in another shard.
+  Verdict Run(Session& session, const Request& request, const store::CommandRow& row,
+              bool elsewhere);
 
  private:
   class Change;

@@ -9,6 +9,10 @@
 #include "resp/format.h"
 #include "resp/skip.h"
 #include "store/command/cursor.h"
+#include "store/command/families.h"
+#include "store/command/index.h"
+#include "store/entry/exec.h"
+#include "store/entry/slot_use.h"
 #include "store/keyspace/limits.h"
 #include "store/keyspace/slot.h"
 
@@ -73,7 +77,7 @@ bool ReplyFailure(PartReplies replies, bool writes, resp::Reply& reply) {
   const auto may_have_run = [](std::string_view one) {
     return !IsError(one) || one.starts_with("-INDOUBT");
   };
-  if (writes && std::ranges::any_of(replies, may_have_run)) {
+  if (writes && replies.size() > 1 && std::ranges::any_of(replies, may_have_run)) {
     reply.Error("INDOUBT this command may have changed only some of its keys: " +
                 failed->substr(1, failed->size() - 3));
   } else {
@@ -165,7 +169,87 @@ LanePlan PlanScan(const GroupMap& groups, store::Argv argv) {
   return {{{owner.branch, Words(argv.begin(), argv.end())}}, combine, /*by_shard=*/true};
 }
 
+// A command with a key too many gets its error from the shard, as a whole.
+bool SplitsStep(const store::CommandRow& row, store::Argv argv) {
+  return SplitsBySlot(row) && (argv.size() - 1) % static_cast<size_t>(row.keys.step) == 0;
+}
+
+// A command of a transaction, or the reply of one that the client's node has executed.
+struct Step {
+  std::string reply{};
+  decltype(LanePlan::combine) combine{};
+  std::vector<std::pair<size_t, size_t>> places{};  // of its parts: transaction, and rank in it
+};
+
+void ReplySteps(const std::vector<Step>& steps, PartReplies replies, resp::Reply& reply) {
+  std::vector<std::vector<std::string_view>> elements;
+  for (const std::string& one : replies) elements.push_back(ElementsOf(one));
+  reply.Array(steps.size());
+  for (const Step& step : steps) {
+    Words own;
+    for (const auto& [part, rank] : step.places) own.emplace_back(elements.at(part).at(rank));
+    step.combine ? step.combine(own, reply) : reply.Raw(own.empty() ? step.reply : own.front());
+  }
+}
+
+LanePlan PlanTransaction(const GroupMap& groups, store::Argv exec) {
+  LanePlan plan;
+  std::map<uint16_t, size_t> by_slot;
+  std::vector<Step> steps;
+  bool writes = false;
+  std::vector<std::string_view> argv;
+  for (const std::string_view bytes : exec.subspan(store::kExecWatchesAt + 1)) {
+    uint8_t database = 0;
+    if (!store::DecodeStep(bytes, database, argv)) {
+      steps.push_back({std::string(bytes.substr(1))});
+      continue;
+    }
+    const store::CommandRow& row = *store::StoreIndex().FindFor(argv);
+    writes |= row.route == store::Route::kWrite;
+    LanePlan parts =
+        SplitsStep(row, argv) ? PlanBySlot(groups, row, argv) : PlanInSlot(groups, 0, argv);
+    Step& step = steps.emplace_back(Step{.combine = std::move(parts.combine)});
+    for (const LanePart& part : parts.parts) {
+      const BorrowedArgv words(part.argv.begin(), part.argv.end());
+      store::KeyList keys;
+      store::KeysOf(row, words, keys);
+      const uint16_t slot = store::SlotOf(keys.front());
+      const auto [at, is_new] = by_slot.try_emplace(slot, plan.parts.size());
+      if (is_new) {
+        plan.parts.push_back({.shard = ShardOf(groups, slot),
+                              .argv = {std::string(exec[0]), std::string(keys.front()),
+                                       store::EncodeWatches(Index(), {})},
+                              .form = store::ExecRow().opcode});
+      }
+      Words& transaction = plan.parts[at->second].argv;
+      step.places.emplace_back(at->second, transaction.size() - store::kExecWatchesAt - 1);
+      transaction.push_back(store::EncodeStep(database, words));
+    }
+  }
+  plan.combine = [writes, steps = std::move(steps)](PartReplies replies, resp::Reply& reply) {
+    if (!ReplyFailure(replies, writes, reply)) ReplySteps(steps, replies, reply);
+  };
+  return plan;
+}
+
 }  // namespace
+
+bool IsSplittableTransaction(store::Argv argv) {
+  bool splits = true;
+  store::ForEachWatch(argv[store::kExecWatchesAt],
+                      [&](Index, uint8_t, std::string_view) { splits = false; });
+  std::vector<std::string_view> step;
+  for (const std::string_view bytes : argv.subspan(store::kExecWatchesAt + 1)) {
+    uint8_t database = 0;
+    if (!store::DecodeStep(bytes, database, step)) continue;
+    const store::CommandRow* const row = store::StoreIndex().FindFor(step);
+    if (row == nullptr || !store::CheckArity(*row, step.size())) return false;
+    store::SlotUse use;
+    use.Add(*row, step);
+    splits &= use.slot && (!use.several || SplitsStep(*row, step));
+  }
+  return splits;
+}
 
 bool SplitsBySlot(const store::CommandRow& row) {
   return row.TakesKeys() && MergeOf(row) != Merge::kNone;
@@ -182,6 +266,7 @@ LanePlan PlanInSlot(const GroupMap& groups, uint16_t slot, store::Argv argv) {
 }
 
 LanePlan PlanBySlot(const GroupMap& groups, const store::CommandRow& row, store::Argv argv) {
+  if (&row == &store::ExecRow()) return PlanTransaction(groups, argv);
   LanePlan plan;
   std::map<uint16_t, size_t> by_slot;
   std::vector<size_t> part_of;

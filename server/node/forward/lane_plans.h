@@ -13,7 +13,10 @@ namespace kvorum::server {
 
 // MGET, MSET, DEL and the like. Commands whose keys depend on each other are not among them.
 [[nodiscard]] bool SplitsBySlot(const store::CommandRow& row);
-// One part for each slot. The request's arguments must have been checked.
+// For EXEC: it watches nothing, and each of its commands has one slot or splits by slot.
+[[nodiscard]] bool IsSplittableTransaction(store::Argv argv);
+// One part for each slot, also for such a transaction. The request's arguments must have been
+// checked.
 [[nodiscard]] LanePlan PlanBySlot(const GroupMap& groups, const store::CommandRow& row,
                                   store::Argv argv);
 // The request as it is, in the lane of its slot.

@@ -28,6 +28,7 @@ void Lanes::Prepare(Lane& lane, const Session& client, const LanePart& part, boo
   session.no_touch = client.no_touch;
   session.no_evict = client.no_evict;
   session.hung_up = client.hung_up;
+  session.input_at = std::max(client.input_at, client.replied_at);
   session.authenticated = true;
   if (!part.as_node) session.login = client.login;
   session.across.only = by_shard ? std::optional(part.shard) : std::nullopt;
@@ -52,9 +53,10 @@ void Lanes::Take(Session& session, const Request& request, const store::CommandR
     Lane& lane = client.lanes[{part.shard, part.as_node}];
     if (lane.open.empty()) Prepare(lane, session, part, plan.by_shard);
     lane.open.emplace_back(task, i);
-    inner_.Send(
-        *lane.session,
-        {.argv = std::move(part.argv), .database = request.database, .protocol = request.protocol});
+    inner_.Send(*lane.session, {.argv = std::move(part.argv),
+                                .database = request.database,
+                                .protocol = request.protocol,
+                                .form = part.form});
   }
 }
 
@@ -75,7 +77,11 @@ void Lanes::Read(Session& client, Lane& lane) {
   Session& session = *lane.session;
   // Its output may lack replies.
   if (session.kill_now) return sessions_.Kill(client);
-  if (session.output.empty()) return;
+  // While the client does not read, replies wait in their lanes, which then execute nothing more.
+  const bool is_next = !lane.open.empty() && lane.open.front().first->place == client.queue.head();
+  const bool has_room =
+      client.queue.bytes() + client.output.size() < around_.config().output_soft_limit;
+  if (session.output.empty() || !(is_next || has_room)) return;
   const std::string output = std::exchange(session.output, {});
   sessions_.memory().Count(session);
   if (session.HasWork() || session.queue.holds_reply()) sessions_.MarkDirty(session);
@@ -94,7 +100,11 @@ void Lanes::Read(Session& client, Lane& lane) {
 void Lanes::Collect() {
   std::erase_if(busy_, [this](uint64_t id) {
     Client& client = clients_.at(id);
-    for (auto& [name, lane] : client.lanes) Read(*client.session, lane);
+    // Each reply may make that of another lane the next one.
+    for (QueuePlace head = kNotQueued; head != client.session->queue.head();) {
+      head = client.session->queue.head();
+      for (auto& [name, lane] : client.lanes) Read(*client.session, lane);
+    }
     return std::ranges::all_of(client.lanes,
                                [](const auto& lane) { return lane.second.open.empty(); });
   });

@@ -28,6 +28,7 @@ struct LanePart {
   Branch shard;
   std::vector<std::string> argv;
   bool as_node = false;  // it needs no permission of the client
+  store::Opcode form = store::kNoOpcode;
 };
 
 struct LanePlan {
@@ -41,8 +42,9 @@ struct LanePlan {
 // The node's thread.
 class Lanes {
  public:
-  Lanes(Sessions& sessions, const GroupMap& groups, Replies& replies, InnerClients& inner)
-      : sessions_(sessions), groups_(groups), replies_(replies), inner_(inner) {}
+  Lanes(Surroundings& around, Sessions& sessions, const GroupMap& groups, Replies& replies,
+        InnerClients& inner)
+      : around_(around), sessions_(sessions), groups_(groups), replies_(replies), inner_(inner) {}
 
   [[nodiscard]] static bool IsUsedBy(const Session& session) {
     return !session.queue.empty() && session.queue.destination().kind == Destination::Kind::kLanes;
@@ -78,6 +80,7 @@ class Lanes {
   void Read(Session& client, Lane& lane);
   void Finish(Session& client, Task& task);
 
+  Surroundings& around_;
   Sessions& sessions_;
   const GroupMap& groups_;
   Replies& replies_;

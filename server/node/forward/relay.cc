@@ -313,6 +313,14 @@ void Relay::Tend() {
   }
 }
 
+void Relay::RecallPops() {
+  if (blocked_ == 0) return;
+  for (auto& [id, visit] : visits_) {
+    const bool waits = visit.session->across.blocked && !visit.open.empty();
+    if (waits && HasEffect(*visit.open.front().row)) Recall(id, visit);
+  }
+}
+
 bool Relay::Unblock(Session& session, std::string_view reply) {
   if (!session.across.blocked) return false;
   for (const auto& [host, id] : session.across.visits) {

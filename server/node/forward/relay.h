@@ -52,6 +52,8 @@ class Relay {
   // Call it each tick, and when a host's health has changed. Moves commands away from unhealthy
   // hosts, gives up silent ones, and asks again for fences.
   void Tend();
+  // Call it each turn during CLIENT PAUSE. Takes back the pops that wait at a host.
+  void RecallPops();
   // For CLIENT UNBLOCK. False: the session has no command that waits at a host.
   bool Unblock(Session& session, std::string_view reply);
   // The client sends no more, so it waits for no key any longer.

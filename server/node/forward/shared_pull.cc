@@ -20,8 +20,17 @@ OwnedRequest RequestOf(std::vector<std::string> argv) {
 
 }  // namespace
 
-bool KeepsStamps(const GroupMap& groups, Branch shard) {
-  return groups.LeadershipOf(shard).level.value_or(0) >= store::kStampsLevel;
+bool AllKeepStamps(const store::Machine& machine, const GroupMap& groups) {
+  if (machine.feature_level() < store::kStampsLevel) return false;
+  bool any_has = machine.shared_changes().exists();
+  bool all_can = true;
+  for (const auto& [branch, record] : groups.records()) {
+    if (branch == groups.branch()) continue;
+    const GroupMap::Leadership other = groups.LeadershipOf(branch);
+    any_has |= other.stamped.value_or(store::SharedHashes()) != store::SharedHashes();
+    all_can &= other.level.value_or(0) >= store::kStampsLevel;
+  }
+  return any_has || all_can;
 }
 
 SharedPull::SharedPull(Surroundings& around, const GroupMap& groups, InnerClients& inner,
@@ -32,7 +41,7 @@ SharedPull::SharedPull(Surroundings& around, const GroupMap& groups, InnerClient
       began_at_(around.now().boot_us),
       found_{.agreed = agreed} {
   const store::SharedChanges& own = around.machine().shared_changes();
-  std::ranges::transform(own.kinds, newest_.begin(), &store::StampedItems::clock);
+  std::ranges::transform(own.kinds, newest_.begin(), &store::StampedItems::latest);
   for (const Branch shard : shards)
     askers_[shard] = inner.Ask({}, shard, RequestOf(store::MergeCommand({}, own.Hashes())));
 }
@@ -67,11 +76,11 @@ bool SharedPull::Advance() {
   return false;
 }
 
-OwnedRequest SharedPull::PushFor(Branch shard) const {
+OwnedRequest SharedPull::PushFor(Branch shard, bool all) const {
   const store::SharedChanges& own = around_.machine().shared_changes();
   store::SharedChanges push;
   for (size_t kind = 0; kind < store::kSharedKinds; ++kind)
-    push.kinds[kind] = own.kinds[kind].Since(alike_.contains(shard) ? newest_[kind] : 0);
+    push.kinds[kind] = own.kinds[kind].Since(!all && alike_.contains(shard) ? newest_[kind] : 0);
   return RequestOf(store::MergeCommand(push));
 }
 
@@ -84,14 +93,14 @@ void SharedRepair::Tend() {
   const std::set<Branch> before = std::exchange(differing_, {});
   const store::Machine& machine = around_.machine();
   if (!around_.member().Serves() || !around_.member().KnowsFeatureLevel() ||
-      machine.feature_level() < store::kStampsLevel || groups_.IsIsolated() ||
-      groups_.IsSuperseded())
+      !AllKeepStamps(machine, groups_) || groups_.IsIsolated() || groups_.IsSuperseded())
     return;
   std::set<Branch> shards;
   for (const auto& [branch, record] : groups_.records()) {
     const std::optional<store::SharedHashes> theirs = groups_.LeadershipOf(branch).stamped;
-    if (branch == groups_.branch() || !theirs || *theirs == machine.shared_changes().Hashes() ||
-        !KeepsStamps(groups_, branch) || !groups_.IsUp(record))
+    const store::SharedChanges& own = machine.shared_changes();
+    if (branch == groups_.branch() || !theirs || (*theirs == own.Hashes() && own.exists()) ||
+        !groups_.IsUp(record))
       continue;
     (before.contains(branch) ? shards : differing_).insert(branch);
   }

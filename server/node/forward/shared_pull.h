@@ -17,7 +17,8 @@
 
 namespace kvorum::server {
 
-[[nodiscard]] bool KeepsStamps(const GroupMap& groups, Branch shard);
+// Whether all shards can keep stamps, as far as this node knows.
+[[nodiscard]] bool AllKeepStamps(const store::Machine& machine, const GroupMap& groups);
 
 // The node's thread.
 class SharedPull {
@@ -31,8 +32,10 @@ class SharedPull {
   // The reply of this shard, if it has not committed the changes.
   [[nodiscard]] const std::string& failure() const { return failure_; }
   [[nodiscard]] bool Missed(Branch shard) const { return missed_.contains(shard); }
-  // The command that brings that shard the changes which this node has applied since.
-  [[nodiscard]] OwnedRequest PushFor(Branch shard) const;
+  // The entry that has committed them.
+  [[nodiscard]] Index merged_at() const { return merger_->last_write; }
+  // The command that brings that shard the changes which this node has applied since, or `all`.
+  [[nodiscard]] OwnedRequest PushFor(Branch shard, bool all) const;
 
  private:
   void Merge();
@@ -50,7 +53,8 @@ class SharedPull {
   std::string failure_;
 };
 
-// Pulls from a shard whose leader goes on reporting other changes than this leader has.
+// Pulls from a shard whose leader goes on reporting other changes than this leader has. The first
+// pull also makes a shard keep stamps.
 class SharedRepair {
  public:
   SharedRepair(Surroundings& around, const GroupMap& groups, InnerClients& inner)

@@ -47,6 +47,21 @@ constexpr bool WaitsHere(Source source) {
   return true;
 }
 
+// Its delayed writes are dropped when its client has closed (server/node/dispatch/abandoned.h).
+constexpr bool CanGiveUp(Source source) {
+  switch (source) {
+    case Source::kSocket:
+    case Source::kFanOut:
+      return true;
+    case Source::kForwarded:
+    case Source::kRelayed:
+    case Source::kOwnCommands:
+    case Source::kJoiningNode:
+      break;
+  }
+  return false;
+}
+
 // CLIENT LIST shows it.
 constexpr bool IsListed(Source source) {
   switch (source) {

@@ -18,6 +18,10 @@ std::string_view EffectOf(Kind kind) {
   switch (kind) {
     case Kind::kSeveralSlots:
       return "a command or script used keys of several slots";
+    case Kind::kSplittableCommand:
+      return "a command used keys of several slots, which needs proxy-split-commands";
+    case Kind::kSplittableTransaction:
+      return "a transaction used keys of several slots, which needs proxy-split-transactions";
     case Kind::kFlush:
       return "a flush on the proxy port needs proxy-split-commands";
     case Kind::kWholeInTransaction:
@@ -36,8 +40,23 @@ std::string_view EffectOf(Kind kind) {
 
 // A setting of the client's node may have removed the risk since.
 bool IsCured(Kind kind, const Config& config) {
-  return (kind == Kind::kFlush && config.proxy_split_commands) ||
+  return ((kind == Kind::kFlush || kind == Kind::kSplittableCommand) &&
+          config.proxy_split_commands) ||
+         (kind == Kind::kSplittableTransaction && config.proxy_split_transactions) ||
          (kind == Kind::kKeyspaceEvents && config.proxy_all_events);
+}
+
+// By their bits in a report.
+constexpr std::pair<std::string_view, bool Config::*> kSettings[] = {
+    {"proxy-split-commands", &Config::proxy_split_commands},
+    {"proxy-split-transactions", &Config::proxy_split_transactions},
+    {"proxy-all-events", &Config::proxy_all_events}};
+
+uint8_t SettingsOf(const Config& config) {
+  unsigned bits = 0;
+  for (size_t i = 0; i < std::size(kSettings); ++i)
+    bits |= config.*kSettings[i].second ? 1U << i : 0;
+  return static_cast<uint8_t>(bits);
 }
 
 std::string ClientOf(const Session& session) {
@@ -50,8 +69,9 @@ std::string ClientOf(const Session& session) {
 
 void SplitRisks::Note(Kind kind, std::string_view command, const Session* session) {
   const bool is_partial = kind == Kind::kWholeInScript || kind == Kind::kBroadcastTracking;
-  if (is_partial || kind == Kind::kFlush || kind == Kind::kWholeInTransaction)
-    stats_.count().whole_keyspace.Add();
+  const bool fails = kind == Kind::kWholeInTransaction ||
+                     (kind == Kind::kFlush && !IsCured(kind, around_.config()));
+  if (is_partial || fails) stats_.count().whole_keyspace.Add();
   if ((is_partial || kind == Kind::kKeyspaceEvents) && around_.HasGroups() && session != nullptr) {
     around_.host().LogRarely(
         Host::Nuisance::kPartialResult,
@@ -112,24 +132,42 @@ void SplitRisks::Tend() {
   if (core.IsLeader() || core.leader() == NodeId() ||
       around_.machine().feature_level() < store::kSplitRisksLevel)
     return;
-  SplitRiskReport report{Own()};
-  if (std::exchange(reported_, !report.risks.empty()) || reported_)
-    around_.wire().SendToPeer(core.leader(), std::move(report));
+  around_.wire().SendToPeer(core.leader(), SplitRiskReport{SettingsOf(around_.config()), Own()});
 }
 
 void SplitRisks::OnReport(NodeId from, SplitRiskReport report) {
-  reports_[from] = {around_.now().boot_us, std::move(report.risks)};
+  reports_[from] = {around_.now().boot_us, std::move(report)};
+}
+
+// Clients may connect to any node afterwards, also to the new ones.
+void SplitRisks::AddMissingSettings(std::vector<SplitRisk>& risks) const {
+  std::map<NodeId, uint8_t> settings{{around_.config().node_id, SettingsOf(around_.config())}};
+  for (const auto& [node, report] : reports_) {
+    if (around_.member().core().configuration().Contains(node))
+      settings.emplace(node, report.said.settings);
+  }
+  unsigned anywhere = 0;
+  for (const auto& [node, bits] : settings) anywhere |= bits;
+  for (const auto& [node, bits] : settings) {
+    for (size_t i = 0; i < std::size(kSettings); ++i) {
+      if (((anywhere & ~unsigned{bits}) >> i & 1) == 0) continue;
+      risks.push_back(
+          {0, "a setting of other nodes is off",
+           std::string(kSettings[i].first) + " at node " + std::to_string(node.value())});
+    }
+  }
 }
 
 std::vector<SplitRisk> SplitRisks::Recent() {
   LookAtSessions();
   std::vector<SplitRisk> risks = Own();
   for (const auto& [node, report] : reports_) {
-    for (SplitRisk risk : report.risks) {
+    for (SplitRisk risk : report.said.risks) {
       risk.age_s += static_cast<uint64_t>((around_.now().boot_us - report.at) / kSecondUs);
       if (risk.age_s < kRecentS) risks.push_back(std::move(risk));
     }
   }
+  AddMissingSettings(risks);
   return risks;
 }
 

@@ -18,6 +18,8 @@ class SplitRisks {
  public:
   enum class Kind : uint8_t {
     kSeveralSlots,
+    kSplittableCommand,
+    kSplittableTransaction,
     kFlush,
     kWholeInTransaction,
     kWholeInScript,
@@ -31,7 +33,8 @@ class SplitRisks {
   SplitRisks(Surroundings& around, Statistics& stats, const Sessions& sessions)
       : around_(around), stats_(stats), sessions_(sessions) {}
 
-  // `command` must outlive this object. `session` may be null.
+  // Also for requests that a setting allows now. `command` must outlive this object. `session` may
+  // be null.
   void Note(Kind kind, std::string_view command, const Session* session);
   // Call it once a turn.
   void Tend();
@@ -49,12 +52,13 @@ class SplitRisks {
   };
   struct Report {
     Micros at = 0;
-    std::vector<SplitRisk> risks;
+    SplitRiskReport said;
   };
 
   void Remember(Kind kind, std::string_view command, const Session* session);
   void LookAtSessions();
   [[nodiscard]] std::vector<SplitRisk> Own() const;
+  void AddMissingSettings(std::vector<SplitRisk>& risks) const;
 
   Surroundings& around_;
   Statistics& stats_;
@@ -62,7 +66,6 @@ class SplitRisks {
   std::vector<Noted> noted_;  // one for each kind and command
   std::map<NodeId, Report> reports_;
   Micros tend_at_ = 0;
-  bool reported_ = false;  // the last report was not empty
 };
 
 }  // namespace kvorum::server
