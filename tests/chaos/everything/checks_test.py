@@ -19,7 +19,6 @@ from deployment import MOVING, STAYING  # noqa: E402
 from final_state import compare  # noqa: E402
 from kvorum_cluster import RawClient  # noqa: E402
 from pipeline import ReplyMismatch, exchange  # noqa: E402
-from replica import symptom_in_replica  # noqa: E402
 from report import Report, known_faults  # noqa: E402
 from request import Outcome, Route, single, transaction  # noqa: E402
 from workloads.expiry import Item, KeyExpiry  # noqa: E402
@@ -91,7 +90,7 @@ class Checks(unittest.TestCase):
             self.assertEqual(check(stored), UNKNOWN, stored)
         self.assertEqual(check([1, 2], Outcome.REFUSED), UNKNOWN)
         self.assertEqual(check([2, 1], Outcome.INDOUBT, Route.FOLLOWER), UNKNOWN)
-        self.assertEqual(check([2, 1], Outcome.INDOUBT), ["relayed_write_comes_late"])
+        self.assertEqual(check([2, 1], Outcome.INDOUBT), UNKNOWN)
 
     def test_expiry(self):
         workload, item = KeyExpiry(), Item("k", "v", expires=5)
@@ -112,7 +111,7 @@ class Checks(unittest.TestCase):
             self.assertEqual(check(delivered), UNKNOWN, delivered)
         self.assertEqual(check([1, 2, 3], second=Outcome.REFUSED), UNKNOWN)
         self.assertEqual(check([1, 2, 3], "MULTI", Outcome.REFUSED), UNKNOWN)
-        self.assertEqual(check([1, 3], "EVAL"), ["script_publish_lost"])
+        self.assertEqual(check([1, 3], "EVAL"), UNKNOWN)
         self.assertEqual(check([1, 3, 2], "EVAL"), ["script_publish_reordered"])
         self.assertEqual(check([1, 3, 2], "EVAL", node=4), UNKNOWN, "in the script's own shard")
         self.quiet = False
@@ -122,8 +121,8 @@ class Checks(unittest.TestCase):
         data = {"a": 1, "b": 2, "c": 3}
         for copy, expected in ((data, []), (data | {"a": 0}, UNKNOWN), ({"a": 1, "b": 2}, UNKNOWN),
                                (data | {f"{{{STAYING}}}": 1}, UNKNOWN),
-                               (data | {f"{{{MOVING}}}": 1}, ["copy_has_moved_keys"])):
-            compare("the replica", data, copy, self.report, symptom_in_replica)
+                               (data | {f"{{{MOVING}}}": 1}, UNKNOWN)):
+            compare("the replica", data, copy, self.report)
             self.assertEqual(self.symptoms(), expected, copy)
 
     def test_a_backup_during_the_run(self):
@@ -142,8 +141,7 @@ class Checks(unittest.TestCase):
         self.assertEqual(self.report.failures({"fault"}), ["the run did too little: no split"])
 
     def test_the_list_of_known_faults_only_shrinks(self):
-        self.assertLessEqual(set(known_faults()), {"copy_has_moved_keys", "relayed_write_comes_late",
-                                                   "script_publish_lost", "script_publish_reordered"})
+        self.assertLessEqual(set(known_faults()), {"script_publish_reordered"})
 
     def test_each_known_fault_has_a_check_that_names_it(self):
         source = "".join(file.read_text() for file in HERE.rglob("*.py") if file.name != "checks_test.py")

@@ -4,17 +4,15 @@ from backups import check_backup
 from deployment import PATIENCE_S, STAYING, TAGS
 from kvorum_cluster import ReplyError, wait_until
 from redis_server import content, info
-from replica import symptom_in_replica
 
 
-def compare(name, expected, found, report, symptom=lambda *_: None):
+def compare(name, expected, found, report):
     if len(expected) <= 2:  # the functions and the end marker
         report.add(f"the run did too little: no keys to compare with {name}")
     report.count("keys compared with the cluster", len(expected))
     for key in expected.keys() | found.keys():
         if expected.get(key) != found.get(key):
-            report.add(f"{name} has {key} = {found.get(key)!s:.200}, the cluster {expected.get(key)!s:.200}",
-                       symptom(key, expected.get(key)))
+            report.add(f"{name} has {key} = {found.get(key)!s:.200}, the cluster {expected.get(key)!s:.200}")
 
 
 def at_leader(cluster, tag, action):
@@ -55,8 +53,7 @@ def check_copies(run, replica, backups):
         data[tag] = at_leader(cluster, tag, content)
         final_backups[tag] = backups.take(cluster.wait_for(tag), tag)
         histories[tag] = history_name(cluster, tag)
-    compare("the replica", data[STAYING], replica.content_after(end_marker(STAYING)), report,
-            symptom_in_replica)
+    compare("the replica", data[STAYING], replica.content_after(end_marker(STAYING)), report)
     run.stop_nodes()
     for tag in TAGS:
         if final_backups[tag]:

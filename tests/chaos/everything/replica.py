@@ -2,7 +2,7 @@
 """A real Redis that replicates from the shard that is split, over TLS and as an ACL user."""
 import random
 
-from deployment import MEMBERS, MOVING, PASSWORD, PATIENCE_S, STAYING
+from deployment import MEMBERS, PASSWORD, PATIENCE_S, STAYING
 from kvorum_cluster import wait_until
 from redis_server import Redis, content, info
 
@@ -30,8 +30,3 @@ class Replica(Redis):
         """All data, once this key has arrived."""
         wait_until(lambda: self("EXISTS", key), "the replica has caught up", PATIENCE_S)
         return content(self.client)
-
-
-def symptom_in_replica(key, expected):
-    """A full sync right after the split still has keys of the new shard."""
-    return "copy_has_moved_keys" if expected is None and f"{{{MOVING}}}" in str(key) else None

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Each client's order, also across pipelines: connections append ascending numbers to lists."""
-from deployment import MOVING
-from request import Outcome, Route, single
+from request import Outcome, single
 
 from workloads.workload import Workload
 
@@ -44,8 +43,4 @@ def check_ascending(executed, run):
         if write.note >= later.note:
             newest[write.connection] = write
             continue
-        # Until the split has ended, the client cannot know which shard executes a write to a moving slot.
-        moving = write.tag == MOVING and write.sent < run.nemesis.split_at
-        abandoned = write.outcome is Outcome.INDOUBT and (write.route is Route.OTHER_SHARD or moving)
-        fault = "relayed_write_comes_late" if abandoned else None
-        run.report.add(f"{write} was executed after {later}", fault)
+        run.report.add(f"{write} was executed after {later}")

@@ -81,7 +81,7 @@ def check_delivered(node, delivered, run):
         elif request.done:
             previous = newest.get(stream_of(request))
             if previous and previous.note > request.note:
-                # Other shards get a script's message from whichever node led when it applied the entry.
+                # Other shards get a script's message from the node that led when it was proposed.
                 known = kind_of(request) == "script" and node not in MEMBERS[request.tag]
                 report.add(f"node {node} delivered {request} after {previous}",
                            "script_publish_reordered" if known else None)
@@ -95,5 +95,4 @@ def check_gaps(node, stream, arrivals, run):
         period = stream[before].sent, arrivals[stream[after].note]
         if after > before + 1 and run.nemesis.quiet_between(*period):
             lost = stream[before + 1]
-            fault = "script_publish_lost" if kind_of(lost) == "script" else None
-            run.report.add(f"node {node} did not deliver the message of {lost}", fault)
+            run.report.add(f"node {node} did not deliver the message of {lost}")
