@@ -17,6 +17,7 @@ import run
 from kvorum_groups import SLOTS, Groups, key_in
 
 SPLIT = "proxy-split-commands"
+SPLIT_MULTI = "proxy-split-transactions"
 CROSSSLOT = "Keys in request don't hash to the same slot"
 # Hash tags, by the shard that they select. The client's node is a member of the local one.
 TAGS = {"local": key_in(0, SLOTS // 2 - 1, "app"), "remote": key_in(SLOTS // 2, SLOTS - 1, "app")}
@@ -34,26 +35,31 @@ PROGRAMS = {
 class Case:
     program: str
     split: bool = False  # proxy-split-commands
+    split_multi: bool = False  # proxy-split-transactions
     tag: str = ""  # a key of TAGS: the program gets that hash tag in KEY_PREFIX
     need_split: tuple[str, ...] = ()  # calls that must fail with an error that names proxy-split-commands
-    need_one_slot: tuple[str, ...] = ()  # calls that use MULTI across slots, and must fail with CROSSSLOT
+    need_split_multi: tuple[str, ...] = ()  # the same for proxy-split-transactions
     unsupported: bool = False  # the framework itself uses several slots at once, and must report CROSSSLOT
     spread: bool = False  # the program must leave keys in both shards
 
+    def settings(self) -> list[str]:
+        return [SPLIT] * self.split + [SPLIT_MULTI] * self.split_multi
+
     def __str__(self) -> str:
-        setup = [SPLIT] * self.split + [f"{self.tag} hash tag"] * bool(self.tag)
-        return f"{self.program:20}{', '.join(setup) or 'defaults':39}"
+        setup = self.settings() + [f"{self.tag} hash tag"] * bool(self.tag)
+        return f"{self.program:20}{', '.join(setup) or 'defaults':47}"
 
 
 DJANGO_MULTI_KEY = ("get_many", "delete_many", "clear")
 CASES = [
     Case("connect-redis", spread=True, need_split=("all", "clear")),
     Case("connect-redis", spread=True, split=True),
-    Case("django", spread=True, need_split=DJANGO_MULTI_KEY, need_one_slot=("set_many",)),
-    Case("django", spread=True, split=True, need_one_slot=("set_many",)),
+    Case("django", spread=True, need_split=DJANGO_MULTI_KEY, need_split_multi=("set_many",)),
+    Case("django", spread=True, split=True, split_multi=True),
     Case("django", split=True, tag="remote"),
-    Case("django-redis-calls", spread=True, need_split=DJANGO_MULTI_KEY, need_one_slot=("set_many", "delete_pattern")),
-    Case("django-redis-calls", spread=True, split=True, need_one_slot=("set_many", "delete_pattern")),
+    Case("django-redis-calls", spread=True, need_split=DJANGO_MULTI_KEY,
+         need_split_multi=("set_many", "delete_pattern")),
+    Case("django-redis-calls", spread=True, split=True, split_multi=True),
     Case("django-redis-calls", split=True, tag="remote"),
     Case("django-redis"),
     *(Case(program, split=True, unsupported=True) for program in ("bullmq", "celery")),
@@ -73,7 +79,7 @@ def find_fault(case: Case, code: int, lines: list[str], errors: str, sizes: dict
     if code != 0 or not lines or not lines[-1].startswith("DONE "):
         return f"exit code {code}"
     refused = dict(line.removeprefix("REFUSED ").split(": ", 1) for line in lines if line.startswith("REFUSED "))
-    expected = dict.fromkeys(case.need_split, SPLIT) | dict.fromkeys(case.need_one_slot, CROSSSLOT)
+    expected = dict.fromkeys(case.need_split, SPLIT) | dict.fromkeys(case.need_split_multi, SPLIT_MULTI)
     if refused.keys() != expected.keys() or any(text not in refused[call] for call, text in expected.items()):
         return f"expected the errors {expected}, got {refused}"
     # The programs count errors and continue, because a failover may cause some. It never causes this one.
@@ -86,7 +92,7 @@ def find_fault(case: Case, code: int, lines: list[str], errors: str, sizes: dict
 
 
 def run_case(case: Case, command: list[str], environment: dict[str, str], server: str) -> bool:
-    options = [f"--{SPLIT}", "yes"] if case.split else []
+    options = [word for setting in case.settings() for word in (f"--{setting}", "yes")]
     if case.tag:
         environment = environment | {"KEY_PREFIX": f"{{{TAGS[case.tag]}}}"}
     with Groups(server, first=2, options=options) as cluster, tempfile.TemporaryFile("w+") as stderr:
@@ -100,7 +106,7 @@ def run_case(case: Case, command: list[str], environment: dict[str, str], server
         errors = stderr.read()
     fault = find_fault(case, code, lines, errors, sizes)
     result = "must report CROSSSLOT" if case.unsupported else lines[-1] if lines else "no output"
-    if refused := case.need_split + case.need_one_slot:
+    if refused := case.need_split + case.need_split_multi:
         result += "; must be refused: " + " ".join(refused)
     print(f"{'FAILED' if fault else 'ok':7} {case}{result}", flush=True)
     if fault:
