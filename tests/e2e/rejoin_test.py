@@ -127,8 +127,8 @@ class Copies(Restores):
                    "never serve" in cluster.page(9, "/readyz")[1], "the copy gives no sign of serving")
         cluster.kill(9)
         cluster.start(9)
-        cluster.leader_of(9)
-        self.assertRegex(cluster.page(9, "/readyz")[1], "stopped for good|never serve")
+        eventually(lambda: any(text in cluster.page(9, "/readyz")[1] for text in ("stopped for good", "never serve")),
+                   "the copy still waits after a restart")
         cluster.start(2)
         self.await_value(1, "a", b"old")
         self.assertEqual(cluster.groups(1)[1]["nodes"], "2")
