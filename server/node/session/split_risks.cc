@@ -9,41 +9,41 @@
 namespace kvorum::server {
 namespace {
 
-using Kind = SplitRisks::Kind;
+using RiskKind = SplitRisks::Kind;
 
 constexpr Micros kSecondUs = 1'000'000;
 constexpr uint64_t kRecentS = 600;
 
-std::string_view EffectOf(Kind kind) {
+std::string_view EffectOf(RiskKind kind) {
   switch (kind) {
-    case Kind::kSeveralSlots:
+    case RiskKind::kSeveralSlots:
       return "a command or script used keys of several slots";
-    case Kind::kSplittableCommand:
+    case RiskKind::kSplittableCommand:
       return "a command used keys of several slots, which needs proxy-split-commands";
-    case Kind::kSplittableTransaction:
+    case RiskKind::kSplittableTransaction:
       return "a transaction used keys of several slots, which needs proxy-split-transactions";
-    case Kind::kFlush:
+    case RiskKind::kFlush:
       return "a flush on the proxy port needs proxy-split-commands";
-    case Kind::kWholeInTransaction:
+    case RiskKind::kWholeInTransaction:
       return "a transaction on the proxy port cannot cover a whole database";
-    case Kind::kWholeInScript:
+    case RiskKind::kWholeInScript:
       return "a script covers only its own shard";
-    case Kind::kBroadcastTracking:
+    case RiskKind::kBroadcastTracking:
       return "BCAST tracking covers only the node's shard";
-    case Kind::kKeyspaceEvents:
+    case RiskKind::kKeyspaceEvents:
       return "keyspace notifications cover only the node's shard without proxy-all-events";
-    case Kind::kOneShardOnly:
+    case RiskKind::kOneShardOnly:
       return "a command needs an unsharded cluster";
   }
   return {};
 }
 
 // A setting of the client's node may have removed the risk since.
-bool IsCured(Kind kind, const Config& config) {
-  return ((kind == Kind::kFlush || kind == Kind::kSplittableCommand) &&
+bool IsCured(RiskKind kind, const Config& config) {
+  return ((kind == RiskKind::kFlush || kind == RiskKind::kSplittableCommand) &&
           config.proxy_split_commands) ||
-         (kind == Kind::kSplittableTransaction && config.proxy_split_transactions) ||
-         (kind == Kind::kKeyspaceEvents && config.proxy_all_events);
+         (kind == RiskKind::kSplittableTransaction && config.proxy_split_transactions) ||
+         (kind == RiskKind::kKeyspaceEvents && config.proxy_all_events);
 }
 
 // By their bits in a report.
@@ -67,12 +67,13 @@ std::string ClientOf(const Session& session) {
 
 }  // namespace
 
-void SplitRisks::Note(Kind kind, std::string_view command, const Session* session) {
-  const bool is_partial = kind == Kind::kWholeInScript || kind == Kind::kBroadcastTracking;
-  const bool fails = kind == Kind::kWholeInTransaction ||
-                     (kind == Kind::kFlush && !IsCured(kind, around_.config()));
+void SplitRisks::Note(RiskKind kind, std::string_view command, const Session* session) {
+  const bool is_partial = kind == RiskKind::kWholeInScript || kind == RiskKind::kBroadcastTracking;
+  const bool fails = kind == RiskKind::kWholeInTransaction ||
+                     (kind == RiskKind::kFlush && !IsCured(kind, around_.config()));
   if (is_partial || fails) stats_.count().whole_keyspace.Add();
-  if ((is_partial || kind == Kind::kKeyspaceEvents) && around_.HasGroups() && session != nullptr) {
+  if ((is_partial || kind == RiskKind::kKeyspaceEvents) && around_.HasGroups() &&
+      session != nullptr) {
     around_.host().LogRarely(
         Host::Nuisance::kPartialResult,
         std::string(command) + " from " + ClientOf(*session) + ": " + std::string(EffectOf(kind)));
@@ -80,7 +81,7 @@ void SplitRisks::Note(Kind kind, std::string_view command, const Session* sessio
   Remember(kind, command, session);
 }
 
-void SplitRisks::Remember(Kind kind, std::string_view command, const Session* session) {
+void SplitRisks::Remember(RiskKind kind, std::string_view command, const Session* session) {
   const Micros now = around_.now().boot_us;
   auto noted = std::ranges::find_if(
       noted_, [&](const Noted& one) { return one.kind == kind && one.command == command; });
@@ -101,11 +102,11 @@ void SplitRisks::LookAtSessions() {
     if (session->closed || !session->IsStandalone()) continue;
     const ClientTracking* const tracking = session->tracking.get();
     if (tracking != nullptr && tracking->mode == ClientTracking::Mode::kBroadcast)
-      Remember(Kind::kBroadcastTracking, "client|tracking", session.get());
+      Remember(RiskKind::kBroadcastTracking, "client|tracking", session.get());
     if (events && session->event_subscriptions > 0)
-      Remember(Kind::kKeyspaceEvents, "subscribe", session.get());
+      Remember(RiskKind::kKeyspaceEvents, "subscribe", session.get());
     if (!session->subscriptions[static_cast<size_t>(Subject::kShardChannel)].empty())
-      Remember(Kind::kOneShardOnly, "ssubscribe", session.get());
+      Remember(RiskKind::kOneShardOnly, "ssubscribe", session.get());
   }
 }
 
