@@ -405,7 +405,8 @@ void WholeDatabaseCrossesASplit(Lab& lab) {
   for (int i = 10; i < 50; ++i) keys.push_back("k" + std::to_string(i));
   for (const std::string& key : keys) mset.insert(mset.end(), {key, key});
   crowd.Add(any_node()).Ask(mset);
-  const auto repeat = [&](const Words& command, std::function<bool(const std::string&)> is_right) {
+  const auto repeat = [&](const Words& command,
+                          const std::function<bool(const std::string&)>& is_right) {
     crowd.Repeat(any_node(), 3 * kMsUs,
                  [&lab, command, is_right](Talker& talker, const auto& next) {
                    talker.Say(command, [&lab, command, is_right, next](const std::string& reply) {
