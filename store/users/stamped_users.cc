@@ -64,6 +64,17 @@ void Compact(const SharedChanges& shared, const std::string& name, StampedItems&
     into.Add(name, {agreed.back().stamp, true, {*rules}});
 }
 
+// Equal rules are not enough. If two shards revoke one password, the login that a shard accepted
+// between the two changes must not look current.
+uint64_t VersionOf(std::string_view rules, const StampedItem& item) {
+  std::string bytes(rules);
+  for (const StampedChange& change : item.changes) {
+    PutU64(bytes, change.stamp.time);
+    PutU64(bytes, change.stamp.branch);
+  }
+  return XXH3_64bits(bytes.data(), bytes.size()) | 1;
+}
+
 void NoteVersion(UserPast& past, uint64_t version, uint64_t changed_at, bool continues) {
   for (UserPast::Former& one : past.former) one.until = std::min(one.until, changed_at);
   if (past.version != version) past.former.push_back({past.version, changed_at});
@@ -85,8 +96,7 @@ void Follow(UserTable& table, SharedChanges& shared, const std::string& name,
   if (!rules) return (void)shared.pasts.erase(name);
   PutUser(table, name, *rules);
   if (!item.changes.empty() && item.changes.front().whole) past->second.unstamped.reset();
-  const uint64_t version = XXH3_64bits_withSeed(rules->data(), rules->size(), item.last().time) | 1;
-  NoteVersion(past->second, version, effect.oldest, existed && !effect.deleted);
+  NoteVersion(past->second, VersionOf(*rules, item), effect.oldest, existed && !effect.deleted);
 }
 
 // The stamped form of a command that has made `after` out of `before`.

@@ -39,6 +39,7 @@ kvorum_test(store_test
     slot_table_test.cc
     slot_test.cc
     snapshot_test.cc
+    stamped_users_test.cc
     syntax_test.cc
     zset_value_test.cc
   LINK
