@@ -24,6 +24,7 @@ from request import Outcome, Route, single, transaction  # noqa: E402
 from workloads.expiry import Item, KeyExpiry  # noqa: E402
 from workloads.order import Order  # noqa: E402
 from workloads.pubsub import PubSub  # noqa: E402
+from workloads.split_commands import SplitCommands  # noqa: E402
 from workloads.strings import Strings  # noqa: E402
 
 CHECKER = sys.argv.pop(1)
@@ -62,6 +63,18 @@ class Checks(unittest.TestCase):
         self.assertEqual(check(write, 1, old, connection=0), UNKNOWN, "a read overtakes in a pipeline")
         self.assertEqual(check(at(1, write, Outcome.INDOUBT), 2, new), [])
         self.assertEqual(check(at(1, write, Outcome.REFUSED), 2, new), UNKNOWN, "a refused write")
+
+    def test_split_commands(self):
+        def check(outcome, *replies):
+            write = at(1, single("MSET", "a", 1, "b", 1, note=1), outcome)
+            reads = [at(2, single("MGET", "a", "b"), reply=reply) for reply in replies]
+            return self.check(SplitCommands(), write, *reads)
+        whole, half = [b"1", b"1"], [b"1", None]
+        self.assertEqual(check(Outcome.DONE, whole), [])
+        self.assertEqual(check(Outcome.DONE, half), UNKNOWN, "a lost part")
+        self.assertEqual(check(Outcome.INDOUBT, half), [])
+        self.assertEqual(check(Outcome.REFUSED, half), UNKNOWN, "a part of a refused write")
+        self.assertEqual(check(Outcome.INDOUBT, half, whole), UNKNOWN, "a late part")
 
     def test_half_a_transaction(self):
         write = at(1, transaction(("SET", "a", 1), ("SET", "b", 1)), raw_reply=b"*2\r\n+OK\r\n+OK\r\n")

@@ -41,6 +41,7 @@ class Session:
         self.run = run
         self.cluster = run.cluster
         self.route = route
+        self.proxy = route is not Route.LEADER
         self.random = random.Random(seed)
 
     def work(self):
@@ -52,7 +53,7 @@ class Session:
     def talk_to(self, node, tag):
         process = self.cluster.nodes[node].process
         try:
-            client = self.cluster.client(node, proxy=self.route is not Route.LEADER, user="app")
+            client = self.cluster.client(node, proxy=self.proxy, user="app")
         except OSError:
             return
         except ReplyError as error:
@@ -67,13 +68,14 @@ class Session:
                     return
 
     def generate(self, node, home, connection):
-        mixes_shards = self.route is not Route.LEADER and self.random.random() < 0.4
+        mixes_shards = self.proxy and self.random.random() < 0.4
         generation = int(time.monotonic() - self.run.began) // GENERATION_S
         requests = []
         for _ in range(self.random.randint(1, 10)):
             tag = self.random.choice(TAGS) if mixes_shards else home
             workload = self.random.choice([w for w in self.run.workloads if tag in w.tags])
-            request = workload.generate(Turn(self.random, workload.name, tag, generation, connection))
+            request = workload.generate(
+                Turn(self.random, workload.name, tag, generation, connection, self.proxy))
             request.workload, request.tag, request.connection = workload.name, tag, connection
             request.route = route_of(node, self.cluster.shard(tag))
             requests.append(request)

@@ -35,7 +35,7 @@ class Deployment(Groups):
     def __init__(self, server):
         super().__init__(server, first=2, start=False, options=[
             "--election-timeout", 400, "--heartbeat-interval", 100, "--snapshot-log-entries", 1000,
-            "--keep-log-size", "64kb"])
+            "--keep-log-size", "64kb", "--proxy-split-commands", "yes"])
         self.archive = Path(self.folder, "archive")
         self.options += ["--archive-dir", self.archive, "--archive-interval", 200]
         self.authority = Authority(self.folder)
@@ -60,6 +60,7 @@ class Deployment(Groups):
     def arguments(self, number):
         renamed = {"--port": "--tls-port", "--proxy-port": "--tls-proxy-port"}
         server, *words = (renamed.get(word, word) for word in super().arguments(number))
+        words += ["--proxy-parallel-pipelines", "yes" if number in MEMBERS[FIRST] else "no"]
         return [server, "--port", "0", *self.authority.options(self.certificate), "--tls-cluster", "yes",
                 *words, "--raft-port", str(self.listen_ports[number]), *USER_OPTIONS]
 

@@ -9,6 +9,7 @@ from pathlib import Path
 
 from backups import Backups
 from clients import open_sessions
+from cluster_wide import ClusterWide
 from deployment import NEW_MEMBERS, PATIENCE_S, TAGS
 from final_state import at_leader, check_copies
 from nemesis import Nemesis
@@ -22,10 +23,12 @@ from workloads.order import Order
 from workloads.permissions import Permissions
 from workloads.pubsub import PubSub
 from workloads.scripts import Scripts
+from workloads.split_commands import SplitCommands
 from workloads.strings import Strings
 from workloads.transactions import Transactions
 
-WORKLOADS = [Strings, Transactions, Scripts, Blocking, Order, KeyExpiry, FieldExpiry, Permissions, PubSub]
+WORKLOADS = [Strings, Transactions, Scripts, Blocking, Order, KeyExpiry, FieldExpiry, Permissions, PubSub,
+             SplitCommands]
 
 
 class Run:
@@ -98,8 +101,9 @@ class Run:
         for workload in self.workloads:
             workload.start(self)
         clients = [functools.partial(open_sessions, self, route) for route in Route]
-        return [self.spawn(work)
-                for work in (*clients, self.watch_leaders, replica.follow, backups.take_regularly)]
+        wide = ClusterWide(self)
+        return [self.spawn(work) for work in (*clients, wide.scan, wide.rotate, self.watch_leaders,
+                                              replica.follow, backups.take_regularly)]
 
     def watch_leaders(self):
         generator = random.Random(f"{self.seed} leaders")

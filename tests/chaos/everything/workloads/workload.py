@@ -18,6 +18,7 @@ class Turn(NamedTuple):
     tag: str
     generation: int
     connection: int
+    proxy: bool  # the connection is to a proxy port
 
     def key(self, name):
         """Clients share a key for one generation, which keeps the search for a linearization small."""
