@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "store/entry/envelope.h"
 
+#include <algorithm>
 #include <cstring>
 
 #include "base/check.h"
@@ -59,7 +60,8 @@ const std::string& EnvelopeWriter::Finish(UnixMs log_time, uint64_t seed,
 
 EnvelopeReader::EnvelopeReader(std::string_view bytes) : reader_(bytes) {
   const uint8_t version = reader_.U8();
-  log_time_ = reader_.Fixed<UnixMs>();
+  // Commands calculate with the time, also in microseconds. No real clock is outside this range.
+  log_time_ = std::clamp(reader_.Fixed<UnixMs>(), UnixMs{0}, UnixMs{1} << 52);
   seed_ = reader_.U64();
   count_ = reader_.U32();
   if (version == kLimitedEnvelopeVersion) {

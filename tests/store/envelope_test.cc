@@ -19,14 +19,14 @@ std::string Sample() {
   const Origin origin{NodeId(3), 0x1122334455667788ULL, 300};
   writer.Add(Opcode::kSet, 0, nullptr, Views{"SET", "k", "v"});
   writer.Add(Opcode::kDel, 15, &origin, Views{"DEL", "a", std::string_view("\0\r\n", 3), ""});
-  return writer.Finish(-5, 99);
+  return writer.Finish(5, 99);
 }
 
 TEST(Envelope, ReadsWhatWasWritten) {
   const std::string bytes = Sample();
   ASSERT_TRUE(EnvelopeReader::Validate(bytes).ok());
   EnvelopeReader reader(bytes);
-  EXPECT_EQ(reader.log_time(), -5);
+  EXPECT_EQ(reader.log_time(), 5);
   EXPECT_EQ(reader.seed(), 99U);
   ASSERT_EQ(reader.count(), 2U);
   EnvelopeCommand command;
@@ -57,6 +57,12 @@ TEST(Envelope, GoldenBytes) {
                                     1,    2,    0,    0,    0,    0,    0,    0,
                                     0,    3,    2,    1,    'k',  2,    '1',  '0'};
   EXPECT_EQ(bytes, std::string(std::begin(expected), std::end(expected)));
+}
+
+TEST(Envelope, AnImpossibleTimeCannotOverflowADeadline) {
+  EnvelopeWriter writer;
+  EXPECT_EQ(EnvelopeReader(writer.Finish(INT64_MIN, 2)).log_time(), 0);
+  EXPECT_EQ(EnvelopeReader(writer.Finish(INT64_MAX, 2)).log_time(), UnixMs{1} << 52);
 }
 
 TEST(Envelope, APulseHasNoCommands) {
