@@ -172,7 +172,8 @@ class AcrossSlots(ShardTest):
         self.plain.pipeline([["MULTI"], ["ACL", "SETUSER", "tx"], ["FUNCTION", "LOAD", LIBRARY], ["EXEC"]])
         self.assertIn(b"tx", self.cluster.ask(self.far, "ACL", "USERS"))
         self.assertEqual(self.plain("FCALL", "one", 1, FAR), 1)
-        self.assertEqual(self.plain.pipeline([["MULTI"], ["INCR", FAR], ["ACL", "DELUSER", "tx"], ["EXEC"]])[-1], [1, 1])
+        replies = self.plain.pipeline([["MULTI"], ["INCR", FAR], ["ACL", "DELUSER", "tx"], ["EXEC"]])
+        self.assertEqual(replies[-1], [1, 1])
         self.assertNotIn(b"tx", self.cluster.ask(self.near, "ACL", "USERS"))
 
     def test_open_connections_outlive_a_rotation(self):
