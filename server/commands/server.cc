@@ -7,6 +7,7 @@
 #include "server/commands/families.h"
 #include "server/commands/info.h"
 #include "server/commands/local_call.h"
+#include "server/commands/snapshots.h"
 #include "server/config/version.h"
 #include "server/node/cluster/leader_watch.h"
 #include "server/node/cluster/liveness.h"
@@ -87,8 +88,8 @@ bool ShardServesWithoutThisNode(const Node& node) {
          std::ranges::count_if(voters, stays) > std::ssize(voters) / 2;
 }
 
-// Only SAFE makes a difference. Acknowledged writes are on disk, open requests are answered first,
-// and leadership is handed on if a follower can take it.
+// With any options, acknowledged writes are on disk, open requests are answered first, and
+// leadership is handed on if a follower can take it.
 void Shutdown(LocalCall& call) {
   bool save = false;
   bool nosave = false;
@@ -119,6 +120,7 @@ void Shutdown(LocalCall& call) {
   }
   if (safe && !force && !ShardServesWithoutThisNode(call.node))
     return call.reply.Error("ERR Errors trying to SHUTDOWN: the shard would lose its quorum");
+  if (save && !LeavesNoStaleRdb(call.node) && !force) return call.reply.Error(kErrStaleRdb);
   call.session.closing = true;
   call.node.host().RequestShutdown();
 }

@@ -2,6 +2,8 @@
 //
 // SAVE, BGSAVE, BGREWRITEAOF and LASTSAVE. All data are on disk at any time. These commands take a
 // snapshot, and the log is cut behind it.
+#include "server/commands/snapshots.h"
+
 #include "server/commands/families.h"
 #include "server/commands/info.h"
 #include "server/commands/local_call.h"
@@ -17,28 +19,13 @@ bool Running(const LocalCall& call) {
   return running != nullptr && running->index > member.core().snapshot().index;
 }
 
-// False: the error was written.
-bool LeavesNoStaleRdb(LocalCall& call) {
-  Node& node = call.node;
-  const bool is_needed = !node.config().import_path.empty() && !node.machine().import().files_done;
-  if (node.directory() == nullptr || is_needed) return true;
-  const Result<std::string> aside = SetOldRdbAside(*node.directory(), node.config());
-  if (!aside.ok()) {
-    call.reply.Error("ERR the RDB file in dir is stale, and cannot be renamed: move it away");
-  } else if (!aside.value().empty()) {
-    node.host().Log(Host::Level::kWarning, "the stale RDB file is now " + aside.value() +
-                                               ". Kvorum writes none: use kvorum-tool backup");
-  }
-  return aside.ok();
-}
-
 // Runs again each turn, until a snapshot has everything up to the first call.
 void Save(LocalCall& call) {
   Session& session = call.session;
   replica::Member& member = call.node.member();
   if (session.asked_sequence != call.sequence) {
     if (Running(call)) return call.reply.Error("ERR Background save already in progress");
-    if (!LeavesNoStaleRdb(call)) return;
+    if (!LeavesNoStaleRdb(call.node)) return call.reply.Error(kErrStaleRdb);
     session.asked_sequence = call.sequence;
     session.asked_for = static_cast<int64_t>(member.applied().value());
   } else if (!Running(call) && member.taker().last_failed()) {
@@ -62,7 +49,7 @@ void Bgsave(LocalCall& call) {
   if (Running(call) && !scheduled) {
     return call.reply.Error("ERR Background save already in progress");
   }
-  if (!LeavesNoStaleRdb(call)) return;
+  if (!LeavesNoStaleRdb(call.node)) return call.reply.Error(kErrStaleRdb);
   const bool later = Running(call);
   call.node.member().RequestSnapshot();
   call.reply.Simple(later ? "Background saving scheduled" : "Background saving started");
@@ -108,6 +95,17 @@ constexpr CommandRow kRows[] = {
 static_assert(store::ValidRows(kRows));
 
 }  // namespace
+
+bool LeavesNoStaleRdb(Node& node) {
+  const bool is_needed = !node.config().import_path.empty() && !node.machine().import().files_done;
+  if (node.directory() == nullptr || is_needed) return true;
+  const Result<std::string> aside = SetOldRdbAside(*node.directory(), node.config());
+  if (aside.ok() && !aside.value().empty()) {
+    node.host().Log(Host::Level::kWarning, "the stale RDB file is now " + aside.value() +
+                                               ". Kvorum writes none: use kvorum-tool backup");
+  }
+  return aside.ok();
+}
 
 std::span<const CommandRow> SnapshotCommands() { return kRows; }
 

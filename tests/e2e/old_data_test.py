@@ -110,6 +110,17 @@ class OldData(unittest.TestCase):
         self.cluster.client(self.cluster.wait_for_leader())("BGSAVE")
         self.assertEqual([path.name for path in self.folder.glob("dump*")], ["dump.rdb.stale"])
 
+    def test_a_script_that_stops_the_node_finds_no_stale_file(self) -> None:
+        self.add("dump.rdb")
+        self.assertEqual(self.source("--dir", "."), "dump.rdb")
+        for option, name in ("NOSAVE", "dump.rdb"), ("SAVE", "dump.rdb.stale"):
+            self.cluster.kill_all()
+            self.cluster.start(1, "--dir", ".")
+            with self.cluster.client(self.cluster.wait_for_leader()) as client:
+                client.send(("SHUTDOWN", option))
+                wait_until(lambda: not self.cluster.running(), "the node has stopped")
+            self.assertEqual([path.name for path in self.folder.glob("dump*")], [name])
+
     def test_a_file_that_comes_after_the_first_start_is_named(self) -> None:
         self.assertIsNone(self.source("--dir", "."))
         self.add("dump.rdb")
