@@ -106,6 +106,16 @@ function(kvorum_knows_source_dir)
     COMPILE_DEFINITIONS KVORUM_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 endfunction()
 
+# kvorum_cpu_bound(<test> ...): each of these tests keeps a core busy. The scripts give ctest three
+# slots for each core, because most tests with real processes only wait.
+function(kvorum_cpu_bound)
+  set_tests_properties(${ARGN} PROPERTIES PROCESSORS 3 TIMEOUT 600)
+  if(KVORUM_SANITIZE)
+    # CI runs them on idle CPU time.
+    set_tests_properties(${ARGN} PROPERTIES TIMEOUT 2400)
+  endif()
+endfunction()
+
 # kvorum_test(<name> SOURCES ... LINK ...): one GoogleTest binary, run as one ctest entry. The
 # product's code is optimized as in a release. The tests' own code is not, because compiling it would
 # take longer than running it.
@@ -120,5 +130,6 @@ function(kvorum_test name)
   endif()
   kvorum_precompile(${name} kvorum_test_headers ${ARG_PRECOMPILED})
   add_test(NAME ${name} COMMAND ${name})
-  set_tests_properties(${name} PROPERTIES TIMEOUT 600 LABELS "${ARG_LABELS}")
+  set_tests_properties(${name} PROPERTIES LABELS "${ARG_LABELS}")
+  kvorum_cpu_bound(${name})
 endfunction()

@@ -59,6 +59,7 @@ set_tests_properties(upgrade_test released_scripts_test PROPERTIES
   SKIP_REGULAR_EXPRESSION "Ran 0 tests in [0-9.]+s\n\nOK")
 kvorum_e2e(interface_test WITH ${SERVER})
 kvorum_e2e(list_skips_test)
+kvorum_cpu_bound(deploy_test division_test import_test recipes_test released_scripts_test)
 
 # The refusals of users, beside those of Redis.
 add_test(NAME judge_rights COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/tests/judge/rights_test.py

@@ -5,7 +5,7 @@ function(kvorum_fuzz name)
   kvorum_program(fuzz_${name}_corpus COLD SOURCES ${ARG_SOURCES} corpus_main.cc LINK ${ARG_LINK})
   add_test(NAME fuzz_${name}_corpus
     COMMAND fuzz_${name}_corpus ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name})
-  set_tests_properties(fuzz_${name}_corpus PROPERTIES TIMEOUT 120)
+  kvorum_cpu_bound(fuzz_${name}_corpus)
   if(KVORUM_FUZZ)
     kvorum_program(fuzz_${name} SOURCES ${ARG_SOURCES} LINK ${ARG_LINK})
     target_link_options(fuzz_${name} PRIVATE -fsanitize=fuzzer)

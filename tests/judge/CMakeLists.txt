@@ -16,8 +16,8 @@ add_dependencies(kvorum-judge kvorum_judge_clock)
 add_test(NAME judge_scripts COMMAND kvorum-judge --scripts)
 add_test(NAME judge_commands COMMAND kvorum-judge --seeds 2000)
 add_test(NAME judge_effects COMMAND kvorum-judge --effects --seeds 300)
-set_tests_properties(judge_scripts judge_commands judge_effects PROPERTIES
-  TIMEOUT 300 LABELS judge SKIP_RETURN_CODE 77)
+set_tests_properties(judge_scripts judge_commands judge_effects PROPERTIES LABELS judge SKIP_RETURN_CODE 77)
+kvorum_cpu_bound(judge_scripts judge_commands judge_effects)
 
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 add_test(NAME judge_routes COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/routes_test.py

@@ -51,12 +51,12 @@ kvorum_program(kvorum-sim COLD SOURCES sim_main.cc LINK kvorum_simulator)
 
 # A short run of the simulator. `make campaign` runs long ones.
 add_test(NAME sim_thousand_seeds COMMAND kvorum-sim --seeds 1000)
-set_tests_properties(sim_thousand_seeds PROPERTIES TIMEOUT 1200 LABELS sim)
 add_test(NAME sim_scenarios COMMAND kvorum-sim --scenario all --seeds 3)
 add_test(NAME sim_groups COMMAND kvorum-sim --groups --seeds 500)
 add_test(NAME sim_two_shards COMMAND kvorum-sim --scenario 220 --seeds 300)
 add_test(NAME sim_course COMMAND kvorum-sim --course all --seeds 2)
-set_tests_properties(sim_scenarios sim_groups sim_two_shards sim_course
-  PROPERTIES TIMEOUT 600 LABELS sim)
+set(runs sim_thousand_seeds sim_scenarios sim_groups sim_two_shards sim_course)
+set_tests_properties(${runs} PROPERTIES LABELS sim)
+kvorum_cpu_bound(${runs})
 
 kvorum_test(sim_test SOURCES sim_test.cc LINK kvorum_simulator)

@@ -2,4 +2,4 @@ kvorum_program(kvorum-twins COLD
   SOURCES main.cc script_writer.cc twins.cc
   LINK kvorum_store PkgConfig::XXHASH)
 add_test(NAME twins COMMAND kvorum-twins)
-set_tests_properties(twins PROPERTIES TIMEOUT 120)
+kvorum_cpu_bound(twins)
