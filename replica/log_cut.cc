@@ -54,6 +54,13 @@ void LogCut::ForgetOldEntries() {
   if (up_to > log.base_index()) member_.core.Forget(up_to);
 }
 
+void LogCut::ConfirmSnapshot() {
+  if (member_.machine.applied() <= member_.core.snapshot().index)
+    confirmed_at_ = member_.now.boot_us;
+}
+
+Micros LogCut::SavedAt() const { return std::max(taker_.stats().finished_at.Get(), confirmed_at_); }
+
 bool LogCut::CancelSnapshot() {
   const bool serializes = taker_.running() && member_.machine.snapshot_running();
   if (serializes) taker_.Abort();
@@ -76,7 +83,7 @@ void LogCut::Restored() {
 void LogCut::MaybeTakeSnapshot() {
   if (taker_.running()) return;
   if (member_.machine.applied() <= member_.core.snapshot().index) {
-    snapshot_requested_ = false;
+    if (std::exchange(snapshot_requested_, false)) ConfirmSnapshot();
     return;
   }
   if (!CanBegin()) return;

@@ -37,6 +37,10 @@ class LogCut {
   LogCut& operator=(const LogCut&) = delete;
 
   void RequestSnapshot() { snapshot_requested_ = true; }
+  // If the newest snapshot has all that is applied, it counts as saved now.
+  void ConfirmSnapshot();
+  // Boot time of the last snapshot or confirmation. 0: none in this life.
+  [[nodiscard]] Micros SavedAt() const;
   // A requested snapshot can begin in the next turn.
   [[nodiscard]] bool WantsTurn() const {
     return snapshot_requested_ && !taker_.running() && CanBegin();
@@ -118,6 +122,7 @@ class LogCut {
   Micros work_saved_us_ = 0;  // how long all entries took that the newest snapshot contains
   Micros work_begun_us_ = 0;  // the same for the snapshot that was begun last
   bool snapshot_requested_ = false;
+  Micros confirmed_at_ = 0;
   Micros snapshot_tried_at_;
   Micros applied_at_;  // when an entry was last applied
   Index suspect_;

@@ -111,6 +111,8 @@ class Member {
   }
   // Takes a snapshot as soon as possible; no effect while one is running.
   void RequestSnapshot() { cut_.RequestSnapshot(); }
+  void ConfirmSnapshot() { cut_.ConfirmSnapshot(); }
+  [[nodiscard]] Micros SavedAt() const { return cut_.SavedAt(); }
   bool CancelSnapshot() { return cut_.CancelSnapshot(); }
   [[nodiscard]] StoredLog stored_log() const { return cut_.stored(); }
   // How long the entries behind the newest snapshot have taken here. A restart executes them again.

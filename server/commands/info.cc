@@ -503,9 +503,10 @@ bool Wanted(const Section& section, std::span<const std::string_view> names) {
 }  // namespace
 
 int64_t LastSaveTime(const Node& node) {
-  const Micros finished = node.member().taker().stats().finished_at.Get();
-  const Micros at = finished == 0 ? node.stats().started_at() : finished;
-  return node.now().wall_ms / 1000 - (node.now().boot_us - at) / 1'000'000;
+  const Micros saved = node.member().SavedAt();
+  const Micros at = saved == 0 ? node.stats().started_at() : saved;
+  // Rounded once, so that the result does not alternate between two seconds.
+  return (node.now().wall_ms - (node.now().boot_us - at) / 1000) / 1000;
 }
 
 std::string InfoText(const Node& node, const Session& client,

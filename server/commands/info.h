@@ -17,7 +17,7 @@ namespace kvorum::server {
 std::string InfoText(const Node& node, const Session& client,
                      std::span<const std::string_view> sections);
 
-// For LASTSAVE: when the newest snapshot since the start was written, or the start itself. Seconds
+// For LASTSAVE: when a snapshot was last written or found to be current, or the start. Seconds
 // since 1970.
 int64_t LastSaveTime(const Node& node);
 

@@ -32,6 +32,7 @@ void Save(LocalCall& call) {
     return call.reply.Error("ERR the snapshot could not be written: see the log");
   }
   if (member.core().snapshot().index.value() >= static_cast<uint64_t>(session.asked_for)) {
+    member.ConfirmSnapshot();
     return call.reply.Ok();
   }
   if (!Running(call)) member.RequestSnapshot();  // also after BGSAVE CANCEL
