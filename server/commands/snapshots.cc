@@ -8,6 +8,7 @@
 #include "server/commands/info.h"
 #include "server/commands/local_call.h"
 #include "server/config/old_data.h"
+#include "server/node/migration/importer.h"
 
 namespace kvorum::server {
 namespace {
@@ -98,7 +99,9 @@ static_assert(store::ValidRows(kRows));
 }  // namespace
 
 bool LeavesNoStaleRdb(Node& node) {
-  const bool is_needed = !node.config().import_path.empty() && !node.machine().import().files_done;
+  const store::ImportState& import = node.machine().import();
+  const bool is_needed = node.importer().AwaitsLog() ||
+                         (import.active() && import.node == node.config().node_id.value());
   if (node.directory() == nullptr || is_needed) return true;
   const Result<std::string> aside = SetOldRdbAside(*node.directory(), node.config());
   if (aside.ok() && !aside.value().empty()) {

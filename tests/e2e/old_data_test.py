@@ -110,6 +110,14 @@ class OldData(unittest.TestCase):
         self.cluster.client(self.cluster.wait_for_leader())("BGSAVE")
         self.assertEqual([path.name for path in self.folder.glob("dump*")], ["dump.rdb.stale"])
 
+    def test_a_file_whose_import_was_refused_is_stale_too(self) -> None:
+        self.assertIsNone(self.source("--dir", "."))
+        self.cluster.client(1)("SET", "source", "client")
+        self.add("dump.rdb")
+        self.assertEqual(self.source("--dir", ".", "--import", "dump.rdb"), "client")
+        self.cluster.client(1)("BGSAVE")
+        self.assertEqual([path.name for path in self.folder.glob("dump*")], ["dump.rdb.stale"])
+
     def test_a_script_that_stops_the_node_finds_no_stale_file(self) -> None:
         self.add("dump.rdb")
         self.assertEqual(self.source("--dir", "."), "dump.rdb")
