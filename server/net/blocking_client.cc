@@ -119,6 +119,7 @@ Status BlockingClient::Receive() {
   for (;;) {
     const ssize_t got =
         tls_ != nullptr ? tls_->Receive(kReadBytes, input_) : ReadPlain(socket_, input_);
+    has_heard_ |= got > 0;
     if (got > 0) return Status::Ok();
     if (got != -EAGAIN) return FailureOf(static_cast<int>(-got));
     if (Status status = Await(POLLIN); !status.ok()) return status;
@@ -171,9 +172,10 @@ Status BlockingClient::Await(short event) const {
 // `error` is an errno, or 0 for the end of the stream.
 Status BlockingClient::FailureOf(int error) const {
   if (tls_ != nullptr && !tls_->fault().empty()) return {StatusCode::kIo, "TLS: " + tls_->fault()};
-  if (error == 0 || error == ECONNRESET)
-    return {StatusCode::kNotFound,
-            "the server closed the connection (is TLS used on only one side?)"};
+  if (error == 0 || error == ECONNRESET) {
+    const std::string hint = has_heard_ ? "" : " (is TLS used on only one side?)";
+    return {StatusCode::kNotFound, "the server closed the connection" + hint};
+  }
   return {StatusCode::kIo, std::generic_category().message(error)};
 }
 

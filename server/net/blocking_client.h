@@ -59,6 +59,7 @@ class BlockingClient {
   std::unique_ptr<TlsChannel> tls_;
   std::string there_;
   std::string input_;
+  bool has_heard_ = false;
 };
 
 }  // namespace kvorum::server

@@ -108,6 +108,15 @@ Status DownloadAll(ShardDownloads& shards, double rate) {
   return Status::Ok();
 }
 
+// GROUP-RUN.snap.partial, or its lock.
+bool IsShardDraft(std::string_view name) {
+  constexpr size_t kDigits = 16;
+  const size_t dot = name.find('.');
+  uint64_t ignored = 0;
+  return dot == 2 * kDigits + 1 && disk::ParseHex16(name.substr(0, kDigits), &ignored) &&
+         (name.substr(dot) == ".snap.partial" || name.substr(dot) == ".snap.partial.lock");
+}
+
 class ClusterBackup {
  public:
   ClusterBackup(const ToolArguments& arguments, double rate)
@@ -120,6 +129,7 @@ class ClusterBackup {
     Status status = files_.MakeDir(arguments_.words[1]);
     if (status.ok()) status = manifest_file_.Begin();
     if (!status.ok()) return status;
+    RemoveOldDrafts();
     for (int tries = 1;; ++tries) {
       status = Try(std::min(kFirstHoldMs * tries, kLongestHoldMs));
       if (status.code() != StatusCode::kBusy || tries == kMomentTries) return status;
@@ -131,6 +141,15 @@ class ClusterBackup {
  private:
   [[nodiscard]] std::string PathOf(const std::string& name) const {
     return disk::JoinPath(arguments_.words[1], name);
+  }
+
+  // Those of a killed run have other names than ours. The manifest's lock keeps live runs out.
+  void RemoveOldDrafts() {
+    const auto names = files_.List(arguments_.words[1]);
+    if (!names.ok()) return;
+    for (const std::string& name : names.value()) {
+      if (IsShardDraft(name)) (void)files_.Remove(PathOf(name));
+    }
   }
 
   Status Try(int hold_ms) {

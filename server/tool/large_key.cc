@@ -131,8 +131,9 @@ Status SendParts(store::Machine& source, const KeyCopy& key, const std::string& 
 
 // In one transaction, so that the temporary key never stays without a TTL.
 Result<bool> Publish(const KeyCopy& key, const std::string& temporary, RoutedClient& target) {
+  const char* const expire = key.absolute ? "PEXPIREAT" : "PEXPIRE";
   const Command ttl = key.ttl == 0 ? Command{"PERSIST", temporary}
-                                   : Command{"PEXPIRE", temporary, std::to_string(key.ttl)};
+                                   : Command{expire, temporary, std::to_string(key.ttl)};
   const auto results =
       target.Demand(key.database, {{"MULTI"},
                                    ttl,
@@ -142,6 +143,8 @@ Result<bool> Publish(const KeyCopy& key, const std::string& temporary, RoutedCli
   if (!results.ok()) return results.status();
   const std::string& renamed = results.value()[1];
   if (renamed == "OK" || renamed == "1" || renamed == "0") return renamed != "0";
+  // The key has expired on its way.
+  if (results.value()[0] == "1" && renamed.ends_with("no such key")) return true;
   return Status(StatusCode::kInvalid, renamed);
 }
 

@@ -16,8 +16,9 @@ namespace kvorum::server {
 struct KeyCopy {
   uint8_t database = 0;
   std::string name;
-  UnixMs ttl = 0;    // 0: none
-  UnixMs later = 0;  // is added to the deadlines of hash fields
+  UnixMs ttl = 0;         // 0: none
+  bool absolute = false;  // `ttl` is a Unix time
+  UnixMs later = 0;       // is added to the deadlines of hash fields
   bool replace = false;
   const store::StreamValue* stream = nullptr;  // the value, if it is a large stream
 };

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // kvorum-tool restore --to: brings keys back into a running cluster. Each gets the time that it had
-// left, so nothing dies at once because its deadline has passed since.
+// left, so nothing dies at once because its deadline has passed since. The keys of an RDB file keep
+// their deadlines, as when Redis loads the file.
 #include <algorithm>
 #include <iostream>
 #include <map>
@@ -12,6 +13,7 @@
 #include "server/tool/history.h"
 #include "server/tool/large_key.h"
 #include "server/tool/manifest.h"
+#include "server/tool/redis_file.h"
 #include "server/tool/state.h"
 #include "store/keyspace/record.h"
 #include "store/streams/stream_value.h"
@@ -41,11 +43,12 @@ std::string NameOf(uint8_t database, const std::string& key) {
 
 class KeyRestorer {
  public:
-  KeyRestorer(const ToolArguments& arguments, store::Machine& source)
+  KeyRestorer(const ToolArguments& arguments, store::Machine& source, bool keeps_deadlines)
       : source_(source),
         target_(Credentials::From(arguments), arguments.Option("--to")),
         replace_(arguments.options.contains("--replace")),
-        dry_run_(arguments.options.contains("--dry-run")) {
+        dry_run_(arguments.options.contains("--dry-run")),
+        keeps_deadlines_(keeps_deadlines) {
     const bool held = source.holds_expiry() && !source.import().active();
     then_ = held ? source.expiry_time() : source.log_time();
   }
@@ -71,10 +74,13 @@ class KeyRestorer {
     if (dry_run_) return Queue({"EXISTS", name});
     const UnixMs deadline = NumberFrom(source_, database_, {"pexpiretime", name});
     const bool large = IsLarge(name);
+    const UnixMs ttl = keeps_deadlines_ ? deadline : deadline - then_;
+    const UnixMs later = keeps_deadlines_ ? 0 : ReadClocks().wall_ms - then_;
     const KeyCopy key{.database = database_,
                       .name = name,
-                      .ttl = deadline <= 0 ? 0 : std::max<UnixMs>(deadline - then_, 1),
-                      .later = std::max<UnixMs>(ReadClocks().wall_ms - then_, 0),
+                      .ttl = deadline <= 0 ? 0 : std::max<UnixMs>(ttl, 1),
+                      .absolute = keeps_deadlines_,
+                      .later = std::max<UnixMs>(later, 0),
                       .replace = replace_,
                       .stream = large ? FindLargeStream(name) : nullptr};
     if (large && CanTravelInParts(source_, key)) {
@@ -93,6 +99,7 @@ class KeyRestorer {
       return Status::Ok();
     }
     if (replace_) command.emplace_back("REPLACE");
+    if (key.absolute) command.emplace_back("ABSTTL");
     return Queue(std::move(command));
   }
 
@@ -167,6 +174,7 @@ class KeyRestorer {
   RoutedClient target_;
   bool replace_;
   bool dry_run_;
+  bool keeps_deadlines_;
   UnixMs then_ = 0;  // TTLs count from here
   uint8_t database_ = 0;
   int64_t most_argument_bytes_ = 0;
@@ -179,17 +187,18 @@ class KeyRestorer {
 };
 
 Status RestoreKeysOf(const std::string& source, const ToolArguments& arguments,
-                     std::optional<uint64_t> only) {
+                     std::optional<uint64_t> only, bool is_only_source) {
   const auto state = LoadState(source, arguments);
   if (!state.ok()) return state.status();
   if (state.value()->import().hides_data())
     return {StatusCode::kInvalid, "this state contains an unfinished import"};
-  KeyRestorer restorer(arguments, *state.value());
+  KeyRestorer restorer(arguments, *state.value(), IsRdbFile(source));
   Status status;
   for (uint8_t database = 0; database < store::kDatabases && status.ok(); ++database) {
     if (only.value_or(database) == database)
       status = restorer.RestoreDatabase(database, arguments.Option("--match", "*"));
   }
+  if (is_only_source) std::cerr << MissingSlots(*state.value());
   if (restorer.Report() || !status.ok()) return status;
   return {StatusCode::kInvalid, "some keys are too large: raise proto-max-bulk-len, and repeat"};
 }
@@ -205,7 +214,7 @@ Status RestoreKeys(const ToolArguments& arguments) {
   // A failure in one shard does not keep the keys of the others back.
   Status result;
   for (const std::string& source : sources.value()) {
-    const Status status = RestoreKeysOf(source, arguments, only);
+    const Status status = RestoreKeysOf(source, arguments, only, sources.value().size() == 1);
     if (status.ok()) continue;
     if (!result.ok()) std::cerr << result.message() << '\n';
     result = status;

@@ -123,6 +123,18 @@ class Migrate(unittest.TestCase):
         file.write_bytes(file.read_bytes()[:-20])
         self.assertIn("dump.rdb", self.run_program(TOOL, "restore", file, "--to", self.target, code=1))
 
+    def test_the_keys_of_an_rdb_file_keep_their_deadlines_in_a_slow_restore(self):
+        self.start()
+        elements = [f"{number:0200}" for number in range(10_000)]
+        self.redis.client.pipeline([("RPUSH", key, *elements) for key in ("large", "large lock")])
+        self.redis.client.pipeline([("SET", "small", 1, "EX", 9000), ("EXPIRE", "large", 9000),
+                                    ("SET", "lock", 1, "EX", 2), ("EXPIRE", "large lock", 2), ("SAVE",)])
+        self.client("CLIENT", "PAUSE", 3000, "WRITE")
+        self.run_program(TOOL, "restore", Path(self.redis.folder, "dump.rdb"), "--to", self.target)
+        self.assertEqual(sorted(self.client("KEYS", "*")), [b"large", b"small"])
+        for key in "large", "small":
+            self.assertEqual(self.client("PEXPIRETIME", key), self.redis("PEXPIRETIME", key))
+
 
 if __name__ == "__main__":
     unittest.main(verbosity=2)

@@ -246,8 +246,10 @@ class WholeClusters(Restores):
             writer = pool.submit(count_in_turns)
             try:
                 eventually(lambda: cluster.ask(1, "GET", "{b}n"), "the writer")
-                for _ in range(2):
-                    self.assertIn("all slots at one moment", self.back_up(2, "--all-groups"))
+                self.assertIn("all slots at one moment", self.back_up(2, "--all-groups"))
+                for left_by_killed_run in ".snap.partial", ".snap.partial.lock":
+                    (self.backup / f"{0:016x}-{1:016x}{left_by_killed_run}").touch()
+                self.assertIn("all slots at one moment", self.back_up(2, "--all-groups"))
             finally:
                 ending.set()
             writer.result()
@@ -262,6 +264,8 @@ class WholeClusters(Restores):
             self.assertIn(first - second, (0, 1))
         self.assertEqual(cluster.ask(2, "GET", "a"), b"old")
         self.assertIn("--group 0000000000000000", self.tool("restore", self.backup, self.folder / "new", 9, code=1))
+        self.assertIn("one shard of several", self.tool(
+            "restore", next(self.backup.glob("*.snap")), "--to", f"127.0.0.1:{cluster.nodes[2].port}", "--dry-run"))
         next(self.backup.glob("*.snap")).unlink()
         self.tool("verify", self.backup, code=1)
 
