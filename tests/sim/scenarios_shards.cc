@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <list>
 #include <map>
+#include <optional>
 #include <set>
 
 #include "store/users/user.h"
@@ -391,15 +392,83 @@ void ShardsKeepTheirPromises(Lab& lab) {
   if (!lab.failed()) story.Tell();
 }
 
+// Returns the new shard, with nodes 4 to 6.
+Branch BeginWithTwoShards(Lab& lab) {
+  BeginWithSixNodes(lab);
+  MustTell(lab, kSplitLine);
+  for (const NodeId id : lab.world().Ids()) lab.node(id).config().indoubt_timeout_ms = 1'000;
+  lab.Run(1'000 * kMsUs);
+  return lab.world().OwnerOf({"GET", "a"});
+}
+
+// A relay host reads an abandoned write only when the next leader has taken over.
+void FenceOutlivesItsLeader(Lab& lab) {
+  const Branch shard = BeginWithTwoShards(lab);
+  const NodeId origin(1 + lab.rng.Below(3));
+  NodeId host;
+  std::optional<server::PeerMessage> held;
+  lab.Tap([&](NodeId from, NodeId to, server::PeerMessage& message) {
+    if (from != origin || !std::holds_alternative<server::Relayed>(message)) return true;
+    host = to;
+    held = message;
+    return false;
+  });
+  Talker client(lab, origin);
+  std::string reply;
+  client.Say({"SET", "a", "abandoned"}, [&reply](const std::string& bytes) { reply += bytes; });
+  lab.Until([&held] { return held.has_value(); }, kAnswerUs);
+  lab.Untap();
+  if (!held) return lab.Expect(false, "the write is relayed");
+  lab.network().Reset(origin, host, 0);
+  lab.Until([&reply] { return !reply.empty(); }, kAnswerUs);
+  lab.Expect(reply.starts_with("-INDOUBT"), "the write is given up, not: " + reply);
+  lab.Expect(client.Ask({"SET", "a", "last"}) == "+OK\r\n", "the next write");
+  Tell(lab, lab.world().Leader(shard), "RAFT TRANSFER");
+  lab.network().Inject(origin, host, *held, lab.Random(0, 300 * kMsUs));
+  lab.Run(1'000 * kMsUs);
+  lab.Expect(client.Ask({"GET", "a"}) == "$4\r\nlast\r\n", "the abandoned write is not executed");
+}
+
+// One shard revokes a password. The other has not heard of it, accepts it, and changes the user.
+void RevocationWinsOverAStaleShard(Lab& lab) {
+  BeginWithTwoShards(lab);
+  const NodeId informed(1 + lab.rng.Below(3));
+  const NodeId stale(4 + lab.rng.Below(3));
+  const auto accepts = [&lab](NodeId at, const std::string& password) {
+    return !HasFailed(Talker(lab, at).Ask({"AUTH", "app", password}));
+  };
+  Talker(lab, informed).Ask({"ACL", "SETUSER", "app", "on", ">old", "~*", "+@all"});
+  for (uint64_t i = 0; i < 9; ++i) lab.CutBoth(NodeId(1 + i / 3), NodeId(4 + i % 3));
+  Talker(lab, informed).Ask({"ACL", "SETUSER", "app", "resetpass", ">new"});
+  Talker late(lab, stale);
+  lab.Expect(!HasFailed(late.Ask({"AUTH", "app", "old"})), "the stale shard has the old password");
+  for (const char* const rule : {"-debug", "-keys"})
+    Talker(lab, stale).Ask({"ACL", "SETUSER", "app", rule});
+  lab.world().HealAll();
+  lab.Run(5'000 * kMsUs);
+  lab.Expect(HasFailed(late.Ask({"GET", "b"})), "a login after the revocation ends");
+  for (const NodeId id : lab.world().Ids())
+    lab.Expect(accepts(id, "new") && !accepts(id, "old"), "only the new password works");
+}
+
 // Counts, lists and flushes while the shard splits, and pipelines across all slots.
 void WholeDatabaseCrossesASplit(Lab& lab) {
   BeginWithSixNodes(lab);
+  // If there is another shard already, the commands run in parts from the start.
+  if (lab.rng.OneIn(1, 2)) {
+    const NodeId id = lab.world().AddNode();
+    lab.Start(id);
+    MustTell(lab, AddLine(id) + " LEARNER");
+    lab.Run(300 * kMsUs);
+    MustTell(lab, "RAFT DIVIDE 7 SLOTS 0 2047 FORCE");
+    lab.Run(1'000 * kMsUs);
+  }
   for (const NodeId id : lab.world().Ids()) {
     lab.node(id).config().proxy_split_commands = true;
     lab.node(id).config().proxy_parallel_pipelines = true;
   }
   Crowd crowd(lab);
-  const auto any_node = [&lab] { return NodeId(1 + lab.rng.Below(6)); };
+  const auto any_node = [&lab] { return NodeId(1 + lab.rng.Below(lab.world().Ids().size())); };
   Words keys;
   Words mset{"MSET"};
   for (int i = 10; i < 50; ++i) keys.push_back("k" + std::to_string(i));
@@ -478,6 +547,9 @@ constexpr Scenario kScenarios[] = {
     {220, "two shards keep their promises under random faults", ShardsKeepTheirPromises},
     {221, "whole-database commands and script messages cross a split", WholeDatabaseCrossesASplit},
     {222, "parallel pipelines cross a split in order", ParallelPipelinesCrossASplit},
+    {223, "a fence outlives the leader that has set it", FenceOutlivesItsLeader},
+    {224, "a revocation wins over a login and changes at a stale shard",
+     RevocationWinsOverAStaleShard},
 };
 
 }  // namespace
