@@ -33,6 +33,10 @@ endif()
 if(KVORUM_SANITIZE)
   target_compile_options(kvorum_options INTERFACE -fsanitize=${KVORUM_SANITIZE} -fno-sanitize-recover=all)
   target_link_options(kvorum_options INTERFACE -fsanitize=${KVORUM_SANITIZE})
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND KVORUM_SANITIZE MATCHES address)
+    # With both runtimes shared, UBSan ignores log_path, by which scripts/sanitize finds reports.
+    target_link_options(kvorum_options INTERFACE -static-libasan -static-libubsan)
+  endif()
 elseif(CMAKE_BUILD_TYPE STREQUAL "Release")
   # No link-time optimization: it saves a twentieth of the processor time, and doubles a build's.
   target_compile_options(kvorum_options INTERFACE -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2)
