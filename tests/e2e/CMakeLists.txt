@@ -13,7 +13,7 @@ find_package(Python3 REQUIRED COMPONENTS Interpreter)
 set(SERVER $<TARGET_FILE:kvorum-server>)
 
 # kvorum_e2e(<name> ... [ALONE] WITH <argument> ...): runs each <name>.py, whose first lines say
-# what it shows. ALONE: no other test runs beside it, because it depends on timeouts.
+# what it shows. ALONE: no other test runs beside it.
 function(kvorum_e2e)
   cmake_parse_arguments(ARG "ALONE" "" "WITH" ${ARGN})
   foreach(name ${ARG_UNPARSED_ARGUMENTS})
@@ -30,9 +30,8 @@ kvorum_e2e(
   migrate_test old_data_test peers_test queues_test replicas_test rewrite_users_test
   status_page_test unix_socket_test untrusted_text_test users_test
   WITH ${SERVER})
-# These test timeouts and elections, or need one leader throughout.
-kvorum_e2e(bad_inputs_test leadership_test long_commands_test pauses_test proxy_port_test timeouts_test
-  ALONE WITH ${SERVER})
+# This keeps the cores busy, and needs one leader throughout.
+kvorum_e2e(long_commands_test ALONE WITH ${SERVER})
 # These write so much that the syncs of other nodes would take long enough for an election.
 kvorum_e2e(large_string_test limits_test ALONE WITH ${SERVER})
 set_tests_properties(limits_test PROPERTIES TIMEOUT 600)
@@ -40,8 +39,6 @@ kvorum_e2e(founding_test restore_test status_tool_test WITH ${SERVER} $<TARGET_F
 kvorum_e2e(tls_cluster_test tls_test WITH ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 kvorum_e2e(deploy_test recipes_test WITH ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${PROJECT_SOURCE_DIR})
 kvorum_e2e(compose_test kubernetes_test WITH ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${PROJECT_SOURCE_DIR})
-# An unplanned election would fire an alert.
-kvorum_e2e(observability_test ALONE WITH ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 kvorum_e2e(install_test WITH ${PROJECT_BINARY_DIR} ${PROJECT_SOURCE_DIR})
 
 # The same server, with the feature level of the release before. recipes_test upgrades from it.
@@ -82,3 +79,15 @@ set_tests_properties(examples_test PROPERTIES TIMEOUT 300 LABELS e2e)
 add_test(NAME metrics_page COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/scripts/metrics-page
   --check ${SERVER})
 set_tests_properties(metrics_page PROPERTIES TIMEOUT 120 LABELS e2e)
+
+# The tests below check timeouts and elections, or need one leader throughout, but they mostly wait. So
+# they run beside each other, after all other tests.
+get_property(folders DIRECTORY .. PROPERTY SUBDIRECTORIES)
+foreach(folder ${folders})
+  get_property(tests DIRECTORY ${folder} PROPERTY TESTS)
+  list(APPEND others ${tests})
+endforeach()
+set(timing_tests bad_inputs_test leadership_test pauses_test proxy_port_test timeouts_test)
+kvorum_e2e(${timing_tests} WITH ${SERVER})
+kvorum_e2e(observability_test WITH ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+set_tests_properties(${timing_tests} observability_test PROPERTIES DEPENDS "${others}")

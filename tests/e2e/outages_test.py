@@ -205,7 +205,6 @@ class Outages(unittest.TestCase):
         self.expect(2, meanwhile=restart)
 
 
-# scripts/monitoring names each class, to run them side by side.
 class OutagesWithTwoShards(Outages):
     SHARDS = 2
 
