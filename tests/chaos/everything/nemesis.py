@@ -7,7 +7,7 @@ import math
 import random
 import time
 
-from deployment import MEMBERS, MOVING, MOVING_SLOTS, NEW_MEMBERS, PATIENCE_S, STAYING, TAGS
+from deployment import MEMBERS, MOVING, MOVING_SLOTS, NEW_MEMBERS, PATIENCE_S, STAYING, TAGS, Shard
 from kvorum_cluster import ReplyError, wait_until
 
 # A node gives up on a silent node of another shard after 8 s. Some faults must last longer.
@@ -23,17 +23,24 @@ class Nemesis:
         self.periods = []  # [begin, end] of each fault
         self.faults = [self.kill, self.kill_shard, self.pause, self.isolate, self.mute, self.isolate_shard]
         self.upcoming = []
-        self.split_at = math.inf
+        self.split_began = self.split_at = math.inf
         run.report.require("split", *(f"fault: {fault.__name__}" for fault in self.faults))
 
     def quiet_between(self, begin, end):
         return not any(first <= end and begin <= last for first, last in self.periods)
 
-    def step(self, during=None):
-        """Injects one fault, and heals it. `during` is called while it is active."""
+    def splits_between(self, begin, end):
+        return self.split_began <= end and begin <= self.split_at
+
+    @property
+    def healed_at(self):
+        return max(self.periods[-1][1], self.split_at)
+
+    def step(self, shards=None, during=None):
+        """Injects one fault into one of `shards`, and heals it. `during` is called while it is active."""
         self.upcoming = self.upcoming or self.random.sample(self.faults, len(self.faults))
         fault = self.upcoming.pop()
-        shard = self.cluster.shard(self.random.choice(TAGS))
+        shard = self.random.choice(shards or [self.cluster.shard(tag) for tag in TAGS])
         member = self.random.choice(shard.members)
         victim = shard.leader if self.random.random() < 0.6 and shard.leader else member
         seconds = LONG_FAULT_S if self.random.random() < 0.1 else self.random.uniform(0.3, 2.5)
@@ -50,7 +57,10 @@ class Nemesis:
 
     def split(self):
         """The first attempt races with a fault. The manual says to send the command again after a failure."""
-        self.step(during=lambda: self.run.spawn(self._try_split))
+        self.split_began = time.monotonic()
+        # Each half is a target of its own, so that a partition can separate them.
+        halves = [Shard(MEMBERS[tag], self.cluster.shard(STAYING).leader) for tag in (STAYING, MOVING)]
+        self.step(halves, during=lambda: self.run.spawn(self._try_split))
         wait_until(self._try_split, "the split", PATIENCE_S, pause=0.2)
         self.cluster.wait_for(MOVING)
         self.cluster.members = MEMBERS
