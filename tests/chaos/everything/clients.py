@@ -13,6 +13,7 @@ from workloads.workload import Turn
 GENERATION_S = 2
 ARRIVAL_INTERVAL_S = 0.3
 MAX_SESSIONS_PER_ROUTE = 12
+LOG_DELAY_S = 3  # a node writes its log in the background
 _connections = itertools.count(1)
 
 
@@ -52,6 +53,16 @@ class Session:
 
     def talk_to(self, node, tag):
         process = self.cluster.nodes[node].process
+        ended_cut_offs = self.cluster.count_ended_cut_offs(node)
+
+        def may_close():
+            """Only a node that was killed, or cut off during this connection, may close it."""
+            deadline = time.monotonic() + LOG_DELAY_S
+            while process not in self.run.nemesis.killed and self.cluster.count_cut_offs(node) <= ended_cut_offs:
+                if time.monotonic() > deadline:
+                    return False
+                time.sleep(0.05)
+            return True
         try:
             client = self.cluster.client(node, proxy=self.proxy, user="app")
         except OSError:
@@ -64,7 +75,7 @@ class Session:
         with client:
             for _ in range(self.random.randint(3, 25)):
                 requests = self.generate(node, tag, connection)
-                if not self.send(client, requests, node, process) or self.run.stopping.wait(0.04):
+                if not self.send(client, requests, node, may_close) or self.run.stopping.wait(0.04):
                     return
 
     def generate(self, node, home, connection):
@@ -81,18 +92,13 @@ class Session:
             requests.append(request)
         return requests
 
-    def may_close(self, node, process):
-        """Only a node that was killed or cut off may close a connection."""
-        since_start = self.cluster.log_tail(node, 1000).rpartition(", pid ")[2]
-        return process in self.run.nemesis.killed or "disconnecting clients" in since_start
-
-    def send(self, client, requests, node, process):
+    def send(self, client, requests, node, may_close):
         """Returns whether to keep the connection."""
         self.run.requests.extend(requests)
         try:
             exchange(client, requests)
         except (ReplyMismatch, OSError) as error:
-            if not isinstance(error, ReplyMismatch | TimeoutError) and self.may_close(node, process):
+            if not isinstance(error, ReplyMismatch | TimeoutError) and may_close():
                 return False
             self.run.report.add("\n  ".join([f"node {node}: {error!r}", *map(str, requests)]))
             return False

@@ -4,12 +4,11 @@ import contextlib
 import itertools
 import random
 
-from deployment import TAGS
+from deployment import MARKERS, TAGS
 from final_state import at_leader
 from kvorum_cluster import ReplyError
 from request import Outcome, outcome_of
 
-MARKERS = {tag: [f"app:{{{tag}}}:marker:{number}" for number in range(20)] for tag in TAGS}
 USER = "rotating"
 
 

@@ -1,21 +1,25 @@
 # SPDX-License-Identifier: Apache-2.0
 """The cluster under test: two shards of three nodes with TLS, ACL users and a shared archive."""
 import contextlib
+import datetime
+import json
 import os
 import subprocess
+import time
 from pathlib import Path
 from typing import NamedTuple
 
-from kvorum_cluster import Node, RawClient, ReplyError, free_port, wait_until
+from kvorum_cluster import Node, ReplyError, free_port, wait_until
 from kvorum_groups import Groups, fields_of, key_in, slot_of
 from kvorum_tls import Authority
 from network import Network
+from pipeline import StrictClient
 
 PATIENCE_S = 90  # far longer than any fault, also on a busy machine
 PASSWORD = "password-of-the-test"
 USERS = {"admin": "~* &* +@all",
          "app": "~app:* &app:* +@all -@admin -@dangerous",
-         "backup": "%R~* +raft|backup +raft|nodes",
+         "backup": "%R~* +raft|backup +raft|nodes +raft|groups",
          "replica": "%R~* +psync +replconf +ping"}
 USER_OPTIONS = ["--user", "default", "off", *(word for name, rules in USERS.items()
                                               for word in f"--user {name} on >{PASSWORD} {rules}".split())]
@@ -24,6 +28,8 @@ MOVING_SLOTS = (12288, 16383)
 FIRST, STAYING, MOVING = TAGS = key_in(0, 8191, "t"), key_in(8192, 12287, "t"), key_in(*MOVING_SLOTS, "t")
 MEMBERS = {FIRST: (1, 2, 3), STAYING: (4, 5, 6), MOVING: (7, 8, 9)}  # after the split
 NEW_MEMBERS = MEMBERS[MOVING]  # until then, learners of the second shard
+# These keys are written once, before the load starts.
+MARKERS = {tag: [f"app:{{{tag}}}:marker:{number}" for number in range(20)] for tag in TAGS}
 
 
 class Shard(NamedTuple):
@@ -43,6 +49,7 @@ class Deployment(Groups):
         self.context = self.authority.context(self.certificate)
         self.members = MEMBERS | dict.fromkeys([STAYING, MOVING], MEMBERS[STAYING] + NEW_MEMBERS)
         self.leaders = {}  # by hash tag, as last seen
+        self.ended_cut_offs = {}  # by node, as last seen
         self.network = Network(self.nodes)
         self.listen_ports = {}
         for number in self.nodes:
@@ -66,7 +73,7 @@ class Deployment(Groups):
 
     def client(self, number, proxy=False, timeout=PATIENCE_S, user="admin"):
         node = self.nodes[number]
-        client = RawClient(node.proxy_port if proxy else node.port, timeout=timeout, tls=self.context)
+        client = StrictClient(node.proxy_port if proxy else node.port, timeout=timeout, tls=self.context)
         try:
             client("AUTH", user, PASSWORD)
         except (OSError, ReplyError):
@@ -96,6 +103,33 @@ class Deployment(Groups):
                 self.leaders |= {tag: shard["leader"] for tag in TAGS if first <= slot_of(tag) <= last}
                 if (first, last) == MOVING_SLOTS:
                     self.members = MEMBERS
+
+    def count_cut_offs(self, number):
+        """How often a node has begun to disconnect its clients for lack of a leader."""
+        return Path(self.nodes[number].log).read_bytes().count(b"disconnecting clients")
+
+    def count_ended_cut_offs(self, number):
+        """A lower bound. A node reports cluster_state:ok only while it is not cut off."""
+        begun = self.count_cut_offs(number)
+        if begun > self.ended_cut_offs.get(number, 0):
+            with contextlib.suppress(OSError, ReplyError), self.client(number, timeout=1) as client:
+                if b"cluster_state:ok" in client("CLUSTER", "INFO"):
+                    self.ended_cut_offs[number] = begun
+        return self.ended_cut_offs.get(number, 0)
+
+    def leader_changes(self, tag):
+        """When nodes that have held a hash tag learned of a leader, as time.monotonic()."""
+        offset = time.monotonic() - time.time()
+        numbers = MEMBERS[FIRST] if tag == FIRST else MEMBERS[STAYING] + NEW_MEMBERS
+        lines = [line for number in numbers
+                 for line in Path(self.nodes[number].dir, "events.jsonl").read_bytes().splitlines()]
+        times = []
+        for line in lines:
+            with contextlib.suppress(ValueError):  # a kill can truncate a line
+                event = json.loads(line)
+                if event["event"] in ("elected", "follows"):
+                    times.append(datetime.datetime.fromisoformat(event["time"]).timestamp() + offset)
+        return times
 
     def serves(self, number, tag):
         try:
