@@ -6,15 +6,17 @@ import time
 from pathlib import Path
 from typing import NamedTuple
 
-from deployment import FIRST, MEMBERS, PASSWORD, PATIENCE_S, STAYING, USER_OPTIONS
+from deployment import FIRST, MARKERS, MEMBERS, MOVING, PASSWORD, PATIENCE_S, STAYING, TAGS, USER_OPTIONS
 from kvorum_cluster import Cluster, wait_until
+from kvorum_groups import slot_of
 from redis_server import content
+from workloads.expiry import KeyExpiry
 from workloads.order import Order
 
 
 class Backup(NamedTuple):
     path: Path
-    tag: str
+    tags: tuple[str, ...]  # the hash tags that it must contain
     began: float
 
 
@@ -25,13 +27,14 @@ class Backups:
         self.numbers = itertools.count()
         self.during_faults = []
 
-    def take(self, node, tag):
-        """Returns the Backup, or None if the tool has failed."""
-        backup = Backup(self.run.folder / f"backup-{next(self.numbers)}.snap", tag, time.monotonic())
+    def take(self, node, tags):
+        """Backs up the node's shard, or all shards for TAGS. Returns None if the tool has failed."""
+        suffix, options = ("", ["--all-groups"]) if tags == TAGS else (".snap", [])
+        backup = Backup(self.run.folder / f"backup-{next(self.numbers)}{suffix}", tags, time.monotonic())
         cert, key = self.cluster.certificate
         result = self.cluster.tool("backup", f"127.0.0.1:{self.cluster.nodes[node].port}", backup.path,
                                    "--tls", "--cacert", self.cluster.authority.cert, "--cert", cert,
-                                   "--key", key, "--user", "backup")
+                                   "--key", key, "--user", "backup", *options)
         if result.returncode != 0:
             self.run.log(f"backup at node {node}: {result.stderr.strip()}")
         return backup if result.returncode == 0 else None
@@ -40,11 +43,33 @@ class Backups:
         """A fault may make a backup fail. One that succeeds must be right."""
         generator = random.Random(f"{self.run.seed} backups")
         self.run.report.require("backup during the run")
-        while not self.run.stopping.wait(generator.uniform(3, 8)):
+        nemesis, shards = self.run.nemesis, 1
+        # Each shard in a backup costs a restore, so a backup of several shards is followed by a longer pause.
+        while not self.run.stopping.wait(1 if self.overdue() else shards * generator.uniform(3, 8)):
             tag = generator.choice([FIRST, STAYING])
-            if backup := self.take(generator.choice(MEMBERS[tag]), tag):
-                self.during_faults.append(backup)
-                self.run.report.count("backup during the run")
+            tags = TAGS if self.overdue() or generator.random() < 0.25 else (tag,)
+            backup = self.take(generator.choice(MEMBERS[tag]), tags)
+            shards = len(shards_of(backup.path)) if backup and tags == TAGS else 1
+            if not backup:
+                continue
+            if tags == (STAYING,) and time.monotonic() < nemesis.split_began:
+                backup = backup._replace(tags=(STAYING, MOVING))
+            self.during_faults.append(backup)
+            self.run.report.count("backup during the run")
+            self.run.report.count("backup of all shards during the run", tags == TAGS)
+
+    def overdue(self):
+        """The run needs a backup of all shards after the split."""
+        split_at = self.run.nemesis.split_at
+        return split_at < time.monotonic() and not any(
+            backup.tags == TAGS and backup.began > split_at for backup in self.during_faults)
+
+    def restore_by_tag(self, backup):
+        """The data of the restored shard for each hash tag."""
+        restored = {tag: {} for tag in backup.tags}
+        for file, tags in shards_of(backup.path) if backup.tags == TAGS else [(backup.path, backup.tags)]:
+            restored |= dict.fromkeys(tags, self.restore(file))
+        return restored
 
     def restore(self, source, *options):
         """All data of a new node that is restored from a backup or an archive."""
@@ -63,13 +88,35 @@ class Backups:
             return wait_until(log_in, f"a node restored from {source}", PATIENCE_S)
 
 
+def shards_of(directory):
+    """(file, hash tags) for each shard in the manifest (docs/formats/backup-directory.md)."""
+    lines = [line.split() for line in (directory / "manifest").read_text().splitlines()]
+    files = [directory / words[2] for words in lines if words[:1] == ["shard"]]
+    ranges = [[int(slot) for slot in words[2].split("-")] for words in lines if words[:2] == ["#", "cluster-group"]]
+    return [(file, [tag for tag in TAGS if first <= slot_of(tag) <= last])
+            for file, (first, last) in zip(files, ranges, strict=True)]
+
+
 def check_backup(backup, restored, final, requests, report):
-    """It has a prefix of the final list of the order workload, with all that was acknowledged before."""
-    key = 0, Order.key(backup.tag).encode()
-    saved, whole = (data.get(key, (None, []))[1] for data in (restored, final))
-    acknowledged = {b"%d" % r.note for r in requests if r.workload == Order.name and r.tag == backup.tag
-                    and r.done and r.answered < backup.began}
-    if saved != whole[:len(saved)]:
-        report.add(f"{backup.path} has a state that the cluster never had")
-    if missing := acknowledged - set(saved):
-        report.add(f"{backup.path} lacks {len(missing)} writes that were acknowledged before it began")
+    """A backup shows one moment after its start, so it has every write that was acknowledged before that.
+
+    This checks the keys whose state at that moment follows from their final state: the append-only lists,
+    and keys that are written once. `restored` and `final` have the data for each hash tag."""
+    lists = {}
+    for tag in backup.tags:
+        key = 0, Order.key(tag).encode()
+        lists[tag], whole = (data[tag].get(key, (None, []))[1] for data in (restored, final))
+        if lists[tag] != whole[:len(lists[tag])]:
+            report.add(f"{backup.path} has a state of {tag} that the cluster never had")
+    saved = {element for elements in lists.values() for element in elements}
+    appends = [r for r in requests if r.workload == Order.name and r.tag in backup.tags]
+    moment = max([backup.began, *(r.sent for r in appends if b"%d" % r.note in saved)])  # or later
+    earlier = [r for r in requests if r.tag in backup.tags and r.done and r.answered < moment]
+    if missing := [r for r in earlier if r.workload == Order.name and b"%d" % r.note not in saved]:
+        report.add(f"{backup.path} lacks {len(missing)} writes from before {moment:.3f}, such as {missing[0]}")
+    lasting = [(tag, key) for tag in backup.tags for key in MARKERS[tag]]
+    lasting += [(r.tag, r.commands[0][1]) for r in earlier if KeyExpiry.writes_lasting_key(r)]
+    report.count("keys checked in backups during the run", len(lists) + len(lasting))
+    if wrong := [key for tag, key in lasting
+                 if restored[tag].get((0, key.encode())) != final[tag].get((0, key.encode()))]:
+        report.add(f"{backup.path} lacks or has changed {len(wrong)} keys, such as {wrong[0]}")

@@ -51,7 +51,7 @@ def check_copies(run, replica, backups):
     for tag in TAGS:
         at_leader(cluster, tag, lambda client, tag=tag: client("SET", end_marker(tag), 1))
         data[tag] = at_leader(cluster, tag, content)
-        final_backups[tag] = backups.take(cluster.wait_for(tag), tag)
+        final_backups[tag] = backups.take(cluster.wait_for(tag), (tag,))
         histories[tag] = history_name(cluster, tag)
     compare("the replica", data[STAYING], replica.content_after(end_marker(STAYING)), report)
     run.stop_nodes()
@@ -63,4 +63,4 @@ def check_copies(run, replica, backups):
         restored = backups.restore(cluster.archive, "--history", histories[tag])
         compare(f"the archive of {tag}", data[tag], restored, report)
     for backup in backups.during_faults:
-        check_backup(backup, backups.restore(backup.path), data[backup.tag], run.requests, report)
+        check_backup(backup, backups.restore_by_tag(backup), data, run.requests, report)

@@ -67,6 +67,7 @@ class Run:
             try:
                 load = self.start_load(replica, backups)
                 self.inject_faults(seconds)
+                self.await_progress(backups)
             finally:
                 self.stopping.set()
             for thread in load:
@@ -79,6 +80,8 @@ class Run:
         self.log("checking the histories")
         for workload, reads in final_reads.items():
             workload.check(self.requests_of(workload) + reads, self)
+        for what in self.missing_progress(backups):
+            self.report.add(f"{PATIENCE_S} s after the last fault: {what}")
 
     def start_nodes(self):
         self.cluster.start_all()
@@ -120,6 +123,22 @@ class Run:
             phase_ends()
         while any(what.startswith("fault") for what in self.report.missing()):
             self.nemesis.step()
+
+    def missing_progress(self, backups):
+        healed_at = self.nemesis.healed_at
+        recent = [request for request in self.requests if request.sent > healed_at]
+        missing = ["no backup of all shards has succeeded since the split"] if backups.overdue() else []
+        for workload in self.workloads:
+            missing += workload.missing_progress([r for r in recent if r.workload == workload.name])
+        return missing
+
+    def await_progress(self, backups):
+        """Keeps the load running without faults. A slow machine only takes longer."""
+        self.log("waiting for progress")
+        deadline = time.monotonic() + PATIENCE_S
+        while self.missing_progress(backups) and time.monotonic() < deadline:
+            self.check_alive()
+            time.sleep(0.1)
 
     def requests_of(self, workload):
         return [request for request in self.requests if request.workload == workload.name]

@@ -72,6 +72,12 @@ class Expiry(Workload):
 class KeyExpiry(Expiry):
     name = "key-ttl"
 
+    @classmethod
+    def writes_lasting_key(cls, request):
+        """Such a key outlives the run, and no other request changes it."""
+        return (request.workload == cls.name and request.commands[0][0] == "SET"
+                and request.note.expires > request.sent + LONG_TTL_S / 2)
+
     def write(self, item, unix_ms):
         return "SET", f"{item.key}:{item.name}", item.name, "PXAT", unix_ms
 

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Each client's order, also across pipelines: connections append ascending numbers to lists."""
-from request import Outcome, single
+from request import Outcome, Route, single
 
 from workloads.workload import Workload
 
@@ -15,6 +15,11 @@ class Order(Workload):
     def generate(self, turn):
         serial = turn.serial()
         return single("RPUSH", self.key(turn.tag), serial, note=serial)
+
+    def missing_progress(self, requests):
+        served = {(request.tag, request.route) for request in requests if request.done}
+        return [f"no write to {tag} via {route.value} was acknowledged"
+                for tag in self.tags for route in Route if (tag, route) not in served]
 
     def final_reads(self, requests):
         return [single("LRANGE", self.key(tag), 0, -1) for tag in self.tags]
@@ -34,6 +39,9 @@ class Order(Workload):
                 run.report.add(f"a refused write was executed: {write}")
         for serials in lists:
             check_ascending([writes[serial] for serial in serials if serial in writes], run)
+            for length, serial in enumerate(serials, 1):
+                if (write := writes.get(serial)) and write.done and write.reply != length:
+                    run.report.add(f"the reply should be the list's length, {length}: {write}")
 
 
 def check_ascending(executed, run):

@@ -45,6 +45,12 @@ class Workload:
         """Returns a Request. Called from several threads."""
         raise NotImplementedError
 
+    def missing_progress(self, requests):
+        """What a healthy cluster has yet to do for these requests, which were sent after the last fault.
+
+        The load continues until the list is empty. More requests or replies must never add to it."""
+        return []
+
     def final_reads(self, requests):
         """Requests to send after healing. They are passed to `check` with the others."""
         return []
