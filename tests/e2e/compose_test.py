@@ -1,52 +1,90 @@
 # SPDX-License-Identifier: Apache-2.0
 """compose_test.py <bin folder> <source folder>
 
-Starts three nodes with the environment of deploy/compose.yaml. Each has a loopback address of its own in place of
-a container, so no peer port is open at the address that the nodes announce to clients.
+Starts the nodes of deploy/compose.yaml, and connects to them through the ports that the file publishes. Each has a
+loopback address of its own in place of a container, so no peer port is open at the address that the nodes announce
+to clients.
 """
 import re
+import subprocess
 import sys
 import unittest
 from pathlib import Path
 
-from kvorum_cluster import PATIENCE_S, SECRET, Client, Cluster, ReplyError, wait_until
+from kvorum_cluster import PATIENCE_S, Client, ReplyError, wait_until
+from kvorum_containers import Containers, in_volume
+from kvorum_yaml import documents
 
-BIN, SOURCE = Path(sys.argv.pop(1)), Path(sys.argv.pop(1))
-
-
-def environment(service: str) -> dict[str, str]:
-    """The variables that all nodes share, and those of the service."""
-    text = (SOURCE / "deploy/compose.yaml").read_text()
-    shared = re.findall(r"^x-environment:.*\n((?:  .*\n)+)", text, re.M)[0]
-    own = re.findall(rf"^  {service}:\n((?:    .*\n)+)", text, re.M)[0]
-    return dict(re.findall(r'^ +(KVORUM_\w+): "?(.*?)"?$', shared + own, re.M))
+BIN, SOURCE = (Path(sys.argv.pop(1)).absolute() for _ in range(2))
+TEXT = (SOURCE / "deploy/compose.yaml").read_text()
+(FILE,) = documents(TEXT)
+NAMES = {name: int(name.removeprefix("kvorum-")) for name in FILE["services"] if name.startswith("kvorum-")}
+SERVICES = {number: FILE["services"][name] for name, number in NAMES.items()}
 
 
-class Containers(Cluster):
+def advertised(command: str) -> dict[int, str]:
+    """The host's port for each node, according to the usage comment at the top of the file."""
+    first, last = re.search(rf"^# +{command} \d+ +any of (\d+)-(\d+)", TEXT, re.M).groups()
+    return dict(zip(SERVICES, map(str, range(int(first), int(last) + 1)), strict=True))
+
+
+def published(number: int) -> dict[str, str]:
+    """The container's port for each address of the host."""
+    return dict(entry.rsplit(":", 1) for entry in SERVICES[number]["ports"])
+
+
+def scraped() -> dict[int, str]:
+    """The port at which Prometheus scrapes each node."""
+    (prometheus,) = documents((SOURCE / "deploy/prometheus/prometheus.yml").read_text())
+    targets = prometheus["scrape_configs"][0]["static_configs"][0]["targets"]
+    return {NAMES[host]: port for host, port in (target.split(":") for target in targets)}
+
+
+CLUSTER_PORTS, PROXY_PORTS = advertised("redis-cli -c -p"), advertised("redis-cli -p")
+
+
+class Project(Containers):
     def __init__(self) -> None:
-        super().__init__(BIN / "kvorum-server")
-        self.hosts = {number: f"127.0.0.1{number}" for number in self.nodes}
-        Path(self.folder, "secret").write_text(SECRET)
+        super().__init__(BIN, SOURCE, NAMES)
+
+    def start_all(self) -> None:
+        self.generate_secret()
+        for number, node in self.nodes.items():
+            node.port = self.port(number, published(number)[f"127.0.0.1:{CLUSTER_PORTS[number]}"])
+            node.proxy_port = self.port(number, published(number)[f"127.0.0.1:{PROXY_PORTS[number]}"])
+            node.metrics_port = self.port(number, scraped()[number])
+            members = SERVICES[number]["environment"]["KVORUM_CLUSTER_NODES"]
+            node.peer_port = self.port(number, re.search(rf"\b{number}=\S+@(\S+)", members)[1])
+        super().start_all()
+
+    def mounts(self, service: dict) -> dict[str, str]:
+        found = {}
+        for volume, point, *_ in (entry.split(":") for entry in service["volumes"]):
+            assert volume in FILE["volumes"], f"the volume {volume} is not declared"
+            Path(self.folder, volume).mkdir(exist_ok=True)
+            found[point] = f"{self.folder}/{volume}"
+        return found
+
+    def generate_secret(self) -> None:
+        service = FILE["services"]["secret"]
+        *shell, script = service["command"]
+        script = re.sub(r"(?<!\w)/(?!dev/)[\w/.-]+", lambda path: in_volume(path[0], self.mounts(service)), script)
+        subprocess.run([*shell, script], cwd=self.folder, check=True, timeout=60)
+        (folder,) = self.mounts(service).values()
+        (file,) = Path(folder).iterdir()
+        self.secret = file.read_text()
 
     def arguments(self, number: int) -> list[str]:
-        node = self.nodes[number]
-        values = environment(f"kvorum-{number}")
-        ports = {environment(f"kvorum-{n}")["KVORUM_PORT"]: str(other.port) for n, other in self.nodes.items()}
-        hosts = self.hosts
-        values["KVORUM_CLUSTER_NODES"] = re.sub(
-            r"kvorum-(\d):(\d+)@\d+", lambda m: f"{hosts[int(m[1])]}:{ports[m[2]]}@{self.nodes[int(m[1])].peer_port}",
-            values["KVORUM_CLUSTER_NODES"])
-        for name in "KVORUM_PORT", "KVORUM_CLUSTER_ANNOUNCE_PORT":
-            values[name] = ports[values[name]]
-        values |= {"KVORUM_PROXY_PORT": str(node.proxy_port), "KVORUM_METRICS_PORT": str(node.metrics_port),
-                   "KVORUM_CLUSTER_SECRET_FILE": f"{self.folder}/secret", "KVORUM_DIR": node.dir,
-                   "KVORUM_BIND": hosts[number], "KVORUM_METRICS_BIND": hosts[number]}
-        return ["env", *(f"{name}={value}" for name, value in values.items()), self.server,
-                str(SOURCE / "deploy/docker/kvorum.conf")]
+        variables = dict(SERVICES[number]["environment"])
+        # The announced port is one of the host. Docker forwards it to a port of the container.
+        announced = f"{variables['KVORUM_CLUSTER_ANNOUNCE_IP']}:{variables['KVORUM_CLUSTER_ANNOUNCE_PORT']}"
+        assert announced in published(number), f"node {number} announces {announced}, but does not publish it"
+        variables["KVORUM_CLUSTER_ANNOUNCE_PORT"] = published(number)[announced]
+        return ["env", *self.environment(number, variables, self.mounts(SERVICES[number])), self.server,
+                str(self.configuration)]
 
     def client(self, number: int, proxy: bool = False, timeout: float = PATIENCE_S) -> Client:
-        node = self.nodes[number]
-        return Client(node.proxy_port if proxy else node.port, self.hosts[number], timeout)
+        return super().client(number, proxy, timeout)
 
     def wait_for_writes_at_every_node(self) -> None:
         def writes(number: int) -> bool:
@@ -55,10 +93,37 @@ class Containers(Cluster):
         wait_until(lambda: all(writes(number) for number in self.nodes), "every node takes a write")
 
 
+class File(unittest.TestCase):
+    def test_each_node_publishes_its_client_ports_on_loopback(self) -> None:
+        for number, service in SERVICES.items():
+            variables = service["environment"]
+            self.assertCountEqual(service["ports"], [
+                f"127.0.0.1:{CLUSTER_PORTS[number]}:{variables['KVORUM_PORT']}",
+                f"127.0.0.1:{PROXY_PORTS[number]}:{variables['KVORUM_PROXY_PORT']}"])
+
+    def test_the_members_are_the_services(self) -> None:
+        members = [f"{SERVICES[number]['environment']['KVORUM_NODE_ID']}={name}:"
+                   f"{SERVICES[number]['environment']['KVORUM_PORT']}" for name, number in NAMES.items()]
+        for service in SERVICES.values():
+            listed = service["environment"]["KVORUM_CLUSTER_NODES"].split()
+            self.assertCountEqual([member.split("@")[0] for member in listed], members)
+
+    def test_the_nodes_wait_for_the_secret(self) -> None:
+        for service in SERVICES.values():
+            self.assertEqual(service["depends_on"]["secret"], {"condition": "service_completed_successfully"})
+
+
 class Compose(unittest.TestCase):
     def setUp(self) -> None:
-        self.cluster = self.enterContext(Containers())
+        self.cluster = self.enterContext(Project())
+        self.cluster.start_all()
         self.cluster.wait_for_writes_at_every_node()
+
+    def test_every_node_requires_the_secret_and_serves_prometheus(self) -> None:
+        for number in self.cluster.nodes:
+            self.assertFalse(self.cluster.accepts_secret(number, ""))
+            self.assertTrue(self.cluster.accepts_secret(number, self.cluster.secret))
+            self.assertIn("kvorum_", self.cluster.page(number)[1])
 
     def test_every_node_serves_after_each_restart(self) -> None:
         for number in self.cluster.nodes:
@@ -71,15 +136,13 @@ class Compose(unittest.TestCase):
             with self.cluster.client(self.cluster.wait_for_follower()) as client:
                 reply = client.pipeline([("SET", "key", "value")])[0]
                 return reply if isinstance(reply, ReplyError) and reply.word == "MOVED" else None
-        announced = environment("kvorum-1")["KVORUM_CLUSTER_ANNOUNCE_IP"]
-        self.assertNotIn(announced, self.cluster.hosts.values())
         self.assertIn(str(wait_until(redirection, "a redirection")).split()[-1],
-                      [f"{announced}:{node.port}" for node in self.cluster.nodes.values()])
+                      [f"127.0.0.1:{node.port}" for node in self.cluster.nodes.values()])
 
     def move_node_3(self, host: str, announced: str) -> None:
         """The other nodes keep running, with its old address."""
         self.cluster.terminate(3)
-        self.cluster.hosts[3] = host
+        self.cluster.nodes[3].host = host
         self.cluster.start(3, "--cluster-announce-ip", announced)
         self.cluster.wait_for_writes_at_every_node()
 
