@@ -7,6 +7,7 @@ only hosts, ports, paths and example values.
 import glob
 import os
 import re
+import select
 import shlex
 import signal
 import subprocess
@@ -14,11 +15,13 @@ import sys
 import tempfile
 import time
 import unittest
+from pathlib import Path
 
 import kvorum_manual
-from kvorum_cluster import LEVEL, Client, ClusterClient, ReplyError, die_with_parent, free_port, wait_until
+from kvorum_cluster import LEVEL, PATIENCE_S, Client, ClusterClient, ReplyError, die_with_parent, free_port, wait_until
 from kvorum_groups import fields_of
 from kvorum_manual import recipe
+from kvorum_peer import CONTROL, Peer, hello
 from kvorum_tls import Authority
 from redis_server import Redis, differences, fill, info
 
@@ -147,7 +150,8 @@ class Recipes(unittest.TestCase):
             for number, server in self.servers.items():
                 if server.poll() is not None or (self.ask(number, "ROLE") or [b""])[0] != b"master":
                     continue
-                rows = [dict(zip(row[::2], row[1::2])) for row in self.ask(number, "RAFT", "NODES") or []]
+                rows = [dict(zip(row[::2], row[1::2], strict=True))
+                        for row in self.ask(number, "RAFT", "NODES") or []]
                 if {row[b"id"] for row in rows if row[b"membership"] == b"voter"} == set(numbers) and \
                         len(rows) == len(numbers):
                     return number
@@ -188,7 +192,7 @@ class Operations(Recipes):
 
     def level(self, number):
         rows = self.ask(number, "RAFT", "INFO") or []
-        return dict(zip(rows[::2], rows[1::2])).get(b"feature_level")
+        return dict(zip(rows[::2], rows[1::2], strict=True)).get(b"feature_level")
 
     def roll(self, title, release):
         self.release = release
@@ -527,6 +531,20 @@ class Migration(Secured):
         with self.connect(self.port_of[self.wait_for_voters(1, 2, 3)]) as leader:
             self.assertEqual(differences(self.redis.client, leader), [])
 
+    def assert_holds_writes(self, port):
+        """A write that the old side acknowledged after the cutover would be lost. Reads must still be served."""
+        with self.connect(port) as writer, self.connect(port) as reader:
+            writer.send(["SET", "late", "write"])
+
+            def answered():
+                return bool(select.select([writer.socket], [], [], 0)[0])
+            wait_until(lambda: answered() or info(reader, "clients")["blocked_clients"] == "1", "the write arrives")
+            if answered():
+                self.fail(f"the write was not held: {writer.read()}")
+            if port in self.port_of.values():
+                reader("READONLY")  # a follower would redirect the read
+            self.assertIsNone(reader("GET", "late"))
+
     def prepare_import(self):
         self.send("FLUSHALL")
         fill(self.redis.client, 20)
@@ -541,6 +559,7 @@ class Migration(Secured):
         offset = int(self.field(at_redis, "master_repl_offset"))
         wait_until(lambda: int(self.field(at_kvorum, "slave_repl_offset")) >= offset, "the offset of Redis")
         self.assertEqual(self.run_line(cut_over), "OK")
+        self.assert_holds_writes(self.machine("redis").port)
         self.assert_same_data()
         self.assertEqual(self.send("SET", "after", 1), "OK")
 
@@ -549,6 +568,7 @@ class Migration(Secured):
         (line,) = recipe("migration.md", "With the tool")
         self.run_line(shlex.join([*line.split(), "--yes", *(re.sub("^--", "--from-", word)
                                                               for word in self.connection_options)]))
+        self.assert_holds_writes(self.machine("redis").port)
         self.assert_same_data()
         self.assertEqual(self.send("SET", "after", 1), "OK")
 
@@ -562,6 +582,8 @@ class Migration(Secured):
             offset = int(info(leader)["stream_offset"])
         wait_until(lambda: int(info(self.redis)["slave_repl_offset"]) >= offset, "the offset of Kvorum")
         self.assertEqual(self.run_line(cut_over), "OK")
+        for port in self.port_of.values():
+            self.assert_holds_writes(port)
         self.assertEqual({key: self.redis("GET", key) for key in [*CARTS, "last"]},
                          CARTS | {"last": b"write"})
         self.assertEqual(self.redis("SET", "after", 1), "OK")
@@ -592,9 +614,25 @@ class Tls(Recipes):
         with open(self.path(f"{number}.conf"), "w", encoding="utf-8") as file:
             print(text, file=file)
         self.assertIn("The server starts", self.shell([f"kvorum-server --check-config {number}.conf"]))
-        self.servers[number] = subprocess.Popen(
-            [os.path.join(BINARIES, "kvorum-server"), self.path(f"{number}.conf")],
-            stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, preexec_fn=die_with_parent)
+        with open(self.path(f"{number}.log"), "wb") as log:
+            self.servers[number] = subprocess.Popen(
+                [os.path.join(BINARIES, "kvorum-server"), self.path(f"{number}.conf")],
+                stdout=log, stderr=log, preexec_fn=die_with_parent)
+
+    def assert_refuses_plaintext_peers_during_startup(self, raft_info):
+        """A node that restarts without its peers cannot apply its log, so it does not know the feature level."""
+        cluster_id = int(re.search(r"cluster_id\W+(\d+)", self.shell(raft_info))[1])
+        for server in self.servers.values():
+            server.kill()
+            server.wait()
+        self.start_node(1)
+        wait_until(lambda: "commit_index" in self.shell(raft_info), "node 1 answers")
+        secret = Path(self.path("cluster-secret")).read_bytes().strip()
+        with Peer(self.machine("kv1").peer_port, secret, timeout=PATIENCE_S) as peer:
+            self.assertEqual(peer.shake(hello(CONTROL, cluster_id, sender=2, to=1), purpose=b"D"), "N")
+        # The verdict alone proves nothing: the node also refuses this peer for its unknown data directory.
+        refusal = wait_until(lambda: re.search(r"refused: .*\n", Path(self.path("1.log")).read_text()), "the reason")
+        self.assertIn("does not encrypt", refusal[0])
 
     def test_mutual_tls(self):
         create = recipe("security.md", "Create secrets and certificates")
@@ -607,6 +645,7 @@ class Tls(Recipes):
         self.assertIn("commit_index", self.shell([login, call]))
         self.assertIn("NOAUTH", self.shell([ping]))
         self.assertNotIn("PONG", self.shell([login, ping.replace("--cert app.crt --key app.key", "")]))
+        self.assert_refuses_plaintext_peers_during_startup([login, call])
 
 
 if __name__ == "__main__":
