@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Turns sequences of `kvorum-judge --print` into pipelines with transactions, for a sharded cluster."""
+import itertools
 import json
 import re
 import subprocess
@@ -8,7 +9,10 @@ from typing import NamedTuple
 
 KEY = re.compile(rb"[a-z-]+:\d")  # as in arguments.cc
 UNIX_TIME = re.compile(rb"(1699999|1700000)\d{3}(\d{3})?")  # near kFirstMs of clock.h
-CONNECTION_COMMANDS = (b"SELECT", b"HELLO")
+FUTURE_TIME = re.compile(rb"(4699999|4700000)\d{3}(\d{3})?")
+COUNTING_COMMANDS = (b"DBSIZE", b"KEYS", b"RANDOMKEY")
+# The proxy port refuses the counting commands inside MULTI.
+OUTSIDE_TRANSACTIONS = (b"SELECT", b"HELLO", *COUNTING_COMMANDS)
 
 
 class Step(NamedTuple):
@@ -18,6 +22,7 @@ class Step(NamedTuple):
     compare: str = "exact"
     refusal: bytes = b""
     queued: tuple["Step", ...] = ()  # for EXEC
+    called: bytes = b""  # for a script that returns the reply to one command: its name
 
 
 def known_differences():
@@ -47,6 +52,13 @@ def generate(judge, server, first_seed, count):
     return [[step for step in steps if not known.fullmatch(b" ".join(step.command))] for steps in sequences]
 
 
+def may_leave_expired_key(step):
+    """Whether the step may store a key whose expiry time has passed. Both servers may count that key for a while."""
+    words = [word.upper() for word in step.command]
+    return any(option in (b"EXAT", b"PXAT") and not FUTURE_TIME.fullmatch(time)
+               for option, time in itertools.pairwise(words))
+
+
 def in_one_slot(steps, tag, redis):
     """Gives all keys a hash tag. Drops commands in which the generator has put another word for a key."""
     prefix = b"{%b}" % tag.encode()
@@ -65,7 +77,7 @@ def with_transactions(steps, random):
         size = random.randint(1, 6)
         taken, steps = steps[:size], steps[size:]
         body = tuple(step for step, _ in taken)
-        if random.random() < 0.6 or any(step.command[0] in CONNECTION_COMMANDS for step in body):
+        if random.random() < 0.6 or any(step.command[0].upper() in OUTSIDE_TRANSACTIONS for step in body):
             units += [[step] for step in body]
             continue
         before = []
@@ -88,3 +100,16 @@ def pipelines(sequences, random):
         size = random.choice([1, 2, 5, 20, 100])
         yield steps[:size]
         steps = steps[size:]
+
+
+def with_exact_counts(batches):
+    """Chooses how to compare DBSIZE, KEYS and RANDOMKEY. "one of": Redis gets KEYS * instead."""
+    uncertain = False
+    for steps in batches:
+        for place, step in enumerate(steps):
+            uncertain = uncertain or may_leave_expired_key(step)
+            name = step.command[0].upper()
+            if name in COUNTING_COMMANDS and not step.refusal:
+                exact = {b"DBSIZE": "exact", b"KEYS": "any order", b"RANDOMKEY": "one of"}[name]
+                steps[place] = step._replace(compare="no error" if uncertain else exact)
+        yield steps

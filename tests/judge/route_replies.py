@@ -36,10 +36,15 @@ def without_minus_zero(reply):
 def agree(step, kvorum, redis):
     if kvorum == redis or step.compare == "ignored":
         return True
+    if step.compare == "no error":
+        return not kvorum.startswith(b"-")
+    if step.compare == "one of":
+        keys = split(redis)[1]
+        return kvorum in (keys or (b"$-1\r\n", b"_\r\n"))
     if step.queued:
         (our_line, ours, _), (their_line, theirs, _) = split(kvorum), split(redis)
         return our_line == their_line and all(map(agree, step.queued, ours, theirs))
-    if step.command[0][:1] in b"zZ":
+    if (step.called or step.command[0])[:1] in b"zZ":
         kvorum, redis = without_minus_zero(kvorum), without_minus_zero(redis)
     # Kvorum checks the arguments before the data, so it may name another fault, or one that Redis ignores.
     if kvorum == step.refusal and (redis.startswith(b"-") or redis in NOTHING_THERE):
