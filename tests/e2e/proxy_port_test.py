@@ -41,6 +41,12 @@ class AtAFollower(unittest.TestCase):
         writer("XADD", "s", "1-2", "f", "w")
         self.assertEqual(reader.read(), [[b"s", [[b"1-2", [b"f", b"w"]]]]])
 
+    def test_a_pop_from_the_string_that_its_client_has_just_set_is_refused(self):
+        client = self.open(self.follower)
+        for number in range(ROUNDS):
+            replies = client.pipeline([("SET", f"text{number}", 1), ("BLPOP", f"text{number}", 0)])
+            self.assertIn("WRONGTYPE", str(replies[1]))
+
     def test_a_pop_says_null_only_if_nothing_was_pushed_before(self):
         for pusher in (self.open(self.leader), self.open(self.follower)):
             worker = self.open(self.follower)

@@ -217,7 +217,11 @@ void BlockedClients::Offer(const store::WatchedKey& key) {
     // Something else is there now, so the stream and its groups are gone.
     const bool gone = type != store::Type::kStream && row.waits_for == store::Type::kStream &&
                       row.route == store::Route::kWrite;
-    if (row.waits_for != type && !gone) continue;
+    if (row.waits_for != type && !gone) {
+      // This change came before the command, which must get its WRONGTYPE.
+      if (content && around_.machine().applied() <= session->last_write) Wake(*session);
+      continue;
+    }
     Wake(*session);
     // Every reader can have the entries of a stream.
     if (!gone && ++woken >= elements && type != store::Type::kStream) return;
