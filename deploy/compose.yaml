@@ -52,6 +52,7 @@ services:
       KVORUM_NODE_ID: "2"
       KVORUM_PORT: "6380"
       KVORUM_CLUSTER_ANNOUNCE_PORT: "6380"
+      KVORUM_CLUSTER_ANNOUNCE_PROXY_PORT: "6480"
     ports: ["127.0.0.1:6380:6380", "127.0.0.1:6480:6479"]
     volumes: ["data-2:/data", "secret:/secret:ro"]
     depends_on: {secret: {condition: service_completed_successfully}}
@@ -63,6 +64,7 @@ services:
       KVORUM_NODE_ID: "3"
       KVORUM_PORT: "6381"
       KVORUM_CLUSTER_ANNOUNCE_PORT: "6381"
+      KVORUM_CLUSTER_ANNOUNCE_PROXY_PORT: "6481"
     ports: ["127.0.0.1:6381:6381", "127.0.0.1:6481:6479"]
     volumes: ["data-3:/data", "secret:/secret:ro"]
     depends_on: {secret: {condition: service_completed_successfully}}
