@@ -218,8 +218,10 @@ void BlockedClients::Offer(const store::WatchedKey& key) {
     const bool gone = type != store::Type::kStream && row.waits_for == store::Type::kStream &&
                       row.route == store::Route::kWrite;
     if (row.waits_for != type && !gone) {
-      // This change came before the command, which must get its WRONGTYPE.
-      if (content && around_.machine().applied() <= session->last_write) Wake(*session);
+      // A change that came before the command means WRONGTYPE. A try moves last_write too.
+      const bool came_before =
+          session->blocked->tries == 0 && around_.machine().applied() <= session->last_write;
+      if (content && came_before) Wake(*session);
       continue;
     }
     Wake(*session);
