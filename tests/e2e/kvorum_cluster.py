@@ -133,6 +133,10 @@ class ReplyError(Exception):
         return str(self).split(" ", 1)[0]
 
 
+class ReplyMismatch(Exception):
+    """Replies are corrupt, or cannot be matched with requests. Unlike an OSError, no fault explains this."""
+
+
 class Client:
     """One connection. Replies: bytes, str for simple strings, int, float, bool, None, list, dict.
 
@@ -215,7 +219,7 @@ class Client:
             return float(rest)
         if kind == b"#":
             return rest == b"t"
-        raise ConnectionError(f"no RESP: {line!r}")
+        raise ReplyMismatch(f"no RESP: {line!r}")
 
 
 class RawClient(Client):

@@ -23,7 +23,8 @@ from backups import Backup, Backups, check_backup, shards_of  # noqa: E402
 from clients import Session  # noqa: E402
 from deployment import FIRST, MARKERS, MEMBERS, MOVING, STAYING, TAGS, Deployment, Shard  # noqa: E402
 from final_state import compare  # noqa: E402
-from pipeline import ReplyMismatch, StrictClient, exchange  # noqa: E402
+from kvorum_cluster import RawClient, ReplyMismatch  # noqa: E402
+from pipeline import exchange  # noqa: E402
 from report import known_faults  # noqa: E402
 from request import Outcome, Route, single, transaction  # noqa: E402
 from run import Run  # noqa: E402
@@ -42,7 +43,7 @@ def at(sent, request, outcome=Outcome.DONE, **more):
 
 
 def client_reading(replies):
-    client = StrictClient.__new__(StrictClient)
+    client = RawClient.__new__(RawClient)
     client.socket, client.stream = mock.Mock(), io.BytesIO(replies)
     return client
 

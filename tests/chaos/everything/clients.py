@@ -5,8 +5,8 @@ import random
 import time
 
 from deployment import TAGS
-from kvorum_cluster import ReplyError
-from pipeline import ReplyMismatch, exchange
+from kvorum_cluster import ReplyError, ReplyMismatch
+from pipeline import exchange
 from request import Outcome, Route
 from workloads.workload import Turn
 

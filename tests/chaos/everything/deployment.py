@@ -9,11 +9,10 @@ import time
 from pathlib import Path
 from typing import NamedTuple
 
-from kvorum_cluster import Node, ReplyError, free_port, wait_until
+from kvorum_cluster import Node, RawClient, ReplyError, free_port, wait_until
 from kvorum_groups import Groups, fields_of, key_in, slot_of
 from kvorum_tls import Authority
 from network import Network
-from pipeline import StrictClient
 
 PATIENCE_S = 90  # far longer than any fault, also on a busy machine
 PASSWORD = "password-of-the-test"
@@ -73,7 +72,7 @@ class Deployment(Groups):
 
     def client(self, number, proxy=False, timeout=PATIENCE_S, user="admin"):
         node = self.nodes[number]
-        client = StrictClient(node.proxy_port if proxy else node.port, timeout=timeout, tls=self.context)
+        client = RawClient(node.proxy_port if proxy else node.port, timeout=timeout, tls=self.context)
         try:
             client("AUTH", user, PASSWORD)
         except (OSError, ReplyError):

@@ -6,26 +6,10 @@ one too many, something else comes in its place."""
 import itertools
 import time
 
-from kvorum_cluster import RawClient, ReplyError
+from kvorum_cluster import ReplyError, ReplyMismatch
 from request import Outcome, outcome_of
 
 _markers = itertools.count()
-
-
-class ReplyMismatch(Exception):
-    """Replies can no longer be matched with requests."""
-
-
-class StrictClient(RawClient):
-    """Raises ReplyMismatch for a corrupt reply. An OSError would pass for the effect of a fault."""
-
-    def read(self):
-        try:
-            return super().read()
-        except ConnectionError as error:
-            if str(error).startswith("no RESP"):
-                raise ReplyMismatch(str(error)) from error
-            raise
 
 
 def exchange(client, requests):

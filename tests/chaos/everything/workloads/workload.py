@@ -46,7 +46,7 @@ class Workload:
         raise NotImplementedError
 
     def missing_progress(self, requests):
-        """What a healthy cluster has yet to do for these requests, which were sent after the last fault.
+        """Lists the results that are still missing. `requests` were sent after the last fault.
 
         The load continues until the list is empty. More requests or replies must never add to it."""
         return []
