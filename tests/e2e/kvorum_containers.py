@@ -5,19 +5,10 @@ A loopback address stands for each container, a free port for each of its ports,
 volume. Values are translated and never supplied, so a setting that the file lacks is missing in the node, too.
 """
 import re
-import socket
 from pathlib import Path
 
 from kvorum_cluster import PATIENCE_S, Cluster, free_port
 from kvorum_peer import QUESTION, Peer
-
-
-class PeerAt(Peer):
-    """A Peer for another loopback address than 127.0.0.1."""
-
-    def __init__(self, host: str, port: int, secret: str) -> None:
-        self.secret = secret.encode()
-        self.socket = socket.create_connection((host, port), PATIENCE_S)
 
 
 class Containers(Cluster):
@@ -67,7 +58,7 @@ class Containers(Cluster):
     def accepts_secret(self, number: int, secret: str) -> bool:
         """Nodes on loopback also start without a secret, so only a handshake shows that they have one."""
         node = self.nodes[number]
-        with PeerAt(node.host, node.peer_port, secret) as peer:
+        with Peer(node.peer_port, secret.encode(), PATIENCE_S, node.host) as peer:
             verdict = peer.greet(QUESTION, cluster=0, sender=99, to=0, disk=0)
         assert verdict in ("E", "S"), f"the verdict is {verdict!r}"
         return verdict == "E"

@@ -97,9 +97,9 @@ def hello(link, cluster, sender, to, disk=1, known=0, host=b"127.0.0.1"):
 class Peer:
     """A link that the test opens to a node's peer port."""
 
-    def __init__(self, port, secret=b"", timeout=10.0):
+    def __init__(self, port, secret=b"", timeout=10.0, host="127.0.0.1"):
         self.secret = secret
-        self.socket = socket.create_connection(("127.0.0.1", port), timeout)
+        self.socket = socket.create_connection((host, port), timeout)
         self.key = self.key_back = None
         self.frames = 0
 
