@@ -76,10 +76,12 @@ class Project(Containers):
 
     def arguments(self, number: int) -> list[str]:
         variables = dict(SERVICES[number]["environment"])
-        # The announced port is one of the host. Docker forwards it to a port of the container.
-        announced = f"{variables['KVORUM_CLUSTER_ANNOUNCE_IP']}:{variables['KVORUM_CLUSTER_ANNOUNCE_PORT']}"
-        assert announced in published(number), f"node {number} announces {announced}, but does not publish it"
-        variables["KVORUM_CLUSTER_ANNOUNCE_PORT"] = published(number)[announced]
+        variables.setdefault("KVORUM_CLUSTER_ANNOUNCE_PROXY_PORT", variables["KVORUM_PROXY_PORT"])
+        # The announced ports are the host's. Docker forwards each to a port of the container.
+        for name in ("KVORUM_CLUSTER_ANNOUNCE_PORT", "KVORUM_CLUSTER_ANNOUNCE_PROXY_PORT"):
+            announced = f"{variables['KVORUM_CLUSTER_ANNOUNCE_IP']}:{variables[name]}"
+            assert announced in published(number), f"node {number} announces {announced}, but does not publish it"
+            variables[name] = published(number)[announced]
         return ["env", *self.environment(number, variables, self.mounts(SERVICES[number])), self.server,
                 str(self.configuration)]
 
@@ -138,6 +140,13 @@ class Compose(unittest.TestCase):
                 return reply if isinstance(reply, ReplyError) and reply.word == "MOVED" else None
         self.assertIn(str(wait_until(redirection, "a redirection")).split()[-1],
                       [f"127.0.0.1:{node.port}" for node in self.cluster.nodes.values()])
+
+    def test_sentinel_clients_are_sent_to_the_published_proxy_port(self) -> None:
+        def names_the_leader() -> bool:
+            expected = self.cluster.nodes[self.cluster.wait_for_leader()].proxy_port
+            with self.cluster.client(self.cluster.wait_for_follower(), proxy=True) as client:
+                return client("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster") == [b"127.0.0.1", b"%d" % expected]
+        wait_until(names_the_leader, "SENTINEL names the leader's proxy port")
 
     def move_node_3(self, host: str, announced: str) -> None:
         """The other nodes keep running, with its old address."""

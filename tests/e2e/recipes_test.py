@@ -120,6 +120,8 @@ class Recipes(unittest.TestCase):
         machine = self.machine(host)
         words = [machine.folder if word == "/var/lib/kvorum" else word for word in words]
         words = [self.path(f"{word}-{number}") if word in ("NEW-DIR", "EMPTY-DIR") else word for word in words]
+        if not words[1].endswith(".conf"):
+            self.assertIn("--bind 0.0.0.0", " ".join(words), "other hosts cannot connect to this node")
         words = self.local(["127.0.0.1" if word == "0.0.0.0" else word for word in words])
         if "--dir" not in words:
             words += ["--dir", machine.folder]  # each machine's own configuration file would name it
