@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Commands that `kvorum-judge --print` does not generate: scripts, blocking commands, PUBLISH, and commands for
-several slots. A unit is a list of steps that no other command interrupts."""
+"""Commands that `kvorum-judge --print` does not generate: scripts, blocking commands, PUBLISH, and commands
+for several slots. A unit is a list of steps that no other command interrupts."""
 import hashlib
 
-from route_pipelines import Step, known_differences
+from route_pipelines import Step
 
 # Redis 7.0 may round 0.001 down to 0, which means no timeout.
 TINY_TIMEOUT_S = b"0.002"
@@ -19,7 +19,6 @@ SCRIPTS = (
 BLOCKING = (b"BLPOP KEY OTHER TIMEOUT", b"BRPOP KEY TIMEOUT", b"BLMOVE KEY OTHER LEFT RIGHT TIMEOUT",
             b"BLMOVE KEY KEY RIGHT LEFT TIMEOUT", b"BRPOPLPUSH KEY OTHER TIMEOUT",
             b"BLMPOP TIMEOUT 2 OTHER KEY LEFT COUNT 2", b"BZPOPMIN KEY OTHER TIMEOUT", b"BZPOPMAX KEY TIMEOUT")
-KNOWN_DIFFERENCES = known_differences()
 WHOLE_DATABASE = (Step((b"DBSIZE",)), Step((b"KEYS", b"*"), "any order"), Step((b"RANDOMKEY",)))
 
 
@@ -29,7 +28,7 @@ def channels_of(tag):
 
 
 def keys_of(steps, tag):
-    """`steps`: pairs of a step and its keys. Omits HyperLogLogs: GET would show their cached count, which differs."""
+    """`steps`: pairs of a step and its keys. Omits HyperLogLogs, whose cached count differs from Redis's."""
     hyperloglogs = {key for step, keys in steps if step.command[0].upper().startswith(b"PF") for key in keys}
     return sorted({key for _, keys in steps for key in keys} - hyperloglogs | {b"{%b}other:0" % tag.encode()})
 
@@ -40,7 +39,7 @@ def in_script(step, keys, random):
 
 
 def fill_and_pop(tag, timeout, random, keys=()):
-    """A step that adds an element, and a blocking command for it. Without `keys`, their keys have the right type."""
+    """Returns a push and a blocking pop. They use `keys`, of any type, or else keys of the right type."""
     template = random.choice(BLOCKING)
     kind, name, *scores = (b"zset", b"ZADD", b"1") if template.startswith(b"BZ") else (b"list", b"RPUSH")
     key, other = random.choices(keys or [b"{%b}%b-%d" % (tag.encode(), kind, n) for n in range(3)], k=2)
@@ -50,7 +49,7 @@ def fill_and_pop(tag, timeout, random, keys=()):
 
 
 def with_additions(steps, tag, random):
-    """Moves some commands into scripts, and inserts others. Takes and returns pairs of a step and its keys."""
+    """Moves some commands into scripts, and inserts others. Each item is a step and its keys."""
     keys, (channel, script_channel) = keys_of(steps, tag), channels_of(tag)
     result = []
     for number, (step, named) in enumerate(steps):
@@ -66,8 +65,7 @@ def with_additions(steps, tag, random):
             result.append((Step((name, script, b"2", key, other, script_channel)), [key]))
         elif draw < 0.09:
             fill, pop = fill_and_pop(tag, TINY_TIMEOUT_S, random, keys if random.random() < 0.25 else ())
-            if not KNOWN_DIFFERENCES.fullmatch(b" ".join(pop.command)):
-                result += [(added, [fill.command[1]]) for added in [fill] * random.randint(0, 2) + [pop]]
+            result += [(added, [fill.command[1]]) for added in [fill] * random.randint(0, 2) + [pop]]
         elif draw < 0.12:
             result.append((Step((b"PUBLISH", channel, b"%d" % number)), []))
         elif draw < 0.14:
@@ -76,7 +74,7 @@ def with_additions(steps, tag, random):
 
 
 def without_timeout(keys, tag, random):
-    """Units whose blocking command has no timeout, but cannot block: it finds data, or runs in a transaction."""
+    """Units whose pop has no timeout, but cannot block: it finds data, or runs in a transaction."""
     _, pop = fill_and_pop(tag, b"0", random, keys)
     return [list(fill_and_pop(tag, b"0", random)), [Step((b"MULTI",)), pop, Step((b"EXEC",), queued=(pop,))]]
 
