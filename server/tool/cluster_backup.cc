@@ -143,7 +143,8 @@ class ClusterBackup {
     return disk::JoinPath(arguments_.words[1], name);
   }
 
-  // Those of a killed run have other names than ours. The manifest's lock keeps live runs out.
+  // A killed run leaves drafts with other names than this run's. No other run is writing here,
+  // because this one holds the manifest's lock.
   void RemoveOldDrafts() {
     const auto names = files_.List(arguments_.words[1]);
     if (!names.ok()) return;
