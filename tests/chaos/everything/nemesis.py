@@ -12,6 +12,8 @@ from kvorum_cluster import ReplyError, wait_until
 
 # A node gives up on a silent node of another shard after 8 s. Some faults must last longer.
 LONG_FAULT_S = 9
+# The fault begins at most this long after the first attempt, so it can hit any step of a split.
+SPLIT_HEAD_START_S = 0.3
 
 
 class Nemesis:
@@ -36,8 +38,8 @@ class Nemesis:
     def healed_at(self):
         return max(self.periods[-1][1], self.split_at)
 
-    def step(self, shards=None, during=None):
-        """Injects one fault into one of `shards`, and heals it. `during` is called while it is active."""
+    def step(self, shards=None):
+        """Injects one fault into one of `shards`, and heals it."""
         self.upcoming = self.upcoming or self.random.sample(self.faults, len(self.faults))
         fault = self.upcoming.pop()
         shard = self.random.choice(shards or [self.cluster.shard(tag) for tag in TAGS])
@@ -48,8 +50,6 @@ class Nemesis:
         period = [time.monotonic(), math.inf]
         self.periods.append(period)
         with fault(victim, shard):
-            if during:
-                during()
             time.sleep(seconds)
         period[1] = time.monotonic()
         self.run.report.count(f"fault: {fault.__name__}")
@@ -60,7 +60,9 @@ class Nemesis:
         self.split_began = time.monotonic()
         # Each half is a target of its own, so that a partition can separate them.
         halves = [Shard(MEMBERS[tag], self.cluster.shard(STAYING).leader) for tag in (STAYING, MOVING)]
-        self.step(halves, during=lambda: self.run.spawn(self._try_split))
+        self.run.spawn(self._try_split)
+        time.sleep(self.random.uniform(0, SPLIT_HEAD_START_S))
+        self.step(halves)
         wait_until(self._try_split, "the split", PATIENCE_S, pause=0.2)
         self.cluster.wait_for(MOVING)
         self.cluster.members = MEMBERS
