@@ -10,6 +10,7 @@
 #include <filesystem>
 #include <fstream>
 #include <thread>
+#include <utility>
 
 #include "base/check.h"
 
@@ -27,14 +28,17 @@ Arena::Arena(int nodes, const std::string& server, uint64_t seed,
              const std::vector<std::string>& arguments)
     : cluster_(nodes, arguments), random_(seed), proxy_(seed ^ 0x70726F7879), last_id_(nodes) {
   if (!server.empty()) cluster_.SetServer(server);
-  const std::vector<int> ports = e2e::FindFreePorts(nodes * (nodes - 1));
-  size_t next = 0;
   for (int from = 1; from <= nodes; ++from) {
     MakeDisk(from);
+    const std::vector<int> ports = e2e::FindFreePorts(nodes);
     for (int to = 1; to <= nodes; ++to) {
-      if (from == to) continue;
-      proxy_.AddLink(from, to, ports[next], cluster_.PeerPort(to));
-      cluster_.RoutePeer(from, to, ports[next++]);
+      const int port = ports[static_cast<size_t>(to - 1)];
+      cluster_.RoutePeer(from, to, port);
+      if (from == to) {
+        closed_ports_[to] = port;
+      } else {
+        proxy_.AddLink(from, to, port, cluster_.PeerPort(to));
+      }
     }
   }
 }
@@ -146,6 +150,9 @@ void Arena::Reseat(int node) {
     std::filesystem::create_directory(folder);
   }
   cluster_.Reseat(node, ++last_id_);
+  for (const auto& [to, port] : std::exchange(closed_ports_, {})) {
+    proxy_.AddLink(to, to, port, cluster_.PeerPort(to));
+  }
 }
 
 void Arena::Cut(const std::vector<int>& a, const std::vector<int>& b) {

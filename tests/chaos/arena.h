@@ -99,6 +99,9 @@ class Arena {
   e2e::TestCluster cluster_;
   Rng random_;
   Proxy proxy_;
+  // The peer port that each node announces. Peers try it when their configured link fails, so it
+  // must be closed, or they would bypass a partition. Reseat opens these ports for new members.
+  std::map<int, int> closed_ports_;
   std::map<int, DiskControl*> disks_;
   std::set<int> stopped_;
   std::set<int> may_fail_;

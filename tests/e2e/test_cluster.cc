@@ -27,12 +27,13 @@ using Clock = std::chrono::steady_clock;
 
 // Free ports, below the range for outgoing connections: a client that dials a dead node again and
 // again must not get that very port itself. No port is given twice in one process, because its
-// owner may not listen yet, or may be dead for a while.
+// owner may not listen yet, or may be dead for a while. The Python tests, which may run at the
+// same time, use the ports from 20,000 up.
 class FreePorts {
  public:
   int Next() {
     for (;;) {
-      const int port = std::uniform_int_distribution<int>(10'000, 30'000)(random_);
+      const int port = std::uniform_int_distribution<int>(10'000, 19'999)(random_);
       if (!given_.insert(port).second) continue;
       const int fd = socket(AF_INET, SOCK_STREAM, 0);
       sockaddr_in address{};
@@ -165,7 +166,9 @@ int TestCluster::IdOf(int node) const {
 
 // A node that joins names only itself, and asks a running node.
 std::vector<std::string> TestCluster::Membership(int node) const {
-  if (!ids_.contains(node)) return {"--cluster-nodes", ClusterNodes(node)};
+  if (!ids_.contains(node)) {
+    return {"--cluster-nodes", ClusterNodes(node), "--raft-port", std::to_string(PeerPort(node))};
+  }
   std::vector<std::string> arguments = {
       "--cluster-nodes", std::to_string(IdOf(node)) + "=127.0.0.1:" + std::to_string(Port(node)) +
                              "@" + std::to_string(PeerPort(node))};

@@ -63,7 +63,7 @@ class TestCluster {
   [[nodiscard]] pid_t Pid(int node) const { return pids_.at(node); }
 
   // For the next starts: another way to a peer than its own port, more variables ("NAME=value"),
-  // another server, more arguments.
+  // another server, more arguments. The route from a node to itself is the port that it announces.
   void RoutePeer(int from, int to, int port) { routes_[{from, to}] = port; }
   void SetEnvironment(int node, std::vector<std::string> variables);
   void SetServer(std::string path) { server_ = std::move(path); }
