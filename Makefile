@@ -43,7 +43,7 @@ check:          ## quick tests: unit tests and a short simulation
 test:           ## unit, simulation and end-to-end tests; run before a commit
 	@scripts/test
 
-ci:             ## make test, make asan, and lint of new code
+ci:             ## make test, chaos-scenarios, monitoring and asan, and lint of new code
 	@scripts/ci
 
 format:         ## format the tracked C++ files with clang-format
