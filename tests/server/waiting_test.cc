@@ -295,6 +295,34 @@ TEST_F(WaitingInAGroup, NullIsOnlySaidWhenNothingWasPushedBefore) {
   EXPECT_EQ(client.received, "*-1\r\n");
 }
 
+TEST_F(WaitingInAGroup, AnEarlierWriteOfAnotherTypeEndsTheWaitAtANodeThatLags) {
+  for (const std::string timeout : {"0", "0.01"}) {
+    TestClient& client = follower().Connect(PortKind::kProxy);
+    group_.Cut({NodeId(follower_)});
+    EXPECT_EQ(Exchange(group_, leader(), leader().Connect(), "SET l" + timeout + " x\r\n"),
+              "+OK\r\n");
+    EXPECT_EQ(Exchange(group_, follower(), client, "BLPOP l" + timeout + " " + timeout + "\r\n"),
+              "");
+    group_.Advance(20'000);
+    group_.Heal();
+    group_.Advance(500'000);
+    EXPECT_TRUE(client.received.starts_with("-WRONGTYPE")) << timeout << ": " << client.received;
+  }
+}
+
+TEST_F(WaitingInAGroup, ALaterWriteOfAnotherTypeWakesNobody) {
+  TestClient& client = follower().Connect(PortKind::kProxy);
+  TestClient& writer = leader().Connect();
+  EXPECT_EQ(Exchange(group_, follower(), client, "BLPOP l 0\r\n"), "");
+  group_.Advance(20'000);
+  Exchange(group_, leader(), writer, "SET l x\r\n");
+  group_.Advance(100'000);
+  EXPECT_EQ(client.received, "");
+  Exchange(group_, leader(), writer, "DEL l\r\nRPUSH l a\r\n");
+  group_.Advance(100'000);
+  EXPECT_EQ(client.received, "*2\r\n$1\r\nl\r\n$1\r\na\r\n");
+}
+
 TEST_F(WaitingInAGroup, ANodeThatReachesNobodyDoesNotSayNull) {
   TestClient& client = follower().Connect(PortKind::kProxy);
   group_.Cut({NodeId(follower_)});

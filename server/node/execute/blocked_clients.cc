@@ -44,6 +44,10 @@ bool IsTrying(const BlockedCommand& command) {
   return command.state == State::kTrying || command.state == State::kTryingBehind;
 }
 
+bool WantsReadPoint(const BlockedCommand& command) {
+  return command.state == State::kAsking || command.checks_types;
+}
+
 }  // namespace
 
 // ---- a command begins ---------------------------------------------------------------------------
@@ -64,7 +68,9 @@ void BlockedClients::Begin(Session& session, const Request& request, const store
   for (const store::WatchedKey& key : command.keys) by_key_[key][command.ticket] = &session;
   if (patience_ms != 0) SetDeadline(command, around_.now().boot_us + patience_ms * 1000);
   around_.machine().Pin(row, command.request.argv, request.database);
-  FindsSomething(command) || redirected ? Try(session) : Wait(session);
+  if (FindsSomething(command) || redirected) return Try(session);
+  Wait(session);
+  if (session.blocked != nullptr) CheckTypes(session);
 }
 
 bool BlockedClients::DropIfLeft(Session& session) {
@@ -94,6 +100,7 @@ void BlockedClients::BeginExec(Session& session, OwnedRequest request) {
 
 void BlockedClients::Try(Session& session) {
   session.blocked->state = State::kTrying;
+  session.blocked->checks_types = false;
   ++session.blocked->tries;
   RestartLatency(session);
   sessions_.SetStall(session, Stall::kNone);
@@ -153,6 +160,13 @@ bool BlockedClients::HasItsType(const BlockedCommand& command) const {
   return std::any_of(command.keys.begin(), command.keys.end(), [&](const store::WatchedKey& key) {
     const auto content = around_.machine().Look(key.database, key.key);
     return content && content->type == command.row->waits_for;
+  });
+}
+
+bool BlockedClients::HasAnotherType(const BlockedCommand& command) const {
+  return std::any_of(command.keys.begin(), command.keys.end(), [&](const store::WatchedKey& key) {
+    const auto content = around_.machine().Look(key.database, key.key);
+    return content && content->type != command.row->waits_for;
   });
 }
 
@@ -217,13 +231,7 @@ void BlockedClients::Offer(const store::WatchedKey& key) {
     // Something else is there now, so the stream and its groups are gone.
     const bool gone = type != store::Type::kStream && row.waits_for == store::Type::kStream &&
                       row.route == store::Route::kWrite;
-    if (row.waits_for != type && !gone) {
-      // A change that came before the command means WRONGTYPE. A try moves last_write too.
-      const bool came_before =
-          session->blocked->tries == 0 && around_.machine().applied() <= session->last_write;
-      if (content && came_before) Wake(*session);
-      continue;
-    }
+    if (row.waits_for != type && !gone) continue;
     Wake(*session);
     // Every reader can have the entries of a stream.
     if (!gone && ++woken >= elements && type != store::Type::kStream) return;
@@ -292,9 +300,20 @@ void BlockedClients::Redirect() {
 
 // ---- read points --------------------------------------------------------------------------------
 
+void BlockedClients::CheckTypes(Session& session) {
+  session.blocked->checks_types = true;
+  AskReadPoint(session);
+}
+
 void BlockedClients::Ask(Session& session) {
-  session.blocked->state = State::kAsking;
+  BlockedCommand& command = *session.blocked;
+  command.state = State::kAsking;
   sessions_.SetStall(session, Stall::kWait);
+  // One question at a time, so that the answer to the first is not taken for a later one.
+  if (!command.checks_types) AskReadPoint(session);
+}
+
+void BlockedClients::AskReadPoint(Session& session) {
   switch (read_points_.AskReadPoint(session)) {
     case ReadPoints::Answer::kNow:
       return AtReadPoint(session);
@@ -306,8 +325,13 @@ void BlockedClients::Ask(Session& session) {
 }
 
 void BlockedClients::AtReadPoint(Session& session) {
-  if (session.blocked == nullptr || session.blocked->state != State::kAsking) return;
+  if (session.blocked == nullptr || !WantsReadPoint(*session.blocked)) return;
   BlockedCommand& command = *session.blocked;
+  if (std::exchange(command.checks_types, false)) {
+    if (HasAnotherType(command)) return Try(session);
+    if (command.state == State::kAsking) AskReadPoint(session);
+    return;
+  }
   if (!command.exec) {
     // Another client may be about to take this element. Only the log knows who was first. Every
     // reader of a stream was woken for each entry, so nothing has come for this one.
@@ -321,7 +345,7 @@ void BlockedClients::AtReadPoint(Session& session) {
 }
 
 void BlockedClients::ReadPointLost(Session& session) {
-  if (session.blocked == nullptr || session.blocked->state != State::kAsking) return;
+  if (session.blocked == nullptr || !WantsReadPoint(*session.blocked)) return;
   unasked_.insert(session.blocked->ticket);
 }
 
@@ -351,8 +375,10 @@ void BlockedClients::EndExpired() {
   asks_soon_ = false;
   for (const uint64_t ticket : std::exchange(unasked_, {})) {
     const auto it = by_ticket_.find(ticket);
-    const bool asks = it != by_ticket_.end() && it->second->blocked->state == State::kAsking;
-    if (asks) Ask(*it->second);
+    if (it == by_ticket_.end()) continue;
+    Session& session = *it->second;
+    if (!WantsReadPoint(*session.blocked)) continue;
+    session.blocked->checks_types ? AskReadPoint(session) : Ask(session);
   }
 }
 

@@ -18,6 +18,10 @@
 // right behind the push, into the same entry of the log. So this client is served by one round of
 // the log, and nobody comes between (ServeBehind).
 //
+// A key that gets another type wakes nobody. But this node may be behind when the wait begins, and
+// a write that was acknowledged earlier must cause WRONGTYPE. So the types are checked once more,
+// at a read point (CheckTypes).
+//
 // A client has at most one pop under way. If one of its keys gets something meanwhile, or a
 // snapshot replaces the state, it tries once more.
 //
@@ -151,12 +155,15 @@ class BlockedClients {
   void Wake(Session& session);
   // Wakes clients that wait for this key, at most as many as it has elements.
   void Offer(const store::WatchedKey& key);
+  void CheckTypes(Session& session);
   void Ask(Session& session);
+  void AskReadPoint(Session& session);
   void Finish(Session& session, std::string reply, Position position = {});
   void End(Session& session, std::string_view reply = {});
   void Remove(Session& session);
   void SetDeadline(BlockedCommand& command, Micros deadline);
   [[nodiscard]] bool HasItsType(const BlockedCommand& command) const;
+  [[nodiscard]] bool HasAnotherType(const BlockedCommand& command) const;
   [[nodiscard]] bool ExecRunsAgain(Session& session, std::string& reply);
 
   Surroundings& around_;
@@ -170,7 +177,7 @@ class BlockedClients {
   std::map<store::WatchedKey, std::map<uint64_t, Session*>> by_key_;
   std::set<std::pair<Micros, uint64_t>> deadlines_;
   std::set<std::pair<Micros, uint64_t>> looks_;  // when to call MsUntilReady, and the ticket
-  std::set<uint64_t> unasked_;                   // kAsking, but nobody was asked yet
+  std::set<uint64_t> unasked_;                   // they need a read point, but nobody was asked yet
   bool asks_soon_ = false;                       // somebody may be there to ask
 };
 

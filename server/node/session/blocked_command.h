@@ -34,10 +34,11 @@ struct BlockedCommand {
   Micros look_at = 0;       // see BlockedClients::LookAgain
   uint64_t ticket = 0;      // a smaller one came first
   State state = State::kTrying;
-  bool again = false;     // one of its keys got something while it tried
-  bool waited = false;    // at least once, for an element or for a leader
-  bool given_up = false;  // it gets CLUSTERDOWN instead of another try
-  std::string end;        // not empty: the reply if the command under way finds nothing
+  bool checks_types = false;  // its first read point has not come yet
+  bool again = false;         // one of its keys got something while it tried
+  bool waited = false;        // at least once, for an element or for a leader
+  bool given_up = false;      // it gets CLUSTERDOWN instead of another try
+  std::string end;            // not empty: the reply if the command under way finds nothing
 };
 
 }  // namespace kvorum::server
