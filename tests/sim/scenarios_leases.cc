@@ -303,6 +303,8 @@ void CarriedThroughAKill(Lab& lab) {  // 109
     lab.Run(i * 150);  // every step of the path
     if (lab.rng.OneIn(1, 3)) {
       lab.node(leader).DieInAWrite(disk::CrashMode::kProcess, false, [] {});
+      // Without another write, it dies only after a while.
+      lab.Until([&] { return !lab.node(leader).alive(); }, 1'000'000);
     } else {
       lab.Kill(leader);
     }
