@@ -130,6 +130,10 @@ class Deployment(Groups):
                     times.append(datetime.datetime.fromisoformat(event["time"]).timestamp() + offset)
         return times
 
+    def split_has_begun(self):
+        return any(b'"slots-closed"' in Path(self.nodes[number].dir, "events.jsonl").read_bytes()
+                   for number in MEMBERS[STAYING])
+
     def serves(self, number, tag):
         try:
             with self.client(number, timeout=2) as client:

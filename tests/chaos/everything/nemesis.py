@@ -12,8 +12,6 @@ from kvorum_cluster import ReplyError, wait_until
 
 # A node gives up on a silent node of another shard after 8 s. Some faults must last longer.
 LONG_FAULT_S = 9
-# The fault begins at most this long after the first attempt, so it can hit any step of a split.
-SPLIT_HEAD_START_S = 0.3
 
 
 class Nemesis:
@@ -56,14 +54,14 @@ class Nemesis:
         time.sleep(self.random.uniform(0.5, 2))
 
     def split(self):
-        """The first attempt races with a fault. The manual says to send the command again after a failure."""
+        """A fault interrupts the split. The manual says to send the command again after a failure."""
         self.split_began = time.monotonic()
         # Each half is a target of its own, so that a partition can separate them.
         halves = [Shard(MEMBERS[tag], self.cluster.shard(STAYING).leader) for tag in (STAYING, MOVING)]
-        self.run.spawn(self._try_split)
-        time.sleep(self.random.uniform(0, SPLIT_HEAD_START_S))
+        attempts = self.run.spawn(lambda: wait_until(self._try_split, "the split", PATIENCE_S, pause=0.2))
+        wait_until(self.cluster.split_has_begun, "the start of the split", PATIENCE_S, pause=0.001)
         self.step(halves)
-        wait_until(self._try_split, "the split", PATIENCE_S, pause=0.2)
+        attempts.join()
         self.cluster.wait_for(MOVING)
         self.cluster.members = MEMBERS
         self.split_at = time.monotonic()
