@@ -78,10 +78,11 @@ class Project(Containers):
         variables = dict(SERVICES[number]["environment"])
         variables.setdefault("KVORUM_CLUSTER_ANNOUNCE_PROXY_PORT", variables["KVORUM_PROXY_PORT"])
         # The announced ports are the host's. Docker forwards each to a port of the container.
-        for name in ("KVORUM_CLUSTER_ANNOUNCE_PORT", "KVORUM_CLUSTER_ANNOUNCE_PROXY_PORT"):
+        for kind in ("PORT", "PROXY_PORT"):
+            name, port = f"KVORUM_CLUSTER_ANNOUNCE_{kind}", variables[f"KVORUM_{kind}"]
             announced = f"{variables['KVORUM_CLUSTER_ANNOUNCE_IP']}:{variables[name]}"
-            assert announced in published(number), f"node {number} announces {announced}, but does not publish it"
-            variables[name] = published(number)[announced]
+            assert published(number).get(announced) == port, f"node {number}: {announced} does not lead to {port}"
+            variables[name] = port
         return ["env", *self.environment(number, variables, self.mounts(SERVICES[number])), self.server,
                 str(self.configuration)]
 

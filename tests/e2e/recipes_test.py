@@ -121,7 +121,9 @@ class Recipes(unittest.TestCase):
         words = [machine.folder if word == "/var/lib/kvorum" else word for word in words]
         words = [self.path(f"{word}-{number}") if word in ("NEW-DIR", "EMPTY-DIR") else word for word in words]
         if not words[1].endswith(".conf"):
-            self.assertIn("--bind 0.0.0.0", " ".join(words), "other hosts cannot connect to this node")
+            # On loopback and in a temporary folder, a node also works without these.
+            for needed in ("--bind 0.0.0.0", "--protected-mode no", f"--dir {machine.folder}"):
+                self.assertIn(needed, " ".join(words))
         words = self.local(["127.0.0.1" if word == "0.0.0.0" else word for word in words])
         if "--dir" not in words:
             words += ["--dir", machine.folder]  # each machine's own configuration file would name it
