@@ -296,17 +296,17 @@ TEST_F(WaitingInAGroup, NullIsOnlySaidWhenNothingWasPushedBefore) {
 }
 
 TEST_F(WaitingInAGroup, AnEarlierWriteOfAnotherTypeEndsTheWaitAtANodeThatLags) {
-  for (const std::string timeout : {"0", "0.01"}) {
+  for (const char* pop : {"BLPOP l 0\r\n", "BLPOP l 0.01\r\n"}) {
     TestClient& client = follower().Connect(PortKind::kProxy);
+    Exchange(group_, leader(), leader().Connect(), "DEL l\r\n");
+    group_.Advance(100'000);
     group_.Cut({NodeId(follower_)});
-    EXPECT_EQ(Exchange(group_, leader(), leader().Connect(), "SET l" + timeout + " x\r\n"),
-              "+OK\r\n");
-    EXPECT_EQ(Exchange(group_, follower(), client, "BLPOP l" + timeout + " " + timeout + "\r\n"),
-              "");
+    EXPECT_EQ(Exchange(group_, leader(), leader().Connect(), "SET l x\r\n"), "+OK\r\n");
+    EXPECT_EQ(Exchange(group_, follower(), client, pop), "");
     group_.Advance(20'000);
     group_.Heal();
     group_.Advance(500'000);
-    EXPECT_TRUE(client.received.starts_with("-WRONGTYPE")) << timeout << ": " << client.received;
+    EXPECT_TRUE(client.received.starts_with("-WRONGTYPE")) << pop << client.received;
   }
 }
 
