@@ -100,6 +100,8 @@ void KeylessWritesWait(Lab& lab) {
   const NodeId at(1 + lab.rng.Below(5));
   const auto flushed = SendAndListen(lab, at, "FLUSHALL\r\n");
   const auto set = SendAndListen(lab, at, "ACL SETUSER app\r\n");
+  lab.Expect(lab.Raw(leader, server::PortKind::kCluster, "FLUSHALL\r\n", 50'000).empty(),
+             "a FLUSHALL of one shard waits, too");
   lab.Run(1'000'000);
   lab.Expect(flushed->starts_with("-ERR this cluster has several groups"),
              "no FLUSHALL: " + *flushed);
@@ -186,20 +188,26 @@ void SnapshotReplacesTheCut(Lab& lab) {
   MustTell(lab, kDivideLine);
 }
 
-// The write reaches the old group's leader when its node is a voter of the new group.
+// The write reaches the old leader during or after the split, where its node's log does not show
+// it. The reply comes when that node is a voter of the new group.
 void FounderHasCarriedAWrite(Lab& lab) {
   const NodeId leader = BeginWithLearners(lab);
+  const Micros delay = lab.rng.OneIn(1, 2) ? 40'000 : 300'000;
   lab.Tap([&](NodeId from, NodeId to, server::PeerMessage& message) {
-    if (!std::holds_alternative<server::Forward>(message)) return true;
-    lab.network().Inject(from, to, message, 300'000);
+    const bool carried = std::holds_alternative<server::Forward>(message);
+    if (!carried && !std::holds_alternative<server::ForwardReply>(message)) return true;
+    lab.network().Inject(from, to, message, carried ? delay : 300'000);
     return false;
   });
   const std::string key = lab.rng.OneIn(1, 2) ? "a" : "b";
   const auto reply = SendAndListen(lab, NodeId(5), "INCR " + key + "\r\n");
   lab.Run(20'000);
+  lab.node(NodeId(6)).Pause(60'000);
+  SendAndListen(lab, leader, std::string(kDivideLine) + " FORCE\r\n");
+  lab.Run(40'000);
   lab.Untap();
-  MustTell(lab, kDivideLine);
   lab.Run(600'000);
+  lab.Expect(lab.world().HasFounded(NodeId(5)), "the group has divided");
   lab.Expect(*reply == ":1\r\n", "its true reply, not: " + *reply);
   const std::string value =
       lab.Raw(leader, server::PortKind::kProxy, "GET " + key + "\r\n", kAnswerUs);

@@ -507,7 +507,13 @@ void WholeDatabaseCrossesASplit(Lab& lab) {
       next();
     });
   });
-  ScriptMessages messages(lab, crowd, any_node(), any_node(), lab.rng.OneIn(1, 2) ? "a" : "b");
+  // In half of the runs, a paused new member keeps the split open, and another new member listens.
+  const bool slow = lab.rng.OneIn(1, 2);
+  const NodeId subscriber = slow ? NodeId(5) : any_node();
+  const NodeId publisher = any_node();
+  ScriptMessages messages(lab, crowd, subscriber, publisher,
+                          slow || lab.rng.OneIn(1, 2) ? "b" : "a");
+  if (slow) lab.node(NodeId(6)).Pause(20 * kMsUs);
   MustTell(lab, kSplitLine);
   lab.Run(60 * kMsUs);
   MustTell(lab, "RAFT TRANSFER");
