@@ -451,18 +451,20 @@ void RevocationWinsOverAStaleShard(Lab& lab) {
     lab.Expect(accepts(id, "new") && !accepts(id, "old"), "only the new password works");
 }
 
+void SplitOffOneNode(Lab& lab) {
+  const NodeId id = lab.world().AddNode();
+  lab.Start(id);
+  MustTell(lab, AddLine(id) + " LEARNER");
+  lab.Run(300 * kMsUs);
+  MustTell(lab, "RAFT DIVIDE 7 SLOTS 0 2047 FORCE");
+  lab.Run(1'000 * kMsUs);
+}
+
 // Counts, lists and flushes while the shard splits, and pipelines across all slots.
 void WholeDatabaseCrossesASplit(Lab& lab) {
   BeginWithSixNodes(lab);
   // If there is another shard already, the commands run in parts from the start.
-  if (lab.rng.OneIn(1, 2)) {
-    const NodeId id = lab.world().AddNode();
-    lab.Start(id);
-    MustTell(lab, AddLine(id) + " LEARNER");
-    lab.Run(300 * kMsUs);
-    MustTell(lab, "RAFT DIVIDE 7 SLOTS 0 2047 FORCE");
-    lab.Run(1'000 * kMsUs);
-  }
+  if (lab.rng.OneIn(1, 2)) SplitOffOneNode(lab);
   for (const NodeId id : lab.world().Ids()) {
     lab.node(id).config().proxy_split_commands = true;
     lab.node(id).config().proxy_parallel_pipelines = true;
