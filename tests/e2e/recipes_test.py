@@ -536,7 +536,7 @@ class Migration(Secured):
             self.assertEqual(differences(self.redis.client, leader), [])
 
     def assert_holds_writes(self, port):
-        """A write that the old side acknowledged after the cutover would be lost. Reads must still be served."""
+        """A write that the old side acknowledged after the cutover would be lost. Reads must work."""
         with self.connect(port) as writer, self.connect(port) as reader:
             writer.send(["SET", "late", "write"])
 
@@ -624,7 +624,7 @@ class Tls(Recipes):
                 stdout=log, stderr=log, preexec_fn=die_with_parent)
 
     def assert_refuses_plaintext_peers_during_startup(self, raft_info):
-        """A node that restarts without its peers cannot apply its log, so it does not know the feature level."""
+        """A node that restarts alone cannot apply its log, so it does not know the feature level."""
         cluster_id = int(re.search(r"cluster_id\W+(\d+)", self.shell(raft_info))[1])
         for server in self.servers.values():
             server.kill()

@@ -53,7 +53,7 @@ def generate(judge, server, first_seed, count):
 
 
 def may_leave_expired_key(step):
-    """Whether the step may store a key whose expiry time has passed. Both servers may count that key for a while."""
+    """Whether the step may store a key that has already expired. Both servers may count it for a while."""
     words = [word.upper() for word in step.command]
     return any(option in (b"EXAT", b"PXAT") and not FUTURE_TIME.fullmatch(time)
                for option, time in itertools.pairwise(words))

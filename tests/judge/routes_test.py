@@ -101,7 +101,7 @@ class Routes(unittest.TestCase):
         self.assertGreater(self.executed, SEEDS, "too few transactions were executed")
 
     def reset(self, enabled):
-        """Empties both servers, so that they have the same keys, also on a port that covers only one shard."""
+        """Empties both servers, so that they have the same keys, also on a port that covers one shard."""
         self.redis("FLUSHALL")
         with self.cluster.client(self.tuned, proxy=True, timeout=TIMEOUT_S) as client:
             client("CONFIG", "SET", SPLIT, "yes")

@@ -309,7 +309,7 @@ void BlockedClients::Ask(Session& session) {
   BlockedCommand& command = *session.blocked;
   command.state = State::kAsking;
   sessions_.SetStall(session, Stall::kWait);
-  // One question at a time, so that the answer to the first is not taken for a later one.
+  // A pending type check asks again when it ends: its read point is older than the timeout.
   if (!command.checks_types) AskReadPoint(session);
 }
 
