@@ -77,12 +77,12 @@ inline bool IsAtReadPoint(LocalCall& call) {
   session.asked_sequence = call.sequence;
   session.asked_for = 0;
   switch (call.node.reads().AskReadPoint(session)) {
-    case ReadPoints::Answer::kNow:
+    case Reads::Answer::kNow:
       return true;
-    case ReadPoints::Answer::kLater:
+    case Reads::Answer::kLater:
       call.next = next::Again{Stall::kOrder};
       return false;
-    case ReadPoints::Answer::kUnknown: {
+    case Reads::Answer::kUnknown: {
       // A node that has just joined may know its leader, but no read point yet.
       const bool soon = call.node.member().core().leader() != NodeId() &&
                         !call.node.member().unheard() && call.node.neighbours().Retired().empty();

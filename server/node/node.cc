@@ -133,7 +133,7 @@ struct Node::Parts {
         snapshot_readers(node, snapshots, seams.background),
         replicas(node, sessions, snapshots, snapshot_readers, seams.background),
         watch(node),
-        blocked(node, sessions, notifications.watchers(), reads, replies),
+        blocked(node, sessions, notifications.watchers(), replies),
         replies(node, stats, sessions, notifications, blocked,
                 [this](Session& session, const Request& request, const store::CommandRow& row) {
                   return router.RunDeferred(session, request, row);

@@ -323,6 +323,33 @@ TEST_F(WaitingInAGroup, ALaterWriteOfAnotherTypeWakesNobody) {
   EXPECT_EQ(client.received, "*2\r\n$1\r\nl\r\n$1\r\na\r\n");
 }
 
+TEST_F(WaitingInAGroup, AnUnblockedClientDoesNotWaitForASilentLeader) {
+  group_.Advance(200'000);
+  group_.Cut({NodeId(follower_)});
+  // The first is unblocked during its type check, the second after its timeout.
+  for (const char* pop : {"BLPOP l 0\r\nPING\r\n", "BLPOP l 0.001\r\nPING\r\n"}) {
+    TestClient& client = follower().Connect(PortKind::kProxy);
+    const std::string id = Exchange(group_, follower(), client, "CLIENT ID\r\n").substr(1);
+    client.received.clear();
+    follower().Push(client, pop);
+    group_.Advance(5'000);
+    follower().Push(follower().Connect(), "CLIENT UNBLOCK " + id);
+    group_.Settle();
+    EXPECT_EQ(client.received, "*-1\r\n+PONG\r\n") << pop;
+  }
+}
+
+TEST_F(WaitingInAGroup, AClientThatLeavesIsClosedThoughTheLeaderIsSilent) {
+  group_.Advance(200'000);
+  TestClient& client = follower().Connect(PortKind::kProxy);
+  group_.Cut({NodeId(follower_)});
+  follower().Push(client, "BLPOP l 0\r\n");
+  group_.Settle();
+  follower().HalfClose(client);
+  group_.Settle();
+  EXPECT_TRUE(client.closed);
+}
+
 TEST_F(WaitingInAGroup, ANodeThatReachesNobodyDoesNotSayNull) {
   TestClient& client = follower().Connect(PortKind::kProxy);
   group_.Cut({NodeId(follower_)});

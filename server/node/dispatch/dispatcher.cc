@@ -187,9 +187,9 @@ bool Dispatcher::AskForNewestUsers(Session& session, uint64_t sequence) {
   if (session.Owed()) return true;
   if (std::exchange(session.users_asked, sequence) == sequence) return false;
   if (access_.IsLoadingUsers()) return false;
-  const ReadPoints::Answer answer = reads_.AskReadPoint(session);
-  if (answer == ReadPoints::Answer::kNow) session.users_fresh = sequence;
-  return answer == ReadPoints::Answer::kLater;
+  const Reads::Answer answer = reads_.AskReadPoint(session);
+  if (answer == Reads::Answer::kNow) session.users_fresh = sequence;
+  return answer == Reads::Answer::kLater;
 }
 
 std::optional<Verdict> Dispatcher::CheckUser(Session& session, const Request& request,

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <limits>
 #include <utility>
+#include <variant>
 
 #include "server/config/limits.h"
 #include "server/node/execute/replies.h"
@@ -44,10 +45,6 @@ bool IsTrying(const BlockedCommand& command) {
   return command.state == State::kTrying || command.state == State::kTryingBehind;
 }
 
-bool WantsReadPoint(const BlockedCommand& command) {
-  return command.state == State::kAsking || command.checks_types;
-}
-
 }  // namespace
 
 // ---- a command begins ---------------------------------------------------------------------------
@@ -70,7 +67,9 @@ void BlockedClients::Begin(Session& session, const Request& request, const store
   around_.machine().Pin(row, command.request.argv, request.database);
   if (FindsSomething(command) || redirected) return Try(session);
   Wait(session);
-  if (session.blocked != nullptr) CheckTypes(session);
+  if (session.blocked == nullptr) return;  // its client has left
+  command.checks_types = true;
+  AskReadPoint(session);
 }
 
 bool BlockedClients::DropIfLeft(Session& session) {
@@ -101,6 +100,7 @@ void BlockedClients::BeginExec(Session& session, OwnedRequest request) {
 void BlockedClients::Try(Session& session) {
   session.blocked->state = State::kTrying;
   session.blocked->checks_types = false;
+  CancelReadPoint(*session.blocked);
   ++session.blocked->tries;
   RestartLatency(session);
   sessions_.SetStall(session, Stall::kNone);
@@ -154,20 +154,13 @@ void BlockedClients::SetDeadline(BlockedCommand& command, Micros deadline) {
 
 // ---- what happens to it -------------------------------------------------------------------------
 
-// Whether a key has the type that the command waits for. If not, the write before it was no push,
-// or has failed. If so, the error is about the destination of a move.
-bool BlockedClients::HasItsType(const BlockedCommand& command) const {
-  return std::any_of(command.keys.begin(), command.keys.end(), [&](const store::WatchedKey& key) {
+BlockedClients::KeyTypes BlockedClients::TypesOf(const BlockedCommand& command) const {
+  KeyTypes types;
+  for (const store::WatchedKey& key : command.keys) {
     const auto content = around_.machine().Look(key.database, key.key);
-    return content && content->type == command.row->waits_for;
-  });
-}
-
-bool BlockedClients::HasAnotherType(const BlockedCommand& command) const {
-  return std::any_of(command.keys.begin(), command.keys.end(), [&](const store::WatchedKey& key) {
-    const auto content = around_.machine().Look(key.database, key.key);
-    return content && content->type != command.row->waits_for;
-  });
+    if (content) (content->type == command.row->waits_for ? types.awaited : types.other) = true;
+  }
+  return types;
 }
 
 bool BlockedClients::GoesOnWaiting(Session& session, std::string& reply) {
@@ -177,8 +170,10 @@ bool BlockedClients::GoesOnWaiting(Session& session, std::string& reply) {
     End(session, reply);
     return false;
   }
+  // If no key has the awaited type, the write before it was no push, or has failed. Otherwise the
+  // error is about the destination of a move.
   const bool in_vain = command.state == State::kTryingBehind && reply.starts_with("-WRONGTYPE") &&
-                       !HasItsType(command);
+                       !TypesOf(command).awaited;
   if ((IsNull(reply) || in_vain) && !session.closed) {
     if (command.end.empty()) {
       std::exchange(command.again, false) ? Try(session) : Wait(session);
@@ -300,53 +295,58 @@ void BlockedClients::Redirect() {
 
 // ---- read points --------------------------------------------------------------------------------
 
-void BlockedClients::CheckTypes(Session& session) {
-  session.blocked->checks_types = true;
+void BlockedClients::Ask(Session& session) {
+  session.blocked->state = State::kAsking;
+  sessions_.SetStall(session, Stall::kWait);
   AskReadPoint(session);
 }
 
-void BlockedClients::Ask(Session& session) {
+// Replaces the command's earlier request, because a newer read point covers an older one.
+void BlockedClients::AskReadPoint(Session& session) {
   BlockedCommand& command = *session.blocked;
-  command.state = State::kAsking;
-  sessions_.SetStall(session, Stall::kWait);
-  // A pending type check asks again when it ends: its read point is older than the timeout.
-  if (!command.checks_types) AskReadPoint(session);
+  CancelReadPoint(command);
+  const replica::ReadStart start = around_.member().StartRead();
+  if (std::holds_alternative<replica::ReadNow>(start)) return AtReadPoint(session);
+  if (const auto* later = std::get_if<replica::ReadLater>(&start)) {
+    command.read_ticket = later->ticket;
+    asked_.emplace(command.read_ticket, command.ticket);
+  } else {
+    unasked_.insert(command.ticket);
+  }
 }
 
-void BlockedClients::AskReadPoint(Session& session) {
-  switch (read_points_.AskReadPoint(session)) {
-    case ReadPoints::Answer::kNow:
-      return AtReadPoint(session);
-    case ReadPoints::Answer::kLater:
-      return;
-    case ReadPoints::Answer::kUnknown:
-      unasked_.insert(session.blocked->ticket);
+void BlockedClients::CancelReadPoint(const BlockedCommand& command) {
+  asked_.erase({command.read_ticket, command.ticket});
+  unasked_.erase(command.ticket);
+}
+
+void BlockedClients::ReadsReady(replica::ReadTicket up_to) {
+  while (!asked_.empty() && asked_.begin()->first <= up_to) {
+    Session& session = *by_ticket_.at(asked_.extract(asked_.begin()).value().second);
+    session.Confirm();
+    AtReadPoint(session);
   }
+}
+
+void BlockedClients::ReadsLost() {
+  for (const auto& [read_ticket, ticket] : std::exchange(asked_, {})) unasked_.insert(ticket);
 }
 
 void BlockedClients::AtReadPoint(Session& session) {
-  if (session.blocked == nullptr || !WantsReadPoint(*session.blocked)) return;
   BlockedCommand& command = *session.blocked;
-  if (std::exchange(command.checks_types, false)) {
-    if (HasAnotherType(command)) return Try(session);
-    if (command.state == State::kAsking) AskReadPoint(session);
-    return;
-  }
   if (!command.exec) {
+    const KeyTypes types = TypesOf(command);
+    if (std::exchange(command.checks_types, false) && types.other) return Try(session);
+    if (command.state == State::kWaiting) return;
     // Another client may be about to take this element. Only the log knows who was first. Every
     // reader of a stream was woken for each entry, so nothing has come for this one.
-    if (command.row->waits_for != store::Type::kStream && HasItsType(command)) return Try(session);
+    if (command.row->waits_for != store::Type::kStream && types.awaited) return Try(session);
     return Finish(session, command.end, {around_.machine().applied()});
   }
   if (session.watch_broken) return Finish(session, NullArray(command.request.protocol));
   command.request.argv[store::kExecWatchesAt] =
       store::EncodeWatches(around_.machine().applied(), session.watched);
   Try(session);
-}
-
-void BlockedClients::ReadPointLost(Session& session) {
-  if (session.blocked == nullptr || !WantsReadPoint(*session.blocked)) return;
-  unasked_.insert(session.blocked->ticket);
 }
 
 void BlockedClients::EndExpired() {
@@ -375,10 +375,9 @@ void BlockedClients::EndExpired() {
   asks_soon_ = false;
   for (const uint64_t ticket : std::exchange(unasked_, {})) {
     const auto it = by_ticket_.find(ticket);
-    if (it == by_ticket_.end()) continue;
+    if (it == by_ticket_.end() || IsTrying(*it->second->blocked)) continue;
     Session& session = *it->second;
-    if (!WantsReadPoint(*session.blocked)) continue;
-    session.blocked->checks_types ? AskReadPoint(session) : Ask(session);
+    session.blocked->state == State::kAsking ? Ask(session) : AskReadPoint(session);
   }
 }
 
@@ -466,6 +465,7 @@ void BlockedClients::End(Session& session, std::string_view reply) {
 void BlockedClients::Remove(Session& session) {
   const BlockedCommand& command = *session.blocked;
   by_ticket_.erase(command.ticket);
+  CancelReadPoint(command);
   deadlines_.erase({command.deadline, command.ticket});
   looks_.erase({command.look_at, command.ticket});
   for (const store::WatchedKey& key : command.keys) {

@@ -20,7 +20,8 @@
 //
 // A key that gets another type wakes nobody. But this node may be behind when the wait begins, and
 // a write that was acknowledged earlier must cause WRONGTYPE. So the types are checked once more,
-// at a read point (CheckTypes).
+// at a read point. That request belongs to the command, not to its session: a try or the end of the
+// wait cancels it, so neither waits for the leader's answer.
 //
 // A client has at most one pop under way. If one of its keys gets something meanwhile, or a
 // snapshot replaces the state, it tries once more.
@@ -64,33 +65,13 @@
 
 namespace kvorum::server {
 
-// Asks for a read point: a moment when this node has applied everything that was acknowledged
-// before the question.
-class ReadPoints {
- public:
-  enum class Answer : uint8_t {
-    kNow,
-    kLater,    // BlockedClients::AtReadPoint or ReadPointLost follows
-    kUnknown,  // no node leads
-  };
-  virtual Answer AskReadPoint(Session& session) = 0;
-
- protected:
-  ~ReadPoints() = default;
-};
-
 class Replies;
 
 // The node's thread.
 class BlockedClients {
  public:
-  BlockedClients(Surroundings& around, Sessions& sessions, KeyWatchers& watchers,
-                 ReadPoints& read_points, Replies& replies)
-      : around_(around),
-        sessions_(sessions),
-        watchers_(watchers),
-        read_points_(read_points),
-        replies_(replies) {}
+  BlockedClients(Surroundings& around, Sessions& sessions, KeyWatchers& watchers, Replies& replies)
+      : around_(around), sessions_(sessions), watchers_(watchers), replies_(replies) {}
 
   // ---- a command begins ------------------------------------------------------------------------
   // The session must be owed nothing. `patience_ms` 0: it waits for ever. A client that must be
@@ -114,8 +95,10 @@ class BlockedClients {
   void OnChange(const store::Change& change);
   // A snapshot has replaced the state, so any key may have something.
   void TryAll();
-  void AtReadPoint(Session& session);
-  void ReadPointLost(Session& session);
+  // This node has applied the read points up to this ticket, or will get none of those it asked
+  // for.
+  void ReadsReady(replica::ReadTicket up_to);
+  void ReadsLost();
   // Call it once a turn, before the member's turn ends.
   void EndExpired();
 
@@ -141,6 +124,12 @@ class BlockedClients {
   [[nodiscard]] bool empty() const { return by_ticket_.empty(); }
 
  private:
+  // Which types exist among a command's keys.
+  struct KeyTypes {
+    bool awaited = false;
+    bool other = false;
+  };
+
   // The client that the next push to this key serves. nullptr: none, or its pop is under way.
   [[nodiscard]] Session* NextFor(const store::WatchedKey& key) const;
   [[nodiscard]] bool FindsSomething(const BlockedCommand& command) const;
@@ -155,21 +144,20 @@ class BlockedClients {
   void Wake(Session& session);
   // Wakes clients that wait for this key, at most as many as it has elements.
   void Offer(const store::WatchedKey& key);
-  void CheckTypes(Session& session);
   void Ask(Session& session);
   void AskReadPoint(Session& session);
+  void CancelReadPoint(const BlockedCommand& command);
+  void AtReadPoint(Session& session);
   void Finish(Session& session, std::string reply, Position position = {});
   void End(Session& session, std::string_view reply = {});
   void Remove(Session& session);
   void SetDeadline(BlockedCommand& command, Micros deadline);
-  [[nodiscard]] bool HasItsType(const BlockedCommand& command) const;
-  [[nodiscard]] bool HasAnotherType(const BlockedCommand& command) const;
+  [[nodiscard]] KeyTypes TypesOf(const BlockedCommand& command) const;
   [[nodiscard]] bool ExecRunsAgain(Session& session, std::string& reply);
 
   Surroundings& around_;
   Sessions& sessions_;
   KeyWatchers& watchers_;
-  ReadPoints& read_points_;
   Replies& replies_;
   int served_behind_ = 0;  // calls of ServeBehind that have not returned
   uint64_t last_ticket_ = 0;
@@ -177,8 +165,10 @@ class BlockedClients {
   std::map<store::WatchedKey, std::map<uint64_t, Session*>> by_key_;
   std::set<std::pair<Micros, uint64_t>> deadlines_;
   std::set<std::pair<Micros, uint64_t>> looks_;  // when to call MsUntilReady, and the ticket
-  std::set<uint64_t> unasked_;                   // they need a read point, but nobody was asked yet
-  bool asks_soon_ = false;                       // somebody may be there to ask
+  // The pending read points, each with its command's ticket.
+  std::set<std::pair<replica::ReadTicket, uint64_t>> asked_;
+  std::set<uint64_t> unasked_;  // they need a read point, but nobody was asked yet
+  bool asks_soon_ = false;      // somebody may be there to ask
 };
 
 }  // namespace kvorum::server

@@ -169,6 +169,7 @@ void Reads::ServeHeads(Session& session) {
 
 void Reads::Serve() {
   out_of_time_ = false;
+  blocked_.ReadsReady(ready_);
   while (!questions_.empty() && questions_.front().ticket <= ready_) {
     Session& session = *questions_.front().session;
     questions_.pop_front();
@@ -193,15 +194,15 @@ void Reads::Serve() {
 
 void Reads::Lost() {
   for (Session* const session : readers_) replies_.RetryReads(*session);
+  blocked_.ReadsLost();
   for (const Question& question : std::exchange(questions_, {})) {
-    blocked_.ReadPointLost(*question.session);
     replies_.Release(*question.session);
   }
 }
 
 // ---- read points without a read -----------------------------------------------------------------
 
-ReadPoints::Answer Reads::AskReadPoint(Session& session) {
+Reads::Answer Reads::AskReadPoint(Session& session) {
   const replica::ReadStart start = around_.member().StartRead();
   if (std::holds_alternative<replica::ReadNow>(start)) return Answer::kNow;
   const auto* later = std::get_if<replica::ReadLater>(&start);
@@ -215,11 +216,7 @@ ReadPoints::Answer Reads::AskReadPoint(Session& session) {
 void Reads::AtReadPoint(Session& session) {
   session.Confirm();
   session.users_fresh = session.users_asked;
-  if (session.blocked != nullptr) {
-    blocked_.AtReadPoint(session);
-  } else {
-    session.asked_for = 1;
-  }
+  session.asked_for = 1;
 }
 
 }  // namespace kvorum::server

@@ -25,8 +25,14 @@
 namespace kvorum::server {
 
 // The node's thread.
-class Reads final : public ReadPoints {
+class Reads {
  public:
+  enum class Answer : uint8_t {
+    kNow,
+    kLater,    // the session is held until the read point is applied or lost
+    kUnknown,  // no node leads
+  };
+
   Reads(Surroundings& around, Statistics& stats, Sessions& sessions,
         const Notifications& notifications, Access& access, BlockedClients& blocked,
         Replies& replies, InnerCounts& inner, TurnBudget& budget)
@@ -51,7 +57,9 @@ class Reads final : public ReadPoints {
   void RunBefore(Session& session, QueuePlace write, uint32_t command);
   // Whether this write will probably change nothing.
   [[nodiscard]] bool IsWorthTrying(const Request& request, const store::CommandRow& row);
-  Answer AskReadPoint(Session& session) override;
+  // Asks for a read point: a moment when this node has applied everything that was acknowledged
+  // before the question.
+  Answer AskReadPoint(Session& session);
 
   // Serve executes these reads, at the end of this turn and the next ones.
   void Ready(replica::ReadTicket up_to) { ready_ = up_to; }
@@ -92,7 +100,7 @@ class Reads final : public ReadPoints {
                           QueuePlace place);
   [[nodiscard]] const RequestQueue::Item* ReadyHead(const Session& session) const;
   void ServeHeads(Session& session);
-  void AtReadPoint(Session& session);
+  static void AtReadPoint(Session& session);
   void FetchHeads(std::span<Session* const> sessions) const;
   [[nodiscard]] bool LostItsSlot(const Session& session, const store::CommandRow& row,
                                  store::Argv argv) const;

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/time.h"
+#include "replica/seams.h"
 #include "server/node/session/session.h"
 
 namespace kvorum::server {
@@ -33,6 +34,8 @@ struct BlockedCommand {
   Micros timed_out_at = 0;  // as replica/answer_clock.h shows it
   Micros look_at = 0;       // see BlockedClients::LookAgain
   uint64_t ticket = 0;      // a smaller one came first
+  // Of its latest request for a read point.
+  replica::ReadTicket read_ticket = 0;
   State state = State::kTrying;
   bool checks_types = false;  // its first read point has not come yet
   bool again = false;         // one of its keys got something while it tried
