@@ -6,6 +6,7 @@
 #include <netinet/in.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
+#include <sys/un.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -15,7 +16,6 @@
 #include <fstream>
 #include <iostream>
 #include <random>
-#include <set>
 #include <thread>
 
 extern char** environ;
@@ -33,8 +33,8 @@ class FreePorts {
  public:
   int Next() {
     for (;;) {
-      const int port = std::uniform_int_distribution<int>(10'000, 19'999)(random_);
-      if (!given_.insert(port).second) continue;
+      if (next_ % kPortsPerBlock == 0) next_ = ClaimBlock();
+      const int port = next_++;
       const int fd = socket(AF_INET, SOCK_STREAM, 0);
       sockaddr_in address{};
       address.sin_family = AF_INET;
@@ -47,7 +47,28 @@ class FreePorts {
   }
 
  private:
-  static inline std::set<int> given_;
+  static constexpr int kFirstPort = 10'000;
+  static constexpr int kPortsPerBlock = 50;
+  static constexpr int kBlocks = 200;
+
+  // Tests that run at the same time own whole blocks of ports, as in kvorum_cluster.py: each by a
+  // name in the abstract socket namespace, which the kernel releases when the process ends.
+  int ClaimBlock() {
+    const int claim = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    const int start = std::uniform_int_distribution<int>(0, kBlocks - 1)(random_);
+    for (int i = 0; i < kBlocks; ++i) {
+      const int first = kFirstPort + (start + i) % kBlocks * kPortsPerBlock;
+      const std::string name = "kvorum-test-ports-" + std::to_string(first);
+      sockaddr_un address{};
+      address.sun_family = AF_UNIX;
+      name.copy(&address.sun_path[1], name.size());
+      if (bind(claim, reinterpret_cast<sockaddr*>(&address), sizeof(address)) == 0) return first;
+    }
+    std::cerr << "all blocks of ports are taken\n";
+    std::abort();
+  }
+
+  static inline int next_ = 0;
   std::random_device random_;
 };
 
