@@ -84,7 +84,9 @@ std::vector<int> Arena::Running() const {
 }
 
 void Arena::Launch(int node) {
-  if (!cluster_.Running(node)) cluster_.Launch(node);
+  if (cluster_.Running(node)) return;
+  may_be_dying_.erase(node);
+  cluster_.Launch(node);
 }
 
 void Arena::LaunchAll() {
@@ -174,8 +176,8 @@ void Arena::CutOneWay(int from, int to) {
 void Arena::ExpectDiskFailure(int node, bool expected) {
   if (expected) {
     may_fail_.insert(node);
-  } else {
-    may_fail_.erase(node);
+  } else if (may_fail_.erase(node) > 0) {
+    may_be_dying_.insert(node);
   }
 }
 
@@ -183,19 +185,25 @@ void Arena::ExpectDiskFailure(int node, bool expected) {
 bool Arena::Excused(int node, int status) const {
   const bool killed = WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL;
   const bool failed = WIFEXITED(status) && WEXITSTATUS(status) != 0;
-  return may_fail_.contains(node) && (killed || failed);
+  return (may_fail_.contains(node) || may_be_dying_.contains(node)) && (killed || failed);
 }
 
-std::vector<std::string> Arena::Supervise() {
-  std::vector<std::string> findings;
+void Arena::Reap() {
   for (const int node : Running()) {
     const std::optional<int> status = cluster_.Ended(node);
     if (!status.has_value()) continue;
     stopped_.erase(node);
-    if (Excused(node, *status)) continue;
-    findings.push_back("node " + std::to_string(node) + " has ended: " + HowItEnded(*status));
+    if (!Excused(node, *status)) {
+      unexplained_.push_back("node " + std::to_string(node) + " has ended: " + HowItEnded(*status));
+    } else if (may_be_dying_.contains(node)) {
+      Launch(node);
+    }
   }
-  return findings;
+}
+
+std::vector<std::string> Arena::Supervise() {
+  Reap();
+  return std::exchange(unexplained_, {});
 }
 
 void Arena::ClearDisk(int node) {
@@ -243,8 +251,9 @@ std::string Arena::Field(int node, const std::string& name) const {
 bool Arena::WaitUntilServing(std::chrono::milliseconds patience, std::string* slow) {
   constexpr auto kSlow = std::chrono::seconds(1);
   std::vector<int> left = Nodes();
-  return e2e::WaitFor(
+  const bool serving = e2e::WaitFor(
       [&] {
+        Reap();
         std::erase_if(left, [&](int node) {
           const auto began = std::chrono::steady_clock::now();
           const std::string answer = cluster_.Ask(cluster_.ProxyPort(node), {"SET", "probe", "1"});
@@ -256,6 +265,8 @@ bool Arena::WaitUntilServing(std::chrono::milliseconds patience, std::string* sl
         return left.empty();
       },
       patience);
+  may_be_dying_.clear();
+  return serving;
 }
 
 bool Arena::WaitUntilLevel(std::chrono::milliseconds patience) {
@@ -266,6 +277,7 @@ bool Arena::WaitUntilLevel(std::chrono::milliseconds patience) {
           places.insert(Field(node, "applied_index"));
           places.insert(Field(node, "commit_index"));
           places.insert(Field(node, "last_index"));
+          places.insert(Field(node, "durable_index"));
         }
         return places.size() == 1 && !places.begin()->empty();
       },

@@ -66,7 +66,9 @@ class Arena {
   void CutOneWay(int from, int to);
   void HealLinks() { proxy_.SetAll({}); }
 
-  // While `expected`, the node may end with a disk error.
+  // While `expected`, the node may end with a disk error. A process takes a while to exit, so the
+  // one that is running when this is withdrawn stays excused until WaitUntilServing returns. If it
+  // exits, it is restarted.
   void ExpectDiskFailure(int node, bool expected);
   // Looks after processes that have ended. Returns the ends that no fault explains, for people.
   std::vector<std::string> Supervise();
@@ -84,7 +86,7 @@ class Arena {
   // took longer than a second, and how long, for people.
   bool WaitUntilServing(std::chrono::milliseconds patience = std::chrono::seconds(30),
                         std::string* slow = nullptr);
-  // Waits until all nodes have applied the same index, and nothing more is to come.
+  // Waits until all nodes have synced and applied the same index, and nothing more is to come.
   bool WaitUntilLevel(std::chrono::milliseconds patience = std::chrono::seconds(30));
   // All keys and values of a node's own state.
   bool Dump(int node, std::map<std::string, std::string>* out) const;
@@ -93,6 +95,7 @@ class Arena {
 
  private:
   void MakeDisk(int node);
+  void Reap();
   [[nodiscard]] bool Excused(int node, int status) const;
   [[nodiscard]] std::string JournalOf(int node) const;
 
@@ -105,6 +108,8 @@ class Arena {
   std::map<int, DiskControl*> disks_;
   std::set<int> stopped_;
   std::set<int> may_fail_;
+  std::set<int> may_be_dying_;            // see ExpectDiskFailure
+  std::vector<std::string> unexplained_;  // exits that Supervise has not reported yet
   int last_id_;
   uint32_t sync_us_ = 300;
 };

@@ -87,8 +87,6 @@ std::vector<std::string> Nemesis::Heal() {
   for (const Active& active : std::exchange(active_, {})) active.end();
   arena_.HealLinks();
   for (const int node : arena_.Nodes()) arena_.ClearDisk(node);
-  // Ends that the last fault has caused are no findings. Later ones are.
-  PauseMicros(20 * kMs);
   Look();
   for (const int node : arena_.Nodes()) {
     arena_.ExpectDiskFailure(node, unsettled_.contains(node));

@@ -26,7 +26,10 @@ class Scenario : public testing::Test {
       const std::function<void()>& arrange = [] {});
   // For scenarios in which no leader may lose leadership. With the default timeout, a machine that
   // is busy with other work may starve a leader for long enough.
-  void StartSteady(int nodes) { Start(nodes, {"--election-timeout", "1000"}); }
+  void StartSteady(int nodes, std::vector<std::string> arguments = {}) {
+    arguments.insert(arguments.end(), {"--election-timeout", "1000"});
+    Start(nodes, arguments);
+  }
   void TearDown() override;
 
   // Starts clients that go on until Finish or StopLoad.

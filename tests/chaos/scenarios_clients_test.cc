@@ -123,7 +123,7 @@ TEST_F(Clients, Scenario91_TheLeaderDiesBetweenCommitAndReply) {
 }
 
 TEST_F(Clients, Scenario92_OneCommandIsOneEntry) {
-  Start(3);
+  StartSteady(3);
   const int leader = Leader();
   const int follower = Follower();
   ASSERT_TRUE(arena_->WaitUntilLevel());

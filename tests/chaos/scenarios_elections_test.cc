@@ -12,8 +12,11 @@ class Elections : public Scenario {
  protected:
   // Moves leadership to another node by the command, which begins a new term.
   void HandOn() {
-    const int leader = Leader();
-    EXPECT_TRUE(e2e::WaitFor([&] { return Ask(leader, {"RAFT", "TRANSFER"}) == "OK"; }));
+    int leader = 0;
+    EXPECT_TRUE(e2e::WaitFor([&] {
+      leader = arena_->Leader();
+      return leader != 0 && Ask(leader, {"RAFT", "TRANSFER"}) == "OK";
+    }));
     LeaderBesides(leader);
   }
 };

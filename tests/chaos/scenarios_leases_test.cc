@@ -186,7 +186,7 @@ TEST_F(Leases, Scenario110_ACarriedCommandArrivesAfterTwoElections) {
 // Whichever node leads and whichever clock is wrong: an hour stays an hour, a second ends, and the
 // wrong clock is named.
 TEST_F(Leases, Scenario114_OneWrongWallClockMovesNoDeadline) {
-  Start(3);
+  StartSteady(3);
   constexpr int64_t kDayMs = 86'400'000;
   EXPECT_EQ(AskProxy(1, {"SET", "hour", "v", "EX", "3600"}), "OK");
   for (const int64_t off : {kDayMs, -kDayMs}) {

@@ -7,6 +7,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include "disk/limits.h"
 #include "tests/chaos/scenario.h"
 
 namespace kvorum::chaos {
@@ -25,6 +26,24 @@ class Storage : public Scenario {
     std::optional<int> status;
     EXPECT_TRUE(e2e::WaitFor([&] { return (status = arena_->cluster().Ended(node)).has_value(); }));
     return status.has_value() && WIFEXITED(*status) ? WEXITSTATUS(*status) : -1;
+  }
+  // Launches a node with corrupt files, and waits until it has either loaded them or refused to.
+  bool Starts(int node) {
+    arena_->Launch(node);
+    std::optional<int> status;
+    EXPECT_TRUE(e2e::WaitFor([&] {
+      status = arena_->cluster().Ended(node);
+      return status.has_value() || !arena_->Field(node, "applied_index").empty();
+    }));
+    if (!status.has_value()) return true;
+    EXPECT_TRUE(WIFEXITED(*status) && WEXITSTATUS(*status) == 1) << "wait status " << *status;
+    return false;
+  }
+  // Without the temporary files of unfinished snapshots.
+  std::vector<std::string> Snapshots(int node) {
+    auto files = FilesOf(arena_->cluster().DataOf(node) + "/snapshots", "snapshot-");
+    std::erase_if(files, [](const std::string& file) { return !file.ends_with(".snap"); });
+    return files;
   }
 };
 
@@ -152,15 +171,13 @@ TEST_F(Storage, Scenario69_BitFlipInTheLastAcknowledgedRecord) {
   const std::string segment = FilesOf(Wal(node), "wal-").back();
   FlipBit(segment, LastByte(segment));
   // The node refuses to start, or joins and does not vote before it has everything again.
-  arena_->ExpectDiskFailure(node, true);
-  arena_->LaunchAll();
+  for (const int other : Others(node)) arena_->Launch(other);
+  const bool started = Starts(node);
   ASSERT_TRUE(e2e::WaitFor([&] { return AskProxy(Others(node)[0], {"SET", "x", "y"}) == "OK"; }));
   for (int i = 0; i < 20; ++i) {
     EXPECT_EQ(AskProxy(Others(node)[1], {"GET", "w" + std::to_string(i)}), "v");
   }
-  if (arena_->cluster().Running(node)) {
-    Finish();
-  }
+  if (started) Finish();
 }
 
 TEST_F(Storage, Scenario70_BothCopiesOfTermAndVoteAreDamaged) {
@@ -187,21 +204,17 @@ TEST_F(Storage, Scenario71_BitFlipInTheNewestSnapshotOfOneNode) {
   }
   ASSERT_TRUE(arena_->WaitUntilLevel());
   const int node = Follower();
-  const std::string folder = arena_->cluster().DataOf(node) + "/snapshots";
-  ASSERT_TRUE(e2e::WaitFor([&] { return FilesOf(folder, "snapshot-").size() >= 2; }));
+  ASSERT_TRUE(e2e::WaitFor([&] { return Snapshots(node).size() >= 2; }));
   ASSERT_TRUE(e2e::WaitFor([&] { return arena_->Field(node, "snapshot_running") == "0"; }));
   arena_->Kill({node});
-  const std::string newest = FilesOf(folder, "snapshot-").back();
+  const std::filesystem::path newest = Snapshots(node).back();
   FlipBit(newest, std::filesystem::file_size(newest) / 2);
   // The node reports the damage, and uses the older snapshot or refuses to start.
-  arena_->ExpectDiskFailure(node, true);
-  arena_->Launch(node);
-  EXPECT_TRUE(e2e::WaitFor([&] {
-    return LogOf(node).find(std::filesystem::path(newest).filename()) != std::string::npos;
-  })) << LogOf(node);
+  const bool started = Starts(node);
+  EXPECT_TRUE(
+      e2e::WaitFor([&] { return LogOf(node).find(newest.filename()) != std::string::npos; }));
   for (const int other : Others(node)) EXPECT_EQ(AskProxy(other, {"SET", "after", "v"}), "OK");
-  (void)arena_->Supervise();
-  if (!arena_->cluster().Running(node)) FlipBit(newest, std::filesystem::file_size(newest) / 2);
+  if (!started) FlipBit(newest, std::filesystem::file_size(newest) / 2);
   Finish();
 }
 
@@ -215,16 +228,15 @@ TEST_F(Storage, Scenario72_LogShortenedOnAMinority) {
   std::filesystem::copy_file(segment, whole);
   const uint64_t end = LastByte(segment);
   Shorten(segment, std::filesystem::file_size(segment) - end + 2000);
-  arena_->ExpectDiskFailure(node, true);
-  arena_->Launch(node);
   // The node must notice: it refuses to start, or does not vote before it has everything again.
-  EXPECT_TRUE(e2e::WaitFor([&] {
-    (void)arena_->Supervise();
-    return !arena_->cluster().Running(node) ||
-           LogOf(node).find("entries have been lost") != std::string::npos;
-  })) << LogOf(node);
-  EXPECT_NE(arena_->Field(node, "may_vote"), "1");
-  if (!arena_->cluster().Running(node)) std::filesystem::rename(whole, segment);
+  arena_->Cut({node}, Others(node));
+  if (Starts(node)) {
+    EXPECT_TRUE(e2e::WaitFor(
+        [&] { return LogOf(node).find("entries have been lost") != std::string::npos; }));
+    EXPECT_EQ(arena_->Field(node, "may_vote"), "0");
+  } else {
+    std::filesystem::rename(whole, segment);
+  }
   Finish();
   EXPECT_EQ(arena_->Field(node, "may_vote"), "1");
 }
@@ -359,9 +371,19 @@ TEST_F(Storage, Scenario80_OneSlowFollowerSlowsNobody) {
   Finish();
 }
 
+// A failing accept must not disturb existing clients. Lowering the limit of a running node also
+// takes the descriptors that it has reserved for files, so the WAL must not need a new file here.
+// bad_inputs_test.py tests that reserve.
 TEST_F(Storage, Scenario81_NoDescriptorsLeft) {
-  Start(3);
+  StartSteady(3);
   const int leader = Leader();
+  ASSERT_TRUE(e2e::WaitFor([&] {
+    const std::vector<std::string> spares = FilesOf(Wal(leader), "spare-");
+    return spares.size() == disk::kDefaultSpareSegments &&
+           std::filesystem::file_size(spares.back()) == disk::kDefaultSegmentBytes;
+  }));
+  // The WAL's thread has synced the directory when it has stored a later write.
+  Write(1);
   const e2e::ContextPtr old = e2e::Connect(arena_->cluster().Port(leader));
   ASSERT_NE(old, nullptr);
   rlimit before = {};
@@ -381,7 +403,8 @@ TEST_F(Storage, Scenario81_NoDescriptorsLeft) {
 
 // Every request is answered in time while snapshots are written and installed.
 TEST_F(Storage, Scenario64_ReadsAndWritesDuringSnapshots) {
-  Start(3, {"--wal-segment-size", "1mb", "--snapshot-log-size", "2mb", "--keep-log-size", "256kb"});
+  StartSteady(
+      3, {"--wal-segment-size", "1mb", "--snapshot-log-size", "2mb", "--keep-log-size", "256kb"});
   const std::string value(4096, 's');
   const e2e::ContextPtr context = e2e::Connect(arena_->cluster().Port(Leader()));
   for (int i = 0; i < 3000; ++i) {
