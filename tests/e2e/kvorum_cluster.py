@@ -13,6 +13,7 @@ process that started them. After an exception, the folder stays, and the ends of
 printed.
 """
 import ctypes
+import functools
 import os
 import pathlib
 import random
@@ -109,14 +110,19 @@ def die_with_parent():
         _libc.prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
 
 
+@functools.cache
+def is_sanitized(program):
+    with open(program, "rb") as file:
+        return re.search(rb"__[at]san_init", file.read()) is not None
+
+
 def limited_to(program, data_bytes):
     """For Popen's preexec_fn: like die_with_parent, and sets RLIMIT_DATA unless `data_bytes` is None.
     Skips the test if `program` has a sanitizer, which cannot start under such a limit."""
     if data_bytes is None:
         return die_with_parent
-    with open(program, "rb") as file:
-        if re.search(rb"__[at]san_init", file.read()):
-            raise unittest.SkipTest("a sanitizer needs unlimited address space")
+    if is_sanitized(program):
+        raise unittest.SkipTest("a sanitizer needs unlimited address space")
 
     def prepare():
         die_with_parent()
@@ -344,7 +350,12 @@ class Cluster:
         return self
 
     def __exit__(self, kind, *_):
-        self.kill_all()
+        try:
+            # Only a normal exit makes a sanitizer check for leaks.
+            if kind is None and self.running() and is_sanitized(self.server):
+                self.terminate_all()
+        finally:
+            self.kill_all()
         if kind is None:
             if self.own_folder:
                 shutil.rmtree(self.folder, ignore_errors=True)
@@ -402,6 +413,15 @@ class Cluster:
         """Sends SIGTERM. Returns the exit code."""
         self.signal(number, signal.SIGTERM)
         return self.nodes[number].process.wait(patience)
+
+    def terminate_all(self):
+        """Sends SIGTERM to all nodes, paused ones too, and waits until they have exited."""
+        processes = [node.process for node in self.nodes.values() if node.running]
+        for process in processes:
+            process.send_signal(signal.SIGCONT)
+            process.terminate()
+        for process in processes:
+            process.wait(PATIENCE_S)
 
     def pause(self, number):
         self.signal(number, signal.SIGSTOP)
