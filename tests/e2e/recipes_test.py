@@ -154,9 +154,8 @@ class Recipes(unittest.TestCase):
             for number, server in self.servers.items():
                 if server.poll() is not None or (self.ask(number, "ROLE") or [b""])[0] != b"master":
                     continue
-                rows = [dict(zip(row[::2], row[1::2], strict=True))
-                        for row in self.ask(number, "RAFT", "NODES") or []]
-                if {row[b"id"] for row in rows if row[b"membership"] == b"voter"} == set(numbers) and \
+                rows = [fields_of(row) for row in self.ask(number, "RAFT", "NODES") or []]
+                if {row["id"] for row in rows if row["membership"] == "voter"} == set(numbers) and \
                         len(rows) == len(numbers):
                     return number
             return None
@@ -195,8 +194,7 @@ class Operations(Recipes):
         self.kept()
 
     def level(self, number):
-        rows = self.ask(number, "RAFT", "INFO") or []
-        return dict(zip(rows[::2], rows[1::2], strict=True)).get(b"feature_level")
+        return fields_of(self.ask(number, "RAFT", "INFO") or []).get("feature_level")
 
     def roll(self, title, release):
         self.release = release
