@@ -92,6 +92,9 @@ void Kill(LocalCall& call) {
       session->closing = true;  // after this reply
     } else {
       call.node.sessions().Kill(*session);
+      // Its socket is closed only after this turn. By then a pop that waits in another shard could
+      // have taken the element of a later push.
+      call.node.HungUp(session);
     }
     ++killed;
   }

@@ -153,6 +153,15 @@ class AcrossSlots(ShardTest):
         own("CLIENT", "UNPAUSE")
         self.assertEqual(self.plain.read(), [b"a", b"2"])
 
+    def test_a_killed_client_takes_no_later_element(self):
+        for number in range(10):
+            key, worker = f"{{{FAR}}}{number}", self.connect(self.node)
+            client_id = worker("CLIENT", "ID")
+            worker.send(["BLPOP", key, 0])
+            wait_until(lambda: b"blocked_clients:1" in self.plain("INFO", "clients"), "a blocked client")
+            self.assertEqual(self.plain.pipeline([("CLIENT", "KILL", "ID", client_id), ("RPUSH", key, "job")]), [1, 1])
+            self.assertEqual(self.plain("LPOP", key), b"job")
+
     def test_hot_keys_are_those_of_the_own_shard(self):
         self.refused("slot 16000 not handled", self.plain, "HOTKEYS", "START", "METRICS", 1, "CPU", "SLOTS", 1, 16000)
 
