@@ -415,13 +415,15 @@ class Cluster:
         return self.nodes[number].process.wait(patience)
 
     def terminate_all(self):
-        """Sends SIGTERM to all nodes, paused ones too, and waits until they have exited."""
-        processes = [node.process for node in self.nodes.values() if node.running]
-        for process in processes:
-            process.send_signal(signal.SIGCONT)
-            process.terminate()
-        for process in processes:
-            process.wait(PATIENCE_S)
+        """Sends SIGTERM to all nodes, paused ones too. Raises unless each exits cleanly."""
+        running = [node for node in self.nodes.values() if node.running]
+        for node in running:
+            node.process.send_signal(signal.SIGCONT)
+            node.process.terminate()
+        for node in running:
+            code = node.process.wait(PATIENCE_S)
+            # A process that has just started does not handle the signal yet.
+            assert code in (0, -signal.SIGTERM), f"exit code {code}:\n{self.log_tail(node.number)}"
 
     def pause(self, number):
         self.signal(number, signal.SIGSTOP)
