@@ -344,7 +344,7 @@ class Metrics(OneNode):
                 finally:
                     done.set()
                     thread.join()
-            self.assertLess(time.monotonic() - started, 6.0)
+            self.assertLess(time.monotonic() - started, PATIENCE_S)
             return reply.split(b"\r\n")[0]
         finally:
             connection.close()
