@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include <csignal>
+#include <cstdio>
 #include <filesystem>
 #include <fstream>
 #include <thread>
@@ -184,7 +185,7 @@ void Arena::ExpectDiskFailure(int node, bool expected) {
 // If a disk fails while a node starts, the start is refused with exit code 1, not 3.
 bool Arena::Excused(int node, int status) const {
   const bool killed = WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL;
-  const bool failed = WIFEXITED(status) && WEXITSTATUS(status) != 0;
+  const bool failed = WIFEXITED(status) && (WEXITSTATUS(status) == 1 || WEXITSTATUS(status) == 3);
   return (may_fail_.contains(node) || may_be_dying_.contains(node)) && (killed || failed);
 }
 
@@ -196,6 +197,8 @@ void Arena::Reap() {
     if (!Excused(node, *status)) {
       unexplained_.push_back("node " + std::to_string(node) + " has ended: " + HowItEnded(*status));
     } else if (may_be_dying_.contains(node)) {
+      std::printf("restarting node %d after its disk fault: %s\n", node,
+                  HowItEnded(*status).c_str());
       Launch(node);
     }
   }
@@ -251,7 +254,7 @@ std::string Arena::Field(int node, const std::string& name) const {
 bool Arena::WaitUntilServing(std::chrono::milliseconds patience, std::string* slow) {
   constexpr auto kSlow = std::chrono::seconds(1);
   std::vector<int> left = Nodes();
-  const bool serving = e2e::WaitFor(
+  return e2e::WaitFor(
       [&] {
         Reap();
         std::erase_if(left, [&](int node) {
@@ -265,13 +268,12 @@ bool Arena::WaitUntilServing(std::chrono::milliseconds patience, std::string* sl
         return left.empty();
       },
       patience);
-  may_be_dying_.clear();
-  return serving;
 }
 
 bool Arena::WaitUntilLevel(std::chrono::milliseconds patience) {
-  return e2e::WaitFor(
+  const bool level = e2e::WaitFor(
       [&] {
+        Reap();
         std::set<std::string> places;
         for (const int node : Nodes()) {
           places.insert(Field(node, "applied_index"));
@@ -282,6 +284,8 @@ bool Arena::WaitUntilLevel(std::chrono::milliseconds patience) {
         return places.size() == 1 && !places.begin()->empty();
       },
       patience);
+  may_be_dying_.clear();
+  return level;
 }
 
 bool Arena::Dump(int node, std::map<std::string, std::string>* out) const {

@@ -67,8 +67,8 @@ class Arena {
   void HealLinks() { proxy_.SetAll({}); }
 
   // While `expected`, the node may end with a disk error. A process takes a while to exit, so the
-  // one that is running when this is withdrawn stays excused until WaitUntilServing returns. If it
-  // exits, it is restarted.
+  // one that is running when this is withdrawn stays excused until WaitUntilLevel has seen its disk
+  // work. If it exits, it is restarted once.
   void ExpectDiskFailure(int node, bool expected);
   // Looks after processes that have ended. Returns the ends that no fault explains, for people.
   std::vector<std::string> Supervise();

@@ -36,6 +36,7 @@ void Scenario::Start(int nodes, const std::vector<std::string>& arguments,
 
 void Scenario::TearDown() {
   load_.reset();
+  for (const std::string& finding : arena_->Supervise()) ADD_FAILURE() << finding;
   arena_.reset();
 }
 

@@ -286,7 +286,10 @@ TEST_F(Clients, Scenario99_MoreIsAskedForThanCanBeDone) {
       }
     });
   }
-  EXPECT_TRUE(e2e::WaitFor([&] { return answered > 4'000; }));
+  // In steps, so that the test requires progress but no particular throughput.
+  for (uint64_t target = 500; target <= 4'000 && !HasFailure(); target += 500) {
+    EXPECT_TRUE(e2e::WaitFor([&] { return answered > target; }));
+  }
   EXPECT_EQ(Term(leader), term) << LogOf(leader);
   for (const int node : arena_->Nodes()) EXPECT_LT(arena_->ResidentKb(node), 600U * 1024);
   stop = true;

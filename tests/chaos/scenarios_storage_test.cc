@@ -28,7 +28,8 @@ class Storage : public Scenario {
     return status.has_value() && WIFEXITED(*status) ? WEXITSTATUS(*status) : -1;
   }
   // Launches a node with corrupt files, and waits until it has either loaded them or refused to.
-  bool Starts(int node) {
+  // A refusal must name `culprit`.
+  bool Starts(int node, const std::string& culprit) {
     arena_->Launch(node);
     std::optional<int> status;
     EXPECT_TRUE(e2e::WaitFor([&] {
@@ -37,6 +38,8 @@ class Storage : public Scenario {
     }));
     if (!status.has_value()) return true;
     EXPECT_TRUE(WIFEXITED(*status) && WEXITSTATUS(*status) == 1) << "wait status " << *status;
+    const std::string log = LogOf(node);
+    EXPECT_NE(log.find(culprit, log.rfind("kvorum-server: ")), std::string::npos);
     return false;
   }
   // Without the temporary files of unfinished snapshots.
@@ -172,7 +175,7 @@ TEST_F(Storage, Scenario69_BitFlipInTheLastAcknowledgedRecord) {
   FlipBit(segment, LastByte(segment));
   // The node refuses to start, or joins and does not vote before it has everything again.
   for (const int other : Others(node)) arena_->Launch(other);
-  const bool started = Starts(node);
+  const bool started = Starts(node, "wal");
   ASSERT_TRUE(e2e::WaitFor([&] { return AskProxy(Others(node)[0], {"SET", "x", "y"}) == "OK"; }));
   for (int i = 0; i < 20; ++i) {
     EXPECT_EQ(AskProxy(Others(node)[1], {"GET", "w" + std::to_string(i)}), "v");
@@ -210,7 +213,7 @@ TEST_F(Storage, Scenario71_BitFlipInTheNewestSnapshotOfOneNode) {
   const std::filesystem::path newest = Snapshots(node).back();
   FlipBit(newest, std::filesystem::file_size(newest) / 2);
   // The node reports the damage, and uses the older snapshot or refuses to start.
-  const bool started = Starts(node);
+  const bool started = Starts(node, newest.filename());
   EXPECT_TRUE(
       e2e::WaitFor([&] { return LogOf(node).find(newest.filename()) != std::string::npos; }));
   for (const int other : Others(node)) EXPECT_EQ(AskProxy(other, {"SET", "after", "v"}), "OK");
@@ -230,7 +233,7 @@ TEST_F(Storage, Scenario72_LogShortenedOnAMinority) {
   Shorten(segment, std::filesystem::file_size(segment) - end + 2000);
   // The node must notice: it refuses to start, or does not vote before it has everything again.
   arena_->Cut({node}, Others(node));
-  if (Starts(node)) {
+  if (Starts(node, "wal")) {
     EXPECT_TRUE(e2e::WaitFor(
         [&] { return LogOf(node).find("entries have been lost") != std::string::npos; }));
     EXPECT_EQ(arena_->Field(node, "may_vote"), "0");
