@@ -56,7 +56,7 @@ lint:           ## check with clang-format and clang-tidy
 released:       ##tests build earlier releases from git history, so that `make test` runs the upgrade tests
 	@scripts/build-released
 
-asan:           ##tests run the simulator and the parser, store and disk tests under ASan and UBSan
+asan:           ##tests run the simulator, the parser, store and disk tests, and real nodes under ASan and UBSan
 	@scripts/sanitize asan
 
 asan-all:       ##tests run all unit tests under ASan and UBSan
