@@ -26,8 +26,9 @@ class Scenario : public testing::Test {
       const std::function<void()>& arrange = [] {});
   // For scenarios in which no leader may lose leadership. With the default timeout, a machine that
   // is busy with other work may starve a leader for long enough.
-  void StartSteady(int nodes, std::vector<std::string> arguments = {}) {
-    arguments.insert(arguments.end(), {"--election-timeout", "1000"});
+  void StartSteady(int nodes, const std::vector<std::string>& more = {}) {
+    std::vector<std::string> arguments = {"--election-timeout", "1000"};
+    arguments.insert(arguments.end(), more.begin(), more.end());
     Start(nodes, arguments);
   }
   void TearDown() override;

@@ -32,9 +32,10 @@ using Clock = std::chrono::steady_clock;
 class FreePorts {
  public:
   int Next() {
+    static int next = 0;
     for (;;) {
-      if (next_ % kPortsPerBlock == 0) next_ = ClaimBlock();
-      const int port = next_++;
+      if (next % kPortsPerBlock == 0) next = ClaimBlock();
+      const int port = next++;
       const int fd = socket(AF_INET, SOCK_STREAM, 0);
       sockaddr_in address{};
       address.sin_family = AF_INET;
@@ -68,7 +69,6 @@ class FreePorts {
     std::abort();
   }
 
-  static inline int next_ = 0;
   std::random_device random_;
 };
 
