@@ -5,6 +5,9 @@
 # unique names. A source with properties of its own stays alone.
 option(KVORUM_UNITS "Compile several sources as one unit" ON)
 set(KVORUM_UNIT_SOURCES 48)
+# scripts/build --edits sets this. These sources keep their places when sources are grouped, so that
+# all other units stay the same for the compiler cache.
+set(KVORUM_EDITED "" CACHE STRING "Sources to compile outside their units, relative to the project")
 
 # Nearly every source of some folders has one of these names. Macros make each of them unique.
 set(KVORUM_COMMON_NAMES kRows kScenarios)
@@ -27,8 +30,13 @@ endfunction()
 # so that the compiler cache and the lint stamps serve every clone.
 function(kvorum_write_unit target unit)
   set(text "")
+  get_target_property(sources ${target} SOURCES)
   foreach(source IN LISTS ARGN)
     file(RELATIVE_PATH path "${PROJECT_SOURCE_DIR}" "${CMAKE_CURRENT_SOURCE_DIR}/${source}")
+    if(path IN_LIST KVORUM_EDITED)
+      continue()
+    endif()
+    list(REMOVE_ITEM sources ${source})
     string(MAKE_C_IDENTIFIER "${source}" id)
     foreach(name IN LISTS KVORUM_COMMON_NAMES)
       string(APPEND text "#undef ${name}\n#define ${name} ${name}_${id}\n")
@@ -37,8 +45,6 @@ function(kvorum_write_unit target unit)
   endforeach()
   set(file "${CMAKE_CURRENT_BINARY_DIR}/units/${target}_${unit}.cxx")
   file(CONFIGURE OUTPUT "${file}" CONTENT "${text}" @ONLY)
-  get_target_property(sources ${target} SOURCES)
-  list(REMOVE_ITEM sources ${ARGN})
   set_property(TARGET ${target} PROPERTY SOURCES ${sources} "${file}")
 endfunction()
 
