@@ -45,6 +45,7 @@ inline constexpr Feature kFeatures[] = {
     {7, "0.3.0", "the stream for replicas; held expiry"},
     {8, "0.3.0", "several groups"},
     {9, "0.4.0", "limits for memory growth and scripts; see also kNewCommandsLevel"},
+    {10, "0.5.0", "an edit of the configuration files applies once for the cluster"},
 };
 
 inline constexpr FeatureLevel kFirstFeatureLevel = 1;
@@ -79,6 +80,8 @@ inline constexpr FeatureLevel kStampsLevel = 9;
 inline constexpr FeatureLevel kFencedRelayLevel = 9;
 // Followers tell the leader what a split would break.
 inline constexpr FeatureLevel kSplitRisksLevel = 9;
+// An edit of the configuration files applies once for the cluster.
+inline constexpr FeatureLevel kFileEditsLevel = 10;
 // The highest level that this release supports.
 inline constexpr FeatureLevel kFeatureLevel = std::size(kFeatures);
 inline constexpr size_t kMaxReleaseBytes = 32;
