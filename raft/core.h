@@ -140,6 +140,7 @@ enum class ChangeError : uint8_t {
   kLags,        // kPromote: the learner does not keep up
   kLastVoter,   // no voter would be left
   kQuorum,      // too few of the new voters are known to be alive
+  kUnanswered,  // too few of them have answered this new leader, and the others still may
   kNotFounder,  // a division: a founder must be a learner that stays one
   kBadRange,    // a division: the group lacks the range, or would keep no slot or too many ranges
   kRejoins,     // a restored group does not have its place yet
@@ -455,7 +456,7 @@ class Core {
   void StepDownRemoved(const Leader& leader);
   void TickMembership(Leader& leader);
   [[nodiscard]] std::optional<ChangeError> Apply(const Change& change, Configuration& next) const;
-  [[nodiscard]] bool QuorumSeemsAlive(const Configuration::Ids& voters) const;
+  [[nodiscard]] std::optional<ChangeError> QuorumRefusal(const Configuration::Ids& voters) const;
   // The value that a quorum of the configuration has reached; `own` is this member's.
   template <class T, class Get>
   [[nodiscard]] T Agreed(const Leader& leader, T own, Get get) const {

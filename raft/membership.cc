@@ -103,8 +103,8 @@ ChangeResult Core::ProposeChange(const Change& change) {
   if (configuration().group.Waits()) return ChangeError::kRejoins;
   Configuration next = configuration();
   if (const std::optional<ChangeError> error = Apply(change, next)) return *error;
-  if (next.IsJoint() && !change.force && !QuorumSeemsAlive(next.voters)) {
-    return ChangeError::kQuorum;
+  if (next.IsJoint() && !change.force) {
+    if (const std::optional<ChangeError> error = QuorumRefusal(next.voters)) return *error;
   }
   AppendConfiguration(next);
   return Proposed{hard_state_.term, log_.last_index()};
@@ -167,15 +167,19 @@ std::optional<ChangeError> Core::Apply(const Change& change, Configuration& next
   return std::nullopt;
 }
 
-// Whether enough of these voters were heard lately to elect a leader among themselves.
-bool Core::QuorumSeemsAlive(const Configuration::Ids& voters) const {
-  size_t alive = 0;
+// A majority of these voters must have answered this leader lately, so that they can elect the next
+// one among themselves.
+std::optional<ChangeError> Core::QuorumRefusal(const Configuration::Ids& voters) const {
+  size_t answered = Configuration::Has(voters, options_.id) ? 1 : 0;
+  size_t awaited = 0;
   for (const NodeId id : voters) {
     const Progress* progress = ProgressOf(id);
-    const bool heard = progress != nullptr && now_ - progress->last_heard() <= timeout_us_;
-    alive += id == options_.id || heard ? 1 : 0;
+    if (progress == nullptr || now_ - progress->last_heard() > timeout_us_) continue;
+    ++(progress->has_answered() ? answered : awaited);
   }
-  return alive >= Majority(voters.size());
+  const size_t needed = Majority(voters.size());
+  if (answered >= needed) return std::nullopt;
+  return answered + awaited >= needed ? ChangeError::kUnanswered : ChangeError::kQuorum;
 }
 
 void Core::AppendOwn(Term term, const Configuration& next) {

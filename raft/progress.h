@@ -35,6 +35,8 @@ class Progress {
   [[nodiscard]] Index lost() const { return match_ < lost_ ? lost_ : Index(); }
   [[nodiscard]] Round acked_round() const { return acked_round_; }
   [[nodiscard]] Micros last_heard() const { return last_heard_; }
+  // False: last_heard() is only the time at which this leader began to track the follower.
+  [[nodiscard]] bool has_answered() const { return has_answered_; }
   [[nodiscard]] Index snapshot_index() const { return snapshot_index_; }
   [[nodiscard]] size_t inflight_messages() const { return inflight_.size(); }
   [[nodiscard]] size_t inflight_bytes() const { return inflight_bytes_; }
@@ -53,7 +55,10 @@ class Progress {
   };
   [[nodiscard]] const WallClock& wall() const { return wall_; }
 
-  void Heard(Micros now) { last_heard_ = now; }
+  void Heard(Micros now) {
+    last_heard_ = now;
+    has_answered_ = true;
+  }
   void Wishes(uint8_t priority) { priority_ = priority; }
   void ToldCommit(Index commit) { told_commit_ = commit; }
   // Echoes may come late, twice or out of order, so rounds only move forward.
@@ -105,6 +110,7 @@ class Progress {
 
   State state_ = State::kProbe;
   bool probe_sent_ = false;
+  bool has_answered_ = false;
   Index match_;           // durable on the follower; only Forget lowers it
   Index lost_;            // highest match_ that was forgotten
   Index next_;            // first index to send; match_ < next_

@@ -32,6 +32,8 @@ std::string_view TextOf(ChangeError error) {
       return "TRYAGAIN leadership is being handed to another node";
     case ChangeError::kNotReady:
       return "TRYAGAIN the leader is new and has committed nothing of its term yet";
+    case ChangeError::kUnanswered:
+      return "TRYAGAIN the leader is new, and too few of the remaining voters have answered it";
     case ChangeError::kInProgress:
       return "TRYAGAIN another change of the members is in progress";
     case ChangeError::kMember:
@@ -112,7 +114,15 @@ void AwaitOutcome(LocalCall& call, const raft::ChangeResult& result) {
 }
 
 void Begin(LocalCall& call, const raft::Change& change) {
-  AwaitOutcome(call, call.node.member().ProposeChange(change));
+  constexpr Micros kRetryAfterUs = 5'000;
+  const raft::ChangeResult result = call.node.member().ProposeChange(change);
+  const auto* const error = std::get_if<ChangeError>(&result);
+  if (error == nullptr || *error != ChangeError::kUnanswered) return AwaitOutcome(call, result);
+  // Within an election timeout each voter has answered or counts as dead, so the retries end.
+  call.node.waits().Begin(call, call.node.now().boot_us + kRetryAfterUs,
+                          [](resp::Reply& /*reply*/, bool last) {
+                            return last ? Wait::Answer::kElsewhere : Wait::Answer::kNotYet;
+                          });
 }
 
 // RAFT <verb> id [FORCE]

@@ -40,7 +40,8 @@ const char* NameOf(ChangeError error) {
                                     "not a learner",
                                     "lags behind",
                                     "the last voter",
-                                    "would lose the quorum"};
+                                    "would lose the quorum",
+                                    "too few have answered yet"};
   return kNames[static_cast<size_t>(error)];
 }
 
