@@ -1,2 +1,2 @@
 list(APPEND KVORUM_COMMON_NAMES IsBlank)
-kvorum_library(resp SOURCES format.cc parser.cc peek.cc quoted.cc reply.cc skip.cc LINK kvorum_base)
+kvorum_library(resp SOURCES format.cc parser.cc peek.cc quoted.cc reply.cc reply_reader.cc LINK kvorum_base)

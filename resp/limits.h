@@ -38,6 +38,9 @@ inline constexpr size_t kDefaultRequestBytes = 128 * kMiB;
 // The smallest read while a large argument arrives; see Parser::WantedBytes.
 inline constexpr size_t kReadStepBytes = 64 * kKiB;
 
+// The most bytes that a reader buffers for one reply of another server.
+inline constexpr size_t kMaxReplyBytes = 2048 * kMiB;
+
 static_assert(kDefaultBulkBytes <= kMaxBulkBytes);
 static_assert(kUnauthenticatedBulkBytes <= kMaxInlineBytes);
 static_assert(kDefaultRequestBytes > kDefaultBulkBytes);

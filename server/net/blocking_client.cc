@@ -11,15 +11,15 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
-#include <charconv>
 #include <system_error>
 #include <utility>
+
+#include "resp/reply_reader.h"
 
 namespace kvorum::server {
 namespace {
 
 constexpr size_t kReadBytes = size_t{64} << 10;
-constexpr int64_t kMostReplyBytes = int64_t{1} << 30;
 
 bool Ready(int socket, short event, std::chrono::milliseconds within) {
   pollfd polled{socket, event, 0};
@@ -141,28 +141,14 @@ Result<std::string> BlockingClient::Call(std::span<const std::string> argv) {
 }
 
 Result<std::string> BlockingClient::NextReply() {
-  const Status foreign(StatusCode::kCorrupt, "the reply is not valid RESP2");
-  size_t end = 0;
-  for (int64_t missing = 1; missing > 0;) {
-    if (end < input_.size() &&
-        std::string_view("+-:$*").find(input_[end]) == std::string_view::npos)
-      return foreign;
-    const size_t line = input_.find("\r\n", end);
-    if (line == std::string::npos) {
-      if (input_.size() > end + kReadBytes || end > kMostReplyBytes) return foreign;
-      if (Status status = Receive(); !status.ok()) return status;
-      continue;
-    }
-    const char kind = input_[end];
-    int64_t count = 0;
-    std::from_chars(input_.data() + end + 1, input_.data() + line, count);
-    count = std::min(count, kMostReplyBytes);
-    end = line + 2;
-    --missing;
-    if (kind == '$' && count >= 0) end += static_cast<size_t>(count) + 2;
-    if (kind == '*' && count > 0) missing += count;
+  using State = resp::ReplyScanner::State;
+  for (resp::ReplyScanner scanner;;) {
+    const State state = scanner.Scan(input_);
+    if (state == State::kComplete) return Take(scanner.length());
+    if (state == State::kInvalid)
+      return Status(StatusCode::kCorrupt, "the reply is not valid RESP2");
+    if (Status status = Receive(); !status.ok()) return status;
   }
-  return Take(end);
 }
 
 Status BlockingClient::Await(short event) const {

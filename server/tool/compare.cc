@@ -5,6 +5,7 @@
 #include <cstdlib>
 
 #include "resp/format.h"
+#include "resp/reply_reader.h"
 #include "store/entry/import.h"
 
 namespace kvorum::server {
@@ -80,8 +81,8 @@ Result<std::vector<Value>> ReadValues(RoutedClient& server, uint8_t database,
       const std::string& reply = replies.value()[i];
       // A client may have replaced the key since the last question.
       if (reply.starts_with('-') && !reply.starts_with("-WRONGTYPE"))
-        return {StatusCode::kInvalid, ValuesIn(reply)[0]};
-      take(ValuesIn(reply), values[i]);
+        return {StatusCode::kInvalid, resp::ValuesIn(reply)[0]};
+      take(resp::ValuesIn(reply), values[i]);
     }
     return Status::Ok();
   };

@@ -2,10 +2,10 @@
 #include "server/tool/remote.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cstdlib>
 #include <iostream>
 
+#include "resp/reply_reader.h"
 #include "server/config/cluster_nodes.h"
 #include "server/tls/verify_mode.h"
 #include "server/tool/commands.h"
@@ -86,28 +86,8 @@ Result<std::vector<std::string>> Demand(BlockingClient& client,
 
 Result<std::vector<std::string>> ValuesOrError(const Result<std::string>& reply) {
   if (!reply.ok()) return reply.status();
-  std::vector<std::string> values = ValuesIn(reply.value());
+  std::vector<std::string> values = resp::ValuesIn(reply.value());
   if (reply.value().starts_with('-')) return Status(StatusCode::kInvalid, values[0]);
-  return values;
-}
-
-std::vector<std::string> ValuesIn(std::string_view reply) {
-  std::vector<std::string> values;
-  const auto take = [&reply](size_t size) {
-    const std::string_view text = reply.substr(0, size);
-    reply.remove_prefix(std::min(text.size() + 2, reply.size()));
-    return text;
-  };
-  while (!reply.empty()) {
-    const std::string_view line = take(reply.find("\r\n"));
-    if (line.starts_with('$')) {
-      int64_t size = 0;
-      std::from_chars(line.data() + 1, line.data() + line.size(), size);
-      values.emplace_back(size < 0 ? "" : take(static_cast<size_t>(size)));
-    } else if (!line.starts_with('*')) {
-      values.emplace_back(line.substr(1));
-    }
-  }
   return values;
 }
 

@@ -42,7 +42,5 @@ Result<std::vector<std::string>> Demand(BlockingClient& client,
                                         const std::vector<std::string>& argv);
 // The same for a reply that has been read.
 Result<std::vector<std::string>> ValuesOrError(const Result<std::string>& reply);
-// The values of a whole reply in RESP2, without its arrays. Null is "".
-std::vector<std::string> ValuesIn(std::string_view reply);
 
 }  // namespace kvorum::server

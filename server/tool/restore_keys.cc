@@ -8,6 +8,7 @@
 #include <map>
 
 #include "resp/format.h"
+#include "resp/reply_reader.h"
 #include "server/net/clocks.h"
 #include "server/tool/commands.h"
 #include "server/tool/history.h"
@@ -149,8 +150,9 @@ class KeyRestorer {
       const std::string& reply = replies.value()[i];
       const std::string& name = commands[i][1];
       const bool exists = reply.starts_with("-BUSYKEY") || reply == ":1\r\n";
-      const Status status = exists || !reply.starts_with('-') ? Count(name, replace_ || !exists)
-                                                              : Failure(name, ValuesIn(reply)[0]);
+      const Status status = exists || !reply.starts_with('-')
+                                ? Count(name, replace_ || !exists)
+                                : Failure(name, resp::ValuesIn(reply)[0]);
       if (first.ok()) first = status;
     }
     return first;

@@ -4,6 +4,7 @@
 #include <numeric>
 #include <thread>
 
+#include "resp/reply_reader.h"
 #include "store/keyspace/group_state.h"
 
 namespace kvorum::server {
@@ -54,7 +55,7 @@ Result<std::vector<std::string>> RoutedClient::Pipeline(uint8_t database,
       }
       replies[i] = std::move(reply).value();
       if (!replies[i].starts_with("-MOVED")) continue;
-      const std::string line = ValuesIn(replies[i])[0];
+      const std::string line = resp::ValuesIn(replies[i])[0];
       next = line.substr(line.rfind(' ') + 1);
       open.push_back(i);
     }
@@ -68,9 +69,9 @@ Result<std::vector<std::string>> RoutedClient::Demand(uint8_t database,
   const auto replies = Pipeline(database, commands);
   if (!replies.ok()) return replies.status();
   for (const std::string& reply : replies.value()) {
-    if (reply.starts_with('-')) return Status(StatusCode::kInvalid, ValuesIn(reply)[0]);
+    if (reply.starts_with('-')) return Status(StatusCode::kInvalid, resp::ValuesIn(reply)[0]);
   }
-  return ValuesIn(replies.value().back());
+  return resp::ValuesIn(replies.value().back());
 }
 
 }  // namespace kvorum::server

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "resp/format.h"
+#include "resp/reply_reader.h"
 #include "server/tool/remote.h"
 #include "store/command/families.h"
 #include "store/command/index.h"
@@ -32,7 +33,7 @@ std::vector<std::string> Read(store::Machine& machine, const store::CommandRow& 
   std::string bytes;
   resp::Reply reply(&bytes, resp::Protocol::kResp2);
   machine.Read(row, argv, database, machine.log_time(), reply);
-  return ValuesIn(bytes);
+  return resp::ValuesIn(bytes);
 }
 
 }  // namespace

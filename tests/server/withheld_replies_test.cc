@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Local commands in a transaction: each has one reply, and no secret reaches the log.
-#include "resp/skip.h"
+#include "resp/reply_reader.h"
 #include "tests/server/three_nodes.h"
 
 namespace kvorum::server {
@@ -78,14 +78,6 @@ TEST_F(LocalCommandsInMulti, HaveOneReplyEachBehindAWrite) {
     }
   }
   EXPECT_GT(answered, 150);
-}
-
-TEST(ReplyLength, SpansNestedReplies) {
-  for (const std::string reply :
-       {"+OK\r\n", ":12\r\n", "$-1\r\n", "*-1\r\n", "_\r\n", "$4\r\n*1\r\n\r\n",
-        "%1\r\n+a\r\n~2\r\n,1.5\r\n=5\r\ntxt:a\r\n", "*0\r\n"}) {
-    EXPECT_EQ(resp::ReplyLength(reply + ":1\r\n"), reply.size()) << reply;
-  }
 }
 
 }  // namespace

@@ -7,7 +7,7 @@
 
 #include "base/rng.h"
 #include "resp/format.h"
-#include "resp/skip.h"
+#include "resp/reply_reader.h"
 #include "store/command/cursor.h"
 #include "store/command/families.h"
 #include "store/command/index.h"
@@ -19,6 +19,7 @@
 namespace kvorum::server {
 namespace {
 
+using resp::ReplyView;
 using PartReplies = std::span<const std::string>;
 using Words = std::vector<std::string>;
 
@@ -50,25 +51,6 @@ Merge MergeOf(const store::CommandRow& row) {
 
 bool IsError(std::string_view reply) { return reply.starts_with('-'); }
 
-int64_t NumberIn(std::string_view reply) {
-  return resp::ParseInteger(reply.substr(1, reply.find('\r') - 1)).value_or(0);
-}
-
-std::string_view BehindHeader(std::string_view reply) { return reply.substr(reply.find('\n') + 1); }
-
-std::string_view TextOfBulk(std::string_view bulk) {
-  return BehindHeader(bulk).substr(0, static_cast<size_t>(NumberIn(bulk)));
-}
-
-std::vector<std::string_view> ElementsOf(std::string_view array) {
-  std::vector<std::string_view> elements;
-  for (std::string_view rest = BehindHeader(array); !rest.empty();) {
-    elements.push_back(rest.substr(0, resp::ReplyLength(rest)));
-    rest.remove_prefix(elements.back().size());
-  }
-  return elements;
-}
-
 // A write that has run in part must not get an error that invites a retry. True: a part has failed,
 // and the error was written.
 bool ReplyFailure(PartReplies replies, bool writes, resp::Reply& reply) {
@@ -89,16 +71,16 @@ bool ReplyFailure(PartReplies replies, bool writes, resp::Reply& reply) {
 void ReplyMerged(Merge merge, PartReplies replies, resp::Reply& reply) {
   if (merge == Merge::kOk) return reply.Ok();
   int64_t sum = 0;
-  for (const std::string& one : replies) sum += NumberIn(one);
+  for (const std::string& one : replies) sum += ReplyView(one).Number();
   if (merge == Merge::kSum) return reply.Integer(sum);
   reply.Array(static_cast<size_t>(sum));
-  for (const std::string& one : replies) reply.Raw(BehindHeader(one));
+  for (const std::string& one : replies) reply.Raw(ReplyView(one).Body());
 }
 
 // `part_of`: for each key, the part that has it.
 void ReplyByPosition(const std::vector<size_t>& part_of, PartReplies replies, resp::Reply& reply) {
   std::vector<std::string_view> rests;
-  for (const std::string& one : replies) rests.push_back(BehindHeader(one));
+  for (const std::string& one : replies) rests.push_back(ReplyView(one).Body());
   reply.Array(part_of.size());
   for (const size_t part : part_of) {
     const size_t length = resp::ReplyLength(rests[part]);
@@ -113,9 +95,10 @@ void ReplyRandom(uint64_t seed, PartReplies replies, resp::Reply& reply) {
   std::string_view chosen = replies.front();
   uint64_t keys = 0;
   for (size_t i = 0; i < replies.size(); i += 2) {
-    const bool has_key = replies[i].starts_with('$') && NumberIn(replies[i]) >= 0;
+    const bool has_key = replies[i].starts_with('$') && ReplyView(replies[i]).Number() >= 0;
     if (!has_key) continue;
-    const auto size = static_cast<uint64_t>(std::max<int64_t>(NumberIn(replies[i + 1]), 1));
+    const auto size =
+        static_cast<uint64_t>(std::max<int64_t>(ReplyView(replies[i + 1]).Number(), 1));
     keys += size;
     if (rng.Below(keys) < size) chosen = replies[i];
   }
@@ -125,11 +108,11 @@ void ReplyRandom(uint64_t seed, PartReplies replies, resp::Reply& reply) {
 // The first reply is from the client's own shard. A shard that fails has no say.
 void ReplyAllHave(PartReplies replies, resp::Reply& reply) {
   if (IsError(replies.front())) return reply.Raw(replies.front());
-  std::vector<bool> known(ElementsOf(replies.front()).size(), true);
+  std::vector<bool> known(ReplyView(replies.front()).Elements().size(), true);
   for (const std::string& one : replies) {
-    const std::vector<std::string_view> flags = ElementsOf(one);
+    const std::vector<ReplyView> flags = ReplyView(one).Elements();
     for (size_t i = 0; i < std::min(flags.size(), known.size()); ++i)
-      known[i] = known[i] && NumberIn(flags[i]) != 0;
+      known[i] = known[i] && flags[i].Number() != 0;
   }
   reply.Array(known.size());
   for (const bool is_known : known) reply.Integer(is_known ? 1 : 0);
@@ -155,16 +138,15 @@ LanePlan PlanScan(const GroupMap& groups, store::Argv argv) {
   while (end <= kLastHashSlot && groups.OwnerOf(static_cast<uint16_t>(end)) == &owner) ++end;
   const auto combine = [format, slot_at, end](PartReplies replies, resp::Reply& reply) {
     if (ReplyFailure(replies, /*writes=*/false, reply)) return;
-    const std::vector<std::string_view> answer = ElementsOf(replies.front());
-    const std::string_view cursor = TextOfBulk(answer.front());
+    const std::vector<ReplyView> answer = ReplyView(replies.front()).Elements();
+    const std::string_view cursor = answer.front().Text();
     if (end > kLastHashSlot || (cursor != "0" && slot_at(cursor) < end))
       return reply.Raw(replies.front());
-    std::vector<std::string_view> keys = ElementsOf(answer.back());
-    std::erase_if(keys,
-                  [end](std::string_view key) { return store::SlotOf(TextOfBulk(key)) >= end; });
+    std::vector<ReplyView> keys = answer.back().Elements();
+    std::erase_if(keys, [end](ReplyView key) { return store::SlotOf(key.Text()) >= end; });
     format.Reply(reply, end << store::kCursorHashBits);
     reply.Array(keys.size());
-    for (const std::string_view key : keys) reply.Raw(key);
+    for (const ReplyView key : keys) reply.Raw(key.bytes());
   };
   return {{{owner.branch, Words(argv.begin(), argv.end())}}, combine, /*by_shard=*/true};
 }
@@ -182,12 +164,13 @@ struct Step {
 };
 
 void ReplySteps(const std::vector<Step>& steps, PartReplies replies, resp::Reply& reply) {
-  std::vector<std::vector<std::string_view>> elements;
-  for (const std::string& one : replies) elements.push_back(ElementsOf(one));
+  std::vector<std::vector<ReplyView>> elements;
+  for (const std::string& one : replies) elements.push_back(ReplyView(one).Elements());
   reply.Array(steps.size());
   for (const Step& step : steps) {
     Words own;
-    for (const auto& [part, rank] : step.places) own.emplace_back(elements.at(part).at(rank));
+    for (const auto& [part, rank] : step.places)
+      own.emplace_back(elements.at(part).at(rank).bytes());
     step.combine ? step.combine(own, reply) : reply.Raw(own.empty() ? step.reply : own.front());
   }
 }

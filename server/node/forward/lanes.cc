@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "resp/skip.h"
+#include "resp/reply_reader.h"
 
 namespace kvorum::server {
 

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "resp/skip.h"
+#include "resp/reply_reader.h"
 #include "server/config/limits.h"
 #include "store/command/timeout.h"
 #include "store/entry/exec.h"

@@ -14,7 +14,7 @@
 #include <string_view>
 #include <vector>
 
-#include "resp/skip.h"
+#include "resp/reply_reader.h"
 #include "server/node/context/peer_message.h"
 
 namespace kvorum::server {
