@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The file `new-node` of a node with `node-id auto` that has no id yet, or needs another one
-// (server/config/auto_id.h). The node syncs the file before it tells anybody what is in it.
+// (server/startup/auto_id.h). The node syncs the file before it tells anybody what is in it.
 #pragma once
 
 #include <cstdint>

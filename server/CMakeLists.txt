@@ -2,6 +2,7 @@
 # net/ do not include each other. tests/tidy/tidy.py checks that.
 add_subdirectory(tls)
 add_subdirectory(config)
+add_subdirectory(startup)
 add_subdirectory(import)
 add_subdirectory(archive)
 add_subdirectory(node)

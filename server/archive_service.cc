@@ -11,10 +11,10 @@
 #include <utility>
 
 #include "disk/posix_files.h"
-#include "server/config/boot.h"
 #include "server/net/clocks.h"
 #include "server/net/thread_name.h"
 #include "server/node/cluster/feature_teller.h"
+#include "server/startup/boot.h"
 
 namespace kvorum::server {
 namespace {

@@ -5,9 +5,9 @@
 
 #include "base/status.h"
 #include "disk/files.h"
-#include "server/config/boot.h"
 #include "server/config/config.h"
 #include "server/net/loading_door.h"
+#include "server/startup/boot.h"
 #include "server/tls_service.h"
 
 namespace kvorum::server {

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "disk/posix_files.h"
-#include "server/config/boot.h"
+#include "server/startup/boot.h"
 
 namespace kvorum::server {
 namespace {

@@ -12,7 +12,6 @@
 #include "metrics/process.h"
 #include "resp/format.h"
 #include "server/commands/diagnosis.h"
-#include "server/config/boot.h"
 #include "server/config/version.h"
 #include "server/node/capacity/room.h"
 #include "server/node/cluster/leader_watch.h"
@@ -24,6 +23,7 @@
 #include "server/node/push/notifications.h"
 #include "server/node/session/sessions.h"
 #include "server/node/session/statistics.h"
+#include "server/startup/boot.h"
 
 namespace kvorum::server {
 namespace {

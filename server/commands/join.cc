@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// RAFT JOIN: how a node with `node-id auto` gets its id (server/config/auto_id.h). A call proposes
+// RAFT JOIN: how a node with `node-id auto` gets its id (server/startup/auto_id.h). A call proposes
 // at most one membership change and replies at once, so the leader keeps no state for it.
 #include <algorithm>
 #include <optional>
@@ -11,11 +11,11 @@
 #include "server/commands/fields.h"
 #include "server/commands/local_call.h"
 #include "server/commands/subcommands.h"
-#include "server/config/auto_id.h"
 #include "server/config/cluster_nodes.h"
 #include "server/config/peer_trust.h"
 #include "server/node/cluster/feature_teller.h"
 #include "server/node/cluster/neighbours.h"
+#include "server/startup/auto_id.h"
 #include "store/command/options.h"
 
 namespace kvorum::server {

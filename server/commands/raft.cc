@@ -9,7 +9,6 @@
 #include "server/commands/fields.h"
 #include "server/commands/local_call.h"
 #include "server/commands/subcommands.h"
-#include "server/config/boot.h"
 #include "server/config/limits.h"
 #include "server/node/acl/access.h"
 #include "server/node/cluster/consistency_watch.h"
@@ -18,6 +17,7 @@
 #include "server/node/cluster/neighbours.h"
 #include "server/node/forward/carrier.h"
 #include "server/node/session/statistics.h"
+#include "server/startup/boot.h"
 #include "store/command/description.h"
 #include "store/entry/envelope.h"
 

@@ -6,11 +6,11 @@
 #include "disk/files.h"
 #include "server/commands/fields.h"
 #include "server/commands/subcommands.h"
-#include "server/config/boot.h"
 #include "server/node/cluster/group_map.h"
 #include "server/node/cluster/group_teller.h"
 #include "server/node/cluster/leader_watch.h"
 #include "server/node/cluster/neighbours.h"
+#include "server/startup/boot.h"
 
 namespace kvorum::server {
 namespace {

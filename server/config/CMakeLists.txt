@@ -1,8 +1,8 @@
 list(APPEND KVORUM_COMMON_NAMES AllOf)
 kvorum_library(config COLD
   SOURCES
-    auto_id.cc backup_directives.cc boot.cc cluster_nodes.cc config_change.cc config_load.cc config_report.cc
-    descriptors.cc directives.cc first_groups.cc founding.cc group_directives.cc machine_memory.cc
+    backup_directives.cc cluster_nodes.cc config_change.cc config_load.cc config_report.cc
+    descriptors.cc directives.cc first_groups.cc group_directives.cc machine_memory.cc
     old_data.cc peer_trust.cc redis_directives.cc secrets.cc supervisor.cc tls_directives.cc
     user_files.cc user_lines.cc version.cc
   LINK kvorum_store kvorum_disk kvorum_raft kvorum_resp kvorum_base kvorum_asio

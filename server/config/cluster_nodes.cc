@@ -129,6 +129,36 @@ bool ShareAPort(const NodeAddress& a, const NodeAddress& b) {
           a.peer_port == b.port);
 }
 
+bool IsSameAddress(const NodeAddress& a, const NodeAddress& b) {
+  return a.port == b.port && a.peer_port == b.peer_port && ShareAPort(a, b);
+}
+
+const NodeAddress* FindSeed(const Config& config, const NodeAddress& address) {
+  const auto found = std::ranges::find_if(
+      config.cluster_nodes, [&](const NodeAddress& seed) { return IsSameAddress(seed, address); });
+  return found == config.cluster_nodes.end() ? nullptr : &*found;
+}
+
+std::string AutoIdFaultOf(const Config& config) {
+  if (!config.auto_id) {
+    if (config.node_address) return "node-address needs node-id auto";
+    if (!config.extra_nodes.empty()) return "cluster-extra-nodes needs node-id auto";
+    return config.forget_after_s != 0 ? "cluster-forget-after needs node-id auto" : "";
+  }
+  if (!config.node_address || config.cluster_nodes.empty())
+    return "node-id auto needs node-address and cluster-nodes";
+  if (!config.join.empty() || !config.first_groups.empty())
+    return "node-id auto cannot be combined with join or cluster-group";
+  const NodeAddress* const seed = FindSeed(config, *config.node_address);
+  if (seed != nullptr && config.learner) return "learner: the nodes of cluster-nodes are voters";
+  for (const NodeAddress& other : config.cluster_nodes) {
+    if (other.peer_port == 0) return "node-id auto needs the peer ports in cluster-nodes";
+    if (&other != seed && ShareAPort(other, *config.node_address))
+      return "node-address shares a port with another address of cluster-nodes";
+  }
+  return {};
+}
+
 uint16_t NamedPortOf(const Config& config) {
   for (const uint16_t port :
        {config.port, config.tls_port, config.proxy_port, config.tls_proxy_port}) {

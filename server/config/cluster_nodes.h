@@ -39,6 +39,14 @@ std::string PlaceText(const MemberPlace& place);
 // Whether both addresses use one port of one host. The host may be written differently: in
 // capitals, with a final dot, in another form of the address, or as another name of loopback.
 bool ShareAPort(const NodeAddress& a, const NodeAddress& b);
+// Whether host and both ports are equal, in any of those spellings.
+bool IsSameAddress(const NodeAddress& a, const NodeAddress& b);
+
+// The seed at this address, or nullptr.
+const NodeAddress* FindSeed(const Config& config, const NodeAddress& address);
+
+// Returns an error in the directives that belong to `node-id auto`, or "".
+std::string AutoIdFaultOf(const Config& config);
 
 // The port in the address of a node that cluster-nodes does not name.
 uint16_t NamedPortOf(const Config& config);

@@ -57,7 +57,7 @@ struct Config {
   bool dir_given = false;
   std::string availability_zone;
 
-  // node-id auto (server/config/auto_id.h)
+  // node-id auto (server/startup/auto_id.h)
   bool auto_id = false;
   std::optional<NodeAddress> node_address;
   std::vector<NodeAddress> extra_nodes;  // without ids

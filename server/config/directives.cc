@@ -15,7 +15,6 @@
 #include "disk/limits.h"
 #include "resp/format.h"
 #include "resp/limits.h"
-#include "server/config/auto_id.h"
 #include "server/config/cluster_nodes.h"
 #include "server/config/directive_rows.h"
 #include "server/config/first_groups.h"

@@ -7,7 +7,7 @@
 
 #include "disk/identity.h"
 #include "disk/posix_files.h"
-#include "server/config/auto_id.h"
+#include "server/config/cluster_nodes.h"
 #include "server/config/directives.h"
 
 namespace kvorum::server {

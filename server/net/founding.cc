@@ -12,9 +12,9 @@
 #include <thread>
 
 #include "server/config/supervisor.h"
+#include "server/net/bootstrap_listener.h"
 #include "server/net/clocks.h"
 #include "server/net/peer_question.h"
-#include "server/net/waiting_door.h"
 
 namespace kvorum::server {
 namespace {
@@ -63,7 +63,7 @@ AutoId::Answer Ask(const Config& config, const NodeAddress& node,
 
 Status AwaitId(const Config& config, AutoId& auto_id, LoadingDoor& door) {
   door.WaitFor(auto_id.waits_for());
-  WaitingDoor peers(config, auto_id.OwnReply());
+  BootstrapListener peers(config, auto_id.OwnReply());
   if (Status status = peers.Open(); !status.ok()) return status;
   TellReady();
   Micros said_at = BootMicros();
@@ -90,7 +90,7 @@ Result<Founding> AwaitOthers(const Config& config, bool has_data, uint64_t incar
                              LoadingDoor& door) {
   const std::string_view state = has_data ? kNodeWithData : kEmptyNode;
   door.WaitFor(FirstLine(state.substr(kLoadingWord.size())));
-  WaitingDoor peers(config, state);
+  BootstrapListener peers(config, state);
   if (Status status = peers.Open(); !status.ok()) return status;
   TellReady();  // or `systemctl start` would wait for machines that are started after this one
   std::set<NodeId> named;

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Asks the other nodes of cluster-nodes what they are, before this one begins
-// (server/config/founding.h). This blocks, and runs before the loop.
+// (server/startup/founding.h). This blocks, and runs before the loop.
 #pragma once
 
 #include "base/status.h"
-#include "server/config/auto_id.h"
 #include "server/config/config.h"
-#include "server/config/founding.h"
 #include "server/net/loading_door.h"
+#include "server/startup/auto_id.h"
+#include "server/startup/founding.h"
 
 namespace kvorum::server {
 

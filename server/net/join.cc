@@ -12,10 +12,10 @@
 #include <functional>
 #include "disk/files.h"
 #include "disk/identity.h"
-#include "server/config/boot.h"
 #include "server/config/cluster_nodes.h"
-#include "server/config/founding.h"
 #include "server/net/peer_question.h"
+#include "server/startup/boot.h"
+#include "server/startup/founding.h"
 
 namespace kvorum::server {
 namespace {

@@ -26,5 +26,5 @@ kvorum_library(node
     session/session.cc session/sessions.cc session/slow_log.cc session/split_risks.cc
     session/statistics.cc
     context/event_log.cc
-  LINK kvorum_config kvorum_replica kvorum_store kvorum_disk kvorum_raft kvorum_resp kvorum_base)
+  LINK kvorum_startup kvorum_config kvorum_replica kvorum_store kvorum_disk kvorum_raft kvorum_resp kvorum_base)
 kvorum_inline_more(kvorum_node)

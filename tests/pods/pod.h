@@ -12,8 +12,8 @@
 #include <string>
 #include <vector>
 
-#include "server/config/auto_id.h"
 #include "server/node/node.h"
+#include "server/startup/auto_id.h"
 #include "tests/disk/memory_files.h"
 
 namespace kvorum::pods {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "server/config/boot.h"
+#include "server/startup/boot.h"
 
 #include <gtest/gtest.h>
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Whether a node may begin, by what it hears of the others.
-#include "server/config/founding.h"
+#include "server/startup/founding.h"
 
 #include <gtest/gtest.h>
 

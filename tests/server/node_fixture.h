@@ -17,8 +17,8 @@
 #include <vector>
 
 #include "server/commands/families.h"
-#include "server/config/boot.h"
 #include "server/node/node.h"
+#include "server/startup/boot.h"
 #include "tests/disk/memory_files.h"
 
 namespace kvorum::server {

@@ -14,8 +14,8 @@
 #include <vector>
 
 #include "raft/invariants.h"
-#include "server/config/boot.h"
 #include "server/node/node.h"
+#include "server/startup/boot.h"
 
 namespace kvorum::sim {
 

@@ -27,7 +27,7 @@ def of_store(*rooms):
 
 def of_node(*layers: str) -> tuple[tuple[str, ...], tuple[str, ...]]:
     """The arrows of a layer of server/node/: what is below the node, and these layers."""
-    below = ("base", "resp", "raft", "disk", "store", "replica", "server/config")
+    below = ("base", "resp", "raft", "disk", "store", "replica", "server/config", "server/startup")
     return below + tuple(f"server/node/{name}" for name in layers), ()
 
 
@@ -61,6 +61,7 @@ ARROWS = {
     "server/tls": (("base",), ()),
     "server/config": (("base", "resp", "raft", "disk", "store"),
                       ("replica/limits.h", "server/tls/settings.h")),
+    "server/startup": (("base", "resp", "raft", "disk", "store", "server/config"), ()),
     "server/archive": (("base", "raft", "disk", "store"), ()),
     "server/import": (("base", "resp", "store"), ()),
     "server/node": of_node(*NODE_LAYERS),
@@ -75,14 +76,14 @@ ARROWS = {
     "server/node/session": of_node("context"),
     "server/node/context": of_node(),
     "server/commands": (("base", "resp", "raft", "disk", "store", "replica", "server/config",
-                         "server/node"), ("metrics/process.h",)),
+                         "server/startup", "server/node"), ("metrics/process.h",)),
     "server/net": (("base", "resp", "raft", "disk", "store", "replica", "server/config",
-                    "server/node", "server/tls", "server/import"), ("metrics/process.h",)),
+                    "server/startup", "server/node", "server/tls", "server/import"), ("metrics/process.h",)),
     "server/tool": (("base", "resp", "raft", "disk", "store", "replica", "server/config", "server/net",
                      "server/archive", "server/import", "server/tls"), ()),
     "server": (("base", "resp", "raft", "disk", "store", "replica", "metrics", "server/config",
                 "server/node", "server/commands", "server/net", "server/tls", "server/tool",
-                "server/archive"), ()),
+                "server/startup", "server/archive"), ()),
 }
 # Libraries, and the folders that may include them.
 LIBRARIES = (
@@ -98,7 +99,7 @@ LIBRARIES = (
 TEST_FOLDERS = ("tests", "benchmark")
 
 # In these folders, the same input must give the same output on every node and in every run.
-DETERMINISTIC = ("raft", "store", "replica", "server/node")
+DETERMINISTIC = ("raft", "store", "replica", "server/startup", "server/node")
 BANNED = (
     (re.compile(r"\b(system|steady|high_resolution|utc|file)_clock\b"), "a clock"),
     (re.compile(r"\b(gettimeofday|clock_gettime|localtime(_r)?|gmtime(_r)?|mktime)\b"), "a clock"),

@@ -5,7 +5,7 @@
 #include <string>
 #include <variant>
 
-#include "server/config/auto_id.h"
+#include "server/config/cluster_nodes.h"
 #include "server/config/limits.h"
 
 namespace kvorum::server {

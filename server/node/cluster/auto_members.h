@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What running nodes do for `node-id auto` (server/config/auto_id.h). Each step is an ordinary
+// What running nodes do for `node-id auto` (server/startup/auto_id.h). Each step is an ordinary
 // membership change. An extra is a member whose address is not in cluster-nodes.
 //
 // - An extra gives up its vote when it stops, and every node asks for its vote when it starts.

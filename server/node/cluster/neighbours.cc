@@ -5,8 +5,8 @@
 
 #include "disk/identity.h"
 #include "server/config/cluster_nodes.h"
-#include "server/config/founding.h"
 #include "server/node/session/session.h"
+#include "server/startup/founding.h"
 
 namespace kvorum::server {
 namespace {

@@ -43,7 +43,7 @@ class Host {
   virtual void ReleaseFreedMemory() {}
   // SHUTDOWN was called.
   virtual void RequestShutdown() = 0;
-  // The node shuts down, and the process starts again to get a new id (server/config/auto_id.h).
+  // The node shuts down, and the process starts again to get a new id (server/startup/auto_id.h).
   virtual void RestartAsNewNode() {}
   // Writes a line to the log. Text from clients must be escaped.
   enum class Level : uint8_t { kDebug, kVerbose, kNotice, kWarning };

@@ -4,8 +4,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "server/config/boot.h"
 #include "server/node/migration/rdb_copy.h"
+#include "server/startup/boot.h"
 #include "store/command/opcode.h"
 
 namespace kvorum::server {

@@ -23,8 +23,8 @@
 #include "base/time.h"
 #include "disk/identity.h"
 #include "disk/new_node.h"
-#include "server/config/boot.h"
 #include "server/config/config.h"
+#include "server/startup/boot.h"
 
 namespace kvorum::server {
 
@@ -102,11 +102,5 @@ Status NoteRemoval(disk::Files& files, const raft::Core& core, uint64_t random);
 
 // Refuses a directory whose log has another member at this node's address.
 Status CheckOwnAddress(const Config& config, const raft::Configuration& members);
-
-// The seed at this address, or nullptr.
-const NodeAddress* FindSeed(const Config& config, const NodeAddress& address);
-
-// Returns an error in the directives that belong to `node-id auto`, or "".
-std::string AutoIdFaultOf(const Config& config);
 
 }  // namespace kvorum::server

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "server/net/waiting_door.h"
+#include "server/net/bootstrap_listener.h"
 
 #include <array>
 #include <chrono>
@@ -16,7 +16,7 @@ namespace kvorum::server {
 using boost::asio::ip::tcp;
 using boost::system::error_code;
 
-struct WaitingDoor::Link {
+struct BootstrapListener::Link {
   explicit Link(tcp::socket from) : socket(std::move(from)) {}
 
   tcp::socket socket;
@@ -25,12 +25,12 @@ struct WaitingDoor::Link {
   std::string greeting;
 };
 
-WaitingDoor::~WaitingDoor() {
+BootstrapListener::~BootstrapListener() {
   context_.stop();
   if (thread_.joinable()) thread_.join();
 }
 
-Status WaitingDoor::Open() {
+Status BootstrapListener::Open() {
   std::string note;  // the reactor tells it later
   if (Status status = ListenForPeers(config_, acceptor_, &note); !status.ok()) return status;
   Accept();
@@ -38,17 +38,17 @@ Status WaitingDoor::Open() {
   return Status::Ok();
 }
 
-void WaitingDoor::Say(std::string reply) {
+void BootstrapListener::Say(std::string reply) {
   const std::scoped_lock lock(mutex_);
   reply_ = std::move(reply);
 }
 
-MemberCall WaitingDoor::TakeCall() {
+MemberCall BootstrapListener::TakeCall() {
   const std::scoped_lock lock(mutex_);
   return std::exchange(call_, {});
 }
 
-void WaitingDoor::Accept() {
+void BootstrapListener::Accept() {
   acceptor_.async_accept([this](const error_code& error, tcp::socket socket) {
     if (error) {
       std::this_thread::sleep_for(std::chrono::microseconds(kAcceptPauseUs));
@@ -68,7 +68,7 @@ void WaitingDoor::Accept() {
   });
 }
 
-void WaitingDoor::Read(const std::shared_ptr<Link>& link) {
+void BootstrapListener::Read(const std::shared_ptr<Link>& link) {
   link->socket.async_read_some(boost::asio::buffer(link->room),
                                [this, link](const error_code& error, size_t got) {
                                  if (!error && Hear(*link, {link->room.data(), got})) Read(link);
@@ -76,7 +76,7 @@ void WaitingDoor::Read(const std::shared_ptr<Link>& link) {
 }
 
 // False: the link ends. The reply does not wait for the question, which is read and dropped.
-bool WaitingDoor::Hear(Link& link, std::string_view bytes) {
+bool BootstrapListener::Hear(Link& link, std::string_view bytes) {
   ListenerHandshake& handshake = link.handshake;
   if (handshake.proved()) return true;
   link.greeting += bytes;

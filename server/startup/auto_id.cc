@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "server/config/auto_id.h"
+#include "server/startup/auto_id.h"
 
 #include <xxhash.h>
 
@@ -8,7 +8,7 @@
 
 #include "resp/format.h"
 #include "server/config/cluster_nodes.h"
-#include "server/config/founding.h"
+#include "server/startup/founding.h"
 
 namespace kvorum::server {
 namespace {
@@ -70,37 +70,7 @@ uint64_t ClusterOfFounders(const Config& config, std::span<const uint64_t> found
   return XXH64(entry.data(), entry.size(), 0) | 1;
 }
 
-bool IsSameAddress(const NodeAddress& a, const NodeAddress& b) {
-  return a.port == b.port && a.peer_port == b.peer_port && ShareAPort(a, b);
-}
-
 }  // namespace
-
-const NodeAddress* FindSeed(const Config& config, const NodeAddress& address) {
-  const auto found = std::ranges::find_if(
-      config.cluster_nodes, [&](const NodeAddress& seed) { return IsSameAddress(seed, address); });
-  return found == config.cluster_nodes.end() ? nullptr : &*found;
-}
-
-std::string AutoIdFaultOf(const Config& config) {
-  if (!config.auto_id) {
-    if (config.node_address) return "node-address needs node-id auto";
-    if (!config.extra_nodes.empty()) return "cluster-extra-nodes needs node-id auto";
-    return config.forget_after_s != 0 ? "cluster-forget-after needs node-id auto" : "";
-  }
-  if (!config.node_address || config.cluster_nodes.empty())
-    return "node-id auto needs node-address and cluster-nodes";
-  if (!config.join.empty() || !config.first_groups.empty())
-    return "node-id auto cannot be combined with join or cluster-group";
-  const NodeAddress* const seed = FindSeed(config, *config.node_address);
-  if (seed != nullptr && config.learner) return "learner: the nodes of cluster-nodes are voters";
-  for (const NodeAddress& other : config.cluster_nodes) {
-    if (other.peer_port == 0) return "node-id auto needs the peer ports in cluster-nodes";
-    if (&other != seed && ShareAPort(other, *config.node_address))
-      return "node-address shares a port with another address of cluster-nodes";
-  }
-  return {};
-}
 
 Status CheckOwnAddress(const Config& config, const raft::Configuration& members) {
   if (!members.Contains(config.node_id)) return Status::Ok();

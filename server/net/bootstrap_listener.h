@@ -15,17 +15,18 @@
 #include <thread>
 
 #include "base/status.h"
-#include "server/config/auto_id.h"
 #include "server/config/config.h"
+#include "server/startup/auto_id.h"
 
 namespace kvorum::server {
 
-class WaitingDoor {
+class BootstrapListener {
  public:
-  WaitingDoor(const Config& config, std::string_view reply) : config_(config), reply_(reply) {}
-  ~WaitingDoor();
-  WaitingDoor(const WaitingDoor&) = delete;
-  WaitingDoor& operator=(const WaitingDoor&) = delete;
+  BootstrapListener(const Config& config, std::string_view reply)
+      : config_(config), reply_(reply) {}
+  ~BootstrapListener();
+  BootstrapListener(const BootstrapListener&) = delete;
+  BootstrapListener& operator=(const BootstrapListener&) = delete;
 
   Status Open();
   void Say(std::string reply);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "server/config/founding.h"
+#include "server/startup/founding.h"
 
 #include <charconv>
 
