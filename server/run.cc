@@ -170,8 +170,9 @@ class Health {
   metrics::HttpEndpoint endpoint_;
 };
 
-int Serve(Config& config, const LogLines& lines, Booted& booted, LoadingDoor& door, Health& health,
-          TlsService& tls) {
+int Serve(Config& config, const LogLines& lines, Started& started, LoadingDoor& door,
+          Health& health, TlsService& tls) {
+  Booted& booted = started.booted;
   CrashLoopGuard guard(config.dir, booted.restart.base_index + booted.restart.entries.size());
   if (Status status = guard.Arm(); !status.ok()) return Fail(status);
   Reactor reactor(config, ClusterIdOf(config), tls.greeter());
@@ -194,7 +195,7 @@ int Serve(Config& config, const LogLines& lines, Booted& booted, LoadingDoor& do
   Node node(config, std::move(booted.restart), *booted.machine, *booted.snapshots,
             {wal, worker, stopwatch, reactor.links(), reactor, LocalFamilies(), &source,
              archive.IfWanted(), &directory, &*booted.acquaintances, &undo},
-            start, seed, ReadClocks());
+            start, seed, ReadClocks(), std::move(started.result));
   reactor.SetNode(&node, &*booted.acquaintances);
   archive.Start(node);
   undo.Start(node);
@@ -294,10 +295,10 @@ int RunOnce(const std::vector<std::string>& arguments, store::FeatureLevel level
   if (!pid_file.fault().empty()) spdlog::info("pidfile: {}", pid_file.fault());
   Health health;
   LoadingDoor door(tls.greeter());
-  Result<Booted> booted = StartNode(files, config, door, tls);
-  if (!booted.ok()) return Fail(booted.status());
-  Welcome(config, booted.value());
-  return Serve(config, *lines.value(), booted.value(), door, health, tls);
+  Result<Started> started = StartNode(files, config, door, tls);
+  if (!started.ok()) return Fail(started.status());
+  Welcome(config, started.value().booted);
+  return Serve(config, *lines.value(), started.value(), door, health, tls);
 }
 
 }  // namespace

@@ -7,7 +7,7 @@
 #include "disk/files.h"
 #include "server/config/config.h"
 #include "server/net/loading_door.h"
-#include "server/startup/boot.h"
+#include "server/startup/startup.h"
 #include "server/tls_service.h"
 
 namespace kvorum::server {
@@ -15,7 +15,7 @@ namespace kvorum::server {
 // Blocks for as long as the data take to load, or other nodes to answer. Clients get answers at the
 // door meanwhile, and probes get theirs. Fills in what the cluster and the disk say of the
 // configuration.
-Result<Booted> StartNode(disk::Files& files, Config& config, LoadingDoor& door,
-                         const TlsService& tls);
+Result<Started> StartNode(disk::Files& files, Config& config, LoadingDoor& door,
+                          const TlsService& tls);
 
 }  // namespace kvorum::server

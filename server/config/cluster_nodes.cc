@@ -87,6 +87,14 @@ std::optional<MemberPlace> ParsePlace(NodeId id, std::string_view text) {
   return place;
 }
 
+std::vector<NodeAddress> ParseAddresses(const std::map<NodeId, std::string>& places) {
+  std::vector<NodeAddress> addresses;
+  for (const auto& [id, text] : places) {
+    if (const auto place = ParsePlace(id, text)) addresses.push_back(place->address);
+  }
+  return addresses;
+}
+
 std::string PlaceText(const MemberPlace& place) {
   std::string text = AddressText(place.address);
   if (place.incarnation != 0) text += "#" + disk::Hex16(place.incarnation);
@@ -171,12 +179,12 @@ bool IsLoopback(std::string_view host) {
   return host.starts_with("127.") || host == "localhost" || host == "::1";
 }
 
-raft::Configuration BootstrapOf(const Config& config) {
+raft::Configuration BootstrapOf(const Config& config, bool alone) {
   raft::Configuration bootstrap;
-  if (!config.join.empty() || config.learns_members) return bootstrap;
+  if (!config.join.empty()) return bootstrap;
   bootstrap.group = FirstGroupOf(config);
   for (const NodeAddress& node : config.cluster_nodes) {
-    if (config.began_alone && node.id != config.node_id) continue;
+    if (alone && node.id != config.node_id) continue;
     bootstrap.voters.push_back(node.id);
     bootstrap.addresses[node.id] = AddressText(node);
   }

@@ -35,6 +35,8 @@ struct MemberPlace {
 };
 std::optional<MemberPlace> ParsePlace(NodeId id, std::string_view text);
 std::string PlaceText(const MemberPlace& place);
+// The valid addresses among these places.
+std::vector<NodeAddress> ParseAddresses(const std::map<NodeId, std::string>& places);
 
 // Whether both addresses use one port of one host. The host may be written differently: in
 // capitals, with a final dot, in another form of the address, or as another name of loopback.
@@ -55,7 +57,8 @@ uint16_t NamedPortOf(const Config& config);
 bool IsLoopback(std::string_view host);
 
 // The first members of a group: the nodes of cluster-nodes, or none for a node that joins.
-raft::Configuration BootstrapOf(const Config& config);
+// `alone`: only this node.
+raft::Configuration BootstrapOf(const Config& config, bool alone = false);
 
 // Returns an error in the members or this node's ports, or "".
 std::string ClusterFaultOf(const Config& config);

@@ -62,14 +62,12 @@ struct Config {
   std::optional<NodeAddress> node_address;
   std::vector<NodeAddress> extra_nodes;  // without ids
   uint32_t forget_after_s = 0;           // 0: never
-  bool learns_members = false;           // no directive: cluster-nodes are not the first members
 
   // several groups
   std::vector<FirstGroup> first_groups;  // sorted by slots; empty: the cluster begins as one group
-  // No directive: nodes to ask for the shard map (server/node/cluster/shard_search.h).
+  // The nodes of all cluster-group lines, also with `join` (server/node/cluster/shard_search.h).
   std::vector<NodeAddress> shard_seeds;
-  bool seeds_of_other_cluster = false;  // they come from a backup with another cluster id
-  bool learner = false;                 // this node joins as a learner that stays one
+  bool learner = false;  // this node joins as a learner that stays one
   bool strict_slots = false;
   bool proxy_split_commands = false;
   bool proxy_split_transactions = false;
@@ -110,8 +108,6 @@ struct Config {
   std::string unixsocket;       // empty: none
   uint32_t unixsocketperm = 0;  // its mode; 0: as the umask makes it
   bool proxy_role_any = true;   // proxy-role any|leader
-  // No directive: this node's data began without the others of cluster-nodes.
-  bool began_alone = false;
   std::string sentinel_master_name = "mymaster";
 
   // encryption
@@ -133,8 +129,6 @@ struct Config {
   uint64_t acllog_max_len = 128;
   // No directive: the rules of user_lines or aclfile by name (server/config/user_files.h).
   std::map<std::string, std::string> users;
-  // No directive: a new member knows its shard's users once it has applied this index.
-  Index users_known_at;
 
   // data of Redis
   std::string import_path;         // empty: no files to import

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The peer port of a node that waits for the others before it begins (server/net/founding.h). Every
-// question (server/net/peer_question.h) gets the same reply, and all other links are closed. A
-// thread of its own answers, because the main thread asks.
+// The peer port of a node that waits for the others before it begins (server/startup/phase.h).
+// Every question (server/net/peer_question.h) gets the same reply, and all other links are closed.
+// A thread of its own answers, because the main thread asks.
 #pragma once
 
 #include <boost/asio/io_context.hpp>
@@ -16,7 +16,7 @@
 
 #include "base/status.h"
 #include "server/config/config.h"
-#include "server/startup/auto_id.h"
+#include "server/startup/phase.h"
 
 namespace kvorum::server {
 

@@ -13,8 +13,6 @@
 #include "server/net/peer_candidates.h"
 #include "server/net/peer_frame.h"
 #include "server/net/peer_question.h"
-#include "server/node/cluster/neighbours.h"
-#include "server/node/cluster/shard_search.h"
 
 namespace kvorum::server {
 
@@ -181,11 +179,10 @@ bool PeerLinks::Heard::Greeted(std::string_view stream, size_t* size) {
     Reject(why);
     return false;
   }
-  LinkVerdict verdict = LinkVerdict::kStranger;
-  why = handshake_->proved() ? Judge(&verdict) : "a peer that does not have the cluster-secret";
-  Answer(verdict);
-  if (verdict != LinkVerdict::kWelcome) {
-    Reject(why);
+  const Admission admission = Judge();
+  Answer(admission.verdict);
+  if (admission.verdict != LinkVerdict::kWelcome) {
+    Reject(admission.refused);
     return false;
   }
   if (hello_.kind == LinkKind::kKnock) {
@@ -198,44 +195,16 @@ bool PeerLinks::Heard::Greeted(std::string_view stream, size_t* size) {
   inbox_.BeginFrames();
   if (back_) return true;
   timer_.cancel();
-  links_.node_->neighbours().Announced(hello_.from, {hello_.host, hello_.port, hello_.proxy_port});
   if (hello_.kind != LinkKind::kBeat) links_.Visited(hello_.from, shared_from_this());
   return true;
 }
 
-// Why this hello is not for this node, or not from a member of this cluster. Empty: it is right.
-std::string PeerLinks::Heard::Judge(LinkVerdict* verdict) {
-  *verdict = LinkVerdict::kRefused;
-  const std::string sender = "node " + std::to_string(hello_.from.value());
-  const bool encrypts = handshake_->keys().forth.encrypts;
-  if (hello_.kind == LinkKind::kQuestion) {  // its sender may not know the cluster's id yet
-    if (!encrypts) return sender + ", which asks without encryption";
-    *verdict = LinkVerdict::kWelcome;
-    return {};
-  }
-  if (hello_.cluster_id != links_.cluster_id_) return "another cluster's " + sender;
-  const bool knocks = hello_.kind == LinkKind::kKnock;
-  if (hello_.to != links_.config_.node_id && !(knocks && hello_.to == NodeId())) {
-    // While it was away, all members that it knows may have been replaced.
-    if (links_.config_.auto_id && links_.node_->neighbours().WasRemoved(hello_.from))
-      *verdict = LinkVerdict::kYouWereRemoved;
-    const NodeAddress announced{hello_.from, hello_.host, hello_.port, hello_.peer_port};
-    links_.node_->shard_search().CalledBy(CandidatesOfCaller(announced, source_ip_));
-    return sender + ", which looks for node " + std::to_string(hello_.to.value());
-  }
-  std::string why;
-  if (!knocks && !links_.node_->neighbours().Admits(hello_.from)) {
-    if (links_.node_->neighbours().WasRemoved(hello_.from)) *verdict = LinkVerdict::kYouWereRemoved;
-    return sender + ", which is not a member";
-  }
-  // A knock carries nothing. RAFT ADD then tells an older release which one it needs.
-  if (!knocks && !encrypts && links_.DemandsEncryption()) {
-    return sender + ", which does not encrypt: that needs Kvorum " +
-           std::string(store::ReleaseOf(store::kEncryptedLevel)) + " or newer";
-  }
-  if (!knocks) why = links_.Meet(hello_, handshake_->secret());
-  if (why.empty()) *verdict = LinkVerdict::kWelcome;
-  return why;
+Admission PeerLinks::Heard::Judge() {
+  if (!handshake_->proved())
+    return {LinkVerdict::kStranger, "a peer that does not have the cluster-secret"};
+  return Admit(*links_.node_, *links_.acquaintances_,
+               {hello_, CandidatesOfCaller(hello_.Announced(), source_ip_),
+                handshake_->keys().forth.encrypts, handshake_->secret()});
 }
 
 // The first bytes of a connection always fit.

@@ -16,6 +16,7 @@
 #include "server/net/peer_handshake.h"
 #include "server/net/peer_inbox.h"
 #include "server/net/peer_links.h"
+#include "server/node/admission.h"
 
 namespace kvorum::server {
 
@@ -46,7 +47,7 @@ class PeerLinks::Heard : public std::enable_shared_from_this<Heard> {
   bool TookMessage(std::span<char> stream, const raft::Whole& whole, size_t* size);
   bool TookQuestion(std::span<char> stream, size_t* size);
   bool Greeted(std::string_view stream, size_t* size);
-  std::string Judge(LinkVerdict* verdict);
+  Admission Judge();
   void Answer(LinkVerdict verdict);
   void Reject(std::string_view why);
 

@@ -57,9 +57,7 @@ void PeerLinks::SetPeers(std::vector<NodeAddress> peers) {
 }
 
 void PeerLinks::Visited(NodeId peer, const std::shared_ptr<Heard>& heard) {
-  const Hello& hello = heard->hello();
-  const NodeAddress announced{peer, hello.host, hello.port, hello.peer_port};
-  visitors_[peer] = {CandidatesOfCaller(announced, heard->source_ip()), heard};
+  visitors_[peer] = {CandidatesOfCaller(heard->hello().Announced(), heard->source_ip()), heard};
   reconcile_ = true;
 }
 
@@ -155,14 +153,6 @@ void PeerLinks::OnReset(NodeId peer) {
   if (!stopped_) node_->OnLinkReset(peer);
 }
 
-std::string PeerLinks::Meet(const Hello& hello, bool secret) {
-  Result<std::string> why = node_->neighbours().Meet(*acquaintances_, hello.from, hello.incarnation,
-                                                     hello.knows_addressee_as, secret);
-  if (why.ok()) return std::move(why).value();
-  if (why.status().code() != StatusCode::kNoSpace) host_.Halt(why.status());
-  return why.status().message();
-}
-
 void PeerLinks::SendToPeer(NodeId to, PeerMessage message) {
   const auto it = dialled_.find(to);
   if (it == dialled_.end()) return;
@@ -189,9 +179,7 @@ void PeerLinks::SendNow() {
   }
 }
 
-bool PeerLinks::DemandsEncryption() const {
-  return config_.PeersMustEncrypt() || node_->machine().feature_level() >= store::kEncryptedLevel;
-}
+bool PeerLinks::DemandsEncryption() const { return server::DemandsEncryption(*node_); }
 
 bool PeerLinks::IsEncrypted(NodeId to) const {
   return IsConnected(to) && std::ranges::none_of(dialled_.at(to).links, &Dialled::in_clear);

@@ -90,9 +90,6 @@ class PeerLinks final : public PeerWire {
   void Accept();
   void MakeRoomForStranger();
   void OnReset(NodeId peer);
-  // Whether the other end is who this node knows by that id: "" or why not. `secret`: it has proved
-  // that it knows the cluster's.
-  std::string Meet(const Hello& hello, bool secret);
   void Visited(NodeId peer, const std::shared_ptr<Heard>& heard);
   void Reconcile();
 

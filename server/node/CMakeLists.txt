@@ -2,7 +2,7 @@
 set(KVORUM_HOT_SOURCES "^(session|dispatch|execute|push)/")
 kvorum_library(node
   SOURCES
-    node.cc
+    admission.cc node.cc
     dispatch/abandoned.cc dispatch/dispatcher.cc dispatch/farewell.cc dispatch/input.cc
     dispatch/parting.cc dispatch/router.cc dispatch/slot_gate.cc
     forward/carrier.cc forward/every_group.cc forward/fences.cc forward/guests.cc

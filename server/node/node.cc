@@ -64,10 +64,11 @@
 namespace kvorum::server {
 namespace {
 
-replica::Options MemberOptions(const Config& config, uint64_t start, uint64_t seed) {
+replica::Options MemberOptions(const Config& config, const StartupResult& startup, uint64_t start,
+                               uint64_t seed) {
   replica::Options options;
   options.raft.id = config.node_id;
-  options.raft.bootstrap = BootstrapOf(config);
+  if (!startup.learns_members) options.raft.bootstrap = BootstrapOf(config, startup.began_alone);
   options.raft.election_timeout_us = Micros{config.election_timeout_ms} * 1000;
   options.raft.election_timeout_most_us = Micros{ElectionTimeoutMostMs(config)} * 1000;
   options.raft.heartbeat_us = Micros{config.heartbeat_interval_ms} * 1000;
@@ -220,13 +221,13 @@ struct Node::Parts {
 
 Node::Node(Config& config, raft::Restart restart, store::Machine& machine,
            disk::SnapshotStore& snapshots, const NodeSeams& seams, uint64_t start, uint64_t seed,
-           Now now)
-    : Surroundings(config, machine, member_, seams),
+           Now now, StartupResult result)
+    : Surroundings(config, machine, member_, seams, std::move(result)),
       snapshots_(snapshots),
       background_(seams.background),
       undo_(seams.undo),
       parts_(std::make_unique<Parts>(*this, restart, snapshots, seams, start, seed, now)),
-      member_(MemberOptions(config, start, seed), std::move(restart), machine, snapshots,
+      member_(MemberOptions(config, startup(), start, seed), std::move(restart), machine, snapshots,
               {seams.disk, *this, seams.background, *this, seams.stopwatch}, now) {
   for (const std::span<const store::CommandRow> family : store::LogOnlyFamilies()) {
     for (const store::CommandRow& row : family) parts_->stats.AddCommand(row);

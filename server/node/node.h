@@ -70,7 +70,7 @@ class Node final : public Surroundings, private replica::Clients, private replic
   // of the node. All other arguments must outlive the node.
   Node(Config& config, raft::Restart restart, store::Machine& machine,
        disk::SnapshotStore& snapshots, const NodeSeams& seams, uint64_t start, uint64_t seed,
-       Now now);
+       Now now, StartupResult result = {});
   ~Node() override;
 
   // ---- a turn ---------------------------------------------------------------------------------

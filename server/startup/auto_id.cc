@@ -6,9 +6,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "resp/format.h"
+#include "resp/reply_reader.h"
 #include "server/config/cluster_nodes.h"
 #include "server/startup/founding.h"
+#include "server/startup/node_replies.h"
 
 namespace kvorum::server {
 namespace {
@@ -29,10 +30,9 @@ struct EmptySeed {
   uint64_t proposed_cluster = 0;
 };
 
-std::optional<EmptySeed> ReadEmpty(const AutoId::Answer& answer) {
-  std::string_view text = answer.text;
-  if (answer.kind != AutoId::Answer::Kind::kReply || !text.starts_with(kEmptyReply))
-    return std::nullopt;
+std::optional<EmptySeed> ReadEmpty(const Answer& answer) {
+  std::string_view text = answer.reply;
+  if (!text.starts_with(kEmptyReply)) return std::nullopt;
   text.remove_prefix(kEmptyReply.size());
   EmptySeed seed;
   const bool valid =
@@ -42,9 +42,8 @@ std::optional<EmptySeed> ReadEmpty(const AutoId::Answer& answer) {
   return valid ? std::optional(seed) : std::nullopt;
 }
 
-bool ShowsCluster(const AutoId::Answer& answer) {
-  return answer.kind == AutoId::Answer::Kind::kReply && !answer.text.starts_with('+') &&
-         answer.text != kEmptyNode;
+bool ShowsCluster(const Answer& answer) {
+  return answer.status.ok() && !answer.reply.starts_with('+') && answer.reply != kEmptyNode;
 }
 
 raft::Configuration FirstMembers(const Config& config, std::span<const uint64_t> founders) {
@@ -141,7 +140,7 @@ std::vector<NodeAddress> AutoId::Addressees() const {
   return all;
 }
 
-std::vector<std::string> AutoId::Question() const {
+std::vector<std::string> AutoId::Request() const {
   std::vector<std::string> words = {"RAFT",
                                     "JOIN",
                                     AddressText(*config_.node_address),
@@ -168,7 +167,22 @@ std::string AutoId::OwnReply() const {
          disk::Hex16(ProposedCluster()) + "\r\n";
 }
 
-Status AutoId::Hear(std::span<const Answer> answers, MemberCall call, Micros now) {
+QuestionRound AutoId::Next() const {
+  QuestionRound round{.delay_us = delay_us_,
+                      .own_reply = OwnReply(),
+                      .waits_for = waits_for_,
+                      .warning = waits_for_};
+  for (const NodeAddress& node : Addressees())
+    round.questions.push_back(
+        {.to = node, .argv = Request(), .kind = Question::Kind::kPeerCommand});
+  return round;
+}
+
+Status AutoId::Hear(const RoundResult& result) {
+  const std::vector<Answer>& answers = result.answers;
+  const MemberCall& call = result.call;
+  const Micros now = result.now;
+  delay_us_ = kRoundDelayUs;
   if (call.cluster_id != 0 && call.cluster_id == ProposedCluster()) {
     BecomeFounder();
     return Status::Ok();
@@ -185,8 +199,8 @@ Status AutoId::Hear(std::span<const Answer> answers, MemberCall call, Micros now
   bool has_other_reason = false;
   for (const Answer& answer : answers) {
     if (ShowsCluster(answer)) HearCluster(answer);
-    has_other_reason |= answer.text.starts_with("-TRYAGAIN") ||
-                        (ShowsCluster(answer) && answer.text.starts_with("-ERR"));
+    has_other_reason |= answer.reply.starts_with("-TRYAGAIN") ||
+                        (ShowsCluster(answer) && answer.reply.starts_with("-ERR"));
     waits_for_ += "; " + Obstacle(answer, now);
   }
   if (needs_witness_) {
@@ -200,13 +214,13 @@ Status AutoId::Hear(std::span<const Answer> answers, MemberCall call, Micros now
 }
 
 void AutoId::HearCluster(const Answer& answer) {
-  const std::string line = FirstLine(answer.text).substr(1);
+  const std::string_view line = resp::ReplyView(answer.reply).Text();
   // A node checks FORMERLY before it gives one of these answers.
   if (line.starts_with("TRYAGAIN") || line.starts_with("CLUSTERDOWN")) needs_witness_ = false;
   if (line.starts_with(kJoinAtLeader))
-    leader_ = ParseAddress(NodeId(), std::string_view(line).substr(kJoinAtLeader.size()));
-  const auto id = resp::ParseUnsigned(FieldOf(answer.text, "node_id"));
-  const auto cluster = resp::ParseUnsigned(FieldOf(answer.text, "cluster_id"));
+    leader_ = ParseAddress(NodeId(), line.substr(kJoinAtLeader.size()));
+  const auto id = NumberField(answer.reply, "node_id");
+  const auto cluster = NumberField(answer.reply, "cluster_id");
   if (id && cluster) identity_ = {*cluster, NodeId(*id), node_->incarnation};
 }
 
@@ -214,18 +228,20 @@ void AutoId::HearCluster(const Answer& answer) {
 std::string AutoId::Obstacle(const Answer& answer, Micros now) const {
   const std::string name = AddressText(answer.from);
   const bool extra = MayBootstrap() && FindSeed(config_, answer.from) == nullptr;
-  if (extra && answer.kind == Answer::Kind::kUnresolved) {
+  if (extra && answer.unresolved) {
     return now - opened_at_ >= kAbsentAfterUs
                ? ""
                : name + " does not resolve, and counts as absent after " +
                      std::to_string(kAbsentAfterUs / 1'000'000) + " s";
   }
-  if (answer.kind != Answer::Kind::kReply) return name + ": " + answer.text;
+  if (answer.status.code() == StatusCode::kNotFound)
+    return name + ": it closed the connection, as releases before 0.4.0 do";
+  if (!answer.status.ok()) return name + ": " + answer.status.message();
   if (ReadEmpty(answer)) return MayBootstrap() ? "" : name + " is empty";
-  if (answer.text == kJoinsReply)
+  if (answer.reply == kJoinsReply)
     return extra ? "" : name + " is empty, and waits to join a cluster";
-  if (answer.text == kEmptyNode) return name + " is empty, and does not have node-id auto";
-  return name + ": " + FirstLine(answer.text).substr(1);
+  if (answer.reply == kEmptyNode) return name + " is empty, and does not have node-id auto";
+  return name + ": " + std::string(resp::ReplyView(answer.reply).Text());
 }
 
 void AutoId::BecomeFounder() {
@@ -276,9 +292,6 @@ Status AutoId::Adopt() {
                 ", which cluster-nodes has at " + AddressText(*line) + ", but node-address is " +
                 AddressText(*config_.node_address) + ": check the configuration and the mount"};
   }
-  // A cluster that was bootstrapped with fixed ids has its first members in no entry.
-  config_.cluster_id = 0;
-  config_.learns_members = line == nullptr || ClusterIdOf(config_) != identity_->cluster_id;
   config_.cluster_id = identity_->cluster_id;
   config_.node_id = config_.node_address->id = identity_->node;
   return former_ ? disk::EraseNodeData(files_) : Status::Ok();

@@ -8,8 +8,6 @@
 // - If all seeds are empty, each proposes to bootstrap with the incarnations that it has heard. A
 //   seed bootstraps when all have made the same proposal. An incarnation makes one proposal in its
 //   life, so it belongs to one cluster at most. A seed whose proposal fails draws a new one.
-//
-// This class has no sockets and no clock: server/net/founding.cc and the simulator drive it.
 #pragma once
 
 #include <cstdint>
@@ -25,6 +23,7 @@
 #include "disk/new_node.h"
 #include "server/config/config.h"
 #include "server/startup/boot.h"
+#include "server/startup/phase.h"
 
 namespace kvorum::server {
 
@@ -35,37 +34,16 @@ inline constexpr std::string_view kJoinNeverMet = "ERR this node has never met "
 // Longer than the 30 seconds for which the DNS of Kubernetes caches a missing name.
 inline constexpr Micros kAbsentAfterUs = 45'000'000;
 
-// A member has connected to a node that waits for its id.
-struct MemberCall {
-  uint64_t cluster_id = 0;  // 0: none has
-  NodeId wanted;
-};
-
-class AutoId {
+class AutoId final : public Phase {
  public:
-  struct Answer {
-    enum class Kind : uint8_t { kReply, kSilent, kUnresolved };
-    NodeAddress from;
-    Kind kind = Kind::kSilent;
-    std::string text = {};  // the reply in RESP2, or why there is none
-  };
-
   // `files` begins at the data directory, whose lock the caller holds.
   AutoId(disk::Files& files, Config& config, std::function<uint64_t()> random)
       : files_(files), config_(config), random_(std::move(random)) {}
 
   Status Open(Micros now);
-  [[nodiscard]] bool done() const { return identity_.has_value(); }
-
-  // ---- until done -----------------------------------------------------------------------------
-  [[nodiscard]] std::vector<NodeAddress> Addressees() const;
-  [[nodiscard]] std::vector<std::string> Question() const;
-  // This node's reply to the questions of others.
-  [[nodiscard]] std::string OwnReply() const;
-  // Ends a round, with one answer for each addressee. `call` is the round's last one.
-  Status Hear(std::span<const Answer> answers, MemberCall call, Micros now);
-  // For the operator.
-  [[nodiscard]] const std::string& waits_for() const { return waits_for_; }
+  [[nodiscard]] bool done() const override { return identity_.has_value(); }
+  [[nodiscard]] QuestionRound Next() const override;
+  Status Hear(const RoundResult& result) override;
 
   // ---- when done ------------------------------------------------------------------------------
   // Puts the ids into the configuration, and deletes the data of a former id.
@@ -75,6 +53,9 @@ class AutoId {
   Status Finish(Booted& booted);
 
  private:
+  [[nodiscard]] std::vector<NodeAddress> Addressees() const;
+  [[nodiscard]] std::vector<std::string> Request() const;
+  [[nodiscard]] std::string OwnReply() const;
   [[nodiscard]] bool MayBootstrap() const;
   [[nodiscard]] uint64_t ProposedCluster() const;
   Status Save(const disk::NewNode& node);
@@ -93,6 +74,7 @@ class AutoId {
   std::optional<NodeAddress> leader_;
   NodeId dialled_as_;
   Micros opened_at_ = 0;
+  Micros delay_us_ = 0;  // before the next round
   std::optional<Micros> contradicted_since_;
   std::string waits_for_ = "waiting for the nodes of cluster-nodes";
 };

@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/startup/founding.h"
 
-#include <charconv>
-
-#include "disk/files.h"
+#include "server/startup/node_replies.h"
 
 namespace kvorum::server {
 
@@ -39,19 +37,14 @@ OtherNode ReadOtherNode(std::string_view reply, NodeId self, const std::set<Node
                         uint64_t incarnation) {
   if (reply == kEmptyNode) return OtherNode::kEmpty;
   if (reply == kNodeWithData) return OtherNode::kHasData;
-  if (!reply.starts_with("*")) return OtherNode::kSilent;
-  constexpr std::string_view kId = "$2\r\nid\r\n:";
   OtherNode other = OtherNode::kSilent;
-  for (size_t at = reply.find(kId); at != std::string_view::npos; at = reply.find(kId, at)) {
-    at += kId.size();
-    uint64_t id = 0;
-    std::from_chars(reply.data() + at, reply.data() + reply.size(), id);
-    if (NodeId(id) == self) {
-      const std::string known = FieldOf(reply.substr(at), "incarnation");
-      return known.empty() || known == disk::Hex16(incarnation) ? OtherNode::kWithUs
-                                                                : OtherNode::kKnowsOther;
+  for (const MemberRow& member : ReadMembers(reply)) {
+    const NodeId id = member.address.id;
+    if (id == self) {
+      return member.incarnation == 0 || member.incarnation == incarnation ? OtherNode::kWithUs
+                                                                          : OtherNode::kKnowsOther;
     }
-    if (!named.contains(NodeId(id))) {
+    if (!named.contains(id)) {
       other = OtherNode::kForeign;
     } else if (other == OtherNode::kSilent) {
       other = OtherNode::kWithoutUs;
@@ -80,21 +73,6 @@ std::string LostDirectoryFault(NodeId self, NodeId other) {
          " has promised and acknowledged is not in this one, so it must not take part under this "
          "id again. Put its directory back; or RAFT REMOVE " +
          id + " on the leader, and start this one empty with --join and a new id";
-}
-
-std::string FirstLine(std::string_view reply) {
-  return std::string(reply.substr(0, reply.find("\r\n")));
-}
-
-std::string FieldOf(std::string_view reply, const std::string& name) {
-  const std::string key = "$" + std::to_string(name.size()) + "\r\n" + name + "\r\n";
-  const size_t at = reply.find(key);
-  if (at == std::string_view::npos) return {};
-  reply.remove_prefix(at + key.size());
-  const size_t line = reply.find("\r\n");
-  if (line == std::string_view::npos || reply.starts_with("$-1")) return {};
-  reply.remove_prefix(reply.starts_with('$') ? line + 2 : 1);
-  return std::string(reply.substr(0, reply.find("\r\n")));
 }
 
 }  // namespace kvorum::server

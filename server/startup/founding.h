@@ -63,8 +63,4 @@ OtherNode ReadOtherNode(std::string_view reply, NodeId self, const std::set<Node
 std::string FoundingFault(bool has_data, NodeId other);
 std::string LostDirectoryFault(NodeId self, NodeId other);
 
-std::string FirstLine(std::string_view reply);
-// The first value of a field in a reply in RESP2 with names and values. Empty: none, or null.
-std::string FieldOf(std::string_view reply, const std::string& name);
-
 }  // namespace kvorum::server

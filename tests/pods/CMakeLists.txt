@@ -1,5 +1,7 @@
-kvorum_program(kvorum-pods COLD SOURCES main.cc pod.cc stateful_set.cc
+kvorum_library(pods COLD
+  SOURCES crash_run.cc fault_run.cc operator_run.cc pod.cc stateful_set.cc world.cc
   LINK kvorum_memory_files kvorum_server)
-add_test(NAME sim_pods COMMAND kvorum-pods 1 60)
+kvorum_program(kvorum-pods COLD SOURCES main.cc LINK kvorum_pods)
+add_test(NAME sim_pods COMMAND kvorum-pods faults 1 60)
 set_tests_properties(sim_pods PROPERTIES LABELS sim)
 kvorum_cpu_bound(sim_pods)

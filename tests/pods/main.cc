@@ -1,30 +1,37 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// kvorum-pods FIRST COUNT: runs the seeds from FIRST on. A single seed prints its trace.
+// kvorum-pods KIND FIRST COUNT: runs the seeds from FIRST on. A single seed prints its trace.
 #include <cstdint>
 #include <cstdlib>
 #include <iostream>
+#include <map>
 #include <string>
 
-#include "tests/pods/stateful_set.h"
+#include "tests/pods/world.h"
 
 int main(int argc, char** argv) {
-  if (argc != 3) {
-    std::cerr << "usage: kvorum-pods FIRST COUNT\n";
+  namespace pods = kvorum::pods;
+  const std::map<std::string, void (*)(pods::World&)> kinds = {{"faults", pods::RunFaults},
+                                                               {"operations", pods::RunOperations},
+                                                               {"crashes", pods::RunCrashPoints}};
+  if (argc != 4 || !kinds.contains(argv[1])) {
+    std::cerr << "usage: kvorum-pods faults|operations|crashes FIRST COUNT\n";
     return 2;
   }
-  const uint64_t first = std::strtoull(argv[1], nullptr, 10);
-  const uint64_t count = std::strtoull(argv[2], nullptr, 10);
-  kvorum::pods::StatefulSet::Figures figures;
+  const uint64_t first = std::strtoull(argv[2], nullptr, 10);
+  const uint64_t count = std::strtoull(argv[3], nullptr, 10);
+  pods::Figures figures;
+  uint64_t failed = 0;
   for (uint64_t seed = first; seed < first + count; ++seed) {
-    const std::string failure = kvorum::pods::StatefulSet(seed, count == 1, figures).Run();
-    if (failure.empty()) continue;
-    std::cout << "kvorum-pods " << seed << " 1 fails: " << failure << '\n';
-    return 1;
+    pods::World world(seed, count == 1, figures);
+    kinds.at(argv[1])(world);
+    if (world.failure().empty()) continue;
+    std::cout << "kvorum-pods " << argv[1] << ' ' << seed << " 1 fails: " << world.failure()
+              << std::endl;
+    ++failed;
   }
-  std::cout << count << " runs: " << figures.writes << " writes, " << figures.new_ids << " ids, "
-            << figures.lost_volumes << " lost volumes, " << figures.lingering_pods
-            << " deleted pods that ran on, " << figures.lost_majorities << " lost majorities, "
-            << figures.failed_bootstraps << " failed bootstraps\n";
-  return 0;
+  std::cout << failed << " of " << count << " runs fail";
+  for (const auto& [event, times] : figures) std::cout << "; " << event << ": " << times;
+  std::cout << '\n';
+  return failed == 0 ? 0 : 1;
 }

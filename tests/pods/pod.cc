@@ -7,35 +7,52 @@
 #include "server/commands/families.h"
 #include "server/config/limits.h"
 #include "server/net/blocking_client.h"
+#include "server/node/admission.h"
 #include "server/node/cluster/neighbours.h"
 #include "server/node/session/sessions.h"
-#include "tests/pods/stateful_set.h"
+#include "tests/pods/world.h"
 
 namespace kvorum::pods {
 
-using server::AutoId;
-
-Pod::Pod(StatefulSet& set, int ordinal, std::shared_ptr<disk::MemoryFiles> volume)
-    : set_(set),
+Pod::Pod(World& world, StatefulSet& set, int ordinal, std::shared_ptr<disk::MemoryFiles> volume)
+    : world_(world),
+      set_(set),
       ordinal_(ordinal),
       volume_(std::move(volume)),
-      config_(ConfigOf(ordinal)),
-      auto_id_(*volume_, config_, [&set] { return set.rng().Next(); }) {
-  Check(auto_id_.Open(set.now().boot_us));
-}
+      config_(set.ConfigOf(ordinal)),
+      startup_(*volume_, config_, [&world] { return world.rng().Next(); }) {}
 
 // Destructors must not reach the disk.
-Pod::~Pod() { volume_->StopAtChange(1); }
+Pod::~Pod() {
+  volume_->StopAtChange(1);
+  StopNode();
+}
+
+bool Pod::Reaches(const Pod& other) const {
+  const auto is_isolated = [](const Pod& pod) {
+    return pod.set_.At(pod.ordinal_).isolated_until > pod.world_.now().boot_us;
+  };
+  return !other.ended() && !is_isolated(*this) && !is_isolated(other);
+}
+
+bool Pod::IsReady() const {
+  return node_ != nullptr && !ended() && !terminating() && server::Diagnose(*node_).ready();
+}
+
+bool Pod::IsAlone() const {
+  return node_ != nullptr &&
+         node_->member().core().configuration().Members() == std::vector{config_.node_id};
+}
 
 bool Pod::Check(const Status& status) {
-  if (!status.ok() && !volume_->stopped()) set_.Fail(State() + ": " + status.message());
+  if (!status.ok() && !volume_->stopped()) world_.Fail(State() + ": " + status.message());
   ended_ |= !status.ok();
   return status.ok();
 }
 
 std::string Pod::State() const {
-  std::string text = "pod " + std::to_string(ordinal_);
-  if (node_ == nullptr) return text + ", " + auto_id_.waits_for();
+  std::string text = name();
+  if (node_ == nullptr) return text + ", " + round_.waits_for;
   text += ", node " + std::to_string(config_.node_id.value());
   for (const auto& finding : server::Diagnose(*node_).findings) text += ", " + finding.Text();
   return text;
@@ -43,19 +60,19 @@ std::string Pod::State() const {
 
 void Pod::Tick() {
   if (ended()) return;
-  if (node_ == nullptr) return Wait();
+  if (node_ == nullptr) return StepStartup();
   Turn();
-  if (!terminating() || !(node_->Drained() || set_.now().boot_us >= kill_at_)) return;
+  if (!terminating() || !(node_->Drained() || world_.now().boot_us >= kill_at_)) return;
   ended_ = true;
-  if (restarts_) Check(server::NoteRemoval(*volume_, node_->member().core(), set_.rng().Next()));
+  if (restarts_) Check(server::NoteRemoval(*volume_, node_->member().core(), world_.rng().Next()));
 }
 
 void Pod::Terminate() {
   restarts_ = false;
   if (terminating()) return;
-  kill_at_ = set_.now().boot_us + server::kDemotionPatienceUs;
+  kill_at_ = world_.now().boot_us + server::kDemotionPatienceUs;
   ended_ |= node_ == nullptr;
-  inputs_.emplace_back([this] { node_->BeginDrain(); });
+  Input([this] { node_->BeginDrain(); });
 }
 
 void Pod::RestartAsNewNode() {
@@ -63,33 +80,55 @@ void Pod::RestartAsNewNode() {
   restarts_ = true;
 }
 
-// ---- before the node has an id ------------------------------------------------------------------
+// ---- start-up -----------------------------------------------------------------------------------
 
 // One question at a time, so the first answers of a round may be outdated at its end.
-void Pod::Wait() {
-  if (auto_id_.done()) return Boot();
-  if (set_.now().boot_us < next_step_at_) return;
-  next_step_at_ =
-      set_.now().boot_us + set_.rng().Between(0, set_.rng().OneIn(1, 20) ? 900'000 : 50'000);
-  if (answers_.empty()) addressees_ = auto_id_.Addressees();
-  if (answers_.size() < addressees_.size())
-    return answers_.push_back(Ask(addressees_[answers_.size()]));
-  Check(auto_id_.Hear(std::exchange(answers_, {}), std::exchange(call_, {}), set_.now().boot_us));
+void Pod::StepStartup() {
+  Rng& rng = world_.rng();
+  heard_.now = world_.now().boot_us;
+  if (heard_.now < next_step_at_) return;
+  next_step_at_ = heard_.now + rng.Between(0, rng.OneIn(1, 20) ? 900'000 : 50'000);
+  if (heard_.answers.size() < round_.questions.size())
+    return heard_.answers.push_back(AnswerTo(round_.questions[heard_.answers.size()]));
+  const Status status = startup_.Hear(std::exchange(heard_, {}));
+  // A join gives up when its member stays away, and Kubernetes restarts the process.
+  if (status.message().starts_with("this node was not taken in")) {
+    Log(Level::kWarning, status.message());
+    ended_ = true;
+  }
+  if (ended_ || !Check(status)) return;
+  round_ = startup_.Next();
+  next_step_at_ += round_.delay_us;
+  if (!startup_.done()) return;
+  StartNode(config_, *volume_, startup_.Take(), server::LocalFamilies(), {rng.Next(), rng.Next()},
+            world_.now());
+  set_.Started(*this, booted_.acquaintances->self());
 }
 
-AutoId::Answer Pod::Ask(const server::NodeAddress& address) {
-  const std::optional<Pod*> found = set_.Resolve(*this, address);
-  if (!found) return {address, AutoId::Answer::Kind::kUnresolved, "no such name"};
-  const std::string reply = *found == nullptr ? "" : (*found)->Reply(auto_id_.Question());
-  if (reply.empty()) return {address, AutoId::Answer::Kind::kSilent, "no answer"};
-  return {address, AutoId::Answer::Kind::kReply, reply};
+server::Answer Pod::AnswerTo(const server::Question& question) {
+  const std::optional<Pod*> found = world_.Resolve(*this, question.to);
+  server::Answer answer{question.to};
+  if (found.value_or(nullptr) == nullptr) {
+    answer.status = {StatusCode::kIo, found ? "no answer" : "no such name"};
+    answer.unresolved = !found;
+  } else if (question.kind == server::Question::Kind::kSortPort) {
+    answer.from.peer_port = std::exchange(answer.from.port, 0);
+  } else if (question.kind == server::Question::Kind::kKnock) {
+    if (!Call(**found, NodeId(), server::LinkKind::kKnock))
+      answer.status = {StatusCode::kIo, "no link"};
+  } else {
+    answer.reply = (*found)->Reply(question.argv);
+    if (answer.reply.empty()) answer.status = {StatusCode::kBusy, "no reply"};
+  }
+  return answer;
 }
 
-std::string Pod::Reply(const std::vector<std::string>& question) {
-  if (node_ == nullptr) return auto_id_.done() ? "" : auto_id_.OwnReply();
+// A reply that takes longer than one turn is lost, as that of RAFT ADD mostly is.
+std::string Pod::Reply(const std::vector<std::string>& argv) {
+  if (node_ == nullptr) return round_.own_reply;
   server::Session* const session =
       node_->Open(server::PortKind::kCluster, server::Source::kJoiningNode);
-  session->input = server::RequestOf(question);
+  session->input = server::RequestOf(argv);
   node_->Touch(session);
   Turn();
   const std::string reply = session->output;
@@ -97,55 +136,43 @@ std::string Pod::Reply(const std::vector<std::string>& question) {
   return ended() ? "" : reply;
 }
 
-void Pod::Boot() {
-  if (!Check(auto_id_.Adopt())) return;
-  Result<server::Booted> booted = server::Boot(*volume_, config_, auto_id_.incarnation());
-  if (!Check(booted.status()) || !Check(auto_id_.Finish(booted.value()))) return;
-  booted_ = std::move(booted).value();
-  set_.Started(*this, auto_id_.incarnation());
-  node_ = std::make_unique<server::Node>(
-      config_, std::move(booted_.restart), *booted_.machine, *booted_.snapshots,
-      server::NodeSeams{*this, *this, *this, *this, *this, server::LocalFamilies(), nullptr,
-                        nullptr, volume_.get(), &*booted_.acquaintances},
-      set_.rng().Next(), set_.rng().Next(), set_.now());
-}
-
 // ---- links --------------------------------------------------------------------------------------
 
 void Pod::Dial() {
   if (node_ == nullptr || ended()) return;
   for (const auto& [id, peer] : std::map(links_)) {
-    if (!set_.Reaches(*this, *peer) || !node_->neighbours().Admits(id)) Unlink(*peer);
+    if (!Reaches(*peer) || !node_->neighbours().Admits(id)) Unlink(*peer);
   }
-  for (const server::NodeAddress& address : node_->neighbours().Peers()) {
+  for (const server::NodeAddress& address : node_->neighbours().PeersOfAllGroups()) {
     if (links_.contains(address.id)) continue;
-    Pod* const peer = set_.Resolve(*this, address).value_or(nullptr);
-    if (peer == nullptr || peer == this || !peer->Welcomes(*this, address.id)) continue;
+    Pod* const peer = world_.Resolve(*this, address).value_or(nullptr);
+    if (peer == nullptr || peer == this) continue;
+    if (&peer->set_ != &set_) return world_.Fail(name() + " connects to " + peer->name());
+    if (!Call(*peer, address.id)) continue;
     // The peer dials back at the source address.
-    if (peer->links_.contains(config_.node_id) || !Meets(*peer)) continue;
+    if (peer->links_.contains(config_.node_id) || !peer->Call(*this, config_.node_id)) continue;
     links_[address.id] = peer;
     peer->links_[config_.node_id] = this;
   }
 }
 
-bool Pod::Welcomes(Pod& caller, NodeId wanted) {
-  if (node_ == nullptr) {
-    call_ = {caller.config_.cluster_id, wanted};
+bool Pod::Call(Pod& peer, NodeId wanted, server::LinkKind kind) {
+  const server::NodeAddress& self = config_.Self();
+  server::Hello hello{kind,      cluster_id(), config_.node_id, wanted,
+                      self.host, self.port,    self.peer_port};
+  if (node_ != nullptr) {
+    hello.incarnation = booted_.acquaintances->self();
+    hello.knows_addressee_as = booted_.acquaintances->KnownAs(wanted);
+  }
+  if (peer.node_ == nullptr) {
+    if (node_ != nullptr && !peer.round_.own_reply.empty())
+      peer.heard_.call = {hello.cluster_id, wanted};
     return false;
   }
-  if (caller.config_.cluster_id != config_.cluster_id) return false;
-  if (node_->neighbours().WasRemoved(caller.config_.node_id))
-    caller.node_->neighbours().ToldRemoved(wanted);
-  return wanted == config_.node_id && Meets(caller);
-}
-
-bool Pod::Meets(Pod& caller) {
-  const NodeId id = caller.config_.node_id;
-  if (!node_->neighbours().Admits(id)) return false;
-  const disk::Acquaintances& theirs = *caller.booted_.acquaintances;
-  const Result<std::string> why = node_->neighbours().Meet(
-      *booted_.acquaintances, id, theirs.self(), theirs.KnownAs(config_.node_id), /*secret=*/true);
-  return Check(why.status()) && why.value().empty();
+  const server::LinkVerdict verdict =
+      server::Admit(*peer.node_, *peer.booted_.acquaintances, {hello, {self}}).verdict;
+  if (verdict == server::LinkVerdict::kYouWereRemoved) node_->neighbours().ToldRemoved(wanted);
+  return verdict == server::LinkVerdict::kWelcome;
 }
 
 void Pod::Unlink(Pod& peer) {
@@ -154,26 +181,27 @@ void Pod::Unlink(Pod& peer) {
     const auto link = from->links_.find(id);
     if (link == from->links_.end() || link->second != to) continue;
     from->links_.erase(link);
-    from->inputs_.emplace_back([pod = from, id] { pod->node_->OnLinkReset(id); });
+    from->Input([pod = from, id] { pod->node_->OnLinkReset(id); });
   }
 }
 
 void Pod::SendToPeer(NodeId to, server::PeerMessage message) {
   const auto link = links_.find(to);
   if (link == links_.end() || ended()) return;
-  link->second->inputs_.emplace_back(
+  link->second->Input(
       [peer = link->second, from = config_.node_id, message = std::move(message)]() mutable {
-        peer->node_->OnPeer(from, std::move(message), peer->set_.now());
+        peer->node_->OnPeer(from, std::move(message), peer->world_.now());
       });
 }
 
 // ---- the running node ---------------------------------------------------------------------------
 
 void Pod::Turn() {
-  node_->BeginTurn(set_.now());
-  for (const auto& input : std::exchange(inputs_, {})) input();
+  node_->BeginTurn(world_.now());
+  RunJobs();
+  RunInputs();
   node_->SocketsDrained();
-  node_->EndTurn(set_.now());
+  node_->EndTurn(world_.now());
   std::vector<server::Session*> answered;
   node_->sessions().Flush([&](server::Session& session) {
     if (!session.output.empty() && clients_.contains(session.id)) answered.push_back(&session);
@@ -185,32 +213,20 @@ void Pod::Turn() {
 }
 
 void Pod::Send(const std::string& command, std::function<void(const std::string&)> replied) {
-  inputs_.emplace_back([this, command, replied = std::move(replied)] {
+  Input([this, command, replied = std::move(replied)] {
     server::Session* const session = node_->Open(server::PortKind::kProxy);
     clients_[session->id] = replied;
     session->input = command + "\r\n";
-    session->input_at = set_.now().boot_us;
+    session->input_at = world_.now().boot_us;
     node_->Touch(session);
   });
 }
 
-void Pod::Save(raft::Save save) {
-  if (ended() || !Check(booted_.wal->Append({&save, 1})) || !Check(booted_.wal->Sync())) return;
-  inputs_.emplace_back([this, number = save.number] { node_->Persisted(number); });
-}
-
-void Pod::Run(std::function<void()> work, std::function<void()> done) {
-  inputs_.emplace_back([work = std::move(work), done = std::move(done)] {
-    work();
-    done();
-  });
-}
-
-Micros Pod::Read() { return set_.now().boot_us; }
+Micros Pod::Read() { return world_.now().boot_us; }
 
 void Pod::Log(Level /*level*/, std::string_view line) {
-  set_.Trace("pod " + std::to_string(ordinal_) + ", node " +
-             std::to_string(config_.node_id.value()) + ": " + std::string(line));
+  world_.Trace(name() + ", node " + std::to_string(config_.node_id.value()) + ": " +
+               std::string(line));
 }
 
 }  // namespace kvorum::pods

@@ -285,11 +285,15 @@ TEST_F(BadInputs, Line53FullDisk) {
 }
 
 TEST(JoiningNode, DoesNotTakeLoginsOfUsersThatItLacksForGuesses) {
-  OneNode node;
-  node.node().config().users_known_at = Index(1000);
+  TestGroup group(0);
+  const auto alone = [](Config& config) {
+    config.cluster_nodes = {TestGroup::AddressOf(NodeId(1))};
+  };
+  TestNode& node = group.Add(NodeId(1), alone, {}, {.users_known_at = Index(1000)});
+  group.ElectLeader();
   TestClient& client = node.Connect();
   for (uint32_t i = 0; i < 2 * GuessGuard::kFree; ++i) {
-    EXPECT_TRUE(node.Send(client, "AUTH app right\r\n").starts_with("-LOADING")) << i;
+    EXPECT_TRUE(Exchange(group, node, client, "AUTH app right\r\n").starts_with("-LOADING")) << i;
   }
 }
 

@@ -26,18 +26,14 @@ Config CommonConfig() {
 }  // namespace
 
 TestNode::TestNode(TestGroup& group, Config config, CommandFamilies commands,
-                   const Prepare& prepare)
+                   const Prepare& prepare, StartupResult startup)
     : group_(group), config_(std::move(config)) {
   if (prepare) prepare(files_, config_);
   Result<Booted> booted = Boot(files_, config_, config_.node_id.value());
   KV_CHECK(booted.ok());
-  booted_ = std::move(booted).value();
-  node_ = std::make_unique<Node>(config_, std::move(booted_.restart), *booted_.machine,
-                                 *booted_.snapshots,
-                                 NodeSeams{*this, *this, *this, *this, *this, commands, nullptr,
-                                           nullptr, &files_, &*booted_.acquaintances},
-                                 /*start=*/config_.node_id.value(),
-                                 /*seed=*/7 + config_.node_id.value(), group.now());
+  const uint64_t id = config_.node_id.value();
+  StartNode(config_, files_, {std::move(booted).value(), std::move(startup)}, commands,
+            {.start = id, .random = 7 + id}, group.now());
 }
 
 // ---- clients ----------------------------------------------------------------------------------
@@ -90,33 +86,15 @@ Now TestNode::now() const { return {group_.now().boot_us, group_.now().wall_ms +
 void TestNode::Turn() {
   if (!halted_.empty()) return;
   node_->BeginTurn(now());
-  std::deque<std::function<void()>> inputs;
-  inputs.swap(inputs_);
-  for (const auto& input : inputs) input();
+  RunInputs();
   node_->EndTurn(now());
   node_->sessions().Flush([this](Session& session) { Flush(session); });
-  std::deque<std::pair<std::function<void()>, std::function<void()>>> jobs;
-  jobs.swap(jobs_);
-  for (auto& [work, done] : jobs) {
-    work();
-    Input(std::move(done));
-  }
+  RunJobs();
 }
 
-void TestNode::Save(raft::Save save) {
-  const BatchNumber number = save.number;
-  KV_CHECK(booted_.wal->Append({&save, 1}).ok());
-  KV_CHECK(booted_.wal->Sync().ok());
-  Input([this, number] { node_->Persisted(number); });
-}
-
-void TestNode::Compact(raft::SnapshotMeta base) { KV_CHECK(booted_.wal->Compact(base).ok()); }
-void TestNode::Owes(Index index) { KV_CHECK(booted_.wal->Owes(index).ok()); }
-void TestNode::CaughtUp() { KV_CHECK(booted_.wal->CaughtUp().ok()); }
-void TestNode::KeepFewSpares(bool few) { KV_CHECK(booted_.wal->KeepFewSpares(few).ok()); }
-
-void TestNode::Run(std::function<void()> work, std::function<void()> done) {
-  jobs_.emplace_back(std::move(work), std::move(done));
+bool TestNode::Check(const Status& status) {
+  KV_CHECK(status.ok());
+  return true;
 }
 
 Micros TestNode::Read() {
@@ -184,13 +162,13 @@ NodeAddress TestGroup::AddressOf(NodeId id) {
 }
 
 TestNode& TestGroup::Add(NodeId id, const std::function<void(Config&)>& change,
-                         const TestNode::Prepare& prepare) {
+                         const TestNode::Prepare& prepare, StartupResult startup) {
   Config config = CommonConfig();
   config.node_id = id;
   config.port = AddressOf(id).port;
   change(config);
-  return *(nodes_[id] =
-               std::make_unique<TestNode>(*this, std::move(config), LocalFamilies(), prepare));
+  return *(nodes_[id] = std::make_unique<TestNode>(*this, std::move(config), LocalFamilies(),
+                                                   prepare, std::move(startup)));
 }
 
 void TestGroup::Destroy(NodeId id) {

@@ -5,7 +5,6 @@
 // background jobs run between turns. The clock moves by a microsecond a turn and by Advance.
 #pragma once
 
-#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -20,6 +19,7 @@
 #include "server/node/node.h"
 #include "server/startup/boot.h"
 #include "tests/disk/memory_files.h"
+#include "tests/server/memory_process.h"
 
 namespace kvorum::server {
 
@@ -33,11 +33,13 @@ struct TestClient {
   bool reads = true;  // false: the client does not read from its socket
 };
 
-class TestNode final : replica::LogDisk, replica::Background, replica::Stopwatch, PeerWire, Host {
+class TestNode final : public MemoryProcess {
  public:
   // Fills the data directory before the start.
   using Prepare = std::function<void(disk::MemoryFiles& files, Config& config)>;
-  TestNode(TestGroup& group, Config config, CommandFamilies commands, const Prepare& prepare = {});
+  TestNode(TestGroup& group, Config config, CommandFamilies commands, const Prepare& prepare = {},
+           StartupResult startup = {});
+  ~TestNode() override { StopNode(); }
 
   [[nodiscard]] Node& node() { return *node_; }
   [[nodiscard]] Config& config() { return config_; }
@@ -55,7 +57,6 @@ class TestNode final : replica::LogDisk, replica::Background, replica::Stopwatch
   void HalfClose(TestClient& client) { node_->InputEnded(client.session); }
   void Disconnect(TestClient& client);
 
-  void Input(std::function<void()> input) { inputs_.push_back(std::move(input)); }
   void Turn();
   // Sets how far the node's wall clock is from the group's.
   void SetWallClockOff(UnixMs ms) { wall_off_ms_ = ms; }
@@ -74,29 +75,18 @@ class TestNode final : replica::LogDisk, replica::Background, replica::Stopwatch
   [[nodiscard]] const std::string& halted() const { return halted_; }
   // The client reads again.
   void Resume(TestClient& client) { Flush(*client.session); }
-  [[nodiscard]] bool Busy() const {
-    return halted_.empty() && (!inputs_.empty() || !jobs_.empty() || node_->WantsTurn());
-  }
+  [[nodiscard]] bool Busy() const { return halted_.empty() && (HasWork() || node_->WantsTurn()); }
 
  private:
   // ---- seams
-  void Save(raft::Save save) override;
-  void Compact(raft::SnapshotMeta base) override;
-  void Owes(Index index) override;
-  void CaughtUp() override;
-  void KeepFewSpares(bool few) override;
-  [[nodiscard]] uint64_t PaddingBytes() const override { return 0; }
-  void Run(std::function<void()> work, std::function<void()> done) override;
+  bool Check(const Status& status) override;
   Micros Read() override;
-  Micros Worked() override { return 0; }
   void SendToPeer(NodeId to, PeerMessage message) override;
-  void SendNow() override {}
   [[nodiscard]] bool IsConnected(NodeId to) const override;
   [[nodiscard]] size_t QueuedBytes(NodeId /*to*/) const override { return queued_bytes_; }
   void Halt(const Status& why) override;
   void RequestShutdown() override { shutdown_requested_ = true; }
   void Log(Level level, std::string_view line) override;
-  void SetLogLevel(std::string_view /*loglevel*/) override {}
   void Record(std::string_view line) override { recorded_.emplace_back(line); }
 
   void Flush(Session& session);
@@ -104,10 +94,6 @@ class TestNode final : replica::LogDisk, replica::Background, replica::Stopwatch
   TestGroup& group_;
   Config config_;
   disk::MemoryFiles files_;
-  Booted booted_;
-  std::unique_ptr<Node> node_;
-  std::deque<std::function<void()>> inputs_;
-  std::deque<std::pair<std::function<void()>, std::function<void()>>> jobs_;
   std::map<const Session*, std::unique_ptr<TestClient>> clients_;
   std::vector<std::unique_ptr<TestClient>> gone_;
   std::vector<std::string> logged_;
@@ -140,7 +126,7 @@ class TestGroup {
 
   // Starts a further node, at the address of its id. `change` must set cluster_nodes.
   TestNode& Add(NodeId id, const std::function<void(Config&)>& change,
-                const TestNode::Prepare& prepare = {});
+                const TestNode::Prepare& prepare = {}, StartupResult startup = {});
   void Destroy(NodeId id);
   [[nodiscard]] static NodeAddress AddressOf(NodeId id);
 

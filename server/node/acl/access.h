@@ -55,7 +55,7 @@ class Access {
       "LOADING this node is joining the cluster and has not received its users yet";
   // The shard has users, and this new member has not caught up with them yet.
   [[nodiscard]] bool IsLoadingUsers() const {
-    return around_.machine().applied() < around_.config().users_known_at;
+    return around_.machine().applied() < around_.startup().users_known_at;
   }
   // Whether a command must be refused meanwhile, because no permission can be checked.
   [[nodiscard]] bool RefusesWhileLoading(const Session& session,

@@ -180,7 +180,7 @@ std::string Rejoin::Obstacle() const {
     if (!missing.empty()) return "it waits for " + missing + "; RAFT BEGIN stops waiting";
   } else if (!search_.IsInformed() && !IsAlone()) {
     std::string ids;
-    for (const NodeAddress& seed : around_.config().shard_seeds) {
+    for (const NodeAddress& seed : search_.GivenSeeds()) {
       if (around_.config().Find(seed.id) == nullptr) ids += " " + std::to_string(seed.id.value());
     }
     return (ids.empty() ? "it waits for a call from another shard"

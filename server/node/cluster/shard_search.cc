@@ -35,13 +35,19 @@ bool ShardSearch::MissesShards() const {
   return slots <= kLastHashSlot && (members().group.InUse() || members().group.IsRestored());
 }
 
+const std::vector<NodeAddress>& ShardSearch::GivenSeeds() const {
+  const std::vector<NodeAddress>& lines = around_.config().shard_seeds;
+  return lines.empty() ? around_.startup().backup_seeds : lines;
+}
+
 std::vector<NodeAddress> ShardSearch::ChooseSeeds() const {
   const Config& config = around_.config();
   const Micros now = around_.now().boot_us;
   std::vector<NodeAddress> seeds;
   if (members().group.rejoining == raft::Rejoining::kRefused) return seeds;
-  const bool tired = config.seeds_of_other_cluster && now - started_at_ > kAskOtherClusterForUs;
-  if (!tired && !config.shard_seeds.empty() && MissesShards()) seeds = config.shard_seeds;
+  const bool tired =
+      around_.startup().seeds_of_other_cluster && now - started_at_ > kAskOtherClusterForUs;
+  if (!tired && !GivenSeeds().empty() && MissesShards()) seeds = GivenSeeds();
   for (const auto& [id, caller] : callers_)
     seeds.insert(seeds.end(), caller.addresses.begin(), caller.addresses.end());
   for (const auto& [branch, record] : heard_) {

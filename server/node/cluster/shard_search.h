@@ -38,6 +38,8 @@ class ShardSearch {
   // The node at that address does not accept this one.
   void RefusedBy(NodeId id);
 
+  // The nodes of the cluster-group lines, or else those that the backup knew.
+  [[nodiscard]] const std::vector<NodeAddress>& GivenSeeds() const;
   // The nodes to dial. The version grows when they change.
   [[nodiscard]] const std::vector<NodeAddress>& seeds() const { return seeds_; }
   [[nodiscard]] uint64_t version() const { return version_; }

@@ -12,6 +12,7 @@
 #include "server/config/config.h"
 #include "server/node/context/event_log.h"
 #include "server/node/context/seams.h"
+#include "server/startup/startup_result.h"
 #include "store/machine.h"
 
 namespace kvorum::server {
@@ -21,12 +22,17 @@ class Surroundings {
  public:
   // All of these must outlive this object. `member` may be constructed later.
   Surroundings(Config& config, store::Machine& machine, replica::Member& member,
-               const NodeSeams& seams)
-      : config_(config), machine_(machine), member_(member), seams_(seams) {}
+               const NodeSeams& seams, StartupResult startup)
+      : config_(config),
+        machine_(machine),
+        member_(member),
+        seams_(seams),
+        startup_(std::move(startup)) {}
   Surroundings(const Surroundings&) = delete;
   Surroundings& operator=(const Surroundings&) = delete;
 
   [[nodiscard]] Config& config() const { return config_; }
+  [[nodiscard]] const StartupResult& startup() const { return startup_; }
   [[nodiscard]] store::Machine& machine() const { return machine_; }
   [[nodiscard]] replica::Member& member() const { return member_; }
   [[nodiscard]] PeerWire& wire() const { return seams_.wire; }
@@ -80,6 +86,7 @@ class Surroundings {
   store::Machine& machine_;
   replica::Member& member_;
   NodeSeams seams_;
+  StartupResult startup_;
   EventLog events_;
   Micros boot_to_wall_ = 0;
 };

@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/node/admission.h"
+
+#include <utility>
+
+#include "server/node/cluster/neighbours.h"
+#include "server/node/cluster/shard_search.h"
+#include "server/startup/boot.h"
+
+namespace kvorum::server {
+namespace {
+
+Admission Refusal(std::string caller, bool was_removed = false) {
+  return {was_removed ? LinkVerdict::kYouWereRemoved : LinkVerdict::kRefused, std::move(caller)};
+}
+
+}  // namespace
+
+bool DemandsEncryption(const Node& node) {
+  return node.config().PeersMustEncrypt() ||
+         node.machine().feature_level() >= store::kEncryptedLevel;
+}
+
+Admission Admit(Node& node, disk::Acquaintances& met, const PeerCall& call) {
+  const Hello& hello = call.hello;
+  Neighbours& neighbours = node.neighbours();
+  const std::string caller = "node " + std::to_string(hello.from.value());
+  // The sender of a question may not know the cluster id yet.
+  if (hello.kind == LinkKind::kQuestion)
+    return call.encrypts ? Admission() : Refusal(caller + ", which asks without encryption");
+  if (hello.cluster_id != ClusterIdOf(node.config())) return Refusal("another cluster's " + caller);
+  const bool knocks = hello.kind == LinkKind::kKnock;
+  if (hello.to != node.config().node_id && !(knocks && hello.to == NodeId())) {
+    node.shard_search().CalledBy(call.addresses);
+    // While the caller was away, all members that it knows may have been replaced.
+    return Refusal(caller + ", which looks for node " + std::to_string(hello.to.value()),
+                   node.config().auto_id && neighbours.WasRemoved(hello.from));
+  }
+  // A knock carries nothing. RAFT ADD then tells an older release which one it needs.
+  if (knocks) return {};
+  if (!neighbours.Admits(hello.from))
+    return Refusal(caller + ", which is not a member", neighbours.WasRemoved(hello.from));
+  if (!call.encrypts && DemandsEncryption(node)) {
+    return Refusal(caller + ", which does not encrypt: that needs Kvorum " +
+                   std::string(store::ReleaseOf(store::kEncryptedLevel)) + " or newer");
+  }
+  const Result<std::string> why = neighbours.Meet(met, hello.from, hello.incarnation,
+                                                  hello.knows_addressee_as, call.has_secret);
+  if (!why.ok()) {
+    if (why.status().code() != StatusCode::kNoSpace) node.host().Halt(why.status());
+    return Refusal(why.status().message());
+  }
+  if (!why.value().empty()) return Refusal(why.value());
+  neighbours.Announced(hello.from, {hello.host, hello.port, hello.proxy_port});
+  return {};
+}
+
+}  // namespace kvorum::server

@@ -1,0 +1,21 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <vector>
+
+#include "base/ids.h"
+#include "server/config/config.h"
+
+namespace kvorum::server {
+
+// The facts that start-up has learned from the data directory and from other nodes.
+struct StartupResult {
+  bool began_alone = false;     // the data began without the other nodes of cluster-nodes
+  bool learns_members = false;  // cluster-nodes are not the first members
+  Index users_known_at;         // a new member knows its shard's users once it has applied this
+  // After a restore without cluster-group lines: the nodes of other shards that the backup knew.
+  std::vector<NodeAddress> backup_seeds;
+  bool seeds_of_other_cluster = false;  // that backup has another cluster id
+};
+
+}  // namespace kvorum::server
