@@ -52,7 +52,7 @@ struct Joining {
   bool again = false;  // the note was there
 };
 Result<Joining> NoteJoining(Files& files, const std::string& dir, const Identity& wanted);
-// The cluster has refused it, or it has an identity.
+// The cluster has refused it, or its log names the members.
 Status ForgetJoining(Files& files, const std::string& dir);
 
 // The incarnation in that note, or 0.

@@ -123,7 +123,6 @@ Result<Booted> Boot(disk::Files& files, const Config& config, uint64_t random,
   const Result<disk::Identity> identity =
       disk::EnsureIdentity(files, "", {cluster_id, config.node_id, random});
   if (!identity.ok()) return identity.status();
-  if (Status status = disk::ForgetJoining(files, ""); !status.ok()) return status;
   auto acquaintances = disk::Acquaintances::Open(files, "", identity.value().incarnation);
   if (!acquaintances.ok()) return acquaintances.status();
   booted.acquaintances = std::move(acquaintances).value();

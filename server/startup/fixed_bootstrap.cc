@@ -3,14 +3,17 @@
 
 #include <map>
 #include <set>
+#include <utility>
 
 #include "resp/reply_reader.h"
 
 namespace kvorum::server {
 
-FixedBootstrap::FixedBootstrap(const Config& config, Self self) : config_(config), self_(self) {
+FixedBootstrap::FixedBootstrap(const Config& config, Self self)
+    : config_(config), self_(std::move(self)) {
   for (const NodeAddress& node : config.cluster_nodes) {
-    if (node.id != config.node_id && node.id > self.removed_up_to)
+    if (node.id != config.node_id && node.id > self_.members.removed_up_to &&
+        !self_.members.Contains(node.id))
       questions_.push_back({node, {"RAFT", "NODES"}});
   }
   if (questions_.empty()) decision_.kind = Founding::Kind::kBegin;

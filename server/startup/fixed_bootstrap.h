@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "raft/configuration.h"
 #include "server/startup/founding.h"
 #include "server/startup/phase.h"
 
@@ -16,9 +17,9 @@ namespace kvorum::server {
 class FixedBootstrap final : public Phase {
  public:
   struct Self {
-    bool has_data = false;     // and is its only voter
-    uint64_t incarnation = 0;  // 0: none yet
-    NodeId removed_up_to;      // nodes up to this id are not asked
+    bool has_data = false;             // and is its only voter
+    uint64_t incarnation = 0;          // 0: none yet
+    raft::Configuration members = {};  // of its data; these and removed nodes are not asked
   };
 
   FixedBootstrap(const Config& config, Self self);

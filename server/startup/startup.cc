@@ -100,18 +100,19 @@ Status Startup::LoadWithAutoId() {
 Status Startup::ReadIdentity() {
   const auto identity = disk::ReadIdentity(files_, "");
   if (!identity.ok()) return identity.status();
+  joining_as_ = disk::JoiningIncarnation(files_, "");
   returning_ = identity.value().has_value();
   if (returning_) {
     if (config_.cluster_id == 0) config_.cluster_id = identity.value()->cluster_id;
     return Then(&Startup::LoadWithFixedId);
   }
   if (!NamesOthers()) return Then(&Startup::JoinIfNew);
-  const FixedBootstrap::Self self{.incarnation = disk::JoiningIncarnation(files_, "")};
+  const FixedBootstrap::Self self{.incarnation = joining_as_};
   return Then(&Startup::JoinIfNew, &bootstrap_.emplace(config_, self));
 }
 
 Status Startup::JoinIfNew() {
-  if (Status status = ChooseMemberToJoin(); !status.ok()) return status;
+  ChooseMemberToJoin();
   if (member_to_join_.empty()) return Then(&Startup::LoadWithFixedId);
   // RAFT ADD spends the id. So first check that the directory can be used.
   if (Status status = Lock(); !status.ok()) return status;
@@ -133,13 +134,13 @@ Status Startup::LoadWithFixedId() {
                          .names_others = NamesOthers(),
                          .other_cluster = configured_cluster_ != ClusterIdOf(config_),
                          .knows_members = !members_.empty(),
-                         .has_entries = has_entries,
+                         .has_entries = has_entries && joining_as_ == 0,
                          .alone = is_sole_voter || result_.began_alone};
   switch (DecideStart(facts)) {
     case StartStep::kServe:
       return Then(&Startup::AskForUsers);
     case StartStep::kAwaitJoiners: {
-      const FixedBootstrap::Self self{.has_data = true, .removed_up_to = members_.removed_up_to};
+      const FixedBootstrap::Self self{.has_data = true, .members = members_};
       return Then(&Startup::AskForUsers, &bootstrap_.emplace(config_, self));
     }
     case StartStep::kAskOthers: {
@@ -156,24 +157,21 @@ Status Startup::LoadWithFixedId() {
 
 // The node has an identity, and not the members: it was killed before it heard from them.
 Status Startup::JoinAgain() {
-  if (Status status = ChooseMemberToJoin(); !status.ok()) return status;
+  ChooseMemberToJoin();
   if (member_to_join_.empty()) return OtherFirstMembers(config_);
   join_.emplace(files_, config_, member_to_join_, booted_.acquaintances->self(),
                 /*has_identity=*/true);
   return Then(&Startup::AskForUsers, &*join_);
 }
 
-Status Startup::ChooseMemberToJoin() {
-  if (!bootstrap_) return Status::Ok();
+void Startup::ChooseMemberToJoin() {
+  if (!bootstrap_) return;
   const Founding decision = bootstrap_->decision();
   // A node that was killed while it joined is a member by now, and yet no founder.
-  const Result<bool> has_asked = files_.Exists("joining");
-  if (!has_asked.ok()) return has_asked.status();
-  if (decision.kind == Founding::Kind::kJoin || (has_asked.value() && decision.node != NodeId())) {
+  if (decision.kind == Founding::Kind::kJoin || (joining_as_ != 0 && decision.node != NodeId())) {
     member_to_join_ = AddressText(*config_.Find(decision.node));
     result_.learns_members = true;
   }
-  return Status::Ok();
 }
 
 Status Startup::ReadBackupSeeds() {
@@ -205,7 +203,8 @@ Status Startup::Load(uint64_t incarnation) {
   booted_ = std::move(booted).value();
   Status status = auto_id_ ? auto_id_->Finish(booted_) : Status::Ok();
   members_ = MembersOnDisk(booted_.restart);
-  return status;
+  // Until the log names the members, only that file shows that this node is no founder.
+  return status.ok() && !members_.empty() ? disk::ForgetJoining(files_, "") : status;
 }
 
 // The node has written entries, and no other node was ever there to acknowledge them.

@@ -72,7 +72,7 @@ class Startup {
   Status Lock();
   Status Load(uint64_t incarnation);
   Status ReadBackupSeeds();
-  Status ChooseMemberToJoin();
+  void ChooseMemberToJoin();
   [[nodiscard]] bool NamesOthers() const;
   [[nodiscard]] bool BeganAlone() const;
 
@@ -92,8 +92,9 @@ class Startup {
   std::unique_ptr<disk::Lock> lock_;  // until Boot takes its own
   uint64_t configured_cluster_;       // the id of the cluster that cluster-nodes would bootstrap
   bool returning_ = false;            // the directory had an identity before this start
-  std::string member_to_join_;        // empty: this node does not join
-  raft::Configuration members_;       // the newest on the disk; empty: none
+  uint64_t joining_as_ = 0;      // the incarnation with which an earlier start has asked to join
+  std::string member_to_join_;   // empty: this node does not join
+  raft::Configuration members_;  // the newest on the disk; empty: none
   Booted booted_;
   StartupResult result_;
 };
