@@ -138,7 +138,27 @@ bool ShareAPort(const NodeAddress& a, const NodeAddress& b) {
 }
 
 bool IsSameAddress(const NodeAddress& a, const NodeAddress& b) {
-  return a.port == b.port && a.peer_port == b.peer_port && ShareAPort(a, b);
+  return a.port == b.port && IsSamePeer(a, b);
+}
+
+bool IsSamePeer(const NodeAddress& a, const NodeAddress& b) {
+  return a.peer_port == b.peer_port && (a.host == b.host || PlainHost(a.host) == PlainHost(b.host));
+}
+
+bool HasPeer(std::span<const NodeAddress> addresses, const NodeAddress& peer) {
+  return std::ranges::any_of(addresses,
+                             [&](const NodeAddress& one) { return IsSamePeer(one, peer); });
+}
+
+std::vector<NodeAddress> OtherAutoAddresses(const Config& config) {
+  std::vector<NodeAddress> others;
+  if (!config.auto_id) return others;
+  for (const auto* const list : {&config.cluster_nodes, &config.extra_nodes}) {
+    for (const NodeAddress& node : *list) {
+      if (!IsSamePeer(node, config.Self()) && !HasPeer(others, node)) others.push_back(node);
+    }
+  }
+  return others;
 }
 
 const NodeAddress* FindSeed(const Config& config, const NodeAddress& address) {

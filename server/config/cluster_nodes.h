@@ -43,6 +43,12 @@ std::vector<NodeAddress> ParseAddresses(const std::map<NodeId, std::string>& pla
 bool ShareAPort(const NodeAddress& a, const NodeAddress& b);
 // Whether host and both ports are equal, in any of those spellings.
 bool IsSameAddress(const NodeAddress& a, const NodeAddress& b);
+// The same for the host and the peer port. Nodes announce other client ports than they record.
+bool IsSamePeer(const NodeAddress& a, const NodeAddress& b);
+bool HasPeer(std::span<const NodeAddress> addresses, const NodeAddress& peer);
+
+// With `node-id auto`: the seeds and extras other than this node. Otherwise none.
+std::vector<NodeAddress> OtherAutoAddresses(const Config& config);
 
 // The seed at this address, or nullptr.
 const NodeAddress* FindSeed(const Config& config, const NodeAddress& address);

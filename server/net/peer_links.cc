@@ -11,6 +11,7 @@
 #include "server/net/peer_candidates.h"
 #include "server/net/peer_dialled.h"
 #include "server/net/peer_heard.h"
+#include "server/net/peer_inquiry.h"
 #include "server/node/cluster/neighbours.h"
 
 namespace kvorum::server {
@@ -177,6 +178,10 @@ void PeerLinks::SendNow() {
       [[maybe_unused]] const bool whole = link->Write();  // EndTurn notices broken links
     }
   }
+}
+
+void PeerLinks::Ask(const Question& question, const std::function<void(const Answer&)>& answered) {
+  std::make_shared<Inquiry>(*this, question, answered)->Start();
 }
 
 bool PeerLinks::DemandsEncryption() const { return server::DemandsEncryption(*node_); }

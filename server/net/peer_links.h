@@ -70,6 +70,7 @@ class PeerLinks final : public PeerWire {
   [[nodiscard]] bool IsConnected(NodeId to) const override;
   [[nodiscard]] size_t QueuedBytes(NodeId to) const override;
   void SendNow() override;
+  void Ask(const Question& question, const std::function<void(const Answer&)>& answered) override;
   // Hangs up on peers that have begun something and do not go on. Call it now and then.
   void CloseStuck(Micros now);
   // Call it once a turn: writes the messages of the turn, and hangs up where that failed.
@@ -82,6 +83,7 @@ class PeerLinks final : public PeerWire {
  private:
   class Dialled;
   class Heard;
+  class Inquiry;
   friend class Dialled;
   friend class Heard;
 

@@ -27,6 +27,7 @@ std::vector<MemberRow> ReadMembers(std::string_view reply) {
                       PortOf(row.Field("address")), PortOf(peer)};
     if (!disk::ParseHex16(row.Field("incarnation"), &member.incarnation)) member.incarnation = 0;
     member.leads = row.Field("role") == "leader";
+    member.is_connected = row.Field("connected") == "1";
     member.is_self = row.Field("state") == "self";
   }
   return members;
@@ -34,6 +35,11 @@ std::vector<MemberRow> ReadMembers(std::string_view reply) {
 
 std::optional<uint64_t> NumberField(std::string_view reply, std::string_view name) {
   return resp::ParseUnsigned(resp::ReplyView(reply).Field(name));
+}
+
+// An older release only names its leader.
+bool SaysReady(std::string_view info) {
+  return NumberField(info, "ready").value_or(NumberField(info, "leader").value_or(0)) != 0;
 }
 
 }  // namespace kvorum::server

@@ -16,7 +16,8 @@ struct MemberRow {
   NodeAddress address;       // only the id if the replying node knows no peer address
   uint64_t incarnation = 0;  // 0: the replying node has not met this member
   bool leads = false;
-  bool is_self = false;  // the replying node
+  bool is_connected = false;  // to the replying node, or that node itself
+  bool is_self = false;       // the replying node
 };
 
 // The rows of RAFT NODES. Empty for any other reply.
@@ -24,5 +25,8 @@ struct MemberRow {
 
 // A field of RAFT INFO or RAFT JOIN.
 [[nodiscard]] std::optional<uint64_t> NumberField(std::string_view reply, std::string_view name);
+
+// Whether RAFT INFO says that the node serves clients.
+[[nodiscard]] bool SaysReady(std::string_view info);
 
 }  // namespace kvorum::server

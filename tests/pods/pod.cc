@@ -61,6 +61,7 @@ std::string Pod::State() const {
 void Pod::Tick() {
   if (ended()) return;
   if (node_ == nullptr) return StepStartup();
+  for (const auto& ask : std::exchange(questions_, {})) ask();
   Turn();
   if (!terminating() || !(node_->Drained() || world_.now().boot_us >= kill_at_)) return;
   ended_ = true;
@@ -192,6 +193,13 @@ void Pod::SendToPeer(NodeId to, server::PeerMessage message) {
       [peer = link->second, from = config_.node_id, message = std::move(message)]() mutable {
         peer->node_->OnPeer(from, std::move(message), peer->world_.now());
       });
+}
+
+void Pod::Ask(const server::Question& question,
+              const std::function<void(const server::Answer&)>& answered) {
+  questions_.emplace_back([this, question, answered] {
+    Input([answered, answer = AnswerTo(question)] { answered(answer); });
+  });
 }
 
 // ---- the running node ---------------------------------------------------------------------------

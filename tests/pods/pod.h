@@ -62,6 +62,8 @@ class Pod final : public server::MemoryProcess {
   void SendToPeer(NodeId to, server::PeerMessage message) override;
   [[nodiscard]] bool IsConnected(NodeId to) const override { return links_.contains(to); }
   [[nodiscard]] size_t QueuedBytes(NodeId /*to*/) const override { return 0; }
+  void Ask(const server::Question& question,
+           const std::function<void(const server::Answer&)>& answered) override;
   void Halt(const Status& why) override { Check(why); }
   void RequestShutdown() override {}
   void RestartAsNewNode() override;
@@ -82,6 +84,7 @@ class Pod final : public server::MemoryProcess {
   server::RoundResult heard_;  // so far in that round
   Micros next_step_at_ = 0;
 
+  std::vector<std::function<void()>> questions_;  // asked between two turns
   std::map<NodeId, Pod*> links_;
   std::map<uint64_t, std::function<void(const std::string&)>> clients_;  // by session id
 };

@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <span>
 #include <string_view>
 
@@ -16,6 +17,7 @@
 #include "replica/member.h"
 #include "server/config/config.h"
 #include "server/node/context/peer_message.h"
+#include "server/startup/phase.h"
 #include "store/command/command.h"
 #include "store/entry/import.h"
 
@@ -33,6 +35,10 @@ class PeerWire {
   // Sends now what was given to SendToPeer, not at the end of the turn. Reports nothing to the
   // node.
   virtual void SendNow() = 0;
+  // Sends a command to the peer port at any address, over a link of its own. `answered` runs once,
+  // in a later turn. A wire that knows nodes only by their ids never answers.
+  virtual void Ask(const Question& /*question*/,
+                   const std::function<void(const Answer&)>& /*answered*/) {}
 };
 
 class Host {
