@@ -99,17 +99,25 @@ std::string JoinRefusal(Node& node, const JoinRequest& request) {
   }
   if (node.config().Self().peer_port == 0) return "ERR this node has no peer port";
   if (!node.member().KnowsFeatureLevel()) return "TRYAGAIN the leader is new";
+  if (node.addresses().MisleadsNewMembers()) return std::string(kErrAddressesNotRecorded);
   std::string fault = TrustFaultOf(node.config(), request.place.address.host);
   if (fault.empty()) fault = node.feature().RefusalOf(NodeId(), request.level);
   return fault.empty() ? "" : "ERR " + fault;
 }
 
-std::optional<NodeId> FindMemberAt(const Node& node, const NodeAddress& address) {
-  for (const NodeId id : node.member().core().configuration().Members()) {
-    const std::optional<NodeAddress> place = node.neighbours().PlaceOf(id);
-    if (place && ShareAPort(*place, address)) return id;
-  }
-  return std::nullopt;
+// After a move, a member whose volume is missing has no address. If it is the only one, and only
+// the caller's seed is free, the caller replaces it.
+std::optional<NodeId> FindPredecessor(const Node& node, const NodeAddress& address) {
+  const Neighbours& neighbours = node.neighbours();
+  if (const std::optional<NodeId> member = neighbours.MemberAt(address)) return member;
+  std::vector<NodeId> missing = node.member().core().configuration().Members();
+  std::erase_if(missing, [&](NodeId id) { return neighbours.PlaceOf(id).has_value(); });
+  std::vector<NodeAddress> free_seeds = node.config().cluster_nodes;
+  std::erase_if(free_seeds,
+                [&](const NodeAddress& seed) { return neighbours.MemberAt(seed).has_value(); });
+  const bool is_clear =
+      missing.size() == 1 && free_seeds.size() == 1 && HasPeer(free_seeds, address);
+  return is_clear ? std::optional(missing.front()) : std::nullopt;
 }
 
 // False: the error was written.
@@ -134,7 +142,7 @@ void RemovePredecessor(LocalCall& call, const JoinRequest& request, NodeId id) {
           kSilentTimeouts * core.election_timeout_us()) {
     return call.reply.Error("TRYAGAIN " + name + " has this address, and was heard lately");
   }
-  if (request.replaces != id) {
+  if (request.replaces != id && call.node.neighbours().PlaceOf(id)) {
     return call.reply.Error("TRYAGAIN " + name +
                             " has this address, and connections to it do not reach the caller yet");
   }
@@ -175,7 +183,7 @@ void RaftJoin(LocalCall& call) {
   }
   if (const std::string error = JoinRefusal(call.node, request); !error.empty())
     return call.reply.Error(error);
-  const std::optional<NodeId> predecessor = FindMemberAt(call.node, request.place.address);
+  const std::optional<NodeId> predecessor = FindPredecessor(call.node, request.place.address);
   predecessor ? RemovePredecessor(call, request, *predecessor) : AddNewMember(call, request);
 }
 

@@ -233,6 +233,8 @@ void RaftAdd(LocalCall& call) {
   if (member.core().IsLeader() && !configuration.Contains(*id) &&
       *id > configuration.removed_up_to) {
     if (!member.KnowsFeatureLevel()) return RefuseChange(call, ChangeError::kNotReady);
+    if (call.node.addresses().MisleadsNewMembers())
+      return call.reply.Error(kErrAddressesNotRecorded);
     if (const auto error = ClashWithOtherGroups(call.node.groups(), *address))
       return RefuseChange(call, *error);
     const std::string why = call.node.feature().RefusalOf(*id, options.level);

@@ -51,6 +51,7 @@ Admission Admit(Node& node, disk::Acquaintances& met, const PeerCall& call) {
     return Refusal(why.status().message());
   }
   if (!why.value().empty()) return Refusal(why.value());
+  if (!call.addresses.empty()) node.addresses().CalledBy(call.addresses.back());
   neighbours.Announced(hello.from, {hello.host, hello.port, hello.proxy_port});
   return {};
 }

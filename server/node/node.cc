@@ -114,8 +114,10 @@ struct Node::Parts {
         group_teller(node, groups, health, batches),
         search(node, groups, now.boot_us),
         rejoin(node, groups, search),
-        own_address(node),
-        neighbours(node, groups, search),
+        survey(node),
+        addresses(node, groups, survey),
+        own_address(node, addresses),
+        neighbours(node, groups, search, addresses),
         liveness(node, groups, neighbours),
         leader(node, liveness, now.boot_us),
         catch_up(node),
@@ -176,6 +178,8 @@ struct Node::Parts {
   GroupTeller group_teller;
   ShardSearch search;
   Rejoin rejoin;
+  PeerSurvey survey;
+  AddressBook addresses;
   OwnAddress own_address;
   Neighbours neighbours;
   Liveness liveness;
@@ -240,6 +244,7 @@ Node::Node(Config& config, raft::Restart restart, store::Machine& machine,
   member_.SetFeatureCan(parts_->feature.Can());
   parts_->stats.FollowStore(/*counts=*/false);
   parts_->groups.FollowLog();
+  parts_->addresses.Start();
   parts_->neighbours.Look();
 }
 
@@ -338,11 +343,7 @@ void Node::EndTurn(Now time) {
   parts_->stats.FollowStore(/*counts=*/true);
   if (member_.disk_room().IsStale()) parts_->room.LookAtMachine();
   parts_->waits.Check();
-  // The leader's address may be known now, or this node may have been removed.
-  if (parts_->neighbours.Look()) {
-    parts_->replies.Resume(Stall::kParked);
-    if (!parts_->neighbours.Retired().empty()) parts_->farewell.SendAway();
-  }
+  TendPeers();
   parts_->user_file.TellIfDue();
   parts_->edited_settings.TellIfDue();
   parts_->replicas.Tend(parts_->neighbours.Retired());
@@ -353,6 +354,18 @@ void Node::EndTurn(Now time) {
   parts_->sessions.FreeClosed();
   if (parts_->stats.has_replies())
     parts_->stats.EndTurn(now().boot_us + stopwatch().Read() - began);
+}
+
+void Node::TendPeers() {
+  for (const NodeReport& report : parts_->survey.TakeReports()) {
+    parts_->addresses.OnReport(report);
+  }
+  parts_->addresses.Tend();
+  // The leader's address may be known now, or this node may have been removed.
+  if (parts_->neighbours.Look()) {
+    parts_->replies.Resume(Stall::kParked);
+    if (!parts_->neighbours.Retired().empty()) parts_->farewell.SendAway();
+  }
 }
 
 void Node::TendGroups() {
@@ -665,6 +678,7 @@ Sessions& Node::sessions() { return parts_->sessions; }
 const Sessions& Node::sessions() const { return parts_->sessions; }
 Statistics& Node::stats() { return parts_->stats; }
 const Statistics& Node::stats() const { return parts_->stats; }
+AddressBook& Node::addresses() { return parts_->addresses; }
 Neighbours& Node::neighbours() { return parts_->neighbours; }
 const Neighbours& Node::neighbours() const { return parts_->neighbours; }
 const LeaderWatch& Node::leader_watch() const { return parts_->leader; }

@@ -32,6 +32,7 @@ namespace kvorum::server {
 
 // Callers include the headers of the parts that they use.
 class Access;
+class AddressBook;
 class AutoMembers;
 class Batches;
 class BlockedClients;
@@ -119,6 +120,7 @@ class Node final : public Surroundings, private replica::Clients, private replic
   [[nodiscard]] const Sessions& sessions() const;
   [[nodiscard]] Statistics& stats();
   [[nodiscard]] const Statistics& stats() const;
+  [[nodiscard]] AddressBook& addresses();
   [[nodiscard]] Neighbours& neighbours();
   [[nodiscard]] const Neighbours& neighbours() const;
   [[nodiscard]] const LeaderWatch& leader_watch() const;
@@ -173,6 +175,7 @@ class Node final : public Surroundings, private replica::Clients, private replic
 
   bool TellTime(Now time);
   void FollowLeadership();
+  void TendPeers();
   void TendGroups();
   void FollowHosts();
 

@@ -72,14 +72,20 @@ uint64_t ClusterOfFounders(const Config& config, std::span<const uint64_t> found
 }  // namespace
 
 Status CheckOwnAddress(const Config& config, const raft::Configuration& members) {
+  // The ids in cluster-nodes count only until the log has addresses.
+  const NodeAddress* const line = members.addresses.empty() ? config.Find(config.node_id) : nullptr;
+  if (line != nullptr && !IsSameAddress(*line, *config.node_address)) {
+    return {StatusCode::kInvalid,
+            config.dir + " belongs to node " + std::to_string(line->id.value()) +
+                ", which cluster-nodes has at " + AddressText(*line) + ", but node-address is " +
+                AddressText(*config.node_address) + ": check the configuration and the mount"};
+  }
   if (!members.Contains(config.node_id)) return Status::Ok();
-  for (const NodeId id : members.Members()) {
-    const auto text = members.addresses.find(id);
-    const std::optional<MemberPlace> place =
-        text == members.addresses.end() ? std::nullopt : ParsePlace(id, text->second);
-    const NodeAddress* const address = place ? &place->address : config.Find(id);
-    if (id == config.node_id || address == nullptr ||
-        !IsSameAddress(*address, *config.node_address))
+  for (const NodeAddress& other :
+       members.addresses.empty() ? config.cluster_nodes : ParseAddresses(members.addresses)) {
+    const NodeId id = other.id;
+    if (id == config.node_id || !members.Contains(id) ||
+        !IsSameAddress(other, *config.node_address))
       continue;
     return {StatusCode::kInvalid,
             config.dir + " belongs to node " + std::to_string(config.node_id.value()) +
@@ -285,13 +291,6 @@ Status AutoId::TryBootstrap(std::span<const Answer> answers, Micros now) {
 }
 
 Status AutoId::Adopt() {
-  const NodeAddress* const line = config_.Find(identity_->node);
-  if (line != nullptr && !IsSameAddress(*line, *config_.node_address)) {
-    return {StatusCode::kInvalid,
-            config_.dir + " belongs to node " + std::to_string(line->id.value()) +
-                ", which cluster-nodes has at " + AddressText(*line) + ", but node-address is " +
-                AddressText(*config_.node_address) + ": check the configuration and the mount"};
-  }
   config_.cluster_id = identity_->cluster_id;
   config_.node_id = config_.node_address->id = identity_->node;
   return former_ ? disk::EraseNodeData(files_) : Status::Ok();

@@ -66,7 +66,10 @@ Status Place(disk::Recovered recovered, const raft::SnapshotMeta& snapshot,
 // Whether the log knows no other node that could have what is missing here.
 bool IsAlone(const Config& config, const disk::Recovered& recovered) {
   const bool changed = std::ranges::any_of(recovered.entries, [](const raft::Entry& entry) {
-    return entry.type == raft::EntryType::kConfig && entry.index > Index(1);
+    return entry.type == raft::EntryType::kConfig && raft::DecodeConfiguration(entry.payload.view())
+                                                             .value_or(raft::Configuration())
+                                                             .Members()
+                                                             .size() > 1;
   });
   return !changed && config.join.empty() && config.cluster_nodes.size() == 1 &&
          config.Self() == config.cluster_nodes.front() &&

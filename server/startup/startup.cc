@@ -202,6 +202,8 @@ Status Startup::Load(uint64_t incarnation) {
   if (!booted.ok()) return booted.status();
   booted_ = std::move(booted).value();
   Status status = auto_id_ ? auto_id_->Finish(booted_) : Status::Ok();
+  if (status.ok())
+    status = ReadAddressFile(files_, kFormerAddressesName, &result_.former_addresses);
   members_ = MembersOnDisk(booted_.restart);
   // Until the log names the members, only that file shows that this node is no founder.
   return status.ok() && !members_.empty() ? disk::ForgetJoining(files_, "") : status;

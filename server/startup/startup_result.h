@@ -5,6 +5,7 @@
 
 #include "base/ids.h"
 #include "server/config/config.h"
+#include "server/startup/address_files.h"
 
 namespace kvorum::server {
 
@@ -15,7 +16,8 @@ struct StartupResult {
   Index users_known_at;         // a new member knows its shard's users once it has applied this
   // After a restore without cluster-group lines: the nodes of other shards that the backup knew.
   std::vector<NodeAddress> backup_seeds;
-  bool seeds_of_other_cluster = false;  // that backup has another cluster id
+  bool seeds_of_other_cluster = false;      // that backup has another cluster id
+  std::vector<NotedNode> former_addresses;  // server/node/cluster/address_book.h
 };
 
 }  // namespace kvorum::server

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/node/cluster/auto_members.h"
 
+#include <algorithm>
 #include <limits>
 #include <string>
 #include <variant>
@@ -19,7 +20,11 @@ constexpr Micros kUnwelcomedUs = 60'000'000;
 
 bool AutoMembers::IsExtra(NodeId id) const {
   const std::optional<NodeAddress> place = neighbours_.PlaceOf(id);
-  return place && FindSeed(around_.config(), *place) == nullptr;
+  if (place) return !HasPeer(around_.config().cluster_nodes, *place);
+  // The member has not been seen since the cluster moved, and may be at any seed that is free.
+  return std::ranges::all_of(around_.config().cluster_nodes, [this](const NodeAddress& seed) {
+    return neighbours_.MemberAt(seed).has_value();
+  });
 }
 
 bool AutoMembers::MayVote() const {

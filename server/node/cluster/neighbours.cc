@@ -61,19 +61,16 @@ Address Neighbours::PlainAddressOf(NodeId id) const {
   return place ? Address{place->host, place->port} : Address{};
 }
 
-std::optional<NodeAddress> Neighbours::PlaceOf(NodeId id) const {
-  if (id == around_.config().node_id) return around_.config().Self();
-  if (const NodeAddress* node = around_.config().Find(id)) return *node;
-  const auto far = groups_.far_nodes().find(id);
-  if (far != groups_.far_nodes().end()) return far->second.place;
-  const auto found = places_.find(id);
-  return found == places_.end() ? std::nullopt : std::optional<NodeAddress>(found->second);
+std::optional<NodeId> Neighbours::MemberAt(const NodeAddress& address) const {
+  for (const NodeId id : around_.member().core().configuration().Members()) {
+    const std::optional<NodeAddress> place = PlaceOf(id);
+    if (place && ShareAPort(*place, address)) return id;
+  }
+  return std::nullopt;
 }
 
-void Neighbours::LearnPlaces() {
-  for (const auto& [id, text] : around_.member().core().configuration().addresses) {
-    if (const auto place = ParsePlace(id, text)) places_[id] = place->address;
-  }
+void Neighbours::LearnMembers() {
+  for (const NodeId id : around_.member().core().configuration().Members()) members_.insert(id);
 }
 
 // ---- who they are -------------------------------------------------------------------------------
@@ -84,7 +81,7 @@ std::vector<NodeAddress> Neighbours::Peers() const {
   const raft::Core& core = around_.member().core();
   raft::Configuration::Ids ids = core.configuration().Members();
   for (const NodeId id : core.ConfigurationAt(core.commit()).Members()) ids.push_back(id);
-  for (const auto& [id, place] : places_) {
+  for (const NodeId id : members_) {
     // Only the leader tells a node that it was removed.
     if (core.ProgressOf(id) != nullptr) ids.push_back(id);
   }
@@ -112,7 +109,13 @@ std::vector<NodeAddress> Neighbours::PeersOfAllGroups() const {
     if (place && !FarewellOver() && std::ranges::count(peers, id, &NodeAddress::id) == 0)
       peers.push_back(*place);
   }
-  if (!FarewellOver()) peers.insert(peers.end(), search_.seeds().begin(), search_.seeds().end());
+  if (FarewellOver()) return peers;
+  for (const auto& [id, address] : addresses_.found()) {
+    if (std::ranges::count(peers, id, &NodeAddress::id) != 0) peers.push_back(address);
+  }
+  for (const NodeAddress& seed : search_.seeds()) {
+    if (addresses_.MayUse(seed)) peers.push_back(seed);
+  }
   return peers;
 }
 
@@ -129,7 +132,7 @@ bool Neighbours::PeersChanged() {
   const raft::Core& core = around_.member().core();
   const PeersStamp stamp{core.configuration_index(), core.configuration_index() <= core.commit(),
                          FarewellOver(), core.progress_count(),
-                         groups_.version() + search_.version()};
+                         groups_.version() + search_.version() + addresses_.version()};
   if (peers_stamp_ == stamp) return false;
   peers_stamp_ = stamp;
   return true;
@@ -221,7 +224,7 @@ bool Neighbours::FarewellOver() const {
 bool Neighbours::Look() {
   const raft::Core& core = around_.member().core();
   // The first members of a group are in no entry.
-  if (places_.empty()) LearnPlaces();
+  if (members_.empty()) LearnMembers();
   const bool members = core.configuration_index() != seen_configuration_;
   const bool loss = core.lost_by_others() != Index() && !loss_told_;
   const bool removal = Removed() && removed_at_ == 0;
@@ -234,7 +237,7 @@ bool Neighbours::Look() {
 }
 
 void Neighbours::ReportMembers() {
-  LearnPlaces();
+  LearnMembers();
   const raft::Core& core = around_.member().core();
   const raft::Configuration& configuration = core.configuration();
   std::string line;

@@ -7,12 +7,14 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
 #include "disk/acquaintances.h"
+#include "server/node/cluster/address_book.h"
 #include "server/node/cluster/group_map.h"
 #include "server/node/cluster/shard_search.h"
 #include "server/node/context/surroundings.h"
@@ -35,8 +37,9 @@ struct Address {
 // The node's thread.
 class Neighbours {
  public:
-  Neighbours(Surroundings& around, const GroupMap& groups, const ShardSearch& search)
-      : around_(around), groups_(groups), search_(search) {}
+  Neighbours(Surroundings& around, const GroupMap& groups, const ShardSearch& search,
+             const AddressBook& addresses)
+      : around_(around), groups_(groups), search_(search), addresses_(addresses) {}
 
   // Call it once a turn. Learns from the newest configuration, and reports changes. True: clients
   // that wait for a leader should try again.
@@ -51,9 +54,12 @@ class Neighbours {
   // A peer tells its address for clients.
   void Announced(NodeId peer, Address address) { announced_[peer] = std::move(address); }
   void AnnouncedTls(NodeId peer, TlsPorts ports) { tls_ports_[peer] = ports; }
-  // The address for this node: what cluster-nodes says, or else the newest configuration with that
-  // node.
-  [[nodiscard]] std::optional<NodeAddress> PlaceOf(NodeId id) const;
+  // The address for peers.
+  [[nodiscard]] std::optional<NodeAddress> PlaceOf(NodeId id) const {
+    return addresses_.PlaceOf(id);
+  }
+  // The member whose address has a port of this one.
+  [[nodiscard]] std::optional<NodeId> MemberAt(const NodeAddress& address) const;
 
   // ---- who they are -----------------------------------------------------------------------------
   // The nodes that this one speaks to: the members, and on the leader those that have just left.
@@ -89,7 +95,7 @@ class Neighbours {
 
  private:
   [[nodiscard]] Address PlainAddressOf(NodeId id) const;
-  void LearnPlaces();
+  void LearnMembers();
   void ReportMembers();
   void ReportLoss();
   void ReportRemoval();
@@ -110,7 +116,8 @@ class Neighbours {
   Surroundings& around_;
   const GroupMap& groups_;
   const ShardSearch& search_;
-  std::map<NodeId, NodeAddress> places_;  // all members since the start
+  const AddressBook& addresses_;
+  std::set<NodeId> members_;  // all since the start
   std::map<NodeId, Address> announced_;
   std::map<NodeId, TlsPorts> tls_ports_;
   Index seen_configuration_;

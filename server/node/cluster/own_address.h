@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Other shards know a member only by its address in the Raft configuration. So a member of a
-// sharded cluster that has moved, or was restored, has its leader record the address from its own
-// cluster-nodes.
+// Keeps the addresses in the Raft configuration current. A member that has moved, or was restored,
+// has its leader record the address from its own directives. A leader whose whole shard has moved
+// replaces all addresses at once (server/node/cluster/address_book.h).
 #pragma once
 
 #include <optional>
 #include <string>
 
+#include "server/node/cluster/address_book.h"
 #include "server/node/context/surroundings.h"
 
 namespace kvorum::server {
@@ -15,7 +16,8 @@ namespace kvorum::server {
 // The node's thread.
 class OwnAddress {
  public:
-  explicit OwnAddress(Surroundings& around) : around_(around) {}
+  OwnAddress(Surroundings& around, const AddressBook& addresses)
+      : around_(around), addresses_(addresses) {}
 
   // Call it once a turn.
   void TellIfDue();
@@ -24,8 +26,10 @@ class OwnAddress {
  private:
   // The text for the configuration. Nothing: the recorded one stays.
   [[nodiscard]] std::optional<std::string> Replacement(const NodeAddress& address) const;
+  void RecordMove();
 
   Surroundings& around_;
+  const AddressBook& addresses_;
   Micros tell_at_ = 0;
 };
 

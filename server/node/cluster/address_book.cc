@@ -1,0 +1,248 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/node/cluster/address_book.h"
+
+#include <algorithm>
+#include <string>
+
+#include "server/config/cluster_nodes.h"
+#include "server/startup/boot.h"
+
+namespace kvorum::server {
+namespace {
+
+constexpr Micros kSearchStepUs = 100'000;
+constexpr Micros kSearchIntervalUs = 500'000;
+
+}  // namespace
+
+AddressBook::AddressBook(Surroundings& around, const GroupMap& groups, PeerSurvey& survey)
+    : around_(around),
+      groups_(groups),
+      survey_(survey),
+      join_(ParseAddress(NodeId(), around.config().join)),
+      former_(around.startup().former_addresses),
+      file_(around.directory(), kFormerAddressesName, former_) {
+  if (join_ && join_->peer_port == 0) join_->peer_port = join_->port;  // it may be either kind
+}
+
+// ---- addresses ----------------------------------------------------------------------------------
+
+std::optional<NodeAddress> AddressBook::PlaceOf(NodeId id) const {
+  const NodeAddress* const line = around_.config().Find(id);
+  return line != nullptr && !wrong_lines_.contains(id) ? *line : Locate(id);
+}
+
+std::optional<NodeAddress> AddressBook::Locate(NodeId id) const {
+  const Config& config = around_.config();
+  if (id == config.node_id) return config.Self();
+  if (const auto far = groups_.far_nodes().find(id); far != groups_.far_nodes().end()) {
+    if (far->second.place && MayUse(*far->second.place)) return far->second.place;
+  } else if (recorded_.contains(id)) {
+    return recorded_.at(id);
+  }
+  if (found_.contains(id)) return found_.at(id);
+  const auto line = std::ranges::find(config.shard_seeds, id, &NodeAddress::id);
+  if (line != config.shard_seeds.end()) return *line;
+  return callers_.contains(id) ? std::optional(callers_.at(id)) : std::nullopt;
+}
+
+bool AddressBook::MayUse(const NodeAddress& address) const {
+  return (!state_is_foreign_ && !has_moved_ && !IsFormer(address)) || IsKnown(address);
+}
+
+bool AddressBook::MisleadsNewMembers() const {
+  const auto is_missing = [this](const auto& far) {
+    return far.second.place && IsFormer(*far.second.place) &&
+           !around_.wire().IsConnected(far.first);
+  };
+  return is_foreign_ || std::ranges::any_of(groups_.far_nodes(), is_missing);
+}
+
+// ---- trust --------------------------------------------------------------------------------------
+
+bool AddressBook::IsConfigured(const NodeAddress& address) const {
+  const Config& config = around_.config();
+  return IsSamePeer(config.Self(), address) || HasPeer(config.cluster_nodes, address) ||
+         HasPeer(config.extra_nodes, address) || HasPeer(config.shard_seeds, address) ||
+         (join_ && ShareAPort(*join_, address));
+}
+
+bool AddressBook::IsKnown(const NodeAddress& address) const {
+  const auto is_in = [&](const std::map<NodeId, NodeAddress>& nodes) {
+    return std::ranges::any_of(nodes,
+                               [&](const auto& one) { return IsSamePeer(one.second, address); });
+  };
+  return IsConfigured(address) || is_in(found_) || is_in(callers_);
+}
+
+bool AddressBook::IsFormer(const NodeAddress& address) const {
+  return std::ranges::any_of(
+      former_, [&](const NotedNode& one) { return IsSamePeer(one.address, address); });
+}
+
+bool AddressBook::HasOnlyClusterNodes() const {
+  return !around_.config().auto_id && !join_ && around_.config().shard_seeds.empty();
+}
+
+bool AddressBook::Trusts(const raft::Configuration& configuration) const {
+  const Config& config = around_.config();
+  // Older releases never record a restored node. The others cannot call it, so it must call them.
+  const bool has_no_choice = HasOnlyClusterNodes() && config.cluster_nodes.size() == 1 &&
+                             configuration.Contains(config.node_id) &&
+                             !configuration.addresses.contains(config.node_id);
+  return trusts_all_ || has_no_choice || configuration.addresses.empty() ||
+         std::ranges::any_of(ParseAddresses(configuration.addresses),
+                             [this](const NodeAddress& one) { return IsKnown(one); });
+}
+
+// ---- learning -----------------------------------------------------------------------------------
+
+void AddressBook::Start() {
+  const Config& config = around_.config();
+  has_moved_ = members().Contains(config.node_id) && !Trusts(members());
+  if (has_moved_) {
+    const auto is_listed = [&](NodeId id) { return !config.auto_id && config.Find(id) != nullptr; };
+    const bool needs_others =
+        members().group.InUse() || !std::ranges::all_of(members().Members(), is_listed);
+    const bool is_copy =
+        std::ranges::any_of(ParseAddresses(members().addresses),
+                            [this](const NodeAddress& one) { return IsFormer(one); });
+    if (needs_others && HasOnlyClusterNodes() && !is_copy) {
+      check_.emplace(around_, survey_);
+    } else if (needs_others) {
+      ReportMove(is_copy);
+    }
+  }
+  Refresh();
+}
+
+void AddressBook::Tend() {
+  if (around_.now().boot_us >= search_at_) {
+    search_at_ = around_.now().boot_us + kSearchStepUs;
+    if (check_) TendCheck();
+    Search();
+    if (!is_stored_) refreshed_for_.reset();
+  }
+  Refresh();
+}
+
+void AddressBook::OnReport(const NodeReport& report) {
+  if (report.state != NodeReport::State::kMember ||
+      report.cluster_id != ClusterIdOf(around_.config()))
+    return;
+  if (!IsConfigured(report.asked)) {
+    if (check_) check_->OnReport(report);
+    return;
+  }
+  for (const MemberRow& member : report.members) {
+    if (member.is_connected) Note(found_, member.address);
+  }
+}
+
+void AddressBook::CalledBy(const NodeAddress& caller) {
+  if (check_) check_->CalledBy(caller.id);
+  Note(callers_, caller);
+}
+
+void AddressBook::Note(std::map<NodeId, NodeAddress>& addresses, const NodeAddress& address) {
+  if (address.id == around_.config().node_id || address.peer_port == 0 ||
+      !ParseAddress(address.id, AddressText(address)))
+    return;
+  if (std::exchange(addresses[address.id], address) != address) refreshed_for_.reset();
+}
+
+void AddressBook::NoteFormer(const std::vector<NodeAddress>& addresses) {
+  for (const NodeAddress& address : addresses) {
+    if (!IsFormer(address)) former_.push_back({address, ClusterIdOf(around_.config())});
+  }
+}
+
+std::vector<NodeAddress> AddressBook::AddressesOfOtherShards() const {
+  std::vector<NodeAddress> addresses = around_.startup().backup_seeds;
+  for (const auto& [id, far] : groups_.far_nodes()) {
+    if (far.place) addresses.push_back(*far.place);
+  }
+  return addresses;
+}
+
+void AddressBook::Refresh() {
+  const raft::Core& core = around_.member().core();
+  const Index applied = std::min(around_.machine().applied(), core.configuration_index());
+  const std::tuple inputs(core.configuration_index(), applied, groups_.version());
+  if (std::exchange(refreshed_for_, inputs) == inputs) return;
+  ++version_;
+  const auto learn = [this](const raft::Configuration& configuration) {
+    if (!Trusts(configuration)) return false;
+    for (const NodeAddress& member : ParseAddresses(configuration.addresses))
+      recorded_[member.id] = member;
+    return true;
+  };
+  state_is_foreign_ = !learn(core.ConfigurationAt(applied));
+  is_foreign_ = !learn(members());
+  if (around_.config().auto_id) FindWrongLines();
+
+  if (!is_foreign_) check_.reset();
+  if (has_moved_ && !check_) NoteFormer(AddressesOfOtherShards());
+  has_moved_ &= is_foreign_ || state_is_foreign_;
+  std::erase_if(former_,
+                [this](const NotedNode& one) { return trusts_all_ || IsKnown(one.address); });
+  is_stored_ = file_.Store(former_);
+}
+
+// A cluster that has grown from fewer seeds may have given their ids to nodes at other addresses.
+void AddressBook::FindWrongLines() {
+  wrong_lines_ = {around_.config().node_id};
+  for (const NodeId id : members().Members()) {
+    const std::optional<NodeAddress> place = Locate(id);
+    if (!place || !IsConfigured(*place)) continue;
+    for (const NodeAddress& line : around_.config().cluster_nodes) {
+      if ((line.id == id) != IsSamePeer(line, *place)) wrong_lines_.insert(line.id);
+    }
+  }
+}
+
+void AddressBook::TendCheck() {
+  const std::vector<NodeAddress> own_shard = ParseAddresses(members().addresses);
+  std::vector<NodeAddress> recorded = AddressesOfOtherShards();
+  recorded.insert(recorded.begin(), own_shard.begin(), own_shard.end());
+  const MoveCheck::Outcome outcome = check_->Tend(recorded);
+  if (outcome == MoveCheck::Outcome::kOpen) return;
+  check_.reset();
+  refreshed_for_.reset();
+  trusts_all_ = outcome == MoveCheck::Outcome::kMoved;
+  // A copy stays one, also if its original is down at its next start.
+  if (outcome == MoveCheck::Outcome::kCopy) NoteFormer(own_shard);
+  if (!trusts_all_) ReportMove(outcome == MoveCheck::Outcome::kCopy);
+}
+
+void AddressBook::Search() {
+  const Config& config = around_.config();
+  if (!config.auto_id && !join_) return;
+  std::vector<NodeAddress> reached;
+  bool misses_member = false;
+  for (const NodeId id : members().Members()) {
+    if (id == config.node_id) continue;
+    const std::optional<NodeAddress> place = PlaceOf(id);
+    if (!around_.wire().IsConnected(id)) {
+      misses_member |= config.auto_id || !place;
+    } else if (place && !is_foreign_) {
+      reached.push_back(*place);
+    }
+  }
+  if (join_ && (misses_member || has_moved_)) survey_.Ask(*join_, kSearchIntervalUs);
+  if (!misses_member) return;
+  for (const NodeAddress& address : OtherAutoAddresses(config)) {
+    if (!HasPeer(reached, address)) survey_.Ask(address, kSearchIntervalUs);
+  }
+}
+
+void AddressBook::ReportMove(bool is_copy) {
+  std::string line = is_copy ? "this node is a copy, and its original was found running"
+                             : "this node's data was moved or copied from another address";
+  line += ". It does not use the addresses in its Raft log, and finds other nodes only through ";
+  line += around_.config().auto_id ? "cluster-nodes and cluster-extra-nodes"
+                                   : "cluster-nodes, cluster-group and the peer port in join";
+  around_.host().Log(Host::Level::kWarning, line);
+}
+
+}  // namespace kvorum::server
