@@ -40,6 +40,7 @@ void Mark(LocalCall& call) {
   const int64_t ms = resp::ParseInteger(call.argv[3]).value_or(0);
   if (ms < 1 || ms > kMostHoldMs) return call.reply.Error("ERR the time must be 1 to 5000 ms");
   Node& node = call.node;
+  if (node.neighbours().Yields()) return call.reply.Error(kYields);
   replica::Member& member = node.member();
   if (!member.Serves() || node.IsSplitting() || node.batches().IsHeld() ||
       member.core().configuration().group.Waits())
@@ -75,6 +76,8 @@ void Unmark(LocalCall& call) {
 }
 
 void BeginBackup(LocalCall& call) {
+  // A scheduled job would replace good backups with the other data.
+  if (call.node.neighbours().Yields()) return call.reply.Error(kYields);
   if (!IsAtReadPoint(call)) return;
   if (call.node.machine().import().hides_data())
     return call.reply.Error("ERR only a part of an import has come");

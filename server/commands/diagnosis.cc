@@ -5,12 +5,14 @@
 #include <utility>
 
 #include "server/commands/shards.h"
+#include "server/config/cluster_nodes.h"
 #include "server/node/capacity/room.h"
 #include "server/node/cluster/auto_members.h"
 #include "server/node/cluster/consistency_watch.h"
 #include "server/node/cluster/group_teller.h"
 #include "server/node/cluster/liveness.h"
 #include "server/node/cluster/rejoin.h"
+#include "server/node/cluster/rival_watch.h"
 #include "server/node/session/statistics.h"
 
 namespace kvorum::server {
@@ -77,6 +79,8 @@ void CheckOthers(const Node& node, Findings& found) {
       found.push_back({Problem::kShardsDiffer, name});
     }
   }
+  for (const Rival& rival : node.rivals().all())
+    found.push_back({Problem::kTwoClusters, AddressText(rival.node.address)});
   if (node.watch().stats().divergences.Get() != 0) found.push_back({Problem::kDiverged, ""});
 }
 

@@ -204,6 +204,10 @@ void RefuseChange(LocalCall& call, ChangeError error) {
 }
 
 void RaftBegin(LocalCall& call) {
+  if (call.node.rivals().yields()) {
+    if (call.node.rivals().ForgetSilent()) return call.reply.Ok();
+    return call.reply.Error("TRYAGAIN the other cluster has answered lately: stop its nodes first");
+  }
   const raft::Core& core = call.node.member().core();
   if (!core.IsLeader()) return RefuseChange(call, ChangeError::kNotLeader);
   if (!core.configuration().group.Waits()) return call.reply.Ok();

@@ -88,7 +88,8 @@ bool BootstrapListener::Hear(Link& link, std::string_view bytes) {
   const FrameState state = handshake.Read(link.greeting, secrets, &hello, &size, &why);
   if (state != FrameState::kReady) return state == FrameState::kNeedMore;
   const std::scoped_lock lock(mutex_);
-  if (handshake.proved() && hello.kind == LinkKind::kControl) call_ = {hello.cluster_id, hello.to};
+  if (handshake.proved() && hello.kind == LinkKind::kControl)
+    call_ = {hello.cluster_id, hello.to, hello.Announced()};
   if (error || hello.kind != LinkKind::kQuestion) return false;
   const bool welcome = handshake.proved() && handshake.keys().back.encrypts;
   std::string answer = handshake.Answer(welcome ? LinkVerdict::kWelcome : LinkVerdict::kRefused);

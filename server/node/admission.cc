@@ -28,7 +28,10 @@ Admission Admit(Node& node, disk::Acquaintances& met, const PeerCall& call) {
   // The sender of a question may not know the cluster id yet.
   if (hello.kind == LinkKind::kQuestion)
     return call.encrypts ? Admission() : Refusal(caller + ", which asks without encryption");
-  if (hello.cluster_id != ClusterIdOf(node.config())) return Refusal("another cluster's " + caller);
+  if (hello.cluster_id != ClusterIdOf(node.config())) {
+    node.rivals().CalledBy(call.addresses);
+    return Refusal("another cluster's " + caller);
+  }
   const bool knocks = hello.kind == LinkKind::kKnock;
   if (hello.to != node.config().node_id && !(knocks && hello.to == NodeId())) {
     node.shard_search().CalledBy(call.addresses);
@@ -50,7 +53,10 @@ Admission Admit(Node& node, disk::Acquaintances& met, const PeerCall& call) {
     if (why.status().code() != StatusCode::kNoSpace) node.host().Halt(why.status());
     return Refusal(why.status().message());
   }
-  if (!why.value().empty()) return Refusal(why.value());
+  if (!why.value().empty()) {
+    node.rivals().CalledBy(call.addresses);
+    return Refusal(why.value());
+  }
   if (!call.addresses.empty()) node.addresses().CalledBy(call.addresses.back());
   neighbours.Announced(hello.from, {hello.host, hello.port, hello.proxy_port});
   return {};

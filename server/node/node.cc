@@ -116,8 +116,9 @@ struct Node::Parts {
         rejoin(node, groups, search),
         survey(node),
         addresses(node, groups, survey),
+        rivals(node, addresses, survey),
         own_address(node, addresses),
-        neighbours(node, groups, search, addresses),
+        neighbours(node, groups, search, addresses, rivals),
         liveness(node, groups, neighbours),
         leader(node, liveness, now.boot_us),
         catch_up(node),
@@ -180,6 +181,7 @@ struct Node::Parts {
   Rejoin rejoin;
   PeerSurvey survey;
   AddressBook addresses;
+  RivalWatch rivals;
   OwnAddress own_address;
   Neighbours neighbours;
   Liveness liveness;
@@ -300,6 +302,7 @@ void Node::EndTurn(Now time) {
   const bool paused = TellTime(time);
   const Micros began = stopwatch().Read();
   FollowLeadership();
+  if (parts_->rivals.Tend()) parts_->farewell.SendAway();
   parts_->farewell.DismissIfCutOff();
   parts_->sessions.ResumeExpired();
   if (now().boot_us >= parts_->pause.until()) EndPause();
@@ -359,6 +362,7 @@ void Node::EndTurn(Now time) {
 void Node::TendPeers() {
   for (const NodeReport& report : parts_->survey.TakeReports()) {
     parts_->addresses.OnReport(report);
+    parts_->rivals.OnReport(report);
   }
   parts_->addresses.Tend();
   // The leader's address may be known now, or this node may have been removed.
@@ -678,6 +682,8 @@ Sessions& Node::sessions() { return parts_->sessions; }
 const Sessions& Node::sessions() const { return parts_->sessions; }
 Statistics& Node::stats() { return parts_->stats; }
 const Statistics& Node::stats() const { return parts_->stats; }
+RivalWatch& Node::rivals() { return parts_->rivals; }
+const RivalWatch& Node::rivals() const { return parts_->rivals; }
 AddressBook& Node::addresses() { return parts_->addresses; }
 Neighbours& Node::neighbours() { return parts_->neighbours; }
 const Neighbours& Node::neighbours() const { return parts_->neighbours; }

@@ -52,6 +52,7 @@ class Pause;
 class Reads;
 class Rejoin;
 class ReplicaLinks;
+class RivalWatch;
 class Room;
 class Sessions;
 class ShardSearch;
@@ -121,6 +122,8 @@ class Node final : public Surroundings, private replica::Clients, private replic
   [[nodiscard]] Statistics& stats();
   [[nodiscard]] const Statistics& stats() const;
   [[nodiscard]] AddressBook& addresses();
+  [[nodiscard]] RivalWatch& rivals();
+  [[nodiscard]] const RivalWatch& rivals() const;
   [[nodiscard]] Neighbours& neighbours();
   [[nodiscard]] const Neighbours& neighbours() const;
   [[nodiscard]] const LeaderWatch& leader_watch() const;

@@ -17,6 +17,12 @@ namespace {
 // A seed that has heard this node's proposal bootstraps at the end of that round. This is longer.
 constexpr Micros kWithdrawAfterUs = 6'000'000;
 
+// The only seed listens so long for members of an existing cluster, which redial more often.
+constexpr Micros kListenForCallsUs = 500'000;
+// Its extras count as absent sooner, so that a single node starts quickly. If that is wrong, it
+// yields when it meets them (server/node/cluster/rival_watch.h).
+constexpr Micros kAbsentForOneSeedUs = 5'000'000;
+
 constexpr std::string_view kEmptyReply = "+EMPTY ";  // incarnation, proposed cluster id or 0
 constexpr std::string_view kJoinsReply = "+JOINS\r\n";
 constexpr size_t kHexBytes = 16;
@@ -141,7 +147,8 @@ std::vector<NodeAddress> AutoId::Addressees() const {
     if (!is_it(*config_.node_address) && std::ranges::none_of(all, is_it)) all.push_back(address);
   };
   std::ranges::for_each(config_.cluster_nodes, add);
-  if (MayBootstrap()) std::ranges::for_each(config_.extra_nodes, add);
+  if (MayBootstrap() || HasOneSeed()) std::ranges::for_each(config_.extra_nodes, add);
+  if (caller_) add(*caller_);
   if (leader_) add(*leader_);
   return all;
 }
@@ -194,6 +201,8 @@ Status AutoId::Hear(const RoundResult& result) {
     return Status::Ok();
   }
   dialled_as_ = call.wanted;
+  // The only seed may know no other way to its cluster.
+  if (HasOneSeed() && call.from.peer_port != 0) caller_ = call.from;
   leader_.reset();
   if (call.cluster_id != 0 || std::ranges::any_of(answers, ShowsCluster)) {
     disk::NewNode node = *node_;
@@ -235,10 +244,11 @@ std::string AutoId::Obstacle(const Answer& answer, Micros now) const {
   const std::string name = AddressText(answer.from);
   const bool extra = MayBootstrap() && FindSeed(config_, answer.from) == nullptr;
   if (extra && answer.unresolved) {
-    return now - opened_at_ >= kAbsentAfterUs
+    const Micros absent_after = HasOneSeed() ? kAbsentForOneSeedUs : kAbsentAfterUs;
+    return now - opened_at_ >= absent_after
                ? ""
                : name + " does not resolve, and counts as absent after " +
-                     std::to_string(kAbsentAfterUs / 1'000'000) + " s";
+                     std::to_string(absent_after / 1'000'000) + " s";
   }
   if (answer.status.code() == StatusCode::kNotFound)
     return name + ": it closed the connection, as releases before 0.4.0 do";
@@ -270,7 +280,8 @@ Status AutoId::TryBootstrap(std::span<const Answer> answers, Micros now) {
   }
   waits_for_ = "waiting to bootstrap until all nodes are known to be empty" + obstacles;
   const std::optional<Micros> since = std::exchange(contradicted_since_, std::nullopt);
-  if (!obstacles.empty()) return Status::Ok();
+  if (!obstacles.empty() || (HasOneSeed() && now - opened_at_ < kListenForCallsUs))
+    return Status::Ok();
 
   const uint64_t cluster = ClusterOfFounders(config_, founders);
   const auto agrees = [cluster](uint64_t proposed) { return proposed == cluster; };

@@ -56,6 +56,7 @@ class AutoId final : public Phase {
   [[nodiscard]] std::vector<NodeAddress> Addressees() const;
   [[nodiscard]] std::vector<std::string> Request() const;
   [[nodiscard]] std::string OwnReply() const;
+  [[nodiscard]] bool HasOneSeed() const { return config_.cluster_nodes.size() == 1; }
   [[nodiscard]] bool MayBootstrap() const;
   [[nodiscard]] uint64_t ProposedCluster() const;
   Status Save(const disk::NewNode& node);
@@ -72,6 +73,7 @@ class AutoId final : public Phase {
   std::optional<disk::Identity> former_;    // of data that is still in the directory
   bool needs_witness_ = false;              // no node has said yet that it has met `former_`
   std::optional<NodeAddress> leader_;
+  std::optional<NodeAddress> caller_;
   NodeId dialled_as_;
   Micros opened_at_ = 0;
   Micros delay_us_ = 0;  // before the next round

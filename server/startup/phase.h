@@ -39,6 +39,7 @@ struct Answer {
 struct MemberCall {
   uint64_t cluster_id = 0;  // 0: none has
   NodeId wanted;
+  NodeAddress from = {};  // as the member announces it
 };
 
 struct QuestionRound {

@@ -92,7 +92,9 @@ Status Startup::LoadWithAutoId() {
     if (!result_.began_alone && result_.learns_members) return OtherFirstMembers(config_);
     result_.learns_members = false;
   }
-  return Then(&Startup::AskForUsers);
+  const bool is_alone = members_.IsSoleVoter(config_.node_id) || result_.began_alone;
+  return Then(&Startup::AskForUsers,
+              is_alone ? &rivals_.emplace(config_, result_.rivals) : nullptr);
 }
 
 // ---- a fixed id ---------------------------------------------------------------------------------
@@ -204,6 +206,7 @@ Status Startup::Load(uint64_t incarnation) {
   Status status = auto_id_ ? auto_id_->Finish(booted_) : Status::Ok();
   if (status.ok())
     status = ReadAddressFile(files_, kFormerAddressesName, &result_.former_addresses);
+  if (status.ok()) status = ReadAddressFile(files_, kRivalsName, &result_.yields_to);
   members_ = MembersOnDisk(booted_.restart);
   // Until the log names the members, only that file shows that this node is no founder.
   return status.ok() && !members_.empty() ? disk::ForgetJoining(files_, "") : status;

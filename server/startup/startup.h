@@ -2,10 +2,10 @@
 //
 // The state machine from a configuration to a node that can run.
 //
-//              +-> AutoId ---------------------+
-//   identity --+                               +-> load the data -> check the members -> UsersQuery
-//              +-> FixedBootstrap -> FixedJoin +                     |             ^
-//                                                          FixedBootstrap -> FixedJoin
+//   node-id auto   AutoId ----------------------> load -> RivalQuery ------------------+
+//                                                                                      +->
+//                                                                                      UsersQuery
+//   a fixed id     FixedBootstrap -> FixedJoin -> load -> FixedBootstrap -> FixedJoin -+
 //
 // A step works on the disk and chooses the next one. A Phase in between talks to other nodes, and
 // is left out where it has nothing to find out. Steps run in rounds without questions, so the peer
@@ -23,6 +23,7 @@
 #include "server/startup/fixed_bootstrap.h"
 #include "server/startup/fixed_join.h"
 #include "server/startup/phase.h"
+#include "server/startup/rival_query.h"
 #include "server/startup/startup_result.h"
 #include "server/startup/users_query.h"
 
@@ -87,6 +88,7 @@ class Startup {
   std::optional<AutoId> auto_id_;
   std::optional<FixedBootstrap> bootstrap_;
   std::optional<FixedJoin> join_;
+  std::optional<RivalQuery> rivals_;
   std::optional<UsersQuery> users_;
 
   std::unique_ptr<disk::Lock> lock_;  // until Boot takes its own

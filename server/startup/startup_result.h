@@ -1,13 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <optional>
 #include <vector>
 
 #include "base/ids.h"
+#include "base/time.h"
 #include "server/config/config.h"
 #include "server/startup/address_files.h"
 
 namespace kvorum::server {
+
+// A node of another cluster under this node's name (server/node/cluster/rival_watch.h).
+struct Rival {
+  NotedNode node;
+  bool is_ready = false;
+  std::optional<Micros> unresolved_since = {};
+};
 
 // The facts that start-up has learned from the data directory and from other nodes.
 struct StartupResult {
@@ -18,6 +27,8 @@ struct StartupResult {
   std::vector<NodeAddress> backup_seeds;
   bool seeds_of_other_cluster = false;      // that backup has another cluster id
   std::vector<NotedNode> former_addresses;  // server/node/cluster/address_book.h
+  std::vector<NotedNode> yields_to;         // as stored before this start
+  std::vector<Rival> rivals;                // found during this start
 };
 
 }  // namespace kvorum::server

@@ -4,5 +4,6 @@ kvorum_library(pods COLD
 kvorum_program(kvorum-pods COLD SOURCES main.cc LINK kvorum_pods)
 add_test(NAME sim_pods COMMAND kvorum-pods faults 1 60)
 add_test(NAME sim_pods_crashes COMMAND kvorum-pods crashes 1 30)
-set_tests_properties(sim_pods sim_pods_crashes PROPERTIES LABELS sim)
-kvorum_cpu_bound(sim_pods sim_pods_crashes)
+add_test(NAME sim_pods_operations COMMAND kvorum-pods operations 1 40)
+set_tests_properties(sim_pods sim_pods_operations sim_pods_crashes PROPERTIES LABELS sim)
+kvorum_cpu_bound(sim_pods sim_pods_operations sim_pods_crashes)

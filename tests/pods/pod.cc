@@ -167,7 +167,7 @@ bool Pod::Call(Pod& peer, NodeId wanted, server::LinkKind kind) {
   }
   if (peer.node_ == nullptr) {
     if (node_ != nullptr && !peer.round_.own_reply.empty())
-      peer.heard_.call = {hello.cluster_id, wanted};
+      peer.heard_.call = {hello.cluster_id, wanted, self};
     return false;
   }
   const server::LinkVerdict verdict =

@@ -62,7 +62,7 @@ void AutoMembers::Tend(bool caught_up, bool draining) {
   // Until it has caught up, the node may not know of its own demotion.
   has_voted_ |= caught_up && raft::Configuration::Has(core.configuration().voters, core.id());
   if (WantsVote() || HoldsShutdown()) Wish(/*vote=*/!draining);
-  if (draining) return;
+  if (draining || neighbours_.Yields()) return;
   if (core.IsLeader()) ForgetSilentExtra();
   StartAnewIfExcluded();
 }

@@ -203,13 +203,14 @@ bool Neighbours::Removed() const {
 
 std::string_view Neighbours::Retired() const {
   if (Removed()) return kRemoved;
+  if (Yields()) return kYields;
   if (groups_.IsSuperseded()) return kSuperseded;
   return around_.member().core().lost_by_others() == Index() ? "" : kLostByOthers;
 }
 
 bool Neighbours::IsMasterFor(PortKind kind) const {
   const raft::Core& core = around_.member().core();
-  if (core.IsLeader()) return true;
+  if (core.IsLeader()) return !Yields();
   return kind == PortKind::kProxy && around_.config().proxy_role_any && Retired().empty() &&
          core.leader() != NodeId() && around_.wire().IsConnected(core.leader());
 }

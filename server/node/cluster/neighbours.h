@@ -16,6 +16,7 @@
 #include "disk/acquaintances.h"
 #include "server/node/cluster/address_book.h"
 #include "server/node/cluster/group_map.h"
+#include "server/node/cluster/rival_watch.h"
 #include "server/node/cluster/shard_search.h"
 #include "server/node/context/surroundings.h"
 #include "server/node/session/session.h"
@@ -38,8 +39,8 @@ struct Address {
 class Neighbours {
  public:
   Neighbours(Surroundings& around, const GroupMap& groups, const ShardSearch& search,
-             const AddressBook& addresses)
-      : around_(around), groups_(groups), search_(search), addresses_(addresses) {}
+             const AddressBook& addresses, const RivalWatch& rivals)
+      : around_(around), groups_(groups), search_(search), addresses_(addresses), rivals_(rivals) {}
 
   // Call it once a turn. Learns from the newest configuration, and reports changes. True: clients
   // that wait for a leader should try again.
@@ -89,6 +90,8 @@ class Neighbours {
   [[nodiscard]] bool Removed() const;
   // Why this node no longer serves clients, as an error for them. Empty: it does.
   [[nodiscard]] std::string_view Retired() const;
+  // The one such reason under which the node may still have a leader.
+  [[nodiscard]] bool Yields() const { return rivals_.yields(); }
   // Whether clients of such a port may write here, so that INFO, ROLE and HELLO say "master". A
   // follower carries the writes of its proxy port to the leader, as long as it reaches one.
   [[nodiscard]] bool IsMasterFor(PortKind kind) const;
@@ -117,6 +120,7 @@ class Neighbours {
   const GroupMap& groups_;
   const ShardSearch& search_;
   const AddressBook& addresses_;
+  const RivalWatch& rivals_;
   std::set<NodeId> members_;  // all since the start
   std::map<NodeId, Address> announced_;
   std::map<NodeId, TlsPorts> tls_ports_;

@@ -58,6 +58,7 @@ class Host {
   enum class Nuisance : uint8_t {
     kForeignProtocol,
     kRefusedLink,
+    kRival,
     kTooMuchInput,
     kUnreadReplies,
     kClientMemory,

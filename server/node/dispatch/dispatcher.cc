@@ -123,7 +123,9 @@ Verdict Dispatcher::Dispatch(Session& session, const Request& request) {
   if (importer_.AwaitsLog() && row->route != store::Route::kLocal && !row->Has(store::kFlagAdmin))
     return router_.AwaitEntry(session, request);
   if (const char* refusal = Gate(session, *row, request.argv)) {
-    if (refusal == Access::kErrLoadingUsers && SetsUpConnection(request.argv)) {
+    // Behind a load balancer, the client's next connection leads to a node that serves.
+    if ((refusal == Access::kErrLoadingUsers && SetsUpConnection(request.argv)) ||
+        (refusal == kYields && IsOwnClient(session.source))) {
       sessions_.Dismiss(session);
     }
     return Reject(session, request, *row, refusal);
@@ -250,6 +252,8 @@ const char* Dispatcher::Gate(const Session& session, const store::CommandRow& ro
   if (session.kind == PortKind::kProxy && row.topic() == store::Topic::kCluster) {
     return "ERR This instance has cluster support disabled";
   }
+  if (neighbours_.Yields() && row.route != store::Route::kLocal && !row.Has(store::kFlagAdmin))
+    return kYields.data();
   // This node hears no messages of the others.
   if (row.Has(store::kFlagPubsub) && !neighbours_.Retired().empty()) {
     return neighbours_.Retired().data();
