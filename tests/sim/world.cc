@@ -238,8 +238,8 @@ void World::FinishUpgrade() {
 }
 
 // Whether all members can do the newest level. Then it must be raised.
-bool World::MayBeRaised() const {
-  const raft::Configuration::Ids members = Members().Members();
+bool World::MayBeRaised(Branch branch) const {
+  const raft::Configuration::Ids members = Members(branch).Members();
   return std::all_of(members.begin(), members.end(), [this](NodeId id) {
     return node(id).alive() && node(id).FeatureCan() == store::kFeatureLevel;
   });
@@ -250,7 +250,7 @@ bool World::Converged(Branch branch) const {
   bool leader = false;
   const raft::Configuration members = Members(branch);
   if (members.IsJoint() || members.group.division) return false;
-  const bool raised = MayBeRaised();
+  const bool raised = MayBeRaised(branch);
   for (const NodeId id : ids_) {
     if (node(id).halted() || !members.Contains(id)) continue;
     if (!node(id).alive()) return false;

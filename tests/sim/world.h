@@ -133,7 +133,7 @@ class World {
   void FinishUpgrade();
   void HearLastMessages(Micros patience);
   void MajorityServes();
-  [[nodiscard]] bool MayBeRaised() const;
+  [[nodiscard]] bool MayBeRaised(Branch branch) const;
   [[nodiscard]] bool Converged() const;
   void CheckHistory(const Group& group);
 
