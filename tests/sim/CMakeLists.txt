@@ -5,6 +5,7 @@ kvorum_library(simulator
     growth.cc
     lab.cc
     listener.cc
+    message_level.cc
     minimize.cc
     nemesis.cc
     network.cc
@@ -59,4 +60,4 @@ set(runs sim_thousand_seeds sim_scenarios sim_groups sim_two_shards sim_course)
 set_tests_properties(${runs} PROPERTIES LABELS sim)
 kvorum_cpu_bound(${runs})
 
-kvorum_test(sim_test SOURCES sim_test.cc LINK kvorum_simulator)
+kvorum_test(sim_test SOURCES message_level_test.cc sim_test.cc LINK kvorum_simulator)

@@ -168,13 +168,14 @@ Plan Plan::Growing(uint64_t seed) {
   plan.quiet_us = 100'000;
   plan.think_most_us = rng.OneIn(1, 8) ? 4'000 : 40'000;
   plan.listeners = 0;  // their copies know one log only
-  plan.upgrades = plan.upgrades && rng.OneIn(1, 8);
+  plan.upgrades = plan.upgrades && rng.OneIn(1, 2);
   plan.release = plan.upgrades ? Release::kOld : Release::kNew;
   if (rng.OneIn(1, 3)) plan.keep_log_bytes = 0;
   plan.division_ms = static_cast<uint32_t>(rng.Between(1, rng.OneIn(1, 2) ? 10 : 500));
   plan.divisions = {rng.Between(0, plan.chaos_us / 3)};
   while (rng.OneIn(1, 2)) plan.divisions.push_back(rng.Between(plan.chaos_us / 4, plan.chaos_us));
   plan.loses_a_disk = plan.nodes >= 3 && rng.OneIn(1, 4);
+  plan.old_level = rng.OneIn(1, 2) ? store::kGroupsLevel : store::kFencedRelayLevel;
   plan.faults = MakeSchedule(plan);
   return plan;
 }

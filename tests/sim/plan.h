@@ -103,6 +103,7 @@ struct Plan {
   // one: a newer one, or an older one in place of one that is held back. Healed nodes are new.
   Release release = Release::kNew;
   bool upgrades = false;
+  store::FeatureLevel old_level = kOldLevel;  // plans with shards need a higher one
 
   // network; loss and duplication are of Raft messages
   int loss_percent = 0;

@@ -11,6 +11,7 @@
 #include "server/node/session/sessions.h"
 #include "server/node/session/statistics.h"
 #include "store/keyspace/evictor.h"
+#include "tests/sim/message_level.h"
 #include "tests/sim/world.h"
 
 namespace kvorum::sim {
@@ -110,8 +111,9 @@ Micros SimNode::TrueTimeOf(Micros boot) const {
 
 void SimNode::SetRelease(Release release) {
   release_ = release;
-  config_.feature_level_known = release == Release::kOld ? kOldLevel : store::kFeatureLevel;
-  config_.feature_level_max = release == Release::kHeld ? kOldLevel : 0;
+  const store::FeatureLevel old_level = world_.plan().old_level;
+  config_.feature_level_known = release == Release::kOld ? old_level : store::kFeatureLevel;
+  config_.feature_level_max = release == Release::kHeld ? old_level : 0;
 }
 
 // Goes back only from a release that was held back, because a member must keep what it has
@@ -521,8 +523,21 @@ void SimNode::CollectFigures() {
 
 // ---- inputs -----------------------------------------------------------------------------------
 
+// A raise of the level waits only for members, so a removed node may receive newer messages.
+void SimNode::ExpectDecodable(NodeId from, const server::PeerMessage& message) {
+  const store::FeatureLevel supported = node().machine().options().level_known;
+  if (supported == store::kFeatureLevel || may_refuse_) return;
+  const store::FeatureLevel needed = LowestLevelToDecode(message);
+  if (needed <= supported || std::ranges::count(world_.MembersOfAllGroups(), id_) == 0) return;
+  world_.Fail(Name() + " supports feature level " + std::to_string(supported) +
+              " and cannot decode PeerMessage alternative " + std::to_string(message.index()) +
+              " from node " + std::to_string(from.value()) + ", which needs level " +
+              std::to_string(needed));
+}
+
 void SimNode::Deliver(NodeId from, Branch branch, server::PeerMessage message) {
   if (!alive()) return;
+  ExpectDecodable(from, message);
   world_.watcher(branch).Delivered(from, id_, message);
   Input([this, from, branch, message = std::move(message)]() mutable {
     process_->node->OnPeer(from, std::move(message), Clocks(), branch);

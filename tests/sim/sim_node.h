@@ -119,6 +119,7 @@ class SimNode {
  private:
   void Doom();
   void MaybeUpgrade();
+  void ExpectDecodable(NodeId from, const server::PeerMessage& message);
   [[nodiscard]] bool Refuses(const std::string& why);
   void Kick(Micros delay);
   void BeginTurn(uint64_t life);
