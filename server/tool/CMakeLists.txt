@@ -2,6 +2,6 @@ kvorum_library(tool COLD
   SOURCES archive_reader.cc arguments.cc backup.cc clean_break.cc cluster_backup.cc compare.cc
           export.cc history.cc large_key.cc large_stream.cc manifest.cc
           migrate.cc new_cluster.cc new_file.cc redis_file.cc remote.cc restore_keys.cc
-          routed_client.cc skip_list.cc source_check.cc spool.cc state.cc status.cc usage.cc
-          verify.cc
+          routed_client.cc seeds.cc skip_list.cc source_check.cc spool.cc state.cc status.cc
+          usage.cc verify.cc
   LINK kvorum_archive kvorum_net)

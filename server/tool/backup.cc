@@ -12,6 +12,7 @@
 #include "server/tool/history.h"
 #include "server/tool/new_file.h"
 #include "server/tool/remote.h"
+#include "server/tool/seeds.h"
 #include "server/tool/state.h"
 
 namespace kvorum::server {
@@ -22,27 +23,28 @@ using std::chrono::steady_clock;
 constexpr std::chrono::seconds kProgressEvery{2};
 
 // Followers first. The given address comes last, because the others may not be in reach from here.
-Result<std::vector<std::string>> NodesToAsk(const Credentials& credentials,
-                                            const std::string& given) {
-  const auto client = Reach(credentials, given, kBackupPatience);
-  if (!client.ok()) return client.status();
-  const auto fields = Demand(*client.value(), {"RAFT", "NODES"});
-  if (!fields.ok()) return Status(fields.status().code(), given + ": " + fields.status().message());
-  std::vector<std::string> nodes;
-  std::string address;
-  for (size_t i = 0; i + 1 < fields.value().size(); i += 2) {
-    const std::string& value = fields.value()[i + 1];
-    if (fields.value()[i] == "address") address = value;
-    if (fields.value()[i] == "role" && value == "follower" &&
-        !IsLoopbackElsewhere(address, *client.value()))
-      nodes.push_back(address);
+Result<std::vector<Endpoint>> NodesToAsk(const Credentials& credentials, const std::string& given) {
+  const auto seed = AskSeed(credentials, given, {"RAFT", "NODES"}, kBackupPatience);
+  if (!seed.ok()) {
+    if (seed.status().message().find(given) != std::string::npos) return seed.status();
+    return Status(seed.status().code(), given + ": " + seed.status().message());
   }
-  nodes.push_back(given);
+  const std::vector<std::string>& fields = seed.value().values;
+  std::vector<Endpoint> nodes;
+  std::string address;
+  for (size_t i = 0; i + 1 < fields.size(); i += 2) {
+    const std::string& value = fields[i + 1];
+    if (fields[i] == "address") address = value;
+    if (fields[i] == "role" && value == "follower" &&
+        !IsLoopbackElsewhere(address, *seed.value().client))
+      nodes.push_back({address, credentials});
+  }
+  nodes.push_back(seed.value().endpoint);
   return nodes;
 }
 
-Result<std::vector<std::string>> NodesBehindAnyOf(const Credentials& credentials,
-                                                  const std::string& addresses) {
+Result<std::vector<Endpoint>> NodesBehindAnyOf(const Credentials& credentials,
+                                               const std::string& addresses) {
   const size_t comma = addresses.find(',');
   auto nodes = NodesToAsk(credentials, addresses.substr(0, comma));
   if (nodes.ok() || comma == std::string::npos) return nodes;
@@ -81,9 +83,9 @@ Status Download(BlockingClient& client, BlockingClient& watcher, double rate, Ne
   }
 }
 
-Status BackupFrom(const ToolArguments& arguments, const std::string& address, double rate,
+Status BackupFrom(const ToolArguments& arguments, const Endpoint& node, double rate,
                   NewFile& file) {
-  const Credentials credentials = Credentials::From(arguments);
+  const auto& [address, credentials] = node;
   const auto client = Reach(credentials, address, kBackupPatience);
   if (!client.ok()) return client.status();
   const auto watcher = Reach(credentials, address, kBackupPatience);
@@ -125,10 +127,10 @@ Status TakeBackup(const ToolArguments& arguments) {
   if (!nodes.ok()) return nodes.status();
   NewFile file(arguments.words[1]);
   Status status;
-  for (const std::string& address : nodes.value()) {
+  for (const Endpoint& node : nodes.value()) {
     if (Status begun = file.Begin(); !begun.ok()) return begun;
-    if (!status.ok()) std::cerr << status.message() << "; asking " << address << '\n';
-    status = BackupFrom(arguments, address, static_cast<double>(rate), file);
+    if (!status.ok()) std::cerr << status.message() << "; asking " << node.address << '\n';
+    status = BackupFrom(arguments, node, static_cast<double>(rate), file);
     if (status.ok() || file.failed()) break;
   }
   return status;

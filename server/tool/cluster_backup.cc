@@ -14,6 +14,7 @@
 #include "server/tool/history.h"
 #include "server/tool/manifest.h"
 #include "server/tool/new_file.h"
+#include "server/tool/seeds.h"
 #include "server/tool/state.h"
 
 namespace kvorum::server {
@@ -48,19 +49,19 @@ Status AtNode(const std::string& address, const Status& status) {
 Result<ShardDownloads> FindLeaders(const Credentials& credentials, const std::string& addresses) {
   const size_t comma = addresses.find(',');
   const std::string given = addresses.substr(0, comma);
-  const auto client = Reach(credentials, given, kBackupPatience);
-  const auto fields = client.ok() ? Demand(*client.value(), {"RAFT", "GROUPS"}) : client.status();
-  if (!fields.ok() && comma == std::string::npos) return AtNode(given, fields.status());
-  if (!fields.ok()) return FindLeaders(credentials, addresses.substr(comma + 1));
+  const auto seed = AskSeed(credentials, given, {"RAFT", "GROUPS"}, kBackupPatience);
+  if (!seed.ok() && comma == std::string::npos) return AtNode(given, seed.status());
+  if (!seed.ok()) return FindLeaders(credentials, addresses.substr(comma + 1));
+  const std::vector<std::string>& fields = seed.value().values;
   ShardDownloads shards;
-  for (size_t i = 0; i + 1 < fields.value().size(); i += 2) {
-    const std::string& value = fields.value()[i + 1];
-    if (fields.value()[i] == "group") shards.push_back({value, ""});
-    if (fields.value()[i] == "address" && !shards.empty()) shards.back().address = value;
+  for (size_t i = 0; i + 1 < fields.size(); i += 2) {
+    const std::string& value = fields[i + 1];
+    if (fields[i] == "group") shards.push_back({value, ""});
+    if (fields[i] == "address" && !shards.empty()) shards.back().address = value;
   }
   for (ShardDownload& shard : shards) {
     // The wrong server would get the password.
-    if (IsLoopbackElsewhere(shard.address, *client.value()))
+    if (IsLoopbackElsewhere(shard.address, *seed.value().client))
       return Status(StatusCode::kInvalid, shard.address + " is on another machine: run this there");
     auto leader = Reach(credentials, shard.address, kBackupPatience);
     if (!leader.ok()) return AtNode(shard.address, leader.status());

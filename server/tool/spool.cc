@@ -29,13 +29,22 @@ bool CopyAll(int from, int to) {
   }
 }
 
-Result<int> OpenNameless() {
-  const char* const chosen = std::getenv("TMPDIR");
-  const std::string folder = chosen != nullptr && *chosen != '\0' ? chosen : "/tmp";
+Result<int> OpenNamelessIn(const std::string& folder) {
   std::string path = folder + "/kvorum-tool-XXXXXX";
   const int file = ::mkstemp(path.data());
   if (file < 0 || ::unlink(path.c_str()) != 0) return Failure("a temporary file in " + folder);
   return file;
+}
+
+// In a container with a read-only root file system, the working directory is the data volume.
+Result<int> OpenNameless() {
+  const char* const chosen = std::getenv("TMPDIR");
+  if (chosen != nullptr && *chosen != '\0') return OpenNamelessIn(chosen);
+  Result<int> in_tmp = OpenNamelessIn("/tmp");
+  if (in_tmp.ok()) return in_tmp;
+  if (Result<int> here = OpenNamelessIn("."); here.ok()) return here;
+  return Status(StatusCode::kIo,
+                in_tmp.status().message() + "; set TMPDIR to a writable directory");
 }
 
 std::string PathOf(int file) { return "/proc/self/fd/" + std::to_string(file); }
