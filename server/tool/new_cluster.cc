@@ -5,6 +5,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <charconv>
 #include <filesystem>
 #include <iostream>
 
@@ -152,6 +153,40 @@ Result<std::optional<Branch>> GroupOption(const ToolArguments& arguments) {
   return Status(StatusCode::kInvalid, "--group takes 16 hex digits, as RAFT GROUPS shows them");
 }
 
+// `restore` prints 16 hexadecimal digits. Without a letter or 0x, the number is decimal. 0:
+// invalid.
+uint64_t ParseClusterId(std::string_view text) {
+  const bool prefixed = text.starts_with("0x");
+  const bool as_printed =
+      text.size() == 16 && text.find_first_not_of("0123456789") != std::string_view::npos;
+  if (prefixed) text.remove_prefix(2);
+  uint64_t id = 0;
+  const char* const end = text.data() + text.size();
+  const auto parsed = std::from_chars(text.data(), end, id, prefixed || as_printed ? 16 : 10);
+  return parsed.ec == std::errc() && parsed.ptr == end ? id : 0;
+}
+
+// Adds --members and --cluster-id to the command line for disk::RunTool.
+Status AppendMembership(const ToolArguments& arguments, std::vector<std::string>& line) {
+  const bool has_members = arguments.options.contains("--members");
+  const std::string text = arguments.Option("--cluster-id", "0");
+  if (!has_members && text == "0") return Status::Ok();
+  if (!has_members || !arguments.options.contains("--cluster-id"))
+    return {StatusCode::kInvalid, "--members and --cluster-id must be given together"};
+  const uint64_t id = ParseClusterId(text);
+  if (id == 0) {
+    return {StatusCode::kInvalid,
+            "--cluster-id takes a positive 64-bit number: decimal, or hexadecimal with 0x"};
+  }
+  if (uint64_t as_hex = 0; disk::ParseHex16(text, &as_hex) && as_hex != id) {
+    std::cerr << "kvorum-tool: warning: --cluster-id " << text
+              << " is read as decimal. For the id that restore printed, write 0x" << text << '\n';
+  }
+  line.insert(line.end(),
+              {"--members", arguments.Option("--members"), "--cluster-id", std::to_string(id)});
+  return Status::Ok();
+}
+
 }  // namespace
 
 int BeginCluster(const ToolArguments& arguments) {
@@ -172,9 +207,9 @@ int BeginCluster(const ToolArguments& arguments) {
     return 1;
   }
   std::vector<std::string> line{"restore", source.value(), arguments.words[1], arguments.words[2]};
-  for (const char* option : {"--members", "--cluster-id"}) {
-    if (arguments.options.contains(option))
-      line.insert(line.end(), {option, arguments.Option(option)});
+  if (const Status status = AppendMembership(arguments, line); !status.ok()) {
+    std::cerr << "kvorum-tool: " << status.message() << '\n';
+    return 2;
   }
   disk::PosixFiles files("");
   FirstState first(files, arguments, source.value());

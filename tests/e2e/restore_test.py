@@ -97,6 +97,22 @@ class Restore(unittest.TestCase):
         left = self.directory_of_the_leader(lambda cluster: write(cluster, 0))
         self.restored(left, KEYS)
 
+    def test_the_printed_cluster_id_is_accepted(self):
+        snapshot = max(glob.glob(os.path.join(self.directory_of_the_leader(save), "snapshots", "*.snap")))
+
+        def restore(given):
+            return self.tool("restore", snapshot, tempfile.mkdtemp(dir=self.folder), "1", "--members", "1,2,3",
+                             "--cluster-id", given)
+        for given, expected in (("2027", 2027), ("00000000000007eb", 2027), ("0x7EB", 2027), ("f" * 16, 2**64 - 1),
+                                ("0x0000000000000010", 16), ("0000000000000010", 10)):
+            made = restore(given)
+            self.assertIn(f"a new cluster, {expected:016x},", made.stdout)
+            self.assertEqual("is read as decimal" in made.stderr, expected == 10)
+        for given in ("7eb", "0x", "0", "-1", str(2**64)):
+            failed = restore(given)
+            self.assertEqual(failed.returncode, 2)
+            self.assertIn("--cluster-id takes", failed.stderr)
+
     def test_what_cannot_be_restored(self):
         junk = os.path.join(self.folder, "junk")
         with open(junk, "wb") as file:
