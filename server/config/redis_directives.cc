@@ -47,6 +47,7 @@ constexpr Reason kNoSuchType{Fate::kIgnored, "Kvorum does not have this data typ
 constexpr Reason kStop{Fate::kIgnored,
                        "Shutdown needs no options: a leader transfers leadership first, and every "
                        "write is already on disk."};
+constexpr Reason kBackups{Fate::kIgnored, "Use kvorum-tool backup instead of the BACKUP command."};
 constexpr Reason kTitle{Fate::kIgnored, "Kvorum does not change its process title."};
 constexpr Reason kNothing{Fate::kIgnored, "Kvorum has no such feature."};
 constexpr Reason kOldData{
@@ -109,6 +110,11 @@ constexpr Row kRows[] = {
     {"active-expire-effort", "1", {1, 10}, kTables},
     {"hz", "10", kNumber, kTables},
     {"dynamic-hz", "yes", kYesNo, kTables},
+    {"hash-max-template-entries", "0", kNumber, kTables},
+    {"hash-min-template-entries", "0", kNumber, kTables},
+    {"hash-rdb-load-max-template-entries", "0", kNumber, kTables},
+    {"hash-rdb-load-min-template-entries", "0", kNumber, kTables},
+    {"hash-rdb-load-template-disassembly-threshold", "0", kNumber, kTables},
     {"list-compress-depth", "0", kNumber, kTables},
     {"list-max-ziplist-entries", "512", kNumber, kTables},
     {"list-max-ziplist-value", "64", kNumber, kTables},
@@ -137,10 +143,15 @@ constexpr Row kRows[] = {
     {"sanitize-dump-payload", "no", kText, kNothing},
     {"stop-writes-on-bgsave-error", "yes", kYesNo, kLog},
 
+    {"backup-sealed-ttl", "0", kNumber, kBackups},
+    {"backupdirname", "backupdir", kText, kBackups},
+
     {"dual-channel-replication-enabled", "no", kYesNo, kFollowers},
     {"import-mode", "no", kYesNo, kFollowers},
     {"min-replicas-max-lag", "10", kNumber, kFollowers, "min-slaves-max-lag"},
     {"propagation-error-behavior", "ignore", kText, kFollowers},
+    {"repl-compression", "0", kNumber, kFollowers},
+    {"repl-compression-max-latency", "100", kNumber, kFollowers},
     {"repl-disable-tcp-nodelay", "no", kYesNo, kFollowers},
     {"repl-diskless-load", "disabled", kText, kFollowers},
     {"repl-diskless-sync", "yes", kYesNo, kFollowers},
@@ -160,6 +171,10 @@ constexpr Row kRows[] = {
     {"cluster-allow-replica-migration", "yes", kYesNo, kElections},
     {"cluster-announce-human-nodename", "", kText, kElections},
     {"cluster-blacklist-ttl", "60", kNumber, kElections},
+    {"cluster-bus-port-protected-mode",
+     "no",
+     kYesNo,
+     {Fate::kIgnored, "cluster-secret protects the port for other nodes."}},
     {"cluster-compatibility-sample-ratio", "0", kNumber, kElections},
     {"cluster-config-file", "nodes.conf", kText, kElections},
     {"cluster-config-save-behavior", "sync", kText, kElections},
@@ -297,6 +312,7 @@ constexpr Row kRows[] = {
      "min-slaves-to-write"},
     {"oom-score-adj", "no", kText, {Fate::kDiffers, "use OOMScoreAdjust= of systemd"}},
     {"oom-score-adj-values", "0 200 800", kText, kNothing},
+    {"preload-file", "", kText, {Fate::kDiffers, "the file is not loaded. Use import instead"}},
     {"rdma-port", "0", kNumber, kNoSocket},
     {"replica-announce-ip", "", kText, kAnnounce, "slave-announce-ip"},
     {"replica-announce-port", "0", kNumber, kAnnounce, "slave-announce-port"},
@@ -310,6 +326,11 @@ constexpr Row kRows[] = {
      kNumber,
      {Fate::kDiffers, "kvorum does not set SO_MARK on its sockets"}},
     {"syslog-enabled", "no", kYesNo, kSyslog},
+    {"tls-expected-peer-name",
+     "",
+     kText,
+     {Fate::kDiffers,
+      "this name is not checked. Nodes authenticate each other with cluster-secret"}},
 
     {"replicaof",
      "",

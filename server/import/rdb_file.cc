@@ -20,7 +20,10 @@ enum class Mark : uint8_t {
   kModuleValueOld = 6,
   kModuleValue = 7,
   kArray = 28,
+  kFirstTemplateHash = 29,
+  kLastTemplateHash = 32,
   kFirstWithoutKey = 240,
+  kHashTemplate = 242,
   kSlotInfo = 244,
   kFunction = 245,
   kModuleData = 247,
@@ -36,6 +39,7 @@ enum class Mark : uint8_t {
 
 constexpr size_t kMagicBytes = 9;
 constexpr uint16_t kFirstVersionWithChecksum = 5;
+constexpr uint16_t kFirstVersionWithTemplates = 15;
 constexpr size_t kIdBytes = 16;
 constexpr size_t kTimeBytes = 8;
 
@@ -100,6 +104,12 @@ class RdbFile {
         Add({"FUNCTION", "LOAD", String()});
         break;
       default:
+        if (mark == Mark::kHashTemplate && MayHaveTemplates()) {
+          in_.Fail(
+              "the data has hash templates (compact hashes of Redis 8.10), which Kvorum cannot "
+              "read");
+          break;
+        }
         if (mark >= Mark::kFirstWithoutKey)
           in_.Fail("a record of the unknown kind " + std::to_string(static_cast<int>(mark)));
         ReadKey(static_cast<RdbType>(mark));
@@ -136,7 +146,13 @@ class RdbFile {
     Add({"RESTORE", key_, deadline, room_, "ABSTTL"});
   }
 
+  [[nodiscard]] bool MayHaveTemplates() const {
+    return version_ >= kFirstVersionWithTemplates && version_ < store::kRdbVersionOfValkey;
+  }
+
   std::string NameOf(Mark type) {
+    if (type >= Mark::kFirstTemplateHash && type <= Mark::kLastTemplateHash && MayHaveTemplates())
+      return "a compact hash of Redis 8.10";
     if (type == Mark::kArray && version_ < store::kRdbVersionOfValkey) return "an array";
     if (type != Mark::kModuleValue && type != Mark::kModuleValueOld)
       return "of type " + std::to_string(static_cast<int>(type));

@@ -55,6 +55,12 @@ class ConfigurationTest(unittest.TestCase):
             checked = server("--check-config", file.name)
             self.assertEqual(checked.returncode, 0, checked.stdout)
 
+    def test_directives_of_redis_8_10_are_accepted(self):
+        checked = server("--check-config", "--backupdirname", "saved", "--backup-sealed-ttl", "60",
+                         "--hash-min-template-entries", "4", "--preload-file", "rdb:dump.rdb")
+        self.assertEqual(checked.returncode, 0, checked.stdout)
+        self.assertIn("the file is not loaded", checked.stdout)
+
     def test_the_image_s_file_is_accepted(self):
         checked = server("--check-config", os.path.join(SOURCE, "deploy/docker/kvorum.conf"))
         self.assertEqual(checked.returncode, 0, checked.stdout)

@@ -90,6 +90,10 @@ class Files(Journey):
         cluster = self.importing("old.aof", commands[:-3])
         self.assertEqual(sorted(self.loaded(cluster)("KEYS", "*")), [b"filler", b"h", b"session"])
 
+    def test_rdb_15_without_compact_hashes(self):
+        cluster = self.importing("a.rdb", b"REDIS0015\x04\x01h\x01\x01f\x01v\xff" + bytes(8))
+        self.assertEqual(self.loaded(cluster)("HGETALL", "h"), [b"f", b"v"])
+
     def test_what_cannot_be_read_is_named_and_nothing_is_served(self):
         key = b"\x00\x01a\x01b"
         for name, data, why in (
@@ -97,6 +101,8 @@ class Files(Journey):
                 ("a.aof", resp("SET a b", "REPLICAOF NO ONE"), "unknown command"),
                 ("a.aof", resp("SET a b", "SELECT 16"), "database 16"),
                 ("a.rdb", b"REDIS0014" + key + b"\x1c\x03arr", "byte 14: the key 'arr' is an array"),
+                ("a.rdb", b"REDIS0015" + key + b"\xf2\x01", "byte 14: the data has hash templates"),
+                ("a.rdb", b"REDIS0015" + key + b"\x1d\x01h", "the key 'h' is a compact hash"),
                 ("a.rdb", b"REDIS0009" + key + b"\x07\x01j\x81\x45\xe2\x52\x38\xdf\x91\x2c\x03", "type ReJSON-RL"),
                 ("a.rdb", b"REDIS0009" + key + b"\xff12345678", "checksum"),
                 ("a.rdb", b"REDIS0009" + key + b"\x10\x01h\x03bad\xff" + bytes(8), "'h': ERR Bad data format"),
