@@ -237,8 +237,67 @@ class Lifecycle(unittest.TestCase):
         self.lose_volume(1)
         self.check_writes()
 
+    def test_an_upgrade_keeps_the_quorum_while_a_pod_is_down(self):
+        self.helm()
+        self.settle(3)
+        with self.unready(1):
+            self.assertRaisesRegex(RuntimeError, "not ready: kvorum-1", self.helm, config="timeout 70\n")
+            self.helm("dashboard.enabled=true")
+            self.plane.run("helm", self.namespace, "upgrade", "kvorum", CHART, "--dry-run=server",
+                           "--set=config=timeout 70,allowUnsafeRollout=true")
+        self.settle(3)
+        with self.unready(3):
+            self.helm(config="timeout 70\n")
+        self.settle(3)
+        self.assertEqual(self.ask("CONFIG", "GET", "timeout")[1], b"70")
+        self.check_writes()
+
+    @contextlib.contextmanager
+    def unready(self, ordinal):
+        pod = self.pods()[f"kvorum-{ordinal}"]
+        pod.process.send_signal(signal.SIGSTOP)
+        try:
+            self.wait_for(lambda: not pod.ready, "a failed probe")
+            yield
+        finally:
+            pod.process.send_signal(signal.SIGCONT)
+
+    def test_helm_takes_the_replicas_back_from_kubectl(self):
+        self.helm("replicas=5")
+        self.settle(5)
+        self.kubectl("scale", "statefulset/kvorum", "--replicas=3")
+        self.settle(3, learners=2)
+        self.assertRaisesRegex(RuntimeError, "conflict", self.helm)
+        self.plane.run("helm", self.namespace, "upgrade", "kvorum", CHART, "--reuse-values", "--force-conflicts")
+        self.settle(5)
+
+    def test_the_backup_job_logs_in_as_its_own_user(self):
+        self.kubectl("create", "secret", "generic", "saver", "--from-literal=password=another")
+        self.create_backup_claim()
+        self.helm("replicas=1", "backup.enabled=true", "backup.existingClaim=backups", "backup.user=saver",
+                  "backup.existingSecret=saver")
+        self.settle(1)
+        self.ask("ACL", "SETUSER", "saver", "on", ">another", "+raft|backup", "+raft|nodes", "%R~*")
+        self.writer.ending.set()
+        self.writer.join()
+        self.ask("ACL", "SETUSER", "default", "off")
+        self.kubectl("create", "job", "now", "--from=cronjob/kvorum-backup")
+        self.kubectl("wait", "job/now", "--for=condition=Complete", "--timeout=90s")
+        (backup,) = self.runner.volume(self.namespace, "backups").iterdir()
+        output_of(BIN / "kvorum-tool", "verify", backup)
+
+    def test_tls_with_a_secret_that_has_no_ca(self):
+        authority = Authority(self.enterContext(tempfile.TemporaryDirectory()))
+        pair = authority.issue("kvorum", "DNS:kvorum")
+        self.kubectl("create", "secret", "tls", "tls", f"--cert={pair.cert}", f"--key={pair.key}")
+        self.tls = ssl.create_default_context(cafile=authority.cert)
+        self.tls.check_hostname = False
+        self.helm("replicas=1", "tls.existingSecret=tls", "tls.caKey=")
+        self.settle(1)
+        self.assertEqual(self.ask("SET", "key", "value"), "OK")
+
     def test_volumes_of_the_released_manifest_go_on_working(self):
-        program = released_program(ROOT / "../shared/released", RELEASED, "kvorum-server", self.folder)
+        program = released_program(RELEASED, "kvorum-server", self.folder)
         image = self.runner.add_image("kvorum")
         shutil.copy(program, image / "kvorum-server")
         for name in ("entrypoint.sh", "kvorum.conf"):

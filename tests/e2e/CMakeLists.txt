@@ -45,16 +45,15 @@ kvorum_e2e(install_test WITH ${PROJECT_BINARY_DIR} ${PROJECT_SOURCE_DIR})
 kvorum_program(kvorum-server-older SOURCES ${PROJECT_SOURCE_DIR}/server/main.cc LINK kvorum_server)
 target_compile_definitions(kvorum-server-older PRIVATE KVORUM_LEVEL_KNOWN=2)
 
-# Released programs come from `make released`, or prebuilt from this folder. Without them, the cases
-# that run one are skipped, and `make test` lists them.
-set(RELEASED ${PROJECT_SOURCE_DIR}/../shared/released)
-kvorum_e2e(upgrade_test ALONE WITH ${SERVER} ${RELEASED})
-kvorum_e2e(rejoin_test released_data_test WITH ${SERVER} ${RELEASED})
-kvorum_e2e(released_scripts_test WITH ${SERVER} ${RELEASED})
+# Released programs come from `make released` (released_programs.py). Without them, the cases that
+# run one are skipped, and `make test-all` lists them.
+kvorum_e2e(sharded_upgrade_test upgrade_test ALONE WITH ${SERVER})
+kvorum_e2e(mixed_startup_test rejoin_test released_data_test released_scripts_test WITH ${SERVER})
+set_tests_properties(rejoin_test released_data_test sharded_upgrade_test upgrade_test PROPERTIES TIMEOUT 600)
 # unittest also says "Ran 0 tests" when setUpClass fails, so only "OK" marks a skip.
 set_tests_properties(upgrade_test released_scripts_test PROPERTIES
   SKIP_REGULAR_EXPRESSION "Ran 0 tests in [0-9.]+s\n\nOK")
-kvorum_e2e(interface_test WITH ${SERVER})
+kvorum_e2e(container_backup_test interface_test WITH ${SERVER})
 kvorum_e2e(list_skips_test)
 kvorum_cpu_bound(deploy_test division_test import_test recipes_test released_scripts_test)
 

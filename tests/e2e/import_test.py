@@ -20,7 +20,7 @@ from redis_server import Redis, content, differences, fill, info
 
 SERVER = sys.argv.pop(1)
 ROOT = Path(__file__).resolve().parents[2]
-OTHERS = ROOT.parent / "shared" / "rdb"
+OTHERS = os.environ.get("RDB_SAMPLES")
 # Some releases of Redis refuse these.
 FLAWED = ("zipmap_big_len.rdb", "stream_listpacks_1.rdb")
 KEYS = 2000
@@ -115,9 +115,11 @@ class Files(Journey):
                 self.assertRaisesRegex(ReplyError, "only a part", client, "REPLICAOF", "NO", "ONE")
                 self.assertEqual(client.pipeline([("REPLICAOF", "ABORT"), ("INCR", "a")]), ["OK", 1])
 
-    @unittest.skipUnless(OTHERS.is_dir(), f"there are no files of other people in {OTHERS}")
+    @unittest.skipUnless(OTHERS, "RDB_SAMPLES names no folder with RDB and AOF files")
     def test_files_of_other_people(self):
-        for path in sorted([*OTHERS.rglob("*.rdb"), *OTHERS.rglob("*.aof")]):
+        paths = sorted([*Path(OTHERS).rglob("*.rdb"), *Path(OTHERS).rglob("*.aof")])
+        self.assertTrue(paths, f"{OTHERS} has no RDB or AOF files")
+        for path in paths:
             with self.subTest(path.name), Cluster(SERVER, nodes=1, options=("--import", str(path))) as cluster:
                 client = self.loaded(cluster)
                 redis_reads = path.read_bytes()[:9] <= b"REDIS0010" and path.name not in FLAWED

@@ -5,7 +5,8 @@ import shutil
 from pathlib import Path
 
 # Each commit, and its newest feature level.
-COMMITS = {"a8aa135": 2, "8d9bd93": 8}
+COMMITS = {"a8aa135": 2, "8d9bd93": 8, "e50644e": 9}
+NEWEST = list(COMMITS)[-1]
 
 
 def unpack(released, commit, name, folder):

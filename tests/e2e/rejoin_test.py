@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Restored shards, copies of them, and shards whose nodes move.
 
-Usage: rejoin_test.py <kvorum-server> <folder of released programs> [unittest arguments]"""
+Usage: rejoin_test.py <kvorum-server> [unittest arguments]"""
 import concurrent.futures
 import contextlib
 import shutil
@@ -14,11 +14,11 @@ from pathlib import Path
 
 from kvorum_cluster import Cluster, Node, ReplyError, wait_until
 from kvorum_groups import Groups
-from kvorum_releases import unpack
+from kvorum_releases import NEWEST
 from redis_server import Redis, info
+from released_programs import released_program
 
 SERVER = sys.argv.pop(1)
-RELEASED = Path(sys.argv.pop(1))
 TOOL = Path(SERVER).resolve().with_name("kvorum-tool")
 UPPER = ("SLOTS", 8192, 16383, "FORCE")  # with key a; key b stays
 
@@ -221,9 +221,13 @@ class LostShards(Restores):
         self.assertNotIn("later", self.tool("log", archive, "--history", old))
 
     def test_the_other_shard_runs_an_older_release(self):
-        if not RELEASED.is_dir():
-            self.skipTest("the released programs are missing")
-        cluster = self.begin(server=unpack(RELEASED, "8d9bd93", "kvorum-server", self.folder))
+        self.rejoin_beside("8d9bd93")
+
+    def test_the_other_shard_runs_the_newest_release(self):
+        self.rejoin_beside(NEWEST)
+
+    def rejoin_beside(self, commit):
+        cluster = self.begin(server=released_program(commit, "kvorum-server", self.folder))
         self.back_up(2)
         cluster.kill(2)
         cluster.server = SERVER

@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-"""released_data_test.py <kvorum-server> <folder with prebuilt programs of released commits>
+"""released_data_test.py <kvorum-server>
 
 Data directories that released servers have written must open for ever, whole and unchanged.
 released/ has such directories for each release, and fingerprints of what a client read from them.
 First the data keep the feature level that they were written with, and every
 reply must be the old one. Then the level rises, and only replies that it corrects may differ.
 The same holds for shards, backups and archives. A Raft log must replay to the digests of its release.
-Only the tests that run a released program need `make released`, or the prebuilt programs.
+Only the tests that run a released program need `make released`.
 """
 import json
 import os
@@ -21,37 +21,25 @@ from kvorum_cluster import LEVEL, Cluster, wait_until
 from kvorum_groups import fields_of
 from kvorum_releases import COMMITS, unpack
 from record_release import FIXTURES, TOOL_LEVEL
+from record_replay import digest_of, write_logs
 from released_programs import released_program
-from upgrade_test import CORRECTED
 
-SERVER = RELEASED = None
+SERVER = None
 # The commits that have shards, backups, archives and users.
 WITH_TOOL = [commit for commit, level in COMMITS.items() if level >= TOOL_LEVEL]
-# Results that depend on an entry's seed or time, and a transaction.
-REPLAYED = [*CORRECTED, ("SPOP", "set:4", 3), ("SET", "short-lived", 1, "PX", 1), ("INCRBYFLOAT", "float", "0.1"),
-            ("SETRANGE", "large", 300_000, "end"),
-            ("EVAL", "redis.call('SET', 'random', math.random() .. redis.call('TIME')[2])", 0),
-            ("MULTI",), ("RPUSH", "queue", "a", "b"), ("LPOP", "queue"), ("EXEC",)]
 
 
 class Data(Cluster):
     """The nodes of an archive, on other ports."""
 
-    def __init__(self, archive, folder, *options, server=None):
+    def __init__(self, archive, folder, *options):
         shutil.unpack_archive(archive, folder)
-        super().__init__(server or SERVER, nodes=len(os.listdir(folder)), folder=folder, options=options)
+        super().__init__(SERVER, nodes=len(os.listdir(folder)), folder=folder, options=options)
 
     def level(self, number):
         with self.client(number) as client:
             rows = client("RAFT", "INFO")
         return dict(zip(rows[::2], rows[1::2], strict=True))[b"feature_level"]
-
-
-def digest_of(client):
-    """The newest digest, with its index and its slots."""
-    fields = fields_of(client("RAFT", "DIGEST"))
-    del fields["equal_at"]
-    return fields
 
 
 class ReleasedData(unittest.TestCase):
@@ -97,7 +85,7 @@ class ReleasedData(unittest.TestCase):
     def test_the_released_tool_reads_a_new_backup(self):
         for commit in WITH_TOOL:
             with self.subTest(commit=commit):
-                tool = released_program(RELEASED, commit, "kvorum-tool", self.folder)
+                tool = released_program(commit, "kvorum-tool", self.folder)
                 with Cluster(SERVER, nodes=1, options=("--feature-level-max", COMMITS[commit])) as cluster:
                     with cluster.client(cluster.wait_for_leader()) as client:
                         client("MSET", "small", 1, "large", os.urandom(1 << 20))
@@ -106,32 +94,27 @@ class ReleasedData(unittest.TestCase):
                         text=True, timeout=60)
                 self.assertRegex(said, "2 keys .* verified")
 
-    def test_logs_replay_to_the_digests_of_their_release(self):
-        """The released server adds commands of every kind to its data. A digest covers a quarter of the slots."""
-        for commit, level in COMMITS.items():
-            with self.subTest(commit=commit), \
-                    Data(os.path.join(FIXTURES, commit, "one.tar.xz"), os.path.join(self.folder, commit),
-                         server=released_program(RELEASED, commit, "kvorum-server", self.folder)) as old, \
-                    old.client(old.wait_for_leader()) as client:
-                client.pipeline([argv for part in (0, 1) for argv in sample.commands(4, part)])
-                slots = set()
-                while len(slots) < 16384:
-                    client.pipeline(REPLAYED)
-                    before = digest_of(client)
-                    while (digest := digest_of(client)) == before:
-                        client("INCR", "entries")
-                    self.assertEqual(self.replayed(old, level), digest)
-                    slots.update((digest["first_slot"] + n) % 16384 for n in range(digest["slots"]))
+    def test_recorded_logs_replay_to_the_digests_of_their_release(self):
+        for commit in COMMITS:
+            with self.subTest(commit=commit):
+                shutil.unpack_archive(FIXTURES / commit / "replay.tar.xz", os.path.join(self.folder, commit))
+                self.replay(commit, json.loads((FIXTURES / commit / "replay.json").read_text()))
 
-    def replayed(self, old, level):
-        """The newest digest of the new server, on a copy of the directory of `old`."""
-        with Cluster(SERVER, nodes=1, options=("--feature-level-max", level), start=False) as new:
-            old.pause(1)
-            shutil.copytree(old.nodes[1].dir, new.nodes[1].dir)
-            old.resume(1)
-            new.start(1)
-            with new.client(new.wait_for_leader()) as client:
-                return digest_of(client)
+    def test_logs_replay_to_the_digests_of_their_release(self):
+        """These logs are written now, with other seeds and times than the recorded ones."""
+        for commit in COMMITS:
+            with self.subTest(commit=commit):
+                server = released_program(commit, "kvorum-server", self.folder)
+                self.replay(commit, write_logs(server, commit, os.path.join(self.folder, commit)))
+
+    def replay(self, commit, digests):
+        self.assertGreaterEqual(len(digests), 4)
+        for name, digest in digests.items():
+            with Cluster(SERVER, nodes=1, options=("--feature-level-max", COMMITS[commit]), start=False) as new:
+                new.nodes[1].dir = os.path.join(self.folder, commit, name)
+                new.start(1)
+                with new.client(wait_until(new.leader, "a leader")) as client:
+                    self.assertEqual(digest_of(client), digest)
 
     def opens(self, name):
         for commit, level in COMMITS.items():
@@ -158,5 +141,5 @@ class ReleasedData(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    SERVER, RELEASED = (os.path.abspath(sys.argv.pop(1)) for _ in range(2))
+    SERVER = os.path.abspath(sys.argv.pop(1))
     unittest.main(verbosity=2)

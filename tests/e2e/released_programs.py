@@ -4,16 +4,20 @@ import os
 import unittest
 from pathlib import Path
 
-from kvorum_releases import unpack
+from kvorum_releases import NEWEST, unpack
 
 
-def released_program(prebuilt, commit, name, folder):
-    """The path of a program that scripts/build-released has built. Else `prebuilt`/`commit`/`name`.xz,
-    decompressed into `folder`. Skips the test if there is neither."""
-    cache = os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache"
-    built = Path(cache, "kvorum/released", commit, name)
-    if built.exists():
-        return str(built)
-    if Path(prebuilt, commit, f"{name}.xz").exists():
-        return unpack(prebuilt, commit, name, folder)
-    raise unittest.SkipTest(f"{name} of release commit {commit} is not built: run `make released`")
+def released_program(commit, name, folder):
+    """The path of `commit`/`name` in $RELEASED_PROGRAMS, or else where scripts/build-released puts it. A
+    `name`.xz is decompressed into `folder`. Skips the test if there is no such program, but fails for the
+    newest release if $REQUIRE_NEWEST_RELEASE is set."""
+    cache = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "kvorum/released")
+    for place in filter(None, (os.environ.get("RELEASED_PROGRAMS"), cache)):
+        if Path(place, commit, name).exists():
+            return str(Path(place, commit, name).absolute())
+        if Path(place, commit, f"{name}.xz").exists():
+            return unpack(place, commit, name, folder)
+    missing = f"{name} of release commit {commit} is not built: run `make released`"
+    if commit == NEWEST and os.environ.get("REQUIRE_NEWEST_RELEASE"):
+        raise AssertionError(missing)
+    raise unittest.SkipTest(missing)

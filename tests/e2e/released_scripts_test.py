@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""released_scripts_test.py <kvorum-server> <folder of released programs>
+"""released_scripts_test.py <kvorum-server>
 
 Lua's libraries are replicated behaviour. On random input, their results, errors, allocations and costs
 must be those of the released server, at that server's feature level.
@@ -11,9 +11,10 @@ import unittest
 
 from kvorum_cluster import Cluster, ReplyError, wait_until
 from kvorum_groups import fields_of
+from kvorum_releases import COMMITS, NEWEST
 from released_programs import released_program
 
-SERVER, RELEASED = sys.argv.pop(1), sys.argv.pop(1)
+SERVER = sys.argv.pop(1)
 
 PATTERN_PARTS = [*"ab1 .()[]^$%*+-?", "()", "(a*)", "(.-)", "%a", "%D", "%s", "%p", "%c", "%X", "%z", "%u",
                  "%L", "%w", "%1", "%2", "%0", "%b()", "%baa", "%f[%a]", "%f[^a]", "%f", "[a-c]", "[^%d]",
@@ -85,14 +86,17 @@ def json_case(rng):
 
 
 class LikeTheRelease(unittest.TestCase):
+    commit = "8d9bd93"
+
     @classmethod
     def setUpClass(cls):
         folder = cls.enterClassContext(tempfile.TemporaryDirectory())
         cls.clients = []
-        for program in released_program(RELEASED, "8d9bd93", "kvorum-server", folder), SERVER:
-            cluster = cls.enterClassContext(Cluster(program, 1, ["--feature-level-max", "8"]))
+        level = COMMITS[cls.commit]
+        for program in released_program(cls.commit, "kvorum-server", folder), SERVER:
+            cluster = cls.enterClassContext(Cluster(program, 1, ["--feature-level-max", level]))
             client = cls.enterClassContext(cluster.client(cluster.wait_for_leader(), timeout=120))
-            wait_until(lambda c=client: fields_of(c("RAFT", "INFO"))["feature_level"] >= 8, "level 8")
+            wait_until(lambda c=client: fields_of(c("RAFT", "INFO"))["feature_level"] >= level, f"level {level}")
             cls.clients.append(client)
 
     def compare(self, script, cases):
@@ -150,6 +154,10 @@ class LikeTheRelease(unittest.TestCase):
             old, new = (client.pipeline(commands) for client in self.clients)
             self.assertEqual(len(old[-1]), 300)
             self.assertEqual(new, old)
+
+
+class LikeTheNewestRelease(LikeTheRelease):
+    commit = NEWEST
 
 
 if __name__ == "__main__":

@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""upgrade_test.py <kvorum-server> <folder with prebuilt programs of released commits>
+"""upgrade_test.py <kvorum-server>
 
 Each released server and the new one in one cluster of real processes, under load. The test upgrades
 node by node, holds the feature level back with feature-level-max and releases it, goes back before
 the level rises, and is refused afterwards. In the end every acknowledged write must be there.
-The released servers come from `make released`, or from the folder.
+The released servers come from `make released`.
 """
 import os
 import re
@@ -14,12 +14,12 @@ import tempfile
 import time
 import unittest
 
-from crash_test import DATA_LIMIT, TOO_LARGE
+from crash_test import DATA_LIMIT, TOO_LARGE, UNBOUNDED
 from kvorum_cluster import LEVEL, PATIENCE_S, RELEASE, SECRET, Cluster, Node, Writer, wait_until
 from kvorum_releases import COMMITS
 from released_programs import released_program
 
-NEW = RELEASED = None
+NEW = None
 
 # Commands whose results level 3 has corrected. Nodes of both releases must come to the same state.
 BIG = 2 ** 56
@@ -165,11 +165,12 @@ class Upgrade:
 
     commit = None
     leader_orders = range(3)
+    unbounded = ()  # the options with which the release accepts TOO_LARGE
 
     @classmethod
     def setUpClass(cls):
         folder = cls.enterClassContext(tempfile.TemporaryDirectory())
-        cls.old = released_program(RELEASED, cls.commit, "kvorum-server", folder)
+        cls.old = released_program(cls.commit, "kvorum-server", folder)
         cls.old_level = COMMITS[cls.commit]
         cls.old_trimmed = {1 if cls.old_level >= 3 else 0}
 
@@ -295,7 +296,7 @@ class Upgrade:
 
     def test_a_command_that_crashed_the_release_is_named_and_skipped(self):
         hold = ("--feature-level-max", str(self.old_level))
-        with Mixed(self.old, nodes=1) as cluster:
+        with Mixed(self.old, *self.unbounded, nodes=1) as cluster:
             node = cluster.nodes[1]
             cluster.data_limit = DATA_LIMIT
             cluster.start(1)
@@ -360,6 +361,11 @@ class FromRelease03(Upgrade, unittest.TestCase):
     leader_orders = (1,)  # the other orders differ too little to repeat them
 
 
+class FromRelease04(Upgrade, unittest.TestCase):
+    commit = "e50644e"
+    unbounded = UNBOUNDED
+
+
 if __name__ == "__main__":
-    NEW, RELEASED = (os.path.abspath(sys.argv.pop(1)) for _ in range(2))
+    NEW = os.path.abspath(sys.argv.pop(1))
     unittest.main(verbosity=2)
