@@ -13,8 +13,8 @@
 
 x-kvorum: &kvorum
   image: kvorum
-  build:
-    context: ..
+  # The service `secret` builds the image. Parallel builds of one tag can fail.
+  pull_policy: never
   restart: unless-stopped
   # Time for the leadership transfer at shutdown.
   stop_grace_period: 30s
@@ -29,7 +29,9 @@ x-environment: &environment
 services:
   # Generates the cluster secret, once.
   secret:
-    <<: *kvorum
+    image: kvorum
+    build:
+      context: ..
     restart: "no"
     command: ["sh", "-c", "[ -s /secret/cluster ] || od -An -N32 -tx1 /dev/urandom | tr -d ' \\n' >/secret/cluster"]
     volumes: ["secret:/secret"]

@@ -111,6 +111,11 @@ class File(unittest.TestCase):
             listed = service["environment"]["KVORUM_CLUSTER_NODES"].split()
             self.assertCountEqual([member.split("@")[0] for member in listed], members)
 
+    def test_one_service_builds_the_image_of_all_nodes(self) -> None:
+        self.assertEqual([name for name, service in FILE["services"].items() if "build" in service], ["secret"])
+        for service in SERVICES.values():
+            self.assertEqual((service["image"], service["pull_policy"]), (FILE["services"]["secret"]["image"], "never"))
+
     def test_the_nodes_wait_for_the_secret(self) -> None:
         for service in SERVICES.values():
             self.assertEqual(service["depends_on"]["secret"], {"condition": "service_completed_successfully"})
