@@ -19,7 +19,7 @@ spec:
 {{- end }}
 {{- if .Values.prometheusRule.enabled }}
 {{- /* Every selector gets this release's job, so that two releases do not see each other. */}}
-{{- $rules := .Files.Get "files/rules.yml" | fromYaml }}
+{{- $rules := .Files.Get "files/rules.yml" | required "the chart lacks files/rules.yml" | fromYaml }}
 {{- $matcher := printf "job=%q" $job }}
 {{- range $group := $rules.groups }}
 {{- range $rule := $group.rules }}
@@ -46,5 +46,5 @@ metadata:
   name: {{ $name }}-dashboard
   labels: {{ merge (dict "app" $name) .Values.dashboard.labels | toJson }}
 data:
-  kvorum.json: {{ .Files.Get "files/dashboard.json" | toJson }}
+  kvorum.json: {{ .Files.Get "files/dashboard.json" | required "the chart lacks files/dashboard.json" | toJson }}
 {{- end }}
