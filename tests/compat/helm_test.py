@@ -6,9 +6,11 @@ runs their pods as real processes (pod_runner.py). A client writes all the time.
 used to change anything. Without root, only the rendering is tested.
 """
 import base64
+import contextlib
 import random
 import re
 import shutil
+import signal
 import ssl
 import subprocess
 import sys
@@ -52,6 +54,21 @@ class Rendering(unittest.TestCase):
         for values in ("replicas=4", "replica=3", "backup.enabled=true", "podLabels.a=1", "tls=null"):
             with self.subTest(values), self.assertRaises(subprocess.CalledProcessError):
                 output_of("helm", "template", CHART, "--set", values)
+
+    def test_a_copy_of_the_chart_renders_unless_it_lacks_a_file(self):
+        copy = shutil.copytree(CHART, Path(self.enterContext(tempfile.TemporaryDirectory()), "chart"), symlinks=True)
+        for value, name in (("prometheusRule", "rules.yml"), ("dashboard", "dashboard.json")):
+            render = ("helm", "template", copy, f"--set={value}.enabled=true")
+            self.assertIn("kvorum_raft_", output_of(*render))
+            (copy / "files" / name).unlink()
+            self.assertRaises(subprocess.CalledProcessError, output_of, *render)
+
+    def test_only_client_certificates_and_backups_need_a_ca(self):
+        render = ("helm", "template", CHART, "--set=tls.existingSecret=tls,backup.existingClaim=backups")
+        self.assertIn("/ca.crt", output_of(*render, "--set=tls.caKey=null"))
+        self.assertNotIn("CA_CERT", output_of(*render, "--set=tls.caKey="))
+        for value in ("tls.authClients", "backup.enabled"):
+            self.assertRaises(subprocess.CalledProcessError, output_of, *render, f"--set=tls.caKey=,{value}=true")
 
     def test_alerts_see_only_their_release(self):
         rendered = output_of("helm", "template", "cache", CHART, "-n", "shop", "--set", "prometheusRule.enabled=true",
@@ -164,6 +181,11 @@ class Lifecycle(unittest.TestCase):
             self.writer.start()
             self.addCleanup(self.writer.ending.set)
 
+    def create_backup_claim(self):
+        self.plane.request("POST", f"/api/v1/namespaces/{self.namespace}/persistentvolumeclaims", {
+            "metadata": {"name": "backups"},
+            "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}})
+
     def lose_volume(self, ordinal):
         name = f"kvorum-{ordinal}"
         before, old_ids = self.pods()[name], set(self.members())
@@ -217,9 +239,7 @@ class Lifecycle(unittest.TestCase):
         pair = authority.issue("kvorum", f"DNS:{domain},DNS:*.{domain}")
         self.kubectl("create", "secret", "generic", "tls", f"--from-file=tls.crt={pair.cert}",
                      f"--from-file=tls.key={pair.key}", f"--from-file=ca.crt={authority.cert}")
-        self.plane.request("POST", f"/api/v1/namespaces/{self.namespace}/persistentvolumeclaims", {
-            "metadata": {"name": "backups"},
-            "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}})
+        self.create_backup_claim()
         self.tls = ssl.create_default_context(cafile=authority.cert)
         self.tls.check_hostname = False
         self.tls.load_cert_chain(*pair)

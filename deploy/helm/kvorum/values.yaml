@@ -26,8 +26,11 @@ storage:
 existingSecret: ""
 
 tls:
-  # A Secret with tls.crt, tls.key and ca.crt. With it, clients must use TLS.
+  # A Secret with tls.crt, tls.key and a CA certificate. With it, clients must use TLS.
   existingSecret: ""
+  # The CA certificate's key in that Secret. Empty: it has none, as after `kubectl create secret tls`.
+  # authClients and backups need one. For a self-signed certificate, use tls.crt.
+  caKey: ca.crt
   # Whether clients need a certificate.
   authClients: false
 
@@ -35,6 +38,9 @@ tls:
 config: ""
 #  maxmemory-policy allkeys-lru
 #  rename-command FLUSHALL ""
+
+# Restart pods in an upgrade even if others are down, so that the cluster loses its quorum meanwhile.
+allowUnsafeRollout: false
 
 clusterDomain: cluster.local
 
@@ -80,5 +86,10 @@ backup:
   existingClaim: ""
   # So many of the newest files are kept.
   keep: 7
+  # The ACL user, with the permissions `+raft|backup +raft|nodes %R~*`. Empty: the default user.
+  user: ""
+  # A Secret with that user's `password`. Empty: the Secret of the nodes.
+  existingSecret: ""
+  # The job loads all data to verify the backup. Keep its memory above maxmemory.
   resources:
-    requests: {cpu: 100m, memory: 256Mi}
+    requests: {cpu: 100m, memory: 1536Mi}

@@ -14,6 +14,15 @@
 {{- .Values.existingSecret | default (include "kvorum.name" .) | quote -}}
 {{- end -}}
 
+{{/* Empty: the Secret has no CA. After --reuse-values from an older chart, the value is absent. */}}
+{{- define "kvorum.caFile" -}}
+{{- with dig "caKey" "ca.crt" .Values.tls -}}
+/etc/kvorum-tls/{{ . }}
+{{- else -}}
+{{- if or .Values.tls.authClients .Values.backup.enabled }}{{ fail "tls.authClients and backup.enabled need tls.caKey" }}{{ end -}}
+{{- end -}}
+{{- end -}}
+
 {{/* The headless Service. Kubernetes fills in the namespace, so the plain manifest works in any. */}}
 {{- define "kvorum.domain" -}}
 {{ include "kvorum.name" . }}-nodes.$(POD_NAMESPACE).svc.{{ .Values.clusterDomain }}

@@ -1,6 +1,8 @@
 {{- if .Values.backup.enabled }}
 {{- $name := include "kvorum.name" . }}
 {{- $tls := .Values.tls.existingSecret }}
+{{- $secret := include "kvorum.secret" . }}
+{{- with .Values.backup.existingSecret }}{{ $secret = quote . }}{{ end }}
 apiVersion: batch/v1
 kind: CronJob
 metadata:
@@ -28,10 +30,14 @@ spec:
                   kvorum-tool backup "$SOURCE" "/backups/$PREFIX.$$(date -u +%Y%m%dT%H%M%SZ).snap" "$@"
                   ls -r "/backups/$PREFIX".*.snap | tail -n +{{ add1 .Values.backup.keep }} | xargs -r rm
                 - backup
+                {{- with .Values.backup.user }}
+                - --user
+                - {{ replace "$" "$$" . | quote }}
+                {{- end }}
                 {{- if $tls }}
                 - --tls
                 - --cacert
-                - /etc/kvorum-tls/ca.crt
+                - {{ include "kvorum.caFile" . }}
                 {{- if .Values.tls.authClients }}
                 - --cert
                 - /etc/kvorum-tls/tls.crt
@@ -45,7 +51,7 @@ spec:
                 - {name: SOURCE, value: "{{ include "kvorum.domain" . }}:6379"}
                 - {name: PREFIX, value: {{ $name }}}
                 - name: REDISCLI_AUTH
-                  valueFrom: {secretKeyRef: {name: {{ include "kvorum.secret" . }}, key: password}}
+                  valueFrom: {secretKeyRef: {name: {{ $secret }}, key: password}}
               resources: {{ toJson .Values.backup.resources }}
               volumeMounts:
                 - {name: backups, mountPath: /backups}

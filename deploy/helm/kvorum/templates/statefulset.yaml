@@ -6,11 +6,13 @@
 {{- if and (eq $replicas 1) $running (gt (int (dig "spec" "replicas" 1 $running)) 1) }}
 {{- fail "replicas cannot go back to 1: one node is no quorum of the present members" }}
 {{- end -}}
+{{- include "kvorum.checkRollout" . -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ $name }}
   labels: {app: {{ $name }}}
+  annotations: {checksum/pods: {{ include "kvorum.podChecksum" . | quote }}}
 spec:
   replicas: {{ $replicas }}
   ordinals: {start: 1}
@@ -91,7 +93,9 @@ spec:
             - {name: KVORUM_TLS_PROXY_PORT, value: "6479"}
             - {name: KVORUM_TLS_CERT_FILE, value: /etc/kvorum-tls/tls.crt}
             - {name: KVORUM_TLS_KEY_FILE, value: /etc/kvorum-tls/tls.key}
-            - {name: KVORUM_TLS_CA_CERT_FILE, value: /etc/kvorum-tls/ca.crt}
+            {{- with include "kvorum.caFile" . }}
+            - {name: KVORUM_TLS_CA_CERT_FILE, value: {{ . }}}
+            {{- end }}
             - {name: KVORUM_TLS_AUTH_CLIENTS, value: {{ .Values.tls.authClients | ternary "yes" "no" | quote }}}
             {{- else }}
             - {name: KVORUM_PROXY_PORT, value: "6479"}
