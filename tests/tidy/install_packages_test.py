@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """scripts/install-packages with a mock apt that has no packages."""
 import os
+import shutil
 import subprocess
 import tempfile
 import unittest
@@ -30,6 +31,17 @@ class InstallPackages(unittest.TestCase):
 
     def test_does_not_wait_after_other_errors(self):
         self.assertEqual(updates("E: Failed to fetch", 3), 1)
+
+    def test_other_systems_are_pointed_to_the_image(self):
+        for system, code in (("Linux", 0), ("Darwin", 1)):
+            with self.subTest(system), tempfile.TemporaryDirectory() as folder:
+                for name in ("bash", "cat"):
+                    Path(folder, name).symlink_to(shutil.which(name))
+                Path(folder, "uname").write_text(f"#!/bin/sh\necho {system}\n")
+                Path(folder, "uname").chmod(0o700)
+                done = subprocess.run([SCRIPT], env={"PATH": folder}, check=False, capture_output=True, text=True)
+                self.assertEqual(done.returncode, code)
+                self.assertIn("docker build", done.stderr)
 
 
 if __name__ == "__main__":
