@@ -7,6 +7,7 @@ WORKDIR /src
 COPY scripts/install-packages scripts/lua-source scripts/
 RUN scripts/install-packages build && rm -rf /var/lib/apt/lists/*
 COPY CMakeLists.txt CMakePresets.json ./
+COPY scripts/jobs scripts/
 COPY cmake cmake
 COPY base base
 COPY resp resp
@@ -16,8 +17,10 @@ COPY store store
 COPY replica replica
 COPY metrics metrics
 COPY server server
+# Parallel compilers. Empty: as many as the cores and the free memory allow.
+ARG JOBS
 RUN cmake --preset release -DKVORUM_TESTS=OFF -DKVORUM_BENCHMARKS=OFF \
- && cmake --build build/release --target kvorum-server kvorum-tool \
+ && cmake --build build/release -j "${JOBS:-$(scripts/jobs)}" --target kvorum-server kvorum-tool \
  && strip build/release/bin/kvorum-server build/release/bin/kvorum-tool
 
 FROM debian:12-slim

@@ -10,7 +10,7 @@ die() {
 }
 # Lint stamps and lint tools, shared by all of the user's clones. ccache has its own folder beside it.
 CACHE="${XDG_CACHE_HOME:-$HOME/.cache}/kvorum"
-JOBS="${JOBS:-$(nproc)}"
+JOBS="${JOBS:-$(scripts/jobs)}"
 # For ctest -j. A test that keeps a core busy takes three slots (kvorum_cpu_bound), any other one. The
 # limit protects the disk, which all nodes of all tests share.
 TEST_SLOTS=$((JOBS < 4 ? 3 * JOBS : 12))
