@@ -18,6 +18,8 @@ import subprocess
 import sys
 import time
 
+from changed_lines import Lines, changed_lines
+
 FOLDERS = ("base", "resp", "raft", "disk", "store", "replica", "metrics", "server")
 # clang cannot use g++'s precompiled headers. They would also hide a missing include.
 PRECOMPILED = re.compile(r" -Winvalid-pch| -include \S*cmake_pch\S*")
@@ -38,7 +40,7 @@ class Stamps:
             self.contents[path] = file.read_bytes() if file.is_file() else b""
         return self.contents[path]
 
-    def of(self, source, command):
+    def files_of(self, source: str) -> set[str]:
         seen, queue = {source}, [source]
         while queue:
             for found in INCLUDE.findall(self.content(queue.pop())):
@@ -46,26 +48,24 @@ class Stamps:
                 if name not in seen:
                     seen.add(name)
                     queue.append(name)
+        return seen
+
+    def of(self, source, command):
         digest = hashlib.sha256(self.version + self.rules + command.replace(str(self.root), "").encode())
-        for name in sorted(seen):
+        for name in sorted(self.files_of(source)):
             digest.update(name.encode() + b"\0" + self.content(name) + b"\0")
         return digest.hexdigest()
 
 
-def changed_lines(commit: str) -> dict[str, list[list[int]]]:
-    """The lines of each C++ file that came or changed since the commit."""
-    diff = subprocess.run(["git", "diff", "-U0", "--diff-filter=d", commit, "--", "*.cc", "*.h"],
-                          capture_output=True, text=True, check=True).stdout
-    lines: dict[str, list[list[int]]] = {}
-    name = ""
-    for line in diff.splitlines():
-        if line.startswith("+++ b/"):
-            name = line[6:]
-        found = re.match(r"@@ -\S+ \+(\d+)(?:,(\d+))? @@", line)
-        if found and found[2] != "0":
-            first = int(found[1])
-            lines.setdefault(name, []).append([first, first + int(found[2] or 1) - 1])
-    return lines
+def includers_of_headers(changed: set[str], sources: list[str], stamps: Stamps) -> set[str]:
+    """One source for each changed header that no changed source includes."""
+    chosen: set[str] = set()
+    headers = {name for name in changed if name.endswith(".h")}
+    for source in sorted(sources, key=lambda name: (name not in changed, name)):
+        if headers and (included := headers & stamps.files_of(source)):
+            chosen.add(source)
+            headers -= included
+    return chosen
 
 
 def sources_in(path: pathlib.Path, root: pathlib.Path) -> list[str]:
@@ -73,6 +73,12 @@ def sources_in(path: pathlib.Path, root: pathlib.Path) -> list[str]:
     if path.parent.name != "units":
         return [str(path.relative_to(root))]
     return [name.decode() for name in INCLUDE.findall(path.read_bytes())]
+
+
+def filter_options(lines: Lines, files: set[str]) -> list[str]:
+    """Names only these files, because Linux limits an argument to 128 KiB."""
+    ranges = [{"name": name, "lines": lines[name]} for name in sorted(files & lines.keys())]
+    return ["--line-filter=" + json.dumps(ranges), "--header-filter=.*"] if lines else []
 
 
 def check(source, build, line_filter):
@@ -97,9 +103,6 @@ def main():
     parser.add_argument("files", nargs="*")
     options = parser.parse_args()
     lines = changed_lines(options.since) if options.since else {}
-    line_filter = [] if not options.since else ["--line-filter=" + json.dumps(
-        [{"name": name, "lines": changed} for name, changed in sorted(lines.items())]),
-        "--header-filter=.*"]
 
     root = pathlib.Path.cwd()
     cache = pathlib.Path(options.stamps)
@@ -111,6 +114,9 @@ def main():
     database = root / options.build / "tidy"
     database.mkdir(exist_ok=True)
     (database / "compile_commands.json").write_text(json.dumps(commands))
+    paths = [pathlib.Path(entry["file"]) for entry in commands]
+    sources = [name for path in paths if path.is_file() and root in path.parents for name in sources_in(path, root)]
+    selected = set(lines) | includers_of_headers(set(lines), sources, stamps)
     wanted, skipped = {}, 0
     for entry in commands:
         path = pathlib.Path(entry["file"])
@@ -118,7 +124,7 @@ def main():
             continue
         source = str(path.relative_to(root))
         ours = [name for name in sources_in(path, root)
-                if (name in lines if options.since else name.split("/")[0] in FOLDERS)]
+                if (name in selected if options.since else name.split("/")[0] in FOLDERS)]
         if not ours or (options.files and not set(ours) & set(options.files)):
             continue
         stamp = cache / stamps.of(source, entry["command"] + (options.since or ""))
@@ -131,7 +137,8 @@ def main():
     failed = 0
     with concurrent.futures.ThreadPoolExecutor(options.jobs) as pool:
         for done in concurrent.futures.as_completed(
-                [pool.submit(check, source, database, line_filter) for source in wanted]):
+                [pool.submit(check, source, database, filter_options(lines, stamps.files_of(source)))
+                 for source in wanted]):
             source, code, output, seconds = done.result()
             if options.timing:
                 print(f"{seconds:6.1f} s {source}")
