@@ -2,7 +2,7 @@
 # Every target installs its missing Debian or Ubuntu packages (with sudo when not root) and prints what
 # it does. The logic is in scripts/.
 .DEFAULT_GOAL := help
-.PHONY: help help-tests help-bench build install package cluster cluster-stop check test released ci format lint asan asan-all tsan monitoring chaos-scenarios bench bench-check bench-turns bench-large bench-cache bench-full bench-soak bench-types bench-commands bench-members bench-groups bench-prices bench-frameworks bench-distance bench-page cross power-loss failover compat redis-suite campaign mutants fuzz chaos clean
+.PHONY: help help-tests help-bench build install package cluster cluster-stop check precheck test test-all released ci format lint asan asan-all tsan monitoring chaos-scenarios bench bench-check bench-turns bench-large bench-cache bench-full bench-soak bench-types bench-commands bench-members bench-groups bench-prices bench-frameworks bench-distance bench-page cross power-loss failover compat redis-suite campaign mutants fuzz chaos clean
 # These variables are for the scripts: sizes of campaign, mutants, fuzz and chaos.
 export SEEDS FIRST SCENARIOS COURSE FUZZ CHAOS CHAOS_SEED
 .NOTPARALLEL:
@@ -40,10 +40,16 @@ cluster-stop:   ## stop those nodes and keep their data
 check:          ## quick tests: unit tests and a short simulation
 	@scripts/check
 
-test:           ## unit, simulation and end-to-end tests; run before a commit
+test:           ## unit, simulation and the main end-to-end tests; run before a commit
 	@scripts/test
 
-ci:             ## make test, chaos-scenarios, monitoring and asan, and lint of new code
+test-all:       ## make test, and the extended end-to-end tests
+	@scripts/test --all
+
+precheck:       ## format, ruff, mypy, generated pages, and clang-tidy on recent lines: SINCE=commit
+	@scripts/precheck $(SINCE)
+
+ci:             ## make test-all, chaos-scenarios, monitoring and asan, and lint of new code
 	@scripts/ci
 
 format:         ## format the tracked C++ files with clang-format
@@ -53,7 +59,7 @@ lint:           ## check with clang-format and clang-tidy
 	@scripts/format --check
 	@scripts/lint
 
-released:       ##tests build earlier releases from git history, so that `make test` runs the upgrade tests
+released:       ##tests build earlier releases from git history for the upgrade tests of `make test-all`
 	@scripts/build-released
 
 asan:           ##tests run the simulator, the parser, store and disk tests, and real nodes under ASan and UBSan

@@ -15,6 +15,9 @@ JOBS="${JOBS:-$(scripts/jobs)}"
 # limit protects the disk, which all nodes of all tests share.
 TEST_SLOTS=$((JOBS < 4 ? 3 * JOBS : 12))
 
+# Prints the released commits, oldest first.
+released_commits() { sed -n 's/^COMMITS = //p' tests/e2e/kvorum_releases.py | grep -oE '[0-9a-f]{7}'; }
+
 # Writes compile_commands.json with a command for each source, for editors and clang-tidy. A build
 # has commands for whole units (cmake/units.cmake).
 describe_sources() {

@@ -23,4 +23,4 @@ find_package(Python3 REQUIRED COMPONENTS Interpreter)
 add_test(NAME judge_routes COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/routes_test.py
   $<TARGET_FILE:kvorum-server> $<TARGET_FILE:kvorum-judge>)
 # The label is e2e because it needs the server and takes too long for `make check`.
-set_tests_properties(judge_routes PROPERTIES TIMEOUT 300 LABELS e2e)
+set_tests_properties(judge_routes PROPERTIES TIMEOUT 300 LABELS "e2e;extended")
