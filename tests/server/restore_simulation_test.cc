@@ -170,9 +170,10 @@ class RestoreStory {
       Configure(config, kOriginalId, {id});
       config.join = AddressText(TestGroup::AddressOf(parent.nodes[0]));
     });
-    EXPECT_EQ(Ask(parent.nodes[0], "RAFT ADD " + number + " " +
-                                       AddressText(TestGroup::AddressOf(id)) + " LEVEL 9 LEARNER"),
-              "+OK\r\n");
+    EXPECT_EQ(
+        Ask(parent.nodes[0], "RAFT ADD " + number + " " + AddressText(TestGroup::AddressOf(id)) +
+                                 " LEVEL " + std::to_string(store::kFeatureLevel) + " LEARNER"),
+        "+OK\r\n");
     world_.Advance(300'000);
     EXPECT_EQ(Ask(parent.nodes[0], "RAFT DIVIDE " + number + " SLOTS " +
                                        std::to_string(middle * kPartSlots) + " " +
