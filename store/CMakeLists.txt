@@ -20,6 +20,7 @@ kvorum_library(store
     entry/evict.cc
     entry/exec.cc
     entry/feature.cc
+    entry/file_edits.cc
     entry/replication.cc
     entry/note_group.cc
     entry/slot_use.cc
@@ -51,6 +52,7 @@ kvorum_library(store
     keys/waiting_pops.cc
     keyspace/change_feed.cc
     keyspace/database.cc
+    keyspace/edit_history.cc
     keyspace/evictor.cc
     keyspace/function_libraries.cc
     keyspace/group_state.cc

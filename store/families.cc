@@ -55,9 +55,9 @@ std::span<const std::span<const CommandRow>> StoreFamilies() {
 
 std::span<const std::span<const CommandRow>> LogOnlyFamilies() {
   static const std::array families = {
-      FeatureCommands(),     TransactionCommands(),   EvictionCommands(),    UserCommands(),
-      AsUserCommands(),      ImportCommands(),        ReplicationCommands(), GroupNoteCommands(),
-      MergeSharedCommands(), SharedFunctionCommands()};
+      FeatureCommands(),     TransactionCommands(),    EvictionCommands(),    UserCommands(),
+      AsUserCommands(),      ImportCommands(),         ReplicationCommands(), GroupNoteCommands(),
+      MergeSharedCommands(), SharedFunctionCommands(), FileEditCommands()};
   return families;
 }
 

@@ -43,6 +43,7 @@ void MergeShared(Call& call) {
   SharedChanges changes;
   if (!keyspace.group().InUse() || !changes.Load(call.Arg(1))) return call.reply.Error(kErrSyntax);
   SharedChanges& own = keyspace.shared_changes();
+  if (!own.exists()) keyspace.edit_history().CopyTo(own);
   own.Begin(call.log_time());
   own.agreed = std::max(own.agreed, changes.agreed);
   MergeUsers(keyspace.users(), own, changes.of(SharedKind::kUsers));
@@ -101,6 +102,7 @@ void StampAll(Keyspace& keyspace) {
     const auto setting = static_cast<Setting>(i);
     if (keyspace.settings().IsSet(setting)) keyspace.StampSetting(setting);
   }
+  keyspace.edit_history().CopyTo(shared);
 }
 
 }  // namespace kvorum::store

@@ -164,8 +164,9 @@ enum class Opcode : uint16_t {
   kSharedFunctionDelete = 150,
   kSharedFunctionFlush = 151,
   kSharedFunctionRestore = 152,
+  kFileEdits = 153,  // store/entry/file_edits.h
 };
 
-inline constexpr uint16_t kOpcodeEnd = 153;  // one past the last
+inline constexpr uint16_t kOpcodeEnd = 154;  // one past the last
 
 }  // namespace kvorum::store

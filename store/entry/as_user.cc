@@ -11,6 +11,7 @@
 #include "store/command/index.h"
 #include "store/command/opcode.h"
 #include "store/entry/exec.h"
+#include "store/entry/file_edits.h"
 #include "store/users/stamped_users.h"
 #include "store/users/user.h"
 #include "store/users/user_changes.h"
@@ -74,15 +75,24 @@ void LookThroughAs(EnvelopeCommand& command) {
 }
 
 void ForeseeUsers(std::string_view envelope, UserTable& table, SharedChanges& shared,
-                  Branch branch) {
+                  EditHistory& history, Branch branch) {
   resp::Reply ignored = resp::Reply::Discard();
   EnvelopeReader reader(envelope);
   const auto foresee = [&](const CommandRow* row, Argv argv) {
     if (row == nullptr || !row->Has(kFlagChangesUsers)) return;
-    if (row->opcode == Opcode::kMergeShared) {
+    if (row->opcode == Opcode::kAclLoad) {
+      const Stamp now{StampTimeOf(reader.log_time()), branch.value()};
+      RecordLoadAsEdits(table, argv, now, shared, history);
+    }
+    if (row->opcode == Opcode::kFileEdits) {
+      ForeseeFileEdits(argv, table, shared, history, reader.log_time(), branch);
+    } else if (row->opcode == Opcode::kMergeShared) {
       SharedChanges changes;
       shared.Begin(reader.log_time());
-      if (changes.Load(argv[1])) MergeUsers(table, shared, changes.of(SharedKind::kUsers));
+      if (!changes.Load(argv[1])) return;
+      MergeUsers(table, shared, changes.of(SharedKind::kUsers));
+      // They contain the edits of other shards.
+      shared.of(SharedKind::kSettings).Merge(changes.of(SharedKind::kSettings));
     } else if (shared.exists()) {
       const Stamp stamp = shared.of(SharedKind::kUsers).Next(reader.log_time(), branch);
       ChangeStampedUsers(table, shared, stamp, row->opcode, argv, ignored);

@@ -13,6 +13,7 @@
 
 #include "store/command/command.h"
 #include "store/entry/envelope.h"
+#include "store/keyspace/edit_history.h"
 #include "store/keyspace/stamped_items.h"
 #include "store/keyspace/user_table.h"
 
@@ -26,6 +27,6 @@ void LookThroughAs(EnvelopeCommand& command);
 
 // Does to `table` what the entry will do to the users of this shard, and executes nothing else.
 void ForeseeUsers(std::string_view envelope, UserTable& table, SharedChanges& shared,
-                  Branch branch);
+                  EditHistory& history, Branch branch);
 
 }  // namespace kvorum::store

@@ -15,6 +15,7 @@
 
 #include "base/time.h"
 #include "store/keyspace/database.h"
+#include "store/keyspace/edit_history.h"
 #include "store/keyspace/expiry_hold.h"
 #include "store/keyspace/feature.h"
 #include "store/keyspace/function_libraries.h"
@@ -98,6 +99,7 @@ class Keyspace {
   [[nodiscard]] ExpiryHold& hold() { return hold_; }
   [[nodiscard]] Timeline& timeline() { return timeline_; }
   [[nodiscard]] SharedChanges& shared_changes() { return shared_changes_; }
+  [[nodiscard]] EditHistory& edit_history() { return edit_history_; }
   // The stamp for a change now. Nothing: this shard keeps no stamps.
   [[nodiscard]] std::optional<Stamp> NextStamp(SharedKind kind) const;
   // Records the setting's present value as a change, if this shard keeps stamps.
@@ -117,6 +119,7 @@ class Keyspace {
     if (hold_.active()) snapshot_.Add(SnapshotKind::kExpiryHold, hold_);
     if (timeline_.exists()) snapshot_.Add(SnapshotKind::kTimeline, timeline_);
     if (shared_changes_.exists()) snapshot_.Add(SnapshotKind::kSharedChanges, shared_changes_);
+    if (edit_history_.exists()) snapshot_.Add(SnapshotKind::kEditHistory, edit_history_);
   }
 
   // Takes over all databases of `old`, to free them in slices.
@@ -170,6 +173,7 @@ class Keyspace {
   ExpiryHold hold_;
   Timeline timeline_;
   SharedChanges shared_changes_;
+  EditHistory edit_history_;
   ReplicationStream replication_;
   bool short_of_memory_ = false;
 };

@@ -39,6 +39,9 @@ inline constexpr size_t kMaxCommandNameBytes = 64;
 // An error repeats at most so many bytes of an unknown command's name and arguments, as in Redis.
 inline constexpr size_t kErrorEchoBytes = 128;
 
+// The history of file edits keeps so many for each user and setting.
+inline constexpr size_t kMaxEditsPerLine = 32;
+
 // Room in a snapshot record besides key and value.
 inline constexpr size_t kSnapshotRecordOverheadBytes = 64;
 inline constexpr size_t kMaxSnapshotRecordBytes =

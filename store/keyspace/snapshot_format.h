@@ -3,7 +3,7 @@
 // The bytes of a snapshot's records (docs/formats/snapshot-records.md):
 //
 //   stream  = header setting* recent scripts functions? loaded? short? users? group? import?
-//             replication? hold? timeline? shared? (record | part)* end
+//             replication? hold? timeline? shared? edits? (record | part)* end
 //   each    = kind u8, body length varint, body
 //
 // A string is one record. A collection is a record without a value, and one or more parts behind
@@ -46,6 +46,7 @@ enum class SnapshotKind : uint8_t {
   kLoadedScripts = 16,
   kTimeline = 17,
   kSharedChanges = 18,
+  kEditHistory = 19,
 };
 
 struct SnapshotHeader {

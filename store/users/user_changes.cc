@@ -164,6 +164,24 @@ void ReplaceUsers(UserTable& table, const UserFile& file) {
   }
 }
 
+bool HasSharedPassword(const UserTable& table) {
+  return table.exists() && !FindUser(table, kDefaultUser)->HasPassword(kNodePassword);
+}
+
+void RecordLoadAsEdits(const UserTable& table, Argv argv, Stamp stamp, SharedChanges& shared,
+                       EditHistory& history) {
+  const auto node = static_cast<uint64_t>(resp::ParseInteger(argv[2]).value_or(0));
+  std::map<std::string, LineValue> lines;
+  if (const auto before = table.files.find(node); before != table.files.end()) {
+    for (const auto& [name, hash] : before->second) lines.try_emplace(name);
+  }
+  for (size_t i = 3; i + 1 < argv.size(); i += 2) lines[std::string(argv[i])] = argv[i + 1];
+  for (const auto& [name, rules] : lines) {
+    if (!name.empty() && !history.IsLatest(shared, UserKey(name), rules))
+      history.Add(shared, stamp, UserKey(name), rules, NodeId(node));
+  }
+}
+
 bool ChangeUsers(UserTable& table, Opcode opcode, Argv argv, resp::Reply& reply) {
   if (opcode == Opcode::kConfigSet) {
     for (size_t i = 2; i + 1 < argv.size(); i += 2) {
@@ -186,6 +204,11 @@ bool ChangeUsers(UserTable& table, Opcode opcode, Argv argv, resp::Reply& reply)
 
 void ChangeUsersOf(Call& call) {
   Keyspace& keyspace = call.WritableKeyspace();
+  if (call.row().opcode == Opcode::kAclLoad && call.feature_level() >= kFileEditsLevel) {
+    const Stamp now{StampTimeOf(keyspace.log_time()), keyspace.group().own.branch.value()};
+    RecordLoadAsEdits(keyspace.users(), call.argv, now, keyspace.shared_changes(),
+                      keyspace.edit_history());
+  }
   if (const std::optional<Stamp> stamp = keyspace.NextStamp(SharedKind::kUsers)) {
     ChangeStampedUsers(keyspace.users(), keyspace.shared_changes(), *stamp, call.row().opcode,
                        call.argv, call.reply);

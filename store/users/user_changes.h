@@ -21,6 +21,7 @@
 
 #include "resp/reply.h"
 #include "store/command/command.h"
+#include "store/keyspace/edit_history.h"
 #include "store/keyspace/user_table.h"
 
 namespace kvorum::store {
@@ -42,6 +43,11 @@ void PutUser(UserTable& table, std::string_view name, std::string rules);
 inline constexpr std::string_view kRequirepass = "requirepass";
 // The rules that give `default` the password with this hash; "": no password.
 [[nodiscard]] std::string DefaultPasswordRules(std::string_view hash);
+// False: each node's own requirepass is the password of `default`.
+[[nodiscard]] bool HasSharedPassword(const UserTable& table);
+// Call it before `acl load`. Other nodes with the same file then do not apply it again.
+void RecordLoadAsEdits(const UserTable& table, Argv argv, Stamp stamp, SharedChanges& shared,
+                       EditHistory& history);
 // Executes what a command of the log does to users, if anything. False: the reply is an error.
 bool ChangeUsers(UserTable& table, Opcode opcode, Argv argv, resp::Reply& reply);
 // The same as a handler. With several shards, the change gets a stamp.

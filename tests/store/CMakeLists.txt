@@ -16,6 +16,7 @@ kvorum_test(store_test
     expiry_test.cc
     fast_paths_test.cc
     feature_test.cc
+    file_edits_test.cc
     function_test.cc
     glob_test.cc
     group_test.cc

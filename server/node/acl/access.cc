@@ -50,13 +50,15 @@ Access::Access(Surroundings& around, const store::CommandIndex& index, Statistic
   store::UserTable ahead = around.machine().users();
   followed_ = ahead.version;
   store::SharedChanges shared = around.machine().shared_changes();
+  store::EditHistory edits = around.machine().edit_history();
   Index at = restart.base_index;
   for (const raft::Entry& entry : restart.entries) {
     at = at + 1;
     if (at <= around.machine().applied() || entry.type != raft::EntryType::kBatch) continue;
     if (!around.machine().DemandOf(entry.payload.view()).ok()) break;
     const uint64_t before = ahead.version;
-    store::ForeseeUsers(entry.payload.view(), ahead, shared, around.machine().group().own.branch);
+    store::ForeseeUsers(entry.payload.view(), ahead, shared, edits,
+                        around.machine().group().own.branch);
     if (ahead.version != before) foreseen_to_ = at;
   }
   if (ahead.version != followed_) foreseen_ = std::move(ahead);
