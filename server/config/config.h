@@ -206,11 +206,12 @@ struct Config {
   std::map<std::string_view, std::string> knobs;
 
   // The process, and how it was started
-  std::string pidfile;                 // empty: none
-  std::string requirepass_file;        // where requirepass was read from, or empty
-  std::string cluster_secret_file;     // the same for cluster_secrets
-  std::string config_file;             // the file that CONFIG REWRITE writes. Empty: there is none
-  std::vector<std::string> arguments;  // the others of the command line
+  std::string pidfile;              // empty: none
+  std::string requirepass_file;     // where requirepass was read from, or empty
+  std::string cluster_secret_file;  // the same for cluster_secrets
+  std::string config_file;          // the file that CONFIG REWRITE writes. Empty: there is none
+  bool config_from_stdin = false;
+  std::vector<std::string> arguments;    // the others of the command line
   std::vector<std::string> environment;  // the variables that set directives
   std::set<std::string_view> changed;    // the directives that CONFIG SET has changed
 

@@ -426,6 +426,7 @@ Status LoadConfig(std::span<const std::string> arguments, std::span<const std::s
   if (!arguments.empty() && (arguments[0] == "-" || !arguments[0].starts_with('-'))) {
     const std::string& file = arguments[0];
     if (file == "-") {
+      config->config_from_stdin = true;
       loader.Stream(std::cin, "standard input", {}, 0);
     } else {
       config->config_file = file;

@@ -79,15 +79,31 @@ Result<std::string> ChooseRedisFile(const RedisFiles& found, const Config& confi
 
 // Without `dir`, Redis keeps its files in the working directory. A file there may also be a stray
 // one, so it is not imported unasked.
-Status CheckWorkingDirectory(const Config& config) {
+std::string RedisFileInWorkingDirectory(const Config& config) {
+  if (config.dir_given) return {};
   disk::PosixFiles here(".");
   const Result<RedisFiles> found = FindRedisFiles(here, config);
-  if (!found.ok() || found.value().Any().empty()) return Status::Ok();
+  return found.ok() ? found.value().Any() : "";
+}
+
+// A configuration file suggests that this node replaces the Redis server that wrote the data.
+Status CheckWorkingDirectory(const Config& config) {
+  if (config.config_file.empty() && !config.config_from_stdin) return Status::Ok();
+  const std::string name = RedisFileInWorkingDirectory(config);
+  if (name.empty()) return Status::Ok();
   return {StatusCode::kInvalid,
-          "the working directory has Redis data (" + found.value().Any() +
+          "the working directory has Redis data (" + name +
               "), and this node would start empty in " + config.dir +
               ". Import them with --dir . or --import PATH, or start empty with --dir " +
               config.dir};
+}
+
+std::string StrayFileWarning(disk::Files& files, const Config& config) {
+  const std::string name = RedisFileInWorkingDirectory(config);
+  const auto identity = disk::ReadIdentity(files, "");
+  if (name.empty() || !identity.ok() || identity.value()) return {};
+  return name + " in the working directory is not loaded: this node starts empty in " + config.dir +
+         ". To load it, restart with --import " + name + " before you write any key";
 }
 
 // The node may have to go on with its import. It starts in any case, since it has its own data.
@@ -112,8 +128,7 @@ Status FindOldData(disk::Files& files, Config& config) {
   }
   const Result<RedisFiles> found = FindRedisFiles(files, config);
   if (!found.ok()) return is_new ? found.status() : Status::Ok();
-  if (found.value().Any().empty())
-    return is_new && !config.dir_given ? CheckWorkingDirectory(config) : Status::Ok();
+  if (found.value().Any().empty()) return is_new ? CheckWorkingDirectory(config) : Status::Ok();
   if (!is_new) return FindOldDataAgain(files, found.value(), config);
   const Result<std::string> chosen = ChooseRedisFile(found.value(), config);
   if (!chosen.ok()) return chosen.status();
@@ -143,7 +158,7 @@ Result<std::string> SetOldRdbAside(disk::Files& files, const Config& config) {
 std::string IgnoredOldData(disk::Files& files, const Config& config) {
   if (!config.import_path.empty()) return {};
   const Result<RedisFiles> found = FindRedisFiles(files, config);
-  if (!found.ok() || found.value().Any().empty()) return {};
+  if (!found.ok() || found.value().Any().empty()) return StrayFileWarning(files, config);
   return disk::JoinPath(config.dir, found.value().Any()) +
          " is not loaded: this node has its own data. While the cluster has no keys, --import PATH "
          "imports a Redis file";

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A node never starts empty beside the data of Redis, because they would seem to be lost.
+// A node never silently starts empty beside the data of Redis, because they would seem to be lost.
 #pragma once
 
 #include <string>
@@ -13,8 +13,8 @@ namespace kvorum::server {
 
 // Sets config.import_path for a single node that has begun beside such data. A new node of a
 // cluster is refused instead, unless `import` is given: each machine may have the file of an old
-// replica. So is a new node that cannot tell which file Redis would load, and one without `dir`
-// whose working directory has such data.
+// replica. So is a new node that cannot tell which file Redis would load, and one with a
+// configuration file but no `dir`, whose working directory has such data.
 Status FindOldData(disk::Files& files, Config& config);
 
 // After FindOldData: a warning about data of Redis that this node does not import, or "".

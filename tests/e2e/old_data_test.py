@@ -17,8 +17,11 @@ SERVER = sys.argv.pop(1)
 class InFolder(Cluster):
     """One node without `dir`. Its folder is the working directory."""
 
+    config_file: tuple[str, ...] = ()
+
     def arguments(self, number: int) -> list[str]:
-        return ["env", "-C", self.nodes[number].dir, self.server, "--port", str(self.nodes[number].port)]
+        node = self.nodes[number]
+        return ["env", "-C", node.dir, self.server, *self.config_file, "--port", str(node.port)]
 
 
 class OldData(unittest.TestCase):
@@ -94,7 +97,16 @@ class OldData(unittest.TestCase):
         self.assertEqual(self.source("--dir", "."), "appendonly.aof")
         self.assertEqual(self.source("--dir", ".", "--appendonly", "no"), "appendonly.aof")
 
-    def test_without_dir_a_new_node_does_not_start_empty_beside_them(self) -> None:
+    def test_without_a_configuration_file_a_stray_file_gets_a_warning(self) -> None:
+        self.add("dump.rdb")
+        self.assertIsNone(self.source())
+        wait_until(lambda: "restart with --import dump.rdb" in self.cluster.log_tail(1, 1000), "the warning")
+        self.assertEqual(self.source("--import", "dump.rdb"), "dump.rdb")
+
+    def test_with_a_configuration_file_a_new_node_does_not_start_empty_beside_them(self) -> None:
+        file = Path(self.cluster.folder, "redis.conf")
+        file.write_text("timeout 0\n")
+        self.cluster.config_file = (str(file),)
         for name in "appendonlydir/appendonly.aof", "appendonly.aof", "dump.rdb":
             self.clear()
             self.add(name)
