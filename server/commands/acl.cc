@@ -9,8 +9,8 @@
 #include "server/commands/local_call.h"
 #include "server/config/user_files.h"
 #include "server/node/acl/access.h"
-#include "server/node/acl/user_file_teller.h"
 #include "server/node/cluster/feature_teller.h"
+#include "server/node/edits/file_edits.h"
 #include "store/command/families.h"
 #include "store/command/opcode.h"
 
@@ -233,26 +233,39 @@ bool HasAclFile(LocalCall& call) {
   return false;
 }
 
-void ProposeFile(LocalCall& call, Opcode opcode, store::UserFile users) {
-  const store::UserFile& file = call.node.user_file().FileHasUsers(std::move(users));
-  ProposeUsers(call, opcode, store::FileCommand(opcode, call.node.config().node_id.value(), file));
+void ProposeFile(LocalCall& call, Opcode opcode, const store::UserFile& users) {
+  ProposeUsers(call, opcode, call.node.file_edits().BeginAclFileCommand(opcode, users));
+}
+
+// The node's own commands about its files must not overtake this one.
+bool WaitsForFileEdits(LocalCall& call) {
+  const bool waits = call.node.file_edits().MayReportSoon() && !call.in_transaction;
+  if (waits) call.next = next::Again{Stall::kRoom};
+  return waits;
 }
 
 void Load(LocalCall& call) {
-  if (!HasAclFile(call)) return;
+  if (!HasAclFile(call) || WaitsForFileEdits(call)) return;
   Result<store::UserFile> users = ReadUsers(call.node.config(), call.node.commands());
   if (!users.ok())
     return call.reply.Error("ERR " + users.status().message() + ". No user was changed");
-  ProposeFile(call, Opcode::kAclLoad, std::move(users).value());
+  call.node.file_edits().ReadFiles();
+  ProposeFile(call, Opcode::kAclLoad, users.value());
 }
 
 void SaveUsers(LocalCall& call) {
-  if (!HasAclFile(call)) return;
-  store::UserFile users = call.node.access().ShownUsers();
-  const Status status = WriteUsers(call.node.config(), users);
+  if (!HasAclFile(call) || WaitsForFileEdits(call)) return;
+  FileEdits& edits = call.node.file_edits();
+  const store::UserFile users = call.node.access().ShownUsers();
+  const Status status = WriteUsers(call.node.config(), users, [&](const std::string&) {
+    const ConfigFiles before = edits.ReadFiles();
+    ConfigFiles after = before;
+    ReplaceUserLines(after.lines, users);
+    return edits.WillRewrite(before, after, /*of_acl_file=*/true);
+  });
   if (!status.ok())
     return call.reply.Error("ERR There was an error trying to save the ACLs: " + status.message());
-  ProposeFile(call, Opcode::kAclSave, std::move(users));
+  ProposeFile(call, Opcode::kAclSave, users);
 }
 
 constexpr uint32_t kFlagsUsers = kFlagsLocal | store::kFlagAdmin | store::kFlagSeesUsers;

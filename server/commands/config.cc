@@ -11,9 +11,8 @@
 #include "server/config/descriptors.h"
 #include "server/config/directives.h"
 #include "server/node/acl/access.h"
-#include "server/node/acl/user_file_teller.h"
-#include "server/node/cluster/edited_settings.h"
 #include "server/node/cluster/feature_teller.h"
+#include "server/node/edits/file_edits.h"
 #include "server/node/session/sessions.h"
 #include "server/node/session/statistics.h"
 #include "store/command/families.h"
@@ -29,7 +28,7 @@ bool WaitsIf(LocalCall& call, bool condition) {
 }
 
 void Get(LocalCall& call) {
-  if (!SeesItsWrites(call) || WaitsIf(call, call.node.edited_settings().MayFinishSoon())) return;
+  if (!SeesItsWrites(call) || WaitsIf(call, call.node.file_edits().MayApplySoon())) return;
   std::vector<std::pair<std::string, std::string>> found;
   for (const std::string_view pattern : call.argv.subspan(2)) {
     for (auto& pair : ConfigGet(call.node.config(), call.node.machine().settings(), pattern)) {
@@ -100,6 +99,17 @@ std::string RenewTls(const Node& node, const Config& changed, store::Argv argv) 
   return {};
 }
 
+// False: the error was written. The leader checks this, too, but by then the node has changed its
+// own directives, and marked all of them for CONFIG REWRITE.
+bool FitsFeatureLevel(LocalCall& call, const std::vector<std::string>& words) {
+  // A follower's level may lag, so it decides only if the request has such directives.
+  const bool decides = call.node.member().core().IsLeader() || words.size() < call.argv.size();
+  if (words.empty() || !decides || !call.node.caught_up()) return true;
+  const std::vector<std::string_view> argv(words.begin(), words.end());
+  const CommandRow* const row = store::StoreIndex().Find(store::Opcode::kConfigSet);
+  return row->check(argv, call.node.member().FeatureDemanded(), call.reply);
+}
+
 void Set(LocalCall& call) {
   if (call.argv.size() % 2 != 0) return store::ReplyWrongArity(call.row, call.reply);
   std::vector<std::pair<std::string_view, std::string_view>> pairs;
@@ -117,12 +127,13 @@ void Set(LocalCall& call) {
         "is not able to handle the specified number of clients, try with " +
         std::to_string(room));
   }
-  if (const std::string fault = RenewTls(call.node, changed, call.argv); !fault.empty()) {
-    return call.reply.Error(fault);
-  }
   const bool has_users = call.node.access().table().exists();
   std::vector<std::string> words = GroupPart(changed, call.argv, has_users);
   if (WaitsIf(call, !words.empty() && call.node.feature().AwaitsFirstRaise())) return;
+  if (!FitsFeatureLevel(call, words)) return;
+  if (const std::string fault = RenewTls(call.node, changed, call.argv); !fault.empty()) {
+    return call.reply.Error(fault);
+  }
   changed.settings = call.node.config().settings;  // keep the settings from the file
   const bool password = changed.requirepass != call.node.config().requirepass;
   call.node.config() = std::move(changed);
@@ -148,22 +159,24 @@ std::string StaleUsers(const UserRewrite& users) {
   return names;
 }
 
-// A changed line counts as an edit at the next start, unless the log knows that it was rewritten.
+// After a rollback, a changed line counts as an edit unless the log knows that it was rewritten.
 // So the reply waits for the log, and then the command runs once more. If the log takes no writes,
-// the wait ends, and UserFileTeller goes on trying.
+// the wait ends, and FileEdits goes on trying.
 bool WaitsForUserFile(LocalCall& call) {
-  return WaitsIf(call, call.node.user_file().MayFinishSoon());
+  const FileEdits& edits = call.node.file_edits();
+  return WaitsIf(call, edits.MayApplySoon() || edits.MayReportSoon());
 }
 
 void Rewrite(LocalCall& call) {
   if (!SeesItsWrites(call) || WaitsForUserFile(call)) return;
   Node& node = call.node;
   const Config& config = node.config();
-  UserFileTeller& file = node.user_file();
+  FileEdits& edits = node.file_edits();
+  const ConfigFiles before = edits.ReadFiles();
   const bool has_lines = node.access().table().exists() && config.aclfile.empty();
   // Lines from an outdated table could undo newer changes at the next start.
-  const bool current = call.session.users_fresh == call.sequence && !file.IsPending();
-  UserRewrite users{node.commands(), node.access().ShownUsers(), file.Lines()};
+  const bool current = call.session.users_fresh == call.sequence && !edits.IsReportDue();
+  UserRewrite users{node.commands(), node.access().ShownUsers(), edits.UserLines()};
   if (has_lines && !current && !StaleUsers(users).empty()) {
     return call.reply.Error(
         "ERR Rewriting config file: the lines of these users cannot be updated without a leader "
@@ -171,12 +184,13 @@ void Rewrite(LocalCall& call) {
         StaleUsers(users));
   }
   const bool writes_users = has_lines && current;
+  const DraftCheck record = [&](const std::string& draft) {
+    const ConfigFiles after = ReadFilesAgain(config, draft, node.commands(), before.lines);
+    return edits.WillRewrite(before, after, /*of_acl_file=*/false);
+  };
   const Status status =
-      ConfigRewrite(config, node.machine().settings(), writes_users ? &users : nullptr);
+      ConfigRewrite(config, node.machine().settings(), writes_users ? &users : nullptr, record);
   if (!status.ok()) return call.reply.Error("ERR " + status.message());
-  node.edited_settings().FileWasRewritten();
-  if (config.changed.contains(store::kRequirepass)) file.FileHasPassword(config.requirepass);
-  if (writes_users) file.FileHasLines(users.named);
   if (WaitsForUserFile(call)) return;
   if (const std::string stale = StaleUsers(users); writes_users && !stale.empty()) {
     node.host().Log(Host::Level::kWarning,

@@ -13,6 +13,7 @@
 #include "resp/format.h"
 #include "resp/quoted.h"
 #include "server/config/config_load.h"
+#include "server/config/replicated_lines.h"
 #include "server/config/user_files.h"
 #include "server/config/user_lines.h"
 #include "store/command/glob.h"
@@ -20,7 +21,6 @@
 namespace kvorum::server {
 namespace {
 
-constexpr std::string_view kHeading = "# Written by CONFIG REWRITE";
 constexpr std::string_view kUnfinished = ".rewrite";
 
 std::string ValueOf(const Directive& directive, const Config& config,
@@ -63,17 +63,36 @@ void LetSameReaders(const std::string& old_path, const std::string& new_path) {
   (void)::chmod(new_path.c_str(), old.st_mode & (same_owner ? 0777 : 0700));
 }
 
+// A line would copy the password out of its file, and override that file from then on.
+bool IsInPasswordFile(const Config& config, std::string_view name) {
+  return name == store::kRequirepass && !config.requirepass_file.empty();
+}
+
+// Replaces the revision comment. The number depends on the former one, so it does not repeat.
+std::string WithNewRevision(const std::string& text) {
+  std::string out;
+  std::istringstream in(text);
+  for (std::string line; std::getline(in, line);) {
+    if (!line.starts_with(kRevisionComment)) out.append(line).append("\n");
+  }
+  if (out.empty()) return out;
+  const std::string_view end = out.ends_with("\r\n") ? "\r\n" : "\n";
+  return out.append(kRevisionComment).append(std::to_string(TraceOf(text))).append(end);
+}
+
 // Whether a start with this file would have all that CONFIG SET has changed.
 Status SurvivesRestart(const Config& config, const std::string& file, const UserRewrite* users) {
-  std::vector<std::string> arguments{file};
-  arguments.insert(arguments.end(), config.arguments.begin(), config.arguments.end());
   Config next;
-  CommandLine line;
-  Status status = LoadConfig(arguments, config.environment, &next, &line);
+  Status status = LoadNextConfig(config, file, next);
   if (!status.ok()) return status;
   for (const std::string_view name : config.changed) {
     const Directive* const directive = FindDirective(name);
     if (directive->setting || directive->get(next) == directive->get(config)) continue;
+    if (IsInPasswordFile(config, name)) {
+      return {StatusCode::kInvalid,
+              "the next start would not have the new 'requirepass': write it into " +
+                  config.requirepass_file + " (requirepass-file), and set it nowhere else"};
+    }
     return {StatusCode::kInvalid,
             "the next start would not have the new '" + std::string(name) +
                 "': the command line, the environment or an included file sets it, too"};
@@ -183,15 +202,15 @@ std::string Rewritten(std::string_view text, std::map<const Directive*, std::str
     }
   }
   for (const Directive* const directive : written) lines.erase(directive);
-  if (!lines.empty() && text.find(kHeading) == std::string_view::npos) {
-    out.append("\n").append(kHeading).append("\n");
+  if (!lines.empty() && text.find(kRewriteHeading) == std::string_view::npos) {
+    out.append("\n").append(kRewriteHeading).append("\n");
   }
   for (const auto& [directive, line] : lines) out += line + "\n";
   return out;
 }
 
 Status ReplaceFile(const std::filesystem::path& path, std::string_view text,
-                   const std::function<Status(const std::string& draft)>& check) {
+                   const DraftCheck& check) {
   disk::PosixFiles folder(path.parent_path().string());
   const std::string name = path.filename().string();
   const std::string unfinished = name + std::string(kUnfinished);
@@ -207,9 +226,17 @@ Status ReplaceFile(const std::filesystem::path& path, std::string_view text,
   return status;
 }
 
+Status LoadNextConfig(const Config& config, const std::string& file, Config& next) {
+  std::vector<std::string> arguments{file};
+  arguments.insert(arguments.end(), config.arguments.begin(), config.arguments.end());
+  CommandLine line;
+  return LoadConfig(arguments, config.environment, &next, &line);
+}
+
 // The main thread writes and syncs this small file itself. CONFIG REWRITE is rare, and its reply
 // must mean that the file is there.
-Status ConfigRewrite(const Config& config, const store::Settings& settings, UserRewrite* users) {
+Status ConfigRewrite(const Config& config, const store::Settings& settings, UserRewrite* users,
+                     const DraftCheck& record) {
   if (config.config_file.empty()) {
     return {StatusCode::kInvalid, "The server is running without a config file"};
   }
@@ -222,15 +249,22 @@ Status ConfigRewrite(const Config& config, const store::Settings& settings, User
   if (!file || (!empty && !(text << file.rdbuf()))) {
     return {StatusCode::kInvalid, "Rewriting config file: " + path.string() + " cannot be read"};
   }
-  std::map<const Directive*, std::string> lines;
+  std::map<const Directive*, std::string> local;
+  std::map<const Directive*, std::string> replicated;
   for (const std::string_view name : config.changed) {
     const Directive* const directive = FindDirective(name);
-    lines[directive] = LineOf(*directive, ValueOf(*directive, config, settings));
+    const bool was_refused = directive->setting && !settings.IsSet(*directive->setting);
+    if (was_refused || IsInPasswordFile(config, name)) continue;
+    (directive->setting || name == store::kRequirepass ? replicated : local)[directive] =
+        LineOf(*directive, ValueOf(*directive, config, settings));
   }
-  std::string rewritten = Rewritten(text.str(), std::move(lines));
+  const std::string with_local = Rewritten(text.str(), std::move(local));
+  std::string rewritten = Rewritten(with_local, std::move(replicated));
   if (users != nullptr) rewritten = WithUserLines(rewritten, users->wanted, users->named);
+  if (record && rewritten != with_local) rewritten = WithNewRevision(rewritten);
   Status status = ReplaceFile(path, rewritten, [&](const std::string& draft) {
-    return SurvivesRestart(config, draft, users);
+    const Status survives = SurvivesRestart(config, draft, users);
+    return survives.ok() && record ? record(draft) : survives;
   });
   if (status.ok()) return status;
   return {StatusCode::kInvalid, "Rewriting config file: " + status.message()};

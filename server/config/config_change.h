@@ -20,6 +20,14 @@
 
 namespace kvorum::server {
 
+// The comments that CONFIG REWRITE adds: above new directives, and when it changes replicated
+// lines.
+inline constexpr std::string_view kRewriteHeading = "# Written by CONFIG REWRITE";
+inline constexpr std::string_view kRevisionComment = "# CONFIG REWRITE revision ";
+
+// Gets the path of a file's new content. An error keeps the old content.
+using DraftCheck = std::function<Status(const std::string& draft)>;
+
 // CONFIG GET: name and value of every directive that matches the pattern, in the table's order.
 // `settings` are the group's.
 std::vector<std::pair<std::string, std::string>> ConfigGet(const Config& config,
@@ -38,8 +46,11 @@ struct UserRewrite {
 
 // CONFIG REWRITE: writes what CONFIG SET has changed into the configuration file, so that the next
 // start has it. Other lines and comments stay. An error says why the file is as it was.
+// With `record`, the file gets a revision comment (server/config/baseline.h).
 Status ConfigRewrite(const Config& config, const store::Settings& settings,
-                     UserRewrite* users = nullptr);
+                     UserRewrite* users = nullptr, const DraftCheck& record = {});
+// Loads `file` with the options and variables of this process, as its next start would.
+Status LoadNextConfig(const Config& config, const std::string& file, Config& next);
 
 // A value in quotes, as the configuration file's parser reads it.
 std::string QuotedValue(std::string_view text);
@@ -49,6 +60,6 @@ std::string Rewritten(std::string_view text, std::map<const Directive*, std::str
 
 // Gives a file a new content, whole or not at all. `check` may look at the draft first.
 Status ReplaceFile(const std::filesystem::path& path, std::string_view text,
-                   const std::function<Status(const std::string& draft)>& check);
+                   const DraftCheck& check);
 
 }  // namespace kvorum::server

@@ -175,6 +175,11 @@ inline constexpr size_t kRaftLogArgumentBytes = 128;
 // Lines of the log that wait to be written. Above this they are dropped (server/net/log_lines.h).
 inline constexpr size_t kLogLinesBytes = size_t{1} << 20;
 
+// A node recognizes so many former versions of a rewritten file (server/config/baseline.h).
+inline constexpr size_t kMaxRewritesPerFile = 64;
+// Its report of user lines keeps the names of removed lines up to this count.
+inline constexpr size_t kMaxReportedNames = 4096;
+
 // RAFT EVENTS: how many events are kept, how many are shown by default, and the size of their file.
 inline constexpr size_t kEventsKept = 1024;
 inline constexpr size_t kEventsDefault = 32;

@@ -12,11 +12,6 @@
 namespace kvorum::server {
 namespace {
 
-// A relative name begins at `dir`, as in Redis.
-std::filesystem::path AclPath(const Config& config) {
-  return std::filesystem::path(config.dir) / config.aclfile;
-}
-
 // `words`: a name and its rules. Returns the error, or "".
 std::string AddUser(store::Argv words, const store::RuleOptions& options, store::UserFile& users) {
   const std::string name(words[0]);
@@ -35,6 +30,10 @@ std::string AddUser(store::Argv words, const store::RuleOptions& options, store:
 }
 
 }  // namespace
+
+std::filesystem::path AclPath(const Config& config) {
+  return std::filesystem::path(config.dir) / config.aclfile;
+}
 
 Result<store::UserFile> ReadUsers(const Config& config, const store::CommandIndex& commands) {
   const store::RuleOptions options{config.acl_all_channels, &commands};
@@ -91,13 +90,12 @@ bool IsAdministrator(const Config& config, std::string_view name,
          (password ? user.HasPassword(store::HashPassword(*password)) : user.nopass());
 }
 
-Status WriteUsers(const Config& config, const store::UserFile& users) {
+Status WriteUsers(const Config& config, const store::UserFile& users, const DraftCheck& check) {
   std::string text;
   for (const auto& [name, rules] : users)
     text.append("user ").append(name).append(" ").append(rules).append("\n");
   std::error_code ignored;
-  return ReplaceFile(std::filesystem::weakly_canonical(AclPath(config), ignored), text,
-                     [](const std::string&) { return Status::Ok(); });
+  return ReplaceFile(std::filesystem::weakly_canonical(AclPath(config), ignored), text, check);
 }
 
 }  // namespace kvorum::server

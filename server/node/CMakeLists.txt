@@ -12,11 +12,12 @@ kvorum_library(node
     execute/reads.cc execute/replies.cc execute/wait_list.cc
     migration/importer.cc migration/rdb_copy.cc migration/replica_links.cc
     migration/snapshot_readers.cc
-    acl/access.cc acl/client_line.cc acl/user_file_teller.cc
+    acl/access.cc acl/client_line.cc
+    edits/edit_tracker.cc edits/file_edits.cc
     push/far_messages.cc
     push/key_watchers.cc push/monitors.cc push/notifications.cc push/pubsub.cc push/tracking.cc
     capacity/room.cc capacity/save_points.cc capacity/use_exchange.cc
-    cluster/auto_members.cc cluster/consistency_watch.cc cluster/edited_settings.cc
+    cluster/auto_members.cc cluster/consistency_watch.cc
     cluster/feature_teller.cc cluster/group_map.cc
     cluster/group_settings.cc cluster/group_teller.cc cluster/leader_watch.cc
     cluster/liveness.cc cluster/neighbours.cc cluster/own_address.cc cluster/rejoin.cc

@@ -8,14 +8,12 @@
 
 #include "server/config/cluster_nodes.h"
 #include "server/node/acl/access.h"
-#include "server/node/acl/user_file_teller.h"
 #include "server/node/capacity/room.h"
 #include "server/node/capacity/save_points.h"
 #include "server/node/capacity/use_exchange.h"
 #include "server/node/cluster/auto_members.h"
 #include "server/node/cluster/catch_up.h"
 #include "server/node/cluster/consistency_watch.h"
-#include "server/node/cluster/edited_settings.h"
 #include "server/node/cluster/feature_teller.h"
 #include "server/node/cluster/group_map.h"
 #include "server/node/cluster/group_settings.h"
@@ -35,6 +33,7 @@
 #include "server/node/dispatch/parting.h"
 #include "server/node/dispatch/router.h"
 #include "server/node/dispatch/slot_gate.h"
+#include "server/node/edits/file_edits.h"
 #include "server/node/execute/batch_sink.h"
 #include "server/node/execute/batches.h"
 #include "server/node/execute/blocked_clients.h"
@@ -125,14 +124,13 @@ struct Node::Parts {
         auto_members(node, neighbours, now.boot_us),
         feature(node, now.boot_us),
         settings(node, batches),
-        edited_settings(node, sessions),
+        file_edits(node, index, sessions, inner_clients, groups, catch_up),
         save_points(node, now.boot_us),
         uses(node, neighbours),
         room(node, batches, uses),
         guests(node, sessions, access, [&node](Session& session) { node.Closed(&session); }),
         notifications(node, neighbours, groups, sessions),
         access(node, index, stats, sessions, notifications.monitors(), restart),
-        user_file(node, sessions),
         importer(node, sessions, batches, room, seams.source),
         snapshot_readers(node, snapshots, seams.background),
         replicas(node, sessions, snapshots, snapshot_readers, seams.background),
@@ -164,7 +162,7 @@ struct Node::Parts {
               {guests, carrier, relay, relay_host, fences, lanes, every_group}, router),
         parting(node, sessions, groups, guests, notifications, blocked, replies, reads, carrier),
         dispatcher(node, index, sessions, neighbours, room, notifications, pause, access, reads,
-                   importer, abandoned, feature, edited_settings, router, slots),
+                   importer, abandoned, feature, file_edits, router, slots),
         input(node, stats, sessions, replies, router, dispatcher, budget) {}
 
   store::CommandIndex index;
@@ -190,14 +188,13 @@ struct Node::Parts {
   AutoMembers auto_members;
   FeatureTeller feature;
   GroupSettings settings;
-  EditedSettings edited_settings;
+  FileEdits file_edits;
   SavePoints save_points;
   UseExchange uses;
   Room room;
   Guests guests;
   Notifications notifications;
   Access access;
-  UserFileTeller user_file;
   Importer importer;
   SnapshotReaders snapshot_readers;
   ReplicaLinks replicas;
@@ -312,7 +309,7 @@ void Node::EndTurn(Now time) {
   machine().changes().Listen(parts_->notifications.listens() || !parts_->blocked.empty(),
                              /*messages=*/HasGroups());
   parts_->batches.ProposeOpen();
-  parts_->settings.Found(parts_->edited_settings.MayFinishSoon());
+  parts_->settings.Found(parts_->file_edits.MayApplySoon());
   parts_->group_teller.NoteInLog();
   parts_->fences.Propose();
   const bool awaited = parts_->importer.AwaitsLog();
@@ -347,8 +344,7 @@ void Node::EndTurn(Now time) {
   if (member_.disk_room().IsStale()) parts_->room.LookAtMachine();
   parts_->waits.Check();
   TendPeers();
-  parts_->user_file.TellIfDue();
-  parts_->edited_settings.TellIfDue();
+  parts_->file_edits.Tend();
   parts_->replicas.Tend(parts_->neighbours.Retired());
   parts_->snapshot_readers.Tend();
   parts_->notifications.Deliver();
@@ -637,7 +633,7 @@ bool Node::WantsTurn() const {
 void Node::BeginDrain() { parts_->farewell.BeginDrain(); }
 
 const AutoMembers& Node::auto_members() const { return parts_->auto_members; }
-EditedSettings& Node::edited_settings() { return parts_->edited_settings; }
+FileEdits& Node::file_edits() { return parts_->file_edits; }
 
 bool Node::caught_up() const { return parts_->catch_up.done(); }
 
@@ -700,7 +696,6 @@ const ConsistencyWatch& Node::watch() const { return parts_->watch; }
 BlockedClients& Node::blocked() { return parts_->blocked; }
 const BlockedClients& Node::blocked() const { return parts_->blocked; }
 Access& Node::access() { return parts_->access; }
-UserFileTeller& Node::user_file() { return parts_->user_file; }
 const Importer& Node::importer() const { return parts_->importer; }
 SnapshotReaders& Node::snapshot_readers() { return parts_->snapshot_readers; }
 ReplicaLinks& Node::replicas() { return parts_->replicas; }

@@ -39,8 +39,8 @@ class BlockedClients;
 class Carrier;
 class ConsistencyWatch;
 class Dispatcher;
-class EditedSettings;
 class FeatureTeller;
+class FileEdits;
 class GroupMap;
 class GroupTeller;
 class Importer;
@@ -60,7 +60,6 @@ class SlotGate;
 class SplitRisks;
 class SnapshotReaders;
 class Statistics;
-class UserFileTeller;
 class WaitList;
 
 // The commands of the store, and these local ones.
@@ -129,7 +128,7 @@ class Node final : public Surroundings, private replica::Clients, private replic
   [[nodiscard]] const LeaderWatch& leader_watch() const;
   [[nodiscard]] const Liveness& liveness() const;
   [[nodiscard]] const AutoMembers& auto_members() const;
-  [[nodiscard]] EditedSettings& edited_settings();
+  [[nodiscard]] FileEdits& file_edits();
   [[nodiscard]] FeatureTeller& feature();
   [[nodiscard]] const FeatureTeller& feature() const;
   [[nodiscard]] Room& room();
@@ -141,7 +140,6 @@ class Node final : public Surroundings, private replica::Clients, private replic
   [[nodiscard]] BlockedClients& blocked();
   [[nodiscard]] const BlockedClients& blocked() const;
   [[nodiscard]] Access& access();
-  [[nodiscard]] UserFileTeller& user_file();
   [[nodiscard]] const Importer& importer() const;
   [[nodiscard]] ReplicaLinks& replicas();
   [[nodiscard]] const ReplicaLinks& replicas() const;

@@ -87,6 +87,16 @@ TEST_F(ConfigChange, RewriteNeverPromisesTooMuch) {
   EXPECT_EQ(Rewrite(), "The server is running without a config file");
 }
 
+TEST_F(ConfigChange, RewriteLeavesThePasswordInItsFile) {
+  const std::string text = "requirepass-file " + Write("password", "first\n") + "\n";
+  ASSERT_EQ(LoadFile(text), "ok");
+  EXPECT_EQ(Set("requirepass", "second"), "ok");
+  EXPECT_NE(Rewrite().find("write it into " + config_.requirepass_file), std::string::npos);
+  Write("password", "second\n");
+  EXPECT_EQ(Rewrite(), "ok");
+  EXPECT_EQ(Text(), text);
+}
+
 TEST_F(ConfigChange, SetRefusesWhatThisServerCannotHave) {
   ASSERT_EQ(Load({}), "ok");
   EXPECT_EQ(Set("appendonly", "yes"), "ok");

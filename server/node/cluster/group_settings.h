@@ -5,7 +5,7 @@
 //
 // The files of two nodes may differ, so the group's value is the one in the log. A leader proposes
 // values of its own file that were never set. Later, CONFIG SET or an edit of a file
-// (server/node/cluster/edited_settings.h) changes a value. The server log names a file that has
+// (server/node/edits/file_edits.h) changes a value. The server log names a file that has
 // another one.
 #pragma once
 

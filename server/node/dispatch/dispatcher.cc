@@ -8,12 +8,12 @@
 #include "server/config/limits.h"
 #include "server/node/acl/access.h"
 #include "server/node/capacity/room.h"
-#include "server/node/cluster/edited_settings.h"
 #include "server/node/cluster/feature_teller.h"
 #include "server/node/cluster/neighbours.h"
 #include "server/node/dispatch/abandoned.h"
 #include "server/node/dispatch/router.h"
 #include "server/node/dispatch/slot_gate.h"
+#include "server/node/edits/file_edits.h"
 #include "server/node/execute/reads.h"
 #include "server/node/migration/importer.h"
 #include "server/node/push/notifications.h"
@@ -52,12 +52,12 @@ const store::CommandRow* Dispatcher::RowOf(const Session& session, const Request
   return nullptr;
 }
 
-// In a node's first moments, the feature level or an edited setting may be about to change what the
+// In a node's first moments, the feature level or an edited line may be about to change what the
 // command does.
 bool Dispatcher::AwaitsStart(const Session& session, const Request& request,
                              const store::CommandRow& row) const {
   const bool awaits_level = feature_.AwaitsFirstRaise();
-  const bool awaits_edit = edited_settings_.MayFinishSoon();
+  const bool awaits_edit = file_edits_.MayApplySoon();
   // Scripts see only the shard's list, which a new cluster takes from its leader's configuration.
   constexpr store::Setting kList = store::Setting::kDisabledCommands;
   const bool awaits_list = around_.config().settings[static_cast<size_t>(kList)] &&

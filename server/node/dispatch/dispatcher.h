@@ -14,7 +14,7 @@ namespace kvorum::server {
 
 class AbandonedRequests;
 class Access;
-class EditedSettings;
+class FileEdits;
 class FeatureTeller;
 class Importer;
 class Neighbours;
@@ -32,7 +32,7 @@ class Dispatcher {
              const Neighbours& neighbours, Room& room, Notifications& notifications,
              const Pause& pause, Access& access, Reads& reads, const Importer& importer,
              const AbandonedRequests& abandoned, const FeatureTeller& feature,
-             const EditedSettings& edited_settings, Router& router, SlotGate& slots)
+             const FileEdits& file_edits, Router& router, SlotGate& slots)
       : around_(around),
         index_(index),
         sessions_(sessions),
@@ -45,7 +45,7 @@ class Dispatcher {
         importer_(importer),
         abandoned_(abandoned),
         feature_(feature),
-        edited_settings_(edited_settings),
+        file_edits_(file_edits),
         router_(router),
         slots_(slots) {}
 
@@ -92,7 +92,7 @@ class Dispatcher {
   const Importer& importer_;
   const AbandonedRequests& abandoned_;
   const FeatureTeller& feature_;
-  const EditedSettings& edited_settings_;
+  const FileEdits& file_edits_;
   Router& router_;
   SlotGate& slots_;
   GuessGuard guesses_;

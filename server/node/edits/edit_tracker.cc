@@ -1,0 +1,286 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/node/edits/edit_tracker.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "disk/files.h"
+#include "store/users/user.h"
+
+namespace kvorum::server {
+namespace {
+
+int64_t SettingValue(const store::SettingRow& row, const store::LineValue& text) {
+  int64_t value = row.by_default;
+  if (text) (void)store::ParseSetting(row, *text, value);
+  return value;
+}
+
+std::string CommandsFor(const std::string& key) {
+  return store::UserOfKey(key) ? "ACL SETUSER or ACL DELUSER" : "CONFIG SET";
+}
+
+}  // namespace
+
+EditTracker::EditTracker(Surroundings& around, const store::CommandIndex& commands)
+    : around_(around),
+      commands_(commands),
+      at_start_(FilesAtStart(around.config())),
+      baseline_(Baseline::Of(at_start_)) {
+  if (around.directory() != nullptr) LoadBaseline();
+  UndoLostRewrites(at_start_);
+  for (const std::string& key : DifferingKeys(baseline_.lines, at_start_.lines))
+    pending_[key] = ValueIn(at_start_.lines, key);
+  SaveOrWarn();
+}
+
+void EditTracker::LoadBaseline() {
+  const Result<std::string> bytes = disk::ReadWhole(*around_.directory(), kBaselineFile);
+  if (bytes.status().code() == StatusCode::kNotFound) return;
+  if (!bytes.ok()) return Warn("no line counts as edited: " + bytes.status().message());
+  saved_ = bytes.value();
+  if (std::optional<Baseline> baseline = Baseline::Decode(saved_)) {
+    baseline_ = std::move(*baseline);
+    return;
+  }
+  const std::optional<ReplicatedLines> settings = Baseline::DecodeSettingsOnly(saved_);
+  if (!settings) {
+    return Warn("no line counts as edited: " + disk::JoinPath(around_.config().dir, kBaselineFile) +
+                " is corrupt");
+  }
+  baseline_.origin = Baseline::Origin::kUpgrade;
+  for (const std::string& key : DifferingKeys(*settings, at_start_.lines)) {
+    if (store::FindSetting(key) != nullptr && IsEditAtUpgrade(key))
+      SetLine(baseline_.lines, key, ValueIn(*settings, key));
+  }
+}
+
+// Release 0.4.0 did not record its rewrites. A changed line is certainly an edit only if the file
+// cannot be rewritten, or still has generated lines of this kind.
+bool EditTracker::IsEditAtUpgrade(const std::string& key) const {
+  const auto is_generated = [&](const auto& line) {
+    return at_start_.user_traces.contains(at_start_.TraceIfGenerated(line.first));
+  };
+  const bool is_rewritten = store::UserOfKey(key)
+                                ? std::ranges::any_of(at_start_.lines, is_generated)
+                                : at_start_.has_heading;
+  if (is_rewritten || !CanRewrite(around_.config(), key)) return true;
+  Warn("the change of " + key +
+       " is not applied: at the first start after an upgrade, an edit looks like a file that was "
+       "put back after a rewrite. If you meant it, use " +
+       CommandsFor(key));
+  return false;
+}
+
+bool EditTracker::IsNewUser(const std::string& name) const {
+  const store::UserTable& table = around_.machine().users();
+  const auto names_it = [&](const auto& file) { return file.second.contains(name); };
+  return !name.empty() && !table.users.contains(name) &&
+         std::ranges::none_of(table.files, names_it);
+}
+
+// If the log knows this node's id at its first start, the node was upgraded or restored. A user
+// that no file has named before is an edit in both cases: it is the way in without a password.
+void EditTracker::CompareFirstStart() {
+  const Baseline::Origin origin = std::exchange(baseline_.origin, Baseline::Origin::kCompared);
+  if (origin == Baseline::Origin::kCompared) return;
+  if (const store::UserTable::FileHashes* const reported = Reported()) {
+    const store::UserTable::FileHashes now = store::HashesOf(UserFileOf(baseline_.lines));
+    store::UserTable::FileHashes changed;
+    std::ranges::set_symmetric_difference(*reported, now, std::inserter(changed, changed.end()));
+    for (const auto& [name, hash] : changed) {
+      const std::string key = KeyOfUserFileName(name);
+      if (pending_.contains(key) || IsLocal(key)) continue;
+      if (IsNewUser(name) || (origin == Baseline::Origin::kUpgrade && IsEditAtUpgrade(key))) {
+        pending_[key] = ValueIn(baseline_.lines, key);
+        SetLine(baseline_.lines, key,
+                reported->contains(name) ? kUnknownRules : store::LineValue());
+      }
+    }
+  }
+  SaveOrWarn();
+}
+
+void EditTracker::UndoLostRewrites(const ConfigFiles& files) {
+  for (const std::string& key : baseline_.UndoLostRewrites(files)) {
+    pending_.erase(key);
+    // It may be local, which is unknown before the log is applied. LogDifferences names it.
+    if (key == store::kRequirepass) continue;
+    explained_.insert(key);
+    Warn(key + " keeps its state in the cluster: a return to the file from before " +
+         (files.IsInAclFile(key) ? "ACL SAVE" : "CONFIG REWRITE") +
+         " is not an edit. To change it, use " + CommandsFor(key));
+  }
+}
+
+ReplicatedLines EditTracker::WithEdits() const {
+  ReplicatedLines lines = baseline_.lines;
+  for (const auto& [key, value] : pending_) SetLine(lines, key, value);
+  return lines;
+}
+
+std::vector<store::FileEdit> EditTracker::DueEdits() const {
+  std::vector<store::FileEdit> edits;
+  for (const auto& [key, value] : pending_) {
+    const store::SettingRow* const row = store::FindSetting(key);
+    const store::FeatureLevel level =
+        row == nullptr ? store::kUsersLevel : store::LevelOf(*row, SettingValue(*row, value));
+    if (level <= around_.machine().feature_level())
+      edits.push_back({key, baseline_.SeenOf(key), value});
+  }
+  return edits;
+}
+
+const store::UserTable::FileHashes* EditTracker::Reported() const {
+  const auto& files = around_.machine().users().files;
+  const auto own = files.find(around_.config().node_id.value());
+  return own == files.end() ? nullptr : &own->second;
+}
+
+// A running node looks at its files, too. If they get an edit that another node applies, and then
+// their old content again, the next start would otherwise find nothing changed.
+void EditTracker::FollowHistory() {
+  const store::EditHistory& history = around_.machine().edit_history();
+  const store::SharedChanges& shared = around_.machine().shared_changes();
+  const std::set<std::string> keys = history.Keys(shared);
+  if (keys.empty()) return;
+  const ConfigFiles files = ReadFiles();
+  for (const std::string& key : keys) {
+    const bool is_pending = pending_.contains(key);
+    const store::LineValue value = is_pending ? pending_.at(key) : ValueIn(files.lines, key);
+    const store::EditHistory::Applied applied = history.Find(shared, key, value);
+    if (history.IsLatest(shared, key, value)) baseline_.MarkHandwritten(files, key);
+    if (applied.time <= baseline_.SeenOf(key)) continue;
+    if (is_pending && applied.node == around_.config().node_id && IsActive(key, value)) {
+      LogApplied(key, value);
+    } else if (value != ValueIn(baseline_.lines, key)) {
+      LogSkipped(key, applied.node);
+      explained_.insert(key);
+    }
+    baseline_.seen[key] = applied.time;
+    Accept(key, value);
+  }
+  SaveOrWarn();
+}
+
+void EditTracker::MarkApplied(const std::vector<store::FileEdit>& edits) {
+  for (const store::FileEdit& edit : edits) {
+    LogApplied(edit.key, edit.value);
+    if (pending_.contains(edit.key)) Accept(edit.key, edit.value);
+  }
+  if (!edits.empty()) SaveOrWarn();
+}
+
+void EditTracker::MarkLoaded(const store::UserFile& users) {
+  ReplaceUserLines(baseline_.lines, users);
+  std::erase_if(pending_,
+                [](const auto& edit) { return store::UserOfKey(edit.first).has_value(); });
+  SaveOrWarn();
+}
+
+ConfigFiles EditTracker::ReadFiles() {
+  const Config& config = around_.config();
+  ConfigFiles files = ReadFilesAgain(config, config.config_file, commands_, WithEdits());
+  UndoLostRewrites(files);
+  return files;
+}
+
+Status EditTracker::AddRewrite(const ConfigFiles& before, const ConfigFiles& after,
+                               bool of_acl_file) {
+  Baseline former = baseline_;
+  baseline_.AddRewrite(before, after, of_acl_file);
+  // An edit that a command has made as well must not undo later commands at the next start.
+  for (const std::string& key : DifferingKeys(WithEdits(), after.lines)) {
+    const store::LineValue value = ValueIn(after.lines, key);
+    if (after.IsInAclFile(key) == of_acl_file && IsActive(key, value))
+      SetLine(baseline_.lines, key, value);
+  }
+  if (Status status = Save(); !status.ok()) {
+    baseline_ = std::move(former);
+    return status;
+  }
+  std::erase_if(pending_, [&](const auto& edit) {
+    return ValueIn(baseline_.lines, edit.first) == ValueIn(after.lines, edit.first);
+  });
+  return Status::Ok();
+}
+
+bool EditTracker::IsLocal(const std::string& key) const {
+  return key == store::kRequirepass && !store::HasSharedPassword(around_.machine().users());
+}
+
+// Whether applying the line would change nothing.
+bool EditTracker::IsActive(const std::string& key, const store::LineValue& value) const {
+  if (const store::SettingRow* const row = store::FindSetting(key))
+    return around_.machine().settings().Get(row->setting) == SettingValue(*row, value);
+  if (IsLocal(key)) return true;
+  const std::string name = store::UserOfKey(key).value_or(std::string(store::kDefaultUser));
+  const auto user = store::FindUser(around_.machine().users(), name);
+  if (!value) return user == nullptr || name == store::kDefaultUser;
+  return user != nullptr &&
+         (key == store::kRequirepass ? user->HasPassword(*value) : user->Text() == *value);
+}
+
+void EditTracker::Accept(const std::string& key, const store::LineValue& value) {
+  SetLine(baseline_.lines, key, value);
+  pending_.erase(key);
+}
+
+void EditTracker::LogApplied(const std::string& key, const store::LineValue& value) const {
+  if (IsLocal(key)) return;
+  if (!value && (key == store::kRequirepass || key == store::UserKey(store::kDefaultUser))) {
+    return Warn("the removal of " + key +
+                " is not applied: it would open the cluster. Use ACL SETUSER default");
+  }
+  std::string result = value ? " is set" : " is deleted";
+  if (const store::SettingRow* const row = store::FindSetting(key))
+    result = " is '" + store::SettingText(*row, SettingValue(*row, value)) + "'";
+  around_.host().Log(Host::Level::kNotice,
+                     "applied an edit of this node's configuration: " + key + result);
+}
+
+void EditTracker::LogSkipped(const std::string& key, NodeId through) const {
+  if (IsLocal(key)) return;
+  Warn("the edit of " + key + " is skipped: it was already applied through node " +
+       std::to_string(through.value()) + ". To apply it again, use " + CommandsFor(key));
+}
+
+// The leader names the settings that merely differ (server/node/cluster/group_settings.h).
+void EditTracker::LogDifferences() const {
+  const store::Machine& machine = around_.machine();
+  if (!around_.config().users.empty()) {
+    around_.host().Log(Host::Level::kNotice,
+                       "the users in this node's configuration are now replicated");
+  }
+  for (const auto& [key, value] : baseline_.lines) {
+    if (IsActive(key, value) || explained_.contains(key) || pending_.contains(key)) continue;
+    const NodeId through = machine.edit_history().Find(machine.shared_changes(), key, value).node;
+    if (through != NodeId() && through != around_.config().node_id) {
+      LogSkipped(key, through);
+    } else if (store::FindSetting(key) == nullptr) {
+      Warn(key +
+           " differs between this shard and this node's configuration; ACL LIST shows the active "
+           "definition");
+    }
+  }
+}
+
+void EditTracker::Warn(const std::string& line) const {
+  around_.host().Log(Host::Level::kWarning, line);
+}
+
+Status EditTracker::Save() {
+  std::string bytes = baseline_.Encode();
+  if (around_.directory() == nullptr || bytes == saved_) return Status::Ok();
+  Status status = disk::ReplaceFile(*around_.directory(), "", kBaselineFile, bytes);
+  if (status.ok()) saved_ = std::move(bytes);
+  return status;
+}
+
+void EditTracker::SaveOrWarn() {
+  if (const Status status = Save(); !status.ok())
+    Warn("the next start may misjudge which lines were edited: " + status.message());
+}
+
+}  // namespace kvorum::server

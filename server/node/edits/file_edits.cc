@@ -1,0 +1,203 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/node/edits/file_edits.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "server/config/limits.h"
+#include "store/command/opcode.h"
+
+namespace kvorum::server {
+namespace {
+
+constexpr Micros kPullHistoryEveryUs = 1'000'000;
+
+bool HasReportedValue(const store::UserTable::FileHashes& reported, const store::FileEdit& edit) {
+  const std::string name = store::UserOfKey(edit.key).value_or("");
+  const auto line = reported.find(name);
+  if (line == reported.end()) return !edit.value;
+  return edit.value && line->second == store::HashesOf({{name, *edit.value}}).at(name);
+}
+
+}  // namespace
+
+FileEdits::FileEdits(Surroundings& around, const store::CommandIndex& commands, Sessions& sessions,
+                     InnerClients& inner, const GroupMap& groups, const CatchUp& catch_up)
+    : around_(around),
+      inner_(inner),
+      groups_(groups),
+      catch_up_(catch_up),
+      tracker_(around, commands),
+      client_(around, sessions) {}
+
+bool FileEdits::IsWorthWaiting() const {
+  const Micros patience = Micros{around_.config().indoubt_timeout_ms} * 1000;
+  return around_.member().core().leader() != NodeId() && !misses_shard_ &&
+         (!waiting_since_ || around_.now().boot_us - *waiting_since_ < patience);
+}
+
+bool FileEdits::IsReported(const store::UserFile& file) const {
+  return tracker_.Reported() != nullptr && *tracker_.Reported() == store::HashesOf(file);
+}
+
+uint64_t FileEdits::HistoryFingerprint() const {
+  return around_.machine().edit_history().Fingerprint(around_.machine().shared_changes());
+}
+
+void FileEdits::Tend() {
+  if (has_started_ && !tracker_.has_edits() && !loading_ && !IsReportDue() &&
+      followed_ == HistoryFingerprint()) {
+    waiting_since_.reset();
+    return;
+  }
+  if (!waiting_since_ && around_.member().core().leader() != NodeId())
+    waiting_since_ = around_.now().boot_us;
+  if (!catch_up_.done() || !client_.IsReady()) return;
+  TakeResults();
+  const store::FeatureLevel level = around_.machine().feature_level();
+  const bool lacks_users = !around_.machine().users().exists() && !around_.config().users.empty();
+  if (lacks_users && level >= store::kUsersLevel)
+    return SendUsers(store::Opcode::kAclStart, UserFileOf(tracker_.WithEdits()));
+  if (std::vector<store::FileEdit> edits = tracker_.DueEdits(); !edits.empty())
+    return level >= store::kFileEditsLevel ? SendEdits(std::move(edits)) : SendOldCommands(edits);
+  pull_.reset();
+  misses_shard_ = false;
+  if (IsReportDue()) Report();
+  if (!lacks_users && !IsReportDue() && !std::exchange(has_started_, true))
+    tracker_.LogDifferences();
+}
+
+void FileEdits::TakeResults() {
+  tracker_.CompareFirstStart();
+  if (client_.TakeReply().starts_with('+')) tracker_.MarkApplied(sent_settings_);
+  sent_settings_.clear();
+  if (loading_ && IsReported(*loading_)) {
+    tracker_.MarkLoaded(*std::exchange(loading_, std::nullopt));
+    report_due_ = true;
+  }
+  if (const uint64_t now = HistoryFingerprint(); std::exchange(followed_, now) != now) {
+    tracker_.FollowHistory();
+    report_due_ = true;
+  }
+}
+
+// True: a pull has ended in this turn, or none is needed.
+bool FileEdits::PullHistory() {
+  std::set<Branch> shards;
+  for (const auto& [branch, record] : groups_.records()) {
+    if (branch != groups_.branch()) shards.insert(branch);
+  }
+  if (shards.empty() || groups_.IsIsolated() || !AllKeepStamps(around_.machine(), groups_)) {
+    misses_shard_ = false;
+    return true;
+  }
+  if (!pull_ && around_.now().boot_us >= pull_at_)
+    pull_.emplace(around_, groups_, inner_, shards, 0);
+  if (!pull_ || !pull_->Advance()) return false;
+  const bool is_merged = pull_->failure().empty();
+  const bool misses = std::ranges::any_of(shards, [&](Branch one) { return pull_->Missed(one); });
+  pull_.reset();
+  pull_at_ = around_.now().boot_us + kPullHistoryEveryUs;
+  if (!std::exchange(misses_shard_, misses) && misses) {
+    std::string keys;
+    for (const store::FileEdit& edit : tracker_.DueEdits())
+      keys.append(keys.empty() ? "" : ", ").append(edit.key);
+    around_.host().Log(Host::Level::kWarning,
+                       "a shard does not answer, and may have applied these edits already. Except "
+                       "for new users, they wait for it: " +
+                           keys);
+  }
+  return is_merged;
+}
+
+void FileEdits::SendEdits(std::vector<store::FileEdit> edits) {
+  if (!PullHistory()) return;
+  if (misses_shard_) {
+    // A new user may be the only way in, and so must not depend on other shards.
+    const store::Machine& machine = around_.machine();
+    std::erase_if(edits, [&](const store::FileEdit& edit) {
+      const std::optional<std::string> user = store::UserOfKey(edit.key);
+      return !user || !edit.value || machine.users().users.contains(*user) ||
+             machine.shared_changes().of(store::SharedKind::kUsers).Find(*user) != nullptr;
+    });
+  }
+  if (edits.empty()) return;
+  client_.SendIfDue(store::FileEditsCommand(around_.config().node_id, edits),
+                    store::Opcode::kFileEdits);
+}
+
+// `acl start` applies what differs from the last report. So the baseline is reported first.
+void FileEdits::SendOldCommands(const std::vector<store::FileEdit>& edits) {
+  std::vector<std::string> words{"config", "edited"};
+  std::vector<store::FileEdit> done;
+  const store::UserTable::FileHashes* const reported = tracker_.Reported();
+  for (const store::FileEdit& edit : edits) {
+    if (const store::SettingRow* const row = store::FindSetting(edit.key)) {
+      words.insert(words.end(),
+                   {edit.key, edit.value.value_or(store::SettingText(*row, row->by_default))});
+      sent_settings_.push_back(edit);
+    } else if (!around_.machine().users().exists() ||
+               (reported != nullptr && HasReportedValue(*reported, edit))) {
+      done.push_back(edit);
+    }
+  }
+  tracker_.MarkApplied(done);
+  if (!sent_settings_.empty())
+    return client_.SendIfDue(std::move(words), store::Opcode::kConfigSet);
+  if (done.size() == edits.size()) return;
+  const store::UserFile baseline = UserFileOf(tracker_.baseline());
+  if (!IsReported(baseline)) return SendUsers(store::Opcode::kAclSave, baseline);
+  SendUsers(store::Opcode::kAclStart, UserFileOf(tracker_.WithEdits()));
+}
+
+void FileEdits::SendUsers(store::Opcode opcode, const store::UserFile& file) {
+  client_.SendIfDue(store::FileCommand(opcode, around_.config().node_id.value(), file), opcode);
+}
+
+// The report keeps the names of removed lines, so that a restore does not take the deleted user of
+// an old file for a new one. Release 0.4.0 would delete such users, hence the level.
+void FileEdits::Report() {
+  store::UserFile file = UserFileOf(tracker_.baseline());
+  if (around_.machine().feature_level() >= store::kFileEditsLevel) {
+    RememberReportedNames();
+    for (const std::string& name : named_users_) file.try_emplace(name, kUnknownRules);
+  }
+  report_due_ = !IsReported(file);
+  if (report_due_) SendUsers(store::Opcode::kAclSave, file);
+}
+
+void FileEdits::RememberReportedNames() {
+  if (tracker_.Reported() == nullptr) return;
+  for (const auto& [name, hash] : *tracker_.Reported()) {
+    if (named_users_.size() < kMaxReportedNames) named_users_.insert(name);
+  }
+}
+
+store::UserFile FileEdits::UserLines() const {
+  store::UserFile users = UserFileOf(tracker_.baseline());
+  users.erase("");
+  return users;
+}
+
+Status FileEdits::WillRewrite(const ConfigFiles& before, const ConfigFiles& after,
+                              bool of_acl_file) {
+  const store::UserFile former = UserFileOf(tracker_.baseline());
+  Status status = tracker_.AddRewrite(before, after, of_acl_file);
+  // ACL SAVE is a report itself.
+  if (!of_acl_file && UserFileOf(tracker_.baseline()) != former) {
+    report_due_ = true;
+    waiting_since_.reset();
+  }
+  return status;
+}
+
+std::vector<std::string> FileEdits::BeginAclFileCommand(store::Opcode opcode,
+                                                        const store::UserFile& users) {
+  ReplicatedLines lines = tracker_.baseline();
+  ReplaceUserLines(lines, users);
+  RememberReportedNames();
+  loading_ = UserFileOf(lines);
+  return store::FileCommand(opcode, around_.config().node_id.value(), *loading_);
+}
+
+}  // namespace kvorum::server
