@@ -287,6 +287,7 @@ int RunOnce(const std::vector<std::string>& arguments, store::FeatureLevel level
   if (!lines.ok()) return Fail(lines.status());
   StartLogging(config, *lines.value());
   if (const std::string text = WhatDiffers(line); !text.empty()) spdlog::warn("{}", text);
+  for (const std::string& text : CredentialWarnings(config)) spdlog::warn("{}", text);
   MakeRoomForClients(config);
   config.machine_memory = MachineMemory();
   disk::PosixFiles files(config.dir);

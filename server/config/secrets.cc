@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <filesystem>
 #include <fstream>
 #include <sstream>
 #include <utility>
@@ -10,6 +11,7 @@
 
 #include "server/config/directives.h"
 #include "server/config/peer_trust.h"
+#include "server/config/user_files.h"
 
 namespace kvorum::server {
 namespace {
@@ -52,6 +54,35 @@ std::string SetClusterSecretFile(Config& config, std::span<const std::string_vie
   }
   config.cluster_secret_file = words[0];
   return {};
+}
+
+std::vector<std::string> CredentialWarnings(const Config& config) {
+  std::vector<std::string> warnings;
+  if (!config.aclfile.empty() && config.users.empty()) {
+    warnings.push_back("aclfile " + AclPath(config).string() +
+                       " is empty: it defines no user, and so does not restrict the user default");
+  }
+  if (config.requirepass_file.empty()) return warnings;
+  const std::string file = "requirepass-file " + config.requirepass_file;
+  const std::string& password = config.requirepass;
+  std::string in_file;
+  std::error_code ignored;
+  // A pipe cannot be read twice.
+  if (std::filesystem::is_regular_file(config.requirepass_file, ignored) &&
+      Read(config.requirepass_file, &in_file).empty() && in_file != password) {
+    warnings.push_back(file + " is ignored: a later requirepass overrides it");
+    return warnings;
+  }
+  if (password.starts_with("\xEF\xBB\xBF") || password.starts_with("\xFF\xFE") ||
+      password.starts_with("\xFE\xFF")) {
+    warnings.push_back(file +
+                       " begins with a byte order mark (BOM), which counts as part of the "
+                       "password: save the file as UTF-8 without one");
+  }
+  if (password.ends_with(' ') || password.ends_with('\t'))
+    warnings.push_back(
+        file + " has trailing blanks (spaces or tabs), which count as part of the password");
+  return warnings;
 }
 
 bool IsPasswordAfter(std::string_view option, std::string_view argument) {

@@ -6,6 +6,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "server/config/config.h"
 
@@ -14,6 +15,10 @@ namespace kvorum::server {
 // The functions of requirepass-file and cluster-secret-file (server/config/directives.h).
 std::string SetRequirepassFile(Config& config, std::span<const std::string_view> words);
 std::string SetClusterSecretFile(Config& config, std::span<const std::string_view> words);
+
+// Likely mistakes in the password file and the ACL file. They change nothing, because clients may
+// rely on such a password. `config.users` must be loaded.
+std::vector<std::string> CredentialWarnings(const Config& config);
 
 // Writes stars over the values of secret directives in the process's own arguments, which `ps`
 // shows to everybody. The other arguments stay.

@@ -40,6 +40,20 @@ TEST_F(Secrets, AFileMustHaveOne) {
             "openssl rand -hex 32");
 }
 
+TEST_F(Secrets, LikelyMistakesGetAWarning) {
+  const auto warns = [&](const Arguments& arguments, std::string_view cause) {
+    EXPECT_EQ(Load(arguments), "ok");
+    const std::vector<std::string> warnings = CredentialWarnings(config_);
+    return warnings.size() == 1 && warnings[0].find(cause) != std::string::npos;
+  };
+  EXPECT_TRUE(warns({"--requirepass-file", Write("p", "pw \r\n")}, "trailing blanks"));
+  EXPECT_EQ(config_.requirepass, "pw ");
+  EXPECT_TRUE(warns({"--requirepass-file", Write("p", "\xEF\xBB\xBFpw")}, "byte order mark"));
+  EXPECT_TRUE(warns({"--requirepass-file", Write("p", "pw"), "--requirepass", "x"}, "overrides"));
+  EXPECT_TRUE(warns({"--aclfile", Write("users.acl", "")}, "users.acl is empty"));
+  EXPECT_FALSE(warns({"--requirepass-file", Write("p", "p w\r\n")}, ""));
+}
+
 TEST_F(Secrets, DisappearFromTheArguments) {
   Arguments arguments{"a.conf",
                       "--port",
