@@ -31,9 +31,8 @@ TestNode::TestNode(TestGroup& group, Config config, CommandFamilies commands,
   if (prepare) prepare(files_, config_);
   Result<Booted> booted = Boot(files_, config_, config_.node_id.value());
   KV_CHECK(booted.ok());
-  const uint64_t id = config_.node_id.value();
   StartNode(config_, files_, {std::move(booted).value(), std::move(startup)}, commands,
-            {.start = id, .random = 7 + id}, group.now());
+            {group.NextStart(config_.node_id), 7 + config_.node_id.value()}, group.now());
 }
 
 // ---- clients ----------------------------------------------------------------------------------

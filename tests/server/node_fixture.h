@@ -128,6 +128,8 @@ class TestGroup {
   TestNode& Add(NodeId id, const std::function<void(Config&)>& change,
                 const TestNode::Prepare& prepare = {}, StartupResult startup = {});
   void Destroy(NodeId id);
+  // A number that identifies one start of the node, and rises with each.
+  uint64_t NextStart(NodeId id) { return id.value() + 1000 * starts_[id]++; }
   [[nodiscard]] static NodeAddress AddressOf(NodeId id);
 
   // Separates these nodes from the others until Heal.
@@ -152,6 +154,7 @@ class TestGroup {
 
  private:
   std::map<NodeId, std::unique_ptr<TestNode>> nodes_;
+  std::map<NodeId, uint64_t> starts_;
   std::set<NodeId> cut_;
   std::optional<std::pair<NodeId, NodeId>> lost_;
   Now now_{.boot_us = 1'000'000, .wall_ms = 1'700'000'000'000};
