@@ -113,10 +113,11 @@ spec:
                 1=kvorum-1.kvorum-nodes.$(POD_NAMESPACE).svc.cluster.local:6379@16379
                 2=kvorum-2.kvorum-nodes.$(POD_NAMESPACE).svc.cluster.local:6379@16379
                 3=kvorum-3.kvorum-nodes.$(POD_NAMESPACE).svc.cluster.local:6379@16379
+            # With the final dot, no wildcard in a DNS search domain answers for an absent pod.
             - name: KVORUM_CLUSTER_EXTRA_NODES
               value: >-
-                kvorum-4.kvorum-nodes.$(POD_NAMESPACE).svc.cluster.local:6379@16379
-                kvorum-5.kvorum-nodes.$(POD_NAMESPACE).svc.cluster.local:6379@16379
+                kvorum-4.kvorum-nodes.$(POD_NAMESPACE).svc.cluster.local.:6379@16379
+                kvorum-5.kvorum-nodes.$(POD_NAMESPACE).svc.cluster.local.:6379@16379
             - {name: KVORUM_CLUSTER_FORGET_AFTER, value: "300"}
             - name: KVORUM_CLUSTER_SECRET
               valueFrom: {secretKeyRef: {name: "kvorum", key: cluster-secret}}

@@ -210,7 +210,7 @@ class PodRunner(threading.Thread):
         for name, pod in self.of(namespace).items():
             service = pod.spec["subdomain"]
             domain = f"{service}.{namespace}.svc.cluster.local"
-            lines.append(f"{pod.address} {name}.{domain} {name}.{service} {domain}\n")
+            lines.append(f"{pod.address} {name}.{domain} {name}.{domain}. {name}.{service} {domain}\n")
         (self.dns(namespace) / "draft").write_text("".join(lines))
         (self.dns(namespace) / "draft").rename(self.dns(namespace) / "hosts")
 

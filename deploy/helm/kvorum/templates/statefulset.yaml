@@ -73,11 +73,13 @@ spec:
                 {{- range $pod := untilStep 1 (int (add1 (min $replicas 3))) 1 }}
                 {{ $pod }}={{ $name }}-{{ $pod }}.{{ $domain }}:6379@16379
                 {{- end }}
-            {{- if gt $replicas 1 }}
+            # With the final dot, no wildcard in a DNS search domain answers for an absent pod.
             - name: KVORUM_CLUSTER_EXTRA_NODES
               value: >-
-                {{ $name }}-4.{{ $domain }}:6379@16379
-                {{ $name }}-5.{{ $domain }}:6379@16379
+                {{- range $pod := untilStep (int (add1 (min $replicas 3))) 6 1 }}
+                {{ $name }}-{{ $pod }}.{{ trimSuffix "." $domain }}.:6379@16379
+                {{- end }}
+            {{- if gt $replicas 1 }}
             - {name: KVORUM_CLUSTER_FORGET_AFTER, value: "300"}
             {{- end }}
             - name: KVORUM_CLUSTER_SECRET
