@@ -202,6 +202,15 @@ groups:
           description: >-
             A value was set in only one shard. RAFT GROUPS shows what differs; set it through a proxy port.
 
+      - alert: KvorumTwoClusters
+        expr: max by (job) (kvorum_problem{problem="two_clusters"}) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          runbook_url: docs/troubleshooting.md#data-safety-alerts
+          summary: "Nodes of {{ $labels.job }} have the data of different clusters"
+          description: "At most one cluster serves. The other may have acknowledged writes."
+
       - alert: KvorumStateDiverged
         expr: increase(kvorum_state_divergences_total{job="kvorum"}[1h]) > 0
         labels: {severity: critical}

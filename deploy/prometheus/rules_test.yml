@@ -318,6 +318,19 @@ tests:
           - {labels: '{alertname="KvorumApplyLags"}', value: 1}
           - {labels: '{alertname="KvorumNodeCatchingUp"}', value: 1}
 
+  - name: a node has the data of another cluster
+    interval: 15s
+    input_series:
+      - {series: 'up{job="kvorum",instance="a"}', values: '1x20'}
+      - {series: 'kvorum_problem{job="kvorum",problem="two_clusters",instance="a"}', values: '0x4 1x15'}
+    promql_expr_test:
+      - expr: 'group by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 2m
+      - expr: 'group by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 3m
+        exp_samples:
+          - {labels: '{alertname="KvorumTwoClusters"}', value: 1}
+
   - name: a slow disk makes leaders come and go
     interval: 15s
     input_series:
