@@ -55,7 +55,8 @@ bool AddressBook::MisleadsNewMembers() const {
     return far.second.place && IsFormer(*far.second.place) &&
            !around_.wire().IsConnected(far.first);
   };
-  return is_foreign_ || std::ranges::any_of(groups_.far_nodes(), is_missing);
+  return is_foreign_ || !members().addresses.contains(around_.config().node_id) ||
+         std::ranges::any_of(groups_.far_nodes(), is_missing);
 }
 
 // ---- trust --------------------------------------------------------------------------------------

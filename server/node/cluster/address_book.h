@@ -27,7 +27,7 @@
 namespace kvorum::server {
 
 inline constexpr std::string_view kErrAddressesNotRecorded =
-    "TRYAGAIN this cluster was moved or copied, and not all shards have recorded new addresses";
+    "TRYAGAIN this cluster was restored, moved or copied, and not all new addresses are recorded";
 
 // The node's thread.
 class AddressBook {
@@ -55,7 +55,7 @@ class AddressBook {
   [[nodiscard]] bool is_foreign() const { return is_foreign_; }
   // The former addresses are known and stored, so the log may forget that this node has moved.
   [[nodiscard]] bool MayRecordMove() const { return !check_ && is_stored_; }
-  // A new member would take foreign addresses in the log for current ones.
+  // A new member would take foreign addresses in the log for current ones, or miss this node's.
   [[nodiscard]] bool MisleadsNewMembers() const;
   // Grows when an address may have changed.
   [[nodiscard]] uint64_t version() const { return version_; }
