@@ -1,15 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// kvorum-tool backup: fetches a new snapshot (server/commands/backup.cc), and loads it to verify
-// it.
+// kvorum-tool backup: fetches a new snapshot (server/commands/backup.cc), and verifies it.
 #include "server/tool/backup.h"
 
 #include <iostream>
 #include <thread>
 
 #include "resp/format.h"
+#include "server/tool/backup_check.h"
 #include "server/tool/commands.h"
-#include "server/tool/history.h"
 #include "server/tool/new_file.h"
 #include "server/tool/remote.h"
 #include "server/tool/seeds.h"
@@ -92,14 +91,14 @@ Status BackupFrom(const ToolArguments& arguments, const Endpoint& node, double r
   if (!watcher.ok()) return watcher.status();
   if (Status status = Download(*client.value(), *watcher.value(), rate, file); !status.ok())
     return file.failed() ? status : Status(status.code(), address + ": " + status.message());
-  const auto state = LoadState(file.draft());
-  if (!state.ok()) return state.status();
+  const Result<CheckedBackup> backup = CheckBackup(file.draft());
+  if (!backup.ok()) return backup.status();
   if (Status status = file.Keep(); !status.ok()) return status;
   ReportBackup(credentials, address);
-  file.report() << arguments.words[1] << ": " << CountKeys(*state.value()) << " keys at index "
-                << state.value()->applied().value() << ", " << file.size() << " bytes from "
+  file.report() << arguments.words[1] << ": " << backup.value().keys << " keys at index "
+                << backup.value().meta.index.value() << ", " << file.size() << " bytes from "
                 << address << ", verified\n"
-                << MissingSlots(*state.value());
+                << MissingSlots(backup.value().slots);
   return Status::Ok();
 }
 

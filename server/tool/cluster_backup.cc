@@ -11,11 +11,10 @@
 #include "disk/snapshot_store.h"
 #include "server/config/cluster_nodes.h"
 #include "server/tool/backup.h"
-#include "server/tool/history.h"
+#include "server/tool/backup_check.h"
 #include "server/tool/manifest.h"
 #include "server/tool/new_file.h"
 #include "server/tool/seeds.h"
-#include "server/tool/state.h"
 
 namespace kvorum::server {
 namespace {
@@ -180,18 +179,16 @@ class ClusterBackup {
   }
 
   Status Verify(const ShardDownload& shard) {
-    const auto file = disk::SnapshotReader::OpenFile(files_, shard.file->draft());
-    if (!file.ok()) return file.status();
-    const auto state = LoadOpenSnapshot(*file.value());
-    if (!state.ok()) return state.status();
-    if (state.value()->import().hides_data())
+    const Result<CheckedBackup> backup = CheckBackup(shard.file->draft());
+    if (!backup.ok()) return backup.status();
+    if (backup.value().has_unfinished_import)
       return {StatusCode::kInvalid, "this state contains an unfinished import"};
-    const raft::Configuration& members = file.value()->meta().configuration;
+    const raft::Configuration& members = backup.value().meta.configuration;
     const SlotSet& slots = members.group.slots;
     if (members.group.division || !slots.Minus(unsaved_).ranges.empty())
       return {StatusCode::kBusy, "the slots " + slots.Text() + " have no single owner"};
     unsaved_ = unsaved_.Minus(slots);
-    cluster_id_ = file.value()->cluster_id();
+    cluster_id_ = backup.value().cluster_id;
     std::string line = "cluster-group " + slots.Text();
     for (const auto& [id, text] : members.addresses) {
       const std::optional<MemberPlace> place = ParsePlace(id, text);
@@ -199,8 +196,8 @@ class ClusterBackup {
     }
     manifest_.shards.push_back({members.group.branch, shard.name, members.Members(), line});
     report_ += PathOf(shard.name) + ": slots " + slots.Text() + ", " +
-               std::to_string(CountKeys(*state.value())) + " keys at index " +
-               std::to_string(state.value()->applied().value()) + ", verified\n";
+               std::to_string(backup.value().keys) + " keys at index " +
+               std::to_string(backup.value().meta.index.value()) + ", verified\n";
     return Status::Ok();
   }
 

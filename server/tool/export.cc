@@ -63,7 +63,7 @@ Status ExportRdb(const ToolArguments& arguments) {
     if (!state.ok()) return state.status();
     if (Status status = WriteKeys(*state.value(), arguments, writer, file); !status.ok())
       return status;
-    if (sources.value().size() == 1) missing = MissingSlots(*state.value());
+    if (sources.value().size() == 1) missing = MissingSlots(state.value()->group().own.slots);
     if (&source == &sources.value().back()) writer.Finish(state.value()->functions());
   }
   Status status = file.Append(writer.Take());

@@ -60,7 +60,17 @@ std::unique_ptr<store::Machine> MachineOf(uint64_t cluster_id) {
 Loaded LoadSnapshot(disk::Files& files, const std::string& path) {
   const auto reader = disk::SnapshotReader::OpenFile(files, path);
   if (!reader.ok()) return reader.status();
-  return LoadOpenSnapshot(*reader.value());
+  std::unique_ptr<store::Machine> machine = MachineOf(reader.value()->cluster_id());
+  machine->BeginLoad();
+  for (std::string chunk;;) {
+    const Result<bool> more = reader.value()->Next(chunk);
+    if (!more.ok()) return more.status();
+    if (!more.value()) break;
+    if (Status status = machine->LoadChunk(chunk); !status.ok()) return status;
+  }
+  if (Status status = machine->FinishLoad(reader.value()->meta().index); !status.ok())
+    return status;
+  return machine;
 }
 
 // The newest intact snapshot before `end` that the log continues.
@@ -365,19 +375,6 @@ Loaded LoadSource(const std::string& path, const std::string& history, const Mom
 }
 
 }  // namespace
-
-Loaded LoadOpenSnapshot(disk::SnapshotReader& reader) {
-  std::unique_ptr<store::Machine> machine = MachineOf(reader.cluster_id());
-  machine->BeginLoad();
-  for (std::string chunk;;) {
-    const Result<bool> more = reader.Next(chunk);
-    if (!more.ok()) return more.status();
-    if (!more.value()) break;
-    if (Status status = machine->LoadChunk(chunk); !status.ok()) return status;
-  }
-  if (Status status = machine->FinishLoad(reader.meta().index); !status.ok()) return status;
-  return machine;
-}
 
 Loaded LoadState(const std::string& path, const ToolArguments& arguments) {
   const Result<Moment> moment = MomentIn(arguments);

@@ -19,9 +19,6 @@ namespace kvorum::server {
 Result<std::unique_ptr<store::Machine>> LoadState(const std::string& path,
                                                   const ToolArguments& arguments = {});
 
-// The state in a snapshot file of which no chunk has been read yet.
-Result<std::unique_ptr<store::Machine>> LoadOpenSnapshot(disk::SnapshotReader& reader);
-
 // Whether the state of a stopped node may have other shards or an import. It loads no key.
 [[nodiscard]] bool MayKnowOutside(const std::string& dir);
 

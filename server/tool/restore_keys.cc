@@ -200,7 +200,7 @@ Status RestoreKeysOf(const std::string& source, const ToolArguments& arguments,
     if (only.value_or(database) == database)
       status = restorer.RestoreDatabase(database, arguments.Option("--match", "*"));
   }
-  if (is_only_source) std::cerr << MissingSlots(*state.value());
+  if (is_only_source) std::cerr << MissingSlots(state.value()->group().own.slots);
   if (restorer.Report() || !status.ok()) return status;
   return {StatusCode::kInvalid, "some keys are too large: raise proto-max-bulk-len, and repeat"};
 }

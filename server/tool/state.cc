@@ -60,8 +60,8 @@ int64_t CountKeys(store::Machine& machine) {
   return keys;
 }
 
-std::string MissingSlots(const store::Machine& machine) {
-  const SlotSet missing = SlotSet().Minus(machine.group().own.slots);
+std::string MissingSlots(const SlotSet& own) {
+  const SlotSet missing = SlotSet().Minus(own);
   if (missing.ranges.empty()) return {};
   return "This is one shard of several: the keys of the slots " + missing.Text() +
          " are not included.\n";

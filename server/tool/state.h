@@ -22,7 +22,7 @@ int64_t NumberFrom(store::Machine& machine, uint8_t database,
 [[nodiscard]] int64_t MemoryOf(store::Machine& machine, uint8_t database, const std::string& key);
 [[nodiscard]] int64_t CountKeys(store::Machine& machine);
 // A line that names the slots of other shards, or "".
-[[nodiscard]] std::string MissingSlots(const store::Machine& machine);
+[[nodiscard]] std::string MissingSlots(const SlotSet& own);
 
 // The first error of `visit` ends it.
 Status VisitKeys(store::Machine& machine, uint8_t database, const std::string& pattern,

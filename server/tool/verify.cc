@@ -24,7 +24,7 @@ Status VerifyState(const std::string& name, const ToolArguments& arguments,
     return {StatusCode::kInvalid, name + " contains an unfinished import"};
   std::cout << name << ": " << CountKeys(machine) << " keys at index " << machine.applied().value()
             << ", as of " << TimeText(machine.log_time()) << ", verified\n"
-            << (unverified == nullptr ? MissingSlots(machine) : "");
+            << (unverified == nullptr ? MissingSlots(machine.group().own.slots) : "");
   if (unverified != nullptr) *unverified = unverified->Minus(machine.group().own.slots);
   return Status::Ok();
 }

@@ -13,7 +13,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from kvorum_cluster import Cluster, free_port, wait_until
+from kvorum_cluster import Cluster, free_port, limited_to, wait_until
 from kvorum_groups import Groups
 from redis_server import Redis, content, differences, fill, info, pairs
 
@@ -65,6 +65,18 @@ class Backups(unittest.TestCase):
         run = subprocess.run([TOOL, *arguments], capture_output=True, text=True, timeout=120, check=False)
         self.assertEqual(run.returncode, code, run.stderr)
         return run.stdout + run.stderr
+
+    def test_a_backup_needs_less_memory_than_the_data(self):
+        limit = limited_to(TOOL, 64 << 20)
+        self.client.pipeline([("SETRANGE", "string", 1 << 20, "x"), ("RPUSH", "list", *["x" * 1000] * 1000)])
+        self.client.pipeline([("COPY", key, f"{key}{n}") for key in ("string", "list") for n in range(69)])
+
+        def run(*arguments):
+            return subprocess.run([TOOL, *arguments], capture_output=True, text=True, timeout=120, check=False,
+                                  preexec_fn=limit)
+        self.assertIn("140 keys", run("backup", self.address, self.file).stdout)
+        self.assertIn("140 keys", run("backup", self.address, self.folder / "all", "--all-groups").stdout)
+        self.assertEqual(run("verify", self.file).returncode, 4)
 
     def test_keys_come_back_beside_newer_writes_with_the_time_that_they_had_left(self):
         self.client.pipeline([("MSET", "cart:1", "old", "cart:2", "old", "other", 1), ("EXPIRE", "cart:2", 1000),

@@ -90,6 +90,6 @@ backup:
   user: ""
   # A Secret with that user's `password`. Empty: the Secret of the nodes.
   existingSecret: ""
-  # The job loads all data to verify the backup. Keep its memory above maxmemory.
+  # To verify the backup, the job needs memory for the largest value.
   resources:
-    requests: {cpu: 100m, memory: 1536Mi}
+    requests: {cpu: 100m, memory: 256Mi}
