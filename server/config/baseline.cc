@@ -70,6 +70,7 @@ Baseline Baseline::Of(const ConfigFiles& files) {
     }
     if (!rewrite.inherited.empty()) baseline.rewrites.push_back(std::move(rewrite));
   }
+  if (!files.revisions.empty()) baseline.rewrites.push_back({.traces = files.revisions});
   return baseline;
 }
 
@@ -94,6 +95,22 @@ void Baseline::AddRewrite(const ConfigFiles& before, const ConfigFiles& after, b
   if (rewrite.before.empty() && rewrite.traces.empty()) return;
   rewrites.push_back(std::move(rewrite));
   LimitRewrites(rewrites, of_acl_file);
+}
+
+std::set<std::string> Baseline::AdoptUnknownRewrite(const ConfigFiles& files) {
+  const auto is_known = [&](const Rewrite& rewrite) { return rewrite.traces == files.revisions; };
+  if (files.revisions.empty() || std::ranges::any_of(rewrites, is_known)) return {};
+  ConfigFiles rewritten{.lines = lines, .revisions = files.revisions};
+  std::set<std::string> keys;
+  for (const std::string& key : DifferingKeys(lines, files.lines)) {
+    const bool is_handwritten = store::UserOfKey(key) && files.lines.contains(key) &&
+                                !files.Has(files.TraceIfGenerated(key));
+    if (is_handwritten || files.IsInAclFile(key)) continue;
+    SetLine(rewritten.lines, key, ValueIn(files.lines, key));
+    keys.insert(key);
+  }
+  AddRewrite({.lines = lines}, rewritten, /*of_acl_file=*/false);
+  return keys;
 }
 
 std::set<std::string> Baseline::UndoLostRewrites(const ConfigFiles& files) {

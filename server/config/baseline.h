@@ -53,6 +53,9 @@ struct Baseline {
   [[nodiscard]] uint64_t SeenOf(const std::string& key) const;
   // The server is about to replace `before` by `after`.
   void AddRewrite(const ConfigFiles& before, const ConfigFiles& after, bool of_acl_file);
+  // Takes a configuration file with an unknown revision for a rewrite: it was copied from another
+  // node, or the data directory is older. Returns the keys of the lines that this has changed.
+  std::set<std::string> AdoptUnknownRewrite(const ConfigFiles& files);
   // Takes back the rewrites that these files no longer descend from. Returns the keys of the lines
   // that have changed only for that reason.
   std::set<std::string> UndoLostRewrites(const ConfigFiles& files);

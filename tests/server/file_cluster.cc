@@ -83,6 +83,10 @@ void FileCluster::EditLine(uint64_t id, const std::string& key, const std::strin
   out << HandwrittenLine(key, value);
 }
 
+void FileCluster::CopyConfig(uint64_t from, uint64_t to) {
+  std::ofstream(PathOf(to, false)) << ConfigText(from);
+}
+
 std::string FileCluster::ConfigText(uint64_t id) const { return TextOfFile(PathOf(id, false)); }
 
 void FileCluster::Configure(uint64_t id, Config& config) const {

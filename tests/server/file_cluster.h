@@ -34,6 +34,7 @@ class FileCluster {
   void WriteAll(const Values& values);
   // Changes one line and keeps the rest. An empty value removes it.
   void EditLine(uint64_t id, const std::string& key, const std::string& value);
+  void CopyConfig(uint64_t from, uint64_t to);
   [[nodiscard]] std::string ConfigText(uint64_t id) const;
 
   void Stop(uint64_t id);

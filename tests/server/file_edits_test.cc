@@ -64,6 +64,22 @@ TEST(FileEdit, ALateTemplateDoesNotUndoAnEditOfTheRewrittenFile) {
   EXPECT_TRUE(cluster.Has("user shop", "fourth"));
 }
 
+TEST(FileEdit, ACopyOfAnotherNodesRewriteIsNone) {
+  FileCluster cluster({}, kFirst);
+  for (const auto& [key, value] : kSecond) cluster.Set(1, key, value);
+  cluster.Rewrite(1);
+  cluster.CopyConfig(1, 2);
+  cluster.EditLine(2, "user rescue", "pw");
+  cluster.Set(1, "user shop", "third");
+  cluster.Set(1, "maxmemory", "300000000");
+  cluster.Restart(2);
+  EXPECT_TRUE(cluster.Has("user shop", "third") && cluster.Has("maxmemory", "300000000"));
+  EXPECT_TRUE(cluster.Has("user rescue", "pw"));
+  cluster.EditLine(2, "maxmemory", "400000000");
+  cluster.Restart(2);
+  EXPECT_TRUE(cluster.Has("maxmemory", "400000000"));
+}
+
 TEST(FileEdit, ATemplateThatAdoptsOneGeneratedValueDeletesNoUser) {
   for (const bool acl_file : {false, true}) {
     FileCluster cluster({.nodes = 1, .acl_file = acl_file}, kFirst);

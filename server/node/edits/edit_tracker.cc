@@ -29,7 +29,7 @@ EditTracker::EditTracker(Surroundings& around, const store::CommandIndex& comman
       at_start_(FilesAtStart(around.config())),
       baseline_(Baseline::Of(at_start_)) {
   if (around.directory() != nullptr) LoadBaseline();
-  UndoLostRewrites(at_start_);
+  FollowRewrites(at_start_);
   for (const std::string& key : DifferingKeys(baseline_.lines, at_start_.lines))
     pending_[key] = ValueIn(at_start_.lines, key);
   SaveOrWarn();
@@ -102,15 +102,20 @@ void EditTracker::CompareFirstStart() {
   SaveOrWarn();
 }
 
-void EditTracker::UndoLostRewrites(const ConfigFiles& files) {
-  for (const std::string& key : baseline_.UndoLostRewrites(files)) {
+void EditTracker::FollowRewrites(const ConfigFiles& files) {
+  const auto keep = [&](const std::string& key, const std::string& why) {
     pending_.erase(key);
     // It may be local, which is unknown before the log is applied. LogDifferences names it.
-    if (key == store::kRequirepass) continue;
+    if (key == store::kRequirepass) return;
     explained_.insert(key);
-    Warn(key + " keeps its state in the cluster: a return to the file from before " +
-         (files.IsInAclFile(key) ? "ACL SAVE" : "CONFIG REWRITE") +
-         " is not an edit. To change it, use " + CommandsFor(key));
+    Warn(key + " keeps its state in the cluster: " + why + " is not an edit. To change it, use " +
+         CommandsFor(key));
+  };
+  for (const std::string& key : baseline_.AdoptUnknownRewrite(files))
+    keep(key, "a file from a CONFIG REWRITE that this node does not know");
+  for (const std::string& key : baseline_.UndoLostRewrites(files)) {
+    keep(key, files.IsInAclFile(key) ? "a return to the file from before ACL SAVE"
+                                     : "a return to the file from before CONFIG REWRITE");
   }
 }
 
@@ -182,7 +187,7 @@ void EditTracker::MarkLoaded(const store::UserFile& users) {
 ConfigFiles EditTracker::ReadFiles() {
   const Config& config = around_.config();
   ConfigFiles files = ReadFilesAgain(config, config.config_file, commands_, WithEdits());
-  UndoLostRewrites(files);
+  FollowRewrites(files);
   return files;
 }
 

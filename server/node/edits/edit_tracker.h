@@ -47,7 +47,7 @@ class EditTracker {
 
  private:
   void LoadBaseline();
-  void UndoLostRewrites(const ConfigFiles& files);
+  void FollowRewrites(const ConfigFiles& files);
   [[nodiscard]] bool IsEditAtUpgrade(const std::string& key) const;
   [[nodiscard]] bool IsNewUser(const std::string& name) const;
   [[nodiscard]] bool IsActive(const std::string& key, const store::LineValue& value) const;

@@ -69,7 +69,10 @@ void FileEdits::Tend() {
 
 void FileEdits::TakeResults() {
   tracker_.CompareFirstStart();
-  if (client_.TakeReply().starts_with('+')) tracker_.MarkApplied(sent_settings_);
+  if (client_.TakeReply().starts_with('+')) {
+    tracker_.MarkApplied(sent_settings_);
+    if (tracker_.has_edits()) followed_.reset();  // a skipped edit leaves the history as it was
+  }
   sent_settings_.clear();
   if (loading_ && IsReported(*loading_)) {
     tracker_.MarkLoaded(*std::exchange(loading_, std::nullopt));
