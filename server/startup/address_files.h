@@ -14,6 +14,7 @@
 namespace kvorum::server {
 
 inline constexpr const char* kFormerAddressesName = "former-addresses";
+inline constexpr const char* kJoinAddressName = "join-address";
 inline constexpr const char* kRivalsName = "other-cluster";
 
 struct NotedNode {

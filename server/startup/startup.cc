@@ -207,6 +207,7 @@ Status Startup::Load(uint64_t incarnation) {
   if (status.ok())
     status = ReadAddressFile(files_, kFormerAddressesName, &result_.former_addresses);
   if (status.ok()) status = ReadAddressFile(files_, kRivalsName, &result_.yields_to);
+  if (status.ok()) status = ReadAddressFile(files_, kJoinAddressName, &result_.last_join);
   members_ = MembersOnDisk(booted_.restart);
   // Until the log names the members, only that file shows that this node is no founder.
   return status.ok() && !members_.empty() ? disk::ForgetJoining(files_, "") : status;

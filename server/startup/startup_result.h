@@ -27,8 +27,9 @@ struct StartupResult {
   std::vector<NodeAddress> backup_seeds;
   bool seeds_of_other_cluster = false;      // that backup has another cluster id
   std::vector<NotedNode> former_addresses;  // server/node/cluster/address_book.h
-  std::vector<NotedNode> yields_to;         // as stored before this start
-  std::vector<Rival> rivals;                // found during this start
+  std::vector<NotedNode> last_join;  // `join` at the last start that was no move; none or one
+  std::vector<NotedNode> yields_to;  // as stored before this start
+  std::vector<Rival> rivals;         // found during this start
 };
 
 }  // namespace kvorum::server

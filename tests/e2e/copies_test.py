@@ -90,6 +90,34 @@ class Copies(Case):
         wait_until(lambda: fields_of(cluster.ask(3, "RAFT", "NODES")[0])["peer_address"].endswith(f":{node.peer_port}"),
                    "the new address")
 
+    def test_a_node_moves_although_the_member_in_its_join_is_gone(self):
+        cluster = self.grown()
+        cluster.join(1)
+        cluster.kill(2)
+        cluster.tell_leader(1, "RAFT", "REMOVE", 2)
+        await_reply(cluster, 3, "OK", "SET", "a", "later")
+        cluster.terminate(3)
+        node = cluster.nodes[3] = Node(3, cluster.folder)
+        cluster.places[3] = [*only_itself(node), "--join", f"127.0.0.1:{cluster.nodes[2].peer_port}"]
+        cluster.start(3)
+        await_reply(cluster, 3, b"later", "GET", "a")
+
+    def test_a_copy_that_found_nobody_does_not_ask_again(self):
+        original = self.grown()
+        copy = self.copy_of(original, size=1)
+        original.kill_all()
+        copy.start(1)
+        await_log(copy, 1, "moved or copied")
+        copy.terminate(1)
+        Path(copy.nodes[1].log).unlink()
+        for number in (2, 3):
+            original.start(number)
+        await_reply(original, 2, b"original", "GET", "a")
+        copy.start(1)
+        await_log(copy, 1, "moved or copied")
+        await_log(copy, 1, "ready for clients")
+        self.assert_unknown(copy, 1, original)
+
     def test_a_copied_shard_waits_for_the_copy_of_the_other(self):
         original = self.enterContext(Groups(SERVER, size=1))
         original.divide(1, original.add_learners(1, 1), "SLOTS", 8192, 16383, "FORCE")

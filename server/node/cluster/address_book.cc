@@ -21,7 +21,8 @@ AddressBook::AddressBook(Surroundings& around, const GroupMap& groups, PeerSurve
       survey_(survey),
       join_(ParseAddress(NodeId(), around.config().join)),
       former_(around.startup().former_addresses),
-      file_(around.directory(), kFormerAddressesName, former_) {
+      file_(around.directory(), kFormerAddressesName, former_),
+      join_file_(around.directory(), kJoinAddressName, around.startup().last_join) {
   if (join_ && join_->peer_port == 0) join_->peer_port = join_->port;  // it may be either kind
 }
 
@@ -81,17 +82,20 @@ bool AddressBook::IsFormer(const NodeAddress& address) const {
       former_, [&](const NotedNode& one) { return IsSamePeer(one.address, address); });
 }
 
-bool AddressBook::HasOnlyClusterNodes() const {
-  return !around_.config().auto_id && !join_ && around_.config().shard_seeds.empty();
+std::vector<NotedNode> AddressBook::NotedJoin() const {
+  if (!join_) return {};
+  return {{*join_, ClusterIdOf(around_.config())}};
+}
+
+// A `join` that was left as it is may name a node of another shard, or one that is long gone.
+bool AddressBook::NamesItsCluster() const {
+  const Config& config = around_.config();
+  return config.auto_id ||
+         (join_ ? NotedJoin() != around_.startup().last_join : !config.shard_seeds.empty());
 }
 
 bool AddressBook::Trusts(const raft::Configuration& configuration) const {
-  const Config& config = around_.config();
-  // Older releases never record a restored node. The others cannot call it, so it must call them.
-  const bool has_no_choice = HasOnlyClusterNodes() && config.cluster_nodes.size() == 1 &&
-                             configuration.Contains(config.node_id) &&
-                             !configuration.addresses.contains(config.node_id);
-  return trusts_all_ || has_no_choice || configuration.addresses.empty() ||
+  return trusts_all_ || configuration.addresses.empty() ||
          std::ranges::any_of(ParseAddresses(configuration.addresses),
                              [this](const NodeAddress& one) { return IsKnown(one); });
 }
@@ -105,13 +109,13 @@ void AddressBook::Start() {
     const auto is_listed = [&](NodeId id) { return !config.auto_id && config.Find(id) != nullptr; };
     const bool needs_others =
         members().group.InUse() || !std::ranges::all_of(members().Members(), is_listed);
-    const bool is_copy =
+    const bool has_checked =
         std::ranges::any_of(ParseAddresses(members().addresses),
                             [this](const NodeAddress& one) { return IsFormer(one); });
-    if (needs_others && HasOnlyClusterNodes() && !is_copy) {
+    if (needs_others && !NamesItsCluster() && !has_checked) {
       check_.emplace(around_, survey_);
     } else if (needs_others) {
-      ReportMove(is_copy);
+      ReportMove(/*is_copy=*/false);
     }
   }
   Refresh();
@@ -182,7 +186,10 @@ void AddressBook::Refresh() {
   is_foreign_ = !learn(members());
   if (around_.config().auto_id) FindWrongLines();
 
-  if (!is_foreign_) check_.reset();
+  if (!is_foreign_) {
+    check_.reset();
+    join_file_.Store(NotedJoin());
+  }
   if (has_moved_ && !check_) NoteFormer(AddressesOfOtherShards());
   has_moved_ &= is_foreign_ || state_is_foreign_;
   std::erase_if(former_,
@@ -211,9 +218,10 @@ void AddressBook::TendCheck() {
   check_.reset();
   refreshed_for_.reset();
   trusts_all_ = outcome == MoveCheck::Outcome::kMoved;
-  // A copy stays one, also if its original is down at its next start.
-  if (outcome == MoveCheck::Outcome::kCopy) NoteFormer(own_shard);
-  if (!trusts_all_) ReportMove(outcome == MoveCheck::Outcome::kCopy);
+  if (trusts_all_) return;
+  // The check is not repeated, because the original may be down at the next start.
+  NoteFormer(own_shard);
+  ReportMove(outcome == MoveCheck::Outcome::kCopy);
 }
 
 void AddressBook::Search() {

@@ -68,8 +68,9 @@ class AddressBook {
   [[nodiscard]] bool IsKnown(const NodeAddress& address) const;
   [[nodiscard]] bool IsFormer(const NodeAddress& address) const;
   [[nodiscard]] bool Trusts(const raft::Configuration& configuration) const;
-  // A fixed id, without `join` or cluster-group.
-  [[nodiscard]] bool HasOnlyClusterNodes() const;
+  // False: a moved node may rely on the log to find its cluster.
+  [[nodiscard]] bool NamesItsCluster() const;
+  [[nodiscard]] std::vector<NotedNode> NotedJoin() const;
   [[nodiscard]] std::vector<NodeAddress> AddressesOfOtherShards() const;
   void Note(std::map<NodeId, NodeAddress>& addresses, const NodeAddress& address);
   void NoteFormer(const std::vector<NodeAddress>& addresses);
@@ -95,6 +96,7 @@ class AddressBook {
   std::optional<MoveCheck> check_;
   std::vector<NotedNode> former_;
   AddressFile file_;
+  AddressFile join_file_;
   bool is_stored_ = true;
 
   std::optional<std::tuple<Index, Index, uint64_t>> refreshed_for_;

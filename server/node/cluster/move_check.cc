@@ -20,12 +20,24 @@ MoveCheck::Outcome MoveCheck::Tend(const std::vector<NodeAddress>& recorded) {
   if (found_itself_) return Outcome::kMoved;
   if (found_original_) return Outcome::kCopy;
   const Micros now = around_.now().boot_us;
-  if (std::exchange(asked_, recorded.size()) < recorded.size() ||
+  // Older releases never record the address of a restored node. It may not have moved at all, and
+  // the others may be unable to call it, so it waits for them.
+  const raft::Core& core = around_.member().core();
+  const bool waits = !core.configuration().addresses.contains(core.id()) &&
+                     around_.config().cluster_nodes.size() == 1 && !found_other_ && !has_company_;
+  if (std::exchange(asked_, recorded.size()) < recorded.size() || waits ||
       around_.machine().applied() < committed_at_start_)
     decide_at_ = now + kMoveCheckUs;
   if (now >= decide_at_) return found_other_ && !has_company_ ? Outcome::kMoved : Outcome::kUnknown;
   for (const NodeAddress& address : recorded) survey_.Ask(address, kMoveCheckIntervalUs);
   return Outcome::kOpen;
+}
+
+// An unchanged `join` leads to nodes of another shard that have stayed, and these call back.
+void MoveCheck::CalledBy(NodeId id) {
+  const Config& config = around_.config();
+  has_company_ |= config.Find(id) == nullptr &&
+                  (config.join.empty() || around_.member().core().configuration().Contains(id));
 }
 
 void MoveCheck::OnReport(const NodeReport& report) {

@@ -28,7 +28,7 @@ class MoveCheck {
   [[nodiscard]] Outcome Tend(const std::vector<NodeAddress>& recorded);
   // The report is from a member of a cluster with this node's cluster id.
   void OnReport(const NodeReport& report);
-  void CalledBy(NodeId id) { has_company_ |= around_.config().Find(id) == nullptr; }
+  void CalledBy(NodeId id);
 
  private:
   Surroundings& around_;
