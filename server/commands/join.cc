@@ -91,7 +91,7 @@ std::string JoinRefusal(Node& node, const JoinRequest& request) {
       node.IncarnationOf(request.former_id) != request.former_incarnation) {
     return std::string(kJoinNeverMet) + "that data directory";
   }
-  if (node.neighbours().Yields()) return "ERR this node yields to another cluster";
+  if (node.neighbours().Yields()) return std::string(kErrJoinWhileYielding);
   if (node.HasGroups()) return "ERR node-id auto is not supported in a cluster with several shards";
   if (!core.IsLeader()) {
     const std::optional<NodeAddress> leader = node.neighbours().PlaceOf(core.leader());

@@ -218,6 +218,7 @@ void RaftBegin(LocalCall& call) {
 
 // RAFT ADD id address [LEVEL n] [INCARNATION hex] [LEARNER]
 void RaftAdd(LocalCall& call) {
+  if (call.node.neighbours().Yields()) return call.reply.Error(kErrJoinWhileYielding);
   AddOptions options;
   if (!ParseAddOptions(call, options)) return;
   const std::optional<NodeId> id = IdArgument(call);

@@ -9,6 +9,7 @@
 #include "server/commands/fields.h"
 #include "server/commands/local_call.h"
 #include "server/commands/subcommands.h"
+#include "server/config/cluster_nodes.h"
 #include "server/config/limits.h"
 #include "server/node/acl/access.h"
 #include "server/node/cluster/consistency_watch.h"
@@ -152,6 +153,7 @@ void Info(LocalCall& call) {
   fields.Add("leader_changes", core.stats().leader_changes.Get());
   AddGroup(fields, call.node);
   AddDiagnosis(fields, call.node);
+  fields.Add("first_seed", config.auto_id ? AddressText(config.cluster_nodes.front()) : "none");
   fields.WriteTo(call.reply);
 }
 

@@ -271,6 +271,7 @@ void PeerLinks::Dialled::Answered(LinkVerdict verdict) {
       return links_.node_->neighbours().ToldRemoved(peer_);
     case LinkVerdict::kRefused:
       place_->Failed();
+      links_.node_->rivals().RefusedBy(peer_);
       links_.node_->shard_search().RefusedBy(peer_);
       return Complain("it refuses this node; its log says why");
     case LinkVerdict::kStranger:

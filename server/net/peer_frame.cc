@@ -50,6 +50,7 @@ enum class Kind : uint8_t {
   kSplitRisks = 26,
   kFarEvent = 27,
   kRelayRecall = 28,
+  kRivalAddress = 29,
 };
 
 // Fills in the header of the bytes behind `at` and adds the tag. The tag also covers payloads that
@@ -241,6 +242,10 @@ struct PutMessage {
     PutU8(out, static_cast<uint8_t>(Kind::kNewAddress));
     PutString(out, m.text);
   }
+  void operator()(const RivalAddress& m) const {
+    PutU8(out, static_cast<uint8_t>(Kind::kRivalAddress));
+    PutString(out, m.text);
+  }
   void operator()(const RelayLeft& m) const {
     PutU8(out, static_cast<uint8_t>(m.recall ? Kind::kRelayRecall : Kind::kRelayLeft));
     PutU64(out, m.start);
@@ -405,6 +410,8 @@ bool GetBetweenGroups(Kind kind, Reader& in, PeerMessage* message) {
     *message = std::move(map);
   } else if (kind == Kind::kNewAddress) {
     *message = NewAddress{std::string(in.String())};
+  } else if (kind == Kind::kRivalAddress) {
+    *message = RivalAddress{std::string(in.String())};
   } else if (kind == Kind::kRelayReplies) {
     *message = GetRelayReplies(in);
   } else {

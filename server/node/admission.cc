@@ -29,7 +29,7 @@ Admission Admit(Node& node, disk::Acquaintances& met, const PeerCall& call) {
   if (hello.kind == LinkKind::kQuestion)
     return call.encrypts ? Admission() : Refusal(caller + ", which asks without encryption");
   if (hello.cluster_id != ClusterIdOf(node.config())) {
-    node.rivals().CalledBy(call.addresses);
+    node.rivals().Suspect(call.addresses);
     return Refusal("another cluster's " + caller);
   }
   const bool knocks = hello.kind == LinkKind::kKnock;
@@ -54,7 +54,7 @@ Admission Admit(Node& node, disk::Acquaintances& met, const PeerCall& call) {
     return Refusal(why.status().message());
   }
   if (!why.value().empty()) {
-    node.rivals().CalledBy(call.addresses);
+    node.rivals().Suspect(call.addresses);
     return Refusal(why.value());
   }
   if (!call.addresses.empty()) node.addresses().CalledBy(call.addresses.back());

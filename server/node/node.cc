@@ -496,6 +496,9 @@ struct Node::PeerHandlers {
   void operator()(const NewAddress& address) {
     if (own_group) parts.own_address.OnNewAddress(from, address);
   }
+  void operator()(const RivalAddress& rival) {
+    if (const auto address = ParseAddress(NodeId(), rival.text)) parts.rivals.Suspect({*address});
+  }
   void operator()(const ShardMap& map) {
     parts.groups.SetReports(from, true);
     parts.search.OnAnswer(from, branch, map);

@@ -82,6 +82,8 @@ inline constexpr FeatureLevel kFencedRelayLevel = 9;
 inline constexpr FeatureLevel kSplitRisksLevel = 9;
 // An edit of the configuration files applies once for the cluster.
 inline constexpr FeatureLevel kFileEditsLevel = 10;
+// Members tell each other where nodes of another cluster run.
+inline constexpr FeatureLevel kRivalsLevel = 10;
 // The highest level that this release supports.
 inline constexpr FeatureLevel kFeatureLevel = std::size(kFeatures);
 inline constexpr size_t kMaxReleaseBytes = 32;

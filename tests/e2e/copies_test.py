@@ -151,6 +151,8 @@ class TwoClusters(Case):
             for proxy in (False, True):
                 with self.assertRaisesRegex(ReplyError, "CLUSTERDOWN Another cluster", msg=command):
                     cluster.ask(number, *command.split(), proxy=proxy)
+        with self.assertRaisesRegex(ReplyError, "adds no member"):
+            cluster.ask(number, "RAFT", "ADD", 9, "127.0.0.1:1@2")
         self.assertNotIn(b"role:master", cluster.ask(number, "INFO", "replication", proxy=True))
 
     def test_a_wiped_founder_yields_until_the_operator_gives_up_the_others(self):
@@ -170,6 +172,43 @@ class TwoClusters(Case):
         cluster.tell_leader(1, "RAFT", "BEGIN")
         self.assertEqual(cluster.ask(1, "GET", "a"), b"fork")
         self.assertFalse(Path(cluster.nodes[1].dir, "other-cluster").exists())
+
+    def reuse_machine(self, old, ids):
+        """Stops `old`, and starts another cluster whose first node has the address of old node 1."""
+        for number in old.nodes:
+            await_reply(old, number, "OK", "SET", "a", "old")
+        old.kill_all()
+        new = self.enterContext(Groups(SERVER, size=0, start=False))
+        new.nodes = {number: Node(number, new.folder) for number in ids}
+        lost = old.nodes.pop(1)
+        new.nodes[ids[0]].port, new.nodes[ids[0]].peer_port = lost.port, lost.peer_port
+        new.places = dict.fromkeys(ids, ["--cluster-nodes", *(only_itself(node)[1] for node in new.nodes.values())])
+        new.start_all()
+        for number in ids:
+            await_reply(new, number, "OK", "SET", "a", "new")
+        old.start_all()
+        return new
+
+    def test_returning_nodes_yield_to_a_larger_cluster_that_never_calls_them(self):
+        old = self.enterContext(Groups(SERVER))
+        new = self.reuse_machine(old, (1, 2, 3))
+        for number in old.nodes:
+            wait_until(lambda n=number: "Another cluster" in old.page(n, "/readyz")[1], "the node yields")
+        await_reply(new, 1, b"new", "GET", "a")
+
+    def test_members_that_no_rival_calls_yield_too(self):
+        old = self.enterContext(Groups(SERVER, size=4))
+        new = self.reuse_machine(old, (1, 2))
+        wait_until(lambda: "Another cluster" in new.page(2, "/readyz")[1], "node 2 yields")
+        await_reply(old, 2, b"old", "GET", "a")
+
+    def test_a_stranger_on_a_dead_members_machine_stops_nobody(self):
+        old = self.enterContext(Groups(SERVER))
+        new = self.reuse_machine(old, (11, 12, 13))
+        wait_until(lambda: "two_clusters" in old.info(2)["problems"], "node 2 sees the stranger")
+        await_log(old, 2, "cannot reach node 1")  # seconds later
+        await_reply(old, 2, b"old", "GET", "a")
+        await_reply(new, 11, b"new", "GET", "a")
 
     def test_a_lone_newcomer_yields_to_a_single_working_node(self):
         cluster = self.enterContext(Groups(SERVER, size=2, start=False))

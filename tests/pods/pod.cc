@@ -173,6 +173,8 @@ bool Pod::Call(Pod& peer, NodeId wanted, server::LinkKind kind) {
   const server::LinkVerdict verdict =
       server::Admit(*peer.node_, *peer.booted_.acquaintances, {hello, {self}}).verdict;
   if (verdict == server::LinkVerdict::kYouWereRemoved) node_->neighbours().ToldRemoved(wanted);
+  if (verdict == server::LinkVerdict::kRefused && node_ != nullptr)
+    node_->rivals().RefusedBy(wanted);
   return verdict == server::LinkVerdict::kWelcome;
 }
 

@@ -119,6 +119,7 @@ TEST(PeerWire, MessagesBetweenGroupsHaveTheseBytes) {
       {VoteWish{true}, "\x13\1"},
       {ShardMap{Index(5), true, {}}, "\x14\5\1"},
       {NewAddress{"a:1@2"}, "\x15\5a:1@2"},
+      {RivalAddress{"a:1@2"}, "\x1d\5a:1@2"},
       {RelayLeft{7, 3}, "\x10" + eight(7) + "\3"},
       {RelayLeft{7, 3, true}, "\x1c" + eight(7) + "\3"},
       {Relayed{{.start = 7, .commands = {{.argv = {"x"}, .token = Index(9)}}, .has_logins = true}},

@@ -76,6 +76,7 @@ struct MessageLevel {
   Level operator()(const server::VoteWish&) const { return store::kVoteWishLevel; }
   Level operator()(const server::ShardMap&) const { return store::kRejoinLevel; }
   Level operator()(const server::NewAddress&) const { return store::kRejoinLevel; }
+  Level operator()(const server::RivalAddress&) const { return store::kRivalsLevel; }
   Level operator()(const server::Fence&) const { return store::kFencedRelayLevel; }
   Level operator()(const server::SplitRiskReport&) const { return store::kSplitRisksLevel; }
 };

@@ -3,6 +3,9 @@
 
 #include <limits>
 
+#include "resp/reply_reader.h"
+#include "server/config/cluster_nodes.h"
+
 namespace kvorum::server {
 namespace {
 
@@ -29,9 +32,10 @@ void PeerSurvey::OnInfo(const Answer& answer) {
   using State = NodeReport::State;
   if (!answer.status.ok())
     return Finish({answer.from, answer.unresolved ? State::kUnresolved : State::kSilent});
-  const NodeReport report{answer.from, State::kStarting,
-                          NumberField(answer.reply, "cluster_id").value_or(0),
-                          SaysReady(answer.reply)};
+  const NodeReport report{
+      answer.from, State::kStarting, NumberField(answer.reply, "cluster_id").value_or(0),
+      SaysReady(answer.reply),
+      ParseAddress(NodeId(), resp::ReplyView(answer.reply).Field("first_seed"))};
   if (report.cluster_id == 0) return Finish(report);
   around_.wire().Ask({answer.from, {"RAFT", "NODES"}},
                      [this, report](const Answer& nodes) { OnNodes(report, nodes); });

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -27,7 +28,8 @@ struct NodeReport {
   // Of a member:
   uint64_t cluster_id = 0;
   bool is_ready = false;
-  NodeAddress self = {};  // its id, and the address in its own configuration
+  std::optional<NodeAddress> first_seed = {};  // with node-id auto; older releases do not tell
+  NodeAddress self = {};                       // its id, and the address in its own configuration
   std::vector<MemberRow> members = {};
 };
 

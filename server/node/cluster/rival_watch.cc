@@ -34,9 +34,19 @@ RivalWatch::RivalWatch(Surroundings& around, const AddressBook& addresses, PeerS
 
 // ---- finding rivals -----------------------------------------------------------------------------
 
-void RivalWatch::CalledBy(const std::vector<NodeAddress>& addresses) {
+void RivalWatch::Suspect(const std::vector<NodeAddress>& addresses) {
   if (around_.HasGroups()) return;
   for (const NodeAddress& address : addresses) survey_.Ask(address, kAskRivalEveryUs);
+}
+
+void RivalWatch::RefusedBy(NodeId member) {
+  if (const std::optional<NodeAddress> place = addresses_.PlaceOf(member)) Suspect({*place});
+}
+
+// A rival may call only one member, but all must come to the same decision.
+void RivalWatch::TellMembers(const NodeAddress& rival) {
+  if (around_.machine().feature_level() < store::kRivalsLevel) return;
+  for (const NodeId id : met_) around_.wire().SendToPeer(id, RivalAddress{AddressText(rival)});
 }
 
 void RivalWatch::LookAround() {
@@ -57,6 +67,7 @@ void RivalWatch::OnReport(const NodeReport& report) {
   const Micros now = around_.now().boot_us;
   if (IsRival(report)) {
     rival_heard_at_ = now;
+    TellMembers(report.self);
     Note({{report.self, report.cluster_id}, report.is_ready});
     for (const MemberRow& member : report.members) {
       if (member.is_connected) survey_.Ask(member.address, kAskRivalEveryUs);
@@ -75,30 +86,41 @@ void RivalWatch::OnReport(const NodeReport& report) {
 
 // Shards have rules of their own for this: server/node/cluster/rejoin.h.
 bool RivalWatch::IsRival(const NodeReport& report) const {
-  const Config& config = around_.config();
-  if (report.state != NodeReport::State::kMember || around_.HasGroups() ||
-      IsSamePeer(report.self, config.Self()))
-    return false;
-  // Clusters with the same fixed ids have the same cluster id.
-  const auto is_other_self = [&](const MemberRow& member) {
-    return member.address.id == config.node_id && member.incarnation != 0 &&
-           member.incarnation != around_.IncarnationOf(config.node_id);
-  };
-  const auto is_under_name = [this](const MemberRow& member) {
-    return IsUnderName(member.address);
-  };
-  return (report.cluster_id != ClusterIdOf(config) ||
-          std::ranges::any_of(report.members, is_other_self)) &&
-         std::ranges::any_of(report.members, is_under_name);
+  return report.state == NodeReport::State::kMember && !around_.HasGroups() &&
+         !IsSamePeer(report.self, around_.config().Self()) && HasOtherHistory(report) &&
+         SharesName(report);
 }
 
-bool RivalWatch::IsUnderName(const NodeAddress& address) const {
-  const auto is_there = [&](NodeId id) {
+// Clusters with the same fixed ids have the same cluster id, but other data directories.
+bool RivalWatch::HasOtherHistory(const NodeReport& report) const {
+  if (report.cluster_id != ClusterIdOf(around_.config())) return true;
+  bool differs = false;
+  for (const MemberRow& member : report.members) {
+    const uint64_t known = around_.IncarnationOf(member.address.id);
+    if (known == 0 || member.incarnation == 0) continue;
+    if (known == member.incarnation) return false;
+    differs = true;
+  }
+  return differs;
+}
+
+// One shared address is not enough: an unrelated cluster may have reused a dead member's machine.
+bool RivalWatch::SharesName(const NodeReport& report) const {
+  const raft::Configuration::Ids members = around_.member().core().configuration().Members();
+  std::vector<NodeAddress> name = OtherAutoAddresses(around_.config());
+  size_t shared = 0;
+  for (const NodeId id : members) {
     const std::optional<NodeAddress> place = addresses_.PlaceOf(id);
-    return place && IsSamePeer(*place, address);
-  };
-  return HasPeer(OtherAutoAddresses(around_.config()), address) ||
-         std::ranges::any_of(around_.member().core().configuration().Members(), is_there);
+    if (!place) continue;
+    name.push_back(*place);
+    for (const MemberRow& theirs : report.members) {
+      if (!IsSamePeer(theirs.address, *place)) continue;
+      if (theirs.address.id == id) return true;
+      ++shared;
+    }
+  }
+  return 2 * shared > members.size() || HasPeer(name, report.self) ||
+         (around_.config().auto_id && report.first_seed && HasPeer(name, *report.first_seed));
 }
 
 std::vector<Rival>::iterator RivalWatch::Find(const NodeAddress& address) {

@@ -223,9 +223,14 @@ struct SplitRiskReport {
   std::vector<SplitRisk> risks;
 };
 
-using PeerMessage =
-    std::variant<raft::Message, Forward, ForwardReply, ForwardClose, StateDigest, FeatureAbility,
-                 Published, KeyUses, Busy, TlsPorts, OnBranch, GroupNews, Relayed, RelayLeft,
-                 RelayReplies, SilentNodes, VoteWish, ShardMap, NewAddress, Fence, SplitRiskReport>;
+// The sender has found a node of another cluster there (server/node/cluster/rival_watch.h).
+struct RivalAddress {
+  std::string text;
+};
+
+using PeerMessage = std::variant<raft::Message, Forward, ForwardReply, ForwardClose, StateDigest,
+                                 FeatureAbility, Published, KeyUses, Busy, TlsPorts, OnBranch,
+                                 GroupNews, Relayed, RelayLeft, RelayReplies, SilentNodes, VoteWish,
+                                 ShardMap, NewAddress, Fence, SplitRiskReport, RivalAddress>;
 
 }  // namespace kvorum::server

@@ -252,7 +252,8 @@ const char* Dispatcher::Gate(const Session& session, const store::CommandRow& ro
   if (session.kind == PortKind::kProxy && row.topic() == store::Topic::kCluster) {
     return "ERR This instance has cluster support disabled";
   }
-  if (neighbours_.Yields() && row.route != store::Route::kLocal && !row.Has(store::kFlagAdmin))
+  if (neighbours_.Yields() && row.route != store::Route::kLocal &&
+      (IsOwnClient(session.source) || !row.Has(store::kFlagAdmin)))
     return kYields.data();
   // This node hears no messages of the others.
   if (row.Has(store::kFlagPubsub) && !neighbours_.Retired().empty()) {
