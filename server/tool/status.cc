@@ -121,11 +121,18 @@ class Survey {
     if (!self.ok()) return self.status();
     auto groups = AskForMaps(*client.value(), {"RAFT", "GROUPS"});
     if (!groups.ok()) return groups.status();
-    if (self.value()[0]["problems"].starts_with(RowOf(Problem::kRetired).name)) {
+    const std::string& problems = self.value()[0]["problems"];
+    if (problems.starts_with(RowOf(Problem::kRetired).name)) {
+      if (problems.find(RowOf(Problem::kTwoClusters).name) != std::string::npos) {
+        return Status(
+            StatusCode::kInvalid,
+            "this node yields to another cluster: see docs/troubleshooting.md, Two clusters");
+      }
       return Status(StatusCode::kInvalid,
                     "this node no longer serves its cluster; ask another one");
     }
     first_id_ = NumberIn(self.value()[0]["node_id"]);
+    cluster_id_ = self.value()[0]["cluster_id"];
     on_this_machine_ = IsLoopback(client.value()->there());
     std::vector<ShardStatus> shards;
     for (ReplyFields& group : groups.value()) shards.push_back(AskShard(group));
@@ -136,7 +143,8 @@ class Survey {
   [[nodiscard]] Result<std::unique_ptr<BlockingClient>> Connect(bool first,
                                                                 const std::string& address) const {
     if (first) return Reach(Credentials::From(arguments_), arguments_.words[0], kNodeTimeout);
-    if (address.empty()) return Status(StatusCode::kNotFound, "its address is not known");
+    if (address.empty() || address == ":0")
+      return Status(StatusCode::kNotFound, "its address is not known");
     // Such an address would lead to another server, which would get the password.
     if (!on_this_machine_ && IsLoopback(address.substr(0, address.rfind(':')))) {
       return Status(StatusCode::kInvalid, "it has a loopback address on another machine");
@@ -169,7 +177,8 @@ class Survey {
     const Result<std::vector<std::string>> info = Demand(*client.value(), {"INFO"});
     if (!info.ok()) return info.status();
     ReplyFields& raft = maps.value()[0];
-    if (NumberIn(raft["node_id"]) != node.id || info.value().empty()) {
+    if (NumberIn(raft["node_id"]) != node.id || raft["cluster_id"] != cluster_id_ ||
+        info.value().empty()) {
       return {StatusCode::kInvalid, "another node answers at its address"};
     }
     node.role = raft["membership"] == "learner" ? "learner" : raft["role"];
@@ -211,6 +220,7 @@ class Survey {
 
   const ToolArguments& arguments_;
   uint64_t first_id_ = 0;  // of the node that the user named
+  std::string cluster_id_;
   bool on_this_machine_ = false;
 };
 
