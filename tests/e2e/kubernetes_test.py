@@ -70,7 +70,8 @@ def targets(service: str) -> dict[str, str]:
 class Pods(Containers):
     def __init__(self) -> None:
         domain = f"{STATEFUL_SET['serviceName']}.{NAMESPACE}.svc.cluster.local"
-        super().__init__(BIN, SOURCE, {f"{pod_name(n)}.{domain}": n for n in range(1, REPLICAS + 1)})
+        super().__init__(BIN, SOURCE, {f"{pod_name(n)}.{domain}{dot}": n
+                                       for n in range(1, REPLICAS + 1) for dot in ("", ".")})
         self.image = Path(self.folder, "image")
 
     def start_all(self) -> None:
