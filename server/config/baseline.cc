@@ -58,15 +58,14 @@ store::LineValue ValueWithout(const std::vector<Baseline::Rewrite*>& lost, const
 
 }  // namespace
 
-Baseline Baseline::Of(const ConfigFiles& files) {
+Baseline Baseline::Of(const ConfigFiles& files, const std::set<std::string>& inherited) {
   Baseline baseline{.lines = files.lines};
   for (const bool of_acl_file : {false, true}) {
     Rewrite rewrite{.of_acl_file = of_acl_file};
-    for (const auto& [key, value] : files.lines) {
-      const uint64_t trace = files.TraceIfGenerated(key);
-      if (files.IsInAclFile(key) != of_acl_file || !files.Has(trace)) continue;
+    for (const std::string& key : inherited) {
+      if (files.IsInAclFile(key) != of_acl_file) continue;
       rewrite.inherited.insert(key);
-      rewrite.traces.insert(trace);
+      rewrite.traces.insert(files.TraceIfGenerated(key));
     }
     if (!rewrite.inherited.empty()) baseline.rewrites.push_back(std::move(rewrite));
   }

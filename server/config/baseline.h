@@ -49,7 +49,8 @@ struct Baseline {
   friend bool operator==(const Baseline&, const Baseline&) = default;
 
   // A baseline in which nothing is edited.
-  [[nodiscard]] static Baseline Of(const ConfigFiles& files);
+  [[nodiscard]] static Baseline Of(const ConfigFiles& files,
+                                   const std::set<std::string>& inherited);
   [[nodiscard]] uint64_t SeenOf(const std::string& key) const;
   // The server is about to replace `before` by `after`.
   void AddRewrite(const ConfigFiles& before, const ConfigFiles& after, bool of_acl_file);

@@ -3,10 +3,14 @@
 
 #include <unistd.h>
 #include <xxhash.h>
+#include <algorithm>
 #include <filesystem>
 #include <fstream>
 #include <utility>
+#include <vector>
 
+#include "resp/format.h"
+#include "resp/quoted.h"
 #include "server/config/config_change.h"
 #include "server/config/user_files.h"
 #include "store/users/user.h"
@@ -43,6 +47,31 @@ bool CanLoadAgain(const Config& config, const std::string& config_file) {
   return !config_file.empty() && IsRegularFile(config_file) &&
          (config.requirepass_file.empty() || IsRegularFile(config.requirepass_file)) &&
          (config.cluster_secret_file.empty() || IsRegularFile(config.cluster_secret_file));
+}
+
+// Whether the configuration file itself has this directive with this first argument.
+bool MainFileHas(const Config& config, std::string_view name, std::string_view argument) {
+  if (!IsRegularFile(config.config_file)) return false;
+  std::ifstream file(config.config_file, std::ios::binary);
+  for (std::string line; std::getline(file, line);) {
+    std::string words;
+    std::vector<size_t> ends;
+    (void)resp::SplitQuoted(line, words, ends);
+    if (ends.size() >= 2 && resp::EqualsIgnoreCase(words.substr(0, ends[0]), name) &&
+        words.substr(ends[0], ends[1] - ends[0]) == argument)
+      return true;
+  }
+  return false;
+}
+
+bool IsOptionOrVariable(const Config& config, const std::string& name) {
+  std::string prefix = "kvorum_" + name + "=";
+  std::ranges::replace(prefix, '-', '_');
+  const auto sets_it = [&](std::string_view variable) {
+    return resp::EqualsIgnoreCase(variable.substr(0, prefix.size()), prefix);
+  };
+  return std::ranges::count(config.arguments, "--" + name) > 0 ||
+         std::ranges::any_of(config.environment, sets_it);
 }
 
 }  // namespace
@@ -138,11 +167,33 @@ ConfigFiles ReadFilesAgain(const Config& config, const std::string& config_file,
 }
 
 bool CanRewrite(const Config& config, const std::string& key) {
-  const bool in_acl_file = !config.aclfile.empty() && store::UserOfKey(key).has_value();
+  const std::optional<std::string> user = store::UserOfKey(key);
+  const bool in_acl_file = !config.aclfile.empty() && user;
+  const bool is_elsewhere =
+      user ? !in_acl_file && config.users.contains(*user) && !MainFileHas(config, "user", *user)
+           : IsOptionOrVariable(config, key);
+  if (is_elsewhere) return false;
   std::error_code error;
   const std::filesystem::path path = std::filesystem::canonical(
       in_acl_file ? AclPath(config) : std::filesystem::path(config.config_file), error);
   return !error && ::access(path.parent_path().c_str(), W_OK) == 0;
+}
+
+std::set<std::string> InheritedKeys(const Config& config, const ConfigFiles& files,
+                                    bool after_upgrade) {
+  // A template may have some lines from ACL LIST. A rewrite writes the user `default` too.
+  const bool has_rewritten_users =
+      after_upgrade || !files.revisions.empty() ||
+      files.Has(files.TraceIfGenerated(store::UserKey(store::kDefaultUser)));
+  std::set<std::string> keys;
+  for (const auto& [key, value] : files.lines) {
+    if (!files.Has(files.TraceIfGenerated(key)) || !CanRewrite(config, key)) continue;
+    // A rewrite writes a setting in its normal form: 1024, not 1kb.
+    if (store::UserOfKey(key) ? has_rewritten_users
+                              : key == store::kRequirepass || MainFileHas(config, key, value))
+      keys.insert(key);
+  }
+  return keys;
 }
 
 }  // namespace kvorum::server

@@ -55,7 +55,12 @@ struct ConfigFiles {
 [[nodiscard]] ConfigFiles ReadFilesAgain(const Config& config, const std::string& config_file,
                                          const store::CommandIndex& commands,
                                          ReplicatedLines fallback);
-// Whether the server could replace the file that this line belongs in.
+// Whether a rewrite could change this line: the server can replace the file that it belongs in, and
+// no option, variable or included file has it.
 [[nodiscard]] bool CanRewrite(const Config& config, const std::string& key);
+// The lines that a rewrite may have written before this node had a baseline. Release 0.4.0 left no
+// comment, so `after_upgrade` the form of a user's line is evidence enough.
+[[nodiscard]] std::set<std::string> InheritedKeys(const Config& config, const ConfigFiles& files,
+                                                  bool after_upgrade);
 
 }  // namespace kvorum::server

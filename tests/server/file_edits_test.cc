@@ -199,6 +199,17 @@ TEST(FileEdit, AppliesAtAnUpgradeIfTheFileStillHasGeneratedLines) {
   EXPECT_FALSE(cluster.world().at(1).node().machine().edit_history().exists());
 }
 
+TEST(FileEdit, ALineFromAclListInATemplateIsHandwritten) {
+  FileCluster cluster({.nodes = 1}, kFirst);
+  cluster.Set(1, "user pasted", "pw");
+  cluster.Rewrite(1);
+  for (const char* const line : {"#", "user default"}) cluster.EditLine(1, line, "");
+  cluster.Restore(cluster.BackUp());
+  cluster.Write(1, kFirst);
+  cluster.Restart(1);
+  EXPECT_TRUE(cluster.Has("user pasted", ""));
+}
+
 TEST(FileEdit, ACorruptBaselineChangesNothing) {
   FileCluster cluster({.nodes = 1}, kFirst);
   cluster.world().at(1).files().Corrupt(kBaselineFile, 50);

@@ -27,7 +27,8 @@ EditTracker::EditTracker(Surroundings& around, const store::CommandIndex& comman
     : around_(around),
       commands_(commands),
       at_start_(FilesAtStart(around.config())),
-      baseline_(Baseline::Of(at_start_)) {
+      baseline_(Baseline::Of(at_start_,
+                             InheritedKeys(around.config(), at_start_, /*after_upgrade=*/false))) {
   if (around.directory() != nullptr) LoadBaseline();
   FollowRewrites(at_start_);
   for (const std::string& key : DifferingKeys(baseline_.lines, at_start_.lines))
@@ -49,6 +50,8 @@ void EditTracker::LoadBaseline() {
     return Warn("no line counts as edited: " + disk::JoinPath(around_.config().dir, kBaselineFile) +
                 " is corrupt");
   }
+  baseline_ =
+      Baseline::Of(at_start_, InheritedKeys(around_.config(), at_start_, /*after_upgrade=*/true));
   baseline_.origin = Baseline::Origin::kUpgrade;
   for (const std::string& key : DifferingKeys(*settings, at_start_.lines)) {
     if (store::FindSetting(key) != nullptr && IsEditAtUpgrade(key))
