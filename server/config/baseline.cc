@@ -119,15 +119,28 @@ std::set<std::string> Baseline::UndoLostRewrites(const ConfigFiles& files) {
     keys.insert(rewrite->inherited.begin(), rewrite->inherited.end());
     for (const auto& [key, former] : rewrite->before) keys.insert(key);
   }
+  const auto has_generated_form = [&](const std::string& key) {
+    return store::UserOfKey(key) && files.Has(files.TraceIfGenerated(key));
+  };
+  const auto is_intact = [&](const std::string& key) {
+    const store::LineValue now = ValueIn(files.lines, key);
+    return now == ValueIn(lines, key) &&
+           (!now || !store::UserOfKey(key) || has_generated_form(key));
+  };
+  const bool lacks_only_comments =
+      std::ranges::all_of(keys, is_intact) && std::ranges::any_of(keys, has_generated_form);
   std::set<std::string> returned;
   for (const std::string& key : keys) {
     const store::LineValue now = ValueIn(files.lines, key);
     const store::LineValue generated = ValueIn(lines, key);
     const store::LineValue original = ValueWithout(lost, files, key, generated);
-    // Only the trace is gone, as when comments are stripped. The line may still be put back.
-    if (now == generated && now != original) continue;
+    // A line that is still the rewrite's may yet be put back. In a template, the same value is the
+    // operator's choice, and its next change is an edit.
+    const bool is_generated =
+        !now || lacks_only_comments || (files.IsInAclFile(key) && has_generated_form(key));
+    if (now == generated && now != original && is_generated) continue;
     if (now != generated && now == original) returned.insert(key);
-    SetLine(lines, key, original);
+    if (now != generated) SetLine(lines, key, original);
     for (Rewrite* const rewrite : lost) {
       const auto former = rewrite->before.extract(key);
       if (former && former.mapped().seen < SeenOf(key)) seen[key] = former.mapped().seen;

@@ -210,6 +210,22 @@ TEST(FileEdit, ALineFromAclListInATemplateIsHandwritten) {
   EXPECT_TRUE(cluster.Has("user pasted", ""));
 }
 
+TEST(FileEdit, AChangeThatTheTemplateHasAdoptedCanBeTakenOutAgain) {
+  for (const bool acl_file : {false, true}) {
+    FileCluster cluster({.nodes = 1, .acl_file = acl_file}, kFirst);
+    Values adopted = kSecond;
+    adopted["user made"] = "pw";
+    for (const auto& [key, value] : adopted) cluster.Set(1, key, value);
+    cluster.Rewrite(1);
+    for (const Values& values : {adopted, kFirst}) {
+      cluster.Write(1, values);
+      cluster.Restart(1);
+    }
+    EXPECT_TRUE(cluster.Has("user made", ""));
+    for (const auto& [key, value] : kFirst) EXPECT_TRUE(cluster.Has(key, value)) << key;
+  }
+}
+
 TEST(FileEdit, ACorruptBaselineChangesNothing) {
   FileCluster cluster({.nodes = 1}, kFirst);
   cluster.world().at(1).files().Corrupt(kBaselineFile, 50);
