@@ -226,6 +226,18 @@ TEST(FileEdit, AChangeThatTheTemplateHasAdoptedCanBeTakenOutAgain) {
   }
 }
 
+TEST(FileEdit, BackAppliesAfterARestoreWithCurrentFiles) {
+  FileCluster cluster({}, kFirst);
+  cluster.WriteAll(kSecond);
+  cluster.Restart(1);
+  for (const auto& [key, value] : kFirst) cluster.Set(1, key, value);
+  cluster.WriteAll(kFirst);
+  cluster.Restore(cluster.BackUp());
+  cluster.WriteAll(kSecond);
+  cluster.Restart(2);
+  for (const auto& [key, value] : kSecond) EXPECT_TRUE(cluster.Has(key, value)) << key;
+}
+
 TEST(FileEdit, ACorruptBaselineChangesNothing) {
   FileCluster cluster({.nodes = 1}, kFirst);
   cluster.world().at(1).files().Corrupt(kBaselineFile, 50);

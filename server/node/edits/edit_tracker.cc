@@ -88,6 +88,12 @@ bool EditTracker::IsNewUser(const std::string& name) const {
 void EditTracker::CompareFirstStart() {
   const Baseline::Origin origin = std::exchange(baseline_.origin, Baseline::Origin::kCompared);
   if (origin == Baseline::Origin::kCompared) return;
+  // A line that agrees with the cluster is up to date, so its next change repeats no earlier edit.
+  const store::Machine& machine = around_.machine();
+  for (const std::string& key : machine.edit_history().Keys(machine.shared_changes())) {
+    if (!pending_.contains(key) && !IsLocal(key) && IsActive(key, ValueIn(baseline_.lines, key)))
+      baseline_.seen[key] = store::StampTimeOf(machine.log_time());
+  }
   if (const store::UserTable::FileHashes* const reported = Reported()) {
     const store::UserTable::FileHashes now = store::HashesOf(UserFileOf(baseline_.lines));
     store::UserTable::FileHashes changed;
