@@ -131,18 +131,19 @@ TEST(FileEdit, AclLoadCountsForAllNodes) {
   }
 }
 
-TEST(FileEdit, WaitsForAShardThatMayHaveAppliedIt) {
+TEST(FileEdit, AppliesOnceAlthoughAShardIsDown) {
   FileCluster cluster({.nodes = 2, .sharded = true}, kFirst);
   cluster.Stop(1);
   cluster.Write(2, kSecond);
   cluster.EditLine(2, "user rescue", "pw");
   cluster.Restart(2);
   cluster.world().Advance(6'000'000);
-  EXPECT_TRUE(cluster.Has("user shop", "first") && cluster.Has("user rescue", "pw"));
-  EXPECT_TRUE(cluster.HasLogged(2, "a shard does not answer"));
+  EXPECT_TRUE(cluster.Has("user shop", "second") && cluster.Has("user rescue", "pw"));
+  cluster.Ask(2, "ACL SETUSER shop resetpass >third");
+  cluster.Write(1, kSecond);
   cluster.Start(1);
   cluster.world().Advance(2'000'000);
-  EXPECT_TRUE(cluster.Has("user shop", "second") && cluster.Has("maxmemory", "200000000"));
+  EXPECT_TRUE(cluster.Has("user shop", "third") && cluster.Has("maxmemory", "200000000"));
 }
 
 TEST(FileEdit, ANodeWithoutALeaderKnowsTheEditsInItsLog) {

@@ -32,7 +32,7 @@ FileEdits::FileEdits(Surroundings& around, const store::CommandIndex& commands, 
 
 bool FileEdits::IsWorthWaiting() const {
   const Micros patience = Micros{around_.config().indoubt_timeout_ms} * 1000;
-  return around_.member().core().leader() != NodeId() && !misses_shard_ &&
+  return around_.member().core().leader() != NodeId() &&
          (!waiting_since_ || around_.now().boot_us - *waiting_since_ < patience);
 }
 
@@ -58,10 +58,9 @@ void FileEdits::Tend() {
   const bool lacks_users = !around_.machine().users().exists() && !around_.config().users.empty();
   if (lacks_users && level >= store::kUsersLevel)
     return SendUsers(store::Opcode::kAclStart, UserFileOf(tracker_.WithEdits()));
-  if (std::vector<store::FileEdit> edits = tracker_.DueEdits(); !edits.empty())
-    return level >= store::kFileEditsLevel ? SendEdits(std::move(edits)) : SendOldCommands(edits);
+  if (const std::vector<store::FileEdit> edits = tracker_.DueEdits(); !edits.empty())
+    return level >= store::kFileEditsLevel ? SendEdits(edits) : SendOldCommands(edits);
   pull_.reset();
-  misses_shard_ = false;
   if (IsReportDue()) Report();
   if (!lacks_users && !IsReportDue() && !std::exchange(has_started_, true))
     tracker_.LogDifferences();
@@ -90,41 +89,19 @@ bool FileEdits::PullHistory() {
   for (const auto& [branch, record] : groups_.records()) {
     if (branch != groups_.branch()) shards.insert(branch);
   }
-  if (shards.empty() || groups_.IsIsolated() || !AllKeepStamps(around_.machine(), groups_)) {
-    misses_shard_ = false;
+  if (shards.empty() || groups_.IsIsolated() || !AllKeepStamps(around_.machine(), groups_))
     return true;
-  }
   if (!pull_ && around_.now().boot_us >= pull_at_)
     pull_.emplace(around_, groups_, inner_, shards, 0);
   if (!pull_ || !pull_->Advance()) return false;
   const bool is_merged = pull_->failure().empty();
-  const bool misses = std::ranges::any_of(shards, [&](Branch one) { return pull_->Missed(one); });
   pull_.reset();
   pull_at_ = around_.now().boot_us + kPullHistoryEveryUs;
-  if (!std::exchange(misses_shard_, misses) && misses) {
-    std::string keys;
-    for (const store::FileEdit& edit : tracker_.DueEdits())
-      keys.append(keys.empty() ? "" : ", ").append(edit.key);
-    around_.host().Log(Host::Level::kWarning,
-                       "a shard does not answer, and may have applied these edits already. Except "
-                       "for new users, they wait for it: " +
-                           keys);
-  }
   return is_merged;
 }
 
-void FileEdits::SendEdits(std::vector<store::FileEdit> edits) {
+void FileEdits::SendEdits(const std::vector<store::FileEdit>& edits) {
   if (!PullHistory()) return;
-  if (misses_shard_) {
-    // A new user may be the only way in, and so must not depend on other shards.
-    const store::Machine& machine = around_.machine();
-    std::erase_if(edits, [&](const store::FileEdit& edit) {
-      const std::optional<std::string> user = store::UserOfKey(edit.key);
-      return !user || !edit.value || machine.users().users.contains(*user) ||
-             machine.shared_changes().of(store::SharedKind::kUsers).Find(*user) != nullptr;
-    });
-  }
-  if (edits.empty()) return;
   client_.SendIfDue(store::FileEditsCommand(around_.config().node_id, edits),
                     store::Opcode::kFileEdits);
 }

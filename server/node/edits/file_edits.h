@@ -53,7 +53,7 @@ class FileEdits {
   [[nodiscard]] bool IsReported(const store::UserFile& file) const;
   [[nodiscard]] uint64_t HistoryFingerprint() const;
   void TakeResults();
-  void SendEdits(std::vector<store::FileEdit> edits);
+  void SendEdits(const std::vector<store::FileEdit>& edits);
   [[nodiscard]] bool PullHistory();
   void SendOldCommands(const std::vector<store::FileEdit>& edits);
   void SendUsers(store::Opcode opcode, const store::UserFile& file);
@@ -75,7 +75,6 @@ class FileEdits {
   bool has_started_ = false;  // the start's edits and report are done
   std::optional<SharedPull> pull_;
   Micros pull_at_ = 0;
-  bool misses_shard_ = false;  // in the last pull
 };
 
 }  // namespace kvorum::server
