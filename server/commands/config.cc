@@ -167,6 +167,16 @@ bool WaitsForUserFile(LocalCall& call) {
   return WaitsIf(call, edits.MayApplySoon() || edits.MayReportSoon());
 }
 
+// This node's last CONFIG SET of a shared password may have been superseded through another node.
+void ForgetRevokedPassword(Config& config, const store::UserTable& users) {
+  if (!store::HasSharedPassword(users)) return;
+  const auto user = store::FindUser(users, store::kDefaultUser);
+  const bool is_valid = config.requirepass.empty()
+                            ? user->nopass()
+                            : user->HasPassword(store::HashPassword(config.requirepass));
+  if (!is_valid) config.changed.erase(store::kRequirepass);
+}
+
 void Rewrite(LocalCall& call) {
   if (!SeesItsWrites(call) || WaitsForUserFile(call)) return;
   Node& node = call.node;
@@ -176,6 +186,7 @@ void Rewrite(LocalCall& call) {
   const bool has_lines = node.access().table().exists() && config.aclfile.empty();
   // Lines from an outdated table could undo newer changes at the next start.
   const bool current = call.session.users_fresh == call.sequence && !edits.IsReportDue();
+  if (current && !call.in_transaction) ForgetRevokedPassword(node.config(), node.access().table());
   UserRewrite users{node.commands(), node.access().ShownUsers(), edits.UserLines()};
   if (has_lines && !current && !StaleUsers(users).empty()) {
     return call.reply.Error(

@@ -239,6 +239,14 @@ TEST(FileEdit, BackAppliesAfterARestoreWithCurrentFiles) {
   for (const auto& [key, value] : kSecond) EXPECT_TRUE(cluster.Has(key, value)) << key;
 }
 
+TEST(FileEdit, ARewriteDoesNotSaveARevokedPassword) {
+  FileCluster cluster({}, {{"requirepass", "first"}});
+  cluster.Set(1, "requirepass", "revoked");
+  cluster.Set(2, "requirepass", "current");
+  cluster.Rewrite(1);
+  EXPECT_EQ(cluster.ConfigText(1).find("revoked"), std::string::npos);
+}
+
 TEST(FileEdit, ACorruptBaselineChangesNothing) {
   FileCluster cluster({.nodes = 1}, kFirst);
   cluster.world().at(1).files().Corrupt(kBaselineFile, 50);
