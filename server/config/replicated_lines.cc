@@ -181,9 +181,9 @@ bool CanRewrite(const Config& config, const std::string& key) {
 
 std::set<std::string> InheritedKeys(const Config& config, const ConfigFiles& files,
                                     bool after_upgrade) {
-  // A template may have some lines from ACL LIST. A rewrite writes the user `default` too.
+  // A template may have some lines from ACL LIST. ACL SAVE always writes the user `default`.
   const bool has_rewritten_users =
-      after_upgrade || !files.revisions.empty() ||
+      after_upgrade || files.has_heading || !files.revisions.empty() ||
       files.Has(files.TraceIfGenerated(store::UserKey(store::kDefaultUser)));
   std::set<std::string> keys;
   for (const auto& [key, value] : files.lines) {
