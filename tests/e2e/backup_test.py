@@ -67,7 +67,7 @@ class Backups(unittest.TestCase):
         return run.stdout + run.stderr
 
     def test_a_backup_needs_less_memory_than_the_data(self):
-        limit = limited_to(TOOL, 64 << 20)
+        limit = limited_to(TOOL, 128 << 20)  # Lua reserves half of that at every start
         self.client.pipeline([("SETRANGE", "string", 1 << 20, "x"), ("RPUSH", "list", *["x" * 1000] * 1000)])
         self.client.pipeline([("COPY", key, f"{key}{n}") for key in ("string", "list") for n in range(69)])
 
