@@ -31,7 +31,9 @@ TestNode::TestNode(TestGroup& group, Config config, CommandFamilies commands,
   if (prepare) prepare(files_, config_);
   Result<Booted> booted = Boot(files_, config_, config_.node_id.value());
   KV_CHECK(booted.ok());
-  StartNode(config_, files_, {std::move(booted).value(), std::move(startup)}, commands,
+  Started started{std::move(booted).value()};
+  started.result = std::move(startup);
+  StartNode(config_, files_, std::move(started), commands,
             {group.NextStart(config_.node_id), 7 + config_.node_id.value()}, group.now());
 }
 
