@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a node compares its configuration with, to find the operator's edits
+// The lines that a node compares its configuration with, to find the operator's edits
 // (docs/decisions/0030-file-edits.md). It is stored in the data directory, so a new or restored
 // node has none. Format: docs/formats/baseline.md.
 //

@@ -50,8 +50,8 @@ struct ConfigFiles {
 
 // Reads only the traces from the disk.
 [[nodiscard]] ConfigFiles FilesAtStart(const Config& config);
-// What a start with `config_file` would read now. Lines whose source is invalid, or cannot be read
-// twice, are taken from `fallback`.
+// The lines that a start with `config_file` would read now. Lines whose source is invalid, or
+// cannot be read twice, are taken from `fallback`.
 [[nodiscard]] ConfigFiles ReadFilesAgain(const Config& config, const std::string& config_file,
                                          const store::CommandIndex& commands,
                                          ReplicatedLines fallback);

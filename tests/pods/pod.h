@@ -42,7 +42,7 @@ class Pod final : public server::MemoryProcess {
   [[nodiscard]] disk::MemoryFiles& volume() const { return *volume_; }
   [[nodiscard]] bool Reaches(const Pod& other) const;
   [[nodiscard]] bool IsReady() const;
-  // It is the only member of its cluster.
+  // Whether the node is the only member of its cluster.
   [[nodiscard]] bool IsAlone() const;
   [[nodiscard]] std::string State() const;
 

@@ -114,7 +114,7 @@ void EditTracker::CompareFirstStart() {
 void EditTracker::FollowRewrites(const ConfigFiles& files) {
   const auto keep = [&](const std::string& key, const std::string& why) {
     pending_.erase(key);
-    // It may be local, which is unknown before the log is applied. LogDifferences names it.
+    // Only the applied log shows whether the password is local. LogDifferences names it then.
     if (key == store::kRequirepass) return;
     explained_.insert(key);
     Warn(key + " keeps its state in the cluster: " + why + " is not an edit. To change it, use " +
