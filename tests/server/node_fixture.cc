@@ -26,14 +26,12 @@ Config CommonConfig() {
 }  // namespace
 
 TestNode::TestNode(TestGroup& group, Config config, CommandFamilies commands,
-                   const Prepare& prepare, StartupResult startup)
+                   const Prepare& prepare, const StartupResult& startup)
     : group_(group), config_(std::move(config)) {
   if (prepare) prepare(files_, config_);
   Result<Booted> booted = Boot(files_, config_, config_.node_id.value());
   KV_CHECK(booted.ok());
-  Started started{std::move(booted).value()};
-  started.result = std::move(startup);
-  StartNode(config_, files_, std::move(started), commands,
+  StartNode(config_, files_, {std::move(booted).value(), startup}, commands,
             {group.NextStart(config_.node_id), 7 + config_.node_id.value()}, group.now());
 }
 
@@ -163,13 +161,13 @@ NodeAddress TestGroup::AddressOf(NodeId id) {
 }
 
 TestNode& TestGroup::Add(NodeId id, const std::function<void(Config&)>& change,
-                         const TestNode::Prepare& prepare, StartupResult startup) {
+                         const TestNode::Prepare& prepare, const StartupResult& startup) {
   Config config = CommonConfig();
   config.node_id = id;
   config.port = AddressOf(id).port;
   change(config);
   return *(nodes_[id] = std::make_unique<TestNode>(*this, std::move(config), LocalFamilies(),
-                                                   prepare, std::move(startup)));
+                                                   prepare, startup));
 }
 
 void TestGroup::Destroy(NodeId id) {

@@ -38,7 +38,7 @@ class TestNode final : public MemoryProcess {
   // Fills the data directory before the start.
   using Prepare = std::function<void(disk::MemoryFiles& files, Config& config)>;
   TestNode(TestGroup& group, Config config, CommandFamilies commands, const Prepare& prepare = {},
-           StartupResult startup = {});
+           const StartupResult& startup = {});
   ~TestNode() override { StopNode(); }
 
   [[nodiscard]] Node& node() { return *node_; }
@@ -126,7 +126,7 @@ class TestGroup {
 
   // Starts a further node, at the address of its id. `change` must set cluster_nodes.
   TestNode& Add(NodeId id, const std::function<void(Config&)>& change,
-                const TestNode::Prepare& prepare = {}, StartupResult startup = {});
+                const TestNode::Prepare& prepare = {}, const StartupResult& startup = {});
   void Destroy(NodeId id);
   // A number that identifies one start of the node, and rises with each.
   uint64_t NextStart(NodeId id) { return id.value() + 1000 * starts_[id]++; }
