@@ -6,12 +6,13 @@ with `node-id auto`.
 """
 import os
 import shutil
+import subprocess
 import sys
 import tempfile
 import unittest
 
-from kvorum_cluster import SECRET, Cluster, wait_until
-from kvorum_groups import fields_of
+from kvorum_cluster import SECRET, Cluster, free_port, wait_until
+from kvorum_groups import Groups, fields_of
 from kvorum_releases import COMMITS, NEWEST
 from released_programs import released_program
 
@@ -121,6 +122,26 @@ class NewAmongOld(MixedStartup, unittest.TestCase):
 
 class OldAmongNew(MixedStartup, unittest.TestCase):
     mostly_old = False
+
+
+class RestoredByAnOlderRelease(unittest.TestCase):
+    def test_the_node_is_upgraded_although_its_join_leads_nowhere(self):
+        """Release 0.4.0 records no address for it, so the others cannot call it."""
+        folder = self.enterContext(tempfile.TemporaryDirectory())
+        server, tool = (released_program("e50644e", name, folder) for name in ("kvorum-server", "kvorum-tool"))
+        cluster = self.enterContext(Groups(server, size=1))
+        cluster.tell_leader(1, "SET", "key", "kept")
+        cluster.terminate(1)
+        source = shutil.move(cluster.nodes[1].dir, os.path.join(folder, "source"))
+        subprocess.run([tool, "restore", source, cluster.nodes[1].dir, "1"], check=True, capture_output=True)
+        cluster.start(1)
+        for _ in range(2):
+            cluster.join(cluster.leader_of(1))
+        cluster.terminate(1)
+        cluster.server = NEW
+        cluster.start(1, "--join", f"127.0.0.1:{free_port()}")
+        wait_until(lambda: cluster.page(1, "/readyz")[0] == 200, "the upgraded node is ready")
+        self.assertEqual(cluster.ask(1, "GET", "key", proxy=True), b"kept")
 
 
 if __name__ == "__main__":

@@ -90,8 +90,11 @@ std::vector<NotedNode> AddressBook::NotedJoin() const {
 // A `join` that was left as it is may name a node of another shard, or one that is long gone.
 bool AddressBook::NamesItsCluster() const {
   const Config& config = around_.config();
-  return config.auto_id ||
-         (join_ ? NotedJoin() != around_.startup().last_join : !config.shard_seeds.empty());
+  if (!join_) return config.auto_id || !config.shard_seeds.empty();
+  const std::vector<NotedNode>& last = around_.startup().last_join;
+  // An older release recorded neither `join` nor a restored node's address: both may be unchanged.
+  if (last.empty() && !members().addresses.contains(config.node_id)) return false;
+  return NotedJoin() != last;
 }
 
 bool AddressBook::Trusts(const raft::Configuration& configuration) const {
