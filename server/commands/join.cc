@@ -113,9 +113,7 @@ std::optional<NodeId> FindPredecessor(const Node& node, const NodeAddress& addre
   if (const std::optional<NodeId> member = neighbours.MemberAt(address)) return member;
   std::vector<NodeId> missing = node.member().core().configuration().Members();
   std::erase_if(missing, [&](NodeId id) { return neighbours.PlaceOf(id).has_value(); });
-  std::vector<NodeAddress> free_seeds = node.config().cluster_nodes;
-  std::erase_if(free_seeds,
-                [&](const NodeAddress& seed) { return neighbours.MemberAt(seed).has_value(); });
+  const std::vector<NodeAddress> free_seeds = neighbours.FreeSeeds();
   const bool is_clear =
       missing.size() == 1 && free_seeds.size() == 1 && HasPeer(free_seeds, address);
   return is_clear ? std::optional(missing.front()) : std::nullopt;

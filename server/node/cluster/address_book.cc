@@ -47,6 +47,16 @@ std::optional<NodeAddress> AddressBook::Locate(NodeId id) const {
   return callers_.contains(id) ? std::optional(callers_.at(id)) : std::nullopt;
 }
 
+std::vector<NodeAddress> AddressBook::FreeAutoAddresses() const {
+  std::vector<NodeAddress> addresses = OtherAutoAddresses(around_.config());
+  for (const NodeId id : members().Members()) {
+    if (id == around_.config().node_id || !around_.wire().IsConnected(id)) continue;
+    if (const std::optional<NodeAddress> place = PlaceOf(id))
+      std::erase_if(addresses, [&](const NodeAddress& one) { return IsSamePeer(*place, one); });
+  }
+  return addresses;
+}
+
 bool AddressBook::MayUse(const NodeAddress& address) const {
   return (!state_is_foreign_ && !has_moved_ && !IsFormer(address)) || IsKnown(address);
 }
@@ -230,22 +240,14 @@ void AddressBook::TendCheck() {
 void AddressBook::Search() {
   const Config& config = around_.config();
   if (!config.auto_id && !join_) return;
-  std::vector<NodeAddress> reached;
-  bool misses_member = false;
-  for (const NodeId id : members().Members()) {
-    if (id == config.node_id) continue;
-    const std::optional<NodeAddress> place = PlaceOf(id);
-    if (!around_.wire().IsConnected(id)) {
-      misses_member |= config.auto_id || !place;
-    } else if (place && !is_foreign_) {
-      reached.push_back(*place);
-    }
-  }
+  const bool misses_member = std::ranges::any_of(members().Members(), [&](NodeId id) {
+    return id != config.node_id && !around_.wire().IsConnected(id) &&
+           (config.auto_id || !PlaceOf(id));
+  });
   if (join_ && (misses_member || has_moved_)) survey_.Ask(*join_, kSearchIntervalUs);
   if (!misses_member) return;
-  for (const NodeAddress& address : OtherAutoAddresses(config)) {
-    if (!HasPeer(reached, address)) survey_.Ask(address, kSearchIntervalUs);
-  }
+  for (const NodeAddress& address : is_foreign_ ? OtherAutoAddresses(config) : FreeAutoAddresses())
+    survey_.Ask(address, kSearchIntervalUs);
 }
 
 void AddressBook::ReportMove(bool is_copy) {

@@ -48,6 +48,8 @@ class AddressBook {
   [[nodiscard]] std::optional<NodeAddress> Locate(NodeId id) const;
   // The members that were found through configured addresses.
   [[nodiscard]] const std::map<NodeId, NodeAddress>& found() const { return found_; }
+  // With node-id auto: the other configured addresses at which no member is connected.
+  [[nodiscard]] std::vector<NodeAddress> FreeAutoAddresses() const;
   // Whether this address of another shard's node, which comes from the data, may be used.
   [[nodiscard]] bool MayUse(const NodeAddress& address) const;
 

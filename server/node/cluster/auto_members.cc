@@ -22,9 +22,7 @@ bool AutoMembers::IsExtra(NodeId id) const {
   const std::optional<NodeAddress> place = neighbours_.PlaceOf(id);
   if (place) return !HasPeer(around_.config().cluster_nodes, *place);
   // The member has not been seen since the cluster moved, and may be at any seed that is free.
-  return std::ranges::all_of(around_.config().cluster_nodes, [this](const NodeAddress& seed) {
-    return neighbours_.MemberAt(seed).has_value();
-  });
+  return neighbours_.FreeSeeds().empty();
 }
 
 bool AutoMembers::MayVote() const {

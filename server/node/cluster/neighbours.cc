@@ -69,6 +69,12 @@ std::optional<NodeId> Neighbours::MemberAt(const NodeAddress& address) const {
   return std::nullopt;
 }
 
+std::vector<NodeAddress> Neighbours::FreeSeeds() const {
+  std::vector<NodeAddress> seeds = around_.config().cluster_nodes;
+  std::erase_if(seeds, [this](const NodeAddress& seed) { return MemberAt(seed).has_value(); });
+  return seeds;
+}
+
 void Neighbours::LearnMembers() {
   for (const NodeId id : around_.member().core().configuration().Members()) members_.insert(id);
 }

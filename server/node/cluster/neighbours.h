@@ -61,6 +61,8 @@ class Neighbours {
   }
   // The member whose address has a port of this one.
   [[nodiscard]] std::optional<NodeId> MemberAt(const NodeAddress& address) const;
+  // The addresses in cluster-nodes that no member has.
+  [[nodiscard]] std::vector<NodeAddress> FreeSeeds() const;
 
   // ---- who they are -----------------------------------------------------------------------------
   // The nodes that this one speaks to: the members, and on the leader those that have just left.

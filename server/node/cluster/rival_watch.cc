@@ -50,16 +50,12 @@ void RivalWatch::TellMembers(const NodeAddress& rival) {
 }
 
 void RivalWatch::LookAround() {
-  std::vector<NodeAddress> reached;
   for (const NodeId id : around_.member().core().configuration().Members()) {
-    if (id == around_.config().node_id || !around_.wire().IsConnected(id)) continue;
-    met_.insert(id);
-    if (const std::optional<NodeAddress> place = addresses_.PlaceOf(id)) reached.push_back(*place);
+    if (id != around_.config().node_id && around_.wire().IsConnected(id)) met_.insert(id);
   }
   for (const Rival& rival : rivals_) survey_.Ask(rival.node.address, kAskRivalEveryUs);
-  for (const NodeAddress& address : OtherAutoAddresses(around_.config())) {
-    if (!HasPeer(reached, address)) survey_.Ask(address, kAskFreeAddressEveryUs);
-  }
+  for (const NodeAddress& address : addresses_.FreeAutoAddresses())
+    survey_.Ask(address, kAskFreeAddressEveryUs);
 }
 
 void RivalWatch::OnReport(const NodeReport& report) {
