@@ -186,8 +186,13 @@ std::vector<NodeAddress> AddressBook::AddressesOfOtherShards() const {
 void AddressBook::Refresh() {
   const raft::Core& core = around_.member().core();
   const Index applied = std::min(around_.machine().applied(), core.configuration_index());
-  const std::tuple inputs(core.configuration_index(), applied, groups_.version());
+  // The index spares the comparison once the newest configuration is applied.
+  if (std::exchange(compared_at_, applied) != applied &&
+      core.ConfigurationAt(applied) != applied_members_)
+    refreshed_for_.reset();
+  const std::pair inputs(core.configuration_index(), groups_.version());
   if (std::exchange(refreshed_for_, inputs) == inputs) return;
+  applied_members_ = core.ConfigurationAt(applied);
   ++version_;
   const auto learn = [this](const raft::Configuration& configuration) {
     if (!Trusts(configuration)) return false;
@@ -195,7 +200,7 @@ void AddressBook::Refresh() {
       recorded_[member.id] = member;
     return true;
   };
-  state_is_foreign_ = !learn(core.ConfigurationAt(applied));
+  state_is_foreign_ = !learn(applied_members_);
   is_foreign_ = !learn(members());
   if (around_.config().auto_id) FindWrongLines();
 

@@ -16,7 +16,7 @@
 #include <map>
 #include <optional>
 #include <set>
-#include <tuple>
+#include <utility>
 #include <vector>
 
 #include "server/node/cluster/group_map.h"
@@ -101,7 +101,9 @@ class AddressBook {
   AddressFile join_file_;
   bool is_stored_ = true;
 
-  std::optional<std::tuple<Index, Index, uint64_t>> refreshed_for_;
+  std::optional<std::pair<Index, uint64_t>> refreshed_for_;
+  raft::Configuration applied_members_;  // at the last refresh
+  Index compared_at_;
   uint64_t version_ = 0;
   Micros search_at_ = 0;
 };
