@@ -8,11 +8,11 @@
 #include <boost/asio/steady_timer.hpp>
 #include <functional>
 #include <memory>
-#include <optional>
 #include <string>
 
 #include "server/net/peer_links.h"
 #include "server/net/peer_place.h"
+#include "server/net/peer_question.h"
 
 namespace kvorum::server {
 
@@ -24,17 +24,12 @@ class PeerLinks::Inquiry : public std::enable_shared_from_this<Inquiry> {
   void Start();
 
  private:
-  using Step = void (Inquiry::*)();
-
   void Connect(const boost::system::error_code& error, const PeerPlace::Endpoints& found);
-  void Greet();
-  void SendQuestion();
-  void ReadReply();
+  void OnConnected();
+  void Receive();
+  void OnReceived();
 
   void Limit(Micros timeout_us);
-  // Calls `next` when at least so many more bytes are in input_.
-  void Receive(size_t bytes, Step next);
-  void Send(const std::string& bytes);
   void Fail(const std::string& why, bool unresolved = false);
   void Finish(const Answer& answer);
 
@@ -44,7 +39,7 @@ class PeerLinks::Inquiry : public std::enable_shared_from_this<Inquiry> {
   std::shared_ptr<PeerPlace> place_;
   boost::asio::ip::tcp::socket socket_;
   boost::asio::steady_timer timer_;
-  std::optional<DiallerHandshake> handshake_;
+  PeerExchange exchange_;
   std::string input_;
 };
 

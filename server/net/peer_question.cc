@@ -17,50 +17,27 @@ using std::chrono::milliseconds;
 // A peer port speaks first. A slower one is recognized, too, but it logs a refused link.
 constexpr milliseconds kChallengePatience{100};
 
-// kNotFound: the listener has hung up on the hello, so it does not know this kind of link.
-Result<LinkKeys> OpenLink(const Config& config, const NodeAddress& node, LinkKind kind,
-                          BlockingClient& link) {
+Status RunExchange(const Config& config, const NodeAddress& node, PeerExchange& exchange,
+                   milliseconds patience) {
+  using enum PeerExchange::Awaits;
   const auto unreached = [](const Status& status) {
     return Status(StatusCode::kIo, status.message());
   };
+  BlockingClient link(patience);
   if (Status status = link.Connect(node.host, node.peer_port); !status.ok())
     return unreached(status);
-  boost::system::error_code ignored;
-  const auto secrets = SecretsFor(config, boost::asio::ip::make_address(link.there(), ignored));
-  if (secrets.empty()) return Status(StatusCode::kInvalid, TrustFaultOf(config, link.there()));
-  const Result<std::string> challenge = link.Take(DiallerHandshake::kChallengeBytes);
-  if (!challenge.ok()) return unreached(challenge.status());
-  DiallerHandshake handshake(
-      secrets, kind == LinkKind::kKnock ? Encryption::kOffered : Encryption::kDemanded);
-  std::string why;
-  const std::string greeting = handshake.Greet(
-      challenge.value(), {.kind = kind, .cluster_id = ClusterIdOf(config), .from = config.node_id},
-      &why);
-  if (greeting.empty()) return Status(StatusCode::kInvalid, why);
-  if (Status status = link.Send(greeting); !status.ok()) return unreached(status);
-  const Result<std::string> answer = link.Take(DiallerHandshake::kAnswerBytes);
-  if (!answer.ok()) return answer.status();
-  const LinkVerdict verdict = handshake.Read(answer.value());
-  if (verdict == LinkVerdict::kWelcome) return handshake.keys();
-  return Status(StatusCode::kInvalid, verdict == LinkVerdict::kStranger
-                                          ? "it has another cluster-secret than this node"
-                                          : "it refuses this node; its log says why");
-}
-
-Result<std::string> AskOver(BlockingClient& link, const LinkKeys& keys,
-                            const std::vector<std::string>& argv) {
-  FrameSeal forth(keys.forth);
-  FrameSeal back(keys.back);
-  if (Status status = link.Send(SealedFrame(RequestOf(argv), forth)); !status.ok()) return status;
-  for (;;) {
-    std::string_view reply;
-    size_t size = 0;
-    std::string why;
-    const FrameState state = OpenFrame(link.input(), back, &reply, &size, &why);
-    if (state == FrameState::kReady) return std::string(reply);
-    if (state == FrameState::kBroken) return Status(StatusCode::kCorrupt, why);
-    if (Status status = link.Receive(); !status.ok()) return status;
+  if (Status status = exchange.Start(config, link.there()); !status.ok()) return status;
+  while (exchange.awaits() != kNothing) {
+    const bool has_greeted = exchange.awaits() != kChallenge;
+    Status status = link.Receive();
+    if (status.ok()) {
+      const Result<std::string> output = exchange.Read(link.input());
+      if (!output.ok()) return output.status();
+      status = link.Send(output.value());
+    }
+    if (!status.ok()) return has_greeted ? status : unreached(status);
   }
+  return Status::Ok();
 }
 
 // Anybody between the nodes can cause this way by cutting a link. So a node that is meant to say
@@ -78,6 +55,51 @@ Result<std::string> AskAsClient(const Config& config, const NodeAddress& node,
 
 }  // namespace
 
+PeerExchange::PeerExchange(const Hello& hello, const std::vector<std::string>& argv)
+    : hello_(hello), request_(RequestOf(argv)) {}
+
+Status PeerExchange::Start(const Config& config, const std::string& peer) {
+  boost::system::error_code ignored;
+  const auto secrets = SecretsFor(config, boost::asio::ip::make_address(peer, ignored));
+  if (secrets.empty()) return {StatusCode::kInvalid, TrustFaultOf(config, peer)};
+  handshake_.emplace(
+      secrets, hello_.kind == LinkKind::kKnock ? Encryption::kOffered : Encryption::kDemanded);
+  return Status::Ok();
+}
+
+Result<std::string> PeerExchange::Read(std::string& input) {
+  std::string output;
+  std::string why;
+  if (awaits_ == Awaits::kChallenge && input.size() >= DiallerHandshake::kChallengeBytes) {
+    output = handshake_->Greet(input.substr(0, DiallerHandshake::kChallengeBytes), hello_, &why);
+    if (output.empty()) return Status(StatusCode::kInvalid, why);
+    input.erase(0, DiallerHandshake::kChallengeBytes);
+    awaits_ = Awaits::kVerdict;
+  }
+  if (awaits_ == Awaits::kVerdict && input.size() >= DiallerHandshake::kAnswerBytes) {
+    const LinkVerdict verdict = handshake_->Read(input.substr(0, DiallerHandshake::kAnswerBytes));
+    if (verdict == LinkVerdict::kStranger)
+      return Status(StatusCode::kInvalid, "it has another cluster-secret than this node");
+    if (verdict != LinkVerdict::kWelcome)
+      return Status(StatusCode::kInvalid, "it refuses this node; its log says why");
+    input.erase(0, DiallerHandshake::kAnswerBytes);
+    awaits_ = hello_.kind == LinkKind::kKnock ? Awaits::kNothing : Awaits::kReply;
+    FrameSeal seal(handshake_->keys().forth);
+    if (awaits_ == Awaits::kReply) output += SealedFrame(request_, seal);
+  }
+  if (awaits_ == Awaits::kReply) {  // a starting node does not wait for the question
+    FrameSeal seal(handshake_->keys().back);
+    std::string_view reply;
+    size_t size = 0;
+    const FrameState state = OpenFrame(input, seal, &reply, &size, &why);
+    if (state == FrameState::kBroken) return Status(StatusCode::kCorrupt, why);
+    if (state == FrameState::kNeedMore) return output;
+    reply_ = reply;
+    awaits_ = Awaits::kNothing;
+  }
+  return output;
+}
+
 bool IsPeerQuestion(std::string_view request) {
   constexpr size_t kMostQuestionBytes = 16 << 10;
   if (request.size() > kMostQuestionBytes) return false;
@@ -93,10 +115,12 @@ bool IsPeerQuestion(std::string_view request) {
 Result<std::string> AskNode(const Config& config, const NodeAddress& node,
                             const std::vector<std::string>& argv, milliseconds patience) {
   if (node.peer_port == 0) return AskAsClient(config, node, argv, patience);
-  BlockingClient link(patience);
-  const Result<LinkKeys> keys = OpenLink(config, node, LinkKind::kQuestion, link);
-  if (keys.ok()) return AskOver(link, keys.value(), argv);
-  if (keys.status().code() != StatusCode::kNotFound) return keys.status();
+  PeerExchange exchange({LinkKind::kQuestion, ClusterIdOf(config), config.node_id}, argv);
+  Status status = RunExchange(config, node, exchange, patience);
+  if (status.ok()) return exchange.reply();
+  // A listener that hangs up on the hello does not know this kind of link.
+  if (status.code() != StatusCode::kNotFound || exchange.awaits() != PeerExchange::Awaits::kVerdict)
+    return status;
   if (config.PeersMustEncrypt())
     return Status(StatusCode::kIo,
                   "it closed the connection, probably because its release cannot encrypt");
@@ -107,8 +131,8 @@ Result<std::string> AskNode(const Config& config, const NodeAddress& node,
 }
 
 Status KnockAt(const Config& config, const NodeAddress& node, milliseconds patience) {
-  BlockingClient link(patience);
-  return OpenLink(config, node, LinkKind::kKnock, link).status();
+  PeerExchange exchange({LinkKind::kKnock, ClusterIdOf(config), config.node_id}, {});
+  return RunExchange(config, node, exchange, patience);
 }
 
 Result<NodeAddress> SortPort(NodeAddress node, milliseconds patience) {

@@ -2,20 +2,46 @@
 //
 // What a node asks others before it is a member: RAFT NODES, INFO, ADD and JOIN. A question
 // goes to the peer port, over an encrypted link of its own. So it needs the cluster's secret, and
-// neither a password nor a certificate. This blocks, and runs before the loop.
+// neither a password nor a certificate. The functions block, and run before the loop.
 //
 // Release 0.2.0 hangs up on such a link. It is asked at its client port, with requirepass.
 #pragma once
 
 #include <chrono>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "base/status.h"
 #include "server/config/config.h"
+#include "server/net/peer_handshake.h"
 
 namespace kvorum::server {
+
+// The asking side of one link, without socket or clock: the handshake, the question and its reply.
+// A link of the kind kKnock ends after the handshake.
+class PeerExchange {
+ public:
+  enum class Awaits : uint8_t { kChallenge, kVerdict, kReply, kNothing };
+
+  PeerExchange(const Hello& hello, const std::vector<std::string>& argv);
+
+  // Call it once, when connected to the IP address `peer`.
+  Status Start(const Config& config, const std::string& peer);
+  // Consumes what it can of `input`. Returns the bytes to send, which may be none.
+  Result<std::string> Read(std::string& input);
+
+  [[nodiscard]] Awaits awaits() const { return awaits_; }
+  [[nodiscard]] const std::string& reply() const { return reply_; }
+
+ private:
+  Hello hello_;
+  std::string request_;
+  std::optional<DiallerHandshake> handshake_;
+  Awaits awaits_ = Awaits::kChallenge;
+  std::string reply_;
+};
 
 // Whether these bytes are exactly one request that may come over the peer port.
 [[nodiscard]] bool IsPeerQuestion(std::string_view request);
