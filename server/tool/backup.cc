@@ -7,6 +7,7 @@
 #include <thread>
 
 #include "resp/format.h"
+#include "resp/reply_reader.h"
 #include "server/tool/backup_check.h"
 #include "server/tool/commands.h"
 #include "server/tool/new_file.h"
@@ -24,18 +25,11 @@ constexpr std::chrono::seconds kProgressEvery{2};
 // Followers first. The given address comes last, because the others may not be in reach from here.
 Result<std::vector<Endpoint>> NodesToAsk(const Credentials& credentials, const std::string& given) {
   const auto seed = AskSeed(credentials, given, {"RAFT", "NODES"}, kBackupPatience);
-  if (!seed.ok()) {
-    if (seed.status().message().find(given) != std::string::npos) return seed.status();
-    return Status(seed.status().code(), given + ": " + seed.status().message());
-  }
-  const std::vector<std::string>& fields = seed.value().values;
+  if (!seed.ok()) return WithAddress(given, seed.status());
   std::vector<Endpoint> nodes;
-  std::string address;
-  for (size_t i = 0; i + 1 < fields.size(); i += 2) {
-    const std::string& value = fields[i + 1];
-    if (fields[i] == "address") address = value;
-    if (fields[i] == "role" && value == "follower" &&
-        !IsLoopbackElsewhere(address, *seed.value().client))
+  for (const resp::ReplyView row : resp::ReplyView(seed.value().reply).Elements()) {
+    const std::string address(row.Field("address"));
+    if (row.Field("role") == "follower" && !IsLoopbackElsewhere(address, *seed.value().client))
       nodes.push_back({address, credentials});
   }
   nodes.push_back(seed.value().endpoint);

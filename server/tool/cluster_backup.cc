@@ -9,6 +9,7 @@
 
 #include "base/entropy.h"
 #include "disk/snapshot_store.h"
+#include "resp/reply_reader.h"
 #include "server/config/cluster_nodes.h"
 #include "server/tool/backup.h"
 #include "server/tool/backup_check.h"
@@ -51,13 +52,9 @@ Result<ShardDownloads> FindLeaders(const Credentials& credentials, const std::st
   const auto seed = AskSeed(credentials, given, {"RAFT", "GROUPS"}, kBackupPatience);
   if (!seed.ok() && comma == std::string::npos) return AtNode(given, seed.status());
   if (!seed.ok()) return FindLeaders(credentials, addresses.substr(comma + 1));
-  const std::vector<std::string>& fields = seed.value().values;
   ShardDownloads shards;
-  for (size_t i = 0; i + 1 < fields.size(); i += 2) {
-    const std::string& value = fields[i + 1];
-    if (fields[i] == "group") shards.push_back({value, ""});
-    if (fields[i] == "address" && !shards.empty()) shards.back().address = value;
-  }
+  for (const resp::ReplyView row : resp::ReplyView(seed.value().reply).Elements())
+    shards.push_back({std::string(row.Field("group")), std::string(row.Field("address"))});
   for (ShardDownload& shard : shards) {
     // The wrong server would get the password.
     if (IsLoopbackElsewhere(shard.address, *seed.value().client))

@@ -79,6 +79,11 @@ bool IsLoopbackElsewhere(const std::string& address, const BlockingClient& clien
   return node && IsLoopback(node->host) && !IsLoopback(client.there());
 }
 
+Status WithAddress(const std::string& address, const Status& error) {
+  if (error.message().find(address) != std::string::npos) return error;
+  return {error.code(), address + ": " + error.message()};
+}
+
 Result<std::vector<std::string>> Demand(BlockingClient& client,
                                         const std::vector<std::string>& argv) {
   return ValuesOrError(client.Call(argv));

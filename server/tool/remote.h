@@ -37,6 +37,8 @@ Result<std::unique_ptr<BlockingClient>> Reach(
 // Whether `address`, which the node behind `client` has named, is a loopback address of another
 // machine. From here it would lead to a different server.
 [[nodiscard]] bool IsLoopbackElsewhere(const std::string& address, const BlockingClient& client);
+// Prefixes the error with `address`, unless it names that already.
+Status WithAddress(const std::string& address, const Status& error);
 // The values of the reply. An error reply is kInvalid.
 Result<std::vector<std::string>> Demand(BlockingClient& client,
                                         const std::vector<std::string>& argv);

@@ -32,9 +32,9 @@ Result<SeedReply> AskEndpoint(const Endpoint& endpoint, const std::vector<std::s
                               std::chrono::seconds timeout) {
   auto client = Reach(endpoint.credentials, endpoint.address, timeout);
   if (!client.ok()) return client.status();
-  auto values = Demand(*client.value(), argv);
-  if (!values.ok()) return values.status();
-  return SeedReply{endpoint, std::move(client).value(), std::move(values).value()};
+  auto reply = client.value()->Call(argv);
+  if (const auto values = ValuesOrError(reply); !values.ok()) return values.status();
+  return SeedReply{endpoint, std::move(client).value(), std::move(reply).value()};
 }
 
 }  // namespace

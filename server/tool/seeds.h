@@ -20,7 +20,7 @@ struct Endpoint {
 struct SeedReply {
   Endpoint endpoint;
   std::unique_ptr<BlockingClient> client;
-  std::vector<std::string> values;
+  std::string reply;  // in RESP2, and no error
 };
 
 // Sends the command to `address`. If that fails and its host has several IP addresses, tries each:

@@ -102,8 +102,7 @@ std::string ProblemIn(ReplyFields& raft, const std::string& info) {
 
 // Names the node, and the timeout if that was the reason.
 Status FailureAt(const std::string& address, const Status& status) {
-  std::string message = status.message();
-  if (message.find(address) == std::string::npos) message.insert(0, address + ": ");
+  std::string message = WithAddress(address, status).message();
   if (status.code() == StatusCode::kBusy) {
     message += " within " + std::to_string(kNodeTimeout.count()) + " seconds";
   }
