@@ -13,8 +13,8 @@
 #include "server/config/cluster_nodes.h"
 #include "server/config/config_load.h"
 #include "server/config/user_files.h"
-#include "server/tool/clean_break.h"
 #include "store/users/user.h"
+#include "tests/server/restored_files.h"
 
 namespace kvorum::server {
 namespace {
@@ -146,14 +146,7 @@ void FileCluster::Restore(const std::string& backup) {
     target.members.emplace_back(id);
   }
   const auto prepare = [&](disk::MemoryFiles& files, Config& config) {
-    ASSERT_TRUE(files.MakeDir("in").ok());
-    files.Put("in/backup", backup);
-    const auto make = [&]() -> Result<std::optional<disk::MadeState>> {
-      return std::optional(
-          MakeCleanBreak(SourceOfBackup(files, "in/backup").value(), target).value());
-    };
-    const disk::Identity identity{cluster_id_, config.node_id, config.node_id.value()};
-    ASSERT_TRUE(disk::Restore(files, "in/backup", "", identity, target.members, make).ok());
+    RestoreInto(files, config.node_id, backup, target);
   };
   for (const NodeId id : target.members) Launch(id.value(), prepare);
   AwaitStart();

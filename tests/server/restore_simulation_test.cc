@@ -15,9 +15,9 @@
 #include "disk/seeds.h"
 #include "server/config/cluster_nodes.h"
 #include "server/node/cluster/group_map.h"
-#include "server/tool/clean_break.h"
 #include "store/keyspace/slot.h"
 #include "tests/server/node_fixture.h"
+#include "tests/server/restored_files.h"
 
 namespace kvorum::server {
 namespace {
@@ -198,14 +198,7 @@ class RestoreStory {
       }
     };
     const auto prepare = [&](disk::MemoryFiles& files, Config& config) {
-      ASSERT_TRUE(files.MakeDir("in").ok());
-      files.Put("in/backup", backup);
-      const auto make = [&]() -> Result<std::optional<disk::MadeState>> {
-        return std::optional(
-            MakeCleanBreak(SourceOfBackup(files, "in/backup").value(), target).value());
-      };
-      const disk::Identity identity{cluster_id, config.node_id, config.node_id.value()};
-      ASSERT_TRUE(disk::Restore(files, "in/backup", "", identity, shard.nodes, make).ok());
+      RestoreInto(files, config.node_id, backup, target);
       const disk::Seeds seeds = disk::ReadSeeds(files, "").value();
       for (const auto& [id, address] : lines ? decltype(seeds.addresses)() : seeds.addresses)
         config.shard_seeds.push_back(TestGroup::AddressOf(id));
