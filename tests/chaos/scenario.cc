@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tests/chaos/scenario.h"
 
-#include <sys/wait.h>
-
 #include <algorithm>
 #include <chrono>
 #include <filesystem>
@@ -75,15 +73,6 @@ void Scenario::Finish() {
   std::map<std::string, std::string> state;
   for (const std::string& finding : CompareStates(*arena_, &state)) ADD_FAILURE() << finding;
   for (const std::string& finding : arena_->Supervise()) ADD_FAILURE() << finding;
-}
-
-void Scenario::ExpectRefusedStart(int node, const std::string& words) {
-  arena_->Launch(node);
-  std::optional<int> status;
-  ASSERT_TRUE(e2e::WaitFor([&] { return (status = arena_->cluster().Ended(node)).has_value(); }))
-      << "node " << node << " was to refuse its start";
-  EXPECT_TRUE(WIFEXITED(*status) && WEXITSTATUS(*status) == 1) << "wait status " << *status;
-  EXPECT_NE(LogOf(node).find(words), std::string::npos) << LogOf(node);
 }
 
 std::vector<int> Scenario::Others(int node) const {

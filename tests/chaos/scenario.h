@@ -42,8 +42,6 @@ class Scenario : public testing::Test {
   // one state, and no process may have ended by itself.
   void Finish();
   static void Wait(int ms);
-  // Starts a node whose start must be refused: exit code 1, with these words in its log.
-  void ExpectRefusedStart(int node, const std::string& words);
 
   [[nodiscard]] int Leader() { return arena_->cluster().WaitForLeader(); }
   [[nodiscard]] int Follower() { return arena_->cluster().WaitForFollower(); }

@@ -39,7 +39,7 @@ class Storage : public Scenario {
     if (!status.has_value()) return true;
     EXPECT_TRUE(WIFEXITED(*status) && WEXITSTATUS(*status) == 1) << "wait status " << *status;
     const std::string log = LogOf(node);
-    EXPECT_NE(log.find(culprit, log.rfind("kvorum-server: ")), std::string::npos);
+    EXPECT_NE(log.find(culprit, log.rfind("kvorum-server: ")), std::string::npos) << log;
     return false;
   }
   // Without the temporary files of unfinished snapshots.
@@ -160,7 +160,7 @@ TEST_F(Storage, Scenario68_BitFlipInsideTheLogOfOneNode) {
   const int node = Follower();
   arena_->Kill({node});
   FlipBit(FilesOf(Wal(node), "wal-").back(), 4096 + 40);
-  ExpectRefusedStart(node, "wal-");
+  EXPECT_FALSE(Starts(node, "wal-"));
   for (const int other : Others(node)) EXPECT_EQ(AskProxy(other, {"SET", "after", "v"}), "OK");
   FlipBit(FilesOf(Wal(node), "wal-").back(), 4096 + 40);  // undoes the damage
   Finish();
@@ -194,7 +194,7 @@ TEST_F(Storage, Scenario70_BothCopiesOfTermAndVoteAreDamaged) {
   arena_->Kill({node});
   FlipBit(Wal(node) + "/vote", 30);
   FlipBit(Wal(node) + "/vote", 4096 + 30);
-  ExpectRefusedStart(node, "vote");
+  EXPECT_FALSE(Starts(node, "vote"));
   FlipBit(Wal(node) + "/vote", 30);
   Finish();
 }
@@ -254,7 +254,7 @@ TEST_F(Storage, Scenario73_AMisdirectedWrite) {
   ASSERT_GT(LastByte(segment), 4096U + 8 * 512);
   const std::string right = Block(segment, 4096 + 2 * 512);
   SetBlock(segment, 4096 + 2 * 512, Block(segment, 4096 + 6 * 512));
-  ExpectRefusedStart(node, "wal-");
+  EXPECT_FALSE(Starts(node, "wal-"));
   for (const int other : Others(node)) EXPECT_EQ(AskProxy(other, {"SET", "after", "v"}), "OK");
   SetBlock(segment, 4096 + 2 * 512, right);  // undoes the damage
   Finish();
@@ -275,7 +275,7 @@ TEST_F(Storage, Scenario74_ASegmentIsMissingAndATemporaryFileIsLeft) {
   ASSERT_GE(segments.size(), 3U);
   const std::string away = arena_->cluster().Folder() + "/away";
   std::filesystem::rename(segments[1], away);
-  ExpectRefusedStart(node, "wal");
+  EXPECT_FALSE(Starts(node, "wal"));
   std::filesystem::rename(away, segments[1]);
   Finish();
 }
@@ -329,7 +329,7 @@ TEST_F(Storage, Scenario77_ReadErrorAtStart) {
   const int node = Follower();
   arena_->Kill({node});
   arena_->disk(node).fail_reads = 1;
-  ExpectRefusedStart(node, "pread");
+  EXPECT_FALSE(Starts(node, "pread"));
   arena_->disk(node).fail_reads = 0;
   Finish();
 }
