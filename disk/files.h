@@ -5,7 +5,7 @@
 //
 // Paths are relative to a root that the implementation holds, '/' between parts, "" is the root.
 // Nothing is durable until it was synced: bytes by File::SyncData, names by Files::SyncDir.
-// One object is used by one thread at a time; two threads may use two Files objects on one root.
+// A File is used by one thread at a time. PosixFiles has no state, so threads may share it.
 #pragma once
 
 #include <cstdint>
@@ -30,10 +30,9 @@ class File {
   // an error; after an error any part may have been written.
   virtual Status WriteAt(uint64_t offset, std::span<const std::string_view> pieces) = 0;
 
-  // Promises that this file is not read from now on, and that all writes are whole, aligned sectors
-  // (Files::SectorBytes). Where the file system allows it, they then go to the device past the
-  // operating system's cache, so a sync has no pages to look for. Returns whether they do; if not,
-  // nothing changes.
+  // Promises that all writes are whole, aligned sectors (Files::SectorBytes). Where the file system
+  // allows it, reads and writes then bypass the operating system's cache, so a sync has no pages to
+  // look for. Returns whether they do; if not, nothing changes.
   virtual bool UseDirectIo() = 0;
 
   // Appends at most `n` bytes from byte `offset` to `out` and says how many; fewer than `n` is no

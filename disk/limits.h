@@ -20,6 +20,8 @@ inline constexpr uint64_t kSegmentHeaderBytes = kBlockBytes;
 inline constexpr uint64_t kDefaultSegmentBytes = uint64_t{16} << 20;
 inline constexpr uint64_t kMinSegmentBytes = 2 * kBlockBytes;
 inline constexpr uint32_t kDefaultSpareSegments = 2;
+// The granularity of the log's index: 256 KiB by default, for about 80 bytes of memory.
+inline constexpr uint64_t kExtentsPerSegment = 64;
 
 // The body of one record. It has room for twice the largest value (512 MiB) with its command.
 inline constexpr uint64_t kMaxRecordBytes = uint64_t{1} << 30;

@@ -97,7 +97,7 @@ class PosixFile final : public File {
   }
 
   Result<size_t> ReadAt(uint64_t offset, size_t n, std::string& out) override {
-    KV_CHECK(gather_room_ == nullptr);
+    if (gather_room_ != nullptr) return ReadDirect(offset, n, out);
     const size_t before = out.size();
     out.resize(before + n);
     size_t got = 0;
@@ -155,6 +155,19 @@ class PosixFile final : public File {
   }
 
  private:
+  Result<size_t> ReadDirect(uint64_t offset, size_t n, std::string& out) {
+    const size_t skip = offset % kBlockBytes;
+    const size_t blocks = (std::min(skip + n, kGatherBytes) + kBlockBytes - 1) / kBlockBytes;
+    const ssize_t read = Retried([&] {
+      return ::pread(fd_.get(), gather_room_.get(), blocks * kBlockBytes,
+                     static_cast<off_t>(offset - skip));
+    });
+    if (read < 0) return Failed("pread", path_, errno);
+    const size_t got = std::min(n, std::max(static_cast<size_t>(read), skip) - skip);
+    out.append(gather_room_.get() + skip, got);
+    return got;
+  }
+
   Status WritePieces(uint64_t offset, std::span<const std::string_view> pieces) {
     size_t next = 0;    // the piece to continue with
     size_t within = 0;  // bytes of it that are written

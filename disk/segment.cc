@@ -40,6 +40,42 @@ bool DecodeCommit(std::string_view body, uint64_t cluster_id, uint64_t seal, Com
          crc == CommitCrc(cluster_id, body.substr(0, kCommitBodyBytes - 4));
 }
 
+// Verifies the record at `start` and advances `chain`. Returns nullptr, or what is wrong.
+const char* Unframe(std::string_view bytes, uint64_t start, uint32_t* chain,
+                    std::string_view* body) {
+  if (start > bytes.size() || bytes.size() - start < kRecordFrameBytes) {
+    return "the file ends within a batch";
+  }
+  uint32_t length = 0;
+  std::memcpy(&length, bytes.data() + start, 4);
+  if (length == 0 || length > kMaxRecordBytes) return "invalid record length";
+  if (length > bytes.size() - start - kRecordFrameBytes) return "the file ends within a record";
+  const std::string_view checked = bytes.substr(start, 4 + length);
+  uint32_t stored = 0;
+  std::memcpy(&stored, bytes.data() + start + 4 + length, 4);
+  const uint32_t crc = Crc32c(*chain, checked);
+  if (crc != stored) return "the checksum of a record does not match";
+  *body = checked.substr(4);
+  *chain = crc;
+  return nullptr;
+}
+
+// `in` is after the type byte.
+bool DecodeEntry(Reader& in, GroupId expected, Record* record) {
+  const GroupId group(in.U32());
+  record->index = Index(in.U64());
+  record->term = Term(in.U64());
+  record->entry_type = static_cast<raft::EntryType>(in.U8());
+  record->payload = in.Take(in.remaining());
+  if (record->entry_type == raft::EntryType::kConfig &&
+      !raft::DecodeConfiguration(record->payload)) {
+    return false;
+  }
+  return in.ok() && group == expected && record->index.value() != 0 &&
+         record->index != Index::Max() && record->term.value() != 0 &&
+         record->term != Term::Max() && static_cast<uint8_t>(record->entry_type) != 0;
+}
+
 }  // namespace
 
 std::string EncodeHeader(const SegmentHeader& header) {
@@ -123,6 +159,20 @@ void PutCommitBody(std::string& out, uint64_t cluster_id, uint64_t seal, const C
   PutU32(out, CommitCrc(cluster_id, std::string_view(out).substr(start)));
 }
 
+const char* EntryReader::Next(Record* record) {
+  do {
+    record->offset = offset_;
+    if (const char* wrong = Unframe(bytes_, offset_ - start_, &chain_, &record->body)) return wrong;
+    Reader in(record->body);
+    record->type = static_cast<RecordType>(in.U8());
+    if (record->type == RecordType::kEntry && !DecodeEntry(in, group_, record))
+      return "a malformed record";
+    offset_ += record->body.size() + kRecordFrameBytes;
+    if (record->type == RecordType::kCommit) offset_ = RoundToSector(offset_);
+  } while (record->type != RecordType::kEntry);
+  return nullptr;
+}
+
 BatchReader::BatchReader(std::string_view bytes, const SegmentHeader& header)
     : bytes_(bytes),
       segment_(header.sequence),
@@ -144,27 +194,12 @@ bool BatchReader::Nonsense(uint64_t at, const char* why) {
 }
 
 bool BatchReader::NextRecord(uint64_t* at, uint32_t* chain, Record* record) {
-  const uint64_t start = *at;
-  if (start > bytes_.size() || bytes_.size() - start < kRecordFrameBytes) {
-    return Bad(start, "the file ends within a batch");
-  }
-  uint32_t length = 0;
-  std::memcpy(&length, bytes_.data() + start, 4);
-  if (length == 0 || length > kMaxRecordBytes) return Bad(start, "invalid record length");
-  if (length > bytes_.size() - start - kRecordFrameBytes) {
-    return Bad(start, "the file ends within a record");
-  }
-  const std::string_view checked = bytes_.substr(start, 4 + length);
-  uint32_t stored = 0;
-  std::memcpy(&stored, bytes_.data() + start + 4 + length, 4);
-  const uint32_t crc = Crc32c(*chain, checked);
-  if (crc != stored) return Bad(start, "the checksum of a record does not match");
   *record = {};
-  record->offset = start;
-  record->body = checked.substr(4);
-  if (!Parse(record->body, record)) return Nonsense(start, "a malformed record");
-  *chain = crc;
-  *at = start + length + kRecordFrameBytes;
+  record->offset = *at;
+  record->chain = *chain;
+  if (const char* wrong = Unframe(bytes_, *at, chain, &record->body)) return Bad(*at, wrong);
+  if (!Parse(record->body, record)) return Nonsense(*at, "a malformed record");
+  *at += record->body.size() + kRecordFrameBytes;
   return true;
 }
 
@@ -172,20 +207,8 @@ bool BatchReader::Parse(std::string_view body, Record* record) {
   Reader in(body);
   record->type = static_cast<RecordType>(in.U8());
   switch (record->type) {
-    case RecordType::kEntry: {
-      const GroupId group(in.U32());
-      record->index = Index(in.U64());
-      record->term = Term(in.U64());
-      record->entry_type = static_cast<raft::EntryType>(in.U8());
-      record->payload = in.Take(in.remaining());
-      if (record->entry_type == raft::EntryType::kConfig &&
-          !raft::DecodeConfiguration(record->payload)) {
-        return false;
-      }
-      return in.ok() && group == group_ && record->index.value() != 0 &&
-             record->index != Index::Max() && record->term.value() != 0 &&
-             record->term != Term::Max() && static_cast<uint8_t>(record->entry_type) != 0;
-    }
+    case RecordType::kEntry:
+      return DecodeEntry(in, group_, record);
     case RecordType::kBase: {
       const GroupId group(in.U32());
       const uint8_t reset = in.U8();

@@ -79,6 +79,7 @@ constexpr uint64_t RoundToSector(uint64_t bytes, uint64_t sector_bytes = kSector
 struct Record {
   RecordType type = RecordType::kEntry;
   uint64_t offset = 0;    // in the segment
+  uint32_t chain = 0;     // the checksum that it continues from
   std::string_view body;  // type byte included
   // kEntry
   Index index;
@@ -90,6 +91,25 @@ struct Record {
   bool reset = false;
   // kCommit
   CommitBody commit;
+};
+
+// Walks the entries in a part of a segment whose batches are known to be whole.
+class EntryReader {
+ public:
+  // `bytes` begin with a record, which is at `offset` of the segment and continues from `chain`.
+  EntryReader(std::string_view bytes, uint64_t offset, uint32_t chain, GroupId group)
+      : bytes_(bytes), start_(offset), offset_(offset), chain_(chain), group_(group) {}
+
+  // Returns nullptr, or what is wrong at offset().
+  const char* Next(Record* record);
+  [[nodiscard]] uint64_t offset() const { return offset_; }
+
+ private:
+  std::string_view bytes_;
+  uint64_t start_;
+  uint64_t offset_;
+  uint32_t chain_;
+  GroupId group_;
 };
 
 // Walks the batches of one segment.

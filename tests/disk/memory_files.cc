@@ -99,7 +99,6 @@ class MemoryFile final : public File {
   }
 
   Result<size_t> ReadAt(uint64_t offset, size_t n, std::string& out) override {
-    KV_CHECK(!direct_io_);
     FaultKind fault{};
     bool faulted = false;
     bool half = false;
@@ -107,7 +106,10 @@ class MemoryFile final : public File {
     if (offset >= inode_->cache.size()) return size_t{0};
     size_t got = std::min<size_t>(n, inode_->cache.size() - offset);
     if (faulted && fault == FaultKind::kShortRead && got > 1) got /= 2;
+    if (owner_.read_fault_ == ReadFault::kIoError)
+      return Status(StatusCode::kIo, "pread: I/O error");
     out.append(inode_->cache, offset, got);
+    if (owner_.read_fault_ == ReadFault::kFlippedBit && got > 0) out[out.size() - 1 - got / 8] ^= 1;
     return got;
   }
 

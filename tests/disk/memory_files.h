@@ -49,6 +49,8 @@ enum class FaultKind : unsigned char {
   kLost,             // kWrite: reported ok and visible, but never durable
 };
 
+enum class ReadFault : unsigned char { kNone, kIoError, kFlippedBit };
+
 class MemoryFile;
 
 class MemoryFiles final : public Files {
@@ -75,6 +77,8 @@ class MemoryFiles final : public Files {
   // ones fail, too.
   void FailNth(Operation operation, uint64_t nth, FaultKind kind, bool forever = false);
   void ClearFaults();
+  // For all reads until the next call. The files stay as they are.
+  void SetReadFault(ReadFault fault) { read_fault_ = fault; }
 
   // Counts operations that change something (writes, syncs, truncates, renames, removes, opens that
   // create a file, directory syncs), since construction.
@@ -126,6 +130,7 @@ class MemoryFiles final : public Files {
   std::set<std::string> locks_;
   std::vector<std::weak_ptr<MemoryFile*>> open_;  // a removed file takes room until it is closed
   std::vector<Fault> faults_;
+  ReadFault read_fault_ = ReadFault::kNone;
   uint64_t sector_bytes_ = 512;
   uint64_t changes_ = 0;
   uint64_t stop_at_ = UINT64_MAX;
