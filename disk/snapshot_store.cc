@@ -164,15 +164,19 @@ Result<std::unique_ptr<SnapshotReader>> SnapshotStore::Read(const raft::Snapshot
   return reader;
 }
 
+Result<std::unique_ptr<File>> SnapshotStore::OpenRaw(const raft::SnapshotMeta& meta) {
+  return files_.Open(PathOf(meta), OpenMode::kRead);
+}
+
 Result<uint64_t> SnapshotStore::FileBytes(const raft::SnapshotMeta& meta) {
-  Result<std::unique_ptr<File>> file = files_.Open(PathOf(meta), OpenMode::kRead);
+  Result<std::unique_ptr<File>> file = OpenRaw(meta);
   if (!file.ok()) return file.status();
   return file.value()->Size();
 }
 
 Status SnapshotStore::ReadRaw(const raft::SnapshotMeta& meta, uint64_t offset, uint64_t n,
                               std::string& out) {
-  Result<std::unique_ptr<File>> file = files_.Open(PathOf(meta), OpenMode::kRead);
+  Result<std::unique_ptr<File>> file = OpenRaw(meta);
   if (!file.ok()) return file.status();
   Result<uint64_t> size = file.value()->Size();
   if (!size.ok()) return size.status();
@@ -240,11 +244,14 @@ Status SnapshotStore::Prune() {
   }
 }
 
-Result<SnapshotStore::Room> SnapshotStore::TendRoom(uint64_t wanted) {
+Result<SnapshotStore::Room> SnapshotStore::TendRoom(uint64_t needed, uint64_t wanted) {
   Result<uint64_t> free = files_.FreeBytes(dir_);
   if (!free.ok()) return free.status();
   const bool superfluous = snapshots_.size() > 1 && snapshots_.front().index != doubtful_;
-  if (free.value() < wanted && superfluous) {
+  const bool in_use = superfluous && std::ranges::any_of(spared_, [this](Index index) {
+                        return index < snapshots_.front().index;
+                      });
+  if (free.value() < std::max(needed, in_use ? 0 : wanted) && superfluous) {
     if (const Status good = Verify(snapshots_.front()); good.ok()) {
       kept_ = 1;
       const Status pruned = Prune();
@@ -256,7 +263,8 @@ Result<SnapshotStore::Room> SnapshotStore::TendRoom(uint64_t wanted) {
       doubtful_ = snapshots_.front().index;
     }
   }
-  return Room{free.value(), sizes_.empty() ? 0 : sizes_.front()};
+  const uint64_t newest = sizes_.empty() ? 0 : sizes_.front();
+  return Room{free.value(), newest, bytes() - newest};
 }
 
 Status SnapshotStore::CheckRoom(uint64_t bytes) {
@@ -271,6 +279,24 @@ uint64_t SnapshotStore::bytes() const {
   uint64_t sum = 0;
   for (const uint64_t size : sizes_) sum += size;
   return sum;
+}
+
+std::optional<raft::SnapshotMeta> NewestIntactSnapshot(Files& files, const std::string& dir,
+                                                       uint64_t cluster_id) {
+  Result<std::vector<std::string>> names = files.List(dir);
+  if (!names.ok()) return std::nullopt;
+  std::ranges::reverse(names.value());  // the index comes first in a name
+  for (const std::string& name : names.value()) {
+    raft::SnapshotMeta named;
+    if (!ParseSnapshotName(name, &named)) continue;
+    const auto reader = SnapshotReader::OpenFile(files, JoinPath(dir, name));
+    bool refused = false;
+    if (reader.ok() && reader.value()->cluster_id() == cluster_id &&
+        SnapshotName(reader.value()->meta()) == name &&
+        ReadThrough(*reader.value(), {}, &refused).ok())
+      return reader.value()->meta();
+  }
+  return std::nullopt;
 }
 
 }  // namespace kvorum::disk

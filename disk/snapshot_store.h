@@ -168,7 +168,8 @@ class SnapshotStore {
   Result<std::unique_ptr<SnapshotWriter>> Create(const raft::SnapshotMeta& meta);
   Result<std::unique_ptr<SnapshotReader>> Read(const raft::SnapshotMeta& meta);
 
-  // For sending the file to a peer as it is.
+  // For sending the file as it is. An open file stays whole when the snapshot is pruned.
+  Result<std::unique_ptr<File>> OpenRaw(const raft::SnapshotMeta& meta);
   Result<uint64_t> FileBytes(const raft::SnapshotMeta& meta);
   // Appends exactly `n` bytes from `offset`, fewer only at the end of the file.
   Status ReadRaw(const raft::SnapshotMeta& meta, uint64_t offset, uint64_t n, std::string& out);
@@ -182,14 +183,15 @@ class SnapshotStore {
   // Pruning leaves the snapshots at these indexes, unless TendRoom needs their room.
   void Spare(std::vector<Index> indexes) { spared_ = std::move(indexes); }
 
-  // Free bytes on the disk, and the size of the newest snapshot's file.
+  // Free bytes on the disk, the size of the newest snapshot's file, and that of the others.
   struct Room {
     uint64_t free = 0;
     uint64_t newest = 0;
+    uint64_t older = 0;
   };
-  // Measures the room. When less than `wanted` is free and the newest snapshot verifies as a whole,
-  // removes the others.
-  Result<Room> TendRoom(uint64_t wanted);
+  // Measures the room. When less than `needed` is free and the newest snapshot verifies as a whole,
+  // removes the others. Below `wanted` it does the same, unless one of them is spared.
+  Result<Room> TendRoom(uint64_t needed, uint64_t wanted = 0);
   // Snapshots that are written or received give up (kNoSpace) before less than this is free,
   // because the log needs it. 0 at first.
   void LeaveFree(uint64_t bytes) { leave_free_ = bytes; }
@@ -222,5 +224,9 @@ class SnapshotStore {
   uint64_t leave_free_ = 0;
   Index doubtful_;  // the newest one, when it did not verify
 };
+
+// That cluster's newest snapshot in `dir` that verifies as a whole. Changes nothing.
+std::optional<raft::SnapshotMeta> NewestIntactSnapshot(Files& files, const std::string& dir,
+                                                       uint64_t cluster_id);
 
 }  // namespace kvorum::disk
