@@ -54,6 +54,23 @@ constexpr CommandRow kRows[] = {
 };
 static_assert(ValidRows(kRows));
 
+template <class Visit>
+void ForEachUserChange(EnvelopeReader& reader, const Visit& visit) {
+  const auto offer = [&](const CommandRow* row, Argv argv) {
+    if (row != nullptr && row->Has(kFlagChangesUsers)) visit(row, argv);
+  };
+  std::vector<std::string_view> step;
+  for (EnvelopeCommand command; reader.Next(command);) {
+    if (command.args.size() > kOpcodeAt) LookThroughAs(command);
+    offer(StoreIndex().Find(command.opcode), command.args);
+    if (command.opcode != Opcode::kExec) continue;
+    for (size_t i = kExecWatchesAt + 1; i < command.args.size(); ++i) {
+      uint8_t database = 0;
+      if (DecodeStep(command.args[i], database, step)) offer(AdminStepRow(step), step);
+    }
+  }
+}
+
 }  // namespace
 
 std::span<const CommandRow> AsUserCommands() { return kRows; }
@@ -79,7 +96,6 @@ void ForeseeUsers(std::string_view envelope, UserTable& table, SharedChanges& sh
   resp::Reply ignored = resp::Reply::Discard();
   EnvelopeReader reader(envelope);
   const auto foresee = [&](const CommandRow* row, Argv argv) {
-    if (row == nullptr || !row->Has(kFlagChangesUsers)) return;
     if (row->opcode == Opcode::kAclLoad) {
       const Stamp now{StampTimeOf(reader.log_time()), branch.value()};
       RecordLoadAsEdits(table, argv, now, shared, history);
@@ -100,16 +116,14 @@ void ForeseeUsers(std::string_view envelope, UserTable& table, SharedChanges& sh
       ChangeUsers(table, row->opcode, argv, ignored);
     }
   };
-  std::vector<std::string_view> step;
-  for (EnvelopeCommand command; reader.Next(command);) {
-    LookThroughAs(command);
-    foresee(StoreIndex().Find(command.opcode), command.args);
-    if (command.opcode != Opcode::kExec) continue;
-    for (const std::string_view bytes : Argv(command.args).subspan(kExecWatchesAt + 1)) {
-      uint8_t database = 0;
-      if (DecodeStep(bytes, database, step)) foresee(AdminStepRow(step), step);
-    }
-  }
+  ForEachUserChange(reader, foresee);
+}
+
+bool ChangesUsers(std::string_view envelope) {
+  EnvelopeReader reader(envelope);
+  bool found = false;
+  ForEachUserChange(reader, [&found](const CommandRow* /*row*/, Argv /*argv*/) { found = true; });
+  return found;
 }
 
 }  // namespace kvorum::store

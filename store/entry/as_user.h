@@ -28,5 +28,7 @@ void LookThroughAs(EnvelopeCommand& command);
 // Does to `table` what the entry will do to the users of this shard, and executes nothing else.
 void ForeseeUsers(std::string_view envelope, UserTable& table, SharedChanges& shared,
                   EditHistory& history, Branch branch);
+// False: ForeseeUsers would do nothing. The envelope may be of a newer release.
+[[nodiscard]] bool ChangesUsers(std::string_view envelope);
 
 }  // namespace kvorum::store
