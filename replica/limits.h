@@ -18,8 +18,23 @@ inline constexpr Micros kApplyUsPerTurn = 5'000;
 
 // While a member that answers is catching up, the log may become so many times as large as usual.
 inline constexpr size_t kCatchUpLogs = 4;
+// With the default retention, it may be silent for so long: a pause must not cost it a snapshot.
+inline constexpr Micros kCatchUpSilenceUs = 30'000'000;
+// The memory of an entry besides its payload.
+inline constexpr size_t kEntryOverheadBytes = 64;
 
-// After so much time without writes, a snapshot disturbs nobody and gives memory back.
+// Entries that are applied from the disk are read so far ahead.
+inline constexpr size_t kReplayAheadBytes = size_t{4} << 20;
+// An I/O error may pass. A part of the log is given up after so many in a row.
+inline constexpr int kLogReadAttempts = 3;
+// A leader hands over if it has more than this left to apply from its disk.
+inline constexpr size_t kLongReplayBytes = size_t{64} << 20;
+
+// A member says this often that it is writing a snapshot. The others start theirs after two such
+// intervals of silence, and one more for each voter with a lower id.
+inline constexpr Micros kSnapshotNoticeUs = 100'000;
+
+// After so much time without writes, a snapshot disturbs nobody and shortens the next start.
 inline constexpr Micros kQuietUs = 10'000'000;
 
 // A restart executes all entries behind the newest snapshot again. A new snapshot is worth it when
@@ -39,9 +54,14 @@ inline constexpr size_t kSnapshotJobsInFlight = 8;
 
 // Streaming a snapshot to a follower.
 inline constexpr size_t kSnapshotPieceBytes = size_t{256} << 10;
+// In flight beyond what a link delivers in two round trips.
 inline constexpr size_t kSnapshotPiecesInFlight = 4;
-// Pieces received and not yet written; a sender never has more on the way.
-inline constexpr size_t kSnapshotPiecesQueued = 2 * kSnapshotPiecesInFlight;
+// Pieces received and not yet written; a sender never has more on the way. The second applies below
+// store::kLongLogLevel.
+inline constexpr size_t kSnapshotPiecesQueued = 64;
+inline constexpr size_t kFewSnapshotPiecesQueued = 8;
+// The receiver verifies the whole file before it answers, at 20 MB a second at least.
+inline constexpr size_t kVerifyBytesPerUs = 20;
 // A stream has failed when it moves nothing for so many election timeouts.
 inline constexpr int kSnapshotStallLimit = 10;
 // A follower may refuse a snapshot so often before the file here is suspected: once may be the

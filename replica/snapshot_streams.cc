@@ -26,14 +26,15 @@ void SnapshotStreams::Start(NodeId peer, Term term, const raft::SnapshotMeta& me
   stream->meta = meta;
   stream->moved_at = now;
   now_ = now;
-  streams_[peer] = stream;
+  if (const auto old = std::exchange(streams_[peer], stream)) Close(old);
   Pump(peer, stream);
 }
 
-bool SnapshotStreams::MaySend(const Stream& stream) {
+bool SnapshotStreams::MaySend(const Stream& stream) const {
   const bool all_sent = stream.total != 0 && stream.next >= stream.total;
   const bool window_full =
-      stream.next - stream.acked >= kSnapshotPiecesInFlight * kSnapshotPieceBytes;
+      stream.next - stream.acked >=
+      std::min<uint64_t>(stream.window.bytes(), most_pieces_ * kSnapshotPieceBytes);
   return !stream.reading && !all_sent && !window_full;
 }
 
@@ -48,37 +49,47 @@ Micros SnapshotStreams::PieceUs() const {
   return static_cast<Micros>(kSnapshotPieceBytes * 1'000'000 / rate_);
 }
 
+Status SnapshotStreams::ReadPiece(disk::SnapshotStore& snapshots, Stream& stream, Piece& piece) {
+  if (stream.file == nullptr) {
+    Result<std::unique_ptr<disk::File>> file = snapshots.OpenRaw(stream.meta);
+    if (!file.ok()) return file.status();
+    stream.file = std::move(file).value();
+  }
+  const Result<uint64_t> total = stream.file->Size();
+  if (!total.ok()) return total.status();
+  piece.total = total.value();
+  const uint64_t rest = piece.total - std::min(piece.total, piece.offset);
+  return disk::ReadExactly(*stream.file, piece.offset,
+                           std::min<uint64_t>(rest, kSnapshotPieceBytes), piece.bytes);
+}
+
 void SnapshotStreams::Pump(NodeId peer, const std::shared_ptr<Stream>& stream) {
   if (!MaySend(*stream)) return;
   if (rate_ != 0) {
     if (now_ < next_at_) return;  // Tick tries again
-    next_at_ = now_ + PieceUs();
+    // A turn that is a little late does not lower the rate.
+    next_at_ = (now_ - next_at_ < PieceUs() ? next_at_ : now_) + PieceUs();
   }
   stream->reading = true;
   auto piece = std::make_shared<Piece>();
   piece->offset = stream->next;
   background_.Run(
-      [piece, meta = stream->meta, &snapshots = snapshots_] {
-        const Result<uint64_t> total = snapshots.FileBytes(meta);
-        if (!total.ok()) {
-          piece->status = total.status();
-          return;
-        }
-        piece->total = total.value();
-        piece->status = snapshots.ReadRaw(meta, piece->offset, kSnapshotPieceBytes, piece->bytes);
+      [piece, stream, &snapshots = snapshots_] {
+        piece->status = ReadPiece(snapshots, *stream, *piece);
       },
       [this, peer, stream, piece] {
         stream->reading = false;
         const auto it = streams_.find(peer);
         if (it == streams_.end() || it->second != stream) return;
-        if (!piece->status.ok()) {  // for example, two newer snapshots have replaced the file
-          if (piece->status.code() != StatusCode::kNotFound) suspect_(stream->meta.index);
+        if (!piece->status.ok()) {
+          suspect_(stream->meta.index);
           End(peer, false);
           return;
         }
         stream->total = piece->total;
         if (piece->offset == stream->next) {
           stream->next += piece->bytes.size();
+          stream->window.Sent(stream->acked, stream->next, now_);
           bytes_sent_.Add(piece->bytes.size());
           transport_.Send(peer, raft::InstallSnapshot{stream->term, stream->meta, piece->offset,
                                                       piece->total, std::move(piece->bytes)});
@@ -100,11 +111,13 @@ void SnapshotStreams::OnReply(NodeId from, const raft::InstallSnapshotReply& rep
   }
   if (reply.received > stream->acked) {
     stream->acked = reply.received;
+    stream->window.Acked(stream->acked, now);
     stream->next = std::max(stream->next, stream->acked);
     stream->moved_at = now;
     stream->stalls = 0;
   } else if (reply.received == 0 && stream->acked > 0) {
     stream->acked = stream->next = 0;  // the follower's copy did not verify: begin again
+    stream->window = {};
     if (++stream->refusals >= kSnapshotRefusals) suspect_(stream->meta.index);
   }
   Pump(from, stream);
@@ -121,7 +134,10 @@ void SnapshotStreams::Tick(Micros now, Micros patience) {
       continue;
     }
     stream->moved_at = now;
-    if (++stream->stalls > kSnapshotStallLimit) {
+    stream->window = {};
+    const bool may_verify = stream->acked + kSnapshotPieceBytes >= stream->total;
+    const auto verify_us = static_cast<Micros>(may_verify ? stream->total / kVerifyBytesPerUs : 0);
+    if (++stream->stalls > kSnapshotStallLimit + verify_us / patience) {
       failed.push_back(peer);
       continue;
     }
@@ -137,9 +153,27 @@ void SnapshotStreams::Tick(Micros now, Micros patience) {
   for (const NodeId peer : failed) End(peer, false);
 }
 
+// Closing a pruned file frees its blocks, which takes a while.
+void SnapshotStreams::Close(const std::shared_ptr<Stream>& stream) {
+  background_.Run([stream] { stream->file.reset(); }, [] {});
+}
+
+void SnapshotStreams::Clear() {
+  for (const auto& [peer, stream] : streams_) Close(stream);
+  streams_.clear();
+}
+
+void SnapshotStreams::EndOlderThan(Index base) {
+  for (auto it = streams_.begin(); it != streams_.end();) {
+    const auto& [peer, stream] = *it++;
+    if (stream->meta.index < base) End(peer, false);
+  }
+}
+
 void SnapshotStreams::End(NodeId peer, bool installed) {
   const auto it = streams_.find(peer);
   const Index index = it->second->meta.index;
+  Close(it->second);
   streams_.erase(it);
   ended_(peer, index, installed);
 }

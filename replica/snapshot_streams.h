@@ -16,6 +16,7 @@
 #include "disk/snapshot_store.h"
 #include "raft/messages.h"
 #include "replica/seams.h"
+#include "replica/send_window.h"
 
 namespace kvorum::replica {
 
@@ -29,6 +30,8 @@ class SnapshotStreams {
 
   // Bytes a second; 0: no limit.
   void SetRate(uint64_t rate) { rate_ = rate; }
+  // All members queue kSnapshotPiecesQueued pieces.
+  void AllowLargeWindows() { most_pieces_ = kSnapshotPiecesQueued; }
   void Start(NodeId peer, Term term, const raft::SnapshotMeta& meta, Micros now);
   void OnReply(NodeId from, const raft::InstallSnapshotReply& reply, Micros now);
   // Call it once a turn. Notices streams that do not move. `patience`: one election timeout.
@@ -36,7 +39,9 @@ class SnapshotStreams {
   // When the next piece may be sent. The end of time if no stream waits for that.
   [[nodiscard]] Micros NextWakeup() const;
   // Call it when leadership ends.
-  void Clear() { streams_.clear(); }
+  void Clear();
+  // The log no longer continues older snapshots, so they are of no use.
+  void EndOlderThan(Index base);
   [[nodiscard]] size_t active() const { return streams_.size(); }
   [[nodiscard]] const Counter& bytes_sent() const { return bytes_sent_; }
 
@@ -44,6 +49,8 @@ class SnapshotStreams {
   struct Stream {
     Term term;
     raft::SnapshotMeta meta;
+    std::unique_ptr<disk::File> file;  // background jobs only; it outlasts newer snapshots
+    SendWindow window;
     uint64_t total = 0;  // 0 = not known yet
     uint64_t acked = 0;  // the follower has these bytes
     uint64_t next = 0;   // first byte not sent
@@ -60,7 +67,9 @@ class SnapshotStreams {
   };
 
   [[nodiscard]] Micros PieceUs() const;
-  [[nodiscard]] static bool MaySend(const Stream& stream);
+  [[nodiscard]] bool MaySend(const Stream& stream) const;
+  static Status ReadPiece(disk::SnapshotStore& snapshots, Stream& stream, Piece& piece);
+  void Close(const std::shared_ptr<Stream>& stream);
   void Pump(NodeId peer, const std::shared_ptr<Stream>& stream);
   void End(NodeId peer, bool installed);
 
@@ -71,6 +80,7 @@ class SnapshotStreams {
   std::function<void(Index)> suspect_;
   std::map<NodeId, std::shared_ptr<Stream>> streams_;
   Counter bytes_sent_;
+  size_t most_pieces_ = kFewSnapshotPiecesQueued;
   uint64_t rate_ = 0;
   Micros now_ = 0;
   Micros next_at_ = 0;  // the rate limit allows the next piece then

@@ -84,6 +84,9 @@ inline constexpr FeatureLevel kSplitRisksLevel = 9;
 inline constexpr FeatureLevel kFileEditsLevel = 10;
 // Members tell each other where nodes of another cluster run.
 inline constexpr FeatureLevel kRivalsLevel = 10;
+// The log may be larger than the memory, which older releases load it into. Members take turns at
+// snapshots, and queue more pieces of a snapshot transfer.
+inline constexpr FeatureLevel kLongLogLevel = 10;
 // The highest level that this release supports.
 inline constexpr FeatureLevel kFeatureLevel = std::size(kFeatures);
 inline constexpr size_t kMaxReleaseBytes = 32;
