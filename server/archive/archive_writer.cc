@@ -38,9 +38,12 @@ Status ArchiveWriter::Work(std::vector<raft::Entry>& entries) {
   Status status = Look();
   if (const auto marked = files_.Exists(ConflictPath()); marked.ok() && marked.value())
     status = Conflict();
-  std::span<const raft::Entry> rest = entries;
-  while (status.ok() && !rest.empty()) status = AddSome(rest);
-  entries.erase(entries.begin(), entries.end() - std::ssize(rest));
+  if (status.ok() && !entries.empty()) {
+    std::vector<raft::Entry> missing = MissingBefore(entries.front().index);
+    const bool fills = !missing.empty();
+    status = AddAll(fills ? missing : entries);
+    outcome_.goes_on = fills && status.ok();
+  }
   if (status.ok()) status = copy_ ? ContinueCopy() : BeginCopy(WantedSnapshot());
   if (!status.ok()) copy_.reset();
   if (!copy_) (void)files_.Remove(DraftOf("snap"));
@@ -57,14 +60,35 @@ Status ArchiveWriter::Work(std::vector<raft::Entry>& entries) {
   return status;
 }
 
+Status ArchiveWriter::AddAll(std::vector<raft::Entry>& entries) {
+  Status status;
+  std::span<const raft::Entry> rest = entries;
+  while (status.ok() && !rest.empty()) status = AddSome(rest);
+  entries.erase(entries.begin(), entries.end() - std::ssize(rest));
+  return status;
+}
+
+// A part of the entries between the archive's end and `next`. It begins with the archive's last
+// entry if the log has that, so that another cluster's archive is recognized.
+std::vector<raft::Entry> ArchiveWriter::MissingBefore(Index next) const {
+  const Index last = listing_.Last();
+  if (!log_ || begins_anew_ || last == Index() || last + 1 >= next) return {};
+  std::vector<raft::Entry> missing = log_(last + 1, next - 1);
+  if (missing.empty() || listing_.LogWith(last) == nullptr) return missing;
+  const std::vector<raft::Entry> known = log_(last, last);
+  missing.insert(missing.begin(), known.begin(), known.end());
+  return missing;
+}
+
 const ArchiveWriter::Outcome& ArchiveWriter::Round(std::vector<raft::Entry>& entries,
                                                    const Rules& rules) {
   rules_ = rules;
   outcome_.wanted_snapshot = Index();
+  outcome_.goes_on = false;
   Status status = Work(entries);
   if (status.code() == StatusCode::kBusy) status = Work(entries);  // under its timeline's name
   outcome_.status = std::move(status);
-  outcome_.goes_on = copy_.has_value();
+  outcome_.goes_on |= copy_.has_value();
   outcome_.last = listing_.Last();
   outcome_.bytes = BytesFrom(Index());
   outcome_.gaps = listing_.Gaps();

@@ -8,6 +8,7 @@
 //   '- goes first       '- never goes
 #pragma once
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -22,6 +23,9 @@ namespace kvorum::server {
 // One thread at a time. It may wait for the files as long as it takes.
 class ArchiveWriter {
  public:
+  // Some entries of the node's log from `first` on, at most to `last`. None: it does not have them.
+  using LogSource = std::function<std::vector<raft::Entry>(Index first, Index last)>;
+
   struct Rules {
     UnixMs now = 0;  // the log's time
     UnixMs max_age_ms = 0;
@@ -33,7 +37,7 @@ class ArchiveWriter {
   };
   struct Outcome {
     Status status;
-    bool goes_on = false;   // a snapshot is being copied: begin the next round at once
+    bool goes_on = false;   // a snapshot or the log is being copied: begin the next round at once
     Index wanted_snapshot;  // the node should write one with this index at least
     Index last;
     UnixMs oldest = 0;
@@ -43,13 +47,14 @@ class ArchiveWriter {
 
   // `snapshots` is the node's own folder of them.
   ArchiveWriter(disk::Files& files, std::string dir, std::string snapshots, History history,
-                NodeId node)
+                NodeId node, LogSource log = {})
       : files_(files),
         dir_(std::move(dir)),
         snapshots_(std::move(snapshots)),
         name_(files, dir_, history),
         history_(history),
-        node_(node) {}
+        node_(node),
+        log_(std::move(log)) {}
 
   // `entries` are committed, and their indexes ascend. Those that could not be written stay there.
   const Outcome& Round(std::vector<raft::Entry>& entries, const Rules& rules);
@@ -57,6 +62,8 @@ class ArchiveWriter {
 
  private:
   Status Work(std::vector<raft::Entry>& entries);
+  Status AddAll(std::vector<raft::Entry>& entries);
+  [[nodiscard]] std::vector<raft::Entry> MissingBefore(Index next) const;
   Status Look();
   Status Prune();
   // Removes the snapshots before `keep`, and the logs that are of no use then.
@@ -97,6 +104,7 @@ class ArchiveWriter {
   HistoryName name_;
   History history_;
   NodeId node_;
+  LogSource log_;
   Rules rules_;
   ArchiveListing listing_;
   std::map<std::pair<Index, Index>, uint64_t> sizes_;  // of the listed files
