@@ -406,9 +406,9 @@ TEST_F(Storage, Scenario81_NoDescriptorsLeft) {
 
 // Every request is answered in time while snapshots are written and installed.
 TEST_F(Storage, Scenario64_ReadsAndWritesDuringSnapshots) {
-  StartSteady(
-      3, {"--wal-segment-size", "1mb", "--snapshot-log-size", "2mb", "--keep-log-size", "256kb"});
+  Start(3, {"--wal-segment-size", "1mb", "--snapshot-log-size", "2mb", "--keep-log-size", "256kb"});
   const std::string value(4096, 's');
+  const uint64_t term = Number(Leader(), "term");
   const e2e::ContextPtr context = e2e::Connect(arena_->cluster().Port(Leader()));
   for (int i = 0; i < 3000; ++i) {
     ASSERT_EQ(e2e::Text(e2e::Command(context.get(), {"SET", "b" + std::to_string(i), value})),
@@ -419,6 +419,7 @@ TEST_F(Storage, Scenario64_ReadsAndWritesDuringSnapshots) {
     }
   }
   EXPECT_GT(Number(Leader(), "snapshot_index"), 0U);
+  EXPECT_EQ(Number(Leader(), "term"), term);
   Finish();
 }
 
