@@ -118,7 +118,8 @@ void CoreCommitsOneProposal(benchmark::State& state) {
     core.Step(three, raft::AppendReply{Term(1), Round(1), true, last, Index(), Index(), Term()});
     core.Applied(core.commit());
     if (last.value() % 4096 == 0) {
-      core.SnapshotSaved({core.applied(), Term(1), {one, two, three}}, core.applied());
+      core.SnapshotSaved({core.applied(), Term(1), {one, two, three}});
+      core.Compact(core.applied());
     }
   }
   state.SetItemsProcessed(state.iterations());

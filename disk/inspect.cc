@@ -187,18 +187,18 @@ class Arguments {
 Status DumpWal(Files& files, const std::string& dir, const DumpOptions& options,
                std::ostream& out) {
   Dump dump(options, out);
-  const RecordVisitor visitor = [&](const std::string& file, const Record& record) {
-    dump.Visit(file, record);
+  const RecordVisitor visitor = [&](uint64_t segment, const Record& record) {
+    dump.Visit(SegmentName(segment), record);
   };
   LogContents log;
-  if (Status s = ReadLog(files, dir, nullptr, &visitor, &log); !s.ok()) return s;
+  if (Status s = ReadLog(files, dir, {.visitor = visitor}, &log); !s.ok()) return s;
   if (log.fresh) return {StatusCode::kNotFound, dir + ": no log here"};
   return Status::Ok();
 }
 
 Status VerifyWal(Files& files, const std::string& dir, std::ostream& out) {
   LogContents log;
-  if (Status s = ReadLog(files, dir, nullptr, nullptr, &log); !s.ok()) return s;
+  if (Status s = ReadLog(files, dir, {}, &log); !s.ok()) return s;
   if (log.fresh) return {StatusCode::kNotFound, dir + ": no log here"};
   PrintSummary(log, out);
   if (log.shorter_than_witness) {

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "disk/snapshot_store.h"
+
 namespace kvorum::disk {
 namespace {
 
@@ -21,19 +23,31 @@ bool ParseName(std::string_view name, std::string_view prefix, uint64_t* number)
 // Reads one directory once.
 class Reading {
  public:
-  Reading(Files& files, const std::string& dir, const LogOwner* owner, const RecordVisitor* visitor,
-          LogContents* out)
-      : files_(files), dir_(dir), owner_(owner), visitor_(visitor), out_(*out) {}
+  // Segments whose entries are all in `covered` are left out.
+  Reading(Files& files, const std::string& dir, const ReadOptions& options,
+          const raft::SnapshotMeta* covered, LogContents* out)
+      : files_(files),
+        dir_(dir),
+        options_(options),
+        owner_(options.owner ? &*options.owner : nullptr),
+        covered_(covered),
+        out_(*out) {}
 
   Status Run() {
+    out_ = {};
+    BeginIndex(owner_ != nullptr ? owner_->group : GroupId());
     if (Status s = ListNames(); !s.ok() || out_.fresh) return s;
     if (Status s = ReadVote(); !s.ok()) return s;
     if (Status s = ReadHeaders(); !s.ok()) return s;
-    replay_.Start(out_.segments.front().header, out_.segments.back().header.base.index);
+    const SegmentHeader& oldest = out_.segments.front().header;
+    replay_.Start(oldest);
+    BeginIndex(oldest.group);
+    out_.stored->SetBase(oldest.base.index, /*reset=*/true);
     for (size_t i = 0; i + 1 < out_.segments.size(); ++i) {
       if (Status s = ReadClosed(i); !s.ok()) return s;
     }
     if (Status s = ReadLast(); !s.ok() || out_.fresh) return s;
+    if (Status s = StartAfterCovered(); !s.ok()) return s;
     if (const char* wrong = replay_.Finish(); wrong != nullptr) return Damaged(0, 0, wrong);
     return Conclude();
   }
@@ -55,6 +69,10 @@ class Reading {
   void Note(const std::string& what) {
     if (!out_.note.empty()) out_.note += "; ";
     out_.note += what;
+  }
+
+  void BeginIndex(GroupId group) {
+    out_.stored = std::make_unique<StoredLog>(files_, dir_, group, options_.segment_bytes);
   }
 
   Status ListNames() {
@@ -129,7 +147,7 @@ class Reading {
   }
 
   Status ReadHeaders() {
-    for (size_t i = 0; i < out_.segments.size(); ++i) {
+    for (size_t i = out_.segments.size(); i-- > 0;) {
       LogContents::Segment& segment = out_.segments[i];
       Result<std::unique_ptr<File>> file = files_.Open(PathOf(i), OpenMode::kRead);
       if (!file.ok()) return file.status();
@@ -151,15 +169,35 @@ class Reading {
                                           Hex16(header.cluster_id)};
       }
       segment.header = std::move(header);
+      if (covered_ != nullptr && segment.header.last_index <= covered_->index) {
+        LeaveOutOldest(i);
+        break;
+      }
     }
+    return Status::Ok();
+  }
+
+  void LeaveOutOldest(size_t count) {
+    for (size_t i = 0; i < count; ++i)
+      out_.leftovers.push_back(SegmentName(out_.segments[i].header.sequence));
+    out_.segments.erase(out_.segments.begin(),
+                        out_.segments.begin() + static_cast<std::ptrdiff_t>(count));
+  }
+
+  Status StartAfterCovered() {
+    out_.recorded_base = replay_.log().base;
+    if (covered_ == nullptr || covered_->index <= replay_.log().base.index) return Status::Ok();
+    Record compaction;
+    compaction.type = RecordType::kBase;
+    compaction.base = *covered_;
+    if (const char* wrong = replay_.Apply(compaction)) return Damaged(0, 0, wrong);
+    out_.stored->SetBase(covered_->index, /*reset=*/false);
     return Status::Ok();
   }
 
   Status ReplayBatch(size_t i, const std::vector<Record>& records) {
     const bool padding = records.size() == 1;
-    if (padding && replay_.last_index() > out_.segments.back().header.base.index) {
-      out_.padding_bytes += kSectorBytes;
-    }
+    const uint64_t sequence = out_.segments[i].header.sequence;
     for (const Record& record : records) {
       if (record.type == RecordType::kCommit) {
         if (record.commit.vote_sequence > out_.vote.sequence) {
@@ -167,21 +205,29 @@ class Reading {
         }
         synced_batch_ = std::max(synced_batch_, record.commit.synced_batch);
       }
-      if (const char* wrong = replay_.Apply(record, i); wrong != nullptr) {
+      if (const char* wrong = replay_.Apply(record); wrong != nullptr) {
         return Damaged(i, record.offset, wrong);
       }
-      if (visitor_ != nullptr && !padding)
-        (*visitor_)(SegmentName(out_.segments[i].header.sequence), record);
+      IndexRecord(*out_.stored, sequence, record);
+      if (options_.visitor && !padding) options_.visitor(sequence, record);
     }
     return Status::Ok();
   }
 
+  Status Load(size_t i) {
+    Result<std::unique_ptr<File>> file = files_.Open(PathOf(i), OpenMode::kRead);
+    if (!file.ok()) return file.status();
+    // Growing the buffer could double it.
+    if (bytes_.capacity() < out_.segments[i].file_bytes) std::string().swap(bytes_);
+    bytes_.clear();
+    return ReadExactly(*file.value(), 0, out_.segments[i].file_bytes, bytes_);
+  }
+
   // A segment with a successor. Everything up to the point where the successor begins was durable.
   Status ReadClosed(size_t i) {
-    Result<std::string> bytes = ReadWhole(files_, PathOf(i));
-    if (!bytes.ok()) return bytes.status();
+    if (Status s = Load(i); !s.ok()) return s;
     const SegmentHeader& next = out_.segments[i + 1].header;
-    BatchReader reader(bytes.value(), out_.segments[i].header);
+    BatchReader reader(bytes_, out_.segments[i].header);
     std::vector<Record> records;
     while (reader.batch() < next.last_batch) {
       if (!reader.NextBatch(records)) return Damaged(i, reader.bad_offset(), reader.why());
@@ -196,9 +242,8 @@ class Reading {
 
   Status ReadLast() {
     const size_t last = out_.segments.size() - 1;
-    Result<std::string> bytes = ReadWhole(files_, PathOf(last));
-    if (!bytes.ok()) return bytes.status();
-    out_.last_segment = std::make_unique<std::string>(std::move(bytes).value());
+    if (Status s = Load(last); !s.ok()) return s;
+    out_.last_segment = std::make_unique<std::string>(std::move(bytes_));
     const SegmentHeader& header = out_.segments[last].header;
 
     // First read what is there and what was proven durable, then judge.
@@ -207,7 +252,7 @@ class Reading {
     uint64_t proven = std::max({header.last_batch, synced_batch_, out_.vote.witness.batch});
     while (scout.NextBatch(records)) proven = std::max(proven, records.back().commit.synced_batch);
     if (Status s = JudgeTail(last, scout); !s.ok()) {
-      if (visitor_ != nullptr) (void)ReplayUpTo(last, scout.batch());  // show what is readable
+      if (options_.visitor) (void)ReplayUpTo(last, scout.batch());  // show what is readable
       return s;
     }
     if (!has_vote_) {
@@ -230,7 +275,7 @@ class Reading {
         continue;
       }
       for (const Record& record : records) {
-        if (record.type != RecordType::kCommit) out_.unproven.push_back(record.body);
+        if (record.type != RecordType::kCommit) out_.unproven.push_back(record);
       }
     }
     return Status::Ok();
@@ -251,9 +296,9 @@ class Reading {
     out_.next = header;
     out_.next.sequence = header.sequence + 1;
     out_.next.last_batch = out_.durable_batch;
-    out_.next.last_index = replay_.last_index();
-    out_.next.last_term = replay_.last_term();
-    out_.next.base = replay_.base();
+    out_.next.last_index = replay_.log().last_index;
+    out_.next.last_term = replay_.log().last_term;
+    out_.next.base = replay_.log().base;
   }
 
   // The end of the newest segment: was a write torn, or is durable data damaged?
@@ -278,13 +323,7 @@ class Reading {
   }
 
   Status Conclude() {
-    out_.base = replay_.base();
-    out_.last_index = replay_.last_index();
-    out_.last_term = replay_.last_term();
-    out_.entries = std::move(replay_.entries());
-    for (size_t i = 0; i < out_.segments.size(); ++i) {
-      out_.segments[i].last_live = replay_.last_live(i);
-    }
+    static_cast<LogSummary&>(out_) = replay_.log();
     const Witness& witness = out_.vote.witness;
     if (out_.shorter_than_witness) {
       Note("the log ends at batch " + std::to_string(out_.last_batch) + ", but batch " +
@@ -300,9 +339,11 @@ class Reading {
 
   Files& files_;
   const std::string& dir_;
+  const ReadOptions& options_;
   const LogOwner* owner_;
-  const RecordVisitor* visitor_;
+  const raft::SnapshotMeta* covered_;
   LogContents& out_;
+  std::string bytes_;  // of one segment
   LogReplay replay_;
   bool has_vote_ = false;
   uint64_t synced_batch_ = 0;
@@ -318,17 +359,26 @@ std::string SpareName(uint64_t number) {
   return std::string(kSparePrefix) + Hex16(number) + std::string(kSuffix);
 }
 
-Status ReadLog(Files& files, const std::string& dir, const LogOwner* owner,
-               const RecordVisitor* visitor, LogContents* out) {
-  *out = {};
-  return Reading(files, dir, owner, visitor, out).Run();
+Status ReadLog(Files& files, const std::string& dir, const ReadOptions& options, LogContents* out) {
+  Status whole = Reading(files, dir, options, nullptr, out).Run();
+  const bool damaged = whole.code() == StatusCode::kCorrupt || whole.code() == StatusCode::kIo;
+  if (!damaged || options.snapshots.empty() || out->segments.empty()) return whole;
+  const std::optional<raft::SnapshotMeta> snapshot =
+      NewestIntactSnapshot(files, options.snapshots, out->segments.back().header.cluster_id);
+  if (!snapshot || !Reading(files, dir, options, &*snapshot, out).Run().ok()) return whole;
+  out->note = whole.message() + "; the snapshot at index " +
+              std::to_string(snapshot->index.value()) +
+              " covers that part of the log, so nothing is lost" +
+              (out->note.empty() ? "" : "; " + out->note);
+  return Status::Ok();
 }
 
-bool Replaces(const raft::SnapshotMeta& snapshot, const raft::SnapshotMeta& base,
-              std::span<const raft::Entry> entries) {
-  if (snapshot.index > base.index + entries.size()) return true;
-  if (snapshot.index <= base.index) return false;
-  return entries[snapshot.index - base.index - 1].term != snapshot.term;
+void IndexRecord(StoredLog& stored, uint64_t segment, const Record& record) {
+  if (record.type == RecordType::kBase) stored.SetBase(record.base.index, record.reset);
+  if (record.type != RecordType::kEntry) return;
+  const uint64_t end = record.offset + kRecordFrameBytes + record.body.size();
+  stored.Add({record.index, record.index, segment, record.offset, end, record.chain},
+             record.payload.size());
 }
 
 }  // namespace kvorum::disk

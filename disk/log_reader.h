@@ -8,7 +8,6 @@
 #include <functional>
 #include <memory>
 #include <optional>
-#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -17,6 +16,7 @@
 #include "base/status.h"
 #include "disk/files.h"
 #include "disk/segment.h"
+#include "disk/stored_log.h"
 #include "disk/vote_file.h"
 #include "raft/types.h"
 
@@ -32,45 +32,47 @@ struct LogOwner {
   GroupId group;
 };
 
+// All that is kept in memory of a log's entries.
+struct LogSummary {
+  raft::SnapshotMeta base;  // the log starts after it; from the last reset or compaction
+  Index last_index;
+  Term last_term;
+  raft::Terms terms;
+  std::vector<raft::Entry> configurations;
+
+  // Nothing: the entry is not in the segments that were read.
+  [[nodiscard]] std::optional<Term> TermAt(Index index) const;
+  // The snapshot is newer than the whole log, or has another term at its index. Then the process
+  // died after installing it and before the log was reset.
+  [[nodiscard]] bool IsReplacedBy(const raft::SnapshotMeta& snapshot) const;
+  void SetBase(const raft::SnapshotMeta& to, bool reset);
+};
+
 // The state of the log after the records so far. Apply checks what the core guarantees: indexes
 // without gaps, terms that never fall, nothing rewritten below the base.
 class LogReplay {
  public:
-  // Entries up to `floor` are compacted away by a later record, so their payloads are not copied.
-  void Start(const SegmentHeader& oldest, Index floor);
-  // Returns nullptr, or what is wrong. `segment` counts from 0, the oldest.
-  const char* Apply(const Record& record, size_t segment);
+  void Start(const SegmentHeader& oldest);
+  // Returns nullptr, or what is wrong.
+  const char* Apply(const Record& record);
   // Call it after the last record. Checks that all entries after the base are there.
   [[nodiscard]] const char* Finish() const;
   // Whether the header of the next segment describes the present state.
   [[nodiscard]] bool Continues(const SegmentHeader& next, uint64_t last_batch) const;
-
-  [[nodiscard]] const raft::SnapshotMeta& base() const { return base_; }
-  [[nodiscard]] Index last_index() const { return last_index_; }
-  [[nodiscard]] Term last_term() const { return last_term_; }
-  [[nodiscard]] Index last_live(size_t segment) const;
-  std::vector<raft::Entry>& entries() { return entries_; }
+  [[nodiscard]] const LogSummary& log() const { return log_; }
 
  private:
-  const char* ApplyEntry(const Record& record, size_t segment);
+  const char* ApplyEntry(const Record& record);
   const char* ApplyBase(const Record& record);
-  [[nodiscard]] std::optional<Term> TermAt(Index index) const;
-  void NoteLive(Index index, size_t segment);
 
-  raft::SnapshotMeta base_;
-  Index last_index_;
-  Term last_term_;
-  Index floor_;
-  std::vector<raft::Entry> entries_;  // those of base..last that were read, contiguous up to last
-  std::vector<Index> last_live_;
+  LogSummary log_;
 };
 
-struct LogContents {
+struct LogContents : LogSummary {
   struct Segment {
     SegmentHeader header;
     uint64_t file_bytes = 0;
     uint64_t used_bytes = 0;  // up to the last batch that is proven durable
-    Index last_live;
   };
   bool fresh = false;                  // nothing was ever written here
   bool half_created = false;           // a first start was interrupted
@@ -82,30 +84,34 @@ struct LogContents {
   uint64_t durable_batch = 0;  // the last one that is proven durable
   SegmentHeader next;          // the state there, as the header of a next segment has to give it
   // Valid records behind that batch, in order. Views into last_segment.
-  std::vector<std::string_view> unproven;
+  std::vector<Record> unproven;
   std::unique_ptr<std::string> last_segment;
 
-  raft::SnapshotMeta base;
-  std::vector<raft::Entry> entries;
-  uint64_t padding_bytes = 0;  // about so much lies between these entries
+  std::unique_ptr<StoredLog> stored;  // never null after a successful ReadLog
+  // As the records name it. `base` is a newer snapshot if damaged segments were left out.
+  raft::SnapshotMeta recorded_base;
   uint64_t last_batch = 0;
-  Index last_index;
-  Term last_term;
   bool shorter_than_witness = false;
   std::string note;
 };
 
 // Called for each record that counts, commit records included, but not for padding.
-using RecordVisitor = std::function<void(const std::string& file, const Record& record)>;
+using RecordVisitor = std::function<void(uint64_t segment, const Record& record)>;
 
-// kCorrupt with file and offset; kInvalid when the log does not belong to `owner`, if one is given.
-Status ReadLog(Files& files, const std::string& dir, const LogOwner* owner,
-               const RecordVisitor* visitor, LogContents* out);
+struct ReadOptions {
+  std::optional<LogOwner> owner = {};
+  RecordVisitor visitor = {};
+  // If the log is damaged, it is read again without the segments that the newest intact snapshot in
+  // this directory covers. Empty: all damage is an error.
+  std::string snapshots = {};
+  uint64_t segment_bytes = kDefaultSegmentBytes;
+};
 
-// Whether a snapshot replaces the log, which has `entries` behind `base`: the snapshot is newer
-// than the whole log, or has another term at its index. Then the process died after installing it
-// and before the log was reset.
-[[nodiscard]] bool Replaces(const raft::SnapshotMeta& snapshot, const raft::SnapshotMeta& base,
-                            std::span<const raft::Entry> entries);
+// Verifies every record, with one segment in memory at a time. kCorrupt with file and offset;
+// kInvalid when the log has another owner.
+Status ReadLog(Files& files, const std::string& dir, const ReadOptions& options, LogContents* out);
+
+// Adds a record of that segment to the index.
+void IndexRecord(StoredLog& stored, uint64_t segment, const Record& record);
 
 }  // namespace kvorum::disk

@@ -79,29 +79,35 @@ Result<raft::SnapshotMeta> CopyNewest(Files& files, const std::string& dir, cons
   return Status(StatusCode::kCorrupt, dir + ": the snapshot before the log is missing");
 }
 
-// The log behind the snapshot, and the new members as its last entry. In a log, the newest members
+// Copies the log after the snapshot, and appends the new members. In a log, the newest members
 // count.
-raft::Save LogBehind(const raft::SnapshotMeta& snapshot, LogContents log,
-                     const raft::Configuration& configuration) {
+Status WriteLog(const raft::SnapshotMeta& snapshot, const LogContents& log,
+                const raft::Configuration& configuration, Wal& wal) {
+  constexpr uint64_t kBatchBytes = uint64_t{1} << 20;
+  const bool continues = !log.IsReplacedBy(snapshot);
+  const Index last = continues ? log.last_index : snapshot.index;
+  const Term term =
+      std::max({snapshot.term, log.vote.hard_state.term, continues ? log.last_term : Term()});
   raft::Save save;
   if (snapshot.index != Index()) save.reset_to = snapshot;
-  if (Replaces(snapshot, log.base, log.entries)) log.entries.clear();
-  Index last = snapshot.index;
-  Term term = std::max(snapshot.term, log.vote.hard_state.term);
-  raft::Configuration newest = snapshot.configuration;
-  for (raft::Entry& entry : log.entries) {
-    if (entry.index <= snapshot.index) continue;
-    if (entry.type == raft::EntryType::kConfig)
-      newest = raft::DecodeConfiguration(entry.payload.view()).value_or(newest);
-    last = entry.index;
-    term = std::max(term, entry.term);
-    save.entries.push_back(std::move(entry));
+  for (Index next = snapshot.index + 1; next <= last; next = wal.last_index() + 1) {
+    Result<std::vector<raft::Entry>> entries = log.stored->Read(next, last, kBatchBytes);
+    if (!entries.ok()) return entries.status();
+    save.entries = std::move(entries).value();
+    // The sole voter will commit them all. So its start need not hold them in memory.
+    save.commit = save.entries.back().index;
+    if (Status status = wal.Append({&save, 1}); !status.ok()) return status;
+    save.reset_to.reset();
   }
+  raft::Configuration newest = snapshot.configuration;
+  if (continues && !log.configurations.empty() && log.configurations.back().index > snapshot.index)
+    newest = raft::DecodeConfiguration(log.configurations.back().payload.view()).value_or(newest);
   std::string members;
   raft::EncodeConfiguration(InGroup(configuration, newest.group), members);
-  save.entries.push_back({term, last + 1, raft::EntryType::kConfig, Payload(std::move(members))});
+  save.entries = {{term, last + 1, raft::EntryType::kConfig, Payload(members)}};
   save.hard_state = {term, NodeId()};
-  return save;
+  if (Status status = wal.Append({&save, 1}); !status.ok()) return status;
+  return wal.Sync();
 }
 
 constexpr const char* kFolders[] = {"snapshots", "wal"};
@@ -181,7 +187,8 @@ Result<Source> OpenSource(Files& files, const std::string& path, size_t voters,
     return Status(StatusCode::kBusy, path + ": a node is using this directory: stop it first");
   }
   if (lock.ok()) source.lock = std::move(lock).value();
-  Status read = ReadLog(files, JoinPath(path, "wal"), nullptr, nullptr, &source.log.emplace());
+  Status read = ReadLog(files, JoinPath(path, "wal"), {.snapshots = JoinPath(path, "snapshots")},
+                        &source.log.emplace());
   if (!read.ok()) return read;
   return source;
 }
@@ -202,8 +209,6 @@ Result<Restored> Fill(Files& files, const std::string& path, Source source,
     snapshot = Copy(files, path, members, *store.value());
   }
   if (!snapshot.ok()) return snapshot.status();
-  const raft::Save save =
-      LogBehind(snapshot.value(), std::move(source.log).value_or(LogContents()), members);
 
   Recovered fresh;
   auto wal = Wal::Open(files, JoinPath(target, "wal"),
@@ -213,13 +218,14 @@ Result<Restored> Fill(Files& files, const std::string& path, Source source,
                         .seal = identity.incarnation},
                        &fresh);
   if (!wal.ok()) return wal.status();
-  if (Status status = wal.value()->Append({&save, 1}); !status.ok()) return status;
-  if (Status status = wal.value()->Sync(); !status.ok()) return status;
+  const LogContents log = std::move(source.log).value_or(LogContents());
+  if (Status status = WriteLog(snapshot.value(), log, members, *wal.value()); !status.ok())
+    return status;
   if (Status status = WriteSeeds(files, target, source.made ? source.made->seeds : Seeds());
       !status.ok())
     return status;
   if (Status status = FinishRestoring(files, target, identity); !status.ok()) return status;
-  return Restored{identity.cluster_id, save.entries.back().index};
+  return Restored{identity.cluster_id, wal.value()->last_index()};
 }
 
 }  // namespace

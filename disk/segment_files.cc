@@ -85,7 +85,7 @@ Status SegmentFiles::Announce(uint64_t sequence, std::unique_ptr<File>* file) {
 Status SegmentFiles::Retire(uint64_t sequence, uint64_t file_bytes) {
   const std::string path = JoinPath(dir_, SegmentName(sequence));
   stats_.segments_dropped.Add();
-  if (file_bytes != segment_bytes_ || (few_ && !spares_.empty())) return files_.Remove(path);
+  if (file_bytes != segment_bytes_ || (few() && !spares_.empty())) return files_.Remove(path);
   const uint64_t number = next_spare_++;
   if (Status s = files_.Rename(path, JoinPath(dir_, SpareName(number))); !s.ok()) return s;
   spares_.push_back(number);
@@ -94,8 +94,9 @@ Status SegmentFiles::Retire(uint64_t sequence, uint64_t file_bytes) {
 
 // Removes one spare at a time, because some file systems block while they discard a file's blocks.
 // A crash may bring the file back, as a spare.
-Result<bool> SegmentFiles::TendSpares(uint64_t most_bytes) {
-  if (spares_.size() <= (few_ ? 1 : most_)) return WriteSpare(most_bytes);
+Result<bool> SegmentFiles::TendSpares(uint64_t most_bytes, uint64_t in_use) {
+  const uint64_t most = ahead_ + (limit_ - std::min(limit_, in_use)) / segment_bytes_;
+  if (spares_.size() <= (few() ? 1 : most)) return WriteSpare(most_bytes);
   const uint64_t number = spares_.back();
   spares_.pop_back();
   if (Status s = files_.Remove(JoinPath(dir_, SpareName(number))); !s.ok()) return s;
@@ -103,7 +104,7 @@ Result<bool> SegmentFiles::TendSpares(uint64_t most_bytes) {
 }
 
 Result<bool> SegmentFiles::WriteSpare(uint64_t most_bytes) {
-  if (!unfinished_.file && spares_.size() >= (few_ ? 1 : ahead_)) return false;
+  if (!unfinished_.file && spares_.size() >= (few() ? 1 : ahead_)) return false;
   const Status written = WritePieceOfSpare(most_bytes);
   if (written.ok()) return true;
   if (written.code() != StatusCode::kNoSpace) return written;
@@ -115,9 +116,9 @@ Result<bool> SegmentFiles::WriteSpare(uint64_t most_bytes) {
   return false;
 }
 
-Status SegmentFiles::KeepFew(bool few) {
-  few_ = few;
-  while (few_ && spares_.size() > 1) {
+Status SegmentFiles::Limit(uint64_t bytes) {
+  limit_ = bytes;
+  while (few() && spares_.size() > 1) {
     if (Status s = files_.Remove(JoinPath(dir_, SpareName(spares_.back()))); !s.ok()) return s;
     spares_.pop_back();
   }

@@ -51,16 +51,13 @@ class SegmentFiles {
   Status Announce(uint64_t sequence, std::unique_ptr<File>* file);
   // Makes a spare of the file, or removes it if its size is wrong. Does not sync the directory.
   Status Retire(uint64_t sequence, uint64_t file_bytes);
-  // So many segments have retired together. Keep as many spares: the log will need them again.
-  void ExpectToNeed(uint64_t segments) { most_ = ahead_ + segments; }
-  // `few`: room on the disk is short. Keep one spare, so that the log can go on until it is cut,
-  // and remove the others.
-  Status KeepFew(bool few);
+  // See Wal::LimitSpares. With 0, one spare is kept, so that the log can go on until it is cut.
+  Status Limit(uint64_t bytes);
   Status SyncDir() { return files_.SyncDir(dir_); }
 
   // Work for an idle moment: writes a part of a missing spare, or removes one that is too many.
-  // Returns whether it did something. A full disk is no error.
-  Result<bool> TendSpares(uint64_t most_bytes);
+  // Returns whether it did something. A full disk is no error. `in_use`: the size of all segments.
+  Result<bool> TendSpares(uint64_t most_bytes, uint64_t in_use);
   [[nodiscard]] uint64_t SpareBytes() const {
     return spares_.size() * segment_bytes_ + unfinished_.bytes;
   }
@@ -73,6 +70,7 @@ class SegmentFiles {
     uint64_t bytes = 0;
   };
 
+  [[nodiscard]] bool few() const { return limit_ == 0; }
   // With direct I/O where possible.
   Result<std::unique_ptr<File>> Open(const std::string& path, OpenMode mode);
   Result<std::unique_ptr<File>> CreateAllocated(const std::string& path);
@@ -84,8 +82,7 @@ class SegmentFiles {
   uint64_t segment_bytes_;
   uint64_t ahead_;
   bool direct_io_;
-  uint64_t most_ = UINT64_MAX;  // not known before a segment has retired
-  bool few_ = false;
+  uint64_t limit_ = UINT64_MAX;
   WalStats& stats_;
   std::vector<uint64_t> spares_;
   Unfinished unfinished_;

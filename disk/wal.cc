@@ -51,14 +51,14 @@ Status Wal::NoteOwed(const Witness& owed) {
 
 Result<bool> Wal::TendSpares() {
   if (!failure_.ok()) return failure_;
-  Result<bool> worked = segment_files_.TendSpares(kZeroPieceBytes);
+  Result<bool> worked = segment_files_.TendSpares(kZeroPieceBytes, segment_file_bytes_);
   if (!worked.ok()) failure_ = worked.status();
   PublishSizes();
   return worked;
 }
 
-Status Wal::KeepFewSpares(bool few) {
-  return failure_.ok() ? Latch(segment_files_.KeepFew(few)) : failure_;
+Status Wal::LimitSpares(uint64_t bytes) {
+  return failure_.ok() ? Latch(segment_files_.Limit(bytes)) : failure_;
 }
 
 Status Wal::AppendInner(std::span<const raft::Save> saves) {
@@ -79,8 +79,7 @@ Status Wal::AppendInner(std::span<const raft::Save> saves) {
       batch_builder_.AddBase(options_.group, *save.reset_to, true);
       NoteReset(*save.reset_to);
     }
-    for (const raft::Entry& entry : save.entries) batch_builder_.AddEntry(options_.group, entry);
-    NoteEntries(save.entries);
+    AddEntries(save.entries);
   }
   return record_bytes > 0 ? WriteBatch() : Status::Ok();
 }
@@ -104,10 +103,16 @@ Status Wal::MakeRoom(uint64_t record_bytes) {
   if (Status s = file.value()->Write(0, EncodeHeader(HeaderHere(sequence))); !s.ok()) return s;
   if (Status s = file.value()->SyncData(); !s.ok()) return s;
   if (Status s = segment_files_.Announce(sequence, &file_); !s.ok()) return s;
-  segments_.push_back({sequence, file_bytes, kSegmentHeaderBytes, Index()});
+  BeginSegment(sequence, file_bytes);
+  return SyncWitness();
+}
+
+void Wal::BeginSegment(uint64_t sequence, uint64_t file_bytes) {
+  segments_.push_back({sequence, file_bytes, kSegmentHeaderBytes});
+  segment_file_bytes_ += file_bytes;
   offset_ = kSegmentHeaderBytes;
   chain_ = ChainStart(sequence);
-  return SyncWitness();
+  if (options_.direct_io) stored_->SetUncached(sequence);
 }
 
 // The padding comes first, so that the last batch of a log is one with records.
@@ -116,7 +121,6 @@ void Wal::BeginBatch(uint64_t record_bytes) {
   batch_builder_.Begin(chain_);
   building_at_ = offset_;
   while (batch_builder_.bytes() < padding) FinishBatch();
-  stats_.padding_bytes.Add(padding);
 }
 
 void Wal::FinishBatch() {
@@ -133,6 +137,8 @@ void Wal::FinishBatch() {
 Status Wal::WriteBatch() {
   FinishBatch();
   if (Status s = file_->WriteAt(offset_, batch_builder_.pieces()); !s.ok()) return s;
+  for (const auto& [record, payload_bytes] : unindexed_) stored_->Add(record, payload_bytes);
+  unindexed_.clear();
   dirty_ = true;
   offset_ += batch_builder_.bytes();
   KV_CHECK(offset_ <= segments_.back().file_bytes);
@@ -143,15 +149,20 @@ Status Wal::WriteBatch() {
   return Status::Ok();
 }
 
-void Wal::NoteEntries(std::span<const raft::Entry> entries) {
+void Wal::AddEntries(std::span<const raft::Entry> entries) {
   if (entries.empty()) return;
   const Index first = entries.front().index;
   KV_CHECK(first > base_.index && first <= last_index_ + 1);
-  for (const raft::Entry& entry : entries) KV_CHECK(entry.index == first + (&entry - &entries[0]));
-  for (Segment& segment : segments_) segment.last_live = std::min(segment.last_live, first - 1);
+  for (const raft::Entry& entry : entries) {
+    KV_CHECK(entry.index == first + (&entry - entries.data()));
+    const uint64_t at = offset_ + batch_builder_.bytes();
+    unindexed_.push_back({{entry.index, entry.index, segments_.back().sequence, at,
+                           at + BatchBuilder::EntryBytes(entry), batch_builder_.chain()},
+                          entry.payload.size()});
+    batch_builder_.AddEntry(options_.group, entry);
+  }
   last_index_ = entries.back().index;
   last_term_ = entries.back().term;
-  segments_.back().last_live = last_index_;
   stats_.appended_entries.Add(entries.size());
 }
 
@@ -160,7 +171,8 @@ void Wal::NoteReset(const raft::SnapshotMeta& base) {
   base_ = base;
   last_index_ = base.index;
   last_term_ = base.term;
-  for (Segment& segment : segments_) segment.last_live = Index();
+  unindexed_.clear();
+  stored_->SetBase(base.index, /*reset=*/true);
   drop_pending_ = true;
 }
 
@@ -191,19 +203,18 @@ Status Wal::CompactInner(const raft::SnapshotMeta& base) {
   base_ = base;
   if (Status s = WriteBatch(); !s.ok()) return s;
   if (Status s = SyncInner(); !s.ok()) return s;
-  const size_t segments = segments_.size();
-  if (Status s = DropOldSegments(); !s.ok()) return s;
-  if (segments_.size() != segments) segment_files_.ExpectToNeed(segments - segments_.size());
-  return Status::Ok();
+  stored_->SetBase(base.index, /*reset=*/false);
+  return DropOldSegments();
 }
 
 // Call it only when base_ is durable. Drops the oldest segments first, because the rest must be
 // readable from its first header on.
 Status Wal::DropOldSegments() {
   bool dropped = false;
-  while (segments_.size() > 1 && segments_.front().last_live <= base_.index) {
+  while (segments_.size() > 1 && segments_.front().sequence < stored_->OldestSegment()) {
     const Segment& oldest = segments_.front();
     if (Status s = segment_files_.Retire(oldest.sequence, oldest.file_bytes); !s.ok()) return s;
+    segment_file_bytes_ -= oldest.file_bytes;
     segments_.pop_front();
     dropped = true;
   }
@@ -253,8 +264,7 @@ uint64_t Wal::bytes() const {
 }
 
 void Wal::PublishSizes() {
-  uint64_t on_disk = segment_files_.SpareBytes();
-  for (const Segment& segment : segments_) on_disk += segment.file_bytes;
+  const uint64_t on_disk = segment_files_.SpareBytes() + segment_file_bytes_;
   stats_.segments.Set(static_cast<int64_t>(segments_.size()));
   stats_.disk_bytes.Set(static_cast<int64_t>(on_disk));
 }

@@ -38,7 +38,7 @@
 // After any error the object is dead: each later call returns the same error, and the process is
 // expected to end. A failed sync is never retried.
 //
-// One thread at a time may use it; there are no locks inside. It reads no clock: the caller
+// One thread at a time may use it, except where noted. It reads no clock: the caller
 // measures.
 #pragma once
 
@@ -67,25 +67,24 @@ namespace kvorum::disk {
 
 struct WalOptions {
   uint64_t segment_bytes = kDefaultSegmentBytes;  // rounded up to whole sectors
-  // So many spares are written with zeroes in advance. Besides these, the log keeps as many as it
-  // dropped last time, because it will need as many until the next time.
+  // So many spares are written with zeroes in advance. Dropped segments become spares, too.
   uint32_t spare_segments = kDefaultSpareSegments;
   bool direct_io = true;  // write past the operating system's cache where possible
   NodeId node;
   uint64_t cluster_id = 0;
   GroupId group;
-  uint64_t seal = 0;       // of new segments (disk/segment.h): secret, and always the same
-  bool has_begun = false;  // there was a log before, so a missing one is an error
+  uint64_t seal = 0;           // of new segments (disk/segment.h): secret, and always the same
+  bool has_begun = false;      // there was a log before, so a missing one is an error
+  RecordVisitor visitor = {};  // see ReadOptions for these two
+  std::string snapshots = {};
 };
 
 // The findings of Open.
-struct Recovered {
+struct Recovered : LogSummary {
   // The term is at least that of the last entry. Where that raised the term, the vote is empty.
   // This is safe: a candidate of term t has no entries of term t, so its log cannot be as good as
   // this one, and it gets no second vote.
   raft::HardState hard_state;
-  raft::SnapshotMeta base;           // the log starts after it; from the last reset or compaction
-  std::vector<raft::Entry> entries;  // contiguous from base.index + 1
   uint64_t last_batch = 0;
   // This log has lost entries that were durable once. The node must not vote, and a group of one
   // must not start, until Wal::CaughtUp().
@@ -95,10 +94,6 @@ struct Recovered {
   Index commit;        // raft::Save::commit, the newest that was written down
   bool fresh = false;  // nothing was there: first start
   std::string note;    // empty, or what was cut or repaired, for people
-
-  [[nodiscard]] Index last_index() const {
-    return entries.empty() ? base.index : entries.back().index;
-  }
 };
 
 class Wal {
@@ -129,8 +124,9 @@ class Wal {
   // many. Returns whether it did something. Without spares, a new segment is allocated and not
   // written first.
   Result<bool> TendSpares();
-  // `few`: room on the disk is short, so only one spare segment is kept.
-  Status KeepFewSpares(bool few);
+  // Dropped segments are kept as spares while all files together are not much larger than `bytes`.
+  // 0: room on the disk is short, so only one spare is kept.
+  Status LimitSpares(uint64_t bytes);
 
   // Others know that this log once held everything up to `index` and has lost some of it. The log
   // stays marked until CaughtUp(). Durable when it returns.
@@ -138,6 +134,12 @@ class Wal {
   // The log has caught up with what it lost; durable when it returns.
   Status CaughtUp();
 
+  // Any thread may read entries here.
+  [[nodiscard]] const StoredLog& stored() const { return *stored_; }
+  // Of segments and spares. Any thread.
+  [[nodiscard]] uint64_t FileBytes() const {
+    return static_cast<uint64_t>(stats_.disk_bytes.Get());
+  }
   // Bytes of batches in the segments that are in use.
   [[nodiscard]] uint64_t bytes() const;
   [[nodiscard]] size_t segment_count() const { return segments_.size(); }
@@ -151,7 +153,6 @@ class Wal {
     uint64_t sequence = 0;
     uint64_t file_bytes = 0;
     uint64_t used_bytes = 0;
-    Index last_live;  // the newest entry in it that no later one replaced; 0 = none
   };
 
   Wal(Files& files, std::string dir, const WalOptions& options);
@@ -171,7 +172,8 @@ class Wal {
   void BeginBatch(uint64_t record_bytes);
   void FinishBatch();
   Status WriteBatch();
-  void NoteEntries(std::span<const raft::Entry> entries);
+  void AddEntries(std::span<const raft::Entry> entries);
+  void BeginSegment(uint64_t sequence, uint64_t file_bytes);
   void NoteReset(const raft::SnapshotMeta& base);
   Status DropOldSegments();
   Status WriteWitness();
@@ -191,14 +193,23 @@ class Wal {
   std::unique_ptr<VoteFile> vote_;
   std::optional<raft::HardState> pending_hard_state_;
 
-  std::deque<Segment> segments_;  // oldest first; the last one is written to
-  std::unique_ptr<File> file_;    // of segments_.back()
-  uint64_t offset_ = 0;           // where the next batch goes
-  uint64_t building_at_ = 0;      // where the batch in batch_builder_ goes
-  uint32_t chain_ = 0;            // checksum of the last record
+  std::deque<Segment> segments_;     // oldest first; the last one is written to
+  uint64_t segment_file_bytes_ = 0;  // of all of them
+  std::unique_ptr<StoredLog> stored_;
+  std::unique_ptr<File> file_;  // of segments_.back()
+  uint64_t offset_ = 0;         // where the next batch goes
+  uint64_t building_at_ = 0;    // where the batch in batch_builder_ goes
+  uint32_t chain_ = 0;          // checksum of the last record
   BatchBuilder batch_builder_;
   bool dirty_ = false;         // written since the last sync
   bool drop_pending_ = false;  // a reset was appended
+
+  struct Unindexed {
+    Extent record;
+    uint64_t payload_bytes;
+  };
+  // The entries of the batch. A reader must not find them in the index before they are written.
+  std::vector<Unindexed> unindexed_;
 
   raft::SnapshotMeta base_;
   Index last_index_;

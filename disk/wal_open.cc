@@ -7,7 +7,8 @@
 //   2. the findings are noted: the newest segment, and whether entries were lost;
 //   3. records that verify but are not proven durable go into a new segment, which is announced;
 //   4. the witness is moved to it;
-//   5. the cut tail of the old segment is given back to the file system.
+//   5. the cut tail of the old segment is given back to the file system;
+//   6. if damaged segments were left out, the new start of the log is recorded.
 #include <algorithm>
 #include <utility>
 
@@ -32,8 +33,11 @@ Result<std::unique_ptr<Wal>> Wal::Open(Files& files, std::string dir, const WalO
 Status Wal::Recover(Recovered* out) {
   if (Status s = files_.MakeDir(dir_); !s.ok()) return s;
   LogContents found;
-  const LogOwner owner{options_.cluster_id, options_.node, options_.group};
-  if (Status s = ReadLog(files_, dir_, &owner, nullptr, &found); !s.ok()) return s;
+  const ReadOptions reading{LogOwner{options_.cluster_id, options_.node, options_.group},
+                            std::exchange(options_.visitor, nullptr), options_.snapshots,
+                            options_.segment_bytes};
+  if (Status s = ReadLog(files_, dir_, reading, &found); !s.ok()) return s;
+  stored_ = std::move(found.stored);
   // Names that a killed process has changed are visible here, but a power loss could undo them. So
   // they must be durable before anything relies on them.
   if (Status s = segment_files_.SyncDir(); !s.ok()) return s;
@@ -58,6 +62,7 @@ Status Wal::Recover(Recovered* out) {
     if (Status s = segment_files_.Adopt(found.spares); !s.ok()) return s;
     if (Status s = ContinueInNewSegment(found); !s.ok()) return s;
     if (Status s = TruncateCutTail(found); !s.ok()) return s;
+    if (Status s = CompactInner(found.base); !s.ok()) return s;
     if (Status s = DropOldSegments(); !s.ok()) return s;
     Report(std::move(found), out);
   }
@@ -79,9 +84,7 @@ Status Wal::StartFresh(const LogContents& found) {
   if (Status s = file.value()->Write(0, EncodeHeader(HeaderHere(1))); !s.ok()) return s;
   if (Status s = file.value()->SyncData(); !s.ok()) return s;
   if (Status s = segment_files_.Announce(1, &file_); !s.ok()) return s;
-  segments_.push_back({1, options_.segment_bytes, kSegmentHeaderBytes, Index()});
-  offset_ = kSegmentHeaderBytes;
-  chain_ = ChainStart(1);
+  BeginSegment(1, options_.segment_bytes);
   // The log comes first: a vote file without a log means that a log was lost.
   if (Status s = VoteFile::Create(files_, dir_, options_.cluster_id, options_.node, WitnessHere());
       !s.ok()) {
@@ -117,12 +120,12 @@ Status Wal::NoteFindings(const LogContents& found) {
 
 Status Wal::ContinueInNewSegment(const LogContents& found) {
   for (const LogContents::Segment& segment : found.segments) {
-    segments_.push_back(
-        {segment.header.sequence, segment.file_bytes, segment.used_bytes, segment.last_live});
+    segments_.push_back({segment.header.sequence, segment.file_bytes, segment.used_bytes});
+    segment_file_bytes_ += segment.file_bytes;
   }
   const uint64_t sequence = found.next.sequence;
   uint64_t record_bytes = 0;
-  for (const std::string_view body : found.unproven) record_bytes += BatchBuilder::BodyBytes(body);
+  for (const Record& record : found.unproven) record_bytes += BatchBuilder::BodyBytes(record.body);
   const uint64_t batch_bytes = found.unproven.empty() ? 0 : WriteBytes(record_bytes);
   const uint64_t file_bytes = std::max(options_.segment_bytes, kSegmentHeaderBytes + batch_bytes);
 
@@ -133,21 +136,23 @@ Status Wal::ContinueInNewSegment(const LogContents& found) {
   SegmentHeader header = found.next;
   header.seal = options_.seal;
   if (Status s = file_->Write(0, EncodeHeader(header)); !s.ok()) return s;
-  segments_.push_back({sequence, file_bytes, kSegmentHeaderBytes, Index()});
-  offset_ = kSegmentHeaderBytes;
-  chain_ = ChainStart(sequence);
+  BeginSegment(sequence, file_bytes);
   batch_ = synced_batch_ = found.durable_batch;
   if (!found.unproven.empty()) {
     BeginBatch(record_bytes);
-    for (const std::string_view body : found.unproven) batch_builder_.AddBody(body);
+    for (Record copy : found.unproven) {
+      copy.offset = offset_ + batch_builder_.bytes();
+      copy.chain = batch_builder_.chain();
+      IndexRecord(*stored_, sequence, copy);
+      batch_builder_.AddBody(copy.body);
+    }
     if (Status s = WriteBatch(); !s.ok()) return s;
-    segments_.back().last_live = found.last_index;
   }
   if (Status s = file_->SyncData(); !s.ok()) return s;
   if (Status s = segment_files_.Announce(sequence, &file_); !s.ok()) return s;
   dirty_ = false;
   synced_batch_ = batch_;
-  base_ = found.base;
+  base_ = found.recorded_base;
   last_index_ = found.last_index;
   last_term_ = found.last_term;
   return SyncWitness();
@@ -164,6 +169,7 @@ Status Wal::TruncateCutTail(const LogContents& found) {
       files_.Open(JoinPath(dir_, SegmentName(old.sequence)), OpenMode::kReadWrite);
   if (!file.ok()) return file.status();
   if (Status s = file.value()->Truncate(kept); !s.ok()) return s;
+  segment_file_bytes_ -= old.file_bytes - kept;
   old.file_bytes = kept;
   return Status::Ok();
 }
@@ -171,9 +177,7 @@ Status Wal::TruncateCutTail(const LogContents& found) {
 void Wal::Report(LogContents found, Recovered* out) {
   out->hard_state = found.vote.hard_state;
   if (last_term_ > out->hard_state.term) out->hard_state = {last_term_, NodeId()};
-  stats_.padding_bytes.Add(found.padding_bytes);
-  out->base = base_;
-  out->entries = std::move(found.entries);
+  static_cast<LogSummary&>(*out) = static_cast<const LogSummary&>(found);
   out->last_batch = batch_;
   out->shorter_than_witness = owed_.owed;
   out->witness_index = owed_.owed ? owed_.owed_index : last_index_;

@@ -11,7 +11,6 @@ namespace kvorum::disk {
 struct WalStats {
   Counter appended_bytes;  // with record headers and padding
   Counter appended_batches;
-  Counter padding_bytes;  // batches without records, also those that Open has found
   Counter appended_entries;
   Counter syncs;  // of segments
   Counter vote_saves;

@@ -17,6 +17,7 @@ void Output::Clear() {
   send_now.clear();
   send_durable.clear();
   reads.clear();
+  fetches.clear();
   snapshots.clear();
   restore.reset();
 }
@@ -27,8 +28,8 @@ Core::Core(const Options& options, Restart restart, Micros now)
       timeout_us_(options.election_timeout_us),
       now_(now),
       hard_state_(restart.hard_state),
-      log_(restart.base_index, restart.base_term, std::move(restart.entries)),
-      commit_(std::max(restart.base_index, restart.snapshot.index)),
+      log_(restart.base_index, restart.base_term, restart.evicted, std::move(restart.entries)),
+      commit_(std::max(log_.evicted_index(), restart.snapshot.index)),
       applied_(restart.snapshot.index),
       snapshot_(std::move(restart.snapshot)),
       configurations_{snapshot_.index == Index()
@@ -43,7 +44,10 @@ Core::Core(const Options& options, Restart restart, Micros now)
                      .alive_at = now,
                      .deadline = now + RandomTimeout()}) {
   KV_CHECK(IsValid(options_.bootstrap) && IsValid(configuration()));
-  for (Index i = std::max(snapshot_.index, log_.base_index()) + 1; i <= log_.last_index(); ++i) {
+  for (const Entry& entry : restart.evicted.configurations) {
+    if (entry.index > snapshot_.index) NoteEntry(entry);
+  }
+  for (Index i = commit_ + 1; i <= log_.last_index(); ++i) {
     NoteEntry(log_.At(i));
   }
   KV_CHECK(commit_ <= log_.last_index());
@@ -172,39 +176,21 @@ void Core::Applied(Index index) {
   applied_ = index;
 }
 
-void Core::SnapshotSaved(const SnapshotMeta& meta, Index compact_to) {
-  KV_CHECK(meta.index <= applied_ && compact_to <= meta.index);
+void Core::SnapshotSaved(const SnapshotMeta& meta) {
+  KV_CHECK(meta.index <= applied_);
   if (meta.index > snapshot_.index) snapshot_ = meta;
-  if (compact_to > log_.base_index()) log_.CompactTo(compact_to);
-  ForgetOldConfigurations();
 }
 
-Index Core::Forgettable() const {
-  Index up_to = std::min(applied_, log_.durable_index());
-  const auto* const leader = std::get_if<Leader>(&role_);
-  if (leader == nullptr) return up_to;
-  for (const Peer& peer : leader->peers) {
-    const Progress& progress = peer.progress;
-    if (progress.state() == Progress::State::kReplicate) {
-      up_to = std::min(up_to, progress.match());
-    } else if (!LacksOldEntries(progress) || !IsAway(progress)) {
-      return log_.base_index();
-    }
-  }
-  return std::max(up_to, log_.base_index());
+void Core::Evict(Index up_to) {
+  KV_CHECK(up_to <= commit_ && up_to <= log_.durable_index());
+  log_.Evict(up_to);
 }
 
-void Core::Forget(Index up_to) {
-  KV_CHECK(up_to <= applied_ && up_to <= log_.durable_index());
+void Core::Compact(Index up_to) {
+  KV_CHECK(up_to <= snapshot_.index);
+  if (up_to <= log_.base_index()) return;
   log_.CompactTo(up_to);
-}
-
-bool Core::NeedsNewerSnapshot() const {
-  const auto* const leader = std::get_if<Leader>(&role_);
-  if (leader == nullptr || snapshot_.index >= log_.base_index()) return false;
-  return std::ranges::any_of(leader->peers, [this](const Peer& peer) {
-    return LacksOldEntries(peer.progress) && !IsAway(peer.progress);
-  });
+  ForgetOldConfigurations();
 }
 
 void Core::Take(Output& out) {

@@ -17,7 +17,7 @@
 //   2. send `send_now`; these may overtake the disk,
 //   3. send `send_durable` once `save.number`, or the newest save before it, is durable,
 //   4. replace the state machine when `restore` is set, then apply entries up to commit(),
-//   5. answer `reads`, start streaming to `snapshots`.
+//   5. answer `reads`, start streaming to `snapshots`, start the `fetches`.
 //
 // Membership (chapter 4). The newest configuration in the log is in force from the moment it is
 // appended. A truncation brings the one before it back. Voters change through joint consensus, one
@@ -91,13 +91,19 @@ struct Restart {
   HardState hard_state;
   Index base_index;  // the log starts after it
   Term base_term;
-  std::vector<Entry> entries;
-  SnapshotMeta snapshot;  // newest durable one; index 0 = none
+  EvictedEntries evicted;      // known to be committed
+  std::vector<Entry> entries;  // the rest of the log
+  SnapshotMeta snapshot;       // newest durable one; index 0 = none
   // The disk has less than this member once acknowledged. It neither votes nor campaigns until a
   // leader has brought its commit index to here.
   Index vote_barrier;
   // Entries up to here were committed, and clients may have been told so (Save::commit).
   Index committed;
+
+  [[nodiscard]] Index last_index() const {
+    return std::max(base_index, evicted.last) + entries.size();
+  }
+  [[nodiscard]] bool has_entries() const { return last_index() > base_index; }
 };
 
 enum class RoleKind : uint8_t { kFollower, kCandidate, kLeader };
@@ -147,6 +153,15 @@ enum class ChangeError : uint8_t {
 };
 using ChangeResult = std::variant<Proposed, ChangeError>;
 
+// A request to read evicted entries for a follower: `first`, and more if they fit into one append.
+// Core::Fetched is the answer. A leader has at most one in flight for each follower.
+struct Fetch {
+  NodeId peer;
+  Term term;
+  Index first;
+  Index last;
+};
+
 // One turn's results. The caller owns it and passes the same one each time.
 struct Output {
   struct Read {
@@ -158,6 +173,7 @@ struct Output {
   std::vector<Outgoing> send_now;
   std::vector<Outgoing> send_durable;
   std::vector<Read> reads;
+  std::vector<Fetch> fetches;
   std::vector<NodeId> snapshots;        // followers that need the newest snapshot
   std::optional<SnapshotMeta> restore;  // load this snapshot before applying anything
   void Clear();
@@ -192,15 +208,14 @@ class Core {
   std::optional<ReadId> RequestRead();
   void Persisted(BatchNumber number);
   void Applied(Index index);
-  // A snapshot of this member's state is durable. The log may be dropped up to `compact_to`.
-  void SnapshotSaved(const SnapshotMeta& meta, Index compact_to);
-  // Applied entries may also leave the memory without a snapshot, while the disk keeps them. A
-  // leader keeps what its followers still need.
-  [[nodiscard]] Index Forgettable() const;
-  void Forget(Index up_to);
-  // A follower waits for a snapshot, and the newest one is too old: the entries behind it are
-  // forgotten.
-  [[nodiscard]] bool NeedsNewerSnapshot() const;
+  // A snapshot of this member's state is durable.
+  void SnapshotSaved(const SnapshotMeta& meta);
+  // The entries up to here, which are committed and durable, leave the memory.
+  void Evict(Index up_to);
+  // The entries up to here, which the newest snapshot covers, are no longer available.
+  void Compact(Index up_to);
+  // No entries: the read has failed, and is asked for again after an election timeout.
+  void Fetched(const Fetch& fetch, std::vector<Entry> entries);
   // A link to `peer` was reset and could not be made again.
   void PeerUnreachable(NodeId peer);
   // The process of `peer` lives and is at one long command (server/net/busy_beat.h). That holds off
@@ -354,6 +369,13 @@ class Core {
     Micros deadline;
     bool told = false;
   };
+  // The leader's reads of evicted entries for one follower.
+  struct Backlog {
+    Micros fetch_at = 0;         // no read before this time; kNever while one is in flight
+    std::vector<Entry> entries;  // read in this turn
+    Index marked;                // the newest entry that was read or sent, and its mark
+    uint32_t mark = 0;
+  };
   struct Peer {
     NodeId id;
     Progress progress;
@@ -365,6 +387,7 @@ class Core {
     bool keeps_up = false;
     Micros busy_until = 0;   // it has not applied what it has (InstallSnapshotReply)
     Micros lease_until = 0;  // HeartbeatReply::lease_until
+    Backlog backlog = {};
   };
   struct Leader {
     std::vector<Peer> peers;            // the other members, and those that were just removed
@@ -426,10 +449,9 @@ class Core {
   [[nodiscard]] bool IsAway(const Progress& peer) const {
     return now_ - peer.last_heard() > timeout_us_;
   }
-  // The peer needs a snapshot, and gets none yet.
-  [[nodiscard]] bool LacksOldEntries(const Progress& peer) const {
-    return peer.state() == Progress::State::kProbe && peer.next() <= log_.base_index();
-  }
+  [[nodiscard]] bool NeedsSnapshot(const Peer& peer) const;
+  [[nodiscard]] bool HasAppendFor(const Peer& peer) const;
+  [[nodiscard]] bool FillFromDisk(Peer& peer, Index limit, Append& append, Output& out) const;
   void SendAppends(Leader& leader, Peer& peer, Output& out);
   void SendHeartbeats(Leader& leader, Output& out);
   void SendHeartbeat(const Leader& leader, Peer& peer, Output& out) const;
@@ -499,7 +521,7 @@ class Core {
   HardState hard_state_;
   bool hard_state_dirty_ = false;
   Log log_;
-  Index commit_;   // log_.base_index() <= commit_ <= last_index()
+  Index commit_;   // log_.evicted_index() <= commit_ <= last_index()
   Index applied_;  // applied_ <= commit_
   SnapshotMeta snapshot_;
   struct ConfigurationEntry {

@@ -35,11 +35,12 @@ void InvariantChecker::Check(const Core& core) {
 
 void InvariantChecker::CheckLog(const Core& core) {
   const Log& log = core.log();
-  KV_CHECK(log.base_index() <= log.durable_index() && log.durable_index() <= log.last_index());
-  KV_CHECK(log.base_index() <= core.commit() && core.commit() <= log.last_index());
+  KV_CHECK(log.base_index() <= log.evicted_index());
+  KV_CHECK(log.evicted_index() <= log.durable_index() && log.durable_index() <= log.last_index());
+  KV_CHECK(log.evicted_index() <= core.commit() && core.commit() <= log.last_index());
   KV_CHECK(core.applied() <= core.commit());
   KV_CHECK(core.snapshot().index <= core.applied());
-  KV_CHECK(log.base_index() <= core.applied());
+  KV_CHECK(log.base_index() <= core.snapshot().index);
   KV_CHECK(log.last_term() <= core.term());
   // Only the newest entries can have changed since the last check.
   if (log.last_index() == seen_last_ && log.last_term() == seen_term_) return;
@@ -47,7 +48,8 @@ void InvariantChecker::CheckLog(const Core& core) {
   seen_term_ = log.last_term();
   Term term = log.last_term();
   size_t looked_at = 0;
-  for (Index i = log.last_index(); i > log.base_index() && looked_at < 16; i = i - 1, ++looked_at) {
+  for (Index i = log.last_index(); i > log.evicted_index() && looked_at < 16;
+       i = i - 1, ++looked_at) {
     KV_CHECK(log.At(i).index == i);
     KV_CHECK(log.At(i).term <= term && log.At(i).term > Term());
     term = log.At(i).term;
@@ -64,11 +66,11 @@ void InvariantChecker::CheckConfiguration(const Core& core) {
     previous = index;
   }
   const Index newest = core.configuration_index();
-  if (newest > core.log().base_index() && newest > core.snapshot().index) {
+  if (newest > core.log().evicted_index() && newest > core.snapshot().index) {
     KV_CHECK(core.log().At(newest).type == EntryType::kConfig);
   }
   if (core.log().last_index() > newest) {
-    KV_CHECK(core.log().last_index() == core.log().base_index() ||
+    KV_CHECK(core.log().last_index() == core.log().evicted_index() ||
              core.log().At(core.log().last_index()).type != EntryType::kConfig);
   }
 }

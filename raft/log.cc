@@ -16,21 +16,30 @@ uint32_t MarkOf(const Entry& entry) {
   return Crc32c(0, entry.payload.view().substr(0, kMarkedBytes)) | 1;
 }
 
-Log::Log(Index base_index, Term base_term, std::vector<Entry> entries)
+Log::Log(Index base_index, Term base_term, const EvictedEntries& evicted,
+         std::vector<Entry> entries)
     : base_index_(base_index),
       base_term_(base_term),
-      durable_(base_index),
-      unsaved_(base_index + 1) {
+      evicted_(std::max(base_index, evicted.last)),
+      terms_(evicted.terms) {
   for (Entry& entry : entries) Append(std::move(entry));
   durable_ = last_index();
   unsaved_ = last_index() + 1;
 }
 
-Term Log::TermAt(Index index) const { return index == base_index_ ? base_term_ : At(index).term; }
+Term Log::TermAt(Index index) const {
+  if (index > evicted_) return At(index).term;
+  return index == base_index_ ? base_term_ : terms_.At(index);
+}
 
 const Entry& Log::At(Index index) const {
-  KV_CHECK(index > base_index_ && index <= last_index());
-  return entries_[index - base_index_ - 1];
+  KV_CHECK(index > evicted_ && index <= last_index());
+  return entries_[index - evicted_ - 1];
+}
+
+uint32_t Log::MarkAt(Index index) const {
+  if (index > evicted_) return MarkOf(At(index));
+  return index == evicted_ ? evicted_mark_ : 0;
 }
 
 bool Log::Matches(Index index, Term term) const {
@@ -38,7 +47,9 @@ bool Log::Matches(Index index, Term term) const {
 }
 
 bool Log::Has(Index index, Term term, uint32_t mark) const {
-  return Matches(index, term) && (mark == 0 || index == base_index_ || MarkOf(At(index)) == mark);
+  if (!Matches(index, term)) return false;
+  const uint32_t own = MarkAt(index);
+  return mark == 0 || own == 0 || own == mark;
 }
 
 bool Log::IsUpToDate(Index index, Term term) const {
@@ -47,14 +58,12 @@ bool Log::IsUpToDate(Index index, Term term) const {
 }
 
 Index Log::LastPossibleMatch(Index index, Term term) const {
-  index = std::min(index, last_index());
-  while (index > base_index_ && TermAt(index) > term) index = index - 1;
-  return std::max(index, base_index_);
+  return std::max(std::min({index, last_index(), terms_.FirstAbove(term) - 1}), base_index_);
 }
 
 size_t Log::BytesAfter(Index from) const {
   size_t bytes = 0;
-  for (Index i = std::max(from, base_index_) + 1; i <= last_index(); ++i) {
+  for (Index i = std::max(from, evicted_) + 1; i <= last_index(); ++i) {
     bytes += At(i).payload.size();
   }
   return bytes;
@@ -73,12 +82,14 @@ void Log::Slice(Index first, size_t max_entries, size_t max_bytes, std::vector<E
 void Log::Append(Entry entry) {
   KV_CHECK(entry.index == last_index() + 1);
   KV_CHECK(entry.term >= last_term());
+  terms_.Put(entry.index, entry.term);
   bytes_ += entry.payload.size();
   entries_.push_back(std::move(entry));
 }
 
 void Log::TruncateFrom(Index index) {
-  KV_CHECK(index > base_index_);
+  KV_CHECK(index > evicted_);
+  terms_.TruncateFrom(index);
   while (last_index() >= index) {
     bytes_ -= entries_.back().payload.size();
     entries_.pop_back();
@@ -89,22 +100,32 @@ void Log::TruncateFrom(Index index) {
   for (InFlight& save : in_flight_) save.last = std::min(save.last, last);
 }
 
+void Log::Evict(Index index) {
+  if (index <= evicted_) return;
+  evicted_mark_ = MarkAt(index);
+  for (; evicted_ < index; ++evicted_) {
+    bytes_ -= entries_.front().payload.size();
+    entries_.pop_front();
+  }
+}
+
 void Log::CompactTo(Index index) {
   KV_CHECK(index >= base_index_ && index <= last_index());
   // Entries that the disk has not got yet must still reach it.
   if (index >= unsaved_) index = unsaved_ - 1;
-  while (base_index_ < index) {
-    base_term_ = entries_.front().term;
-    bytes_ -= entries_.front().payload.size();
-    entries_.pop_front();
-    ++base_index_;
-  }
+  base_term_ = TermAt(index);
+  Evict(index);
+  terms_.DropUpTo(index);
+  base_index_ = index;
   durable_ = std::max(durable_, base_index_);
 }
 
 void Log::Reset(Index index, Term term) {
   entries_.clear();
   bytes_ = 0;
+  terms_ = {};
+  evicted_ = index;
+  evicted_mark_ = 0;
   base_index_ = index;
   base_term_ = term;
   durable_ = index;

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The log as the core sees it: everything after `base` in memory, and how much of it is durable.
+// The log as the core sees it: the terms of all entries, the newest entries themselves, and how
+// much is durable.
 //
-//        base                    commit        durable       last
-//   ......|--------------------------|-------------|------------|
-//   gone    entries_[0] ...                        not yet acknowledged by the disk
+//        base          evicted       commit        durable       last
+//   ......|---------------|-------------|-------------|------------|
+//   gone    only on disk    in memory ...               not yet acknowledged by the disk
 //
-// The disk may have older entries, too (docs/decisions/0002). The core never waits for a disk read:
-// a slow peer is served from here or gets a snapshot.
+// Only entries that are committed and durable are evicted, so they never change. The core never
+// waits for them: it asks its owner to read them (docs/decisions/0033).
 //
 // An index can be written, truncated and written again with another entry while the first write is
 // still in flight. The acknowledgement of the first write must not count for the new entry. So each
@@ -27,31 +28,41 @@ namespace kvorum::raft {
 // second leader.
 uint32_t MarkOf(const Entry& entry);
 
+// The start of a recovered log, which stays on disk.
+struct EvictedEntries {
+  Index last;  // 0: there are none
+  Terms terms;
+  std::vector<Entry> configurations;
+};
+
 class Log {
  public:
-  // `entries` are contiguous from base_index + 1 and durable already.
-  Log(Index base_index, Term base_term, std::vector<Entry> entries);
+  // `entries` follow the base and the evicted entries without a gap, and are durable already.
+  Log(Index base_index, Term base_term, const EvictedEntries& evicted, std::vector<Entry> entries);
 
   [[nodiscard]] Index base_index() const { return base_index_; }
   [[nodiscard]] Term base_term() const { return base_term_; }
-  [[nodiscard]] Index last_index() const { return base_index_ + entries_.size(); }
-  [[nodiscard]] Term last_term() const {
-    return entries_.empty() ? base_term_ : entries_.back().term;
-  }
+  // The entries after this index are in memory.
+  [[nodiscard]] Index evicted_index() const { return evicted_; }
+  [[nodiscard]] Index last_index() const { return evicted_ + entries_.size(); }
+  [[nodiscard]] Term last_term() const { return TermAt(last_index()); }
   [[nodiscard]] Index durable_index() const { return durable_; }
-  [[nodiscard]] size_t bytes() const { return bytes_; }
+  [[nodiscard]] size_t bytes() const { return bytes_; }  // of the payloads in memory
 
   // The term at `index`; base_index() <= index <= last_index().
   [[nodiscard]] Term TermAt(Index index) const;
+  // evicted_index() < index <= last_index().
   [[nodiscard]] const Entry& At(Index index) const;
+  // 0: not known without a read.
+  [[nodiscard]] uint32_t MarkAt(Index index) const;
   [[nodiscard]] bool Matches(Index index, Term term) const;
-  // Also compares the marks, if `mark` is known.
+  // Also compares the marks, if both are known.
   [[nodiscard]] bool Has(Index index, Term term, uint32_t mark) const;
   // 3.6.1: is a log ending at (index, term) at least as complete as this one?
   [[nodiscard]] bool IsUpToDate(Index index, Term term) const;
   // The last index at or below `index` whose term is at most `term`: there the two logs may agree.
   [[nodiscard]] Index LastPossibleMatch(Index index, Term term) const;
-  // Payload bytes of the entries after `from`.
+  // Payload bytes of the entries in memory after `from`.
   [[nodiscard]] size_t BytesAfter(Index from) const;
   // Entries from `first` on, at least one, until a limit is passed.
   void Slice(Index first, size_t max_entries, size_t max_bytes, std::vector<Entry>& out) const;
@@ -59,7 +70,9 @@ class Log {
   void Append(Entry entry);
   // Drops every entry at and after `index`.
   void TruncateFrom(Index index);
-  // Forgets the prefix up to `index`, which is on the disk or in a durable snapshot.
+  // The entries up to `index` stay only on disk.
+  void Evict(Index index);
+  // Forgets the prefix up to `index`, which is in a durable snapshot.
   void CompactTo(Index index);
   // A snapshot replaces the whole log. The reset itself is saved, so all of it counts as durable.
   void Reset(Index index, Term term);
@@ -78,9 +91,12 @@ class Log {
 
   Index base_index_;
   Term base_term_;
+  Index evicted_;
+  uint32_t evicted_mark_ = 0;
+  Terms terms_;
   std::deque<Entry> entries_;
   size_t bytes_ = 0;                // payload bytes of entries_
-  Index durable_;                   // base_index_ <= durable_ <= last_index()
+  Index durable_;                   // evicted_ <= durable_ <= last_index()
   Index unsaved_;                   // first index not handed to the disk
   std::deque<InFlight> in_flight_;  // numbers ascend; every last <= last_index()
 };

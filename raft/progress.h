@@ -38,6 +38,11 @@ class Progress {
   // False: last_heard() is only the time at which this leader began to track the follower.
   [[nodiscard]] bool has_answered() const { return has_answered_; }
   [[nodiscard]] Index snapshot_index() const { return snapshot_index_; }
+  // The follower is expected to need the entries after this index.
+  [[nodiscard]] Index ContinuesAfter() const {
+    if (state_ == State::kSnapshot) return snapshot_index_;
+    return state_ == State::kProbe ? next_ - 1 : match_;
+  }
   [[nodiscard]] size_t inflight_messages() const { return inflight_.size(); }
   [[nodiscard]] size_t inflight_bytes() const { return inflight_bytes_; }
   [[nodiscard]] Index told_commit() const { return told_commit_; }

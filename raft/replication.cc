@@ -294,15 +294,68 @@ Round Core::StampRound(Leader& leader) {
   return leader.round;
 }
 
+bool Core::NeedsSnapshot(const Peer& peer) const {
+  const Index prev = peer.progress.next() - 1;
+  // An empty member loads a snapshot faster than it replays a long log.
+  const bool is_empty = prev == Index() && log_.evicted_index() != Index() &&
+                        snapshot_.index != Index() && snapshot_.index <= LastIndexFor(peer.id);
+  return prev < log_.base_index() || is_empty;
+}
+
+bool Core::HasAppendFor(const Peer& peer) const {
+  const Progress& progress = peer.progress;
+  const bool waits_for_disk = now_ < peer.backlog.fetch_at && progress.next() > log_.base_index() &&
+                              progress.next() <= log_.evicted_index();
+  return progress.CanSend() && !waits_for_disk &&
+         (progress.state() == Progress::State::kProbe || progress.next() <= LastIndexFor(peer.id));
+}
+
+void Core::Fetched(const Fetch& fetch, std::vector<Entry> entries) {
+  Peer* const peer = FindPeer(fetch.peer);
+  if (peer == nullptr || fetch.term != hard_state_.term) return;
+  const bool failed = entries.empty() && fetch.first > log_.base_index();
+  peer->backlog.fetch_at = failed ? now_ + timeout_us_ : 0;
+  peer->backlog.entries = std::move(entries);
+}
+
+// Completes an append whose next entry is evicted. False: a read must come first. A probe carries
+// no entries, so a follower that is away costs one small read, for the mark.
+bool Core::FillFromDisk(Peer& peer, Index limit, Append& append, Output& out) const {
+  Backlog& backlog = peer.backlog;
+  const auto fetch = [&](Index first, Index last) {
+    backlog.fetch_at = kNever;
+    out.fetches.push_back({peer.id, hard_state_.term, first, last});
+    return false;
+  };
+  const auto remember = [&](const Entry& entry) {
+    backlog.marked = entry.index;
+    backlog.mark = MarkOf(entry);
+  };
+  const Index prev = append.prev_index;
+  std::vector<Entry> entries = std::exchange(backlog.entries, {});
+  if (!entries.empty() && entries.front().index == prev) remember(entries.front());
+  if (backlog.marked == prev) {
+    append.prev_mark = backlog.mark;
+  } else if (prev > log_.base_index()) {
+    return fetch(prev, prev);
+  }
+  if (peer.progress.state() == Progress::State::kProbe) return true;
+  // A reply may have moved the follower's position during the read.
+  if (entries.empty() || entries.front().index != prev + 1)
+    return fetch(prev + 1, std::min({limit, log_.evicted_index(), prev + kMaxAppendEntries}));
+  remember(entries.back());
+  append.entries = std::move(entries);
+  return true;
+}
+
 void Core::SendAppends(Leader& leader, Peer& peer, Output& out) {
   Progress& progress = peer.progress;
   const Index limit = LastIndexFor(peer.id);
-  while (progress.CanSend()) {
+  while (HasAppendFor(peer)) {
     const bool probe = progress.state() == Progress::State::kProbe;
-    if (!probe && progress.next() > limit) return;
     const Index prev = progress.next() - 1;
-    if (prev < log_.base_index()) {
-      if (IsAway(progress) || snapshot_.index > limit || snapshot_.index < log_.base_index()) {
+    if (NeedsSnapshot(peer)) {
+      if (IsAway(progress) || snapshot_.index > limit) {
         progress.BecomeProbe();
         progress.Sent(prev, 0, now_);  // look again when a probe would be due
         return;
@@ -316,10 +369,12 @@ void Core::SendAppends(Leader& leader, Peer& peer, Output& out) {
                   .prev_term = log_.TermAt(prev),
                   .commit = commit_,
                   .round = leader.round,
-                  .prev_mark = prev > log_.base_index() ? MarkOf(log_.At(prev)) : 0};
+                  .prev_mark = log_.MarkAt(prev)};
     // A member that does not answer gets probes without entries.
     const bool silent = now_ - progress.last_heard() > 2 * options_.heartbeat_us;
-    if (!(probe && silent) && prev < limit) {
+    if (prev < log_.evicted_index()) {
+      if (!FillFromDisk(peer, limit, append, out)) return;
+    } else if (!(probe && silent) && prev < limit) {
       const size_t most = std::min<size_t>(kMaxAppendEntries, limit - prev);
       log_.Slice(progress.next(), most, kMaxAppendBytes, append.entries);
     }
@@ -388,16 +443,16 @@ void Core::TakeLeader(Leader& leader, Output& out) {
   ContinueTransfer(leader, out);
   const bool unsent_reads = !leader.reads.empty() && leader.reads.back().round == Round();
   const bool heartbeats = std::exchange(leader.round_wanted, false);
-  bool appends = false;
-  for (const Peer& p : leader.peers) {
-    appends |= p.progress.CanSend() && (p.progress.state() == Progress::State::kProbe ||
-                                        p.progress.next() <= LastIndexFor(p.id));
-  }
+  const bool appends =
+      std::ranges::any_of(leader.peers, [this](const Peer& p) { return HasAppendFor(p); });
   if (heartbeats || unsent_reads || appends) StampRound(leader);
   for (PendingRead& read : leader.reads) {
     if (read.round == Round()) read.round = leader.round;
   }
-  for (Peer& p : leader.peers) SendAppends(leader, p, out);
+  for (Peer& p : leader.peers) {
+    SendAppends(leader, p, out);
+    p.backlog.entries.clear();
+  }
   if (heartbeats || (unsent_reads && !AskFew(leader, out))) SendHeartbeats(leader, out);
   // The next entries carry the commit index, too.
   const bool all_told = std::ranges::all_of(leader.peers, [this](const Peer& p) {

@@ -10,6 +10,7 @@
 #include "base/ids.h"
 #include "base/payload.h"
 #include "raft/configuration.h"
+#include "raft/terms.h"
 
 namespace kvorum::raft {
 

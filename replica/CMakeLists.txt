@@ -7,6 +7,9 @@ kvorum_library(replica
     leader_health.cc
     log_clock.cc
     log_cut.cc
+    log_limits.cc
+    log_reads.cc
+    log_retention.cc
     member.cc
     proposals.cc
     read_points.cc

@@ -16,22 +16,27 @@ uint64_t DiskRoom::NextSnapshotBytes() const {
   return static_cast<uint64_t>(static_cast<double>(newest_) * std::max(grown, 1.0));
 }
 
-void DiskRoom::Look(uint64_t min_free, double left, bool running, std::function<void()> seen) {
+void DiskRoom::Look(const Demand& demand, std::function<void()> seen) {
   if (std::exchange(looking_, true)) return;
   wrote_ = 0;
+  const uint64_t min_free = demand.min_free;
   const uint64_t next = NextSnapshotBytes();
   // The log grows while a snapshot is written, and may use half of min-free-disk.
   const uint64_t wanted = min_free == 0 ? 0 : next + next / 16 + min_free + min_free / 2;
+  // Until the size of a snapshot is known, the estimate may be much too high.
+  const bool log_wants = demand.wanted_budget != 0 && !demand.snapshot_runs && measured_;
+  const uint64_t growth = demand.wanted_budget - std::min(demand.wanted_budget, demand.log_bytes);
+  const uint64_t ample = log_wants ? 2 * (min_free + next) + growth : 0;
   auto found = std::make_shared<disk::SnapshotStore::Room>();
   auto status = std::make_shared<Status>();
   background_.Run(
-      [found, status, min_free, wanted, &snapshots = snapshots_] {
+      [found, status, min_free, wanted, ample, &snapshots = snapshots_] {
         snapshots.LeaveFree(min_free / 2);
-        Result<disk::SnapshotStore::Room> room = snapshots.TendRoom(wanted);
+        Result<disk::SnapshotStore::Room> room = snapshots.TendRoom(wanted, ample);
         *status = room.status();
         if (room.ok()) *found = room.value();
       },
-      [this, found, status, min_free, wanted, next, left, running, seen = std::move(seen)] {
+      [this, found, status, min_free, wanted, next, demand, seen = std::move(seen)] {
         looking_ = false;
         if (!status->ok()) return;  // keep what is known
         min_free_ = min_free;
@@ -41,8 +46,12 @@ void DiskRoom::Look(uint64_t min_free, double left, bool running, std::function<
         newest_ = found->newest;
         // The size of the first snapshot is not known, because it will be compressed.
         const bool known = newest_ != 0 && min_free != 0;
-        owed_ = known ? static_cast<uint64_t>(left * static_cast<double>(next)) : 0;
-        running_ = running;
+        owed_ = known ? static_cast<uint64_t>(demand.left * static_cast<double>(next)) : 0;
+        running_ = demand.snapshot_runs;
+        if (!running_) {
+          const uint64_t room = free_ + found->older + demand.log_bytes;
+          log_budget_ = room - std::min(room, 2 * (min_free + NextSnapshotBytes()));
+        }
         seen();
       });
 }

@@ -40,10 +40,16 @@ class DiskRoom {
         background_(background),
         memory_then_(machine.MemoryBytes()) {}
 
-  // Measures the room, a few times a second. When it is short, removes all but the newest snapshot.
-  // Calls `seen` when done. `left`: the part of a running snapshot that is still to be written, 1
-  // to 0.
-  void Look(uint64_t min_free, double left, bool running, std::function<void()> seen);
+  struct Demand {
+    uint64_t min_free = 0;
+    bool snapshot_runs = false;
+    double left = 1;             // the part of that snapshot that is still to be written
+    uint64_t log_bytes = 0;      // LogDisk::FileBytes
+    uint64_t wanted_budget = 0;  // replica/log_limits.h
+  };
+  // Measures the room, a few times a second. When it is short or the log wants it, removes all but
+  // the newest snapshot. Calls `seen` when done.
+  void Look(const Demand& demand, std::function<void()> seen);
   // So many bytes went to the log. After enough of them the last measurement is too old.
   void Wrote(size_t bytes) { wrote_ += bytes; }
   // Measure again now. True only when room may soon be short.
@@ -61,6 +67,8 @@ class DiskRoom {
   }
   [[nodiscard]] uint64_t reserved() const { return min_free_ + owed_; }
   [[nodiscard]] bool is_short() const { return free_ < wanted_; }
+  // The log's files may take so much before only twice reserved() is free.
+  [[nodiscard]] uint64_t log_budget() const { return log_budget_; }
 
  private:
   [[nodiscard]] uint64_t NextSnapshotBytes() const;
@@ -73,6 +81,7 @@ class DiskRoom {
   uint64_t min_free_ = 0;  // 0: not measured yet, or no limit is set
   uint64_t wanted_ = 0;
   uint64_t free_ = 0;
+  uint64_t log_budget_ = UINT64_MAX;
   uint64_t owed_ = 0;  // room that the next snapshot needs, or the rest of the running one
   bool running_ = false;
   uint64_t wrote_ = 0;  // bytes written to the log since the measurement

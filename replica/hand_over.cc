@@ -4,6 +4,8 @@
 #include <string>
 #include <utility>
 
+#include "replica/limits.h"
+
 namespace kvorum::replica {
 
 namespace {
@@ -83,6 +85,18 @@ void HandOver::BeginIfSick() {
   (sickness == LeaderHealth::Sickness::kDisk ? member_.stats.handed_over_disk
                                              : member_.stats.handed_over_loop)
       .Add();
+}
+
+void HandOver::BeginIfReplayIsLong() {
+  const raft::Core& core = member_.core;
+  if (member_.now.boot_us < hand_over_from_ || core.IsTransferring() ||
+      member_.seams.disk.stored().Size(core.applied(), core.commit()).disk < kLongReplayBytes)
+    return;
+  const NodeId target = WellFollower(LeaderHealth::Sickness::kNone);
+  if (target == NodeId() || core.ProgressOf(target)->match() < core.commit() ||
+      !Begin(target, "replay"))
+    return;
+  hand_over_from_ = member_.now.boot_us + kHandOverEvery * core.election_timeout_us();
 }
 
 // Hands over to the voter with the highest priority, if it keeps up. Not soon after an election: a

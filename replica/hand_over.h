@@ -25,6 +25,8 @@ class HandOver {
   // Once a turn, on a leader that serves.
   void BeginIfSick();
   void BeginIfWished();
+  // A member that has just started may win an election long before it can serve.
+  void BeginIfReplayIsLong();
 
  private:
   Micros WorkedSinceLastAsked();

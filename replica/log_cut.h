@@ -1,16 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// When a member takes a snapshot, and how much of the log it drops afterwards (thesis 5.1.2).
-// A snapshot is due when somebody asks for it, or when:
+// When a member takes a snapshot (thesis 5.1.2). One is due when somebody asks for it, or when:
 //
-//   - the log is large, or its commands have taken long
+//   - the log since the last one is large, or its commands have taken long
 //   - room on the disk is short
-//   - nobody has written for a while, and the log is not small
-//   - followers cannot read the newest snapshot, or need a newer one
+//   - nobody has written for a while, and that log is not small
+//   - followers cannot read the newest snapshot, or this member cannot read its log
 //
-// Between snapshots, old entries stay only on the disk (docs/decisions/0002). Limits count the log
-// on the disk, because a restart loads all of it. Its padding counts for the limits of the disk,
-// but not for those of the memory.
+// All members have the same log, so it is large on all at once. They take turns then, which leaves
+// a majority's disks free for commits.
 #pragma once
 
 #include <optional>
@@ -23,16 +21,10 @@
 
 namespace kvorum::replica {
 
-// The log on the disk.
-struct StoredLog {
-  Index base;  // it begins behind this index
-  uint64_t entries = 0;
-  size_t bytes = 0;
-};
-
 class LogCut {
  public:
-  LogCut(const Context& member, disk::SnapshotStore& snapshots, DiskRoom& disk_room);
+  LogCut(const Context& member, disk::SnapshotStore& snapshots, DiskRoom& disk_room,
+         const LogLimits& limits);
   LogCut(const LogCut&) = delete;
   LogCut& operator=(const LogCut&) = delete;
 
@@ -47,23 +39,19 @@ class LogCut {
   }
   // False: none is requested, and none runs that can still be stopped.
   bool CancelSnapshot();
-  // The memory that is left for the log. A snapshot is due at three quarters of it, or at all of it
-  // while a follower catches up.
-  void SetMemoryForLog(size_t bytes) { memory_for_log_ = bytes; }
-  [[nodiscard]] bool LogIsAtLimit() const;
-  // The archive has the entries up to `index`. The disk keeps the others for it, but only until the
-  // next snapshot, and only while it has room.
-  void SetArchived(Index index);
+  // Another voter is writing a snapshot.
+  void PeerTakesSnapshot() { peer_busy_until_ = member_.now.boot_us + 2 * kSnapshotNoticeUs; }
   // Followers cannot read the snapshot at `index`: it may be damaged.
   void Suspect(Index index) { suspect_ = index; }
   void EntriesApplied() { applied_at_ = member_.now.boot_us; }
   // The leader's snapshot begins to replace the state; it has replaced the state.
-  void RestoreBegins();
+  void RestoreBegins() { taker_.Abort(); }
   void Restored();
 
-  // Both once a turn, unless a snapshot is being loaded.
-  void ForgetOldEntries();
-  void MaybeTakeSnapshot();
+  // When the log or the newest snapshot has changed.
+  void MeasureLog();
+  // Once a turn, unless a snapshot is being loaded. `damaged`: see LogReads.
+  void MaybeTakeSnapshot(Index damaged);
   // Once a turn. `applied_us`: how long the entries of this turn took.
   void ContinueSnapshot(Micros applied_us);
   [[nodiscard]] Micros NextWakeup() const;
@@ -79,7 +67,8 @@ class LogCut {
   [[nodiscard]] Micros SnapshotTakes() const {
     return static_cast<Micros>(member_.machine.MemoryBytes() / kSnapshotBytesPerUs);
   }
-  [[nodiscard]] StoredLog stored() const;
+  // On the disk, of the applied entries after the newest snapshot.
+  [[nodiscard]] uint64_t log_bytes() const { return log_bytes_; }
   [[nodiscard]] const SnapshotTaker& taker() const { return taker_; }
 
  private:
@@ -92,16 +81,8 @@ class LogCut {
   [[nodiscard]] bool SnapshotSuspect() const {
     return suspect_ != Index() && suspect_ == member_.core.snapshot().index;
   }
-  [[nodiscard]] size_t LogCost() const;
-  [[nodiscard]] size_t Padding() const {
-    return member_.seams.disk.PaddingBytes() - dropped_padding_;
-  }
-  [[nodiscard]] size_t DiskCost() const { return LogCost() + Padding(); }
-  [[nodiscard]] Index KeepFrom(Index snapshot, size_t padding_each) const;
-  void CompactDisk();
-  [[nodiscard]] bool SomebodyCatchesUp() const;
   [[nodiscard]] bool LogIsLarge() const;
-  [[nodiscard]] size_t MostLogBytes() const;
+  [[nodiscard]] bool HasTurn();
   [[nodiscard]] bool WorkIsLarge() const;
   [[nodiscard]] bool DiskNeedsACut() const;
   // When to cut a log that is not large, because nobody writes. Nothing: it is not worth a
@@ -110,15 +91,11 @@ class LogCut {
 
   Context member_;
   DiskRoom& disk_room_;
+  const LogLimits& limits_;
   SnapshotTaker taker_;
-  Index stored_base_;
-  // Of the entries that only the disk has. Negative: of those that only the memory has.
-  int64_t forgotten_bytes_ = 0;
-  uint64_t dropped_padding_ = 0;  // of LogDisk::PaddingBytes
-  Index archived_ = Index::Max();
-  std::optional<raft::SnapshotMeta> compaction_;  // waits for the archive
-  size_t covered_bytes_ = 0;  // of the stored entries that the running snapshot contains
-  size_t memory_for_log_ = SIZE_MAX;
+  uint64_t log_bytes_ = 0;
+  std::optional<Micros> large_since_;
+  Micros peer_busy_until_ = 0;
   Micros work_saved_us_ = 0;  // how long all entries took that the newest snapshot contains
   Micros work_begun_us_ = 0;  // the same for the snapshot that was begun last
   bool snapshot_requested_ = false;

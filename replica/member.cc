@@ -20,7 +20,7 @@ Member::Member(const Options& options, raft::Restart restart, store::Machine& ma
       answer_clock_(now.boot_us, options.raft.heartbeat_us),
       health_(options.raft.heartbeat_us),
       disk_room_(machine, snapshots, seams.background),
-      cut_(context_, snapshots, disk_room_),
+      cut_(context_, snapshots, disk_room_, limits_),
       restore_(context_,
                [this] {
                  cut_.Restored();
@@ -68,10 +68,11 @@ void Member::BeginTurn(Now now) {
 }
 
 void Member::EndTurn() {
-  if (!restoring()) cut_.ForgetOldEntries();
+  retention_.Evict();
   MaybeRaiseFeature();
   divider_.DecideIfDue();
   if (proposals_.empty()) time_.ProposePulse(cut_.NeedsEntry());
+  if (replays() && core_.IsReadyLeader()) hand_over_.BeginIfReplayIsLong();
   if (Serves()) hand_over_.BeginIfSick();
   if (Serves()) hand_over_.BeginIfWished();
   reads_.AnswerFollowers();
@@ -81,19 +82,20 @@ void Member::EndTurn() {
   // Other members need not wait while this one applies entries.
   seams_.transport.SendNow();
   const Micros applied_us = ApplyCommitted();
+  log_reads_.ReadAhead();
   proposals_.LoseExpired();
   time_.KeepTime(applied_term_ == core_.term());
   NoticeLeadership();
   reads_.Serve();
   streams_.Tick(now_.boot_us, core_.election_timeout_us());
-  if (!restoring()) cut_.MaybeTakeSnapshot();
+  if (!restoring()) TendLog();
   cut_.ContinueSnapshot(applied_us);
   housekeeping_ = machine_.Housekeep(kHousekeepKeysPerTurn);
   if (!housekeeping_) restore_.MemoryFreed();
 }
 
 bool Member::WantsTurn() const {
-  const bool backlog = !restoring() && !halted_ && machine_.applied() < core_.commit();
+  const bool backlog = !restoring() && !halted_ && log_reads_.NextToApply() != nullptr;
   return backlog || housekeeping_ || taker().WantsTurn() || divider_.WantsTurn() ||
          (cut_.WantsTurn() && !restoring());
 }
@@ -117,18 +119,48 @@ bool Member::Receive(NodeId from, raft::Message message) {
 }
 
 void Member::LookAtDisk(uint64_t min_free, std::function<void()> seen) {
-  disk_room_.Look(min_free, taker().Left(), taker().running(), [this, seen = std::move(seen)] {
-    const bool few = disk_room_.is_short();
-    if (std::exchange(few_spares_, few) != few) seams_.disk.KeepFewSpares(few);
-    seen();
-  });
+  disk_room_.Look({.min_free = min_free,
+                   .snapshot_runs = taker().running(),
+                   .left = taker().Left(),
+                   .log_bytes = seams_.disk.FileBytes(),
+                   .wanted_budget = WantedBudget(options_.log, FactsOfLog())},
+                  [this, seen = std::move(seen)] {
+                    tend_at_ = 0;
+                    seen();
+                  });
+}
+
+LogFacts Member::FactsOfLog() const {
+  return {.data_bytes = machine_.MemoryBytes(),
+          .disk_budget = disk_room_.log_budget(),
+          .disk_is_short = disk_room_.is_short(),
+          .may_roll_back = machine_.feature_level() < store::kLongLogLevel,
+          .memory = memory_for_log_};
+}
+
+void Member::TendLog() {
+  // Turns that only serve reads skip this part.
+  const std::array state{core_.applied(), core_.log().durable_index(), core_.snapshot().index};
+  if (std::exchange(tended_, state) != state || now_.boot_us >= tend_at_) {
+    tend_at_ = now_.boot_us + options_.raft.heartbeat_us;
+    limits_ = LimitsOf(options_.log, FactsOfLog());
+    cut_.MeasureLog();
+    retention_.Compact(log_reads_.damaged());
+    streams_.EndOlderThan(core_.log().base_index());
+  }
+  cut_.MaybeTakeSnapshot(log_reads_.damaged());
+}
+
+LogOnDisk Member::stored_log() const {
+  const Index base = retention_.disk_base();
+  const Index last = core_.log().last_index();
+  return {base, last - base, seams_.disk.stored().Size(base, last).payload, cut_.log_bytes()};
 }
 
 void Member::Heed(NodeId from, raft::Message message) {
   // Treat the message as lost: the leader sends it again.
   const auto* append = std::get_if<raft::Append>(&message);
-  if (append != nullptr && !append->entries.empty() && (disk_room_.spent() || LogFillsMemory()))
-    return;
+  if (append != nullptr && !append->entries.empty() && disk_room_.spent()) return;
   if (auto* piece = std::get_if<raft::InstallSnapshot>(&message)) {
     if (!core_.AcceptSnapshotPiece(from, *piece)) return;
     if (piece->meta.index <= core_.commit()) {
@@ -192,7 +224,10 @@ ReadStart Member::StartRead() {
   return reads_.StartAtFollower();
 }
 
-bool Member::AppliesEntries() const { return !takes_snapshot() && !disk_room_.spent(); }
+bool Member::AppliesEntries() const {
+  const bool far_behind = core_.known_commit() > core_.log().last_index() + raft::kMaxAppendEntries;
+  return !takes_snapshot() && !disk_room_.spent() && !replays() && !far_behind;
+}
 
 bool Member::KeepsUp() const {
   return core_.IsLeader() || (AppliesEntries() && core_.MatchesLeader() &&
@@ -202,8 +237,8 @@ bool Member::KeepsUp() const {
 // A leader counts what is on a member's disk (4.2.1). But a member that is promoted or made leader
 // while it still loads a snapshot would keep all clients waiting. So it says that it is busy.
 void Member::TellThatItIsBusy() {
-  const bool busy =
-      restoring() || lacks_memory_ || core_.commit() - machine_.applied() > kApplyEntriesPerTurn;
+  const bool busy = restoring() || replays() || lacks_memory_ ||
+                    core_.commit() - machine_.applied() > kApplyEntriesPerTurn;
   if (!busy || core_.IsLeader() || core_.leader() == NodeId()) return;
   if (now_.boot_us - told_busy_at_ < options_.raft.heartbeat_us) return;
   told_busy_at_ = now_.boot_us;
@@ -275,7 +310,9 @@ void Member::CarryOut() {
   after_turn_.clear();
   if (output_.restore) BeginRestore(*output_.restore);
   for (const raft::Output::Read& read : output_.reads) reads_.MajorityAnswers(read);
+  for (const raft::Fetch& fetch : output_.fetches) log_reads_.Fetch(fetch);
   for (const NodeId peer : output_.snapshots) {
+    if (machine_.feature_level() >= store::kLongLogLevel) streams_.AllowLargeWindows();
     context_.Tell("snapshot-sending",
                   {{"to", peer.value()}, {"index", core_.snapshot().index.value()}});
     streams_.Start(peer, core_.term(), core_.snapshot(), now_.boot_us);
@@ -326,12 +363,11 @@ Micros Member::ApplyCommitted() {
   size_t bytes = 0;
   size_t entries = 0;
   const uint64_t before_us = stats_.apply_us.SumUs();
-  while (machine_.applied() < core_.commit() && bytes < kApplyBytesPerTurn &&
-         entries < kApplyEntriesPerTurn &&
+  while (bytes < kApplyBytesPerTurn && entries < kApplyEntriesPerTurn &&
          stats_.apply_us.SumUs() - before_us < uint64_t{kApplyUsPerTurn}) {
-    const raft::Entry& entry = core_.log().At(machine_.applied() + 1);
-    bytes += entry.payload.size();
-    if (!ApplyEntry(entry)) break;
+    const raft::Entry* const entry = log_reads_.NextToApply();
+    if (entry == nullptr || !ApplyEntry(*entry)) break;
+    bytes += entry->payload.size();
     ++entries;
   }
   if (entries == 0) return 0;
@@ -366,7 +402,7 @@ bool Member::ApplyEntry(const raft::Entry& entry) {
     machine_.Apply(entry.index, entry.payload.view(), seams_.clients.ApplyingForeign());
   }
   NoticeFeature();
-  seams_.clients.EntryApplied(entry.index);
+  seams_.clients.EntryApplied(entry);
   stats_.entries_applied.Add();
   stats_.apply_us.Observe(seams_.stopwatch.Read() - started);
   return true;

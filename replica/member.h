@@ -15,9 +15,10 @@
 // One thread calls everything.
 //
 // The member keeps the order of a turn. Its parts keep the rules: Proposals, ReadPoints,
-// TimeKeeper, HandOver, Divider, LogCut and Restore.
+// TimeKeeper, HandOver, Divider, LogCut, LogRetention, LogReads and Restore.
 #pragma once
 
+#include <array>
 #include <deque>
 #include <optional>
 #include <string>
@@ -37,6 +38,8 @@
 #include "replica/leader_health.h"
 #include "replica/limits.h"
 #include "replica/log_cut.h"
+#include "replica/log_reads.h"
+#include "replica/log_retention.h"
 #include "replica/proposals.h"
 #include "replica/read_points.h"
 #include "replica/restore.h"
@@ -48,6 +51,14 @@
 #include "store/machine.h"
 
 namespace kvorum::replica {
+
+// The log on the disk.
+struct LogOnDisk {
+  Index base;  // it begins after this index
+  uint64_t entries = 0;
+  uint64_t bytes = 0;           // of the payloads
+  uint64_t since_snapshot = 0;  // LogCut::log_bytes
+};
 
 class Member {
  public:
@@ -114,7 +125,9 @@ class Member {
   void ConfirmSnapshot() { cut_.ConfirmSnapshot(); }
   [[nodiscard]] Micros SavedAt() const { return cut_.SavedAt(); }
   bool CancelSnapshot() { return cut_.CancelSnapshot(); }
-  [[nodiscard]] StoredLog stored_log() const { return cut_.stored(); }
+  void PeerTakesSnapshot() { cut_.PeerTakesSnapshot(); }
+  [[nodiscard]] LogOnDisk stored_log() const;
+  [[nodiscard]] const LogLimits& log_limits() const { return limits_; }
   // How long the entries behind the newest snapshot have taken here. A restart executes them again.
   [[nodiscard]] Micros WorkToRepeat() const { return cut_.WorkToRepeat(); }
   // An estimate of how long a snapshot will take.
@@ -134,11 +147,18 @@ class Member {
   // The leader says that it gets no messages from this member. So no read point would come.
   void SetUnheard(bool unheard) { unheard_ = unheard; }
   [[nodiscard]] bool unheard() const { return unheard_; }
-  void SetMemoryForLog(size_t bytes) { cut_.SetMemoryForLog(bytes); }
-  void SetArchived(Index index) { cut_.SetArchived(index); }
-  // The log has used up its memory, and should not grow until a snapshot is written or loaded.
+  void SetMemoryForLog(size_t bytes) { memory_for_log_ = bytes; }
+  void SetArchived(Index index) { retention_.SetArchived(index); }
+  // Followers commit faster than this leader's disk writes, and the difference is in its memory.
   [[nodiscard]] bool LogFillsMemory() const {
-    return (taker().running() || restoring()) && cut_.LogIsAtLimit();
+    return core_.IsLeader() && core_.log().durable_index() < core_.commit() && LogExceedsMemory() &&
+           core_.log().bytes() > memory_for_log_;
+  }
+  // Committed entries may be evicted in the next turn, even if they are not applied.
+  [[nodiscard]] bool LogExceedsMemory() const {
+    const raft::Log& log = core_.log();
+    return log.bytes() + kEntryOverheadBytes * (log.last_index() - log.evicted_index()) >
+           options_.log.memory_bytes;
   }
   void SetFeatureCan(store::FeatureLevel level) { options_.feature_can = level; }
 
@@ -174,6 +194,8 @@ class Member {
   [[nodiscard]] Index applied() const { return machine_.applied(); }
   [[nodiscard]] const SnapshotTaker& taker() const { return cut_.taker(); }
   [[nodiscard]] bool restoring() const { return restore_.running(); }
+  // The next entry to apply comes from the disk.
+  [[nodiscard]] bool replays() const { return core_.applied() < core_.log().evicted_index(); }
   // This member receives or loads a snapshot of the leader.
   [[nodiscard]] bool takes_snapshot() const {
     return restoring() || inbox_.index() > core_.commit();
@@ -194,6 +216,8 @@ class Member {
   void TellThatItIsBusy();
   void MaybeRaiseFeature();
   void NoticeFeature();
+  [[nodiscard]] LogFacts FactsOfLog() const;
+  void TendLog();
   void CarryOut();
   void BeginRestore(const raft::SnapshotMeta& meta);
   // Returns how long the entries took.
@@ -218,6 +242,10 @@ class Member {
   TimeKeeper time_{context_};
   Divider divider_{context_};
   HandOver hand_over_{context_, health_};
+  size_t memory_for_log_ = SIZE_MAX;
+  LogLimits limits_ = LimitsOf(options_.log, FactsOfLog());
+  LogRetention retention_{context_, limits_};
+  LogReads log_reads_{context_};
   LogCut cut_;
   Restore restore_;
   SnapshotStreams streams_;
@@ -228,9 +256,10 @@ class Member {
   BatchNumber persisted_;
   std::deque<DurableMessage> durable_;      // `after` ascends
   std::vector<raft::Outgoing> after_turn_;  // to be sent when this turn's save is durable
-  Index owed_;               // to be regained before a vote, as the disk knows it; 0: nothing
-  Index saved_to_;           // the last index that the disk has or will have
-  bool few_spares_ = false;  // the log was told to keep few spares
+  Index owed_;                   // to be regained before a vote, as the disk knows it; 0: nothing
+  Index saved_to_;               // the last index that the disk has or will have
+  std::array<Index, 3> tended_;  // the applied, durable and snapshot index at the last TendLog
+  Micros tend_at_ = 0;
 
   // Applying.
   Term applied_term_;        // of the newest entry applied in this life

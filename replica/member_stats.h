@@ -19,8 +19,10 @@ struct MemberStats {
   Counter handed_over_disk;  // because this leader's disk stalled
   Counter handed_over_loop;  // because its turns began late
   Counter handed_over_wish;  // because another member has a higher priority
-  Histogram commit_us;       // proposal to commit, as the turn sees it
-  Histogram apply_us;        // one entry
+  Counter log_read_bytes;    // payloads read from the disk
+  Counter log_read_errors;
+  Histogram commit_us;  // proposal to commit, as the turn sees it
+  Histogram apply_us;   // one entry
 };
 
 }  // namespace kvorum::replica

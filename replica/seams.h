@@ -6,10 +6,12 @@
 
 #include <cstdint>
 #include <functional>
+#include <string_view>
 
 #include "base/ids.h"
 #include "base/status.h"
 #include "base/time.h"
+#include "disk/stored_log.h"
 #include "raft/messages.h"
 #include "raft/types.h"
 #include "replica/event.h"
@@ -19,6 +21,14 @@ namespace kvorum::replica {
 
 using ProposalId = uint64_t;  // chosen by the proposer, ascending
 using ReadTicket = uint64_t;  // chosen by the member, ascending
+
+// One thread for slow files. It runs jobs in the order given. Later `done` is called on the
+// member's thread, in the same order, as an input of a turn.
+class Background {
+ public:
+  virtual ~Background() = default;
+  virtual void Run(std::function<void()> work, std::function<void()> done) = 0;
+};
 
 // The write-ahead log, on a thread of its own. Calls return at once and are carried out in order.
 class LogDisk {
@@ -33,10 +43,14 @@ class LogDisk {
   virtual void Owes(Index index) = 0;
   // The log has regained what it once lost.
   virtual void CaughtUp() = 0;
-  // `few`: room on the disk is short, so spare files of the log are given back.
-  virtual void KeepFewSpares(bool few) = 0;
-  // The room that small writes have taken on the disk beyond their size. It only grows.
-  [[nodiscard]] virtual uint64_t PaddingBytes() const = 0;
+  // See disk::Wal.
+  virtual void LimitSpares(uint64_t bytes) = 0;
+  // Of all segments and spares.
+  [[nodiscard]] virtual uint64_t FileBytes() const = 0;
+  // It has all entries that are reported as durable.
+  [[nodiscard]] virtual const disk::StoredLog& stored() const = 0;
+  // The thread for reads of stored(). A commit may depend on them, so it has no other work.
+  [[nodiscard]] virtual Background& reader() = 0;
 };
 
 // Messages may be lost, and may overtake those to other peers. Calls never block. A message to an
@@ -47,14 +61,6 @@ class Transport {
   virtual void Send(NodeId to, raft::Message message) = 0;
   // Sends now what was given to Send, because the next work of the member may take a while.
   virtual void SendNow() = 0;
-};
-
-// One thread for slow files. It runs jobs in the order given. Later `done` is called on the
-// member's thread, in the same order, as an input of a turn.
-class Background {
- public:
-  virtual ~Background() = default;
-  virtual void Run(std::function<void()> work, std::function<void()> done) = 0;
 };
 
 // Measures how long something took, for nothing else.
@@ -87,8 +93,8 @@ class Clients {
   virtual store::ReplySink* ApplyingForeign() = 0;
   // The first entry of `term` is about to be applied. No entry of an older term will follow.
   virtual void TermApplied(Term term) = 0;
-  // The machine is in the state right behind entry `index`.
-  virtual void EntryApplied(Index index) = 0;
+  // The machine is in the state right behind this entry.
+  virtual void EntryApplied(const raft::Entry& entry) = 0;
   // A snapshot of the present state is about to begin. Background jobs from this call end before
   // the log is compacted behind it.
   virtual void SnapshotBegins() {}
@@ -100,6 +106,8 @@ class Clients {
   virtual void ReadsLost() = 0;
   // Role, term or known leader changed, or a leader became ready.
   virtual void LeadershipChanged() = 0;
+  // For the operator: something is wrong, and the member goes on.
+  virtual void Warn(std::string_view text) = 0;
   // For the event log.
   virtual void Happened(Event event) = 0;
   // The member cannot go on. Do not call it again.

@@ -4,6 +4,7 @@
 #include <sys/stat.h>
 
 #include <algorithm>
+#include <atomic>
 #include <chrono>
 #include <condition_variable>
 #include <deque>
@@ -46,6 +47,12 @@ struct ArchiveService::Desk {
 
   void Work(const std::string& dir, const std::string& data, NodeId node, History history);
 
+  std::vector<raft::Entry> ReadLog(Index first, Index last);
+
+  std::mutex log_mutex;
+  const disk::StoredLog* log = nullptr;  // null when the service is gone
+  std::atomic<Index> durable;            // later entries on the disk may be outdated
+
   std::mutex mutex;
   std::condition_variable changed;
   std::deque<Pile> waiting;  // one for each history
@@ -57,6 +64,13 @@ struct ArchiveService::Desk {
   bool stops = false;
   bool ended = false;
 };
+
+std::vector<raft::Entry> ArchiveService::Desk::ReadLog(Index first, Index last) {
+  const std::lock_guard lock(log_mutex);
+  if (log == nullptr) return {};
+  auto entries = log->Read(first, std::min(last, durable.load()), kWakingBytes);
+  return entries.ok() ? std::move(entries).value() : std::vector<raft::Entry>();
+}
 
 void ArchiveService::Desk::Work(const std::string& dir, const std::string& data, NodeId node,
                                 History history) {
@@ -78,20 +92,24 @@ void ArchiveService::Desk::Work(const std::string& dir, const std::string& data,
     round_began = BootMicros();
     lock.unlock();
     if (writer == nullptr || writer->history() != pile.history)
-      writer = std::make_unique<ArchiveWriter>(files, dir, disk::JoinPath(data, "snapshots"),
-                                               pile.history, node);
+      writer = std::make_unique<ArchiveWriter>(
+          files, dir, disk::JoinPath(data, "snapshots"), pile.history, node,
+          [this](Index first, Index last) { return ReadLog(first, last); });
     if (!ShareADisk(dir, data)) in_force.leave_free = 0;
     const ArchiveWriter::Outcome& result = writer->Round(pile.entries, in_force);
     lock.lock();
     outcome = result;
     round_began = 0;
-  } while (!stops || (pile.entries.empty() && !waiting.empty()));
+  } while (!stops || (outcome.goes_on && !pile.entries.empty()) ||
+           (pile.entries.empty() && !waiting.empty()));
   ended = true;
   changed.notify_all();
 }
 
-ArchiveService::ArchiveService(const Config& config)
-    : config_(config), desk_(std::make_shared<Desk>()) {}
+ArchiveService::ArchiveService(const Config& config, const disk::StoredLog& log)
+    : config_(config), desk_(std::make_shared<Desk>()) {
+  desk_->log = &log;
+}
 
 ArchiveService::~ArchiveService() {
   if (!thread_.joinable()) return;
@@ -102,6 +120,8 @@ ArchiveService::~ArchiveService() {
       desk_->changed.wait_for(lock, kLastRoundPatience, [this] { return desk_->ended; });
   lock.unlock();
   ended ? thread_.join() : thread_.detach();
+  const std::lock_guard reading(desk_->log_mutex);
+  desk_->log = nullptr;
 }
 
 // The history of the entry that the node has applied last.
@@ -115,7 +135,7 @@ void ArchiveService::Start(Node& node) {
   node_ = &node;
   // The last process may have died before it had written the entries up to its snapshot.
   const raft::Log& log = node.member().core().log();
-  for (Index index = log.base_index() + 1; index <= node.machine().applied(); index = index + 1)
+  for (Index index = log.evicted_index() + 1; index <= node.machine().applied(); index = index + 1)
     Add(log.At(index));
   Tend();
   thread_ = std::thread(&Desk::Work, desk_, config_.archive_dir, config_.dir, config_.node_id,
@@ -124,6 +144,7 @@ void ArchiveService::Start(Node& node) {
 
 void ArchiveService::Add(const raft::Entry& entry) {
   const History history = HistoryNow();
+  desk_->durable = std::min(entry.index, node_->member().core().log().durable_index());
   const std::lock_guard lock(desk_->mutex);
   if (desk_->waiting.empty() || desk_->waiting.back().history != history)
     desk_->waiting.push_back({history});

@@ -2,7 +2,7 @@
 //
 // Gives a node's applied entries to the archive's writer, on a thread of its own. The folder may
 // lie on a network disk that hangs, so nothing else waits for that thread. When too many entries
-// wait, they are dropped, and the archive has a gap.
+// wait, they are dropped. The writer reads them from the WAL later, or else leaves a gap.
 #pragma once
 
 #include <memory>
@@ -17,7 +17,7 @@ namespace kvorum::server {
 // The reactor's thread.
 class ArchiveService final : public EntryArchive {
  public:
-  explicit ArchiveService(const Config& config);
+  ArchiveService(const Config& config, const disk::StoredLog& log);
   // Waits a few seconds for the last entries to be written.
   ~ArchiveService() override;
 

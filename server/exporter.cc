@@ -18,18 +18,6 @@ namespace {
 
 constexpr const char* kPeerLabel = "peer";
 
-// The age of the oldest entry that the peer lacks, if the log in memory still has it.
-int64_t LagMs(const replica::Member& member, Index match) {
-  const raft::Log& log = member.core().log();
-  if (match < log.base_index()) return metrics::kUnknown;
-  for (Index index = match + 1; index <= log.last_index(); ++index) {
-    if (log.At(index).type != raft::EntryType::kBatch) continue;
-    const UnixMs proposed = store::EnvelopeReader(log.At(index).payload.view()).log_time();
-    return std::max<UnixMs>(member.log_time() - proposed, 0);
-  }
-  return 0;
-}
-
 }  // namespace
 
 Exporter::Exporter(const Config& config, const Node& node, const WalThread& wal_thread,
@@ -96,7 +84,7 @@ void Exporter::AddConsensus() {
   catalog_.Add("kvorum_raft_applied_index", "Highest applied log index.", applied_index_);
   catalog_.Add("kvorum_raft_last_index", "Highest log index.", last_index_);
   catalog_.Add("kvorum_raft_snapshot_index", "Log index of the newest snapshot.", snapshot_index_);
-  catalog_.Add("kvorum_raft_log_bytes", "Payload bytes of the Raft log in memory.", log_bytes_);
+  log_.AddSeries(catalog_);
   catalog_.Add("kvorum_raft_election_timeout_seconds",
                "Current election timeout, adapted to network and disk latency.",
                election_timeout_us_, {}, 1e-6);
@@ -448,7 +436,7 @@ void Exporter::Publish() {
   uncommitted_bytes_.Set(signed_value(core.uncommitted_bytes()));
   election_timeout_us_.Set(core.election_timeout_us());
   clock_offset_ms_.Set(member.wall_ahead_ms());
-  log_bytes_.Set(signed_value(member.stored_log().bytes));
+  log_.Publish();
   const Micros finished = member.taker().stats().finished_at.Get();
   snapshot_age_us_.Set(finished == 0 ? 0 : node_.now().boot_us - finished);
   const store::Machine& machine = node_.machine();
@@ -491,7 +479,7 @@ void Exporter::PublishPeer(NodeId peer, PeerGauges& gauges) const {
   gauges.gets_snapshot.Set(leads ? Signed(SendsSnapshotTo(node_, peer)) : kUnknown);
   gauges.match_index.Set(leads && lag ? Signed(progress->match()) : kUnknown);
   gauges.lag_entries.Set(lag ? Signed(*lag) : kUnknown);
-  gauges.lag_ms.Set(leads && lag ? LagMs(node_.member(), progress->match()) : kUnknown);
+  gauges.lag_ms.Set(leads && lag ? log_.LagMs(progress->match()) : kUnknown);
 }
 
 }  // namespace kvorum::server

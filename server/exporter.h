@@ -19,6 +19,7 @@
 #include "server/archive_service.h"
 #include "server/group_metrics.h"
 #include "server/health_metrics.h"
+#include "server/log_metrics.h"
 #include "server/net/log_lines.h"
 #include "server/net/peer_links.h"
 #include "server/net/reactor_watch.h"
@@ -92,7 +93,7 @@ class Exporter {
   Gauge snapshot_index_;
   Gauge proposals_pending_;
   Gauge uncommitted_bytes_;
-  Gauge log_bytes_;
+  LogMetrics log_{node_.member()};
   Gauge feature_level_;
   Gauge feature_level_supported_;
   Gauge election_timeout_us_;

@@ -108,8 +108,7 @@ void Welcome(const Config& config, const Booted& booted) {
                booted.fresh ? " (new)" : "");
   if (!booted.note.empty()) spdlog::warn("recovery: {}", booted.note);
   spdlog::info("state at index {}, log to index {}, term {}", booted.machine->applied().value(),
-               (booted.restart.base_index + booted.restart.entries.size()).value(),
-               booted.restart.hard_state.term.value());
+               booted.restart.last_index().value(), booted.restart.hard_state.term.value());
 }
 
 // Clients are sent to the address that the other nodes know.
@@ -173,23 +172,25 @@ class Health {
 int Serve(Config& config, const LogLines& lines, Started& started, LoadingDoor& door,
           Health& health, TlsService& tls) {
   Booted& booted = started.booted;
-  CrashLoopGuard guard(config.dir, booted.restart.base_index + booted.restart.entries.size());
+  CrashLoopGuard guard(config.dir, booted.restart.last_index());
   if (Status status = guard.Arm(); !status.ok()) return Fail(status);
   Reactor reactor(config, ClusterIdOf(config), tls.greeter());
-  WalThread wal(*booted.wal, {.persisted =
-                                  [&reactor](BatchNumber number) {
-                                    reactor.Post([&reactor, number] { reactor.Persisted(number); });
-                                  },
-                              .failed = DiskFailed});
+  const auto post = [&reactor](std::function<void()> work) { reactor.Post(std::move(work)); };
+  WorkerThread log_reader("kvorum-log-read", post);
+  WalThread wal(*booted.wal, log_reader,
+                {.persisted =
+                     [&reactor](BatchNumber number) {
+                       reactor.Post([&reactor, number] { reactor.Persisted(number); });
+                     },
+                 .failed = DiskFailed});
   disk::PosixFiles event_files(config.dir);
   EventFile event_file(event_files);
-  WorkerThread worker(
-      [&reactor](std::function<void()> function) { reactor.Post(std::move(function)); });
+  WorkerThread worker("kvorum-worker", post);
   SourceThread source(config, [&reactor] { reactor.Post([] {}); });
   BootStopwatch stopwatch;
   disk::PosixFiles directory(config.dir);
-  ArchiveService archive(config);
-  UndoService undo(config, worker);
+  ArchiveService archive(config, wal.stored());
+  UndoService undo(config, worker, wal.stored());
   const uint64_t seed = Entropy();
   const uint64_t start = static_cast<uint64_t>(ReadClocks().wall_ms) << 20 | (Entropy() & 0xFFFFF);
   Node node(config, std::move(booted.restart), *booted.machine, *booted.snapshots,
@@ -228,6 +229,7 @@ int Serve(Config& config, const LogLines& lines, Started& started, LoadingDoor& 
   const int code = reactor.Run();
   health.Stop();
   worker.Stop();
+  log_reader.Stop();
   wal.Stop();
   (void)event_file.Write();
   exporter.Stop();

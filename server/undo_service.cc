@@ -23,8 +23,9 @@ struct UndoResult {
 
 }  // namespace
 
-UndoService::UndoService(const Config& config, replica::Background& background)
-    : config_(config), background_(background), folders_(ListUndoFolders(config.dir)) {
+UndoService::UndoService(const Config& config, replica::Background& background,
+                         const disk::StoredLog& log)
+    : config_(config), background_(background), log_(log), folders_(ListUndoFolders(config.dir)) {
   RemoveUndoDraft(config.dir);
 }
 
@@ -84,16 +85,20 @@ void UndoService::SnapshotBegins() {
       std::ranges::count(folders_, path, &UndoFolder::path) > 0)
     return;
   if (node_->member().disk_room().is_short()) return Warn("the disk is nearly full");
-  const auto order = std::make_shared<UndoOrder>(UndoOrder{
-      {ClusterIdOf(config_), machine.group().own.branch.value()}, core.snapshot(), last, {}});
-  for (Index index = std::max(core.snapshot().index, core.log().base_index()) + 1; index <= last;
+  const auto order = std::make_shared<UndoOrder>(
+      UndoOrder{{ClusterIdOf(config_), machine.group().own.branch.value()},
+                core.snapshot(),
+                last,
+                {},
+                node_->member().disk_room().reserved()});
+  for (Index index = std::max(core.snapshot().index, core.log().evicted_index()) + 1; index <= last;
        ++index)
     order->entries.push_back(core.log().At(index));
   folders_.push_back({path, last, keys, node_->now().wall_ms});
   const auto result = std::make_shared<UndoResult>();
   background_.Run(
-      [=, dir = config_.dir] {
-        result->status = WriteUndoFolder(dir, path, std::move(*order));
+      [=, dir = config_.dir, &log = log_] {
+        result->status = WriteUndoFolder(dir, path, *order, log);
         result->bytes = UndoFolderBytes(path);
         const Result<uint64_t> free = disk::PosixFiles("").FreeBytes(dir);
         result->free = free.ok() ? free.value() : 0;

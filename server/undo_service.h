@@ -16,7 +16,7 @@ namespace kvorum::server {
 // The reactor's thread.
 class UndoService final : public UndoFiles {
  public:
-  UndoService(const Config& config, replica::Background& background);
+  UndoService(const Config& config, replica::Background& background, const disk::StoredLog& log);
 
   // Before the node's first turn.
   void Start(Node& node) { node_ = &node; }
@@ -31,6 +31,7 @@ class UndoService final : public UndoFiles {
 
   const Config& config_;
   replica::Background& background_;
+  const disk::StoredLog& log_;
   Node* node_ = nullptr;
   std::vector<UndoFolder> folders_;
   uint64_t flushed_ = 0;  // keys, until the last snapshot

@@ -6,12 +6,8 @@
 #include <algorithm>
 #include <charconv>
 #include <filesystem>
-#include <iterator>
 #include <optional>
-#include <span>
-#include <utility>
 
-#include "disk/log_reader.h"
 #include "disk/posix_files.h"
 #include "disk/snapshot_format.h"
 
@@ -28,52 +24,46 @@ std::optional<uint64_t> NumberInName(const std::string& text) {
   return error == std::errc() && *end == '\0' ? std::optional(number) : std::nullopt;
 }
 
-// Puts the entries from the log's files in front of those from the memory.
-Status CompleteEntries(disk::Files& files, const std::string& dir, UndoOrder& order) {
-  const Index first = order.base.index + 1;
-  const Index end = order.entries.empty() ? order.last + 1 : order.entries.front().index;
-  if (first == end) return Status::Ok();
-  // A read that overtakes the writer looks like damage.
-  constexpr int kReads = 3;
-  disk::LogContents log;
-  for (int read = 1;; ++read) {
-    log = {};
-    Status status = disk::ReadLog(files, disk::JoinPath(dir, "wal"), nullptr, nullptr, &log);
-    if (status.ok()) break;
-    if (read == kReads) return status;
+// Returns the time of the newest entry.
+Result<UnixMs> CopyEntries(disk::Files& files, const std::string& draft, const UndoOrder& order,
+                           const disk::StoredLog& log) {
+  std::vector<raft::Entry> part;
+  size_t bytes = 0;
+  UnixMs time = 0;
+  const auto add = [&](const raft::Entry& entry) {
+    part.push_back(entry);
+    bytes += entry.payload.size();
+    if (bytes < kUndoLogBytes && entry.index < order.last) return Status::Ok();
+    if (const auto free = files.FreeBytes(draft);
+        free.ok() && free.value() < order.leave_free + bytes)
+      return Status(StatusCode::kNoSpace, "the disk is nearly full");
+    const ArchiveFile file = ArchiveLogOf(order.history, part);
+    const std::string content = EncodeArchiveLog(file, part);
+    time = std::max(time, file.time);
+    part.clear();
+    bytes = 0;
+    return disk::ReplaceFile(files, draft, file.Name(), content);
+  };
+  Status status = log.Visit(order.base.index + 1, order.last - order.entries.size(), add);
+  for (const raft::Entry& entry : order.entries) {
+    if (status.ok()) status = add(entry);
   }
-  std::erase_if(log.entries, [&](const raft::Entry& entry) {
-    return entry.index < first || entry.index >= end;
-  });
-  if (log.entries.size() != end - first) return {StatusCode::kNotFound, "the log lacks entries"};
-  std::ranges::move(order.entries, std::back_inserter(log.entries));
-  order.entries = std::move(log.entries);
-  return Status::Ok();
+  if (!status.ok()) return status;
+  return time;
 }
 
-Status FillUndoDraft(disk::Files& files, const std::string& dir, const UndoOrder& order) {
+Status FillUndoDraft(disk::Files& files, const std::string& dir, const UndoOrder& order,
+                     const disk::StoredLog& log) {
   const std::string draft = UndoDraftOf(dir);
   if (Status status = files.MakeDir(draft); !status.ok()) return status;
-  if (order.base.index != Index()) {
-    const ArchiveFile file{order.history, Index(), order.base.index,
-                           ArchiveLogOf(order.history, order.entries).time};
-    const std::string from = disk::JoinPath(dir, "snapshots/" + disk::SnapshotName(order.base));
-    const std::string to = disk::JoinPath(draft, file.Name());
-    std::error_code error;
-    std::filesystem::create_hard_link(from, to, error);
-    if (error) return {StatusCode::kIo, "cannot link " + from + ": " + error.message()};
-  }
-  for (std::span<const raft::Entry> rest = order.entries; !rest.empty();) {
-    size_t count = 0;
-    for (size_t bytes = 0; count < rest.size() && bytes < kUndoLogBytes; ++count)
-      bytes += rest[count].payload.size();
-    const ArchiveFile file = ArchiveLogOf(order.history, rest.first(count));
-    Status status =
-        disk::ReplaceFile(files, draft, file.Name(), EncodeArchiveLog(file, rest.first(count)));
-    if (!status.ok()) return status;
-    rest = rest.subspan(count);
-  }
-  return Status::Ok();
+  const Result<UnixMs> time = CopyEntries(files, draft, order, log);
+  if (!time.ok() || order.base.index == Index()) return time.status();
+  const ArchiveFile file{order.history, Index(), order.base.index, time.value()};
+  const std::string from = disk::JoinPath(dir, "snapshots/" + disk::SnapshotName(order.base));
+  std::error_code error;
+  std::filesystem::create_hard_link(from, disk::JoinPath(draft, file.Name()), error);
+  if (error) return {StatusCode::kIo, "cannot link " + from + ": " + error.message()};
+  return files.SyncDir(draft);
 }
 
 }  // namespace
@@ -100,10 +90,10 @@ std::vector<UndoFolder> ListUndoFolders(const std::string& dir) {
   return folders;
 }
 
-Status WriteUndoFolder(const std::string& dir, const std::string& path, UndoOrder order) {
+Status WriteUndoFolder(const std::string& dir, const std::string& path, const UndoOrder& order,
+                       const disk::StoredLog& log) {
   disk::PosixFiles files("");
-  Status status = CompleteEntries(files, dir, order);
-  if (status.ok()) status = FillUndoDraft(files, dir, order);
+  Status status = FillUndoDraft(files, dir, order, log);
   if (status.ok()) status = files.Rename(UndoDraftOf(dir), path);
   if (status.ok()) return files.SyncDir(disk::JoinPath(dir, "undo"));
   RemoveUndoDraft(dir);

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "disk/stored_log.h"
 #include "server/archive/archive_files.h"
 
 namespace kvorum::server {
@@ -26,13 +27,15 @@ struct UndoOrder {
   Index last;
   // The newest entries behind `base`, up to `last`. Older ones come from the log's files.
   std::vector<raft::Entry> entries;
+  uint64_t leave_free = 0;  // bytes on the disk
 };
 
 [[nodiscard]] std::string UndoPathOf(const std::string& dir, Index last, uint64_t keys);
 // The oldest first.
 [[nodiscard]] std::vector<UndoFolder> ListUndoFolders(const std::string& dir);
-// The log of `dir` may grow meanwhile, but must not be compacted.
-Status WriteUndoFolder(const std::string& dir, const std::string& path, UndoOrder order);
+// The log of `dir` may grow meanwhile, but must not be compacted beyond `order.base`.
+Status WriteUndoFolder(const std::string& dir, const std::string& path, const UndoOrder& order,
+                       const disk::StoredLog& log);
 [[nodiscard]] uint64_t UndoFolderBytes(const std::string& path);
 void RemoveUndoFolder(const std::string& path);
 // A crash may have left one.

@@ -346,8 +346,8 @@ void Replication(const Scene& scene, Lines& lines) {
   lines.Add("second_repl_offset", -1);
   lines.Add("repl_backlog_active", 1);
   lines.Add("repl_backlog_size", core.log().bytes());
-  lines.Add("repl_backlog_first_byte_offset", core.log().base_index() + 1);
-  lines.Add("repl_backlog_histlen", last - core.log().base_index());
+  lines.Add("repl_backlog_first_byte_offset", core.log().evicted_index() + 1);
+  lines.Add("repl_backlog_histlen", last - core.log().evicted_index());
 }
 
 void Cpu(const Scene& /*scene*/, Lines& lines) {

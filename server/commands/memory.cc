@@ -76,11 +76,6 @@ void Doctor(LocalCall& call) {
           "The process holds half as much again as data and log need: buffers of clients "
           "(CLIENT LIST), or memory that MEMORY PURGE gives back.\n";
     }
-    if (log > used) {
-      text +=
-          "The log in memory is larger than the data: see snapshot-log-size and "
-          "keep-log-size.\n";
-    }
     if (text.empty()) text = "Nothing stands out.\n";
   }
   call.reply.Verbatim("txt", text);

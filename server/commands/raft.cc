@@ -311,7 +311,7 @@ void Log(LocalCall& call) {
   const std::optional<size_t> most = CountArgument(call, kRaftLogDefault, kRaftLogMax);
   if (!most) return;
   const raft::Log& log = call.node.member().core().log();
-  const uint64_t there = log.last_index() - log.base_index();
+  const uint64_t there = log.last_index() - log.evicted_index();
   const uint64_t count = std::min<uint64_t>(there, *most);
   call.reply.Array(count);
   for (Index index = log.last_index() - count + 1; index <= log.last_index(); ++index) {

@@ -170,11 +170,15 @@ struct Config {
   uint64_t wal_segment_bytes = 16ULL << 20;
   bool wal_direct_io = true;
   uint64_t snapshot_log_bytes = 128ULL << 20;
-  uint32_t snapshot_log_percentage = 10;
+  uint32_t snapshot_log_percentage = 100;
   uint32_t snapshot_log_entries = 1'000'000;
   uint64_t snapshot_rate = 64ULL << 20;  // bytes a second to followers; 0: no limit
   uint64_t keep_log_bytes = 16ULL << 20;
-  uint64_t least_log_in_memory = 16ULL << 20;  // no directive; the simulator lowers it
+  uint64_t log_memory_bytes = 16ULL << 20;  // no directive; the simulator lowers it
+  // Set by LoadConfig; see replica/log_limits.h.
+  bool snapshot_log_percentage_is_default = false;
+  bool snapshot_log_entries_is_default = false;
+  bool keep_log_is_default = false;
   uint64_t min_free_disk_bytes = 64ULL << 20;
   std::vector<SavePoint> save;
 

@@ -12,6 +12,7 @@
 #include <set>
 #include <utility>
 
+#include "replica/log_limits.h"
 #include "resp/format.h"
 #include "resp/quoted.h"
 #include "server/config/cluster_nodes.h"
@@ -392,7 +393,12 @@ Status Loader::Finish() {
   if (config_.dir_given) LookForInputsInDir(config_);
   // Defaults that depend on given values.
   if (Given("lease-duration")) config_.lease_most_ms = 0;
-  if (!Given("keep-log-size")) {
+  config_.snapshot_log_percentage_is_default = !Given("snapshot-log-percentage");
+  config_.snapshot_log_entries_is_default = !Given("snapshot-log-entries");
+  config_.keep_log_is_default = !Given("keep-log-size");
+  if (Given("snapshot-log-size") && config_.snapshot_log_percentage_is_default)
+    config_.snapshot_log_percentage = replica::kShortLogPercent;
+  if (config_.keep_log_is_default) {
     config_.keep_log_bytes = std::min(config_.keep_log_bytes, config_.snapshot_log_bytes / 4);
   }
   if (!Given("min-free-disk")) {

@@ -600,11 +600,14 @@ constexpr Directive kStorage[] = {
         "Minimum Raft log size, in bytes, that triggers a snapshot and compaction."),
     Number<&C::snapshot_log_percentage, 0, 1'000>(
         "snapshot-log-percentage",
-        "A snapshot is taken when the Raft log has reached both snapshot-log-size and this "
-        "percentage of the data's size. 0: snapshot-log-size alone decides."),
+        "A snapshot is taken when the Raft log since the last one has reached both "
+        "snapshot-log-size and this "
+        "percentage of the data's size. 0: snapshot-log-size alone decides. The default is 10 if "
+        "snapshot-log-size is given."),
     Number<&C::snapshot_log_entries, 1'000, kMaxEntries>(
         "snapshot-log-entries",
-        "Number of Raft log entries that triggers a snapshot and compaction."),
+        "Number of Raft log entries that triggers a snapshot and compaction. The default grows "
+        "with the data."),
     Bytes<&C::snapshot_rate, 0, kMaxBytes>(
         "snapshot-rate",
         "Bytes per second for all snapshot transfers to followers together. 0: no limit.",
@@ -612,7 +615,7 @@ constexpr Directive kStorage[] = {
     Bytes<&C::keep_log_bytes, 0, kMaxBytes>(
         "keep-log-size",
         "Bytes of the Raft log that are kept after a snapshot, so that a lagging follower can "
-        "catch up without a snapshot transfer."),
+        "catch up without a snapshot transfer. The default grows to half of the data's size."),
     Bytes<&C::min_free_disk_bytes, 0, kMaxBytes>(
         "min-free-disk",
         "Free disk space, in bytes, below which writes that add data are refused. 0: no check.",

@@ -51,6 +51,7 @@ enum class Kind : uint8_t {
   kFarEvent = 27,
   kRelayRecall = 28,
   kRivalAddress = 29,
+  kSnapshotNotice = 30,
 };
 
 // Fills in the header of the bytes behind `at` and adds the tag. The tag also covers payloads that
@@ -246,6 +247,9 @@ struct PutMessage {
     PutU8(out, static_cast<uint8_t>(Kind::kRivalAddress));
     PutString(out, m.text);
   }
+  void operator()(const SnapshotNotice& /*m*/) const {
+    PutU8(out, static_cast<uint8_t>(Kind::kSnapshotNotice));
+  }
   void operator()(const RelayLeft& m) const {
     PutU8(out, static_cast<uint8_t>(m.recall ? Kind::kRelayRecall : Kind::kRelayLeft));
     PutU64(out, m.start);
@@ -412,6 +416,8 @@ bool GetBetweenGroups(Kind kind, Reader& in, PeerMessage* message) {
     *message = NewAddress{std::string(in.String())};
   } else if (kind == Kind::kRivalAddress) {
     *message = RivalAddress{std::string(in.String())};
+  } else if (kind == Kind::kSnapshotNotice) {
+    *message = SnapshotNotice{};
   } else if (kind == Kind::kRelayReplies) {
     *message = GetRelayReplies(in);
   } else {

@@ -26,7 +26,8 @@ bool WaitFor(sem_t& semaphore, Micros us) {
 
 }  // namespace
 
-WalThread::WalThread(disk::Wal& wal, Events events) : wal_(wal), events_(std::move(events)) {
+WalThread::WalThread(disk::Wal& wal, replica::Background& reader, Events events)
+    : wal_(wal), reader_(reader), events_(std::move(events)) {
   KV_CHECK(::sem_init(&wake_, /*pshared=*/0, 0) == 0);
   thread_ = std::thread([this] { Run(); });
 }
@@ -40,7 +41,7 @@ void WalThread::Save(raft::Save save) { Push(std::move(save)); }
 void WalThread::Compact(raft::SnapshotMeta base) { Push(std::move(base)); }
 void WalThread::Owes(Index index) { Push(Debt{index}); }
 void WalThread::CaughtUp() { Push(Debt{}); }
-void WalThread::KeepFewSpares(bool few) { Push(Spares{few}); }
+void WalThread::LimitSpares(uint64_t bytes) { Push(Spares{bytes}); }
 
 void WalThread::Push(Item item) {
   {
@@ -101,7 +102,7 @@ Status WalThread::Carry(std::vector<Item>& items) {
     if (const auto* debt = std::get_if<Debt>(&item)) {
       status = debt->index == Index() ? wal_.CaughtUp() : wal_.Owes(debt->index);
     } else if (const auto* spares = std::get_if<Spares>(&item)) {
-      status = wal_.KeepFewSpares(spares->few);
+      status = wal_.LimitSpares(spares->limit);
     } else {
       status = wal_.Compact(std::get<raft::SnapshotMeta>(item));
     }

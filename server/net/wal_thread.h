@@ -33,15 +33,17 @@ class WalThread final : public replica::LogDisk {
     std::function<void(const Status&)> failed;   // on the WAL's thread; must end the process
   };
   // Nobody else may use `wal` before Stop.
-  WalThread(disk::Wal& wal, Events events);
+  WalThread(disk::Wal& wal, replica::Background& reader, Events events);
   ~WalThread() override;
 
   void Save(raft::Save save) override;
   void Compact(raft::SnapshotMeta base) override;
   void Owes(Index index) override;
   void CaughtUp() override;
-  void KeepFewSpares(bool few) override;
-  [[nodiscard]] uint64_t PaddingBytes() const override { return wal_.stats().padding_bytes.Get(); }
+  void LimitSpares(uint64_t bytes) override;
+  [[nodiscard]] uint64_t FileBytes() const override { return wal_.FileBytes(); }
+  [[nodiscard]] const disk::StoredLog& stored() const override { return wal_.stored(); }
+  [[nodiscard]] replica::Background& reader() override { return reader_; }
   // Finishes the queue and joins the thread.
   void Stop();
   [[nodiscard]] const Histogram& sync_us() const { return sync_us_; }
@@ -51,7 +53,7 @@ class WalThread final : public replica::LogDisk {
     Index index;  // none: caught up
   };
   struct Spares {
-    bool few;
+    uint64_t limit;
   };
   using Item = std::variant<raft::Save, raft::SnapshotMeta, Debt, Spares>;
 
@@ -62,6 +64,7 @@ class WalThread final : public replica::LogDisk {
   Status WriteSaves(std::vector<raft::Save>& saves);
 
   disk::Wal& wal_;
+  replica::Background& reader_;
   Events events_;
   Histogram sync_us_;
   std::mutex mutex_;  // guards queue_ and stop_ only

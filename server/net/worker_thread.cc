@@ -7,9 +7,12 @@
 
 namespace kvorum::server {
 
-WorkerThread::WorkerThread(std::function<void(std::function<void()>)> post)
+WorkerThread::WorkerThread(const char* name, std::function<void(std::function<void()>)> post)
     : post_(std::move(post)) {
-  thread_ = std::thread([this] { Loop(); });
+  thread_ = std::thread([this, name] {
+    NameThread(name);
+    Loop();
+  });
 }
 
 WorkerThread::~WorkerThread() { Stop(); }
@@ -32,7 +35,6 @@ void WorkerThread::Stop() {
 }
 
 void WorkerThread::Loop() {
-  NameThread("kvorum-worker");
   for (;;) {
     Job job;
     {

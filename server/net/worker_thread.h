@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A thread for slow files: it writes, receives, reads and sends snapshots.
+// A thread for slow files. One writes, receives, reads and sends snapshots; one reads the log.
 #pragma once
 
 #include <condition_variable>
@@ -16,7 +16,7 @@ namespace kvorum::server {
 class WorkerThread final : public replica::Background {
  public:
   // `post` runs a function on the reactor's thread. The worker's thread calls it.
-  explicit WorkerThread(std::function<void(std::function<void()>)> post);
+  WorkerThread(const char* name, std::function<void(std::function<void()>)> post);
   ~WorkerThread() override;
 
   void Run(std::function<void()> work, std::function<void()> done) override;

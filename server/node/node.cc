@@ -78,12 +78,15 @@ replica::Options MemberOptions(const Config& config, const StartupResult& startu
   options.raft.seed = seed;
   options.life = start;
   options.lease_reads = config.lease_reads;
-  options.snapshot_log_bytes = config.snapshot_log_bytes;
-  options.snapshot_log_percent = config.snapshot_log_percentage;
-  options.snapshot_log_entries = config.snapshot_log_entries;
+  options.log = {.snapshot_bytes = config.snapshot_log_bytes,
+                 .snapshot_percent = config.snapshot_log_percentage,
+                 .snapshot_entries = config.snapshot_log_entries,
+                 .keep_bytes = config.keep_log_bytes,
+                 .memory_bytes = config.log_memory_bytes,
+                 .percent_is_default = config.snapshot_log_percentage_is_default,
+                 .entries_is_default = config.snapshot_log_entries_is_default,
+                 .keep_is_default = config.keep_log_is_default};
   options.snapshot_rate = config.snapshot_rate;
-  options.keep_log_bytes = config.keep_log_bytes;
-  options.least_log_in_memory = config.least_log_in_memory;
   options.indoubt_timeout_us = Micros{config.indoubt_timeout_ms} * 1000;
   options.division_timeout_us = Micros{config.division_timeout_ms} * 1000;
   return options;
@@ -130,7 +133,8 @@ struct Node::Parts {
         room(node, batches, uses),
         guests(node, sessions, access, [&node](Session& session) { node.Closed(&session); }),
         notifications(node, neighbours, groups, sessions),
-        access(node, index, stats, sessions, notifications.monitors(), restart),
+        access(node, index, stats, sessions, notifications.monitors(), restart,
+               seams.disk.stored()),
         importer(node, sessions, batches, room, seams.source),
         snapshot_readers(node, snapshots, seams.background),
         replicas(node, sessions, snapshots, snapshot_readers, seams.background),
@@ -337,6 +341,7 @@ void Node::EndTurn(Now time) {
   parts_->rejoin.Tend();
   parts_->own_address.TellIfDue();
   member_.EndTurn();
+  parts_->save_points.TellIfRunning();
   parts_->parting.FollowLog();
   parts_->carrier.Expire(Micros{config().indoubt_timeout_ms} * 1000);
   parts_->reads.Serve();
@@ -485,6 +490,9 @@ struct Node::PeerHandlers {
   void operator()(SilentNodes& report) {
     if (own_group) parts.liveness.OnReport(from, std::move(report));
   }
+  void operator()(const SnapshotNotice& /*notice*/) {
+    if (own_group) node.member_.PeerTakesSnapshot();
+  }
   void operator()(const VoteWish& wish) {
     if (own_group) parts.auto_members.OnWish(from, wish);
   }
@@ -560,11 +568,14 @@ void Node::OnLinkReset(NodeId peer) {
 
 // ---- what the member tells ----------------------------------------------------------------------
 
-void Node::EntryApplied(Index index) {
+void Node::Warn(std::string_view text) { host().Log(Host::Level::kWarning, text); }
+
+void Node::EntryApplied(const raft::Entry& entry) {
+  const Index index = entry.index;
   // A leader has not replayed an entry of its own term.
   parts_->stats.FollowStore(member_.core().IsLeader() && member_.KnowsFeatureLevel());
   parts_->watch.EntryApplied(index);
-  if (archive() != nullptr) archive()->Add(member_.core().log().At(index));
+  if (archive() != nullptr) archive()->Add(entry);
   parts_->access.EntryApplied();
   parts_->router.EntryApplied();
   parts_->reads.EntryApplied();

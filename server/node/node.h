@@ -188,7 +188,8 @@ class Node final : public Surroundings, private replica::Clients, private replic
   void TermApplied(Term term) override;
   void SnapshotBegins() override;
   void StateReplaced() override;
-  void EntryApplied(Index index) override;
+  void EntryApplied(const raft::Entry& entry) override;
+  void Warn(std::string_view text) override;
   void ReadsReady(replica::ReadTicket up_to) override;
   void ReadsLost() override;
   void LeadershipChanged() override;

@@ -310,7 +310,7 @@ Status AutoId::Adopt() {
 Status AutoId::Finish(Booted& booted) {
   if (!node_) return Status::Ok();
   raft::Restart& restart = booted.restart;
-  if (ProposedCluster() == identity_->cluster_id && restart.entries.empty()) {
+  if (ProposedCluster() == identity_->cluster_id && !restart.has_entries()) {
     raft::Save save;
     save.hard_state = restart.hard_state = {Term(1), NodeId()};
     save.entries = restart.entries = {{Term(1), Index(1), raft::EntryType::kConfig,

@@ -8,7 +8,9 @@
 #include "base/coding.h"
 #include "base/rng.h"
 #include "disk/identity.h"
+#include "raft/limits.h"
 #include "server/config/first_groups.h"
+#include "store/entry/as_user.h"
 
 namespace kvorum::server {
 namespace {
@@ -41,17 +43,31 @@ Result<std::optional<raft::SnapshotMeta>> LoadNewest(disk::SnapshotStore& snapsh
   return chosen;
 }
 
-// Puts log and snapshot together into `restart`.
-Status Place(disk::Recovered recovered, const raft::SnapshotMeta& snapshot,
-             raft::Restart* restart) {
+// The entries up to this index can never be truncated.
+Index SurelyCommitted(const disk::Recovered& recovered, const disk::StoredLog& stored) {
+  if (!recovered.shorter_than_witness) return recovered.commit;
+  // The lost end may have replaced entries that are still here. But no leader had more than this
+  // uncommitted. The second step covers a huge last entry, and the index's rounding.
+  Index index = recovered.last_index;
+  for (int step = 0; step < 2; ++step)
+    index = stored.Back(index, raft::kMaxUncommittedBytes, &disk::LogSize::payload);
+  return std::min(recovered.commit, index);
+}
+
+// Puts log and snapshot together into `restart`. Only the end of the log is loaded.
+Status Place(disk::Recovered recovered, const raft::SnapshotMeta& snapshot, uint64_t memory_bytes,
+             disk::Wal& wal, raft::Restart* restart) {
   restart->hard_state = recovered.hard_state;
   restart->committed = recovered.commit;
   restart->snapshot = snapshot;
-  if (disk::Replaces(snapshot, recovered.base, recovered.entries)) {
+  if (recovered.IsReplacedBy(snapshot)) {
     restart->base_index = snapshot.index;
     restart->base_term = snapshot.term;
     restart->hard_state.term = std::max(restart->hard_state.term, snapshot.term);
-    return Status::Ok();
+    raft::Save reset;
+    reset.reset_to = snapshot;
+    const Status appended = wal.Append({&reset, 1});
+    return appended.ok() ? wal.Sync() : appended;
   }
   if (snapshot.index < recovered.base.index) {
     return {StatusCode::kCorrupt,
@@ -59,17 +75,25 @@ Status Place(disk::Recovered recovered, const raft::SnapshotMeta& snapshot,
   }
   restart->base_index = recovered.base.index;
   restart->base_term = recovered.base.term;
-  restart->entries = std::move(recovered.entries);
-  return Status::Ok();
+  const disk::StoredLog& stored = wal.stored();
+  const Index evicted = std::min(std::max(SurelyCommitted(recovered, stored), snapshot.index),
+                                 stored.Back(recovered.last_index, memory_bytes));
+  std::erase_if(recovered.configurations,
+                [&](const raft::Entry& entry) { return entry.index > evicted; });
+  restart->evicted = {evicted, std::move(recovered.terms), std::move(recovered.configurations)};
+  return stored.Visit(evicted + 1, recovered.last_index, [restart](const raft::Entry& entry) {
+    restart->entries.push_back(entry);
+    return Status::Ok();
+  });
 }
 
 // Whether the log knows no other node that could have what is missing here.
 bool IsAlone(const Config& config, const disk::Recovered& recovered) {
-  const bool changed = std::ranges::any_of(recovered.entries, [](const raft::Entry& entry) {
-    return entry.type == raft::EntryType::kConfig && raft::DecodeConfiguration(entry.payload.view())
-                                                             .value_or(raft::Configuration())
-                                                             .Members()
-                                                             .size() > 1;
+  const bool changed = std::ranges::any_of(recovered.configurations, [](const raft::Entry& entry) {
+    return raft::DecodeConfiguration(entry.payload.view())
+               .value_or(raft::Configuration())
+               .Members()
+               .size() > 1;
   });
   return !changed && config.join.empty() && config.cluster_nodes.size() == 1 &&
          config.Self() == config.cluster_nodes.front() &&
@@ -135,6 +159,10 @@ Result<Booted> Boot(disk::Files& files, const Config& config, uint64_t random,
   if (!snapshots.ok()) return snapshots.status();
   booted.snapshots = std::move(snapshots).value();
 
+  const auto note_users = [&booted](uint64_t /*segment*/, const disk::Record& record) {
+    if (record.entry_type == raft::EntryType::kBatch && store::ChangesUsers(record.payload))
+      booted.users_changed_at = std::max(booted.users_changed_at, record.index);
+  };
   disk::Recovered recovered;
   auto wal = OpenLog(files,
                      {.segment_bytes = config.wal_segment_bytes,
@@ -143,7 +171,9 @@ Result<Booted> Boot(disk::Files& files, const Config& config, uint64_t random,
                       .cluster_id = cluster_id,
                       .group = GroupId(1),
                       .seal = identity.value().incarnation,
-                      .has_begun = booted.acquaintances->MetAnybody()},
+                      .has_begun = booted.acquaintances->MetAnybody(),
+                      .visitor = note_users,
+                      .snapshots = "snapshots"},
                      *booted.snapshots, &recovered);
   if (!wal.ok()) return wal.status();
   // From now on there is a log, so the node meets itself (disk/acquaintances.h).
@@ -157,12 +187,12 @@ Result<Booted> Boot(disk::Files& files, const Config& config, uint64_t random,
       return Status(StatusCode::kCorrupt,
                     "the log has lost acknowledged entries (it once reached index " +
                         std::to_string(recovered.witness_index.value()) + ", now it ends at " +
-                        std::to_string(recovered.last_index().value()) +
+                        std::to_string(recovered.last_index.value()) +
                         ") and there is no other node to get them from");
     }
     // It votes again when it has all that it once had, and more than now: then the leader has
     // filled the gap.
-    booted.restart.vote_barrier = std::max(recovered.witness_index, recovered.last_index() + 1);
+    booted.restart.vote_barrier = std::max(recovered.witness_index, recovered.last_index + 1);
   }
 
   booted.machine = std::make_unique<store::Machine>(
@@ -170,16 +200,8 @@ Result<Booted> Boot(disk::Files& files, const Config& config, uint64_t random,
   auto newest =
       LoadNewest(*booted.snapshots, recovered.base, *booted.machine, &booted.note, loaded);
   if (!newest.ok()) return newest.status();
-  const std::optional<raft::SnapshotMeta> snapshot = std::move(newest).value();
-  const bool replaced = snapshot && disk::Replaces(*snapshot, recovered.base, recovered.entries);
-  Status placed =
-      Place(std::move(recovered), snapshot.value_or(raft::SnapshotMeta{}), &booted.restart);
-  if (placed.ok() && replaced) {
-    raft::Save restart_log;
-    restart_log.reset_to = snapshot;
-    placed = booted.wal->Append({&restart_log, 1});
-    if (placed.ok()) placed = booted.wal->Sync();
-  }
+  Status placed = Place(std::move(recovered), newest.value().value_or(raft::SnapshotMeta{}),
+                        config.log_memory_bytes, *booted.wal, &booted.restart);
   if (!placed.ok()) return placed;
   return booted;
 }

@@ -31,8 +31,9 @@ struct Booted {
   std::unique_ptr<disk::SnapshotStore> snapshots;
   std::unique_ptr<store::Machine> machine;
   raft::Restart restart;
-  std::string note;    // the findings of recovery, for people; or empty
-  bool fresh = false;  // first start
+  Index users_changed_at;  // see StartupResult
+  std::string note;        // the findings of recovery, for people; or empty
+  bool fresh = false;      // first start
 };
 
 // `files` begins at the data directory. Slow, because it reads everything. `random` becomes the

@@ -13,9 +13,11 @@ namespace {
 
 // The newest members that the disk knows. Empty: it knows none.
 raft::Configuration MembersOnDisk(const raft::Restart& restart) {
-  for (auto entry = restart.entries.rbegin(); entry != restart.entries.rend(); ++entry) {
-    if (entry->type != raft::EntryType::kConfig) continue;
-    return raft::DecodeConfiguration(entry->payload.view()).value_or(raft::Configuration());
+  for (const auto* entries : {&restart.entries, &restart.evicted.configurations}) {
+    for (auto entry = entries->rbegin(); entry != entries->rend(); ++entry) {
+      if (entry->type != raft::EntryType::kConfig) continue;
+      return raft::DecodeConfiguration(entry->payload.view()).value_or(raft::Configuration());
+    }
   }
   return restart.snapshot.configuration;
 }
@@ -124,7 +126,7 @@ Status Startup::JoinIfNew() {
 
 Status Startup::LoadWithFixedId() {
   Status status = Load(join_ ? join_->incarnation() : random_() | 1);
-  const bool has_entries = !booted_.restart.entries.empty();
+  const bool has_entries = booted_.restart.has_entries();
   if (status.ok()) status = CheckFirstGroups(config_, members_, has_entries);
   if (status.ok()) status = ReadBackupSeeds();
   if (!status.ok()) return status;
@@ -208,6 +210,7 @@ Status Startup::Load(uint64_t incarnation) {
     status = ReadAddressFile(files_, kFormerAddressesName, &result_.former_addresses);
   if (status.ok()) status = ReadAddressFile(files_, kRivalsName, &result_.yields_to);
   if (status.ok()) status = ReadAddressFile(files_, kJoinAddressName, &result_.last_join);
+  result_.users_changed_at = booted_.users_changed_at;
   members_ = MembersOnDisk(booted_.restart);
   // Until the log names the members, only that file shows that this node is no founder.
   return status.ok() && !members_.empty() ? disk::ForgetJoining(files_, "") : status;
@@ -215,17 +218,17 @@ Status Startup::Load(uint64_t incarnation) {
 
 // The node has written entries, and no other node was ever there to acknowledge them.
 bool Startup::BeganAlone() const {
-  return members_.empty() && !booted_.restart.entries.empty() &&
+  return members_.empty() && booted_.restart.has_entries() &&
          !booted_.acquaintances->MetOthers(config_.node_id);
 }
 
 Status Startup::AskForUsers() {
   const raft::Restart& restart = booted_.restart;
   const NodeId self = config_.node_id;
-  const Index last = restart.base_index + restart.entries.size();
+  const Index last = restart.last_index();
   const bool joins = !member_to_join_.empty() || result_.learns_members;
   const bool was_added = members_.Contains(self) || self <= members_.removed_up_to;
-  const bool is_new = members_.empty() ? restart.entries.empty() || joins : !was_added;
+  const bool is_new = members_.empty() ? !restart.has_entries() || joins : !was_added;
   const bool has_only_founders = config_.auto_id && last == Index(1);
   if (!is_new && !has_only_founders) return Then(nullptr);
   // If nobody answers: a cluster that is bootstrapping has no users, but a running one may.

@@ -23,6 +23,7 @@ struct StartupResult {
   bool began_alone = false;     // the data began without the other nodes of cluster-nodes
   bool learns_members = false;  // cluster-nodes are not the first members
   Index users_known_at;         // a new member knows its shard's users once it has applied this
+  Index users_changed_at = Index::Max();  // no later entry of the stored log changes users
   // After a restore without cluster-group lines: the nodes of other shards that the backup knew.
   std::vector<NodeAddress> backup_seeds;
   bool seeds_of_other_cluster = false;      // that backup has another cluster id

@@ -38,6 +38,10 @@ struct StoppedNode {
   std::unique_ptr<disk::Lock> lock;
   uint64_t cluster_id = 0;
   disk::LogContents log;
+
+  Status VisitLog(const std::function<Status(const raft::Entry&)>& visit) const {
+    return log.stored->Visit(log.base.index + 1, log.last_index, visit);
+  }
 };
 
 Status ReadNode(disk::Files& files, const std::string& dir, StoppedNode& node) {
@@ -50,7 +54,8 @@ Status ReadNode(disk::Files& files, const std::string& dir, StoppedNode& node) {
   if (lock.status().code() == StatusCode::kBusy)
     return {StatusCode::kBusy, dir + ": a node is using this directory: stop it first"};
   if (lock.ok()) node.lock = std::move(lock).value();
-  return disk::ReadLog(files, disk::JoinPath(dir, "wal"), nullptr, nullptr, &node.log);
+  return disk::ReadLog(files, disk::JoinPath(dir, "wal"),
+                       {.snapshots = disk::JoinPath(dir, "snapshots")}, &node.log);
 }
 
 std::unique_ptr<store::Machine> MachineOf(uint64_t cluster_id) {
@@ -86,8 +91,8 @@ Loaded LoadBase(disk::Files& files, const std::string& dir, StoppedNode& node, I
         meta.index >= end)
       continue;
     Loaded loaded = LoadSnapshot(files, disk::JoinPath(dir, name));
-    if (disk::Replaces(meta, node.log.base, node.log.entries)) {
-      node.log.entries.clear();
+    if (node.log.IsReplacedBy(meta)) {
+      node.log.SetBase(meta, /*reset=*/true);
       return loaded;
     }
     if (loaded.ok()) return loaded;
@@ -192,12 +197,17 @@ Loaded LoadFromNode(disk::Files& files, const std::string& path, Moment moment, 
   StoppedNode node;
   if (Status status = ReadNode(files, path, node); !status.ok()) return status;
   if (moment.time) {
-    const auto& entries = node.log.entries;
-    const auto first = std::ranges::find_if(
-        entries, [&](const raft::Entry& entry) { return TimeOfEntry(entry) >= *moment.time; });
-    if (first == entries.end())
+    std::optional<raft::Entry> first;
+    bool has_earlier = false;
+    Status status = node.VisitLog([&](const raft::Entry& entry) {
+      if (!first && TimeOfEntry(entry) >= *moment.time) first = entry;
+      has_earlier |= !first && TimeOfEntry(entry) != 0;
+      return Status::Ok();
+    });
+    if (!status.ok()) return status;
+    if (!first)
       return Status(StatusCode::kNotFound, path + ": there is no entry at or after that time");
-    if (node.log.base.index != Index() && std::none_of(entries.begin(), first, TimeOfEntry))
+    if (node.log.base.index != Index() && !has_earlier)
       return Status(StatusCode::kNotFound, path + ": the log was compacted, and begins at " +
                                                TimeText(TimeOfEntry(*first)));
     moment.Found(*first);
@@ -206,12 +216,12 @@ Loaded LoadFromNode(disk::Files& files, const std::string& path, Moment moment, 
                            std::min(moment.entry, skips.FirstEntry()));
   if (!loaded.ok()) return loaded;
   store::Machine& machine = *loaded.value();
-  for (const raft::Entry& entry : node.log.entries) {
-    if (entry.index <= machine.applied() || entry.index > moment.LastEntry()) continue;
-    if (Status status = ApplyFirst(machine, entry, moment.CommandsOf(entry.index), skips);
-        !status.ok())
-      return status;
-  }
+  Status status = node.log.stored->Visit(
+      machine.applied() + 1, std::min(node.log.last_index, moment.LastEntry()),
+      [&](const raft::Entry& entry) {
+        return ApplyFirst(machine, entry, moment.CommandsOf(entry.index), skips);
+      });
+  if (!status.ok()) return status;
   if (moment.entry == Moment::kEnd || machine.applied() == moment.LastEntry()) return loaded;
   return EndsAt(path, machine.applied());
 }
@@ -305,8 +315,9 @@ Status ShowPosition(disk::Files& files, const ToolArguments& arguments,
   if (archive) return archive->Visit(position->entry, position->entry, print);
   StoppedNode node;
   if (Status status = ReadNode(files, arguments.words[0], node); !status.ok()) return status;
-  const auto entry = std::ranges::find(node.log.entries, position->entry, &raft::Entry::index);
-  return entry == node.log.entries.end() ? NoCommandAt(*position) : print(*entry);
+  if (position->entry <= node.log.base.index || position->entry > node.log.last_index)
+    return NoCommandAt(*position);
+  return node.log.stored->Visit(position->entry, position->entry, print);
 }
 
 // A damaged file does not hide the commands behind it.
@@ -391,9 +402,13 @@ bool MayKnowOutside(const std::string& dir) {
   disk::PosixFiles files("");
   StoppedNode node;
   if (!ReadNode(files, dir, node).ok()) return true;
-  for (const raft::Entry& entry : node.log.entries) {
-    if (entry.type == raft::EntryType::kBatch && MayBeginImport(entry)) return true;
-    if (entry.type != raft::EntryType::kConfig) continue;
+  bool imports = false;
+  const Status read = node.VisitLog([&imports](const raft::Entry& entry) {
+    imports |= entry.type == raft::EntryType::kBatch && MayBeginImport(entry);
+    return Status::Ok();
+  });
+  if (imports || !read.ok()) return true;
+  for (const raft::Entry& entry : node.log.configurations) {
     const auto members = raft::DecodeConfiguration(entry.payload.view());
     if (!members || members->group.InUse() || members->group.IsRestored()) return true;
   }
@@ -421,10 +436,7 @@ Status ListCommands(const ToolArguments& arguments) {
     if (Status status = PrintArchive(undo, wanted, node.log.base.index); !status.ok())
       std::cerr << status.message() << '\n';
   }
-  for (const raft::Entry& entry : node.log.entries) {
-    if (Status status = PrintCommands(entry, wanted); !status.ok()) return status;
-  }
-  return Status::Ok();
+  return node.VisitLog([&](const raft::Entry& entry) { return PrintCommands(entry, wanted); });
 }
 
 }  // namespace kvorum::server

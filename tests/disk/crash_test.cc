@@ -17,7 +17,7 @@ class Workload {
  public:
   explicit Workload(uint64_t seed) : rng_(seed) { candidates_.push_back({}); }
 
-  void StartFrom(const Recovered& recovered) {
+  void StartFrom(const Found& recovered) {
     candidates_ = {ModelOf(recovered)};
     votes_ = {recovered.hard_state};
     term_ = std::max(recovered.hard_state.term.value(), candidates_.back().last_term());
@@ -31,7 +31,7 @@ class Workload {
     return Status::Ok();
   }
 
-  [[nodiscard]] testing::AssertionResult Allows(const Recovered& recovered) const {
+  [[nodiscard]] testing::AssertionResult Allows(const Found& recovered) const {
     if (recovered.shorter_than_witness) return testing::AssertionFailure() << recovered.note;
     const LogModel found = ModelOf(recovered);
     if (std::find(candidates_.begin(), candidates_.end(), found) == candidates_.end()) {
@@ -203,10 +203,10 @@ TEST(Crash, PaddingIsCountedAlsoAfterARestart) {
   ASSERT_TRUE(log.Open().ok());
   for (uint64_t i = 1; i <= 3; ++i) ASSERT_TRUE(log.Write({SaveOf({MakeEntry(i, 1, "v")})}).ok());
   EXPECT_EQ(log.wal->bytes(), 3 * kBlockBytes);
-  EXPECT_EQ(log.wal->stats().padding_bytes.Get(), 3 * (kBlockBytes - kSectorBytes));
+  EXPECT_EQ(log.wal->stored().Size(Index(1), Index(3)).disk, 2 * kBlockBytes);
   ASSERT_TRUE(log.Open().ok());
   EXPECT_EQ(log.recovered.entries.size(), 3U);
-  EXPECT_GE(log.wal->stats().padding_bytes.Get(), 2 * (kBlockBytes - kSectorBytes));
+  EXPECT_EQ(log.wal->stored().Size(Index(1), Index(3)).disk, 2 * kBlockBytes);
 }
 
 TEST(Crash, Scenario75FailedSyncThatThenSucceedsIsNeverBelieved) {

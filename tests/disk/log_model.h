@@ -95,18 +95,46 @@ struct LogModel {
   }
 };
 
-inline LogModel ModelOf(const Recovered& recovered) { return {recovered.base, recovered.entries}; }
+// The findings of Wal::Open, and all entries as the log's reader returns them.
+struct Found : Recovered {
+  std::vector<raft::Entry> entries;
+};
+
+inline Result<std::vector<raft::Entry>> ReadAll(const Wal& wal) {
+  std::vector<raft::Entry> entries;
+  Status status =
+      wal.stored().Visit(wal.base().index + 1, wal.last_index(), [&](const raft::Entry& entry) {
+        entries.push_back(entry);
+        return Status::Ok();
+      });
+  if (!status.ok()) return status;
+  return entries;
+}
+
+inline Result<std::unique_ptr<Wal>> OpenAndRead(Files& files, const std::string& dir,
+                                                const WalOptions& options, Found* found) {
+  Result<std::unique_ptr<Wal>> wal = Wal::Open(files, dir, options, found);
+  if (!wal.ok()) return wal;
+  Result<std::vector<raft::Entry>> entries = ReadAll(*wal.value());
+  // Only an injected fault may keep a recovered log from being read.
+  KV_CHECK(entries.ok() || entries.status().code() == StatusCode::kIo);
+  if (!entries.ok()) return entries.status();
+  found->entries = std::move(entries).value();
+  return wal;
+}
+
+inline LogModel ModelOf(const Found& recovered) { return {recovered.base, recovered.entries}; }
 
 // A log on a disk in memory.
 struct TestLog {
   MemoryFiles files;
   WalOptions options = TestOptions();
-  Recovered recovered;
+  Found recovered;
   std::unique_ptr<Wal> wal;
 
   Status Open() {
     wal.reset();
-    Result<std::unique_ptr<Wal>> opened = Wal::Open(files, kLogDir, options, &recovered);
+    Result<std::unique_ptr<Wal>> opened = OpenAndRead(files, kLogDir, options, &recovered);
     if (opened.ok()) wal = std::move(opened).value();
     return opened.status();
   }

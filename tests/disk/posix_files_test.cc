@@ -162,8 +162,8 @@ TEST_P(FilesTest, ALogLivesOnIt) {
   const WalOptions options = TestOptions();
   LogModel model;
   for (int start = 0; start < 4; ++start) {
-    Recovered found;
-    Result<std::unique_ptr<Wal>> wal = Wal::Open(*files, "data/log", options, &found);
+    Found found;
+    Result<std::unique_ptr<Wal>> wal = OpenAndRead(*files, "data/log", options, &found);
     ASSERT_TRUE(wal.ok()) << wal.status().message();
     EXPECT_EQ(ModelOf(found), model);
     EXPECT_FALSE(found.shorter_than_witness);

@@ -40,7 +40,7 @@ testing::AssertionResult NeverSilentlyShorter(TestLog& log, const LogModel& whol
     return testing::AssertionSuccess();
   }
   if (ModelOf(log.recovered) == whole) return testing::AssertionSuccess();
-  return testing::AssertionFailure() << "silently ends at " << log.recovered.last_index().value();
+  return testing::AssertionFailure() << "silently ends at " << log.recovered.last_index.value();
 }
 
 TEST(Rot, Scenarios68To70EveryByteOfEveryFile) {
@@ -48,8 +48,8 @@ TEST(Rot, Scenarios68To70EveryByteOfEveryFile) {
   ASSERT_NO_FATAL_FAILURE(FillLog(log));
   MemoryFiles probe;
   probe.Restore(*log.files.Save());
-  Recovered found;
-  ASSERT_TRUE(Wal::Open(probe, kLogDir, log.options, &found).ok());
+  Found found;
+  ASSERT_TRUE(OpenAndRead(probe, kLogDir, log.options, &found).ok());
   const LogModel whole = ModelOf(found);
   ASSERT_EQ(whole.last_index(), 9u);
   const auto image = log.files.Save();
@@ -72,7 +72,7 @@ TEST(Rot, Scenario69LastBatchOwesWhatItLostUntilItCaughtUp) {
   log.files.Corrupt(log.SegmentPath(2), bytes.find("nine"));
   ASSERT_TRUE(log.Open().ok());
   EXPECT_TRUE(log.recovered.shorter_than_witness);
-  EXPECT_EQ(log.recovered.last_index(), Index(7));
+  EXPECT_EQ(log.recovered.last_index, Index(7));
   EXPECT_EQ(log.recovered.witness_index, Index(9));
   EXPECT_EQ(log.recovered.witness_term, Term(2));
   // New batches exceed the old number, but the log stays marked.
@@ -87,7 +87,7 @@ TEST(Rot, Scenario69LastBatchOwesWhatItLostUntilItCaughtUp) {
   log.files.Crash(rng, CrashMode::kDropUnsynced);
   ASSERT_TRUE(log.Open().ok());
   EXPECT_FALSE(log.recovered.shorter_than_witness);
-  EXPECT_EQ(log.recovered.last_index(), Index(15));
+  EXPECT_EQ(log.recovered.last_index, Index(15));
 }
 
 // Only a leader can know this: a whole old disk is consistent with itself.
@@ -102,7 +102,7 @@ TEST(Rot, Scenario83WhatAnotherSaysIsOwedIsOwedInLaterLives) {
     ASSERT_TRUE(log.Open().ok());
     EXPECT_TRUE(log.recovered.shorter_than_witness);
     EXPECT_EQ(log.recovered.witness_index, Index(20));
-    EXPECT_EQ(log.recovered.last_index(), Index(9));
+    EXPECT_EQ(log.recovered.last_index, Index(9));
   }
   ASSERT_TRUE(log.wal->CaughtUp().ok());
   ASSERT_TRUE(log.Open().ok());
@@ -120,8 +120,8 @@ TEST(Rot, Scenario72LogShortenedByAnyLength) {
       log.files.Resize(path, size);
       const Status s = log.Open();
       const bool noticed =
-          s.code() == StatusCode::kCorrupt || (s.ok() && (log.recovered.shorter_than_witness ||
-                                                          log.recovered.last_index() == Index(9)));
+          s.code() == StatusCode::kCorrupt ||
+          (s.ok() && (log.recovered.shorter_than_witness || log.recovered.last_index == Index(9)));
       ASSERT_TRUE(noticed) << path << " cut to " << size << ": " << s.message();
     }
   }
@@ -149,7 +149,7 @@ TEST(Rot, Scenario73MisdirectedStaleAndDuplicatedBatchesWithValidChecksums) {
       const Status s = log.Open();
       if (to == 6) {
         ASSERT_TRUE(s.ok());
-        ASSERT_EQ(log.recovered.last_index(), Index(6)) << "a duplicate behind the end";
+        ASSERT_EQ(log.recovered.last_index, Index(6)) << "a duplicate behind the end";
       } else {
         ASSERT_TRUE(s.code() == StatusCode::kCorrupt ||
                     (s.ok() && log.recovered.shorter_than_witness))
@@ -190,7 +190,7 @@ TEST(Rot, Scenario74MissingSegmentsHaltAndLeftoversAreCleaned) {
   log.files.Put(JoinPath(kLogDir, "wal-00000000000000ff.tmp"), "half");
   ASSERT_TRUE(log.Open().ok());
   EXPECT_EQ(log.recovered.base, MetaAt(38, 1));
-  EXPECT_EQ(log.recovered.last_index(), Index(40));
+  EXPECT_EQ(log.recovered.last_index, Index(40));
   EXPECT_FALSE(log.files.Exists(log.SegmentPath(1)).value());
   EXPECT_FALSE(log.files.Exists(JoinPath(kLogDir, "wal-00000000000000ff.tmp")).value());
 }
@@ -212,7 +212,7 @@ TEST(Rot, Scenario77ReadErrorsAtStartHaltWithAMessageAndChangeNothing) {
     log.files.Restore(*image);
     log.files.FailNth(Operation::kRead, nth, FaultKind::kShortRead, true);
     EXPECT_TRUE(log.Open().ok()) << "short reads are continued";
-    EXPECT_EQ(log.recovered.last_index(), Index(9));
+    EXPECT_EQ(log.recovered.last_index, Index(9));
     log.files.ClearFaults();
   }
 }
@@ -310,7 +310,7 @@ TEST(Rot, NonsenseWithValidChecksumsIsCorruption) {
   };
   const uint64_t here = reader.offset();
   ASSERT_TRUE(open_with(entry(13, 4), 2, here).ok()) << "the good one";
-  EXPECT_EQ(log.recovered.last_index(), Index(13));
+  EXPECT_EQ(log.recovered.last_index, Index(13));
   EXPECT_EQ(open_with(entry(14, 4), 2, here).code(), StatusCode::kCorrupt) << "a gap";
   EXPECT_EQ(open_with(entry(10, 4), 2, here).code(), StatusCode::kCorrupt) << "below the base";
   EXPECT_EQ(open_with(entry(13, 3), 2, here).code(), StatusCode::kCorrupt) << "the term falls";
@@ -353,16 +353,16 @@ TEST(Rot, ABaseWhoseTermIsNotKnownFitsBetweenItsNeighbors) {
     oldest.last_index = Index(6);
     oldest.last_term = Term(3);
     LogReplay log;
-    log.Start(oldest, Index());
+    log.Start(oldest);
     Record entry;
     entry.type = RecordType::kEntry;
     entry.index = Index(7);
     entry.term = Term(4);
-    EXPECT_EQ(log.Apply(entry, 0), nullptr);
+    EXPECT_EQ(log.Apply(entry), nullptr);
     Record base;
     base.type = RecordType::kBase;
     base.base = MetaAt(index, term);
-    const char* wrong = log.Apply(base, 0);
+    const char* wrong = log.Apply(base);
     return std::string(wrong == nullptr ? "" : wrong);
   };
   const std::string unfit = "a base whose term does not fit between its neighbors";
@@ -379,10 +379,10 @@ TEST(Rot, FuzzedRecoveryNeverInventsEntries) {
   TestLog log;
   ASSERT_NO_FATAL_FAILURE(FillLog(log));
   const auto image = log.files.Save();
-  Recovered whole;
+  Found whole;
   MemoryFiles probe;
   probe.Restore(*image);
-  ASSERT_TRUE(Wal::Open(probe, kLogDir, log.options, &whole).ok());
+  ASSERT_TRUE(OpenAndRead(probe, kLogDir, log.options, &whole).ok());
   for (uint64_t seed = 1; seed <= 1500; ++seed) {
     Rng rng(seed);
     log.files.Restore(*image);

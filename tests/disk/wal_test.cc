@@ -59,9 +59,9 @@ TEST(Wal, SegmentsRollAndAreRecycledByCompaction) {
     ASSERT_TRUE(log.Write({SaveOf({MakeEntry(i, 1, std::string(900, 'x'))})}).ok());
     MemoryFiles copy;
     copy.Restore(*log.files.Save());
-    Recovered found;
-    ASSERT_TRUE(Wal::Open(copy, kLogDir, log.options, &found).ok());
-    ASSERT_EQ(found.last_index(), Index(i));
+    Found found;
+    ASSERT_TRUE(OpenAndRead(copy, kLogDir, log.options, &found).ok());
+    ASSERT_EQ(found.last_index, Index(i));
     ASSERT_EQ(found.base, MetaAt(35, 1));
   }
   EXPECT_GE(log.wal->stats().segments_recycled.Get(), 2u);
@@ -201,6 +201,7 @@ TEST(Wal, WhatALogGivesUpIsKeptForWhatItWillWant) {
   EXPECT_EQ(made, 0u);
   // A log that needs less gives the room back, one file in each idle moment.
   cycle(10);
+  ASSERT_TRUE(log.wal->LimitSpares(4 * log.options.segment_bytes).ok());
   EXPECT_GE(spares(), kept - 1);
   const auto before = spares();
   ASSERT_TRUE(log.wal->TendSpares().value());
@@ -262,7 +263,7 @@ TEST(Wal, KeepsOneSpareWhenRoomIsShort) {
   while (log.wal->TendSpares().value()) {
   }
   ASSERT_GT(spares(log), 1);
-  ASSERT_TRUE(log.wal->KeepFewSpares(true).ok());
+  ASSERT_TRUE(log.wal->LimitSpares(0).ok());
   EXPECT_EQ(spares(log), 1);
   EXPECT_FALSE(log.wal->TendSpares().value()) << "nor is another one made";
   for (uint64_t i = 1; i <= 10; ++i) {
@@ -270,7 +271,7 @@ TEST(Wal, KeepsOneSpareWhenRoomIsShort) {
   }
   ASSERT_TRUE(log.wal->Compact(MetaAt(9, 1)).ok());
   EXPECT_EQ(spares(log), 1) << "what the log gives up is given back to the disk";
-  ASSERT_TRUE(log.wal->KeepFewSpares(false).ok());
+  ASSERT_TRUE(log.wal->LimitSpares(UINT64_MAX).ok());
   EXPECT_TRUE(log.wal->TendSpares().value());
 }
 

@@ -189,7 +189,8 @@ class Life {
     const Index applied = core_.applied();
     if (applied <= core_.snapshot().index) return;
     const uint64_t kept = std::min<uint64_t>(in_.Below(4), applied - log.base_index());
-    core_.SnapshotSaved({applied, log.TermAt(applied), core_.configuration()}, applied - kept);
+    core_.SnapshotSaved({applied, log.TermAt(applied), core_.configuration()});
+    core_.Compact(applied - kept);
   }
 
   void ReceiveSnapshot() {

@@ -32,7 +32,7 @@ class Writer {
     for (uint64_t left = 1 + in_.Below(8); left > 0; --left) Step();
     log_.wal.reset();
   }
-  [[nodiscard]] bool WentThrough(const disk::Recovered& found) const {
+  [[nodiscard]] bool WentThrough(const disk::Found& found) const {
     const bool known =
         std::find(states_.begin(), states_.end(), disk::ModelOf(found)) != states_.end();
     return known && std::any_of(votes_.begin(), votes_.end(), [&](const raft::HardState& vote) {

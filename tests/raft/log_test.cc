@@ -16,7 +16,7 @@ Log Make(std::initializer_list<uint64_t> terms, uint64_t base = 0, uint64_t base
   std::vector<Entry> entries;
   uint64_t index = base;
   for (const uint64_t term : terms) entries.push_back(E(++index, term));
-  return {Index(base), Term(base_term), entries};
+  return {Index(base), Term(base_term), {}, entries};
 }
 
 TEST(Log, UpToDateComparesTermsFirst) {  // thesis 3.6.1

@@ -352,7 +352,8 @@ void TraceCluster::Snapshot(NodeId id, uint64_t keep) {
   const Index compact = Index(std::max(c.log().base_index().value(),
                                        meta.index.value() > keep ? meta.index.value() - keep : 0));
   const Term term = c.log().TermAt(compact);
-  c.SnapshotSaved(meta, compact);
+  c.SnapshotSaved(meta);
+  c.Compact(compact);
   raft::Restart& durable = node(id).durable;
   durable.snapshot = meta;
   durable.base_index = compact;

@@ -54,10 +54,16 @@ TestMember::TestMember(FixtureOptions options) {
   for (int i = 1; i <= options.voters; ++i) {
     member.raft.bootstrap.voters.push_back(NodeId(static_cast<uint64_t>(i)));
   }
-  member.snapshot_log_bytes = options.snapshot_log_bytes;
-  member.snapshot_log_percent = options.snapshot_log_percent;
-  member.keep_log_bytes = options.keep_log_bytes;
-  if (options.forgets_entries) member.least_log_in_memory = 0;
+  member.log = {.snapshot_bytes = options.snapshot_log_bytes,
+                .snapshot_percent = options.snapshot_log_percent,
+                .keep_bytes = options.keep_log_bytes,
+                .memory_bytes = options.log_memory_bytes};
+  wal_files_.SetSectorBytes(options.sector_bytes);
+  disk::Recovered fresh;
+  wal_ = disk::Wal::Open(wal_files_, "wal", {.segment_bytes = 16 << 10, .node = kSelf}, &fresh)
+             .value();
+  const raft::Save stored{.entries = options.restart.entries};
+  KV_CHECK(wal_->Append({&stored, 1}).ok());
   member_ = std::make_unique<Member>(member, std::move(options.restart), machine_, *snapshots_,
                                      Seams{.disk = *this,
                                            .transport = *this,
@@ -65,6 +71,16 @@ TestMember::TestMember(FixtureOptions options) {
                                            .clients = *this,
                                            .stopwatch = *this},
                                      now_);
+}
+
+void TestMember::Save(raft::Save save) {
+  KV_CHECK(wal_->Append({&save, 1}).ok() && wal_->Sync().ok());
+  saves_.push_back(save.number);
+}
+
+void TestMember::Compact(raft::SnapshotMeta base) {
+  KV_CHECK(wal_->Compact(base).ok());
+  compactions_.push_back(std::move(base));
 }
 
 // ---- turns ------------------------------------------------------------------------------------

@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "disk/snapshot_store.h"
+#include "disk/wal.h"
 #include "replica/member.h"
 #include "tests/disk/memory_files.h"
 
@@ -55,9 +56,10 @@ Payload Envelope(UnixMs wall, std::initializer_list<std::string_view> words);
 struct FixtureOptions {
   int voters = 3;  // 1: this member leads as soon as its first save is durable
   size_t snapshot_log_bytes = size_t{64} << 20;
-  size_t snapshot_log_percent = 0;
+  uint32_t snapshot_log_percent = 0;
   size_t keep_log_bytes = size_t{16} << 20;
-  bool forgets_entries = false;  // the memory keeps only keep_log_bytes
+  size_t log_memory_bytes = size_t{16} << 20;
+  uint64_t sector_bytes = 512;
   raft::Restart restart = {};
 };
 
@@ -69,6 +71,8 @@ class TestMember final : LogDisk, Transport, Stopwatch, Clients, store::ReplySin
   [[nodiscard]] store::Machine& machine() { return machine_; }
   [[nodiscard]] disk::MemoryFiles& files() { return files_; }
   [[nodiscard]] disk::SnapshotStore& snapshots() { return *snapshots_; }
+  [[nodiscard]] disk::MemoryFiles& wal_files() { return wal_files_; }
+  [[nodiscard]] const disk::Wal& wal() const { return *wal_; }
   [[nodiscard]] Now now() const { return now_; }
 
   // ---- turns
@@ -85,7 +89,6 @@ class TestMember final : LogDisk, Transport, Stopwatch, Clients, store::ReplySin
   void SetCommandUs(Micros us) { command_us_ = us; }
   // Says how much processor time the member's thread has used.
   void Work(Micros us) { worked_us_ += us; }
-  void AddPadding(uint64_t bytes) { padding_bytes_ += bytes; }
   // Makes all saves durable.
   void Persist();
   // Runs jobs and saves until none is left.
@@ -124,12 +127,14 @@ class TestMember final : LogDisk, Transport, Stopwatch, Clients, store::ReplySin
   [[nodiscard]] size_t unsaved() const { return saves_.size(); }
 
  private:
-  void Save(raft::Save save) override { saves_.push_back(save.number); }
-  void Compact(raft::SnapshotMeta base) override { compactions_.push_back(std::move(base)); }
+  void Save(raft::Save save) override;
+  void Compact(raft::SnapshotMeta base) override;
   void Owes(Index index) override { events_ += "owes " + std::to_string(index.value()) + "\n"; }
   void CaughtUp() override { events_ += "caught up\n"; }
-  void KeepFewSpares(bool few) override { events_ += few ? "few spares\n" : "spares\n"; }
-  [[nodiscard]] uint64_t PaddingBytes() const override { return padding_bytes_; }
+  void LimitSpares(uint64_t bytes) override { KV_CHECK(wal_->LimitSpares(bytes).ok()); }
+  [[nodiscard]] uint64_t FileBytes() const override { return wal_->FileBytes(); }
+  [[nodiscard]] const disk::StoredLog& stored() const override { return wal_->stored(); }
+  [[nodiscard]] Background& reader() override { return background_; }
   void Send(NodeId to, raft::Message message) override;
   void SendNow() override {}
   Micros Read() override { return commands_took_us_ += command_us_; }
@@ -139,7 +144,8 @@ class TestMember final : LogDisk, Transport, Stopwatch, Clients, store::ReplySin
   void Lost(ProposalId id, Loss loss) override;
   store::ReplySink* ApplyingForeign() override { return nullptr; }
   void TermApplied(Term term) override;
-  void EntryApplied(Index /*index*/) override {}
+  void EntryApplied(const raft::Entry& /*entry*/) override {}
+  void Warn(std::string_view text) override { events_ += "warning " + std::string(text) + "\n"; }
   void StateReplaced() override { events_ += "replaced\n"; }
   void ReadsReady(ReadTicket up_to) override;
   void ReadsLost() override { events_ += "reads lost\n"; }
@@ -153,10 +159,11 @@ class TestMember final : LogDisk, Transport, Stopwatch, Clients, store::ReplySin
 
   disk::MemoryFiles files_;
   std::unique_ptr<disk::SnapshotStore> snapshots_;
+  disk::MemoryFiles wal_files_;
+  std::unique_ptr<disk::Wal> wal_;
   store::Machine machine_;
   FakeBackground background_;
   Now now_{.boot_us = 1'000'000, .wall_ms = 1'700'000'000'000};
-  uint64_t padding_bytes_ = 0;
   Micros worked_us_ = 0;
   Micros command_us_ = 0;
   Micros commands_took_us_ = 0;

@@ -64,44 +64,46 @@ TEST_F(MemberSnapshot, IsTakenWhenTheLogIsLargeAndTheTailIsKept) {
   EXPECT_TRUE(node_.snapshots().Verify(node_.snapshots().List()[0]).ok());
 
   ASSERT_EQ(node_.compactions().size(), 1U);
-  EXPECT_EQ(node_.compactions()[0].index, base());
+  const Index on_disk = node_.compactions()[0].index;
+  EXPECT_LT(on_disk, cut);
+  const uint64_t kept = node_.wal().stored().Size(on_disk, Index::Max()).disk;
+  EXPECT_LE(kept, kKeepBytes);
+  EXPECT_GT(kept, kKeepBytes / 2);
   EXPECT_GT(base(), Index());
-  EXPECT_LT(base(), cut);
-  const raft::Log& log = node_.member().core().log();
-  EXPECT_LE(log.BytesAfter(base()) - log.BytesAfter(cut), kKeepBytes);
-  EXPECT_GT(log.BytesAfter(base()) - log.BytesAfter(cut), kKeepBytes / 2);
 }
 
-TEST_F(MemberSnapshot, PaddingCountsOnTheDiskButNotInTheMemory) {
-  node_.Turn([] {}, 2'000'000);
-  while (!node_.member().taker().running()) {
-    node_.AddPadding(1'000);
-    Write(1);
+TEST(MemberSnapshotOfSmallWrites, PaddingCountsOnTheDiskButNotInTheMemory) {
+  TestMember node({.voters = 1,
+                   .snapshot_log_bytes = kLogBytes,
+                   .keep_log_bytes = kKeepBytes,
+                   .sector_bytes = disk::kBlockBytes});
+  node.Settle();
+  for (int i = 0; i < 3; ++i) {
+    node.Turn([&] { ASSERT_FALSE(node.Propose(1, {"SET", "k", "v"})); });
+    node.Settle();
   }
-  EXPECT_LE(written_, 7);
-  node_.Settle();
-  EXPECT_EQ(base(), Index()) << "the memory keeps all of these few entries";
-  ASSERT_EQ(node_.compactions().size(), 1U);
-  const Index on_disk = node_.compactions()[0].index;
-  EXPECT_GE(on_disk + 2, cut_);
-  EXPECT_EQ(node_.member().stored_log().bytes, node_.member().core().log().BytesAfter(on_disk));
-  Write(1);
-  EXPECT_FALSE(node_.member().taker().running()) << "the dropped padding no longer counts";
+  EXPECT_EQ(node.member().taker().stats().taken.Get(), 1U);
+  EXPECT_EQ(node.member().stored_log().base, node.member().core().snapshot().index);
+  EXPECT_EQ(node.member().core().log().base_index(), Index());
 }
 
 TEST_F(MemberSnapshot, TheDiskKeepsEntriesForTheArchiveUntilTheNextOne) {
   node_.member().SetArchived(Index(1));
   WriteUntilFull();
   node_.Settle();
-  const Index first = base();
+  const Index first = snapshot();
   EXPECT_TRUE(node_.compactions().empty());
-  WriteUntilFull();
-  node_.Settle();
-  ASSERT_EQ(node_.compactions().size(), 1U);
-  EXPECT_EQ(node_.compactions()[0].index, first);
-  node_.member().SetArchived(base());
-  ASSERT_EQ(node_.compactions().size(), 2U);
-  EXPECT_EQ(node_.compactions()[1].index, base());
+  for (int i = 0; i < 2; ++i) {
+    WriteUntilFull();
+    node_.Settle();
+  }
+  ASSERT_FALSE(node_.compactions().empty());
+  const Index held = node_.compactions().back().index;
+  EXPECT_GT(held, first);
+  EXPECT_EQ(held, node_.snapshots().List().back().index);
+  node_.member().SetArchived(snapshot());
+  node_.Pass(100'000);
+  EXPECT_GT(node_.compactions().back().index, held);
 }
 
 // A group once wrote ten gigabytes of data for each 48 MiB of log.
@@ -122,7 +124,7 @@ TEST(MemberSnapshotOfMuchData, WaitsForALogThatIsWorthIt) {
   while (!node.member().taker().running()) {
     // An entry counts with its overhead, not only with its payload.
     ASSERT_LT(log.bytes(), share());
-    node.Turn([&] { ASSERT_FALSE(node.Propose(1, {"SET", "k", std::string(1'000, 'v')})); });
+    node.Turn([&] { ASSERT_FALSE(node.Propose(1, {"SET", "k", std::string(1'400, 'v')})); });
     node.Persist();
   }
   EXPECT_GT(log.bytes(), share() * 8 / 10);
@@ -164,7 +166,9 @@ TEST(MemberSnapshotOfARestart, TheWorkThatIsRepeatedCounts) {
 TEST_F(MemberSnapshot, IsTakenOfASmallLogWhenNobodyWrites) {
   node_.Turn([] {}, 2'000'000);
   const raft::Log& log = node_.member().core().log();
-  const auto small = [&] { return log.bytes() < kKeepBytes + kLogBytes / 4; };
+  const auto small = [&] {
+    return node_.member().stored_log().since_snapshot < kKeepBytes + kLogBytes / 4;
+  };
   Write(1);
   ASSERT_TRUE(small());
   node_.Turn([] {}, 2 * kQuietUs);
@@ -216,112 +220,6 @@ TEST_F(MemberSnapshot, OnRequest) {
   node_.member().RequestSnapshot();  // nothing new since the last one
   node_.Turn();
   EXPECT_FALSE(node_.member().taker().running());
-}
-
-// The slow member gets a snapshot and then the entries behind it. They must still be in the log.
-TEST(MemberSnapshotWaits, WhileAMemberThatAnswersCatchesUp) {
-  constexpr size_t kLimit = size_t{256} << 10;
-  for (const bool lags : {false, true}) {
-    TestMember node{{.snapshot_log_bytes = kLimit, .keep_log_bytes = 0}};
-    node.BecomeLeader();
-    const raft::Core& core = node.member().core();
-    const auto write = [&](size_t bytes) {
-      const std::string value(bytes, 'v');
-      node.Turn([&] { ASSERT_FALSE(node.Propose(1, {"SET", "k", value})); });
-      node.Persist();
-      node.Receive(kOther, node.Acknowledge(core.log().last_index()));
-      if (lags) {
-        node.Receive(kPeer, raft::HeartbeatReply{core.term(), Round(), 0});
-      } else {
-        node.Receive(kPeer, node.Acknowledge(core.log().last_index()));
-      }
-    };
-    for (size_t i = 0; i < raft::kMaxAppendEntries + 10; ++i) write(1);
-    while (!node.member().taker().running()) write(10'000);
-    if (lags) {
-      EXPECT_GE(core.log().bytes(), (kCatchUpLogs - 1) * kLimit);
-    } else {
-      EXPECT_LE(core.log().bytes(), kLimit + 10'100);
-    }
-  }
-}
-
-class MemberForgets : public ::testing::Test {
- protected:
-  MemberForgets() { node_.BecomeLeader(); }
-  // `followers` acknowledge each entry.
-  void Write(int count, std::initializer_list<NodeId> followers) {
-    for (int i = 0; i < count; ++i) {
-      node_.Turn([&] { ASSERT_FALSE(node_.Propose(1, {"SET", "k", std::string(200, 'v')})); });
-      node_.Persist();
-      for (const NodeId id : followers) node_.Receive(id, node_.Acknowledge(log_.last_index()));
-    }
-  }
-
-  TestMember node_{{.keep_log_bytes = kKeepBytes, .forgets_entries = true}};
-  const raft::Core& core_ = node_.member().core();
-  const raft::Log& log_ = core_.log();
-};
-
-TEST_F(MemberForgets, EntriesThatAllFollowersHaveAndLeavesThemOnTheDisk) {
-  Write(50, {kPeer, kOther});
-  EXPECT_LT(log_.bytes(), kKeepBytes + 500);
-  EXPECT_EQ(node_.member().stored_log().entries, log_.last_index().value());
-  EXPECT_GT(node_.member().stored_log().bytes, 50U * 200);
-  EXPECT_TRUE(node_.compactions().empty());
-
-  const Index last_of_other = log_.last_index();
-  Write(50, {kPeer});
-  EXPECT_EQ(log_.base_index(), last_of_other);
-}
-
-TEST_F(MemberForgets, AlsoWhileASnapshotRunsWhoseCompactionThenKeepsThem) {
-  Write(20, {kPeer, kOther});
-  node_.Turn([&] { node_.member().RequestSnapshot(); });
-  const Index cut = node_.member().applied();
-  const size_t covered = node_.member().stored_log().bytes;
-  Write(30, {kPeer, kOther});
-  const size_t stored = node_.member().stored_log().bytes;
-  ASSERT_GT(log_.base_index(), cut);
-  node_.Settle();
-  ASSERT_EQ(node_.compactions().size(), 1U);
-  EXPECT_EQ(node_.compactions()[0].index, cut);
-  EXPECT_EQ(node_.member().stored_log().base, cut);
-  EXPECT_EQ(node_.member().stored_log().bytes, stored - covered);
-}
-
-TEST_F(MemberForgets, AndTakesASnapshotForAFollowerThatHasLostThem) {
-  Write(50, {kPeer, kOther});
-  const raft::AppendReply empty{
-      .term = core_.term(), .round = Round(1'000), .prev_index = log_.last_index()};
-  node_.Receive(kOther, empty);
-  EXPECT_TRUE(node_.member().taker().running());
-  node_.Settle();
-  EXPECT_GE(core_.snapshot().index, log_.base_index());
-  EXPECT_FALSE(core_.NeedsNewerSnapshot());
-}
-
-TEST(MemberSnapshotOfLittleMemory, BeginsEarlyAndAFollowerTakesNoEntriesUntilItEnds) {
-  constexpr size_t kMemory = 100'000;
-  TestMember node{{.snapshot_log_bytes = 100 * kMemory, .keep_log_bytes = 0}};
-  node.member().SetMemoryForLog(kMemory);
-  const raft::Log& log = node.member().core().log();
-  const auto offer = [&] {
-    const Index last = log.last_index();
-    raft::Append append{
-        .term = Term(1), .prev_index = last, .prev_term = log.TermAt(last), .commit = last};
-    append.entries.push_back({Term(1), last + 1, raft::EntryType::kBatch,
-                              Envelope(node.now().wall_ms, {"SET", "k", std::string(5'000, 'v')})});
-    node.Receive(kPeer, std::move(append));
-    node.Persist();
-  };
-  for (int i = 0; i < 100; ++i) offer();
-  EXPECT_TRUE(node.member().LogFillsMemory());
-  EXPECT_LE(log.bytes(), kMemory + 5'100);
-  node.Settle();
-  const Index last = log.last_index();
-  offer();
-  EXPECT_EQ(log.last_index(), last + 1);
 }
 
 class MemberSnapshotRests : public ::testing::Test {

@@ -69,8 +69,10 @@ class MemoryProcess : replica::LogDisk,
   void Compact(raft::SnapshotMeta base) override { Check(booted_.wal->Compact(base)); }
   void Owes(Index index) override { Check(booted_.wal->Owes(index)); }
   void CaughtUp() override { Check(booted_.wal->CaughtUp()); }
-  void KeepFewSpares(bool few) override { Check(booted_.wal->KeepFewSpares(few)); }
-  [[nodiscard]] uint64_t PaddingBytes() const override { return 0; }
+  void LimitSpares(uint64_t bytes) override { Check(booted_.wal->LimitSpares(bytes)); }
+  [[nodiscard]] uint64_t FileBytes() const override { return booted_.wal->FileBytes(); }
+  [[nodiscard]] const disk::StoredLog& stored() const override { return booted_.wal->stored(); }
+  [[nodiscard]] Background& reader() override { return *this; }
   void Run(std::function<void()> work, std::function<void()> done) override {
     jobs_.emplace_back(std::move(work), std::move(done));
   }

@@ -380,6 +380,13 @@ void Nemesis::Disk(const Fault& fault) {
                                                            : rng.Between(20 << 10, 60 << 10)));
       Later(fault.length, [&node] { node.LimitDisk(0); });
       return;
+    case FaultKind::kSlowReads:
+      for (const NodeId id : world_.Ids())
+        world_.node(id).SlowReads(rng.Between(1'000, 200'000), fault.length);
+      return;
+    case FaultKind::kBadReads:
+      for (const NodeId id : world_.Ids()) world_.node(id).BreakReads(fault.length);
+      return;
     case FaultKind::kRot:
       return Rot(fault);
     default:

@@ -49,6 +49,8 @@ constexpr KindInfo kKinds[] = {
     {"sync-error", 3'000'000, 10'000, 1'000'000, 5},
     {"write-error", 3'500'000, 10'000, 1'000'000, 6},
     {"full-disk", 3'500'000, 100'000, 1'500'000, 6},
+    {"slow-reads", 2'000'000, 100'000, 3'000'000, 3},
+    {"bad-reads", 2'000'000, 100'000, 2'000'000, 3},
     {"rot", 3'500'000, 10'000, 1'000'000, 6},
     {"transfer", 1'500'000, 0, 0, 4},
     {"snapshot", 1'500'000, 0, 0, 4},
@@ -138,7 +140,6 @@ Plan Plan::Swarm(uint64_t seed) {
   plan.segment_bytes = static_cast<uint64_t>(rng.Between(8, 64)) << 10;
   plan.snapshot_log_bytes = static_cast<uint64_t>(rng.Between(2, 64)) << 10;
   plan.keep_log_bytes = plan.snapshot_log_bytes / static_cast<uint64_t>(rng.Between(2, 8));
-  plan.forgets_entries = plan.keep_log_bytes < plan.snapshot_log_bytes / 3;
   plan.snapshot_rate = rng.OneIn(1, 3) ? static_cast<uint64_t>(rng.Between(1, 64)) << 20 : 0;
   plan.wishes = rng.OneIn(1, 4);
   plan.skew_percent = rng.OneIn(1, 2) ? 0 : static_cast<int>(rng.Between(1, 20));
@@ -156,6 +157,8 @@ Plan Plan::Swarm(uint64_t seed) {
   if (!plan.duel && rng.OneIn(1, 4)) plan.resend_us = rng.Between(200'000, 700'000);
   if (rng.OneIn(1, 6)) plan.sector_bytes = 4096;
   if (rng.OneIn(1, 2)) MeasureLeases(rng, plan);
+  if (!rng.OneIn(1, 4)) plan.log_memory_bytes = rng.Below(2'000);
+  plan.log_follows_data = rng.OneIn(1, 2);
   return plan;
 }
 

@@ -49,6 +49,8 @@ enum class FaultKind : uint8_t {
   kSyncError,    // fsync fails once; pages may be marked clean all the same
   kWriteError,   // a write fails once
   kFullDisk,     // no space for a while
+  kSlowReads,    // reads of the log take long on all nodes
+  kBadReads,     // half of them fail or return a flipped bit
   kRot,          // a byte of one node's disk changes while it is down
   kTransfer,     // leadership is handed on
   kSnapshot,     // a snapshot is requested
@@ -130,11 +132,12 @@ struct Plan {
   uint64_t segment_bytes = 32 << 10;
   uint64_t snapshot_log_bytes = 16 << 10;
   uint64_t keep_log_bytes = 4 << 10;
-  bool forgets_entries = false;  // the memory keeps only keep_log_bytes
-  uint64_t snapshot_rate = 0;    // to followers, bytes a second; 0: no limit
-  bool wishes = false;           // nodes have different priorities
-  uint32_t drift_percent = 50;   // the drift bound in the nodes' configuration
-  bool equal_timeouts = false;   // every node draws the same random numbers
+  uint64_t log_memory_bytes = 16 << 20;
+  bool log_follows_data = false;  // as with default settings; an empty database has 128 KiB
+  uint64_t snapshot_rate = 0;     // to followers, bytes a second; 0: no limit
+  bool wishes = false;            // nodes have different priorities
+  uint32_t drift_percent = 50;    // the drift bound in the nodes' configuration
+  bool equal_timeouts = false;    // every node draws the same random numbers
   int skew_percent = 10;  // how much clocks differ from true time, either way; within the bound
 
   Micros chaos_us = 6'000'000;    // the time with faults

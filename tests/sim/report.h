@@ -33,6 +33,9 @@ enum class Mark : uint8_t {
   kSnapshotAcrossLeaders,  // leader changed while a snapshot was on its way
   kWalRotated,
   kWalCompacted,
+  kSentFromDisk,
+  kAppliedFromDisk,
+  kLogUnreadable,
   kUnsyncedLost,  // a crash took entries that were written but not synced
   kTornTail,      // a start removed a half-written tail, and said so
   kVoteBarred,    // a log shorter than its witness

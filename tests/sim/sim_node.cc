@@ -69,10 +69,11 @@ SimNode::SimNode(World& world, NodeId id, uint64_t seed)
   files_.SetSectorBytes(plan.sector_bytes);
   config_.clock_drift_percent = plan.drift_percent;
   config_.snapshot_log_bytes = plan.snapshot_log_bytes;
-  // In these runs the log is small even beside an empty keyspace.
-  config_.snapshot_log_percentage = 0;
+  // In the other runs the log is small even beside an empty keyspace.
+  config_.snapshot_log_percentage = plan.log_follows_data ? 100 : 0;
+  config_.snapshot_log_percentage_is_default = config_.keep_log_is_default = plan.log_follows_data;
   config_.keep_log_bytes = plan.keep_log_bytes;
-  if (plan.forgets_entries) config_.least_log_in_memory = 0;
+  config_.log_memory_bytes = plan.log_memory_bytes;
   config_.snapshot_rate = plan.snapshot_rate;
   if (plan.wishes) config_.leader_priority = 50 + 20 * static_cast<uint32_t>(id.value() % 5);
   config_.wal_segment_bytes = plan.segment_bytes;
@@ -307,6 +308,25 @@ void SimNode::SlowDisk(Micros extra, Micros length) {
   disk_slow_until_ = world_.events().now() + length;
 }
 
+void SimNode::SlowReads(Micros most, Micros length) {
+  read_most_us_ = most;
+  reads_slow_until_ = world_.events().now() + length;
+}
+
+void SimNode::BreakReads(Micros length) { reads_fail_until_ = world_.events().now() + length; }
+
+Micros SimNode::ReadLatency() {
+  const Micros latency = DiskLatency() / 4;
+  return latency +
+         (world_.events().now() < reads_slow_until_ ? disk_rng_.Between(0, read_most_us_) : 0);
+}
+
+disk::ReadFault SimNode::NextReadFault() {
+  if (world_.events().now() >= reads_fail_until_ || disk_rng_.OneIn(1, 2))
+    return disk::ReadFault::kNone;
+  return disk_rng_.OneIn(1, 3) ? disk::ReadFault::kFlippedBit : disk::ReadFault::kIoError;
+}
+
 void SimNode::StickDisk(Micros length) { disk_stuck_until_ = world_.events().now() + length; }
 
 void SimNode::LimitDisk(uint64_t more_bytes) {
@@ -340,7 +360,7 @@ bool SimNode::Rot(uint64_t dice) {
 
 void SimNode::Mend() {
   doom_ = nullptr;  // otherwise it would die after it was mended
-  disk_slow_until_ = disk_stuck_until_ = 0;
+  disk_slow_until_ = disk_stuck_until_ = reads_slow_until_ = reads_fail_until_ = 0;
   files_.ClearFaults();
   files_.SetCapacity(UINT64_MAX);
   const Micros now = world_.events().now();

@@ -45,6 +45,10 @@ class SimNode {
   void PauseMachine(Micros length);
   void JumpWallClock(UnixMs by_ms) { wall_offset_ms_ += by_ms; }
   void SlowDisk(Micros extra, Micros length);
+  void SlowReads(Micros most, Micros length);
+  void BreakReads(Micros length);
+  [[nodiscard]] Micros ReadLatency();
+  [[nodiscard]] disk::ReadFault NextReadFault();
   void StickDisk(Micros length);
   // Leaves room for so many more bytes; 0: no limit.
   void LimitDisk(uint64_t more_bytes);
@@ -160,6 +164,9 @@ class SimNode {
   std::vector<std::function<void()>> asleep_;  // to run when the pause ends
   Micros disk_extra_us_ = 0;
   Micros disk_slow_until_ = 0;
+  Micros read_most_us_ = 0;
+  Micros reads_slow_until_ = 0;
+  Micros reads_fail_until_ = 0;
   Micros disk_stuck_until_ = 0;
   std::function<void()> doom_;  // called in the next write
   std::unique_ptr<SimProcess> process_;

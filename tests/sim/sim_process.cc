@@ -8,6 +8,11 @@
 #include "tests/sim/world.h"
 
 namespace kvorum::sim {
+namespace {
+
+constexpr std::string_view kUnreadable = "cannot read the Raft log";
+
+}  // namespace
 
 SimProcess::SimProcess(SimNode& owner, server::Booted found)
     : booted(std::move(found)),
@@ -32,8 +37,9 @@ void SimProcess::Compact(raft::SnapshotMeta base) {
 }
 void SimProcess::Owes(Index index) { Queue({DiskItem::Kind::kDebt, {}, {}, index}); }
 void SimProcess::CaughtUp() { Owes(Index()); }
-void SimProcess::KeepFewSpares(bool few) { Queue({DiskItem::Kind::kSpares, {}, {}, {}, few}); }
-uint64_t SimProcess::PaddingBytes() const { return booted.wal->stats().padding_bytes.Get(); }
+void SimProcess::LimitSpares(uint64_t bytes) {
+  Queue({DiskItem::Kind::kSpares, {}, {}, {}, bytes});
+}
 
 void SimProcess::Queue(DiskItem item) {
   disk_queue_.push_back(std::move(item));
@@ -73,7 +79,7 @@ Status SimProcess::Write(std::vector<DiskItem> items) {
 
 Status SimProcess::Carry(const DiskItem& item) {
   if (item.kind == DiskItem::Kind::kCompact) return booted.wal->Compact(item.base);
-  if (item.kind == DiskItem::Kind::kSpares) return booted.wal->KeepFewSpares(item.few);
+  if (item.kind == DiskItem::Kind::kSpares) return booted.wal->LimitSpares(item.limit);
   return item.owes != Index() ? booted.wal->Owes(item.owes) : booted.wal->CaughtUp();
 }
 
@@ -110,6 +116,28 @@ void SimProcess::StartJob() {
   });
 }
 
+void SimProcess::LogReader::Run(std::function<void()> work, std::function<void()> done) {
+  jobs_.push_back({std::move(work), std::move(done)});
+  if (jobs_.size() == 1) Start();
+}
+
+void SimProcess::LogReader::Start() {
+  SimNode& owner = process_.owner_;
+  process_.Later(owner.ReadLatency(), [this, &owner] {
+    const disk::ReadFault fault = owner.NextReadFault();
+    process_.read_failed_ |= fault != disk::ReadFault::kNone;
+    owner.files().SetReadFault(fault);
+    jobs_.front().work();
+    owner.files().SetReadFault(disk::ReadFault::kNone);
+    process_.Later(owner.ReadLatency(), [this, &owner] {
+      std::function<void()> done = std::move(jobs_.front().done);
+      jobs_.pop_front();
+      if (!jobs_.empty()) Start();
+      owner.Input(std::move(done));
+    });
+  });
+}
+
 // ---- long commands ----------------------------------------------------------------------------
 
 // The node asks before and after each entry that it applies. A command takes as long as one of its
@@ -118,7 +146,7 @@ Micros SimProcess::Read() {
   if (node == nullptr || !owner_.world().commands_take_time()) return commands_took_;
   const raft::Log& log = node->member().core().log();
   const Index applied = node->machine().applied();
-  for (seen_ = std::max(seen_, log.base_index()); seen_ < applied;) {
+  for (seen_ = std::max(seen_, log.evicted_index()); seen_ < applied;) {
     ++seen_;
     if (seen_ > log.last_index()) break;
     const Micros works = WorkOf(log.At(seen_).payload.view());
@@ -151,6 +179,10 @@ size_t SimProcess::QueuedBytes(NodeId to) const {
 }
 
 void SimProcess::Halt(const Status& why) {
+  if (read_failed_ && why.message().starts_with(kUnreadable)) {
+    owner_.world().events().After(10'000, [&node = owner_] { node.Start(); });
+    return DiskFailed(why);
+  }
   Later(0, [&node = owner_, text = why.message()] { node.Halted(text); });
 }
 
@@ -158,6 +190,11 @@ void SimProcess::Record(std::string_view line) { owner_.world().Trace(std::strin
 
 void SimProcess::Log(Level /*level*/, std::string_view line) {
   owner_.world().Trace(owner_.Name() + ": " + std::string(line));
+  if (!line.starts_with(kUnreadable)) return;
+  owner_.world().watcher().Hit(Mark::kLogUnreadable);
+  if (!read_failed_ && !owner_.files().stopped() &&
+      !owner_.world().watcher().IsDamaged(owner_.id()))
+    owner_.world().Fail(owner_.Name() + " has a good disk, but " + std::string(line));
 }
 
 }  // namespace kvorum::sim

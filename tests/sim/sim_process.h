@@ -45,8 +45,10 @@ class SimProcess final : public replica::LogDisk,
   void Compact(raft::SnapshotMeta base) override;
   void Owes(Index index) override;
   void CaughtUp() override;
-  void KeepFewSpares(bool few) override;
-  [[nodiscard]] uint64_t PaddingBytes() const override;
+  void LimitSpares(uint64_t bytes) override;
+  [[nodiscard]] uint64_t FileBytes() const override { return booted.wal->FileBytes(); }
+  [[nodiscard]] const disk::StoredLog& stored() const override { return booted.wal->stored(); }
+  [[nodiscard]] Background& reader() override { return reader_; }
   // replica::Background
   void Run(std::function<void()> work, std::function<void()> done) override;
   // replica::Stopwatch
@@ -91,11 +93,23 @@ class SimProcess final : public replica::LogDisk,
     raft::Save save;
     raft::SnapshotMeta base;
     Index owes;  // kDebt; none: caught up
-    bool few = false;
+    uint64_t limit = 0;
   };
   struct Job {
     std::function<void()> work;
     std::function<void()> done;
+  };
+  // The thread that reads the log. Time passes before a read, and before the node hears of it.
+  class LogReader final : public replica::Background {
+   public:
+    explicit LogReader(SimProcess& process) : process_(process) {}
+    void Run(std::function<void()> work, std::function<void()> done) override;
+
+   private:
+    void Start();
+
+    SimProcess& process_;
+    std::deque<Job> jobs_;
   };
 
   void Queue(DiskItem item);
@@ -116,6 +130,8 @@ class SimProcess final : public replica::LogDisk,
   std::vector<raft::Save> unsynced_;  // written, not synced; for the watcher
   BatchNumber written_;               // newest save among them
   std::deque<Job> jobs_;
+  LogReader reader_{*this};
+  bool read_failed_ = false;  // by an injected fault
 };
 
 }  // namespace kvorum::sim

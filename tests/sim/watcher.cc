@@ -55,12 +55,18 @@ void Watcher::Booted(SimNode& node, const raft::Restart& restart) {
   platter.base = restart.base_index;
   platter.terms.clear();
   Term prev = restart.base_term;
+  for (Index i = restart.base_index + 1; i <= restart.evicted.last; ++i) {
+    prev = platter.terms[i] = restart.evicted.terms.At(i);
+    const auto committed = committed_terms_.find(i);
+    if (i > committed_ || (committed != committed_terms_.end() && committed->second != prev))
+      world_.Fail(N(node.id()) + " starts with " + I(i) + " as committed, which it is not");
+  }
   for (const raft::Entry& entry : restart.entries) {
     platter.terms[entry.index] = entry.term;
     SeeEntry(node.id(), entry, std::exchange(prev, entry.term));
   }
   if (restart.vote_barrier != Index()) Hit(Mark::kVoteBarred);
-  const Index last = restart.base_index + restart.entries.size();
+  const Index last = restart.last_index();
   const auto before = lives_.find(node.id());
   if (before != lives_.end() && !before->second.terms.empty() &&
       before->second.terms.rbegin()->first > last) {
@@ -161,6 +167,22 @@ void Watcher::Sent(NodeId from, NodeId to, const server::PeerMessage& message) {
       world_.Fail(N(from) + " sends entries in " + T(append->term) + ", which it does not lead");
     }
     SentRound(from, append->term, append->round);
+    if (append->prev_index < core.log().evicted_index()) SentFromDisk(from, core, *append);
+  }
+}
+
+void Watcher::SentFromDisk(NodeId from, const raft::Core& core, const raft::Append& append) {
+  const auto mark = marks_.find({append.prev_index, append.prev_term});
+  if (append.prev_index > core.log().base_index() && mark != marks_.end() &&
+      mark->second != append.prev_mark)
+    world_.Fail(N(from) + " sends a wrong mark for " + I(append.prev_index));
+  Index index = append.prev_index;
+  Term prev = append.prev_term;
+  for (const raft::Entry& entry : append.entries) {
+    Hit(Mark::kSentFromDisk);
+    if (entry.index != ++index || entry.term != core.log().TermAt(index))
+      world_.Fail(N(from) + " sends an entry that its log does not have at " + I(index));
+    SeeEntry(from, entry, std::exchange(prev, entry.term));
   }
 }
 
@@ -358,6 +380,7 @@ void Watcher::SeeEntry(NodeId node, const raft::Entry& entry, Term prev_term) {
   const uint64_t hash = XXH3_64bits_withSeed(
       bytes.data(), bytes.size(), prev_term.value() * 31 + static_cast<uint64_t>(entry.type));
   const auto [it, added] = entries_.try_emplace({entry.index, entry.term}, hash);
+  if (added) marks_[{entry.index, entry.term}] = raft::MarkOf(entry);
   if (added && entry.type == raft::EntryType::kConfig) {
     membership_changed_ = true;
     configurations_[{entry.index, entry.term}] = *raft::DecodeConfiguration(bytes);
@@ -430,6 +453,7 @@ void Watcher::SeeLog(SimNode& node, Life& life, const raft::Core& core) {
   }
   for (Index i = agreed + 1; i <= log.last_index(); ++i) {
     life.terms[i] = log.TermAt(i);
+    if (i <= log.evicted_index()) continue;
     if (!entries_.contains({i, log.TermAt(i)})) SeeRaise(node.id(), core, log.At(i));
     SeeEntry(node.id(), log.At(i), log.TermAt(i - 1));
   }
@@ -525,7 +549,7 @@ bool Watcher::OnQuorum(const raft::Core& core, Index index) const {
 void Watcher::SeeCommit(NodeId node, const raft::Core& core) {
   const raft::Log& log = core.log();
   if (core.IsLeader() && core.commit() > log.durable_index()) Hit(Mark::kDurableByFollowers);
-  for (Index i = std::max(committed_ + 1, log.base_index() + 1); i <= core.commit(); ++i) {
+  for (Index i = std::max(committed_ + 1, log.evicted_index() + 1); i <= core.commit(); ++i) {
     const Term term = log.TermAt(i);
     if (!OnQuorum(core, i)) {
       world_.Fail(N(node) + " holds " + I(i) + " of " + T(term) +
@@ -597,6 +621,7 @@ void Watcher::SeeApplied(SimNode& node, Life& life) {
     life.applied = std::min(applied, log.base_index());
   }
   for (Index i = life.applied + 1; i <= applied; ++i) {
+    if (i <= log.evicted_index()) Hit(Mark::kAppliedFromDisk);
     const auto committed = committed_terms_.find(i);
     if (committed != committed_terms_.end() && committed->second != log.TermAt(i)) {
       world_.Fail(N(node.id()) + " applied another entry at " + I(i));

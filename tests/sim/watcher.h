@@ -135,6 +135,7 @@ class Watcher {
   void SeeKnowledge(NodeId node, const raft::Core& core);
   void SeeLease(SimNode& node, Life& life, const raft::Core& core);
   void SeeVote(SimNode& node, Life& life, const raft::Core& core);
+  void SentFromDisk(NodeId from, const raft::Core& core, const raft::Append& append);
   void SentRound(NodeId leader, Term term, Round round);
   void Answered(NodeId from, NodeId to, Term term, Round round, Index match);
   void ExpectFree(NodeId voter, Term term);
@@ -151,6 +152,7 @@ class Watcher {
   std::map<NodeId, Platter> platters_;
   std::map<NodeId, raft::HardState> hard_states_;       // on their disks
   std::map<std::pair<Index, Term>, uint64_t> entries_;  // hash, with the predecessor's term
+  std::map<std::pair<Index, Term>, uint32_t> marks_;
   std::map<Term, NodeId> leaders_;
   std::map<std::pair<NodeId, Term>, NodeId> votes_;
   std::set<std::pair<NodeId, Term>> transfers_;

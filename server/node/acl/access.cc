@@ -39,7 +39,8 @@ bool Accepts(const store::User& user, const store::UserPast* past, const Login& 
 }  // namespace
 
 Access::Access(Surroundings& around, const store::CommandIndex& index, Statistics& stats,
-               Sessions& sessions, const Monitors& monitors, const raft::Restart& restart)
+               Sessions& sessions, const Monitors& monitors, const raft::Restart& restart,
+               const disk::StoredLog& stored)
     : around_(around),
       index_(index),
       stats_(stats),
@@ -51,15 +52,22 @@ Access::Access(Surroundings& around, const store::CommandIndex& index, Statistic
   followed_ = ahead.version;
   store::SharedChanges shared = around.machine().shared_changes();
   store::EditHistory edits = around.machine().edit_history();
-  Index at = restart.base_index;
-  for (const raft::Entry& entry : restart.entries) {
-    at = at + 1;
-    if (at <= around.machine().applied() || entry.type != raft::EntryType::kBatch) continue;
-    if (!around.machine().DemandOf(entry.payload.view()).ok()) break;
+  const Index applied = around.machine().applied();
+  const auto foresee = [&](const raft::Entry& entry) {
+    if (entry.index <= applied || entry.type != raft::EntryType::kBatch) return Status::Ok();
+    if (Status demand = around.machine().DemandOf(entry.payload.view()); !demand.ok())
+      return demand;
     const uint64_t before = ahead.version;
     store::ForeseeUsers(entry.payload.view(), ahead, shared, edits,
                         around.machine().group().own.branch);
-    if (ahead.version != before) foreseen_to_ = at;
+    if (ahead.version != before) foreseen_to_ = entry.index;
+    return Status::Ok();
+  };
+  // The replay will halt at the same error.
+  Status status = stored.Visit(
+      applied + 1, std::min(restart.evicted.last, around.startup().users_changed_at), foresee);
+  for (const raft::Entry& entry : restart.entries) {
+    if (status.ok()) status = foresee(entry);
   }
   if (ahead.version != followed_) foreseen_ = std::move(ahead);
 }

@@ -37,7 +37,8 @@ class Access {
  public:
   // `restart`: the log with which the node starts.
   Access(Surroundings& around, const store::CommandIndex& index, Statistics& stats,
-         Sessions& sessions, const Monitors& monitors, const raft::Restart& restart);
+         Sessions& sessions, const Monitors& monitors, const raft::Restart& restart,
+         const disk::StoredLog& stored);
 
   // The group's users. While it has none, those of this node's configuration.
   [[nodiscard]] const store::UserTable& table() const;

@@ -144,7 +144,7 @@ bool Room::WantsTurn() const {
   return IsAboveMaxmemory() || !IsCrowded();
 }
 
-// Until entries are applied, or a snapshot is written.
+// Until entries are applied, or are on the disk.
 bool Room::MustSlowDown() const {
   return entries_.GrowthInFlight() > most_in_flight_ || around_.member().LogFillsMemory();
 }

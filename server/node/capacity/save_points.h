@@ -17,6 +17,8 @@ class SavePoints {
 
   // Once a turn.
   void SaveIfDue();
+  // Once a turn. The other voters postpone their snapshots meanwhile (replica/log_cut.h).
+  void TellIfRunning();
 
   // Once a turn while the node stops. When leadership is handed over, begins a snapshot, if that
   // takes less time than the work that it saves the next start.
@@ -27,6 +29,7 @@ class SavePoints {
   Surroundings& around_;
   Micros started_at_;
   Micros asked_at_ = 0;
+  Micros tell_at_ = 0;
   std::optional<Index> stop_index_;  // the node may stop when its snapshot contains this entry
 };
 

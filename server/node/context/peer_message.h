@@ -228,9 +228,13 @@ struct RivalAddress {
   std::string text;
 };
 
-using PeerMessage = std::variant<raft::Message, Forward, ForwardReply, ForwardClose, StateDigest,
-                                 FeatureAbility, Published, KeyUses, Busy, TlsPorts, OnBranch,
-                                 GroupNews, Relayed, RelayLeft, RelayReplies, SilentNodes, VoteWish,
-                                 ShardMap, NewAddress, Fence, SplitRiskReport, RivalAddress>;
+// The sender is writing a snapshot (replica/log_cut.h).
+struct SnapshotNotice {};
+
+using PeerMessage =
+    std::variant<raft::Message, Forward, ForwardReply, ForwardClose, StateDigest, FeatureAbility,
+                 Published, KeyUses, Busy, TlsPorts, OnBranch, GroupNews, Relayed, RelayLeft,
+                 RelayReplies, SilentNodes, VoteWish, ShardMap, NewAddress, Fence, SplitRiskReport,
+                 RivalAddress, SnapshotNotice>;
 
 }  // namespace kvorum::server

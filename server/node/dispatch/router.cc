@@ -355,6 +355,8 @@ Verdict Router::Park(Session& session, const Request& request) {
 }
 
 Verdict Router::RefuseWithoutLeader(Session& session, const Request& request) {
+  if (around_.member().replays() && around_.member().core().IsLeader())
+    return Refuse(session, request, "LOADING Kvorum is loading the data into memory");
   farewell_.Refused(session);
   return Refuse(session, request, kClusterDown);
 }

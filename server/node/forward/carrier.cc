@@ -282,16 +282,17 @@ void Carrier::Expire(Micros timeout) {
   // Sequences ascend with time, so the oldest command expires first.
   const auto oldest =
       std::ranges::find_if(pending_, [](const auto& one) { return MayExpire(one.second); });
-  if (oldest == pending_.end() || !expires(oldest->second)) return;
-  FindCommitted();
-  Settle(Outcome::kUnknown, expires);
+  if (oldest == pending_.end()) return;
+  const bool due = expires(oldest->second);
+  if (due || around_.member().LogExceedsMemory()) FindCommitted();
+  if (due) Settle(Outcome::kUnknown, expires);
 }
 
 // Looks for this node's commands in entries that are committed and not applied. Each entry is
 // looked at once.
 void Carrier::FindCommitted() {
   const raft::Core& core = around_.member().core();
-  Index index = std::max({looked_to_, around_.machine().applied(), core.log().base_index()});
+  Index index = std::max({looked_to_, around_.machine().applied(), core.log().evicted_index()});
   for (; index < core.commit(); looked_to_ = index) {
     const raft::Entry& entry = core.log().At(++index);
     if (entry.type != raft::EntryType::kBatch) continue;

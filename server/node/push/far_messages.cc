@@ -17,7 +17,7 @@ void FarMessages::FollowLeadership() {
 }
 
 bool FarMessages::HasProposed(Index index) const {
-  return std::ranges::count(led_, around_.member().core().log().At(index).term) > 0;
+  return std::ranges::count(led_, around_.member().core().log().TermAt(index)) > 0;
 }
 
 // At most once: if a node's link is full, it misses messages, like a slow client.
