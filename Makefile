@@ -2,7 +2,7 @@
 # Every target installs its missing Debian or Ubuntu packages (with sudo when not root) and prints what
 # it does. The logic is in scripts/.
 .DEFAULT_GOAL := help
-.PHONY: help help-tests help-bench build install package cluster cluster-stop check precheck test test-all released ci format lint asan asan-all tsan monitoring chaos-scenarios bench bench-check bench-turns bench-large bench-cache bench-full bench-soak bench-types bench-commands bench-members bench-groups bench-prices bench-frameworks bench-distance bench-page cross power-loss failover compat redis-suite campaign mutants fuzz chaos clean
+.PHONY: help help-tests help-bench build install package cluster cluster-stop check precheck test test-all released ci format lint asan asan-all tsan monitoring chaos-scenarios bench bench-check bench-turns bench-production bench-large bench-cache bench-full bench-soak bench-types bench-commands bench-members bench-groups bench-prices bench-frameworks bench-distance bench-page cross power-loss failover compat redis-suite campaign mutants fuzz chaos clean
 # These variables are for the scripts: sizes of campaign, mutants, fuzz and chaos.
 export SEEDS FIRST SCENARIOS COURSE FUZZ CHAOS CHAOS_SEED
 .NOTPARALLEL:
@@ -82,6 +82,10 @@ bench-check:    ##bench look for a slowdown, against redis-server or BASELINE=pa
 bench-turns:    ##bench compare in turns on a busy machine: ARGS="redis7-always kvorum-3 path/to/server"
 	@scripts/install-packages build bench
 	@benchmark/run in_turn $(or $(ARGS),redis7-always kvorum-3 roofline)
+
+bench-production: ##bench 4 GB under steady load through restarts and outages, beside Valkey: ARGS="--gigabytes 0.4"
+	@scripts/install-packages build bench
+	@benchmark/run production $(ARGS)
 
 bench-large:    ##bench memory, snapshots, restarts at 10M keys and 10,000 connections: ARGS="--keys 1000000"
 	@scripts/install-packages build bench

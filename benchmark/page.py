@@ -22,7 +22,9 @@ PREAMBLE = re.compile(r"\A(Kvorum at commit|\d+ trials each).*?\n\n", re.DOTALL)
 
 def run(command: str) -> str:
     program, *arguments = shlex.split(command.replace("\\\n", " "))
-    output = subprocess.check_output([sys.executable, f"benchmark/{program}.py", *arguments], cwd=ROOT, text=True)
+    if not Path(ROOT, "benchmark", program, "__main__.py").exists():
+        program += ".py"
+    output = subprocess.check_output([sys.executable, f"benchmark/{program}", *arguments], cwd=ROOT, text=True)
     output = PREAMBLE.sub("", output).strip()
     return f"\n{output}\n\n" if output.startswith("|") else f"```\n{output}\n```\n"
 
