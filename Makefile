@@ -87,7 +87,7 @@ bench-production: ##bench 4 GB under steady load through restarts and outages, b
 	@scripts/install-packages build bench
 	@benchmark/run production $(ARGS)
 
-bench-large:    ##bench memory, snapshots, restarts at 10M keys and 10,000 connections: ARGS="--keys 1000000"
+bench-large:    ##bench memory at 10M keys and 10,000 connections: ARGS="--keys 1000000"
 	@scripts/install-packages build bench
 	@benchmark/run large $(ARGS)
 
@@ -111,7 +111,7 @@ bench-commands: ##bench each command family, small and large, against the newest
 	@scripts/install-packages build bench
 	@benchmark/run by_command $(ARGS)
 
-bench-members:  ##bench membership changes under write load: ARGS="--rate 5000"
+bench-members:  ##bench growth from one node to five under write load: ARGS="--rate 5000"
 	@scripts/install-packages build bench
 	@benchmark/run members $(ARGS)
 

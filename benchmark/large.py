@@ -3,9 +3,7 @@
 """Many keys and many connections, compared with one durable Redis.
 
 Each system in turn: start to first reply; idle CPU; memory with `--keys` keys of 16 bytes and
-values of 64; writing the whole state while clients write (RAFT SNAPSHOT, BGREWRITEAOF); a kill, and
-the time until the keys are served again; idle connections; a new follower under load. Prints a
-Markdown table.
+values of 64; idle connections. Prints a Markdown table.
 """
 import argparse
 import os
@@ -13,19 +11,16 @@ import resource
 import socket
 import statistics
 import sys
-import threading
 import time
 
-from measure import Measure, VALUE_BYTES, sampled_keys
-from peers import ALWAYS, ask, free_port, join, kvorum, redis, votes, wait_until
+from measure import Measure
+from peers import ALWAYS, ask, kvorum, redis, wait_until
 from side_by_side import ROOT, commit
 
 PATIENCE_S = 600.0
 STARTS = 5
-SAMPLED_KEYS = 1000
 CLIENTS = ("--clients", 50)
 CLIENT_LIMIT = ("--maxclients", "15000")
-NEW_ID = 9
 LOOK_S = 0.1  # rarely enough not to be a load itself
 
 
@@ -35,14 +30,7 @@ class Kvorum:
 
     def __init__(self, binary, nodes):
         self.title = f"Kvorum, {nodes} node{'s' if nodes > 1 else ''}"
-        self.binary = binary
         self.start = kvorum(binary, nodes, *CLIENT_LIMIT)
-
-    def add_follower(self, system):
-        join(system, self.binary, NEW_ID)
-
-    def follows(self, system):
-        return votes(system.port, NEW_ID)
 
 
 class Redis:
@@ -51,15 +39,6 @@ class Redis:
     def __init__(self):
         self.title = "Redis 7, always"
         self.start = redis(["redis-server"], *ALWAYS, *CLIENT_LIMIT)
-        self.follower = None
-
-    def add_follower(self, system):
-        self.follower = free_port()
-        system.start(["redis-server", "--port", self.follower, "--replicaof", f"127.0.0.1 {system.port}",
-                      "--save", "", "--dir", "."])
-
-    def follows(self, _):
-        return b"master_link_status:up" in (ask(self.follower, "INFO", "replication") or b"")
 
 
 def writes_down(port):
@@ -95,8 +74,8 @@ class Session:
     def add(self, what, text):
         self.rows.add(what, self.kind.title, text)
 
-    def load(self, seconds, *argv):
-        result = self.measure.run_bench(self.system, "--duration", seconds, *CLIENTS, *argv)
+    def load(self, seconds):
+        result = self.measure.run_bench(self.system, "--duration", seconds, *CLIENTS)
         if result["errors"] or result["unanswered"]:
             raise RuntimeError(f"{self.kind.title}: {result['errors']}, {result['unanswered']} not answered")
         return result["writes"]
@@ -104,10 +83,7 @@ class Session:
     def run(self, connections):
         self.idle()
         self.fill()
-        self.writing_down()
-        self.restart()
         self.idle_connections(connections)
-        self.new_follower()
 
     def idle(self):
         time.sleep(1.0)
@@ -147,63 +123,14 @@ class Session:
                  " ".join(f"{mib * 2**20 / self.measure.keys:.0f}" for mib in grown))
 
     def write_down(self):
-        """How long the leader took. If it is already writing by itself, waits for that first."""
+        """If the leader is already writing by itself, waits for that first."""
         self.wait_for_disk()
-        began = time.monotonic()
         ask(self.system.port, *self.kind.write_down)
         time.sleep(LOOK_S)
         self.wait_for_disk()
-        return time.monotonic() - began
 
     def wait_for_disk(self):
         wait_until(lambda: not writes_down(self.system.port), "the state on the disk", PATIENCE_S, LOOK_S)
-
-    def writing_down(self):
-        """Without load, then repeatedly under load, so that one is nearly always under way."""
-        quiet = self.write_down()
-        self.add("all of it written down, no load, s", f"{quiet:.1f}")
-        seconds = max(self.measure.duration_s, 2 * quiet)
-        alone = self.load(seconds)
-        over, took = threading.Event(), []
-
-        def again_and_again():
-            while not over.is_set():
-                took.append(self.write_down())
-        writer = threading.Thread(target=again_and_again)
-        writer.start()
-        try:
-            beside = self.load(seconds)
-        finally:
-            over.set()
-            writer.join()
-        self.add("... under load, s", f"{statistics.median(took):.1f}")
-        self.add("... SETs a second, times that without", f"{beside['per_s'] / alone['per_s']:.2f}")
-        self.add("... p99, times that without", f"{beside['p99_us'] / alone['p99_us']:.2f}")
-        self.add("... longest wait, ms (without)", f"{beside['max_us'] / 1e3:.1f} ({alone['max_us'] / 1e3:.1f})")
-
-    def restart(self):
-        self.write_down()
-        sample = sampled_keys(self.measure.keys, SAMPLED_KEYS)
-        began = time.monotonic()
-        self.system.kill_and_start()
-        self.add("kill -9 of all, until served again, s", f"{time.monotonic() - began:.2f}")
-        if missing := self.system.missing(sample, (VALUE_BYTES,)):
-            raise RuntimeError(f"{self.kind.title}: {missing} of {len(sample)} keys are missing")
-
-    def new_follower(self):
-        """The load is an open loop at a third of the maximum. At the maximum, a leader has nothing
-        left for a follower, so the figure would say nothing."""
-        rate = ("--rate", int(self.load(self.measure.duration_s)["per_s"] / 3))
-        alone = self.load(self.measure.duration_s, *rate)
-        began = time.monotonic()
-        self.kind.add_follower(self.system)
-        pieces = []
-        while not pieces or not self.kind.follows(self.system):
-            pieces.append(self.load(self.measure.duration_s, *rate)["p99_us"])
-            if time.monotonic() - began > PATIENCE_S:
-                raise TimeoutError(f"{self.kind.title}: the follower is not in step")
-        self.add(f"new follower in step, s (looked at every {self.measure.duration_s:g})", f"{time.monotonic() - began:.1f}")
-        self.add("... p99 of SET meanwhile, times that before", f"{statistics.median(pieces) / alone['p99_us']:.2f}")
 
 
 def first_replies(kind, folder, rows):

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Adding and replacing members under load: from one node to three and to five, then a dead node.
+"""Adding members under load: from one node to three and to five.
 
 Clients write at a fixed rate, in an open loop. Their p99 during a change, their p99 just before it
 and their errors show the cost. The time of a change is from the start of the first new process
@@ -14,7 +14,7 @@ import threading
 import time
 
 from measure import Measure, VALUE_BYTES, sampled_keys
-from peers import ask, join, kvorum, raft_nodes, votes, wait_until
+from peers import join, kvorum, votes, wait_until
 from side_by_side import ROOT, commit
 
 PATIENCE_S = 120.0
@@ -67,13 +67,6 @@ class Cluster:
             join(self.system, self.binary, number)
         wait_until(lambda: all(votes(self.system.port, number) for number in ids), "the new nodes vote", PATIENCE_S)
 
-    def replace(self, dead):
-        self.system.processes[dead - 1].kill()
-        port = self.system.port
-        wait_until(lambda: ask(port, "RAFT", "REMOVE", dead) == "OK" or dead not in raft_nodes(port),
-                   "the dead node is removed", PATIENCE_S)
-        self.add(1)
-
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
@@ -88,8 +81,7 @@ def main():
     cluster = Cluster(os.path.join(os.path.abspath(arguments.bin), "kvorum-server"), arguments.folder)
     load = Load(measure, cluster.system, arguments.rate)
     steps = [("from one node to three", lambda: cluster.add(2)),
-             ("from three to five", lambda: cluster.add(2)),
-             ("a follower killed, removed, and a new node in its place", lambda: cluster.replace(3))]
+             ("from three to five", lambda: cluster.add(2))]
     rows = []
     try:
         measure.fill(cluster.system)

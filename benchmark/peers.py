@@ -73,12 +73,6 @@ class System:
         self.serving = serving
         self.port = wait_until(serving, "a server that serves", SERVE_S, pause)
 
-    def kill_and_start(self):
-        """Kills all processes (kill -9). Returns when the system serves its data again."""
-        self.kill()
-        self.processes = [self.spawn(number) for number in range(len(self.commands))]
-        self.serve(self.serving, 0.002)
-
     def pids(self):
         """The started processes and their children."""
         found = []

@@ -180,8 +180,8 @@ class ProgramsTest(unittest.TestCase):
 
     def test_large(self):
         said = self.run_tiny("large.py", "--keys", "2000", "--connections", "20", "--seconds", "0.2", "--only", "1")
-        self.assertIn("| kill -9 of all, until served again, s |", said)
-        self.assertIn("| new follower in step, s", said)
+        self.assertIn("| memory, bytes a key", said)
+        self.assertIn("| 20 idle connections, KiB each |", said)
 
     def test_in_turn(self):
         said = self.run_tiny("in_turn.py", "kvorum-1", "roofline", os.path.join(FOLDER, "kvorum-server"),
