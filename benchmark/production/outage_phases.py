@@ -110,6 +110,7 @@ def outage(run: Run, failover: bool = False) -> Figures:
     run.resume()
     took = run.start(node)
     return {"missed WAL, relative to the data": each([share]), "start to ready, s": each([took]),
+            "leader before, and after the return": f"{leader.name}, {run.leader().name}",
             "snapshots sent, MB": mb(run.totals()["snapshot_received"] - received)}
 
 
