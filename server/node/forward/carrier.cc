@@ -245,7 +245,12 @@ void Carrier::TermApplied(Term term) {
 }
 
 void Carrier::StateReplaced() {
-  Settle(Outcome::kUnknown, [](const Pending&) { return true; });
+  // A snapshot has no command that was sent to the leader of a later term.
+  const Term term = around_.member().core().snapshot().term;
+  Settle(Outcome::kUnknown, [term](const Pending& pending) {
+    return pending.term <= term || pending.term == kOtherGroup || pending.answered ||
+           !pending.write;
+  });
 }
 
 void Carrier::LeftGroup() {

@@ -8,7 +8,7 @@
 //                |------- its id is applied in our own log -------> reply, computed here
 //                |------- an entry of a newer term is applied ----> can never be: decided anew
 //                |------- a read, and the link or leader is gone -> no effect: decided anew
-//                |------- our state was replaced by a snapshot ---> INDOUBT
+//                |------- a snapshot that may have it is loaded --> INDOUBT
 //                '------- nothing of all that in time ------------> INDOUBT
 //
 // "In time" is for commands that may be lost. A command that is found in a committed entry of our
