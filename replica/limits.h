@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 
 #include "base/time.h"
 #include "raft/limits.h"
@@ -15,6 +16,9 @@ namespace kvorum::replica {
 inline constexpr size_t kApplyBytesPerTurn = size_t{256} << 10;
 inline constexpr size_t kApplyEntriesPerTurn = 1024;
 inline constexpr Micros kApplyUsPerTurn = 5'000;
+
+// Release 0.4.0 used this snapshot-log-percentage by default, and volumes were sized for it.
+inline constexpr uint32_t kShortLogPercent = 10;
 
 // While a member that answers is catching up, the log may become so many times as large as usual.
 inline constexpr size_t kCatchUpLogs = 4;

@@ -8,9 +8,6 @@
 
 namespace kvorum::replica {
 
-// Release 0.4.0 used this share by default, and volumes were sized for it.
-inline constexpr uint32_t kShortLogPercent = 10;
-
 struct LogSettings {
   uint64_t snapshot_bytes = uint64_t{128} << 20;
   uint32_t snapshot_percent = 100;  // of the data's size

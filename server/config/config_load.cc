@@ -12,7 +12,7 @@
 #include <set>
 #include <utility>
 
-#include "replica/log_limits.h"
+#include "replica/limits.h"
 #include "resp/format.h"
 #include "resp/quoted.h"
 #include "server/config/cluster_nodes.h"
