@@ -42,6 +42,7 @@ Micros HandOver::WorkedSinceLastAsked() {
 }
 
 void HandOver::Elected() {
+  outrun_since_.reset();
   wished_from_ = member_.now.boot_us + kHandOverEvery * member_.core.election_timeout_us();
 }
 
@@ -71,11 +72,25 @@ NodeId HandOver::WellFollower(LeaderHealth::Sickness sickness) const {
   return best;
 }
 
+// After a stall of all disks, as on shared storage, one of them is the first to finish.
+bool HandOver::DiskIsOutrun() {
+  const Micros now = member_.now.boot_us;
+  const Micros timeout = member_.core.election_timeout_us();
+  if (health_.disk_waits(now) == 0 || WellFollower(LeaderHealth::Sickness::kDisk) == NodeId()) {
+    outrun_since_.reset();
+    return false;
+  }
+  outrun_since_ = outrun_since_.value_or(now);
+  return now - *outrun_since_ >= timeout / 2;
+}
+
 void HandOver::BeginIfSick() {
+  const bool outrun = DiskIsOutrun();
   if (member_.now.boot_us < hand_over_from_) return;
   const LeaderHealth::Sickness sickness =
       health_.Judge(member_.now.boot_us, member_.core.election_timeout_us());
   if (sickness == LeaderHealth::Sickness::kNone) return;
+  if (sickness == LeaderHealth::Sickness::kDisk && !outrun) return;
   const NodeId target = WellFollower(sickness);
   if (target == NodeId() || !Begin(target, NameOf(sickness))) return;
   // A hand-over pauses service. If no follower is better off, do not try again soon.

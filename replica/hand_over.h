@@ -5,6 +5,7 @@
 // a higher priority.
 #pragma once
 
+#include <optional>
 #include <string_view>
 
 #include "replica/context.h"
@@ -29,6 +30,7 @@ class HandOver {
   void BeginIfReplayIsLong();
 
  private:
+  [[nodiscard]] bool DiskIsOutrun();
   Micros WorkedSinceLastAsked();
   [[nodiscard]] NodeId WellFollower(LeaderHealth::Sickness sickness) const;
 
@@ -38,7 +40,8 @@ class HandOver {
   Micros worked_asked_at_ = 0;
   Micros hand_over_from_ = 0;  // a sick leader does not try to hand over before
   Micros wished_from_ = 0;     // a leader with a lower priority does not try to hand over before
-  Micros sick_until_ = 0;      // this member announces priority 0 until then
+  std::optional<Micros> outrun_since_;  // a follower has had more on its disk since then
+  Micros sick_until_ = 0;               // this member announces priority 0 until then
 };
 
 }  // namespace kvorum::replica

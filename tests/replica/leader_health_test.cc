@@ -136,6 +136,16 @@ TEST(SickLeader, KeepsItsLeadershipWhenNobodysDiskWorks) {
   EXPECT_TRUE(node.member().Serves());
 }
 
+TEST(SickLeader, KeepsItsLeadershipWhenAnotherDiskRecoversAMomentEarlier) {
+  TestMember node;
+  Lead(node);
+  ASSERT_FALSE(node.Propose(7, {"SET", "k", "v"}));
+  EXPECT_FALSE(TimeoutNowWithin(node, 3 * kElection, false));
+  EXPECT_FALSE(TimeoutNowWithin(node, kElection / 4, true));
+  node.Persist();
+  EXPECT_FALSE(TimeoutNowWithin(node, kElection, true));
+}
+
 TEST(SickLeader, WhoseTurnsAreLateHandsOver) {
   TestMember node;
   Lead(node);
