@@ -17,6 +17,7 @@ kvorum_library(simulator
     scenarios_distance.cc scenarios_elections.cc
     scenarios_groups.cc
     scenarios_leases.cc
+    scenarios_log.cc
     scenarios_membership.cc
     scenarios_pipelines.cc
     scenarios_reads.cc

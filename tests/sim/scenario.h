@@ -25,6 +25,7 @@ std::span<const Scenario> StorageScenarios();
 std::span<const Scenario> ClientScenarios();  // time and client semantics
 std::span<const Scenario> GroupScenarios();
 std::span<const Scenario> LeaseScenarios();
+std::span<const Scenario> LogScenarios();
 std::span<const Scenario> DistanceScenarios();
 std::span<const Scenario> MembershipScenarios();
 std::span<const Scenario> PipelineScenarios();

@@ -181,7 +181,9 @@ void SnapshotReplacesTheCut(Lab& lab) {
   lab.Run(20'000);
   lab.Ask(leader, {"INCR", "b"});
   lab.node(leader).Input([&] { lab.node(leader).node().member().RequestSnapshot(); });
-  lab.Run(100'000);
+  // The leader keeps entries for founders that answer.
+  for (const uint64_t id : {4, 5}) lab.Isolate(NodeId(id));
+  lab.Run(lab.ET(2));
   lab.network().Heal();
   lab.Until([&] { return !reply->empty(); }, kAnswerUs);
   lab.Expect(reply->starts_with("-ERR the group has not divided"), "an error, not: " + *reply);

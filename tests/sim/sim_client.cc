@@ -272,7 +272,7 @@ void SimClient::OnReply(const std::string& bytes) {
     if (const auto companion = std::exchange(first.companion, {}); !companion.empty()) {
       const bool right =
           companion[0] == "ECHO" ? reply.ends_with(companion[1] + "\r\n") : reply.starts_with(':');
-      if (!right && !reply.starts_with("-CLUSTERDOWN"))
+      if (!right && !reply.starts_with("-CLUSTERDOWN") && !reply.starts_with("-LOADING"))
         world_.Fail(companion[0] + " gets " + reply);
       continue;
     }
@@ -355,7 +355,7 @@ bool SimClient::Refused(const std::string& reply) {
     if (sent_.empty()) Use(NodeId(target), server::PortKind::kCluster);
     return true;
   }
-  if (reply.starts_with("-CLUSTERDOWN")) {
+  if (reply.starts_with("-CLUSTERDOWN") || reply.starts_with("-LOADING")) {
     again_delay_ = 10'000;
     // Perhaps only this node is cut off.
     if (sent_.empty() && ++downs_ % 4 == 0) Disconnect();
