@@ -145,8 +145,7 @@ ROWS: dict[str, list[Panel]] = {
                for name, metric in (("all", "keys"), ("with a TTL", "expiring_keys"))}),
         graph("Data size", "bytes", "The limit is maxmemory, or else maxmemory-hard.",
               {**each_node("store_bytes"), "limit": f"min({MEMORY_LIMIT})"}),
-        graph("Process memory", "bytes", "Resident memory, and the part of it that the Raft log uses.",
-              {**each_node("process_resident_memory_bytes"), f"Raft log {NODE}": gauge("raft_log_bytes")}),
+        graph("Process memory", "bytes", "Resident memory.", each_node("process_resident_memory_bytes")),
     ],
     "Disk": [
         graph("Free disk space", "bytes", "Below the limit, a leader refuses writes.",
@@ -155,8 +154,15 @@ ROWS: dict[str, list[Panel]] = {
               p50_p99("wal_fsync")),
         graph("WAL write rate", "Bps", "Appended to the write-ahead log.",
               each_node("wal_appended_bytes_total")),
-        graph("WAL and snapshot size", "bytes", "The WAL is compacted after each snapshot.",
+        graph("WAL and snapshot size", "bytes", "The WAL includes spare files.",
               {f"WAL {NODE}": gauge("wal_bytes"), f"snapshot {NODE}": gauge("snapshot_bytes")}),
+        graph("Log since the snapshot", "bytes", "A restart replays it. At the limit, a snapshot is due.",
+              {**each_node("raft_log_since_snapshot_bytes"), "limit": f"max({gauge('raft_log_limit_bytes')})"}),
+        graph("Outage without a snapshot", "s",
+              "How long a member may be away, at the current write rate, and still catch up from this node's log. "
+              "Shown up to a day.",
+              {NODE: f"clamp_max({gauge('raft_log_retention_bytes')} / on (instance) "
+                     f"clamp_min({rate('wal_appended_bytes_total', 'instance')}, 1), 86400)"}),
         graph("Snapshot age", "s", "0 until a node has written its first.",
               each_node("snapshot_age_seconds")),
     ],

@@ -202,6 +202,7 @@ tests:
       - {series: 'kvorum_node_info{job="kvorum",instance="a",shard="0-16383",node_id="1",membership="voter"}', values: '1x90'}
       - {series: 'kvorum_disk_free_bytes{job="kvorum",instance="a"}', values: '10000-100x90'}
       - {series: 'kvorum_disk_reserved_bytes{job="kvorum",instance="a"}', values: '1500x90'}
+      - {series: 'kvorum_wal_bytes{job="kvorum",instance="a"}', values: '100x90'}
       - {series: 'kvorum_problem{job="kvorum",problem="disk_full",instance="a"}', values: '0x85 1x5'}
     promql_expr_test:
       - expr: 'group by (alertname) (ALERTS{alertstate="firing"})'
@@ -370,6 +371,26 @@ tests:
           - {labels: '{alertname="KvorumSnapshotsFail"}', value: 1}
           - {labels: '{alertname="KvorumLogGrows"}', value: 1}
           - {labels: '{alertname="KvorumRestartsOften"}', value: 1}
+
+  - name: a long log is no problem, until it is unreadable and its snapshot is overdue
+    interval: 1m
+    input_series:
+      - {series: 'up{job="kvorum",instance="a"}', values: '1x90'}
+      - {series: 'kvorum_node_info{job="kvorum",instance="a",shard="0-16383",node_id="1",membership="voter"}', values: '1x90'}
+      - {series: 'kvorum_disk_free_bytes{job="kvorum",instance="a"}', values: '2e10-1e8x90'}
+      - {series: 'kvorum_disk_reserved_bytes{job="kvorum",instance="a"}', values: '6e9x90'}
+      - {series: 'kvorum_wal_bytes{job="kvorum",instance="a"}', values: '0+1e8x90'}
+      - {series: 'kvorum_raft_log_since_snapshot_bytes{job="kvorum",instance="a"}', values: '0+1e8x90'}
+      - {series: 'kvorum_raft_log_limit_bytes{job="kvorum",instance="a"}', values: '6e9x75 1e9x15'}
+      - {series: 'kvorum_raft_log_read_errors_total{job="kvorum",instance="a"}', values: '0x75 1x15'}
+    promql_expr_test:
+      - expr: 'group by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 74m
+      - expr: 'group by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 89m
+        exp_samples:
+          - {labels: '{alertname="KvorumLogGrows"}', value: 1}
+          - {labels: '{alertname="KvorumLogUnreadable"}', value: 1}
 
   - name: clocks and certificates need attention
     interval: 15s

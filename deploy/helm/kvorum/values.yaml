@@ -17,6 +17,7 @@ resources:
 
 # Kubernetes does not let you change these after the installation.
 storage:
+  # At least five times maxmemory plus 1Gi. With less, snapshots are more frequent.
   size: 10Gi
   # Empty: the default storage class.
   className: ""

@@ -144,11 +144,13 @@ groups:
           description: "While this node leads, writes get MISCONF. Free some space."
 
       - alert: KvorumDiskNearLimit
-        # The forecast needs an hour of history.
+        # The forecast needs an hour of history. The WAL may grow until twice the reserve is free, and
+        # gives its room back.
         expr: >-
-          (kvorum_disk_free_bytes < 2 * kvorum_disk_reserved_bytes
+          (kvorum_disk_free_bytes < 1.5 * kvorum_disk_reserved_bytes
           or kvorum_disk_free_bytes and kvorum_disk_free_bytes offset 1h
-          and predict_linear(kvorum_disk_free_bytes[1h], 4 * 3600) < kvorum_disk_reserved_bytes)
+          and predict_linear((kvorum_disk_free_bytes + kvorum_wal_bytes)[1h:1m], 4 * 3600)
+          < kvorum_disk_reserved_bytes)
           * on (job, instance) group_left (shard) kvorum_node_info
         for: 5m
         labels: {severity: warning}
@@ -371,13 +373,24 @@ groups:
             The Raft log grows until a snapshot succeeds. Check the free disk space and the server log.
 
       - alert: KvorumLogGrows
-        expr: kvorum_wal_bytes > 4e9
+        # The second line is for releases before 0.5.0.
+        expr: >-
+          kvorum_raft_log_since_snapshot_bytes > 3 * kvorum_raft_log_limit_bytes
+          or (kvorum_wal_bytes > 4e9 unless kvorum_raft_log_limit_bytes)
         for: 5m
         labels: {severity: warning}
         annotations:
           runbook_url: docs/troubleshooting.md#capacity-alerts
           summary: "The WAL of {{ $labels.instance }} uses {{ $value | humanize1024 }}B"
-          description: "The log should be compacted at snapshot-log-size. Check that snapshots succeed."
+          description: "A snapshot is long overdue. Check that snapshots succeed."
+
+      - alert: KvorumLogUnreadable
+        expr: increase(kvorum_raft_log_read_errors_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          runbook_url: docs/troubleshooting.md#capacity-alerts
+          summary: "{{ $labels.instance }} could not read a part of its WAL"
+          description: "A snapshot replaces that part, so nothing is lost. Check the disk."
 
       - alert: KvorumRestartsOften
         expr: changes(process_start_time_seconds{job="kvorum"}[10m]) > 2
