@@ -43,6 +43,9 @@ class File {
   // known about any write since the last success, and a retry must not be believed.
   virtual Status SyncData() = 0;
 
+  // A hint that the synced bytes will not be read soon.
+  virtual void DropCache() {}
+
   virtual Result<uint64_t> Size() = 0;  // bytes
   virtual Status Truncate(uint64_t size) = 0;
   // Makes the file at least `size` bytes long and reserves room for them. New bytes are zero; most

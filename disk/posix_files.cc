@@ -125,6 +125,8 @@ class PosixFile final : public File {
     return Status::Ok();
   }
 
+  void DropCache() override { (void)::posix_fadvise(fd_.get(), 0, 0, POSIX_FADV_DONTNEED); }
+
   Result<uint64_t> Size() override {
     struct stat info = {};
     if (::fstat(fd_.get(), &info) != 0) return Failed("fstat", path_, errno);

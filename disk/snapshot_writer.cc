@@ -56,7 +56,9 @@ Status SnapshotWriter::FlushChunk() {
   chunk_.clear();
   if (unsynced_bytes_ < kSnapshotSyncBytes) return Status::Ok();
   unsynced_bytes_ = 0;
-  return file_->SyncData();
+  Status synced = file_->SyncData();
+  file_->DropCache();
+  return synced;
 }
 
 Status SnapshotWriter::WriteFooter() {
