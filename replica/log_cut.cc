@@ -56,9 +56,7 @@ void LogCut::MaybeTakeSnapshot(Index damaged) {
   if (!CanBegin()) return;
   const bool rests =
       taker_.last_failed() && member_.now.boot_us - snapshot_tried_at_ < kSnapshotRetryUs;
-  const std::optional<Micros> quiet = QuietCutAt();
-  const bool worth_it =
-      HasTurn() || WorkIsLarge() || DiskNeedsACut() || (quiet && *quiet <= member_.now.boot_us);
+  const bool worth_it = HasTurn() || WorkIsLarge() || DiskNeedsACut();
   const bool repairs =
       damaged > member_.core.snapshot().index && damaged <= member_.machine.applied();
   const bool due = (worth_it || SnapshotSuspect() || repairs) && !rests;
@@ -88,7 +86,8 @@ Micros LogCut::NextWakeup() const {
 }
 
 bool LogCut::LogIsLarge() const {
-  return log_bytes_ >= limits_.snapshot_bytes ||
+  const std::optional<Micros> quiet = QuietCutAt();
+  return (quiet && *quiet <= member_.now.boot_us) || log_bytes_ >= limits_.snapshot_bytes ||
          member_.core.applied() - member_.core.snapshot().index >= limits_.snapshot_entries;
 }
 
