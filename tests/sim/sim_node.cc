@@ -464,7 +464,11 @@ void SimNode::CheckReplies() {
 }
 
 void SimNode::CheckClients() {
-  for (const auto& [number, client] : process_->clients) {
+  // After a long turn, a node may lose its leader and hear it again before it reads any request.
+  const NodeId leader = node().member().core().leader();
+  const bool stayed = std::exchange(process_->leader, leader) == leader && leader != NodeId();
+  for (auto& [number, client] : process_->clients) {
+    client.gave_up |= std::exchange(client.closed_without_leader, false) && !stayed;
     const server::Session* const session = client.session;
     if (session == nullptr) continue;
     if (client.gave_up && session->queue.had_write()) {
@@ -642,9 +646,8 @@ void SimNode::End(uint64_t connection) {
   if (it == process_->clients.end()) return;
   if (it->second.session == nullptr) return Close(connection);
   const server::Session& session = *it->second.session;
-  const bool delayed =
-      node().member().core().leader() == NodeId() || woke_at_ == world_.events().now();
-  it->second.gave_up = delayed && !session.Owed();
+  it->second.gave_up = woke_at_ == world_.events().now() && !session.Owed();
+  it->second.closed_without_leader = node().member().core().leader() == NodeId() && !session.Owed();
   process_->node->InputEnded(it->second.session);
 }
 

@@ -34,7 +34,8 @@ class SimProcess final : public replica::LogDisk,
     std::function<void(server::Position)> position;
     Micros send_due = 0;  // arrival of the newest bytes
     Micros reply_due = 0;
-    bool gave_up = false;  // it has closed while all its requests were delayed
+    bool gave_up = false;                // it has closed while all its requests were delayed
+    bool closed_without_leader = false;  // in this turn, with no request open
   };
 
   SimProcess(SimNode& owner, server::Booted found);
@@ -84,6 +85,7 @@ class SimProcess final : public replica::LogDisk,
   uint64_t last_client = 0;
   Micros turn_at = INT64_MAX;  // when the next turn begins
   bool in_turn = false;
+  NodeId leader;  // at the end of the last turn
   Micros last_boot = 0;
   Micros worked = 0;  // processor time of long commands
 
