@@ -42,7 +42,9 @@ class Reading {
     const SegmentHeader& oldest = out_.segments.front().header;
     replay_.Start(oldest);
     BeginIndex(oldest.group);
-    out_.stored->SetBase(oldest.base.index, /*reset=*/true);
+    out_.stored->SetBase(
+        std::max(oldest.base.index, covered_ != nullptr ? covered_->index : Index()),
+        /*reset=*/true);
     for (size_t i = 0; i + 1 < out_.segments.size(); ++i) {
       if (Status s = ReadClosed(i); !s.ok()) return s;
     }
@@ -191,7 +193,6 @@ class Reading {
     compaction.type = RecordType::kBase;
     compaction.base = *covered_;
     if (const char* wrong = replay_.Apply(compaction)) return Damaged(0, 0, wrong);
-    out_.stored->SetBase(covered_->index, /*reset=*/false);
     return Status::Ok();
   }
 
@@ -214,6 +215,38 @@ class Reading {
     return Status::Ok();
   }
 
+  // Moves `reader` past damage if the next entry, or else the witness, shows that the snapshot has
+  // all live entries before it. Returns the last of these.
+  [[nodiscard]] std::optional<Index> SkipCovered(size_t i, BatchReader& reader) const {
+    if (i != 0 || covered_ == nullptr || reader.nonsense()) return std::nullopt;
+    const Witness& witness = out_.vote.witness;
+    std::vector<Record> records;
+    for (BatchReader probe = reader; probe.SkipDamage();) {
+      const BatchReader after = probe;
+      std::optional<Index> last;
+      while (!last && probe.NextBatch(records)) {
+        if (records.front().type == RecordType::kEntry) last = records.front().index - 1;
+      }
+      if (!last && witness.batch == probe.batch()) last = witness.index;
+      if (!last) continue;
+      if (*last > covered_->index) break;
+      reader = after;
+      return last;
+    }
+    return std::nullopt;
+  }
+
+  // Leaves `records` empty if it has skipped damage instead.
+  Status ReplayNext(size_t i, BatchReader& reader, std::vector<Record>& records) {
+    if (reader.NextBatch(records)) return ReplayBatch(i, records);
+    Status damage = Damaged(i, reader.bad_offset(), reader.why());
+    const std::optional<Index> last = SkipCovered(i, reader);
+    if (!last || *last < replay_.log().last_index) return damage;
+    replay_.SkipTo(*last, *last == covered_->index ? covered_->term : replay_.log().last_term);
+    records.clear();
+    return Status::Ok();
+  }
+
   Status Load(size_t i) {
     Result<std::unique_ptr<File>> file = files_.Open(PathOf(i), OpenMode::kRead);
     if (!file.ok()) return file.status();
@@ -230,8 +263,7 @@ class Reading {
     BatchReader reader(bytes_, out_.segments[i].header);
     std::vector<Record> records;
     while (reader.batch() < next.last_batch) {
-      if (!reader.NextBatch(records)) return Damaged(i, reader.bad_offset(), reader.why());
-      if (Status s = ReplayBatch(i, records); !s.ok()) return s;
+      if (Status s = ReplayNext(i, reader, records); !s.ok()) return s;
     }
     out_.segments[i].used_bytes = reader.offset();
     if (!replay_.Continues(next, reader.batch())) {
@@ -250,7 +282,10 @@ class Reading {
     BatchReader scout(*out_.last_segment, header);
     std::vector<Record> records;
     uint64_t proven = std::max({header.last_batch, synced_batch_, out_.vote.witness.batch});
-    while (scout.NextBatch(records)) proven = std::max(proven, records.back().commit.synced_batch);
+    do {
+      while (scout.NextBatch(records))
+        proven = std::max(proven, records.back().commit.synced_batch);
+    } while (SkipCovered(last, scout));
     if (Status s = JudgeTail(last, scout); !s.ok()) {
       if (options_.visitor) (void)ReplayUpTo(last, scout.batch());  // show what is readable
       return s;
@@ -268,12 +303,13 @@ class Reading {
 
     BatchReader reader(*out_.last_segment, header);
     NoteDurablePoint(reader.offset(), last);
-    while (reader.batch() < out_.last_batch && reader.NextBatch(records)) {
-      if (Status s = ReplayBatch(last, records); !s.ok()) return s;
+    while (reader.batch() < out_.last_batch) {
+      if (Status s = ReplayNext(last, reader, records); !s.ok()) return s;
       if (reader.batch() <= out_.durable_batch) {
         NoteDurablePoint(reader.offset(), last);
         continue;
       }
+      if (records.empty()) return Damaged(last, reader.offset(), "damage in an unsynced batch");
       for (const Record& record : records) {
         if (record.type != RecordType::kCommit) out_.unproven.push_back(record);
       }

@@ -55,6 +55,8 @@ class LogReplay {
   void Start(const SegmentHeader& oldest);
   // Returns nullptr, or what is wrong.
   const char* Apply(const Record& record);
+  // Records were skipped, and the log ended at `index` after them, with at least that term.
+  void SkipTo(Index index, Term term) { log_ = {log_.base, index, term, {}, {}}; }
   // Call it after the last record. Checks that all entries after the base are there.
   [[nodiscard]] const char* Finish() const;
   // Whether the header of the next segment describes the present state.
@@ -101,7 +103,7 @@ using RecordVisitor = std::function<void(uint64_t segment, const Record& record)
 struct ReadOptions {
   std::optional<LogOwner> owner = {};
   RecordVisitor visitor = {};
-  // If the log is damaged, it is read again without the segments that the newest intact snapshot in
+  // If the log is damaged, it is read again without the part that the newest intact snapshot in
   // this directory covers. Empty: all damage is an error.
   std::string snapshots = {};
   uint64_t segment_bytes = kDefaultSegmentBytes;

@@ -233,17 +233,34 @@ bool BatchReader::CheckCommit(const CommitBody& commit, size_t records) {
   return true;
 }
 
-BatchReader::Evidence BatchReader::SearchBehind() const {
-  Evidence evidence;
+size_t BatchReader::FindCommit(size_t from, CommitBody* commit) const {
   std::string mark;
   PutU8(mark, static_cast<uint8_t>(RecordType::kCommit));
   PutU64(mark, kCommitMark ^ seal_);
   PutU64(mark, segment_);
-  for (size_t at = bytes_.find(mark, offset_); at != std::string_view::npos;
-       at = bytes_.find(mark, at + 1)) {
-    CommitBody commit;
-    if (!DecodeCommit(bytes_.substr(at, kCommitBodyBytes), cluster_id_, seal_, &commit)) continue;
-    if (commit.batch <= batch_ || commit.offset < offset_ || commit.offset > at) continue;
+  size_t at = bytes_.find(mark, from);
+  for (; at != std::string_view::npos; at = bytes_.find(mark, at + 1)) {
+    if (!DecodeCommit(bytes_.substr(at, kCommitBodyBytes), cluster_id_, seal_, commit)) continue;
+    if (commit->batch > batch_ && commit->offset >= offset_ && commit->offset <= at) break;
+  }
+  return at;
+}
+
+bool BatchReader::SkipDamage() {
+  CommitBody commit;
+  const size_t at = FindCommit(offset_, &commit);
+  if (at == std::string_view::npos || bytes_.size() - at < kCommitBodyBytes + 4) return false;
+  std::memcpy(&chain_, bytes_.data() + at + kCommitBodyBytes, 4);
+  offset_ = RoundToSector(at + kCommitBodyBytes + 4);
+  batch_ = commit.batch;
+  return true;
+}
+
+BatchReader::Evidence BatchReader::SearchBehind() const {
+  Evidence evidence;
+  CommitBody commit;
+  for (size_t at = FindCommit(offset_, &commit); at != std::string_view::npos;
+       at = FindCommit(at + 1, &commit)) {
     evidence.any = true;
     evidence.vote_sequence = std::max(evidence.vote_sequence, commit.vote_sequence);
     if (commit.synced_batch > evidence.synced_batch) {

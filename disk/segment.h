@@ -161,8 +161,12 @@ class BatchReader {
     bool any = false;     // a part of some batch of this segment was found
   };
   [[nodiscard]] Evidence SearchBehind() const;
+  // Continues after the first of those commit records. False: there is none.
+  bool SkipDamage();
 
  private:
+  // The offset of the body of the next such commit record from `from` on, or npos.
+  size_t FindCommit(size_t from, CommitBody* commit) const;
   bool NextRecord(uint64_t* at, uint32_t* chain, Record* record);
   bool CheckCommit(const CommitBody& commit, size_t records);
   bool Parse(std::string_view body, Record* record);

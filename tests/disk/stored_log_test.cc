@@ -131,6 +131,24 @@ TEST_F(LongLog, IsShortenedByDamageThatASnapshotCoversWhereverThatStartCrashes) 
   }
 }
 
+TEST_F(LongLog, SkipsDamageInTheSegmentOfTheSnapshotOnlyUpToItsIndex) {
+  const auto image = log_.files.Save();
+  for (uint64_t damaged = 33; damaged < 40; ++damaged) {
+    for (uint64_t snapshot = 33; snapshot <= 40; ++snapshot) {
+      log_.wal.reset();
+      log_.files.Restore(*image);
+      Snapshot(snapshot);
+      log_.files.Corrupt(log_.SegmentPath((damaged + 3) / 4),
+                         kSegmentHeaderBytes + (damaged - 1) % 4 * 1024 + 99);
+      ASSERT_EQ(log_.Open().ok(), damaged <= snapshot) << damaged << " " << snapshot;
+      if (damaged > snapshot) continue;
+      Write(1);
+      ASSERT_TRUE(log_.Open().ok());
+      EXPECT_EQ(log_.recovered.entries.size(), 41 - snapshot);
+    }
+  }
+}
+
 TEST_F(LongLog, IsRefusedIfNoIntactSnapshotOfItsClusterCoversTheDamage) {
   log_.files.Corrupt(log_.SegmentPath(3), 5'000);
   const auto image = log_.files.Save();
