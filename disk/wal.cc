@@ -213,7 +213,9 @@ Status Wal::DropOldSegments() {
   bool dropped = false;
   while (segments_.size() > 1 && segments_.front().sequence < stored_->OldestSegment()) {
     const Segment& oldest = segments_.front();
-    if (Status s = segment_files_.Retire(oldest.sequence, oldest.file_bytes); !s.ok()) return s;
+    Status retired = segment_files_.Retire(oldest.sequence, oldest.file_bytes);
+    // An operator may have removed it.
+    if (!retired.ok() && retired.code() != StatusCode::kNotFound) return retired;
     segment_file_bytes_ -= oldest.file_bytes;
     segments_.pop_front();
     dropped = true;

@@ -149,6 +149,12 @@ TEST_F(LongLog, SkipsDamageInTheSegmentOfTheSnapshotOnlyUpToItsIndex) {
   }
 }
 
+TEST_F(LongLog, IsCompactedPastAMissingSegment) {
+  ASSERT_TRUE(log_.files.Remove(log_.SegmentPath(2)).ok());
+  EXPECT_TRUE(log_.wal->Compact(MetaAt(20, 1)).ok());
+  Write(30);
+}
+
 TEST_F(LongLog, IsRefusedIfNoIntactSnapshotOfItsClusterCoversTheDamage) {
   log_.files.Corrupt(log_.SegmentPath(3), 5'000);
   const auto image = log_.files.Save();
