@@ -29,8 +29,10 @@ Result<std::vector<raft::Entry>> StoredLog::Read(Index first, Index last,
     status = ReadExtent(*extent, extent->segment == uncached, next, std::min(last, extent->last),
                         entries);
   }
-  if (entries.empty() && !status.ok()) return status;
-  return entries;
+  if (status.ok() || !entries.empty()) return entries;
+  const std::lock_guard lock(mutex_);
+  if (index_.Find(first)) errors_.Add();
+  return status;
 }
 
 Status StoredLog::ReadExtent(const Extent& extent, bool uncached, Index first, Index last,

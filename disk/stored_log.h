@@ -15,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/stats.h"
 #include "base/status.h"
 #include "disk/files.h"
 #include "disk/limits.h"
@@ -40,6 +41,8 @@ class StoredLog {
   // Streams [first, last], which may be empty, and stops at the first error.
   Status Visit(Index first, Index last,
                const std::function<Status(const raft::Entry&)>& visit) const;
+  // Failed reads of entries that the log should have.
+  [[nodiscard]] const Counter& errors() const { return errors_; }
 
   // See LogIndex.
   [[nodiscard]] LogSize Size(Index after, Index last) const;
@@ -65,6 +68,7 @@ class StoredLog {
   GroupId group_;
   uint64_t segment_bytes_;
   mutable std::mutex mutex_;  // guards the rest
+  mutable Counter errors_;
   LogIndex index_;
   uint64_t uncached_ = 0;
 };

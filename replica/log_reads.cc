@@ -26,7 +26,6 @@ void LogReads::Read(NodeId reader, Index first, Index last, std::function<void(E
             member_.stats.log_read_bytes.Add(entry.payload.size());
           return done(std::move(result->value()));
         }
-        member_.stats.log_read_errors.Add();
         done({});
         if (result->status().code() == StatusCode::kIo && ++errors_[reader] < kLogReadAttempts)
           return;

@@ -20,9 +20,8 @@ struct MemberStats {
   Counter handed_over_loop;  // because its turns began late
   Counter handed_over_wish;  // because another member has a higher priority
   Counter log_read_bytes;    // payloads read from the disk
-  Counter log_read_errors;
-  Histogram commit_us;  // proposal to commit, as the turn sees it
-  Histogram apply_us;   // one entry
+  Histogram commit_us;       // proposal to commit, as the turn sees it
+  Histogram apply_us;        // one entry
 };
 
 }  // namespace kvorum::replica

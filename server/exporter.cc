@@ -84,7 +84,7 @@ void Exporter::AddConsensus() {
   catalog_.Add("kvorum_raft_applied_index", "Highest applied log index.", applied_index_);
   catalog_.Add("kvorum_raft_last_index", "Highest log index.", last_index_);
   catalog_.Add("kvorum_raft_snapshot_index", "Log index of the newest snapshot.", snapshot_index_);
-  log_.AddSeries(catalog_);
+  log_.AddSeries(catalog_, wal_.stored());
   catalog_.Add("kvorum_raft_election_timeout_seconds",
                "Current election timeout, adapted to network and disk latency.",
                election_timeout_us_, {}, 1e-6);

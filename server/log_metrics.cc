@@ -7,7 +7,7 @@
 
 namespace kvorum::server {
 
-void LogMetrics::AddSeries(metrics::Catalog& catalog) const {
+void LogMetrics::AddSeries(metrics::Catalog& catalog, const disk::StoredLog& stored) const {
   catalog.Add("kvorum_raft_log_bytes", "Payload bytes of the Raft log on disk.", bytes_);
   catalog.Add("kvorum_raft_log_since_snapshot_bytes",
               "WAL bytes since the newest snapshot, which a restart replays.", since_snapshot_);
@@ -21,7 +21,7 @@ void LogMetrics::AddSeries(metrics::Catalog& catalog) const {
               "Payload bytes read from the WAL, for lagging members and for replay.",
               member_.stats().log_read_bytes);
   catalog.Add("kvorum_raft_log_read_errors_total",
-              "Reads of the WAL that failed or found corruption.", member_.stats().log_read_errors);
+              "Reads of the WAL that failed or found corruption.", stored.errors());
 }
 
 void LogMetrics::Publish() {

@@ -16,7 +16,7 @@ class LogMetrics {
  public:
   explicit LogMetrics(const replica::Member& member) : member_(member) {}
 
-  void AddSeries(metrics::Catalog& catalog) const;
+  void AddSeries(metrics::Catalog& catalog, const disk::StoredLog& stored) const;
   // A few times a second.
   void Publish();
   // The age of the oldest entry after `match`, or metrics::kUnknown.

@@ -100,7 +100,7 @@ TEST_F(LaggingFollower, GetsASnapshotInPlaceOfACorruptEntry) {
 TEST_F(LaggingFollower, NeedsNoSnapshotAfterOneReadError) {
   node_.wal_files().FailNth(disk::Operation::kRead, 1, disk::FaultKind::kIoError);
   EXPECT_EQ(CatchUp(), log_.last_index());
-  EXPECT_EQ(node_.member().stats().log_read_errors.Get(), 1U);
+  EXPECT_EQ(node_.wal().stored().errors().Get(), 1U);
 }
 
 // A follower gets more entries than it applies in a turn.
