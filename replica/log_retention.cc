@@ -16,6 +16,14 @@ void LogRetention::Evict() {
   EvictUpTo(core.IsLeader() && applies_from_memory ? core.applied() : committed);
 }
 
+// A huge entry stays until it is applied, and for a while after that, for followers and RAFT LOG.
+bool LogRetention::Lingers(Index index, size_t size) {
+  if (index > member_.core.applied()) return true;
+  if (size <= member_.options.log.memory_bytes / 2) return false;
+  if (std::exchange(lingering_, index) != index) lingers_until_ = member_.now.boot_us + kQuietUs;
+  return member_.now.boot_us < lingers_until_;
+}
+
 void LogRetention::EvictUpTo(Index most) {
   const raft::Log& log = member_.core.log();
   most = std::min(most, log.durable_index());
@@ -29,8 +37,8 @@ void LogRetention::EvictUpTo(Index most) {
     if (retained && memory <= member_.options.log.memory_bytes) break;
     const size_t size = log.At(up_to + 1).payload.size();
     bytes -= size;
-    // A huge entry that is about to be applied would only be read again.
-    if (up_to >= member_.core.applied() && memory - size <= member_.options.log.memory_bytes) break;
+    const bool alone_too_much = retained && memory - size <= member_.options.log.memory_bytes;
+    if (alone_too_much && Lingers(up_to + 1, size)) break;
   }
   member_.core.Evict(up_to);
   member_.core.Compact(std::min(disk_base_, up_to));

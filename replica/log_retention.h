@@ -35,6 +35,7 @@ class LogRetention {
  private:
   [[nodiscard]] Index RetainedFrom() const;
   [[nodiscard]] Index NeededFrom() const;
+  bool Lingers(Index index, size_t size);
   void EvictUpTo(Index most);
   void LimitSpares();
 
@@ -42,6 +43,8 @@ class LogRetention {
   const LogLimits& limits_;
   Index disk_base_;
   Index archived_ = Index::Max();
+  Index lingering_;
+  Micros lingers_until_ = 0;
   Index seen_commit_;
   Index seen_snapshot_;
   Index snapshot_before_;

@@ -103,6 +103,17 @@ TEST_F(LaggingFollower, NeedsNoSnapshotAfterOneReadError) {
   EXPECT_EQ(node_.wal().stored().errors().Get(), 1U);
 }
 
+TEST(HugeEntry, StaysInMemoryForAWhile) {
+  TestMember node({.voters = 1, .log_memory_bytes = kLogMemory});
+  node.Settle();
+  ASSERT_FALSE(node.Propose(1, {"SET", "k", std::string(2 * kLogMemory, 'v')}));
+  node.Settle();
+  node.Pass(kQuietUs / 2);
+  EXPECT_GT(node.member().core().log().bytes(), kLogMemory);
+  node.Pass(kQuietUs);
+  EXPECT_EQ(node.member().core().log().bytes(), 0U);
+}
+
 // A follower gets more entries than it applies in a turn.
 class ApplyBacklog : public ::testing::Test {
  protected:
