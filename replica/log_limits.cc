@@ -49,6 +49,8 @@ LogLimits LimitsOf(const LogSettings& settings, const LogFacts& facts) {
   limits.keep_entries = scales ? UINT64_MAX : settings.snapshot_entries / 4;
   limits.catch_up_bytes =
       std::min(std::clamp(facts.disk_budget, kCatchUpLogs * least, kCatchUpLogs * most), loadable);
+  if (settings.keep_is_default)
+    limits.silent_bytes = std::min(limits.catch_up_bytes, facts.disk_budget);
   limits.file_bytes = std::clamp(facts.disk_budget, PeakOf(limit), 2 * limit);
   return limits;
 }

@@ -41,7 +41,8 @@ struct LogLimits {
   uint64_t keep_entries = 0;
   // Up to so much is kept for a member or an archive that is catching up.
   uint64_t catch_up_bytes = 0;
-  uint64_t file_bytes = 0;  // disk::Wal::LimitSpares
+  uint64_t silent_bytes = 0;  // the same for a member that has just gone silent
+  uint64_t file_bytes = 0;    // disk::Wal::LimitSpares
 };
 
 [[nodiscard]] LogLimits LimitsOf(const LogSettings& settings, const LogFacts& facts);

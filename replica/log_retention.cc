@@ -56,21 +56,20 @@ Index LogRetention::RetainedFrom() const {
 Index LogRetention::NeededFrom() const {
   const raft::Core& core = member_.core;
   Index from = Index::Max();
-  const auto keep_after = [&](Index index) {
+  const auto keep_after = [&](Index index, uint64_t most) {
     const uint64_t bytes = member_.seams.disk.stored().Size(index, core.log().last_index()).disk;
-    if (index >= core.log().base_index() && bytes < limits_.catch_up_bytes)
-      from = std::min(from, index);
+    if (index >= core.log().base_index() && bytes < most) from = std::min(from, index);
   };
   // The archive compares its last entry before it continues.
   if (archived_ < core.snapshot().index)
-    keep_after(std::max({archived_, snapshot_before_ + 1, disk_base() + 1}) - 1);
+    keep_after(std::max({archived_, snapshot_before_ + 1, disk_base() + 1}) - 1,
+               limits_.catch_up_bytes);
   if (!core.IsLeader()) return from;
-  const Micros patience =
-      member_.options.log.keep_is_default ? kCatchUpSilenceUs : core.election_timeout_us();
   for (const NodeId id : core.configuration().Members()) {
     const raft::Progress* const peer = core.ProgressOf(id);
-    if (peer != nullptr && member_.now.boot_us - peer->last_heard() <= patience)
-      keep_after(peer->ContinuesAfter());
+    if (peer == nullptr || member_.now.boot_us - peer->last_heard() > kCatchUpSilenceUs) continue;
+    const uint64_t most = member_.Hears(*peer) ? limits_.catch_up_bytes : limits_.silent_bytes;
+    keep_after(peer->ContinuesAfter(), most);
   }
   return from;
 }

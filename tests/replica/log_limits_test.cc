@@ -58,6 +58,7 @@ TEST(LogLimits, ASmallDiskShortensTheLogDownToATenthOfTheData) {
   EXPECT_EQ(LimitsOf(kDefaults, facts).file_bytes, facts.disk_budget);
   facts.disk_budget = 0;
   EXPECT_EQ(LimitsOf(kDefaults, facts).snapshot_bytes, kData / 10);
+  EXPECT_EQ(LimitsOf(kDefaults, facts).silent_bytes, 0U);
   facts.disk_is_short = true;
   EXPECT_EQ(LimitsOf(kDefaults, facts).keep_bytes, 0U);
   EXPECT_EQ(LimitsOf(kDefaults, facts).catch_up_bytes, 0U);
