@@ -44,7 +44,7 @@ LogLimits LimitsOf(const LogSettings& settings, const LogFacts& facts) {
   limits.overdue_bytes = takes_turns ? limit + limit / 4 : 0;
   if (facts.disk_is_short) return limits;
 
-  const uint64_t share = settings.keep_is_default ? std::min(facts.data_bytes, limit) / 2 : 0;
+  const uint64_t share = settings.keep_is_default ? std::min(facts.data_bytes, limit) / 4 * 3 : 0;
   limits.keep_bytes = std::min(std::max(settings.keep_bytes, share), loadable / 4);
   limits.keep_entries = scales ? UINT64_MAX : settings.snapshot_entries / 4;
   limits.catch_up_bytes =

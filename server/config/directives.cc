@@ -615,7 +615,8 @@ constexpr Directive kStorage[] = {
     Bytes<&C::keep_log_bytes, 0, kMaxBytes>(
         "keep-log-size",
         "Bytes of the Raft log that are kept after a snapshot, so that a lagging follower can "
-        "catch up without a snapshot transfer. The default grows to half of the data's size."),
+        "catch up without a snapshot transfer. The default grows to three quarters of the data's "
+        "size."),
     Bytes<&C::min_free_disk_bytes, 0, kMaxBytes>(
         "min-free-disk",
         "Free disk space, in bytes, below which writes that add data are refused. 0: no check.",

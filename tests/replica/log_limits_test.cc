@@ -18,7 +18,7 @@ constexpr LogSettings kDefaults{
 TEST(LogLimits, DefaultsFollowTheData) {
   const LogLimits large = LimitsOf(kDefaults, {.data_bytes = kData, .memory = kMB});
   EXPECT_EQ(large.snapshot_bytes, kData);
-  EXPECT_EQ(large.keep_bytes, kData / 2);
+  EXPECT_EQ(large.keep_bytes, 3'000 * kMB);
   EXPECT_EQ(large.quiet_bytes, 3'000 * kMB);
   EXPECT_EQ(large.snapshot_entries, 29'000'000U);
   const LogLimits small = LimitsOf(kDefaults, {.data_bytes = kMB});
@@ -40,7 +40,7 @@ TEST(LogLimits, GivenValuesDoNot) {
 TEST(LogLimits, AnOlderReleaseCanLoadTheLog) {
   LogFacts facts{.data_bytes = kData, .may_roll_back = true};
   EXPECT_EQ(LimitsOf(kDefaults, facts).snapshot_bytes, kData / 10);
-  EXPECT_EQ(LimitsOf(kDefaults, facts).keep_bytes, kData / 20);
+  EXPECT_EQ(LimitsOf(kDefaults, facts).keep_bytes, 300 * kMB);
   EXPECT_EQ(LimitsOf(kDefaults, facts).snapshot_entries, 1'000'000U);
   facts.memory = 100 * kMB;
   EXPECT_EQ(LimitsOf(kDefaults, facts).snapshot_bytes, 75 * kMB);
@@ -53,7 +53,7 @@ TEST(LogLimits, ASmallDiskShortensTheLogDownToATenthOfTheData) {
   EXPECT_EQ(LimitsOf(kDefaults, facts).snapshot_bytes, kData);
   facts.disk_budget = 3'000 * kMB;
   EXPECT_EQ(LimitsOf(kDefaults, facts).snapshot_bytes, 2'000 * kMB);
-  EXPECT_EQ(LimitsOf(kDefaults, facts).keep_bytes, 1'000 * kMB);
+  EXPECT_EQ(LimitsOf(kDefaults, facts).keep_bytes, 1'500 * kMB);
   EXPECT_EQ(LimitsOf(kDefaults, facts).catch_up_bytes, facts.disk_budget);
   EXPECT_EQ(LimitsOf(kDefaults, facts).file_bytes, facts.disk_budget);
   facts.disk_budget = 0;

@@ -107,12 +107,12 @@ void TransferOutlastsSnapshots(Lab& lab) {
     const auto* piece = raft == nullptr ? nullptr : std::get_if<raft::InstallSnapshot>(raft);
     if (piece == nullptr) return true;
     lab.Expect(piece->meta.index == existing, "one transfer, of the existing snapshot");
-    return MemberAt(lab, leader).core().snapshot().index > existing + 35;
+    return MemberAt(lab, leader).core().snapshot().index > existing + 50;
   });
   lab.Start(away);
   lab.Run(200'000);
   for (int i = 0; i < 2; ++i) {
-    WritePercent(lab, leader, 30);
+    WritePercent(lab, leader, 45);
     TakeSnapshotAt(lab, leader);
   }
   AwaitCatchUp(lab, away, leader);
