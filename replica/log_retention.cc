@@ -77,7 +77,8 @@ Index LogRetention::NeededFrom() const {
 void LogRetention::Compact(Index damaged) {
   LimitSpares();
   const raft::SnapshotMeta& snapshot = member_.core.snapshot();
-  if (snapshot.index != seen_snapshot_) {
+  const bool is_new = snapshot.index != seen_snapshot_;
+  if (is_new) {
     snapshot_before_ = std::exchange(seen_snapshot_, snapshot.index);
     follows_snapshot_ = true;
   }
@@ -88,9 +89,10 @@ void LogRetention::Compact(Index damaged) {
   const bool completes =
       base == snapshot.index || (base == goal && std::exchange(follows_snapshot_, false));
   if (base <= disk_base()) return;
-  // A compaction costs a sync, so the log's start moves by whole segments.
+  // A compaction costs a sync, so between snapshots the log's start moves by whole segments.
   const disk::StoredLog& stored = member_.seams.disk.stored();
-  if (!repairs && !completes && stored.Size(disk_base(), base).disk < stored.segment_bytes())
+  if (!repairs && !is_new && !completes &&
+      stored.Size(disk_base(), base).disk < stored.segment_bytes())
     return;
   member_.seams.disk.Compact({base, member_.core.log().TermAt(base), snapshot.configuration});
   disk_base_ = base;
