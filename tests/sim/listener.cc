@@ -245,6 +245,8 @@ void Listener::OnBytes(const std::string& bytes) {
     if (reply->type == '>') {
       OnPush(*reply);
     } else if (sent_.empty()) {
+      // A removed node refuses SUBSCRIBE, and closes the connection.
+      if (reply->text == server::kRemoved) return;
       return Fail("a reply to nothing: " + reply->text);
     } else {
       ++replies_;
