@@ -80,7 +80,7 @@ class Limits(unittest.TestCase):
         return replies
 
     def test_a_fill_ends_with_an_error_and_a_full_follower_loads_a_snapshot(self):
-        with Cluster(SERVER, options=OPTIONS[2:], data_limit=DATA_LIMIT) as cluster, \
+        with Cluster(SERVER, options=(*OPTIONS[2:], "--keep-log-size", "16mb"), data_limit=DATA_LIMIT) as cluster, \
                 cluster.client(leader := cluster.wait_for_leader(), timeout=60) as client:
             follower = leader % 3 + 1
             self.fill(client, 3000)
