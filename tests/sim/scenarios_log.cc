@@ -54,6 +54,19 @@ void OutageAcrossAFailover(Lab& lab) {
   lab.Expect(MemberAt(lab, away).inbox().bytes_received().Get() == 0, "no snapshot");
 }
 
+void StaleReadDuringAReplay(Lab& lab) {
+  const NodeId leader = BeginWithLongLog(lab);
+  const NodeId follower = lab.Others(leader)[0];
+  WritePercent(lab, leader, 20);
+  lab.Kill(follower);
+  lab.node(follower).StickDisk(500'000);
+  lab.Start(follower);
+  const std::string replies =
+      lab.Raw(follower, server::PortKind::kProxy, "READONLY\r\nEXISTS k\r\n", 400'000);
+  lab.Expect(MemberAt(lab, follower).replays(), "a replay");
+  lab.Expect(replies == "+OK\r\n:1\r\n", "no read of a half-loaded state, but " + replies);
+}
+
 void SnapshotsInTurn(Lab& lab) {
   const NodeId leader = BeginWithLongLog(lab);
   WritePercent(lab, leader, 90);
@@ -157,6 +170,7 @@ constexpr Scenario kLogScenarios[] = {
     {233, "a snapshot transfer outlasts newer snapshots", TransferOutlastsSnapshots},
     {234, "the log stays short while a rollback is possible", ShortLogForARollback},
     {235, "the log yields to a small disk", LongLogYieldsToTheDisk},
+    {236, "a node that replays its log forwards stale reads", StaleReadDuringAReplay},
 };
 
 }  // namespace

@@ -198,7 +198,8 @@ bool Router::AcceptsStale(const Session& session, const store::CommandRow& row) 
 Verdict Router::RunRead(Session& session, const Request& request, const store::CommandRow& row) {
   if (!around_.member().core().IsLeader()) {
     if (AcceptsStale(session, row)) {
-      if (around_.member().restoring()) return Elsewhere(session, request, row);
+      if (around_.member().restoring() || around_.member().replays())
+        return Elsewhere(session, request, row);
       return session.Owed() ? sessions_.Stalled(session, Stall::kOrder)
                             : reads_.RunHere(session, request, row);
     }
