@@ -3,7 +3,7 @@
 // A sparse index of the WAL: where the live copy of each entry is, and how large a range of entries
 // is. Segments also hold entries that were truncated later, or that recovery has copied.
 //
-// It is built by the scan at a start and by each append, and is never stored.
+// The index is built by the scan at a start and by each append, and is never stored.
 #pragma once
 
 #include <cstdint>

@@ -225,7 +225,7 @@ class SnapshotStore {
   Index doubtful_;  // the newest one, when it did not verify
 };
 
-// That cluster's newest snapshot in `dir` that verifies as a whole. Changes nothing.
+// The cluster's newest snapshot in `dir` that verifies as a whole. Changes nothing.
 std::optional<raft::SnapshotMeta> NewestIntactSnapshot(Files& files, const std::string& dir,
                                                        uint64_t cluster_id);
 

@@ -38,8 +38,7 @@
 // After any error the object is dead: each later call returns the same error, and the process is
 // expected to end. A failed sync is never retried.
 //
-// One thread at a time may use it, except where noted. It reads no clock: the caller
-// measures.
+// One thread at a time may use it, except where noted. It reads no clock: the caller measures.
 #pragma once
 
 #include <cstdint>

@@ -12,7 +12,7 @@
 
 namespace kvorum::raft {
 
-// It does not know where the log ends.
+// The caller knows where the log ends.
 class Terms {
  public:
   // Index::Max() if there is no entry.

@@ -47,7 +47,7 @@ class LogDisk {
   virtual void LimitSpares(uint64_t bytes) = 0;
   // Of all segments and spares.
   [[nodiscard]] virtual uint64_t FileBytes() const = 0;
-  // It has all entries that are reported as durable.
+  // All entries that are reported as durable can be read here.
   [[nodiscard]] virtual const disk::StoredLog& stored() const = 0;
   // The thread for reads of stored(). A commit may depend on them, so it has no other work.
   [[nodiscard]] virtual Background& reader() = 0;
