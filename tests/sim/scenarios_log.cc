@@ -62,9 +62,10 @@ void StaleReadDuringAReplay(Lab& lab) {
   lab.node(follower).StickDisk(500'000);
   lab.Start(follower);
   const std::string replies =
-      lab.Raw(follower, server::PortKind::kProxy, "READONLY\r\nEXISTS k\r\n", 400'000);
+      lab.Raw(follower, server::PortKind::kCluster, "READONLY\r\nEXISTS k\r\n", 400'000);
   lab.Expect(MemberAt(lab, follower).replays(), "a replay");
-  lab.Expect(replies == "+OK\r\n:1\r\n", "no read of a half-loaded state, but " + replies);
+  lab.Expect(replies.starts_with("+OK\r\n-MOVED "),
+             "no read of a half-loaded state, but " + replies);
 }
 
 void SnapshotsInTurn(Lab& lab) {
@@ -170,7 +171,7 @@ constexpr Scenario kLogScenarios[] = {
     {233, "a snapshot transfer outlasts newer snapshots", TransferOutlastsSnapshots},
     {234, "the log stays short while a rollback is possible", ShortLogForARollback},
     {235, "the log yields to a small disk", LongLogYieldsToTheDisk},
-    {236, "a node that replays its log forwards stale reads", StaleReadDuringAReplay},
+    {236, "a node that replays its log redirects stale reads", StaleReadDuringAReplay},
 };
 
 }  // namespace
