@@ -61,11 +61,12 @@ void StaleReadDuringAReplay(Lab& lab) {
   lab.Kill(follower);
   lab.node(follower).StickDisk(500'000);
   lab.Start(follower);
-  const std::string replies =
-      lab.Raw(follower, server::PortKind::kCluster, "READONLY\r\nEXISTS k\r\n", 400'000);
-  lab.Expect(MemberAt(lab, follower).replays(), "a replay");
-  lab.Expect(replies.starts_with("+OK\r\n-MOVED "),
-             "no read of a half-loaded state, but " + replies);
+  const auto replies = std::make_shared<std::string>();
+  const uint64_t connection = lab.node(follower).Connect(
+      server::PortKind::kCluster, [replies](const std::string& some) { *replies += some; }, [] {});
+  lab.node(follower).SendBytes(connection, "READONLY\r\nEXISTS k\r\n");
+  lab.Run(400'000);
+  lab.Expect(*replies == "+OK\r\n:1\r\n", "no read of a half-loaded state, but " + *replies);
 }
 
 void SnapshotsInTurn(Lab& lab) {
@@ -171,7 +172,7 @@ constexpr Scenario kLogScenarios[] = {
     {233, "a snapshot transfer outlasts newer snapshots", TransferOutlastsSnapshots},
     {234, "the log stays short while a rollback is possible", ShortLogForARollback},
     {235, "the log yields to a small disk", LongLogYieldsToTheDisk},
-    {236, "a node that replays its log redirects stale reads", StaleReadDuringAReplay},
+    {236, "a node that replays its log forwards stale reads", StaleReadDuringAReplay},
 };
 
 }  // namespace
