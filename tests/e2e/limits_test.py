@@ -90,6 +90,7 @@ class Limits(unittest.TestCase):
             self.assertEqual({str(reply) for reply in self.fill(client, 10_000)}, {"OK", HARD})
             client("DEL", 0)
             wait_until(lambda: client.pipeline([("SAVE",)]) == ["OK"], "no other snapshot runs")
+            saved = info(client, "kvorum_snapshot_index")
             cluster.start(follower)
             # The follower drops its keys for the load. No stale read may see that.
             with wait_until(lambda: cluster.client(follower, timeout=60), "the follower") as reader:
@@ -99,7 +100,9 @@ class Limits(unittest.TestCase):
                 def has_loaded():
                     kept, deleted = reader.pipeline([("EXISTS", 1), ("EXISTS", 0)])
                     self.assertEqual(kept, 1)
-                    return deleted == 0 and info(reader, "async_loading") == 0
+                    # A read that is forwarded during the replay sees the deletion too.
+                    return deleted == 0 and info(reader, "kvorum_applied_index") >= saved and \
+                        info(reader, "async_loading") == 0
                 wait_until(has_loaded, "the snapshot is loaded", pause=0.001)
                 self.assertIn(b"snapshot-installed", repr(reader("RAFT", "EVENTS")).encode())
             self.assertEqual(len(cluster.running()), 3)
