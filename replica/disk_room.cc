@@ -48,8 +48,6 @@ void DiskRoom::Look(const Demand& demand, std::function<void()> seen) {
         const bool known = newest_ != 0 && min_free != 0;
         owed_ = known ? static_cast<uint64_t>(demand.left * static_cast<double>(next)) : 0;
         running_ = demand.snapshot_runs;
-        // The part of a snapshot that is written has its room already.
-        if (known) wanted_ -= next - owed_;
         if (!running_) {
           const uint64_t room = free_ + found->older + demand.log_bytes;
           log_budget_ = room - std::min(room, 2 * (min_free + NextSnapshotBytes()));
