@@ -90,7 +90,7 @@ class Rewrite(unittest.TestCase):
         client("ACL", "LIST")
         for number in 2, 3:
             self.cluster.kill(number)
-        wait_until(lambda: self.cluster.page(1, "/readyz")[0] == 503, "the quorum is lost")
+        wait_until(lambda: "no_leader" in str(client("RAFT", "INFO")), "the quorum is lost")
         self.assertRaisesRegex(ReplyError, "without a leader.*: app", client, "CONFIG", "REWRITE")
         self.assertEqual(self.cluster.file.read_text(), "user app on >one\n")
 
