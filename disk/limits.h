@@ -40,7 +40,7 @@ inline constexpr uint64_t kVoteFileBytes = 4 * kBlockBytes;
 inline constexpr uint32_t kSnapshotChunkBytes = 256 * 1024;
 inline constexpr uint32_t kMaxSnapshotChunkBytes = 1024 * 1024;
 // A snapshot is synced after so many bytes, so that the log's syncs never wait behind a gigabyte.
-inline constexpr uint64_t kSnapshotSyncBytes = uint64_t{1} << 20;
+inline constexpr uint64_t kSnapshotSyncBytes = uint64_t{512} << 10;
 inline constexpr size_t kSnapshotsKept = 2;
 // A removed snapshot is first shortened, by so much at a time. The log's sync would wait while the
 // device discards the blocks of a gigabyte.
