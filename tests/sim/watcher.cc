@@ -630,7 +630,8 @@ void Watcher::SeeApplied(SimNode& node, Life& life) {
   world_.Trace("a" + std::to_string(node.id().value()) + ":" + std::to_string(applied.value()));
   life.applied = applied;
   SeeRelease(node, applied);
-  if (applied.value() % kDigestEvery != 0) return;
+  // The next snapshot may have dropped the keys in the very turn that finished loading this one.
+  if (applied.value() % kDigestEvery != 0 || member.restoring()) return;
   const uint64_t digest = node.Digest();
   const auto [it, added] = digests_.try_emplace(applied, digest);
   if (!added) ++world_.figures().digests;
