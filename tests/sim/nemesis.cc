@@ -332,10 +332,11 @@ void Nemesis::Links(const Fault& fault) {
       return Swizzle(fault);
     case FaultKind::kSlowLinks: {
       const Micros extra = rng.Between(1'000, 200'000);
+      const uint64_t rate = rng.OneIn(1, 2) ? 20'000 + rng.Below(100'000) : 0;
       for (const NodeId id : world_.Ids()) {
         if (id == fault.node) continue;
         const Cuts both = {{id, fault.node}, {fault.node, id}};
-        for (const auto& [from, to] : both) network.Slow(from, to, extra);
+        for (const auto& [from, to] : both) network.Slow(from, to, extra, rate);
         Later(fault.length, [&network, both] {
           for (const auto& [from, to] : both) network.Slow(from, to, 0);
         });

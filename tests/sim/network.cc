@@ -18,6 +18,25 @@ constexpr Micros kStuckUs = 400'000;   // then the connection of an ordered mess
 constexpr Micros kNoticeMostUs = 500;  // until one end notices that its connection is gone
 constexpr Micros kHalfOpenMostUs = 1'500'000;
 
+// About the size of a message on the bulk connection. 0: it takes another one.
+size_t BulkBytes(const server::PeerMessage& message) {
+  size_t bytes = 64;
+  if (const auto* raft = std::get_if<raft::Message>(&message)) {
+    if (const auto* piece = std::get_if<raft::InstallSnapshot>(raft))
+      return bytes + piece->bytes.size();
+    const auto* append = std::get_if<raft::Append>(raft);
+    if (append == nullptr) return 0;
+    for (const raft::Entry& entry : append->entries) bytes += entry.payload.size();
+  } else if (const auto* forward = std::get_if<server::Forward>(&message)) {
+    for (const server::ForwardedCommand& command : forward->commands) {
+      for (const std::string& argument : command.argv) bytes += argument.size();
+    }
+  } else if (const auto* replies = std::get_if<server::ForwardReply>(&message)) {
+    for (const server::ForwardedReply& reply : replies->replies) bytes += reply.bytes.size();
+  }
+  return std::holds_alternative<server::Busy>(message) ? 0 : bytes;
+}
+
 }  // namespace
 
 Network::Network(World& world) : world_(world), rng_(world.plan().seed ^ 0x6e6574) {
@@ -56,12 +75,14 @@ void Network::Send(NodeId from, NodeId to, server::PeerMessage message) {
   world_.watcher(branch).Sent(from, to, message);
   if (tap_ && !tap_(from, to, message)) return;
   if (!Between(from, to).up) return;
-  if (std::holds_alternative<raft::Message>(message) ||
-      std::holds_alternative<server::Busy>(message)) {
-    return SendLossy(from, to, {branch, std::move(message)});
-  }
   Link& link = links_[{from, to}];
-  Micros due = world_.events().now() + Delay(link);
+  const size_t bytes = BulkBytes(message);
+  link.sent += bytes;
+  if (bytes == 0 || (link.rate == 0 && std::holds_alternative<raft::Message>(message)))
+    return SendLossy(from, to, {branch, std::move(message)});
+  link.free_at = std::max(link.free_at, world_.events().now());
+  if (link.rate != 0) link.free_at += static_cast<Micros>(bytes * 1'000'000 / link.rate);
+  Micros due = link.free_at + Delay(link);
   if (!link.in_order.empty()) due = std::max(due, link.in_order.back().due);
   link.in_order.push_back({due, {branch, std::move(message)}});
   if (!std::exchange(link.pumping, true)) {
@@ -128,7 +149,8 @@ void Network::Pump(Key key) {
     link.pumping = false;
     return Break(key.first, key.second, false);
   }
-  world_.events().At(std::max(due, now + 10'000), [this, key] { Pump(key); });
+  world_.events().At(link.rate != 0 && due > now ? due : std::max(due, now + 10'000),
+                     [this, key] { Pump(key); });
 }
 
 // ---- connections ------------------------------------------------------------------------------
@@ -141,8 +163,11 @@ bool Network::IsConnected(NodeId from, NodeId to) const {
 
 size_t Network::QueuedBytes(NodeId from, NodeId to) const {
   const auto it = links_.find({from, to});
-  if (it == links_.end() || !world_.plan().narrow_links) return 0;
-  return it->second.in_order.size() * kLargeMessageBytes;
+  if (it == links_.end()) return 0;
+  const Link& link = it->second;
+  if (world_.plan().narrow_links) return link.in_order.size() * kLargeMessageBytes;
+  const Micros queued_us = std::max<Micros>(link.free_at - world_.events().now(), 0);
+  return static_cast<size_t>(queued_us) * link.rate / 1'000'000;
 }
 
 bool Network::IsCut(NodeId from, NodeId to) const {
@@ -160,7 +185,10 @@ void Network::Break(NodeId a, NodeId b, bool silent) {
   Pair& pair = Between(a, b);
   ++pair.life;
   const bool was_up = std::exchange(pair.up, false);
-  for (const Key& key : {Key(a, b), Key(b, a)}) links_[key].in_order.clear();
+  for (const Key& key : {Key(a, b), Key(b, a)}) {
+    links_[key].in_order.clear();
+    links_[key].free_at = 0;
+  }
   for (const Key& key : {Key(a, b), Key(b, a)}) {
     const NodeId node = key.first;
     const NodeId peer = key.second;
@@ -244,6 +272,7 @@ void Network::Heal() {
   for (auto& [key, link] : links_) {
     link.cuts = 0;
     link.extra = 0;
+    link.rate = 0;
     link.loss_percent = -1;
     if (link.clogs > 0) {
       link.clogs = 1;

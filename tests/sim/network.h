@@ -62,10 +62,19 @@ class Network {
   // Holds messages back, and delivers them when it is opened.
   void Clog(NodeId from, NodeId to) { ++links_[{from, to}].clogs; }
   void Open(NodeId from, NodeId to);
-  void Slow(NodeId from, NodeId to, Micros extra) { links_[{from, to}].extra = extra; }
+  // With a bandwidth, entries and snapshots wait in one queue with the ordered messages, as on a
+  // real bulk connection.
+  void Slow(NodeId from, NodeId to, Micros extra, uint64_t bytes_per_s = 0) {
+    links_[{from, to}].extra = extra;
+    links_[{from, to}].rate = bytes_per_s;
+  }
+  // Of entries, snapshots and ordered messages, since the start.
+  [[nodiscard]] uint64_t SentBytes(NodeId from, NodeId to) const {
+    return links_.at({from, to}).sent;
+  }
   // Breaks the connection, and refuses new ones for so long.
   void Reset(NodeId a, NodeId b, Micros refused_for);
-  // Ends all cuts, clogs and delays.
+  // Ends all cuts, clogs, delays and limits.
   void Heal();
   [[nodiscard]] bool IsCut(NodeId from, NodeId to) const;
   // Loses messages on one link, in percent, in place of the plan's loss.
@@ -86,6 +95,9 @@ class Network {
     int clogs = 0;
     int loss_percent = -1;  // -1: the plan's
     Micros extra = 0;
+    uint64_t rate = 0;
+    uint64_t sent = 0;
+    Micros free_at = 0;  // all queued bytes have left by then
     std::vector<Letter> clogged;
     std::deque<InOrder> in_order;
     bool pumping = false;
