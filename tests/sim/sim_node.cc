@@ -295,15 +295,18 @@ void SimNode::PauseMachine(Micros length) {
 
 // ---- the disk ---------------------------------------------------------------------------------
 
-Micros SimNode::DiskLatency() {
+Micros SimNode::DiskLatency(size_t bytes) {
   const Micros now = world_.events().now();
   Micros latency = disk_rng_.Between(10, world_.plan().sync_most_us);
-  if (now < disk_slow_until_) latency += disk_extra_us_;
+  if (now < disk_slow_until_)
+    latency += disk_extra_us_ +
+               (disk_rate_ == 0 ? 0 : static_cast<Micros>(bytes * 1'000'000 / disk_rate_));
   if (now < disk_stuck_until_) latency += disk_stuck_until_ - now;
   return latency;
 }
 
-void SimNode::SlowDisk(Micros extra, Micros length) {
+void SimNode::SlowDisk(Micros extra, Micros length, uint64_t bytes_per_s) {
+  disk_rate_ = bytes_per_s;
   disk_extra_us_ = extra;
   disk_slow_until_ = world_.events().now() + length;
 }

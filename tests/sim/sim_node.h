@@ -44,7 +44,8 @@ class SimNode {
   // The whole machine stands still. Afterwards only its wall clock shows it.
   void PauseMachine(Micros length);
   void JumpWallClock(UnixMs by_ms) { wall_offset_ms_ += by_ms; }
-  void SlowDisk(Micros extra, Micros length);
+  // `bytes_per_s`: the bandwidth for the log; 0: no limit.
+  void SlowDisk(Micros extra, Micros length, uint64_t bytes_per_s = 0);
   void SlowReads(Micros most, Micros length);
   void BreakReads(Micros length);
   [[nodiscard]] Micros ReadLatency();
@@ -87,7 +88,7 @@ class SimNode {
   [[nodiscard]] server::Config& config() { return config_; }
   [[nodiscard]] uint64_t Digest() const { return process_->node->machine().Digest(); }
   [[nodiscard]] std::string Name() const { return "node " + std::to_string(id_.value()); }
-  [[nodiscard]] Micros DiskLatency();
+  [[nodiscard]] Micros DiskLatency(size_t bytes = 0);
   // The true time of a length that this node's clocks measure.
   [[nodiscard]] Micros TrueLength(Micros length) const {
     return length * 1'000'000 / rate_millionths_;
@@ -163,6 +164,7 @@ class SimNode {
   Micros machine_until_ = 0;                   // its boot clock was set back for a pause until then
   std::vector<std::function<void()>> asleep_;  // to run when the pause ends
   Micros disk_extra_us_ = 0;
+  uint64_t disk_rate_ = 0;
   Micros disk_slow_until_ = 0;
   Micros read_most_us_ = 0;
   Micros reads_slow_until_ = 0;

@@ -50,7 +50,11 @@ void SimProcess::WriteDisk() {
   std::vector<DiskItem> items;
   items.swap(disk_queue_);
   if (const Status status = Write(std::move(items)); !status.ok()) return DiskFailed(status);
-  const Micros latency = owner_.DiskLatency();
+  size_t bytes = 0;
+  for (const raft::Save& save : unsynced_) {
+    for (const raft::Entry& entry : save.entries) bytes += entry.payload.size();
+  }
+  const Micros latency = owner_.DiskLatency(bytes);
   owner_.Wrote(latency);
   Later(latency, [this] { SyncDisk(); });
 }
