@@ -24,7 +24,7 @@ constexpr int64_t kMostPauseMs = int64_t{365} * 24 * 3600 * 1000;
 std::vector<Session*> VisibleSessions(const Node& node) {
   std::vector<Session*> sessions;
   for (const auto& [id, session] : node.sessions().all()) {
-    if (IsListed(session->source) && !session->closed) sessions.push_back(session.get());
+    if (IsListed(session->source) && !session->closed()) sessions.push_back(session.get());
   }
   return sessions;
 }
@@ -88,14 +88,8 @@ void Kill(LocalCall& call) {
     const bool matches =
         by_address ? session->peer_address == call.argv[2] : filter.Matches(*session);
     if (!IsOwnClient(session->source) || !matches) continue;
-    if (session == &call.session) {
-      session->closing = true;  // after this reply
-    } else {
-      call.node.sessions().Kill(*session);
-      // Its socket is closed only after this turn. By then a pop that waits in another shard could
-      // have taken the element of a later push.
-      call.node.HungUp(session);
-    }
+    call.node.sessions().Close(*session,
+                               session == &call.session ? Closing::kAfterReplies : Closing::kNow);
     ++killed;
   }
   if (!by_address) return call.reply.Integer(killed);

@@ -8,6 +8,7 @@
 #include "server/node/cluster/neighbours.h"
 #include "server/node/dispatch/dispatcher.h"
 #include "server/node/push/notifications.h"
+#include "server/node/session/sessions.h"
 
 namespace kvorum::server {
 namespace {
@@ -55,7 +56,7 @@ void Ping(LocalCall& call) {
 void Echo(LocalCall& call) { call.reply.Bulk(call.argv[1]); }
 
 void Quit(LocalCall& call) {
-  call.session.closing = true;
+  call.node.sessions().Close(call.session, Closing::kAfterReplies);
   call.reply.Ok();
 }
 

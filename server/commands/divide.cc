@@ -156,7 +156,7 @@ void ReplyDryRun(LocalCall& call, const DivisionPlan& plan, const SlotSizes& siz
   fields.Add("pause_ms", PauseOf(node.member().core(), plan) / 1000 + 1);
   fields.Add("plain_clients", std::ranges::count_if(node.sessions().all(), [&](const auto& one) {
                const Session& session = *one.second;
-               return &session != &call.session && !session.closed &&
+               return &session != &call.session && !session.closed() &&
                       (session.kind == PortKind::kProxy || !WaitsHere(session.source));
              }));
   fields.Add("cross_slot_commands", node.stats().count().several_slots.Get());

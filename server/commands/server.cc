@@ -12,6 +12,7 @@
 #include "server/node/cluster/leader_watch.h"
 #include "server/node/cluster/liveness.h"
 #include "server/node/cluster/neighbours.h"
+#include "server/node/session/sessions.h"
 #include "store/command/options.h"
 
 namespace kvorum::server {
@@ -121,7 +122,7 @@ void Shutdown(LocalCall& call) {
   if (safe && !force && !ShardServesWithoutThisNode(call.node))
     return call.reply.Error("ERR Errors trying to SHUTDOWN: the shard would lose its quorum");
   if (save && !LeavesNoStaleRdb(call.node) && !force) return call.reply.Error(kErrStaleRdb);
-  call.session.closing = true;
+  call.node.sessions().Close(call.session, Closing::kAfterReplies);
   call.node.host().RequestShutdown();
 }
 

@@ -107,7 +107,7 @@ void Connection::Broken() {
 void Connection::Transmit() {
   sent_ = 0;
   const std::string& output = session_->output;
-  if (session_->kill_now || broken_ || writing_ || written_ == output.size()) return;
+  if (session_->killed() || broken_ || writing_ || written_ == output.size()) return;
   sent_ = SendSome(socket_, tls_.get(), std::string_view(output).substr(written_));
 }
 
@@ -126,7 +126,7 @@ void Connection::Transmitted() {
       shared_from_this();  // Close may drop all other references
   if (ReadBuffer::Failed(sent_)) Broken();
   // The stream for a replica has no end.
-  if (session_->kill_now || (broken_ && session_->replica.follows_by != nullptr)) {
+  if (session_->killed() || (broken_ && session_->replica.follows_by != nullptr)) {
     Close();
     return;
   }
@@ -149,7 +149,7 @@ void Connection::Transmitted() {
     written_ = 0;
     slow_since_ = 0;
     if (output.capacity() > kKeptBufferBytes) output.shrink_to_fit();
-    if (session_->closing && !session_->Owed() && session_->backlog.empty()) {
+    if (session_->closing() && !session_->Owed() && session_->backlog.empty()) {
       Close();
       return;
     }

@@ -163,7 +163,7 @@ bool PeerLinks::Heard::TookQuestion(std::span<char> stream, size_t* size) {
 // The first bytes of a connection always fit.
 void PeerLinks::Heard::ReplyIfReady() {
   if (closed_) return;
-  if (question_->kill_now) return Close();
+  if (question_->killed()) return Close();
   if (question_->output.empty()) return;
   error_code ignored;
   socket_.write_some(boost::asio::buffer(SealedFrame(question_->output, *back_)), ignored);

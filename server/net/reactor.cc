@@ -69,7 +69,7 @@ bool WaitsForExec(const Session& session, Micros now) {
   constexpr Micros kMostWaitUs = 10'000;
   constexpr size_t kMostBytes = 4096;
   return !session.queue.empty() && session.queue[session.queue.head()].row == &store::ExecRow() &&
-         !session.closing && session.output.size() < kMostBytes &&
+         !session.closing() && session.output.size() < kMostBytes &&
          now - session.input_at < kMostWaitUs;
 }
 

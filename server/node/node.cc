@@ -106,7 +106,7 @@ struct Node::Parts {
         const NodeSeams& seams, uint64_t start, uint64_t seed, Now now)
       : index(AllCommands(seams.commands)),
         stats(node, now.boot_us),
-        sessions(node, stats.count()),
+        sessions(node, stats.count(), [&node](Session& session) { node.HungUp(&session); }),
         inner_clients(node, sessions, [&node](Session& session) { node.Closed(&session); }),
         risks(node, stats, sessions),
         reads(node, stats, sessions, notifications, access, blocked, replies, inner, budget),
@@ -434,8 +434,8 @@ void Node::HungUp(Session* session) {
 void Node::SocketsDrained() { parts_->abandoned.SocketsDrained(); }
 
 void Node::Closed(Session* session) {
-  if (session->closed) return;
-  session->closed = true;
+  if (session->closed()) return;
+  parts_->sessions.Close(*session, Closing::kDone);
   parts_->notifications.Forget(*session);
   if (session->blocked != nullptr) parts_->blocked.Forget(*session);
   if (session->queue.holds_reply()) parts_->replies.Advance(*session);
@@ -445,7 +445,6 @@ void Node::Closed(Session* session) {
   if (IsOwnClient(session->source)) parts_->stats.count().connections.Add(-1);
   if (IsBoundToTerm(session->source)) parts_->guests.Forget(*session);
   parts_->carrier.Forget(*session);
-  parts_->sessions.Forget(*session);
 }
 
 void Node::EndPause() {

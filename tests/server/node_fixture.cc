@@ -69,9 +69,9 @@ void TestNode::Disconnect(TestClient& client) {
 void TestNode::Flush(Session& session) {
   if (session.owner == nullptr) return;
   TestClient& client = *static_cast<TestClient*>(session.owner);
-  if (!client.reads && !session.kill_now) return;
-  if (!session.kill_now) client.received += std::exchange(session.output, {});
-  if (session.kill_now || (session.closing && !session.Owed() && session.backlog.empty())) {
+  if (!client.reads && !session.killed()) return;
+  if (!session.killed()) client.received += std::exchange(session.output, {});
+  if (session.killed() || (session.closing() && !session.Owed() && session.backlog.empty())) {
     Disconnect(client);
     return;
   }

@@ -453,7 +453,7 @@ void SimNode::CheckReplies() {
   for (const auto& [id, session] : process_->node->sessions().all()) {
     const bool idle = !session->Owed() && session->backlog.empty() && session->blocked == nullptr &&
                       session->stall == server::Stall::kNone;
-    const bool ends = session->closed || session->closing;
+    const bool ends = session->closing();
     // A replica's requests get a stream instead. Other nodes number their clients' requests, and
     // the node's messages to other shards have no numbers.
     const bool counts = session->replica.follows_by == nullptr && session->link == nullptr &&
@@ -478,7 +478,7 @@ void SimNode::CheckClients() {
       world_.Fail(Name() + " executes a delayed write of a client that has closed");
     }
     // These clients read everything at once, and get nothing but replies.
-    if (client.position && session->kill_now && !session->hung_up) {
+    if (client.position && session->killed() && !session->input_ended && !session->closed()) {
       world_.Fail(Name() + " disconnects a client that reads its replies");
     }
   }
@@ -498,10 +498,10 @@ void SimNode::TurnEnded(uint64_t life) {
 void SimNode::Flush() {
   SimProcess& process = *process_;
   process.node->sessions().Flush([this, &process](server::Session& session) {
-    if (session.closed) return;
+    if (session.closed()) return;
     const auto it = process.clients.find(reinterpret_cast<uintptr_t>(session.owner));
     if (it == process.clients.end()) return;
-    if (session.closing && !session.Owed() && session.backlog.empty()) {
+    if (session.closing() && !session.Owed() && session.backlog.empty()) {
       HangUp(it->first);
     }
     if (session.output.empty()) return;
@@ -659,7 +659,7 @@ std::string SimNode::Ghosts() const {
   for (const auto& [id, session] : node().sessions().all()) {
     // The end of a connection takes some milliseconds.
     const bool lately = node().now().boot_us - session->last_active < kFarewellUs;
-    if (!session->hung_up || session->closed || lately) continue;
+    if (!session->hung_up || session->closed() || lately) continue;
     ghosts += " " + Name() + " client " + std::to_string(id);
     if (session->last_command != nullptr) {
       ghosts += " (" + std::string(session->last_command->name) + ")";

@@ -176,7 +176,7 @@ void Access::Renew() {
   const bool own_change = core.IsLeader() && led_term_ == core.term();
   for (const auto& [id, session] : sessions_.all()) {
     const bool remote = LogsInElsewhere(session->source);
-    if (session->closing && !session->authenticated) continue;
+    if (session->closing() && !session->authenticated) continue;
     if (!session->authenticated && !remote) {
       Welcome(*session);
       continue;
@@ -187,13 +187,12 @@ void Access::Renew() {
     // A client that has sent no password yet may be about to.
     const bool may_log_in = session->login.proof.empty() && !Listens(*session);
     const bool stays = admitted ? MayListen(*session) : may_log_in;
-    if (remote || session->closed || stays) continue;
+    if (remote || session->closed() || stays) continue;
     // A write that is under way gets its reply first.
     session->SetAuthenticated(false, around_.now().boot_us);
     if (session->across.blocked || (session->blocked != nullptr && !session->Owed()))
-      sessions_.Kill(*session);
-    session->closing = true;
-    sessions_.MarkOutput(*session);
+      sessions_.Close(*session, Closing::kNow);
+    sessions_.Close(*session, Closing::kAfterReplies);
   }
 }
 

@@ -18,7 +18,7 @@ std::string ClientFlags(const Session& session, bool monitors) {
     if (tracking->mode == ClientTracking::Mode::kBroadcast) flags += 'B';
   }
   if (session.watch_broken) flags += 'd';
-  if (session.closing) flags += session.kill_now ? 'A' : 'c';
+  if (session.closing()) flags += session.killed() ? 'A' : 'c';
   if (session.readonly) flags += 'r';
   if (session.no_evict) flags += 'e';
   if (session.no_touch) flags += 'T';

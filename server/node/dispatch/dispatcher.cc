@@ -126,7 +126,7 @@ Verdict Dispatcher::Dispatch(Session& session, const Request& request) {
     // Behind a load balancer, the client's next connection leads to a node that serves.
     if ((refusal == Access::kErrLoadingUsers && SetsUpConnection(request.argv)) ||
         (refusal == kYields && IsOwnClient(session.source))) {
-      sessions_.Dismiss(session);
+      sessions_.Close(session, Closing::kWhenIdle);
     }
     return Reject(session, request, *row, refusal);
   }

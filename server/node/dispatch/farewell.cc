@@ -25,7 +25,7 @@ void Farewell::BeginDrain() {
   if (!around_.member().TransferLeadership(NodeId(), "stops")) return;
   redirect_until_ = around_.now().boot_us + kRedirectPatienceUs;
   for (const auto& [id, session] : sessions_.all()) {
-    if (!IsOwnClient(session->source) || session->closed) continue;
+    if (!IsOwnClient(session->source) || session->closed()) continue;
     if (session->kind != PortKind::kCluster || session->readonly) continue;
     if (around_.now().boot_us - session->last_active > kRedirectPatienceUs) continue;
     session->redirect_owed = true;
@@ -52,9 +52,8 @@ void Farewell::SendAway() {
   blocked_.SendAway(neighbours_.Retired());
   for (const auto& [id, session] : sessions_.all()) {
     const bool listens = session->SubscriptionCount() > 0 || session->tracking != nullptr;
-    if (!listens || session->closed) continue;
-    session->closing = true;
-    sessions_.MarkOutput(*session);
+    if (!listens || session->closed()) continue;
+    sessions_.Close(*session, Closing::kAfterReplies);
   }
 }
 
@@ -68,20 +67,20 @@ void Farewell::DismissIfCutOff() {
   if (!leader_.cut_off() || (!first && around_.now().boot_us < dismiss_at_)) return;
   dismiss_at_ = around_.now().boot_us + kDismissEveryUs;
   for (const auto& [id, session] : sessions_.all()) {
-    if (!IsOwnClient(session->source) || session->closed) continue;
+    if (!IsOwnClient(session->source) || session->closed()) continue;
     const bool waits = session->blocked != nullptr;
     const bool listens =
         (dismisses_ && session->SubscriptionCount() > 0) || session->tracking != nullptr;
     if (waits) blocked_.GiveUp(*session);
     if (waits || listens || (first && NeedsLeader(*session))) {
-      sessions_.Dismiss(*session);
+      sessions_.Close(*session, Closing::kWhenIdle);
     }
   }
 }
 
 void Farewell::Refused(Session& session) {
   if (leader_.dismisses() && IsOwnClient(session.source) && NeedsLeader(session)) {
-    sessions_.Dismiss(session);
+    sessions_.Close(session, Closing::kWhenIdle);
   }
 }
 

@@ -60,9 +60,8 @@ void Input::Process(Session& session) {
     if (session.link != nullptr) session.link->BecameIdle(session);
   }
   // A command under way may come back, because its leader was deposed.
-  if (session.EndsWhenIdle() && !session.closing && !session.HasWork() && !session.Owed()) {
-    session.closing = true;
-    sessions_.MarkOutput(session);
+  if (session.EndsWhenIdle() && !session.closing() && !session.HasWork() && !session.Owed()) {
+    sessions_.Close(session, Closing::kAfterReplies);
   }
 }
 
@@ -74,9 +73,14 @@ void Input::WaitForLink(Session& session) {
   if (!session.link->HasRoom(session)) sessions_.Stalled(session, Stall::kPeer);
 }
 
+bool Input::MayDispatch(const Session& session) {
+  sessions_.WithdrawKilled();
+  return !budget_.ShareIsOver() && replies_.GoesOn(session);
+}
+
 // True: nothing is left that must run before unparsed input.
 bool Input::ProcessBacklog(Session& session) {
-  while (!session.backlog.empty() && !budget_.ShareIsOver() && replies_.GoesOn(session)) {
+  while (!session.backlog.empty() && MayDispatch(session)) {
     budget_.Command();
     OwnedRequest owned = session.backlog.TakeFirst();
     const BorrowedArgv argv = owned.arguments();
@@ -118,9 +122,8 @@ void Input::FetchAhead(const Session& session) const {
 // False: a request has stalled.
 bool Input::ProcessInput(Session& session) {
   bool stalled = false;
-  for (size_t done = 0;
-       !budget_.ShareIsOver() && replies_.GoesOn(session) && session.ParsesMore() &&
-       session.backlog.empty() && session.parsed < session.input.size();
+  for (size_t done = 0; MayDispatch(session) && session.ParsesMore() && session.backlog.empty() &&
+                        session.parsed < session.input.size();
        ++done) {
     if (done % store::Machine::kKeysAhead == 0) {
       FetchAhead(session);
@@ -173,7 +176,7 @@ void Input::ProtocolError(Session& session, const resp::ParseResult& result) {
         Host::Nuisance::kForeignProtocol,
         "Possible SECURITY ATTACK detected. It looks like somebody is sending " +
             std::string(result.error) + " to Kvorum. Connection aborted.");
-    sessions_.Kill(session);
+    sessions_.Close(session, Closing::kNow);
     return;
   }
   Request request{.protocol = session.protocol, .sequence = ++session.last_sequence};
@@ -189,8 +192,7 @@ void Input::ProtocolError(Session& session, const resp::ParseResult& result) {
     session.parse_failed = true;
     return;
   }
-  session.closing = true;
-  sessions_.MarkOutput(session);
+  sessions_.Close(session, Closing::kAfterReplies);
 }
 
 }  // namespace kvorum::server

@@ -30,6 +30,7 @@ class Input {
  private:
   void Process(Session& session);
   void WaitForLink(Session& session);
+  bool MayDispatch(const Session& session);
   bool ProcessInput(Session& session);
   void FetchAhead(std::span<Session* const> sessions) const;
   void FetchAhead(const Session& session) const;

@@ -91,7 +91,7 @@ Verdict Router::RunWaiting(Session& session, const Request& request, const store
 Verdict Router::Deliver(Session& session, const Request& request, std::string_view bytes) {
   if (!Admits(session)) return sessions_.Stalled(session, Stall::kOrder);
   replies_.Answer(session, request, std::string(bytes));
-  if (session.parse_failed) session.closing = true;
+  if (session.parse_failed) sessions_.Close(session, Closing::kAfterReplies);
   return Verdict::kDone;
 }
 
@@ -172,8 +172,6 @@ Verdict Router::RunLocal(Session& session, const Request& request, const store::
   if (session.reply_mode != mode) answered.mute = session.reply_mode != ReplyMode::kOn;
   if (reply.unmute) answered.mute = false;
   replies_.Answer(session, answered, std::move(bytes), reply.position);
-  // QUIT and similar commands end the session, but their reply is still sent.
-  if (session.closing) sessions_.MarkOutput(session);
   return Verdict::kDone;
 }
 
@@ -346,8 +344,7 @@ Verdict Router::Park(Session& session, const Request& request) {
   if (!neighbours_.Retired().empty()) {  // for good: the client should go elsewhere
     const Verdict verdict = Refuse(session, request, neighbours_.Retired());
     if (verdict == Verdict::kDone) {
-      session.closing = true;
-      sessions_.MarkOutput(session);
+      sessions_.Close(session, Closing::kAfterReplies);
     }
     return verdict;
   }

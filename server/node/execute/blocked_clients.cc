@@ -174,7 +174,7 @@ bool BlockedClients::GoesOnWaiting(Session& session, std::string& reply) {
   // error is about the destination of a move.
   const bool in_vain = command.state == State::kTryingBehind && reply.starts_with("-WRONGTYPE") &&
                        !TypesOf(command).awaited;
-  if ((IsNull(reply) || in_vain) && !session.closed) {
+  if ((IsNull(reply) || in_vain) && !session.closed()) {
     if (command.end.empty()) {
       std::exchange(command.again, false) ? Try(session) : Wait(session);
       return true;
@@ -187,7 +187,7 @@ bool BlockedClients::GoesOnWaiting(Session& session, std::string& reply) {
 
 bool BlockedClients::ExecRunsAgain(Session& session, std::string& reply) {
   BlockedCommand& command = *session.blocked;
-  if (session.closed || !store::IsForgotten(reply)) return false;
+  if (session.closed() || !store::IsForgotten(reply)) return false;
   if (command.tries < kMostExecs) {
     // The entry with EXEC is being applied, so this node has not seen its changes yet.
     command.state = State::kAsking;
@@ -432,7 +432,7 @@ void BlockedClients::SendAway(std::string_view error) {
   }
   for (Session* const session : waiting) {
     Finish(*session, Error(error));
-    session->closing = true;
+    sessions_.Close(*session, Closing::kAfterReplies);
   }
 }
 
@@ -449,15 +449,14 @@ void BlockedClients::End(Session& session, std::string_view reply) {
   if (command->exec) watchers_.Unwatch(session);
   // The client was woken for an element and has not taken it: it is gone, or its move has failed.
   if (IsTrying(*command) && !command->exec &&
-      (session.closed || reply.empty() || reply.starts_with('-'))) {
+      (session.closed() || reply.empty() || reply.starts_with('-'))) {
     for (const store::WatchedKey& key : command->keys) Offer(key);
   }
   sessions_.SetStall(session, Stall::kNone);
   if (session.hung_up && command->waited) {
     session.parsed = session.input.size();
     session.backlog.Clear();
-    session.closing = true;
-    sessions_.MarkOutput(session);
+    sessions_.Close(session, Closing::kAfterReplies);
   }
   if (session.HasWork()) sessions_.MarkDirty(session);
 }

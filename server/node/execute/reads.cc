@@ -61,7 +61,7 @@ Reads::Moment Reads::Present(const Session& session) const {
 // Ends a read whose client is gone, or may no longer run it. False: it must run.
 bool Reads::Skip(Session& session, const Request& request, const store::CommandRow& row,
                  QueuePlace place) {
-  const bool gone = session.closed || session.kill_now;
+  const bool gone = session.killed();
   const std::string denial = gone ? "" : access_.CheckAgain(session, row, request);
   if (!gone && denial.empty()) return false;
   resp::Reply* const reply = replies_.BeginReply(session, request, place);
@@ -72,7 +72,7 @@ bool Reads::Skip(Session& session, const Request& request, const store::CommandR
 
 bool Reads::Execute(const Moment& moment, Session& session, const Request& request,
                     const store::CommandRow& row, QueuePlace place) {
-  const bool gone = session.closed || session.kill_now;
+  const bool gone = session.killed();
   // Nothing behind a write may run if the write itself is dropped.
   if (gone && row.route == store::Route::kWrite) return false;
   if ((access_.MayDeny(session) || gone) && Skip(session, request, row, place)) return true;
@@ -158,8 +158,9 @@ void Reads::ServeHeads(Session& session) {
     const QueuePlace place = session.queue.head();
     const BorrowedArgv argv = read->request.arguments();
     const Request request = read->request.With(argv);
-    const bool has_room = session.closed || (replies_.TakesMore(session) &&
-                                             !replies_.WaitsForLink(session, request, *read->row));
+    const bool has_room =
+        session.closed() ||
+        (replies_.TakesMore(session) && !replies_.WaitsForLink(session, request, *read->row));
     if (misses_write || !has_room || LostItsSlot(session, *read->row, argv) ||
         !Execute(Present(session), session, request, *read->row, place)) {
       return replies_.NotExecuted(session, place);
@@ -173,7 +174,7 @@ void Reads::Serve() {
   while (!questions_.empty() && questions_.front().ticket <= ready_) {
     Session& session = *questions_.front().session;
     questions_.pop_front();
-    if (!session.closed) AtReadPoint(session);
+    if (!session.closed()) AtReadPoint(session);
     replies_.Release(session);
   }
   if (readers_.empty()) return;

@@ -100,13 +100,13 @@ void Replies::Release(Session& session) {
 bool Replies::IsNext(const Session& session, QueuePlace place) const {
   if (place == kNotQueued) return true;
   return place == session.queue.head() &&
-         (session.output.size() < around_.config().output_soft_limit || session.closed ||
+         (session.output.size() < around_.config().output_soft_limit || session.closed() ||
           session.blocked != nullptr);
 }
 
 resp::Reply* Replies::BeginReply(Session& session, const Request& request, QueuePlace place) {
   notifications_.BeforeCommand(session, request.sequence);
-  const bool wanted = sessions_.TakesReply(session) && !request.mute && !session.closed;
+  const bool wanted = sessions_.TakesReply(session) && !request.mute && !session.closed();
   // This node reads these replies before the client gets them.
   const bool inspected = session.blocked != nullptr || session.epilogues.contains(request.sequence);
   request_ = request;
@@ -256,7 +256,8 @@ void Replies::End(Session& session, const Request& request, RequestQueue::Answer
   if (!session.epilogues.empty()) RunEpilogue(session, request.sequence, answer.bytes);
   if (answer.untracked) notifications_.tracking().Distrust(session);
   NoteEnd(session, request.sequence, answer.bytes, answer.position);
-  if (!answer.bytes.empty() && !request.mute && !session.closed && sessions_.TakesReply(session)) {
+  if (!answer.bytes.empty() && !request.mute && !session.closed() &&
+      sessions_.TakesReply(session)) {
     const bool moves = session.output.empty() && answer.bytes.size() > kKeptBufferBytes;
     moves ? session.output = std::move(answer.bytes) : session.output += answer.bytes;
   }
@@ -294,7 +295,7 @@ void Replies::RunEpilogue(Session& session, uint64_t sequence, std::string& repl
 void Replies::NoticeIdle(Session& session) {
   if (session.Owed()) return;
   if (session.HasWork() || session.EndsWhenIdle()) sessions_.MarkDirty(session);
-  if (session.closing) sessions_.MarkOutput(session);
+  if (session.closing()) sessions_.MarkOutput(session);
   if (session.link != nullptr) session.link->BecameIdle(session);
 }
 
@@ -326,7 +327,7 @@ bool Replies::ExpectsLongReply(const Request& request, const store::CommandRow& 
 }
 
 bool Replies::OutputHasRoom(const Session& session) const {
-  return !session.kill_now && session.output.size() < around_.config().output_soft_limit;
+  return !session.killed() && session.output.size() < around_.config().output_soft_limit;
 }
 
 }  // namespace kvorum::server

@@ -29,13 +29,13 @@ void WaitList::Check() {
     Session& session = *wait.session;
     const bool expired = wait.deadline != 0 && around_.now().boot_us >= wait.deadline;
     // Nobody may ever end this wait otherwise. What the client has sent behind it does not run.
-    if (session.hung_up && wait.deadline == 0) session.closing = true;
-    const bool gone = session.closed || (session.closing && wait.deadline == 0);
+    if (session.hung_up && wait.deadline == 0) sessions_.Close(session, Closing::kAfterReplies);
+    const bool gone = session.closed() || (session.closing() && wait.deadline == 0);
     std::string bytes;
     resp::Reply reply(&bytes, wait.request.protocol);
     const Wait::Answer answer = wait.check(reply, expired || gone);
     if (answer == Wait::Answer::kNotYet) return false;
-    if (answer == Wait::Answer::kReplied && !session.closed) {
+    if (answer == Wait::Answer::kReplied && !session.closed()) {
       replies_.Answer(session, wait.request.With({}), std::move(bytes));
     } else if (answer == Wait::Answer::kElsewhere && !WaitsHere(session.source)) {
       session.link->Refuse(session,

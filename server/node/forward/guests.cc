@@ -124,7 +124,7 @@ Guests::Replies& Guests::RepliesFor(NodeId node, uint64_t start) {
 }
 
 void Guests::Reply(const Session& session, ForwardedReply reply, bool logged) {
-  if (session.closed) return;
+  if (session.closed()) return;
   Replies& replies = RepliesFor(session.remote.node, session.remote.start);
   if (logged && replies.bytes + reply.bytes.size() > kCarriedBytes) return;
   if (reply.bytes.size() > kMaxRequestBytes) reply.bytes = "-ERR reply too large\r\n";

@@ -76,7 +76,7 @@ void Lanes::Finish(Session& client, Task& task) {
 void Lanes::Read(Session& client, Lane& lane) {
   Session& session = *lane.session;
   // Its output may lack replies.
-  if (session.kill_now) return sessions_.Kill(client);
+  if (session.killed()) return sessions_.Close(client, Closing::kNow);
   // While the client does not read, replies wait in their lanes, which then execute nothing more.
   const bool is_next = !lane.open.empty() && lane.open.front().first->place == client.queue.head();
   const bool has_room =
@@ -85,7 +85,7 @@ void Lanes::Read(Session& client, Lane& lane) {
   const std::string output = std::exchange(session.output, {});
   sessions_.memory().Count(session);
   if (session.HasWork() || session.queue.holds_reply()) sessions_.MarkDirty(session);
-  if (session.closing) sessions_.Dismiss(client);
+  if (session.closing()) sessions_.Close(client, Closing::kWhenIdle);
   if (session.login.confirmed && !session.login.name.empty()) client.Confirm();
   client.last_write = std::max(client.last_write, session.last_write);
   for (std::string_view rest = output; !rest.empty() && !lane.open.empty();) {

@@ -151,7 +151,8 @@ void Relay::OnBlocked(Visit& visit, std::string_view pinned) {
     return;
   visit.open.front().argv.assign(argv.begin(), argv.end());
   SetBlocked(*visit.session, true);
-  if (!visit.session->authenticated) sessions_.Kill(*visit.session);  // its user was deleted
+  if (!visit.session->authenticated)
+    sessions_.Close(*visit.session, Closing::kNow);  // its user was deleted
 }
 
 // The host sends several replies as one string, with the position of the last.
@@ -175,7 +176,7 @@ void Relay::AnswerFirst(Visit& visit, std::string bytes, Position position) {
   // The host has lost track of it, so it may still be on its way to the leader.
   if (HasEffect(*command.row) && bytes.starts_with("-INDOUBT")) RequestFence(visit);
   if (command.row->timeout != store::Timeout::kNone && bytes == kWaitElsewhere) {
-    if (session.hung_up) sessions_.Kill(session);
+    if (session.hung_up) sessions_.Close(session, Closing::kNow);
     return GiveBack(session, command);
   }
   const OwnedRequest& request = session.queue[command.place].request;
@@ -195,9 +196,9 @@ void Relay::AnswerFirst(Visit& visit, std::string bytes, Position position) {
 }
 
 void Relay::GiveBack(Session& session, Command& command) {
-  if (!command.end.empty() && !session.closed)
+  if (!command.end.empty() && !session.closed())
     return replies_.Rejected(session, command.place, std::move(command.end));
-  if (!session.closed) stats_.count().forwards_resent.Add();
+  if (!session.closed()) stats_.count().forwards_resent.Add();
   replies_.NotExecuted(session, command.place, std::move(command.argv));
 }
 
@@ -210,8 +211,8 @@ void Relay::End(uint64_t id, bool handed_back) {
   const bool was_blocked = session.across.blocked;
   SetBlocked(session, false);
   const bool waited = visit.open.front().row->timeout != store::Timeout::kNone;
-  if (waited && session.hung_up) sessions_.Kill(session);
-  const bool is_gone = session.closed || session.kill_now;
+  if (waited && session.hung_up) sessions_.Close(session, Closing::kNow);
+  const bool is_gone = session.killed();
   const bool in_doubt = !handed_back && std::ranges::any_of(visit.open, [](const Command& one) {
     return HasEffect(*one.row);
   });
@@ -230,7 +231,7 @@ void Relay::Settle(Visit& visit, bool in_doubt) {
   Session& session = *visit.session;
   pending_ -= visit.open.size();
   for (Command& command : visit.open) {
-    if (in_doubt && HasEffect(*command.row) && !session.closed && !session.kill_now) {
+    if (in_doubt && HasEffect(*command.row) && !session.killed()) {
       replies_.Unknown(session, command.place);
     } else {
       GiveBack(session, command);

@@ -23,7 +23,7 @@ void RelayHost::OnCommands(NodeId from, Forward forward) {
     }
     Session& session = *visit->second.session;
     if (session.remote.handed_back) continue;
-    if (command.sequence != ++session.last_sequence) sessions_.Kill(session);
+    if (command.sequence != ++session.last_sequence) sessions_.Close(session, Closing::kNow);
     session.TakeToken(command.token);
     if (command.token != Index() && !std::exchange(visit->second.may_block, true))
       may_block_.push_back(key);
@@ -80,7 +80,7 @@ void RelayHost::OnLinkReset(NodeId peer) {
   for (auto it = visits_.lower_bound({peer, 0, 0});
        it != visits_.end() && std::get<NodeId>(it->first) == peer;) {
     Session& session = *it++->second.session;
-    session.kill_now = true;
+    sessions_.Close(session, Closing::kNow);
     Collect(session);
   }
 }
@@ -138,9 +138,9 @@ void RelayHost::Collect(Session& session) {
   remote.admitted = false;
   const auto visit = visits_.find({remote.node, remote.start, remote.client});
   // No frame can hold these replies. The client's node reports that their outcome is unknown.
-  if (session.output.size() > kMaxRequestBytes) session.kill_now = true;
+  if (session.output.size() > kMaxRequestBytes) sessions_.Close(session, Closing::kNow);
   const bool ended =
-      session.kill_now || (session.closing && !session.Owed() && session.backlog.empty());
+      session.killed() || (session.closing() && !session.Owed() && session.backlog.empty());
   const bool last = ended || remote.handed_back;
   const uint64_t before = std::exchange(visit->second.answered, session.commands);
   RelayedReply reply{.start = remote.start,
@@ -148,12 +148,12 @@ void RelayHost::Collect(Session& session) {
                      .before = before,
                      .state = last ? VisitState::kEnded : VisitState::kOpen,
                      .position = std::exchange(session.position, {})};
-  if (remote.handed_back && !session.kill_now) {
+  if (remote.handed_back && !session.killed()) {
     reply.state = VisitState::kHandedBack;
     outgoing_[remote.node].hands_back = true;
   }
   // The output of a killed session may lack replies.
-  if (!session.kill_now) {
+  if (!session.killed()) {
     reply.count = session.commands - before;
     reply.bytes = std::exchange(session.output, {});
     sessions_.memory().Count(session);
@@ -176,7 +176,7 @@ void RelayHost::SendReplies() {
   for (Session* const session : std::exchange(marked_, {})) {
     session->has_output = false;
     NoteUnsent(*session, 0);
-    if (session->closed) continue;
+    if (session->closed()) continue;
     const NodeId node = session->remote.node;
     const bool room = BytesInLink(node, outgoing_[node]) < kCarriedBytes;
     room ? Collect(*session) : sessions_.MarkOutput(*session);

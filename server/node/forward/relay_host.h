@@ -48,7 +48,9 @@ class RelayHost final : public ReplyLink {
     sessions_.MarkOutput(session);
   }
   // The protocol cannot refuse a single command, so the visit ends.
-  void Refuse(Session& session, uint64_t /*sequence*/) override { sessions_.Kill(session); }
+  void Refuse(Session& session, uint64_t /*sequence*/) override {
+    sessions_.Close(session, Closing::kNow);
+  }
   void OutputMarked(Session& session) override;
   // Short replies wait in the session's output, where the limits of a socket's output apply.
   [[nodiscard]] bool HasRoom(const Session& /*session*/) const override { return true; }

@@ -102,7 +102,7 @@ void ReplicaLinks::Tend(std::string_view retired) {
   if (replicas_.empty() && !pings_ && !stream().on()) return;
   const auto is_gone = [this](const Replica& replica) {
     const Session* const session = sessions_.FindClient(replica.session);
-    return session == nullptr || session->closing;
+    return session == nullptr || session->closing();
   };
   for (Replica& replica : replicas_) {
     if (is_gone(replica)) continue;
@@ -252,8 +252,7 @@ std::string ReplicaLinks::SendCopy(Replica& replica, Session& session) {
     replica.stage = Stage::kFollows;
     replica.copy.reset();
   } else {
-    session.closing = true;
-    sessions_.MarkOutput(session);
+    sessions_.Close(session, Closing::kAfterReplies);
   }
   return {};
 }
@@ -261,11 +260,10 @@ std::string ReplicaLinks::SendCopy(Replica& replica, Session& session) {
 // After NOMASTERLINK a Redis keeps its data and its offset, logs the text, and tries again.
 void ReplicaLinks::HangUp(const Replica& replica, Session& session, const std::string& why) {
   if (replica.in_data) {
-    sessions_.Kill(session);
+    sessions_.Close(session, Closing::kNow);
   } else {
     resp::Reply(&session.output).Error("NOMASTERLINK " + why);
-    session.closing = true;
-    sessions_.MarkOutput(session);
+    sessions_.Close(session, Closing::kAfterReplies);
   }
   stats_.hung_up.Add();
   const bool known =

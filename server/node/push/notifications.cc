@@ -112,10 +112,10 @@ void Notifications::DisconnectIfDropped() {
                                                  store::Setting::kNotifyKeyspaceEvents) != 0;
   if (!dropped.messages && !lost_events) return;
   for (const auto& [id, session] : sessions_.all()) {
-    if (session->closed || session->SubscriptionCount() == 0) continue;
+    if (session->closed() || session->SubscriptionCount() == 0) continue;
     around_.host().LogRarely(Host::Nuisance::kDroppedMessages,
                              "Closing subscribers: one log entry made too many messages or events");
-    sessions_.Kill(*session);
+    sessions_.Close(*session, Closing::kNow);
   }
 }
 

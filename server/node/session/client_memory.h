@@ -47,8 +47,7 @@ class ClientMemory {
   // Replicas have a backlog with its own limit, and forwarded commands count at their client's
   // node.
   [[nodiscard]] static size_t BytesOf(const Session& session) {
-    if (session.closed || session.kill_now || !WaitsHere(session.source) ||
-        session.replica.follows_by != nullptr) {
+    if (session.killed() || !WaitsHere(session.source) || session.replica.follows_by != nullptr) {
       return 0;
     }
     return session.BufferedBytes() + UnusedOutputBytes(session);

@@ -92,6 +92,15 @@ enum class Stall : uint8_t {
   kPaused,   // CLIENT PAUSE, or a step-down (server/node/cluster/leader_watch.h)
 };
 
+// When a session is closed. It only advances (Sessions::Close).
+enum class Closing : uint8_t {
+  kNever,
+  kWhenIdle,      // when it has answered all requests that it has received
+  kAfterReplies,  // it accepts no new command, and is closed when all replies are written
+  kNow,           // without waiting for anything
+  kDone,          // the client is gone; the session is freed when nothing refers to it
+};
+
 // Whether a request has found its place. A stalled one is decided again later.
 enum class Verdict : uint8_t { kDone, kStalled };
 
@@ -231,14 +240,10 @@ struct Session {
   bool input_waits = false;      // for the session's next turn, and not for more bytes
   bool delayed = false;          // its waiting requests (server/node/dispatch/abandoned.h)
   bool abandoned = false;        // none of its requests runs any more
-  bool dismissed = false;        // closed as soon as it has no open request
-  bool closing = false;          // accepts no new command; closed when all replies are written
   bool parse_failed = false;     // a protocol error waits in the backlog for earlier replies
-  bool kill_now = false;         // close without waiting for anything
   bool evicted = false;          // for maxmemory-clients
   bool redirect_owed =
-      false;            // this node led and stops, and has not told the client yet who leads now
-  bool closed = false;  // the client is gone; freed when nothing refers to it
+      false;  // this node led and stops, and has not told the client yet who leads now
   ReplyLink* link = nullptr;  // for a client of another node
   RemoteClient remote;
   AcrossGroups across;
@@ -250,6 +255,10 @@ struct Session {
   uint64_t bytes_in = 0;
   uint64_t bytes_out = 0;
 
+  // Each of these implies the one before.
+  [[nodiscard]] bool closing() const { return closing_ >= Closing::kAfterReplies; }
+  [[nodiscard]] bool killed() const { return closing_ >= Closing::kNow; }
+  [[nodiscard]] bool closed() const { return closing_ == Closing::kDone; }
   [[nodiscard]] size_t SubscriptionCount() const {
     return subscriptions[0].size() + subscriptions[1].size() + subscriptions[2].size();
   }
@@ -285,10 +294,10 @@ struct Session {
   [[nodiscard]] bool Owed() const { return !queue.idle(); }
   [[nodiscard]] std::string_view Unparsed() const { return std::string_view(input).substr(parsed); }
   [[nodiscard]] bool HasWork() const {
-    return !closed && !kill_now && (!backlog.empty() || (ParsesMore() && parsed < input.size()));
+    return !killed() && (!backlog.empty() || (ParsesMore() && parsed < input.size()));
   }
-  [[nodiscard]] bool EndsWhenIdle() const { return input_ended || dismissed; }
-  [[nodiscard]] bool ParsesMore() const { return !closing && !parse_failed; }
+  [[nodiscard]] bool EndsWhenIdle() const { return input_ended || closing_ == Closing::kWhenIdle; }
+  [[nodiscard]] bool ParsesMore() const { return !closing() && !parse_failed; }
   // The client sends faster than its requests are executed. It is not in a long argument.
   [[nodiscard]] bool IsAhead() const {
     return input.size() - parsed >= kReadAheadBytes && parser.WantedBytes() <= resp::kReadStepBytes;
@@ -296,10 +305,15 @@ struct Session {
   // Whether the socket should be read. A client that waits is always read, as in Redis: the end of
   // its stream comes behind everything that it has sent, and says that it waits no more.
   [[nodiscard]] bool WantsInput(size_t stalled_limit) const {
-    if (!ParsesMore() || closed || input_ended) return false;
+    if (!ParsesMore() || input_ended) return false;
     if (stall == Stall::kNone) return !input_waits || !IsAhead();
     return stall == Stall::kWait || input.size() - parsed < stalled_limit;
   }
+
+ private:
+  friend class Sessions;
+
+  Closing closing_ = Closing::kNever;
 };
 
 }  // namespace kvorum::server

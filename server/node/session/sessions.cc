@@ -36,14 +36,14 @@ Session& Sessions::Open(Source source, PortKind kind, ReplyLink* link) {
 Session* Sessions::FindClient(uint64_t id) const {
   const auto found = all_.find(id);
   const bool there =
-      found != all_.end() && !found->second->closed && IsListed(found->second->source);
+      found != all_.end() && !found->second->closed() && IsListed(found->second->source);
   return there ? found->second.get() : nullptr;
 }
 
 // ---- work ---------------------------------------------------------------------------------------
 
 void Sessions::MarkDirty(Session& session) {
-  if (session.dirty || session.closed) return;
+  if (session.dirty || session.closed()) return;
   session.dirty = true;
   dirty_.push_back(&session);
 }
@@ -91,7 +91,7 @@ Verdict Sessions::Stalled(Session& session, Stall why) {
 
 void Sessions::Resume(Stall why, const std::function<void(Session&)>& visit) {
   std::erase_if(stalled_, [&](Session* session) {
-    if (session->stall != why && !session->closed) return false;
+    if (session->stall != why && !session->closed()) return false;
     session->in_stalled = false;
     SetStall(*session, Stall::kNone);
     visit(*session);
@@ -129,6 +129,7 @@ Micros Sessions::NextExpiry() const {
 
 void Sessions::MarkOutput(Session& session) {
   memory_.Count(session);
+  if (session.closed()) return;
   if (session.link != nullptr) return session.link->OutputMarked(session);
   if (!std::exchange(session.has_output, true)) outputs_.push_back(&session);
 }
@@ -146,7 +147,7 @@ bool Sessions::TakesReply(Session& session) {
   replying_ = 0;
   EvictIfOverLimit();
   replying_ = session.id;
-  return !session.kill_now;
+  return !session.killed();
 }
 
 void Sessions::EndReply(Session& session, uint64_t sequence, Position position, bool logged) {
@@ -158,7 +159,7 @@ void Sessions::EndReply(Session& session, uint64_t sequence, Position position, 
 }
 
 void Sessions::Push(Session& session, std::string_view bytes) {
-  if (session.closed || session.kill_now || !session.authenticated) return;
+  if (session.killed() || !session.authenticated) return;
   memory_.Count(session);
   if (session.pushed_bytes > around_.config().output_hard_limit) {
     NoteUnread(session);
@@ -192,7 +193,7 @@ void Sessions::Evict() {
 
 // A push can come in the middle of a command, whose reply must stay where it is.
 void Sessions::KillAndFree(Session& session) {
-  Kill(session);
+  Close(session, Closing::kNow);
   if (session.id != replying_) std::string().swap(session.output);
   session.queue.TruncateAnswers();
   for (auto& [sequence, epilogue] : session.epilogues) epilogue.withheld.clear();
@@ -200,15 +201,19 @@ void Sessions::KillAndFree(Session& session) {
 
 // ---- the end ------------------------------------------------------------------------------------
 
-void Sessions::Kill(Session& session) {
-  session.closing = true;
-  session.kill_now = true;
+void Sessions::Close(Session& session, Closing when) {
+  if (when <= session.closing_) return;
+  session.closing_ = when;
+  if (when == Closing::kWhenIdle) return MarkDirty(session);
+  if (when == Closing::kDone) return closed_.push_back(&session);
+  if (when == Closing::kNow) killed_.push_back(&session);
   MarkOutput(session);
 }
 
 // Clients that are evicted and reconnect leave freed buffers behind faster than the allocator
 // returns them by itself.
 void Sessions::FreeClosed() {
+  WithdrawKilled();
   bool evicted = false;
   std::erase_if(closed_, [&](Session* session) {
     if (session->Owed() || session->dirty || session->has_output || session->in_stalled ||

@@ -28,7 +28,9 @@ class Sessions {
   // By id: the order in which clients are woken or sent away must be the same in every run.
   using All = std::map<uint64_t, std::unique_ptr<Session>>;
 
-  Sessions(Surroundings& around, NodeCounters& count) : around_(around), count_(count) {}
+  // `withdraw` ends the commands of a session that wait for a key, here or in another shard.
+  Sessions(Surroundings& around, NodeCounters& count, std::function<void(Session&)> withdraw)
+      : around_(around), count_(count), withdraw_(std::move(withdraw)) {}
 
   // `link` is for a client of another node.
   Session& Open(Source source, PortKind kind, ReplyLink* link = nullptr);
@@ -85,15 +87,16 @@ class Sessions {
   }
 
   // ---- the end ----------------------------------------------------------------------------------
-  // Closes the session without waiting for anything (CLIENT KILL, limits).
-  void Kill(Session& session);
-  // Closes the session when it has answered all requests that it has received.
-  void Dismiss(Session& session) {
-    session.dismissed = true;
-    MarkDirty(session);
+  void Close(Session& session, Closing when);
+  // The socket of a killed session is closed only after this turn. By then a pop that waits could
+  // have taken the element of a later push. So call this before a request is dispatched.
+  void WithdrawKilled() {
+    while (!killed_.empty()) {
+      for (Session* const session : std::exchange(killed_, {})) {
+        if (!session->closed()) withdraw_(*session);
+      }
+    }
   }
-  // The client is gone. FreeClosed frees the session when nothing refers to it any more.
-  void Forget(Session& session) { closed_.push_back(&session); }
   void FreeClosed();
 
  private:
@@ -102,6 +105,7 @@ class Sessions {
 
   Surroundings& around_;
   NodeCounters& count_;
+  std::function<void(Session&)> withdraw_;
   All all_;
   uint64_t last_id_ = 0;
   Micros park_timeout_ = 0;
@@ -111,6 +115,7 @@ class Sessions {
   std::vector<Session*> dirty_;
   std::vector<Session*> stalled_;
   std::vector<Session*> outputs_;
+  std::vector<Session*> killed_;
   std::vector<Session*> closed_;
   // Swapped with dirty_ and outputs_, so that a turn allocates no list.
   std::vector<Session*> visited_;

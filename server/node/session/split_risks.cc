@@ -99,7 +99,7 @@ void SplitRisks::Remember(RiskKind kind, std::string_view command, const Session
 void SplitRisks::LookAtSessions() {
   const bool events = around_.machine().settings().Get(store::Setting::kNotifyKeyspaceEvents) != 0;
   for (const auto& [id, session] : sessions_.all()) {
-    if (session->closed || !session->IsStandalone()) continue;
+    if (session->closed() || !session->IsStandalone()) continue;
     const ClientTracking* const tracking = session->tracking.get();
     if (tracking != nullptr && tracking->mode == ClientTracking::Mode::kBroadcast)
       Remember(RiskKind::kBroadcastTracking, "client|tracking", session.get());
