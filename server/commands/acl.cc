@@ -31,7 +31,7 @@ void ProposeUsers(LocalCall& call, Opcode opcode, std::vector<std::string> argv)
   // A leader of an older release could not even read the command.
   if (call.node.machine().feature_level() < store::kUsersLevel) {
     if (call.node.feature().MayRiseSoon(store::kUsersLevel) && !call.in_transaction) {
-      call.next = next::Again{Stall::kRoom};
+      call.next = next::Again{Stall::kSoon};
       return;
     }
     return call.reply.Error("ERR users need feature level " + std::to_string(store::kUsersLevel) +
@@ -240,7 +240,7 @@ void ProposeFile(LocalCall& call, Opcode opcode, const store::UserFile& users) {
 // The node's own commands about its files must not overtake this one.
 bool WaitsForFileEdits(LocalCall& call) {
   const bool waits = call.node.file_edits().MayReportSoon() && !call.in_transaction;
-  if (waits) call.next = next::Again{Stall::kRoom};
+  if (waits) call.next = next::Again{Stall::kSoon};
   return waits;
 }
 

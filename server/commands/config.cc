@@ -23,7 +23,7 @@ namespace {
 
 bool WaitsIf(LocalCall& call, bool condition) {
   const bool waits = condition && !call.in_transaction;
-  if (waits) call.next = next::Again{Stall::kRoom};
+  if (waits) call.next = next::Again{Stall::kSoon};
   return waits;
 }
 

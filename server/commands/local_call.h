@@ -64,7 +64,7 @@ inline bool SeesItsWrites(LocalCall& call) {
   if (call.session.Owed()) {
     call.next = next::Again{Stall::kOrder};
   } else if (call.node.machine().applied() < call.session.last_write) {
-    call.next = next::Again{Stall::kRoom};
+    call.next = next::Again{Stall::kSoon};
   }
   return !std::holds_alternative<next::Again>(call.next);
 }
@@ -86,7 +86,7 @@ inline bool IsAtReadPoint(LocalCall& call) {
       // A node that has just joined may know its leader, but no read point yet.
       const bool soon = call.node.member().core().leader() != NodeId() &&
                         !call.node.member().unheard() && call.node.neighbours().Retired().empty();
-      call.next = next::Again{soon ? Stall::kRoom : Stall::kParked};
+      call.next = next::Again{soon ? Stall::kSoon : Stall::kParked};
       return false;
     }
   }

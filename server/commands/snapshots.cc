@@ -37,7 +37,7 @@ void Save(LocalCall& call) {
     return call.reply.Ok();
   }
   if (!Running(call)) member.RequestSnapshot();  // also after BGSAVE CANCEL
-  call.next = next::Again{Stall::kRoom};
+  call.next = next::Again{Stall::kSoon};
 }
 
 void Bgsave(LocalCall& call) {

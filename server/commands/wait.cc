@@ -73,7 +73,7 @@ void WaitFor(LocalCall& call, size_t wanted, Micros deadline, bool array) {
   const bool patient = !expired && !call.in_transaction && !call.node.leader_watch().cut_off();
   if (!core.IsLeader() && patient && !call.node.neighbours().Removed()) {
     if (core.leader() != NodeId()) return AskLeader(call, deadline);
-    call.next = next::Again{Stall::kRoom};  // there will be a leader soon
+    call.next = next::Again{Stall::kSoon};  // there will be a leader soon
     return;
   }
   if (core.IsLeader() && have < wanted && !call.in_transaction) {

@@ -297,6 +297,7 @@ void Node::BeginTurn(Now time) {
     parts_->replies.Resume(Stall::kRoom);
   }
   parts_->replies.Resume(Stall::kPeer);
+  parts_->replies.Resume(Stall::kSoon);
 }
 
 void Node::EndTurn(Now time) {
@@ -340,7 +341,10 @@ void Node::EndTurn(Now time) {
   parts_->search.Tend();
   parts_->rejoin.Tend();
   parts_->own_address.TellIfDue();
+  const bool served = member_.Serves();
   member_.EndTurn();
+  // After a pause, a sole voter stops serving and serves again within one turn.
+  if (!served && member_.Serves()) parts_->replies.Resume(Stall::kParked);
   parts_->save_points.TellIfRunning();
   parts_->parting.FollowLog();
   parts_->carrier.Expire(Micros{config().indoubt_timeout_ms} * 1000);
@@ -376,6 +380,7 @@ void Node::TendPeers() {
 void Node::TendGroups() {
   parts_->slots.NoticeScripts();
   parts_->slots.NoticeSplit();
+  parts_->slots.StopParkTimers();
   parts_->risks.Tend();
   const bool wants_events =
       config().proxy_all_events && parts_->notifications.pubsub().event_subscriptions() > 0;
@@ -607,9 +612,6 @@ void Node::LeadershipChanged() {
   const raft::Core& core = member_.core();
   parts_->carrier.OnLeadership(core.leader(), core.term());
   FollowLeadership();
-  if (core.leader() != NodeId()) {
-    for (const auto& [id, session] : parts_->sessions.all()) session->parked_at = 0;
-  }
   parts_->replies.Resume(Stall::kParked);
   parts_->blocked.Redirect();
   parts_->replies.Resume(Stall::kOverdue);

@@ -86,7 +86,7 @@ Verdict Dispatcher::Dispatch(Session& session, const Request& request) {
   resp::Reply reply(&error, request.protocol);
   const store::CommandRow* const row = RowOf(session, request, reply);
   if (row != nullptr && AwaitsStart(session, request, *row))
-    return sessions_.Stalled(session, Stall::kRoom);
+    return sessions_.Stalled(session, Stall::kSoon);
   if (row != nullptr && session.protocol == resp::Protocol::kResp2 &&
       session.SubscriptionCount() > 0 && !row->Has(store::kFlagWhileSubscribed)) {
     return router_.Refuse(

@@ -56,16 +56,24 @@ Verdict Router::RunAtReadPoint(Session& session, const Request& request,
 
 Verdict Router::AwaitEntry(Session& session, const Request& request) {
   entry_awaited_ = true;
-  return Park(session, request);
+  return Park(session, request, {ParkCause::Kind::kEntry});
 }
 
 void Router::EntryApplied() {
   if (!std::exchange(entry_awaited_, false)) return;
-  // The next wait of these sessions gets its full time again.
-  if (around_.member().KnowsFeatureLevel() && !access_.AwaitsUsers()) {
-    for (const auto& [id, session] : sessions_.all()) session->parked_at = 0;
-  }
+  sessions_.park_timers().StopIf([this](ParkCause cause) {
+    return cause.kind == ParkCause::Kind::kEntry && HasEnded(cause.kind);
+  });
   replies_.Resume(Stall::kParked);
+}
+
+bool Router::HasEnded(ParkCause::Kind cause) const {
+  const replica::Member& member = around_.member();
+  const raft::Core& core = member.core();
+  if (cause == ParkCause::Kind::kEntry)
+    return !entry_awaited_ && member.KnowsFeatureLevel() && !access_.AwaitsUsers();
+  if (core.IsLeader()) return member.Serves();
+  return core.leader() != NodeId() && !leader_.cut_off() && !carrier_.Refused(core.term());
 }
 
 // A command that may wait comes here each time that it is tried.
@@ -331,16 +339,10 @@ Verdict Router::ForwardToLeader(Session& session, const Request& request,
   return Verdict::kDone;
 }
 
-// There is no leader. The command was not proposed, so waiting is safe, and mostly shorter than the
+// The command was not proposed, so waiting is safe, and mostly shorter than the
 // retry of a client that gets an error.
-Verdict Router::Park(Session& session, const Request& request) {
+Verdict Router::Park(Session& session, const Request& request, ParkCause cause) {
   if (session.Owed()) return sessions_.Stalled(session, Stall::kOrder);
-  // A carried command also waits at its client's node, which sends the error.
-  const bool timed = WaitsHere(session.source);
-  if (timed && session.parked_at == 0) session.parked_at = around_.now().boot_us;
-  if (timed && around_.now().boot_us >= sessions_.ParkedUntil(session)) {
-    return RefuseWithoutLeader(session, request);
-  }
   if (!neighbours_.Retired().empty()) {  // for good: the client should go elsewhere
     const Verdict verdict = Refuse(session, request, neighbours_.Retired());
     if (verdict == Verdict::kDone) {
@@ -348,8 +350,8 @@ Verdict Router::Park(Session& session, const Request& request) {
     }
     return verdict;
   }
-  if (session.stall != Stall::kParked) stats_.count().parked_total.Add();
-  return sessions_.Stalled(session, Stall::kParked);
+  return sessions_.Park(session, request.sequence, cause) ? Verdict::kStalled
+                                                          : RefuseWithoutLeader(session, request);
 }
 
 Verdict Router::RefuseWithoutLeader(Session& session, const Request& request) {

@@ -64,8 +64,10 @@ class Router {
   // See Replies::RunDeferred.
   std::string RunDeferred(Session& session, const Request& request, const store::CommandRow& row);
   [[nodiscard]] bool Admits(const Session& session) const { return replies_.Admits(session); }
-  // The request waits for a leader, or gets CLUSTERDOWN when that takes too long.
-  Verdict Park(Session& session, const Request& request);
+  // The request waits, or gets CLUSTERDOWN when that takes too long.
+  Verdict Park(Session& session, const Request& request, ParkCause cause = {});
+  // For the causes within this shard.
+  [[nodiscard]] bool HasEnded(ParkCause::Kind cause) const;
   // Answers CLUSTERDOWN now.
   Verdict RefuseWithoutLeader(Session& session, const Request& request);
   // The request waits until a pause or a step-down has ended.

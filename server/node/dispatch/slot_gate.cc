@@ -221,11 +221,11 @@ std::optional<Verdict> SlotGate::Decide(Session& session, const Request& request
   }
   if (session.remote.token != Index() && (refused || place.kind == Place::Kind::kOther))
     return HandBack(session, request, floor);
-  if (place.kind == Place::Kind::kClosed) return Wait(session, request);
+  if (place.kind == Place::Kind::kClosed) return Wait(session, request, {ParkCause::Kind::kSlot});
   const bool relayed = place.kind == Place::Kind::kOther && place.error.empty();
   const std::optional<NodeId> host = relayed ? ways_.relay.HostFor(*place.other) : std::nullopt;
-  if (relayed && !host) return Wait(session, request);
-  if (std::exchange(session.across.waits, false)) session.parked_at = 0;
+  if (relayed && !host)
+    return Wait(session, request, {ParkCause::Kind::kShard, place.other->branch});
   const bool for_all = (host || place.kind == Place::Kind::kHere) && !groups_.records().empty() &&
                        session.authenticated && ways_.every_group.IsFor(session, request, row);
   if (for_all) return ways_.every_group.Run(session, request, row, host.has_value());
@@ -265,9 +265,17 @@ Verdict SlotGate::Spread(Session& session, const Request& request, const store::
   return Verdict::kDone;
 }
 
-Verdict SlotGate::Wait(Session& session, const Request& request) {
-  if (!std::exchange(session.across.waits, true)) session.parked_at = 0;
-  const Verdict verdict = router_.Park(session, request);
+void SlotGate::StopParkTimers() {
+  sessions_.park_timers().StopIf([this](ParkCause cause) {
+    if (cause.kind == ParkCause::Kind::kSlot) return HasPlace() && !around_.IsSplitting();
+    if (cause.kind != ParkCause::Kind::kShard) return router_.HasEnded(cause.kind);
+    const auto shard = groups_.records().find(cause.shard);
+    return shard == groups_.records().end() || ways_.relay.HostFor(shard->second).has_value();
+  });
+}
+
+Verdict SlotGate::Wait(Session& session, const Request& request, ParkCause cause) {
+  const Verdict verdict = router_.Park(session, request, cause);
   blocked_.Routed(session, verdict);
   return verdict;
 }

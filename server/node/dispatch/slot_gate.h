@@ -16,6 +16,7 @@
 #include <optional>
 #include <string>
 
+#include "server/node/session/park_timers.h"
 #include "server/node/session/sessions.h"
 #include "store/entry/slot_use.h"
 #include "store/keyspace/slot.h"
@@ -65,8 +66,8 @@ class SlotGate {
   // Nothing: the request runs in this group.
   std::optional<Verdict> Pass(Session& session, const Request& request,
                               const store::CommandRow& row) {
-    if (!session.remote.sent_back && session.remote.token == Index() && !session.across.waits &&
-        split_at_ == Index() && has_place_ && IsPlainlyHere(request, row))
+    if (!session.remote.sent_back && session.remote.token == Index() && split_at_ == Index() &&
+        has_place_ && IsPlainlyHere(request, row))
       return std::nullopt;
     return Decide(session, request, row);
   }
@@ -82,6 +83,7 @@ class SlotGate {
   // Call these once a turn.
   void NoticeScripts();
   void NoticeSplit();
+  void StopParkTimers();
 
  private:
   struct Place {
@@ -135,7 +137,7 @@ class SlotGate {
   Verdict HandBack(Session& session, const Request& request, Index floor);
   Verdict Spread(Session& session, const Request& request, const store::CommandRow& row,
                  const Place& place);
-  Verdict Wait(Session& session, const Request& request);
+  Verdict Wait(Session& session, const Request& request, ParkCause cause);
 
   Surroundings& around_;
   Statistics& stats_;

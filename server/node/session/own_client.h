@@ -35,7 +35,6 @@ class OwnClient {
   void SendIfDue(std::vector<std::string> argv, store::Opcode form = store::kNoOpcode) {
     if (around_.now().boot_us < send_at_) return;
     send_at_ = around_.now().boot_us + kAgainUs;
-    session_.parked_at = 0;
     sessions_.PutBack(
         session_, {.argv = std::move(argv), .sequence = ++session_.last_sequence, .form = form});
   }

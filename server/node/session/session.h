@@ -83,7 +83,8 @@ struct OpenTransaction {
 enum class Stall : uint8_t {
   kNone,
   kOrder,    // earlier replies come first
-  kParked,   // no leader
+  kParked,   // for a ParkCause (server/node/session/park_timers.h)
+  kSoon,     // its command is tried again in each turn
   kRoom,     // the log accepts no more for now, or memory
   kWait,     // WAIT, or server/node/execute/blocked_clients.h
   kPeer,     // the link to another node, or its SendWindow, is full
@@ -129,7 +130,6 @@ struct AcrossGroups {
   std::vector<std::pair<store::WatchedKey, Index>> watched;
   std::optional<Branch> only;  // the session runs one shard's part of a command for all shards
   bool blocked = false;        // its command waits for a key at a relay host
-  bool waits = false;          // for a closed slot, or for another group
   uint64_t counted = 0;        // the last request that was counted for using several slots
 };
 
@@ -215,7 +215,6 @@ struct Session {
 
   // ---- state ----------------------------------------------------------------------------------
   Stall stall = Stall::kNone;
-  Micros parked_at = 0;  // since when; 0: not parked
   // For a command that runs again until it can be answered: its sequence, and what it waits for.
   uint64_t asked_sequence = 0;
   int64_t asked_for = 0;
@@ -314,6 +313,7 @@ struct Session {
   friend class Sessions;
 
   Closing closing_ = Closing::kNever;
+  Micros parked_at_ = 0;  // while it is parked
 };
 
 }  // namespace kvorum::server

@@ -100,6 +100,21 @@ void Sessions::Resume(Stall why, const std::function<void(Session&)>& visit) {
   });
 }
 
+bool Sessions::Park(Session& session, uint64_t sequence, ParkCause cause) {
+  const Micros now = around_.now().boot_us;
+  session.parked_at_ = park_timers_.Start(session, sequence, cause, now);
+  if (now >= ParkedUntil(session)) return false;
+  if (session.stall != Stall::kParked) count_.parked_total.Add();
+  Suspend(session, Stall::kParked);
+  return true;
+}
+
+// A forwarded command also waits at its client's node, which sends the error.
+Micros Sessions::ParkedUntil(const Session& session) const {
+  return WaitsHere(session.source) ? session.parked_at_ + park_timeout_
+                                   : std::numeric_limits<Micros>::max();
+}
+
 void Sessions::ResumeExpired() {
   const Micros now = around_.now().boot_us;
   std::erase_if(stalled_, [&](Session* session) {
@@ -110,8 +125,7 @@ void Sessions::ResumeExpired() {
     return true;
   });
   for (Session* session : stalled_) {
-    const bool parked = session->stall == Stall::kParked && session->parked_at != 0;
-    if (parked && now >= ParkedUntil(*session)) MarkDirty(*session);
+    if (session->stall == Stall::kParked && now >= ParkedUntil(*session)) MarkDirty(*session);
   }
 }
 
@@ -119,7 +133,7 @@ Micros Sessions::NextExpiry() const {
   Micros next = std::numeric_limits<Micros>::max();
   for (const Session* session : stalled_) {
     if (session->stall == Stall::kHeld) next = std::min(next, session->held_until);
-    if (session->parked_at == 0 || session->backlog.empty()) continue;
+    if (session->stall != Stall::kParked || session->backlog.empty()) continue;
     next = std::min(next, ParkedUntil(*session));
   }
   return next;
@@ -221,6 +235,7 @@ void Sessions::FreeClosed() {
       return false;
     }
     memory_.Count(*session);
+    park_timers_.Forget(*session);
     evicted |= session->evicted;
     all_.erase(session->id);
     return true;

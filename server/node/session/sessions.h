@@ -17,6 +17,7 @@
 
 #include "server/node/context/surroundings.h"
 #include "server/node/session/client_memory.h"
+#include "server/node/session/park_timers.h"
 #include "server/node/session/session.h"
 #include "server/node/session/statistics.h"
 
@@ -57,9 +58,9 @@ class Sessions {
   // Lets sessions with this reason go on. First calls `visit` for each.
   void Resume(Stall why, const std::function<void(Session&)>& visit);
   void SetParkTimeout(Micros timeout) { park_timeout_ = timeout; }
-  [[nodiscard]] Micros ParkedUntil(const Session& session) const {
-    return session.parked_at + park_timeout_;
-  }
+  // Stalls the session. False: its time for this cause is over, and the request must be refused.
+  [[nodiscard]] bool Park(Session& session, uint64_t sequence, ParkCause cause);
+  [[nodiscard]] ParkTimers& park_timers() { return park_timers_; }
   // Sessions whose waiting time is over go on, or are told that there is no leader.
   void ResumeExpired();
   [[nodiscard]] Micros NextExpiry() const;  // the greatest Micros: none
@@ -100,6 +101,7 @@ class Sessions {
   void FreeClosed();
 
  private:
+  [[nodiscard]] Micros ParkedUntil(const Session& session) const;
   void Evict();
   void KillAndFree(Session& session);
 
@@ -109,6 +111,7 @@ class Sessions {
   All all_;
   uint64_t last_id_ = 0;
   Micros park_timeout_ = 0;
+  ParkTimers park_timers_;
   ClientMemory memory_;
   ReplyObserver observer_;
   uint64_t replying_ = 0;  // the id of the last session that TakesReply has accepted
