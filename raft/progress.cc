@@ -2,6 +2,7 @@
 #include "raft/progress.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/check.h"
 #include "raft/limits.h"
@@ -9,6 +10,7 @@
 namespace kvorum::raft {
 
 bool Progress::CanSend() const {
+  if (checks_) return true;
   switch (state_) {
     case State::kProbe:
       return !probe_sent_;
@@ -21,9 +23,10 @@ bool Progress::CanSend() const {
 }
 
 void Progress::Sent(Index last, size_t bytes, Micros now) {
+  sent_at_ = now;
+  if (std::exchange(checks_, false)) return;
   if (state_ == State::kProbe) {
     probe_sent_ = true;
-    probe_sent_at_ = now;
     return;
   }
   KV_CHECK(state_ == State::kReplicate && last >= next_);
@@ -34,6 +37,7 @@ void Progress::Sent(Index last, size_t bytes, Micros now) {
 
 bool Progress::Acked(Index match, Round newest) {
   if (match <= match_ && state_ != State::kProbe) return false;
+  checks_ = false;
   const bool news = match > match_;
   if (news) match_round_ = newest;
   match_ = std::max(match_, match);
@@ -55,14 +59,14 @@ bool Progress::Acked(Index match, Round newest) {
 void Progress::BeatAnswered(Round round, Micros now) {
   if (timed_round_ == Round() || round < timed_round_) return;
   if (round == timed_round_) {
-    round_trip_ = now - timed_at_;
+    round_trip_before_ = std::exchange(round_trip_, now - timed_at_);
     beat_.Observe(round_trip_);
   }
   timed_round_ = Round();
 }
 
 void Progress::MeasuredAppend(Index match, Micros now) {
-  Micros sent = state_ == State::kProbe && probe_sent_ ? probe_sent_at_ : 0;
+  Micros sent = state_ == State::kProbe && probe_sent_ ? sent_at_ : 0;
   for (const Sending& sending : inflight_) {
     if (sending.last > match) break;
     sent = sending.at;
@@ -89,14 +93,8 @@ void Progress::Forget(Index next) {
   next_ = next;
 }
 
-bool Progress::Overdue(Micros now, Micros patience) const {
-  if (state_ == State::kProbe) return probe_sent_ && now - probe_sent_at_ >= patience;
-  return !inflight_.empty() && now - inflight_.front().at >= patience;
-}
-
-Micros Progress::oldest_sent() const {
-  if (state_ == State::kProbe) return probe_sent_ ? probe_sent_at_ : 0;
-  return inflight_.empty() ? 0 : inflight_.front().at;
+void Progress::CheckAfter(Micros patience, Micros now) {
+  checks_ = (probe_sent_ || !inflight_.empty()) && now - sent_at_ >= patience;
 }
 
 void Progress::BecomeProbe() {
@@ -104,6 +102,7 @@ void Progress::BecomeProbe() {
   if (state_ != State::kProbe) next_ = match_ + 1;
   state_ = State::kProbe;
   probe_sent_ = false;
+  checks_ = false;
   inflight_.clear();
   inflight_bytes_ = 0;
 }

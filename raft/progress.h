@@ -5,12 +5,17 @@
 //              ack of what was probed
 //      Probe --------------------------> Replicate     window of messages and bytes, no waiting
 //        ^  <--------------------------      |
-//        |     reject, lost link, silence    |
+//        |     reject, dead process          |
 //        |                                   | the log no longer reaches back to `next`
 //        |     delivered or failed           v
 //        +------------------------------- Snapshot      the replica streams; the core waits
+//
+// Silence does not mean loss: a link or a disk may only be slow. So entries are never repeated by a
+// timer. The leader sends a check, which is an append without entries. It arrives behind those in
+// flight, and the follower rejects it if any of them is missing.
 #pragma once
 
+#include <algorithm>
 #include <deque>
 
 #include "base/ids.h"
@@ -50,6 +55,11 @@ class Progress {
   [[nodiscard]] const RoundTrip& beat() const { return beat_; }      // of heartbeats
   [[nodiscard]] const RoundTrip& append() const { return append_; }  // until entries are durable
 
+  // A round trip that a single pause of the follower does not lengthen.
+  [[nodiscard]] Micros steady_round_trip() const {
+    return std::min(round_trip_, round_trip_before_);
+  }
+
   [[nodiscard]] uint8_t priority() const { return priority_; }
   // The follower's wall clock at some moment between `from` and `to` of the leader's
   // boot clock.
@@ -85,9 +95,9 @@ class Progress {
   // Call it before Acked.
   void MeasuredAppend(Index match, Micros now);
 
-  // Whether another AppendEntries with entries may be sent.
+  // Whether another AppendEntries may be sent.
   [[nodiscard]] bool CanSend() const;
-  // An AppendEntries was sent, up to `last` (next - 1 for an empty probe).
+  // An AppendEntries was sent, up to `last` (next - 1 for an empty one).
   void Sent(Index last, size_t bytes, Micros now);
   // Everything up to `match` is durable on the follower; `newest` is the round sent last. Returns
   // whether match() has grown.
@@ -97,11 +107,10 @@ class Progress {
   // The follower has lost what it once had, so nothing is known of it any more. Only this lowers
   // match(). Entries that were committed with its help stay committed.
   void Forget(Index next);
-  // A probe may be sent again: a heartbeat was answered, or time has passed.
-  void Unpause() { probe_sent_ = false; }
-  // Whether the oldest unanswered sending is older than `patience`.
-  [[nodiscard]] bool Overdue(Micros now, Micros patience) const;
-  [[nodiscard]] Micros oldest_sent() const;
+  // Makes a check due if appends are unanswered, and none was sent for `patience`.
+  void CheckAfter(Micros patience, Micros now);
+  // The next append must have no entries.
+  [[nodiscard]] bool checks() const { return checks_; }
 
   void BecomeProbe();
   void BecomeSnapshot(Index index);
@@ -115,6 +124,7 @@ class Progress {
 
   State state_ = State::kProbe;
   bool probe_sent_ = false;
+  bool checks_ = false;
   bool has_answered_ = false;
   Index match_;           // durable on the follower; only Forget lowers it
   Index lost_;            // highest match_ that was forgotten
@@ -125,10 +135,11 @@ class Progress {
   Round match_round_;
   Micros last_heard_;
   uint8_t priority_ = 0;  // 0 until it is told: then no leader prefers this follower
-  Micros probe_sent_at_ = 0;
-  Round timed_round_;  // the heartbeat that is measured, or none
+  Micros sent_at_ = 0;    // of the newest append
+  Round timed_round_;     // the heartbeat that is measured, or none
   Micros timed_at_ = 0;
   Micros round_trip_ = 0;
+  Micros round_trip_before_ = 0;
   WallClock wall_;
   RoundTrip beat_;
   RoundTrip append_;

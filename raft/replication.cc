@@ -192,13 +192,7 @@ void Core::TickLeader(Leader& leader) {
     return;
   }
   if (leader.transfer && now_ >= leader.transfer->deadline) leader.transfer.reset();
-  for (Peer& p : leader.peers) {
-    if (p.progress.state() == Progress::State::kReplicate) {
-      if (p.progress.Overdue(now_, timeout_us_)) p.progress.BecomeProbe();
-    } else if (p.progress.Overdue(now_, 2 * options_.heartbeat_us)) {
-      p.progress.Unpause();
-    }
-  }
+  for (Peer& p : leader.peers) p.progress.CheckAfter(2 * options_.heartbeat_us, now_);
   if (now_ >= HeartbeatsDue(leader)) leader.round_wanted = true;
   TickMembership(leader);
 }
@@ -307,7 +301,8 @@ bool Core::HasAppendFor(const Peer& peer) const {
   const bool waits_for_disk = now_ < peer.backlog.fetch_at && progress.next() > log_.base_index() &&
                               progress.next() <= log_.evicted_index();
   return progress.CanSend() && !waits_for_disk &&
-         (progress.state() == Progress::State::kProbe || progress.next() <= LastIndexFor(peer.id));
+         (progress.checks() || progress.state() == Progress::State::kProbe ||
+          progress.next() <= LastIndexFor(peer.id));
 }
 
 void Core::Fetched(const Fetch& fetch, std::vector<Entry> entries) {
@@ -339,7 +334,7 @@ bool Core::FillFromDisk(Peer& peer, Index limit, Append& append, Output& out) co
   } else if (prev > log_.base_index()) {
     return fetch(prev, prev);
   }
-  if (peer.progress.state() == Progress::State::kProbe) return true;
+  if (peer.progress.checks() || peer.progress.state() == Progress::State::kProbe) return true;
   // A reply may have moved the follower's position during the read.
   if (entries.empty() || entries.front().index != prev + 1)
     return fetch(prev + 1, std::min({limit, log_.evicted_index(), prev + kMaxAppendEntries}));
@@ -374,7 +369,7 @@ void Core::SendAppends(Leader& leader, Peer& peer, Output& out) {
     const bool silent = now_ - progress.last_heard() > 2 * options_.heartbeat_us;
     if (prev < log_.evicted_index()) {
       if (!FillFromDisk(peer, limit, append, out)) return;
-    } else if (!(probe && silent) && prev < limit) {
+    } else if (!progress.checks() && !(probe && silent) && prev < limit) {
       const size_t most = std::min<size_t>(kMaxAppendEntries, limit - prev);
       log_.Slice(progress.next(), most, kMaxAppendBytes, append.entries);
     }

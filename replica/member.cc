@@ -158,9 +158,11 @@ LogOnDisk Member::stored_log() const {
 }
 
 void Member::Heed(NodeId from, raft::Message message) {
-  // Treat the message as lost: the leader sends it again.
+  // Treat the message as lost. A check gets no answer either, or the leader would repeat at once.
   const auto* append = std::get_if<raft::Append>(&message);
-  if (append != nullptr && !append->entries.empty() && disk_room_.spent()) return;
+  if (append != nullptr && disk_room_.spent() &&
+      (!append->entries.empty() || append->prev_index > core_.log().last_index()))
+    return;
   if (auto* piece = std::get_if<raft::InstallSnapshot>(&message)) {
     if (!core_.AcceptSnapshotPiece(from, *piece)) return;
     if (piece->meta.index <= core_.commit()) {

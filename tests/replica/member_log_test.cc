@@ -36,7 +36,8 @@ class LaggingFollower : public ::testing::Test {
   // Both followers answer for a while. Returns the last entry that kOther has got.
   Index CatchUp() {
     Index match = kHas;
-    node_.Sent<raft::Append>(kOther);
+    node_.Turn([&] { node_.member().PeerUnreachable(kOther); });
+    node_.Sent<raft::Append>(kOther);  // lost
     for (int round = 0; round < 400; ++round) {
       node_.Receive(kPeer, node_.Acknowledge(log_.last_index()));
       node_.Receive(kOther, node_.Acknowledge(match));

@@ -396,6 +396,7 @@ void EmptyDisk(Lab& lab) {  // 43
 void OldMajorityInJoint(Lab& lab) {  // 51
   const NodeId leader = lab.Begin(4);
   const std::vector<NodeId> others = lab.Others(leader);
+  lab.Run(lab.ET(1));  // a follower gets more entries only after it has answered the first
   lab.Tap([](NodeId, NodeId, server::PeerMessage& message) {
     const auto* raft = std::get_if<raft::Message>(&message);
     return raft == nullptr || !std::holds_alternative<raft::AppendReply>(*raft);
