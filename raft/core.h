@@ -286,6 +286,8 @@ class Core {
   [[nodiscard]] NodeId leader() const;  // 0 = unknown
   [[nodiscard]] Index commit() const { return commit_; }
   [[nodiscard]] Index applied() const { return applied_; }
+  // The next entry to apply has left the memory.
+  [[nodiscard]] bool replays() const { return applied_ < log_.evicted_index(); }
   // The highest commit index that this member has heard of or found out itself.
   [[nodiscard]] Index known_commit() const;
   // The time at which the leader was last heard. On the leader: now.
@@ -457,6 +459,8 @@ class Core {
   void SendHeartbeat(const Leader& leader, Peer& peer, Output& out) const;
   [[nodiscard]] static Micros HeartbeatsDue(const Leader& leader);
   void SetTimeout(Micros wanted);
+  [[nodiscard]] Micros MajorityBound(const Leader& leader,
+                                     const RoundTrip& (Progress::*trip)() const) const;
   void MeasureTimeout(const Leader& leader);
   void TakeLeader(Leader& leader, Output& out);
   void ContinueTransfer(Leader& leader, Output& out);

@@ -2,6 +2,7 @@
 //
 // Linearizable reads: rounds that prove leadership, and the lease that remembers the proof.
 #include <algorithm>
+#include <utility>
 #include <vector>
 
 #include "raft/core.h"
@@ -91,14 +92,14 @@ bool Core::AskFew(Leader& leader, Output& out) {
   std::ranges::sort(voters, [](const Peer* a, const Peer* b) {
     const Round newest = a->progress.acked_round();
     const Round other = b->progress.acked_round();
-    return newest != other ? newest > other : a->id < b->id;
+    if (newest != other) return newest > other;
+    return std::pair(a->progress.beat().bound(), a->id) <
+           std::pair(b->progress.beat().bound(), b->id);
   });
   voters.resize(few);
-  Micros patience = 0;
-  for (const Peer* p : voters) {
-    if (!p->progress.beat().known()) return false;
-    patience = std::max(patience, p->progress.beat().bound());
-  }
+  if (std::ranges::any_of(voters, [](const Peer* p) { return !p->progress.beat().known(); }))
+    return false;
+  const Micros patience = MajorityBound(leader, &Progress::beat);
   for (Peer* p : voters) SendHeartbeat(leader, *p, out);
   for (PendingRead& read : leader.reads) {
     if (read.round == leader.round) read.ask_all_at = now_ + patience;

@@ -387,20 +387,27 @@ void Core::SetTimeout(Micros wanted) {
   timeout_us_ = std::clamp(wanted, least, std::max(least, options_.election_timeout_most_us));
 }
 
+// How long the fastest majority needs at most. 0: too few members that answer were measured.
+Micros Core::MajorityBound(const Leader& leader, const RoundTrip& (Progress::*trip)() const) const {
+  const Micros bound = -Agreed<Micros>(leader, 0, [&](const Progress& peer) {
+    return -((peer.*trip)().known() && !IsAway(peer) ? (peer.*trip)().bound() : kNever);
+  });
+  return bound == kNever ? 0 : bound;
+}
+
+// The next election may need a member outside that majority. So its distance counts, but not its
+// pauses.
 void Core::MeasureTimeout(const Leader& leader) {
-  Micros beats = 0;
-  bool known = false;
+  Micros beats = MajorityBound(leader, &Progress::beat);
   for (const Peer& p : leader.peers) {
-    if (!p.progress.beat().known()) continue;
-    known = true;
-    // A longer timeout would not help a member that does not answer at all.
-    if (now_ - p.progress.last_heard() > timeout_us_) continue;
-    beats = std::max(beats, p.progress.beat().bound());
+    if (IsAway(p.progress)) continue;
+    beats =
+        std::max(beats, std::min(p.progress.beat().bound(), 2 * p.progress.steady_round_trip()));
   }
-  if (!known) return;  // the timeout of the leader before is the best guess
-  const Micros appends =
-      -Agreed<Micros>(leader, 0, [](const Progress& p) { return -p.append().bound(); });
-  SetTimeout(kTimeoutRoundTrips * std::max(beats, appends));
+  const auto measured = [](const Peer& p) { return p.progress.beat().known(); };
+  // The timeout of the leader before is the best guess.
+  if (std::ranges::none_of(leader.peers, measured)) return;
+  SetTimeout(kTimeoutRoundTrips * std::max(beats, MajorityBound(leader, &Progress::append)));
 }
 
 void Core::SendHeartbeats(Leader& leader, Output& out) {
