@@ -99,7 +99,7 @@ bool LogCut::HasTurn() {
   }
   if (log_bytes_ >= limits_.overdue_bytes) return true;
   // A snapshot would delay the end of a replay.
-  if (member_.core.applied() < member_.core.log().evicted_index()) return false;
+  if (member_.core.replays()) return false;
   large_since_ = large_since_.value_or(member_.now.boot_us);
   const std::vector<NodeId>& voters = member_.core.voters();
   const Micros rank = std::ranges::lower_bound(voters, member_.core.id()) - voters.begin();

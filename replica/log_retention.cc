@@ -12,8 +12,7 @@ namespace kvorum::replica {
 void LogRetention::Evict() {
   const raft::Core& core = member_.core;
   const Index committed = std::exchange(seen_commit_, core.commit());
-  const bool applies_from_memory = core.applied() >= core.log().evicted_index();
-  EvictUpTo(core.IsLeader() && applies_from_memory ? core.applied() : committed);
+  EvictUpTo(core.IsLeader() && !core.replays() ? core.applied() : committed);
 }
 
 // A huge entry stays until it is applied, and for a while after that, for followers and RAFT LOG.

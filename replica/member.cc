@@ -88,7 +88,7 @@ void Member::EndTurn() {
   NoticeLeadership();
   reads_.Serve();
   streams_.Tick(now_.boot_us, core_.election_timeout_us());
-  if (!restoring()) TendLog();
+  TendLog();
   cut_.ContinueSnapshot(applied_us);
   housekeeping_ = machine_.Housekeep(kHousekeepKeysPerTurn);
   if (!housekeeping_) restore_.MemoryFreed();
@@ -139,6 +139,8 @@ LogFacts Member::FactsOfLog() const {
 }
 
 void Member::TendLog() {
+  // The size of a half-loaded state says nothing about the log that it will need.
+  if (restoring() && !disk_room_.is_short()) return;
   // Turns that only serve reads skip this part.
   const std::array state{core_.applied(), core_.log().durable_index(), core_.snapshot().index};
   if (std::exchange(tended_, state) != state || now_.boot_us >= tend_at_) {
@@ -148,7 +150,7 @@ void Member::TendLog() {
     retention_.Compact(log_reads_.damaged());
     streams_.EndOlderThan(core_.log().base_index());
   }
-  cut_.MaybeTakeSnapshot(log_reads_.damaged());
+  if (!restoring()) cut_.MaybeTakeSnapshot(log_reads_.damaged());
 }
 
 LogOnDisk Member::stored_log() const {

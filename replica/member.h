@@ -195,7 +195,7 @@ class Member {
   [[nodiscard]] const SnapshotTaker& taker() const { return cut_.taker(); }
   [[nodiscard]] bool restoring() const { return restore_.running(); }
   // The next entry to apply comes from the disk.
-  [[nodiscard]] bool replays() const { return core_.applied() < core_.log().evicted_index(); }
+  [[nodiscard]] bool replays() const { return core_.replays(); }
   // This member receives or loads a snapshot of the leader.
   [[nodiscard]] bool takes_snapshot() const {
     return restoring() || inbox_.index() > core_.commit();
