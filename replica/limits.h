@@ -64,9 +64,7 @@ inline constexpr size_t kSnapshotPiecesInFlight = 4;
 // store::kLongLogLevel.
 inline constexpr size_t kSnapshotPiecesQueued = 64;
 inline constexpr size_t kFewSnapshotPiecesQueued = 8;
-// The receiver verifies the whole file before it answers, at 20 MB a second at least.
-inline constexpr size_t kVerifyBytesPerUs = 20;
-// A stream has failed when it moves nothing for so many election timeouts.
+// A stream has failed when its follower is silent for so many election timeouts.
 inline constexpr int kSnapshotStallLimit = 10;
 // A follower may refuse a snapshot so often before the file here is suspected: once may be the
 // fault of the network or of the follower's disk.

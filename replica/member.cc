@@ -187,6 +187,7 @@ void Member::Heed(NodeId from, raft::Message message) {
   }
   core_.Step(from, message);
   if (const auto* beat = std::get_if<raft::Heartbeat>(&message)) time_.Heard(from, *beat);
+  if (std::holds_alternative<raft::HeartbeatReply>(message)) streams_.Heard(from);
   if (const auto* reply = std::get_if<raft::InstallSnapshotReply>(&message)) {
     if (core_.IsLeader()) streams_.OnReply(from, *reply, now_.boot_us);
   }

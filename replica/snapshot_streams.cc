@@ -109,18 +109,28 @@ void SnapshotStreams::OnReply(NodeId from, const raft::InstallSnapshotReply& rep
     End(from, true);
     return;
   }
+  stream->stalls = 0;
   if (reply.received > stream->acked) {
     stream->acked = reply.received;
     stream->window.Acked(stream->acked, now);
     stream->next = std::max(stream->next, stream->acked);
     stream->moved_at = now;
-    stream->stalls = 0;
+    stream->checks.erase(stream->checks.begin(), stream->checks.lower_bound(stream->acked));
   } else if (reply.received == 0 && stream->acked > 0) {
     stream->acked = stream->next = 0;  // the follower's copy did not verify: begin again
     stream->window = {};
+    stream->checks.clear();
     if (++stream->refusals >= kSnapshotRefusals) suspect_(stream->meta.index);
+  } else if (!stream->checks.empty() && stream->checks.extract(reply.received).empty()) {
+    stream->next = stream->acked = reply.received;  // a check has found a gap
+    stream->window = {};
+    stream->checks.clear();
   }
   Pump(from, stream);
+}
+
+void SnapshotStreams::Heard(NodeId from) {
+  if (const auto it = streams_.find(from); it != streams_.end()) it->second->stalls = 0;
 }
 
 void SnapshotStreams::Tick(Micros now, Micros patience) {
@@ -129,26 +139,20 @@ void SnapshotStreams::Tick(Micros now, Micros patience) {
   // A stream that waits for the rate limit has not stalled.
   const Micros wait = rate_ == 0 ? 0 : PieceUs() * static_cast<Micros>(streams_.size());
   for (const auto& [peer, stream] : streams_) {
-    if (now - stream->moved_at < patience + wait) {
-      Pump(peer, stream);
-      continue;
-    }
-    stream->moved_at = now;
-    stream->window = {};
-    const bool may_verify = stream->acked + kSnapshotPieceBytes >= stream->total;
-    const auto verify_us = static_cast<Micros>(may_verify ? stream->total / kVerifyBytesPerUs : 0);
-    if (++stream->stalls > kSnapshotStallLimit + verify_us / patience) {
-      failed.push_back(peer);
-      continue;
-    }
-    stream->next = stream->acked;
-    // All bytes are there, but the snapshot is not installed: send the last piece again as a
-    // question.
-    if (stream->total != 0 && stream->next >= stream->total) {
-      stream->next = stream->total - std::min<uint64_t>(stream->total, kSnapshotPieceBytes);
-      stream->acked = stream->next;
-    }
     Pump(peer, stream);
+    // Checks take places in the follower's queue, so they become rarer while it is heard.
+    const Micros backoff =
+        stream->stalls > 0 ? 1
+                           : std::clamp<Micros>(std::ssize(stream->checks), 1, kSnapshotStallLimit);
+    if (now - stream->moved_at < backoff * patience + wait) continue;
+    stream->moved_at = now;
+    if (++stream->stalls > kSnapshotStallLimit) {
+      failed.push_back(peer);
+    } else if (stream->total != 0) {
+      stream->checks.insert(stream->next);
+      transport_.Send(
+          peer, raft::InstallSnapshot{stream->term, stream->meta, stream->next, stream->total, {}});
+    }
   }
   for (const NodeId peer : failed) End(peer, false);
 }

@@ -2,13 +2,15 @@
 //
 // Sends snapshot files to followers whose next entry is no longer in the log (thesis 5.3). A file
 // is read and sent piece by piece, a few pieces at a time, so it is never in memory as a whole. The
-// follower answers how much it has, and lost pieces are sent again from there. All streams share
-// one limit of bytes a second, because clients need the disk, the network and the processor, too.
+// follower answers how much it has. When nothing moves, it gets a check, as in raft/progress.h: an
+// empty piece. All streams share one limit of bytes a second, because clients need the disk, the
+// network and the processor, too.
 #pragma once
 
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 
 #include "base/stats.h"
@@ -16,7 +18,7 @@
 #include "disk/snapshot_store.h"
 #include "raft/messages.h"
 #include "replica/seams.h"
-#include "replica/send_window.h"
+#include "replica/transfer_window.h"
 
 namespace kvorum::replica {
 
@@ -34,6 +36,8 @@ class SnapshotStreams {
   void AllowLargeWindows() { most_pieces_ = kSnapshotPiecesQueued; }
   void Start(NodeId peer, Term term, const raft::SnapshotMeta& meta, Micros now);
   void OnReply(NodeId from, const raft::InstallSnapshotReply& reply, Micros now);
+  // The follower lives, however slow its disk or link may be.
+  void Heard(NodeId from);
   // Call it once a turn. Notices streams that do not move. `patience`: one election timeout.
   void Tick(Micros now, Micros patience);
   // When the next piece may be sent. The end of time if no stream waits for that.
@@ -50,14 +54,15 @@ class SnapshotStreams {
     Term term;
     raft::SnapshotMeta meta;
     std::unique_ptr<disk::File> file;  // background jobs only; it outlasts newer snapshots
-    SendWindow window;
+    TransferWindow window;
     uint64_t total = 0;  // 0 = not known yet
     uint64_t acked = 0;  // the follower has these bytes
     uint64_t next = 0;   // first byte not sent
     bool reading = false;
     Micros moved_at = 0;
-    int stalls = 0;
-    int refusals = 0;  // of the whole file
+    int stalls = 0;                  // since the follower was last heard
+    std::multiset<uint64_t> checks;  // the offsets of unanswered ones
+    int refusals = 0;                // of the whole file
   };
   struct Piece {
     uint64_t total = 0;

@@ -5,7 +5,7 @@
 
 #include <deque>
 
-#include "replica/send_window.h"
+#include "replica/transfer_window.h"
 
 namespace kvorum::replica {
 namespace {
@@ -64,11 +64,11 @@ TEST(LogLimits, ASmallDiskShortensTheLogDownToATenthOfTheData) {
   EXPECT_EQ(LimitsOf(kDefaults, facts).catch_up_bytes, 0U);
 }
 
-TEST(SendWindow, FillsALongLinkAndQueuesLittleOnAThinOne) {
+TEST(TransferWindow, FillsALongLinkAndQueuesLittleOnAThinOne) {
   constexpr Micros kRoundTripUs = 40'000;
   constexpr Micros kPieces = 1'000;
   for (const Micros piece_us : {2'000, 70'000}) {  // 1 Gbit/s and 30 Mbit/s
-    SendWindow window;
+    TransferWindow window;
     std::deque<Micros> acks;
     Micros now = 0;
     Micros link_free_at = 0;

@@ -106,6 +106,7 @@ class Transfer : public ::testing::Test, protected Transport {
     for (FakeBackground* background : {&source_background_, &target_background_}) {
       for (const auto& done : background->Work()) done();
     }
+    if (now_ % kPatienceUs == 0) Travel([this] { streams_.Heard(kPeer); });  // a heartbeat's reply
     streams_.Tick(now_, kPatienceUs);
   }
   // Runs until the stream has ended. Returns the number of steps.

@@ -16,7 +16,7 @@
 namespace kvorum::replica {
 
 // Positions are byte offsets in the file. Begin with a new object when pieces are sent again.
-class SendWindow {
+class TransferWindow {
  public:
   [[nodiscard]] uint64_t bytes() const {
     return kSnapshotPiecesInFlight * kSnapshotPieceBytes + delivered_;
