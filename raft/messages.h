@@ -117,6 +117,8 @@ struct ReadIndex {
   bool overdue = false;
 };
 // Answers all requests of that life up to `id`, whichever leader they went to.
+//
+// Without an `id` it answers nothing, and says what the leader has applied (replica/lag.h).
 struct ReadIndexReply {
   Term term;
   uint64_t life = 0;

@@ -4,6 +4,7 @@ kvorum_library(replica
     divider.cc
     feature_poll.cc
     hand_over.cc
+    lag.cc
     leader_health.cc
     log_clock.cc
     log_cut.cc

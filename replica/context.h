@@ -37,7 +37,9 @@ struct Context {
   }
   // The follower is more than one append behind the commit index.
   [[nodiscard]] bool Lags(const raft::Progress& peer) const {
-    return peer.match() + raft::kMaxAppendEntries < core.commit();
+    if (peer.match() >= core.commit()) return false;
+    return peer.match() < core.log().base_index() ||
+           seams.disk.stored().Size(peer.match(), core.commit()).payload > raft::kMaxAppendBytes;
   }
 };
 

@@ -70,6 +70,10 @@ inline constexpr int kSnapshotStallLimit = 10;
 // fault of the network or of the follower's disk.
 inline constexpr int kSnapshotRefusals = 2;
 
+// A follower that lags so far is not ready, until its lag is below the second (replica/lag.h).
+inline constexpr Micros kSevereLagUs = 5'000'000;
+inline constexpr Micros kRecoveredLagUs = 1'000'000;
+
 inline constexpr size_t kHousekeepKeysPerTurn = 4096;
 
 // The leader believes for so long what a member has said about its feature level: a few times the

@@ -63,6 +63,7 @@ void Member::BeginTurn(Now now) {
   answer_clock_.TurnBegins(now.boot_us);
   core_.SetTimes(now.wall_ms, KnowsTime() ? log_time() : 0);
   if (machine_.feature_level() >= store::kLongLeasesLevel) core_.AllowLongLeases();
+  lag_.TurnBegins();
   hand_over_.TurnBegins();
   core_.Tick(now.boot_us);
 }
@@ -79,6 +80,7 @@ void Member::EndTurn() {
   CarryOut();
   if (reads_.AskLeader(time_.overdue_met())) time_.set_overdue_met(false);
   TellThatItIsBusy();
+  if (core_.IsLeader()) lag_.TellFollowers();
   // Other members need not wait while this one applies entries.
   seams_.transport.SendNow();
   const Micros applied_us = ApplyCommitted();
@@ -87,6 +89,7 @@ void Member::EndTurn() {
   time_.KeepTime(applied_term_ == core_.term());
   NoticeLeadership();
   reads_.Serve();
+  MeasureLag();
   streams_.Tick(now_.boot_us, core_.election_timeout_us());
   TendLog();
   cut_.ContinueSnapshot(applied_us);
@@ -182,7 +185,9 @@ void Member::Heed(NodeId from, raft::Message message) {
     return;
   }
   if (const auto* reply = std::get_if<raft::ReadIndexReply>(&message)) {
-    reads_.LeaderAnswers(from, *reply);
+    if (reply->id != ReadId()) return reads_.LeaderAnswers(from, *reply);
+    core_.LearnCommit(from, reply->term, reply->index);
+    if (reply->term == core_.term()) lag_.LeaderHasApplied(reply->index);
     return;
   }
   core_.Step(from, message);
@@ -206,6 +211,7 @@ bool Member::Found(Branch branch) {
   if (!core_.Found(branch)) return false;
   durable_.clear();
   after_turn_.clear();
+  lag_.Forget();
   reads_.LoseAll();
   return true;
 }
@@ -230,19 +236,32 @@ ReadStart Member::StartRead() {
 }
 
 bool Member::AppliesEntries() const {
-  const bool far_behind = core_.known_commit() > core_.log().last_index() + raft::kMaxAppendEntries;
-  return !takes_snapshot() && !disk_room_.spent() && !replays() && !far_behind;
+  return !takes_snapshot() && !disk_room_.spent() && !replays() && !lag_.is_severe();
 }
 
 bool Member::KeepsUp() const {
-  return core_.IsLeader() || (AppliesEntries() && core_.MatchesLeader() &&
+  return core_.IsLeader() || (AppliesEntries() && !lag_.delays_reads() && core_.MatchesLeader() &&
                               core_.commit() - machine_.applied() <= kApplyEntriesPerTurn);
+}
+
+void Member::MeasureLag() {
+  const Micros disk_waits = health_.disk_waits(now_.boot_us);
+  const bool has_backlog = restoring() || machine_.applied() < core_.commit();
+  if (has_backlog && disk_waits < kRecoveredLagUs) {
+    lag_.TurnEnds(LagCause::kCpu);
+  } else if (core_.log().durable_index() < core_.log().last_index() || has_backlog ||
+             inbox_.writes() || disk_room_.spent()) {
+    lag_.TurnEnds(LagCause::kDisk);
+  } else {
+    lag_.TurnEnds(LagCause::kNetwork);
+  }
+  if (lag_.is_severe()) reads_.LoseAll();
 }
 
 // A leader counts what is on a member's disk (4.2.1). But a member that is promoted or made leader
 // while it still loads a snapshot would keep all clients waiting. So it says that it is busy.
 void Member::TellThatItIsBusy() {
-  const bool busy = restoring() || replays() || lacks_memory_ ||
+  const bool busy = restoring() || replays() || lacks_memory_ || lag_.delays_reads() ||
                     core_.commit() - machine_.applied() > kApplyEntriesPerTurn;
   if (!busy || core_.IsLeader() || core_.leader() == NodeId()) return;
   if (now_.boot_us - told_busy_at_ < options_.raft.heartbeat_us) return;

@@ -15,7 +15,7 @@
 // One thread calls everything.
 //
 // The member keeps the order of a turn. Its parts keep the rules: Proposals, ReadPoints,
-// TimeKeeper, HandOver, Divider, LogCut, LogRetention, LogReads and Restore.
+// TimeKeeper, Lag, HandOver, Divider, LogCut, LogRetention, LogReads and Restore.
 #pragma once
 
 #include <array>
@@ -35,6 +35,7 @@
 #include "replica/divider.h"
 #include "replica/feature_poll.h"
 #include "replica/hand_over.h"
+#include "replica/lag.h"
 #include "replica/leader_health.h"
 #include "replica/limits.h"
 #include "replica/log_cut.h"
@@ -170,6 +171,7 @@ class Member {
   [[nodiscard]] bool Serves() const {
     return core_.IsReadyLeader() && !core_.IsTransferring() && KnowsTime();
   }
+  [[nodiscard]] const Lag& lag() const { return lag_; }
   // This member will apply the leader's next entry soon, and not from a snapshot.
   [[nodiscard]] bool KeepsUp() const;
   // False until this member has heard a leader. On a new leader: until it has compared the log's
@@ -213,6 +215,7 @@ class Member {
 
   void Heed(NodeId from, raft::Message message);
   [[nodiscard]] bool AppliesEntries() const;
+  void MeasureLag();
   void TellThatItIsBusy();
   void MaybeRaiseFeature();
   void NoticeFeature();
@@ -240,6 +243,7 @@ class Member {
   Proposals proposals_{context_, answer_clock_};
   ReadPoints reads_{context_};
   TimeKeeper time_{context_};
+  Lag lag_{context_};
   Divider divider_{context_};
   HandOver hand_over_{context_, health_};
   size_t memory_for_log_ = SIZE_MAX;

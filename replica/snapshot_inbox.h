@@ -35,6 +35,7 @@ class SnapshotInbox {
   // Call it for a piece that the core has accepted. The bytes move to the background thread.
   void Add(NodeId from, raft::InstallSnapshot piece);
   [[nodiscard]] bool receiving() const { return run_ != nullptr; }
+  [[nodiscard]] bool writes() const { return run_ != nullptr && run_->queued > 0; }
   // Of the snapshot that is being received; 0: none is.
   [[nodiscard]] Index index() const { return run_ != nullptr ? run_->meta.index : Index(); }
   [[nodiscard]] const Counter& bytes_received() const { return bytes_received_; }

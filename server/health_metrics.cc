@@ -29,6 +29,15 @@ HealthMetrics::HealthMetrics(const Node& node, metrics::Catalog& catalog)
     catalog.Add("kvorum_problem", "1 while the node reports the problem that the label names.",
                 problems_[i], {{"problem", std::string(kProblems[i].name)}});
   }
+  for (size_t i = 0; i < lag_us_.size(); ++i) {
+    catalog.Add("kvorum_lag_seconds",
+                "For how long this node has lacked an entry that the leader has applied. Only the "
+                "series of the main cause is above 0.",
+                lag_us_[i], {{"cause", std::string(replica::kLagCauses[i])}}, 1e-6);
+  }
+  catalog.Add("kvorum_blocked_clients",
+              "Clients that wait in a blocking command or for the end of a pause, as in INFO.",
+              blocked_clients_);
   AddLimits();
 }
 
@@ -69,6 +78,11 @@ void HealthMetrics::Publish(const Diagnosis& diagnosis) {
   for (size_t i = 0; i < problems_.size(); ++i) {
     problems_[i].Set(diagnosis.Has(static_cast<Problem>(i)) ? 1 : 0);
   }
+  const replica::Lag& lag = node_.member().lag();
+  for (size_t i = 0; i < lag_us_.size(); ++i)
+    lag_us_[i].Set(i == static_cast<size_t>(lag.cause()) ? lag.us() : 0);
+  blocked_clients_.Set(std::ranges::count_if(
+      node_.sessions().all(), [](const auto& one) { return one.second->CountsAsBlocked(); }));
   PublishShards();
   PublishLimits();
   published_at_.Set(BootMicros());

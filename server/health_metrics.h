@@ -33,6 +33,8 @@ class HealthMetrics {
   Gauge published_at_;
   Gauge ready_;
   std::array<Gauge, std::size(kProblems)> problems_;
+  std::array<Gauge, replica::kLagCauses.size()> lag_us_;
+  Gauge blocked_clients_;
 
   metrics::Labels node_labels_;
   std::map<std::string, Gauge> shards_up_;  // by slots

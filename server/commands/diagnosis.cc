@@ -38,6 +38,9 @@ void CheckReadiness(const Node& node, Findings& found) {
              node.auto_members().WantsVote()) {
     found.push_back({Problem::kJoining, ""});
   }
+  if (member.lag().is_severe())
+    found.push_back({Problem::kBehind,
+                     std::string(replica::kLagCauses[static_cast<size_t>(member.lag().cause())])});
   if (node.machine().import().hides_data()) found.push_back({Problem::kImporting, ""});
   if (core.configuration().group.Waits())
     found.push_back({Problem::kRejoining, node.rejoin().Obstacle()});

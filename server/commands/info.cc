@@ -127,9 +127,7 @@ void Clients(const Scene& scene, Lines& lines) {
   size_t largest_output = 0;
   for (const auto& [id, session] : scene.node.sessions().all()) {
     // As in Redis, CLIENT PAUSE blocks clients, too.
-    const bool waits = session->stall == Stall::kWait || session->across.blocked;
-    // A relayed client with a token is counted at its own node.
-    if ((waits || session->stall == Stall::kPaused) && session->remote.token == Index()) ++blocked;
+    if (session->CountsAsBlocked()) ++blocked;
     largest_input = std::max(largest_input, session->input.size());
     largest_output = std::max(largest_output, session->output.size());
   }

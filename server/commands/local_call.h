@@ -64,6 +64,10 @@ inline bool SeesItsWrites(LocalCall& call) {
   if (call.session.Owed()) {
     call.next = next::Again{Stall::kOrder};
   } else if (call.node.machine().applied() < call.session.last_write) {
+    if (call.node.member().lag().is_severe()) {
+      call.reply.Error(kLagging);
+      return false;
+    }
     call.next = next::Again{Stall::kSoon};
   }
   return !std::holds_alternative<next::Again>(call.next);
@@ -85,7 +89,8 @@ inline bool IsAtReadPoint(LocalCall& call) {
     case Reads::Answer::kUnknown: {
       // A node that has just joined may know its leader, but no read point yet.
       const bool soon = call.node.member().core().leader() != NodeId() &&
-                        !call.node.member().unheard() && call.node.neighbours().Retired().empty();
+                        !call.node.member().unheard() && !call.node.member().lag().is_severe() &&
+                        call.node.neighbours().Retired().empty();
       call.next = next::Again{soon ? Stall::kSoon : Stall::kParked};
       return false;
     }

@@ -52,7 +52,7 @@ std::string_view StateName(raft::Progress::State state) {
 // ---- RAFT INFO --------------------------------------------------------------------------------
 
 // How old a follower's answers after READONLY may be: the entries that it knows to be committed and
-// has not applied, and the time since it last heard the leader.
+// has not applied, and for how long it has lacked an entry or not heard the leader.
 void AddReadLag(Fields& fields, const replica::Member& member) {
   const raft::Core& core = member.core();
   const Index committed = std::max(core.known_commit(), member.inbox().index());
@@ -60,7 +60,8 @@ void AddReadLag(Fields& fields, const replica::Member& member) {
   if (core.leader() == NodeId()) {
     fields.AddNull("lag_ms");
   } else {
-    fields.Add("lag_ms", (member.now().boot_us - core.heard_at()) / 1000);
+    fields.Add("lag_ms",
+               std::max(member.now().boot_us - core.heard_at(), member.lag().us()) / 1000);
   }
 }
 

@@ -23,7 +23,9 @@ void BecomeReplica(LocalCall& call, std::optional<ReplicaLinks::Place> place) {
     if (std::get<next::Again>(call.next).why != Stall::kParked) return;
     // After CLUSTERDOWN a Redis would forget its offset.
     call.next = next::Reply{};
-    return call.reply.Error("NOMASTERLINK this node knows no leader");
+    return call.reply.Error(
+        "NOMASTERLINK this node knows no leader" +
+        std::string(call.node.member().lag().is_severe() ? ", or lags behind it" : ""));
   }
   session.replica.follows_by = &call.row;
   call.node.replicas().Attach(session, place);

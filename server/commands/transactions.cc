@@ -179,7 +179,8 @@ void Exec(LocalCall& call) {
     return;
   }
   // The steps cannot wait, so EXEC does it for them.
-  if (session.transaction != nullptr && session.transaction->has_admin && !SeesItsWrites(call))
+  if (session.transaction != nullptr && session.transaction->has_admin &&
+      (session.Owed() || !call.node.member().lag().is_severe()) && !SeesItsWrites(call))
     return;
   // Earlier writes may break a watch, and most local commands depend on them.
   const bool alone =

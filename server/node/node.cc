@@ -305,7 +305,7 @@ void Node::EndTurn(Now time) {
   const Micros began = stopwatch().Read();
   FollowLeadership();
   if (parts_->rivals.Tend()) parts_->farewell.SendAway();
-  parts_->farewell.DismissIfCutOff();
+  parts_->farewell.DismissIfStale();
   parts_->sessions.ResumeExpired();
   if (now().boot_us >= parts_->pause.until()) EndPause();
   // After a pause within this turn, the sockets are read first: their clients may have closed.

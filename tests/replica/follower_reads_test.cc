@@ -129,7 +129,9 @@ class ReadsForFollowers : public ::testing::Test {
   std::vector<raft::ReadIndexReply> Ask(Term term, Micros passed = 0) {
     node_.Turn([&] { node_.member().Receive(kOther, raft::ReadIndex{term, 7, ReadId(3)}); },
                passed);
-    return node_.Sent<raft::ReadIndexReply>(kOther);
+    std::vector<raft::ReadIndexReply> replies = node_.Sent<raft::ReadIndexReply>(kOther);
+    std::erase_if(replies, [](const auto& reply) { return reply.id == ReadId(); });
+    return replies;
   }
 
   TestMember node_;

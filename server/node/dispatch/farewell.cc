@@ -60,17 +60,19 @@ void Farewell::SendAway() {
 // A closed connection makes a library refresh its topology, subscribe again and drop its cache. A
 // new subscriber is accepted first, because many libraries never repeat a SUBSCRIBE that has
 // failed.
-void Farewell::DismissIfCutOff() {
+void Farewell::DismissIfStale() {
   // Clients that come later may be served by other shards, so they go only after an error.
   const bool first = !std::exchange(dismisses_, leader_.dismisses()) && dismisses_;
-  if (!leader_.cut_off()) dismiss_at_ = 0;
-  if (!leader_.cut_off() || (!first && around_.now().boot_us < dismiss_at_)) return;
+  const bool lags = around_.member().lag().is_severe();
+  const bool is_stale = lags || leader_.cut_off();
+  if (!is_stale) dismiss_at_ = 0;
+  if (!is_stale || (!first && around_.now().boot_us < dismiss_at_)) return;
   dismiss_at_ = around_.now().boot_us + kDismissEveryUs;
   for (const auto& [id, session] : sessions_.all()) {
     if (!IsOwnClient(session->source) || session->closed()) continue;
     const bool waits = session->blocked != nullptr;
     const bool listens =
-        (dismisses_ && session->SubscriptionCount() > 0) || session->tracking != nullptr;
+        ((dismisses_ || lags) && session->SubscriptionCount() > 0) || session->tracking != nullptr;
     if (waits) blocked_.GiveUp(*session);
     if (waits || listens || (first && NeedsLeader(*session))) {
       sessions_.Close(*session, Closing::kWhenIdle);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// How a node parts from its clients: when it stops, is cut off, or was removed from the cluster.
+// How a node parts from its clients: when it stops, is cut off, lags, or was removed.
 #pragma once
 
 #include <cstddef>
@@ -31,7 +31,7 @@ class Farewell {
   [[nodiscard]] bool IsOver() const;
   void SendAway();
   // Call it once a turn.
-  void DismissIfCutOff();
+  void DismissIfStale();
   // The session's command has got CLUSTERDOWN.
   void Refused(Session& session);
 
@@ -45,7 +45,7 @@ class Farewell {
   bool dismisses_ = false;     // as LeaderWatch said at the last look
   size_t redirects_owed_ = 0;  // sessions
   Micros redirect_until_ = 0;  // they are waited for until then
-  Micros dismiss_at_ = 0;      // 0: this node is not cut off
+  Micros dismiss_at_ = 0;      // 0: this node is not cut off, and does not lag
 };
 
 }  // namespace kvorum::server

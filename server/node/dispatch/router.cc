@@ -36,7 +36,7 @@ bool Router::RanAsRead(Session& session, const Request& request, const store::Co
       session.readonly || session.blocked != nullptr || !reads_.IsWorthTrying(request, row)) {
     return false;
   }
-  if (!neighbours_.Retired().empty() ||
+  if (!neighbours_.Retired().empty() || around_.member().lag().delays_reads() ||
       (store::IsScript(row) && room_.MustWait(row, request.argv)) ||
       !replies_.Admits(session, replies_.To(Destination::Kind::kThisShard))) {
     return false;
@@ -164,6 +164,12 @@ Verdict Router::RunLocal(Session& session, const Request& request, const store::
   Next step = CallHandler(session, request, row, bytes);
   if (const auto* again = std::get_if<next::Again>(&step)) {
     if (again->why == Stall::kPaused) return Delay(session);
+    // It needs this node's own state, and has had its time to get it.
+    if (again->why == Stall::kParked && around_.member().lag().is_severe()) {
+      // A transaction behind a WATCH must not run.
+      if (IsOwnClient(session.source)) sessions_.Close(session, Closing::kAfterReplies);
+      return Refuse(session, request, kLagging);
+    }
     return again->why == Stall::kParked ? Park(session, request)
                                         : sessions_.Stalled(session, again->why);
   }
@@ -210,7 +216,8 @@ Verdict Router::RunRead(Session& session, const Request& request, const store::C
                             : reads_.RunHere(session, request, row);
     }
     const bool redirects = session.kind == PortKind::kCluster && row.TakesKeys();
-    if (redirects || !WaitsHere(session.source) || !neighbours_.Retired().empty()) {
+    if (redirects || !WaitsHere(session.source) || around_.member().lag().delays_reads() ||
+        !neighbours_.Retired().empty()) {
       return Elsewhere(session, request, row);
     }
   }

@@ -177,6 +177,10 @@ void Reads::Serve() {
     if (!session.closed()) AtReadPoint(session);
     replies_.Release(session);
   }
+  const bool lags = around_.member().lag().delays_reads();
+  if (!std::exchange(lags_, lags) && lags) {
+    for (Session* const session : readers_) replies_.RetryReads(*session);
+  }
   if (readers_.empty()) return;
   budget_.BeginTurn(around_.stopwatch().Read());
   size_t done = 0;

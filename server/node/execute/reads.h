@@ -120,6 +120,7 @@ class Reads {
   std::deque<Question> questions_;
   replica::ReadTicket ready_ = 0;  // reads up to this ticket may be served
   bool overdue_stalled_ = false;   // sessions wait for a time pulse
+  bool lags_ = false;              // reads go to the leader
   bool out_of_time_ = false;       // Serve has left reads that are ready
 };
 

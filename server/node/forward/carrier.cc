@@ -187,18 +187,20 @@ void Carrier::OnReply(NodeId from, ForwardReply reply) {
     pending.answered = true;
     pending.bytes = std::move(one.bytes);
     pending.position = one.position;
-    const Session& session = *pending.session;
-    const bool needs_apply =
-        session.tracking != nullptr || session.queue.HasReadBefore(pending.place);
-    if (!pending.write || !needs_apply || one.position.index <= around_.machine().applied()) {
-      PassOnReply(it);
-    }
+    if (!AwaitsApply(pending)) PassOnReply(it);
   }
   // The leader has applied these commands, so their entries are committed and can be applied here.
   if (applied_there.index != Index()) {
     answered_to_ = std::max(answered_to_, applied_there.index);
     around_.member().LearnCommit(from, applied_there.term, applied_there.index);
   }
+}
+
+bool Carrier::AwaitsApply(const Pending& answered) const {
+  const Session& session = *answered.session;
+  const bool tracks = session.tracking != nullptr && !around_.member().lag().delays_reads();
+  return answered.write && answered.position.index > around_.member().core().applied() &&
+         (tracks || session.queue.HasReadBefore(answered.place));
 }
 
 void Carrier::OnRefusal(Iterator it, Position position) {
@@ -280,6 +282,10 @@ void Carrier::ExpireWaits() {
 
 void Carrier::Expire(Micros timeout) {
   ExpireWaits();
+  const bool lags = around_.member().lag().delays_reads();
+  if (!std::exchange(lags_, lags) && lags)
+    Settle(Outcome::kUnknown,
+           [this](const Pending& one) { return one.answered && !AwaitsApply(one); });
   const Micros now = around_.member().answer_clock().Now();
   const auto expires = [&](const Pending& pending) {
     return MayExpire(pending) && now - pending.at >= timeout;
@@ -359,8 +365,9 @@ void Carrier::PassOnReply(Iterator it) {
       pending.bytes.starts_with('-') && !pending.bytes.starts_with("-INDOUBT")) {
     return replies_.Rejected(session, pending.place, std::move(pending.bytes));
   }
-  // The leader executed this read, so this node does not know which changes the client has seen.
-  const bool untracked = !pending.write && has_position;
+  // Only the leader has executed it, so this node does not know which changes the client has seen.
+  const bool untracked = has_position && (!pending.write || pending.position.index >
+                                                                around_.member().core().applied());
   replies_.ExecutedElsewhere(session, pending.place, std::move(pending.bytes), pending.position,
                              untracked);
 }

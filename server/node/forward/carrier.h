@@ -23,7 +23,8 @@
 // The leader's reply to a write is set aside until this node has applied the write, in two cases.
 // Earlier reads of the session must run just before the write. And a tracked client
 // (server/node/push/tracking.h) must hear that its copy is wrong before it gets the reply. Then the
-// client gets the reply that the machine here has computed.
+// client gets the reply that the machine here has computed. A node that lags invalidates the
+// client's whole cache instead.
 #pragma once
 
 #include <cstdint>
@@ -115,6 +116,7 @@ class Carrier {
   [[nodiscard]] static bool MayExpire(const Pending& pending) {
     return !pending.blocking && !pending.committed;
   }
+  [[nodiscard]] bool AwaitsApply(const Pending& answered) const;
   void ExpireWaits();
   void FindCommitted();
   void OnRefusal(Iterator it, Position position);
@@ -141,6 +143,7 @@ class Carrier {
   InnerCounts& inner_;
   uint64_t start_;
   uint64_t last_sequence_ = 0;
+  bool lags_ = false;
   Term refused_term_;
   raft::Proposed slots_at_;
   Index looked_to_;    // FindCommitted has looked at the entries up to here

@@ -55,6 +55,7 @@ inline constexpr std::string_view kReadInDoubt =
     "INDOUBT this read was not executed, but a later write of the pipeline may have been";
 // The reply to a command that was not executed, because no node leads.
 inline constexpr std::string_view kClusterDown = "CLUSTERDOWN The cluster is down";
+inline constexpr std::string_view kLagging = "CLUSTERDOWN This node lags behind its shard";
 inline constexpr std::string_view kRemoved = "CLUSTERDOWN This node was removed from the cluster";
 inline constexpr std::string_view kSuperseded =
     "CLUSTERDOWN This node's shard was replaced by a restored one";
@@ -290,6 +291,11 @@ struct Session {
   }
   // How long its next request has waited, if that has arrived.
   [[nodiscard]] Micros WaitedUs(Micros now) const { return now - std::max(input_at, replied_at); }
+  // A relayed client with a token is counted at its own node.
+  [[nodiscard]] bool CountsAsBlocked() const {
+    return (stall == Stall::kWait || stall == Stall::kPaused || across.blocked) &&
+           remote.token == Index() && !closed();
+  }
   [[nodiscard]] bool Owed() const { return !queue.idle(); }
   [[nodiscard]] std::string_view Unparsed() const { return std::string_view(input).substr(parsed); }
   [[nodiscard]] bool HasWork() const {
