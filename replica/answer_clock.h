@@ -12,6 +12,7 @@
 #pragma once
 
 #include <algorithm>
+#include <cstddef>
 
 #include "base/time.h"
 
@@ -31,6 +32,13 @@ class AnswerClock {
   // Another node whose answer may be needed is at a long command.
   void PeerIsBusy() { busy_until_ = turned_at_ + kLateWakes * wake_us_; }
 
+  // A commit or a piece of a snapshot has come. Answers that are still missing then only wait in a
+  // queue.
+  void Progressed() { progressed_at_ = Now(); }
+  // The next commit may need so much longer for these bytes: a slow disk or link moves 1 MB/s.
+  [[nodiscard]] static Micros TimeFor(size_t bytes) { return static_cast<Micros>(bytes); }
+  [[nodiscard]] Micros progressed_at() const { return progressed_at_; }
+
   // What this clock shows at `boot_us`, a moment of this turn.
   [[nodiscard]] Micros At(Micros boot_us) const {
     return parts_ / kBusyParts + boot_us - turned_at_;
@@ -49,6 +57,7 @@ class AnswerClock {
   Micros turned_at_;
   Micros wake_us_;
   Micros parts_ = 0;  // 1/32 of a microsecond
+  Micros progressed_at_ = 0;
   Micros busy_until_ = 0;
 };
 

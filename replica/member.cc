@@ -38,6 +38,7 @@ Member::Member(const Options& options, raft::Restart restart, store::Machine& ma
       inbox_(snapshots, seams.background,
              {.progress =
                   [this](NodeId from, Index index, uint64_t received) {
+                    answer_clock_.Progressed();
                     seams_.transport.Send(
                         from, raft::InstallSnapshotReply{core_.term(), index, received, false});
                   },
@@ -85,6 +86,7 @@ void Member::EndTurn() {
   seams_.transport.SendNow();
   const Micros applied_us = ApplyCommitted();
   log_reads_.ReadAhead();
+  if (std::exchange(seen_commit_, core_.commit()) != core_.commit()) answer_clock_.Progressed();
   proposals_.LoseExpired();
   time_.KeepTime(applied_term_ == core_.term());
   NoticeLeadership();

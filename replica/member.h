@@ -266,6 +266,7 @@ class Member {
   Micros tend_at_ = 0;
 
   // Applying.
+  Index seen_commit_;
   Term applied_term_;        // of the newest entry applied in this life
   Micros told_busy_at_ = 0;  // the leader was last told then that this member is busy
   bool lacks_memory_ = false;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "replica/proposals.h"
 
+#include <algorithm>
 #include <variant>
 
 namespace kvorum::replica {
@@ -48,7 +49,9 @@ void Proposals::LoseUpTo(const raft::SnapshotMeta& meta) {
 
 std::optional<Micros> Proposals::Expiry() const {
   if (proposals_.empty() || proposals_.front().index <= member_.core.commit()) return std::nullopt;
-  return proposals_.front().waits_from + member_.options.indoubt_timeout_us;
+  return std::max(proposals_.front().waits_from, answer_clock_.progressed_at()) +
+         member_.options.indoubt_timeout_us +
+         AnswerClock::TimeFor(member_.core.uncommitted_bytes());
 }
 
 void Proposals::LoseExpired() {

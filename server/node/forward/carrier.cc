@@ -127,6 +127,7 @@ void Carrier::Carry(Session& session, const Request& request, const store::Comma
 
 void Carrier::Send() {
   const raft::Core& core = around_.member().core();
+  if (interrupted_.contains(core.leader()) || around_.member().unheard()) NoteInterruption();
   if (interrupted_.contains(core.leader()) && around_.wire().IsConnected(core.leader())) {
     interrupted_.erase(core.leader());
     outgoing_[core.leader()] = AllOpen(core.leader(), core.term());
@@ -243,19 +244,29 @@ store::ReplySink* Carrier::Watch() {
 }
 
 void Carrier::TermApplied(Term term) {
+  Settle(Outcome::kUnknown,
+         [&](const Pending& pending) { return pending.term < term && pending.covered; });
   Settle(Outcome::kNotExecuted, [&](const Pending& pending) { return pending.term < term; });
 }
 
 void Carrier::StateReplaced() {
-  // A snapshot has no command that was sent to the leader of a later term.
-  const Term term = around_.member().core().snapshot().term;
-  Settle(Outcome::kUnknown, [term](const Pending& pending) {
-    return pending.term <= term || pending.term == kOtherGroup || pending.answered ||
-           !pending.write;
+  const raft::Core& core = around_.member().core();
+  for (auto& [sequence, pending] : pending_) {
+    // A snapshot has no command that was sent to the leader of a later term.
+    if (!pending.write || pending.term > core.snapshot().term) continue;
+    pending.covered = true;
+    pending.committed = false;
+    while (pending.session->queue.HasReadBefore(pending.place))
+      replies_.ReadInDoubt(*pending.session);
+  }
+  Settle(Outcome::kUnknown, [&](const Pending& pending) {
+    return (pending.covered && pending.term != core.term()) || pending.term == kOtherGroup ||
+           pending.answered;
   });
 }
 
 void Carrier::LeftGroup() {
+  NoteInterruption();
   outgoing_.clear();
   slots_at_ = {};
   for (auto& [sequence, pending] : pending_) {
@@ -280,6 +291,22 @@ void Carrier::ExpireWaits() {
   });
 }
 
+// While the link holds, a command is not lost, and its leader reports a timeout itself. But it may
+// have dropped a large reply, which a node that lags cannot compute.
+Micros Carrier::ExpiryOf(const Pending& pending, Micros timeout) const {
+  constexpr Micros kQuietTimeouts = 12;
+  constexpr Micros kMostTimeouts = 60;
+  if (pending.at <= interrupted_at_) return pending.at + timeout;
+  const replica::Member& member = around_.member();
+  const bool will_answer = member.core().leader() == pending.leader &&
+                           member.core().term() == pending.term && !member.lag().is_severe();
+  return std::min(std::max(pending.at, member.answer_clock().progressed_at()) +
+                      (will_answer ? kQuietTimeouts : 1) * timeout,
+                  pending.at + kMostTimeouts * timeout);
+}
+
+void Carrier::NoteInterruption() { interrupted_at_ = around_.member().answer_clock().Now(); }
+
 void Carrier::Expire(Micros timeout) {
   ExpireWaits();
   const bool lags = around_.member().lag().delays_reads();
@@ -288,7 +315,7 @@ void Carrier::Expire(Micros timeout) {
            [this](const Pending& one) { return one.answered && !AwaitsApply(one); });
   const Micros now = around_.member().answer_clock().Now();
   const auto expires = [&](const Pending& pending) {
-    return MayExpire(pending) && now - pending.at >= timeout;
+    return MayExpire(pending) && now >= ExpiryOf(pending, timeout);
   };
   // Sequences ascend with time, so the oldest command expires first.
   const auto oldest =
@@ -324,7 +351,7 @@ Micros Carrier::NextExpiry(Micros timeout) const {
   for (const auto& [sequence, deadline] : deadlines_) next = std::min(next, deadline);
   for (const auto& [sequence, pending] : pending_) {
     if (MayExpire(pending)) {
-      return std::min(next, around_.member().answer_clock().WakeFor(pending.at + timeout));
+      return std::min(next, around_.member().answer_clock().WakeFor(ExpiryOf(pending, timeout)));
     }
   }
   return next;

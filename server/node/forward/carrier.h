@@ -7,8 +7,8 @@
 //                |------- the leader refuses ---------------------> not executed: decided anew
 //                |------- its id is applied in our own log -------> reply, computed here
 //                |------- an entry of a newer term is applied ----> can never be: decided anew
+//                |------- the same, but a snapshot may have it ---> INDOUBT
 //                |------- a read, and the link or leader is gone -> no effect: decided anew
-//                |------- a snapshot that may have it is loaded --> INDOUBT
 //                '------- nothing of all that in time ------------> INDOUBT
 //
 // "In time" is for commands that may be lost. A command that is found in a committed entry of our
@@ -104,6 +104,7 @@ class Carrier {
     Micros at = 0;  // as replica/answer_clock.h shows it
     SendWindow::Share share;
     bool committed = false;  // its entry is in this node's log and waits to be applied
+    bool covered = false;    // a snapshot may have it, so only its leader can tell the outcome
     bool answered = false;   // by the leader, with these bytes and this position
     std::string bytes;
     Position position;
@@ -117,6 +118,8 @@ class Carrier {
     return !pending.blocking && !pending.committed;
   }
   [[nodiscard]] bool AwaitsApply(const Pending& answered) const;
+  [[nodiscard]] Micros ExpiryOf(const Pending& pending, Micros timeout) const;
+  void NoteInterruption();
   void ExpireWaits();
   void FindCommitted();
   void OnRefusal(Iterator it, Position position);
@@ -143,6 +146,7 @@ class Carrier {
   InnerCounts& inner_;
   uint64_t start_;
   uint64_t last_sequence_ = 0;
+  Micros interrupted_at_ = -1;  // older commands or their replies may be lost; like Pending::at
   bool lags_ = false;
   Term refused_term_;
   raft::Proposed slots_at_;
