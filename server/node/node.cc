@@ -419,6 +419,7 @@ Session* Node::Open(PortKind kind, Source source) {
 void Node::Touch(Session* session) {
   parts_->sessions.memory().Count(*session);
   parts_->sessions.EvictIfOverLimit();
+  session->throttled = parts_->sessions.memory().IsShort();
   if (session->HasWork() || session->queue.holds_reply()) parts_->sessions.MarkDirty(*session);
 }
 

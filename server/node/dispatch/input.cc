@@ -38,7 +38,8 @@ void Input::ProcessSessions() {
 
 void Input::Process(Session& session) {
   // Its socket may be read again.
-  if (std::exchange(session.input_waits, false) && session.IsAhead()) sessions_.MarkOutput(session);
+  if (std::exchange(session.input_waits, false) && (session.IsAhead() || session.throttled))
+    sessions_.MarkOutput(session);
   if (session.queue.holds_reply() && replies_.OutputHasRoom(session)) replies_.Advance(session);
   if (session.HasWork()) {
     const bool waited = session.stall == Stall::kOrder;

@@ -7,6 +7,16 @@
 #include "server/config/limits.h"
 
 namespace kvorum::server {
+namespace {
+
+// A client cannot help what the node has taken in one read, and not executed yet.
+size_t ReadAheadOf(const Session& session) {
+  if (!session.WaitsForNode()) return 0;
+  return std::min(session.input.size() + session.backlog.bytes() + session.queue.bytes(),
+                  2 * resp::kReadStepBytes);
+}
+
+}  // namespace
 
 std::vector<Session*> ClientMemory::ChooseVictims(
     const std::map<uint64_t, std::unique_ptr<Session>>& all, Micros now) {
@@ -21,6 +31,7 @@ std::vector<Session*> ClientMemory::ChooseVictims(
     Count(*session);
     if (session->no_evict) exempt_bytes += session->counted_bytes;
     if (session->no_evict || session->counted_bytes == 0) continue;
+    exempt_bytes += ReadAheadOf(*session);
     candidates.push_back(session.get());
     const size_t bytes =
         std::min(session->largest_reply, session->output.size() - session->pushed_bytes) +
@@ -31,7 +42,7 @@ std::vector<Session*> ClientMemory::ChooseVictims(
     }
   }
   const auto bytes_of = [&](const Session* session) {
-    return session->counted_bytes - (session == reader ? reply_bytes : 0);
+    return session->counted_bytes - ReadAheadOf(*session) - (session == reader ? reply_bytes : 0);
   };
   std::ranges::sort(candidates, std::greater(), [&](const Session* session) {
     return std::tuple(is_stalled(*session), bytes_of(session), session->id);

@@ -63,6 +63,8 @@ class ClientMemory {
     session.pushed_bytes = std::min(session.pushed_bytes, session.output.size());
     if (total_ <= limit_) tolerated_ = 0;
   }
+  // The node must stop reading ahead, or its own queues would get clients evicted.
+  [[nodiscard]] bool IsShort() const { return limit_ != 0 && total_ > limit_ / 2; }
   [[nodiscard]] bool MayBeOverLimit() const { return limit_ != 0 && total_ > limit_ + tolerated_; }
   // The clients to disconnect so that the rest fits: first those that have stopped reading, then
   // the largest. One reply that is being read may exceed the limit, so that any value can be

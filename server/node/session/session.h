@@ -238,6 +238,7 @@ struct Session {
   bool hung_up = false;          // the client sends no more, but may read
   bool input_ended = false;      // the same, and all that it has sent is in `input`
   bool input_waits = false;      // for the session's next turn, and not for more bytes
+  bool throttled = false;        // client memory is short: it is not read ahead
   bool delayed = false;          // its waiting requests (server/node/dispatch/abandoned.h)
   bool abandoned = false;        // none of its requests runs any more
   bool parse_failed = false;     // a protocol error waits in the backlog for earlier replies
@@ -307,10 +308,15 @@ struct Session {
   [[nodiscard]] bool IsAhead() const {
     return input.size() - parsed >= kReadAheadBytes && parser.WantedBytes() <= resp::kReadStepBytes;
   }
+  // The client reads its replies, and this node still has work to do with what it has read.
+  [[nodiscard]] bool WaitsForNode() const {
+    return stall != Stall::kWait && unread_since == 0 && (input_waits || queue.in_flight() > 0);
+  }
   // Whether the socket should be read. A client that waits is always read, as in Redis: the end of
   // its stream comes behind everything that it has sent, and says that it waits no more.
   [[nodiscard]] bool WantsInput(size_t stalled_limit) const {
     if (!ParsesMore() || input_ended) return false;
+    if (throttled && WaitsForNode()) return false;
     if (stall == Stall::kNone) return !input_waits || !IsAhead();
     return stall == Stall::kWait || input.size() - parsed < stalled_limit;
   }
