@@ -211,6 +211,10 @@ void Core::OnAppendReply(NodeId from, const AppendReply& m) {
   if (m.ok) {
     if (m.match > log_.last_index()) return;  // no follower of this log can say so
     peer->progress.MeasuredAppend(m.match, now_);
+    // While commits wait for the target anyway, waiting for it costs the clients nothing more.
+    if (leader.transfer && leader.transfer->target == from &&
+        m.match > std::max(commit_, peer->progress.match()))
+      leader.transfer->deadline = now_ + timeout_us_;
     if (peer->progress.Acked(m.match, leader.round)) MaybeCommit();
     return;
   }

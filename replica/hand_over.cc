@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "replica/hand_over.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -20,14 +21,25 @@ constexpr Micros kWorkedPerHeartbeat = 8;
 }  // namespace
 
 void HandOver::TurnBegins() {
-  const bool convalescent = member_.now.boot_us < sick_until_ && !member_.core.IsLeader();
-  member_.core.SetPriority(convalescent ? 0 : member_.options.raft.priority);
+  const bool unfit = (IsStarved() || member_.now.boot_us < sick_until_) && !member_.core.IsLeader();
+  member_.core.SetPriority(unfit ? 0 : member_.options.raft.priority);
   if (member_.core.IsLeader()) {
     health_.TurnBegins(member_.now.boot_us, member_.core.NextWakeup(),
                        member_.core.election_timeout_us(), WorkedSinceLastAsked());
   } else {
     health_.Forgive();
   }
+}
+
+// More sensitive than a leader's test, so that leadership stays where all are throttled alike.
+bool HandOver::IsStarved() {
+  const Micros now = member_.now.boot_us;
+  const Micros heartbeat = member_.options.raft.heartbeat_us;
+  const Micros late = now - std::exchange(due_, now + heartbeat + heartbeat / 8);
+  starved_us_ = std::clamp<Micros>(starved_us_ - (now - std::exchange(turned_at_, now)) / 8, 0,
+                                   4 * heartbeat);
+  if (late > heartbeat / 8) starved_us_ += std::min(late, heartbeat);
+  return starved_us_ > heartbeat;
 }
 
 // The thread's processor time since the last reading. It is read rarely enough to cost nothing, and
@@ -42,7 +54,7 @@ Micros HandOver::WorkedSinceLastAsked() {
 }
 
 void HandOver::Elected() {
-  outrun_since_.reset();
+  race_.reset();
   wished_from_ = member_.now.boot_us + kHandOverEvery * member_.core.election_timeout_us();
 }
 
@@ -60,6 +72,7 @@ NodeId HandOver::WellFollower(LeaderHealth::Sickness sickness) const {
   for (const NodeId id : member_.core.voters()) {
     const raft::Progress* progress = member_.core.ProgressOf(id);
     if (progress == nullptr || !member_.Hears(*progress) || member_.core.IsBusy(id)) continue;
+    if (sickness == LeaderHealth::Sickness::kLoop && progress->priority() == 0) continue;
     // Its disk must have saved more than this leader's disk.
     if (sickness == LeaderHealth::Sickness::kDisk &&
         progress->match() <= member_.core.log().durable_index()) {
@@ -72,16 +85,19 @@ NodeId HandOver::WellFollower(LeaderHealth::Sickness sickness) const {
   return best;
 }
 
-// After a stall of all disks, as on shared storage, one of them is the first to finish.
+// After a stall of all disks, as on shared storage, one of them is the first to finish. And if
+// commits need this disk, they need it under any leader.
 bool HandOver::DiskIsOutrun() {
   const Micros now = member_.now.boot_us;
-  const Micros timeout = member_.core.election_timeout_us();
-  if (health_.disk_waits(now) == 0 || WellFollower(LeaderHealth::Sickness::kDisk) == NodeId()) {
-    outrun_since_.reset();
+  const raft::Core& core = member_.core;
+  if (!race_ || core.log().durable_index() >= race_->goal) {
+    race_ = Race{core.log().last_index(), now, std::nullopt};
     return false;
   }
-  outrun_since_ = outrun_since_.value_or(now);
-  return now - *outrun_since_ >= timeout / 2;
+  if (core.commit() < race_->goal) return false;
+  const Micros won_at = race_->committed_at.value_or(now);
+  race_->committed_at = won_at;
+  return now - won_at >= std::max(core.election_timeout_us() / 2, won_at - race_->began);
 }
 
 void HandOver::BeginIfSick() {
@@ -91,14 +107,18 @@ void HandOver::BeginIfSick() {
       health_.Judge(member_.now.boot_us, member_.core.election_timeout_us());
   if (sickness == LeaderHealth::Sickness::kNone) return;
   if (sickness == LeaderHealth::Sickness::kDisk && !outrun) return;
-  const NodeId target = WellFollower(sickness);
+  BeginAsSick(WellFollower(sickness), sickness);
+}
+
+void HandOver::BeginAsSick(NodeId target, LeaderHealth::Sickness sickness) {
   if (target == NodeId() || !Begin(target, NameOf(sickness))) return;
   // A hand-over pauses service. If no follower is better off, do not try again soon.
   hand_over_from_ = member_.now.boot_us + kHandOverEvery * member_.core.election_timeout_us();
   sick_until_ = member_.now.boot_us + kConvalescenceUs;
   health_.Forgive();
-  (sickness == LeaderHealth::Sickness::kDisk ? member_.stats.handed_over_disk
-                                             : member_.stats.handed_over_loop)
+  (sickness == LeaderHealth::Sickness::kDisk   ? member_.stats.handed_over_disk
+   : sickness == LeaderHealth::Sickness::kLoop ? member_.stats.handed_over_loop
+                                               : member_.stats.handed_over_link)
       .Add();
 }
 

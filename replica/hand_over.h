@@ -20,28 +20,42 @@ class HandOver {
   // Sets the priority that this member announces, and notes how late a leader's turn is.
   void TurnBegins();
   void Elected();
+  // A follower wakes up then, even if it hears nothing, to see whether it is late.
+  [[nodiscard]] Micros NextWakeup() const { return due_; }
 
   // `why` is for the event log. False: the core refuses.
   bool Begin(NodeId target, std::string_view why);
   // Once a turn, on a leader that serves.
   void BeginIfSick();
   void BeginIfWished();
+  void BeginAsSick(NodeId target, LeaderHealth::Sickness sickness);
   // A member that has just started may win an election long before it can serve.
   void BeginIfReplayIsLong();
 
  private:
+  // This leader's disk against the others', for all entries that the log had at its beginning.
+  struct Race {
+    Index goal;
+    Micros began;
+    std::optional<Micros> committed_at;
+  };
+
   [[nodiscard]] bool DiskIsOutrun();
+  [[nodiscard]] bool IsStarved();
   Micros WorkedSinceLastAsked();
   [[nodiscard]] NodeId WellFollower(LeaderHealth::Sickness sickness) const;
 
   Context member_;
   LeaderHealth& health_;
-  Micros worked_us_ = 0;  // processor time of this thread, read at worked_asked_at_
+  Micros turned_at_ = member_.now.boot_us;
+  Micros due_ = member_.now.boot_us;
+  Micros starved_us_ = 0;  // as a follower
+  Micros worked_us_ = 0;   // processor time of this thread, read at worked_asked_at_
   Micros worked_asked_at_ = 0;
   Micros hand_over_from_ = 0;  // a sick leader does not try to hand over before
   Micros wished_from_ = 0;     // a leader with a lower priority does not try to hand over before
-  std::optional<Micros> outrun_since_;  // a follower has had more on its disk since then
-  Micros sick_until_ = 0;               // this member announces priority 0 until then
+  std::optional<Race> race_;
+  Micros sick_until_ = 0;  // this member announces priority 0 until then
 };
 
 }  // namespace kvorum::replica

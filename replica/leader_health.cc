@@ -15,11 +15,12 @@ void LeaderHealth::TurnBegins(Micros now, Micros due, Micros election_timeout_us
   if (last_turn_ != 0) starved_us_ = std::max<Micros>(0, starved_us_ - (now - last_turn_) / kLeak);
   last_turn_ = now;
   const Micros late = now - due;
-  if (late <= heartbeat_us_ || due == std::exchange(last_due_, due)) return;
+  if (late <= heartbeat_us_ / 2 || due == std::exchange(last_due_, due)) return;
   // The disk may have finished meanwhile; its answers have not been read yet.
   for (UnderWay& save : saves_) save.at = std::min(now, save.at + late);
-  // Any leader is late after a command that runs longer than a heartbeat.
-  if (worked < heartbeat_us_) starved_us_ += std::min(late, election_timeout_us / 2);
+  // Any leader is late after a long command.
+  if (worked < std::min(heartbeat_us_, late / 2))
+    starved_us_ += std::min(late, election_timeout_us / 2);
 }
 
 void LeaderHealth::Persisted(BatchNumber number) {
@@ -44,6 +45,8 @@ std::string_view NameOf(LeaderHealth::Sickness sickness) {
       return "disk";
     case LeaderHealth::Sickness::kLoop:
       return "loop";
+    case LeaderHealth::Sickness::kLink:
+      return "link";
   }
   return "none";
 }

@@ -6,10 +6,12 @@
 // itself:
 //
 //   disk   a save is not durable an election timeout after it was given to the disk
-//   loop   turns begin late again and again. Lateness beyond a heartbeat is added up, half an
+//   loop   turns begin late again and again. Lateness over half a heartbeat adds up, half an
 //          election timeout at most for each turn, and a quarter of the passing time is taken
 //          off. More than an election timeout is too much: one long pause is no sign, four
 //          short ones are. A turn that is late because of a long command does not count.
+//
+// A slow link shows only in a comparison (server/node/cluster/link_check.h).
 //
 // A sick leader hands its leadership to a healthy follower, if there is one.
 #pragma once
@@ -25,7 +27,7 @@ namespace kvorum::replica {
 
 class LeaderHealth {
  public:
-  enum class Sickness : uint8_t { kNone, kDisk, kLoop };
+  enum class Sickness : uint8_t { kNone, kDisk, kLoop, kLink };
 
   explicit LeaderHealth(Micros heartbeat_us) : heartbeat_us_(heartbeat_us) {}
 

@@ -106,7 +106,8 @@ bool Member::WantsTurn() const {
 }
 
 Micros Member::NextWakeup() const {
-  Micros next = std::min({core_.NextWakeup(), streams_.NextWakeup(), cut_.NextWakeup()});
+  Micros next = std::min(
+      {core_.NextWakeup(), streams_.NextWakeup(), cut_.NextWakeup(), hand_over_.NextWakeup()});
   if (const std::optional<Micros> end = proposals_.Expiry()) {
     next = std::min(next, answer_clock_.WakeFor(*end));
   }

@@ -18,6 +18,7 @@ struct MemberStats {
   Counter leases_dropped;    // wall and boot clock disagreed
   Counter handed_over_disk;  // because this leader's disk stalled
   Counter handed_over_loop;  // because its turns began late
+  Counter handed_over_link;  // because its followers had much faster links
   Counter handed_over_wish;  // because another member has a higher priority
   Counter log_read_bytes;    // payloads read from the disk
   Histogram commit_us;       // proposal to commit, as the turn sees it

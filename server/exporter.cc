@@ -123,6 +123,7 @@ void Exporter::AddExecution() {
                clock_offset_ms_, {}, 1e-3);
   for (const auto& [why, times] : {std::pair("disk", &member.handed_over_disk),
                                    {"loop", &member.handed_over_loop},
+                                   {"link", &member.handed_over_link},
                                    {"priority", &member.handed_over_wish}}) {
     catalog_.Add("kvorum_leadership_handed_over_total",
                  "Automatic leadership transfers from this node, by reason.", *times,

@@ -52,6 +52,7 @@ enum class Kind : uint8_t {
   kRelayRecall = 28,
   kRivalAddress = 29,
   kSnapshotNotice = 30,
+  kLinkProbe = 31,
 };
 
 // Fills in the header of the bytes behind `at` and adds the tag. The tag also covers payloads that
@@ -250,6 +251,12 @@ struct PutMessage {
   void operator()(const SnapshotNotice& /*m*/) const {
     PutU8(out, static_cast<uint8_t>(Kind::kSnapshotNotice));
   }
+  void operator()(const LinkProbe& m) const {
+    PutU8(out, static_cast<uint8_t>(Kind::kLinkProbe));
+    PutU64(out, m.id);
+    PutVarint(out, m.next.value());
+    PutString(out, m.padding);
+  }
   void operator()(const RelayLeft& m) const {
     PutU8(out, static_cast<uint8_t>(m.recall ? Kind::kRelayRecall : Kind::kRelayLeft));
     PutU64(out, m.start);
@@ -418,6 +425,8 @@ bool GetBetweenGroups(Kind kind, Reader& in, PeerMessage* message) {
     *message = RivalAddress{std::string(in.String())};
   } else if (kind == Kind::kSnapshotNotice) {
     *message = SnapshotNotice{};
+  } else if (kind == Kind::kLinkProbe) {
+    *message = LinkProbe{in.U64(), NodeId(in.Varint()), std::string(in.String())};
   } else if (kind == Kind::kRelayReplies) {
     *message = GetRelayReplies(in);
   } else {
@@ -524,6 +533,8 @@ void EncodeFrame(const PeerMessage& message, FrameSeal& seal, std::string& out,
 }
 
 LinkKind LinkFor(const PeerMessage& message) {
+  const auto* probe = std::get_if<LinkProbe>(&message);
+  if (probe != nullptr && probe->IsReport()) return LinkKind::kControl;
   const auto* raft = std::get_if<raft::Message>(&message);
   if (raft == nullptr) return LinkKind::kBulk;
   const bool bulk = std::holds_alternative<raft::Append>(*raft) ||

@@ -22,7 +22,7 @@ kvorum_library(node
     cluster/group_settings.cc cluster/group_teller.cc cluster/leader_watch.cc
     cluster/liveness.cc cluster/neighbours.cc cluster/own_address.cc cluster/rejoin.cc
     cluster/address_book.cc cluster/move_check.cc cluster/peer_survey.cc cluster/rival_watch.cc
-    cluster/shard_search.cc
+    cluster/link_check.cc cluster/shard_search.cc
     session/client_memory.cc session/hot_keys.cc session/login.cc session/profiler.cc
     session/request_queue.cc
     session/session.cc session/sessions.cc session/slow_log.cc session/split_risks.cc

@@ -20,6 +20,7 @@
 #include "server/node/cluster/group_teller.h"
 #include "server/node/cluster/host_health.h"
 #include "server/node/cluster/leader_watch.h"
+#include "server/node/cluster/link_check.h"
 #include "server/node/cluster/liveness.h"
 #include "server/node/cluster/neighbours.h"
 #include "server/node/cluster/own_address.h"
@@ -123,6 +124,7 @@ struct Node::Parts {
         neighbours(node, groups, search, addresses, rivals),
         liveness(node, groups, neighbours),
         leader(node, liveness, now.boot_us),
+        link_check(node),
         catch_up(node),
         auto_members(node, neighbours, now.boot_us),
         feature(node, now.boot_us),
@@ -188,6 +190,7 @@ struct Node::Parts {
   Neighbours neighbours;
   Liveness liveness;
   LeaderWatch leader;
+  LinkCheck link_check;
   CatchUp catch_up;
   AutoMembers auto_members;
   FeatureTeller feature;
@@ -370,6 +373,7 @@ void Node::TendPeers() {
     parts_->rivals.OnReport(report);
   }
   parts_->addresses.Tend();
+  parts_->link_check.Tend();
   // The leader's address may be known now, or this node may have been removed.
   if (parts_->neighbours.Look()) {
     parts_->replies.Resume(Stall::kParked);
@@ -497,6 +501,9 @@ struct Node::PeerHandlers {
   }
   void operator()(const SnapshotNotice& /*notice*/) {
     if (own_group) node.member_.PeerTakesSnapshot();
+  }
+  void operator()(const LinkProbe& probe) {
+    if (own_group) parts.link_check.OnProbe(from, probe);
   }
   void operator()(const VoteWish& wish) {
     if (own_group) parts.auto_members.OnWish(from, wish);

@@ -97,16 +97,18 @@ void Lead(TestMember& node) {
   ASSERT_TRUE(node.member().Serves());
 }
 
-// Both followers answer every heartbeat. `kPeer` also acknowledges entries.
+// Both followers answer every heartbeat, and may acknowledge entries.
 void Answer(TestMember& node, bool acknowledges) {
   for (const NodeId from : {kPeer, kOther}) {
     for (const raft::Heartbeat& beat : node.Sent<raft::Heartbeat>(from)) {
       node.Receive(from, raft::HeartbeatReply{beat.term, beat.round});
     }
   }
-  if (acknowledges) {
-    node.Receive(kPeer, node.Acknowledge(node.member().core().log().last_index()));
-  }
+  if (!acknowledges) return;
+  node.Turn([&] {
+    for (const NodeId from : {kPeer, kOther})
+      node.member().Receive(from, node.Acknowledge(node.member().core().log().last_index()));
+  });
 }
 
 bool TimeoutNowWithin(TestMember& node, Micros us, bool acknowledges) {

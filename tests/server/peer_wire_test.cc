@@ -121,6 +121,7 @@ TEST(PeerWire, MessagesBetweenGroupsHaveTheseBytes) {
       {NewAddress{"a:1@2"}, "\x15\5a:1@2"},
       {RivalAddress{"a:1@2"}, "\x1d\5a:1@2"},
       {SnapshotNotice{}, "\x1e"},
+      {LinkProbe{7, NodeId(3), "xy"}, "\x1f" + eight(7) + "\3\2xy"},
       {RelayLeft{7, 3}, "\x10" + eight(7) + "\3"},
       {RelayLeft{7, 3, true}, "\x1c" + eight(7) + "\3"},
       {Relayed{{.start = 7, .commands = {{.argv = {"x"}, .token = Index(9)}}, .has_logins = true}},

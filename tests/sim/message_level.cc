@@ -78,6 +78,7 @@ struct MessageLevel {
   Level operator()(const server::NewAddress&) const { return store::kRejoinLevel; }
   Level operator()(const server::RivalAddress&) const { return store::kRivalsLevel; }
   Level operator()(const server::SnapshotNotice&) const { return store::kLongLogLevel; }
+  Level operator()(const server::LinkProbe&) const { return store::kLongLogLevel; }
   Level operator()(const server::Fence&) const { return store::kFencedRelayLevel; }
   Level operator()(const server::SplitRiskReport&) const { return store::kSplitRisksLevel; }
 };

@@ -231,10 +231,20 @@ struct RivalAddress {
 // The sender is writing a snapshot (replica/log_cut.h).
 struct SnapshotNotice {};
 
+// Goes from the leader to one follower, and from there with padding to `next`. Both report its
+// arrival to the leader (server/node/cluster/link_check.h).
+struct LinkProbe {
+  uint64_t id = 0;
+  NodeId next;
+  std::string padding;
+
+  [[nodiscard]] bool IsReport() const { return next == NodeId() && padding.empty(); }
+};
+
 using PeerMessage =
     std::variant<raft::Message, Forward, ForwardReply, ForwardClose, StateDigest, FeatureAbility,
                  Published, KeyUses, Busy, TlsPorts, OnBranch, GroupNews, Relayed, RelayLeft,
                  RelayReplies, SilentNodes, VoteWish, ShardMap, NewAddress, Fence, SplitRiskReport,
-                 RivalAddress, SnapshotNotice>;
+                 RivalAddress, SnapshotNotice, LinkProbe>;
 
 }  // namespace kvorum::server
