@@ -556,6 +556,11 @@ void SimNode::ExpectDecodable(NodeId from, const server::PeerMessage& message) {
   if (supported == store::kFeatureLevel || may_refuse_) return;
   const store::FeatureLevel needed = LowestLevelToDecode(message);
   if (needed <= supported || std::ranges::count(world_.MembersOfAllGroups(), id_) == 0) return;
+  // The world knows only the newest configurations, and those may be uncommitted.
+  const SimNode& sender = world_.node(from);
+  if (sender.alive() && !sender.node().HasGroups() &&
+      !sender.node().member().core().configuration().Contains(id_))
+    return;
   world_.Fail(Name() + " supports feature level " + std::to_string(supported) +
               " and cannot decode PeerMessage alternative " + std::to_string(message.index()) +
               " from node " + std::to_string(from.value()) + ", which needs level " +
