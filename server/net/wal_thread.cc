@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "raft/limits.h"
 #include "server/net/clocks.h"
 #include "server/net/thread_name.h"
 
@@ -92,8 +93,17 @@ void WalThread::Run() {
 
 Status WalThread::Carry(std::vector<Item>& items) {
   std::vector<raft::Save> saves;
+  size_t bytes = 0;
   for (Item& item : items) {
     if (auto* save = std::get_if<raft::Save>(&item)) {
+      // On a slow disk, one batch of everything would look like a disk that hangs.
+      size_t more = 0;
+      for (const raft::Entry& entry : save->entries) more += entry.payload.size();
+      if (bytes + more > raft::kMaxInflightBytes) {
+        if (Status status = WriteSaves(saves); !status.ok()) return status;
+        bytes = 0;
+      }
+      bytes += more;
       saves.push_back(std::move(*save));
       continue;
     }

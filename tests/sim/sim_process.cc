@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "raft/limits.h"
 #include "tests/sim/sim_node.h"
 #include "tests/sim/world.h"
 
@@ -48,12 +49,16 @@ void SimProcess::Queue(DiskItem item) {
 
 void SimProcess::WriteDisk() {
   std::vector<DiskItem> items;
-  items.swap(disk_queue_);
-  if (const Status status = Write(std::move(items)); !status.ok()) return DiskFailed(status);
   size_t bytes = 0;
-  for (const raft::Save& save : unsynced_) {
-    for (const raft::Entry& entry : save.entries) bytes += entry.payload.size();
+  for (DiskItem& item : disk_queue_) {
+    size_t more = 0;
+    for (const raft::Entry& entry : item.save.entries) more += entry.payload.size();
+    if (!items.empty() && bytes + more > raft::kMaxInflightBytes) break;
+    bytes += more;
+    items.push_back(std::move(item));
   }
+  disk_queue_.erase(disk_queue_.begin(), disk_queue_.begin() + std::ssize(items));
+  if (const Status status = Write(std::move(items)); !status.ok()) return DiskFailed(status);
   const Micros latency = owner_.DiskLatency(bytes);
   owner_.Wrote(latency);
   Later(latency, [this] { SyncDisk(); });
