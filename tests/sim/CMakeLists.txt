@@ -24,6 +24,7 @@ kvorum_library(simulator
     scenarios_replicas.cc
     scenarios_replication.cc
     scenarios_shards.cc
+    scenarios_slow.cc
     scenarios_snapshots.cc
     scenarios_storage.cc
     scenarios_time.cc

@@ -12,7 +12,8 @@ std::vector<Scenario> AllScenarios() {
         StorageScenarios(),    ClientScenarios(),   LeaseScenarios(),       DistanceScenarios(),
         MembershipScenarios(), ReadScenarios(),     UpgradeScenarios(),     TimeScenarios(),
         WaitingScenarios(),    WorkScenarios(),     UserScenarios(),        ReplicaScenarios(),
-        PipelineScenarios(),   TimeoutScenarios(),  ShardScenarios(),       LogScenarios()}) {
+        PipelineScenarios(),   TimeoutScenarios(),  ShardScenarios(),       LogScenarios(),
+        SlowScenarios()}) {
     all.insert(all.end(), group.begin(), group.end());
   }
   std::sort(all.begin(), all.end(),

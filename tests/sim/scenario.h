@@ -36,6 +36,7 @@ std::span<const Scenario> UpgradeScenarios();
 std::span<const Scenario> TimeScenarios();
 std::span<const Scenario> TimeoutScenarios();
 std::span<const Scenario> WaitingScenarios();
+std::span<const Scenario> SlowScenarios();
 std::span<const Scenario> UserScenarios();
 std::span<const Scenario> WorkScenarios();
 
