@@ -25,7 +25,7 @@ endfunction()
 
 kvorum_e2e(
   archive_test auto_id_test backup_test caching_test clients_test configuration_test connections_test
-  across_shards_test copies_test long_log_test
+  across_shards_test copies_test long_log_test slow_node_test
   crash_test division_test edited_settings_test groups_test import_test io_threads_test joining_users_test membership_test
   migrate_test old_data_test peers_test queues_test replicas_test rewrite_users_test
   status_page_test unix_socket_test untrusted_text_test users_test
@@ -99,3 +99,8 @@ list(REMOVE_ITEM extended
   queues_test restore_test tls_test users_test
   commands_page interface_test judge_rights list_skips_test metrics_page reference_pages_test)
 set_property(TEST ${extended} APPEND PROPERTY LABELS extended)
+
+# Preloaded by kvorum_slow.py, which looks for it beside the server.
+add_library(kvorum_slow_disk MODULE slow_disk.cc)
+set_target_properties(kvorum_slow_disk PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+add_dependencies(kvorum-server kvorum_slow_disk)
