@@ -276,8 +276,20 @@ void Nemesis::BeginPower() {
   StartLater(nodes);
 }
 
+// A tenth of a processor, in bursts.
+void Nemesis::Throttle(const std::vector<int>& nodes) {
+  Say("throttle " + List(nodes));
+  for (int64_t bursts = random_.Between(5, 30); bursts > 0; --bursts) {
+    for (const int node : nodes) arena_.Stop(node);
+    PauseMicros(90 * kMs);
+    for (const int node : nodes) arena_.Continue(node);
+    PauseMicros(10 * kMs);
+  }
+}
+
 void Nemesis::BeginStop() {
   const std::vector<int> nodes = Victims();
+  if (random_.OneIn(1, 4)) return Throttle(nodes);
   // Mostly about as long as leases, promises and election timeouts.
   const Micros least = 10 * kMs;
   const Micros most = random_.OneIn(1, 2) ? 400 * kMs : 3000 * kMs;
@@ -439,7 +451,7 @@ void Nemesis::BeginDisk() {
     default:
       disk.nearly_full = 1;
   }
-  During(100 * kMs, 2500 * kMs, [this, node] {
+  During(100 * kMs, (dice == 1 ? 8000 : 2500) * kMs, [this, node] {
     const int64_t offset = arena_.disk(node).wall_offset_ms;
     arena_.ClearDisk(node);
     arena_.disk(node).wall_offset_ms = offset;

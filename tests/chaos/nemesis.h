@@ -73,6 +73,7 @@ class Nemesis {
   void BeginClock();
   void BeginMembers();
   void SettleMembers();
+  void Throttle(const std::vector<int>& nodes);
   void Flap();
   void Shape(int shape);
   void Say(const std::string& what);

@@ -11,6 +11,7 @@ from typing import NamedTuple
 
 from kvorum_cluster import Node, RawClient, ReplyError, free_port, wait_until
 from kvorum_groups import Groups, fields_of, key_in, slot_of
+from kvorum_slow import SlowDisk
 from kvorum_tls import Authority
 from network import Network
 
@@ -63,11 +64,15 @@ class Deployment(Groups):
         self.listen_ports[number] = free_port()
         self.network.forward(number, self.listen_ports[number])
 
+    def disk(self, number):
+        return SlowDisk(self.server, Path(self.folder, f"delay{number}"))
+
     def arguments(self, number):
         renamed = {"--port": "--tls-port", "--proxy-port": "--tls-proxy-port"}
         server, *words = (renamed.get(word, word) for word in super().arguments(number))
         words += ["--proxy-parallel-pipelines", "yes" if number in MEMBERS[FIRST] else "no"]
-        return [server, "--port", "0", *self.authority.options(self.certificate), "--tls-cluster", "yes",
+        return [*self.disk(number).prefix,
+                server, "--port", "0", *self.authority.options(self.certificate), "--tls-cluster", "yes",
                 *words, "--raft-port", str(self.listen_ports[number]), *USER_OPTIONS]
 
     def client(self, number, proxy=False, timeout=PATIENCE_S, user="admin"):
@@ -104,7 +109,7 @@ class Deployment(Groups):
                     self.members = MEMBERS
 
     def count_cut_offs(self, number):
-        """How often a node has begun to disconnect its clients for lack of a leader."""
+        """How often a node has begun to disconnect its clients for lack of a leader, or for its lag."""
         return Path(self.nodes[number].log).read_bytes().count(b"disconnecting clients")
 
     def count_ended_cut_offs(self, number):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The faults: kills, pauses and network partitions, one at a time, and the split of a shard.
+"""The faults: kills, pauses, slow nodes and network partitions, one at a time, and the split of a shard.
 
 It runs in the main thread, because nodes end with the thread that started them."""
 import contextlib
@@ -9,6 +9,7 @@ import time
 
 from deployment import MEMBERS, MOVING, MOVING_SLOTS, NEW_MEMBERS, PATIENCE_S, STAYING, TAGS, Shard
 from kvorum_cluster import ReplyError, wait_until
+from kvorum_slow import throttled
 
 # A node gives up on a silent node of another shard after 8 s. Some faults must last longer.
 LONG_FAULT_S = 9
@@ -21,7 +22,8 @@ class Nemesis:
         self.random = random.Random(f"{run.seed} nemesis")
         self.killed = set()  # processes
         self.periods = []  # [begin, end] of each fault
-        self.faults = [self.kill, self.kill_shard, self.pause, self.isolate, self.mute, self.isolate_shard]
+        self.faults = [self.kill, self.kill_shard, self.pause, self.isolate, self.mute, self.isolate_shard,
+                       self.stall_disk, self.thin_link, self.throttle]
         self.upcoming = []
         self.split_began = self.split_at = math.inf
         run.report.require("split", *(f"fault: {fault.__name__}" for fault in self.faults))
@@ -111,3 +113,15 @@ class Nemesis:
 
     def isolate_shard(self, _, shard):
         return self._partitioned(shard.members)
+
+    def stall_disk(self, victim, _):
+        return self.cluster.disk(victim).delayed()
+
+    @contextlib.contextmanager
+    def thin_link(self, victim, _):
+        self.cluster.network.thin = victim
+        yield
+        self.cluster.network.thin = None
+
+    def throttle(self, victim, _):
+        return throttled(self.cluster.nodes[victim].process)

@@ -10,6 +10,7 @@ import threading
 # The greeting of the peer protocol up to the dialling node's id, which is not encrypted (docs/formats).
 GREETING = struct.Struct("<49xQ")
 CHUNK = 1 << 16
+THIN_BYTES_PER_S = 30_000
 
 
 class Network:
@@ -18,6 +19,7 @@ class Network:
     def __init__(self, nodes):
         self.nodes = nodes
         self.blocked = frozenset()  # (sender, receiver)
+        self.thin = None  # the node whose connections have little bandwidth
         self.held = 0  # how often a partition has held bytes back
         self.servers = []
         self.tasks = set()  # the event loop has only weak references
@@ -79,5 +81,7 @@ class Network:
                     await asyncio.sleep(0.02)
                 if not data:
                     return
+                if self.thin in direction:
+                    await asyncio.sleep(len(data) / THIN_BYTES_PER_S)
                 writer.write(data)
                 await writer.drain()
