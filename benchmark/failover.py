@@ -36,7 +36,6 @@ CLIENT_TIMEOUT_S = 0.1
 PAUSE_S = 0.001  # after an error, before the client asks another node
 PATIENCE_S = 180.0  # after a trial: Sentinel waits long before it tries again
 MOST_S = 30.0    # a trial without an acknowledged write ends after so long
-REST_S = 3.0     # after SIGCONT: the node's late replies look like a slow network, and raise Kvorum's timeout
 
 
 # ---- clients -------------------------------------------------------------------------------------
@@ -390,9 +389,7 @@ def trial(system, number):
     results = [queue.get(timeout=30) for _ in clients]
     for client in clients:
         client.join()
-    if number == STOP:
-        time.sleep(REST_S)
-    else:
+    if number != STOP:
         system.restart(leader)
     wait_until(system.healthy, "all nodes are up again", patience=PATIENCE_S, pause=0.1)
     acknowledged = [one for list_, _ in results for one in list_]

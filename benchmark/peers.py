@@ -12,6 +12,7 @@ import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests", "e2e"))
 from kvorum_cluster import Client, ReplyError, die_with_parent, free_port, wait_until  # noqa: E402
+from kvorum_slow import SlowDisk, throttled  # noqa: E402, F401
 from kvorum_tls import Authority  # noqa: E402
 
 PAGE_BYTES = os.sysconf("SC_PAGE_SIZE")

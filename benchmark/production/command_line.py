@@ -25,6 +25,7 @@ from production.kvorum import Kvorum
 from production.phases import FILL, PHASES, VERIFY
 from production.results import Result, measure, tables
 from production.run import Run, Settings
+from production.thin_link import enter_private_network
 from production.valkey import Valkey
 
 WRITTEN_SHARE_PER_S = 0.0025
@@ -141,7 +142,9 @@ def main() -> int:
     sys.setswitchinterval(0.0005)
     results: list[Result] = []
     try:
-        for start in [starter(name, options) for name in options.only]:
+        starters = [starter(name, options) for name in options.only]
+        enter_private_network()
+        for start in starters:
             results += run_phases(start, options, settings)
     except KeyboardInterrupt:
         return 130

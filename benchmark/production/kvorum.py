@@ -4,7 +4,7 @@ import http.client
 from contextlib import closing
 from pathlib import Path
 
-from peers import SECRET, Client, System, ask, free_port, raft_nodes
+from peers import SECRET, Client, SlowDisk, System, ask, free_port, raft_nodes
 
 from production.node import NODES, REPLY_S, Node, Status, fields
 
@@ -14,8 +14,9 @@ METRICS = {"kvorum_peer_sent_bytes_total": "network", "kvorum_snapshot_received_
 
 
 class KvorumNode(Node):
-    def __init__(self, system: System, index: int) -> None:
+    def __init__(self, system: System, index: int, server: Path) -> None:
         super().__init__(system, index)
+        self.disk = SlowDisk(server, Path(system.folder, f"delay{index}"))
         self.id = index + 1
         self.peer_port, self.proxy_port, self.metrics_port = free_port(), free_port(), free_port()
 
@@ -56,13 +57,13 @@ class Kvorum:
         self.system = system
         self.server = server
         self.options = options
-        self.nodes = [KvorumNode(system, index) for index in range(NODES)]
+        self.nodes = [KvorumNode(system, index, server) for index in range(NODES)]
         for node in self.nodes:
             node.first_start(*self.command(node, " ".join(other.address() for other in self.nodes)))
 
     def command(self, node: KvorumNode, members: str, *more: str) -> list[str]:
         return [str(word) for word in (
-            self.server, "--node-id", node.id, "--cluster-nodes", members, "--dir", "data", *SECRET,
+            *node.disk.prefix, self.server, "--node-id", node.id, "--cluster-nodes", members, "--dir", "data", *SECRET,
             "--proxy-port", node.proxy_port, "--metrics-port", node.metrics_port, *more, *self.options)]
 
     def backend(self) -> list[str]:

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
 
-from production import load_phases, outage_phases, verification
+from production import load_phases, outage_phases, slow_phases, verification
 from production.run import Figures, Run
 
 
@@ -30,6 +30,9 @@ PHASES = [
     Phase("kill-leader", outage_phases.kill_leader, needs_raft=True),
     Phase("outage", outage_phases.outage, needs_raft=True),
     Phase("outage-failover", partial(outage_phases.outage, failover=True), needs_raft=True),
+    Phase("slow-cpu", slow_phases.slow_cpu, needs_raft=True),
+    Phase("slow-link", slow_phases.slow_link, needs_raft=True),
+    Phase("slow-disk", slow_phases.slow_disk, needs_raft=True),
     Phase("backup", load_phases.backup),
     Phase("replace", outage_phases.replace),
 ]

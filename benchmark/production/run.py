@@ -53,6 +53,7 @@ class Run:
             thread.start()
             cleanup.callback(thread.close)
         self.settle()
+        self.sleep(1.0)  # HAProxy may have checked a node before it was ready
         self.wait(lambda: ask(self.port, "PING"), "HAProxy serves")
 
     def check_alive(self) -> None:
