@@ -99,7 +99,7 @@ ROWS: dict[str, list[Panel]] = {
     ],
     "Replication": [
         graph("Lag in time", "s", "The age of the oldest entry that a follower lacks.",
-              {PEER: gauge("peer_lag_seconds")}),
+              {PEER: gauge("peer_lag_seconds"), NODE + " ({{cause}})": gauge("lag_seconds")}),
         graph("Lag in entries", "short", "Unknown until the follower has answered the leader.",
               {PEER: gauge("peer_lag_entries")}),
         graph("Round-trip time", "s", "Measured by the leader.", {PEER: gauge("peer_round_trip_seconds")}),
@@ -118,8 +118,9 @@ ROWS: dict[str, list[Panel]] = {
               {NODE: rate("operations_total", "instance", 'kind="write"')}),
         graph("Errors by code", "reqps", "Empty while there are no errors.",
               {"{{code}}": f"{rate('errors_total', 'code')} > 0"}),
-        graph("Connections", "short", "Open connections, and those that wait for a leader.",
-              {**each_node("connected_clients"), "waiting for a leader": f"sum({gauge('parked_clients')})"}),
+        graph("Connections", "short", "Open connections, and those that wait.",
+              {**each_node("connected_clients"), "blocked": f"sum({gauge('blocked_clients')})",
+               "waiting for a leader": f"sum({gauge('parked_clients')})"}),
         graph("Client limits used", "percentunit", "At 100%, clients are refused or disconnected.",
               {f"maxclients {NODE}": f"{gauge('connected_clients')} / {gauge('maxclients')}",
                f"maxmemory-clients {NODE}":

@@ -319,6 +319,19 @@ tests:
           - {labels: '{alertname="KvorumApplyLags"}', value: 1}
           - {labels: '{alertname="KvorumNodeCatchingUp"}', value: 1}
 
+  - name: one node is slow, and another one catches up after a restart
+    interval: 15s
+    input_series:
+      - {series: 'up{job="kvorum",instance="a"}', values: '1x20'}
+      - {series: 'kvorum_lag_seconds{job="kvorum",cause="disk",instance="a"}', values: '0+15x20'}
+      - {series: 'kvorum_lag_seconds{job="kvorum",cause="cpu",instance="b"}', values: '0+15x20'}
+      - {series: 'kvorum_problem{job="kvorum",problem="catching_up",instance="b"}', values: '1x20'}
+    promql_expr_test:
+      - expr: 'group by (alertname, instance, cause) (ALERTS{alertstate="firing"})'
+        eval_time: 3m
+        exp_samples:
+          - {labels: '{alertname="KvorumNodeSlow",instance="a",cause="disk"}', value: 1}
+
   - name: a node has the data of another cluster
     interval: 15s
     input_series:

@@ -309,6 +309,17 @@ groups:
             Its disk, CPU or network cannot keep up with the writes. While it lags, one more failure may stall
             its shard.
 
+      - alert: KvorumNodeSlow
+        expr: >-
+          kvorum_lag_seconds > 1 unless on (job, instance)
+          (kvorum_problem{problem=~"catching_up|no_leader|retired"} == 1 or kvorum_gauges_age_seconds > 5)
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          runbook_url: docs/troubleshooting.md#performance-alerts
+          summary: "{{ $labels.instance }} is {{ $value | humanizeDuration }} behind its shard: slow {{ $labels.cause }}"
+          description: "It forwards reads, and is not ready from 5 s on. One more failure may stall its shard."
+
       - alert: KvorumApplyLags
         expr: kvorum_raft_commit_index - kvorum_raft_applied_index > 10000
         for: 1m
