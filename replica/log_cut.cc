@@ -63,6 +63,7 @@ void LogCut::MaybeTakeSnapshot(Index damaged) {
   if (!snapshot_requested_ && !due) return;
   snapshot_requested_ = false;
   large_since_.reset();
+  announced_at_.reset();
   snapshot_tried_at_ = member_.now.boot_us;
   work_begun_us_ = static_cast<Micros>(member_.stats.apply_us.SumUs());
   disk_room_.SnapshotBegins();
@@ -93,6 +94,7 @@ bool LogCut::LogIsLarge() const {
 
 // The log is large, and this member need not wait for another one's snapshot.
 bool LogCut::HasTurn() {
+  const std::optional<Micros> announced_at = std::exchange(announced_at_, std::nullopt);
   if (!LogIsLarge()) {
     large_since_.reset();
     return false;
@@ -103,8 +105,11 @@ bool LogCut::HasTurn() {
   large_since_ = large_since_.value_or(member_.now.boot_us);
   const std::vector<NodeId>& voters = member_.core.voters();
   const Micros rank = std::ranges::lower_bound(voters, member_.core.id()) - voters.begin();
-  return member_.now.boot_us >=
-         std::max(*large_since_, peer_busy_until_) + rank * kSnapshotNoticeUs;
+  const Micros now = member_.now.boot_us;
+  if (now < std::max(*large_since_, peer_busy_until_) + rank * kSnapshotNoticeUs) return false;
+  // Two that announce at the same moment both wait again, and then their ranks decide.
+  announced_at_ = announced_at.value_or(now);
+  return voters.size() == 1 || now >= *announced_at_ + kSnapshotNoticeUs / 2;
 }
 
 // A few commands that took long cost a restart as much as a large log. The work of a restart

@@ -39,13 +39,18 @@ class LogCut {
   }
   // False: none is requested, and none runs that can still be stopped.
   bool CancelSnapshot();
+  // This member is writing a snapshot, or is about to.
+  [[nodiscard]] bool announces() const { return taker_.running() || announced_at_.has_value(); }
   // Another voter is writing a snapshot.
   void PeerTakesSnapshot() { peer_busy_until_ = member_.now.boot_us + 2 * kSnapshotNoticeUs; }
   // Followers cannot read the snapshot at `index`: it may be damaged.
   void Suspect(Index index) { suspect_ = index; }
   void EntriesApplied() { applied_at_ = member_.now.boot_us; }
   // The leader's snapshot begins to replace the state; it has replaced the state.
-  void RestoreBegins() { taker_.Abort(); }
+  void RestoreBegins() {
+    taker_.Abort();
+    announced_at_.reset();
+  }
   void Restored();
 
   // When the log or the newest snapshot has changed.
@@ -95,6 +100,7 @@ class LogCut {
   SnapshotTaker taker_;
   uint64_t log_bytes_ = 0;
   std::optional<Micros> large_since_;
+  std::optional<Micros> announced_at_;
   Micros peer_busy_until_ = 0;
   Micros work_saved_us_ = 0;  // how long all entries took that the newest snapshot contains
   Micros work_begun_us_ = 0;  // the same for the snapshot that was begun last

@@ -129,6 +129,7 @@ class Member {
   void ConfirmSnapshot() { cut_.ConfirmSnapshot(); }
   [[nodiscard]] Micros SavedAt() const { return cut_.SavedAt(); }
   bool CancelSnapshot() { return cut_.CancelSnapshot(); }
+  [[nodiscard]] bool AnnouncesSnapshot() const { return cut_.announces(); }
   void PeerTakesSnapshot() { cut_.PeerTakesSnapshot(); }
   [[nodiscard]] LogOnDisk stored_log() const;
   [[nodiscard]] const LogLimits& log_limits() const { return limits_; }

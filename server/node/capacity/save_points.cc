@@ -27,7 +27,7 @@ void SavePoints::SaveIfDue() {
 
 void SavePoints::TellIfRunning() {
   const raft::Core& core = around_.member().core();
-  if (!around_.member().taker().running() || around_.now().boot_us < tell_at_) return;
+  if (!around_.member().AnnouncesSnapshot() || around_.now().boot_us < tell_at_) return;
   tell_at_ = around_.now().boot_us + replica::kSnapshotNoticeUs;
   if (around_.machine().feature_level() < store::kLongLogLevel ||
       !core.configuration().IsVoter(core.id()))
