@@ -29,8 +29,10 @@ void SnapshotInbox::WritePiece(NodeId from, const std::shared_ptr<Run>& run,
                                raft::InstallSnapshot piece) {
   ++run->queued;
   auto shared = std::make_shared<raft::InstallSnapshot>(std::move(piece));
+  // Each piece has its own answer: the leader takes a repeated one for a gap.
+  auto received = std::make_shared<uint64_t>();
   background_.Run(
-      [run, shared, &snapshots = snapshots_] {
+      [run, shared, received, &snapshots = snapshots_] {
         if (run->complete || !run->status.ok()) return;
         if (run->receiver == nullptr) {
           auto receiver = snapshots.Receive(run->meta);
@@ -44,8 +46,8 @@ void SnapshotInbox::WritePiece(NodeId from, const std::shared_ptr<Run>& run,
         if (shared->offset <= run->receiver->received()) {
           run->status = run->receiver->WriteRaw(shared->offset, shared->bytes);
         }
-        run->received = run->receiver->received();
-        if (run->status.ok() && run->received == run->total) {
+        *received = run->receiver->received();
+        if (run->status.ok() && *received == run->total) {
           run->status = run->receiver->Finish();
           run->receiver.reset();
           if (run->status.ok()) {
@@ -58,7 +60,7 @@ void SnapshotInbox::WritePiece(NodeId from, const std::shared_ptr<Run>& run,
         }
         if (!run->status.ok()) run->receiver.reset();
       },
-      [this, from, run, bytes = shared->bytes.size()] {
+      [this, from, run, received, bytes = shared->bytes.size()] {
         --run->queued;
         if (run_ != run) return;
         bytes_received_.Add(bytes);
@@ -69,7 +71,7 @@ void SnapshotInbox::WritePiece(NodeId from, const std::shared_ptr<Run>& run,
           run_.reset();  // damaged on the way, or no room: begin again
           events_.progress(from, run->meta.index, 0);
         } else {
-          events_.progress(from, run->meta.index, run->received);
+          events_.progress(from, run->meta.index, *received);
         }
       });
 }

@@ -48,7 +48,6 @@ class SnapshotInbox {
     size_t queued = 0;                                 // pieces on their way to the file
     std::unique_ptr<disk::SnapshotReceiver> receiver;  // background jobs only
     std::shared_ptr<disk::SnapshotReader> reader;      // once it is complete
-    uint64_t received = 0;                             // written by jobs, read in their `done`
     bool complete = false;
     Status status;
   };

@@ -121,8 +121,9 @@ void SnapshotStreams::OnReply(NodeId from, const raft::InstallSnapshotReply& rep
     stream->window = {};
     stream->checks.clear();
     if (++stream->refusals >= kSnapshotRefusals) suspect_(stream->meta.index);
-  } else if (!stream->checks.empty() && stream->checks.extract(reply.received).empty()) {
-    stream->next = stream->acked = reply.received;  // a check has found a gap
+  } else if (reply.received == stream->acked && !stream->checks.empty() &&
+             stream->checks.extract(reply.received).empty()) {
+    stream->next = stream->acked;  // a check has found a gap
     stream->window = {};
     stream->checks.clear();
   }
