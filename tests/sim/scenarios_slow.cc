@@ -117,6 +117,10 @@ void DiskHangs(Lab& lab) {
   lab.Expect(user.Ask({"SET", "price", "2"}, 100'000) == "+OK\r\n", "writes are forwarded");
   lab.Expect(user.Ask({"GET", "price"}, 400'000) == "$1\r\n2\r\n", "reads are forwarded");
   lab.Expect(user.Ask({"LPOP", "none"}, 100'000) == "$-1\r\n", "so are writes without effect");
+  user.Ask({"RPUSH", "list", "a"});
+  lab.Expect(user.Ask({"BLPOP", "list", "0"}, 100'000).ends_with("a\r\n"),
+             "a pop finds its element");
+  lab.Expect(user.Ask({"BLPOP", "list", "0.1"}) == "*-1\r\n", "or times out as usual");
   lab.Expect(cache.Ask({"SET", "price", "3"}, 100'000).find("+OK") != std::string::npos,
              "and those of a client with a cache");
   lab.Expect(story.NotReady(stuck).empty() && !subscriber.closed(), "a short lag releases nobody");

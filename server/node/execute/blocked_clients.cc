@@ -65,7 +65,8 @@ void BlockedClients::Begin(Session& session, const Request& request, const store
   for (const store::WatchedKey& key : command.keys) by_key_[key][command.ticket] = &session;
   if (patience_ms != 0) SetDeadline(command, around_.now().boot_us + patience_ms * 1000);
   around_.machine().Pin(row, command.request.argv, request.database);
-  if (FindsSomething(command) || redirected) return Try(session);
+  if (FindsSomething(command) || redirected || around_.member().lag().delays_reads())
+    return Try(session);
   Wait(session);
   if (session.blocked == nullptr) return;  // its client has left
   command.checks_types = true;
@@ -370,6 +371,8 @@ void BlockedClients::EndExpired() {
       continue;
     }
     SetDeadline(command, now + std::clamp<Micros>(park, 1, kBlockingGraceUs));
+    // The leader can say that the keys are empty long before this node can.
+    if (around_.member().lag().delays_reads() && !IsTrying(command)) Try(session);
     if (command.state == State::kWaiting) Ask(session);
   }
   asks_soon_ = false;
