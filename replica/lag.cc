@@ -60,7 +60,7 @@ void Lag::TurnEnds(LagCause awaited) {
 
   if (is_severe_ != (us() >= (is_severe_ ? kRecoveredLagUs : kSevereLagUs))) {
     is_severe_ = !is_severe_;
-    const std::string why(kLagCauses[static_cast<size_t>(cause())]);
+    const std::string why(NameOf(cause()));
     member_.Tell(is_severe_ ? "lagging" : "lag-ended", {{"cause", why}});
     if (is_severe_)
       member_.seams.clients.Warn(

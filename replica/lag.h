@@ -16,6 +16,7 @@ namespace kvorum::replica {
 
 enum class LagCause : uint8_t { kNetwork, kDisk, kCpu };
 inline constexpr std::array<std::string_view, 3> kLagCauses = {"network", "disk", "cpu"};
+constexpr std::string_view NameOf(LagCause cause) { return kLagCauses[static_cast<size_t>(cause)]; }
 
 class Lag {
  public:

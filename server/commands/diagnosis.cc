@@ -33,14 +33,18 @@ void CheckReadiness(const Node& node, Findings& found) {
   } else if (!reaches_leader || member.unheard()) {
     found.push_back({Problem::kNoLeader, ""});
   } else if (!node.caught_up()) {
-    found.push_back({Problem::kCatchingUp, member.takes_snapshot() ? "snapshot transfer" : ""});
+    std::string detail = member.takes_snapshot() ? "snapshot transfer" : "";
+    if (member.lag().is_severe())
+      detail.append(detail.empty() ? "" : ", ")
+          .append("waiting for ")
+          .append(NameOf(member.lag().cause()));
+    found.push_back({Problem::kCatchingUp, detail});
   } else if (raft::Configuration::Has(core.configuration().joining, core.id()) ||
              node.auto_members().WantsVote()) {
     found.push_back({Problem::kJoining, ""});
   }
   if (member.lag().is_severe())
-    found.push_back({Problem::kBehind,
-                     std::string(replica::kLagCauses[static_cast<size_t>(member.lag().cause())])});
+    found.push_back({Problem::kBehind, std::string(NameOf(member.lag().cause()))});
   if (node.machine().import().hides_data()) found.push_back({Problem::kImporting, ""});
   if (core.configuration().group.Waits())
     found.push_back({Problem::kRejoining, node.rejoin().Obstacle()});
@@ -70,7 +74,9 @@ void CheckOthers(const Node& node, Findings& found) {
     const std::string name = "node " + std::to_string(id.value());
     if (!IsUp(node, id)) {
       found.push_back({Problem::kMemberDown, name});
-    } else if (SendsSnapshotTo(node, id) || LagOf(node, id).value_or(0) > kMostLagEntries) {
+    } else if (SendsSnapshotTo(node, id) ||
+               (id != node.config().node_id && node.liveness().Lags(id)) ||
+               LagOf(node, id).value_or(0) > kMostLagEntries) {
       found.push_back({Problem::kMemberLagging, name});
     }
   }

@@ -57,6 +57,7 @@ void AddReadLag(Fields& fields, const replica::Member& member) {
   const raft::Core& core = member.core();
   const Index committed = std::max(core.known_commit(), member.inbox().index());
   fields.Add("lag_entries", committed - std::min(committed, member.applied()));
+  fields.Add("lag_cause", member.lag().is_severe() ? NameOf(member.lag().cause()) : "none");
   if (core.leader() == NodeId()) {
     fields.AddNull("lag_ms");
   } else {

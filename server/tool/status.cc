@@ -186,6 +186,8 @@ class Survey {
     node.applied = NumberIn(raft["applied_index"]);
     node.knows_leader = raft["leader"] != "0";
     node.problem = ProblemIn(raft, info.value()[0]);
+    if (raft.contains("lag_cause") && raft["lag_cause"] != "none")
+      node.problem += " (slow " + raft["lag_cause"] + ")";
     return Status::Ok();
   }
 

@@ -41,6 +41,13 @@ class SlowNode(unittest.TestCase):
             self.assertRegex(cluster.page(slow)[1], r'kvorum_lag_seconds{cause="disk"} [1-9]')
             self.assertEqual(user.pipeline([("GET", "n"), ("INCR", "n"), ("GET", "n")]), [None, 1, b"1"])
             self.assertRaisesRegex(ReplyError, "lags behind", user, "CONFIG", "GET", "maxmemory")
+            user.socket.sendall(b"WATCH n\r\nMULTI\r\nINCR n\r\nEXEC\r\n")
+            self.assertEqual(user.read().word, "CLUSTERDOWN")
+            self.assertRaises(OSError, user.read)
+            with cluster.client(cluster.wait_for_leader()) as other:
+                self.assertEqual(other("GET", "n"), b"1")
+                wait_until(lambda: b"fail" in other("CLUSTER", "NODES"), "cluster clients avoid the node")
+                self.assertRaises(ReplyError, other, "SHUTDOWN", "SAFE")
         wait_until(lambda: cluster.page(slow, "/readyz")[0] == 200, "the node is ready again")
 
     def test_bulk_writers_are_slowed_down_and_not_evicted(self) -> None:

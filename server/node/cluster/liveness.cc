@@ -25,8 +25,10 @@ void Liveness::ReportIfDue() {
   }
   // Below this level the followers send each other nothing, so their silence has no meaning.
   if (around_.machine().feature_level() < store::kBoundsLevel) return silent_.clear();
+  SilentNodes report{silent_};
+  if (around_.member().lag().is_severe()) report.nodes.push_back(around_.config().node_id);
   for (const auto& [id, peer] : peers_) {
-    if (around_.wire().IsConnected(id)) around_.wire().SendToPeer(id, SilentNodes{silent_});
+    if (around_.wire().IsConnected(id)) around_.wire().SendToPeer(id, report);
   }
 }
 
@@ -64,7 +66,15 @@ bool Liveness::IsLinked(NodeId id) const {
   return id == around_.config().node_id || (around_.wire().IsConnected(id) && !HasFailed(id));
 }
 
+bool Liveness::Lags(NodeId id) const {
+  if (id == around_.config().node_id) return around_.member().lag().is_severe();
+  const Peer* const peer = FindLive(id);
+  return peer != nullptr && id != around_.member().core().leader() &&
+         std::ranges::count(peer->silent, id) > 0;
+}
+
 bool Liveness::HasFailed(NodeId id) const {
+  if (Lags(id)) return true;
   const NodeId self = around_.config().node_id;
   return id != self && IsMajority([&](NodeId voter) {
            if (voter == self) return std::ranges::count(silent_, id) > 0;

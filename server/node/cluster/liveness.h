@@ -3,6 +3,7 @@
 // Which nodes of the cluster have failed. Once a second, every member tells the other members of
 // its shard which nodes it has not heard from. A node has failed when a majority of this shard's
 // voters says so. So one broken link is no failure, and a partitioned node declares nobody failed.
+// A node whose lag is severe names itself, and needs no majority for that.
 //
 // The result is only shown to clients and operators. Raft does not use it.
 #pragma once
@@ -29,6 +30,7 @@ class Liveness {
   void Refused(NodeId by);
   void OnReport(NodeId from, SilentNodes report);
 
+  [[nodiscard]] bool Lags(NodeId id) const;
   [[nodiscard]] bool HasFailed(NodeId id) const;
   // Whether it is this node, or is connected and has not failed.
   [[nodiscard]] bool IsLinked(NodeId id) const;

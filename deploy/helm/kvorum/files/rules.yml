@@ -311,8 +311,10 @@ groups:
 
       - alert: KvorumNodeSlow
         expr: >-
-          kvorum_lag_seconds > 1 unless on (job, instance)
-          (kvorum_problem{problem=~"catching_up|no_leader|retired"} == 1 or kvorum_gauges_age_seconds > 5)
+          (kvorum_lag_seconds{cause="disk"} > 1 or
+          (kvorum_lag_seconds > 1 unless on (job, instance) kvorum_problem{problem="catching_up"} == 1))
+          unless on (job, instance)
+          (kvorum_problem{problem=~"no_leader|retired"} == 1 or kvorum_gauges_age_seconds > 5)
         for: 1m
         labels: {severity: warning}
         annotations:
