@@ -34,6 +34,7 @@ size_t BulkBytes(const server::PeerMessage& message) {
   } else if (const auto* probe = std::get_if<server::LinkProbe>(&message)) {
     return probe->IsReport() ? 0 : bytes + probe->padding.size();
   } else if (const auto* replies = std::get_if<server::ForwardReply>(&message)) {
+    if (replies->overtakes) return 0;
     for (const server::ForwardedReply& reply : replies->replies) bytes += reply.bytes.size();
   }
   return std::holds_alternative<server::Busy>(message) ? 0 : bytes;

@@ -139,6 +139,9 @@ void ThinLinkCatchesUp(Lab& lab) {
   story.LimitLinksOf(story.slow, rate);
   story.Write(story.leader, 50, 100'000);
   story.Write(story.leader, 100, 10'000, 50'000);
+  lab.Run(kOneSecond / 2);
+  lab.Expect(Talker(lab, story.slow).Ask({"INCR", "n"}, 100'000) == ":1\r\n",
+             "replies pass the entries");
   story.AwaitWriters();
   story.AwaitEqual(static_cast<Micros>(4'000'000 * kOneSecond / rate));
   lab.Expect(lab.network().SentBytes(story.leader, story.slow) < 7'200'000, "each byte about once");

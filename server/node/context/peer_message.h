@@ -62,6 +62,7 @@ struct ForwardedReply {
 struct ForwardReply {
   uint64_t start = 0;
   std::vector<ForwardedReply> replies;
+  bool overtakes = false;  // it takes the control link. Stays on this node
 };
 // The client is gone.
 struct ForwardClose {

@@ -153,17 +153,40 @@ bool Guests::HasRoom(const Session& session) const {
   return waiting + around_.wire().QueuedBytes(node) < kCarriedBytes;
 }
 
+// On a thin link, replies would wait for seconds behind entries or a snapshot. So some pass them,
+// but not enough to delay the heartbeats.
+bool Guests::MayOvertake(NodeId node, Replies& replies, size_t bytes) const {
+  constexpr size_t kLongQueueBytes = size_t{64} << 10;
+  constexpr Micros kUsPerByte = 8;
+  constexpr Micros kBurstUs = 250'000;
+  const raft::Core& core = around_.member().core();
+  const raft::Progress* const peer = core.ProgressOf(node);
+  if (peer == nullptr || peer->match() >= core.commit() ||
+      (peer->state() != raft::Progress::State::kSnapshot &&
+       peer->inflight_bytes() < kLongQueueBytes))
+    return false;
+  const Micros now = around_.now().boot_us;
+  const Micros until =
+      std::max(replies.overtaken_until, now) + kUsPerByte * static_cast<Micros>(bytes);
+  if (until > now + kBurstUs) return false;
+  replies.overtaken_until = until;
+  return true;
+}
+
 void Guests::SendReplies() {
   for (auto& [node, replies] : replies_) {
     std::vector<ForwardedReply>& list = replies.replies;
     size_t sent = 0;
     while (sent < list.size() && around_.wire().QueuedBytes(node) < kCarriedBytes) {
       ForwardReply message{.start = replies.start};
-      for (size_t bytes = 0; sent < list.size() && bytes < kCarriedMessageBytes; ++sent) {
+      size_t bytes = 0;
+      for (; sent < list.size() && bytes < kCarriedMessageBytes; ++sent) {
         bytes += list[sent].bytes.size();
         replies.bytes -= list[sent].bytes.size();
         message.replies.push_back(std::move(list[sent]));
       }
+      message.overtakes =
+          MayOvertake(node, replies, bytes + sizeof(Position) * message.replies.size());
       around_.wire().SendToPeer(node, std::move(message));
     }
     list.erase(list.begin(), list.begin() + static_cast<ptrdiff_t>(sent));

@@ -67,6 +67,7 @@ class Guests final : public ReplyLink {
     uint64_t start = 0;  // of the process that carried the commands
     std::vector<ForwardedReply> replies;
     size_t bytes = 0;
+    Micros overtaken_until = 0;  // the budget for the control link is spent up to this time
   };
   struct Progress {
     uint64_t start = 0;
@@ -84,6 +85,7 @@ class Guests final : public ReplyLink {
   void TakeOn(NodeId from, const Forward& forward, ForwardedCommand& command);
   // `logged`: the command is in the log, so the client's node can compute the reply itself.
   void Reply(const Session& session, ForwardedReply reply, bool logged = false);
+  [[nodiscard]] bool MayOvertake(NodeId node, Replies& replies, size_t bytes) const;
   Replies& RepliesFor(NodeId node, uint64_t start);
 
   Surroundings& around_;
