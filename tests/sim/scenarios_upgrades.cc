@@ -105,7 +105,7 @@ NodeId LeaderOf(Lab& lab, Release release) {
 }
 
 void Snapshot(Lab& lab, NodeId at) {
-  lab.node(at).Input([&] { lab.node(at).node().member().RequestSnapshot(); });
+  lab.node(at).Input([&lab, at] { lab.node(at).node().member().RequestSnapshot(); });
   const Index before = lab.node(at).node().machine().applied();
   lab.Expect(
       lab.Until([&] { return lab.node(at).node().member().core().snapshot().index >= before; },
