@@ -27,6 +27,7 @@ void Progress::Sent(Index last, size_t bytes, Micros now) {
   if (std::exchange(checks_, false)) return;
   if (state_ == State::kProbe) {
     probe_sent_ = true;
+    if (assumed_ != Index() && last > assumed_) first_probe_to_ = last;
     return;
   }
   KV_CHECK(state_ == State::kReplicate && last >= next_);
@@ -38,6 +39,7 @@ void Progress::Sent(Index last, size_t bytes, Micros now) {
 bool Progress::Acked(Index match, Round newest) {
   if (match <= match_ && state_ != State::kProbe) return false;
   checks_ = false;
+  assumed_ = first_probe_to_ = Index();
   const bool news = match > match_;
   if (news) match_round_ = newest;
   match_ = std::max(match_, match);
@@ -80,6 +82,7 @@ bool Progress::Rejected(Index prev_index, Index next_try) {
   if (prev_index < match_ || (prev_index == match_ && state_ != State::kReplicate)) return false;
   if (state_ == State::kSnapshot) return false;
   if (state_ == State::kProbe && prev_index != next_ - 1) return false;
+  assumed_ = Index();
   BecomeProbe();
   next_ = std::max(match_ + 1, std::min(prev_index, next_try));
   return true;
@@ -95,11 +98,21 @@ void Progress::Forget(Index next) {
 
 void Progress::CheckAfter(Micros patience, Micros now) {
   checks_ = (probe_sent_ || !inflight_.empty()) && now - sent_at_ >= patience;
+  if (!checks_) return;
+  // A rejection waits for no disk. So a follower that answers heartbeats has taken the probe, and
+  // can apply more entries while its disk is slow.
+  const Index last = std::exchange(first_probe_to_, Index());
+  if (last == Index() || last_heard_ <= sent_at_) return;
+  state_ = State::kReplicate;
+  probe_sent_ = false;
+  next_ = last + 1;
+  inflight_.push_back({last, 0, sent_at_});
 }
 
 void Progress::BecomeProbe() {
   // A probe under way keeps its position: match_ may not be known yet.
-  if (state_ != State::kProbe) next_ = match_ + 1;
+  if (state_ != State::kProbe) next_ = std::max(match_, assumed_) + 1;
+  first_probe_to_ = Index();
   state_ = State::kProbe;
   probe_sent_ = false;
   checks_ = false;

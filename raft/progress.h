@@ -28,7 +28,7 @@ class Progress {
  public:
   enum class State : uint8_t { kProbe, kReplicate, kSnapshot };
 
-  Progress(Index next, Micros now) : next_(next), last_heard_(now) {}
+  Progress(Index next, Micros now) : next_(next), assumed_(next - 1), last_heard_(now) {}
 
   [[nodiscard]] State state() const { return state_; }
   [[nodiscard]] Index match() const { return match_; }
@@ -46,7 +46,7 @@ class Progress {
   // The follower is expected to need the entries after this index.
   [[nodiscard]] Index ContinuesAfter() const {
     if (state_ == State::kSnapshot) return snapshot_index_;
-    return state_ == State::kProbe ? next_ - 1 : match_;
+    return state_ == State::kProbe ? next_ - 1 : std::max(match_, assumed_);
   }
   [[nodiscard]] size_t inflight_messages() const { return inflight_.size(); }
   [[nodiscard]] size_t inflight_bytes() const { return inflight_bytes_; }
@@ -129,6 +129,8 @@ class Progress {
   Index match_;           // durable on the follower; only Forget lowers it
   Index lost_;            // highest match_ that was forgotten
   Index next_;            // first index to send; match_ < next_
+  Index assumed_;         // where the first probe began, until an append is answered
+  Index first_probe_to_;  // its last entry, until a check is due
   Index told_commit_;     // highest commit index sent
   Index snapshot_index_;  // kSnapshot: what is being delivered
   Round acked_round_;

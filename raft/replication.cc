@@ -70,7 +70,7 @@ void Core::AppendEntries(const Append& m) {
   follower.leader_commit = std::max(follower.leader_commit, m.commit);
   CommitTo(std::min(follower.leader_commit, match));
   reply.ok = true;
-  reply.match = match;
+  reply.match = follower.matched;
   SendDurable(follower.leader, reply);
 }
 
