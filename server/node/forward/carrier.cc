@@ -266,6 +266,11 @@ void Carrier::StateReplaced() {
 }
 
 void Carrier::LeftGroup() {
+  // A former leader does not answer after a lost link. Only the log could have told the outcome.
+  Settle(Outcome::kUnknown, [this](const Pending& pending) {
+    return !pending.answered && pending.at <= interrupted_at_ &&
+           pending.term < around_.member().core().term();
+  });
   NoteInterruption();
   outgoing_.clear();
   slots_at_ = {};
