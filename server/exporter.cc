@@ -248,6 +248,9 @@ void Exporter::AddData() {
                stats.store.replies_too_large);
   catalog_.Add("kvorum_scripts_stopped_total", "Scripts stopped at a work limit.",
                stats.store.scripts_stopped);
+  catalog_.Add("kvorum_scripts_half_done_total",
+               "Scripts that a work or memory limit stopped after they had written.",
+               stats.store.scripts_half_done);
   catalog_.Add(
       "kvorum_script_work_peak_seconds",
       "Estimated CPU time of the costliest script since startup, as counted for script-work-limit.",

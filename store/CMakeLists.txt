@@ -74,6 +74,7 @@ kvorum_library(store
     lists/list_value.cc
     lists/lists.cc
     lists/rdb_list.cc
+    lua/free_spans.cc
     lua/functions.cc
     lua/json_scanner.cc
     lua/lua_bit.cc
@@ -180,7 +181,7 @@ target_link_options(kvorum_store INTERFACE -Wl,--wrap=pow)
 # before Lua asks for them.
 set(wrapped _Z12luaS_newlstrP9lua_StatePKcm _Z10luaO_str2dPKcPd _Z10luaD_throwP9lua_Statei
   _Z12luaD_precallP9lua_StateP10lua_TValuei _Z13luaV_tostringP9lua_StateP10lua_TValue
-  strcoll lua_newthread luaL_checkstack luaL_optinteger
+  _Z9luaC_stepP9lua_State strcoll lua_newthread luaL_checkstack luaL_optinteger
   luaL_addlstring luaL_prepbuffer luaL_pushresult lua_rawgeti lua_rawseti lua_next
   lua_tonumber lua_tointeger luaL_register)
 list(TRANSFORM wrapped PREPEND "LINKER:--wrap=")

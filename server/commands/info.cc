@@ -236,6 +236,7 @@ void Stats(const Scene& scene, Lines& lines) {
   lines.Add("refused_by_maxmemory_hard", stats.store.refused_for_memory.Get());
   lines.Add("replies_too_large", stats.store.replies_too_large.Get());
   lines.Add("scripts_stopped", stats.store.scripts_stopped.Get());
+  lines.Add("scripts_half_done", stats.store.scripts_half_done.Get());
   lines.Add("script_work_peak_ms",
             scene.node.machine().stats().script_work_peak_ns.Get() / 1'000'000);
   lines.Add("keyspace_hits", stats.keyspace_hits.Get() - base.keyspace_hits);

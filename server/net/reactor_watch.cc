@@ -13,6 +13,7 @@
 #include "server/net/log_lines.h"
 #include "server/net/thread_name.h"
 #include "store/apply_position.h"
+#include "store/lua/script.h"
 
 namespace kvorum::server {
 
@@ -54,11 +55,13 @@ void ReactorWatch::LookOnce() {
   const Micros turned_at = turned_at_.load(std::memory_order_relaxed);
   const Micros busy = now - turned_at;
   if (!in_turn_.load(std::memory_order_relaxed) || busy < options_.look_every) return;
-  if (busy < options_.busy_most) {
-    beat_();
-  } else if (options_.busy_most != 0) {
-    ReportLongCommand(turned_at);
-  }
+  if (MayBeBusyFor(busy)) beat_();
+  if (options_.busy_most != 0 && busy >= options_.busy_most) ReportLongCommand(turned_at);
+}
+
+// A script in the log ends by its own limits. Another leader, or a restart, would run it too.
+bool ReactorWatch::MayBeBusyFor(Micros busy) const {
+  return busy < options_.busy_most || (options_.busy_most != 0 && store::IsInLoggedScript());
 }
 
 // The server log belongs to the watched thread, so this goes to standard error.
@@ -82,7 +85,7 @@ ReactorWatch::Finding ReactorWatch::Look() const {
   const Micros worked_at = worked_at_.load(std::memory_order_relaxed);
   if (now - std::max(turned_at, worked_at) >= kStandsStillUs) return Finding::kStandsStill;
   const bool works = now - worked_at < kTurnsAtLeastUs;
-  return works && now - turned_at < options_.busy_most ? Finding::kIsBusy : Finding::kHangs;
+  return works && MayBeBusyFor(now - turned_at) ? Finding::kIsBusy : Finding::kHangs;
 }
 
 }  // namespace kvorum::server

@@ -56,6 +56,7 @@ class ReactorWatch {
  private:
   void Run();
   void LookOnce();
+  [[nodiscard]] bool MayBeBusyFor(Micros busy) const;
   void ReportLongCommand(Micros turned_at);
   [[nodiscard]] Micros ProcessorTime() const;
 

@@ -23,6 +23,7 @@ struct EntryLimits {
   uint64_t soft = kNoLimit;  // above it, commands that need memory do not start
   uint64_t hard = kNoLimit;  // no command may grow the data beyond it
   uint64_t work = kNoLimit;  // of one script, in nominal nanoseconds
+  uint64_t lua_bytes = 0;    // 0: the fixed memory and budget from before kLargeScriptsLevel
 
   friend bool operator==(const EntryLimits&, const EntryLimits&) = default;
 };

@@ -298,6 +298,8 @@ class Call {
   }
 
   // --- For scripts.
+  [[nodiscard]] bool is_in_log() const { return context_.met_overdue == nullptr; }
+  [[nodiscard]] bool is_tried_as_read() const { return context_.needs_log != nullptr; }
   // Ask before each change. True: this call is tried as a read. It must end, and its reply is
   // dropped.
   [[nodiscard]] bool GivesUpAsRead() const {

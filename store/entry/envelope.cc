@@ -44,13 +44,16 @@ void EnvelopeWriter::Begin() {
 const std::string& EnvelopeWriter::Finish(UnixMs log_time, uint64_t seed,
                                           const std::optional<EntryLimits>& limits) {
   if (count_ == 0) Begin();
-  bytes_[0] = static_cast<char>(limits ? kLimitedEnvelopeVersion : kEnvelopeVersion);
+  uint8_t version = kEnvelopeVersion;
+  size_t used = 0;
   if (limits) {
-    const uint64_t numbers[] = {limits->soft, limits->hard, limits->work};
+    const uint64_t numbers[] = {limits->soft, limits->hard, limits->work, limits->lua_bytes};
     std::memcpy(&bytes_[kEnvelopeHeaderBytes], numbers, kEnvelopeLimitsBytes);
-  } else {
-    bytes_.erase(kEnvelopeHeaderBytes, kEnvelopeLimitsBytes);
+    version = limits->lua_bytes == 0 ? kLimitedEnvelopeVersion : kLuaBytesEnvelopeVersion;
+    used = kEnvelopeLimitsBytes - (limits->lua_bytes == 0 ? sizeof(uint64_t) : 0);
   }
+  bytes_[0] = static_cast<char>(version);
+  bytes_.erase(kEnvelopeHeaderBytes + used, kEnvelopeLimitsBytes - used);
   std::memcpy(&bytes_[kLogTimeAt], &log_time, sizeof(log_time));
   std::memcpy(&bytes_[kSeedAt], &seed, sizeof(seed));
   PatchU32(bytes_, kCountAt, count_);
@@ -66,6 +69,9 @@ EnvelopeReader::EnvelopeReader(std::string_view bytes) : reader_(bytes) {
   count_ = reader_.U32();
   if (version == kLimitedEnvelopeVersion) {
     limits_ = {reader_.U64(), reader_.U64(), reader_.U64()};
+  } else if (version == kLuaBytesEnvelopeVersion) {
+    limits_ = {reader_.U64(), reader_.U64(), reader_.U64(), reader_.U64()};
+    if (limits_.lua_bytes < kLeastLuaBytes || limits_.lua_bytes > kMostLuaBytes) reader_.Fail();
   } else if (version != kEnvelopeVersion) {
     reader_.Fail();
   }

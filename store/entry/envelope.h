@@ -26,7 +26,9 @@ inline constexpr uint8_t kEnvelopeVersion = 2;
 inline constexpr size_t kEnvelopeHeaderBytes = 1 + 8 + 8 + 4;
 // From kBoundsLevel on, entries with commands of clients have EntryLimits after that header.
 inline constexpr uint8_t kLimitedEnvelopeVersion = 3;
-inline constexpr size_t kEnvelopeLimitsBytes = 8 + 8 + 8;
+// From kLargeScriptsLevel on, these include lua_bytes.
+inline constexpr uint8_t kLuaBytesEnvelopeVersion = 4;
+inline constexpr size_t kEnvelopeLimitsBytes = 8 + 8 + 8 + 8;
 
 // The origin of a command that was carried to the leader. It is unique among all such commands
 // ever. By it, the node of the client finds the command in its own log.

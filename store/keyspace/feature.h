@@ -87,6 +87,8 @@ inline constexpr FeatureLevel kRivalsLevel = 10;
 // The log may be larger than the memory, which older releases load it into. Members take turns at
 // snapshots, and queue more pieces of a snapshot transfer.
 inline constexpr FeatureLevel kLongLogLevel = 10;
+// Entries have a limit for Lua's memory, and their scripts no fixed instruction budget.
+inline constexpr FeatureLevel kLargeScriptsLevel = 10;
 // The highest level that this release supports.
 inline constexpr FeatureLevel kFeatureLevel = std::size(kFeatures);
 inline constexpr size_t kMaxReleaseBytes = 32;

@@ -14,6 +14,10 @@ inline constexpr uint32_t kSlots = 16384;
 
 // The longest string value, whatever proto-max-bulk-len a node is configured with.
 inline constexpr size_t kMaxStringBytes = size_t{512} << 20;
+
+// The range of script-memory-limit.
+inline constexpr size_t kLeastLuaBytes = size_t{64} << 20;
+inline constexpr size_t kMostLuaBytes = size_t{4} << 30;
 inline constexpr size_t kMaxKeyBytes = size_t{512} << 20;
 
 // An entry first removes at most so many expired keys. With fewer, expired keys would pile up when

@@ -9,6 +9,7 @@
 
 #include "base/check.h"
 #include "resp/format.h"
+#include "store/keyspace/limits.h"
 
 namespace kvorum::store {
 
@@ -82,7 +83,7 @@ constexpr SettingRow kSettings[] = {
      0,
      kMostInt,
      "Estimated CPU time, in milliseconds, after which a script is stopped. It is computed from "
-     "the script's operations, not from a clock. 0: no limit.",
+     "the script's operations, not from a clock. 0: stop only endless scripts, at 600000.",
      {},
      kBoundsLevel},
     {Setting::kStreamIdmpDuration,
@@ -118,6 +119,17 @@ constexpr SettingRow kSettings[] = {
      "renamenx replconf replicaof restore role save scan script select shutdown slaveof slowlog "
      "sort spop srem swapdb sync unlink",
      kNewCommandsLevel},
+    {Setting::kScriptMemoryLimit,
+     "script-memory-limit",
+     "",
+     SettingKind::kBytes,
+     int64_t{1} << 30,
+     kLeastLuaBytes,
+     kMostLuaBytes,
+     "Most memory in bytes for Lua during one script. A script gets less when memory is short, but "
+     "always 64 MiB.",
+     {},
+     kLargeScriptsLevel},
 };
 
 consteval bool ValidSettings() {

@@ -43,6 +43,7 @@ enum class Setting : uint8_t {
   kStreamIdmpDuration,
   kStreamIdmpMaxsize,
   kDisabledCommands,
+  kScriptMemoryLimit,
   kEnd,
 };
 inline constexpr size_t kSettingCount = static_cast<size_t>(Setting::kEnd);

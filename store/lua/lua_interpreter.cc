@@ -46,6 +46,7 @@ int OnError(lua_State* lua) {
 
 void OnInstructions(lua_State* lua, lua_Debug* /*unused*/) {
   constexpr uint64_t kMemoryUnit = 64 << 10;
+  LuaRegion::CollectIfDue(lua);
   // The garbage collector works more when there is more memory to look at.
   const uint64_t cost = kInstructions * (1 + LuaRegion::Get().live_bytes() / kMemoryUnit / 16);
   // If the script catches the error, the next instruction raises it again.
@@ -53,7 +54,7 @@ void OnInstructions(lua_State* lua, lua_Debug* /*unused*/) {
   if (LuaMeter::WouldExhaust(cost) || LuaMeter::WorkExhausted()) {
     lua_sethook(lua, OnInstructions, LUA_MASKCOUNT, 1);
   }
-  LuaMeter::Charge(cost);
+  LuaMeter::ChargeBudget(cost);
   LuaMeter::ChargeWork(0);
 }
 

@@ -59,7 +59,8 @@ class JsonEncoder {
     if (!open_.empty()) lua_pop(lua_, 1);
   }
   void Write(std::string_view text) {
-    if (out_.size() + text.size() > LuaRegion::kBytes) luaL_error(lua_, "not enough memory");
+    if (out_.size() + text.size() > LuaRegion::most_text_bytes())
+      luaL_error(lua_, "not enough memory");
     out_.append(text);
   }
   void Refuse(int at, const char* reason) {

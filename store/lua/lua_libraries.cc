@@ -6,6 +6,7 @@
 #include <cstdint>
 
 #include "store/lua/lua_meter.h"
+#include "store/lua/lua_region.h"
 
 namespace kvorum::store {
 
@@ -94,14 +95,37 @@ int Clock(lua_State* lua) {
   return 1;
 }
 
+// The collector's settings stay as they are, because only a whole collection has a price.
+int CollectGarbage(lua_State* lua) {
+  constexpr const char* kOptions[] = {"collect", "step",     "count",      "stop",
+                                      "restart", "setpause", "setstepmul", nullptr};
+  const std::string_view option = kOptions[luaL_checkoption(lua, 1, "collect", kOptions)];
+  if (option == "collect" || option == "step") {
+    LuaMeter::Charge(LuaRegion::Get().live_bytes() / 8);
+    lua_gc(lua, LUA_GCCOLLECT, 0);
+  }
+  if (option == "step") {
+    lua_pushboolean(lua, 1);
+  } else if (option == "count") {
+    lua_pushnumber(lua, lua_gc(lua, LUA_GCCOUNT, 0) + lua_gc(lua, LUA_GCCOUNTB, 0) / 1024.0);
+  } else {
+    lua_pushinteger(lua, option.starts_with("set") ? LUAI_GCPAUSE : 0);
+  }
+  return 1;
+}
+
 int NewGlobal(lua_State* lua) { return luaL_error(lua, "Attempt to modify a readonly table"); }
 int NoGlobal(lua_State* lua) {
   const char* const name = lua_isstring(lua, 2) != 0 ? lua_tostring(lua, 2) : "?";
-  // `server` is no real global, because that would move addresses that scripts of older levels see.
+  // These are no real globals, because that would move addresses that scripts of older levels see.
   if (active_level >= kImportLevel && std::string_view(name) == "server" && lua_istable(lua, 1)) {
     lua_pushliteral(lua, "redis");
     lua_rawget(lua, 1);
     if (!lua_isnil(lua, -1)) return 1;
+  }
+  if (LuaRegion::is_extended() && std::string_view(name) == "collectgarbage") {
+    lua_pushcfunction(lua, CollectGarbage);
+    return 1;
   }
   return luaL_error(lua, "Script attempted to access nonexistent global variable '%s'", name);
 }

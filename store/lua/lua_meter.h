@@ -3,14 +3,16 @@
 // The limits on the work of a script. They are no clocks: all replicas stop a script at the same
 // instruction. There are two meters, and their prices are replicated behaviour.
 //
-// The first counts instructions, a few nanoseconds each, against a fixed budget. Library functions
-// pay for the size of their arguments, because the hook that counts instructions does not see them.
+// Work estimates CPU time in nominal nanoseconds, against the limit in the entry. It sees Lua's
+// instructions, commands (Call::Charge) and the inside of Lua (store/lua/lua_work.cc).
 //
-// The second estimates CPU time in nominal nanoseconds, against the limit in the entry. It also
-// sees the work of commands (Call::Charge) and inside of Lua (store/lua/lua_work.cc). Entries of
-// older releases have no such limit, so the first meter must keep its prices.
+// The budget counts instructions, and the steps of library functions. It stops the scripts of
+// entries before kLargeScriptsLevel, and the code of libraries. For other scripts it is only a
+// minimum, so that they get at least as far. Beyond it they run until their effort, which is their
+// work and those steps, reaches a ceiling or has grown too much since their last command.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <utility>
 
@@ -26,12 +28,35 @@ class LuaMeter {
  public:
   static constexpr uint64_t kBudget = 300'000'000;
 
-  static void Begin() { used = 0; }
-  static void Charge(uint64_t units) {
-    used += units;
-    if (used > kBudget) throw ScriptExhausted();
+  static constexpr uint64_t kEffortWithoutCommand = 2'000'000'000;
+  static constexpr uint64_t kEffortWithoutLimit = 600'000'000'000;
+
+  // Without a ceiling, the budget stops the script.
+  static void Begin(uint64_t most_effort = 0) {
+    used = steps = 0;
+    ceiling = most_effort;
+    effort_limit = std::min(ceiling, kEffortWithoutCommand);
   }
-  [[nodiscard]] static bool WouldExhaust(uint64_t units) { return used + units > kBudget; }
+  static void CommandRan() {
+    effort_limit = std::min(ceiling, work + steps + kEffortWithoutCommand);
+  }
+  // For the steps of a library function.
+  static void Charge(uint64_t units) {
+    steps += units;
+    ChargeBudget(units);
+  }
+  // For what is also counted as work.
+  static void ChargeBudget(uint64_t units) {
+    used += units;
+    if (WouldExhaust(0)) throw ScriptExhausted();
+  }
+  static void Stop() {
+    ceiling = effort_limit = 0;
+    ChargeBudget(kBudget + 1);
+  }
+  [[nodiscard]] static bool WouldExhaust(uint64_t units) {
+    return used + units > kBudget && work + steps >= effort_limit;
+  }
   [[nodiscard]] static uint64_t spent() { return used; }
 
   // Counts work from zero while it lives. Then the count and the limit from before are back. So one
@@ -61,10 +86,13 @@ class LuaMeter {
   [[nodiscard]] static bool limits_work() { return work_limit != kNoLimit; }
   [[nodiscard]] static bool WorkExhausted() { return work > work_limit; }
 
-  [[nodiscard]] static bool Exhausted() { return used > kBudget || WorkExhausted(); }
+  [[nodiscard]] static bool Exhausted() { return WouldExhaust(0) || WorkExhausted(); }
 
  private:
   static inline uint64_t used = 0;
+  static inline uint64_t steps = 0;
+  static inline uint64_t ceiling = 0;
+  static inline uint64_t effort_limit = 0;
   static inline uint64_t work = 0;
   static inline uint64_t work_limit = kNoLimit;
 };

@@ -142,7 +142,7 @@ void PackTop(lua_State* lua, std::string& out, int nesting) {
     default:
       out += '\xC0';
   }
-  if (out.size() > LuaRegion::kBytes) luaL_error(lua, "not enough memory");
+  if (out.size() > LuaRegion::most_text_bytes()) luaL_error(lua, "not enough memory");
   lua_pop(lua, 1);
 }
 

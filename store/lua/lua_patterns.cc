@@ -143,17 +143,17 @@ class Replaced {
   ~Replaced() { innermost = outer_; }
 
   void operator+=(std::string_view more) {
-    if (size_ <= LuaRegion::kBytes) text_ += more;
+    if (size_ <= LuaRegion::most_text_bytes()) text_ += more;
     size_ += more.size();
   }
   void operator+=(char byte) {
-    if (size_++ <= LuaRegion::kBytes) text_ += byte;
+    if (size_++ <= LuaRegion::most_text_bytes()) text_ += byte;
   }
   [[nodiscard]] size_t size() const { return size_; }
   [[nodiscard]] const std::string& text() const { return text_; }
   // A replacement function may call gsub again. With a work limit, all of them share the size.
   [[nodiscard]] bool TooLarge() const {
-    return size_ + (LuaMeter::limits_work() ? outer_bytes_ : 0) > LuaRegion::kBytes;
+    return size_ + (LuaMeter::limits_work() ? outer_bytes_ : 0) > LuaRegion::most_text_bytes();
   }
 
  private:

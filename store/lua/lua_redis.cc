@@ -85,7 +85,7 @@ void Select(std::string_view number, resp::Reply& reply) {
 void StopIfTriedAsRead() {
   ScriptRun& run = *ScriptRun::current;
   run.needs_log = run.call.GivesUpAsRead();
-  if (run.needs_log) LuaMeter::Charge(LuaMeter::kBudget + 1);
+  if (run.needs_log) LuaMeter::Stop();
 }
 
 // The commands of RunOwn, as far as the check of rights needs them.
@@ -223,13 +223,14 @@ void RunCommandOf(const std::vector<std::string_view>& argv, resp::Reply& reply)
   if (row->route == Route::kWrite && !run.may_write) return reply.Error(kErrReadOnly);
   if (row->Has(kFlagDenyOom) && !run.may_grow) return reply.Error(kErrMaxmemory);
   if (row->route == Route::kWrite) StopIfTriedAsRead();
-  run.may_grow |= row->route == Route::kWrite;
+  run.has_written |= row->route == Route::kWrite;
+  run.may_grow |= run.has_written;
   RunBounded(*row, argv, reply);
 }
 
 // pcall cannot catch this for long, and no further command runs meanwhile.
 void StopIfOverLimit() {
-  if (ScriptRun::current->out_of_memory) LuaMeter::Charge(LuaMeter::kBudget + 1);
+  if (ScriptRun::current->out_of_memory) LuaMeter::Stop();
   LuaMeter::ChargeWork(0);
 }
 
@@ -244,12 +245,14 @@ int Invoke(lua_State* lua, bool raise) {
     reply.Error(kErrArgumentTypes);
   } else {
     lua_settop(lua, 0);  // thousands of arguments leave little room for the reply
+    const bool was_stopped = LuaMeter::Exhausted();
     RunCommandOf(words.argv(), reply);
     const size_t size = words.bytes() + bytes.size();
     constexpr uint64_t kUnitsPerCall = 200;
     constexpr uint64_t kNsPerCall = 50;
     LuaMeter::AddWork(kNsPerCall + price::Lookups(words.argv().size()) + price::Bytes(size));
-    LuaMeter::Charge(kUnitsPerCall + size / 16);
+    if (!was_stopped) LuaMeter::CommandRan();
+    LuaMeter::ChargeBudget(kUnitsPerCall + size / 16);
     StopIfOverLimit();
   }
   PushReply(lua, bytes);

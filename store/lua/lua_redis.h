@@ -20,6 +20,7 @@ struct ScriptRun {
       false;  // may run commands that need memory; stays true once the script has written
   resp::Protocol protocol = resp::Protocol::kResp2;
   uint64_t calls = 0;
+  bool has_written = false;
   bool out_of_memory = false;  // a call has grown the data beyond the hard limit
   bool needs_log = false;      // it was tried as a read, and stopped at its first write
 

@@ -2,6 +2,7 @@
 #include "store/lua/lua_region.h"
 
 #include <sys/mman.h>
+#include <sys/resource.h>
 
 #include <algorithm>
 #include <bit>
@@ -10,6 +11,7 @@
 #include <cstdlib>
 #include <cstring>
 
+#include "store/lua/lua_libraries.h"
 #include "store/lua/lua_meter.h"
 
 namespace kvorum::store {
@@ -17,12 +19,25 @@ namespace kvorum::store {
 namespace {
 
 // Size classes of blocks: multiples of sixteen up to kSmallBytes, then four for each power of two.
-constexpr size_t kStep = 16;
+constexpr size_t kStep = FreeSpans::kUnit;
 constexpr size_t kSmallBytes = 1024;
 constexpr size_t kSmallSizes = kSmallBytes / kStep + 1;
 constexpr size_t kSizes = kSmallSizes + 4 * 17;
-// When the next script starts, memory beyond this goes back to the system.
+// After a script, memory beyond this goes back to the system.
 constexpr size_t kKeptBytes = size_t{4} << 20;
+
+constexpr int kMapFlags = MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE;
+
+void* BlockAt(size_t offset) { return reinterpret_cast<void*>(LuaRegion::kAddress + offset); }
+size_t OffsetOf(const void* block) {
+  return reinterpret_cast<uintptr_t>(block) - LuaRegion::kAddress;
+}
+
+void* PopBlock(void*& list) {
+  void* const block = list;
+  std::memcpy(static_cast<void*>(&list), block, sizeof(void*));
+  return block;
+}
 
 size_t SizeClass(size_t bytes) {
   if (bytes <= kSmallBytes) return (bytes + kStep - 1) / kStep;
@@ -68,18 +83,29 @@ LuaRegion& LuaRegion::Get() {
   return region;
 }
 
+// A reservation takes no memory, but would count for ulimit -v.
 LuaRegion::LuaRegion() {
-  void* const place = reinterpret_cast<void*>(kAddress);
-  const void* const mapped =
-      mmap(place, kBytes, PROT_READ | PROT_WRITE,
-           MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE | MAP_FIXED_NOREPLACE, -1, 0);
-  if (mapped != place) {
+  rlimit addresses{};
+  reserved_ = getrlimit(RLIMIT_AS, &addresses) == 0 && addresses.rlim_cur == RLIM_INFINITY &&
+              mmap(BlockAt(0), kMostLuaBytes, PROT_NONE, kMapFlags | MAP_FIXED_NOREPLACE, -1, 0) ==
+                  BlockAt(0);
+  MapUpTo(kBytes);
+  Clear();
+}
+
+// A script must not fail on one replica alone, so a refusal ends the process.
+void LuaRegion::MapUpTo(size_t bytes) {
+  for (; mapped_ < bytes; mapped_ += kBytes) {
+    void* const place = BlockAt(mapped_);
+    const void* const mapped =
+        mmap(place, kBytes, PROT_READ | PROT_WRITE,
+             kMapFlags | (reserved_ ? MAP_FIXED : MAP_FIXED_NOREPLACE), -1, 0);
+    if (mapped == place) continue;
     // An old kernel ignores the flag, and maps another address.
     std::fprintf(stderr, "Kvorum cannot run here: scripts need 64 MiB at the address %p, but %s\n",
                  place, WhyNotMapped(mapped == MAP_FAILED ? errno : EEXIST));
     std::_Exit(1);
   }
-  Clear();
 }
 
 void LuaRegion::Clear() {
@@ -91,11 +117,32 @@ std::string LuaRegion::Image() const {
   return {reinterpret_cast<const char*>(kAddress), head().top};
 }
 
+void LuaRegion::Extend(size_t bytes) {
+  limit = bytes;
+  freed_since_merge = 0;
+  collect_above = std::min(limit / 2, kBytes);
+}
+
+bool LuaRegion::CollectIfDue(lua_State* lua) {
+  if (!is_extended() || head().live <= collect_above) return false;
+  LuaMeter::AddSteps(head().live / 64);
+  lua_gc(lua, LUA_GCCOLLECT, 0);
+  const size_t live = head().live;
+  collect_above = live + std::min(std::max(live, kBytes), std::max((limit - live) / 2, limit / 32));
+  return true;
+}
+
+void LuaRegion::Release() {
+  limit = 0;
+  if (!has_overflowed_ && head().top <= kKeptBytes) return;
+  (void)madvise(BlockAt(kKeptBytes), mapped_ - kKeptBytes, MADV_DONTNEED);
+  spans_ = {};
+  has_overflowed_ = false;
+  Clear();
+}
+
 void LuaRegion::Restore(const std::string& image) {
-  if (head().top > kKeptBytes) {
-    (void)madvise(reinterpret_cast<void*>(kAddress + kKeptBytes), kBytes - kKeptBytes,
-                  MADV_DONTNEED);
-  }
+  Release();
   std::memcpy(reinterpret_cast<void*>(kAddress), image.data(), image.size());
 }
 
@@ -103,9 +150,54 @@ size_t LuaRegion::used_bytes() const { return head().top; }
 size_t LuaRegion::live_bytes() const { return head().live; }
 uint64_t LuaRegion::allocated_bytes() const { return head().allocated; }
 
+void LuaRegion::Free(void* block, size_t size_class) {
+  if (size_class >= kSizes) return Get().spans_.Add(OffsetOf(block), ClassBytes(size_class));
+  std::memcpy(block, static_cast<const void*>(&head().freed[size_class]), sizeof(void*));
+  head().freed[size_class] = block;
+}
+
+void LuaRegion::MergeFreeBlocks() {
+  SpanMerger merger(head().top);
+  const auto add = [&merger](size_t offset, size_t bytes) {
+    LuaMeter::AddWork(price::Lookups(1));
+    merger.Add(offset, bytes);
+  };
+  LuaMeter::AddWork(head().top / 2048);
+  spans_.Drain(add);
+  for (size_t size = 0; size < kSizes; ++size) {
+    while (head().freed[size] != nullptr)
+      add(OffsetOf(PopBlock(head().freed[size])), ClassBytes(size));
+  }
+  merger.ForEachJoined([this](size_t offset, size_t bytes) {
+    if (offset + bytes == head().top) {
+      head().top = offset;
+    } else if (bytes <= kSmallBytes) {
+      Free(BlockAt(offset), SizeClass(bytes));
+    } else {
+      spans_.Add(offset, bytes);
+    }
+  });
+  freed_since_merge = 0;
+}
+
+void* LuaRegion::TakeExtended(size_t bytes) {
+  has_overflowed_ = true;
+  std::optional<size_t> offset = spans_.Take(bytes);
+  const bool is_full = bytes > limit - head().top;
+  if (!offset && freed_since_merge > (is_full ? 0 : head().top / 8)) {
+    MergeFreeBlocks();
+    offset = spans_.Take(bytes);
+  }
+  if (offset) return BlockAt(*offset);
+  if (bytes > limit - head().top) return nullptr;
+  head().top += bytes;
+  MapUpTo(head().top);
+  return BlockAt(head().top - bytes);
+}
+
 void* LuaRegion::Allocate(void* /*unused*/, void* block, size_t old_bytes, size_t bytes) {
-  // There are no larger size classes. Lua keeps the old block when it gets no new one.
-  if (bytes >= kBytes) return nullptr;
+  // Commands take no longer arguments. Lua keeps the old block when it gets no new one.
+  if (bytes >= (is_extended() ? kMaxStringBytes : kBytes)) return nullptr;
   Head& head = LuaRegion::head();
   const size_t old_size = block == nullptr ? 0 : SizeClass(old_bytes);
   const size_t size = SizeClass(bytes);
@@ -113,15 +205,15 @@ void* LuaRegion::Allocate(void* /*unused*/, void* block, size_t old_bytes, size_
   void* fresh = nullptr;
   if (bytes > 0) {
     const size_t room = ClassBytes(size);
-    if (head.freed[size] != nullptr) {
-      fresh = head.freed[size];
-      std::memcpy(static_cast<void*>(&head.freed[size]), fresh, sizeof(void*));
-    } else if (room <= kBytes - head.top) {
-      fresh = reinterpret_cast<void*>(kAddress + head.top);
+    if (size < kSizes && head.freed[size] != nullptr) {
+      fresh = PopBlock(head.freed[size]);
+    } else if (head.top + room <= kBytes) {
+      fresh = BlockAt(head.top);
       head.top += room;
-    } else {
-      return nullptr;
+    } else if (is_extended()) {
+      fresh = Get().TakeExtended(room);
     }
+    if (fresh == nullptr) return nullptr;
     head.live += room;
     head.allocated += bytes;
     // Lua fills the block, and collects it later.
@@ -129,8 +221,8 @@ void* LuaRegion::Allocate(void* /*unused*/, void* block, size_t old_bytes, size_
   }
   if (block == nullptr) return fresh;
   if (fresh != nullptr) std::memcpy(fresh, block, std::min(old_bytes, bytes));
-  std::memcpy(block, static_cast<const void*>(&head.freed[old_size]), sizeof(void*));
-  head.freed[old_size] = block;
+  Free(block, old_size);
+  freed_since_merge += ClassBytes(old_size);
   head.live -= ClassBytes(old_size);
   return fresh;
 }

@@ -164,7 +164,7 @@ int Pack(lua_State* lua) {
       out += text.substr(0, size);
       if (format.kind == 's') out += '\0';
     }
-    if (out.size() > LuaRegion::kBytes) return luaL_error(lua, "not enough memory");
+    if (out.size() > LuaRegion::most_text_bytes()) return luaL_error(lua, "not enough memory");
   }
   LuaMeter::Charge(out.size() / 16);
   PushText(lua, out);

@@ -10,6 +10,7 @@
 #include <lua5.1/lua.hpp>
 
 #include "store/lua/lua_meter.h"
+#include "store/lua/lua_region.h"
 #include "store/lua/lua_wrap.h"
 
 namespace kvorum::store {
@@ -50,6 +51,10 @@ KV_WRAP(int, Compare, "strcoll", (const char* a, const char* b)) {
 KV_WRAP(void, Throw, "_Z10luaD_throwP9lua_Statei", (lua_State * lua, int status)) {
   LuaMeter::AddWork(1000);
   RealThrow(lua, status);
+}
+
+KV_WRAP(void, CollectSome, "_Z9luaC_stepP9lua_State", (lua_State * lua)) {
+  if (!LuaRegion::CollectIfDue(lua)) RealCollectSome(lua);
 }
 
 // A call may pass thousands of arguments on with "...".

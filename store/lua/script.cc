@@ -2,6 +2,7 @@
 #include "store/lua/script.h"
 
 #include <algorithm>
+#include <atomic>
 
 #include "base/check.h"
 #include "resp/format.h"
@@ -14,6 +15,8 @@
 namespace kvorum::store {
 
 namespace {
+
+std::atomic<bool> in_logged_script = false;
 
 // The light userdata on the stack of a Start function points to this.
 template <class What>
@@ -124,6 +127,13 @@ bool MayStart(Call& call, std::string_view name) {
   return false;
 }
 
+// A script that is tried as a read leaves a long run to the log.
+uint64_t MostEffort(const Call& call) {
+  const EntryLimits& limits = call.bounds().limits;
+  if (limits.lua_bytes == 0 || call.is_tried_as_read()) return 0;
+  return limits.work == kNoLimit ? LuaMeter::kEffortWithoutLimit : limits.work;
+}
+
 void NoteWork(const ScriptRun& run, std::string_view name) {
   MachineStats& stats = run.call.stats();
   const auto worked = static_cast<int64_t>(LuaMeter::worked());
@@ -131,7 +141,8 @@ void NoteWork(const ScriptRun& run, std::string_view name) {
   if (run.out_of_memory) stats.refused_for_memory.Add();
   if (!LuaMeter::Exhausted() || run.out_of_memory || run.needs_log) return;
   stats.scripts_stopped.Add();
-  if (LuaMeter::limits_work()) run.call.bounds().stopped_scripts.emplace_back(name);
+  if (LuaMeter::limits_work() || MostEffort(run.call) != 0)
+    run.call.bounds().stopped_scripts.emplace_back(name);
 }
 
 // The stack has the error handler, and what `start` needs.
@@ -141,7 +152,10 @@ void Run(ScriptRun& run, const What& what, lua_CFunction start, std::string_view
   KV_CHECK(ScriptRun::current == nullptr);
   Call& call = run.call;
   if (!MayStart(call, name)) return;
-  LuaMeter::Begin();
+  const uint64_t lua_bytes = call.bounds().limits.lua_bytes;
+  LuaRegion::Extend(lua_bytes);
+  LuaMeter::Begin(MostEffort(call));
+  in_logged_script.store(call.is_in_log(), std::memory_order_relaxed);
   const LuaMeter::WorkLimit work(call.bounds().limits.work);
   ScriptRun::current = &run;
   Starting<What> starting{what, call};
@@ -156,12 +170,24 @@ void Run(ScriptRun& run, const What& what, lua_CFunction start, std::string_view
   ScriptRun::current = nullptr;
   if (status != 0 || LuaMeter::Exhausted()) {
     if (starting.result_at) call.reply.Truncate(*starting.result_at);
-    call.reply.Error(ErrorOf(lua, run, name, chunk));
+    const std::string error = ErrorOf(lua, run, name, chunk);
+    call.reply.Error(error);
+    if (lua_bytes != 0 && LuaMeter::WouldExhaust(0)) run.needs_log = call.GivesUpAsRead();
+    const bool at_limit = LuaMeter::Exhausted() || error.find("not enough memory") != error.npos ||
+                          error.starts_with(kErrMaxmemoryHard);
+    if (at_limit && run.has_written) {
+      call.stats().scripts_half_done.Add();
+      call.stats().last_half_done = name;
+    }
   }
+  in_logged_script.store(false, std::memory_order_relaxed);
+  LuaRegion::Get().Release();
   NoteWork(run, name);
 }
 
 }  // namespace
+
+bool IsInLoggedScript() { return in_logged_script.load(std::memory_order_relaxed); }
 
 void RunScript(Call& call, const Script& script) {
   SetLuaLevel(call.feature_level());

@@ -23,6 +23,9 @@ struct Script {
   bool read_only = false;  // a command that reads runs it
 };
 
+// Whether a script or function of a log entry is running. Any thread.
+[[nodiscard]] bool IsInLoggedScript();
+
 // Writes the script's reply or its error. As in Redis, the writes of a script that fails stay.
 void RunScript(Call& call, const Script& script);
 

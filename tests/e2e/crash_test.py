@@ -25,7 +25,7 @@ DATA_LIMIT = 450 << 20
 TOO_LARGE = ("SETBIT", "huge", 4_000_000_000, 1)  # a string of 500 MB
 # Directives for the nodes that TOO_LARGE must crash: those that lift a bound which would refuse it.
 UNBOUNDED = ("--maxmemory-hard", "64gb")
-SLOW = ("EVAL", "while true do end", 0)  # stopped after about a second
+SLOW = ("EVAL", "for i = 1, 3e8 do end", 0)  # about a second
 
 
 def files_in(folder):

@@ -18,7 +18,7 @@ from kvorum_cluster import (PATIENCE_S, Client, Cluster, ReplyError, die_with_pa
 
 SERVER = None
 # Longer than a busy machine delays a process, and much shorter than the slow requests below.
-STEADY = ("--election-timeout", "600")
+STEADY = ("--election-timeout", "600", "--script-work-limit", "300")
 KEYS = 300_000
 
 
@@ -100,8 +100,18 @@ class LongWrites(unittest.TestCase):
             self.assertEqual(replies, [("ERR", "OK")] * 6)
             self.assertEqual(raft(cluster, leader, b"term"), term)
 
+    def test_a_script_beyond_the_long_command_limit_causes_no_election(self):
+        options = (*STEADY, "--long-command-limit", "300", "--script-work-limit", "1000")
+        with Cluster(SERVER, options=options) as cluster:
+            cluster.finish_starts()
+            leader = cluster.wait_for_leader()
+            term = raft(cluster, leader, b"term")
+            with cluster.client(leader, timeout=3 * PATIENCE_S) as client:
+                self.assertEqual((script_without_end(client), client("SET", "key", 1)), ("ERR", "OK"))
+            self.assertEqual(raft(cluster, leader, b"term"), term)
+
     def test_a_stop_leaves_no_work_for_the_next_start(self):
-        with Cluster(SERVER, nodes=1) as cluster:
+        with Cluster(SERVER, nodes=1, options=STEADY) as cluster:
             cluster.wait_for_leader()
             with cluster.client(1, timeout=PATIENCE_S) as client:
                 for _ in range(3):

@@ -63,6 +63,13 @@ uint64_t Room::WorkLimit() const {
   return ms == 0 ? store::kNoLimit : ms * kNsPerMs;
 }
 
+// A script may also grow the data by the headroom, and needs buffers outside of Lua.
+uint64_t Room::LuaBytes(const MemoryFacts& facts) const {
+  if (around_.machine().feature_level() < store::kLargeScriptsLevel) return 0;
+  return std::clamp<uint64_t>(Headroom(facts) / 2, store::kLeastLuaBytes,
+                              SettingOrOwn(store::Setting::kScriptMemoryLimit));
+}
+
 void Room::FollowLimit() {
   const uint64_t most = LimitInForce();
   if (std::exchange(followed_limit_, most) != most) tolerated_ = most == 0 ? 0 : store::kNoLimit;
@@ -72,7 +79,7 @@ void Room::FollowLimit() {
 void Room::BeginTurn() {
   FollowLimit();
   MemoryFacts facts = Facts(around_.config().machine_memory);
-  around_.machine().SetLocalLimits({Headroom(facts), WorkLimit()});
+  around_.machine().SetLocalLimits({Headroom(facts), WorkLimit(), LuaBytes(facts)});
   // Growth and its copies may use much of the free memory at the same time.
   const uint64_t free = MemoryBesideData(facts);
   const uint64_t share = free / 4;
@@ -90,7 +97,7 @@ std::optional<store::EntryLimits> Room::EntryLimits() const {
   if (machine.feature_level() < store::kBoundsLevel) return std::nullopt;
   const MemoryFacts facts = Facts(uses_.SmallestMemory());
   const uint64_t data = machine.DataBytes();
-  store::EntryLimits limits{.work = WorkLimit()};
+  store::EntryLimits limits{.work = WorkLimit(), .lua_bytes = LuaBytes(facts)};
   limits.hard = data + std::min(Headroom(facts), store::kNoLimit - data);
   const int64_t policy = machine.settings().Get(store::Setting::kMaxmemoryPolicy);
   if (facts.maxmemory != 0 && (policy == 0 || policy == sparing_policy_)) {

@@ -85,6 +85,7 @@ class Room {
   [[nodiscard]] bool lacks_memory() const { return lacks_memory_; }
 
  private:
+  [[nodiscard]] uint64_t LuaBytes(const MemoryFacts& facts) const;
   // The limit does not hold during an import, because the source decides what is evicted.
   [[nodiscard]] uint64_t LimitInForce() const {
     const uint64_t limit = Limit();

@@ -63,6 +63,7 @@ class Host {
     kUnreadReplies,
     kClientMemory,
     kDroppedMessages,
+    kHalfDoneScript,
     kPartialResult
   };
   virtual void LogRarely(Nuisance /*kind*/, std::string_view line) { Log(Level::kWarning, line); }

@@ -101,6 +101,12 @@ void Statistics::FollowStore(bool counts) {
   follow(from.refused_for_memory, to.refused_for_memory);
   follow(from.replies_too_large, to.replies_too_large);
   follow(from.scripts_stopped, to.scripts_stopped);
+  const uint64_t half_done = to.scripts_half_done.Get();
+  follow(from.scripts_half_done, to.scripts_half_done);
+  if (to.scripts_half_done.Get() == half_done) return;
+  around_.host().LogRarely(Host::Nuisance::kHalfDoneScript,
+                           "a limit has stopped script " + from.last_half_done +
+                               " after it had written. Its writes stay: see docs/limits.md");
 }
 
 Rates::PerSecond Statistics::PerSecond() const {

@@ -41,6 +41,7 @@ struct StoreCounters {
   Counter refused_for_memory;
   Counter replies_too_large;
   Counter scripts_stopped;
+  Counter scripts_half_done;
 };
 
 struct NodeCounters {
