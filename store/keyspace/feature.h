@@ -89,6 +89,8 @@ inline constexpr FeatureLevel kRivalsLevel = 10;
 inline constexpr FeatureLevel kLongLogLevel = 10;
 // Entries have a limit for Lua's memory, and their scripts no fixed instruction budget.
 inline constexpr FeatureLevel kLargeScriptsLevel = 10;
+// Approximate trimming with ACKED passes over any number of pending entries.
+inline constexpr FeatureLevel kAckedTrimLevel = 10;
 // The highest level that this release supports.
 inline constexpr FeatureLevel kFeatureLevel = std::size(kFeatures);
 inline constexpr size_t kMaxReleaseBytes = 32;

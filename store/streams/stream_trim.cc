@@ -72,6 +72,26 @@ size_t InWholeNodes(const StreamValue& stream, size_t count, size_t max_entries,
   return seen == count ? count : whole;
 }
 
+// Which of these ascending ids are pending in a group. One walk is faster than a lookup for each.
+std::vector<bool> ArePending(const StreamValue& stream, std::span<const StreamValue::Group> groups,
+                             std::span<const StreamId> ids) {
+  std::vector<bool> found(ids.size());
+  for (const StreamValue::Group& group : groups) {
+    size_t at = 0;
+    // A pending entry that was deleted ends the walk, because any number of them may follow.
+    for (bool seeks = true; std::exchange(seeks, false);) {
+      stream.ForEachPending(group, ids[at], [&](const StreamValue::Pending& pending) {
+        while (at < ids.size() && ids[at] < pending.id) ++at;
+        if (at == ids.size()) return false;
+        seeks = ids[at] != pending.id;
+        if (!seeks) found[at] = true;
+        return !seeks;
+      });
+    }
+  }
+  return found;
+}
+
 // Acknowledges the `count` oldest entries in all groups.
 void AcknowledgeOldest(Call& call, StreamValue& stream, size_t count) {
   for (const StreamValue::Group& group : stream.Groups()) {
@@ -116,29 +136,43 @@ size_t StreamTrim::ByNodes(const Call& call, const StreamValue& stream, size_t c
                       limit_of(call.setting(Setting::kStreamNodeMaxBytes)));
 }
 
-// An exact MAXLEN passes over entries that must stay, and removes newer ones in their place.
+// How many entries an ACKED trim examines to remove `count`. It passes over those that must stay.
+size_t StreamTrim::MostLooks(const Call& call, const StreamValue& stream, size_t count) const {
+  if (about_ && call.feature_level() < kAckedTrimLevel) return count;
+  if (!minid_) return stream.size();
+  const size_t older = stream.CountBefore(*minid_);
+  return std::max(count, older - older % kStreamNodeMaxEntries);
+}
+
 size_t StreamTrim::TrimAcknowledged(Call& call, StreamValue& stream, size_t count) const {
   const std::vector<StreamValue::Group> groups = stream.Groups();
   StreamId read_by_all = StreamId::Max();
   for (const StreamValue::Group& group : groups)
     read_by_all = std::min(read_by_all, group.last_delivered);
-  size_t looks = maxlen_ && !about_ ? stream.size() : count;
+  constexpr size_t kMostAtOnce = 512;
+  size_t looks = MostLooks(call, stream, count);
   size_t removed = 0;
-  for (std::optional<StreamId> from = StreamId{}; from && looks > 0 && removed < count; --looks) {
-    std::optional<StreamId> next;
+  std::optional<StreamId> from = StreamId{};
+  for (size_t step = 1; from && looks > 0 && removed < count;
+       step = std::min(2 * step, kMostAtOnce)) {
+    std::vector<StreamId> ids;
     stream.ForEach(*from, read_by_all, false, [&](const StreamValue::Entry& entry) {
-      next = entry.id;
-      return false;
+      ids.push_back(entry.id);
+      return ids.size() < std::min(step, looks);
     });
-    if (!next) break;
-    from = next->Next();
-    call.Charge(price::Lookups(2 + groups.size()));
-    if (IsReferenced(stream, groups, *next)) continue;
-    // Replicas get a trim of the oldest entries at the end.
-    if (call.replicates() && *next != stream.first_id())
-      call.Replicate({"XDEL", call.Arg(1), next->Text()});
-    stream.TrimOne(*next);
-    ++removed;
+    if (ids.empty()) break;
+    from = ids.back().Next();
+    looks -= ids.size();
+    const std::vector<bool> pending = ArePending(stream, groups, ids);
+    for (size_t i = 0; i < ids.size() && removed < count; ++i) {
+      call.Charge(price::Lookups(2 + groups.size()));
+      if (pending[i]) continue;
+      // Replicas get a trim of the oldest entries at the end.
+      if (call.replicates() && ids[i] != stream.first_id())
+        call.Replicate({"XDEL", call.Arg(1), ids[i].Text()});
+      stream.TrimOne(ids[i]);
+      ++removed;
+    }
   }
   return removed;
 }

@@ -32,6 +32,7 @@ class StreamTrim {
 
  private:
   [[nodiscard]] size_t ByNodes(const Call& call, const StreamValue& stream, size_t count) const;
+  [[nodiscard]] size_t MostLooks(const Call& call, const StreamValue& stream, size_t count) const;
   size_t TrimAcknowledged(Call& call, StreamValue& stream, size_t count) const;
 
   std::optional<uint64_t> maxlen_;
