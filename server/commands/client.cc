@@ -178,7 +178,7 @@ constexpr CommandRow kSubcommands[] = {
     {.name = "client|id",
      .arity = 2,
      .flags = kFlagsLocal,
-     .docs = {"Shows the id of this connection, which is unique on its node.", "5.0.0",
+     .docs = {"Shows the id of this connection, which is unique in the cluster.", "5.0.0",
               "connection", "O(1)"},
      .local = Id},
     {.name = "client|getname",

@@ -156,7 +156,7 @@ struct Session {
   ~Session();
 
   // ---- set by the reactor ---------------------------------------------------------------------
-  uint64_t id = 0;  // unique in the life of the process; CLIENT ID
+  uint64_t id = 0;  // CLIENT ID: unique in the life of the process, and among the nodes
   Source source = Source::kSocket;
   PortKind kind = PortKind::kCluster;
   std::string peer_address;  // "127.0.0.1:50000"

@@ -10,11 +10,26 @@
 
 namespace kvorum::server {
 
+namespace {
+
+// Behind a load balancer, an id may be used at another node, and must name nobody there. So ids
+// come in blocks, whose remainder by a prime tells the nodes apart. Nodes with the same remainder
+// count from far apart. Ids rise, and stay below 2^53 for JavaScript.
+uint64_t ClientId(NodeId node, uint64_t opened_before) {
+  constexpr uint64_t kPrime = 8191;
+  constexpr uint64_t kBlock = 100'000;
+  const uint64_t number = node.value() - 1;
+  const uint64_t count = ((number / kPrime % 1021) << 29) + opened_before;
+  return (count / kBlock * kPrime + number % kPrime) * kBlock + count % kBlock + 1;
+}
+
+}  // namespace
+
 Session& Sessions::Open(Source source, PortKind kind, ReplyLink* link) {
   const Config& config = around_.config();
   const Micros now = around_.now().boot_us;
   auto session = std::make_unique<Session>();
-  session->id = ++last_id_;
+  session->id = ClientId(config.node_id, opened_++);
   session->source = source;
   session->kind = kind;
   session->link = link;

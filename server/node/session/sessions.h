@@ -109,7 +109,7 @@ class Sessions {
   NodeCounters& count_;
   std::function<void(Session&)> withdraw_;
   All all_;
-  uint64_t last_id_ = 0;
+  uint64_t opened_ = 0;
   Micros park_timeout_ = 0;
   ParkTimers park_timers_;
   ClientMemory memory_;
