@@ -108,8 +108,10 @@ void Server(const Scene& scene, Lines& lines) {
   lines.Add("multiplexing_api", "epoll");
   lines.Add("process_id", getpid());
   lines.Add("process_supervised", "no");
-  lines.Add("run_id",
-            ClusterNodeName(ClusterIdOf(config) ^ scene.node.carrier().start(), config.node_id));
+  lines.Add("run_id", scene.node.neighbours().HidesMembersFrom(scene.kind)
+                          ? ClusterNodeName(ClusterIdOf(config), NodeId())
+                          : ClusterNodeName(ClusterIdOf(config) ^ scene.node.carrier().start(),
+                                            config.node_id));
   lines.Add("tcp_port", scene.sentinel() ? config.sentinel_port
                         : scene.cluster()
                             ? (scene.tls ? config.tls_port : config.port)
@@ -253,6 +255,7 @@ void Stats(const Scene& scene, Lines& lines) {
 }
 
 void AddFollowers(const Scene& scene, Lines& lines) {
+  if (scene.node.neighbours().HidesMembersFrom(scene.kind)) return lines.Add("connected_slaves", 0);
   size_t number = 0;
   std::vector<std::pair<std::string, std::string>> followers;
   for (const NodeId id : scene.core().configuration().Members()) {

@@ -124,7 +124,7 @@ void GetMasterAddress(LocalCall& call) {
   // A node that knows of no recent leader says nothing, so that its clients ask another one.
   const LeaderWatch& watch = call.node.leader_watch();
   // Lettuce never asks another one. But any proxy port on the majority's side can serve it.
-  const bool guesses = watch.cut_off() && call.node.config().proxy_role_any &&
+  const bool guesses = watch.cut_off() && call.node.config().proxy_role != ProxyRole::kLeader &&
                        call.node.neighbours().Retired().empty();
   const NodeId leader = guesses ? watch.GuessServingNode() : watch.NamedLeader();
   if (!IsOurs(call, call.argv[2]) || leader == NodeId()) return call.reply.NullArray();

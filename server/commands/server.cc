@@ -25,6 +25,7 @@ void Info(LocalCall& call) {
 // ---- ROLE, TIME, SHUTDOWN -----------------------------------------------------------------------
 
 void WriteReplicas(LocalCall& call, const raft::Core& core) {
+  if (call.node.neighbours().HidesMembersFrom(call.session.kind)) return call.reply.Array(0);
   std::vector<NodeId> replicas;
   for (const NodeId id : core.configuration().Members()) {
     if (core.ProgressOf(id) != nullptr && call.node.wire().IsConnected(id)) replicas.push_back(id);

@@ -45,6 +45,8 @@ struct SavePoint {
   uint64_t changes = 0;
 };
 
+enum class ProxyRole : uint8_t { kAny, kLeader, kStandalone };
+
 struct Config {
   // identity and place
   NodeId node_id{1};
@@ -107,7 +109,7 @@ struct Config {
   uint16_t sentinel_port = 0;   // 0: off
   std::string unixsocket;       // empty: none
   uint32_t unixsocketperm = 0;  // its mode; 0: as the umask makes it
-  bool proxy_role_any = true;   // proxy-role any|leader
+  ProxyRole proxy_role = ProxyRole::kAny;
   std::string sentinel_master_name = "mymaster";
 
   // encryption

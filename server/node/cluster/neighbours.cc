@@ -216,9 +216,11 @@ std::string_view Neighbours::Retired() const {
 
 bool Neighbours::IsMasterFor(PortKind kind) const {
   const raft::Core& core = around_.member().core();
+  if (HidesMembersFrom(kind)) return Retired().empty();
   if (core.IsLeader()) return !Yields();
-  return kind == PortKind::kProxy && around_.config().proxy_role_any && Retired().empty() &&
-         core.leader() != NodeId() && around_.wire().IsConnected(core.leader());
+  return kind == PortKind::kProxy && around_.config().proxy_role == ProxyRole::kAny &&
+         Retired().empty() && core.leader() != NodeId() &&
+         around_.wire().IsConnected(core.leader());
 }
 
 bool Neighbours::FarewellOver() const {

@@ -97,6 +97,10 @@ class Neighbours {
   // Whether clients of such a port may write here, so that INFO, ROLE and HELLO say "master". A
   // follower carries the writes of its proxy port to the leader, as long as it reaches one.
   [[nodiscard]] bool IsMasterFor(PortKind kind) const;
+  // Whether all nodes appear on such a port as one server without replicas.
+  [[nodiscard]] bool HidesMembersFrom(PortKind kind) const {
+    return kind == PortKind::kProxy && around_.config().proxy_role == ProxyRole::kStandalone;
+  }
 
  private:
   [[nodiscard]] Address PlainAddressOf(NodeId id) const;
