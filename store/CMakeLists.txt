@@ -7,12 +7,12 @@ kvorum_library(store
     command/description.cc
     command/element_scan.cc
     command/expiry_time.cc
-    command/glob.cc
     command/help.cc
     command/index.cc
     command/keys.cc
     command/memory_usage.cc
     command/picks.cc
+    command/pubsub_replies.cc
     command/syntax.cc
     command/timeout.cc
     effects.cc
@@ -23,6 +23,7 @@ kvorum_library(store
     entry/file_edits.cc
     entry/replication.cc
     entry/note_group.cc
+    entry/note_subscribers.cc
     entry/slot_use.cc
     families.cc
     geo/earth.cc
@@ -55,6 +56,7 @@ kvorum_library(store
     keyspace/edit_history.cc
     keyspace/evictor.cc
     keyspace/function_libraries.cc
+    keyspace/glob.cc
     keyspace/group_state.cc
     keyspace/stamped_items.cc
     keyspace/keyspace.cc
@@ -69,6 +71,7 @@ kvorum_library(store
     keyspace/snapshot_format.cc
     keyspace/snapshot_reader.cc
     keyspace/snapshot_writer.cc
+    keyspace/subscriber_counts.cc
     lists/list_edits.cc
     lists/list_moves.cc
     lists/list_value.cc

@@ -55,9 +55,10 @@ std::span<const std::span<const CommandRow>> StoreFamilies() {
 
 std::span<const std::span<const CommandRow>> LogOnlyFamilies() {
   static const std::array families = {
-      FeatureCommands(),     TransactionCommands(),    EvictionCommands(),    UserCommands(),
-      AsUserCommands(),      ImportCommands(),         ReplicationCommands(), GroupNoteCommands(),
-      MergeSharedCommands(), SharedFunctionCommands(), FileEditCommands()};
+      FeatureCommands(),        TransactionCommands(), EvictionCommands(),
+      UserCommands(),           AsUserCommands(),      ImportCommands(),
+      ReplicationCommands(),    GroupNoteCommands(),   MergeSharedCommands(),
+      SharedFunctionCommands(), FileEditCommands(),    SubscriberNoteCommands()};
   return families;
 }
 

@@ -8,8 +8,8 @@
 #include "server/commands/families.h"
 #include "server/commands/local_call.h"
 #include "store/command/description.h"
-#include "store/command/glob.h"
 #include "store/command/syntax.h"
+#include "store/keyspace/glob.h"
 
 namespace kvorum::server {
 namespace {

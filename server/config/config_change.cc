@@ -16,7 +16,7 @@
 #include "server/config/replicated_lines.h"
 #include "server/config/user_files.h"
 #include "server/config/user_lines.h"
-#include "store/command/glob.h"
+#include "store/keyspace/glob.h"
 
 namespace kvorum::server {
 namespace {

@@ -8,9 +8,9 @@
 #include "server/tool/manifest.h"
 #include "server/tool/new_file.h"
 #include "server/tool/state.h"
-#include "store/command/glob.h"
 #include "store/entry/import.h"
 #include "store/keys/rdb_writer.h"
+#include "store/keyspace/glob.h"
 
 namespace kvorum::server {
 

@@ -21,12 +21,12 @@
 #include "server/tool/skip_list.h"
 #include "store/command/description.h"
 #include "store/command/families.h"
-#include "store/command/glob.h"
 #include "store/command/index.h"
 #include "store/command/opcode.h"
 #include "store/entry/as_user.h"
 #include "store/entry/exec.h"
 #include "store/entry/import.h"
+#include "store/keyspace/glob.h"
 #include "store/users/selector.h"
 
 namespace kvorum::server {

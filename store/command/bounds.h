@@ -4,7 +4,7 @@
 //
 // Every replica executes every entry, so all must refuse the same commands. Therefore the leader
 // writes the limits into the entry, and they are compared only with figures that follow from the
-// content of the data: Keyspace::DataBytes, and the prices below. A read uses its node's figures.
+// content of the data: Keyspace::DataBytes, and fixed prices. A read uses its node's figures.
 #pragma once
 
 #include <cstddef>
@@ -12,6 +12,8 @@
 #include <string>
 #include <string_view>
 #include <vector>
+
+#include "store/keyspace/prices.h"
 
 namespace kvorum::store {
 
@@ -45,23 +47,5 @@ struct Bounds {
   uint64_t charged = 0;                        // by Call::Charge
   std::vector<std::string> stopped_scripts{};  // they do not start again in this entry
 };
-
-// Prices for Call::Charge, in nominal nanoseconds: between an eighth of the CPU time and all of it
-// (benchmark/prices.py). A charge is a formula of lengths and counts. It must not count steps
-// through a tree or allocations, which differ between replicas. A change needs a feature level.
-namespace price {
-
-// Copying, comparing or hashing.
-constexpr uint64_t Bytes(uint64_t count) { return count / 64; }
-// Copying into new memory. A large block comes from the kernel, page by page.
-constexpr uint64_t Copy(uint64_t bytes) { return bytes < (8U << 20) ? Bytes(bytes) : bytes / 8; }
-// Passing elements in their order.
-constexpr uint64_t Walks(uint64_t count) { return count; }
-// Looking elements up, or putting them into a table.
-constexpr uint64_t Lookups(uint64_t count) { return count * 8; }
-// Adding or removing elements one by one.
-constexpr uint64_t Changes(uint64_t count) { return count * 40; }
-
-}  // namespace price
 
 }  // namespace kvorum::store

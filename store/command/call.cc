@@ -78,6 +78,13 @@ void RunCommand(const Call::Context& context, const CommandRow& row, Argv argv,
   context.keyspace.FreeForGrowth();
 }
 
+const SubscriberView& Call::subscribers() const {
+  if (is_in_log()) context_.stats.subscriber_lookups.Add();
+  const SubscriberView* const live =
+      is_in_log() || context_.inner == nullptr ? nullptr : context_.inner->LiveSubscribers();
+  return live != nullptr ? *live : context_.keyspace.subscribers();
+}
+
 bool Call::RefuseForMemory() {
   context_.stats.refused_for_memory.Add();
   reply.Error(kErrMaxmemoryHard);

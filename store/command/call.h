@@ -315,6 +315,7 @@ class Call {
   }
   // The log's time in microseconds, later for each call. Writes only.
   int64_t NextTime() { return WritableKeyspace().scripts().NextTime(log_time()); }
+  [[nodiscard]] const SubscriberView& subscribers() const;
   // Sends a message to the subscribers of every node, in the order of the log.
   void Publish(std::string_view channel, std::string_view text, bool shard) {
     context_.keyspace.recent().Published(channel, text, shard);

@@ -12,7 +12,7 @@
 #include "resp/reply.h"
 #include "store/command/command.h"
 #include "store/command/cursor.h"
-#include "store/command/glob.h"
+#include "store/keyspace/glob.h"
 #include "store/keyspace/limits.h"
 #include "store/tree/scan_step.h"
 

@@ -7,6 +7,7 @@
 #include <cstdint>
 
 #include "store/command/command.h"
+#include "store/keyspace/subscriber_view.h"
 
 namespace kvorum::store {
 
@@ -27,6 +28,8 @@ class InnerCalls {
   virtual void AfterInner(const Inner& /*inner*/, int64_t /*before*/, bool /*failed*/) {}
   // The user may not run a command.
   virtual void InnerDenied(const Denial& /*denial*/, bool /*by_script*/) {}
+  // For a script that runs as a read. nullptr: it sees the counts in the state.
+  [[nodiscard]] virtual const SubscriberView* LiveSubscribers() const { return nullptr; }
 };
 
 }  // namespace kvorum::store

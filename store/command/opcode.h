@@ -165,8 +165,9 @@ enum class Opcode : uint16_t {
   kSharedFunctionFlush = 151,
   kSharedFunctionRestore = 152,
   kFileEdits = 153,  // store/entry/file_edits.h
+  kNoteSubscribers = 154,
 };
 
-inline constexpr uint16_t kOpcodeEnd = 154;  // one past the last
+inline constexpr uint16_t kOpcodeEnd = 155;  // one past the last
 
 }  // namespace kvorum::store

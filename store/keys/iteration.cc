@@ -21,8 +21,8 @@
 #include "store/command/call.h"
 #include "store/command/cursor.h"
 #include "store/command/families.h"
-#include "store/command/glob.h"
 #include "store/command/options.h"
+#include "store/keyspace/glob.h"
 #include "store/keyspace/slot.h"
 
 namespace kvorum::store {

@@ -91,6 +91,9 @@ inline constexpr FeatureLevel kLongLogLevel = 10;
 inline constexpr FeatureLevel kLargeScriptsLevel = 10;
 // Approximate trimming with ACKED passes over any number of pending entries.
 inline constexpr FeatureLevel kAckedTrimLevel = 10;
+// Nodes exchange subscriber counts, and scripts see them. Messages of scripts reach other shards in
+// order. Forwarded commands name their client.
+inline constexpr FeatureLevel kOneServerLevel = 10;
 // The highest level that this release supports.
 inline constexpr FeatureLevel kFeatureLevel = std::size(kFeatures);
 inline constexpr size_t kMaxReleaseBytes = 32;

@@ -221,6 +221,7 @@ uint64_t Keyspace::DigestOfSlots(uint32_t first, uint32_t count) const {
     for (const uint64_t hash : shared_changes_.Hashes()) PutFixed(bytes, hash);
   }
   if (edit_history_.exists()) edit_history_.Save(bytes);
+  if (subscribers_.exists()) PutFixed(bytes, subscribers_.Fingerprint());
   if (feature_level_ >= kBoundsLevel) PutFixed(bytes, data_bytes_);
   uint64_t digest = XXH3_64bits(bytes.data(), bytes.size());
   for (size_t i = 0; i < databases_.size(); ++i) {

@@ -29,6 +29,7 @@
 #include "store/keyspace/slot.h"
 #include "store/keyspace/snapshot_writer.h"
 #include "store/keyspace/stamped_items.h"
+#include "store/keyspace/subscriber_counts.h"
 #include "store/keyspace/timeline.h"
 #include "store/keyspace/user_table.h"
 
@@ -100,6 +101,7 @@ class Keyspace {
   [[nodiscard]] Timeline& timeline() { return timeline_; }
   [[nodiscard]] SharedChanges& shared_changes() { return shared_changes_; }
   [[nodiscard]] EditHistory& edit_history() { return edit_history_; }
+  [[nodiscard]] SubscriberCounts& subscribers() { return subscribers_; }
   // The stamp for a change now. Nothing: this shard keeps no stamps.
   [[nodiscard]] std::optional<Stamp> NextStamp(SharedKind kind) const;
   // Records the setting's present value as a change, if this shard keeps stamps.
@@ -120,6 +122,7 @@ class Keyspace {
     if (timeline_.exists()) snapshot_.Add(SnapshotKind::kTimeline, timeline_);
     if (shared_changes_.exists()) snapshot_.Add(SnapshotKind::kSharedChanges, shared_changes_);
     if (edit_history_.exists()) snapshot_.Add(SnapshotKind::kEditHistory, edit_history_);
+    if (subscribers_.exists()) snapshot_.Add(SnapshotKind::kSubscribers, subscribers_);
   }
 
   // Takes over all databases of `old`, to free them in slices.
@@ -174,6 +177,7 @@ class Keyspace {
   Timeline timeline_;
   SharedChanges shared_changes_;
   EditHistory edit_history_;
+  SubscriberCounts subscribers_;
   ReplicationStream replication_;
   bool short_of_memory_ = false;
 };

@@ -25,7 +25,8 @@ struct MachineStats {
   std::string last_half_done;  // its SHA-1 or function name. Only for the machine's thread
   Gauge script_work_peak_ns;   // the most work of one script since the start
   Counter undeclared_slots;  // scripts and SORTs that used a key outside the slot of their request
-  Counter snapshots;         // completed
+  Counter subscriber_lookups;       // by scripts in the log
+  Counter snapshots;                // completed
   Counter snapshot_copied_records;  // serialized early, because a write was about to change them
 };
 

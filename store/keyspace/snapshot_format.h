@@ -47,6 +47,7 @@ enum class SnapshotKind : uint8_t {
   kTimeline = 17,
   kSharedChanges = 18,
   kEditHistory = 19,
+  kSubscribers = 20,
 };
 
 struct SnapshotHeader {

@@ -119,6 +119,8 @@ Status SnapshotReader::TakeFrame(uint8_t kind, std::string_view body) {
       return TakeState(keyspace_->shared_changes(), body, "bad stamped changes");
     case SnapshotKind::kEditHistory:
       return TakeState(keyspace_->edit_history(), body, "bad history of file edits");
+    case SnapshotKind::kSubscribers:
+      return TakeState(keyspace_->subscribers(), body, "bad subscriber counts");
     case SnapshotKind::kGroup:
       if (state_ != State::kRecords || !keyspace_->group().Load(body)) return Corrupt("bad group");
       return Status::Ok();

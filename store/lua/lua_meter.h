@@ -45,6 +45,7 @@ class LuaMeter {
     steps += units;
     ChargeBudget(units);
   }
+  static void AddSteps(uint64_t units) { steps += units; }
   // For what is also counted as work.
   static void ChargeBudget(uint64_t units) {
     used += units;

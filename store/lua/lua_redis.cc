@@ -12,6 +12,7 @@
 #include "store/command/database_number.h"
 #include "store/command/families.h"
 #include "store/command/memory_usage.h"
+#include "store/command/pubsub_replies.h"
 #include "store/keyspace/script_cache.h"
 #include "store/lua/lua_meter.h"
 #include "store/lua/lua_replies.h"
@@ -107,6 +108,10 @@ constexpr CommandRow kOwnRows[] = {
      .reach = Reach::kFirstChannel},
 };
 
+const CommandRow* KnownPubsubRow(Argv words) {
+  return ScriptRun::current->call.feature_level() >= kOneServerLevel ? PubsubRowOf(words) : nullptr;
+}
+
 // Commands without any state, which scripts may call all the same.
 bool RunOwn(Argv words, resp::Reply& reply) {
   ScriptRun& run = *ScriptRun::current;
@@ -129,10 +134,14 @@ bool RunOwn(Argv words, resp::Reply& reply) {
     // A read runs on one node, and only the subscribers of that node would get the message.
     if (!run.may_write) return reply.Error(kErrReadOnly), true;
     StopIfTriedAsRead();
-    // Each node delivers the message when it has applied this entry. How many clients get it
-    // differs between nodes, so the reply is 0 everywhere.
-    run.call.Publish(words[1], words[2], is("spublish", 3));
-    reply.Integer(0);
+    // Each node delivers the message when it has applied this entry. Below kOneServerLevel, the
+    // state has no subscribers.
+    const bool shard = is("spublish", 3);
+    run.call.Publish(words[1], words[2], shard);
+    reply.Integer(static_cast<int64_t>(run.call.subscribers().Receivers(words[1], shard)));
+    LuaMeter::AddSteps(price::Lookups(run.call.WritableKeyspace().subscribers().patterns()));
+  } else if (KnownPubsubRow(words) != nullptr) {
+    LuaMeter::AddWork(price::Lookups(ReplyToPubsub(run.call.subscribers(), words, reply)));
   } else {
     return false;
   }
@@ -157,7 +166,8 @@ const CommandRow* RowForRights(const std::vector<std::string_view>& argv) {
   for (const CommandRow& row : kOwnRows) {
     if (resp::EqualsIgnoreCase(argv[0], row.name)) return &row;
   }
-  return RowOf(argv);
+  const CommandRow* const pubsub = KnownPubsubRow(argv);
+  return pubsub != nullptr ? pubsub : RowOf(argv);
 }
 
 // A SET as older nodes judge it: they do not know that these options read the key.

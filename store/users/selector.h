@@ -15,8 +15,8 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "store/command/command.h"
-#include "store/command/glob.h"
 #include "store/command/index.h"
+#include "store/keyspace/glob.h"
 #include "store/users/denial.h"
 
 namespace kvorum::store {

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "base/rng.h"
-#include "store/command/glob.h"
+#include "store/keyspace/glob.h"
 #include "tests/judge/release.h"
 #include "tests/judge/sequence.h"
 #include "tests/judge/syntax.h"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "store/command/glob.h"
+#include "store/keyspace/glob.h"
 
 #include <gtest/gtest.h>
 

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "store/command/glob.h"
+#include "store/keyspace/glob.h"
 
 #include <string.h>  // memmem is not in <cstring>
 
 #include <algorithm>
 
-#include "store/command/bounds.h"
+#include "store/keyspace/prices.h"
 
 namespace kvorum::store {
 
