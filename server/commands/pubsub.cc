@@ -6,9 +6,10 @@
 
 #include "server/commands/families.h"
 #include "server/commands/local_call.h"
+#include "server/node/cluster/feature_teller.h"
 #include "server/node/push/notifications.h"
 #include "server/node/session/split_risks.h"
-#include "store/command/glob.h"
+#include "store/command/pubsub_replies.h"
 
 namespace kvorum::server {
 namespace {
@@ -66,37 +67,44 @@ void Publish(LocalCall& call) {
   Notifications& notifications = call.node.notifications();
   Published message{
       .shard = kShard, .channel = std::string(call.argv[1]), .text = std::string(call.argv[2])};
-  if (!call.in_transaction) {
-    const size_t receivers = notifications.Publish(call.session, std::move(message));
-    return call.reply.Integer(static_cast<int64_t>(receivers));
+  const ClusterSubscribers& cluster = notifications.subscribers();
+  uint64_t receivers =
+      cluster.AreShownTo(call.session) ? cluster.ReceiversElsewhere(call.argv[1], kShard) : 0;
+  if (call.in_transaction) {
+    receivers += notifications.pubsub().Receivers(call.argv[1], kShard);
+    call.session.epilogues[call.sequence].messages.push_back(std::move(message));
+  } else {
+    receivers += notifications.Publish(call.session, std::move(message));
   }
-  call.reply.Integer(static_cast<int64_t>(notifications.pubsub().ReceiversOf(message)));
-  call.session.epilogues[call.sequence].messages.push_back(std::move(message));
+  call.reply.Integer(static_cast<int64_t>(receivers));
 }
 
-template <Subject kSubject>
-void Channels(LocalCall& call) {
-  if (call.argv.size() > 3) return store::ReplyWrongArity(call.row, call.reply);
-  const store::Glob pattern(call.argv.size() == 3 ? call.argv[2] : "*");
-  std::vector<std::string_view> names = call.node.notifications().pubsub().Names(kSubject);
-  std::erase_if(names, [&](std::string_view name) { return !pattern.Matches(name); });
-  call.reply.Array(names.size());
-  for (const std::string_view name : names) call.reply.Bulk(name);
+// A node that has just started may not have applied the feature level yet.
+bool AwaitsLevel(const LocalCall& call) {
+  const FeatureTeller& feature = call.node.feature();
+  return call.session.kind == PortKind::kProxy && !call.in_transaction &&
+         feature.MayRiseSoon(store::kOneServerLevel) &&
+         (feature.AwaitsFirstRaise() || !call.node.caught_up());
 }
 
-template <Subject kSubject>
-void Numsub(LocalCall& call) {
-  const store::Argv names = call.argv.subspan(2);
-  call.reply.Array(names.size() * 2);
-  for (const std::string_view name : names) {
-    call.reply.Bulk(name);
-    call.reply.Integer(
-        static_cast<int64_t>(call.node.notifications().pubsub().Subscribers(kSubject, name)));
+void Inspect(LocalCall& call) {
+  ClusterSubscribers& cluster = call.node.notifications().subscribers();
+  if (!cluster.AreShownTo(call.session)) {
+    if (AwaitsLevel(call)) {
+      call.next = next::Again{Stall::kSoon};
+    } else {
+      store::ReplyToPubsub(call.node.notifications().pubsub(), call.argv, call.reply);
+    }
+    return;
   }
-}
-
-void Numpat(LocalCall& call) {
-  call.reply.Integer(static_cast<int64_t>(call.node.notifications().pubsub().patterns()));
+  const ClusterSubscribers::Exact exact = cluster.MakeExact(call.session, call.sequence);
+  if (exact == ClusterSubscribers::Exact::kYes) {
+    store::ReplyToPubsub(cluster, call.argv, call.reply);
+  } else if (exact == ClusterSubscribers::Exact::kSoon && !call.in_transaction) {
+    call.next = next::Again{Stall::kCounts};
+  } else {
+    call.reply.Error("CLUSTERDOWN A node that may have subscribers does not answer");
+  }
 }
 
 constexpr uint32_t kFlags = store::kFlagPubsub | store::kFlagLoading | store::kFlagStale;
@@ -106,37 +114,34 @@ constexpr CommandRow kSubcommands[] = {
     {.name = "pubsub|channels",
      .arity = -2,
      .flags = kFlags,
-     .docs = {"Lists the channels with a subscriber on this node.", "2.8.0", "pubsub",
-              "O(N), for N channels."},
+     .docs = {"Lists the channels with a subscriber.", "2.8.0", "pubsub", "O(N), for N channels."},
      .syntax = "[pattern]",
-     .local = Channels<Subject::kChannel>},
+     .local = Inspect},
     {.name = "pubsub|numpat",
      .arity = 2,
      .flags = kFlags,
-     .docs = {"Counts the distinct patterns subscribed to on this node.", "2.8.0", "pubsub",
-              "O(1)"},
-     .local = Numpat},
+     .docs = {"Counts the distinct patterns subscribed to.", "2.8.0", "pubsub", "O(1)"},
+     .local = Inspect},
     {.name = "pubsub|numsub",
      .arity = -2,
      .flags = kFlags,
-     .docs = {"Counts this node's subscribers of each channel.", "2.8.0", "pubsub",
-              "O(1) per argument."},
+     .docs = {"Counts the subscribers of each channel.", "2.8.0", "pubsub", "O(1) per argument."},
      .syntax = "[channel [channel ...]]",
-     .local = Numsub<Subject::kChannel>},
+     .local = Inspect},
     {.name = "pubsub|shardchannels",
      .arity = -2,
      .flags = kFlags,
-     .docs = {"Lists the shard channels with a subscriber on this node.", "7.0.0", "pubsub",
+     .docs = {"Lists the shard channels with a subscriber.", "7.0.0", "pubsub",
               "O(N), for N shard channels."},
      .syntax = "[pattern]",
-     .local = Channels<Subject::kShardChannel>},
+     .local = Inspect},
     {.name = "pubsub|shardnumsub",
      .arity = -2,
      .flags = kFlags,
-     .docs = {"Counts this node's subscribers of each shard channel.", "7.0.0", "pubsub",
+     .docs = {"Counts the subscribers of each shard channel.", "7.0.0", "pubsub",
               "O(1) per argument."},
      .syntax = "[shardchannel [shardchannel ...]]",
-     .local = Numsub<Subject::kShardChannel>},
+     .local = Inspect},
     {.name = "pubsub|help",
      .arity = 2,
      .flags = kFlags,
@@ -216,7 +221,7 @@ constexpr CommandRow kRows[] = {
      .reach = store::Reach::kFirstChannel},
     {.name = "pubsub",
      .arity = -2,
-     .docs = {"Inspects this node's subscriptions.", "2.8.0", "pubsub", "That of the subcommand."},
+     .docs = {"Inspects the subscriptions.", "2.8.0", "pubsub", "That of the subcommand."},
      .subcommand_rows = kSubcommands,
      .subcommand_count = std::size(kSubcommands)},
 };

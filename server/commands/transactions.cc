@@ -172,16 +172,17 @@ void AbortBecause(LocalCall& call, std::string_view error) {
   call.reply.Error(std::string(kExecAborted) + std::string(error));
 }
 
-void Exec(LocalCall& call) {
+// False: EXEC runs again later.
+bool MayExecute(LocalCall& call) {
   Session& session = call.session;
   if (session.transaction != nullptr && IsPaused(call, *session.transaction)) {
     call.next = next::Again{Stall::kPaused};
-    return;
+    return false;
   }
   // The steps cannot wait, so EXEC does it for them.
   if (session.transaction != nullptr && session.transaction->has_admin &&
       (session.Owed() || !call.node.member().lag().is_severe()) && !SeesItsWrites(call))
-    return;
+    return false;
   // Earlier writes may break a watch, and most local commands depend on them.
   const bool alone =
       !session.watched.empty() || (session.transaction != nullptr && session.transaction->alone);
@@ -190,8 +191,21 @@ void Exec(LocalCall& call) {
   if ((alone && session.Owed()) ||
       (admin && call.node.dispatcher().AskForNewestUsers(session, call.sequence))) {
     call.next = next::Again{Stall::kOrder};
-    return;
+    return false;
   }
+  ClusterSubscribers& subscribers = call.node.notifications().subscribers();
+  if (session.transaction != nullptr && session.transaction->has_pubsub &&
+      subscribers.AreShownTo(session) &&
+      subscribers.MakeExact(session, call.sequence) == ClusterSubscribers::Exact::kSoon) {
+    call.next = next::Again{Stall::kCounts};
+    return false;
+  }
+  return true;
+}
+
+void Exec(LocalCall& call) {
+  Session& session = call.session;
+  if (!MayExecute(call)) return;
   const std::unique_ptr<OpenTransaction> transaction = std::move(session.transaction);
   if (transaction == nullptr) return call.reply.Error("ERR EXEC without MULTI");
   // CLIENT CACHING right before MULTI is about the whole transaction.

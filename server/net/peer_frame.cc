@@ -53,6 +53,8 @@ enum class Kind : uint8_t {
   kRivalAddress = 29,
   kSnapshotNotice = 30,
   kLinkProbe = 31,
+  kSubscriberQuery = 32,
+  kSubscriberReport = 33,
 };
 
 // Fills in the header of the bytes behind `at` and adds the tag. The tag also covers payloads that
@@ -257,6 +259,21 @@ struct PutMessage {
     PutVarint(out, m.next.value());
     PutString(out, m.padding);
   }
+  void operator()(const SubscriberQuery& m) const {
+    PutU8(out, static_cast<uint8_t>(Kind::kSubscriberQuery));
+    PutU64(out, m.stream);
+    PutVarint(out, m.round);
+    PutVarint(out, m.left_out_us);
+  }
+  void operator()(const SubscriberReport& m) const {
+    PutU8(out, static_cast<uint8_t>(Kind::kSubscriberReport));
+    PutU64(out, m.stream);
+    PutVarint(out, m.sequence);
+    PutString(out, m.counts);
+    PutVarint(out, m.round);
+    PutU8(out, m.leads ? 1 : 0);
+    for (const NodeId id : m.absent) PutVarint(out, id.value());
+  }
   void operator()(const RelayLeft& m) const {
     PutU8(out, static_cast<uint8_t>(m.recall ? Kind::kRelayRecall : Kind::kRelayLeft));
     PutU64(out, m.start);
@@ -363,9 +380,9 @@ bool GetKeyUses(Reader& in, KeyUses* m) {
   return in.Done();
 }
 
-bool GetSilentNodes(Reader& in, SilentNodes* m) {
-  while (in.ok() && in.remaining() > 0 && m->nodes.size() < kMostSilentNodes) {
-    m->nodes.emplace_back(in.Varint());
+bool GetNodeIds(Reader& in, std::vector<NodeId>& ids) {
+  while (in.ok() && in.remaining() > 0 && ids.size() < kMostSilentNodes) {
+    ids.emplace_back(in.Varint());
   }
   return in.Done();
 }
@@ -427,6 +444,12 @@ bool GetBetweenGroups(Kind kind, Reader& in, PeerMessage* message) {
     *message = SnapshotNotice{};
   } else if (kind == Kind::kLinkProbe) {
     *message = LinkProbe{in.U64(), NodeId(in.Varint()), std::string(in.String())};
+  } else if (kind == Kind::kSubscriberQuery) {
+    *message = SubscriberQuery{in.U64(), in.Varint(), in.Varint()};
+  } else if (kind == Kind::kSubscriberReport) {
+    *message = SubscriberReport{in.U64(), in.Varint(), std::string(in.String()), in.Varint(),
+                                in.U8() != 0};
+    return GetNodeIds(in, std::get<SubscriberReport>(*message).absent);
   } else if (kind == Kind::kRelayReplies) {
     *message = GetRelayReplies(in);
   } else {
@@ -495,7 +518,7 @@ bool GetMessage(std::string_view body, const raft::Whole& whole, PeerMessage* me
       return true;
     }
     case Kind::kSilentNodes:
-      return GetSilentNodes(in, &message->emplace<SilentNodes>());
+      return GetNodeIds(in, message->emplace<SilentNodes>().nodes);
     case Kind::kVoteWish: {
       const uint8_t vote = in.U8();
       *message = VoteWish{vote == 1};
@@ -535,6 +558,7 @@ void EncodeFrame(const PeerMessage& message, FrameSeal& seal, std::string& out,
 LinkKind LinkFor(const PeerMessage& message) {
   const auto* reply = std::get_if<ForwardReply>(&message);
   if (reply != nullptr && reply->overtakes) return LinkKind::kControl;
+  if (std::holds_alternative<SubscriberQuery>(message)) return LinkKind::kControl;
   const auto* probe = std::get_if<LinkProbe>(&message);
   if (probe != nullptr && probe->IsReport()) return LinkKind::kControl;
   const auto* raft = std::get_if<raft::Message>(&message);

@@ -14,7 +14,7 @@ kvorum_library(node
     migration/snapshot_readers.cc
     acl/access.cc acl/client_line.cc
     edits/edit_tracker.cc edits/file_edits.cc
-    push/far_messages.cc
+    push/cluster_subscribers.cc push/far_messages.cc push/subscriber_feed.cc push/subscriber_log.cc
     push/key_watchers.cc push/monitors.cc push/notifications.cc push/pubsub.cc push/tracking.cc
     capacity/room.cc capacity/save_points.cc capacity/use_exchange.cc
     cluster/auto_members.cc cluster/consistency_watch.cc

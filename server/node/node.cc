@@ -111,7 +111,7 @@ struct Node::Parts {
         inner_clients(node, sessions, [&node](Session& session) { node.Closed(&session); }),
         risks(node, stats, sessions),
         reads(node, stats, sessions, notifications, access, blocked, replies, inner, budget),
-        batches(node, stats, replies, room, sink, seed),
+        batches(node, stats, replies, room, sink, subscriber_log, seed),
         groups(node),
         health(node),
         group_teller(node, groups, health, batches),
@@ -134,7 +134,8 @@ struct Node::Parts {
         uses(node, neighbours),
         room(node, batches, uses),
         guests(node, sessions, access, [&node](Session& session) { node.Closed(&session); }),
-        notifications(node, neighbours, groups, sessions),
+        notifications(node, neighbours, groups, liveness, sessions, start),
+        subscriber_log(node, notifications.subscribers()),
         access(node, index, stats, sessions, notifications.monitors(), restart,
                seams.disk.stored()),
         importer(node, sessions, batches, room, seams.source),
@@ -201,6 +202,7 @@ struct Node::Parts {
   Room room;
   Guests guests;
   Notifications notifications;
+  SubscriberLog subscriber_log;
   Access access;
   Importer importer;
   SnapshotReaders snapshot_readers;
@@ -374,6 +376,7 @@ void Node::TendPeers() {
   }
   parts_->addresses.Tend();
   parts_->link_check.Tend();
+  if (parts_->notifications.subscribers().Tend()) parts_->replies.Resume(Stall::kCounts);
   // The leader's address may be known now, or this node may have been removed.
   if (parts_->neighbours.Look()) {
     parts_->replies.Resume(Stall::kParked);
@@ -403,13 +406,13 @@ void Node::FollowHosts() {
 }
 
 Micros Node::NextWakeup() const {
-  return std::min({member_.NextWakeup(), parts_->sessions.NextExpiry(),
-                   parts_->feature.NextTelling(),
-                   parts_->carrier.NextExpiry(Micros{config().indoubt_timeout_ms} * 1000),
-                   parts_->blocked.NextDeadline(), parts_->waits.NextDeadline(),
-                   parts_->pause.until(), parts_->leader.step_down_until(),
-                   parts_->group_teller.NextTelling(), parts_->auto_members.NextWakeup(),
-                   parts_->search.NextWakeup(), parts_->batches.HeldUntil()});
+  return std::min(
+      {member_.NextWakeup(), parts_->sessions.NextExpiry(), parts_->feature.NextTelling(),
+       parts_->carrier.NextExpiry(Micros{config().indoubt_timeout_ms} * 1000),
+       parts_->blocked.NextDeadline(), parts_->waits.NextDeadline(), parts_->pause.until(),
+       parts_->leader.step_down_until(), parts_->group_teller.NextTelling(),
+       parts_->auto_members.NextWakeup(), parts_->search.NextWakeup(), parts_->batches.HeldUntil(),
+       parts_->notifications.subscribers().NextWakeup()});
 }
 
 // ---- sessions ---------------------------------------------------------------------------------
@@ -513,6 +516,12 @@ struct Node::PeerHandlers {
     if (!own_group) published.seen = Index();
     parts.notifications.pubsub().Publish(std::move(published));
   }
+  void operator()(const SubscriberQuery& query) {
+    parts.notifications.subscribers().OnQuery(from, query);
+  }
+  void operator()(SubscriberReport& report) {
+    plausible = parts.notifications.subscribers().OnReport(from, std::move(report));
+  }
   void operator()(const NewAddress& address) {
     if (own_group) parts.own_address.OnNewAddress(from, address);
   }
@@ -576,6 +585,7 @@ void Node::OnLinkReset(NodeId peer) {
   parts_->group_teller.OnLinkReset(peer);
   parts_->relay.OnLinkReset(peer);
   parts_->relay_host.OnLinkReset(peer);
+  parts_->notifications.subscribers().OnLinkReset(peer);
 }
 
 // ---- what the member tells ----------------------------------------------------------------------
@@ -626,6 +636,7 @@ void Node::LeadershipChanged() {
   if (!core.IsLeader()) parts_->guests.Dismiss();
   if (core.IsLeader()) parts_->relay_host.Elected();
   parts_->notifications.far().FollowLeadership();
+  parts_->subscriber_log.FollowLeadership();
   std::string line = "term " + std::to_string(core.term().value());
   if (core.leader() == NodeId()) {
     line += ", no leader known";

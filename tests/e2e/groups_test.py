@@ -82,13 +82,14 @@ class TwoGroups(unittest.TestCase):
 
     def test_a_transaction_of_another_group_publishes_only_if_it_is_executed(self):
         subscriber = self.connect(self.near)
-        subscriber("SUBSCRIBE", "c")
+        subscriber("SUBSCRIBE", "outcome")
+        wait_until(lambda: self.plain("PUBSUB", "NUMSUB", "outcome")[1] == 1, "the subscriber is counted")
         self.plain("WATCH", FAR)
         self.cluster.ask(self.far, "INCR", FAR)
-        for text, outcome in (("aborted", None), ("executed", [2, 0])):
-            transaction = [("MULTI",), ("INCR", FAR), ("PUBLISH", "c", text), ("EXEC",)]
+        for text, outcome in (("aborted", None), ("executed", [2, 1])):
+            transaction = [("MULTI",), ("INCR", FAR), ("PUBLISH", "outcome", text), ("EXEC",)]
             self.assertEqual(self.plain.pipeline(transaction)[-1], outcome)
-        self.assertEqual(subscriber.read(), [b"message", b"c", b"executed"])
+        self.assertEqual(subscriber.read(), [b"message", b"outcome", b"executed"])
 
     def test_only_its_own_node_pauses_kills_and_counts_a_client(self):
         own = self.connect(self.near % 3 + 1)

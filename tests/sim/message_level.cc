@@ -79,6 +79,8 @@ struct MessageLevel {
   Level operator()(const server::RivalAddress&) const { return store::kRivalsLevel; }
   Level operator()(const server::SnapshotNotice&) const { return store::kLongLogLevel; }
   Level operator()(const server::LinkProbe&) const { return store::kLongLogLevel; }
+  Level operator()(const server::SubscriberQuery&) const { return store::kOneServerLevel; }
+  Level operator()(const server::SubscriberReport&) const { return store::kOneServerLevel; }
   Level operator()(const server::Fence&) const { return store::kFencedRelayLevel; }
   Level operator()(const server::SplitRiskReport&) const { return store::kSplitRisksLevel; }
 };

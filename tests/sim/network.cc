@@ -31,6 +31,10 @@ size_t BulkBytes(const server::PeerMessage& message) {
     for (const server::ForwardedCommand& command : forward->commands) {
       for (const std::string& argument : command.argv) bytes += argument.size();
     }
+  } else if (std::holds_alternative<server::SubscriberQuery>(message)) {
+    return 0;
+  } else if (const auto* report = std::get_if<server::SubscriberReport>(&message)) {
+    bytes += report->counts.size();
   } else if (const auto* probe = std::get_if<server::LinkProbe>(&message)) {
     return probe->IsReport() ? 0 : bytes + probe->padding.size();
   } else if (const auto* replies = std::get_if<server::ForwardReply>(&message)) {

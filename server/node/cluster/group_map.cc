@@ -60,6 +60,7 @@ bool GroupMap::AdoptIfLeftBehind(Branch other) {
 void GroupMap::FollowLog() {
   if (adopted_ && IsMember() && !IsLeftBehind(*adopted_)) adopted_.reset();
   if (around_.machine().group().own.version != followed_ || built_for_ != branch()) ReadMachine();
+  followed_level_ = around_.machine().feature_level();
 }
 
 // The terms of a restored shard begin anew.
@@ -85,6 +86,7 @@ void GroupMap::ReadMachine() {
   bool news = state.own.epoch != 0 && Note(state.own);
   for (const auto& [branch, record] : state.others) news |= Note(record);
   if (news || built_for_ != branch()) Rebuild();
+  followed_members_ = state.own.members;
 }
 
 bool GroupMap::Learn(std::span<const store::GroupRecord> records) {
@@ -168,7 +170,9 @@ void GroupMap::Rebuild() {
   });
 
   owners_.assign(kLastHashSlot + 1, nullptr);
+  for (auto& [id, far] : far_nodes_) far.inherited_level = LevelAt(id);
   std::map<NodeId, FarNode> before = std::exchange(far_nodes_, {});
+  for (const auto& [id, address] : followed_members_) before[id].inherited_level = followed_level_;
   for (const store::GroupRecord* record : by_epoch) {
     for (const SlotRange range : record->slots.ranges)
       std::fill_n(owners_.begin() + range.first, range.size(), record);
@@ -186,6 +190,20 @@ void GroupMap::Rebuild() {
 GroupMap::Leadership GroupMap::LeadershipOf(Branch branch) const {
   const auto found = leaders_.find(branch);
   return found == leaders_.end() ? Leadership() : found->second;
+}
+
+std::optional<store::FeatureLevel> GroupMap::LevelAt(NodeId id) const {
+  const auto far = far_nodes_.find(id);
+  if (far == far_nodes_.end()) {
+    if (around_.member().core().configuration().Contains(id))
+      return around_.machine().feature_level();
+    return followed_members_.contains(id) ? std::optional(followed_level_) : std::nullopt;
+  }
+  const std::optional<store::FeatureLevel> told = LeadershipOf(far->second.branch).level;
+  // A lower one may be from a replay, and long out of date.
+  return !told && far->second.inherited_level >= store::kOneServerLevel
+             ? far->second.inherited_level
+             : told;
 }
 
 bool GroupMap::Reaches(NodeId far) const {

@@ -29,6 +29,7 @@ class GroupMap {
     uint32_t silent_s = 0;      // counted by this node's turns, so its own pause is no silence
     uint32_t silent_ticks = 0;  // the same in calls of TickPassed
     std::optional<HostReport> report{};
+    std::optional<store::FeatureLevel> inherited_level{};  // of its shard before a split
   };
   struct Leadership {
     Term term;
@@ -87,6 +88,8 @@ class GroupMap {
     return owners_.empty() ? nullptr : owners_[slot];
   }
   [[nodiscard]] Leadership LeadershipOf(Branch branch) const;
+  // The feature level in force at another node, as far as it is known.
+  [[nodiscard]] std::optional<store::FeatureLevel> LevelAt(NodeId id) const;
   [[nodiscard]] bool Reaches(NodeId far) const;
   // Whether a node of that other group is reached, and has a leader.
   [[nodiscard]] bool IsUp(const store::GroupRecord& group) const;
@@ -118,6 +121,8 @@ class GroupMap {
   std::set<NodeId> reporting_;
   std::set<NodeId> event_listeners_;
   Index followed_;  // the version of the machine's own record
+  std::map<NodeId, std::string> followed_members_;
+  store::FeatureLevel followed_level_ = store::kFirstFeatureLevel;
   uint64_t epoch_ = 0;
 
   // Made of records_.

@@ -41,7 +41,9 @@ void Liveness::Heard(NodeId from) {
 }
 
 void Liveness::Refused(NodeId by) {
-  if (const auto peer = peers_.find(by); peer != peers_.end()) peer->second.refuses = true;
+  const auto peer = peers_.find(by);
+  if (peer != peers_.end() && !std::exchange(peer->second.refuses, true))
+    peer->second.refused_at = around_.now().boot_us;
 }
 
 void Liveness::OnReport(NodeId from, SilentNodes report) {
@@ -101,6 +103,22 @@ bool Liveness::MajorityRefuses() const {
     const auto peer = peers_.find(voter);
     return peer == peers_.end() || !peer->second.refuses;
   });
+}
+
+std::vector<NodeId> Liveness::Absent() const {
+  constexpr Micros kRefusesForUs = 300'000;
+  const raft::Core& core = around_.member().core();
+  const Micros patience = std::max({Micros{around_.config().election_park_timeout_ms} * 1000,
+                                    kOrdinaryElectionTimeouts * core.election_timeout_us(),
+                                    kFailedAfterS * kReportSilenceEveryUs});
+  std::vector<NodeId> absent;
+  for (const auto& [id, peer] : peers_) {
+    const bool is_gone = peer.silent_s > patience / kReportSilenceEveryUs + kFailedAfterS ||
+                         (peer.refuses && around_.now().boot_us - peer.refused_at >= kRefusesForUs);
+    if (core.IsLeader() ? is_gone : IsSilent(id) || !around_.wire().IsConnected(id))
+      absent.push_back(id);
+  }
+  return absent;
 }
 
 bool Liveness::HearsMajority() const {

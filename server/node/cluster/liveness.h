@@ -42,6 +42,9 @@ class Liveness {
   [[nodiscard]] bool HearsMajority() const;
   // Whether so many voters refuse connections that the others cannot elect a leader.
   [[nodiscard]] bool MajorityRefuses() const;
+  // The members that this node does not reach. A leader names only those that cannot have
+  // subscribers any more (docs/decisions/0035-one-server.md).
+  [[nodiscard]] std::vector<NodeId> Absent() const;
 
  private:
   struct Peer {
@@ -49,6 +52,7 @@ class Liveness {
     std::vector<NodeId> silent;  // the peer's last report
     uint32_t unheard_s = 0;      // for how long its reports have named this node
     bool refuses = false;
+    Micros refused_at = 0;
   };
 
   // nullptr: this node has not heard from the peer lately.

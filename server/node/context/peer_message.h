@@ -242,10 +242,29 @@ struct LinkProbe {
   [[nodiscard]] bool IsReport() const { return next == NodeId() && padding.empty(); }
 };
 
+// Asks for a stream of the receiver's subscriber counts, unless that one runs already, and for an
+// answer in it (server/node/push/cluster_subscribers.h).
+struct SubscriberQuery {
+  uint64_t stream = 0;
+  uint64_t round = 0;        // ascends; 0: no command waits
+  uint64_t left_out_us = 0;  // so long ago PUBSUB has left out the receiver; 0: it has not
+};
+
+// A part of that stream. With `sequence` 0 it begins anew.
+struct SubscriberReport {
+  uint64_t stream = 0;
+  uint64_t sequence = 0;
+  std::string counts{};  // store::PutCount
+  // Not 0: an answer. Only that has the other fields.
+  uint64_t round = 0;
+  bool leads = false;
+  std::vector<NodeId> absent{};  // Liveness::Absent
+};
+
 using PeerMessage =
     std::variant<raft::Message, Forward, ForwardReply, ForwardClose, StateDigest, FeatureAbility,
                  Published, KeyUses, Busy, TlsPorts, OnBranch, GroupNews, Relayed, RelayLeft,
                  RelayReplies, SilentNodes, VoteWish, ShardMap, NewAddress, Fence, SplitRiskReport,
-                 RivalAddress, SnapshotNotice, LinkProbe>;
+                 RivalAddress, SnapshotNotice, LinkProbe, SubscriberQuery, SubscriberReport>;
 
 }  // namespace kvorum::server

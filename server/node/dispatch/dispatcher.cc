@@ -20,6 +20,7 @@
 #include "server/node/session/connection_setup.h"
 #include "server/node/session/pause.h"
 #include "store/command/opcode.h"
+#include "store/command/pubsub_replies.h"
 
 namespace kvorum::server {
 namespace {
@@ -329,6 +330,7 @@ Verdict Dispatcher::Queue(Session& session, const Request& request, const store:
     }
     if (row->Has(store::kFlagAdmin)) transaction.has_admin = true;
     if (IsBarrier(*row)) transaction.alone = true;
+    if (store::PubsubRowOf(request.argv) != nullptr) transaction.has_pubsub = true;
     if (row->route == store::Route::kLocal && MayShowSecrets(*row)) transaction.confidential = true;
     transaction.queued.emplace_back(request.argv.begin(), request.argv.end());
   } else {

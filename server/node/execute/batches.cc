@@ -38,6 +38,8 @@ void Batches::MakeRoom(Micros run_us) {
 
 void Batches::AddWrite(Session& session, const Request& request, const store::CommandRow& row,
                        Micros run_us) {
+  if (row.Has(store::kFlagNoScript) || row.opcode == store::Opcode::kExec)
+    subscribers_.BeforeWrite(row, request.argv, *this);
   const store::Origin origin{session.remote.node, session.remote.start, request.sequence};
   const Destination log = replies_.To(Destination::Kind::kThisShard);
   open_.waiters.push_back(

@@ -10,6 +10,7 @@
 #include "base/rng.h"
 #include "server/node/capacity/room.h"
 #include "server/node/execute/batch_sink.h"
+#include "server/node/push/subscriber_log.h"
 #include "store/entry/envelope.h"
 
 namespace kvorum::server {
@@ -18,8 +19,14 @@ namespace kvorum::server {
 class Batches final : public OwnEntries {
  public:
   Batches(Surroundings& around, Statistics& stats, Replies& replies, const Room& room,
-          BatchSink& sink, uint64_t seed)
-      : around_(around), stats_(stats), replies_(replies), room_(room), sink_(sink), rng_(seed) {}
+          BatchSink& sink, SubscriberLog& subscribers, uint64_t seed)
+      : around_(around),
+        stats_(stats),
+        replies_(replies),
+        room_(room),
+        sink_(sink),
+        subscribers_(subscribers),
+        rng_(seed) {}
 
   void BeginTurn();
   [[nodiscard]] bool log_has_room() const { return log_has_room_; }
@@ -76,6 +83,7 @@ class Batches final : public OwnEntries {
   Replies& replies_;
   const Room& room_;
   BatchSink& sink_;
+  SubscriberLog& subscribers_;
   Rng rng_;
   raft::Proposed users_change_;  // the newest entry that may change users
   store::EnvelopeWriter writer_;

@@ -34,6 +34,10 @@ class InnerCounts final : public store::InnerCalls {
   void InnerDenied(const store::Denial& denial, bool by_script) override {
     if (session_ != nullptr) access_.Refuse(*session_, denial, by_script ? "lua" : "multi");
   }
+  [[nodiscard]] const store::SubscriberView* LiveSubscribers() const override {
+    return &notifications_.subscribers();
+  }
+
   // A command runs next for this client. nullptr: for one whose command the leader has executed,
   // and has shown to its monitors and in its ACL log.
   void RunFor(const Session* session) {

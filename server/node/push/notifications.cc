@@ -11,10 +11,12 @@
 namespace kvorum::server {
 
 Notifications::Notifications(Surroundings& around, const Neighbours& neighbours,
-                             const GroupMap& groups, Sessions& sessions)
+                             const GroupMap& groups, const Liveness& liveness, Sessions& sessions,
+                             uint64_t start)
     : around_(around),
       neighbours_(neighbours),
       sessions_(sessions),
+      subscribers_(around, groups, liveness, sessions, pubsub_, start),
       far_(around, groups),
       tracking_([&sessions](uint64_t id) { return sessions.FindClient(id); },
                 [&sessions](Session& session, std::string_view bytes) {

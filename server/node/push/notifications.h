@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "server/node/cluster/neighbours.h"
+#include "server/node/push/cluster_subscribers.h"
 #include "server/node/push/far_messages.h"
 #include "server/node/push/key_watchers.h"
 #include "server/node/push/monitors.h"
@@ -27,10 +28,11 @@ namespace kvorum::server {
 class Notifications {
  public:
   Notifications(Surroundings& around, const Neighbours& neighbours, const GroupMap& groups,
-                Sessions& sessions);
+                const Liveness& liveness, Sessions& sessions, uint64_t start);
 
   [[nodiscard]] PubSub& pubsub() { return pubsub_; }
   [[nodiscard]] const PubSub& pubsub() const { return pubsub_; }
+  [[nodiscard]] ClusterSubscribers& subscribers() { return subscribers_; }
   [[nodiscard]] Tracking& tracking() { return tracking_; }
   [[nodiscard]] const Tracking& tracking() const { return tracking_; }
   [[nodiscard]] Monitors& monitors() { return monitors_; }
@@ -98,6 +100,7 @@ class Notifications {
   Sessions& sessions_;
   KeyWatchers watchers_;
   PubSub pubsub_;
+  ClusterSubscribers subscribers_;
   FarMessages far_;
   Tracking tracking_;
   Monitors monitors_;

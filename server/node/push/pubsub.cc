@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "resp/reply.h"
+#include "store/keyspace/subscriber_counts.h"
 
 namespace kvorum::server {
 namespace {
@@ -25,6 +26,7 @@ bool PubSub::Subscribe(Session& session, Subject subject, std::string_view name)
   if (subject == Subject::kPattern && !subscription.pattern) subscription.pattern.emplace(name);
   subscription.sessions[session.id] = &session;
   clients_.insert(session.id);
+  if (observer_) observer_(subject, name, 1);
   if (IsForEvents(session, subject, name)) {
     ++session.event_subscriptions;
     ++event_subscriptions_;
@@ -44,6 +46,7 @@ bool PubSub::Unsubscribe(Session& session, Subject subject, std::string_view nam
     --session.event_subscriptions;
     --event_subscriptions_;
   }
+  if (observer_) observer_(subject, name, -1);
   own.erase(it);
   if (session.SubscriptionCount() == 0) clients_.erase(session.id);
   return true;
@@ -57,21 +60,20 @@ void PubSub::UnsubscribeAll(Session& session) {
 }
 
 size_t PubSub::Publish(Published message) {
-  const size_t receivers = ReceiversOf(message);
+  const size_t receivers = Receivers(message.channel, message.shard);
   if (receivers > 0) messages_.push_back(std::move(message));
   return receivers;
 }
 
 void PubSub::PublishOfEntry(Published event) {
-  if (ReceiversOf(event) > 0) of_entries_.push_back(std::move(event));
+  if (Receivers(event.channel, event.shard) > 0) of_entries_.push_back(std::move(event));
 }
 
-size_t PubSub::ReceiversOf(const Published& message) const {
-  size_t receivers =
-      Subscribers(message.shard ? Subject::kShardChannel : Subject::kChannel, message.channel);
-  if (!message.shard) {
+uint64_t PubSub::Receivers(std::string_view channel, bool shard) const {
+  size_t receivers = Subscribers(shard ? Subject::kShardChannel : Subject::kChannel, channel);
+  if (!shard) {
     for (const auto& [name, subscription] : Of(Subject::kPattern)) {
-      if (subscription.pattern->Matches(message.channel)) receivers += subscription.sessions.size();
+      if (subscription.pattern->Matches(channel)) receivers += subscription.sessions.size();
     }
   }
   return receivers;
@@ -126,7 +128,7 @@ void PubSub::Hand(const Published& message, std::string_view pattern,
   }
 }
 
-size_t PubSub::Subscribers(Subject subject, std::string_view name) const {
+uint64_t PubSub::Subscribers(Subject subject, std::string_view name) const {
   const auto it = Of(subject).find(name);
   return it == Of(subject).end() ? 0 : it->second.sessions.size();
 }
@@ -135,6 +137,20 @@ std::vector<std::string_view> PubSub::Names(Subject subject) const {
   std::vector<std::string_view> names;
   for (const auto& [name, subscription] : Of(subject)) names.emplace_back(name);
   return names;
+}
+
+std::optional<PubSub::Cursor> PubSub::ListCounts(const Cursor& from, size_t bytes,
+                                                 std::string& list) const {
+  for (const Subject subject :
+       std::span(store::kSubjects).subspan(static_cast<size_t>(from.first))) {
+    const Subscriptions& all = Of(subject);
+    for (auto it = subject == from.first ? all.lower_bound(from.second) : all.begin();
+         it != all.end(); ++it) {
+      if (list.size() >= bytes) return Cursor(subject, it->first);
+      store::PutCount(list, subject, it->first, it->second.sessions.size());
+    }
+  }
+  return std::nullopt;
 }
 
 }  // namespace kvorum::server

@@ -32,12 +32,15 @@
 #include "base/ids.h"
 #include "server/node/context/peer_message.h"
 #include "server/node/session/session.h"
-#include "store/command/glob.h"
+#include "store/keyspace/glob.h"
 
 namespace kvorum::server {
 
-class PubSub {
+class PubSub final : public store::SubscriberView {
  public:
+  using Observer = std::function<void(Subject, std::string_view name, int64_t change)>;
+  void Observe(Observer observer) { observer_ = std::move(observer); }
+
   // False: the session was subscribed already.
   bool Subscribe(Session& session, Subject subject, std::string_view name);
   // False: the session was not subscribed.
@@ -61,10 +64,13 @@ class PubSub {
     return !of_entries_.empty() || (!messages_.empty() && messages_.front().seen <= applied);
   }
 
-  [[nodiscard]] size_t ReceiversOf(const Published& message) const;
-  [[nodiscard]] size_t Subscribers(Subject subject, std::string_view name) const;
-  // Names with subscribers, in order.
-  [[nodiscard]] std::vector<std::string_view> Names(Subject subject) const;
+  [[nodiscard]] uint64_t Receivers(std::string_view channel, bool shard) const override;
+  [[nodiscard]] uint64_t Subscribers(Subject subject, std::string_view name) const override;
+  [[nodiscard]] std::vector<std::string_view> Names(Subject subject) const override;
+  // Appends about so many bytes of counts (store::PutCount), from `from` on. Returns where to go
+  // on.
+  using Cursor = std::pair<Subject, std::string>;
+  std::optional<Cursor> ListCounts(const Cursor& from, size_t bytes, std::string& list) const;
   [[nodiscard]] size_t patterns() const { return Of(Subject::kPattern).size(); }
   // Of standalone clients, to channels and patterns that keyspace notifications may match.
   [[nodiscard]] size_t event_subscriptions() const { return event_subscriptions_; }
@@ -86,6 +92,7 @@ class PubSub {
   static void Hand(const Published& message, std::string_view pattern,
                    const Subscription& subscription, const Deliver& deliver);
 
+  Observer observer_;
   std::array<Subscriptions, 3> subscriptions_;
   std::set<uint64_t> clients_;  // their sessions' ids
   size_t event_subscriptions_ = 0;

@@ -37,6 +37,7 @@
 #include "store/command/command.h"
 #include "store/command/opcode_type.h"
 #include "store/entry/exec.h"
+#include "store/keyspace/subscriber_view.h"
 #include "store/rdb/rdb_form.h"
 
 namespace kvorum::server {
@@ -75,6 +76,7 @@ struct OpenTransaction {
   uint8_t database = 0;       // behind the SELECTs that are queued
   bool has_admin = false;     // a command of administrators is queued
   bool alone = false;         // a local command is queued that needs all earlier replies
+  bool has_pubsub = false;    // PUBSUB is queued
   bool confidential = false;  // a local command is queued whose reply may hold a secret
   size_t bytes = 0;           // of the arguments
   std::vector<std::vector<std::string>> queued;
@@ -92,6 +94,7 @@ enum class Stall : uint8_t {
   kHeld,     // wrong passwords came from its address
   kOverdue,  // its read met an overdue key, and waits for an entry that removes it
   kPaused,   // CLIENT PAUSE, or a step-down (server/node/cluster/leader_watch.h)
+  kCounts,   // PUBSUB waits for the other nodes (server/node/push/cluster_subscribers.h)
 };
 
 // When a session is closed. It only advances (Sessions::Close).
@@ -148,8 +151,7 @@ struct ReplicaTraits {
 struct BlockedCommand;  // server/node/session/blocked_command.h
 struct ClientTracking;  // server/node/session/client_tracking.h
 
-// The kinds of subscriptions (server/node/push/pubsub.h).
-enum class Subject : uint8_t { kChannel, kPattern, kShardChannel };
+using store::Subject;
 
 struct Session {
   Session();
@@ -225,6 +227,12 @@ struct Session {
     uint64_t sequence = 0;
     Micros deadline = 0;  // 0: none
   } wait;
+  // The newest request that needs exact subscriber counts.
+  struct {
+    uint64_t sequence = 0;
+    uint64_t round = 0;
+    Micros deadline = 0;  // as replica/answer_clock.h shows it
+  } counts;
   // The last request that has asked for a read point before its rights were judged, and the last
   // one that has got it.
   uint64_t users_asked = 0;
