@@ -55,6 +55,7 @@ enum class Kind : uint8_t {
   kLinkProbe = 31,
   kSubscriberQuery = 32,
   kSubscriberReport = 33,
+  kEntryMessage = 34,
 };
 
 // Fills in the header of the bytes behind `at` and adds the tag. The tag also covers payloads that
@@ -183,6 +184,13 @@ struct PutMessage {
     PutU8(out, m.shard ? 1 : 0);
     PutString(out, m.channel);
     PutString(out, m.text);
+  }
+  void operator()(const EntryMessage& m) const {
+    PutU8(out, static_cast<uint8_t>(Kind::kEntryMessage));
+    PutU64(out, m.shard.value());
+    PutVarint(out, m.term.value());
+    PutU8(out, static_cast<uint8_t>(m.use));
+    (*this)(m.message);
   }
   void operator()(const ForwardClose& m) const {
     PutU8(out, static_cast<uint8_t>(Kind::kForwardClose));
@@ -372,6 +380,14 @@ bool GetPublished(Reader& in, Published* m) {
   return in.Done() && shard <= 1;
 }
 
+bool GetEntryMessage(Reader& in, EntryMessage* m) {
+  *m = {Branch(in.U64()), Term(in.Varint()), static_cast<EntryMessage::Use>(in.U8())};
+  const auto kind = static_cast<Kind>(in.U8());
+  m->message.far_event = kind == Kind::kFarEvent;
+  return m->use <= EntryMessage::Use::kExpired &&
+         (m->message.far_event || kind == Kind::kPublished) && GetPublished(in, &m->message);
+}
+
 bool GetKeyUses(Reader& in, KeyUses* m) {
   m->memory = in.Varint();
   const uint64_t count = in.Varint();
@@ -450,6 +466,8 @@ bool GetBetweenGroups(Kind kind, Reader& in, PeerMessage* message) {
     *message = SubscriberReport{in.U64(), in.Varint(), std::string(in.String()), in.Varint(),
                                 in.U8() != 0};
     return GetNodeIds(in, std::get<SubscriberReport>(*message).absent);
+  } else if (kind == Kind::kEntryMessage) {
+    return GetEntryMessage(in, &message->emplace<EntryMessage>());
   } else if (kind == Kind::kRelayReplies) {
     *message = GetRelayReplies(in);
   } else {

@@ -522,6 +522,10 @@ struct Node::PeerHandlers {
   void operator()(SubscriberReport& report) {
     plausible = parts.notifications.subscribers().OnReport(from, std::move(report));
   }
+  void operator()(EntryMessage& arrived) {
+    if (auto message = parts.notifications.far().Receive(from, branch, std::move(arrived)))
+      parts.notifications.pubsub().Publish(std::move(*message));
+  }
   void operator()(const NewAddress& address) {
     if (own_group) parts.own_address.OnNewAddress(from, address);
   }

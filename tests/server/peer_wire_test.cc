@@ -122,6 +122,8 @@ TEST(PeerWire, MessagesBetweenGroupsHaveTheseBytes) {
       {RivalAddress{"a:1@2"}, "\x1d\5a:1@2"},
       {SnapshotNotice{}, "\x1e"},
       {LinkProbe{7, NodeId(3), "xy"}, "\x1f" + eight(7) + "\3\2xy"},
+      {EntryMessage{Branch(9), Term(4), EntryMessage::Use::kRepeated, {Index(5), false, "x", "y"}},
+       "\x22" + eight(9) + "\4\1\6\5\0\1x\1y"s},
       {SubscriberQuery{7, 2, 3}, "\x20" + eight(7) + "\2\3"},
       {SubscriberReport{7, 1, "xy", 2, true, {NodeId(300)}},
        "\x21" + eight(7) + "\1\2xy\2\1\xac\2"},

@@ -261,10 +261,25 @@ struct SubscriberReport {
   std::vector<NodeId> absent{};  // Liveness::Absent
 };
 
+// What an entry publishes, for a node of another shard (server/node/push/far_messages.h).
+// `message.seen` is the entry, as a store::GroupRecord::version of `shard`.
+struct EntryMessage {
+  enum class Use : uint8_t {
+    kFirst,
+    kRepeated,  // by a new leader
+    kExpired,   // the same, but too old to be delivered
+  };
+  Branch shard;
+  Term term;  // in which the sender has led
+  Use use = Use::kFirst;
+  Published message{};
+};
+
 using PeerMessage =
     std::variant<raft::Message, Forward, ForwardReply, ForwardClose, StateDigest, FeatureAbility,
                  Published, KeyUses, Busy, TlsPorts, OnBranch, GroupNews, Relayed, RelayLeft,
                  RelayReplies, SilentNodes, VoteWish, ShardMap, NewAddress, Fence, SplitRiskReport,
-                 RivalAddress, SnapshotNotice, LinkProbe, SubscriberQuery, SubscriberReport>;
+                 RivalAddress, SnapshotNotice, LinkProbe, SubscriberQuery, SubscriberReport,
+                 EntryMessage>;
 
 }  // namespace kvorum::server

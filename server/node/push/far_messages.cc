@@ -8,6 +8,16 @@
 
 namespace kvorum::server {
 
+namespace {
+
+using Use = EntryMessage::Use;
+
+size_t BytesOf(const EntryMessage& one) {
+  return sizeof(one) + one.message.channel.size() + one.message.text.size();
+}
+
+}  // namespace
+
 void FarMessages::FollowLeadership() {
   constexpr size_t kMostTerms = 8;
   const raft::Core& core = around_.member().core();
@@ -21,15 +31,34 @@ bool FarMessages::HasProposed(Index index) const {
 }
 
 // At most once: if a node's link is full, it misses messages, like a slow client.
-void FarMessages::Send(NodeId to, const Published& message) {
-  PeerWire& wire = around_.wire();
-  if (wire.IsConnected(to) && wire.QueuedBytes(to) < kPublishedBytes) wire.SendToPeer(to, message);
+bool FarMessages::HasRoom(NodeId to) const {
+  return around_.wire().IsConnected(to) && around_.wire().QueuedBytes(to) < kPublishedBytes;
+}
+
+EntryMessage FarMessages::OfEntry(const Published& message) const {
+  const store::GroupRecord& own = around_.machine().group().own;
+  EntryMessage one{own.branch, around_.member().core().log().TermAt(message.seen), Use::kFirst,
+                   message};
+  one.message.seen = store::GroupRecord::VersionOf(own.generation(), message.seen);
+  return one;
+}
+
+// A node whose level is unknown gets nothing: it could not recognize a repeat of the older form.
+void FarMessages::Send(NodeId to, const EntryMessage& message) {
+  const std::optional<store::FeatureLevel> level = groups_.LevelAt(to);
+  const bool is_older = around_.machine().feature_level() < store::kOneServerLevel ||
+                        (level && *level < store::kOneServerLevel);
+  if (!HasRoom(to)) return;
+  if (!is_older && level) around_.wire().SendToPeer(to, message);
+  if (!is_older || message.use != Use::kFirst) return;
+  Published plain = message.message;
+  plain.seen = store::GroupRecord{.version = plain.seen}.index();
+  around_.wire().SendToPeer(to, std::move(plain));
 }
 
 // The map follows the entries only at the end of a turn, so the applied state has the last word.
-void FarMessages::SendMessage(const Published& message) {
+void FarMessages::SendToOtherShards(const EntryMessage& message) {
   const store::GroupState& state = around_.machine().group();
-  if (!state.InUse() || !HasProposed(message.seen)) return;
   FollowSplit();
   std::set<NodeId> nodes;
   for (const auto& [id, far] : groups_.far_nodes()) nodes.insert(id);
@@ -40,18 +69,83 @@ void FarMessages::SendMessage(const Published& message) {
   for (const NodeId id : nodes) {
     if (!state.own.members.contains(id)) Send(id, message);
   }
-  if (!state.child || withheld_bytes_ >= kPublishedBytes) return;
+  if (!state.child || message.use != Use::kFirst || withheld_bytes_ >= kPublishedBytes) return;
   founders_.clear();
   for (const auto& [id, address] : state.child->members) founders_.push_back(id);
   withheld_.push_back(message);
-  withheld_bytes_ += sizeof(message) + message.channel.size() + message.text.size();
+  withheld_bytes_ += BytesOf(message);
+}
+
+void FarMessages::SendMessage(const Published& message) {
+  if (!around_.HasGroups()) return;
+  EntryMessage one = OfEntry(message);
+  if (around_.machine().group().InUse() && HasProposed(message.seen)) {
+    RepeatOnce(one.term);
+    SendToOtherShards(one);
+  }
+  Remember(std::move(one));
+}
+
+void FarMessages::Remember(EntryMessage message) {
+  constexpr size_t kMostBytes = size_t{1} << 20;
+  message.use = BytesOf(message) > kMostBytes ? Use::kExpired : Use::kRepeated;
+  if (message.use == Use::kExpired)
+    message = {message.shard, message.term, message.use, {message.message.seen}};
+  recent_bytes_ += BytesOf(message);
+  recent_.emplace_back(around_.machine().log_time(), std::move(message));
+  for (; recent_bytes_ > kMostBytes; recent_.pop_front())
+    recent_bytes_ -= BytesOf(recent_.front().second);
+}
+
+// The newest message always goes, so that no older one of the shard before a split is delivered
+// later.
+void FarMessages::RepeatOnce(Term term) {
+  constexpr UnixMs kRecentMs = 5'000;
+  if (term <= repeated_in_) return;
+  repeated_in_ = term;
+  for (auto& [time, message] : recent_) {
+    message.term = term;
+    if (around_.member().log_time() - time > kRecentMs) message.use = Use::kExpired;
+    if (message.use == Use::kRepeated || &message == &recent_.back().second)
+      SendToOtherShards(message);
+  }
+}
+
+void FarMessages::Tend() {
+  FollowSplit();
+  const replica::Member& member = around_.member();
+  if (member.core().IsLeader() && member.KnowsFeatureLevel()) RepeatOnce(member.core().term());
+}
+
+std::optional<Published> FarMessages::Receive(NodeId from, Branch sender_shard,
+                                              EntryMessage arrived) {
+  const Index entry = arrived.message.seen;
+  if (arrived.shard == groups_.branch() && arrived.use != Use::kFirst) {
+    // This node gets it from its own log. Messages of the new shard must not pass it.
+    const store::GroupRecord named{.version = entry};
+    if (sender_shard != arrived.shard &&
+        named.generation() == around_.machine().group().own.generation())
+      inherited_ = std::max(inherited_, named.index());
+    return std::nullopt;
+  }
+  Passed& passed = passed_[{arrived.shard, arrived.message.far_event}];
+  const std::pair sender(from, arrived.term);
+  if (entry < passed.entry || (entry == passed.entry && sender != passed.sender))
+    return std::nullopt;
+  passed.entry = entry;
+  passed.sender = sender;
+  // Before that, this node may have had the message from a log, or in an earlier process.
+  passed.takes_repeats |= arrived.use == Use::kFirst;
+  if (arrived.use == Use::kExpired || !passed.takes_repeats) return std::nullopt;
+  arrived.message.seen = inherited_;
+  return std::move(arrived.message);
 }
 
 void FarMessages::FollowSplit() {
   const store::GroupState& state = around_.machine().group();
   if (withheld_.empty() || state.child) return;
   withheld_bytes_ = 0;
-  for (const Published& message : std::exchange(withheld_, {})) {
+  for (const EntryMessage& message : std::exchange(withheld_, {})) {
     for (const NodeId id : founders_) {
       if (!state.own.members.contains(id)) Send(id, message);
     }
@@ -59,12 +153,17 @@ void FarMessages::FollowSplit() {
 }
 
 void FarMessages::SendEvent(const Published& event) {
-  if (has_listeners() && HasProposed(event.seen)) SendToListeners(event);
+  if (!has_listeners() || !HasProposed(event.seen)) return;
+  EntryMessage one = OfEntry(event);
+  one.message.far_event = true;
+  for (const NodeId id : groups_.event_listeners()) Send(id, one);
 }
 
 void FarMessages::SendToListeners(Published event) {
   event.far_event = true;
-  for (const NodeId id : groups_.event_listeners()) Send(id, event);
+  for (const NodeId id : groups_.event_listeners()) {
+    if (HasRoom(id)) around_.wire().SendToPeer(id, event);
+  }
 }
 
 }  // namespace kvorum::server

@@ -3,11 +3,14 @@
 // Sends what an entry publishes to the nodes of other shards, which do not apply that entry:
 // messages of scripts, and keyspace notifications for nodes with proxy-all-events.
 //
-// The node that has proposed the entry sends them, even if it no longer leads. So each is sent
-// once, and is lost only if that node or a link fails.
+// The node that has proposed the entry sends them, even if it no longer leads. A later leader could
+// overtake it. So each leader first repeats the recent messages of scripts, and a receiver drops
+// the entries that it has passed.
 #pragma once
 
 #include <deque>
+#include <map>
+#include <optional>
 #include <set>
 #include <vector>
 
@@ -28,12 +31,21 @@ class FarMessages {
   // For an event that no entry has caused.
   void SendToListeners(Published event);
   // Call it once a turn.
-  void FollowSplit();
+  void Tend();
+  // `sender_shard` is that of `from`. Returns what this node's subscribers get.
+  [[nodiscard]] std::optional<Published> Receive(NodeId from, Branch sender_shard,
+                                                 EntryMessage arrived);
   [[nodiscard]] bool has_listeners() const { return !groups_.event_listeners().empty(); }
 
  private:
   [[nodiscard]] bool HasProposed(Index index) const;
-  void Send(NodeId to, const Published& message);
+  [[nodiscard]] EntryMessage OfEntry(const Published& message) const;
+  [[nodiscard]] bool HasRoom(NodeId to) const;
+  void Send(NodeId to, const EntryMessage& message);
+  void SendToOtherShards(const EntryMessage& message);
+  void Remember(EntryMessage message);
+  void RepeatOnce(Term term);
+  void FollowSplit();
 
   Surroundings& around_;
   const GroupMap& groups_;
@@ -41,8 +53,21 @@ class FarMessages {
   // During a split, the nodes of the new shard get no entries. If it fails, they get them all. So
   // their messages wait for its outcome.
   std::vector<NodeId> founders_;
-  std::vector<Published> withheld_;
+  std::vector<EntryMessage> withheld_;
   size_t withheld_bytes_ = 0;
+
+  std::deque<std::pair<UnixMs, EntryMessage>> recent_;  // with the log's time
+  size_t recent_bytes_ = 0;
+  Term repeated_in_;
+
+  // The newest entry that has arrived, and who may send its other messages.
+  struct Passed {
+    Index entry;
+    std::pair<NodeId, Term> sender;
+    bool takes_repeats = false;
+  };
+  std::map<std::pair<Branch, bool>, Passed> passed_;  // by shard and Published::far_event
+  Index inherited_;  // a shard that was split from this one has seen the messages up to this entry
 };
 
 }  // namespace kvorum::server

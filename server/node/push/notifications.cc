@@ -47,7 +47,7 @@ void Notifications::Send(NodeId to, const Published& message) {
 }
 
 void Notifications::Deliver() {
-  far_.FollowSplit();
+  far_.Tend();
   pubsub_.Flush(around_.machine().applied(), [this](Session& session, std::string_view bytes) {
     sessions_.Push(session, bytes);
   });
