@@ -165,6 +165,13 @@ struct PutMessage {
       if (m.has_logins || has_tokens) PutString(out, command.login);
       if (has_tokens) PutVarint(out, command.token.value());
     }
+    for (size_t i = 0; i < m.commands.size(); ++i) {
+      const std::optional<Caller>& caller = m.commands[i].caller;
+      if (!caller) continue;
+      PutVarint(out, i);
+      PutString(out, caller->address);
+      PutString(out, caller->name);
+    }
   }
   void operator()(const ForwardReply& m) const {
     PutU8(out, static_cast<uint8_t>(Kind::kForwardReply));
@@ -347,6 +354,11 @@ bool GetForward(Reader& in, bool has_tokens, Forward* m) {
     if (m->has_logins) command.login = in.String();
     if (has_tokens) command.token = Index(in.Varint());
     m->commands.push_back(std::move(command));
+  }
+  while (in.ok() && in.remaining() > 0) {
+    const uint64_t number = in.Varint();
+    if (number >= m->commands.size()) return false;
+    m->commands[number].caller = {std::string(in.String()), std::string(in.String())};
   }
   return in.Done();
 }

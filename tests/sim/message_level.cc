@@ -38,6 +38,7 @@ struct MessageLevel {
     for (const server::ForwardedCommand& command : forward.commands) {
       level = std::max(level, LevelOfForm(command.form));
       if (command.token != Index()) level = std::max(level, store::kFencedRelayLevel);
+      if (command.caller) level = std::max(level, store::kOneServerLevel);
       if (!forward.has_logins) continue;
       const server::Login login = server::Login::Decode(command.login);
       if (login.far || login.version != 0) level = std::max(level, store::kStampsLevel);

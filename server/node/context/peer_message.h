@@ -20,6 +20,12 @@
 
 namespace kvorum::server {
 
+// The connection that a command comes from, for SLOWLOG.
+struct Caller {
+  std::string address;
+  std::string name;
+};
+
 // A client's command on its way to the leader. (start, sequence) is its origin id, see
 // store/entry/envelope.h. Sequences ascend until the node restarts.
 struct ForwardedCommand {
@@ -29,8 +35,9 @@ struct ForwardedCommand {
   resp::Protocol protocol = resp::Protocol::kResp2;
   store::Opcode form = store::kNoOpcode;  // if given: the command, whatever argv[0] says
   std::vector<std::string> argv;
-  std::string login{};  // Login::Encode
-  Index token{};        // of a relayed command (server/node/forward/fences.h); 0: none
+  std::string login{};             // Login::Encode
+  Index token{};                   // of a relayed command (server/node/forward/fences.h); 0: none
+  std::optional<Caller> caller{};  // nothing: as before
 };
 // `term` is that of the leader that is meant. A leader of another term refuses. `repeated`: these
 // commands were sent before over a link that broke, so a refusal would no longer mean "not

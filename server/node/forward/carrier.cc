@@ -95,7 +95,10 @@ ForwardedCommand Carrier::Encode(uint64_t sequence, const Pending& pending) cons
           .form = item.request.form,
           .argv = pending.argv,
           .login = pending.login,
-          .token = pending.session->remote.token};
+          .token = pending.session->remote.token,
+          .caller = around_.machine().feature_level() < store::kOneServerLevel
+                        ? std::nullopt
+                        : pending.session->Introduce(pending.session->to_leader, link_)};
 }
 
 void Carrier::Carry(Session& session, const Request& request, const store::CommandRow& row,
@@ -104,6 +107,7 @@ void Carrier::Carry(Session& session, const Request& request, const store::Comma
   // Nothing of this client is under way now, so the leader may forget that it refuses the client.
   if (std::exchange(session.reopens_forward, false)) {
     around_.wire().SendToPeer(leader, ForwardClose{session.id});
+    session.to_leader = {};
   }
   session.has_forwarded = true;
   const uint64_t sequence = ++last_sequence_;
@@ -218,6 +222,7 @@ void Carrier::OnRefusal(Iterator it, Position position) {
 
 void Carrier::OnLinkReset(NodeId peer) {
   interrupted_.insert(peer);
+  ++link_;
   Settle(Outcome::kNotExecuted,
          [&](const Pending& pending) { return pending.leader == peer && !pending.write; });
 }
@@ -233,6 +238,7 @@ Carrier::Outgoing Carrier::AllOpen(NodeId leader, Term term) const {
 }
 
 void Carrier::OnLeadership(NodeId leader, Term term) {
+  ++link_;
   Settle(Outcome::kNotExecuted, [&](const Pending& pending) {
     return !pending.write && (pending.term != term || pending.leader != leader);
   });

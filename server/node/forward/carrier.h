@@ -147,6 +147,7 @@ class Carrier {
   uint64_t start_;
   uint64_t last_sequence_ = 0;
   Micros interrupted_at_ = -1;  // older commands or their replies may be lost; like Pending::at
+  uint64_t link_ = 1;           // for Introduction
   bool lags_ = false;
   Term refused_term_;
   raft::Proposed slots_at_;

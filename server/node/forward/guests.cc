@@ -71,6 +71,7 @@ void Guests::TakeOn(NodeId from, const Forward& forward, ForwardedCommand& comma
     session.remote.acknowledged = progress == nullptr ? Index() : progress->match();
   }
   session.TakeToken(command.token);
+  if (command.caller) session.remote.caller = std::move(command.caller);
   access_.TakeOver(session,
                    forward.has_logins ? std::optional(std::move(command.login)) : std::nullopt);
   sessions_.PutBack(session, {.argv = std::move(command.argv),

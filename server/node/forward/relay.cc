@@ -82,6 +82,8 @@ Verdict Relay::Take(Session& session, const Request& request, const store::Comma
   outgoing.commands.push_back({visit.answered + visit.open.size(), id, request.database,
                                request.protocol, request.form, visit.open.back().argv,
                                LoginElsewhere(session.login, visit.token != Index()), visit.token});
+  if (groups_.LevelAt(host) >= store::kOneServerLevel)
+    outgoing.commands.back().caller = session.Introduce(visit.introduction, id);
   outgoing.bytes += request.bytes();
   if (outgoing.bytes >= kCarriedMessageBytes) SendTo(host);
   if (session.hung_up) HungUp(session);

@@ -80,6 +80,7 @@ class Relay {
     uint64_t answered = 0;
     std::deque<Command> open{};
     bool recalled = false;
+    Introduction introduction{};
     Micros fenced_by = 0;  // once it is abandoned: when its writes get INDOUBT at the latest
   };
   struct MissingFence {

@@ -25,6 +25,7 @@ void RelayHost::OnCommands(NodeId from, Forward forward) {
     if (session.remote.handed_back) continue;
     if (command.sequence != ++session.last_sequence) sessions_.Close(session, Closing::kNow);
     session.TakeToken(command.token);
+    if (command.caller) session.remote.caller = std::move(command.caller);
     if (command.token != Index() && !std::exchange(visit->second.may_block, true))
       may_block_.push_back(key);
     session.database = command.database;

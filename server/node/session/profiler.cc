@@ -72,8 +72,8 @@ void Profiler::Note(const Session& session, const store::CommandRow& row, store:
     logs_[kind].Add({.at_s = at_s,
                      .amount = static_cast<int64_t>(amounts[kind]),
                      .argv = SlowLog::Cut(store::WithoutSecrets(row, shown)),
-                     .client = session.peer_address,
-                     .client_name = session.name},
+                     .client = session.caller().address,
+                     .client_name = session.caller().name},
                     rules[kind].most_entries);
   }
 }

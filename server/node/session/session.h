@@ -125,6 +125,13 @@ struct RemoteClient {
   size_t unsent = 0;         // bytes of its output that RelayHost has counted
   bool admitted = false;     // it may add a long reply although its link is full
   size_t unsent_admitted = 0;
+  std::optional<Caller> caller{};
+};
+
+// What another node knows of a client's Caller.
+struct Introduction {
+  uint64_t link = 0;  // changes when that node may have forgotten it; 0: it was never told
+  std::string name;
 };
 
 // A session's dealings with other groups.
@@ -256,6 +263,7 @@ struct Session {
   ReplyLink* link = nullptr;  // for a client of another node
   RemoteClient remote;
   AcrossGroups across;
+  Introduction to_leader;
 
   // ---- for CLIENT LIST ------------------------------------------------------------------------
   Micros last_active = 0;
@@ -286,6 +294,14 @@ struct Session {
   // Open commands keep their token. It is the older one, so it never lets too much pass.
   void TakeToken(Index token) {
     if (!Owed() && backlog.empty() && blocked == nullptr) remote.token = token;
+  }
+  [[nodiscard]] Caller caller() const { return remote.caller.value_or(Caller{peer_address, name}); }
+  // Nothing: the other node knows it already.
+  [[nodiscard]] std::optional<Caller> Introduce(Introduction& known, uint64_t over_link) const {
+    const std::string& now = remote.caller ? remote.caller->name : name;
+    if (known.link == over_link && known.name == now) return std::nullopt;
+    known = {over_link, now};
+    return caller();
   }
   // A connection to the proxy port.
   [[nodiscard]] bool IsStandalone() const {
