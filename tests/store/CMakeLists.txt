@@ -4,6 +4,7 @@ kvorum_library(store_fixture COLD
 
 kvorum_test(store_test
   SOURCES
+    acked_trim_test.cc
     algebra_test.cc
     bad_inputs_test.cc
     command_test.cc
@@ -21,6 +22,7 @@ kvorum_test(store_test
     glob_test.cc
     group_test.cc
     hash_test.cc
+    large_scripts_test.cc
     list_test.cc
     limits_test.cc
     lua_holes_test.cc
@@ -41,6 +43,7 @@ kvorum_test(store_test
     slot_test.cc
     snapshot_test.cc
     stamped_users_test.cc
+    subscriber_counts_test.cc
     syntax_test.cc
     zset_value_test.cc
   LINK
