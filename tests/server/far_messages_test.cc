@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The receiver's side of messages that scripts of another shard publish.
+#include "server/node/push/notifications.h"
+#include "tests/server/three_nodes.h"
+
+namespace kvorum::server {
+namespace {
+
+class FarMessagesTest : public ThreeNodes {
+ protected:
+  using Use = EntryMessage::Use;
+
+  // Each leader has the term of its id.
+  std::optional<Published> Receive(uint64_t from, Index entry, Use use = Use::kFirst,
+                                   Branch shard = Branch(7)) {
+    return group.at(1).node().notifications().far().Receive(NodeId(from), Branch(7),
+                                                            {shard, Term(from), use, {entry}});
+  }
+};
+
+TEST_F(FarMessagesTest, EachEntryIsDeliveredOnceAndInOrder) {
+  EXPECT_TRUE(Receive(4, Index(10)));
+  EXPECT_TRUE(Receive(4, Index(10)));
+  EXPECT_FALSE(Receive(5, Index(10), Use::kRepeated));
+  EXPECT_TRUE(Receive(5, Index(11), Use::kRepeated));
+  EXPECT_FALSE(Receive(4, Index(11)));
+  EXPECT_FALSE(Receive(6, Index(14), Use::kExpired));
+  EXPECT_FALSE(Receive(5, Index(13)));
+  EXPECT_TRUE(Receive(9, store::GroupRecord::VersionOf(1, Index(2))));
+}
+
+TEST_F(FarMessagesTest, ANewProcessTakesNoRepeats) {
+  EXPECT_FALSE(Receive(5, Index(10), Use::kRepeated));
+}
+
+TEST_F(FarMessagesTest, MessagesOfANewShardWaitForThoseOfTheOwnLog) {
+  EXPECT_FALSE(Receive(4, Index(90), Use::kRepeated, Branch()));
+  EXPECT_EQ(Receive(4, Index(95)).value_or(Published()).seen, Index(90));
+}
+
+}  // namespace
+}  // namespace kvorum::server
