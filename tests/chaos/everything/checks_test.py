@@ -4,14 +4,10 @@
 
 Usage: checks_test.py <kvorum-chaos> [unittest arguments]"""
 import dataclasses
-import datetime
-import functools
 import io
-import json
 import math
 import sys
 import tempfile
-import time
 import unittest
 from pathlib import Path
 from types import SimpleNamespace
@@ -25,7 +21,6 @@ from deployment import FIRST, MARKERS, MEMBERS, MOVING, STAYING, TAGS, Deploymen
 from final_state import compare  # noqa: E402
 from kvorum_cluster import RawClient, ReplyMismatch  # noqa: E402
 from pipeline import exchange  # noqa: E402
-from report import known_faults  # noqa: E402
 from request import Outcome, Route, single, transaction  # noqa: E402
 from run import Run  # noqa: E402
 from workloads.expiry import LONG_TTL_S, Item, KeyExpiry  # noqa: E402
@@ -35,7 +30,7 @@ from workloads.split_commands import SplitCommands  # noqa: E402
 from workloads.strings import Strings  # noqa: E402
 
 CHECKER = sys.argv.pop(1)
-UNKNOWN = [None]  # one finding that no known fault explains
+UNKNOWN = [mock.ANY]  # one finding
 
 
 def at(sent, request, outcome=Outcome.DONE, **more):
@@ -51,8 +46,7 @@ def client_reading(replies):
 class Checks(unittest.TestCase):
     def setUp(self):
         self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
-        self.leader_changes = []
-        self.run_ = Run(mock.Mock(folder=self.folder, leader_changes=lambda _: self.leader_changes), CHECKER, 1)
+        self.run_ = Run(mock.Mock(folder=self.folder), CHECKER, 1)
         self.run_.log = mock.Mock()
         self.report, self.nemesis = self.run_.report, self.run_.nemesis
         self.report.required.clear()
@@ -66,7 +60,7 @@ class Checks(unittest.TestCase):
 
     def symptoms(self):
         findings, self.report.findings = self.report.findings, []
-        return [finding.symptom_of for finding in findings]
+        return findings
 
     def check(self, workload, *requests):
         workload.check(requests, self.run_)
@@ -219,29 +213,10 @@ class Checks(unittest.TestCase):
         self.assertEqual(check([1, 2, 3], "MULTI", Outcome.REFUSED), UNKNOWN)
         self.assertEqual(check([1, 3], "EVAL"), UNKNOWN)
 
-        reordered, known = functools.partial(check, [1, 3, 2], "EVAL"), ["script_publish_reordered"]
-        self.assertEqual(reordered(), UNKNOWN, "in a healthy cluster")
-        self.leader_changes, self.nemesis.periods = [0, 11], [[0, 1], [10, 11]]
-        self.nemesis.split_began, self.nemesis.split_at = 0, 1
-        self.assertEqual(reordered(), UNKNOWN, "between faults")
-        with mock.patch.object(self, "leader_changes", [2.5]):
-            self.assertEqual(reordered(), known)
-        with mock.patch.object(self.nemesis, "split_at", 2.5):
-            self.assertEqual(reordered(), known)
         self.nemesis.periods = [[2.5, math.inf]]
-        self.assertEqual(reordered(), known)
-        self.assertEqual(reordered(node=4), UNKNOWN, "in the script's own shard")
-        self.assertEqual(check([1, 3, 2]), UNKNOWN, "not from a script")
+        self.assertEqual(check([1, 3, 2], "EVAL"), UNKNOWN, "a fault excuses no wrong order")
+        self.assertEqual(check([1, 3, 2]), UNKNOWN)
         self.assertEqual(check([1, 3]), [])
-
-    def test_leader_changes_come_from_the_event_log(self):
-        before = time.monotonic()
-        now = datetime.datetime.now(datetime.UTC).isoformat().replace("+00:00", "Z")
-        lines = [json.dumps({"time": now, "event": event}) for event in ("elected", "backup", "follows")]
-        (self.folder / "events.jsonl").write_text("\n".join([*lines, '{"time":"20']))
-        changes = self.cluster_of_files().leader_changes(FIRST)
-        self.assertEqual(len(changes), 2 * len(MEMBERS[FIRST]))
-        self.assertAlmostEqual(changes[0], before, delta=60)
 
     def test_copies(self):
         data = {"a": 1, "b": 2, "c": 3}
@@ -284,18 +259,10 @@ class Checks(unittest.TestCase):
                          [(self.folder / "a.snap", [FIRST]), (self.folder / "b.snap", [STAYING, MOVING])])
 
     def test_the_verdict(self):
-        self.report.add("symptom", "fault")
-        self.assertEqual(self.report.failures({"fault"}), [])
-        self.assertEqual(self.report.failures(set()), ["symptom"])
+        self.assertEqual(self.report.failures(), [])
+        self.report.add("symptom")
         self.report.require("split")
-        self.assertEqual(self.report.failures({"fault"}), ["the run did too little: no split"])
-
-    def test_the_list_of_known_faults_only_shrinks(self):
-        self.assertLessEqual(set(known_faults()), {"script_publish_reordered"})
-
-    def test_each_known_fault_has_a_check_that_names_it(self):
-        source = "".join(file.read_text() for file in HERE.rglob("*.py") if file.name != "checks_test.py")
-        self.assertEqual([name for name in known_faults() if f'"{name}"' not in source], [])
+        self.assertEqual(self.report.failures(), ["symptom", "the run did too little: no split"])
 
 
 if __name__ == "__main__":

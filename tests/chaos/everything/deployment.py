@@ -1,11 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The cluster under test: two shards of three nodes with TLS, ACL users and a shared archive."""
 import contextlib
-import datetime
-import json
 import os
 import subprocess
-import time
 from pathlib import Path
 from typing import NamedTuple
 
@@ -120,20 +117,6 @@ class Deployment(Groups):
                 if b"cluster_state:ok" in client("CLUSTER", "INFO"):
                     self.ended_cut_offs[number] = begun
         return self.ended_cut_offs.get(number, 0)
-
-    def leader_changes(self, tag):
-        """When nodes that have held a hash tag learned of a leader, as time.monotonic()."""
-        offset = time.monotonic() - time.time()
-        numbers = MEMBERS[FIRST] if tag == FIRST else MEMBERS[STAYING] + NEW_MEMBERS
-        lines = [line for number in numbers
-                 for line in Path(self.nodes[number].dir, "events.jsonl").read_bytes().splitlines()]
-        times = []
-        for line in lines:
-            with contextlib.suppress(ValueError):  # a kill can truncate a line
-                event = json.loads(line)
-                if event["event"] in ("elected", "follows"):
-                    times.append(datetime.datetime.fromisoformat(event["time"]).timestamp() + offset)
-        return times
 
     def split_has_begun(self):
         return any(b'"slots-closed"' in Path(self.nodes[number].dir, "events.jsonl").read_bytes()

@@ -7,7 +7,6 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "e2e"))
 from deployment import Deployment  # noqa: E402
-from report import known_faults  # noqa: E402
 from run import Run  # noqa: E402
 
 MOST_PRINTED = 20
@@ -18,14 +17,13 @@ def run_once(options, seed):
     with Deployment(options.server) as cluster:
         run = Run(cluster, options.checker, seed)
         run.log(f"seed {seed}, in {cluster.folder}")
-        tolerated = set() if options.strict else known_faults()
         try:
             run.execute(options.seconds)
         except Exception:
-            print(*(finding.text for finding in run.report.findings[:MOST_PRINTED]), sep="\n", flush=True)
+            print(*run.report.findings[:MOST_PRINTED], sep="\n", flush=True)
             raise
-        failures = run.report.failures(tolerated)
-        print(run.report.summary(tolerated), *failures[:MOST_PRINTED], sep="\n", flush=True)
+        failures = run.report.failures()
+        print(run.report.summary(), *failures[:MOST_PRINTED], sep="\n", flush=True)
         if failures:
             sys.exit(f"seed {seed}: {len(failures)} failures; the evidence is in {cluster.folder}")
     print(f"seed {seed}: passed", flush=True)
@@ -38,7 +36,6 @@ def main():
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--seconds", type=int, default=60, help="duration of the faults in each run")
     parser.add_argument("--runs", type=int, default=1, help="each has a new cluster and the next seed")
-    parser.add_argument("--strict", action="store_true", help="do not tolerate the known faults")
     options = parser.parse_args()
     for seed in range(options.seed, options.seed + options.runs):
         run_once(options, seed)

@@ -31,9 +31,6 @@ class Nemesis:
     def quiet_between(self, begin, end):
         return not any(first <= end and begin <= last for first, last in self.periods)
 
-    def splits_between(self, begin, end):
-        return self.split_began <= end and begin <= self.split_at
-
     @property
     def healed_at(self):
         return max(self.periods[-1][1], self.split_at)

@@ -16,7 +16,6 @@ from workloads.workload import Workload
 CHANNEL = "app:news"
 SCRIPT = "redis.call('SET', KEYS[1], ARGV[2]) return redis.call('PUBLISH', ARGV[1], ARGV[2])"
 KINDS = {"PUBLISH": "plain", "MULTI": "transaction", "EVAL": "script"}
-EVENT_TOLERANCE_S = 1  # a node takes the time of an event at the start of its turn, from the wall clock
 
 
 def kind_of(request):
@@ -66,7 +65,6 @@ class PubSub(Workload):
                 for kind in KINDS.values() for tag in self.tags if (node, kind, tag) not in delivered]
 
     def check(self, requests, run):
-        leader_changes = {tag: run.cluster.leader_changes(tag) for tag in self.tags}
         published = {request.note: request for request in requests}
         acknowledged = collections.defaultdict(list)
         for request in requests:
@@ -77,20 +75,12 @@ class PubSub(Workload):
             if len(arrivals) != len(messages) or arrivals.keys() - published.keys():
                 run.report.add(f"node {node} delivered a message twice, or one that nobody published")
                 continue
-            check_delivered(node, [published[serial] for serial in arrivals], arrivals, leader_changes, run)
+            check_delivered(node, [published[serial] for serial in arrivals], run)
             for stream in acknowledged.values():
                 check_gaps(node, stream, arrivals, run)
 
 
-def sender_may_change(request, arrival, leader_changes, nemesis):
-    """Other shards get a script's message from the node that led when it was proposed. So a later message
-    can overtake it only if another node has taken over between its request and its arrival."""
-    return (not nemesis.quiet_between(request.sent, arrival) or nemesis.splits_between(request.sent, arrival)
-            or any(request.sent - EVENT_TOLERANCE_S <= change <= arrival + EVENT_TOLERANCE_S
-                   for change in leader_changes[request.tag]))
-
-
-def check_delivered(node, delivered, arrivals, leader_changes, run):
+def check_delivered(node, delivered, run):
     report, newest = run.report, {}
     for request in delivered:
         report.count(f"message delivered: {kind_of(request)}")
@@ -99,10 +89,7 @@ def check_delivered(node, delivered, arrivals, leader_changes, run):
         elif request.done:
             previous = newest.get(stream_of(request))
             if previous and previous.note > request.note:
-                known = (kind_of(request) == "script" and node not in MEMBERS[request.tag]
-                         and sender_may_change(request, arrivals[request.note], leader_changes, run.nemesis))
-                report.add(f"node {node} delivered {request} after {previous}",
-                           "script_publish_reordered" if known else None)
+                report.add(f"node {node} delivered {request} after {previous}")
             newest[stream_of(request)] = request
 
 
