@@ -168,6 +168,14 @@ groups:
           summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of maxclients"
           description: "At the limit, new connections are refused."
 
+      - alert: KvorumScriptHalfDone
+        expr: increase(kvorum_scripts_half_done_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          runbook_url: docs/troubleshooting.md#capacity-alerts
+          summary: "A limit has stopped a script on {{ $labels.instance }} after it had written"
+          description: "Its writes stay, so its keys may be inconsistent. The log of this node names the script."
+
       - alert: KvorumClientsEvicted
         expr: increase(kvorum_evicted_clients_total[5m]) > 0
         labels: {severity: warning}

@@ -332,6 +332,19 @@ tests:
         exp_samples:
           - {labels: '{alertname="KvorumNodeSlow",instance="a",cause="disk"}', value: 1}
 
+  - name: a script is stopped half done
+    interval: 15s
+    input_series:
+      - {series: 'up{job="kvorum",instance="a"}', values: '1x20'}
+      - {series: 'kvorum_scripts_half_done_total{job="kvorum",instance="a"}', values: '0x8 1x11'}
+    promql_expr_test:
+      - expr: 'group by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 1m
+      - expr: 'group by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 3m
+        exp_samples:
+          - {labels: '{alertname="KvorumScriptHalfDone"}', value: 1}
+
   - name: a node has the data of another cluster
     interval: 15s
     input_series:
