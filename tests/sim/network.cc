@@ -85,6 +85,8 @@ void Network::Send(NodeId from, NodeId to, server::PeerMessage message) {
   Link& link = links_[{from, to}];
   const size_t bytes = BulkBytes(message);
   link.sent += bytes;
+  if (bytes == 0 && std::holds_alternative<server::ForwardReply>(message))
+    return SendAhead(from, to, {branch, std::move(message)});
   if (bytes == 0 || (link.rate == 0 && std::holds_alternative<raft::Message>(message)))
     return SendLossy(from, to, {branch, std::move(message)});
   link.free_at = std::max(link.free_at, world_.events().now());
@@ -101,6 +103,15 @@ void Network::Inject(NodeId from, NodeId to, server::PeerMessage message, Micros
   world_.events().After(delay, [this, from, to, message = std::move(message)]() mutable {
     Deliver(from, to, {Branch(), std::move(message)});
   });
+}
+
+// It passes the queue, and is lost only together with its connection.
+void Network::SendAhead(NodeId from, NodeId to, const Letter& letter) {
+  world_.events().After(Delay(links_[{from, to}]),
+                        [this, from, to, letter, life = Between(from, to).life] {
+                          if (Between(from, to).life != life) return;
+                          IsCut(from, to) ? Break(from, to, false) : Deliver(from, to, letter);
+                        });
 }
 
 void Network::SendLossy(NodeId from, NodeId to, const Letter& letter) {

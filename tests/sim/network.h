@@ -113,6 +113,7 @@ class Network {
   [[nodiscard]] static Key Sorted(NodeId a, NodeId b) { return {std::min(a, b), std::max(a, b)}; }
   Pair& Between(NodeId a, NodeId b) { return pairs_[Sorted(a, b)]; }
   Micros Delay(Link& link);
+  void SendAhead(NodeId from, NodeId to, const Letter& letter);
   void SendLossy(NodeId from, NodeId to, const Letter& letter);
   void Deliver(NodeId from, NodeId to, Letter letter);
   void Pump(Key key);
