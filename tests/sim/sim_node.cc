@@ -501,7 +501,7 @@ void SimNode::Flush() {
     if (session.closed()) return;
     const auto it = process.clients.find(reinterpret_cast<uintptr_t>(session.owner));
     if (it == process.clients.end()) return;
-    if (session.closing() && !session.Owed() && session.backlog.empty()) {
+    if (session.killed() || (session.closing() && !session.Owed() && session.backlog.empty())) {
       HangUp(it->first);
     }
     if (session.output.empty()) return;
