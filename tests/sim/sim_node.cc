@@ -662,11 +662,13 @@ void SimNode::End(uint64_t connection) {
 std::string SimNode::Ghosts() const {
   std::string ghosts;
   for (const auto& [id, session] : node().sessions().all()) {
-    // The end of a connection takes some milliseconds. After a split, no log may tell the outcome
-    // of a write.
-    const Micros in_doubt_us = session->queue.in_flight() > 0 && node().HasGroups()
-                                   ? Micros{config_.indoubt_timeout_ms} * 1000
-                                   : 0;
+    // The end of a connection takes some milliseconds. After a split or a snapshot, no log may tell
+    // the outcome of a write.
+    const Micros in_doubt_us =
+        session->queue.in_flight() > 0 &&
+                (node().HasGroups() || node().member().core().snapshot().index != Index())
+            ? Micros{config_.indoubt_timeout_ms} * 1000
+            : 0;
     const bool lately = node().now().boot_us - session->last_active < kFarewellUs + in_doubt_us;
     if (!session->hung_up || session->closed() || lately) continue;
     ghosts += " " + Name() + " client " + std::to_string(id);
