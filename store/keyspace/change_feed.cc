@@ -11,6 +11,9 @@ namespace kvorum::store {
 void ChangeFeed::Add(Change change) {
   if (bytes_ > most_bytes_) Collapse();
   bytes_ += sizeof(Change) + change.key.size() + (change.message ? change.message->size() : 0);
+  // The last doubling would go far beyond the limit.
+  const size_t most = most_bytes_ / sizeof(Change) + kDatabases + 1;
+  if (changes_.size() == changes_.capacity() && changes_.size() > most / 4) changes_.reserve(most);
   changes_.push_back(std::move(change));
 }
 

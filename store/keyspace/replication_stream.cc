@@ -42,7 +42,7 @@ void ReplicationStream::Add(uint8_t database, std::span<const std::string_view> 
   if (!on()) return;
   uint64_t bytes = offset_ - entry_at_ + effects_.size();
   for (const std::string_view word : argv) bytes += word.size();
-  if (bytes > kMostEntryBytes) {
+  if (bytes > most_entry_bytes_) {
     std::string().swap(effects_);
     return End();
   }

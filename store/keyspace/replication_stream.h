@@ -47,6 +47,8 @@ class ReplicationStream {
     Add(database, std::span(argv));
   }
   void Ping();
+  // For the running entry, instead of kMostEntryBytes.
+  void LimitEntry(uint64_t bytes) { most_entry_bytes_ = bytes; }
   // The running command gives a deadline to a field. Redis before 7.4 cannot follow that.
   void NoteFieldDeadline() { field_deadline_ = true; }
   // Several effects of one command become a transaction.
@@ -81,6 +83,7 @@ class ReplicationStream {
   uint64_t offset_ = 0;
 
   uint64_t entry_at_ = 0;  // the offset before the running entry
+  uint64_t most_entry_bytes_ = kMostEntryBytes;
   uint8_t database_ = 0;
   std::string effects_;  // of the running command
   size_t effect_count_ = 0;

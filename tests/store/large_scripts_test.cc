@@ -115,6 +115,16 @@ TEST_F(LargeScripts, TheEntryLimitsTheMemoryAndThePagesAreReturned) {
   EXPECT_EQ(std::ranges::count(resident, 1), 0);
 }
 
+TEST_F(LargeScripts, EffectsBeyondTheHeadroomEndTheStreamForReplicas) {
+  const std::string code = "for i = 1, 30 do redis.call('SET', 'k', part) end";
+  machine_.replication().Begin(1, 1);
+  Eval(0, code, {.hard = kLeastAllowanceBytes});
+  Eval(0, code, kLeast);
+  EXPECT_TRUE(machine_.replication().on());
+  Eval(0, code, {.hard = kLeastAllowanceBytes, .lua_bytes = kLeastLuaBytes});
+  EXPECT_FALSE(machine_.replication().on());
+}
+
 TEST_F(LargeScripts, TheyCanCollectGarbage) {
   const std::string code = "held = nil collectgarbage() return collectgarbage('count') < 5000";
   EXPECT_EQ(Eval(20, code, kLeast), ":1\r\n");
