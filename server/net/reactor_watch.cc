@@ -56,7 +56,9 @@ void ReactorWatch::LookOnce() {
   const Micros busy = now - turned_at;
   if (!in_turn_.load(std::memory_order_relaxed) || busy < options_.look_every) return;
   if (MayBeBusyFor(busy)) beat_();
-  if (options_.busy_most != 0 && busy >= options_.busy_most) ReportLongCommand(turned_at);
+  if (options_.busy_most == 0) return;
+  if (busy >= options_.busy_most / 10 * 9) store::HurryReadScript();
+  if (busy >= options_.busy_most) ReportLongCommand(turned_at);
 }
 
 // A script in the log ends by its own limits. Another leader, or a restart, would run it too.

@@ -28,7 +28,7 @@ class LuaMeter {
  public:
   static constexpr uint64_t kBudget = 300'000'000;
 
-  static constexpr uint64_t kEffortWithoutCommand = 2'000'000'000;
+  static constexpr uint64_t kEffortWithoutCommand = 3'000'000'000;
   static constexpr uint64_t kEffortWithoutLimit = 600'000'000'000;
 
   // Without a ceiling, the budget stops the script.
@@ -51,8 +51,9 @@ class LuaMeter {
     used += units;
     if (WouldExhaust(0)) throw ScriptExhausted();
   }
+  static void LimitToBudget() { ceiling = effort_limit = 0; }
   static void Stop() {
-    ceiling = effort_limit = 0;
+    LimitToBudget();
     ChargeBudget(kBudget + 1);
   }
   [[nodiscard]] static bool WouldExhaust(uint64_t units) {

@@ -3,6 +3,7 @@
 // The library `redis` for scripts and functions: redis.call and similar functions.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <string_view>
 
@@ -25,6 +26,7 @@ struct ScriptRun {
   bool needs_log = false;      // it was tried as a read, and stopped at its first write
 
   static inline ScriptRun* current = nullptr;
+  static inline std::atomic<bool> is_overdue = false;  // see HurryReadScript
 };
 
 void OpenRedis(lua_State* lua);

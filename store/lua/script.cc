@@ -157,6 +157,7 @@ void Run(ScriptRun& run, const What& what, lua_CFunction start, std::string_view
   LuaMeter::Begin(MostEffort(call));
   in_logged_script.store(call.is_in_log(), std::memory_order_relaxed);
   const LuaMeter::WorkLimit work(call.bounds().limits.work);
+  ScriptRun::is_overdue.store(false, std::memory_order_relaxed);
   ScriptRun::current = &run;
   Starting<What> starting{what, call};
   lua_State* const lua = LuaInterpreter::Get().lua();
@@ -173,7 +174,9 @@ void Run(ScriptRun& run, const What& what, lua_CFunction start, std::string_view
     const std::string error = ErrorOf(lua, run, name, chunk);
     call.reply.Error(error);
     if (lua_bytes != 0 && LuaMeter::WouldExhaust(0)) run.needs_log = call.GivesUpAsRead();
-    const bool at_limit = LuaMeter::Exhausted() || error.find("not enough memory") != error.npos ||
+    const bool at_limit = LuaMeter::Exhausted() ||
+                          error.starts_with("ERR not enough memory script") ||
+                          error.find(": not enough memory script") != error.npos ||
                           error.starts_with(kErrMaxmemoryHard);
     if (at_limit && run.has_written) {
       call.stats().scripts_half_done.Add();
@@ -188,6 +191,8 @@ void Run(ScriptRun& run, const What& what, lua_CFunction start, std::string_view
 }  // namespace
 
 bool IsInLoggedScript() { return in_logged_script.load(std::memory_order_relaxed); }
+
+void HurryReadScript() { ScriptRun::is_overdue.store(true, std::memory_order_relaxed); }
 
 void RunScript(Call& call, const Script& script) {
   SetLuaLevel(call.feature_level());

@@ -25,6 +25,9 @@ struct Script {
 
 // Whether a script or function of a log entry is running. Any thread.
 [[nodiscard]] bool IsInLoggedScript();
+// A script that runs as a read stops at its next command, if it has used the fixed budget. It runs
+// on one node, so a clock may decide that. Any thread.
+void HurryReadScript();
 
 // Writes the script's reply or its error. As in Redis, the writes of a script that fails stay.
 void RunScript(Call& call, const Script& script);

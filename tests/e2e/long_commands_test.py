@@ -110,6 +110,12 @@ class LongWrites(unittest.TestCase):
                 self.assertEqual((script_without_end(client), client("SET", "key", 1)), ("ERR", "OK"))
             self.assertEqual(raft(cluster, leader, b"term"), term)
 
+    def test_a_read_script_ends_at_the_long_command_limit(self):
+        with Cluster(SERVER, nodes=1, options=("--long-command-limit", "300", "--script-work-limit", "0")) as cluster:
+            cluster.finish_starts()
+            with cluster.client(1, timeout=PATIENCE_S) as client, self.assertRaisesRegex(ReplyError, "took too long"):
+                client("EVAL_RO", "while true do redis.call('EXISTS', 'key') end", 0)
+
     def test_a_stop_leaves_no_work_for_the_next_start(self):
         with Cluster(SERVER, nodes=1, options=STEADY) as cluster:
             cluster.wait_for_leader()

@@ -134,7 +134,7 @@ TEST_F(LargeScripts, TheyCanCollectGarbage) {
 TEST_F(LargeScripts, OnlyALimitAfterAWriteCountsAsHalfDone) {
   const EntryLimits brief{.work = 2'000'000, .lua_bytes = kLeastLuaBytes};
   Eval(0, "while true do end", brief);
-  Eval(0, "redis.call('INCR', 'n') error('own')", brief);
+  Eval(0, "redis.call('INCR', 'n') error('a worker has not enough memory')", brief);
   EXPECT_EQ(machine_.stats().scripts_half_done.Get(), 0U);
   Eval(0, "redis.call('INCR', 'n') while true do end", brief);
   Eval(0, "redis.call('INCR', 'n') while true do part = part .. part end", kLeast);
