@@ -3,7 +3,7 @@
 
 #include "resp/format.h"
 #include "store/command/index.h"
-#include "store/keyspace/glob.h"
+#include "store/keyspace/subscriber_counts.h"
 
 namespace kvorum::store {
 namespace {
@@ -26,7 +26,7 @@ const CommandRow* PubsubRowOf(Argv argv) {
   return nullptr;
 }
 
-size_t ReplyToPubsub(const SubscriberView& view, Argv argv, resp::Reply& reply) {
+uint64_t ReplyToPubsub(const SubscriberView& view, Argv argv, resp::Reply& reply) {
   const CommandRow& row = *PubsubRowOf(argv);
   const Subject subject =
       row.name.starts_with("pubsub|shard") ? Subject::kShardChannel : Subject::kChannel;
@@ -37,7 +37,7 @@ size_t ReplyToPubsub(const SubscriberView& view, Argv argv, resp::Reply& reply) 
       reply.Bulk(name);
       reply.Integer(static_cast<int64_t>(view.Subscribers(subject, name)));
     }
-    return arguments.size();
+    return price::Lookups(arguments.size());
   }
   if (arguments.size() > 1 || !CheckArity(row, argv.size())) {
     ReplyWrongArity(row, reply);
@@ -46,15 +46,16 @@ size_t ReplyToPubsub(const SubscriberView& view, Argv argv, resp::Reply& reply) 
   if (row.name.ends_with("numpat")) {
     const size_t patterns = view.Names(Subject::kPattern).size();
     reply.Integer(static_cast<int64_t>(patterns));
-    return patterns;
+    return price::Walks(patterns);
   }
   const Glob pattern(arguments.empty() ? "*" : arguments[0]);
   std::vector<std::string_view> names = view.Names(subject);
-  const size_t examined = names.size();
+  uint64_t work = price::Walks(argv.back().size());
+  for (const std::string_view name : names) work += PriceOfMatch(pattern, name);
   std::erase_if(names, [&](std::string_view name) { return !pattern.Matches(name); });
   reply.Array(names.size());
   for (const std::string_view name : names) reply.Bulk(name);
-  return examined;
+  return work;
 }
 
 }  // namespace kvorum::store

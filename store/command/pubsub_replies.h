@@ -11,7 +11,7 @@ namespace kvorum::store {
 
 // The row for a script's call. nullptr: it is no subcommand of PUBSUB that reports subscribers.
 [[nodiscard]] const CommandRow* PubsubRowOf(Argv argv);
-// For a call that has such a row. Returns the number of names that it has examined.
-size_t ReplyToPubsub(const SubscriberView& view, Argv argv, resp::Reply& reply);
+// For a call that has such a row. Returns its price for a script.
+uint64_t ReplyToPubsub(const SubscriberView& view, Argv argv, resp::Reply& reply);
 
 }  // namespace kvorum::store

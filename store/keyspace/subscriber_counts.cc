@@ -72,6 +72,12 @@ uint64_t SubscriberCounts::Receivers(std::string_view channel, bool shard) const
   return receivers;
 }
 
+uint64_t SubscriberCounts::PriceOfPatterns(std::string_view channel) const {
+  uint64_t sum = 0;
+  for (const auto& [pattern, glob] : globs_) sum += PriceOfMatch(glob, channel);
+  return sum;
+}
+
 void SubscriberCounts::Save(std::string& out) const {
   ForEach([&out](Subject subject, std::string_view name, uint64_t count) {
     PutCount(out, subject, name, count);

@@ -13,6 +13,7 @@
 #include "absl/container/btree_map.h"
 #include "absl/functional/function_ref.h"
 #include "store/keyspace/glob.h"
+#include "store/keyspace/prices.h"
 #include "store/keyspace/subscriber_view.h"
 
 namespace kvorum::store {
@@ -23,6 +24,10 @@ void PutCount(std::string& list, Subject subject, std::string_view name, uint64_
 // False: the rest of the list is malformed.
 bool ForEachCount(std::string_view list, CountVisitor visit);
 
+[[nodiscard]] inline uint64_t PriceOfMatch(const Glob& pattern, std::string_view channel) {
+  return price::Lookups(2) + price::Walks(channel.size()) / 8 + pattern.Price(4 * channel.size());
+}
+
 class SubscriberCounts final : public SubscriberView {
  public:
   // Returns the count before. 0 removes the name.
@@ -32,7 +37,8 @@ class SubscriberCounts final : public SubscriberView {
   [[nodiscard]] uint64_t Subscribers(Subject subject, std::string_view name) const override;
   [[nodiscard]] std::vector<std::string_view> Names(Subject subject) const override;
   [[nodiscard]] uint64_t Receivers(std::string_view channel, bool shard) const override;
-  [[nodiscard]] size_t patterns() const { return globs_.size(); }
+  // Of matching all patterns, in nominal nanoseconds.
+  [[nodiscard]] uint64_t PriceOfPatterns(std::string_view channel) const;
 
   // At least the size of the saved list.
   [[nodiscard]] size_t bytes() const { return bytes_; }

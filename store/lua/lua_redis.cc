@@ -139,9 +139,11 @@ bool RunOwn(Argv words, resp::Reply& reply) {
     const bool shard = is("spublish", 3);
     run.call.Publish(words[1], words[2], shard);
     reply.Integer(static_cast<int64_t>(run.call.subscribers().Receivers(words[1], shard)));
-    LuaMeter::AddSteps(price::Lookups(run.call.WritableKeyspace().subscribers().patterns()));
+    const uint64_t steps =
+        shard ? 0 : run.call.WritableKeyspace().subscribers().PriceOfPatterns(words[1]);
+    if (steps != 0) LuaMeter::Charge(steps);
   } else if (KnownPubsubRow(words) != nullptr) {
-    LuaMeter::AddWork(price::Lookups(ReplyToPubsub(run.call.subscribers(), words, reply)));
+    LuaMeter::AddWork(ReplyToPubsub(run.call.subscribers(), words, reply));
   } else {
     return false;
   }
