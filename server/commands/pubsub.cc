@@ -103,7 +103,7 @@ void Inspect(LocalCall& call) {
   } else if (exact == ClusterSubscribers::Exact::kSoon && !call.in_transaction) {
     call.next = next::Again{Stall::kCounts};
   } else {
-    call.reply.Error("CLUSTERDOWN A node that may have subscribers does not answer");
+    call.reply.Error(ClusterSubscribers::kErrNotExact);
   }
 }
 

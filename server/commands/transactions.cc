@@ -172,7 +172,7 @@ void AbortBecause(LocalCall& call, std::string_view error) {
   call.reply.Error(std::string(kExecAborted) + std::string(error));
 }
 
-// False: EXEC runs again later.
+// False: EXEC runs again later, or has its error.
 bool MayExecute(LocalCall& call) {
   Session& session = call.session;
   if (session.transaction != nullptr && IsPaused(call, *session.transaction)) {
@@ -194,13 +194,18 @@ bool MayExecute(LocalCall& call) {
     return false;
   }
   ClusterSubscribers& subscribers = call.node.notifications().subscribers();
-  if (session.transaction != nullptr && session.transaction->has_pubsub &&
-      subscribers.AreShownTo(session) &&
-      subscribers.MakeExact(session, call.sequence) == ClusterSubscribers::Exact::kSoon) {
-    call.next = next::Again{Stall::kCounts};
-    return false;
+  if (session.transaction == nullptr || !session.transaction->has_pubsub ||
+      !subscribers.AreShownTo(session))
+    return true;
+  const ClusterSubscribers::Exact exact = subscribers.MakeExact(session, call.sequence);
+  if (exact == ClusterSubscribers::Exact::kSoon) call.next = next::Again{Stall::kCounts};
+  // Clients retry after this error, so nothing may run.
+  if (exact == ClusterSubscribers::Exact::kNo) {
+    session.transaction = nullptr;
+    call.node.notifications().watchers().Unwatch(session);
+    call.reply.Error(ClusterSubscribers::kErrNotExact);
   }
-  return true;
+  return exact == ClusterSubscribers::Exact::kYes;
 }
 
 void Exec(LocalCall& call) {

@@ -91,7 +91,9 @@ TEST_F(OneServer, OneBrokenLinkLeavesNobodyOut) {
   const Client client = At(follower);
   EXPECT_EQ(client("PUBSUB NUMSUB c"), "");
   EXPECT_TRUE(After(6'000'000, client).starts_with("-CLUSTERDOWN"));
-  EXPECT_EQ(At(leader)("PUBSUB NUMSUB c"), Count(1));
+  client("MULTI\nINCR n\nPUBSUB NUMSUB c\nEXEC");
+  EXPECT_TRUE(After(6'000'000, client).starts_with("-CLUSTERDOWN"));
+  EXPECT_EQ(At(leader)("PUBSUB NUMSUB c\nEXISTS n"), Count(1) + ":0\r\n");
 }
 
 TEST_F(OneServer, ANodeThatWasTakenForDeadClosesItsSubscribers) {

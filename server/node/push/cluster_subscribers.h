@@ -39,6 +39,8 @@ class ClusterSubscribers final : public store::SubscriberView {
   // kSoon, stall it as Stall::kCounts.
   enum class Exact : uint8_t { kYes, kSoon, kNo };
   [[nodiscard]] Exact MakeExact(Session& session, uint64_t sequence);
+  static constexpr std::string_view kErrNotExact =
+      "CLUSTERDOWN A node that may have subscribers does not answer";
 
   void OnQuery(NodeId from, const SubscriberQuery& query);
   // False: it is malformed.
