@@ -15,11 +15,12 @@ from contextlib import ExitStack
 from functools import partial
 from pathlib import Path
 
+from haproxy import HAPROXY
 from newer_servers import valkey_or_exit
 from peers import System
 from side_by_side import ROOT, commit
 
-from production.contestant import HAPROXY, Contestant
+from production.contestant import Contestant
 from production.dataset import KEY_BYTES, VALUE_BYTES, Dataset
 from production.kvorum import Kvorum
 from production.phases import FILL, PHASES, VERIFY

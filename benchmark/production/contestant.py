@@ -1,32 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """What the phases need from a measured system, and the HAProxy in front of it."""
-import os
-import shutil
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Protocol
 
+from haproxy import configure_haproxy
 from peers import System, free_port
 
 from production.node import Node
-
-HAPROXY = shutil.which("haproxy", path=os.environ.get("PATH", "") + ":/usr/sbin")
-HAPROXY_CONFIG = """\
-global
-  nbthread 1
-  maxconn 100
-listen nodes
-  mode tcp
-  bind 127.0.0.1:{port}
-  balance roundrobin
-  retries 3
-  option redispatch 1
-  timeout connect 1s
-  timeout check 5s
-  timeout client 10m
-  timeout server 10m
-  default-server check inter 500ms rise 1 fall 2 on-marked-down shutdown-sessions
-"""
 
 
 class Contestant(Protocol):
@@ -49,7 +30,5 @@ class Contestant(Protocol):
 def start_haproxy(system: System, contestant: Contestant) -> int:
     """Returns the port for clients."""
     port: int = free_port()
-    config = Path(system.folder, "haproxy.cfg")
-    config.write_text(HAPROXY_CONFIG.format(port=port) + "".join(f"  {line}\n" for line in contestant.backend()))
-    system.start([HAPROXY, "-db", "-f", config])
+    system.start(configure_haproxy(system.folder, port, contestant.backend()))
     return port

@@ -4,6 +4,7 @@ import http.client
 from contextlib import closing
 from pathlib import Path
 
+from haproxy import readyz_backend
 from peers import SECRET, Client, SlowDisk, System, ask, free_port, raft_nodes
 
 from production.node import NODES, REPLY_S, Node, Status, fields
@@ -67,8 +68,7 @@ class Kvorum:
             "--proxy-port", node.proxy_port, "--metrics-port", node.metrics_port, *more, *self.options)]
 
     def backend(self) -> list[str]:
-        return ["option httpchk GET /readyz",
-                *(f"server node{node.id} 127.0.0.1:{node.proxy_port} port {node.metrics_port}" for node in self.nodes)]
+        return readyz_backend((node.id, node.proxy_port, node.metrics_port) for node in self.nodes)
 
     def backup_command(self, follower: Node, file: Path) -> list[str]:
         return [str(self.server.with_name("kvorum-tool")), "backup", f"127.0.0.1:{follower.port}", str(file)]
