@@ -18,7 +18,7 @@ sys.path.insert(0, str(ROOT / "benchmark"))
 import newer_servers  # noqa: E402
 
 TESTS = (["compat/options.py"], ["e2e/import_test.py"], ["e2e/backup_test.py", "-k", "export"],
-         ["judge/rights_test.py"])
+         ["judge/rights_test.py"], ["judge/spread_test.py"])
 JUDGE_OPTIONS = (["--scripts"], ["--seeds", "2000"], ["--effects", "--seeds", "500"])
 
 

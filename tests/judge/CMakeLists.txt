@@ -22,5 +22,7 @@ kvorum_cpu_bound(judge_scripts judge_commands judge_effects)
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 add_test(NAME judge_routes COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/routes_test.py
   $<TARGET_FILE:kvorum-server> $<TARGET_FILE:kvorum-judge>)
-# The label is e2e because it needs the server and takes too long for `make check`.
-set_tests_properties(judge_routes PROPERTIES TIMEOUT 300 LABELS "e2e;extended")
+add_test(NAME judge_spread COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/spread_test.py
+  $<TARGET_FILE:kvorum-server>)
+# The label is e2e because they need the server and take too long for `make check`.
+set_tests_properties(judge_routes judge_spread PROPERTIES TIMEOUT 300 LABELS "e2e;extended")
