@@ -23,10 +23,13 @@ from typing import Any
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "..", "e2e"))
+from balanced_systems import BalancedKvorum, BalancedSystem, BalancedValkey  # noqa: E402
 from kvorum_cluster import Cluster  # noqa: E402
 from kvorum_tls import TlsCluster  # noqa: E402
 
 DEADLINE_S = 60
+BALANCED_DEADLINE_S = 120
+LARGE_QUEUE_DEADLINE_S = 600
 
 
 def build(command, folder):
@@ -97,6 +100,20 @@ LIBRARIES = {
     "sidekiq": debian("libraries/sidekiq", "/usr/bin/ruby", "client.rb", "ruby-sidekiq"),
 }
 
+# These run behind HAProxy only. They work until the end of their standard input, which follows the fault.
+BALANCED_ONLY = {
+    "bullmq-drain": node("libraries/node", "bullmq_drain.js"),
+    "nchan": debian("libraries/python", "/usr/bin/python3", "nchan.py", "nginx", "libnginx-mod-nchan"),
+    "portalocker": python("portalocker_lock.py"),
+    "redisson": ("libraries/redisson", jedis),
+    "socket.io": node("libraries/node", "socket_io.js"),
+}
+PROGRAMS = CLIENTS | LIBRARIES | BALANCED_ONLY
+
+# These check that each command takes effect exactly once. No server can provide that on a connection that breaks
+# with a command in flight, so HAProxy sends them no connection to the leader that will be killed.
+NEED_EVERY_REPLY = LIBRARIES.keys() - {"ioredis-users"}
+
 # In one mode, these programs ask a node for the leader, as they would ask Redis Sentinel.
 BY_SENTINEL = ["redis-py", "ioredis", "go-redis", "jedis", "redis-rs"]
 # These also run against nodes that speak TLS alone. Their third argument is then the authority's file.
@@ -104,7 +121,7 @@ WITH_TLS = ["redis-cli", "redis-py", "ioredis", "go-redis", "jedis"]
 
 
 def prepare(name, scratch):
-    return prepare_program((CLIENTS | LIBRARIES)[name], scratch)
+    return prepare_program(PROGRAMS[name], scratch)
 
 
 def prepare_program(program: tuple[str, Callable[..., list[str]]], scratch: str) -> list[str]:
@@ -123,10 +140,11 @@ def end_all(process):
         os.killpg(process.pid, signal.SIGKILL)
 
 
-def run_program(command: list[str], fault: Callable[[], None], **options: Any) -> tuple[int, list[str]]:
+def run_program(command: list[str], fault: Callable[[], None], deadline_s: float = DEADLINE_S,
+                **options: Any) -> tuple[int, list[str]]:
     """Returns the exit code and the output. Calls `fault` a second after READY. `options` are for Popen."""
     process = subprocess.Popen(command, stdout=subprocess.PIPE, text=True, start_new_session=True, **options)
-    watchdog = threading.Timer(DEADLINE_S, end_all, [process])
+    watchdog = threading.Timer(deadline_s, end_all, [process])
     watchdog.start()
     lines = []
     try:
@@ -135,6 +153,8 @@ def run_program(command: list[str], fault: Callable[[], None], **options: Any) -
             if line == "READY":
                 time.sleep(1)
                 fault()
+                if process.stdin:
+                    process.stdin.close()
         return process.wait(), lines
     finally:
         watchdog.cancel()
@@ -151,42 +171,83 @@ def run_client(command, mode, server):
         node = cluster.nodes[follower]
         port = node.proxy_port if mode == "plain" else node.port
         code, lines = run_program(command + [mode, str(port), *authority], lambda: cluster.kill(leader))
-        last = lines[-1] if lines else ""
-        work = re.match(r"DONE \w+=(\d+)", last)
-        return code == 0 and work is not None and int(work[1]) > 100, last or f"exit code {code}"
+        return verdict(code, lines)
 
 
-def run_redis_benchmark(server):
+def verdict(code: int, lines: list[str]) -> tuple[bool, str]:
+    last = lines[-1] if lines else ""
+    work = re.match(r"DONE \w+=(\d+)", last)
+    return code == 0 and work is not None and int(work[1]) > 100, last or f"exit code {code}"
+
+
+def run_balanced(name: str, command: list[str], mode: str, system: BalancedSystem) -> tuple[bool, str]:
+    """Runs one program behind HAProxy. Prints its errors only if it fails, because each fault causes some."""
+    fault = {"haproxy": lambda: None, "haproxy+kill": system.kill_leader, "haproxy+restart": system.restart_all}[mode]
+    deadline_s = LARGE_QUEUE_DEADLINE_S if name == "bullmq-drain" else BALANCED_DEADLINE_S
+    with system.running() as balancer, tempfile.TemporaryFile("w+") as stderr:
+        if name == "redis-benchmark":
+            return run_redis_benchmark(balancer.port)
+        if mode == "haproxy+kill" and name in NEED_EVERY_REPLY:
+            balancer.disable(system.leader)
+        good, what = verdict(*run_program([*command, "plain", str(balancer.port)], fault, deadline_s,
+                                          stdin=subprocess.PIPE, stderr=stderr))
+        connections = balancer.connections()
+        if good and sum(map(bool, connections)) < 2:
+            good, what = False, "all connections went to one node:"
+        if good and mode == "haproxy" and not what.endswith(" errors=0"):
+            good, what = False, f"errors without a fault: {what}"
+        if not good:
+            stderr.seek(0)
+            print(stderr.read()[-2000:], file=sys.stderr)
+        return good, f"{what} connections={'/'.join(map(str, connections))}"
+
+
+def run_redis_benchmark(port):
     """Through a proxy port only, because its --cluster mode refuses a cluster with one master."""
-    with Cluster(server, nodes=3) as cluster:
-        port = cluster.nodes[cluster.wait_for_follower()].proxy_port
-        command = ["redis-benchmark", "-p", str(port), "-t", "set,get,incr", "-n", "20000",
-                   "-P", "4", "-q"]
-        result = subprocess.run(command, capture_output=True, text=True, timeout=DEADLINE_S)
-        text = (result.stdout + result.stderr).replace("\r", "\n")
-        good = result.returncode == 0 and "rror" not in text
-        return good, "set, get, incr" if good else text[-300:]
+    command = ["redis-benchmark", "-p", str(port), "-t", "set,get,incr", "-n", "20000",
+               "-P", "4", "-q"]
+    result = subprocess.run(command, capture_output=True, text=True, timeout=DEADLINE_S)
+    text = (result.stdout + result.stderr).replace("\r", "\n")
+    good = result.returncode == 0 and "rror" not in text
+    return good, "set, get, incr" if good else text[-300:]
+
+
+def direct_modes(name: str) -> list[str]:
+    if name not in CLIENTS:
+        return ["plain"] * (name in LIBRARIES)
+    modes = ["cluster", "plain"] + ["sentinel"] * (name in BY_SENTINEL)
+    return modes + [mode + "+tls" for mode in modes if name in WITH_TLS]
+
+
+def balanced_modes(name: str) -> list[str]:
+    if name == "redis-benchmark":
+        return ["haproxy"]
+    # The other programs also work before and after the fault. This one drains its queue only once.
+    return ["haproxy"] * (name == "bullmq-drain") + ["haproxy+kill", "haproxy+restart"]
 
 
 def main():
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--server", required=True)
+    servers = parser.add_mutually_exclusive_group(required=True)
+    servers.add_argument("--server")
+    servers.add_argument("--valkey", help="a control run: this valkey-server is behind HAProxy instead")
+    parser.add_argument("--mode", default="", help="only the modes that contain this text, such as haproxy")
     parser.add_argument("clients", nargs="*", default=[])
     arguments = parser.parse_args()
-    names = arguments.clients or list(CLIENTS | LIBRARIES) + ["redis-benchmark"]
+    names = arguments.clients or list(PROGRAMS) + ["redis-benchmark"]
     failed = 0
     with tempfile.TemporaryDirectory(prefix="kvorum-compat-") as scratch:
         for name in names:
             benchmark = name == "redis-benchmark"
             command = None if benchmark else prepare(name, scratch)
-            modes = ["cluster", "plain"] + ["sentinel"] * (name in BY_SENTINEL)
-            modes += [mode + "+tls" for mode in modes if name in WITH_TLS]
-            for mode in modes if name in CLIENTS else ["plain"]:
-                good, what = (run_redis_benchmark(arguments.server) if benchmark
-                              else run_client(command, mode, arguments.server))
+            direct = direct_modes(name) if arguments.server else []
+            for mode in (mode for mode in direct + balanced_modes(name) if arguments.mode in mode):
+                system = BalancedKvorum(arguments.server) if arguments.server else BalancedValkey(arguments.valkey)
+                good, what = (run_client(command, mode, arguments.server) if mode in direct
+                              else run_balanced(name, command, mode, system))
                 failed += not good
-                print(f"{'ok' if good else 'FAILED':7} {name:16} {mode:12} {what}", flush=True)
+                print(f"{'ok' if good else 'FAILED':7} {name:16} {mode:16} {what}", flush=True)
     return 1 if failed else 0
 
 

@@ -40,6 +40,7 @@ await expectRefusal({ username: "shop" }, /^WRONGPASS/);
 await expectRefusal({ username: "shop", password: "guess" }, /^WRONGPASS/);
 
 await admin.acl("SETUSER", "default", ">secret");
+admin.options.password = "secret"; // for a reconnect
 await expectRefusal({}, /^NOAUTH/);
 await expectRefusal({ password: "guess" }, /^WRONGPASS/);
 assert.equal(await connect({ password: "secret" }).acl("WHOAMI"), "default");
