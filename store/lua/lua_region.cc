@@ -136,6 +136,10 @@ void LuaRegion::Release() {
   limit = 0;
   if (!has_overflowed_ && head().top <= kKeptBytes) return;
   (void)madvise(BlockAt(kKeptBytes), mapped_ - kKeptBytes, MADV_DONTNEED);
+  // Writable addresses count for ulimit, even without pages.
+  if (const size_t beyond = std::exchange(mapped_, kBytes) - kBytes; beyond != 0)
+    (void)(reserved_ ? mprotect(BlockAt(kBytes), beyond, PROT_NONE)
+                     : munmap(BlockAt(kBytes), beyond));
   spans_ = {};
   has_overflowed_ = false;
   Clear();
