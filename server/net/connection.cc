@@ -13,11 +13,11 @@
 
 namespace kvorum::server {
 
-Connection::Connection(Arrival arrival, ClientPoll& poll, Node& node, Session* session,
+Connection::Connection(Arrival arrival, EventLoop& loop, Node& node, Session* session,
                        Events events)
     : socket_(arrival.socket),
       tls_(std::move(arrival.tls)),
-      poll_(poll),
+      loop_(loop),
       node_(node),
       session_(session),
       events_(std::move(events)) {
@@ -35,7 +35,7 @@ Readiness Connection::Wanted() const {
 
 void Connection::Start() {
   told_ = Wanted();
-  if (!poll_.Add(socket_, this, told_)) return Close();
+  if (!loop_.Watch(socket_, *this, told_)) return Close();
   // No event announces a request that came with the handshake.
   received_ = static_cast<ssize_t>(session_->input.size());
   if (received_ > 0) Received();
@@ -47,7 +47,7 @@ void Connection::TellPoll() {
   if (drained_ && wanted == told_) return;
   drained_ = true;
   told_ = wanted;
-  poll_.Change(socket_, this, told_);
+  loop_.Rearm(socket_, *this, told_);
 }
 
 void Connection::Receive(ReadBuffer& buffer, bool ended, bool urgent) {
@@ -63,7 +63,6 @@ void Connection::Receive(ReadBuffer& buffer, bool ended, bool urgent) {
 
 void Connection::Received() {
   if (closed_) return;
-  events_.input();
   if (ReadBuffer::Failed(received_)) Broken();
   if (received_ == 0 || ReadBuffer::Failed(received_)) {
     node_.InputEnded(session_);
@@ -93,7 +92,6 @@ void Connection::Received() {
 
 void Connection::HungUp() {
   if (closed_) return;
-  events_.input();
   node_.HungUp(session_);
 }
 
@@ -113,7 +111,6 @@ void Connection::Transmit() {
 
 void Connection::Writable() {
   if (closed_) return;
-  events_.input();
   writing_ = false;
   session_->replied_at = node_.now().boot_us;  // the client itself has caused this wait
   Transmit();
@@ -197,10 +194,10 @@ Micros Connection::PartialSince(Micros now) {
 void Connection::Close() {
   if (closed_) return;
   const std::shared_ptr<Connection> self = shared_from_this();
-  events_.input();
   closed_ = true;
   if (tls_ != nullptr && !broken_) tls_->SayGoodbye();
   ::close(socket_);  // the socket also leaves the set
+  loop_.Forget(*this);
   session_->owner = nullptr;
   node_.Closed(session_);
   session_ = nullptr;

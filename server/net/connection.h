@@ -11,22 +11,22 @@
 #include <memory>
 
 #include "server/net/arrival.h"
-#include "server/net/client_poll.h"
+#include "server/net/event_loop.h"
 #include "server/net/read_buffer.h"
 #include "server/node/node.h"
 
 namespace kvorum::server {
 
 // Lives as long as the reactor lists it. Reactor's thread only, except for the two calls above.
-class Connection : public std::enable_shared_from_this<Connection> {
+class Connection final : public std::enable_shared_from_this<Connection>, private SocketWatcher {
  public:
   struct Events {
-    std::function<void()> input;  // called before bytes are handed in: a turn begins
+    std::function<void(std::shared_ptr<Connection>, Readiness)> ready;
     std::function<void(const std::shared_ptr<Connection>&)> closed;  // once
   };
   // Owns the socket.
-  Connection(Arrival arrival, ClientPoll& poll, Node& node, Session* session, Events events);
-  ~Connection();
+  Connection(Arrival arrival, EventLoop& loop, Node& node, Session* session, Events events);
+  ~Connection() override;
   Connection(const Connection&) = delete;
   Connection& operator=(const Connection&) = delete;
 
@@ -58,13 +58,14 @@ class Connection : public std::enable_shared_from_this<Connection> {
   Micros PartialSince(Micros now);
 
  private:
+  void OnReady(Readiness readiness) override { events_.ready(shared_from_this(), readiness); }
   [[nodiscard]] Readiness Wanted() const;
   void TellPoll();  // if the wishes have changed
   void TransmittedPart();
 
   const int socket_;
   std::unique_ptr<TlsChannel> tls_;  // null: a plain client
-  ClientPoll& poll_;
+  EventLoop& loop_;
   Readiness told_;  // the wishes that the set knows
   Node& node_;
   Session* session_;  // null once closed

@@ -54,7 +54,8 @@ Status LoadingDoor::Open(const Config& config) {
   config_ = config;
   open_ = IsAdministrator(config, "default", std::nullopt);
   if (config.UsesTls())
-    desk_.emplace(context_, greeter_, [this](Arrival arrival) { Arrived(std::move(arrival)); });
+    desk_.emplace(context_.get_executor(), greeter_,
+                  [this](Arrival arrival) { Arrived(std::move(arrival)); });
   const std::tuple<uint16_t, PortKind, bool> ports[] = {
       {config.port, PortKind::kCluster, false},
       {config.proxy_port, PortKind::kProxy, false},

@@ -4,7 +4,6 @@
 #include <netinet/tcp.h>
 
 #include <algorithm>
-#include <boost/asio/buffer.hpp>
 #include <boost/asio/connect.hpp>
 #include <utility>
 
@@ -34,10 +33,6 @@ constexpr std::chrono::seconds kConnectPatience{1};
 constexpr std::chrono::milliseconds kHandshakePatience{2'000};
 constexpr int kUnheardMs = 2'000;
 
-bool WouldBlock(const error_code& error) {
-  return error == boost::asio::error::would_block || error == boost::asio::error::try_again;
-}
-
 }  // namespace
 
 PeerLinks::Dialled::Dialled(PeerLinks& links, NodeId peer,
@@ -47,8 +42,9 @@ PeerLinks::Dialled::Dialled(PeerLinks& links, NodeId peer,
       candidates_(std::move(candidates)),
       place_(candidates_->first()),
       kind_(kind),
-      socket_(links.context_),
-      timer_(links.context_),
+      socket_(links.loop_.executor()),
+      stream_(links, *this),
+      timer_(links.loop_.executor()),
       redial_(kRedialFirst) {}
 
 void PeerLinks::Dialled::Dial() {
@@ -75,36 +71,12 @@ void PeerLinks::Dialled::Send(const PeerMessage& message) {
     return;
   }
   const Branch branch = links_.node_->groups().branch();
-  if (std::exchange(branch_, branch) != branch) queue_.Push(OnBranch{branch});
-  queue_.Push(message);
+  if (std::exchange(branch_, branch) != branch) stream_.queue().Push(OnBranch{branch});
+  stream_.queue().Push(message);
 }
 
 void PeerLinks::Dialled::Flush() {
   if (!Write()) Reset();
-}
-
-bool PeerLinks::Dialled::Write() {
-  if (!connected_ || writing_) return true;
-  bool room = true;
-  while (room && queue_.bytes() > 0) {
-    const auto& front = queue_.Front();
-    const size_t wanted = boost::asio::buffer_size(front);
-    error_code error;
-    const size_t sent = socket_.write_some(front, error);
-    if (error && !WouldBlock(error)) return false;
-    queue_.Sent(sent);
-    links_.stats_.bytes_sent.Add(sent);
-    room = sent == wanted;
-  }
-  if (room) return true;
-  writing_ = true;
-  socket_.async_wait(tcp::socket::wait_write,
-                     [self = shared_from_this(), life = life_](const error_code& failed) {
-                       if (life != self->life_) return;
-                       self->writing_ = false;
-                       if (!failed) self->Flush();
-                     });
-  return true;
 }
 
 void PeerLinks::Dialled::Stop() {
@@ -114,13 +86,14 @@ void PeerLinks::Dialled::Stop() {
   connected_ = false;
   error_code ignored;
   socket_.close(ignored);
+  stream_.Close();
   timer_.cancel();
 }
 
 // ---- from an address to a link ------------------------------------------------------------------
 
 void PeerLinks::Dialled::Connect(const PeerPlace::Endpoints& found) {
-  socket_ = tcp::socket(links_.context_);
+  socket_ = tcp::socket(links_.loop_.executor());
   connecting_ = true;
   LimitConnect();
   boost::asio::async_connect(
@@ -128,7 +101,6 @@ void PeerLinks::Dialled::Connect(const PeerPlace::Endpoints& found) {
       [self = shared_from_this(), life = life_](const error_code& error, const tcp::endpoint&) {
         if (life != self->life_ || self->stopped_) return;
         self->connecting_ = false;
-        self->links_.ensure_turn_();
         if (!error) return self->Greet();
         self->place_->Failed();
         // The port was open before, and is closed now: strong evidence that the process is dead.
@@ -154,22 +126,21 @@ void PeerLinks::Dialled::LimitConnect() {
 
 // The listener speaks first.
 void PeerLinks::Dialled::Greet() {
-  error_code error;
-  socket_.set_option(tcp::no_delay(true), error);
-  socket_.non_blocking(true, error);
+  if (!stream_.Open(std::move(socket_))) {
+    Complain("the connection was reset");
+    return Reset();
+  }
   // A peer that is at a long command reads nothing, and the window of its bulk link fills. The
   // kernel counts that as silence. So the bulk link has more patience, and ends with the control
   // link.
   const int unheard_ms =
       kUnheardMs +
       (kind_ == LinkKind::kBulk ? static_cast<int>(links_.config_.long_command_limit_ms) : 0);
-  (void)::setsockopt(socket_.native_handle(), IPPROTO_TCP, TCP_USER_TIMEOUT, &unheard_ms,
-                     sizeof(unheard_ms));
+  stream_.SetTcpOption(TCP_USER_TIMEOUT, unheard_ms);
   connected_at_ = BootMicros();
-  const tcp::endpoint there = socket_.remote_endpoint(error);
-  const std::vector<std::string> secrets = SecretsFor(links_.config_, there.address());
-  if (error || secrets.empty()) {
-    Complain(error ? error.message() : "there is no cluster-secret for peers on other machines");
+  const std::vector<std::string> secrets = SecretsFor(links_.config_, stream_.remote().address());
+  if (secrets.empty()) {
+    Complain("there is no cluster-secret for peers on other machines");
     return Reset();
   }
   // An offer has no room to prove all of several secrets for encryption. So a listener that demands
@@ -177,52 +148,37 @@ void PeerLinks::Dialled::Greet() {
   const bool demands = links_.DemandsEncryption() || (offer_refused_ && secrets.size() > 1);
   handshake_.emplace(secrets, demands ? Encryption::kDemanded : Encryption::kOffered);
   greeted_ = false;
-  heard_.clear();
   timer_.expires_after(kHandshakePatience);
   timer_.async_wait([self = shared_from_this(), life = life_](const error_code& failed) {
     if (failed || life != self->life_ || !self->handshake_) return;
     self->Complain("peer handshake timed out");
     self->Reset();
   });
-  WaitRead();
 }
 
-void PeerLinks::Dialled::WaitRead() {
-  socket_.async_wait(tcp::socket::wait_read,
-                     [self = shared_from_this(), life = life_](const error_code&) {
-                       if (life == self->life_) self->OnReadable();
-                     });
-}
-
-// After the handshake a dialled link receives nothing but its end.
-void PeerLinks::Dialled::OnReadable() {
-  std::array<char, DiallerHandshake::kChallengeBytes + DiallerHandshake::kAnswerBytes> bytes{};
+size_t PeerLinks::Dialled::TakeOne(std::span<char> bytes, const raft::Whole& /*whole*/) {
   const size_t awaited =
       greeted_ ? DiallerHandshake::kAnswerBytes : DiallerHandshake::kChallengeBytes;
-  const size_t most = handshake_ ? awaited - heard_.size() : 1;
-  error_code failed;
-  const size_t got = socket_.read_some(boost::asio::buffer(bytes.data(), most), failed);
-  if (WouldBlock(failed)) return WaitRead();
-  links_.ensure_turn_();
-  if (failed || !handshake_ || !Hear({bytes.data(), got})) return Reset();
-  WaitRead();
+  if (handshake_ && bytes.size() < awaited) return 0;
+  const std::string_view part(bytes.data(), awaited);
+  if (handshake_ && (greeted_ ? TakeAnswer(part) : TakeChallenge(part))) return awaited;
+  Reset();
+  return 0;
 }
 
 // False: this link is of no use.
-bool PeerLinks::Dialled::Hear(std::string_view bytes) {
-  heard_ += bytes;
-  if (greeted_) {
-    if (heard_.size() < DiallerHandshake::kAnswerBytes) return true;
-    const LinkVerdict verdict = handshake_->Read(heard_);
-    if (verdict == LinkVerdict::kWelcome) {
-      const LinkKey& key = handshake_->keys().forth;
-      if (!key.encrypts && links_.DemandsEncryption()) return false;  // the level has just risen
-      Welcomed(key);
-    }
-    Answered(verdict);
-    return verdict == LinkVerdict::kWelcome;
+bool PeerLinks::Dialled::TakeAnswer(std::string_view answer) {
+  const LinkVerdict verdict = handshake_->Read(answer);
+  if (verdict == LinkVerdict::kWelcome) {
+    const LinkKey& key = handshake_->keys().forth;
+    if (!key.encrypts && links_.DemandsEncryption()) return false;  // the level has just risen
+    Welcomed(key);
   }
-  if (heard_.size() < DiallerHandshake::kChallengeBytes) return true;
+  Answered(verdict);
+  return verdict == LinkVerdict::kWelcome;
+}
+
+bool PeerLinks::Dialled::TakeChallenge(std::string_view challenge) {
   Hello hello{kind_,
               links_.cluster_id_,
               links_.config_.node_id,
@@ -234,24 +190,22 @@ bool PeerLinks::Dialled::Hear(std::string_view bytes) {
   hello.incarnation = links_.acquaintances_->self();
   hello.knows_addressee_as = links_.acquaintances_->KnownAs(hello.to);
   std::string why;
-  const std::string greeting = handshake_->Greet(heard_, hello, &why);
+  const std::string greeting = handshake_->Greet(challenge, hello, &why);
   greeted_ = true;
-  heard_.clear();
-  error_code failed;
-  // The first bytes of a connection always fit.
-  const size_t sent = socket_.write_some(boost::asio::buffer(greeting), failed);
+  stream_.WriteHandshake(greeting);
   if (greeting.empty()) Complain(why);
-  return !greeting.empty() && sent == greeting.size();
+  return !greeting.empty();
 }
 
 void PeerLinks::Dialled::Welcomed(const LinkKey& key) {
   encrypted_ = key.encrypts;
   if (kind_ == LinkKind::kBeat)
-    return links_.busy_beat_.LinkUp(peer_, socket_.native_handle(), key);
-  queue_.Begin(key);
+    return links_.busy_beat_.LinkUp(peer_, stream_.socket().native_handle(), key);
+  stream_.queue().Begin(key);
   branch_ = Branch();
   // Every release that encrypts knows this message.
-  if (encrypted_) queue_.Push(links_.node_->neighbours().TlsPortsOf(links_.config_.node_id));
+  if (encrypted_)
+    stream_.queue().Push(links_.node_->neighbours().TlsPortsOf(links_.config_.node_id));
 }
 
 void PeerLinks::Dialled::Answered(LinkVerdict verdict) {
@@ -260,8 +214,7 @@ void PeerLinks::Dialled::Answered(LinkVerdict verdict) {
   timer_.cancel();
   switch (verdict) {
     case LinkVerdict::kWelcome: {
-      error_code ignored;
-      place_->Worked(socket_.remote_endpoint(ignored));
+      place_->Worked(stream_.remote());
       worked_ = place_;
       connected_ = true;
       complain_at_ = 0;
@@ -282,15 +235,11 @@ void PeerLinks::Dialled::Answered(LinkVerdict verdict) {
 }
 
 void PeerLinks::Dialled::Reset() {
-  links_.ensure_turn_();
   ++life_;
   const bool was_connected = std::exchange(connected_, false);
-  writing_ = false;
   handshake_.reset();
   timer_.cancel();
-  queue_.Clear();
-  error_code ignored;
-  socket_.close(ignored);
+  stream_.Close();
   if (kind_ == LinkKind::kBeat) {
     links_.busy_beat_.LinkDown(peer_);
   } else if (was_connected) {

@@ -16,11 +16,12 @@
 #include "server/net/peer_handshake.h"
 #include "server/net/peer_links.h"
 #include "server/net/peer_place.h"
-#include "server/net/peer_queue.h"
+#include "server/net/peer_stream.h"
 
 namespace kvorum::server {
 
-class PeerLinks::Dialled : public std::enable_shared_from_this<Dialled> {
+class PeerLinks::Dialled final : public std::enable_shared_from_this<Dialled>,
+                                 private Stream::Owner {
  public:
   Dialled(PeerLinks& links, NodeId peer, std::shared_ptr<const PeerCandidates> candidates,
           LinkKind kind);
@@ -29,22 +30,23 @@ class PeerLinks::Dialled : public std::enable_shared_from_this<Dialled> {
   void Send(const PeerMessage& message);
   void Flush();
   // Writes as much as the socket accepts now, and the rest later. False: the link has broken.
-  [[nodiscard]] bool Write();
+  [[nodiscard]] bool Write() { return stream_.Write(); }
   // Stops for good. Operations that were begun have no effect.
   void Stop();
 
   [[nodiscard]] bool connected() const { return connected_; }
   [[nodiscard]] bool in_clear() const { return connected_ && !encrypted_; }
   void Reset();  // ends the connection, and dials again
-  [[nodiscard]] size_t queued() const { return queue_.bytes(); }
+  [[nodiscard]] size_t queued() const { return stream_.queued(); }
 
  private:
   void Connect(const PeerPlace::Endpoints& found);
   void LimitConnect();
   void Greet();
-  void WaitRead();
-  void OnReadable();
-  bool Hear(std::string_view bytes);
+  size_t TakeOne(std::span<char> bytes, const raft::Whole& whole) override;
+  void OnEnded() override { Reset(); }
+  bool TakeChallenge(std::string_view challenge);
+  bool TakeAnswer(std::string_view answer);
   void Welcomed(const LinkKey& key);
   void Answered(LinkVerdict verdict);
   void Complain(const std::string& why);
@@ -58,15 +60,14 @@ class PeerLinks::Dialled : public std::enable_shared_from_this<Dialled> {
   std::shared_ptr<PeerPlace> place_;   // the candidate in use
   std::shared_ptr<PeerPlace> worked_;  // where the peer last accepted this link, or null
   LinkKind kind_;
-  boost::asio::ip::tcp::socket socket_;
+  boost::asio::ip::tcp::socket socket_;  // until it is connected
+  Stream stream_;
   boost::asio::steady_timer timer_;
   std::chrono::milliseconds redial_;
   std::optional<DiallerHandshake> handshake_;  // during the handshake
-  std::string heard_;                          // received so far of the awaited part
   bool greeted_ = false;  // waiting for the answer, no longer for the challenge
-  PeerQueue queue_;
-  Branch branch_;      // as the other end knows it
-  uint64_t life_ = 0;  // operations of an earlier socket are ignored
+  Branch branch_;         // as the other end knows it
+  uint64_t life_ = 0;     // operations of an earlier socket are ignored
   Micros connected_at_ = 0;
   Micros complain_at_ =
       0;  // no complaint before this time; 0: nothing has failed since it was connected
@@ -74,7 +75,6 @@ class PeerLinks::Dialled : public std::enable_shared_from_this<Dialled> {
   bool connected_ = false;
   bool encrypted_ = false;
   bool offer_refused_ = false;  // the next handshake demands encryption
-  bool writing_ = false;
   bool stopped_ = false;
 };
 

@@ -3,7 +3,6 @@
 
 #include <netinet/tcp.h>
 
-#include <boost/asio/buffer.hpp>
 #include <chrono>
 #include <utility>
 
@@ -29,102 +28,59 @@ constexpr int kAskAfterS = 10;
 constexpr int kAskEveryS = 5;
 constexpr int kAskTimes = 3;
 
-void SetTcpOption(tcp::socket& socket, int option, int value) {
-  (void)::setsockopt(socket.native_handle(), IPPROTO_TCP, option, &value, sizeof(value));
-}
-
 }  // namespace
 
-PeerLinks::Heard::Heard(PeerLinks& links, tcp::socket socket)
-    : links_(links), socket_(std::move(socket)), timer_(links.context_) {}
+PeerLinks::Heard::Heard(PeerLinks& links)
+    : links_(links), stream_(links, *this), timer_(links.loop_.executor()) {}
 
-void PeerLinks::Heard::Start() {
-  error_code error;
-  socket_.non_blocking(true, error);
-  socket_.set_option(tcp::socket::keep_alive(true), error);
-  SetTcpOption(socket_, TCP_KEEPIDLE, kAskAfterS);
-  SetTcpOption(socket_, TCP_KEEPINTVL, kAskEveryS);
-  SetTcpOption(socket_, TCP_KEEPCNT, kAskTimes);
-  const tcp::endpoint there = socket_.remote_endpoint(error);
-  if (error) return Close();
+void PeerLinks::Heard::Start(tcp::socket socket) {
+  if (!stream_.Open(std::move(socket))) return Close();
+  error_code ignored;
+  stream_.socket().set_option(tcp::socket::keep_alive(true), ignored);
+  stream_.SetTcpOption(TCP_KEEPIDLE, kAskAfterS);
+  stream_.SetTcpOption(TCP_KEEPINTVL, kAskEveryS);
+  stream_.SetTcpOption(TCP_KEEPCNT, kAskTimes);
+  const tcp::endpoint& there = stream_.remote();
   source_ip_ = Unmapped(there.address()).to_string();
   secrets_ = SecretsFor(links_.config_, there.address());
   if (secrets_.empty()) {
     return Reject("there is no cluster-secret, and " + source_ip_ + " is another machine");
   }
   handshake_.emplace();
-  socket_.write_some(boost::asio::buffer(handshake_->challenge()), error);
+  stream_.WriteHandshake(handshake_->challenge());
   timer_.expires_after(kHelloPatience);
   timer_.async_wait([self = shared_from_this()](const error_code& failed) {
     if (!failed && !self->greeted() && self->question_ == nullptr)
       self->Reject("peer handshake timed out");
   });
-  WaitRead();
 }
 
 void PeerLinks::Heard::Close() {
   if (closed_) return;
   closed_ = true;
   timer_.cancel();
-  error_code ignored;
-  socket_.close(ignored);
+  stream_.Close();
   if (question_ != nullptr && !links_.stopped_) {
-    links_.ensure_turn_();
     links_.node_->Closed(std::exchange(question_, nullptr));
   }
   if (greeted() && !links_.stopped_) {
     links_.reconcile_ = true;
-    links_.ensure_turn_();
     if (hello_.kind != LinkKind::kBeat) links_.OnReset(hello_.from);
   }
 }
 
 void PeerLinks::Heard::CloseIfStuck(Micros now) {
-  if (greeted() && inbox_.Begun() && now - heard_at_.boot_us > kFramePatienceUs) {
+  if (greeted() && stream_.inbox().Begun() && now - stream_.read_at().boot_us > kFramePatienceUs) {
     Reject("node " + std::to_string(hello_.from.value()) + " timed out in the middle of a message");
   }
 }
 
-void PeerLinks::Heard::WaitRead() {
-  socket_.async_wait(tcp::socket::wait_read, [self = shared_from_this()](const error_code& error) {
-    if (self->closed_) return;
-    if (error) {
-      self->Close();
-    } else {
-      self->OnReadable();
-    }
-  });
-}
-
-void PeerLinks::Heard::OnReadable() {
-  links_.ensure_turn_();
-  const ssize_t got = inbox_.Read(socket_.native_handle(), links_.read_buffer_);
-  if (got == 0 || ReadBuffer::Failed(got)) {
-    Close();
-    return;
-  }
-  if (got > 0) {
-    links_.stats_.bytes_received.Add(static_cast<uint64_t>(got));
-    heard_at_ = ReadClocks();
-    inbox_.Deliver(
-        [this](std::span<char> bytes, const raft::Whole& whole) { return Consume(bytes, whole); });
-  }
-  if (!closed_) WaitRead();
-}
-
-// How many of these bytes were whole frames.
-size_t PeerLinks::Heard::Consume(std::span<char> bytes, const raft::Whole& whole) {
-  size_t used = 0;
-  while (!closed_) {
-    size_t size = 0;
-    const std::span<char> rest = bytes.subspan(used);
-    const bool took = greeted() ? TookMessage(rest, whole, &size)
-                      : back_   ? TookQuestion(rest, &size)
-                                : Greeted({rest.data(), rest.size()}, &size);
-    if (!took) break;
-    used += size;
-  }
-  return used;
+size_t PeerLinks::Heard::TakeOne(std::span<char> bytes, const raft::Whole& whole) {
+  size_t size = 0;
+  const bool took = greeted() ? TookMessage(bytes, whole, &size)
+                    : back_   ? TookQuestion(bytes, &size)
+                              : Greeted({bytes.data(), bytes.size()}, &size);
+  return took ? size : 0;
 }
 
 bool PeerLinks::Heard::TookMessage(std::span<char> stream, const raft::Whole& whole, size_t* size) {
@@ -134,7 +90,8 @@ bool PeerLinks::Heard::TookMessage(std::span<char> stream, const raft::Whole& wh
   if (state == FrameState::kBroken) Reject(why);
   if (state != FrameState::kReady) return false;
   if (const auto* on = std::get_if<OnBranch>(&message)) branch_ = on->branch;
-  if (links_.node_->OnPeer(hello_.from, std::move(message), heard_at_, branch_)) return true;
+  if (links_.node_->OnPeer(hello_.from, std::move(message), stream_.read_at(), branch_))
+    return true;
   Reject("node " + std::to_string(hello_.from.value()) + " sent an impossible term or index");
   return false;
 }
@@ -160,13 +117,11 @@ bool PeerLinks::Heard::TookQuestion(std::span<char> stream, size_t* size) {
   return true;
 }
 
-// The first bytes of a connection always fit.
 void PeerLinks::Heard::ReplyIfReady() {
   if (closed_) return;
   if (question_->killed()) return Close();
   if (question_->output.empty()) return;
-  error_code ignored;
-  socket_.write_some(boost::asio::buffer(SealedFrame(question_->output, *back_)), ignored);
+  stream_.WriteHandshake(SealedFrame(question_->output, *back_));
   Close();
 }
 
@@ -192,7 +147,7 @@ bool PeerLinks::Heard::Greeted(std::string_view stream, size_t* size) {
   seal_.emplace(handshake_->keys().forth);
   if (hello_.kind == LinkKind::kQuestion) back_.emplace(handshake_->keys().back);
   handshake_.reset();
-  inbox_.BeginFrames();
+  stream_.inbox().BeginFrames();
   if (back_) return true;
   timer_.cancel();
   if (hello_.kind != LinkKind::kBeat) links_.Visited(hello_.from, shared_from_this());
@@ -207,10 +162,8 @@ Admission PeerLinks::Heard::Judge() {
                 handshake_->keys().forth.encrypts, handshake_->secret()});
 }
 
-// The first bytes of a connection always fit.
 void PeerLinks::Heard::Answer(LinkVerdict verdict) {
-  error_code ignored;
-  socket_.write_some(boost::asio::buffer(handshake_->Answer(verdict)), ignored);
+  stream_.WriteHandshake(handshake_->Answer(verdict));
 }
 
 void PeerLinks::Heard::Reject(std::string_view why) {

@@ -14,17 +14,17 @@
 
 #include <span>
 #include "server/net/peer_handshake.h"
-#include "server/net/peer_inbox.h"
 #include "server/net/peer_links.h"
+#include "server/net/peer_stream.h"
 #include "server/node/admission.h"
 
 namespace kvorum::server {
 
-class PeerLinks::Heard : public std::enable_shared_from_this<Heard> {
+class PeerLinks::Heard final : public std::enable_shared_from_this<Heard>, private Stream::Owner {
  public:
-  Heard(PeerLinks& links, boost::asio::ip::tcp::socket socket);
+  explicit Heard(PeerLinks& links);
 
-  void Start();
+  void Start(boost::asio::ip::tcp::socket socket);
   void Close();
   // Closes a link on which a frame has begun and nothing has come for a long time.
   void CloseIfStuck(Micros now);
@@ -41,9 +41,8 @@ class PeerLinks::Heard : public std::enable_shared_from_this<Heard> {
   [[nodiscard]] const std::string& source_ip() const { return source_ip_; }
 
  private:
-  void WaitRead();
-  void OnReadable();
-  size_t Consume(std::span<char> bytes, const raft::Whole& whole);
+  size_t TakeOne(std::span<char> bytes, const raft::Whole& whole) override;
+  void OnEnded() override { Close(); }
   bool TookMessage(std::span<char> stream, const raft::Whole& whole, size_t* size);
   bool TookQuestion(std::span<char> stream, size_t* size);
   bool Greeted(std::string_view stream, size_t* size);
@@ -52,18 +51,16 @@ class PeerLinks::Heard : public std::enable_shared_from_this<Heard> {
   void Reject(std::string_view why);
 
   PeerLinks& links_;
-  boost::asio::ip::tcp::socket socket_;
+  Stream stream_;
   boost::asio::steady_timer timer_;
   std::optional<ListenerHandshake> handshake_;  // until the dialler is welcome
   std::vector<std::string> secrets_;
   std::optional<FrameSeal> seal_;
   std::optional<FrameSeal> back_;  // only on a link for a question
   Session* question_ = nullptr;    // executes it
-  PeerInbox inbox_;
   Hello hello_;
   std::string source_ip_;
   Branch branch_;  // of the dialler
-  Now heard_at_;   // when bytes were last read
   bool closed_ = false;
 };
 

@@ -16,10 +16,11 @@ constexpr size_t kMostHelloBytes = 512;
 constexpr size_t kMostFrameBytes = size_t{64} << 10;
 }  // namespace
 
+size_t PeerInbox::MostBytes() const { return framed_ ? kMostFrameBytes : kMostHelloBytes; }
+
 ssize_t PeerInbox::Read(int socket, ReadBuffer& buffer) {
-  const size_t most = framed_ ? kMostFrameBytes : kMostHelloBytes;
   const std::span<char> room{frame_.get() + arrived_, frame_bytes_ - arrived_};
-  const ssize_t got = buffer.Read(socket, room, most, bytes_);
+  const ssize_t got = buffer.Read(socket, room, MostBytes(), bytes_);
   if (got > 0) arrived_ += static_cast<size_t>(got) - bytes_.size();
   return got;
 }

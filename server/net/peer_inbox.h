@@ -27,6 +27,8 @@ class PeerInbox {
   void BeginFrames() { framed_ = true; }
   // Reads once, without waiting. Returns the same as ReadBuffer::Read.
   ssize_t Read(int socket, ReadBuffer& buffer);
+  // Whether that read got all that it asked for, so that more may wait. Ask before Deliver.
+  [[nodiscard]] bool WasFilled() const { return bytes_.size() == MostBytes(); }
   // Hands over what Read got, before the buffer is used again. Keeps the bytes that are not
   // consumed.
   void Deliver(const Consume& consume);
@@ -34,6 +36,7 @@ class PeerInbox {
   [[nodiscard]] bool Begun() const { return frame_ != nullptr || !beginning_.empty(); }
 
  private:
+  [[nodiscard]] size_t MostBytes() const;
   void Keep(std::span<char> rest);
 
   bool framed_ = false;

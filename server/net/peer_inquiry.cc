@@ -25,8 +25,8 @@ PeerLinks::Inquiry::Inquiry(PeerLinks& links, Question question,
       answered_(std::move(answered)),
       place_(
           std::make_shared<PeerPlace>(links.lookups_, question_.to.host, question_.to.peer_port)),
-      socket_(links.context_),
-      timer_(links.context_),
+      socket_(links.loop_.executor()),
+      timer_(links.loop_.executor()),
       exchange_({LinkKind::kQuestion, links.cluster_id_, links.config_.node_id}, question_.argv) {}
 
 void PeerLinks::Inquiry::Start() {
@@ -92,7 +92,6 @@ void PeerLinks::Inquiry::Finish(const Answer& answer) {
   timer_.cancel();
   const auto answered = std::exchange(answered_, nullptr);
   if (!answered || links_.stopped_) return;
-  links_.ensure_turn_();
   answered(answer);
 }
 

@@ -19,18 +19,16 @@ namespace kvorum::server {
 using boost::asio::ip::tcp;
 using boost::system::error_code;
 
-PeerLinks::PeerLinks(boost::asio::io_context& context, ReadBuffer& read_buffer,
-                     const Config& config, uint64_t cluster_id, Host& host,
-                     std::function<void()> ensure_turn)
-    : context_(context),
+PeerLinks::PeerLinks(EventLoop& loop, ReadBuffer& read_buffer, const Config& config,
+                     uint64_t cluster_id, Host& host)
+    : loop_(loop),
       read_buffer_(read_buffer),
       config_(config),
       cluster_id_(cluster_id),
       host_(host),
-      ensure_turn_(std::move(ensure_turn)),
-      lookups_(std::make_shared<LookupReturn>(context)),
-      acceptor_(context),
-      accept_pause_(context) {}
+      lookups_(std::make_shared<LookupReturn>(loop.executor())),
+      acceptor_(loop.executor()),
+      accept_pause_(loop.executor()) {}
 
 PeerLinks::~PeerLinks() { lookups_->Close(); }
 
@@ -48,9 +46,8 @@ Status PeerLinks::Start(const Address& self) {
 
 void PeerLinks::SetPeers(std::vector<NodeAddress> peers) {
   peers_ = std::move(peers);
-  for (const std::weak_ptr<Heard>& weak : std::vector(heard_)) {
-    const std::shared_ptr<Heard> heard = weak.lock();
-    if (heard != nullptr && heard->greeted() && !node_->neighbours().Admits(heard->from())) {
+  for (const std::shared_ptr<Heard>& heard : heard_) {
+    if (heard->greeted() && !node_->neighbours().Admits(heard->from())) {
       heard->Close();
     }
   }
@@ -103,9 +100,7 @@ void PeerLinks::Stop() {
   for (auto& [id, speaking] : dialled_) {
     for (const std::shared_ptr<Dialled>& link : speaking.links) link->Stop();
   }
-  for (const std::weak_ptr<Heard>& weak : heard_) {
-    if (const std::shared_ptr<Heard> heard = weak.lock()) heard->Close();
-  }
+  for (const std::shared_ptr<Heard>& heard : heard_) heard->Close();
 }
 
 void PeerLinks::Accept() {
@@ -113,9 +108,7 @@ void PeerLinks::Accept() {
     if (stopped_ || error == boost::asio::error::operation_aborted) return;
     MakeRoomForStranger();
     if (!error && heard_.size() < kPeersHeard + kLinksPerPeer * peers_.size()) {
-      auto heard = std::make_shared<Heard>(*this, std::move(socket));
-      heard_.push_back(heard);
-      heard->Start();
+      heard_.emplace_back(std::make_shared<Heard>(*this))->Start(std::move(socket));
     }
     if (!error) return Accept();
     accept_pause_.expires_after(std::chrono::microseconds(kAcceptPauseUs));
@@ -128,21 +121,17 @@ void PeerLinks::Accept() {
 // Members prove themselves within a few milliseconds. So a new stranger takes only the place of the
 // oldest stranger.
 void PeerLinks::MakeRoomForStranger() {
-  std::erase_if(heard_, [](const std::weak_ptr<Heard>& weak) {
-    const std::shared_ptr<Heard> heard = weak.lock();
-    return heard == nullptr || heard->closed();
-  });
-  const auto stranger = [](const std::weak_ptr<Heard>& weak) { return !weak.lock()->greeted(); };
+  std::erase_if(heard_, std::mem_fn(&Heard::closed));
+  const auto stranger = std::not_fn(&Heard::greeted);
   if (std::ranges::count_if(heard_, stranger) < static_cast<ptrdiff_t>(kStrangersHeard)) return;
   const auto oldest = std::ranges::find_if(heard_, stranger);
-  oldest->lock()->Close();
+  (*oldest)->Close();
   heard_.erase(oldest);
 }
 
 void PeerLinks::CloseStuck(Micros now) {
-  for (const std::weak_ptr<Heard>& weak : std::vector(heard_)) {
-    if (const std::shared_ptr<Heard> heard = weak.lock()) heard->CloseIfStuck(now);
-  }
+  std::erase_if(heard_, std::mem_fn(&Heard::closed));
+  for (const std::shared_ptr<Heard>& heard : heard_) heard->CloseIfStuck(now);
 }
 
 void PeerLinks::ControlLost(NodeId peer) {
@@ -196,9 +185,8 @@ void PeerLinks::EndLinksInClear() {
       if (link->in_clear()) link->Reset();
     }
   }
-  for (const std::weak_ptr<Heard>& weak : std::vector(heard_)) {
-    const std::shared_ptr<Heard> heard = weak.lock();
-    if (heard != nullptr && heard->in_clear()) heard->Close();
+  for (const std::shared_ptr<Heard>& heard : heard_) {
+    if (heard->in_clear()) heard->Close();
   }
 }
 

@@ -18,7 +18,6 @@
 // is told: a link delivers in order, all or nothing.
 #pragma once
 
-#include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <functional>
@@ -29,6 +28,7 @@
 
 #include "base/stats.h"
 #include "server/net/busy_beat.h"
+#include "server/net/event_loop.h"
 #include "server/net/peer_handshake.h"
 #include "server/net/read_buffer.h"
 #include "server/node/cluster/neighbours.h"
@@ -49,9 +49,8 @@ class PeerLinks final : public PeerWire {
     Counter rejected;  // inbound links and frames that were refused
   };
 
-  // `ensure_turn` begins a turn of the reactor if none is running. The node acts only within turns.
-  PeerLinks(boost::asio::io_context& context, ReadBuffer& read_buffer, const Config& config,
-            uint64_t cluster_id, Host& host, std::function<void()> ensure_turn);
+  PeerLinks(EventLoop& loop, ReadBuffer& read_buffer, const Config& config, uint64_t cluster_id,
+            Host& host);
   ~PeerLinks() override;
 
   // The node hears what peers say. Call it before Start.
@@ -84,6 +83,7 @@ class PeerLinks final : public PeerWire {
   class Dialled;
   class Heard;
   class Inquiry;
+  class Stream;
   friend class Dialled;
   friend class Heard;
 
@@ -95,12 +95,11 @@ class PeerLinks final : public PeerWire {
   void Visited(NodeId peer, const std::shared_ptr<Heard>& heard);
   void Reconcile();
 
-  boost::asio::io_context& context_;
+  EventLoop& loop_;
   ReadBuffer& read_buffer_;
   const Config& config_;
   uint64_t cluster_id_;
   Host& host_;
-  std::function<void()> ensure_turn_;
   Node* node_ = nullptr;
   disk::Acquaintances* acquaintances_ = nullptr;
   std::shared_ptr<LookupReturn> lookups_;
@@ -126,7 +125,7 @@ class PeerLinks final : public PeerWire {
   bool reconcile_ = false;
   BusyBeat busy_beat_;
   std::map<NodeId, Speaking> dialled_;
-  std::vector<std::weak_ptr<Heard>> heard_;
+  std::vector<std::shared_ptr<Heard>> heard_;      // closed ones stay for a moment
   std::vector<std::shared_ptr<Heard>> questions_;  // those that wait for their reply
   bool demanded_ = false;                          // encryption, at the end of the last turn
   Stats stats_;

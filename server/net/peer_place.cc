@@ -2,6 +2,7 @@
 #include "server/net/peer_place.h"
 
 #include <algorithm>
+#include <boost/asio/io_context.hpp>
 #include <boost/asio/post.hpp>
 #include <thread>
 #include <utility>
@@ -20,12 +21,12 @@ constexpr Micros kLookUpEveryUs = 1'000'000;
 
 void LookupReturn::Post(std::function<void()> function) {
   const std::lock_guard lock(mutex_);
-  if (context_ != nullptr) boost::asio::post(*context_, std::move(function));
+  if (loop_) boost::asio::post(loop_, std::move(function));
 }
 
 void LookupReturn::Close() {
   const std::lock_guard lock(mutex_);
-  context_ = nullptr;
+  loop_ = nullptr;
 }
 
 PeerPlace::PeerPlace(std::shared_ptr<LookupReturn> way_back, std::string host, uint16_t port,

@@ -8,7 +8,7 @@
 // the others.
 #pragma once
 
-#include <boost/asio/io_context.hpp>
+#include <boost/asio/any_io_executor.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <functional>
 #include <memory>
@@ -23,14 +23,14 @@ namespace kvorum::server {
 // The way back for threads that may outlive the loop.
 class LookupReturn {
  public:
-  explicit LookupReturn(boost::asio::io_context& context) : context_(&context) {}
+  explicit LookupReturn(boost::asio::any_io_executor loop) : loop_(std::move(loop)) {}
   // Any thread. After Close the function is dropped.
   void Post(std::function<void()> function);
   void Close();
 
  private:
   std::mutex mutex_;
-  boost::asio::io_context* context_;
+  boost::asio::any_io_executor loop_;
 };
 
 // Loop's thread only.

@@ -8,8 +8,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <boost/asio/post.hpp>
-#include <chrono>
 #include <csignal>
 #include <utility>
 
@@ -29,10 +27,8 @@ using boost::system::error_code;
 
 namespace {
 
-// The limits of a turn in event handlers and time, so that a flood of events cannot delay replies
-// and heartbeats.
-constexpr int kHandlersPerTurn = 512;
-constexpr Micros kHandlersUs = 5'000;
+// A turn reads inputs for this long, so that a flood of them cannot delay replies and heartbeats.
+constexpr Micros kInputsUs = 5'000;
 constexpr Micros kCronUs = 250'000;
 constexpr Micros kDrainPatienceUs = 5'000'000;
 constexpr Micros kRepeatedLogUs = 60'000'000;
@@ -88,58 +84,43 @@ void LogInByCertificate(Node& node, Session& session, const TlsChannel& channel)
 
 Reactor::Reactor(Config& config, uint64_t cluster_id, TlsGreeter& greeter)
     : config_(config),
-      signals_(context_),
+      signals_(loop_.executor()),
       io_threads_(config.io_threads),
       read_buffers_(io_threads_.size()),
-      links_(context_, read_buffers_.front(), config, cluster_id, *this, [this] { EnsureTurn(); }),
+      links_(loop_, read_buffers_.front(), config, cluster_id, *this),
       greeter_(greeter) {}
 
 Reactor::~Reactor() = default;
 
-void Reactor::Post(std::function<void()> function) {
-  boost::asio::post(context_, [this, function = std::move(function)] {
-    EnsureTurn();
-    function();
-  });
-}
-
 // ---- the loop ---------------------------------------------------------------------------------
 
-void Reactor::EnsureTurn() {
-  if (in_turn_) return;
-  in_turn_ = true;
+void Reactor::RunTurn() {
+  loop_.Wait(node_->WantsTurn() ? 0 : std::min(node_->NextWakeup(), next_cron_) - BootMicros());
   const Now now = ReadClocks();
   watch_.TurnBegins(now.boot_us);
   node_->BeginTurn(now);
+  ReadInputs(now.boot_us + kInputsUs);
+  node_->EndTurn(ReadClocks());
+  links_.EndTurn();
+  if (node_->neighbours().PeersChanged()) links_.SetPeers(node_->neighbours().PeersOfAllGroups());
+  WriteReplies();
+  watch_.TurnEnds();
 }
 
-void Reactor::RunReady() {
-  int handlers = 0;
-  poll_.Arm();
-  if (!node_->WantsTurn()) {
-    const Micros until = std::min(node_->NextWakeup(), next_cron_);
-    const Micros away = std::clamp<Micros>(until - BootMicros(), 0, kCronUs);
-    // Rounded up to the resolution of the kernel's timer: waking too early costs a turn for
-    // nothing.
-    handlers += static_cast<int>(context_.run_one_for(std::chrono::microseconds(away)));
-  }
-  const Micros until = BootMicros() + kHandlersUs;
-  bool in_time = true;
-  while (handlers < kHandlersPerTurn && in_time && context_.poll_one() > 0) {
-    ++handlers;
-    in_time = BootMicros() < until;
-  }
-  // More bytes arrive meanwhile. They share the turn and its entry in the log.
-  while (!poll_.armed() && ServeClients() > 0) {
-    if (BootMicros() >= until) return;
-  }
-  if (handlers < kHandlersPerTurn && in_time) node_->SocketsDrained();
+// While several clients are active, more requests arrive during the reads. They share the turn and
+// its log entry. A single request is not worth a second look.
+void Reactor::ReadInputs(Micros until) {
+  size_t clients = 0;
+  do {
+    loop_.Dispatch();
+    clients += ServeClients();
+    const bool expects_more = clients > 1 || loop_.has_leftovers() || node_->AwaitsDrainedSockets();
+    if (!expects_more || BootMicros() >= until) return;
+  } while (loop_.Wait(0) > 0);
+  node_->SocketsDrained();
 }
 
 size_t Reactor::ServeClients() {
-  poll_.Take([this](void* owner, Readiness readiness) {
-    ready_.push_back({static_cast<Connection*>(owner)->shared_from_this(), readiness});
-  });
   io_threads_.ForEach(ready_.size(), [this](size_t item, size_t thread) {
     const ReadyClient& client = ready_[item];
     const Readiness ready = client.readiness;
@@ -156,16 +137,6 @@ size_t Reactor::ServeClients() {
   const size_t served = ready_.size();
   ready_.clear();
   return served;
-}
-
-void Reactor::FinishTurn() {
-  EnsureTurn();
-  node_->EndTurn(ReadClocks());
-  links_.EndTurn();
-  if (node_->neighbours().PeersChanged()) links_.SetPeers(node_->neighbours().PeersOfAllGroups());
-  WriteReplies();
-  in_turn_ = false;
-  watch_.TurnEnds();
 }
 
 void Reactor::WriteReplies() {
@@ -187,8 +158,7 @@ int Reactor::Run() {
                [this] { links_.busy_beat().Send(); });
   next_cron_ = BootMicros();
   while (!halted_ && !DrainFinished()) {
-    RunReady();
-    FinishTurn();
+    RunTurn();
     if (node_->now().boot_us >= next_cron_) Cron();
   }
   const Micros repeats = node_->member().WorkToRepeat() / 1'000'000;
@@ -234,32 +204,18 @@ void Reactor::CloseOverdue() {
 // ---- sockets ----------------------------------------------------------------------------------
 
 Status Reactor::Listen(MovingSockets sockets) {
-  EnsureTurn();
+  node_->BeginTurn(ReadClocks());
   if (config_.UsesTls())
-    desk_.emplace(context_, greeter_, [this](Arrival arrival) { Arrived(std::move(arrival)); });
+    desk_.emplace(loop_.executor(), greeter_,
+                  [this](Arrival arrival) { Arrived(std::move(arrival)); });
   for (Arrival& client : sockets.clients) Arrived(std::move(client));
   for (const MovingAcceptor& socket : sockets.acceptors) {
-    listeners_.push_back(std::make_unique<Listener>(
-        Listener{ClientAcceptor(context_, socket.protocol, socket.descriptor), socket.kind,
-                 socket.tls, boost::asio::steady_timer(context_)}));
-    Accept(*listeners_.back());
+    listeners_.push_back(std::make_unique<ClientListener>(
+        loop_, socket,
+        [this, socket](ClientSocket client) { Accepted(std::move(client), socket); }));
+    if (!listeners_.back()->Start()) return {StatusCode::kIo, "cannot watch the client port"};
   }
   return links_.Start(node_->neighbours().AddressOf(config_.node_id, /*tls=*/false));
-}
-
-void Reactor::Accept(Listener& listener) {
-  listener.acceptor.async_accept([this, &listener](const error_code& error, ClientSocket socket) {
-    if (error == boost::asio::error::operation_aborted) return;
-    EnsureTurn();
-    if (!error) {
-      Accepted(std::move(socket), listener);
-      return Accept(listener);
-    }
-    listener.pause.expires_after(std::chrono::microseconds(kAcceptPauseUs));
-    listener.pause.async_wait([this, &listener](const error_code& failed) {
-      if (!failed && drain_until_ == 0) Accept(listener);
-    });
-  });
 }
 
 bool Reactor::Admit(const Arrival& arrival, const ClientPlace& place) {
@@ -277,7 +233,7 @@ bool Reactor::Admit(const Arrival& arrival, const ClientPlace& place) {
   return false;
 }
 
-void Reactor::Accepted(ClientSocket socket, const Listener& listener) {
+void Reactor::Accepted(ClientSocket socket, const MovingAcceptor& listener) {
   if (!listener.tls) return Arrived({socket.release(), listener.kind});
   // Handshakes count as clients, so that they cannot take the descriptors that the log needs.
   const size_t free =
@@ -288,7 +244,6 @@ void Reactor::Accepted(ClientSocket socket, const Listener& listener) {
 }
 
 void Reactor::Arrived(Arrival arrival) {
-  EnsureTurn();
   const int descriptor = arrival.socket;
   const std::optional<ClientPlace> place = PlaceOf(descriptor);
   if (!place || drain_until_ != 0 || !Admit(arrival, *place)) {
@@ -307,9 +262,11 @@ void Reactor::Arrived(Arrival arrival) {
   session->socket = descriptor;
   if (session->tls) LogInByCertificate(*node_, *session, *arrival.tls);
   auto connection = std::make_shared<Connection>(
-      std::move(arrival), poll_, *node_, session,
+      std::move(arrival), loop_, *node_, session,
       Connection::Events{
-          .input = [this] { EnsureTurn(); },
+          .ready = [this](
+                       std::shared_ptr<Connection> client,
+                       Readiness readiness) { ready_.push_back({std::move(client), readiness}); },
           .closed = [this](const std::shared_ptr<Connection>& gone) { connections_.erase(gone); }});
   session->owner = connection.get();
   connections_.insert(connection);
@@ -325,7 +282,6 @@ void Reactor::WatchSignals() {
   signals_.add(SIGHUP, ignored);
   signals_.async_wait([this](const error_code& error, int number) {
     if (error) return;
-    EnsureTurn();
     if (number == SIGHUP) {  // this line creates the file again, if it was renamed
       Log(Level::kNotice, "received SIGHUP: reopening the log file");
       hangup_();
@@ -341,10 +297,7 @@ void Reactor::RequestShutdown() {
   restarts_ = false;
   if (drain_until_ != 0) return;
   drain_until_ = BootMicros() + (config_.auto_id ? kDemotionPatienceUs : kDrainPatienceUs);
-  for (const std::unique_ptr<Listener>& listener : listeners_) {
-    error_code ignored;
-    listener->acceptor.close(ignored);
-  }
+  for (const std::unique_ptr<ClientListener>& listener : listeners_) listener->Close();
   if (!config_.unixsocket.empty()) ::unlink(config_.unixsocket.c_str());
   node_->BeginDrain();
 }

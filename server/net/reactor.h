@@ -7,9 +7,7 @@
 #pragma once
 
 #include <atomic>
-#include <boost/asio/io_context.hpp>
 #include <boost/asio/signal_set.hpp>
-#include <boost/asio/steady_timer.hpp>
 #include <functional>
 #include <map>
 #include <memory>
@@ -18,8 +16,9 @@
 #include <vector>
 
 #include <optional>
-#include "server/net/client_poll.h"
+#include "server/net/client_listener.h"
 #include "server/net/connection.h"
+#include "server/net/event_loop.h"
 #include "server/net/io_threads.h"
 #include "server/net/listen.h"
 #include "server/net/log_lines.h"
@@ -36,7 +35,7 @@ class Reactor final : public Host {
   ~Reactor() override;
 
   // Calls a function on the reactor's thread, inside a turn. Any thread.
-  void Post(std::function<void()> function);
+  void Post(EventLoop::Task task) { loop_.Post(std::move(task)); }
 
   // A save is durable. Reactor's thread.
   void Persisted(BatchNumber number) { node_->Persisted(number); }
@@ -75,38 +74,28 @@ class Reactor final : public Host {
   [[nodiscard]] const ReactorWatch& watch() const { return watch_; }
 
  private:
-  struct Listener {
-    ClientAcceptor acceptor;
-    PortKind kind;
-    bool tls;
-    boost::asio::steady_timer pause;  // after an error: no descriptors, for example
-  };
-
-  void EnsureTurn();
-  void RunReady();
+  void RunTurn();
+  void ReadInputs(Micros until);
   size_t ServeClients();
-  void FinishTurn();
   void WriteReplies();
   void Cron();
   void CloseOverdue();
-  void Accept(Listener& listener);
-  void Accepted(ClientSocket socket, const Listener& listener);
+  void Accepted(ClientSocket socket, const MovingAcceptor& listener);
   void Arrived(Arrival arrival);
   bool Admit(const Arrival& arrival, const ClientPlace& place);
   void WatchSignals();
   [[nodiscard]] bool DrainFinished() const;
 
   Config& config_;
-  boost::asio::io_context context_{1};
+  EventLoop loop_;
   boost::asio::signal_set signals_;
   IoThreads io_threads_;
   std::vector<ReadBuffer> read_buffers_;  // one for each thread
   PeerLinks links_;
   Node* node_ = nullptr;
-  std::vector<std::unique_ptr<Listener>> listeners_;
+  std::vector<std::unique_ptr<ClientListener>> listeners_;
   TlsGreeter& greeter_;
   std::optional<TlsDesk> desk_;
-  ClientPoll poll_{context_};
   std::unordered_set<std::shared_ptr<Connection>> connections_;
   struct ReadyClient {
     std::shared_ptr<Connection> connection;
@@ -118,7 +107,6 @@ class Reactor final : public Host {
   std::function<void()> cron_;
   std::function<void()> hangup_ = [] {};
   std::function<void(std::string_view)> record_ = [](std::string_view) {};
-  bool in_turn_ = false;
   bool halted_ = false;
   bool restarts_ = false;
   Micros drain_until_ = 0;  // 0: not draining

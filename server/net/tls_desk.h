@@ -17,9 +17,9 @@ namespace kvorum::server {
 class TlsDesk {
  public:
   // The greeter must have been started.
-  TlsDesk(boost::asio::io_context& context, TlsGreeter& greeter,
+  TlsDesk(const boost::asio::any_io_executor& loop, TlsGreeter& greeter,
           std::function<void(Arrival)> arrived)
-      : greeter_(greeter), bell_(context, greeter.bell()), arrived_(std::move(arrived)) {
+      : greeter_(greeter), bell_(loop, greeter.bell()), arrived_(std::move(arrived)) {
     Listen();
   }
   ~TlsDesk() { Stop(); }

@@ -445,6 +445,7 @@ void Node::HungUp(Session* session) {
 }
 
 void Node::SocketsDrained() { parts_->abandoned.SocketsDrained(); }
+bool Node::AwaitsDrainedSockets() const { return parts_->abandoned.AwaitsDrain(); }
 
 void Node::Closed(Session* session) {
   if (session->closed()) return;

@@ -95,6 +95,8 @@ class Node final : public Surroundings, private replica::Clients, private replic
   void HungUp(Session* session);
   // All connections and closes that the sockets had so far were reported.
   void SocketsDrained();
+  // After a pause of the process, the caller should read its sockets until it can report that.
+  [[nodiscard]] bool AwaitsDrainedSockets() const;
   // The client is gone. The session is freed when nothing refers to it any more.
   void Closed(Session* session);
 

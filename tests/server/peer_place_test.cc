@@ -39,7 +39,7 @@ class PeerPlaceTest : public testing::Test {
   // Without a guard, the loop would stop for good when it has no work.
   boost::asio::executor_work_guard<boost::asio::io_context::executor_type> work_ =
       boost::asio::make_work_guard(context_);
-  std::shared_ptr<LookupReturn> way_back_ = std::make_shared<LookupReturn>(context_);
+  std::shared_ptr<LookupReturn> way_back_ = std::make_shared<LookupReturn>(context_.get_executor());
   int found_ = 0;
   PeerPlace::Endpoints last_;
 };

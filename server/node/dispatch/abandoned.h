@@ -30,6 +30,7 @@ class AbandonedRequests {
   // Marks the requests that wait in this node now.
   void DelayAll();
   void HungUp(Session& session) const;
+  [[nodiscard]] bool AwaitsDrain() const { return catching_up_until_ != 0; }
   void SocketsDrained() { catching_up_until_ = 0; }
   // Call it each time that a request is decided. True: it must not run.
   [[nodiscard]] bool Includes(Session& session, const store::CommandRow& row) const {

@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The connected socket of a peer link, with its input and output buffers. Both ends of a link use
+// it: the one that has dialled, and the one that has accepted.
+#pragma once
+
+#include <boost/asio/ip/tcp.hpp>
+#include <span>
+#include <string_view>
+
+#include "server/net/event_loop.h"
+#include "server/net/peer_inbox.h"
+#include "server/net/peer_links.h"
+#include "server/net/peer_queue.h"
+
+namespace kvorum::server {
+
+// The reactor's thread only. Close an open stream before it is destroyed.
+class PeerLinks::Stream final : private SocketWatcher {
+ public:
+  class Owner {
+   public:
+    virtual ~Owner() = default;
+    // Takes one frame or part of the handshake. Returns its size, or 0 if it is incomplete. It may
+    // close the stream.
+    virtual size_t TakeOne(std::span<char> bytes, const raft::Whole& whole) = 0;
+    // The other end has closed the connection, or it has failed. This must close the stream.
+    virtual void OnEnded() = 0;
+  };
+
+  Stream(PeerLinks& links, Owner& owner);
+
+  // Takes over a connected socket, which has no pending operation. False: it has failed already.
+  [[nodiscard]] bool Open(boost::asio::ip::tcp::socket connected);
+  void Close();
+  void SetTcpOption(int option, int value);
+
+  // For the first bytes of a connection, which always fit into the socket.
+  void WriteHandshake(std::string_view bytes);
+  // Writes the queue as far as the socket accepts it now, and the rest later. False: it has failed.
+  [[nodiscard]] bool Write() { return queue_.bytes() == 0 || is_full_ || WriteQueue(); }
+
+  [[nodiscard]] boost::asio::ip::tcp::socket& socket() { return socket_; }
+  [[nodiscard]] const boost::asio::ip::tcp::endpoint& remote() const { return remote_; }
+  [[nodiscard]] PeerInbox& inbox() { return inbox_; }
+  [[nodiscard]] PeerQueue& queue() { return queue_; }
+  [[nodiscard]] size_t queued() const { return queue_.bytes(); }
+  [[nodiscard]] Now read_at() const { return read_at_; }
+
+ private:
+  void OnReady(Readiness readiness) override;
+  void Read(bool has_more);
+  bool WriteQueue();
+  void Rearm();
+
+  PeerLinks& links_;
+  Owner& owner_;
+  boost::asio::ip::tcp::socket socket_;
+  boost::asio::ip::tcp::endpoint remote_;
+  PeerInbox inbox_;
+  PeerQueue queue_;
+  Now read_at_;
+  bool is_full_ = false;
+};
+
+}  // namespace kvorum::server
