@@ -318,12 +318,14 @@ void Member::NoticeFeature() {
 void Member::CarryOut() {
   core_.Take(output_);
   const BatchNumber number = output_.save.number;
-  if (!output_.save.empty()) {
-    NoticeSave(output_.save);
-    seams_.disk.Save(std::move(output_.save));
-  }
   for (raft::Outgoing& outgoing : output_.send_now) {
     seams_.transport.Send(outgoing.to, std::move(outgoing.message));
+  }
+  if (!output_.save.empty()) {
+    // The followers' path is the longer one, and the WAL's thread may take this thread's CPU.
+    if (!output_.send_now.empty()) seams_.transport.SendNow();
+    NoticeSave(output_.save);
+    seams_.disk.Save(std::move(output_.save));
   }
   for (std::vector<raft::Outgoing>* list : {&output_.send_durable, &after_turn_}) {
     for (raft::Outgoing& outgoing : *list) {
