@@ -10,7 +10,6 @@
 #include "server/config/limits.h"
 #include "server/config/peer_trust.h"
 #include "server/net/clocks.h"
-#include "server/node/cluster/group_map.h"
 #include "server/node/cluster/neighbours.h"
 #include "server/node/cluster/shard_search.h"
 
@@ -65,18 +64,7 @@ void PeerLinks::Dialled::Send(const PeerMessage& message) {
     links_.stats_.dropped.Add();
     return;
   }
-  // Other messages never queue much here: carried commands wait at their node (kCarriedBytes).
-  if (queued() > kPeerQueueBytes && std::holds_alternative<raft::Message>(message)) {
-    links_.stats_.dropped.Add();
-    return;
-  }
-  const Branch branch = links_.node_->groups().branch();
-  if (std::exchange(branch_, branch) != branch) stream_.queue().Push(OnBranch{branch});
-  stream_.queue().Push(message);
-}
-
-void PeerLinks::Dialled::Flush() {
-  if (!Write()) Reset();
+  stream_.Send(message);
 }
 
 void PeerLinks::Dialled::Stop() {
@@ -156,12 +144,23 @@ void PeerLinks::Dialled::Greet() {
   });
 }
 
-size_t PeerLinks::Dialled::TakeOne(std::span<char> bytes, const raft::Whole& /*whole*/) {
+size_t PeerLinks::Dialled::TakeOne(std::span<char> bytes, const raft::Whole& whole) {
+  if (!handshake_) return TakeReply(bytes, whole);
   const size_t awaited =
       greeted_ ? DiallerHandshake::kAnswerBytes : DiallerHandshake::kChallengeBytes;
-  if (handshake_ && bytes.size() < awaited) return 0;
+  if (bytes.size() < awaited) return 0;
   const std::string_view part(bytes.data(), awaited);
-  if (handshake_ && (greeted_ ? TakeAnswer(part) : TakeChallenge(part))) return awaited;
+  if (greeted_ ? TakeAnswer(part) : TakeChallenge(part)) return awaited;
+  Reset();
+  return 0;
+}
+
+size_t PeerLinks::Dialled::TakeReply(std::span<char> bytes, const raft::Whole& whole) {
+  if (encrypted_ && kind_ != LinkKind::kBeat) {
+    const Result<size_t> size = stream_.TakeMessage(bytes, whole);
+    if (size.ok()) return size.value();
+    links_.NoteRejection(size.status().message());
+  }
   Reset();
   return 0;
 }
@@ -172,7 +171,7 @@ bool PeerLinks::Dialled::TakeAnswer(std::string_view answer) {
   if (verdict == LinkVerdict::kWelcome) {
     const LinkKey& key = handshake_->keys().forth;
     if (!key.encrypts && links_.DemandsEncryption()) return false;  // the level has just risen
-    Welcomed(key);
+    Welcomed(handshake_->keys());
   }
   Answered(verdict);
   return verdict == LinkVerdict::kWelcome;
@@ -197,15 +196,14 @@ bool PeerLinks::Dialled::TakeChallenge(std::string_view challenge) {
   return !greeting.empty();
 }
 
-void PeerLinks::Dialled::Welcomed(const LinkKey& key) {
-  encrypted_ = key.encrypts;
+void PeerLinks::Dialled::Welcomed(const LinkKeys& keys) {
+  encrypted_ = keys.forth.encrypts;
   if (kind_ == LinkKind::kBeat)
-    return links_.busy_beat_.LinkUp(peer_, stream_.socket().native_handle(), key);
-  stream_.queue().Begin(key);
-  branch_ = Branch();
+    return links_.busy_beat_.LinkUp(peer_, stream_.socket().native_handle(), keys.forth);
+  stream_.BeginFrames(peer_, keys.forth, keys.back);
   // Every release that encrypts knows this message.
   if (encrypted_)
-    stream_.queue().Push(links_.node_->neighbours().TlsPortsOf(links_.config_.node_id));
+    stream_.SendWithoutBranch(links_.node_->neighbours().TlsPortsOf(links_.config_.node_id));
 }
 
 void PeerLinks::Dialled::Answered(LinkVerdict verdict) {

@@ -28,9 +28,6 @@ class PeerLinks::Dialled final : public std::enable_shared_from_this<Dialled>,
 
   void Dial();
   void Send(const PeerMessage& message);
-  void Flush();
-  // Writes as much as the socket accepts now, and the rest later. False: the link has broken.
-  [[nodiscard]] bool Write() { return stream_.Write(); }
   // Stops for good. Operations that were begun have no effect.
   void Stop();
 
@@ -45,9 +42,10 @@ class PeerLinks::Dialled final : public std::enable_shared_from_this<Dialled>,
   void Greet();
   size_t TakeOne(std::span<char> bytes, const raft::Whole& whole) override;
   void OnEnded() override { Reset(); }
+  size_t TakeReply(std::span<char> bytes, const raft::Whole& whole);
   bool TakeChallenge(std::string_view challenge);
   bool TakeAnswer(std::string_view answer);
-  void Welcomed(const LinkKey& key);
+  void Welcomed(const LinkKeys& keys);
   void Answered(LinkVerdict verdict);
   void Complain(const std::string& why);
   void TryNextAddress();
@@ -66,7 +64,6 @@ class PeerLinks::Dialled final : public std::enable_shared_from_this<Dialled>,
   std::chrono::milliseconds redial_;
   std::optional<DiallerHandshake> handshake_;  // during the handshake
   bool greeted_ = false;  // waiting for the answer, no longer for the challenge
-  Branch branch_;         // as the other end knows it
   uint64_t life_ = 0;     // operations of an earlier socket are ignored
   Micros connected_at_ = 0;
   Micros complain_at_ =

@@ -598,6 +598,13 @@ LinkKind LinkFor(const PeerMessage& message) {
   return bulk ? LinkKind::kBulk : LinkKind::kControl;
 }
 
+std::optional<LinkKind> ReturnLinkFor(const PeerMessage& message) {
+  const auto* raft = std::get_if<raft::Message>(&message);
+  if (std::get_if<raft::AppendReply>(raft) != nullptr) return LinkKind::kBulk;
+  if (std::get_if<raft::ReadIndexReply>(raft) != nullptr) return LinkKind::kControl;
+  return std::nullopt;
+}
+
 size_t FrameBytes(std::string_view stream) {
   size_t length = 0;
   std::string ignored;

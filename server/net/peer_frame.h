@@ -6,6 +6,7 @@
 // the whole frame. Decoding is safe on any bytes.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -22,6 +23,8 @@ namespace kvorum::server {
 void EncodeFrame(const PeerMessage& message, FrameSeal& seal, std::string& out,
                  std::vector<raft::LeftOut>* left_out = nullptr);
 [[nodiscard]] LinkKind LinkFor(const PeerMessage& message);
+// For a reply that may return on the connection of its request: the kind of that link.
+[[nodiscard]] std::optional<LinkKind> ReturnLinkFor(const PeerMessage& message);
 
 // Sets `size` to the bytes used if a frame is ready. `why` says what is wrong with a broken stream.
 // `whole`: the allocation with the stream, or none. `seal` moves on to the next frame when this one

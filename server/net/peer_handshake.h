@@ -43,7 +43,7 @@ enum class FrameState : uint8_t { kNeedMore, kReady, kBroken };
 
 enum class Encryption : uint8_t { kOffered, kDemanded };
 
-// The keys of a link's two directions. Only the answer to a question travels back.
+// The keys of a link's two directions. Only replies travel back.
 struct LinkKeys {
   LinkKey forth;
   LinkKey back;

@@ -23,7 +23,7 @@ namespace {
 constexpr std::chrono::seconds kHelloPatience{5};
 // A dialler that has begun a frame must send the rest within this time.
 constexpr Micros kFramePatienceUs = 10'000'000;
-// Nothing is sent on these links. So TCP has to ask whether the other end is still alive.
+// This end may have nothing to send. So TCP has to ask whether the other end is still alive.
 constexpr int kAskAfterS = 10;
 constexpr int kAskEveryS = 5;
 constexpr int kAskTimes = 3;
@@ -76,24 +76,15 @@ void PeerLinks::Heard::CloseIfStuck(Micros now) {
 }
 
 size_t PeerLinks::Heard::TakeOne(std::span<char> bytes, const raft::Whole& whole) {
+  if (greeted_) {
+    const Result<size_t> taken = stream_.TakeMessage(bytes, whole);
+    if (!taken.ok()) Reject(taken.status().message());
+    return taken.ok() ? taken.value() : 0;
+  }
   size_t size = 0;
-  const bool took = greeted() ? TookMessage(bytes, whole, &size)
-                    : back_   ? TookQuestion(bytes, &size)
-                              : Greeted({bytes.data(), bytes.size()}, &size);
+  const bool took =
+      back_ ? TookQuestion(bytes, &size) : Greeted({bytes.data(), bytes.size()}, &size);
   return took ? size : 0;
-}
-
-bool PeerLinks::Heard::TookMessage(std::span<char> stream, const raft::Whole& whole, size_t* size) {
-  PeerMessage message;
-  std::string why;
-  const FrameState state = DecodeFrame(stream, whole, *seal_, &message, size, &why);
-  if (state == FrameState::kBroken) Reject(why);
-  if (state != FrameState::kReady) return false;
-  if (const auto* on = std::get_if<OnBranch>(&message)) branch_ = on->branch;
-  if (links_.node_->OnPeer(hello_.from, std::move(message), stream_.read_at(), branch_))
-    return true;
-  Reject("node " + std::to_string(hello_.from.value()) + " sent an impossible term or index");
-  return false;
 }
 
 bool PeerLinks::Heard::TookQuestion(std::span<char> stream, size_t* size) {
@@ -144,11 +135,17 @@ bool PeerLinks::Heard::Greeted(std::string_view stream, size_t* size) {
     Close();
     return false;
   }
-  seal_.emplace(handshake_->keys().forth);
-  if (hello_.kind == LinkKind::kQuestion) back_.emplace(handshake_->keys().back);
+  const LinkKeys keys = handshake_->keys();
   handshake_.reset();
-  stream_.inbox().BeginFrames();
-  if (back_) return true;
+  if (hello_.kind == LinkKind::kQuestion) {
+    seal_.emplace(keys.forth);
+    back_.emplace(keys.back);
+    stream_.inbox().BeginFrames();
+    return true;
+  }
+  stream_.BeginFrames(hello_.from, keys.back, keys.forth);
+  greeted_ = true;
+  encrypted_ = keys.forth.encrypts;
   timer_.cancel();
   if (hello_.kind != LinkKind::kBeat) links_.Visited(hello_.from, shared_from_this());
   return true;
@@ -167,8 +164,7 @@ void PeerLinks::Heard::Answer(LinkVerdict verdict) {
 }
 
 void PeerLinks::Heard::Reject(std::string_view why) {
-  links_.stats_.rejected.Add();
-  links_.host_.LogRarely(Host::Nuisance::kRefusedLink, "peer link refused: " + std::string(why));
+  links_.NoteRejection(why);
   Close();
 }
 

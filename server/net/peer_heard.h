@@ -31,10 +31,12 @@ class PeerLinks::Heard final : public std::enable_shared_from_this<Heard>, priva
 
   // On a link for a question: sends the reply when the node has it. Call it after each turn.
   void ReplyIfReady();
+  // Only on an encrypted link of a member: see ReturnLinkFor.
+  void SendBack(const PeerMessage& message) { stream_.Send(message); }
 
   // The dialler has proved to be a member, and said which one.
-  [[nodiscard]] bool greeted() const { return seal_.has_value() && !back_; }
-  [[nodiscard]] bool in_clear() const { return greeted() && !seal_->encrypts(); }
+  [[nodiscard]] bool greeted() const { return greeted_; }
+  [[nodiscard]] bool in_clear() const { return greeted() && !encrypted_; }
   [[nodiscard]] bool closed() const { return closed_; }
   [[nodiscard]] NodeId from() const { return hello_.from; }
   [[nodiscard]] const Hello& hello() const { return hello_; }
@@ -43,7 +45,6 @@ class PeerLinks::Heard final : public std::enable_shared_from_this<Heard>, priva
  private:
   size_t TakeOne(std::span<char> bytes, const raft::Whole& whole) override;
   void OnEnded() override { Close(); }
-  bool TookMessage(std::span<char> stream, const raft::Whole& whole, size_t* size);
   bool TookQuestion(std::span<char> stream, size_t* size);
   bool Greeted(std::string_view stream, size_t* size);
   Admission Judge();
@@ -55,12 +56,13 @@ class PeerLinks::Heard final : public std::enable_shared_from_this<Heard>, priva
   boost::asio::steady_timer timer_;
   std::optional<ListenerHandshake> handshake_;  // until the dialler is welcome
   std::vector<std::string> secrets_;
-  std::optional<FrameSeal> seal_;
-  std::optional<FrameSeal> back_;  // only on a link for a question
-  Session* question_ = nullptr;    // executes it
+  std::optional<FrameSeal> seal_;  // both only on a link for a question
+  std::optional<FrameSeal> back_;
+  Session* question_ = nullptr;  // executes it
   Hello hello_;
   std::string source_ip_;
-  Branch branch_;  // of the dialler
+  bool greeted_ = false;
+  bool encrypted_ = false;
   bool closed_ = false;
 };
 

@@ -10,6 +10,7 @@
 #include "server/net/listen.h"
 #include "server/net/peer_candidates.h"
 #include "server/net/peer_dialled.h"
+#include "server/net/peer_frame.h"
 #include "server/net/peer_heard.h"
 #include "server/net/peer_inquiry.h"
 #include "server/node/cluster/neighbours.h"
@@ -55,7 +56,10 @@ void PeerLinks::SetPeers(std::vector<NodeAddress> peers) {
 }
 
 void PeerLinks::Visited(NodeId peer, const std::shared_ptr<Heard>& heard) {
-  visitors_[peer] = {CandidatesOfCaller(heard->hello().Announced(), heard->source_ip()), heard};
+  Visitor& visitor = visitors_[peer];
+  visitor.addresses = CandidatesOfCaller(heard->hello().Announced(), heard->source_ip());
+  visitor.heard = heard;
+  (heard->hello().kind == LinkKind::kControl ? visitor.control : visitor.bulk) = heard;
   reconcile_ = true;
 }
 
@@ -143,10 +147,29 @@ void PeerLinks::OnReset(NodeId peer) {
   if (!stopped_) node_->OnLinkReset(peer);
 }
 
+void PeerLinks::NoteRejection(std::string_view why) {
+  stats_.rejected.Add();
+  host_.LogRarely(Host::Nuisance::kRefusedLink, "peer link refused: " + std::string(why));
+}
+
 void PeerLinks::SendToPeer(NodeId to, PeerMessage message) {
   const auto it = dialled_.find(to);
   if (it == dialled_.end()) return;
-  it->second.links[LinkFor(message) == LinkKind::kControl ? 0 : 1]->Send(message);
+  Dialled& link = *it->second.links[LinkFor(message) == LinkKind::kControl ? 0 : 1];
+  // A node that cannot reach a peer must not look healthy there.
+  if (!link.connected() || !SendBack(to, message)) link.Send(message);
+}
+
+// False: the message has to take a link of this node.
+bool PeerLinks::SendBack(NodeId to, const PeerMessage& message) {
+  const std::optional<LinkKind> kind = ReturnLinkFor(message);
+  if (!kind || node_->machine().feature_level() < store::kReplyLinksLevel) return false;
+  const auto it = visitors_.find(to);
+  if (it == visitors_.end()) return false;
+  const auto heard = (kind == LinkKind::kControl ? it->second.control : it->second.bulk).lock();
+  if (heard == nullptr || heard->closed() || heard->in_clear()) return false;
+  heard->SendBack(message);
+  return true;
 }
 
 bool PeerLinks::IsConnected(NodeId to) const {
@@ -162,11 +185,12 @@ size_t PeerLinks::QueuedBytes(NodeId to) const {
 
 void PeerLinks::SendNow() {
   busy_beat_.Say(node_->WhenBusy());
-  for (auto& [id, speaking] : dialled_) {
-    for (const std::shared_ptr<Dialled>& link : speaking.links) {
-      [[maybe_unused]] const bool whole = link->Write();  // EndTurn notices broken links
-    }
-  }
+  WriteAll();
+}
+
+void PeerLinks::WriteAll() {
+  for (Stream* stream : unwritten_) stream->Write();
+  unwritten_.clear();
 }
 
 void PeerLinks::Ask(const Question& question, const std::function<void(const Answer&)>& answered) {
@@ -200,9 +224,7 @@ void PeerLinks::EndTurn() {
     return heard->closed();
   });
   if (reconcile_ && !stopped_) Reconcile();
-  for (auto& [id, speaking] : dialled_) {
-    for (const std::shared_ptr<Dialled>& link : speaking.links) link->Flush();
-  }
+  WriteAll();
 }
 
 }  // namespace kvorum::server

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The links between nodes. Each node dials every other one twice, for control and for bulk
-// messages, and speaks only on the links that it has dialled. It hears on links that others have
+// messages, and speaks on the links that it has dialled. It hears on links that others have
 // dialled. So large messages never delay a heartbeat. When a process dies, it resets the links that
 // others have dialled to it. If the reconnection is refused, that is reported as evidence within a
 // millisecond. A third link is for messages from another thread during a long command
@@ -9,6 +9,9 @@
 //
 //   this node --- control ---> peer        peer --- control ---> this node
 //             ---  bulk   --->                  ---  bulk   --->
+//
+// The frequent Raft replies return on the connection of their request, where they carry TCP's
+// acknowledgement (docs/decisions/0004-single-direction-peer-links.md).
 //
 // The peers of a node follow the membership of the group. Nothing is said or believed on a link
 // before both ends have proved that they belong together (server/net/peer_handshake.h).
@@ -72,8 +75,10 @@ class PeerLinks final : public PeerWire {
   void Ask(const Question& question, const std::function<void(const Answer&)>& answered) override;
   // Hangs up on peers that have begun something and do not go on. Call it now and then.
   void CloseStuck(Micros now);
-  // Call it once a turn: writes the messages of the turn, and hangs up where that failed.
+  // Call it once a turn: writes the messages of the turn.
   void EndTurn();
+  // Writes the messages so far.
+  void WriteAll();
   // Whether this node speaks to that peer, and only over encrypted links.
   [[nodiscard]] bool IsEncrypted(NodeId to) const;
   [[nodiscard]] const Stats& stats() const { return stats_; }
@@ -94,6 +99,8 @@ class PeerLinks final : public PeerWire {
   void OnReset(NodeId peer);
   void Visited(NodeId peer, const std::shared_ptr<Heard>& heard);
   void Reconcile();
+  void NoteRejection(std::string_view why);
+  [[nodiscard]] bool SendBack(NodeId to, const PeerMessage& message);
 
   EventLoop& loop_;
   ReadBuffer& read_buffer_;
@@ -116,6 +123,8 @@ class PeerLinks final : public PeerWire {
   struct Visitor {
     std::vector<NodeAddress> addresses;
     std::weak_ptr<Heard> heard;
+    std::weak_ptr<Heard> control;  // its newest link of each kind
+    std::weak_ptr<Heard> bulk;
   };
   // Ends the bulk link, too: it would notice the end of its peer much later.
   void ControlLost(NodeId peer);
@@ -128,6 +137,7 @@ class PeerLinks final : public PeerWire {
   std::vector<std::shared_ptr<Heard>> heard_;      // closed ones stay for a moment
   std::vector<std::shared_ptr<Heard>> questions_;  // those that wait for their reply
   bool demanded_ = false;                          // encryption, at the end of the last turn
+  std::vector<Stream*> unwritten_;                 // they have got messages since their last write
   Stats stats_;
   bool stopped_ = false;
 };

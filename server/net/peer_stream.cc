@@ -6,7 +6,10 @@
 #include <boost/asio/buffer.hpp>
 #include <utility>
 
+#include "server/config/limits.h"
 #include "server/net/clocks.h"
+#include "server/net/peer_frame.h"
+#include "server/node/cluster/group_map.h"
 
 namespace kvorum::server {
 
@@ -38,7 +41,8 @@ void PeerLinks::Stream::Close() {
   socket_.close(ignored);
   links_.loop_.Forget(*this);
   queue_.Clear();
-  is_full_ = false;
+  std::erase(links_.unwritten_, this);
+  is_full_ = is_listed_ = false;
 }
 
 void PeerLinks::Stream::SetTcpOption(int option, int value) {
@@ -51,7 +55,46 @@ void PeerLinks::Stream::WriteHandshake(std::string_view bytes) {
   socket_.write_some(boost::asio::buffer(bytes), ignored);
 }
 
-bool PeerLinks::Stream::WriteQueue() {
+void PeerLinks::Stream::BeginFrames(NodeId peer, const LinkKey& out, const LinkKey& in) {
+  queue_.Begin(out);
+  inbox_.BeginFrames();
+  seal_.emplace(in);
+  peer_ = peer;
+  peer_branch_ = told_branch_ = Branch();
+}
+
+void PeerLinks::Stream::Send(const PeerMessage& message) {
+  // Other messages never queue much here: forwarded commands wait at their node (kCarriedBytes).
+  if (queued() > kPeerQueueBytes && std::holds_alternative<raft::Message>(message)) {
+    links_.stats_.dropped.Add();
+    return;
+  }
+  const Branch branch = links_.node_->groups().branch();
+  if (std::exchange(told_branch_, branch) != branch) queue_.Push(OnBranch{branch});
+  SendWithoutBranch(message);
+}
+
+void PeerLinks::Stream::SendWithoutBranch(const PeerMessage& message) {
+  queue_.Push(message);
+  if (!std::exchange(is_listed_, true)) links_.unwritten_.push_back(this);
+}
+
+Result<size_t> PeerLinks::Stream::TakeMessage(std::span<char> bytes, const raft::Whole& whole) {
+  PeerMessage message;
+  std::string why;
+  size_t size = 0;
+  const FrameState state = DecodeFrame(bytes, whole, *seal_, &message, &size, &why);
+  if (state == FrameState::kBroken) return Status(StatusCode::kCorrupt, why);
+  if (state != FrameState::kReady) return size_t{0};
+  if (const auto* on = std::get_if<OnBranch>(&message)) peer_branch_ = on->branch;
+  if (links_.node_->OnPeer(peer_, std::move(message), read_at_, peer_branch_)) return size;
+  return Status(StatusCode::kInvalid,
+                "node " + std::to_string(peer_.value()) + " sent an impossible term or index");
+}
+
+void PeerLinks::Stream::Write() {
+  is_listed_ = false;
+  if (is_full_) return;
   while (!is_full_ && queue_.bytes() > 0) {
     const auto& front = queue_.Front();
     const size_t wanted = boost::asio::buffer_size(front);
@@ -59,13 +102,16 @@ bool PeerLinks::Stream::WriteQueue() {
     // send is cheaper than sendmsg.
     const size_t sent =
         front.size() == 1 ? socket_.write_some(front[0], error) : socket_.write_some(front, error);
-    if (error && error != boost::asio::error::would_block) return false;
+    if (error && error != boost::asio::error::would_block) {
+      // The node may be the caller, so it must learn of the end from the next read.
+      socket_.shutdown(tcp::socket::shutdown_both, error);
+      return Rearm();
+    }
     queue_.Sent(sent);
     links_.stats_.bytes_sent.Add(sent);
     is_full_ = sent < wanted;
   }
   if (is_full_) Rearm();
-  return true;
 }
 
 void PeerLinks::Stream::Rearm() {
@@ -75,7 +121,7 @@ void PeerLinks::Stream::Rearm() {
 void PeerLinks::Stream::OnReady(Readiness readiness) {
   if (readiness.read || readiness.broken) Read(readiness.ended || readiness.broken);
   if (!readiness.write || !std::exchange(is_full_, false)) return;
-  if (!WriteQueue()) return owner_.OnEnded();
+  Write();
   if (!is_full_) Rearm();
 }
 

@@ -5,9 +5,11 @@
 #pragma once
 
 #include <boost/asio/ip/tcp.hpp>
+#include <optional>
 #include <span>
 #include <string_view>
 
+#include "base/status.h"
 #include "server/net/event_loop.h"
 #include "server/net/peer_inbox.h"
 #include "server/net/peer_links.h"
@@ -37,20 +39,26 @@ class PeerLinks::Stream final : private SocketWatcher {
 
   // For the first bytes of a connection, which always fit into the socket.
   void WriteHandshake(std::string_view bytes);
-  // Writes the queue as far as the socket accepts it now, and the rest later. False: it has failed.
-  [[nodiscard]] bool Write() { return queue_.bytes() == 0 || is_full_ || WriteQueue(); }
+  // After the handshake: the keys of the frames that this end sends, and of those that it receives.
+  void BeginFrames(NodeId peer, const LinkKey& out, const LinkKey& in);
+  // Queues a message. Above the queue's limit, Raft messages are dropped.
+  void Send(const PeerMessage& message);
+  // For a message that means the same in every shard, and is never dropped.
+  void SendWithoutBranch(const PeerMessage& message);
+  // Passes the first frame's message to the node. Returns its size, or 0 if it is incomplete.
+  Result<size_t> TakeMessage(std::span<char> bytes, const raft::Whole& whole);
+  // Writes the queue as far as the socket accepts it now, and the rest later.
+  void Write();
 
   [[nodiscard]] boost::asio::ip::tcp::socket& socket() { return socket_; }
   [[nodiscard]] const boost::asio::ip::tcp::endpoint& remote() const { return remote_; }
   [[nodiscard]] PeerInbox& inbox() { return inbox_; }
-  [[nodiscard]] PeerQueue& queue() { return queue_; }
   [[nodiscard]] size_t queued() const { return queue_.bytes(); }
   [[nodiscard]] Now read_at() const { return read_at_; }
 
  private:
   void OnReady(Readiness readiness) override;
   void Read(bool has_more);
-  bool WriteQueue();
   void Rearm();
 
   PeerLinks& links_;
@@ -59,8 +67,13 @@ class PeerLinks::Stream final : private SocketWatcher {
   boost::asio::ip::tcp::endpoint remote_;
   PeerInbox inbox_;
   PeerQueue queue_;
+  std::optional<FrameSeal> seal_;  // of received frames
+  NodeId peer_;
+  Branch peer_branch_;
+  Branch told_branch_;  // this node's, as the other end knows it
   Now read_at_;
   bool is_full_ = false;
+  bool is_listed_ = false;  // in PeerLinks::unwritten_
 };
 
 }  // namespace kvorum::server

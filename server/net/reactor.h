@@ -38,7 +38,10 @@ class Reactor final : public Host {
   void Post(EventLoop::Task task) { loop_.Post(std::move(task)); }
 
   // A save is durable. Reactor's thread.
-  void Persisted(BatchNumber number) { node_->Persisted(number); }
+  void Persisted(BatchNumber number) {
+    node_->Persisted(number);
+    links_.WriteAll();  // the leader waits for this acknowledgement
+  }
 
   // The caller builds the node with links() and this host, and passes it here before Listen.
   [[nodiscard]] PeerLinks& links() { return links_; }

@@ -94,6 +94,8 @@ inline constexpr FeatureLevel kAckedTrimLevel = 10;
 // Nodes exchange subscriber counts, and scripts see them. Messages of scripts reach other shards in
 // order. Forwarded commands name their client.
 inline constexpr FeatureLevel kOneServerLevel = 10;
+// Some Raft replies return on the connection of their request.
+inline constexpr FeatureLevel kReplyLinksLevel = 10;
 // The highest level that this release supports.
 inline constexpr FeatureLevel kFeatureLevel = std::size(kFeatures);
 inline constexpr size_t kMaxReleaseBytes = 32;
