@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "store/command/pubsub_replies.h"
 
+#include <algorithm>
+
 #include "resp/format.h"
 #include "store/command/index.h"
 #include "store/keyspace/subscriber_counts.h"
@@ -53,6 +55,7 @@ uint64_t ReplyToPubsub(const SubscriberView& view, Argv argv, resp::Reply& reply
   uint64_t work = price::Walks(argv.back().size());
   for (const std::string_view name : names) work += PriceOfMatch(pattern, name);
   std::erase_if(names, [&](std::string_view name) { return !pattern.Matches(name); });
+  std::ranges::sort(names);
   reply.Array(names.size());
   for (const std::string_view name : names) reply.Bulk(name);
   return work;

@@ -2,6 +2,7 @@
 #include "store/keyspace/subscriber_counts.h"
 
 #include <xxhash.h>
+#include <algorithm>
 #include <utility>
 
 #include "base/coding.h"
@@ -40,20 +41,23 @@ uint64_t SubscriberCounts::Set(Subject subject, std::string_view name, uint64_t 
     bytes_ -= name.size() + kAroundName;
     if (subject == Subject::kPattern) globs_.erase(it->first);
     counts.erase(it);
+    if (counts.capacity() > 8 * counts.size() + 1024) counts.rehash(0);
   }
   return before;
 }
 
 void SubscriberCounts::ForEach(CountVisitor visit) const {
   for (const Subject subject : kSubjects) {
-    for (const auto& [name, count] : counts_[static_cast<size_t>(subject)])
-      visit(subject, name, count);
+    const auto& counts = counts_[static_cast<size_t>(subject)];
+    std::vector<std::pair<std::string_view, uint64_t>> sorted(counts.begin(), counts.end());
+    std::ranges::sort(sorted);
+    for (const auto& [name, count] : sorted) visit(subject, name, count);
   }
 }
 
 uint64_t SubscriberCounts::Subscribers(Subject subject, std::string_view name) const {
   const auto& counts = counts_[static_cast<size_t>(subject)];
-  const auto found = counts.find(name);
+  const auto found = counts.find(absl::string_view(name.data(), name.size()));
   return found == counts.end() ? 0 : found->second;
 }
 

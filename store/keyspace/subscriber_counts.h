@@ -10,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-#include "absl/container/btree_map.h"
+#include "absl/container/flat_hash_map.h"
 #include "absl/functional/function_ref.h"
 #include "store/keyspace/glob.h"
 #include "store/keyspace/prices.h"
@@ -32,6 +32,7 @@ class SubscriberCounts final : public SubscriberView {
  public:
   // Returns the count before. 0 removes the name.
   uint64_t Set(Subject subject, std::string_view name, uint64_t count);
+  // In the order of the names.
   void ForEach(CountVisitor visit) const;
 
   [[nodiscard]] uint64_t Subscribers(Subject subject, std::string_view name) const override;
@@ -48,7 +49,7 @@ class SubscriberCounts final : public SubscriberView {
   [[nodiscard]] bool Load(std::string_view list);
 
  private:
-  std::array<absl::btree_map<std::string, uint64_t, std::less<>>, kSubjects.size()> counts_;
+  std::array<absl::flat_hash_map<std::string, uint64_t>, kSubjects.size()> counts_;
   std::map<std::string, Glob, std::less<>> globs_;
   size_t bytes_ = 0;
   uint64_t fingerprint_ = 0;  // a sum

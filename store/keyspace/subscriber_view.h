@@ -18,7 +18,7 @@ inline constexpr std::array kSubjects = {Subject::kChannel, Subject::kPattern,
 class SubscriberView {
  public:
   [[nodiscard]] virtual uint64_t Subscribers(Subject subject, std::string_view name) const = 0;
-  // Names with subscribers, in order.
+  // Names with subscribers, once each. Their order differs between processes.
   [[nodiscard]] virtual std::vector<std::string_view> Names(Subject subject) const = 0;
   // The reply of PUBLISH, or of SPUBLISH.
   [[nodiscard]] virtual uint64_t Receivers(std::string_view channel, bool shard) const = 0;

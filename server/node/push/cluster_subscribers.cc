@@ -31,10 +31,14 @@ uint64_t ClusterSubscribers::Subscribers(Subject subject, std::string_view name)
 
 std::vector<std::string_view> ClusterSubscribers::Names(Subject subject) const {
   std::vector<std::string_view> names = own_.Names(subject);
-  for (const auto& [id, copy] : copies_) {
-    std::vector<std::string_view> both;
-    std::ranges::set_union(names, copy.counts.Names(subject), std::back_inserter(both));
-    names = std::move(both);
+  for (auto it = copies_.begin(); it != copies_.end(); ++it) {
+    for (const std::string_view name : it->second.counts.Names(subject)) {
+      const auto has_it = [&](const auto& one) {
+        return one.second.counts.Subscribers(subject, name) > 0;
+      };
+      if (own_.Subscribers(subject, name) == 0 && std::none_of(copies_.begin(), it, has_it))
+        names.push_back(name);
+    }
   }
   return names;
 }

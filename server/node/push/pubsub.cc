@@ -22,7 +22,14 @@ bool IsForEvents(const Session& session, Subject subject, std::string_view name)
 bool PubSub::Subscribe(Session& session, Subject subject, std::string_view name) {
   auto& own = session.subscriptions[static_cast<size_t>(subject)];
   if (!own.emplace(name).second) return false;
-  Subscription& subscription = subscriptions_[static_cast<size_t>(subject)][std::string(name)];
+  auto indexed = by_name_.find({subject, name});
+  if (indexed == by_name_.end()) {
+    Subscriptions& all = subscriptions_[static_cast<size_t>(subject)];
+    const uint64_t serial = subject == Subject::kPattern ? 0 : ++last_serial_;
+    const auto added = all.try_emplace(all.end(), Position(serial, name));
+    indexed = by_name_.try_emplace({subject, added->first.second}, added).first;
+  }
+  Subscription& subscription = indexed->second->second;
   if (subject == Subject::kPattern && !subscription.pattern) subscription.pattern.emplace(name);
   subscription.sessions[session.id] = &session;
   clients_.insert(session.id);
@@ -39,9 +46,14 @@ bool PubSub::Unsubscribe(Session& session, Subject subject, std::string_view nam
   const auto it = own.find(name);
   if (it == own.end()) return false;
   Subscriptions& all = subscriptions_[static_cast<size_t>(subject)];
-  const auto subscription = all.find(name);
+  const auto indexed = by_name_.find({subject, name});
+  const auto subscription = indexed->second;
   subscription->second.sessions.erase(session.id);
-  if (subscription->second.sessions.empty()) all.erase(subscription);
+  if (subscription->second.sessions.empty()) {
+    by_name_.erase(indexed);
+    all.erase(subscription);
+    if (by_name_.capacity() > 8 * by_name_.size() + 1024) by_name_.rehash(0);
+  }
   if (IsForEvents(session, subject, name)) {
     --session.event_subscriptions;
     --event_subscriptions_;
@@ -72,7 +84,7 @@ void PubSub::PublishOfEntry(Published event) {
 uint64_t PubSub::Receivers(std::string_view channel, bool shard) const {
   size_t receivers = Subscribers(shard ? Subject::kShardChannel : Subject::kChannel, channel);
   if (!shard) {
-    for (const auto& [name, subscription] : Of(Subject::kPattern)) {
+    for (const auto& [position, subscription] : Of(Subject::kPattern)) {
       if (subscription.pattern->Matches(channel)) receivers += subscription.sessions.size();
     }
   }
@@ -92,14 +104,12 @@ Published PubSub::Take(Index applied) {
 void PubSub::Flush(Index applied, const Deliver& deliver) {
   while (Due(applied)) {
     const Published message = Take(applied);
-    const Subscriptions& exact = Of(message.shard ? Subject::kShardChannel : Subject::kChannel);
-    if (const auto it = exact.find(message.channel); it != exact.end()) {
-      Hand(message, {}, it->second, deliver);
-    }
+    const Subject subject = message.shard ? Subject::kShardChannel : Subject::kChannel;
+    if (const auto* exact = Find(subject, message.channel)) Hand(message, {}, *exact, deliver);
     if (message.shard) continue;
-    for (const auto& [name, subscription] : Of(Subject::kPattern)) {
+    for (const auto& [position, subscription] : Of(Subject::kPattern)) {
       if (subscription.pattern->Matches(message.channel)) {
-        Hand(message, name, subscription, deliver);
+        Hand(message, position.second, subscription, deliver);
       }
     }
   }
@@ -128,14 +138,19 @@ void PubSub::Hand(const Published& message, std::string_view pattern,
   }
 }
 
+const PubSub::Subscription* PubSub::Find(Subject subject, std::string_view name) const {
+  const auto it = by_name_.find({subject, name});
+  return it == by_name_.end() ? nullptr : &it->second->second;
+}
+
 uint64_t PubSub::Subscribers(Subject subject, std::string_view name) const {
-  const auto it = Of(subject).find(name);
-  return it == Of(subject).end() ? 0 : it->second.sessions.size();
+  const Subscription* subscription = Find(subject, name);
+  return subscription == nullptr ? 0 : subscription->sessions.size();
 }
 
 std::vector<std::string_view> PubSub::Names(Subject subject) const {
   std::vector<std::string_view> names;
-  for (const auto& [name, subscription] : Of(subject)) names.emplace_back(name);
+  for (const auto& [position, subscription] : Of(subject)) names.emplace_back(position.second);
   return names;
 }
 
@@ -147,7 +162,7 @@ std::optional<PubSub::Cursor> PubSub::ListCounts(const Cursor& from, size_t byte
     for (auto it = subject == from.first ? all.lower_bound(from.second) : all.begin();
          it != all.end(); ++it) {
       if (list.size() >= bytes) return Cursor(subject, it->first);
-      store::PutCount(list, subject, it->first, it->second.sessions.size());
+      store::PutCount(list, subject, it->first.second, it->second.sessions.size());
     }
   }
   return std::nullopt;

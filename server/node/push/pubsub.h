@@ -17,6 +17,8 @@
 // behind the reply to the client's own command.
 #pragma once
 
+#include <absl/container/flat_hash_map.h>
+
 #include <array>
 #include <cstddef>
 #include <cstdint>
@@ -67,9 +69,12 @@ class PubSub final : public store::SubscriberView {
   [[nodiscard]] uint64_t Receivers(std::string_view channel, bool shard) const override;
   [[nodiscard]] uint64_t Subscribers(Subject subject, std::string_view name) const override;
   [[nodiscard]] std::vector<std::string_view> Names(Subject subject) const override;
+  // A serial number and a name. Channels are in the order of their arrival, which needs no search.
+  // Patterns have the number 0, so their messages are delivered in the order of their names.
+  using Position = std::pair<uint64_t, std::string>;
   // Appends about so many bytes of counts (store::PutCount), from `from` on. Returns where to go
   // on.
-  using Cursor = std::pair<Subject, std::string>;
+  using Cursor = std::pair<Subject, Position>;
   std::optional<Cursor> ListCounts(const Cursor& from, size_t bytes, std::string& list) const;
   [[nodiscard]] size_t patterns() const { return Of(Subject::kPattern).size(); }
   // Of standalone clients, to channels and patterns that keyspace notifications may match.
@@ -82,11 +87,12 @@ class PubSub final : public store::SubscriberView {
     std::optional<store::Glob> pattern;
     std::map<uint64_t, Session*> sessions;  // by id
   };
-  using Subscriptions = std::map<std::string, Subscription, std::less<>>;
+  using Subscriptions = std::map<Position, Subscription>;
 
   [[nodiscard]] const Subscriptions& Of(Subject subject) const {
     return subscriptions_[static_cast<size_t>(subject)];
   }
+  [[nodiscard]] const Subscription* Find(Subject subject, std::string_view name) const;
   // The next one to deliver.
   Published Take(Index applied);
   static void Hand(const Published& message, std::string_view pattern,
@@ -94,6 +100,8 @@ class PubSub final : public store::SubscriberView {
 
   Observer observer_;
   std::array<Subscriptions, 3> subscriptions_;
+  uint64_t last_serial_ = 0;
+  absl::flat_hash_map<std::pair<Subject, std::string_view>, Subscriptions::iterator> by_name_;
   std::set<uint64_t> clients_;  // their sessions' ids
   size_t event_subscriptions_ = 0;
   std::deque<Published> messages_;

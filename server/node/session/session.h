@@ -20,6 +20,7 @@
 #include <map>
 #include <optional>
 #include <utility>
+#include "absl/container/btree_set.h"
 #include "base/ids.h"
 #include "base/time.h"
 #include "resp/parser.h"
@@ -201,7 +202,7 @@ struct Session {
   std::unique_ptr<BlockedCommand> blocked;     // the command that waits, or tries to end the wait
   std::unique_ptr<ClientTracking> tracking;
   std::vector<store::WatchedKey> watched;  // server/node/push/key_watchers.h
-  std::array<std::set<std::string, std::less<>>, 3> subscriptions;  // by Subject
+  std::array<absl::btree_set<std::string, std::less<>>, 3> subscriptions;  // by Subject
   uint32_t event_subscriptions = 0;  // those of them that keyspace notifications may match
   bool watch_broken = false;         // a watched key has changed
   std::string name;
