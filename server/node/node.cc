@@ -327,24 +327,17 @@ void Node::EndTurn(Now time) {
   if (awaited && !parts_->importer.AwaitsLog()) parts_->router.EntryApplied();
   parts_->room.EvictIfFull();
   parts_->room.TellShortOfMemory();
-  if (draining()) {
-    parts_->save_points.SaveForStop();
-  } else {
-    parts_->save_points.SaveIfDue();
-  }
-  parts_->stats.Sample();
+  if (draining()) parts_->save_points.SaveForStop();
   parts_->carrier.Send();
   if (parts_->pause.until() != Pause::kNever) parts_->relay.RecallPops();
   parts_->relay.Send();
   parts_->feature.Tell();
-  parts_->liveness.ReportIfDue();
-  parts_->uses.TellIfDue();
   parts_->blocked.EndExpired();
   parts_->catch_up.Look(parts_->leader.cut_off());
   if (!parts_->groups.far_nodes().empty()) parts_->health.Probe();
   parts_->auto_members.Tend(caught_up(), draining());
   parts_->search.Tend();
-  parts_->rejoin.Tend();
+  if (now().boot_us >= periodic_at_) RunPeriodicTasks();
   parts_->own_address.TellIfDue();
   const bool served = member_.Serves();
   member_.EndTurn();
@@ -360,7 +353,6 @@ void Node::EndTurn(Now time) {
   TendPeers();
   parts_->file_edits.Tend();
   parts_->replicas.Tend(parts_->neighbours.Retired());
-  parts_->snapshot_readers.Tend();
   parts_->notifications.Deliver();
   parts_->guests.SendReplies();
   TendGroups();
@@ -369,13 +361,27 @@ void Node::EndTurn(Now time) {
     parts_->stats.EndTurn(now().boot_us + stopwatch().Read() - began);
 }
 
+// These have much longer periods of their own, and no request waits for them. Asking each of them
+// in every turn would cost a cache miss.
+void Node::RunPeriodicTasks() {
+  constexpr Micros kPeriodicUs = 2'000;
+  periodic_at_ = now().boot_us + kPeriodicUs;
+  if (!draining()) parts_->save_points.SaveIfDue();
+  parts_->stats.Sample();
+  parts_->liveness.ReportIfDue();
+  parts_->uses.TellIfDue();
+  parts_->rejoin.Tend();
+  parts_->link_check.Tend();
+  parts_->snapshot_readers.Tend();
+  parts_->risks.Tend();
+}
+
 void Node::TendPeers() {
   for (const NodeReport& report : parts_->survey.TakeReports()) {
     parts_->addresses.OnReport(report);
     parts_->rivals.OnReport(report);
   }
   parts_->addresses.Tend();
-  parts_->link_check.Tend();
   if (parts_->notifications.subscribers().Tend()) parts_->replies.Resume(Stall::kCounts);
   // The leader's address may be known now, or this node may have been removed.
   if (parts_->neighbours.Look()) {
@@ -388,7 +394,6 @@ void Node::TendGroups() {
   parts_->slots.NoticeScripts();
   parts_->slots.NoticeSplit();
   parts_->slots.StopParkTimers();
-  parts_->risks.Tend();
   const bool wants_events =
       config().proxy_all_events && parts_->notifications.pubsub().event_subscriptions() > 0;
   if (parts_->group_teller.Tell(draining(), wants_events)) FollowHosts();

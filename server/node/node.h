@@ -178,6 +178,7 @@ class Node final : public Surroundings, private replica::Clients, private replic
 
   bool TellTime(Now time);
   void FollowLeadership();
+  void RunPeriodicTasks();
   void TendPeers();
   void TendGroups();
   void FollowHosts();
@@ -204,6 +205,7 @@ class Node final : public Surroundings, private replica::Clients, private replic
   disk::SnapshotStore& snapshots_;
   replica::Background& background_;
   UndoFiles* undo_;
+  Micros periodic_at_ = 0;
   std::unique_ptr<Parts> parts_;
   replica::Member member_;  // last: it calls back into everything above
 };
