@@ -35,6 +35,7 @@ class PeerLinks::Dialled final : public std::enable_shared_from_this<Dialled>,
   [[nodiscard]] bool in_clear() const { return connected_ && !encrypted_; }
   void Reset();  // ends the connection, and dials again
   [[nodiscard]] size_t queued() const { return stream_.queued(); }
+  [[nodiscard]] Stream& stream() { return stream_; }
 
  private:
   void Connect(const PeerPlace::Endpoints& found);

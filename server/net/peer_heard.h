@@ -39,6 +39,7 @@ class PeerLinks::Heard final : public std::enable_shared_from_this<Heard>, priva
   [[nodiscard]] bool in_clear() const { return greeted() && !encrypted_; }
   [[nodiscard]] bool closed() const { return closed_; }
   [[nodiscard]] NodeId from() const { return hello_.from; }
+  [[nodiscard]] Micros read_at() const { return stream_.read_at().boot_us; }
   [[nodiscard]] const Hello& hello() const { return hello_; }
   [[nodiscard]] const std::string& source_ip() const { return source_ip_; }
 

@@ -136,6 +136,24 @@ void PeerLinks::MakeRoomForStranger() {
 void PeerLinks::CloseStuck(Micros now) {
   std::erase_if(heard_, std::mem_fn(&Heard::closed));
   for (const std::shared_ptr<Heard>& heard : heard_) heard->CloseIfStuck(now);
+  MuteOneSidedPeers(std::exchange(checked_at_, now));
+}
+
+// A proxy that hangs keeps a follower's links open and delivers nothing. Replies on the leader's
+// own links must not hide that, or a leader that no forwarded command reaches would stay.
+void PeerLinks::MuteOneSidedPeers(Micros since) {
+  constexpr int kMostOneSidedChecks = 4;
+  for (auto& [id, speaking] : dialled_) {
+    const auto visitor = visitors_.find(id);
+    const auto control = visitor == visitors_.end() ? nullptr : visitor->second.control.lock();
+    Stream& bulk = speaking.links[1]->stream();
+    if (!node_->member().core().IsLeader() || (control != nullptr && control->read_at() >= since)) {
+      speaking.one_sided_checks = 0;
+    } else if (bulk.read_at().boot_us >= since) {
+      ++speaking.one_sided_checks;
+    }
+    bulk.SetMuted(speaking.one_sided_checks >= kMostOneSidedChecks);
+  }
 }
 
 void PeerLinks::ControlLost(NodeId peer) {

@@ -73,7 +73,7 @@ class PeerLinks final : public PeerWire {
   [[nodiscard]] size_t QueuedBytes(NodeId to) const override;
   void SendNow() override;
   void Ask(const Question& question, const std::function<void(const Answer&)>& answered) override;
-  // Hangs up on peers that have begun something and do not go on. Call it now and then.
+  // Hangs up on peers that have begun something and do not go on. Call it four times a second.
   void CloseStuck(Micros now);
   // Call it once a turn: writes the messages of the turn.
   void EndTurn();
@@ -99,6 +99,7 @@ class PeerLinks final : public PeerWire {
   void OnReset(NodeId peer);
   void Visited(NodeId peer, const std::shared_ptr<Heard>& heard);
   void Reconcile();
+  void MuteOneSidedPeers(Micros since);
   void NoteRejection(std::string_view why);
   [[nodiscard]] bool SendBack(NodeId to, const PeerMessage& message);
 
@@ -117,6 +118,7 @@ class PeerLinks final : public PeerWire {
   struct Speaking {
     std::shared_ptr<PeerCandidates> candidates;
     std::vector<std::shared_ptr<Dialled>> links;  // control, bulk, beat
+    int one_sided_checks = 0;  // they found replies, and nothing on the peer's own control link
   };
   // A node that has dialled this one. It may have moved, or be a member only in a configuration
   // that is not here yet. Its link gives more addresses to try, as long as it is open.
@@ -138,6 +140,7 @@ class PeerLinks final : public PeerWire {
   std::vector<std::shared_ptr<Heard>> questions_;  // those that wait for their reply
   bool demanded_ = false;                          // encryption, at the end of the last turn
   std::vector<Stream*> unwritten_;                 // they have got messages since their last write
+  Micros checked_at_ = 0;
   Stats stats_;
   bool stopped_ = false;
 };

@@ -87,7 +87,8 @@ Result<size_t> PeerLinks::Stream::TakeMessage(std::span<char> bytes, const raft:
   if (state == FrameState::kBroken) return Status(StatusCode::kCorrupt, why);
   if (state != FrameState::kReady) return size_t{0};
   if (const auto* on = std::get_if<OnBranch>(&message)) peer_branch_ = on->branch;
-  if (links_.node_->OnPeer(peer_, std::move(message), read_at_, peer_branch_)) return size;
+  if (is_muted_ || links_.node_->OnPeer(peer_, std::move(message), read_at_, peer_branch_))
+    return size;
   return Status(StatusCode::kInvalid,
                 "node " + std::to_string(peer_.value()) + " sent an impossible term or index");
 }

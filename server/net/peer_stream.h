@@ -47,6 +47,8 @@ class PeerLinks::Stream final : private SocketWatcher {
   void SendWithoutBranch(const PeerMessage& message);
   // Passes the first frame's message to the node. Returns its size, or 0 if it is incomplete.
   Result<size_t> TakeMessage(std::span<char> bytes, const raft::Whole& whole);
+  // While it is muted, received messages are dropped.
+  void SetMuted(bool is_muted) { is_muted_ = is_muted; }
   // Writes the queue as far as the socket accepts it now, and the rest later.
   void Write();
 
@@ -73,6 +75,7 @@ class PeerLinks::Stream final : private SocketWatcher {
   Branch told_branch_;  // this node's, as the other end knows it
   Now read_at_;
   bool is_full_ = false;
+  bool is_muted_ = false;
   bool is_listed_ = false;  // in PeerLinks::unwritten_
 };
 
