@@ -3,6 +3,7 @@
 // The promises about slow members and overload (docs/guarantees.md), as liveness properties.
 #include <algorithm>
 #include <list>
+#include <set>
 
 #include "server/commands/diagnosis.h"
 #include "tests/sim/scenario.h"
@@ -148,6 +149,32 @@ void ThinLinkCatchesUp(Lab& lab) {
   story.ExpectSameLeader();
 }
 
+// A pause makes the leader check for lost pieces, although none is lost.
+void SnapshotToAPausingNode(Lab& lab) {
+  SlowStory story(lab, 1 << 20);
+  lab.Kill(story.slow);
+  lab.Run(kOneSecond);
+  for (int i = 0; i < 20; ++i) story.Write(story.leader, 1, 100'000);
+  story.AwaitWriters();
+  lab.Run(kOneSecond);
+  story.LimitLinksOf(story.slow, 300'000);
+  std::set<uint64_t> offsets;
+  lab.network().SetTap([&](NodeId /*from*/, NodeId /*to*/, server::PeerMessage& message) {
+    const auto* piece = std::get_if<raft::InstallSnapshot>(std::get_if<raft::Message>(&message));
+    if (piece != nullptr && piece->bytes.size() > 0)
+      lab.Expect(offsets.insert(piece->offset).second, "each piece once");
+    return true;
+  });
+  lab.Start(story.slow);
+  for (int i = 0; i < 4; ++i) {
+    lab.Run(kOneSecond);
+    lab.node(story.slow).Pause(lab.ET(3));
+  }
+  story.AwaitEqual(18 * kOneSecond);
+  lab.network().SetTap(nullptr);
+  lab.Expect(offsets.size() > 1, "a snapshot is sent");
+}
+
 void SnapshotOverAThinLink(Lab& lab) {
   SlowStory story(lab, 1 << 20);
   lab.Kill(story.slow);
@@ -233,6 +260,7 @@ constexpr Scenario kSlowScenarios[] = {
     {240, "a node whose disk hangs forwards, and then releases its clients", DiskHangs},
     {241, "a follower behind a thin link catches up", ThinLinkCatchesUp},
     {242, "a snapshot crosses a thin link once", SnapshotOverAThinLink},
+    {242, "pauses of its receiver repeat no piece of a snapshot", SnapshotToAPausingNode},
     {243, "a bulk load through a slow follower", BulkLoadThroughASlowFollower},
     {244, "overload only slows writers down", AllAreOverloaded},
     {245, "disks stall in turn while a node is down", DisksStallInTurnWithOneNodeDown},

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "tests/sim/scenario.h"
+#include "tests/sim/talker.h"
 
 namespace kvorum::sim {
 namespace {
@@ -342,6 +343,39 @@ void CarriedAcrossASnapshot(Lab& lab) {  // 63
   }
 }
 
+// A follower gets neither the entry of its forwarded write nor the reply, but a snapshot that has
+// the write. A failover comes before or after that.
+void ForwardedWriteInASnapshot(Lab& lab) {  // 63
+  lab.plan.keep_log_bytes = 512;
+  lab.plan.delay_most_us = 300;
+  lab.plan.sync_most_us = 300;
+  const NodeId old = lab.Begin();
+  lab.Run(100'000);
+  const NodeId follower = lab.Others(old)[0];
+  const NodeId other = lab.Others(old)[1];
+  bool gets_entries = false;
+  lab.network().SetTap([&](NodeId from, NodeId to, server::PeerMessage& message) {
+    if (from != old) return true;
+    if (std::holds_alternative<raft::Message>(message)) return gets_entries || to != follower;
+    return !std::holds_alternative<server::ForwardReply>(message);
+  });
+  Talker writer(lab, follower);
+  writer.Say({"INCR", "once"}, [](const std::string& /*reply*/) {});
+  lab.Run(lab.ET(2));
+  for (int i = 0; i < 5; ++i)
+    lab.Ask(old, {"SET", "probe", std::string(2'000, 'x') + lab.Unique()});
+  for (const NodeId id : {old, other}) RequestSnapshot(lab, id);
+  lab.Run(60'000);
+  gets_entries = lab.rng.Below(2) == 0;
+  lab.Run(100'000);
+  lab.Kill(old);
+  lab.Run(1'000'000);
+  lab.network().SetTap(nullptr);
+  const replica::Member& member = lab.node(follower).node().member();
+  lab.Expect(member.inbox().bytes_received().Get() > 0, "a snapshot is sent");
+  lab.Expect(Talker(lab, other).Ask({"GET", "once"}) == "$1\r\n1\r\n", "the write runs once");
+}
+
 constexpr Scenario kScenarios[] = {
     {53, "crash at every step of taking a snapshot", CrashAtEveryStep},
     {54, "crash at every step of installing one", CrashWhileInstalling},
@@ -356,6 +390,7 @@ constexpr Scenario kScenarios[] = {
     {61, "no space for a snapshot", NoSpaceForASnapshot},
     {62, "replay and load give equal states", ReplayEqualsLoad},
     {62, "changes behind the cut of a long snapshot", ChangesBehindTheCut},
+    {63, "a forwarded write that an installed snapshot covers", ForwardedWriteInASnapshot},
     {63, "a proposal that an installed snapshot covers", ProposedAcrossASnapshot},
     {63, "carried commands across an installed snapshot", CarriedAcrossASnapshot},
 };
