@@ -174,7 +174,7 @@ class Measure:
             return self.redis_benchmark(system, shape)
         after = ["--after", system.after] if system.after else []
         if shape.base == "read" and "--value-size" in shape.argv:
-            self.run_bench(system, "--fill", *shape.argv[:shape.argv.index("--reads")])
+            self.run_bench(system, "--fill", "--pipeline", 16, *shape.argv[:shape.argv.index("--reads")])
         cpu = system.cpu_seconds_each()
         result = self.run_bench(system, "--duration", self.duration_s, *shape.argv, *after)
         cpu = cpu_since(system, cpu)
