@@ -253,6 +253,20 @@ void PeerLinks::Dialled::Reset() {
   Dial();  // at once: whether the port refuses says what has happened
 }
 
+// A slow disk or network never resets a link here: only replies that arrive the other way do.
+void PeerLinks::Dialled::ResetIfRepliesAreLost(const Stream& copies, Micros since) {
+  constexpr int kMostLostReplies = 8;
+  const Micros replied_at = stream_.replied_at(kind_);
+  if (replied_at == 0 || replied_at >= since) {
+    lost_replies_ = 0;
+  } else if (copies.replied_at(kind_) >= since && ++lost_replies_ == kMostLostReplies) {
+    links_.host_.Log(
+        Host::Level::kWarning,
+        "reconnecting to node " + std::to_string(peer_.value()) + ": its replies do not arrive");
+    Reset();
+  }
+}
+
 // Not at once, because other nodes may start a little later. One complaint for all links to a peer
 // is enough. It names the address that the operator has configured.
 void PeerLinks::Dialled::Complain(const std::string& why) {

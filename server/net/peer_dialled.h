@@ -34,6 +34,9 @@ class PeerLinks::Dialled final : public std::enable_shared_from_this<Dialled>,
   [[nodiscard]] bool connected() const { return connected_; }
   [[nodiscard]] bool in_clear() const { return connected_ && !encrypted_; }
   void Reset();  // ends the connection, and dials again
+  // Call it four times a second, with the time of the previous call. `copies` is the peer's own
+  // control link, which carries a copy of a few replies.
+  void ResetIfRepliesAreLost(const Stream& copies, Micros since);
   [[nodiscard]] size_t queued() const { return stream_.queued(); }
   [[nodiscard]] Stream& stream() { return stream_; }
 
@@ -59,6 +62,7 @@ class PeerLinks::Dialled final : public std::enable_shared_from_this<Dialled>,
   std::shared_ptr<PeerPlace> place_;   // the candidate in use
   std::shared_ptr<PeerPlace> worked_;  // where the peer last accepted this link, or null
   LinkKind kind_;
+  int lost_replies_ = 0;  // checks that found only a copy, since the last reply on this link
   boost::asio::ip::tcp::socket socket_;  // until it is connected
   Stream stream_;
   boost::asio::steady_timer timer_;

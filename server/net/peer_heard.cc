@@ -70,6 +70,7 @@ void PeerLinks::Heard::Close() {
 }
 
 void PeerLinks::Heard::CloseIfStuck(Micros now) {
+  is_copy_due_ = true;
   if (greeted() && stream_.inbox().Begun() && now - stream_.read_at().boot_us > kFramePatienceUs) {
     Reject("node " + std::to_string(hello_.from.value()) + " timed out in the middle of a message");
   }

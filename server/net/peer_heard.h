@@ -11,6 +11,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include <span>
 #include "server/net/peer_handshake.h"
@@ -31,8 +32,11 @@ class PeerLinks::Heard final : public std::enable_shared_from_this<Heard>, priva
 
   // On a link for a question: sends the reply when the node has it. Call it after each turn.
   void ReplyIfReady();
-  // Only on an encrypted link of a member: see ReturnLinkFor.
-  void SendBack(const PeerMessage& message) { stream_.Send(message); }
+  // Replies may be sent on an encrypted link of a member: see ReturnLinkFor.
+  [[nodiscard]] Stream& stream() { return stream_; }
+  // True once after each CloseIfStuck. That reply also takes this node's own link, so that the
+  // dialler notices if this connection no longer delivers.
+  [[nodiscard]] bool TakeCopyTurn() { return std::exchange(is_copy_due_, false); }
 
   // The dialler has proved to be a member, and said which one.
   [[nodiscard]] bool greeted() const { return greeted_; }
@@ -65,6 +69,7 @@ class PeerLinks::Heard final : public std::enable_shared_from_this<Heard>, priva
   bool greeted_ = false;
   bool encrypted_ = false;
   bool closed_ = false;
+  bool is_copy_due_ = false;
 };
 
 }  // namespace kvorum::server

@@ -58,16 +58,25 @@ void PeerLinks::SetPeers(std::vector<NodeAddress> peers) {
 void PeerLinks::Visited(NodeId peer, const std::shared_ptr<Heard>& heard) {
   Visitor& visitor = visitors_[peer];
   visitor.addresses = CandidatesOfCaller(heard->hello().Announced(), heard->source_ip());
-  visitor.heard = heard;
   (heard->hello().kind == LinkKind::kControl ? visitor.control : visitor.bulk) = heard;
   reconcile_ = true;
+}
+
+std::shared_ptr<PeerLinks::Heard> PeerLinks::Visitor::OpenLink(LinkKind kind) const {
+  std::shared_ptr<Heard> link = (kind == LinkKind::kControl ? control : bulk).lock();
+  return link == nullptr || link->closed() ? nullptr : link;
+}
+
+std::shared_ptr<PeerLinks::Heard> PeerLinks::LinkFrom(NodeId peer, LinkKind kind) const {
+  const auto it = visitors_.find(peer);
+  return it == visitors_.end() ? nullptr : it->second.OpenLink(kind);
 }
 
 void PeerLinks::Reconcile() {
   reconcile_ = false;
   std::erase_if(visitors_, [](const auto& visitor) {
-    const std::shared_ptr<Heard> heard = visitor.second.heard.lock();
-    return heard == nullptr || heard->closed();
+    return !visitor.second.OpenLink(LinkKind::kControl) &&
+           !visitor.second.OpenLink(LinkKind::kBulk);
   });
   std::map<NodeId, std::vector<NodeAddress>> wanted;
   for (const NodeAddress& peer : peers_) wanted[peer.id].push_back(peer);
@@ -136,7 +145,14 @@ void PeerLinks::MakeRoomForStranger() {
 void PeerLinks::CloseStuck(Micros now) {
   std::erase_if(heard_, std::mem_fn(&Heard::closed));
   for (const std::shared_ptr<Heard>& heard : heard_) heard->CloseIfStuck(now);
-  MuteOneSidedPeers(std::exchange(checked_at_, now));
+  const Micros since = std::exchange(checked_at_, now);
+  MuteOneSidedPeers(since);
+  for (auto& [id, speaking] : dialled_) {
+    const std::shared_ptr<Heard> control = LinkFrom(id, LinkKind::kControl);
+    if (control == nullptr) continue;
+    speaking.links[0]->ResetIfRepliesAreLost(control->stream(), since);
+    speaking.links[1]->ResetIfRepliesAreLost(control->stream(), since);
+  }
 }
 
 // A proxy that hangs keeps a follower's links open and delivers nothing. Replies on the leader's
@@ -144,13 +160,15 @@ void PeerLinks::CloseStuck(Micros now) {
 void PeerLinks::MuteOneSidedPeers(Micros since) {
   constexpr int kMostOneSidedChecks = 4;
   for (auto& [id, speaking] : dialled_) {
-    const auto visitor = visitors_.find(id);
-    const auto control = visitor == visitors_.end() ? nullptr : visitor->second.control.lock();
+    const std::shared_ptr<Heard> control = LinkFrom(id, LinkKind::kControl);
     Stream& bulk = speaking.links[1]->stream();
     if (!node_->member().core().IsLeader() || (control != nullptr && control->read_at() >= since)) {
       speaking.one_sided_checks = 0;
-    } else if (bulk.read_at().boot_us >= since) {
-      ++speaking.one_sided_checks;
+    } else if (bulk.replied_at(LinkKind::kBulk) >= since &&
+               ++speaking.one_sided_checks == kMostOneSidedChecks) {
+      host_.Log(Host::Level::kWarning, "ignoring the replies of node " +
+                                           std::to_string(id.value()) +
+                                           ": its own link to this node delivers nothing");
     }
     bulk.SetMuted(speaking.one_sided_checks >= kMostOneSidedChecks);
   }
@@ -178,16 +196,14 @@ void PeerLinks::SendToPeer(NodeId to, PeerMessage message) {
   if (!link.connected() || !SendBack(to, message)) link.Send(message);
 }
 
-// False: the message has to take a link of this node.
+// False: the message has to take a link of this node, instead or in addition.
 bool PeerLinks::SendBack(NodeId to, const PeerMessage& message) {
   const std::optional<LinkKind> kind = ReturnLinkFor(message);
   if (!kind || node_->machine().feature_level() < store::kReplyLinksLevel) return false;
-  const auto it = visitors_.find(to);
-  if (it == visitors_.end()) return false;
-  const auto heard = (kind == LinkKind::kControl ? it->second.control : it->second.bulk).lock();
-  if (heard == nullptr || heard->closed() || heard->in_clear()) return false;
-  heard->SendBack(message);
-  return true;
+  const std::shared_ptr<Heard> heard = LinkFrom(to, *kind);
+  if (heard == nullptr || heard->in_clear()) return false;
+  heard->stream().Send(message);
+  return !heard->TakeCopyTurn();
 }
 
 bool PeerLinks::IsConnected(NodeId to) const {

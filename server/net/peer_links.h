@@ -98,6 +98,8 @@ class PeerLinks final : public PeerWire {
   void MakeRoomForStranger();
   void OnReset(NodeId peer);
   void Visited(NodeId peer, const std::shared_ptr<Heard>& heard);
+  // The open link that the peer has dialled, or null.
+  [[nodiscard]] std::shared_ptr<Heard> LinkFrom(NodeId peer, LinkKind kind) const;
   void Reconcile();
   void MuteOneSidedPeers(Micros since);
   void NoteRejection(std::string_view why);
@@ -121,12 +123,13 @@ class PeerLinks final : public PeerWire {
     int one_sided_checks = 0;  // they found replies, and nothing on the peer's own control link
   };
   // A node that has dialled this one. It may have moved, or be a member only in a configuration
-  // that is not here yet. Its link gives more addresses to try, as long as it is open.
+  // that is not here yet. Its links give more addresses to try, as long as one is open.
   struct Visitor {
     std::vector<NodeAddress> addresses;
-    std::weak_ptr<Heard> heard;
     std::weak_ptr<Heard> control;  // its newest link of each kind
     std::weak_ptr<Heard> bulk;
+
+    [[nodiscard]] std::shared_ptr<Heard> OpenLink(LinkKind kind) const;
   };
   // Ends the bulk link, too: it would notice the end of its peer much later.
   void ControlLost(NodeId peer);

@@ -43,6 +43,7 @@ void PeerLinks::Stream::Close() {
   queue_.Clear();
   std::erase(links_.unwritten_, this);
   is_full_ = is_listed_ = false;
+  control_reply_at_ = bulk_reply_at_ = 0;
 }
 
 void PeerLinks::Stream::SetTcpOption(int option, int value) {
@@ -87,6 +88,8 @@ Result<size_t> PeerLinks::Stream::TakeMessage(std::span<char> bytes, const raft:
   if (state == FrameState::kBroken) return Status(StatusCode::kCorrupt, why);
   if (state != FrameState::kReady) return size_t{0};
   if (const auto* on = std::get_if<OnBranch>(&message)) peer_branch_ = on->branch;
+  if (const std::optional<LinkKind> kind = ReturnLinkFor(message))
+    (kind == LinkKind::kControl ? control_reply_at_ : bulk_reply_at_) = read_at_.boot_us;
   if (is_muted_ || links_.node_->OnPeer(peer_, std::move(message), read_at_, peer_branch_))
     return size;
   return Status(StatusCode::kInvalid,

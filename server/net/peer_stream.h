@@ -57,6 +57,10 @@ class PeerLinks::Stream final : private SocketWatcher {
   [[nodiscard]] PeerInbox& inbox() { return inbox_; }
   [[nodiscard]] size_t queued() const { return queue_.bytes(); }
   [[nodiscard]] Now read_at() const { return read_at_; }
+  // When this connection last delivered a reply to a request on a link of that kind. 0: never.
+  [[nodiscard]] Micros replied_at(LinkKind kind) const {
+    return kind == LinkKind::kControl ? control_reply_at_ : bulk_reply_at_;
+  }
 
  private:
   void OnReady(Readiness readiness) override;
@@ -74,6 +78,8 @@ class PeerLinks::Stream final : private SocketWatcher {
   Branch peer_branch_;
   Branch told_branch_;  // this node's, as the other end knows it
   Now read_at_;
+  Micros control_reply_at_ = 0;
+  Micros bulk_reply_at_ = 0;
   bool is_full_ = false;
   bool is_muted_ = false;
   bool is_listed_ = false;  // in PeerLinks::unwritten_

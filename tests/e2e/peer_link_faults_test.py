@@ -1,0 +1,102 @@
+# SPDX-License-Identifier: Apache-2.0
+"""peer_link_faults_test.py <kvorum-server>
+
+Faults of single peer connections, as a proxy between the nodes causes them.
+"""
+import select
+import socket
+import socketserver
+import struct
+import sys
+import threading
+import time
+import unittest
+from contextlib import suppress
+
+from kvorum_cluster import Cluster, free_port, wait_until
+
+SERVER = sys.argv.pop(1)
+CONTROL, BULK = 1, 2
+HELLO = struct.Struct("<40xB8xQ")  # link kind and sender: docs/formats/peer.md
+
+
+class Link(socketserver.BaseRequestHandler):
+    name = None
+    is_closed = False
+    drops_replies = False
+
+    def handle(self):
+        with suppress(OSError), socket.create_connection(("127.0.0.1", self.server.target)) as listener:
+            while not self.is_closed:
+                for source in select.select([self.request, listener], [], [], 0.1)[0]:
+                    data = source.recv(1 << 16)
+                    if not data:
+                        return
+                    if source is self.request:
+                        self.register(data)
+                        listener.sendall(data)
+                    elif not self.drops_replies:
+                        self.request.sendall(data)
+
+    def register(self, data):
+        if self.name is None:
+            self.name = HELLO.unpack_from(data)
+            self.server.links[self.name] = self
+
+
+class Proxy(socketserver.ThreadingTCPServer):
+    allow_reuse_address = True
+
+    def __init__(self, port):
+        super().__init__(("127.0.0.1", port), Link)
+        self.target = free_port()
+        self.links = {}  # the newest, by kind and sender
+
+
+class Proxied(Cluster):
+    def __init__(self):
+        super().__init__(SERVER, options=["--election-timeout", 2000])
+        self.proxies = {number: Proxy(node.peer_port) for number, node in self.nodes.items()}
+
+    def arguments(self, number):
+        return [*super().arguments(number), "--raft-port", str(self.proxies[number].target)]
+
+
+class PeerLinkFaults(unittest.TestCase):
+    def setUp(self):
+        self.cluster = Proxied()
+        for proxy in self.cluster.proxies.values():
+            threading.Thread(target=self.enterContext(proxy).serve_forever).start()
+            self.addCleanup(proxy.shutdown)
+        self.enterContext(self.cluster).finish_starts()
+        self.leader = self.cluster.wait_for_leader()
+        self.follower, spare = (number for number in self.cluster.nodes if number != self.leader)
+        self.cluster.kill(spare)
+        self.client = self.enterContext(self.cluster.client(self.follower, proxy=True, timeout=60))
+        self.work()
+
+    def work(self):
+        self.assertEqual(self.client("INCR", "n"), int(self.client("GET", "n")))
+
+    def break_link(self, kind, sender, receiver, fault):
+        links = self.cluster.proxies[receiver].links
+        broken = links[kind, sender]
+        setattr(broken, fault, True)
+        wait_until(lambda: self.work() or links[kind, sender] is not broken, "a new connection")
+
+    def test_a_follower_still_counts_after_its_bulk_link_has_reconnected(self):
+        for _ in range(2):
+            self.break_link(BULK, self.follower, self.leader, "is_closed")
+            self.work()
+        until = time.monotonic() + 2
+        while time.monotonic() < until:
+            self.work()
+
+    def test_a_link_that_loses_its_replies_is_replaced(self):
+        self.break_link(BULK, self.leader, self.follower, "drops_replies")
+        self.break_link(CONTROL, self.follower, self.leader, "drops_replies")
+        self.work()
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
