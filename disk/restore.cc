@@ -251,8 +251,9 @@ Result<Restored> Restore(Files& files, const std::string& source, const std::str
   if (Status status = Mark(files, target); !status.ok()) return status;
   Result<Source> opened = OpenSource(files, source, voters.size(), make);
   if (!opened.ok()) return opened.status();
-  return Fill(files, source, std::move(opened).value(), target, identity,
-              raft::Configuration(voters));
+  raft::Configuration members(voters);
+  if (opened.value().made) members.addresses = opened.value().made->addresses;
+  return Fill(files, source, std::move(opened).value(), target, identity, members);
 }
 
 }  // namespace kvorum::disk

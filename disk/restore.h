@@ -37,6 +37,8 @@ struct MadeState {
   std::function<Result<bool>(std::string&)> next;
   raft::Group group{};
   Seeds seeds{};
+  std::map<NodeId, std::string>
+      addresses{};  // of the members; none: their configurations have them
 };
 
 // Nothing: the source's files are copied as they are.

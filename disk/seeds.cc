@@ -47,7 +47,7 @@ Result<Seeds> ReadSeeds(Files& files, const std::string& dir) {
   }
   const uint32_t crc = in.U32();
   if (!in.Done() || magic != kSeedsMagic || crc != Crc32c(0, all.substr(0, all.size() - 4)))
-    return Status(StatusCode::kCorrupt, path + ": corrupt; cluster-group lines can replace it");
+    return Status(StatusCode::kCorrupt, path + ": corrupt; cluster-shard lines can replace it");
   return seeds;
 }
 

@@ -15,7 +15,7 @@
 
 #include "disk/files.h"
 #include "server/crash_report.h"
-#include "store/apply_position.h"
+#include "store/command/apply_position.h"
 
 namespace kvorum::server {
 namespace {

@@ -11,7 +11,7 @@
 
 #include "metrics/process.h"
 #include "server/net/log_lines.h"
-#include "store/apply_position.h"
+#include "store/command/apply_position.h"
 
 namespace kvorum::server {
 namespace {

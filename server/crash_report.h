@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The last line of a process that crashes. It names the command that was being applied
-// (store/apply_position.h), which the operator needs for `kvorum-tool restore --skip`.
+// (store/command/apply_position.h), which the operator needs for `kvorum-tool restore --skip`.
 #pragma once
 
 #include <atomic>

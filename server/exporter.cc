@@ -149,8 +149,7 @@ void Exporter::AddDisk() {
   catalog_.Add("kvorum_wal_bytes", "Size of all WAL segment files, including preallocated ones.",
                wal.disk_bytes);
   catalog_.Add("kvorum_backup_last_timestamp_seconds",
-               "Unix time at which kvorum-tool last finished a backup from this node. 0: none "
-               "since the node started.",
+               "Unix time at which kvorum-tool last finished a backup from this node. 0: none.",
                node_.stats().count().backup_at_ms, {}, 1e-3);
   catalog_.Add("kvorum_snapshots_total", "Snapshots written.", taker.taken);
   catalog_.Add("kvorum_snapshot_failures_total", "Snapshots that could not be written.",

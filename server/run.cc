@@ -116,8 +116,12 @@ void InviteClients(const Config& config) {
   const NodeAddress* self = &config.Self();
   const uint16_t plain = config.port != 0 ? config.port : config.proxy_port;
   const uint16_t tls = config.tls_port != 0 ? config.tls_port : config.tls_proxy_port;
-  if (plain != 0) spdlog::info("ready for clients: redis-cli -h {} -p {}", self->host, plain);
-  if (tls != 0) spdlog::info("ready for clients: redis-cli -h {} -p {} --tls", self->host, tls);
+  // Any node of a cluster may reply MOVED.
+  const char* const follow = self->peer_port != 0 ? " -c" : "";
+  if (plain != 0)
+    spdlog::info("ready for clients: redis-cli -h {} -p {}{}", self->host, plain, follow);
+  if (tls != 0)
+    spdlog::info("ready for clients: redis-cli -h {} -p {} --tls{}", self->host, tls, follow);
   if (plain == 0 && tls == 0) spdlog::info("ready for clients: redis-cli -s {}", config.unixsocket);
   const auto local = [](std::string_view host) {
     return IsLoopback(host.substr(host.starts_with('-') ? 1 : 0));

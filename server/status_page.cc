@@ -12,6 +12,8 @@
 #include "server/config/cluster_nodes.h"
 #include "server/config/version.h"
 #include "server/node/capacity/room.h"
+#include "server/node/cluster/feature_teller.h"
+#include "server/node/cluster/group_map.h"
 #include "server/node/cluster/neighbours.h"
 #include "server/node/session/statistics.h"
 #include "server/status_page_html.h"
@@ -65,7 +67,21 @@ std::string ProblemOf(const Diagnosis::Finding& finding) {
       .Finish();
 }
 
-std::string ShardOf(const Shard& shard) {
+// Of another shard, only a node that answers is known to be a learner.
+int FailuresTolerated(const Node& node, const Shard& shard) {
+  int voters = 0;
+  int up = 0;
+  for (const Shard::Member& member : shard.members) {
+    const bool is_up = shard.own ? IsUp(node, member.id) : node.groups().Reaches(member.id);
+    const bool votes = shard.own ? node.member().core().configuration().IsVoter(member.id)
+                                 : !is_up || node.groups().far_nodes().at(member.id).hosts;
+    voters += votes ? 1 : 0;
+    up += votes && is_up ? 1 : 0;
+  }
+  return shard.up ? std::max(up - (voters / 2 + 1), 0) : 0;
+}
+
+std::string ShardOf(const Node& node, const Shard& shard) {
   const auto connected = std::ranges::count_if(
       shard.members, [](const Shard::Member& one) { return one.connected && !one.failed; });
   const Shard::Member& master = shard.members.front();
@@ -76,6 +92,8 @@ std::string ShardOf(const Shard& shard) {
       .Text("address", AddressText({master.id, master.address.host, master.address.port}))
       .Number("nodes", shard.members.size())
       .Number("nodes_up", connected)
+      .Text("id", disk::Hex16(shard.branch.value()))
+      .Number("failures_tolerated", FailuresTolerated(node, shard))
       .Finish();
 }
 
@@ -167,7 +185,11 @@ void StatusPage::Publish(const Diagnosis& diagnosis) {
       .Number("commit_index", core.commit().value())
       .Flag("ready", diagnosis.ready())
       .Json("problems", JsonList(diagnosis.findings, ProblemOf))
-      .Json("shards", JsonList(ShardsOf(node_, node_.config().port == 0), ShardOf))
+      .Json("shards", JsonList(ShardsOf(node_, node_.config().port == 0),
+                               [this](const Shard& shard) { return ShardOf(node_, shard); }))
+      .Flag("upgrade_held", node_.feature().hold().level != 0 ||
+                                node_.feature().Can() < machine.options().level_known)
+      .Flag("tls_reload_failed", node_.host().TlsInForce().reload_failed)
       .Text("retired", node_.neighbours().Retired())
       .Number("started_us", node_.stats().started_at())
       .Number("now_us", node_.now().boot_us)

@@ -59,9 +59,10 @@ void UndoService::Written(const std::string& path, const Status& status, uint64_
     return Warn(status.message());
   }
   written->bytes = bytes;
-  node_->host().Log(
-      Host::Level::kNotice,
-      "the state before a flush of " + std::to_string(written->keys) + " keys is in " + path);
+  node_->host().Log(Host::Level::kNotice,
+                    written->keys == 0 ? "the log since the last snapshot is in " + path
+                                       : "the state before a flush of " +
+                                             std::to_string(written->keys) + " keys is in " + path);
   uint64_t total = 0;
   for (const UndoFolder& folder : folders_) total += folder.bytes;
   const uint64_t most = (free + total) / 4;
@@ -74,6 +75,12 @@ void UndoService::Written(const std::string& path, const Status& status, uint64_
   }
 }
 
+std::string UndoService::FolderWith(Index entry) const {
+  const auto folder =
+      std::ranges::find_if(folders_, [entry](const UndoFolder& one) { return one.last >= entry; });
+  return folder == folders_.end() ? "" : UndoPathOf("", folder->last, folder->keys);
+}
+
 void UndoService::SnapshotBegins() {
   const store::Machine& machine = node_->machine();
   const uint64_t total = machine.stats().flushed_keys.Get();
@@ -81,7 +88,8 @@ void UndoService::SnapshotBegins() {
   const raft::Core& core = node_->member().core();
   const Index last = machine.applied();
   const std::string path = UndoPathOf(config_.dir, last, keys);
-  if (keys == 0 || config_.flush_undo_s == 0 ||
+  const bool is_wanted = std::exchange(keeps_next_, false) || keys > 0;
+  if (!is_wanted || config_.flush_undo_s == 0 ||
       std::ranges::count(folders_, path, &UndoFolder::path) > 0)
     return;
   if (node_->member().disk_room().is_short()) return Warn("the disk is nearly full");

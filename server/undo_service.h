@@ -23,6 +23,8 @@ class UndoService final : public UndoFiles {
   // A few times a second.
   void Tend();
   void SnapshotBegins() override;
+  void KeepNext() override { keeps_next_ = true; }
+  [[nodiscard]] std::string FolderWith(Index entry) const override;
 
  private:
   void RemoveIf(const std::function<bool(const UndoFolder&)>& condition);
@@ -35,6 +37,7 @@ class UndoService final : public UndoFiles {
   Node* node_ = nullptr;
   std::vector<UndoFolder> folders_;
   uint64_t flushed_ = 0;  // keys, until the last snapshot
+  bool keeps_next_ = false;
 };
 
 }  // namespace kvorum::server

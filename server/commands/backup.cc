@@ -17,6 +17,7 @@
 #include "server/commands/subcommands.h"
 #include "server/node/execute/batches.h"
 #include "server/node/execute/wait_list.h"
+#include "server/node/migration/backup_time.h"
 #include "server/node/migration/snapshot_readers.h"
 #include "server/node/session/statistics.h"
 
@@ -149,7 +150,7 @@ void SendPart(LocalCall& call, const raft::SnapshotMeta& meta, uint64_t offset) 
 
 void EndBackup(LocalCall& call) {
   Node& node = call.node;
-  node.stats().count().backup_at_ms.Set(node.now().wall_ms);
+  node.backup_time().BackupDone();
   node.Happened({"backup", node.member().core().term(), {{"client", call.session.peer_address}}});
   node.host().Log(Host::Level::kNotice, call.session.peer_address + " has taken a backup");
   call.reply.Ok();
@@ -159,6 +160,7 @@ void EndBackup(LocalCall& call) {
 
 void RaftBackup(LocalCall& call) {
   if (call.argv.size() == 2) return BeginBackup(call);
+  if (RaftBackupForUndo(call)) return;
   if (call.argv.size() == 3 && resp::EqualsIgnoreCase(call.argv[2], "done")) return EndBackup(call);
   if (call.argv.size() == 3 && resp::EqualsIgnoreCase(call.argv[2], "unmark")) return Unmark(call);
   if (call.argv.size() == 4 && resp::EqualsIgnoreCase(call.argv[2], "mark")) return Mark(call);

@@ -236,7 +236,11 @@ void RaftDivide(LocalCall& call) {
   if (const auto error = core.CutRefusal(plan.founders, *plan.range)) {
     // An earlier try may have ended in the log. JoinEarlierTry sees that once it is applied.
     const bool settled = call.node.machine().applied() >= core.configuration_index();
-    return RefuseChange(call, settled ? *error : raft::ChangeError::kInProgress);
+    std::string hint;
+    for (const NodeId id : plan.founders) {
+      if (hint.empty()) hint = HintOfOtherShard(call, id);
+    }
+    return RefuseChange(call, settled ? *error : raft::ChangeError::kInProgress, hint);
   }
   if (plan.dry_run) return ReplyDryRun(call, plan, sizes);
   if (const std::string warning = WarningOf(call.node, plan); !warning.empty() && !plan.force) {

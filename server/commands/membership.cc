@@ -9,6 +9,7 @@
 
 #include "disk/files.h"
 #include "server/commands/local_call.h"
+#include "server/commands/shards.h"
 #include "server/commands/subcommands.h"
 #include "server/config/cluster_nodes.h"
 #include "server/config/peer_trust.h"
@@ -117,6 +118,8 @@ void Begin(LocalCall& call, const raft::Change& change) {
   constexpr Micros kRetryAfterUs = 5'000;
   const raft::ChangeResult result = call.node.member().ProposeChange(change);
   const auto* const error = std::get_if<ChangeError>(&result);
+  if (error != nullptr && *error == ChangeError::kNotMember)
+    return RefuseChange(call, *error, HintOfOtherShard(call, change.id));
   if (error == nullptr || *error != ChangeError::kUnanswered) return AwaitOutcome(call, result);
   // Within an election timeout each voter has answered or counts as dead, so the retries end.
   call.node.waits().Begin(call, call.node.now().boot_us + kRetryAfterUs,
@@ -190,11 +193,21 @@ bool IsSameNode(const raft::Core& core, NodeId id, uint64_t incarnation) {
 
 }  // namespace
 
-void RefuseChange(LocalCall& call, ChangeError error) {
+std::string HintOfOtherShard(const LocalCall& call, NodeId id) {
+  for (const Shard& shard : ShardsOf(call)) {
+    if (shard.own || std::ranges::count(shard.members, id, &Shard::Member::id) == 0) continue;
+    const Address& leader = shard.members.front().address;
+    return ": node " + std::to_string(id.value()) + " belongs to the shard with slots " +
+           shard.slots.Text() + ", at " + leader.host + ":" + std::to_string(leader.port);
+  }
+  return {};
+}
+
+void RefuseChange(LocalCall& call, ChangeError error, const std::string& hint) {
   const raft::Core& core = call.node.member().core();
   const NodeId leader = core.leader();
   if (error != ChangeError::kNotLeader || leader == NodeId() || leader == core.id()) {
-    return call.reply.Error(TextOf(error));
+    return call.reply.Error(std::string(TextOf(error)) + hint);
   }
   const Address address = call.node.neighbours().AddressOf(leader, call.session.tls);
   const bool moved =

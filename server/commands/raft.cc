@@ -89,6 +89,19 @@ void AddDiagnosis(Fields& fields, const Node& node) {
   fields.Add("problems", names.empty() ? "none" : names);
 }
 
+void AddMaintenance(Fields& fields, const Node& node) {
+  const Config& config = node.config();
+  fields.Add("first_seed", config.auto_id ? AddressText(config.cluster_nodes.front()) : "none");
+  NodeId removed = node.member().core().configuration().removed_up_to;
+  for (const auto& [branch, record] : node.groups().records())
+    removed = std::max(removed, record.removed_up_to);
+  fields.Add("highest_removed_id", removed);
+  fields.Add("upgrade_hold", node.feature().hold().level);
+  fields.Add("upgrade_serial", node.feature().hold().serial);
+  fields.Add("last_backup_ms", node.stats().count().backup_at_ms.Get());
+  fields.AddBool("tls_reload_failed", node.host().TlsInForce().reload_failed);
+}
+
 void Info(LocalCall& call) {
   const replica::Member& member = call.node.member();
   const raft::Core& core = member.core();
@@ -156,7 +169,7 @@ void Info(LocalCall& call) {
   fields.Add("leader_changes", core.stats().leader_changes.Get());
   AddGroup(fields, call.node);
   AddDiagnosis(fields, call.node);
-  fields.Add("first_seed", config.auto_id ? AddressText(config.cluster_nodes.front()) : "none");
+  AddMaintenance(fields, call.node);
   fields.WriteTo(call.reply);
 }
 
@@ -385,7 +398,8 @@ constexpr CommandRow kSubcommands[] = {
      .docs = {"Splits the shard: the named learners become a new shard with a range of slots.",
               "7.2.0", "raft", "O(N), for N slots."},
      .syntax = "node [node ...] <SLOTS first:integer last:integer | KEYS percent> [DRYRUN] [FORCE]",
-     .local = RaftDivide},
+     .local = RaftDivide,
+     .alias = "raft|split"},
     {.name = "raft|begin",
      .arity = 2,
      .flags = kFlagsAdmin | store::kFlagBlocking | store::kFlagNoMulti,
@@ -397,7 +411,8 @@ constexpr CommandRow kSubcommands[] = {
      .flags = kFlagsLocal | store::kAclDangerous,
      .docs = {"Lists all shards with their slots, nodes and leaders.", "7.2.0", "raft",
               "O(N), for N nodes."},
-     .local = RaftGroups},
+     .local = RaftGroups,
+     .alias = "raft|shards"},
     {.name = "raft|log",
      .arity = -2,
      .flags = kFlagsAdmin,
@@ -416,7 +431,8 @@ constexpr CommandRow kSubcommands[] = {
      .flags = kFlagsAdmin | store::kFlagBlocking | store::kFlagNoMulti,
      .docs = {"Takes a snapshot, or reads a part of its file. Used by kvorum-tool backup.", "7.2.0",
               "server", "O(N), for N bytes."},
-     .syntax = "[DONE | MARK milliseconds:integer | UNMARK | index term offset]",
+     .syntax = "[DONE | MARK milliseconds:integer | UNMARK | FLUSHES | KEEP | "
+               "UNDO entry:integer [file from:integer] | index term offset]",
      .local = RaftBackup,
      .reach = store::Reach::kAllKeys},
     {.name = "raft|resume-expiry",
@@ -450,6 +466,20 @@ constexpr CommandRow kSubcommands[] = {
               "7.2.0", "raft", "O(1)"},
      .syntax = "[node]",
      .local = RaftTransfer},
+    {.name = "raft|upgrade",
+     .arity = -4,
+     .flags = kFlagsAdmin | store::kFlagNoMulti,
+     .docs = {"Holds the feature level, or lets it rise. Used by kvorum-tool upgrade.", "7.2.0",
+              "raft", "O(1)"},
+     .syntax = "serial:integer <HOLD level:integer | FINALIZE>",
+     .local = RaftUpgrade},
+    {.name = "raft|reload-secrets",
+     .arity = -2,
+     .flags = kFlagsAdmin | store::kFlagNoMulti,
+     .docs = {"Reads this node's cluster-secret-file and requirepass-file again.", "7.2.0",
+              "server", "O(1)"},
+     .syntax = "[DRYRUN]",
+     .local = RaftReloadSecrets},
     {.name = "raft|help",
      .arity = 2,
      .flags = store::kFlagLoading | store::kFlagStale,

@@ -19,12 +19,18 @@ void RaftDemote(store::LocalCall& call);
 std::string_view MembershipOf(const raft::Core& core, NodeId id);
 
 // Replies with the error, or names the leader.
-void RefuseChange(store::LocalCall& call, raft::ChangeError error);
+void RefuseChange(store::LocalCall& call, raft::ChangeError error, const std::string& hint = "");
+// ": node 5 belongs to ...", to follow an error. Empty if the node is in no other shard.
+std::string HintOfOtherShard(const store::LocalCall& call, NodeId id);
 
 void RaftBegin(store::LocalCall& call);
 void RaftDivide(store::LocalCall& call);
 void RaftGroups(store::LocalCall& call);
 void RaftBackup(store::LocalCall& call);
+// Its forms FLUSHES, KEEP and UNDO. False: it is none of them.
+bool RaftBackupForUndo(store::LocalCall& call);
+void RaftUpgrade(store::LocalCall& call);
+void RaftReloadSecrets(store::LocalCall& call);
 void RaftEndStream(store::LocalCall& call);
 void RaftResumeExpiry(store::LocalCall& call);
 void RaftDigest(store::LocalCall& call);

@@ -54,7 +54,7 @@ std::string PortFaultOf(const Config& config, const NodeAddress& self) {
       {"tls-port", config.tls_port},
       {"tls-proxy-port", config.tls_proxy_port},
       {"sentinel-port", config.sentinel_port},
-      {config.raft_port != 0 ? "raft-port" : "the peer port of cluster-nodes",
+      {config.raft_port != 0 ? "peer-port" : "the peer port of cluster-nodes",
        config.raft_port != 0 ? config.raft_port : self.peer_port},
       {"metrics-port", config.metrics_port}};
   for (size_t i = 0; i < std::size(ports); ++i) {
@@ -176,7 +176,7 @@ std::string AutoIdFaultOf(const Config& config) {
   if (!config.node_address || config.cluster_nodes.empty())
     return "node-id auto needs node-address and cluster-nodes";
   if (!config.join.empty() || !config.first_groups.empty())
-    return "node-id auto cannot be combined with join or cluster-group";
+    return "node-id auto cannot be combined with join or cluster-shard";
   const NodeAddress* const seed = FindSeed(config, *config.node_address);
   if (seed != nullptr && config.learner) return "learner: the nodes of cluster-nodes are voters";
   for (const NodeAddress& other : config.cluster_nodes) {

@@ -215,7 +215,9 @@ struct Config {
   std::string pidfile;              // empty: none
   std::string requirepass_file;     // where requirepass was read from, or empty
   std::string cluster_secret_file;  // the same for cluster_secrets
-  std::string config_file;          // the file that CONFIG REWRITE writes. Empty: there is none
+  std::string password_in_file;     // the contents of those two, when they were last read
+  std::vector<std::string> secrets_in_file;
+  std::string config_file;  // the file that CONFIG REWRITE writes. Empty: there is none
   bool config_from_stdin = false;
   std::vector<std::string> arguments;    // the others of the command line
   std::vector<std::string> environment;  // the variables that set directives

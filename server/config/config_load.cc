@@ -353,7 +353,7 @@ Status Loader::FinishJoiner() {
   uint32_t peer_port = config_.raft_port;
   if (peer_port == 0) peer_port = NamedPortOf(config_) + kPeerPortAbove;
   if (peer_port > UINT16_MAX) {
-    return {StatusCode::kInvalid, "raft-port must be given: there is no port 10000 above port"};
+    return {StatusCode::kInvalid, "peer-port must be given: there is no port 10000 above port"};
   }
   config_.cluster_nodes = {
       {config_.node_id, host, NamedPortOf(config_), static_cast<uint16_t>(peer_port)}};
@@ -376,7 +376,7 @@ Status Loader::Finish() {
     if (Status status = FinishJoiner(); !status.ok()) return status;
   } else if (!config_.first_groups.empty()) {
     const std::string fault = Given("node-id") ? ChooseOwnGroup(config_) : "node-id must be given";
-    if (!fault.empty()) return {StatusCode::kInvalid, "cluster-group: " + fault};
+    if (!fault.empty()) return {StatusCode::kInvalid, "cluster-shard: " + fault};
   } else if (config_.cluster_nodes.empty()) {
     config_.cluster_nodes = {
         {config_.node_id, "127.0.0.1", NamedPortOf(config_), config_.raft_port}};

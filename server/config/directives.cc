@@ -320,7 +320,7 @@ constexpr Directive kMembership[] = {
         "learner",
         "Use it with join or node-id auto: the node stays a learner, which replicates the data but "
         "does not vote. The nodes of a new shard start this way."),
-    {.name = "cluster-group",
+    {.name = "cluster-shard",
      .doc =
          "Starts a cluster with several shards. Write one line for each shard: its slots, such "
          "as 0-8191, and then its members as in cluster-nodes. A node that has data uses only the "
@@ -328,6 +328,7 @@ constexpr Directive kMembership[] = {
      .set = SetFirstGroups,
      .get = GetFirstGroups,
      .list = true,
+     .old_name = "cluster-group",
      .adds = true},
     Number<&C::division_timeout_ms, 1, 600'000>(
         "division-timeout",
@@ -385,8 +386,11 @@ constexpr Directive kListeners[] = {
     Number<&C::proxy_port, 0, 65535>(
         "proxy-port",
         "Plaintext port for standalone clients. Followers forward their commands. 0: off."),
-    Number<&C::raft_port, 0, 65535>(
-        "raft-port", "Port for peer connections. 0: use this node's peer port from cluster-nodes."),
+    {.name = "peer-port",
+     .doc = "Port for peer connections. 0: use this node's peer port from cluster-nodes.",
+     .set = SetNumber<&C::raft_port, 0, 65535>,
+     .get = GetNumber<&C::raft_port>,
+     .old_name = "raft-port"},
     Number<&C::metrics_port, 0, 65535>(
         "metrics-port",
         "HTTP port for Prometheus metrics, health probes and the status page. 0: off."),

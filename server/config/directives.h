@@ -40,7 +40,7 @@ struct Directive {
   bool runtime = false;  // CONFIG SET may change it: it takes effect at once or for new connections
   bool list = false;     // several words
   bool secret = false;   // its value is never repeated in an error
-  std::string_view old_name = {};              // Redis's name before 7.0
+  std::string_view old_name = {};              // also accepted, such as Redis's before 7.0
   std::optional<store::Setting> setting = {};  // belongs to the group, not to this node
   bool adds = false;  // each line counts, not only the last one; an empty value begins anew
   Fate fate = Fate::kTaken;

@@ -11,15 +11,6 @@
 namespace kvorum::server {
 namespace {
 
-std::optional<SlotRange> ParseSlotRange(std::string_view text) {
-  const size_t dash = text.find('-');
-  const std::optional<int64_t> first = resp::ParseInteger(text.substr(0, dash));
-  const std::optional<int64_t> last =
-      dash == std::string_view::npos ? first : resp::ParseInteger(text.substr(dash + 1));
-  if (!first || !last || *first > *last || *last > kLastHashSlot) return std::nullopt;
-  return SlotRange{static_cast<uint16_t>(*first), static_cast<uint16_t>(*last)};
-}
-
 std::string SlotFaultOf(const std::vector<FirstGroup>& groups) {
   std::vector<SlotRange> ranges;
   for (const FirstGroup& group : groups)
@@ -53,6 +44,15 @@ std::string NodeFaultOf(const Config& config) {
 }
 
 }  // namespace
+
+std::optional<SlotRange> ParseSlotRange(std::string_view text) {
+  const size_t dash = text.find('-');
+  const std::optional<int64_t> first = resp::ParseInteger(text.substr(0, dash));
+  const std::optional<int64_t> last =
+      dash == std::string_view::npos ? first : resp::ParseInteger(text.substr(dash + 1));
+  if (!first || !last || *first > *last || *last > kLastHashSlot) return std::nullopt;
+  return SlotRange{static_cast<uint16_t>(*first), static_cast<uint16_t>(*last)};
+}
 
 std::string SetFirstGroups(Config& config, Words lines) {
   config.first_groups.clear();
@@ -97,7 +97,7 @@ std::string GetFirstGroups(const Config& config) {
 std::string ChooseOwnGroup(Config& config) {
   if (!config.cluster_nodes.empty()) return "it replaces cluster-nodes: give only one of them";
   if (!config.import_path.empty())
-    return "an import needs a single shard: import first, then split it with RAFT DIVIDE";
+    return "an import needs a single shard: import first, then split it with RAFT SPLIT";
   if (std::string fault = SlotFaultOf(config.first_groups); !fault.empty()) return fault;
   if (config.first_groups.size() < 2) return "there is only one shard: use cluster-nodes instead";
   if (config.first_groups.size() > store::kMaxGroups)

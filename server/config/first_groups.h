@@ -29,4 +29,7 @@ namespace kvorum::server {
 [[nodiscard]] store::GroupRecords FirstRecordsOf(const Config& config);
 [[nodiscard]] raft::Group FirstGroupOf(const Config& config);
 
+// "0-8191", or a single slot.
+std::optional<SlotRange> ParseSlotRange(std::string_view text);
+
 }  // namespace kvorum::server

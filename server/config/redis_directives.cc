@@ -60,7 +60,7 @@ constexpr Reason kProcessors{Fate::kDiffers,
                              "to pin the server to CPUs, use taskset or systemd's CPUAffinity="};
 constexpr Reason kAnnounce{Fate::kDiffers,
                            "use cluster-announce-ip and cluster-announce-port instead"};
-constexpr Reason kPeerPort{Fate::kDiffers, "the port for other nodes is raft-port"};
+constexpr Reason kPeerPort{Fate::kDiffers, "the port for other nodes is peer-port"};
 constexpr Reason kSyslog{Fate::kDiffers,
                          "the server log goes to logfile or to standard output, never to syslog"};
 constexpr Reason kNoSocket{Fate::kDiffers, "kvorum does not support RDMA"};

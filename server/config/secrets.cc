@@ -36,7 +36,7 @@ std::string SetRequirepassFile(Config& config, std::span<const std::string_view>
   std::string secret;
   if (!words[0].empty()) {
     if (std::string fault = Read(words[0], &secret); !fault.empty()) return fault;
-    config.requirepass = secret;
+    config.requirepass = config.password_in_file = secret;
   }
   config.requirepass_file = words[0];
   return {};
@@ -51,9 +51,45 @@ std::string SetClusterSecretFile(Config& config, std::span<const std::string_vie
     for (std::string secret; in >> secret;) secrets.push_back(secret);
     const std::vector<std::string_view> views(secrets.begin(), secrets.end());
     if (std::string fault = SetClusterSecret(config, views); !fault.empty()) return fault;
+    config.secrets_in_file = config.cluster_secrets;
   }
   config.cluster_secret_file = words[0];
   return {};
+}
+
+Result<std::vector<std::string>> ReloadSecretFiles(Config& config) {
+  Config read;
+  const auto reread = [&read](const std::string& name, const std::string& path) {
+    std::error_code ignored;
+    const std::string_view word = path;
+    // Reading a pipe would block the node.
+    const std::string fault = path.empty() || std::filesystem::is_regular_file(path, ignored)
+                                  ? FindDirective(name)->set(read, {&word, 1})
+                                  : "cannot be read";
+    return fault.empty() ? Status::Ok()
+                         : Status(StatusCode::kInvalid, name + " " + path + ": " + fault);
+  };
+  Status status = reread("cluster-secret-file", config.cluster_secret_file);
+  if (status.ok()) status = reread("requirepass-file", config.requirepass_file);
+  if (!status.ok()) return status;
+  const auto refusal = [](const char* why) { return Status(StatusCode::kInvalid, why); };
+  std::vector<std::string> changed;
+  if (!config.cluster_secret_file.empty() && read.secrets_in_file != config.secrets_in_file) {
+    if (read.secrets_in_file.empty()) return refusal("cluster-secret-file is empty");
+    if (config.cluster_secrets != config.secrets_in_file)
+      return refusal("a later cluster-secret overrides cluster-secret-file");
+    config.cluster_secrets = config.secrets_in_file = read.secrets_in_file;
+    changed.emplace_back("cluster-secret-file");
+  }
+  if (!config.requirepass_file.empty() && read.password_in_file != config.password_in_file) {
+    if (read.password_in_file.find_first_not_of(" \t\r\n") == std::string::npos)
+      return refusal("requirepass-file is empty");
+    if (config.changed.erase("requirepass") == 0 && config.requirepass != config.password_in_file)
+      return refusal("a later requirepass overrides requirepass-file");
+    config.requirepass = config.password_in_file = read.password_in_file;
+    changed.emplace_back("requirepass-file");
+  }
+  return changed;
 }
 
 std::vector<std::string> CredentialWarnings(const Config& config) {

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/status.h"
 #include "server/config/config.h"
 
 namespace kvorum::server {
@@ -15,6 +16,10 @@ namespace kvorum::server {
 // The functions of requirepass-file and cluster-secret-file (server/config/directives.h).
 std::string SetRequirepassFile(Config& config, std::span<const std::string_view> words);
 std::string SetClusterSecretFile(Config& config, std::span<const std::string_view> words);
+
+// Reads both files again, and returns the directives whose secrets have changed. After an error,
+// discard `config`.
+Result<std::vector<std::string>> ReloadSecretFiles(Config& config);
 
 // Likely mistakes in the password file and the ACL file. They change nothing, because clients may
 // rely on such a password. `config.users` must be loaded.

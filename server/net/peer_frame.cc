@@ -56,6 +56,7 @@ enum class Kind : uint8_t {
   kSubscriberQuery = 32,
   kSubscriberReport = 33,
   kEntryMessage = 34,
+  kUpgradeHold = 35,
 };
 
 // Fills in the header of the bytes behind `at` and adds the tag. The tag also covers payloads that
@@ -265,6 +266,11 @@ struct PutMessage {
     PutU8(out, static_cast<uint8_t>(Kind::kRivalAddress));
     PutString(out, m.text);
   }
+  void operator()(const UpgradeHold& m) const {
+    PutU8(out, static_cast<uint8_t>(Kind::kUpgradeHold));
+    PutU32(out, m.serial);
+    PutU16(out, m.level);
+  }
   void operator()(const SnapshotNotice& /*m*/) const {
     PutU8(out, static_cast<uint8_t>(Kind::kSnapshotNotice));
   }
@@ -468,6 +474,8 @@ bool GetBetweenGroups(Kind kind, Reader& in, PeerMessage* message) {
     *message = NewAddress{std::string(in.String())};
   } else if (kind == Kind::kRivalAddress) {
     *message = RivalAddress{std::string(in.String())};
+  } else if (kind == Kind::kUpgradeHold) {
+    *message = UpgradeHold{in.U32(), in.U16()};
   } else if (kind == Kind::kSnapshotNotice) {
     *message = SnapshotNotice{};
   } else if (kind == Kind::kLinkProbe) {

@@ -85,6 +85,7 @@ class ListenerHandshake {
   [[nodiscard]] bool proved() const { return keys_.has_value(); }
   // Proved with a secret other than "".
   [[nodiscard]] bool secret() const { return !secret_.empty(); }
+  [[nodiscard]] const std::string& proved_secret() const { return secret_; }
   [[nodiscard]] std::string Answer(LinkVerdict verdict) const;
   // Valid when proved.
   [[nodiscard]] const LinkKeys& keys() const { return *keys_; }

@@ -3,6 +3,7 @@
 
 #include <netinet/tcp.h>
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -67,6 +68,12 @@ void PeerLinks::Heard::Close() {
     links_.reconcile_ = true;
     if (hello_.kind != LinkKind::kBeat) links_.OnReset(hello_.from);
   }
+}
+
+void PeerLinks::Heard::CloseIfSecretIsRevoked() {
+  if (!proved_secret_.empty() &&
+      std::ranges::count(links_.config_.cluster_secrets, proved_secret_) == 0)
+    Close();
 }
 
 void PeerLinks::Heard::CloseIfStuck(Micros now) {
@@ -136,6 +143,7 @@ bool PeerLinks::Heard::Greeted(std::string_view stream, size_t* size) {
     Close();
     return false;
   }
+  proved_secret_ = handshake_->proved_secret();
   const LinkKeys keys = handshake_->keys();
   handshake_.reset();
   if (hello_.kind == LinkKind::kQuestion) {

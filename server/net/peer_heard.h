@@ -29,6 +29,7 @@ class PeerLinks::Heard final : public std::enable_shared_from_this<Heard>, priva
   void Close();
   // Closes a link on which a frame has begun and nothing has come for a long time.
   void CloseIfStuck(Micros now);
+  void CloseIfSecretIsRevoked();
 
   // On a link for a question: sends the reply when the node has it. Call it after each turn.
   void ReplyIfReady();
@@ -61,6 +62,7 @@ class PeerLinks::Heard final : public std::enable_shared_from_this<Heard>, priva
   boost::asio::steady_timer timer_;
   std::optional<ListenerHandshake> handshake_;  // until the dialler is welcome
   std::vector<std::string> secrets_;
+  std::string proved_secret_;
   std::optional<FrameSeal> seal_;  // both only on a link for a question
   std::optional<FrameSeal> back_;
   Session* question_ = nullptr;  // executes it

@@ -144,7 +144,10 @@ void PeerLinks::MakeRoomForStranger() {
 
 void PeerLinks::CloseStuck(Micros now) {
   std::erase_if(heard_, std::mem_fn(&Heard::closed));
-  for (const std::shared_ptr<Heard>& heard : heard_) heard->CloseIfStuck(now);
+  for (const std::shared_ptr<Heard>& heard : heard_) {
+    heard->CloseIfStuck(now);
+    heard->CloseIfSecretIsRevoked();
+  }
   const Micros since = std::exchange(checked_at_, now);
   MuteOneSidedPeers(since);
   for (auto& [id, speaking] : dialled_) {

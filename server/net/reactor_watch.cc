@@ -12,7 +12,7 @@
 #include "server/net/clocks.h"
 #include "server/net/log_lines.h"
 #include "server/net/thread_name.h"
-#include "store/apply_position.h"
+#include "store/command/apply_position.h"
 #include "store/lua/script.h"
 
 namespace kvorum::server {

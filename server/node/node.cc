@@ -50,11 +50,14 @@
 #include "server/node/forward/relay.h"
 #include "server/node/forward/relay_host.h"
 #include "server/node/forward/shared_pull.h"
+#include "server/node/migration/backup_time.h"
+#include "server/node/migration/flush_records.h"
 #include "server/node/migration/importer.h"
 #include "server/node/migration/replica_links.h"
 #include "server/node/migration/snapshot_readers.h"
 #include "server/node/push/notifications.h"
 #include "server/node/session/inner_clients.h"
+#include "server/node/session/moved_hint.h"
 #include "server/node/session/pause.h"
 #include "server/node/session/sessions.h"
 #include "server/node/session/split_risks.h"
@@ -140,6 +143,9 @@ struct Node::Parts {
                seams.disk.stored()),
         importer(node, sessions, batches, room, seams.source),
         snapshot_readers(node, snapshots, seams.background),
+        flushes(node, seams.background),
+        backup_time(node, stats.count().backup_at_ms, seams.background),
+        moved_hint(node, stats.count()),
         replicas(node, sessions, snapshots, snapshot_readers, seams.background),
         watch(node),
         blocked(node, sessions, notifications.watchers(), replies),
@@ -206,6 +212,9 @@ struct Node::Parts {
   Access access;
   Importer importer;
   SnapshotReaders snapshot_readers;
+  FlushRecords flushes;
+  BackupTime backup_time;
+  MovedHint moved_hint;
   ReplicaLinks replicas;
   ConsistencyWatch watch;
   BlockedClients blocked;
@@ -374,6 +383,9 @@ void Node::RunPeriodicTasks() {
   parts_->link_check.Tend();
   parts_->snapshot_readers.Tend();
   parts_->risks.Tend();
+  parts_->feature.ShareHoldIfDue();
+  parts_->backup_time.Publish();
+  parts_->moved_hint.Look();
 }
 
 void Node::TendPeers() {
@@ -498,9 +510,13 @@ struct Node::PeerHandlers {
   void operator()(const FeatureAbility& ability) {
     if (own_group) node.member_.PeerCan(from, ability.level);
     const bool is_member = own_group && node.member_.core().configuration().Contains(from);
+    if (is_member) parts.feature.OnAbility(from, ability.level);
     if (std::min(ability.level, node.machine().options().level_known) < store::kRejoinLevel) return;
     parts.groups.SetReports(from, true);
     if (!is_member) parts.search.OnQuestion(from, branch);
+  }
+  void operator()(const UpgradeHold& hold) {
+    if (own_group) (void)parts.feature.SetHold(hold);  // the sender repeats it
   }
   void operator()(const KeyUses& uses) {
     if (own_group) parts.uses.OnKeyUses(from, uses);
@@ -607,6 +623,7 @@ void Node::EntryApplied(const raft::Entry& entry) {
   // A leader has not replayed an entry of its own term.
   parts_->stats.FollowStore(member_.core().IsLeader() && member_.KnowsFeatureLevel());
   parts_->watch.EntryApplied(index);
+  if (machine().stats().flushes_at == index) parts_->flushes.OnFlushes(caught_up());
   if (archive() != nullptr) archive()->Add(entry);
   parts_->access.EntryApplied();
   parts_->router.EntryApplied();
@@ -622,6 +639,7 @@ void Node::EntryApplied(const raft::Entry& entry) {
 }
 
 void Node::SnapshotBegins() {
+  parts_->flushes.Save();
   if (undo_ != nullptr) undo_->SnapshotBegins();
 }
 
@@ -744,6 +762,8 @@ const Importer& Node::importer() const { return parts_->importer; }
 SnapshotReaders& Node::snapshot_readers() { return parts_->snapshot_readers; }
 ReplicaLinks& Node::replicas() { return parts_->replicas; }
 const ReplicaLinks& Node::replicas() const { return parts_->replicas; }
+const FlushRecords& Node::flushes() const { return parts_->flushes; }
+BackupTime& Node::backup_time() { return parts_->backup_time; }
 Reads& Node::reads() { return parts_->reads; }
 WaitList& Node::waits() { return parts_->waits; }
 Dispatcher& Node::dispatcher() { return parts_->dispatcher; }

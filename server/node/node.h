@@ -34,6 +34,7 @@ namespace kvorum::server {
 class Access;
 class AddressBook;
 class AutoMembers;
+class BackupTime;
 class Batches;
 class BlockedClients;
 class Carrier;
@@ -41,6 +42,7 @@ class ConsistencyWatch;
 class Dispatcher;
 class FeatureTeller;
 class FileEdits;
+class FlushRecords;
 class GroupMap;
 class GroupTeller;
 class Importer;
@@ -146,6 +148,9 @@ class Node final : public Surroundings, private replica::Clients, private replic
   [[nodiscard]] ReplicaLinks& replicas();
   [[nodiscard]] const ReplicaLinks& replicas() const;
   [[nodiscard]] SnapshotReaders& snapshot_readers();
+  [[nodiscard]] const FlushRecords& flushes() const;
+  [[nodiscard]] BackupTime& backup_time();
+  [[nodiscard]] UndoFiles* undo() const { return undo_; }  // may be null
   [[nodiscard]] Reads& reads();
   [[nodiscard]] WaitList& waits();
   [[nodiscard]] Dispatcher& dispatcher();

@@ -35,7 +35,7 @@ Status LeaderLookup::Hear(const Answer& answer) {
     }
     if (!member.is_self) return {StatusCode::kBusy, "it does not know the leader's address"};
     return {StatusCode::kInvalid,
-            "it listens for no peers: give it a peer port with cluster-nodes or raft-port"};
+            "it listens for no peers: give it a peer port with cluster-nodes or peer-port"};
   }
   return {StatusCode::kBusy, "it knows no leader"};
 }

@@ -32,7 +32,7 @@ Status CheckFirstGroups(const Config& config, const raft::Configuration& members
   return {StatusCode::kInvalid,
           config.dir +
               " has data of a cluster that was bootstrapped with one shard: use cluster-nodes "
-              "instead of cluster-group. RAFT DIVIDE adds shards"};
+              "instead of cluster-shard. RAFT SPLIT adds shards"};
 }
 
 Status OtherFirstMembers(const Config& config) {

@@ -13,7 +13,9 @@ std::shared_ptr<const Certificates::Loaded> Certificates::InForce() const {
 
 TlsFacts Certificates::facts() const {
   const std::lock_guard lock(mutex_);
-  return loaded_ == nullptr ? TlsFacts() : loaded_->context.facts();
+  TlsFacts facts = loaded_ == nullptr ? TlsFacts() : loaded_->context.facts();
+  facts.reload_failed = reload_failed_;
+  return facts;
 }
 
 Status Certificates::Use(const TlsSettings& settings) {
@@ -24,6 +26,7 @@ Status Certificates::Use(const TlsSettings& settings) {
   auto next = std::make_shared<const Loaded>(Loaded{settings, files.value(), context.value()});
   const std::lock_guard lock(mutex_);
   loaded_.swap(next);
+  reload_failed_ = false;
   return Status::Ok();
 }
 
@@ -43,6 +46,7 @@ Result<bool> Certificates::TryRenewal() {
 
 Certificates::Renewal Certificates::Renew() {
   const Result<bool> renewed = TryRenewal();
+  reload_failed_ = !renewed.ok();
   const std::string before = std::exchange(last_fault_, renewed.status().message());
   if (!renewed.ok()) {
     failures_.Add();

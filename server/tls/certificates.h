@@ -5,6 +5,7 @@
 // Open connections keep the context that they began with.
 #pragma once
 
+#include <atomic>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -47,6 +48,7 @@ class Certificates {
   mutable std::mutex mutex_;  // guards loaded_ only
   std::shared_ptr<const Loaded> loaded_;
   std::string last_fault_;
+  std::atomic<bool> reload_failed_ = false;
   Counter renewals_;
   Counter failures_;
 };

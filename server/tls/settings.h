@@ -37,6 +37,7 @@ struct TlsFacts {
   CertificateFacts own;        // it expires with the first certificate of its chain
   CertificateFacts authority;  // the one that expires first
   std::string trusted;         // the CAs and their files, for the server log
+  bool reload_failed = false;  // the files have changed, and cannot be used
 };
 
 }  // namespace kvorum::server

@@ -5,7 +5,7 @@
 #include <iostream>
 
 #include "resp/format.h"
-#include "store/apply_position.h"
+#include "store/command/apply_position.h"
 #include "store/command/opcode.h"
 #include "store/entry/as_user.h"
 

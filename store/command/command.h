@@ -237,6 +237,9 @@ struct CommandRow {
   // run as a read, without a log entry. Not for removals: they must follow an earlier write that is
   // in doubt, or that write could appear behind them.
   bool (*changes_nothing)(const Call&) = nullptr;
+  // A second name of a subcommand, which the help teaches. Requests and ACL rules may use either.
+  // Statistics and COMMAND keep `name`.
+  std::string_view alias = {};
 
   [[nodiscard]] constexpr std::span<const CommandRow> subcommands() const {
     return {subcommand_rows, subcommand_count};

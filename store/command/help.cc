@@ -81,7 +81,8 @@ void ReplyHelp(const CommandRow& container, resp::Reply& reply) {
   reply.Simple(InCapitals(container.name) +
                " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:");
   for (const CommandRow& row : container.subcommands()) {
-    const std::string name = InCapitals(row.name.substr(container.name.size() + 1));
+    const std::string_view taught = row.alias.empty() ? row.name : row.alias;
+    const std::string name = InCapitals(taught.substr(container.name.size() + 1));
     reply.Simple(row.syntax.empty() ? name : name + " " + WithoutTypes(row.syntax));
     reply.Simple("    " + std::string(row.docs.summary));
   }

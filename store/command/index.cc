@@ -105,6 +105,9 @@ const CommandRow* CommandIndex::Find(std::string_view name) const {
 const CommandRow* CommandIndex::FindSubcommand(const CommandRow& container, std::string_view word) {
   for (const CommandRow& row : container.subcommands()) {
     if (resp::EqualsIgnoreCase(row.ShortName(), word)) return &row;
+    if (!row.alias.empty() &&
+        resp::EqualsIgnoreCase(row.alias.substr(container.name.size() + 1), word))
+      return &row;
   }
   return nullptr;
 }

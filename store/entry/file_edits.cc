@@ -40,7 +40,10 @@ std::vector<FileEdit> ParseEdits(Argv argv, FeatureLevel level) {
   for (size_t i = 2; i < argv.size(); i += 3) {
     const int64_t seen = resp::ParseInteger(argv[i + 1]).value_or(-1);
     FileEdit edit{std::string(argv[i]), static_cast<uint64_t>(seen), std::nullopt};
-    if (!argv[i + 2].empty()) edit.value = argv[i + 2].substr(1);
+    if (const size_t equals = argv[i + 2].find('='); equals != std::string_view::npos) {
+      edit.revoked = argv[i + 2].substr(0, equals);
+      edit.value = argv[i + 2].substr(equals + 1);
+    }
     if (seen < 0 || seen > kLatestSeenTime || !IsValidEdit(edit, level)) return {};
     edits.push_back(std::move(edit));
   }
@@ -63,7 +66,7 @@ struct EditTarget {
     // A removed line never opens `default`: it keeps its rules and its password.
     const std::optional<std::string> user = UserOfKey(edit.key);
     if (user && edit.value) {
-      Put(*user, *edit.value);
+      Put(*user, *edit.WithoutRevoked());
     } else if (user && user != kDefaultUser && table.exists()) {
       Run(Opcode::kAclDeluser, {"acl", "deluser", *user});
     } else if (edit.key == kRequirepass && edit.value && HasSharedPassword(table)) {
@@ -129,14 +132,24 @@ static_assert(ValidRows(kRows));
 
 }  // namespace
 
+LineValue FileEdit::WithoutRevoked() const {
+  if (!value) return value;
+  std::string rules = *value;
+  for (const std::string_view password : WordsOf(revoked)) {
+    const size_t at = rules.find(" " + std::string(password));
+    if (at != std::string::npos) rules.erase(at, password.size() + 1);
+  }
+  return rules;
+}
+
 std::span<const CommandRow> FileEditCommands() { return kRows; }
 
 std::vector<std::string> FileEditsCommand(NodeId node, const std::vector<FileEdit>& edits) {
   std::vector<std::string> argv{std::string(kRows[0].name),
                                 std::to_string(static_cast<int64_t>(node.value()))};
   for (const FileEdit& edit : edits) {
-    argv.insert(argv.end(),
-                {edit.key, std::to_string(edit.seen), edit.value ? "=" + *edit.value : ""});
+    argv.insert(argv.end(), {edit.key, std::to_string(edit.seen),
+                             edit.value ? edit.revoked + "=" + *edit.value : ""});
   }
   return argv;
 }

@@ -22,6 +22,9 @@ struct FileEdit {
   std::string key;
   uint64_t seen = 0;  // the time of the latest edit of this line that the node's files have had
   LineValue value;
+  std::string revoked{};  // " #hash" for each password in `value` that is not to be set
+
+  [[nodiscard]] LineValue WithoutRevoked() const;
 };
 
 [[nodiscard]] std::vector<std::string> FileEditsCommand(NodeId node,

@@ -2,6 +2,7 @@
 //
 // FLUSHDB, FLUSHALL, SWAPDB. All take constant time: a dropped database is freed in slices later,
 // and a running snapshot keeps it as long as it needs it.
+#include "store/command/apply_position.h"
 #include "store/command/call.h"
 #include "store/command/database_number.h"
 #include "store/command/families.h"
@@ -22,13 +23,22 @@ bool CheckFlush(Argv argv, FeatureLevel /*level*/, resp::Reply& error) {
   return false;
 }
 
+void NoteFlush(MachineStats& stats, size_t database, uint64_t keys) {
+  const ApplyPosition at = Applying::Current();
+  if (std::exchange(stats.flushes_at, at.index) != at.index) stats.flushes.clear();
+  if (stats.flushes.empty() || stats.flushes.back().command != at.command)
+    stats.flushes.push_back({at.command});
+  stats.flushes.back().databases |= 1U << database;
+  stats.flushes.back().keys += keys;
+  stats.flushed_keys.Add(keys);
+}
+
 void DropDatabase(Call& call, size_t number) {
   // The next key needs new tables for all slots.
   const Database* const database = call.WritableKeyspace().Get(number);
-  if (database != nullptr && database->size() > 0) {
-    call.Charge(price::Walks(kSlots));
-    call.stats().flushed_keys.Add(database->size());
-  }
+  const size_t keys = database == nullptr ? 0 : database->size();
+  if (keys > 0) call.Charge(price::Walks(kSlots));
+  NoteFlush(call.stats(), number, keys);
   call.WritableKeyspace().Drop(number);
 }
 

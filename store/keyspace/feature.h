@@ -96,6 +96,8 @@ inline constexpr FeatureLevel kAckedTrimLevel = 10;
 inline constexpr FeatureLevel kOneServerLevel = 10;
 // Some Raft replies return on the connection of their request.
 inline constexpr FeatureLevel kReplyLinksLevel = 10;
+// A node that supports this level shares the hold of an upgrade, whichever level is active.
+inline constexpr FeatureLevel kUpgradeHoldLevel = 10;
 // The highest level that this release supports.
 inline constexpr FeatureLevel kFeatureLevel = std::size(kFeatures);
 inline constexpr size_t kMaxReleaseBytes = 32;

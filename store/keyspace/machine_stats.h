@@ -2,10 +2,19 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
+#include "base/ids.h"
 #include "base/stats.h"
 
 namespace kvorum::store {
+
+// A command of the log that has run FLUSHALL or FLUSHDB, maybe in a script or transaction.
+struct Flush {
+  uint32_t command = 0;    // its number in the entry, from 1
+  uint32_t databases = 0;  // a bit for each
+  uint64_t keys = 0;
+};
 
 // Counters for the exporter. One thread writes them, any thread may read.
 struct MachineStats {
@@ -18,6 +27,8 @@ struct MachineStats {
   Counter expired_fields;  // of hashes
   Counter evicted_keys;
   Counter flushed_keys;
+  Index flushes_at;            // the newest entry with a flush. Only for the machine's thread
+  std::vector<Flush> flushes;  // those of that entry
   Counter refused_for_memory;  // commands that would have exceeded the hard memory limit
   Counter replies_too_large;
   Counter scripts_stopped;     // for their work

@@ -21,9 +21,9 @@ bool Selector::LastRuleAllows(const CommandRow& row, std::string_view with_argum
   const std::string_view container = row.name.substr(0, row.name.find('|'));
   for (auto rule = commands_.rbegin(); rule != commands_.rend(); ++rule) {
     const std::string_view name = rule->name;
-    const bool fits = name.starts_with('@')
-                          ? IsInCategory(row, name.substr(1))
-                          : name == row.name || name == container || name == with_argument;
+    const bool fits = name.starts_with('@') ? IsInCategory(row, name.substr(1))
+                                            : name == row.name || name == row.alias ||
+                                                  name == container || name == with_argument;
     if (fits) return rule->allows;
   }
   return all_commands_;

@@ -335,7 +335,7 @@ TEST_F(ConfigLoad, PortsMustNotContradict) {
   EXPECT_EQ(Load({"--port", "7000", "--proxy-port", "7000"}), "port and proxy-port are both 7000");
   EXPECT_EQ(Load({"--proxy-port", "7000", "--metrics-port", "7000"}),
             "proxy-port and metrics-port are both 7000");
-  EXPECT_EQ(Load({"--raft-port", "6379"}), "port and raft-port are both 6379");
+  EXPECT_EQ(Load({"--raft-port", "6379"}), "port and peer-port are both 6379");
 }
 
 TEST_F(ConfigLoad, TheWholeMustMakeSense) {

@@ -18,9 +18,14 @@ namespace {
 
 constexpr std::string_view kTableBegins = "| directive | status in Kvorum | description |\n";
 
-std::string Row(const Directive& directive) {
-  std::string row = "| `" + std::string(directive.name) + "`";
-  if (!directive.old_name.empty()) row += ", `" + std::string(directive.old_name) + "`";
+std::string Names(const Directive& directive) {
+  std::string names = "`" + std::string(directive.name) + "`";
+  if (!directive.old_name.empty()) names += ", `" + std::string(directive.old_name) + "`";
+  return names;
+}
+
+std::string OtherCells(const Directive& directive) {
+  std::string row;
   const std::string own = directive.get(Config());
   std::string text(directive.why);
   switch (directive.fate) {
@@ -43,10 +48,19 @@ std::string Row(const Directive& directive) {
 }
 
 TEST(ConfigurationPage, SaysWhatBecomesOfEachDirective) {
-  std::map<std::string_view, std::string> rows;
-  for (const Directive& directive : Directives()) rows[directive.name] = Row(directive);
+  std::map<std::string_view, const Directive*> sorted;
+  for (const Directive& directive : Directives()) sorted[directive.name] = &directive;
   std::string table = std::string(kTableBegins) + "|---|---|---|\n";
-  for (const auto& [name, row] : rows) table += row;
+  std::map<std::string, std::string> ignored;  // one row for each reason, at the end
+  for (const auto& [name, directive] : sorted) {
+    if (directive->fate == Fate::kIgnored) {
+      std::string& names = ignored[OtherCells(*directive)];
+      names += (names.empty() ? "| " : ", ") + Names(*directive);
+    } else {
+      table += "| " + Names(*directive) + OtherCells(*directive);
+    }
+  }
+  for (const auto& [cells, names] : ignored) table += names + cells;
 
   const std::string path = KVORUM_SOURCE_DIR "/docs/configuration.md";
   std::stringstream page;

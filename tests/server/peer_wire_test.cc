@@ -121,6 +121,7 @@ TEST(PeerWire, MessagesBetweenGroupsHaveTheseBytes) {
       {NewAddress{"a:1@2"}, "\x15\5a:1@2"},
       {RivalAddress{"a:1@2"}, "\x1d\5a:1@2"},
       {SnapshotNotice{}, "\x1e"},
+      {UpgradeHold{0x04030201, 0x0605}, "\x23\1\2\3\4\5\6"},
       {LinkProbe{7, NodeId(3), "xy"}, "\x1f" + eight(7) + "\3\2xy"},
       {Forward{.start = 7, .commands = {{.argv = {"x"}, .caller = Caller{"h:1", "n"}}}},
        "\2" + eight(0) + '\0' + eight(7) + "\1\0\0\0\2\0\1\1x\0\3h:1\1n"s},

@@ -260,7 +260,7 @@ void AddressBook::ReportMove(bool is_copy) {
                              : "this node's data was moved or copied from another address";
   line += ". It does not use the addresses in its Raft log, and finds other nodes only through ";
   line += around_.config().auto_id ? "cluster-nodes and cluster-extra-nodes"
-                                   : "cluster-nodes, cluster-group and the peer port in join";
+                                   : "cluster-nodes, cluster-shard and the peer port in join";
   around_.host().Log(Host::Level::kWarning, line);
 }
 

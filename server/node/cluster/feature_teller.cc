@@ -8,10 +8,65 @@
 
 namespace kvorum::server {
 
+FeatureTeller::FeatureTeller(Surroundings& around, Micros now)
+    : around_(around), hold_file_(around.directory(), "upgrade-hold"), started_at_(now) {
+  const auto rows = hold_file_.Read();
+  if (!rows.ok()) {
+    hold_.level = store::kFirstFeatureLevel;  // a raise could not be taken back
+    around.host().Log(Host::Level::kWarning, rows.status().message());
+  } else if (!rows.value().empty()) {
+    const auto [serial, level] = rows.value().front();
+    hold_ = {static_cast<uint32_t>(serial), static_cast<uint16_t>(level)};
+  }
+  if (Can() == around.machine().options().level_known) return;
+  around.host().Log(Host::Level::kNotice,
+                    std::string(hold_.level == Can() ? "an upgrade hold" : "feature-level-max") +
+                        " keeps the feature level from rising above " + std::to_string(Can()) +
+                        ", until kvorum-tool upgrade finalize");
+}
+
 store::FeatureLevel FeatureTeller::Can() const {
-  const store::FeatureLevel known = around_.machine().options().level_known;
-  const uint16_t most = around_.config().feature_level_max;
-  return most == 0 ? known : std::min<store::FeatureLevel>(known, most);
+  store::FeatureLevel can = around_.machine().options().level_known;
+  for (const uint16_t most : {around_.config().feature_level_max, hold_.level}) {
+    if (most != 0) can = std::min(can, most);
+  }
+  return can;
+}
+
+Status FeatureTeller::SetHold(UpgradeHold hold) {
+  if (hold == hold_) return Status::Ok();
+  if (hold.serial <= hold_.serial)
+    return {StatusCode::kInvalid, "this node has a newer order about the upgrade"};
+  if (hold.level != 0 && hold.level < around_.member().FeatureDemanded())
+    return {StatusCode::kInvalid, "the feature level has already risen above that"};
+  if (Status status = hold_file_.Write({{hold.serial, hold.level}}); !status.ok()) return status;
+  hold_ = hold;
+  replica::Event event{"upgrade-finalized", around_.member().core().term(), {}};
+  if (hold.level != 0) event = {"upgrade-held", event.term, {{"level", uint64_t{hold.level}}}};
+  around_.Happened(std::move(event));
+  return Status::Ok();
+}
+
+void FeatureTeller::OnAbility(NodeId from, store::FeatureLevel level) {
+  if (hold_.level != 0 && level >= store::kUpgradeHoldLevel) around_.wire().SendToPeer(from, hold_);
+}
+
+// While some members may not understand a hold, a node without one asks for it by naming its level.
+void FeatureTeller::ShareHoldIfDue() {
+  if (around_.now().boot_us < share_at_) return;
+  share_at_ = around_.now().boot_us + kTellFeatureEveryUs;
+  const bool all_understand = around_.machine().feature_level() >= store::kUpgradeHoldLevel;
+  if (all_understand ? hold_.level == 0 : Can() < store::kUpgradeHoldLevel) return;
+  const raft::Core& core = around_.member().core();
+  if (core.leader() == NodeId()) return;
+  for (const NodeId id : core.configuration().Members()) {
+    if (id == core.id() || !around_.wire().IsConnected(id)) continue;
+    if (all_understand) {
+      around_.wire().SendToPeer(id, hold_);
+    } else if (id != core.leader()) {  // Tell serves the leader
+      around_.wire().SendToPeer(id, FeatureAbility{Can()});
+    }
+  }
 }
 
 bool FeatureTeller::MayRiseSoon(store::FeatureLevel level) const {

@@ -150,7 +150,7 @@ void Rejoin::Tend() {
   if (unsure) {
     around_.host().Log(Host::Level::kWarning,
                        "no other shard has called, so this restored shard serves all slots. If the "
-                       "cluster was split after the backup, restart it with cluster-group lines");
+                       "cluster was split after the backup, restart it with cluster-shard lines");
   }
   if (!gained.ranges.empty()) {
     around_.host().Log(Host::Level::kWarning,
@@ -185,7 +185,7 @@ std::string Rejoin::Obstacle() const {
     }
     return (ids.empty() ? "it waits for a call from another shard"
                         : "it waits for an answer from one of the nodes" + ids) +
-           "; cluster-group lines give addresses, and RAFT BEGIN stops waiting";
+           "; cluster-shard lines give addresses, and RAFT BEGIN stops waiting";
   }
   return "it waits for its leader";
 }
@@ -201,7 +201,7 @@ std::string Rejoin::BeginRefusal() const {
            " refuses it, and its log says why. A node id cannot be used twice";
   }
   if (HasPlace(Placed().group)) return {};
-  return "no other shard has told it its slots: check --group, and give cluster-group lines";
+  return "no other shard has told it its slots: check --shard, and give cluster-shard lines";
 }
 
 raft::Configuration Rejoin::Begun() const {

@@ -282,11 +282,19 @@ struct EntryMessage {
   Published message{};
 };
 
+// The operator's newest order about the feature level (server/node/cluster/feature_teller.h).
+struct UpgradeHold {
+  uint32_t serial = 0;  // a higher one replaces a lower one
+  uint16_t level = 0;   // the highest that is allowed; 0: any
+
+  friend bool operator==(const UpgradeHold&, const UpgradeHold&) = default;
+};
+
 using PeerMessage =
     std::variant<raft::Message, Forward, ForwardReply, ForwardClose, StateDigest, FeatureAbility,
                  Published, KeyUses, Busy, TlsPorts, OnBranch, GroupNews, Relayed, RelayLeft,
                  RelayReplies, SilentNodes, VoteWish, ShardMap, NewAddress, Fence, SplitRiskReport,
                  RivalAddress, SnapshotNotice, LinkProbe, SubscriberQuery, SubscriberReport,
-                 EntryMessage>;
+                 EntryMessage, UpgradeHold>;
 
 }  // namespace kvorum::server

@@ -111,6 +111,10 @@ class UndoFiles {
  public:
   virtual ~UndoFiles() = default;
   virtual void SnapshotBegins() = 0;
+  // The next snapshot keeps the log before it, even if that has no flush.
+  virtual void KeepNext() = 0;
+  // The only folder that may have this entry, relative to the data directory. Empty: none.
+  [[nodiscard]] virtual std::string FolderWith(Index entry) const = 0;
 };
 
 // The families of commands that the node answers without the log (server/commands/families.h).

@@ -134,14 +134,34 @@ ReplicatedLines EditTracker::WithEdits() const {
   return lines;
 }
 
+void EditTracker::AddEdit(const std::string& key) {
+  const store::LineValue value = ValueIn(LinesOf(around_.config()), key);
+  pending_.erase(key);
+  if (value != ValueIn(baseline_.lines, key)) pending_[key] = value;
+}
+
+// A password that the line had before is no part of the edit. If a command has revoked it, it stays
+// revoked.
+store::FileEdit EditTracker::EditOf(const std::string& key, const store::LineValue& value) const {
+  store::FileEdit edit{key, baseline_.SeenOf(key), value};
+  const store::LineValue before = ValueIn(baseline_.lines, key);
+  const auto user = store::FindUser(around_.machine().users(), store::UserOfKey(key).value_or(""));
+  if (user == nullptr || !value || !before) return edit;
+  for (const std::string_view rule : store::WordsOf(*before)) {
+    if (rule.starts_with('#') && !user->HasPassword(rule.substr(1)) &&
+        value->find(rule) != std::string::npos)
+      edit.revoked.append(" ").append(rule);
+  }
+  return edit;
+}
+
 std::vector<store::FileEdit> EditTracker::DueEdits() const {
   std::vector<store::FileEdit> edits;
   for (const auto& [key, value] : pending_) {
     const store::SettingRow* const row = store::FindSetting(key);
     const store::FeatureLevel level =
         row == nullptr ? store::kUsersLevel : store::LevelOf(*row, SettingValue(*row, value));
-    if (level <= around_.machine().feature_level())
-      edits.push_back({key, baseline_.SeenOf(key), value});
+    if (level <= around_.machine().feature_level()) edits.push_back(EditOf(key, value));
   }
   return edits;
 }
@@ -166,8 +186,11 @@ void EditTracker::FollowHistory() {
     const store::EditHistory::Applied applied = history.Find(shared, key, value);
     if (history.IsLatest(shared, key, value)) baseline_.MarkHandwritten(files, key);
     if (applied.time <= baseline_.SeenOf(key)) continue;
-    if (is_pending && applied.node == around_.config().node_id && IsActive(key, value)) {
+    const store::FileEdit edit = EditOf(key, value);
+    if (is_pending && applied.node == around_.config().node_id &&
+        IsActive(key, edit.WithoutRevoked())) {
       LogApplied(key, value);
+      if (!edit.revoked.empty()) Warn(key + " names a revoked password, which stays revoked");
     } else if (value != ValueIn(baseline_.lines, key)) {
       LogSkipped(key, applied.node);
       explained_.insert(key);

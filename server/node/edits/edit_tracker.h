@@ -32,6 +32,9 @@ class EditTracker {
   // The hashes of the user lines that this node last reported to the log. nullptr: it never has.
   [[nodiscard]] const store::UserTable::FileHashes* Reported() const;
 
+  // This line of the running configuration was read again.
+  void AddEdit(const std::string& key);
+
   // These need a node that has caught up.
   void CompareFirstStart();
   // Ends the edits that the cluster's history has, also those made on the disk since the start.
@@ -52,6 +55,7 @@ class EditTracker {
   [[nodiscard]] bool IsNewUser(const std::string& name) const;
   [[nodiscard]] bool IsActive(const std::string& key, const store::LineValue& value) const;
   [[nodiscard]] bool IsLocal(const std::string& key) const;
+  [[nodiscard]] store::FileEdit EditOf(const std::string& key, const store::LineValue& value) const;
   void Accept(const std::string& key, const store::LineValue& value);
   void LogApplied(const std::string& key, const store::LineValue& value) const;
   void LogSkipped(const std::string& key, NodeId through) const;

@@ -39,6 +39,9 @@ class FileEdits {
   }
   [[nodiscard]] bool MayReportSoon() const { return IsReportDue() && IsWorthWaiting(); }
 
+  // requirepass-file was read again. That is an edit, as it would be at a restart.
+  void PasswordReloaded() { tracker_.AddEdit(std::string(store::kRequirepass)); }
+
   // Call it first for CONFIG REWRITE, ACL SAVE and ACL LOAD.
   ConfigFiles ReadFiles() { return tracker_.ReadFiles(); }
   // The users that the configuration names, without edits that are still to be applied.
