@@ -12,6 +12,7 @@ add_custom_target(manual ALL DEPENDS ${MANUAL_PAGES})
 install(TARGETS kvorum-server kvorum-tool RUNTIME DESTINATION bin)
 install(FILES ${MANUAL_DIR}/kvorum-server.1 ${MANUAL_DIR}/kvorum-tool.1 DESTINATION share/man/man1)
 install(FILES ${MANUAL_DIR}/kvorum.conf.5 DESTINATION share/man/man5)
+install(FILES deploy/kvorum-tool.bash DESTINATION share/bash-completion/completions RENAME kvorum-tool)
 # The folders as in the repository, so that the pages' links work.
 install(FILES README.md CHANGELOG.md LICENSE NOTICE DESTINATION share/doc/kvorum)
 install(PROGRAMS scripts/move-from-redis DESTINATION share/kvorum)

@@ -26,28 +26,53 @@ namespace {
 
 constexpr int kUsageError = 2;
 
+enum class Target : uint8_t {
+  kFiles,
+  kNode,     // its address is the first word, or --to
+  kCluster,  // its addresses are the first word, which --cluster may replace
+};
+
 struct ToolCommand {
-  std::string_view name;
+  std::string_view name;  // one word or two
   size_t words;
   std::string_view options;
-  bool remote;
+  Target target;
   Status (*run)(const ToolArguments&);
+  bool takes_more = false;          // words
+  std::string_view chosen_by = {};  // the option that selects this form
 };
 
 constexpr ToolCommand kCommands[] = {
-    {"call", 2, "", true, CallNode},
-    {"status", 1, "--json ", true, ShowStatus},
-    {"backup", 2, "--rate= --all-groups ", true, TakeBackup},
+    {"call", 2, "--follow ", Target::kNode, CallNode, true},
+    {"status", 1, "--json ", Target::kCluster, ShowStatus},
+    {"backup", 2, "--rate= --all-shards --all-groups --recent-log ", Target::kCluster, TakeBackup},
     {"restore", 1,
-     "--to= --match= --index= --before= --skip= --history= --replace --db= --dry-run ", true,
-     RestoreKeys},
-    {"export", 2, "--match= --index= --before= --skip= --history= --for= ", false, ExportRdb},
-    {"verify", 1, "--history= ", false, VerifySource},
+     "--to= --match= --index= --before= --skip= --history= --replace --db= --dry-run ",
+     Target::kNode, RestoreKeys, false, "--to"},
+    {"restore", 1,
+     "--config= --dir= --new-members --cluster-id= --yes --index= --before= --skip= --history= "
+     "--hold-expiry --reset-users ",
+     Target::kFiles, RestoreByConfig, false, "--config"},
+    {"export", 2, "--match= --index= --before= --skip= --history= --for= ", Target::kFiles,
+     ExportRdb},
+    {"verify", 1, "--history= ", Target::kFiles, VerifySource},
     {"migrate", 2,
      "--yes --compare= --from-tls --from-cacert= --from-cert= --from-key= --from-sni= "
      "--from-tls-verify= --from-user= ",
-     true, Migrate},
-    {"log", 1, "--match= --index= --history= ", false, ListCommands},
+     Target::kNode, Migrate},
+    {"log", 1, "--match= --index= --history= ", Target::kFiles, ListCommands},
+    {"init", 2, "--tls --shards= --balancer= ", Target::kFiles, InitCluster, true},
+    {"reset", 1, "--yes ", Target::kFiles, ResetNode},
+    {"member add", 2, "--shard= --learner --files= --yes --timeout= ", Target::kCluster, AddMember},
+    {"member replace", 3, "--shard= --learner --files= --yes --timeout= ", Target::kCluster,
+     ReplaceMember},
+    {"member remove", 2, "--yes --timeout= ", Target::kCluster, RemoveMember},
+    {"split", 2, "--shard= --keys= --slots= --dry-run --force --files= --yes --timeout= ",
+     Target::kCluster, SplitShard, true},
+    {"upgrade hold", 1, "--yes --timeout= ", Target::kCluster, HoldUpgrade},
+    {"upgrade finalize", 1, "--yes --timeout= ", Target::kCluster, FinalizeUpgrade},
+    {"reload-secrets", 1, "", Target::kCluster, ReloadSecrets},
+    {"undo-flush", 1, "--since= --dry-run --yes ", Target::kCluster, UndoFlush},
 };
 
 bool TakeStandardInput(std::string& source) {
@@ -64,42 +89,70 @@ bool AreAddresses(const std::string& text, bool several) {
          (comma == std::string::npos || AreAddresses(text.substr(comma + 1), several));
 }
 
-// Prints nothing if the line is wrong.
 int RunRestore(std::span<const std::string> line) {
   auto parsed = ToolArguments::Parse(
       line,
       "--members= --cluster-id= --index= --before= --skip= --history= --hold-expiry "
-      "--reset-users --group= ",
+      "--reset-users --shard= --group= ",
       SIZE_MAX);
+  if (!parsed.ok()) std::cerr << "kvorum-tool: " << parsed.status().message() << '\n';
   if (!parsed.ok() || parsed.value().words.size() != 3) return kUsageError;
   store::LuaRegion::Get();
   return TakeStandardInput(parsed.value().words[0]) ? BeginCluster(parsed.value()) : 1;
 }
 
+const ToolCommand* FindCommand(std::span<const std::string> line) {
+  const std::string both = line.size() > 1 ? line[0] + " " + line[1] : "";
+  for (const ToolCommand& command : kCommands) {
+    const bool is_chosen =
+        command.chosen_by.empty() || std::ranges::count(line, command.chosen_by) > 0;
+    if (is_chosen && (command.name == line[0] || command.name == both)) return &command;
+  }
+  return nullptr;
+}
+
+Result<ToolArguments> ArgumentsOf(const ToolCommand& command, std::span<const std::string> line) {
+  const auto wrong = [](const std::string& why) { return Status(StatusCode::kInvalid, why); };
+  const bool of_cluster = command.target == Target::kCluster;
+  std::string connection(command.target == Target::kFiles ? "" : kRemoteOptions);
+  if (of_cluster) connection += "--cluster= ";
+  auto parsed = ToolArguments::Parse(line.subspan(command.name == line[0] ? 1 : 2),
+                                     std::string(command.options) + connection,
+                                     command.run == CallNode ? 1 : SIZE_MAX);
+  if (!parsed.ok()) return parsed;
+  ToolArguments& arguments = parsed.value();
+  std::vector<std::string>& words = arguments.words;
+  const bool names_cluster = arguments.Has("--cluster");
+  arguments.AddFromEnvironment(connection + "--files= ");
+  if (of_cluster && (names_cluster || command.takes_more || words.size() < command.words)) {
+    if (!arguments.Has("--cluster"))
+      return wrong("wrong number of arguments, or no --cluster HOST:PORT");
+    if (command.run == TakeBackup && !words.empty() && words[0].find('/') == std::string::npos &&
+        AreAddresses(words[0], /*several=*/true))
+      return wrong("wrong number of arguments: name a file after the address");
+    words.insert(words.begin(), arguments.Option("--cluster"));
+  }
+  if (command.takes_more ? words.size() < command.words : words.size() != command.words)
+    return wrong("wrong number of arguments");
+  const std::string address = arguments.Option("--to", words[0]);
+  if (command.target != Target::kFiles && !AreAddresses(address, of_cluster))
+    return wrong("'" + address + "' is not of the form host:port");
+  return parsed;
+}
+
 // The exit code. Nothing: the command is one of disk/inspect.h.
 std::optional<int> RunOwnCommand(std::span<const std::string> line) {
   if (line.empty()) return std::nullopt;
-  const ToolCommand* const command = std::ranges::find(kCommands, line[0], &ToolCommand::name);
-  if (command == std::end(kCommands)) return std::nullopt;
-  if (command->run == RestoreKeys && std::ranges::count(line, "--to") == 0)
-    return RunRestore(line.subspan(1));
-  const bool passes_on = command->run == CallNode;
-  auto parsed = ToolArguments::Parse(
-      line.subspan(1), std::string(command->options).append(command->remote ? kRemoteOptions : ""),
-      passes_on ? 1 : SIZE_MAX);
-  const size_t words = parsed.ok() ? parsed.value().words.size() : 0;
-  if (passes_on ? words < command->words : words != command->words) {
-    std::cerr << "kvorum-tool: "
-              << (parsed.ok() ? "wrong number of arguments" : parsed.status().message()) << '\n';
-    return kUsageError;
-  }
-  const std::string address = parsed.value().Option("--to", parsed.value().words[0]);
-  if (command->remote && !AreAddresses(address, command->run == TakeBackup)) {
-    std::cerr << "kvorum-tool: '" << address << "' is not of the form host:port\n";
+  const ToolCommand* const command = FindCommand(line);
+  if (command == nullptr)
+    return line[0] == "restore" ? std::optional(RunRestore(line.subspan(1))) : std::nullopt;
+  auto parsed = ArgumentsOf(*command, line);
+  if (!parsed.ok()) {
+    std::cerr << "kvorum-tool: " << parsed.status().message() << '\n';
     return kUsageError;
   }
   // Scripts in a log run at fixed addresses. Later, other mappings may have taken them.
-  if (!passes_on) store::LuaRegion::Get();
+  if (command->run != CallNode) store::LuaRegion::Get();
   if (!TakeStandardInput(parsed.value().words[0])) return 1;
   const Status status = command->run(parsed.value());
   if (!status.ok()) std::cerr << "kvorum-tool: " << status.message() << '\n';

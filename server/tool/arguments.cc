@@ -1,6 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/tool/arguments.h"
 
+#include <cctype>
+#include <cstdlib>
+#include <iostream>
+#include <sstream>
+
 namespace kvorum::server {
 
 Result<ToolArguments> ToolArguments::Parse(std::span<const std::string> line,
@@ -28,7 +33,34 @@ Result<ToolArguments> ToolArguments::Parse(std::span<const std::string> line,
   }
   if (arguments.options.contains("--cert") != arguments.options.contains("--key"))
     return wrong("--cert and --key must be given together");
+  for (const auto& [old, name] :
+       {std::pair("--all-groups", "--all-shards"), {"--group", "--shard"}}) {
+    if (arguments.Has(old)) arguments.options.try_emplace(name, arguments.Option(old));
+  }
   return arguments;
+}
+
+void ToolArguments::AddFromEnvironment(std::string_view known) {
+  std::istringstream names{std::string(known)};
+  for (std::string name; names >> name;) {
+    const bool takes_value = name.ends_with('=');
+    if (takes_value) name.pop_back();
+    std::string variable = "KVORUMTOOL";
+    for (const char c : name.substr(1))
+      variable += c == '-' ? '_' : static_cast<char>(std::toupper(c));
+    const char* const found = std::getenv(variable.c_str());
+    const std::string value = found == nullptr ? "" : found;
+    const bool is_off = !takes_value && (value == "no" || value == "0" || value == "false");
+    if (!value.empty() && !is_off) options.try_emplace(name, value);
+  }
+}
+
+Status ToolArguments::Confirm() const {
+  if (Has("--yes")) return Status::Ok();
+  std::cerr << "Continue? (yes/no) ";
+  std::string answer;
+  if (std::getline(std::cin, answer) && answer == "yes") return Status::Ok();
+  return {StatusCode::kInvalid, "not confirmed: answer yes, or add --yes"};
 }
 
 }  // namespace kvorum::server

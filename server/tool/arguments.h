@@ -21,6 +21,13 @@ struct ToolArguments {
   // words nothing is an option.
   static Result<ToolArguments> Parse(std::span<const std::string> line, std::string_view known,
                                      size_t most_words);
+  // Takes each of these options from KVORUMTOOL_NAME, unless it is given. A node would refuse an
+  // unknown variable that begins with KVORUM_.
+  void AddFromEnvironment(std::string_view known);
+  // Asks at standard input, unless there is --yes. Print the plan first.
+  Status Confirm() const;
+
+  [[nodiscard]] bool Has(const std::string& name) const { return options.contains(name); }
   [[nodiscard]] std::string Option(const std::string& name,
                                    const std::string& by_default = "") const {
     const auto found = options.find(name);

@@ -14,6 +14,7 @@
 #include "server/tool/remote.h"
 #include "server/tool/seeds.h"
 #include "server/tool/state.h"
+#include "server/tool/undo_data.h"
 
 namespace kvorum::server {
 namespace {
@@ -43,19 +44,6 @@ Result<std::vector<Endpoint>> NodesBehindAnyOf(const Credentials& credentials,
   if (nodes.ok() || comma == std::string::npos) return nodes;
   std::cerr << nodes.status().message() << '\n';
   return NodesBehindAnyOf(credentials, addresses.substr(comma + 1));
-}
-
-// Its index and term. Any reply to `watcher` shows that the node is alive, also a refusal.
-Result<std::vector<std::string>> AwaitSnapshot(BlockingClient& client, BlockingClient& watcher) {
-  const std::string ping[] = {"RAFT", "NODES"};
-  const std::string backup[] = {"RAFT", "BACKUP"};
-  Status status = client.Call(ping).status();
-  if (status.ok()) status = client.Send(RequestOf(backup));
-  while (status.ok() && !client.Speaks(kProgressEvery)) status = watcher.Call(ping).status();
-  auto values = ValuesOrError(status.ok() ? client.NextReply() : status);
-  if (values.ok() && values.value().size() != 2)
-    return Status(StatusCode::kCorrupt, "the reply names no snapshot");
-  return values;
 }
 
 Status Download(BlockingClient& client, BlockingClient& watcher, double rate, NewFile& file) {
@@ -98,6 +86,18 @@ Status BackupFrom(const ToolArguments& arguments, const Endpoint& node, double r
 
 }  // namespace
 
+Result<std::vector<std::string>> AwaitSnapshot(BlockingClient& client, BlockingClient& watcher) {
+  const std::string ping[] = {"RAFT", "NODES"};
+  const std::string backup[] = {"RAFT", "BACKUP"};
+  Status status = client.Call(ping).status();
+  if (status.ok()) status = client.Send(RequestOf(backup));
+  while (status.ok() && !client.Speaks(kProgressEvery)) status = watcher.Call(ping).status();
+  auto values = ValuesOrError(status.ok() ? client.NextReply() : status);
+  if (values.ok() && values.value().size() != 2)
+    return Status(StatusCode::kCorrupt, "the reply names no snapshot");
+  return values;
+}
+
 Result<BackupBytes> ReadBackupPart(BlockingClient& client, const std::vector<std::string>& snapshot,
                                    uint64_t offset) {
   auto part = Demand(client, {"RAFT", "BACKUP", snapshot[0], snapshot[1], std::to_string(offset)});
@@ -114,7 +114,8 @@ void ReportBackup(const Credentials& credentials, const std::string& address) {
 Status TakeBackup(const ToolArguments& arguments) {
   const int64_t rate = resp::ParseMemory(arguments.Option("--rate", "64mb")).value_or(0);
   if (rate <= 0) return {StatusCode::kInvalid, "--rate takes bytes per second, such as 64mb"};
-  if (arguments.options.contains("--all-groups"))
+  if (arguments.Has("--recent-log")) return SaveRecentLog(arguments, static_cast<double>(rate));
+  if (arguments.options.contains("--all-shards"))
     return BackUpAllShards(arguments, static_cast<double>(rate));
   const auto nodes = NodesBehindAnyOf(Credentials::From(arguments), arguments.words[0]);
   if (!nodes.ok()) return nodes.status();

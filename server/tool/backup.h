@@ -19,6 +19,10 @@ struct BackupBytes {
   std::string file_size;
   std::string bytes;  // empty at the end
 };
+// Has the node take a snapshot, and returns its index and term. Any reply to `watcher` shows that
+// the node is alive, also a refusal.
+Result<std::vector<std::string>> AwaitSnapshot(BlockingClient& client, BlockingClient& watcher);
+
 // `snapshot` is its index and term.
 Result<BackupBytes> ReadBackupPart(BlockingClient& client, const std::vector<std::string>& snapshot,
                                    uint64_t offset);

@@ -142,12 +142,12 @@ Result<disk::MadeState> MakeCleanBreak(RestoreSource source, const RestoreTarget
   const bool other_shard = target.branch && *target.branch != old.own.branch;
   if (other_shard && target.cluster_id != source.cluster_id) {
     return Status(StatusCode::kInvalid,
-                  "the source is of another shard than --group. That needs the --cluster-id of the "
+                  "the source is of another shard than --shard. That needs the --cluster-id of the "
                   "source, whose other shards know the slots");
   }
   if (other_shard && old.others.contains(*target.branch)) {
     return Status(StatusCode::kInvalid,
-                  "the source is of another shard than --group, and has none of its keys");
+                  "the source is of another shard than --shard, and has none of its keys");
   }
   disk::MadeState made{.index = source.index};
   made.group = {.branch = target.branch.value_or(old.own.branch),

@@ -27,7 +27,7 @@ struct RestoreTarget {
   uint64_t cluster_id = 0;
   bool names_cluster = false;  // with --cluster-id; otherwise no other shard can have that id
   raft::Configuration::Ids members;
-  std::optional<Branch> branch{};  // --group
+  std::optional<Branch> branch{};  // --shard
 };
 
 // A backup file, which is read as the result is.

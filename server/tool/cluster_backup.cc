@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// kvorum-tool backup --all-groups: snapshots of all shards at one moment
+// kvorum-tool backup --all-shards: snapshots of all shards at one moment
 // (server/commands/backup.cc). The files of an earlier backup stay until the new manifest is there.
 #include <algorithm>
 #include <deque>
@@ -231,7 +231,7 @@ class ClusterBackup {
 
 Status BackUpAllShards(const ToolArguments& arguments, double rate) {
   if (arguments.words[1] == "-")
-    return {StatusCode::kInvalid, "--all-groups writes a directory, not standard output"};
+    return {StatusCode::kInvalid, "--all-shards writes a directory, not standard output"};
   return ClusterBackup(arguments, rate).Run();
 }
 

@@ -8,14 +8,28 @@
 
 namespace kvorum::server {
 
-Status CallNode(const ToolArguments& arguments);      // call host:port command...
-Status ShowStatus(const ToolArguments& arguments);    // status host:port
-Status TakeBackup(const ToolArguments& arguments);    // backup host:port FILE
-Status RestoreKeys(const ToolArguments& arguments);   // restore SOURCE --to host:port
-Status ExportRdb(const ToolArguments& arguments);     // export SOURCE FILE
-Status VerifySource(const ToolArguments& arguments);  // verify SOURCE
-Status Migrate(const ToolArguments& arguments);       // migrate host:port host:port
-Status ListCommands(const ToolArguments& arguments);  // log DIR
+Status CallNode(const ToolArguments& arguments);         // call host:port command...
+Status ShowStatus(const ToolArguments& arguments);       // status host:port
+Status TakeBackup(const ToolArguments& arguments);       // backup host:port FILE
+Status RestoreKeys(const ToolArguments& arguments);      // restore SOURCE --to host:port
+Status ExportRdb(const ToolArguments& arguments);        // export SOURCE FILE
+Status VerifySource(const ToolArguments& arguments);     // verify SOURCE
+Status Migrate(const ToolArguments& arguments);          // migrate host:port host:port
+Status ListCommands(const ToolArguments& arguments);     // log DIR
+Status RestoreByConfig(const ToolArguments& arguments);  // restore SOURCE --config FILE
+Status InitCluster(const ToolArguments& arguments);      // init DIR HOST...
+Status ResetNode(const ToolArguments& arguments);        // reset DIR
+
+// The first word of these has the cluster's addresses, wherever they came from.
+Status AddMember(const ToolArguments& arguments);      // member add HOST
+Status ReplaceMember(const ToolArguments& arguments);  // member replace ID HOST
+Status RemoveMember(const ToolArguments& arguments);   // member remove ID
+Status SplitShard(const ToolArguments& arguments);     // split HOST...
+Status HoldUpgrade(const ToolArguments& arguments);
+Status FinalizeUpgrade(const ToolArguments& arguments);
+Status ReloadSecrets(const ToolArguments& arguments);
+Status UndoFlush(const ToolArguments& arguments);
+
 // restore SOURCE DIR ID. Prints its own errors, and returns the exit code.
 int BeginCluster(const ToolArguments& arguments);
 

@@ -398,6 +398,60 @@ Loaded LoadState(const std::string& path, const ToolArguments& arguments) {
   return loaded;
 }
 
+Status DemandNoClientWrites(const std::string& dir) {
+  disk::PosixFiles files("");
+  StoppedNode node;
+  if (Status status = disk::ReadLog(files, disk::JoinPath(dir, "wal"), {}, &node.log);
+      !status.ok() || node.log.fresh)
+    return status;
+  if (node.log.base.index != Index() || node.log.shorter_than_witness)
+    return {StatusCode::kInvalid, "its log is not complete, so clients may have written to it"};
+  return node.VisitLog([](const raft::Entry& entry) {
+    if (entry.type != raft::EntryType::kBatch) return Status::Ok();
+    if (Status status = store::EnvelopeReader::Validate(entry.payload.view()); !status.ok())
+      return status;
+    store::EnvelopeReader reader(entry.payload.view());
+    for (store::EnvelopeCommand command; reader.Next(command);) {
+      using enum store::Opcode;
+      constexpr store::Opcode kFromTheNode[] = {kRaiseFeatureLevel, kAclStart, kAclSave,
+                                                kFileEdits};
+      const bool is_first_setting = command.opcode == kConfigSet && command.args[1] == "found";
+      if (!is_first_setting && std::ranges::count(kFromTheNode, command.opcode) == 0)
+        return Status(StatusCode::kInvalid, "a client has written to it, as kvorum-tool log shows");
+    }
+    return Status::Ok();
+  });
+}
+
+raft::Configuration LastMembersIn(const std::string& dir) {
+  disk::PosixFiles files("");
+  StoppedNode node;
+  if (!ReadNode(files, dir, node).ok()) return {};
+  if (node.log.configurations.empty()) return node.log.base.configuration;
+  return raft::DecodeConfiguration(node.log.configurations.back().payload.view())
+      .value_or(raft::Configuration());
+}
+
+Result<std::vector<std::string>> StepsAt(const std::string& archive, Index index, uint64_t number) {
+  disk::PosixFiles files("");
+  auto opened = ArchiveReader::Open(files, archive, "");
+  if (!opened.ok()) return opened.status();
+  if (!opened.value()) return EndsAt(archive, Index());
+  std::vector<std::string> steps;
+  Status status = opened.value()->Visit(index, index, [&](const raft::Entry& entry) {
+    if (Status valid = store::EnvelopeReader::Validate(entry.payload.view()); !valid.ok())
+      return valid;
+    store::EnvelopeReader reader(entry.payload.view());
+    store::EnvelopeCommand command;
+    for (uint64_t at = 1; reader.Next(command); ++at) {
+      if (at == number) steps = LinesOf(command);
+    }
+    return Status::Ok();
+  });
+  if (!status.ok()) return status;
+  return steps;
+}
+
 bool MayKnowOutside(const std::string& dir) {
   disk::PosixFiles files("");
   StoppedNode node;

@@ -19,6 +19,13 @@ namespace kvorum::server {
 Result<std::unique_ptr<store::Machine>> LoadState(const std::string& path,
                                                   const ToolArguments& arguments = {});
 
+// Ok if the log of this node shows that no client has ever written to it. The caller has locked
+// the directory.
+Status DemandNoClientWrites(const std::string& dir);
+// Of a stopped node. Empty if its directory cannot be read.
+raft::Configuration LastMembersIn(const std::string& dir);
+// The lines that `kvorum-tool log` prints for one command, without position and time.
+Result<std::vector<std::string>> StepsAt(const std::string& archive, Index index, uint64_t number);
 // Whether the state of a stopped node may have other shards or an import. It loads no key.
 [[nodiscard]] bool MayKnowOutside(const std::string& dir);
 

@@ -9,16 +9,20 @@
 #include <filesystem>
 #include <iostream>
 
+#include "base/entropy.h"
 #include "base/time_text.h"
 #include "disk/inspect.h"
 #include "disk/posix_files.h"
 #include "resp/format.h"
 #include "server/archive/archive_files.h"
+#include "server/config/config_load.h"
 #include "server/tool/clean_break.h"
 #include "server/tool/commands.h"
+#include "server/tool/data_directory.h"
 #include "server/tool/history.h"
 #include "server/tool/manifest.h"
 #include "server/tool/redis_file.h"
+#include "server/tool/restore_layout.h"
 
 namespace kvorum::server {
 namespace {
@@ -54,7 +58,7 @@ Result<std::string> ChooseSource(const ToolArguments& arguments, std::optional<B
     if (shards.size() == 1 ||
         (branch ? shard.branch == *branch : std::ranges::count(shard.nodes, node) > 0))
       return disk::JoinPath(arguments.words[0], shard.file);
-    choices += "\n  --group " + disk::Hex16(shard.branch.value());
+    choices += "\n  --shard " + disk::Hex16(shard.branch.value());
   }
   return Status(StatusCode::kInvalid, arguments.words[0] + ": choose one of its shards:" + choices);
 }
@@ -91,7 +95,7 @@ class FirstState {
     return std::optional(std::move(made).value());
   }
 
-  void Report() const {
+  void ReportData() const {
     if (machine_ != nullptr) {
       std::cout << "Its data are as of " << TimeText(machine_->log_time()) << ".\n";
       if (machine_->holds_expiry())
@@ -100,12 +104,15 @@ class FirstState {
         std::cout
             << "It has the users and passwords of that time; --reset-users leaves them out.\n";
     }
+  }
+
+  void ReportShard() const {
     if (group_.rejoining == raft::Rejoining::kUnsure) {
-      std::cout << "If the cluster was split after this backup, start the nodes with cluster-group "
+      std::cout << "If the cluster was split after this backup, start the nodes with cluster-shard "
                    "lines.\n";
     } else if (group_.Waits()) {
       std::cout << "This is one shard of several. If the others have new addresses, start the "
-                   "nodes with cluster-group lines.\n";
+                   "nodes with cluster-shard lines.\n";
     } else if (group_.InUse()) {
       std::cout << "This is a copy of one shard, with slots " << group_.slots.Text()
                 << ". To replace a lost shard, restore with --members and --cluster-id.\n";
@@ -148,9 +155,9 @@ class FirstState {
 
 Result<std::optional<Branch>> GroupOption(const ToolArguments& arguments) {
   uint64_t branch = 0;
-  if (!arguments.options.contains("--group")) return std::optional<Branch>();
-  if (disk::ParseHex16(arguments.Option("--group"), &branch)) return std::optional(Branch(branch));
-  return Status(StatusCode::kInvalid, "--group takes 16 hex digits, as RAFT GROUPS shows them");
+  if (!arguments.options.contains("--shard")) return std::optional<Branch>();
+  if (disk::ParseHex16(arguments.Option("--shard"), &branch)) return std::optional(Branch(branch));
+  return Status(StatusCode::kInvalid, "--shard takes 16 hex digits, as RAFT SHARDS shows them");
 }
 
 // `restore` prints 16 hexadecimal digits. Without a letter or 0x, the number is decimal. 0:
@@ -187,7 +194,81 @@ Status AppendMembership(const ToolArguments& arguments, std::vector<std::string>
   return Status::Ok();
 }
 
+Result<Config> ReadNodeConfig(const ToolArguments& arguments) {
+  std::vector<std::string> line{std::filesystem::path(".") / arguments.Option("--config")};
+  for (const char* const option : {"--dir", "--cluster-id"}) {
+    if (arguments.Has(option)) line.push_back(std::string(option) + "=" + arguments.Option(option));
+  }
+  std::vector<std::string> environment;
+  for (char** variable = environ; *variable != nullptr; ++variable)
+    environment.emplace_back(*variable);
+  Config config;
+  CommandLine ignored;
+  if (Status status = LoadConfig(line, environment, &config, &ignored); !status.ok()) return status;
+  if (!config.dir_given)
+    return Status(StatusCode::kInvalid, "the configuration has no dir: add --dir");
+  return config;
+}
+
+Status RestoreInto(const std::filesystem::path& draft, const RestoreLayout& layout,
+                   const ToolArguments& arguments) {
+  disk::PosixFiles files("");
+  FirstState first(files, arguments, layout.source);
+  const uint64_t cluster = layout.cluster_id != 0 ? layout.cluster_id : Entropy() | 1;
+  const auto restored = disk::Restore(
+      files, layout.source, draft, {cluster, layout.node, Entropy() | 1}, layout.members, [&] {
+        auto made = first.Make({cluster, layout.cluster_id != 0, layout.members});
+        if (made.ok() && made.value()) made.value()->addresses = layout.addresses;
+        return made;
+      });
+  if (!restored.ok()) return restored.status();
+  std::cout << "The new cluster " << disk::Hex16(cluster) << " has everything up to index "
+            << restored.value().index.value() << ".\n";
+  first.ReportData();
+  if (layout.cluster_id == 0) first.ReportShard();
+  return Status::Ok();
+}
+
 }  // namespace
+
+// The old state stays in place until the new one is complete beside it.
+Status RestoreByConfig(const ToolArguments& arguments) {
+  if (IsRdbFile(arguments.words[0]))
+    return {StatusCode::kInvalid, "this is an RDB file: start a node with --import, or use --to"};
+  const Result<Config> config = ReadNodeConfig(arguments);
+  const Result<RestoreLayout> layout =
+      config.ok() ? DeriveLayout(arguments, config.value()) : config.status();
+  if (!layout.ok()) return layout.status();
+  const std::filesystem::path dir = config.value().dir;
+  DataDirectory directory(dir);
+  auto lock = directory.Lock();
+  if (!lock.ok()) return lock.status();
+  if (directory.HasRunIn(layout.value().cluster_id)) {
+    return {StatusCode::kInvalid,
+            "the new cluster would have the id of this directory's cluster, whose other nodes "
+            "would disrupt it: give a new --cluster-id NUMBER on every machine, or in every file"};
+  }
+  std::cout << "Plan: restore " << layout.value().source << " into " << dir.string() << ", as node "
+            << layout.value().node.value() << " of the members";
+  for (const NodeId id : layout.value().members) std::cout << ' ' << id.value();
+  std::cout << ".\n";
+  if (directory.HasState())
+    std::cout << "The present data moves to " << directory.aside().string() << ".\n";
+  Status status = directory.HasState() ? arguments.Confirm() : Status::Ok();
+  const std::filesystem::path draft = dir / "restore.partial";
+  std::error_code ignored;
+  std::filesystem::remove_all(draft, ignored);
+  // A directory is locked anew when it is read as the source.
+  const bool is_in_place = std::filesystem::equivalent(dir, layout.value().source, ignored);
+  if (is_in_place) lock.value().reset();
+  if (status.ok()) status = RestoreInto(draft, layout.value(), arguments);
+  if (is_in_place) lock = directory.Lock();
+  if (status.ok()) status = lock.ok() ? directory.Replace(draft) : lock.status();
+  std::filesystem::remove_all(draft, ignored);
+  GiveFilesToOwner(dir);
+  if (status.ok()) std::cout << "Start the node once all nodes of the old cluster are stopped.\n";
+  return status;
+}
 
 int BeginCluster(const ToolArguments& arguments) {
   if (arguments.words.size() > 1 && IsSnapshotOfTarget(arguments.words[0], arguments.words[1])) {
@@ -220,7 +301,8 @@ int BeginCluster(const ToolArguments& arguments) {
   const int code = disk::RunTool(files, line, std::cout, std::cerr, make);
   if (code != 0) return code;
   GiveFilesToOwner(arguments.words[1]);
-  first.Report();
+  first.ReportData();
+  first.ReportShard();
   return 0;
 }
 

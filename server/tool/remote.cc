@@ -9,6 +9,7 @@
 #include "server/config/cluster_nodes.h"
 #include "server/tls/verify_mode.h"
 #include "server/tool/commands.h"
+#include "server/tool/routed_client.h"
 
 namespace kvorum::server {
 namespace {
@@ -89,6 +90,13 @@ Result<std::vector<std::string>> Demand(BlockingClient& client,
   return ValuesOrError(client.Call(argv));
 }
 
+Result<std::vector<std::string>> DemandAt(const Credentials& credentials,
+                                          const std::string& address,
+                                          const std::vector<std::string>& argv) {
+  const auto client = Reach(credentials, address);
+  return client.ok() ? Demand(*client.value(), argv) : client.status();
+}
+
 Result<std::vector<std::string>> ValuesOrError(const Result<std::string>& reply) {
   if (!reply.ok()) return reply.status();
   std::vector<std::string> values = resp::ValuesIn(reply.value());
@@ -98,9 +106,12 @@ Result<std::vector<std::string>> ValuesOrError(const Result<std::string>& reply)
 
 // One value a line, as redis-cli prints into a pipe.
 Status CallNode(const ToolArguments& arguments) {
-  const auto client = Reach(Credentials::From(arguments), arguments.words[0]);
-  if (!client.ok()) return client.status();
-  const auto values = Demand(*client.value(), {arguments.words.begin() + 1, arguments.words.end()});
+  const auto values =
+      arguments.Has("--follow")
+          ? RoutedClient(Credentials::From(arguments), arguments.words[0])
+                .Demand(0, {Command(arguments.words.begin() + 1, arguments.words.end())})
+          : DemandAt(Credentials::From(arguments), arguments.words[0],
+                     {arguments.words.begin() + 1, arguments.words.end()});
   if (!values.ok()) return values.status();
   for (const std::string& value : values.value()) std::cout << value << '\n';
   return Status::Ok();

@@ -42,6 +42,10 @@ Status WithAddress(const std::string& address, const Status& error);
 // The values of the reply. An error reply is kInvalid.
 Result<std::vector<std::string>> Demand(BlockingClient& client,
                                         const std::vector<std::string>& argv);
+// The same on a new connection.
+Result<std::vector<std::string>> DemandAt(const Credentials& credentials,
+                                          const std::string& address,
+                                          const std::vector<std::string>& argv);
 // The same for a reply that has been read.
 Result<std::vector<std::string>> ValuesOrError(const Result<std::string>& reply);
 

@@ -15,6 +15,7 @@
 #include "server/tool/large_key.h"
 #include "server/tool/manifest.h"
 #include "server/tool/redis_file.h"
+#include "server/tool/restore_keys.h"
 #include "server/tool/state.h"
 #include "store/keyspace/record.h"
 #include "store/streams/stream_value.h"
@@ -54,6 +55,17 @@ class KeyRestorer {
     then_ = held ? source.expiry_time() : source.log_time();
   }
 
+  // `databases` has a bit for each.
+  Status Run(uint64_t databases, const std::string& pattern) {
+    Status status;
+    for (uint8_t database = 0; database < store::kDatabases && status.ok(); ++database) {
+      if ((databases >> database & 1) != 0) status = RestoreDatabase(database, pattern);
+    }
+    if (Report() || !status.ok()) return status;
+    return {StatusCode::kInvalid, "some keys are too large: raise proto-max-bulk-len, and repeat"};
+  }
+
+ private:
   Status RestoreDatabase(uint8_t database, const std::string& pattern) {
     database_ = database;
     const Status status =
@@ -70,7 +82,6 @@ class KeyRestorer {
     return too_large_ == 0;
   }
 
- private:
   Status Add(const std::string& name) {
     if (dry_run_) return Queue({"EXISTS", name});
     const UnixMs deadline = NumberFrom(source_, database_, {"pexpiretime", name});
@@ -195,17 +206,16 @@ Status RestoreKeysOf(const std::string& source, const ToolArguments& arguments,
   if (state.value()->import().hides_data())
     return {StatusCode::kInvalid, "this state contains an unfinished import"};
   KeyRestorer restorer(arguments, *state.value(), IsRdbFile(source));
-  Status status;
-  for (uint8_t database = 0; database < store::kDatabases && status.ok(); ++database) {
-    if (only.value_or(database) == database)
-      status = restorer.RestoreDatabase(database, arguments.Option("--match", "*"));
-  }
   if (is_only_source) std::cerr << MissingSlots(state.value()->group().own.slots);
-  if (restorer.Report() || !status.ok()) return status;
-  return {StatusCode::kInvalid, "some keys are too large: raise proto-max-bulk-len, and repeat"};
+  return restorer.Run(only ? uint64_t{1} << *only : UINT64_MAX, arguments.Option("--match", "*"));
 }
 
 }  // namespace
+
+Status RestoreDatabases(store::Machine& state, uint64_t databases, const ToolArguments& arguments) {
+  KeyRestorer restorer(arguments, state, /*keeps_deadlines=*/false);
+  return restorer.Run(databases, "*");
+}
 
 Status RestoreKeys(const ToolArguments& arguments) {
   const std::optional<uint64_t> only = resp::ParseUnsigned(arguments.Option("--db"));

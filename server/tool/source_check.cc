@@ -12,7 +12,7 @@
 namespace kvorum::server {
 namespace {
 
-Status Refusal(const std::string& why) { return {StatusCode::kInvalid, "the source " + why}; }
+Status SourceRefusal(const std::string& why) { return {StatusCode::kInvalid, "the source " + why}; }
 
 // The pause would also hold Sentinel's messages. It would then promote a replica that takes writes.
 Status CheckForSentinel(RoutedClient& source) {
@@ -23,7 +23,7 @@ Status CheckForSentinel(RoutedClient& source) {
     return Status::Ok();
   }
   if (listeners.value()[1] == "0") return Status::Ok();
-  return Refusal(
+  return SourceRefusal(
       "is watched by Sentinel, which would fail over during the cutover and lose writes: send "
       "SENTINEL REMOVE to every Sentinel first (docs/migration.md)");
 }
@@ -49,15 +49,15 @@ Status CheckSource(RoutedClient& source) {
   if (!info.ok()) return info.status();
   InfoFields& fields = info.value();
   if (fields["cluster_enabled"] == "1") {
-    return Refusal(
+    return SourceRefusal(
         "is a node of a Redis Cluster, and has only a part of the keys: load an RDB file of each "
         "master with 'kvorum-tool restore FILE --to'");
   }
-  if (fields["role"] != "master") return Refusal("is not a master");
+  if (fields["role"] != "master") return SourceRefusal("is not a master");
   for (const auto& [name, value] : fields) {
     if (name.starts_with("db") &&
         resp::ParseUnsigned(name.substr(2)).value_or(0) >= store::kDatabases)
-      return Refusal("has keys in " + name + ", and Kvorum has the databases 0 to 15");
+      return SourceRefusal("has keys in " + name + ", and Kvorum has the databases 0 to 15");
   }
   return CheckForSentinel(source);
 }

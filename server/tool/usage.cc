@@ -32,6 +32,8 @@ Commands that connect to a node read the password from REDISCLI_AUTH, and take:
     --cert FILE --key FILE  the client certificate, for mutual TLS
     --sni NAME              the name expected in the server's certificate
     --tls-verify MODE       full (the default); ca accepts any name; none checks nothing
+    --cluster ADDRESSES     host:port of any nodes, with commas, in place of an address
+Each can also be a variable, such as KVORUMTOOL_CLUSTER or KVORUMTOOL_CACERT.
 )";
 
 constexpr std::string_view kExitHelp = R"(
@@ -48,15 +50,86 @@ The exit code is 1 if a shard has no leader, or if its users, functions or setti
 differ from those of other shards. It is also 1 if a node does not answer within
 3 seconds, lags by more than 10,000 entries, or reports a problem of its own, such
 as no leader, a full disk, full memory or a certificate that expires soon.
+Standard error gets the failures that each shard tolerates, and its last backup.
     --json  print one JSON object instead of the table
+)",
+     .connects = true},
+    {.command = "init",
+     .summary = "Write the configurations, secrets and certificates of a new cluster.",
+     .synopsis = "       kvorum-tool init <new directory> <host>... [--tls] [--shards NUMBER]\n"
+                 "                   [--balancer HOST]\n",
+     .details = R"(A host uses the ports 6379, 6479 (proxy), 16379 (peers) and 9101 (metrics).
+With host:port, it uses that port and the next three. Nothing is overwritten.
+    --tls            require TLS and a client certificate
+    --shards NUMBER  divide the hosts, in their order, among so many shards
+    --balancer HOST  the load balancer, for the certificates and the clients' URL
+)"},
+    {.command = "reset",
+     .summary = "Let a stopped node give up its own cluster, if it was never used.",
+     .synopsis = "       kvorum-tool reset <data directory> [--yes]\n",
+     .details = "It fails if a client has ever written to the node, or if it has had a peer.\n"},
+    {.command = "member",
+     .summary = "Add, replace or remove a node.",
+     .synopsis = R"(       kvorum-tool member add <host> [--shard SHARD] [--learner]
+       kvorum-tool member replace <node id> <host> [--yes]
+       kvorum-tool member remove <node id or host> [--yes]
+)",
+     .details = R"(Prints a new node's configuration, and waits until it is started and votes.
+    --shard SHARD      an id or slots; by default the shard with the fewest voters
+    --learner          the new node does not vote
+    --files DIR        the directory of init, to write the new node's files there
+    --yes              do not ask before a removal
+    --timeout SECONDS  give up then; a later run goes on
+)",
+     .connects = true},
+    {.command = "split",
+     .summary = "Move a part of a shard's slots to a new shard on these hosts.",
+     .synopsis =
+         R"(       kvorum-tool split <host>... [--shard SHARD] [--keys PERCENT | --slots FIRST-LAST]
+                   [--dry-run] [--force] [--yes]
+)",
+     .details = R"(Prints the new nodes' configurations, waits until they have the data, shows the
+plan, and asks for confirmation. A learner's id can stand for a host.
+    --shard SHARD       the id or slots of the shard to split, if there are several
+    --keys PERCENT      the share of its data that moves; 50 by default
+    --slots FIRST-LAST  the slots that move
+    --dry-run           only show the plan, for learners that have joined
+    --force             split although recent requests would break
+    --files DIR         the directory of init, to write the new nodes' files there
+    --timeout SECONDS   give up then; a later run goes on
+)",
+     .connects = true},
+    {.command = "upgrade",
+     .summary = "Keep a rollback possible during an upgrade, or end that.",
+     .synopsis = R"(       kvorum-tool upgrade hold [host:port]
+       kvorum-tool upgrade finalize [host:port] [--yes] [--timeout SECONDS]
+)",
+     .details = R"(hold keeps the feature level from rising. It needs one node of release 0.5.0 or
+newer in each shard. finalize needs all nodes on the same release.
+)",
+     .connects = true},
+    {.command = "reload-secrets",
+     .summary = "Make every node read cluster-secret-file and requirepass-file again.",
+     .synopsis = "       kvorum-tool reload-secrets [host:port]\n",
+     .details = "If any file is empty or unreadable, no node changes anything.\n",
+     .connects = true},
+    {.command = "undo-flush",
+     .summary = "Bring back the keys that the last FLUSHALL or FLUSHDB has deleted.",
+     .synopsis = "       kvorum-tool undo-flush [host:port] [--since TIME] [--dry-run] [--yes]\n",
+     .details = R"(Covers all shards, and keeps keys that exist. It needs a node's memory, and room
+for a snapshot and a log of each flushed shard in TMPDIR.
+    --since TIME  undo all flushes from that time on
+    --dry-run     list the keys that would be restored or skipped
 )",
      .connects = true},
     {.command = "backup",
      .summary = "Copy a snapshot of one shard or of all shards, and verify it.",
      .synopsis = "       kvorum-tool backup <host:port[,host:port...]> <file> [--rate BYTES]\n"
-                 "       kvorum-tool backup <host:port[,host:port...]> <directory> --all-groups\n",
+                 "       kvorum-tool backup <host:port[,host:port...]> <directory> --all-shards\n"
+                 "       kvorum-tool backup <host:port> <directory> --recent-log\n",
      .details = R"(Prefers a follower of the first node that answers. The file - is standard output.
-    --all-groups  back up every shard at one moment, from its leader
+    --all-shards  back up every shard at one moment, from its leader
+    --recent-log  save that node's log since its last snapshot, as an archive
     --rate BYTES  the limit per second; 64mb by default
 )",
      .connects = true},
@@ -68,18 +141,25 @@ as no leader, a full disk, full memory or a certificate that expires soon.
 )"},
     {.command = "restore",
      .summary = "Create the data directory of a new cluster, or copy keys into a running one.",
-     .synopsis = R"(       kvorum-tool restore <source> <new directory> <node id> [MOMENT] [SKIP]
-                   [--members ID,ID... --cluster-id NUMBER] [--group GROUP]
+     .synopsis = R"(       kvorum-tool restore <source> --config FILE [MOMENT] [SKIP] [--yes]
+                   [--dir DIR] [--new-members] [--hold-expiry] [--reset-users]
+       kvorum-tool restore <source> <new directory> <node id> [MOMENT] [SKIP]
+                   [--members ID,ID... --cluster-id NUMBER] [--shard SHARD]
                    [--hold-expiry] [--reset-users]
        kvorum-tool restore <source> --to <host:port>
                    [--match PATTERN] [--db NUMBER] [MOMENT] [SKIP] [--replace] [--dry-run]
 )",
-     .details = R"(The first form creates a single node, which other nodes can join.
+     .details = R"(Run the first form on every machine, with that node's configuration.
+    --dir DIR                the data directory, if the file names none
+    --new-members            take the members from the file, not from the backup
+    --cluster-id NUMBER      the new cluster's id, if this source was restored before
+    --yes                    do not ask before present data is moved aside
+The second form creates a single node, which other nodes can join.
     --members, --cluster-id  create each member from the same source instead
-    --group GROUP            the shard that the node is for, as in RAFT GROUPS
+    --shard SHARD            the shard that the node is for, as in RAFT SHARDS
     --hold-expiry            let no key expire until RAFT RESUME-EXPIRY
     --reset-users            leave out the source's ACL users
-The second form writes the source's keys to a running cluster.
+The third form writes the source's keys to a running cluster.
     --match PATTERN          only keys that match this glob pattern
     --db NUMBER              only keys of this database
     --replace                overwrite keys that exist
@@ -138,7 +218,7 @@ check, and prints the last index and term.
          R"(       kvorum-tool call [--tls] [--cacert FILE] [--cert FILE --key FILE] [--sni NAME]
                    [--user NAME] <host:port> <command> [argument ...]
 )",
-     .details = "Prints one value per line. It does not follow MOVED.\n",
+     .details = "Prints one value per line. It follows MOVED only with --follow.\n",
      .connects = true},
     {.command = "alive",
      .summary = "Check that the kvorum-server in this container is running.",
@@ -152,7 +232,7 @@ std::string WithUsagePrefix(std::string text) {
 }
 
 std::string Overview() {
-  constexpr size_t kNameColumns = 10;
+  constexpr size_t kNameColumns = 16;
   std::string text;
   for (const ToolHelp& help : kToolHelp) text += help.synopsis;
   text += "       kvorum-tool --version\n\n";

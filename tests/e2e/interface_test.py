@@ -21,6 +21,7 @@ GOLDEN = Path(__file__).resolve().with_name("interface.golden")
 GAP = "  # known gap: "
 HOW_TO_ADD = "To add new items: KVORUM_REWRITE=1 python3 tests/e2e/interface_test.py build/release/bin/kvorum-server"
 OPTION = r"(?<![\w-])--[a-z][a-z-]*"
+OLDER_OPTIONS = ("--all-groups", "--group")  # --help has only their new names
 
 
 def run(*argv):
@@ -43,13 +44,13 @@ def tool_options(tool):
     text = run(tool, "--help").stdout
     moment = " ".join(re.findall(r"^MOMENT is .*", text, re.M))
     for usage in re.findall(r"^(?:usage:)? +kvorum-tool (.*(?:\n {10,}.*)*)", text, re.M):
-        words = re.match(r"--\w+|\w+( [a-z]+)?", usage)[0].split()
+        words = re.match(r"--\w+|[\w-]+( [a-z]+)?", usage)[0].split()
         name = " ".join(words)
         if " --to " in usage:
             name, words = f"{name} --to", [*words, "--to", "unused"]
         yield f"tool {name}"
         listed = set(re.findall(OPTION, usage.replace("MOMENT", moment))) - set(words)
-        for option in set(re.findall(OPTION, text)) - {"--to"} if listed else ():
+        for option in {*re.findall(OPTION, text), *OLDER_OPTIONS} - {"--to"} if listed else ():
             said = run(tool, *words, option).stdout
             parsed = re.search("needs a value|wrong number of arguments", said)
             if parsed or (option in listed and "there is no option" not in said):

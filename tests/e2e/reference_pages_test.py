@@ -89,6 +89,7 @@ class WithANode(unittest.TestCase):
 
     def subcommands_in(self, category: str) -> set[str]:
         names = [name.decode().upper() for name in self.client("ACL", "CAT", category)]
+        names = [name.replace("|GROUPS", "|SHARDS").replace("|DIVIDE", "|SPLIT") for name in names]
         return {name.removeprefix("RAFT|") for name in names if name.startswith("RAFT|")}
 
     def test_the_columns_and_json_fields_of_status(self) -> None:
@@ -122,7 +123,7 @@ class WithANode(unittest.TestCase):
 
         self.assertEqual(documented("RAFT INFO") - names_in(self.client("RAFT", "INFO")), set())
         self.assertEqual(documented("RAFT NODES"), names_in(self.client("RAFT", "NODES")[0]))
-        self.assertEqual(documented("RAFT GROUPS"), names_in(self.client("RAFT", "GROUPS")[0]))
+        self.assertEqual(documented("RAFT SHARDS"), names_in(self.client("RAFT", "SHARDS")[0]))
 
 
 if __name__ == "__main__":

@@ -1,0 +1,162 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/tool/cluster_job.h"
+
+#include <algorithm>
+#include <iostream>
+#include <thread>
+
+#include "disk/posix_files.h"
+#include "resp/format.h"
+#include "server/config/cluster_nodes.h"
+#include "server/tool/node_files.h"
+
+namespace kvorum::server {
+namespace {
+
+using JobClock = std::chrono::steady_clock;
+
+bool MayPass(const Status& error) {
+  constexpr std::string_view kPassing[] = {"TRYAGAIN",
+                                           "MOVED",
+                                           "CLUSTERDOWN",
+                                           "INDOUBT",
+                                           "LOADING",
+                                           "ERR the change was not made",
+                                           "ERR only the leader",
+                                           "ERR the group has not divided"};
+  return error.code() != StatusCode::kInvalid ||
+         std::ranges::any_of(
+             kPassing, [&](std::string_view start) { return error.message().starts_with(start); });
+}
+
+// Nodes write an IPv6 address without brackets.
+bool IsAt(const NodeStatus& node, const NodeAddress& wanted) {
+  const auto is = [&wanted](const std::string& address, uint16_t port) {
+    const auto plain = [](const std::string& text) {
+      return text.starts_with("localhost:") ? "127.0.0.1" + text.substr(text.find(':')) : text;
+    };
+    return resp::EqualsIgnoreCase(plain(address), plain(wanted.host + ":" + std::to_string(port)));
+  };
+  return is(node.address, wanted.port) || is(node.peer_address, wanted.peer_port);
+}
+
+}  // namespace
+
+// Leaders first: they know their members best, and the given node may be the one that is removed.
+Status ClusterJob::Look() {
+  std::string leaders;
+  std::string others;
+  for (const auto& [shard, node] : Members()) {
+    if (node.Answers()) (&node == shard.Leader() ? leaders : others) += node.address + ",";
+  }
+  Result<ClusterStatus> found = SurveyCluster(credentials_, leaders + others + arguments_.words[0]);
+  if (!found.ok()) return found.status();
+  shards_ = std::move(found).value();
+  return Status::Ok();
+}
+
+Status ClusterJob::Begin() {
+  constexpr std::chrono::seconds kElectionTime{10};
+  if (arguments_.Has("--timeout")) {
+    const uint64_t seconds = resp::ParseUnsigned(arguments_.Option("--timeout")).value_or(0);
+    if (seconds == 0 || seconds > UINT32_MAX)
+      return Refusal("--timeout takes a positive number of seconds");
+    deadline_ = JobClock::now() + std::chrono::seconds(seconds);
+  }
+  if (Status status = Look(); !status.ok()) return status;
+  return Await([this, until = JobClock::now() + kElectionTime] {
+    const auto leaderless = std::ranges::find(shards_, nullptr, &ShardStatus::Leader);
+    return leaderless == shards_.end() || JobClock::now() > until
+               ? Status::Ok()
+               : NotYet("a leader of " + leaderless->Name());
+  });
+}
+
+Status ClusterJob::Await(const std::function<Status()>& step) {
+  constexpr std::chrono::milliseconds kLongestPause{1'000};
+  std::string shown;
+  for (std::chrono::milliseconds pause{50};; pause = std::min(2 * pause, kLongestPause)) {
+    const Status looked = Look();
+    Status status = looked.ok() ? step() : NotYet("any node: " + looked.message());
+    if (status.code() != StatusCode::kBusy) return status;
+    if (JobClock::now() >= deadline_)
+      return Refusal("timed out while waiting for " + status.message() +
+                     ". Run the command again to go on");
+    if (std::exchange(shown, status.message()) != status.message())
+      std::cerr << "waiting for " << shown << '\n';
+    std::this_thread::sleep_for(pause);
+  }
+}
+
+Result<std::vector<std::string>> ClusterJob::TellLeader(const ShardStatus& shard,
+                                                        const Command& command) const {
+  if (shard.Leader() == nullptr) return NotYet("a leader of " + shard.Name());
+  auto reply = DemandAt(credentials_, shard.Leader()->address, command);
+  if (reply.ok() || !MayPass(reply.status())) return reply;
+  return NotYet(shard.Leader()->Name() + ": " + reply.status().message());
+}
+
+std::vector<ClusterJob::Member> ClusterJob::Members() const {
+  std::vector<Member> members;
+  for (const ShardStatus& shard : shards_) {
+    for (const NodeStatus& node : shard.nodes) members.push_back({shard, node});
+  }
+  return members;
+}
+
+std::optional<ClusterJob::Member> ClusterJob::Find(const std::string& name) const {
+  const Result<NodeAddress> address = ParseHost(name);
+  for (const Member& member : Members()) {
+    if (name == std::to_string(member.node.id) ||
+        (address.ok() && IsAt(member.node, address.value())))
+      return member;
+  }
+  return std::nullopt;
+}
+
+Result<ShardStatus> ClusterJob::FindShard(const std::string& name) const {
+  for (const ShardStatus& shard : shards_) {
+    if (name == shard.id || name == shard.slots) return shard;
+  }
+  if (const std::optional<Member> member = Find(name)) return member->shard;
+  return AskForShard();
+}
+
+Status ClusterJob::AskForShard() const {
+  std::string text = "choose one of these shards:";
+  for (const ShardStatus& shard : shards_)
+    text += "\n  --shard " + shard.id + "    slots " + shard.slots + ", " +
+            std::to_string(shard.Voters()) + " voters";
+  return Refusal(text);
+}
+
+void ClusterJob::UpdateEnvFile() const {
+  constexpr std::string_view kAssignment = "\nexport KVORUMTOOL_CLUSTER=";
+  if (!arguments_.Has("--files")) return;
+  disk::PosixFiles files(arguments_.Option("--files"));
+  Result<std::string> text = disk::ReadWhole(files, "env");
+  // The file may be that of another cluster.
+  if (!text.ok() || text.value().find(kAssignment) == std::string::npos ||
+      std::ranges::none_of(Members(), [&text](const Member& member) {
+        return text.value().find(member.node.address) != std::string::npos;
+      }))
+    return;
+  std::string addresses;
+  for (const auto& [shard, node] : Members())
+    addresses += (addresses.empty() ? "" : ",") + node.address;
+  std::string& env = text.value();
+  const size_t at = env.find(kAssignment) + kAssignment.size();
+  env.replace(at, env.find('\n', at) - at, ShellQuoted(addresses));
+  if (const Status status = disk::ReplaceFile(files, "", "env", env); !status.ok())
+    std::cerr << "warning: " << status.message() << '\n';
+}
+
+Status ClusterJob::DemandAllNodes() const {
+  for (const auto& [shard, node] : Members()) {
+    if (!node.Answers())
+      return Refusal("this needs every node. Start or remove " + node.Name() + ": " + node.problem);
+  }
+  return Status::Ok();
+}
+
+}  // namespace kvorum::server

@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/tool/new_nodes.h"
+
+#include <algorithm>
+#include <iostream>
+
+#include "disk/posix_files.h"
+#include "server/config/cluster_nodes.h"
+
+namespace kvorum::server {
+
+Status NewNodes::Check(const ShardStatus& shard) {
+  const NodeStatus* const leader = shard.Leader();
+  if (leader == nullptr)
+    return Refusal(shard.Name() + " has no leader: see docs/troubleshooting.md, Quorum loss");
+  if (std::ranges::none_of(shard.nodes, [](const NodeStatus& node) {
+        return node.raft.contains("highest_removed_id");
+      }))
+    return Refusal(shard.Name() + " needs a node of release 0.5.0 or newer for this command");
+  if (leader->raft.contains("first_seed") && leader->raft.at("first_seed") != "none")
+    return Refusal(
+        "nodes with node-id auto join and replace themselves, and cannot form a new shard");
+  if (leader->peer_address.empty())
+    return Refusal(leader->Name() + " has no peer port: restart it with one in cluster-nodes");
+  std::vector<NodeAddress> seen;
+  for (const std::string& host : hosts_) {
+    const auto member = job_.Find(host);
+    if (member && member->shard.id != shard.id)
+      return Refusal(host + " is " + member->node.Name() + " of " + member->shard.Name());
+    const Result<NodeAddress> address = ParseHost(host);
+    if (!address.ok() && !member) return address.status();
+    if (!address.ok()) continue;
+    if (std::ranges::any_of(
+            seen, [&](const NodeAddress& other) { return ShareAPort(other, address.value()); }))
+      return Refusal(host + " has a port of another new node");
+    seen.push_back(address.value());
+  }
+  if (!job_.arguments().Has("--files")) return Status::Ok();
+  const Result<FileSet> files = ReadClusterFiles(job_.arguments().Option("--files"));
+  if (files.ok()) cluster_files_ = files.value();
+  return files.status();
+}
+
+// It names the same member in a repeated run, even after a failover.
+std::string NewNodes::MembershipLines(const ShardStatus& shard, const NodeAddress& node) const {
+  const auto rank = [this](const NodeStatus& one) {
+    return std::pair(!one.Answers(), one.id == leaving_);
+  };
+  std::string join = std::ranges::min_element(shard.nodes, {}, rank)->peer_address;
+  if (std::ranges::count(join, ':') > 1) join = "[" + join.insert(join.rfind(':'), "]");
+  return "node-id " + std::to_string(node.id.value()) + "\ncluster-nodes " + MemberEntry(node) +
+         "\njoin " + join + "\nlearner " + (as_learners_ ? "yes" : "no") + "\n";
+}
+
+// An earlier run may have given this folder's id to another node, which has not joined yet.
+bool NewNodes::IsReserved(const std::filesystem::path& folder, const std::string& lines) const {
+  if (cluster_files_.empty()) return false;
+  disk::PosixFiles files("");
+  if (const auto text = disk::ReadWhole(files, folder / "kvorum.conf"); text.ok())
+    return !text.value().starts_with(lines);
+  std::error_code ignored;
+  return std::ranges::any_of(
+      std::filesystem::directory_iterator(folder.parent_path(), ignored),
+      [&folder](const auto& entry) { return entry.path().extension() == folder.extension(); });
+}
+
+Status NewNodes::Offer(const ShardStatus& shard, const std::string& host) {
+  Result<NodeAddress> parsed = ParseHost(host);
+  if (!parsed.ok()) return parsed.status();
+  NodeAddress& node = parsed.value();
+  std::filesystem::path folder;
+  std::string lines;
+  do {
+    node.id = NodeId(++highest_id_);
+    lines = MembershipLines(shard, node);
+    folder = std::filesystem::path(job_.arguments().Option("--files")) /
+             (FolderNameOf(node) + ".node" + std::to_string(highest_id_));
+  } while (IsReserved(folder, lines));
+  std::cout << "# " << host << " joins " << shard.Name() << " with these lines:\n" << lines;
+  if (cluster_files_.empty()) {
+    std::cout
+        << "# Append them to a member's configuration, and start it with an empty directory.\n";
+    return Status::Ok();
+  }
+  if (std::error_code ignored; !std::filesystem::exists(folder, ignored)) {
+    const Result<FileSet> files = MakeNodeFiles(cluster_files_, node, lines, folder);
+    if (Status status = files.ok() ? CreateFolder(folder, files.value()) : files.status();
+        !status.ok())
+      return status;
+  }
+  std::cout << "# Its files are ready. Start it:\n" << HowToStart(node, folder);
+  return Status::Ok();
+}
+
+Status NewNodes::Progress(const std::string& shard_id, const std::string& host) const {
+  const auto member = job_.Find(host);
+  if (!member) return NotYet(host + " to start");
+  const NodeStatus& node = member->node;
+  if (member->shard.id != shard_id)
+    return Refusal(host + " has joined " + member->shard.Name() + " instead");
+  if (!node.Answers()) return NotYet(node.Name() + ": " + node.problem);
+  if (node.raft.contains("ready") && node.Number("ready") == 0)
+    return NotYet(node.Name() + " to catch up: " + std::to_string(node.lag.value_or(0)) +
+                  " entries behind");
+  if (as_learners_)
+    return node.Votes() ? Refusal(node.Name() + " is a voter: RAFT DEMOTE makes it a learner")
+                        : Status::Ok();
+  if (node.membership == "voter") return Status::Ok();
+  return NotYet(node.Name() + " to vote. With 'learner yes', it needs RAFT PROMOTE");
+}
+
+Status NewNodes::AddTo(const std::string& shard_id) {
+  Status status = job_.Await([&] {
+    const Result<ShardStatus> shard = job_.FindShard(shard_id);
+    if (!shard.ok() || shard.value().Leader() == nullptr ||
+        shard.value().Leader()->peer_address.empty())
+      return NotYet("a leader");
+    for (const auto& member : job_.Members())
+      highest_id_ =
+          std::max({highest_id_, member.node.id, member.node.Number("highest_removed_id")});
+    for (const std::string& host : hosts_) {
+      if (Status offered = job_.Find(host) ? Status::Ok() : Offer(shard.value(), host);
+          !offered.ok())
+        return offered;
+    }
+    return Status::Ok();
+  });
+  std::cout.flush();
+  for (const std::string& host : hosts_) {
+    if (status.ok()) status = job_.Await([&] { return Progress(shard_id, host); });
+  }
+  if (status.ok()) job_.UpdateEnvFile();
+  return status;
+}
+
+}  // namespace kvorum::server

@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Gives new nodes their ids and files, and waits for them. A node joins by itself when the operator
+// starts it, so the cluster does not change before that.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "server/tool/cluster_job.h"
+#include "server/tool/node_files.h"
+
+namespace kvorum::server {
+
+class NewNodes {
+ public:
+  // With `as_learners`, they stay learners.
+  NewNodes(ClusterJob& job, std::vector<std::string> hosts, bool as_learners)
+      : job_(job), hosts_(std::move(hosts)), as_learners_(as_learners) {}
+
+  // Finds bad input before anything changes.
+  Status Check(const ShardStatus& shard);
+  // Call Check first.
+  Status AddTo(const std::string& shard_id);
+  // New nodes join through this member only if no other one runs.
+  void SetLeaving(uint64_t id) { leaving_ = id; }
+
+ private:
+  Status Offer(const ShardStatus& shard, const std::string& host);
+  [[nodiscard]] std::string MembershipLines(const ShardStatus& shard,
+                                            const NodeAddress& node) const;
+  [[nodiscard]] bool IsReserved(const std::filesystem::path& folder,
+                                const std::string& lines) const;
+  Status Progress(const std::string& shard_id, const std::string& host) const;
+
+  ClusterJob& job_;
+  std::vector<std::string> hosts_;
+  bool as_learners_;
+  FileSet cluster_files_;  // empty without --files
+  uint64_t leaving_ = 0;
+  uint64_t highest_id_ = 0;
+};
+
+}  // namespace kvorum::server

@@ -1,0 +1,202 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/tool/node_files.h"
+
+#include <algorithm>
+#include <cctype>
+#include <cstdlib>
+
+#include "disk/posix_files.h"
+#include "server/config/cluster_nodes.h"
+#include "server/config/config_change.h"
+#include "server/tls/issuer.h"
+
+namespace kvorum::server {
+namespace {
+
+constexpr uint16_t kDefaultPort = 6379;
+
+constexpr std::string_view kInstallScript = R"sh(#!/bin/sh
+# Makes this machine's Kvorum service a node of the cluster. Run it as root.
+set -eu
+cd "$(dirname "$0")"
+etc=${DESTDIR:-}/etc/kvorum
+if ! cmp -s kvorum.conf "$etc/kvorum.conf"; then
+  systemctl stop kvorum
+  # This fails if the node has ever had a client's write or a peer.
+  kvorum-tool reset "${DESTDIR:-}/var/lib/kvorum" --yes || { systemctl start kvorum; exit 1; }
+  for file in cluster-secret password ca.crt node.crt node.key kvorum.conf; do
+    [ ! -e $file ] || install --backup=numbered -m 640 -g "${GROUP:-kvorum}" $file "$etc/"
+  done
+fi
+systemctl enable --now kvorum
+echo "The node is started. Delete $PWD, which has copies of its secrets."
+)sh";
+
+bool HasOnly(std::string_view text, std::string_view punctuation) {
+  return std::ranges::all_of(text, [punctuation](char c) {
+    return std::isalnum(static_cast<unsigned char>(c)) != 0 ||
+           punctuation.find(c) != std::string_view::npos;
+  });
+}
+
+std::string ConfigurationOf(const NodeAddress& node, bool tls,
+                            const std::filesystem::path& folder) {
+  const bool is_local = IsLoopback(node.host);
+  const std::filesystem::path etc = is_local ? folder : "/etc/kvorum";
+  std::string text;
+  const auto add = [&text](const std::string& name, const std::string& value) {
+    text += name + " " + value + "\n";
+  };
+  const auto add_path = [&add](const std::string& name, const std::string& path) {
+    add(name, HasOnly(path, "/.-_") ? path : QuotedValue(path));
+  };
+  add_path("cluster-secret-file", etc / "cluster-secret");
+  add("tls-cluster", "yes");
+  add_path("dir", is_local ? folder / "data" : "/var/lib/kvorum");
+  const std::string bind = !is_local                  ? "* -::*"
+                           : node.host == "localhost" ? "127.0.0.1"
+                                                      : node.host;
+  const std::string kind = tls ? "tls-" : "";
+  add("\nbind", bind);
+  if (tls) add("port", "0");
+  add(kind + "port", std::to_string(node.port));
+  add(kind + "proxy-port", std::to_string(ProxyPortOf(node)));
+  add("proxy-role", "standalone");
+  add_path("requirepass-file", etc / "password");
+  if (tls) {
+    add_path("tls-cert-file", etc / "node.crt");
+    add_path("tls-key-file", etc / "node.key");
+    add_path("tls-ca-cert-file", etc / "ca.crt");
+  }
+  add("\nmetrics-bind", bind);
+  add("metrics-port", std::to_string(MetricsPortOf(node)));
+  return text +
+         "\n# For point-in-time recovery, name a volume that all nodes share.\n# archive-dir "
+         "/archive\n";
+}
+
+Status WriteFileSet(const std::filesystem::path& root, const FileSet& set) {
+  disk::PosixFiles files(root);
+  for (const auto& [name, content] : set) {
+    const std::filesystem::path path = name;
+    Status status = files.MakeDir(path.parent_path());
+    if (status.ok())
+      status = disk::ReplaceFile(files, path.parent_path(), path.filename(), content);
+    if (!status.ok()) return status;
+  }
+  return Status::Ok();
+}
+
+}  // namespace
+
+Result<NodeAddress> ParseHost(const std::string& text) {
+  std::optional<NodeAddress> node = ParseAddress(NodeId(), text);
+  if (!node) node = ParseAddress(NodeId(), text + ":" + std::to_string(kDefaultPort));
+  // The name goes into paths, certificates and other programs' files. A number would be a node id.
+  const bool is_plain = node && HasOnly(node->host, ".-_:") &&
+                        node->host.find_first_of(".-") != 0 &&
+                        node->host.find_first_not_of("0123456789") != std::string::npos &&
+                        node->host != "0.0.0.0" && node->host != "::";
+  if (!is_plain || node->port > UINT16_MAX - 4)
+    return Status(StatusCode::kInvalid, "'" + text + "' is not of the form HOST or HOST:PORT");
+  if (node->peer_port == 0)
+    node->peer_port = static_cast<uint16_t>(node->port == kDefaultPort ? 16379 : node->port + 2);
+  return *node;
+}
+
+uint16_t ProxyPortOf(const NodeAddress& node) {
+  return static_cast<uint16_t>(node.port == kDefaultPort ? 6479 : node.port + 1);
+}
+
+uint16_t MetricsPortOf(const NodeAddress& node) {
+  return static_cast<uint16_t>(node.port == kDefaultPort ? 9101 : node.port + 3);
+}
+
+std::string HostAndPort(const NodeAddress& node, uint16_t port) {
+  return AddressText({node.id, node.host, port});
+}
+
+std::string FolderNameOf(const NodeAddress& node) {
+  std::string name = node.host + (node.port == kDefaultPort ? "" : "_" + std::to_string(node.port));
+  std::ranges::replace(name, ':', '_');
+  return name;
+}
+
+std::string MemberEntry(const NodeAddress& node) {
+  return std::to_string(node.id.value()) + "=" + AddressText(node);
+}
+
+Result<FileSet> ReadClusterFiles(const std::filesystem::path& dir) {
+  disk::PosixFiles files("");
+  FileSet set;
+  for (const std::string_view name :
+       {"cluster-secret", "password", "ca.crt", "ca.key", "balancer", "extra.conf"}) {
+    const Result<std::string> content = disk::ReadWhole(files, dir / name);
+    const bool is_needed = name == "cluster-secret" || name == "password" ||
+                           (name == "ca.key" && set.contains("ca.crt"));
+    if (content.ok()) {
+      set.emplace(name, content.value());
+    } else if (is_needed || content.status().code() != StatusCode::kNotFound) {
+      return content.status();
+    }
+  }
+  return set;
+}
+
+Result<FileSet> MakeNodeFiles(const FileSet& cluster, const NodeAddress& node,
+                              const std::string& membership, const std::filesystem::path& folder) {
+  const auto optional = [&cluster](const char* name) {
+    return cluster.contains(name) ? cluster.at(name) : "";
+  };
+  const bool tls = cluster.contains("ca.crt");
+  FileSet files{
+      {"kvorum.conf", membership + ConfigurationOf(node, tls, std::filesystem::absolute(folder)) +
+                          optional("extra.conf")},
+      {"cluster-secret", cluster.at("cluster-secret")},
+      {"password", cluster.at("password")}};
+  if (!IsLoopback(node.host)) files["install.sh"] = kInstallScript;
+  if (!tls) return files;
+  std::vector<std::string> hosts{node.host};
+  if (const std::string balancer = optional("balancer"); !balancer.empty())
+    hosts.push_back(balancer.substr(0, balancer.find('\n')));
+  const Result<PemPair> pair =
+      IssueCertificate({cluster.at("ca.crt"), cluster.at("ca.key")}, node.host, hosts);
+  if (!pair.ok()) return pair.status();
+  files.insert({{"ca.crt", cluster.at("ca.crt")},
+                {"node.crt", pair.value().certificate},
+                {"node.key", pair.value().key}});
+  return files;
+}
+
+std::string HowToStart(const NodeAddress& node, const std::filesystem::path& folder) {
+  if (IsLoopback(node.host)) return "  kvorum-server " + ShellQuoted(folder / "kvorum.conf") + "\n";
+  const std::string address = HostAndPort(node, node.port);
+  return "  scp -rp " + ShellQuoted(folder) + " " +
+         ShellQuoted(address.substr(0, address.rfind(':') + 1)) + "\n  ssh -t " + node.host +
+         " sudo sh " + (folder.filename() / "install.sh").string() + "\n";
+}
+
+Status CreateFolder(const std::filesystem::path& folder, const FileSet& files) {
+  std::error_code error;
+  if (std::filesystem::exists(folder, error) && !std::filesystem::is_empty(folder, error))
+    return {StatusCode::kInvalid, folder.string() + " is not empty, and nothing is overwritten"};
+  std::string draft = folder.string() + ".partial-XXXXXX";
+  if (::mkdtemp(draft.data()) == nullptr)
+    return {StatusCode::kIo,
+            "cannot create " + folder.string() + ": " + std::generic_category().message(errno)};
+  Status status = WriteFileSet(draft, files);
+  disk::PosixFiles parent("");
+  if (status.ok()) status = parent.Rename(draft, folder);
+  if (status.ok()) return parent.SyncDir(std::filesystem::absolute(folder).parent_path());
+  std::filesystem::remove_all(draft, error);
+  return status;
+}
+
+std::string ShellQuoted(const std::string& text) {
+  if (HasOnly(text, "/.-_:,")) return text;
+  std::string quoted = "'";
+  for (const char c : text) quoted += c == '\'' ? std::string(R"('\'')") : std::string(1, c);
+  return quoted + "'";
+}
+
+}  // namespace kvorum::server

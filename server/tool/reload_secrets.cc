@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// kvorum-tool reload-secrets: no node reloads unless all can.
+#include <iostream>
+
+#include "server/tool/cluster_job.h"
+#include "server/tool/commands.h"
+
+namespace kvorum::server {
+
+Status ReloadSecrets(const ToolArguments& arguments) {
+  ClusterJob job(arguments);
+  Status status = job.Begin();
+  if (status.ok()) status = job.DemandAllNodes();
+  if (!status.ok()) return status;
+  std::vector<std::pair<std::string, std::unique_ptr<BlockingClient>>> nodes;
+  for (const auto& [shard, node] : job.Members()) {
+    if (!node.raft.contains("upgrade_hold"))
+      return Refusal(node.Name() + " runs " + node.version + ": upgrade it first");
+    auto client = Reach(job.credentials(), node.address);
+    status = client.ok() ? Demand(*client.value(), {"RAFT", "RELOAD-SECRETS", "DRYRUN"}).status()
+                         : client.status();
+    if (!status.ok())
+      return Refusal("nothing is reloaded. " + node.Name() + ": " + status.message());
+    nodes.emplace_back(node.Name(), std::move(client).value());
+  }
+  // All at once, because the first reload may revoke this tool's password on the other nodes.
+  for (const auto& [name, client] : nodes)
+    (void)client->Send(RequestOf(Command{"RAFT", "RELOAD-SECRETS"}));
+  for (const auto& [name, client] : nodes) {
+    const auto changed = ValuesOrError(client->NextReply());
+    if (!changed.ok()) {
+      status = Refusal(name + ": " + changed.status().message());
+      continue;
+    }
+    std::cout << name << (changed.value().empty() ? ": unchanged" : ": reloaded");
+    for (const std::string& directive : changed.value()) std::cout << ' ' << directive;
+    std::cout << '\n';
+  }
+  return status;
+}
+
+}  // namespace kvorum::server

@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Finds all shards and nodes through any node, and asks each how it is.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "server/tool/remote.h"
+
+namespace kvorum::server {
+
+using ReplyFields = std::map<std::string, std::string>;
+
+struct NodeStatus {
+  uint64_t id = 0;
+  std::string address;       // empty: not known
+  std::string peer_address;  // the same
+  std::string membership;    // as in RAFT NODES; empty: not known
+  std::string role = "unknown";
+  std::string version;          // empty: the node did not answer
+  ReplyFields raft;             // its RAFT INFO
+  std::optional<uint64_t> lag;  // entries behind the leader's commit index
+  std::string problem;
+
+  [[nodiscard]] bool Answers() const { return !version.empty(); }
+  [[nodiscard]] bool Votes() const { return membership != "learner"; }
+  // A field of `raft`. 0: it is missing.
+  [[nodiscard]] uint64_t Number(const std::string& field) const;
+  [[nodiscard]] std::string Name() const { return "node " + std::to_string(id); }
+};
+
+struct ShardStatus {
+  std::string id;
+  std::string slots;
+  std::vector<NodeStatus> nodes;  // by id
+  std::string problem;
+
+  // nullptr: none has answered.
+  [[nodiscard]] const NodeStatus* Leader() const;
+  [[nodiscard]] int Voters() const;
+  [[nodiscard]] int FailuresTolerated() const;
+  // The highest value of a field among the nodes.
+  [[nodiscard]] uint64_t Highest(const std::string& field) const;
+  [[nodiscard]] std::string Name() const { return "shard " + id + " (slots " + slots + ")"; }
+};
+
+using ClusterStatus = std::vector<ShardStatus>;
+
+// Begins at the first of these addresses, which are separated by commas, where a member answers.
+Result<ClusterStatus> SurveyCluster(const Credentials& credentials, const std::string& addresses);
+
+}  // namespace kvorum::server
