@@ -210,7 +210,7 @@ groups:
           runbook_url: docs/troubleshooting.md#maintenance-alerts
           summary: "Shards have different users, functions or settings"
           description: >-
-            A value was set in only one shard. RAFT GROUPS shows what differs; set it through a proxy port.
+            A value was set in only one shard. RAFT SHARDS shows what differs; set it through a proxy port.
 
       - alert: KvorumTwoClusters
         expr: max by (job) (kvorum_problem{problem="two_clusters"}) == 1
@@ -463,7 +463,7 @@ groups:
             It keeps using the old ones, but would fail to restart. The server log gives the reason.
 
       - alert: KvorumBackupOld
-        # Any node of the shard may send a backup, and forgets it at a restart.
+        # Any node of the shard may send a backup, and may be replaced afterwards.
         expr: >-
           time() - max by (job, shard) ((max_over_time(kvorum_backup_last_timestamp_seconds[7d]) != 0)
           * on (job, instance) group_left (shard) topk by (job, instance) (1, kvorum_node_info)) > 26 * 3600
@@ -473,6 +473,40 @@ groups:
           runbook_url: docs/troubleshooting.md#maintenance-alerts
           summary: "The last backup of shard {{ $labels.shard }} is {{ $value | humanizeDuration }} old"
           description: "Check the job that runs kvorum-tool backup."
+
+      - alert: KvorumBackupMissing
+        # The range is outside the join, because a new shard's nodes may have backed up the old one.
+        expr: >-
+          max_over_time(max by (job, shard) (kvorum_backup_last_timestamp_seconds
+          * on (job, instance) group_left (shard) topk by (job, instance) (1, kvorum_node_info))[26h:1h]) == 0
+          and on (job, shard) kvorum_node_info and on (job) kvorum_backup_last_timestamp_seconds != 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          runbook_url: docs/troubleshooting.md#maintenance-alerts
+          summary: "Shard {{ $labels.shard }} has no backup"
+          description: "Other shards have one. Run kvorum-tool backup with --all-shards."
+
+      - alert: KvorumNoSpareVoter
+        # KvorumNodeDown covers voters that have failed.
+        expr: max by (job, shard) (kvorum_shard_voters) < 3 and on (job) kvorum_shard_voters > 1
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          runbook_url: docs/troubleshooting.md#maintenance-alerts
+          summary: "Shard {{ $labels.shard }} has only {{ $value }} voters"
+          description: "It tolerates no failure. Run kvorum-tool member add."
+
+      - alert: KvorumUpgradeHeld
+        expr: >-
+          min by (job, shard) ((kvorum_feature_level_supported - kvorum_feature_level)
+          * on (job, instance) group_left (shard) topk by (job, instance) (1, kvorum_node_info)) > 0
+        for: 1d
+        labels: {severity: warning}
+        annotations:
+          runbook_url: docs/troubleshooting.md#maintenance-alerts
+          summary: "The upgrade of shard {{ $labels.shard }} is not finalized"
+          description: "New features stay off until kvorum-tool upgrade finalize."
 
       - alert: KvorumArchiveFails
         expr: kvorum_archive_trouble == 1
