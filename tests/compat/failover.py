@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Client libraries with their default settings through failovers of Kvorum and of Valkey.
 
-Prints the tables of docs/applications.md, which also describes the method. Fails if Kvorum loses an
+Prints the tables of failover-results.md, which also describes the method. Fails if Kvorum loses an
 acknowledged write, executes a write late, doubles a write in a leadership transfer, or keeps a client
 at a partitioned leader. Valkey's results never fail the run.
 """

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The results of failover.py as Markdown, for docs/applications.md."""
+"""The results of failover.py as Markdown, for failover-results.md."""
 
 WAYS = {"cluster": "cluster client", "sentinel": "Sentinel client", "standalone": "standalone client"}
 HEADINGS = {"kill": "`kill -9`", "restart": "rolling restart", "stop": "`SIGSTOP`"}

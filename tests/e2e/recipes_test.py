@@ -2,7 +2,7 @@
 """recipes_test.py <folder of binaries> <source>
 
 Runs the recipes of the manual on real processes. The test reads the commands from the pages, and replaces
-only hosts, ports, paths and example values.
+only hosts, ports, paths and example values. cluster_jobs_test.py has the recipes that begin with kvorum-tool init.
 """
 import glob
 import os
@@ -26,6 +26,7 @@ from kvorum_tls import Authority
 from redis_server import Redis, differences, fill, info
 
 BINARIES = None
+RELEASED = Path(__file__).resolve().parent / "released/procedures.md"
 CARTS = {f"cart:{n}": b"%d" % n for n in range(40)}
 
 
@@ -164,7 +165,7 @@ class Recipes(unittest.TestCase):
 
 class Operations(Recipes):
     def grow(self):
-        first, *others = recipe("operations.md", "Grow from one node to three")
+        first, *others = recipe(RELEASED, "Grow from one node to three")
         self.run_line(first)
         leader = self.wait_for_voters(1)
         self.assertEqual(self.ask(leader, "SET", "kept", "yes"), "OK")
@@ -186,7 +187,7 @@ class Operations(Recipes):
         self.grow()
         self.servers[2].send_signal(signal.SIGKILL)
         self.servers[2].wait()
-        remove, start = recipe("operations.md", "Replace a failed node")
+        remove, start = recipe(RELEASED, "Replace a failed node")
         # The dead node may have led. Then the others must elect a leader first.
         self.assertEqual(wait_until(lambda: self.run_line(remove) == "OK" and "OK", "RAFT REMOVE"), "OK")
         self.assertEqual(self.run_line(start), 4)
@@ -198,7 +199,7 @@ class Operations(Recipes):
 
     def roll(self, title, release):
         self.release = release
-        for line in recipe("upgrading.md", title):
+        for line in recipe(RELEASED, title):
             self.run_line(line)
             if line.startswith("kvorum-server"):
                 number = int(line.split("--node-id ")[1].split()[0])
@@ -212,7 +213,7 @@ class Operations(Recipes):
         self.roll("Roll back", "kvorum-server-older")
         self.roll("Rolling upgrade", "kvorum-server")
         self.kept()
-        lines = recipe("upgrading.md", "Finalize the upgrade")
+        lines = recipe(RELEASED, "Finalize the upgrade")
 
         def levels():
             return [self.level(number) for number in (1, 2, 3)]
@@ -282,7 +283,7 @@ class ThreeNodes(Recipes):
 
     def undo_without_archive(self, host="kv1"):
         save, find, undo = (line.replace("kv1", host)
-                            for line in recipe("backup-and-recovery.md", "Without an archive"))
+                            for line in recipe(RELEASED, "Without an archive"))
         wait_until(lambda: self.run_line(save) == "OK", "a snapshot")
         (self.examples["/var/lib/kvorum/undo/5140-80000"],) = glob.glob(f"{self.machine(host).folder}/undo/*-*")
         self.examples["5112.3"] = self.run_line(find).split()[0]
@@ -291,7 +292,7 @@ class ThreeNodes(Recipes):
 
     def start_new_cluster(self):
         """Starts node 1 in NEW-DIR, and lets the others join."""
-        for line in recipe("backup-and-recovery.md", "Restore to a new cluster"):
+        for line in recipe(RELEASED, "Restore to a new cluster"):
             if line.startswith("kvorum-server"):
                 self.run_line(line)
         self.wait_for_voters(1, 2, 3)
@@ -342,14 +343,14 @@ class Backups(Secured):
     def test_a_new_cluster(self):
         self.send("SET", "other", "new")
         self.kill(1, 2, 3)
-        self.run_line(recipe("backup-and-recovery.md", "Restore to a new cluster")[0])
+        self.run_line(recipe(RELEASED, "Restore to a new cluster")[0])
         self.start_new_cluster()
         self.assert_has_carts()
         self.assertEqual(self.send("GET", "other"), b"old")
 
     def test_the_same_backup_on_every_node(self):
         self.kill(1, 2, 3)
-        said = [self.run_line(line) for line in recipe("backup-and-recovery.md", "Restore on every node")]
+        said = [self.run_line(line) for line in recipe(RELEASED, "Restore on every node")]
         indexes = [re.search(r"index (\d+)", text)[1] for text in said if isinstance(text, str)]
         self.assertEqual(indexes, indexes[:1] * 3)
         self.wait_for_voters(1, 2, 3)
@@ -367,7 +368,7 @@ class PointInTimeRecovery(Secured):
                    "the archive's snapshot, and a later time than that of the last write")
         self.send("FLUSHALL")
         self.send("SET", "since", 1)
-        self.find, self.dry_run, self.undo = recipe("backup-and-recovery.md", "Undo a FLUSHALL")
+        self.find, self.dry_run, self.undo = recipe("backup-and-recovery.md", "Undo any command")
 
     def find_flushall(self):
         found = wait_until(lambda: self.run_line(self.find), "the FLUSHALL in the log")
@@ -392,7 +393,7 @@ class PointInTimeRecovery(Secured):
     def test_a_new_cluster_at_a_time(self):
         self.find_flushall()
         self.kill(1, 2, 3)
-        restore, resume = recipe("backup-and-recovery.md", "Point-in-time recovery")
+        restore, resume = recipe(RELEASED, "Point-in-time recovery")
         self.run_line(restore)
         self.start_new_cluster()
         self.assert_has_carts()
@@ -414,7 +415,7 @@ class Trouble(Secured):
         self.assertIn("starts", events)
         self.kill(3)
         old = self.examples["OLD-DIR"] = self.machine("kv3").folder
-        verify, restore = recipe("troubleshooting.md", "Quorum loss")
+        verify, restore = recipe(RELEASED, "Quorum loss")
         self.assertRegex(self.run_line(verify.replace("OLD-DIR", old)), r"last index \d+ term \d+")
         self.run_line(restore)
         self.start_new_cluster()
@@ -438,7 +439,7 @@ class Sharding(Secured):
 
     def setUp(self):
         super().setUp()
-        learner, dry_run, split, show = recipe("sharding.md", "Split a shard")
+        learner, dry_run, split, show = recipe(RELEASED, "Split a shard")
         for number in "456":
             self.run_line(learner.replace("4", number))
             wait_until(lambda n=int(number): self.info(n).get("membership") == "learner", f"learner {number}")
@@ -471,7 +472,8 @@ class Sharding(Secured):
         history = f"{int(self.info(1)['cluster_id']):016x}-{self.shards[1]['group']}"
         wait_until(lambda: glob.glob(self.path(f"archive/{history}*.snap")), "the new shard's archive")
         self.flush_new_shard()
-        find, _, undo = (f"{line} --history {history}" for line in recipe("backup-and-recovery.md", "Undo a FLUSHALL"))
+        find, _, undo = (f"{line} --history {history}"
+                         for line in recipe("backup-and-recovery.md", "Undo any command"))
         wait_until(lambda: self.run_line(find).count("\n") == 4, "the last FLUSHALL in the archive")
         self.examples["5112.3"] = self.run_line(find).splitlines()[-1].split()[0]
         self.run_line(undo)
@@ -482,7 +484,7 @@ class Sharding(Secured):
         self.machines.clear()
         self.configure(*(f"cluster-group {shard['slots']} {self.members(*numbers)}"
                          for shard, numbers in zip(self.shards, ((1, 2, 3), (4, 5, 6)), strict=True)))
-        for line in recipe("backup-and-recovery.md", "Restore all shards"):
+        for line in recipe(RELEASED, "Restore all shards"):
             for more in range(3):
                 self.run_line(re.sub(r"(?<=DIR |-id )[14]\b", lambda m, more=more: str(int(m[0]) + more), line))
         wait_until(lambda: all(self.info(n).get("ready") for n in self.servers), "all nodes")
@@ -606,7 +608,7 @@ class Tls(Recipes):
 
     def start_node(self, number):
         machine = self.machine(f"kv{number}")
-        text = self.on_localhost("\n".join(recipe("security.md", "Configure the nodes")))
+        text = self.on_localhost("\n".join(recipe(RELEASED, "Configure the nodes")))
         for example, value in (("node-id 1", f"node-id {number}"), ("kv1.", f"kv{number}."),
                                ("-port 6379", f"-port {machine.port}"), ("0.0.0.0", "127.0.0.1"),
                                ("-port 6479", f"-port {free_port()}"), ("/etc/kvorum", self.folder.name),
@@ -637,11 +639,11 @@ class Tls(Recipes):
         self.assertIn("does not encrypt", refusal[0])
 
     def test_mutual_tls(self):
-        create = recipe("security.md", "Create secrets and certificates")
+        create = recipe(RELEASED, "Create secrets and certificates")
         self.assertEqual(self.shell(line.replace("DNS:$name", "DNS:localhost") for line in create), "")
         for number in (1, 2, 3):
             self.start_node(number)
-        login, ping, call = map(self.on_localhost, recipe("security.md", "Connect with TLS"))
+        login, ping, call = map(self.on_localhost, recipe(RELEASED, "Connect with TLS"))
         wait_until(lambda: self.shell([login, ping.replace("ping", "set key value")]) == "OK\n", "a write")
         self.assertEqual(self.shell([login, ping]), "PONG\n")
         self.assertIn("commit_index", self.shell([login, call]))
