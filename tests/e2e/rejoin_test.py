@@ -267,7 +267,7 @@ class WholeClusters(Restores):
             first, second = (int(copy.ask(2, "GET", key, proxy=True)) for key in ("{a}n", "{b}n"))
             self.assertIn(first - second, (0, 1))
         self.assertEqual(cluster.ask(2, "GET", "a"), b"old")
-        self.assertIn("--group 0000000000000000", self.tool("restore", self.backup, self.folder / "new", 9, code=1))
+        self.assertIn("--shard 0000000000000000", self.tool("restore", self.backup, self.folder / "new", 9, code=1))
         self.assertIn("one shard of several", self.tool(
             "restore", next(self.backup.glob("*.snap")), "--to", f"127.0.0.1:{cluster.nodes[2].port}", "--dry-run"))
         next(self.backup.glob("*.snap")).unlink()

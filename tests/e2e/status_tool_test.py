@@ -19,7 +19,7 @@ def tool(*words, **environment):
 
 
 def commands_in(usage: str) -> set[str]:
-    return set(re.findall(r"^(?:usage:)? +kvorum-tool (\w+)", usage, re.M))
+    return set(re.findall(r"^(?:usage:)? +kvorum-tool (\w[\w-]*)", usage, re.M))
 
 
 class Status(unittest.TestCase):
