@@ -161,7 +161,7 @@ void SnapshotToAPausingNode(Lab& lab) {
   std::set<uint64_t> offsets;
   lab.network().SetTap([&](NodeId /*from*/, NodeId /*to*/, server::PeerMessage& message) {
     const auto* piece = std::get_if<raft::InstallSnapshot>(std::get_if<raft::Message>(&message));
-    if (piece != nullptr && piece->bytes.size() > 0)
+    if (piece != nullptr && !piece->bytes.empty())
       lab.Expect(offsets.insert(piece->offset).second, "each piece once");
     return true;
   });

@@ -22,13 +22,13 @@ class MovedHint {
 
   // Call it often.
   void Look() {
-    constexpr Micros kLookEveryUs = 1'000'000;
+    constexpr Micros kCountMovedEveryUs = 1'000'000;
     constexpr Micros kRepeatAfterUs = 3'600'000'000;
     constexpr int kLooksWithMoved = 3;
     const Config& config = around_.config();
     const Micros now = around_.now().boot_us;
     if (config.proxy_port != 0 || config.tls_proxy_port != 0 || now < look_at_) return;
-    look_at_ = now + kLookEveryUs;
+    look_at_ = now + kCountMovedEveryUs;
     looks_ = looks_ << 1 | (std::exchange(seen_, moved_.Get()) != moved_.Get() ? 1 : 0);
     if (std::popcount(looks_) < kLooksWithMoved) return;
     looks_ = 0;
