@@ -49,7 +49,8 @@ class StatusPageInABrowser(unittest.TestCase):
         self.assertRaises(ReplyError, cluster.ask, leader, "NOSUCH")
         color, texts = self.look(leader, "healthy")
         self.assertEqual(color, "good", texts)
-        self.assertRegex(texts["shards"], rf"^0-8191 this shard .* 3 of 3 8192-16383 .* up node {other} 3 of 3$")
+        self.assertRegex(texts["shards"],
+                         rf"^0-8191 this shard .* 3 of 3 8192-16383 .* up failures tolerated: 1 node {other} 3 of 3$")
         self.assertRegex(texts["limits"], "Memory maxmemory, no eviction .* 64 MiB Free disk .* maxclients")
         self.assertIn("1 since startup", texts["errors"])
 
@@ -71,7 +72,7 @@ class StatusPageInABrowser(unittest.TestCase):
             cluster.kill(number)
         color, texts = self.look(leader, "shard-down", "shard_down")
         self.assertEqual((color, texts["verdict"]), ("bad", "A shard is unavailable: slots 8192-16383."))
-        self.assertRegex(texts["shards"], "8192-16383 unavailable . 0 of 3$")
+        self.assertRegex(texts["shards"], "8192-16383 id [0-9a-f]{16} unavailable . 0 of 3$")
 
 
 if __name__ == "__main__":
