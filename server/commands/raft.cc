@@ -17,6 +17,7 @@
 #include "server/node/cluster/group_map.h"
 #include "server/node/cluster/neighbours.h"
 #include "server/node/forward/carrier.h"
+#include "server/node/migration/backup_time.h"
 #include "server/node/session/statistics.h"
 #include "server/startup/boot.h"
 #include "store/command/description.h"
@@ -98,7 +99,7 @@ void AddMaintenance(Fields& fields, const Node& node) {
   fields.Add("highest_removed_id", removed);
   fields.Add("upgrade_hold", node.feature().hold().level);
   fields.Add("upgrade_serial", node.feature().hold().serial);
-  fields.Add("last_backup_ms", node.stats().count().backup_at_ms.Get());
+  fields.Add("last_backup_ms", node.backup_time().Newest());
   fields.AddBool("tls_reload_failed", node.host().TlsInForce().reload_failed);
 }
 

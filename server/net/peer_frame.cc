@@ -57,6 +57,7 @@ enum class Kind : uint8_t {
   kSubscriberReport = 33,
   kEntryMessage = 34,
   kUpgradeHold = 35,
+  kLastBackup = 36,
 };
 
 // Fills in the header of the bytes behind `at` and adds the tag. The tag also covers payloads that
@@ -271,6 +272,11 @@ struct PutMessage {
     PutU32(out, m.serial);
     PutU16(out, m.level);
   }
+  void operator()(const LastBackup& m) const {
+    PutU8(out, static_cast<uint8_t>(Kind::kLastBackup));
+    PutU64(out, m.shard.value());
+    PutU64(out, m.time_ms);
+  }
   void operator()(const SnapshotNotice& /*m*/) const {
     PutU8(out, static_cast<uint8_t>(Kind::kSnapshotNotice));
   }
@@ -476,6 +482,8 @@ bool GetBetweenGroups(Kind kind, Reader& in, PeerMessage* message) {
     *message = RivalAddress{std::string(in.String())};
   } else if (kind == Kind::kUpgradeHold) {
     *message = UpgradeHold{in.U32(), in.U16()};
+  } else if (kind == Kind::kLastBackup) {
+    *message = LastBackup{Branch(in.U64()), in.U64()};
   } else if (kind == Kind::kSnapshotNotice) {
     *message = SnapshotNotice{};
   } else if (kind == Kind::kLinkProbe) {

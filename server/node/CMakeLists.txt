@@ -11,7 +11,7 @@ kvorum_library(node
     execute/batch_sink.cc execute/batches.cc execute/blocked_clients.cc execute/inner_counts.cc
     execute/reads.cc execute/replies.cc execute/wait_list.cc
     migration/importer.cc migration/rdb_copy.cc migration/replica_links.cc
-    migration/flush_records.cc migration/snapshot_readers.cc
+    migration/backup_time.cc migration/flush_records.cc migration/snapshot_readers.cc
     acl/access.cc acl/client_line.cc
     edits/edit_tracker.cc edits/file_edits.cc
     push/cluster_subscribers.cc push/far_messages.cc push/subscriber_feed.cc push/subscriber_log.cc

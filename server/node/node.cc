@@ -384,7 +384,7 @@ void Node::RunPeriodicTasks() {
   parts_->snapshot_readers.Tend();
   parts_->risks.Tend();
   parts_->feature.ShareHoldIfDue();
-  parts_->backup_time.Publish();
+  parts_->backup_time.Tend();
   parts_->moved_hint.Look();
 }
 
@@ -518,6 +518,7 @@ struct Node::PeerHandlers {
   void operator()(const UpgradeHold& hold) {
     if (own_group) (void)parts.feature.SetHold(hold);  // the sender repeats it
   }
+  void operator()(const LastBackup& report) { parts.backup_time.OnReport(report); }
   void operator()(const KeyUses& uses) {
     if (own_group) parts.uses.OnKeyUses(from, uses);
   }
@@ -764,6 +765,7 @@ ReplicaLinks& Node::replicas() { return parts_->replicas; }
 const ReplicaLinks& Node::replicas() const { return parts_->replicas; }
 const FlushRecords& Node::flushes() const { return parts_->flushes; }
 BackupTime& Node::backup_time() { return parts_->backup_time; }
+const BackupTime& Node::backup_time() const { return parts_->backup_time; }
 Reads& Node::reads() { return parts_->reads; }
 WaitList& Node::waits() { return parts_->waits; }
 Dispatcher& Node::dispatcher() { return parts_->dispatcher; }

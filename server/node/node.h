@@ -150,6 +150,7 @@ class Node final : public Surroundings, private replica::Clients, private replic
   [[nodiscard]] SnapshotReaders& snapshot_readers();
   [[nodiscard]] const FlushRecords& flushes() const;
   [[nodiscard]] BackupTime& backup_time();
+  [[nodiscard]] const BackupTime& backup_time() const;
   [[nodiscard]] UndoFiles* undo() const { return undo_; }  // may be null
   [[nodiscard]] Reads& reads();
   [[nodiscard]] WaitList& waits();

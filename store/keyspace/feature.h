@@ -98,6 +98,8 @@ inline constexpr FeatureLevel kOneServerLevel = 10;
 inline constexpr FeatureLevel kReplyLinksLevel = 10;
 // A node that supports this level shares the hold of an upgrade, whichever level is active.
 inline constexpr FeatureLevel kUpgradeHoldLevel = 10;
+// Members share the time of their shard's last backup.
+inline constexpr FeatureLevel kLastBackupLevel = 10;
 // The highest level that this release supports.
 inline constexpr FeatureLevel kFeatureLevel = std::size(kFeatures);
 inline constexpr size_t kMaxReleaseBytes = 32;

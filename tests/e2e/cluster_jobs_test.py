@@ -92,6 +92,19 @@ class Jobs(unittest.TestCase):
         self.job("operations.md", "Add a node")
         self.assertEqual(site.shards("failures_tolerated"), [1, 1])
 
+    def test_every_member_knows_the_last_backup(self):
+        site = self.site
+        self.bootstrap()
+        self.job(BACKUP, "Take a backup")
+        taken = max(site.info(n)["last_backup_ms"] for n in site.running)
+        self.assertAlmostEqual(taken / 1000, time.time(), delta=600)
+        self.job("operations.md", "Add a node")
+        wait_until(lambda: all(site.info(n)["last_backup_ms"] == taken for n in site.running), "the time is shared")
+        wait_until(site.configs[4].with_name("data").joinpath("last-backup").exists, "the time is stored")
+        site.kill(1, 2, 3, 4)
+        site.start(4)
+        wait_until(lambda: site.info(4)["last_backup_ms"] == taken, "the time after a restart")
+
     def flush(self):
         for machine in 1, 4:
             self.site.run(f"kvorum-tool call --follow kv{machine}.example FLUSHALL")

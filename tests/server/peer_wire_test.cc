@@ -122,6 +122,7 @@ TEST(PeerWire, MessagesBetweenGroupsHaveTheseBytes) {
       {RivalAddress{"a:1@2"}, "\x1d\5a:1@2"},
       {SnapshotNotice{}, "\x1e"},
       {UpgradeHold{0x04030201, 0x0605}, "\x23\1\2\3\4\5\6"},
+      {LastBackup{Branch(7), 9}, char{36} + eight(7) + eight(9)},
       {LinkProbe{7, NodeId(3), "xy"}, "\x1f" + eight(7) + "\3\2xy"},
       {Forward{.start = 7, .commands = {{.argv = {"x"}, .caller = Caller{"h:1", "n"}}}},
        "\2" + eight(0) + '\0' + eight(7) + "\1\0\0\0\2\0\1\1x\0\3h:1\1n"s},

@@ -80,6 +80,7 @@ struct MessageLevel {
   Level operator()(const server::RivalAddress&) const { return store::kRivalsLevel; }
   Level operator()(const server::SnapshotNotice&) const { return store::kLongLogLevel; }
   Level operator()(const server::LinkProbe&) const { return store::kLongLogLevel; }
+  Level operator()(const server::LastBackup&) const { return store::kLastBackupLevel; }
   Level operator()(const server::UpgradeHold&) const { return store::kUpgradeHoldLevel; }
   Level operator()(const server::EntryMessage&) const { return store::kOneServerLevel; }
   Level operator()(const server::SubscriberQuery&) const { return store::kOneServerLevel; }

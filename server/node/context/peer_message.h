@@ -290,11 +290,17 @@ struct UpgradeHold {
   friend bool operator==(const UpgradeHold&, const UpgradeHold&) = default;
 };
 
+// The newest backup that the sender knows of (server/node/migration/backup_time.h).
+struct LastBackup {
+  Branch shard;
+  uint64_t time_ms = 0;
+};
+
 using PeerMessage =
     std::variant<raft::Message, Forward, ForwardReply, ForwardClose, StateDigest, FeatureAbility,
                  Published, KeyUses, Busy, TlsPorts, OnBranch, GroupNews, Relayed, RelayLeft,
                  RelayReplies, SilentNodes, VoteWish, ShardMap, NewAddress, Fence, SplitRiskReport,
                  RivalAddress, SnapshotNotice, LinkProbe, SubscriberQuery, SubscriberReport,
-                 EntryMessage, UpgradeHold>;
+                 EntryMessage, UpgradeHold, LastBackup>;
 
 }  // namespace kvorum::server

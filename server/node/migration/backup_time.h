@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// When this node last sent a backup of its shard. The time survives a restart, but does not follow
-// the node into the new shard of a split.
+// When this shard was last backed up. The node that sent the backup tells the other members, and
+// they repeat it, so the time outlives that node. It survives a restart, but does not follow a node
+// into the new shard of a split.
 #pragma once
 
 #include "base/stats.h"
@@ -13,37 +14,33 @@ namespace kvorum::server {
 // The node's thread.
 class BackupTime {
  public:
-  BackupTime(Surroundings& around, Gauge& shown_ms, replica::Background& background)
-      : around_(around),
-        shown_ms_(shown_ms),
-        background_(background),
-        file_(around.directory(), "last-backup") {
-    if (const auto rows = file_.Read(); rows.ok() && !rows.value().empty())
-      last_ = rows.value().front();
-  }
+  // `sent_ms` shows the last backup that this node has sent itself.
+  BackupTime(Surroundings& around, Gauge& sent_ms, replica::Background& background);
 
-  void BackupDone() {
-    last_ = {Shard(), static_cast<uint64_t>(around_.now().wall_ms)};
-    Publish();
-    // After a failed write, the backup only looks older than it is.
-    background_.Run([file = file_, row = last_] { (void)file.Write({row}); }, [] {});
-  }
+  void BackupDone();
+  void OnReport(const LastBackup& report);
   // Call it often.
-  void Publish() {
-    const auto [shard, time] = last_;
-    shown_ms_.Set(shard == Shard() ? static_cast<int64_t>(time) : 0);
-  }
+  void Tend();
+
+  // From any member. 0: none is known.
+  [[nodiscard]] UnixMs Newest() const { return TimeOf(newest_); }
 
  private:
-  [[nodiscard]] uint64_t Shard() const {
-    return around_.member().core().configuration().group.branch.value();
+  [[nodiscard]] Branch Shard() const {
+    return around_.member().core().configuration().group.branch;
   }
+  [[nodiscard]] UnixMs TimeOf(const LastBackup& backup) const {
+    return backup.shard == Shard() ? static_cast<UnixMs>(backup.time_ms) : 0;
+  }
+  void Save();
 
   Surroundings& around_;
-  Gauge& shown_ms_;
+  Gauge& sent_ms_;
   replica::Background& background_;
   NumberFile<2> file_;
-  std::array<uint64_t, 2> last_{};
+  LastBackup sent_;
+  LastBackup newest_;
+  Micros report_at_ = 0;
 };
 
 }  // namespace kvorum::server
