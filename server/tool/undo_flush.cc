@@ -4,7 +4,6 @@
 // deleted. It writes nothing until it has reconstructed the state of every flushed shard.
 #include <algorithm>
 #include <bit>
-#include <cstdlib>
 #include <filesystem>
 #include <iostream>
 #include <set>
@@ -17,6 +16,7 @@
 #include "server/tool/commands.h"
 #include "server/tool/history.h"
 #include "server/tool/restore_keys.h"
+#include "server/tool/scratch_folder.h"
 #include "server/tool/undo_data.h"
 
 namespace kvorum::server {
@@ -50,12 +50,6 @@ class FlushUndo {
  public:
   explicit FlushUndo(const ToolArguments& arguments)
       : arguments_(arguments), credentials_(Credentials::From(arguments)) {}
-  FlushUndo(const FlushUndo&) = delete;
-  FlushUndo& operator=(const FlushUndo&) = delete;
-  ~FlushUndo() {
-    std::error_code ignored;
-    if (!scratch_.empty()) std::filesystem::remove_all(scratch_, ignored);
-  }
 
   Status Run() {
     const std::optional<UnixMs> since = ParseTime(arguments_.Option("--since"));
@@ -68,7 +62,7 @@ class FlushUndo {
     }
     Status status = Choose(since);
     if (status.ok() && !arguments_.Has("--dry-run")) status = arguments_.Confirm();
-    if (status.ok()) status = MakeScratch();
+    if (status.ok()) status = scratch_.Create();
     for (size_t i = chosen_.size(); status.ok() && i-- > 0;) status = Fetch(i);
     // The newest first, because a key that exists is kept.
     for (size_t i = 0; status.ok() && i < chosen_.size(); ++i) status = Restore(i);
@@ -107,9 +101,11 @@ class FlushUndo {
                    " was flushed:" + errors);
   }
 
+  [[nodiscard]] const PastFlush& Last() const { return witnesses_.begin()->first; }
+
   // A shard that was empty has no record of the last flush. Its part of the one before must stay.
   [[nodiscard]] UnixMs BeginOfLastFlush() const {
-    const PastFlush& last = witnesses_.begin()->first;
+    const PastFlush& last = Last();
     for (const auto& [flush, nodes] : witnesses_) {
       if (flush != last && flush.slots == last.slots && flush.databases == last.databases)
         return last.time - std::min(kSameFlushMs, (last.time - flush.time) / 2);
@@ -119,18 +115,18 @@ class FlushUndo {
 
   Status Choose(std::optional<UnixMs> since) {
     constexpr size_t kMostOthersShown = 5;
+    if (witnesses_.empty() || (since && Last().time < *since))
+      return Refusal("the nodes know of no such flush that has deleted keys");
+    const UnixMs begin = since ? *since : BeginOfLastFlush();
     std::set<std::string> shards;
     std::vector<PastFlush> others;
     for (const auto& [flush, nodes] : witnesses_) {
-      const PastFlush& last = witnesses_.begin()->first;
-      const bool is_chosen = since ? flush.time >= *since
-                                   : flush.time >= BeginOfLastFlush() &&
-                                         flush.databases == last.databases &&
-                                         shards.insert(flush.slots).second;
+      const bool is_chosen =
+          flush.time >= begin &&
+          (since || (flush.databases == Last().databases && shards.insert(flush.slots).second));
       if (is_chosen || others.size() < kMostOthersShown)
         (is_chosen ? chosen_ : others).push_back(flush);
     }
-    if (chosen_.empty()) return Refusal("the nodes know of no such flush that has deleted keys");
     std::cout << "Plan: undo\n";
     for (const PastFlush& flush : chosen_) std::cout << "  " << flush.Text() << '\n';
     if (!others.empty()) std::cout << "Not undone, unless --since TIME covers them:\n";
@@ -141,18 +137,8 @@ class FlushUndo {
     return Status::Ok();
   }
 
-  Status MakeScratch() {
-    std::error_code error;
-    std::string path = std::filesystem::temp_directory_path(error) / "kvorum-undo-XXXXXX";
-    if (error || ::mkdtemp(path.data()) == nullptr)
-      return Refusal("set TMPDIR to a writable directory");
-    scratch_ = path;
-    std::cerr << "working in " << path << "; delete it if this command is interrupted\n";
-    return Status::Ok();
-  }
-
   [[nodiscard]] std::filesystem::path FolderOf(size_t number) const {
-    return scratch_ / std::to_string(number);
+    return scratch_.path() / std::to_string(number);
   }
 
   // One state at a time, so that the tool needs no more memory than a node.
@@ -232,7 +218,7 @@ class FlushUndo {
       witnesses_;                  // the nodes that know each flush
   std::vector<PastFlush> chosen_;  // the newest first
   std::vector<std::string> running_;
-  std::filesystem::path scratch_;
+  ScratchFolder scratch_;
   std::unique_ptr<store::Machine> state_;
 };
 

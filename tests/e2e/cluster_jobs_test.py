@@ -114,6 +114,10 @@ class Jobs(unittest.TestCase):
         self.assertIn("no such flush", self.job(BACKUP, "Undo a FLUSHALL", code=1))
         self.flush()
         self.site.send("SET", "cart:0", "newer")
+        # The run ends when its output closes, which the process that cleans up holds open.
+        self.site.run("mkdir tmp; TMPDIR=tmp kvorum-tool undo-flush --yes & "
+                      "until [ -e tmp/*/1 ]; do :; done; kill -9 $!")
+        self.assertEqual(list((self.site.folder / "tmp").iterdir()), [])
         self.job(BACKUP, "Undo a FLUSHALL")
         self.assert_has(CARTS | {"cart:0": b"newer"})
         self.assertIn("flush", self.site.run("kvorum-tool call kv1.example RAFT EVENTS"))
