@@ -283,7 +283,9 @@ Status NoCommandAt(const LogPosition& position) {
 }
 
 // The commands at `position`, each with what the log knows of its sender.
-Status PrintPosition(const raft::Entry& entry, const LogPosition& position) {
+// Calls `visit(command, number, time)` for the command at `position`, or for all of its entry.
+template <class Visit>
+Status VisitPosition(const raft::Entry& entry, const LogPosition& position, const Visit& visit) {
   if (entry.type != raft::EntryType::kBatch) return NoCommandAt(position);
   if (Status status = store::EnvelopeReader::Validate(entry.payload.view()); !status.ok())
     return status;
@@ -291,15 +293,20 @@ Status PrintPosition(const raft::Entry& entry, const LogPosition& position) {
   if (position.command.value_or(1) > reader.count()) return NoCommandAt(position);
   store::EnvelopeCommand command;
   for (uint64_t number = 1; reader.Next(command); ++number) {
-    if (position.command.value_or(number) != number) continue;
-    const bool has_user = command.opcode == store::Opcode::kAs;
-    const std::string user = has_user ? store::PlainLine(command.args[1]) : "(not recorded)";
-    for (const std::string& line : LinesOf(command))
-      PrintLine(entry.index, number, reader.log_time(), line);
-    std::cout << "  user: " << user << '\n';
-    if (command.origin) std::cout << "  forwarded by node " << command.origin->node.value() << '\n';
+    if (position.command.value_or(number) == number) visit(command, number, reader.log_time());
   }
   return Status::Ok();
+}
+
+Status PrintPosition(const raft::Entry& entry, const LogPosition& position) {
+  const auto print = [&entry](store::EnvelopeCommand& command, uint64_t number, UnixMs time) {
+    const bool has_user = command.opcode == store::Opcode::kAs;
+    const std::string user = has_user ? store::PlainLine(command.args[1]) : "(not recorded)";
+    for (const std::string& line : LinesOf(command)) PrintLine(entry.index, number, time, line);
+    std::cout << "  user: " << user << '\n';
+    if (command.origin) std::cout << "  forwarded by node " << command.origin->node.value() << '\n';
+  };
+  return VisitPosition(entry, position, print);
 }
 
 // log --index.
@@ -438,15 +445,10 @@ Result<std::vector<std::string>> StepsAt(const std::string& archive, Index index
   if (!opened.ok()) return opened.status();
   if (!opened.value()) return EndsAt(archive, Index());
   std::vector<std::string> steps;
+  const auto keep = [&steps](store::EnvelopeCommand& command, uint64_t /*number*/,
+                             UnixMs /*time*/) { steps = LinesOf(command); };
   Status status = opened.value()->Visit(index, index, [&](const raft::Entry& entry) {
-    if (Status valid = store::EnvelopeReader::Validate(entry.payload.view()); !valid.ok())
-      return valid;
-    store::EnvelopeReader reader(entry.payload.view());
-    store::EnvelopeCommand command;
-    for (uint64_t at = 1; reader.Next(command); ++at) {
-      if (at == number) steps = LinesOf(command);
-    }
-    return Status::Ok();
+    return VisitPosition(entry, {index, number}, keep);
   });
   if (!status.ok()) return status;
   return steps;
