@@ -91,6 +91,8 @@ Status DataDirectory::Replace(const std::filesystem::path& from) {
 
 Status ResetNode(const ToolArguments& arguments) {
   const std::filesystem::path path = arguments.words[0];
+  if (std::error_code ignored; !std::filesystem::is_directory(path, ignored))
+    return {StatusCode::kInvalid, path.string() + " is not a directory"};
   DataDirectory directory(path);
   const bool was_interrupted = IsPresent(path / disk::kRestoringName);
   if (!IsPresent(path / disk::kIdentityName) && !was_interrupted) {

@@ -20,10 +20,11 @@ constexpr std::string_view kInstallScript = R"sh(#!/bin/sh
 set -eu
 cd "$(dirname "$0")"
 etc=${DESTDIR:-}/etc/kvorum
+data=${DESTDIR:-}/var/lib/kvorum
 if ! cmp -s kvorum.conf "$etc/kvorum.conf"; then
   systemctl stop kvorum
   # This fails if the node has ever had a client's write or a peer.
-  kvorum-tool reset "${DESTDIR:-}/var/lib/kvorum" --yes || { systemctl start kvorum; exit 1; }
+  [ ! -e "$data" ] || kvorum-tool reset "$data" --yes || { systemctl start kvorum; exit 1; }
   for file in cluster-secret password ca.crt node.crt node.key kvorum.conf; do
     [ ! -e $file ] || install --backup=numbered -m 640 -g "${GROUP:-kvorum}" $file "$etc/"
   done

@@ -258,6 +258,7 @@ class Jobs(unittest.TestCase):
     def test_the_install_script_replaces_only_an_unused_node(self):
         site = self.site
         site.run("kvorum-tool init prod a b c --tls && mkdir bin && ln -s /bin/true bin/systemctl")
+        self.assertIn("not a directory", site.run("kvorum-tool reset mistyped --yes", code=1))
         for root, command, code in ("unused", ["GET", "k"], 0), ("used", ["SET", "k", "v"], 1):
             with Cluster(str(SERVER), nodes=1) as single:
                 with single.client(single.wait_for_leader()) as client:
