@@ -43,7 +43,7 @@ struct ToolCommand {
 };
 
 constexpr ToolCommand kCommands[] = {
-    {"call", 2, "--follow ", Target::kNode, CallNode, true},
+    {"call", 2, "--follow ", Target::kCluster, CallNode, true},
     {"status", 1, "--json ", Target::kCluster, ShowStatus},
     {"backup", 2, "--rate= --all-shards --all-groups --recent-log ", Target::kCluster, TakeBackup},
     {"restore", 1,
@@ -111,6 +111,13 @@ const ToolCommand* FindCommand(std::span<const std::string> line) {
   return nullptr;
 }
 
+bool LacksAddress(const ToolCommand& command, const ToolArguments& arguments) {
+  const std::vector<std::string>& words = arguments.words;
+  if (command.run != CallNode) return command.takes_more || words.size() < command.words;
+  // No command's name has a colon.
+  return arguments.Has("--cluster") && !words.empty() && words[0].find(':') == std::string::npos;
+}
+
 Result<ToolArguments> ArgumentsOf(const ToolCommand& command, std::span<const std::string> line) {
   const auto wrong = [](const std::string& why) { return Status(StatusCode::kInvalid, why); };
   const bool of_cluster = command.target == Target::kCluster;
@@ -124,7 +131,7 @@ Result<ToolArguments> ArgumentsOf(const ToolCommand& command, std::span<const st
   std::vector<std::string>& words = arguments.words;
   const bool names_cluster = arguments.Has("--cluster");
   arguments.AddFromEnvironment(connection + "--files= ");
-  if (of_cluster && (names_cluster || command.takes_more || words.size() < command.words)) {
+  if (of_cluster && (names_cluster || LacksAddress(command, arguments))) {
     if (!arguments.Has("--cluster"))
       return wrong("wrong number of arguments, or no --cluster HOST:PORT");
     if (command.run == TakeBackup && !words.empty() && words[0].find('/') == std::string::npos &&

@@ -46,6 +46,16 @@ Status Enter(BlockingClient& client, const Credentials& credentials, const NodeA
   return needs_none ? Status::Ok() : status;
 }
 
+std::string FirstReachable(const Credentials& credentials, const std::string& addresses) {
+  const size_t comma = addresses.find(',');
+  const std::string first = addresses.substr(0, comma);
+  if (comma == std::string::npos) return addresses;
+  const auto client = Reach(credentials, first, std::chrono::seconds(3));
+  return client.ok() && client.value()->Call(Command{"PING"}).ok()
+             ? first
+             : FirstReachable(credentials, addresses.substr(comma + 1));
+}
+
 }  // namespace
 
 Credentials Credentials::From(const ToolArguments& arguments, const std::string& prefix,
@@ -106,12 +116,12 @@ Result<std::vector<std::string>> ValuesOrError(const Result<std::string>& reply)
 
 // One value a line, as redis-cli prints into a pipe.
 Status CallNode(const ToolArguments& arguments) {
-  const auto values =
-      arguments.Has("--follow")
-          ? RoutedClient(Credentials::From(arguments), arguments.words[0])
-                .Demand(0, {Command(arguments.words.begin() + 1, arguments.words.end())})
-          : DemandAt(Credentials::From(arguments), arguments.words[0],
-                     {arguments.words.begin() + 1, arguments.words.end()});
+  const Credentials credentials = Credentials::From(arguments);
+  const std::string node = FirstReachable(credentials, arguments.words[0]);
+  const Command command(arguments.words.begin() + 1, arguments.words.end());
+  const auto values = arguments.Has("--follow")
+                          ? RoutedClient(credentials, node).Demand(0, {command})
+                          : DemandAt(credentials, node, command);
   if (!values.ok()) return values.status();
   for (const std::string& value : values.value()) std::cout << value << '\n';
   return Status::Ok();

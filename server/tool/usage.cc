@@ -216,9 +216,11 @@ check, and prints the last index and term.
      .summary = "Send one command to a node.",
      .synopsis =
          R"(       kvorum-tool call [--tls] [--cacert FILE] [--cert FILE --key FILE] [--sni NAME]
-                   [--user NAME] <host:port> <command> [argument ...]
+                   [--user NAME] [--follow] <host:port> <command> [argument ...]
 )",
-     .details = "Prints one value per line. It follows MOVED only with --follow.\n",
+     .details = "Prints one value per line. It follows MOVED only with --follow. Without an "
+                "address, it asks\n"
+                "the first node of --cluster that answers.\n",
      .connects = true},
     {.command = "alive",
      .summary = "Check that the kvorum-server in this container is running.",

@@ -205,6 +205,7 @@ class Jobs(unittest.TestCase):
         self.on_machine(3, "sed -i 's/ 1=.* 3=/ 3=/' /etc/kvorum/kvorum.conf")
         site.start(3)
         self.assert_has(CARTS)
+        self.assertEqual(site.run("kvorum-tool call GET cart:7"), "7\n")
         for host in "kv1", "kv4":
             site.run(recipe("operations.md", "Add a node")[0].replace("kv4", host))
         self.assertEqual(site.shards("failures_tolerated"), [1])
