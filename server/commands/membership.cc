@@ -60,11 +60,11 @@ std::string_view TextOf(ChangeError error) {
     case ChangeError::kLags:
       return "ERR this learner does not keep up with the log yet; FORCE promotes it nevertheless";
     case ChangeError::kNotFounder:
-      return "ERR each founder must be a learner of this group that stays one: start it with "
+      return "ERR each new node must be a learner of this shard that stays one: start it with "
              "'learner yes', or use RAFT DEMOTE";
     case ChangeError::kBadRange:
       return "ERR this group must have all these slots, and keep others in at most 16 ranges: see "
-             "RAFT GROUPS";
+             "RAFT SHARDS";
     case ChangeError::kRejoins:
       return "TRYAGAIN this shard was restored, and has not rejoined its cluster yet";
     case ChangeError::kLastVoter:
