@@ -83,7 +83,9 @@ Result<raft::Entry> ArchiveReader::FirstFrom(UnixMs time) {
   if (!wanted) {
     return Status(StatusCode::kNotFound,
                   dir_ + ": there is no entry at or after that time; the archive ends at " +
-                      TimeText(LatestTimeIn(listing_)) + ". Without --before you get that state");
+                      TimeText(LatestTimeIn(listing_)) +
+                      ". Without --before you get that state, or with --index " +
+                      std::to_string(listing_.Last().value() + 1));
   }
   raft::Entry found;
   Status status = Visit(wanted->first, wanted->last, [&](const raft::Entry& entry) {

@@ -173,45 +173,55 @@ uint64_t ParseClusterId(std::string_view text) {
   return parsed.ec == std::errc() && parsed.ptr == end ? id : 0;
 }
 
-// Adds --members and --cluster-id to the command line for disk::RunTool.
-Status AppendMembership(const ToolArguments& arguments, std::vector<std::string>& line) {
-  const bool has_members = arguments.options.contains("--members");
-  const std::string text = arguments.Option("--cluster-id", "0");
-  if (!has_members && text == "0") return Status::Ok();
-  if (!has_members || !arguments.options.contains("--cluster-id"))
-    return {StatusCode::kInvalid, "--members and --cluster-id must be given together"};
+Result<uint64_t> ClusterIdOption(const ToolArguments& arguments) {
+  const std::string text = arguments.Option("--cluster-id");
   const uint64_t id = ParseClusterId(text);
   if (id == 0) {
-    return {StatusCode::kInvalid,
-            "--cluster-id takes a positive 64-bit number: decimal, or hexadecimal with 0x"};
+    return Status(StatusCode::kInvalid,
+                  "--cluster-id takes a positive 64-bit number: decimal, or hexadecimal with 0x");
   }
   if (uint64_t as_hex = 0; disk::ParseHex16(text, &as_hex) && as_hex != id) {
     std::cerr << "kvorum-tool: warning: --cluster-id " << text
               << " is read as decimal. For the id that restore printed, write 0x" << text << '\n';
   }
-  line.insert(line.end(),
-              {"--members", arguments.Option("--members"), "--cluster-id", std::to_string(id)});
+  return id;
+}
+
+// Adds --members and --cluster-id to the command line for disk::RunTool.
+Status AppendMembership(const ToolArguments& arguments, std::vector<std::string>& line) {
+  const bool has_members = arguments.options.contains("--members");
+  if (!has_members && arguments.Option("--cluster-id", "0") == "0") return Status::Ok();
+  if (!has_members || !arguments.options.contains("--cluster-id"))
+    return {StatusCode::kInvalid, "--members and --cluster-id must be given together"};
+  const Result<uint64_t> id = ClusterIdOption(arguments);
+  if (!id.ok()) return id.status();
+  line.insert(line.end(), {"--members", arguments.Option("--members"), "--cluster-id",
+                           std::to_string(id.value())});
   return Status::Ok();
 }
 
 Result<Config> ReadNodeConfig(const ToolArguments& arguments) {
   std::vector<std::string> line{std::filesystem::path(".") / arguments.Option("--config")};
-  for (const char* const option : {"--dir", "--cluster-id"}) {
-    if (arguments.Has(option)) line.push_back(std::string(option) + "=" + arguments.Option(option));
-  }
+  if (arguments.Has("--dir")) line.push_back("--dir=" + arguments.Option("--dir"));
   std::vector<std::string> environment;
   for (char** variable = environ; *variable != nullptr; ++variable)
     environment.emplace_back(*variable);
   Config config;
   CommandLine ignored;
   if (Status status = LoadConfig(line, environment, &config, &ignored); !status.ok()) return status;
+  if (arguments.Has("--cluster-id")) {
+    const Result<uint64_t> id = ClusterIdOption(arguments);
+    if (!id.ok()) return id.status();
+    config.cluster_id = id.value();
+  }
   if (!config.dir_given)
     return Status(StatusCode::kInvalid, "the configuration has no dir: add --dir");
   return config;
 }
 
 Status RestoreInto(const std::filesystem::path& draft, const RestoreLayout& layout,
-                   const ToolArguments& arguments) {
+                   ToolArguments arguments) {
+  if (!layout.history.empty()) arguments.options.emplace("--history", layout.history);
   disk::PosixFiles files("");
   FirstState first(files, arguments, layout.source);
   const uint64_t cluster = layout.cluster_id != 0 ? layout.cluster_id : Entropy() | 1;

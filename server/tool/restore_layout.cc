@@ -3,6 +3,7 @@
 
 #include <xxhash.h>
 #include <algorithm>
+#include <set>
 
 #include "disk/posix_files.h"
 #include "disk/snapshot_store.h"
@@ -18,6 +19,7 @@ namespace {
 struct SavedShard {
   std::string path;
   raft::Configuration members{};  // empty in an archive
+  std::string history{};          // in an archive; empty: --history, or the only one
 };
 
 struct SavedCluster {
@@ -25,7 +27,7 @@ struct SavedCluster {
   std::string fingerprint;         // differs between any two states
 };
 
-using ShardMembers = std::vector<raft::Configuration::Ids>;
+using ShardMembers = std::vector<raft::Configuration>;  // by their first slot
 
 Result<SavedCluster> ReadBackup(const std::vector<std::string>& paths) {
   disk::PosixFiles files("");
@@ -45,11 +47,30 @@ Result<SavedCluster> ReadBackup(const std::vector<std::string>& paths) {
   return saved;
 }
 
-// After a replacement or a split, the nodes' files no longer list the members. So on the backup's
-// own machines, the backup decides.
-Result<bool> IsOriginalMachine(const SavedCluster& saved, const Config& config) {
-  for (const SavedShard& shard : saved.shards) {
-    for (const NodeAddress& member : ParseAddresses(shard.members.addresses)) {
+// Nothing, unless the archive has exactly one history for each of `count` shards.
+std::optional<std::vector<SavedShard>> ArchivedShards(
+    const std::string& dir, const std::map<History, ArchiveListing>& histories, size_t count) {
+  if (count < 2 || histories.size() != count) return std::nullopt;
+  disk::PosixFiles files("");
+  std::set<uint64_t> branches;
+  std::set<std::pair<uint16_t, std::string>> by_slot;
+  for (const auto& [history, listing] : histories) {
+    if (listing.snapshots.empty() || !branches.insert(history.branch).second) return std::nullopt;
+    const auto file =
+        disk::SnapshotReader::OpenFile(files, disk::JoinPath(dir, listing.snapshots.back().Name()));
+    if (!file.ok()) return std::nullopt;
+    by_slot.emplace(file.value()->meta().configuration.group.slots.ranges.front().first,
+                    history.Name());
+  }
+  std::vector<SavedShard> shards;
+  shards.reserve(count);
+  for (const auto& [slot, name] : by_slot) shards.push_back({.path = dir, .history = name});
+  return shards;
+}
+
+Result<bool> HasThisMachine(const ShardMembers& shards, const Config& config) {
+  for (const raft::Configuration& shard : shards) {
+    for (const NodeAddress& member : ParseAddresses(shard.addresses)) {
       if (config.auto_id || !IsSamePeer(member, config.Self())) continue;
       if (member.id == config.node_id) return true;
       return Refusal("in the backup, this address belongs to node " +
@@ -70,24 +91,38 @@ Result<ShardMembers> ConfiguredMembers(const Config& config) {
                                     ? std::vector{FirstGroup{.nodes = config.cluster_nodes}}
                                     : config.first_groups) {
     shards.emplace_back();
-    for (const NodeAddress& node : line.nodes) shards.back().push_back(node.id);
+    for (const NodeAddress& node : line.nodes) shards.back().voters.push_back(node.id);
   }
   return shards;
 }
 
-Result<RestoreLayout> PlaceNode(SavedCluster saved, const Config& config, NodeId node,
+// After a replacement or a split, the nodes' files no longer list the members. So the newest record
+// of all shards decides, if it includes this machine. Otherwise the configuration does.
+Result<ShardMembers> ChooseMembers(const SavedCluster& saved, const Config& config) {
+  const raft::Configuration own =
+      config.auto_id ? raft::Configuration() : LastMembersIn(config.dir);
+  const bool has_peers = own.voters.size() > 1 && !own.addresses.empty();
+  ShardMembers recorded;
+  for (const SavedShard& shard : saved.shards) recorded.push_back(shard.members);
+  if (has_peers && recorded.size() == 1 && !own.group.InUse()) recorded = {own};
+  const Result<bool> is_recorded = HasThisMachine(recorded, config);
+  if (!is_recorded.ok()) return is_recorded.status();
+  if (is_recorded.value()) return recorded;
+
+  Result<ShardMembers> configured = ConfiguredMembers(config);
+  if (!configured.ok() || !has_peers) return configured;
+  if (std::ranges::count(configured.value(), own.voters, &raft::Configuration::voters) == 0 ||
+      own.group.InUse() != (configured.value().size() > 1))
+    return Refusal(
+        "this node's data has other members or shards than its configuration: list the present "
+        "ones in every file, and add --new-members on every machine");
+  return configured;
+}
+
+Result<RestoreLayout> PlaceNode(const SavedCluster& saved, const Config& config, NodeId node,
                                 bool new_members) {
-  // The node's own data knows later changes than a backup, but only those of its shard.
-  const raft::Configuration present =
-      new_members || config.auto_id ? raft::Configuration() : LastMembersIn(config.dir);
-  const bool has_peers = present.voters.size() > 1 && !present.addresses.empty();
-  if (has_peers && saved.shards.size() == 1 && !present.group.InUse())
-    saved.shards[0].members = present;
-  const Result<bool> is_original = new_members ? false : IsOriginalMachine(saved, config);
-  if (!is_original.ok()) return is_original.status();
-  ShardMembers original;
-  for (const SavedShard& shard : saved.shards) original.push_back(shard.members.voters);
-  const Result<ShardMembers> chosen = is_original.value() ? original : ConfiguredMembers(config);
+  const Result<ShardMembers> chosen =
+      new_members ? ConfiguredMembers(config) : ChooseMembers(saved, config);
   if (!chosen.ok()) return chosen.status();
   const ShardMembers& shards = chosen.value();
   if (shards.size() != saved.shards.size()) {
@@ -98,21 +133,20 @@ Result<RestoreLayout> PlaceNode(SavedCluster saved, const Config& config, NodeId
   std::string name = saved.fingerprint;
   RestoreLayout layout{.node = node};
   for (size_t i = 0; i < shards.size(); ++i) {
-    for (const NodeId id : shards[i]) name += std::to_string(i) + ":" + disk::Hex16(id.value());
-    if (!raft::Configuration::Has(shards[i], node)) continue;
-    layout = {saved.shards[i].path, node, shards[i]};
-    for (const NodeAddress& member : ParseAddresses(saved.shards[i].members.addresses)) {
-      if (is_original.value() && raft::Configuration::Has(shards[i], member.id))
+    const raft::Configuration::Ids& voters = shards[i].voters;
+    for (const NodeId id : voters) name += std::to_string(i) + ":" + disk::Hex16(id.value());
+    if (!raft::Configuration::Has(voters, node)) continue;
+    layout = {.source = saved.shards[i].path,
+              .node = node,
+              .members = voters,
+              .history = saved.shards[i].history};
+    for (const NodeAddress& member : ParseAddresses(shards[i].addresses)) {
+      if (raft::Configuration::Has(voters, member.id))
         layout.addresses[member.id] = AddressText(member);
     }
   }
   if (layout.members.empty())
     return Refusal("this node is no voter in the backup: start it empty after the others");
-  if (has_peers && !is_original.value() &&
-      (present.voters != layout.members || present.group.InUse() != (shards.size() > 1)))
-    return Refusal(
-        "this node's data has other members or shards than its configuration: list the present "
-        "ones in every file, and add --new-members on every machine");
   layout.cluster_id =
       config.cluster_id != 0 ? config.cluster_id : XXH3_64bits(name.data(), name.size()) | 1;
   return layout;
@@ -132,9 +166,10 @@ Result<RestoreLayout> DeriveLayout(const ToolArguments& arguments, const Config&
     return RestoreLayout{first, self->id, {self->id}, {}, config.cluster_id};
   if (histories.ok()) {
     // Each shard's node reads its own history, so only a time can be common to all.
-    SavedCluster archive{
-        std::vector(std::max<size_t>(config.first_groups.size(), 1), SavedShard{first}),
-        "archive" + arguments.Option("--before")};
+    const size_t count = std::max<size_t>(config.first_groups.size(), 1);
+    SavedCluster archive{ArchivedShards(first, histories.value(), count)
+                             .value_or(std::vector(count, SavedShard{first})),
+                         "archive" + arguments.Option("--before")};
     if (config.first_groups.empty())
       archive.fingerprint += arguments.Option("--index") + arguments.Option("--skip");
     return PlaceNode(archive, config, self->id, arguments.Has("--new-members"));

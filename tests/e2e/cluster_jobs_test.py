@@ -234,6 +234,43 @@ class Jobs(unittest.TestCase):
         self.assertIn("new --cluster-id", self.on_machine(1, restore + f" --history {history}", code=1))
         self.on_machine(1, restore + f" --history {history} --cluster-id 7")
 
+    def test_point_in_time_recovery_of_a_busy_and_an_idle_shard(self):
+        site = self.site
+        site.extra += f"archive-dir {site.folder}/archive\narchive-interval 50\n"
+        self.bootstrap(SECOND_SHARD)
+        slots = site.shards("slots")
+        wait_until(lambda: len({file.name[:33] for file in site.folder.glob("archive/*.snap")}) == 2, "two histories")
+        moment = int(time.time()) + 4
+        wait_until(lambda: time.time() > moment + 0.5, "a later time")
+        site.send("SET", "{b}later", 1)  # in the first shard
+        wait_until(lambda: any(b"later" in file.read_bytes() for file in site.folder.glob("archive/*.log")), "archived")
+        site.kill(*site.running)
+        restore, resume = recipe(BACKUP, "Point-in-time recovery")
+        restore = restore.replace("2026-12-23 10:41:07", time.strftime("%F %T", time.gmtime(moment)))
+        (cluster,) = {re.search(r"new cluster (\w+)", self.on_machine(n, restore))[1] for n in (1, 2, 3)}
+        index = re.search(r"--index \d+", self.on_machine(4, restore, code=1))[0]
+        for machine in 4, 5, 6:
+            self.on_machine(machine, re.sub("--before.*", f"{index} --cluster-id 0x{cluster}", restore))
+        site.start(*site.configs)
+        wait_until(lambda: all(site.info(n)["ready"] for n in site.running), "all nodes")
+        for machine in 1, 4:
+            site.run(resume.replace("--follow", f"--follow kv{machine}.example"))
+        self.assert_has(CARTS | {"{b}later": None})
+        self.assertEqual(site.shards("slots"), slots)
+
+    def test_a_killed_restore_can_be_repeated(self):
+        site = self.site
+        self.bootstrap()
+        self.job(BACKUP, "Sharded clusters")
+        (restore,) = recipe(BACKUP, "Restore to a new cluster")
+        site.kill(1, 2, 3)
+        for machine, stage in (1, "restore.partial"), (2, "replaced-*"), (3, "replaced-*/wal"):
+            self.on_machine(machine, f"{restore} --yes & until [ -e /var/lib/kvorum/{stage} ] || ! kill -0 $!; "
+                                     "do :; done; kill -9 $!; wait")
+            self.on_machine(machine, restore)
+        site.start(1, 2, 3)
+        self.assert_has(CARTS)
+
     def test_undo_takes_only_the_last_flush_and_refuses_swapped_databases(self):
         site = self.site
         site.run(f"kvorum-tool init prod localhost:{site.ports[1]} --tls")
