@@ -25,7 +25,7 @@ struct Division {
   friend bool operator==(const Division&, const Division&) = default;
 };
 
-// Where a restored group stands on its way back into a cluster (server/node/cluster/rejoin.h).
+// Where a restored group stands on its way back into a cluster (server/node/topology/rejoin.h).
 // kvorum-tool chooses one of the first three. Append-only.
 enum class Rejoining : uint8_t {
   kNo,           // it serves

@@ -3,9 +3,9 @@
 
 #include <algorithm>
 
-#include "server/node/cluster/group_map.h"
-#include "server/node/cluster/group_teller.h"
 #include "server/node/session/statistics.h"
+#include "server/node/topology/shard_gossip.h"
+#include "server/node/topology/shard_map_cache.h"
 
 namespace kvorum::server {
 
@@ -39,7 +39,7 @@ GroupMetrics::GroupMetrics(const Node& node, metrics::Catalog& catalog) : node_(
 
 void GroupMetrics::Publish() {
   const store::GroupState& state = node_.machine().group();
-  const GroupMap& map = node_.groups();
+  const ShardMapCache& map = node_.groups();
   first_slot_.Set(state.own.slots.ranges.front().first);
   slots_.Set(static_cast<int64_t>(state.own.slots.size()));
   closed_.Set(state.child ? static_cast<int64_t>(state.child->slots.size()) : 0);
@@ -48,7 +48,7 @@ void GroupMetrics::Publish() {
     return one.first != map.branch() && !map.IsUp(one.second);
   }));
   differing_.Set(std::ranges::count_if(map.records(), [&](const auto& one) {
-    return !node_.group_teller().DifferencesOf(one.first).empty();
+    return !node_.gossip().DifferencesOf(one.first).empty();
   }));
 }
 

@@ -13,9 +13,9 @@
 #include "server/config/version.h"
 #include "server/node/capacity/room.h"
 #include "server/node/cluster/feature_teller.h"
-#include "server/node/cluster/group_map.h"
 #include "server/node/cluster/neighbours.h"
 #include "server/node/session/statistics.h"
+#include "server/node/topology/shard_map_cache.h"
 #include "server/status_page_html.h"
 #include "server/tls/digest.h"
 

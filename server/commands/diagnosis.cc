@@ -9,11 +9,11 @@
 #include "server/node/capacity/room.h"
 #include "server/node/cluster/auto_members.h"
 #include "server/node/cluster/consistency_watch.h"
-#include "server/node/cluster/group_teller.h"
 #include "server/node/cluster/liveness.h"
-#include "server/node/cluster/rejoin.h"
 #include "server/node/cluster/rival_watch.h"
 #include "server/node/session/statistics.h"
+#include "server/node/topology/rejoin.h"
+#include "server/node/topology/shard_gossip.h"
 
 namespace kvorum::server {
 namespace {
@@ -84,7 +84,7 @@ void CheckOthers(const Node& node, Findings& found) {
     if (shard.own) continue;
     const std::string name = "slots " + shard.slots.Text();
     if (!shard.up) found.push_back({Problem::kShardDown, name});
-    if (!node.group_teller().DifferencesOf(shard.branch).empty()) {
+    if (!node.gossip().DifferencesOf(shard.branch).empty()) {
       found.push_back({Problem::kShardsDiffer, name});
     }
   }

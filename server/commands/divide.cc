@@ -8,11 +8,11 @@
 #include "server/commands/fields.h"
 #include "server/commands/local_call.h"
 #include "server/commands/subcommands.h"
-#include "server/node/cluster/group_map.h"
 #include "server/node/execute/wait_list.h"
 #include "server/node/session/sessions.h"
 #include "server/node/session/split_risks.h"
 #include "server/node/session/statistics.h"
+#include "server/node/topology/shard_map_cache.h"
 #include "store/command/options.h"
 
 namespace kvorum::server {

@@ -14,10 +14,10 @@
 #include "server/config/cluster_nodes.h"
 #include "server/config/peer_trust.h"
 #include "server/node/cluster/feature_teller.h"
-#include "server/node/cluster/group_map.h"
 #include "server/node/cluster/neighbours.h"
-#include "server/node/cluster/rejoin.h"
 #include "server/node/execute/wait_list.h"
+#include "server/node/topology/rejoin.h"
+#include "server/node/topology/shard_map_cache.h"
 #include "store/command/options.h"
 
 namespace kvorum::server {
@@ -168,7 +168,8 @@ bool ParseAddOptions(LocalCall& call, AddOptions& parsed) {
 }
 
 // Ids and addresses are unique in the whole cluster.
-std::optional<ChangeError> ClashWithOtherGroups(const GroupMap& groups, const NodeAddress& node) {
+std::optional<ChangeError> ClashWithOtherGroups(const ShardMapCache& groups,
+                                                const NodeAddress& node) {
   for (const auto& [id, far] : groups.far_nodes()) {
     if (id == node.id) return ChangeError::kMember;
     if (far.place && ShareAPort(*far.place, node)) return ChangeError::kAddressTaken;

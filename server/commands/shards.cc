@@ -6,10 +6,10 @@
 #include "disk/files.h"
 #include "server/commands/fields.h"
 #include "server/commands/subcommands.h"
-#include "server/node/cluster/group_map.h"
-#include "server/node/cluster/group_teller.h"
 #include "server/node/cluster/leader_watch.h"
 #include "server/node/cluster/neighbours.h"
+#include "server/node/topology/shard_gossip.h"
+#include "server/node/topology/shard_map_cache.h"
 #include "server/startup/boot.h"
 
 namespace kvorum::server {
@@ -39,7 +39,7 @@ NodeId MasterAmong(const Node& node, const raft::Configuration::Ids& ids) {
 // has.
 Shard OwnShard(const Node& node, bool tls) {
   const raft::Core& core = node.member().core();
-  const GroupMap& groups = node.groups();
+  const ShardMapCache& groups = node.groups();
   Shard shard{groups.branch(), {}, core.term(), true, core.leader() != NodeId()};
   raft::Configuration::Ids ids = core.configuration().Members();
   // Founders stay in the list until the map has them, because clients refuse nodes that they do not
@@ -63,7 +63,7 @@ Shard OwnShard(const Node& node, bool tls) {
 }
 
 Shard FarShard(const Node& node, bool tls, const store::GroupRecord& group) {
-  const GroupMap& groups = node.groups();
+  const ShardMapCache& groups = node.groups();
   Shard shard{group.branch, {}, groups.LeadershipOf(group.branch).term, false, groups.IsUp(group)};
   const NodeId master = groups.MasterOf(group);
   for (const auto& [id, address] : group.members)
@@ -72,7 +72,7 @@ Shard FarShard(const Node& node, bool tls, const store::GroupRecord& group) {
 }
 
 // An older record may still claim slots of a newer one.
-SlotSet SlotsOf(const GroupMap& groups, const store::GroupRecord& group) {
+SlotSet SlotsOf(const ShardMapCache& groups, const store::GroupRecord& group) {
   std::vector<SlotRange> ranges;
   for (const SlotRange claimed : group.slots.ranges) {
     for (uint16_t slot = claimed.first; slot <= claimed.last; ++slot) {
@@ -87,7 +87,7 @@ SlotSet SlotsOf(const GroupMap& groups, const store::GroupRecord& group) {
 }  // namespace
 
 std::vector<Shard> ShardsOf(const Node& node, bool tls) {
-  const GroupMap& groups = node.groups();
+  const ShardMapCache& groups = node.groups();
   if (groups.records().empty()) return {OwnShard(node, tls)};
   std::vector<Shard> shards;
   for (const auto& [branch, group] : groups.records()) {
@@ -112,7 +112,7 @@ void RaftGroups(LocalCall& call) {
       addresses += space + member.address.host + ":" + std::to_string(member.address.port);
     }
     const Shard::Member& master = shard.members.front();
-    const std::string differences = call.node.group_teller().DifferencesOf(shard.branch);
+    const std::string differences = call.node.gossip().DifferencesOf(shard.branch);
     Fields fields(call.reply.protocol());
     fields.Add("group", disk::Hex16(shard.branch.value()));
     fields.Add("slots", shard.slots.Text());

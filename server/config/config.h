@@ -67,7 +67,7 @@ struct Config {
 
   // several groups
   std::vector<FirstGroup> first_groups;  // sorted by slots; empty: the cluster begins as one group
-  // The nodes of all cluster-group lines, also with `join` (server/node/cluster/shard_search.h).
+  // The nodes of all cluster-group lines, also with `join` (server/node/topology/shard_search.h).
   std::vector<NodeAddress> shard_seeds;
   bool learner = false;  // this node joins as a learner that stays one
   bool strict_slots = false;

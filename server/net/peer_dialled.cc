@@ -11,7 +11,7 @@
 #include "server/config/peer_trust.h"
 #include "server/net/clocks.h"
 #include "server/node/cluster/neighbours.h"
-#include "server/node/cluster/shard_search.h"
+#include "server/node/topology/shard_search.h"
 
 namespace kvorum::server {
 

@@ -9,7 +9,7 @@
 #include "server/config/limits.h"
 #include "server/net/clocks.h"
 #include "server/net/peer_frame.h"
-#include "server/node/cluster/group_map.h"
+#include "server/node/topology/shard_map_cache.h"
 
 namespace kvorum::server {
 

@@ -5,28 +5,27 @@ kvorum_library(node
     admission.cc node.cc
     dispatch/abandoned.cc dispatch/dispatcher.cc dispatch/farewell.cc dispatch/input.cc
     dispatch/parting.cc dispatch/router.cc dispatch/slot_gate.cc
+    edits/edit_tracker.cc edits/file_edits.cc
     forward/carrier.cc forward/every_group.cc forward/fences.cc forward/guests.cc
     forward/lane_plans.cc forward/lanes.cc forward/relay.cc forward/relay_host.cc
     forward/shared_pull.cc
     execute/batch_sink.cc execute/batches.cc execute/blocked_clients.cc execute/inner_counts.cc
     execute/reads.cc execute/replies.cc execute/wait_list.cc
-    migration/importer.cc migration/rdb_copy.cc migration/replica_links.cc
-    migration/backup_time.cc migration/flush_records.cc migration/snapshot_readers.cc
+    migration/backup_time.cc migration/flush_records.cc migration/importer.cc migration/rdb_copy.cc
+    migration/replica_links.cc migration/snapshot_readers.cc
     acl/access.cc acl/client_line.cc
-    edits/edit_tracker.cc edits/file_edits.cc
-    push/cluster_subscribers.cc push/far_messages.cc push/subscriber_feed.cc push/subscriber_log.cc
-    push/key_watchers.cc push/monitors.cc push/notifications.cc push/pubsub.cc push/tracking.cc
+    push/cluster_subscribers.cc push/far_messages.cc push/key_watchers.cc push/monitors.cc
+    push/notifications.cc push/pubsub.cc push/subscriber_feed.cc push/subscriber_log.cc
+    push/tracking.cc
     capacity/room.cc capacity/save_points.cc capacity/use_exchange.cc
-    cluster/auto_members.cc cluster/consistency_watch.cc
-    cluster/feature_teller.cc cluster/group_map.cc
-    cluster/group_settings.cc cluster/group_teller.cc cluster/leader_watch.cc
-    cluster/liveness.cc cluster/neighbours.cc cluster/own_address.cc cluster/rejoin.cc
-    cluster/address_book.cc cluster/move_check.cc cluster/peer_survey.cc cluster/rival_watch.cc
-    cluster/link_check.cc cluster/shard_search.cc
+    cluster/address_book.cc cluster/auto_members.cc cluster/consistency_watch.cc
+    cluster/feature_teller.cc cluster/group_settings.cc cluster/leader_watch.cc
+    cluster/link_check.cc cluster/liveness.cc cluster/move_check.cc cluster/neighbours.cc
+    cluster/own_address.cc cluster/peer_survey.cc cluster/rival_watch.cc
     session/client_memory.cc session/hot_keys.cc session/login.cc session/profiler.cc
-    session/request_queue.cc
-    session/session.cc session/sessions.cc session/slow_log.cc session/split_risks.cc
-    session/statistics.cc
+    session/request_queue.cc session/session.cc session/sessions.cc session/slow_log.cc
+    session/split_risks.cc session/statistics.cc
+    topology/rejoin.cc topology/shard_gossip.cc topology/shard_map_cache.cc topology/shard_search.cc
     context/event_log.cc
   LINK kvorum_startup kvorum_config kvorum_replica kvorum_store kvorum_disk kvorum_raft kvorum_resp kvorum_base)
 kvorum_inline_more(kvorum_node)

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "server/node/cluster/neighbours.h"
-#include "server/node/cluster/shard_search.h"
+#include "server/node/topology/shard_search.h"
 #include "server/startup/boot.h"
 
 namespace kvorum::server {

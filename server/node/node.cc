@@ -15,17 +15,12 @@
 #include "server/node/cluster/catch_up.h"
 #include "server/node/cluster/consistency_watch.h"
 #include "server/node/cluster/feature_teller.h"
-#include "server/node/cluster/group_map.h"
 #include "server/node/cluster/group_settings.h"
-#include "server/node/cluster/group_teller.h"
-#include "server/node/cluster/host_health.h"
 #include "server/node/cluster/leader_watch.h"
 #include "server/node/cluster/link_check.h"
 #include "server/node/cluster/liveness.h"
 #include "server/node/cluster/neighbours.h"
 #include "server/node/cluster/own_address.h"
-#include "server/node/cluster/rejoin.h"
-#include "server/node/cluster/shard_search.h"
 #include "server/node/context/turn_budget.h"
 #include "server/node/dispatch/abandoned.h"
 #include "server/node/dispatch/dispatcher.h"
@@ -62,6 +57,11 @@
 #include "server/node/session/sessions.h"
 #include "server/node/session/split_risks.h"
 #include "server/node/session/statistics.h"
+#include "server/node/topology/host_health.h"
+#include "server/node/topology/rejoin.h"
+#include "server/node/topology/shard_gossip.h"
+#include "server/node/topology/shard_map_cache.h"
+#include "server/node/topology/shard_search.h"
 #include "store/command/families.h"
 
 namespace kvorum::server {
@@ -117,7 +117,7 @@ struct Node::Parts {
         batches(node, stats, replies, room, sink, subscriber_log, seed),
         groups(node),
         health(node),
-        group_teller(node, groups, health, batches),
+        gossip(node, groups, health, batches),
         search(node, groups, now.boot_us),
         rejoin(node, groups, search),
         survey(node),
@@ -164,12 +164,12 @@ struct Node::Parts {
                [this](Session& session) { input.ProcessBacklog(session); }),
         relay(node, stats, sessions, groups, replies, carrier),
         relay_host(
-            node, sessions, access, blocked, group_teller,
+            node, sessions, access, blocked, gossip,
             [&node](Session& session) { node.InputEnded(&session); },
             [&node](Session& session) { node.Closed(&session); }),
         fences(node, batches),
         lanes(node, sessions, groups, replies, inner_clients),
-        every_group(node, sessions, groups, group_teller, waits, inner_clients),
+        every_group(node, sessions, groups, gossip, waits, inner_clients),
         repair(node, groups, inner_clients),
         slots(node, stats, sessions, groups, neighbours, blocked, risks,
               {guests, carrier, relay, relay_host, fences, lanes, every_group}, router),
@@ -185,9 +185,9 @@ struct Node::Parts {
   SplitRisks risks;
   Reads reads;
   Batches batches;
-  GroupMap groups;
+  ShardMapCache groups;
   HostHealth health;
-  GroupTeller group_teller;
+  ShardGossip gossip;
   ShardSearch search;
   Rejoin rejoin;
   PeerSurvey survey;
@@ -329,7 +329,7 @@ void Node::EndTurn(Now time) {
                              /*messages=*/HasGroups());
   parts_->batches.ProposeOpen();
   parts_->settings.Found(parts_->file_edits.MayApplySoon());
-  parts_->group_teller.NoteInLog();
+  parts_->gossip.NoteInLog();
   parts_->fences.Propose();
   const bool awaited = parts_->importer.AwaitsLog();
   parts_->importer.Tend();
@@ -408,7 +408,7 @@ void Node::TendGroups() {
   parts_->slots.StopParkTimers();
   const bool wants_events =
       config().proxy_all_events && parts_->notifications.pubsub().event_subscriptions() > 0;
-  if (parts_->group_teller.Tell(draining(), wants_events)) FollowHosts();
+  if (parts_->gossip.Tell(draining(), wants_events)) FollowHosts();
   parts_->fences.Confirm();
   parts_->lanes.Collect();
   parts_->repair.Tend();
@@ -427,7 +427,7 @@ Micros Node::NextWakeup() const {
       {member_.NextWakeup(), parts_->sessions.NextExpiry(), parts_->feature.NextTelling(),
        parts_->carrier.NextExpiry(Micros{config().indoubt_timeout_ms} * 1000),
        parts_->blocked.NextDeadline(), parts_->waits.NextDeadline(), parts_->pause.until(),
-       parts_->leader.step_down_until(), parts_->group_teller.NextTelling(),
+       parts_->leader.step_down_until(), parts_->gossip.NextTelling(),
        parts_->auto_members.NextWakeup(), parts_->search.NextWakeup(), parts_->batches.HeldUntil(),
        parts_->notifications.subscribers().NextWakeup()});
 }
@@ -577,7 +577,7 @@ struct Node::PeerHandlers {
   void operator()(const OnBranch& /*on*/) {}  // the link has noted it
   void operator()(const GroupNews& news) {
     if (!parts.search.OnNews(from, branch, news)) return;
-    if (news.records.empty()) parts.group_teller.TellStranger(from);
+    if (news.records.empty()) parts.gossip.TellStranger(from);
     for (const store::GroupRecord& record : news.records) parts.parting.HeardOf(record.branch);
     if (parts.groups.OnNews(from, branch, news)) node.FollowHosts();
   }
@@ -609,7 +609,7 @@ void Node::OnLinkReset(NodeId peer) {
   member_.PeerLost(peer);
   parts_->carrier.OnLinkReset(peer);
   parts_->guests.OnLinkReset(peer);
-  parts_->group_teller.OnLinkReset(peer);
+  parts_->gossip.OnLinkReset(peer);
   parts_->relay.OnLinkReset(peer);
   parts_->relay_host.OnLinkReset(peer);
   parts_->notifications.subscribers().OnLinkReset(peer);
@@ -770,8 +770,8 @@ Reads& Node::reads() { return parts_->reads; }
 WaitList& Node::waits() { return parts_->waits; }
 Dispatcher& Node::dispatcher() { return parts_->dispatcher; }
 Pause& Node::pause() { return parts_->pause; }
-const GroupMap& Node::groups() const { return parts_->groups; }
-const GroupTeller& Node::group_teller() const { return parts_->group_teller; }
+const ShardMapCache& Node::groups() const { return parts_->groups; }
+const ShardGossip& Node::gossip() const { return parts_->gossip; }
 ShardSearch& Node::shard_search() { return parts_->search; }
 const Rejoin& Node::rejoin() const { return parts_->rejoin; }
 Batches& Node::batches() { return parts_->batches; }

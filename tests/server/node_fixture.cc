@@ -6,8 +6,8 @@
 #include <algorithm>
 
 #include "base/check.h"
-#include "server/node/cluster/group_map.h"
 #include "server/node/session/sessions.h"
+#include "server/node/topology/shard_map_cache.h"
 
 namespace kvorum::server {
 namespace {

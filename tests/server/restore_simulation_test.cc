@@ -14,7 +14,7 @@
 #include "base/rng.h"
 #include "disk/seeds.h"
 #include "server/config/cluster_nodes.h"
-#include "server/node/cluster/group_map.h"
+#include "server/node/topology/shard_map_cache.h"
 #include "store/keyspace/slot.h"
 #include "tests/server/node_fixture.h"
 #include "tests/server/restored_files.h"

@@ -5,7 +5,7 @@
 #include <variant>
 
 #include "server/config/limits.h"
-#include "server/node/cluster/group_map.h"
+#include "server/node/topology/shard_map_cache.h"
 #include "tests/sim/sim_node.h"
 #include "tests/sim/world.h"
 

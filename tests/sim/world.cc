@@ -11,7 +11,7 @@
 #include <utility>
 
 #include "replica/limits.h"
-#include "server/node/cluster/group_map.h"
+#include "server/node/topology/shard_map_cache.h"
 #include "store/keyspace/slot.h"
 #include "tests/check/linearizability.h"
 #include "tests/check/witness.h"
@@ -140,7 +140,7 @@ raft::Configuration::Ids World::MembersOfAllGroups() const {
 
 // Whether the node would send clients to the leader of each other group, also after a restart.
 bool World::KnowsAllGroups(const SimNode& one) const {
-  const server::GroupMap& map = one.node().groups();
+  const server::ShardMapCache& map = one.node().groups();
   const store::GroupRecords& noted = one.node().machine().group().others;
   return std::ranges::all_of(groups_, [&](const Group& group) {
     if (group.branch == map.branch()) return true;

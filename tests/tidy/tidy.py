@@ -32,7 +32,7 @@ def of_node(*layers: str) -> tuple[tuple[str, ...], tuple[str, ...]]:
 
 
 NODE_LAYERS = ("dispatch", "edits", "forward", "execute", "migration", "acl", "push", "capacity", "cluster",
-               "session", "context")
+               "session", "topology", "context")
 ARROWS = {
     "base": ((), ()),
     "resp": (("base",), ()),
@@ -66,15 +66,16 @@ ARROWS = {
     "server/import": (("base", "resp", "store"), ()),
     "server/node": of_node(*NODE_LAYERS),
     "server/node/dispatch": of_node(*NODE_LAYERS),
-    "server/node/edits": of_node("forward", "cluster", "session", "context"),
-    "server/node/forward": of_node("execute", "acl", "push", "cluster", "session", "context"),
-    "server/node/execute": of_node("acl", "push", "capacity", "session", "context"),
-    "server/node/migration": of_node("capacity", "session", "context"),
-    "server/node/acl": of_node("push", "session", "context"),
-    "server/node/push": of_node("cluster", "session", "context"),
-    "server/node/capacity": of_node("cluster", "context"),
-    "server/node/cluster": of_node("session", "context"),
-    "server/node/session": of_node("context"),
+    "server/node/edits": of_node("forward", "cluster", "session", "topology", "context"),
+    "server/node/forward": of_node("execute", "acl", "push", "cluster", "session", "topology", "context"),
+    "server/node/execute": of_node("acl", "push", "capacity", "session", "topology", "context"),
+    "server/node/migration": of_node("capacity", "session", "topology", "context"),
+    "server/node/acl": of_node("push", "session", "topology", "context"),
+    "server/node/push": of_node("cluster", "session", "topology", "context"),
+    "server/node/capacity": of_node("cluster", "topology", "context"),
+    "server/node/cluster": of_node("session", "topology", "context"),
+    "server/node/session": of_node("topology", "context"),
+    "server/node/topology": of_node("context"),
     "server/node/context": of_node(),
     "server/commands": (("base", "resp", "raft", "disk", "store", "replica", "server/config",
                          "server/startup", "server/node"), ("metrics/process.h",)),

@@ -15,7 +15,7 @@ constexpr Micros kSearchIntervalUs = 500'000;
 
 }  // namespace
 
-AddressBook::AddressBook(Surroundings& around, const GroupMap& groups, PeerSurvey& survey)
+AddressBook::AddressBook(Surroundings& around, const ShardMapCache& groups, PeerSurvey& survey)
     : around_(around),
       groups_(groups),
       survey_(survey),

@@ -19,9 +19,9 @@
 #include <utility>
 #include <vector>
 
-#include "server/node/cluster/group_map.h"
 #include "server/node/cluster/move_check.h"
 #include "server/node/cluster/peer_survey.h"
+#include "server/node/topology/shard_map_cache.h"
 #include "server/startup/address_files.h"
 
 namespace kvorum::server {
@@ -32,7 +32,7 @@ inline constexpr std::string_view kErrAddressesNotRecorded =
 // The node's thread.
 class AddressBook {
  public:
-  AddressBook(Surroundings& around, const GroupMap& groups, PeerSurvey& survey);
+  AddressBook(Surroundings& around, const ShardMapCache& groups, PeerSurvey& survey);
 
   // Call it once, when the Raft member exists.
   void Start();
@@ -83,7 +83,7 @@ class AddressBook {
   void ReportMove(bool is_copy);
 
   Surroundings& around_;
-  const GroupMap& groups_;
+  const ShardMapCache& groups_;
   PeerSurvey& survey_;
   std::optional<NodeAddress> join_;
   std::map<NodeId, NodeAddress> recorded_;  // in all trusted configurations since the start

@@ -19,7 +19,7 @@ namespace kvorum::server {
 // The node's thread.
 class Liveness {
  public:
-  Liveness(Surroundings& around, const GroupMap& groups, const Neighbours& neighbours)
+  Liveness(Surroundings& around, const ShardMapCache& groups, const Neighbours& neighbours)
       : around_(around), groups_(groups), neighbours_(neighbours) {}
 
   // Call it once a turn.
@@ -61,7 +61,7 @@ class Liveness {
   [[nodiscard]] bool IsMajority(Predicate counts) const;
 
   Surroundings& around_;
-  const GroupMap& groups_;
+  const ShardMapCache& groups_;
   const Neighbours& neighbours_;
   std::map<NodeId, Peer> peers_;  // of this shard
   std::vector<NodeId> silent_;    // this node's last report

@@ -15,11 +15,11 @@
 
 #include "disk/acquaintances.h"
 #include "server/node/cluster/address_book.h"
-#include "server/node/cluster/group_map.h"
 #include "server/node/cluster/rival_watch.h"
-#include "server/node/cluster/shard_search.h"
 #include "server/node/context/surroundings.h"
 #include "server/node/session/session.h"
+#include "server/node/topology/shard_map_cache.h"
+#include "server/node/topology/shard_search.h"
 
 namespace kvorum::server {
 
@@ -38,7 +38,7 @@ struct Address {
 // The node's thread.
 class Neighbours {
  public:
-  Neighbours(Surroundings& around, const GroupMap& groups, const ShardSearch& search,
+  Neighbours(Surroundings& around, const ShardMapCache& groups, const ShardSearch& search,
              const AddressBook& addresses, const RivalWatch& rivals)
       : around_(around), groups_(groups), search_(search), addresses_(addresses), rivals_(rivals) {}
 
@@ -123,7 +123,7 @@ class Neighbours {
   };
 
   Surroundings& around_;
-  const GroupMap& groups_;
+  const ShardMapCache& groups_;
   const ShardSearch& search_;
   const AddressBook& addresses_;
   const RivalWatch& rivals_;

@@ -80,7 +80,7 @@ void RivalWatch::OnReport(const NodeReport& report) {
   rivals_.erase(rival);
 }
 
-// Shards have rules of their own for this: server/node/cluster/rejoin.h.
+// Shards have rules of their own for this: server/node/topology/rejoin.h.
 bool RivalWatch::IsRival(const NodeReport& report) const {
   return report.state == NodeReport::State::kMember && !around_.HasGroups() &&
          !IsSamePeer(report.self, around_.config().Self()) && HasOtherHistory(report) &&

@@ -130,13 +130,13 @@ struct OnBranch {
 struct HostReport {
   uint16_t level = 0;         // in force; 0: the sender has not caught up yet
   Index token;                // for commands that are relayed to the sender; 0: none
-  bool healthy = false;       // server/node/cluster/host_health.h
+  bool healthy = false;       // server/node/topology/host_health.h
   bool wants_events = false;  // proxy-all-events
   store::SharedHashes stamped{};
   friend bool operator==(const HostReport&, const HostReport&) = default;
 };
 
-// For the nodes of other groups (server/node/cluster/group_teller.h).
+// For the nodes of other groups (server/node/topology/shard_gossip.h).
 struct GroupNews {
   using Shared = std::array<uint64_t, 3>;  // hashes of users, functions and settings
 
@@ -198,7 +198,7 @@ struct VoteWish {
   bool vote = false;
 };
 
-// The answer to a node that looks for other shards (server/node/cluster/shard_search.h).
+// The answer to a node that looks for other shards (server/node/topology/shard_search.h).
 struct ShardMap {
   Index logged;                   // the version of the asker's shard in the sender's log
   bool asker_is_running = false;  // the nodes that `records` name for that shard

@@ -5,20 +5,20 @@
 // outcome.
 #pragma once
 
-#include "server/node/cluster/group_map.h"
 #include "server/node/execute/blocked_clients.h"
 #include "server/node/execute/replies.h"
 #include "server/node/forward/carrier.h"
 #include "server/node/forward/guests.h"
 #include "server/node/push/notifications.h"
 #include "server/node/session/sessions.h"
+#include "server/node/topology/shard_map_cache.h"
 
 namespace kvorum::server {
 
 // The node's thread.
 class Parting {
  public:
-  Parting(Surroundings& around, Sessions& sessions, GroupMap& groups, Guests& guests,
+  Parting(Surroundings& around, Sessions& sessions, ShardMapCache& groups, Guests& guests,
           Notifications& notifications, BlockedClients& blocked, Replies& replies, Reads& reads,
           Carrier& carrier)
       : around_(around),
@@ -39,7 +39,7 @@ class Parting {
  private:
   Surroundings& around_;
   Sessions& sessions_;
-  GroupMap& groups_;
+  ShardMapCache& groups_;
   Guests& guests_;
   Notifications& notifications_;
   BlockedClients& blocked_;

@@ -3,7 +3,6 @@
 
 #include <algorithm>
 
-#include "server/node/cluster/group_map.h"
 #include "server/node/cluster/neighbours.h"
 #include "server/node/dispatch/router.h"
 #include "server/node/execute/blocked_clients.h"
@@ -14,6 +13,7 @@
 #include "server/node/forward/relay.h"
 #include "server/node/forward/relay_host.h"
 #include "server/node/session/split_risks.h"
+#include "server/node/topology/shard_map_cache.h"
 #include "store/command/opcode.h"
 #include "store/entry/exec.h"
 

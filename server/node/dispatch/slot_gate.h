@@ -27,7 +27,7 @@ class BlockedClients;
 class Carrier;
 class EveryGroup;
 class Fences;
-class GroupMap;
+class ShardMapCache;
 class Guests;
 class Lanes;
 class Neighbours;
@@ -50,7 +50,7 @@ class SlotGate {
     EveryGroup& every_group;
   };
 
-  SlotGate(Surroundings& around, Statistics& stats, Sessions& sessions, const GroupMap& groups,
+  SlotGate(Surroundings& around, Statistics& stats, Sessions& sessions, const ShardMapCache& groups,
            const Neighbours& neighbours, BlockedClients& blocked, SplitRisks& risks,
            const Ways& ways, Router& router)
       : around_(around),
@@ -142,7 +142,7 @@ class SlotGate {
   Surroundings& around_;
   Statistics& stats_;
   Sessions& sessions_;
-  const GroupMap& groups_;
+  const ShardMapCache& groups_;
   const Neighbours& neighbours_;
   BlockedClients& blocked_;
   SplitRisks& risks_;

@@ -22,7 +22,7 @@ bool HasReportedValue(const store::UserTable::FileHashes& reported, const store:
 }  // namespace
 
 FileEdits::FileEdits(Surroundings& around, const store::CommandIndex& commands, Sessions& sessions,
-                     InnerClients& inner, const GroupMap& groups, const CatchUp& catch_up)
+                     InnerClients& inner, const ShardMapCache& groups, const CatchUp& catch_up)
     : around_(around),
       inner_(inner),
       groups_(groups),

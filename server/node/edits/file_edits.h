@@ -25,7 +25,7 @@ namespace kvorum::server {
 class FileEdits {
  public:
   FileEdits(Surroundings& around, const store::CommandIndex& commands, Sessions& sessions,
-            InnerClients& inner, const GroupMap& groups, const CatchUp& catch_up);
+            InnerClients& inner, const ShardMapCache& groups, const CatchUp& catch_up);
 
   // Call it once a turn.
   void Tend();
@@ -65,7 +65,7 @@ class FileEdits {
 
   Surroundings& around_;
   InnerClients& inner_;
-  const GroupMap& groups_;
+  const ShardMapCache& groups_;
   const CatchUp& catch_up_;
   EditTracker tracker_;
   OwnClient client_;

@@ -127,7 +127,7 @@ class EveryGroup::Change {
   }
 
   EveryGroup& owner_;
-  const GroupMap& groups_;
+  const ShardMapCache& groups_;
   Session& client_;
   const store::CommandRow& row_;
   OwnedRequest request_;
@@ -165,7 +165,7 @@ uint64_t EveryGroup::AgreedTime() const {
     if (branch == groups_.branch()) continue;
     const std::optional<store::SharedHashes> theirs = groups_.LeadershipOf(branch).stamped;
     if (!theirs || (*theirs)[kUsers] != users.hash() ||
-        teller_.DifferencesOf(branch).starts_with("users"))
+        gossip_.DifferencesOf(branch).starts_with("users"))
       return 0;
   }
   uint64_t newest = 0;

@@ -11,22 +11,22 @@
 // change (docs/decisions/0028-state-across-shards.md).
 #pragma once
 
-#include "server/node/cluster/group_map.h"
-#include "server/node/cluster/group_teller.h"
 #include "server/node/execute/wait_list.h"
 #include "server/node/session/inner_clients.h"
+#include "server/node/topology/shard_gossip.h"
+#include "server/node/topology/shard_map_cache.h"
 
 namespace kvorum::server {
 
 // The node's thread.
 class EveryGroup {
  public:
-  EveryGroup(Surroundings& around, Sessions& sessions, const GroupMap& groups,
-             const GroupTeller& teller, WaitList& waits, InnerClients& inner)
+  EveryGroup(Surroundings& around, Sessions& sessions, const ShardMapCache& groups,
+             const ShardGossip& gossip, WaitList& waits, InnerClients& inner)
       : around_(around),
         sessions_(sessions),
         groups_(groups),
-        teller_(teller),
+        gossip_(gossip),
         waits_(waits),
         inner_(inner) {}
 
@@ -44,8 +44,8 @@ class EveryGroup {
 
   Surroundings& around_;
   Sessions& sessions_;
-  const GroupMap& groups_;
-  const GroupTeller& teller_;
+  const ShardMapCache& groups_;
+  const ShardGossip& gossip_;
   WaitList& waits_;
   InnerClients& inner_;
 };

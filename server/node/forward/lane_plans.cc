@@ -21,7 +21,7 @@ namespace {
 
 using resp::ReplyView;
 using PartReplies = std::span<const std::string>;
-using Words = std::vector<std::string>;
+using PartArgv = std::vector<std::string>;
 
 enum class Merge : uint8_t {
   kNone,
@@ -120,14 +120,14 @@ void ReplyAllHave(PartReplies replies, resp::Reply& reply) {
 
 // ---- plans --------------------------------------------------------------------------------------
 
-Branch ShardOf(const GroupMap& groups, uint16_t slot) {
+Branch ShardOf(const ShardMapCache& groups, uint16_t slot) {
   const store::GroupRecord* const owner = groups.OwnerOf(slot);
   return owner == nullptr ? groups.branch() : owner->branch;
 }
 
 // A cursor is a slot and a hash, and all shards have the same hash seed. The shard of that slot
 // answers, and its reply is cut off at the end of the slot's range.
-LanePlan PlanScan(const GroupMap& groups, store::Argv argv) {
+LanePlan PlanScan(const ShardMapCache& groups, store::Argv argv) {
   const store::CursorFormat format(store::kFencedRelayLevel);
   const auto slot_at = [format](std::string_view cursor) {
     return format.Parse(cursor).value_or(0) >> store::kCursorHashBits;
@@ -148,7 +148,7 @@ LanePlan PlanScan(const GroupMap& groups, store::Argv argv) {
     reply.Array(keys.size());
     for (const ReplyView key : keys) reply.Raw(key.bytes());
   };
-  return {{{owner.branch, Words(argv.begin(), argv.end())}}, combine, /*by_shard=*/true};
+  return {{{owner.branch, PartArgv(argv.begin(), argv.end())}}, combine, /*by_shard=*/true};
 }
 
 // A command with a key too many gets its error from the shard, as a whole.
@@ -168,14 +168,14 @@ void ReplySteps(const std::vector<Step>& steps, PartReplies replies, resp::Reply
   for (const std::string& one : replies) elements.push_back(ReplyView(one).Elements());
   reply.Array(steps.size());
   for (const Step& step : steps) {
-    Words own;
+    PartArgv own;
     for (const auto& [part, rank] : step.places)
       own.emplace_back(elements.at(part).at(rank).bytes());
     step.combine ? step.combine(own, reply) : reply.Raw(own.empty() ? step.reply : own.front());
   }
 }
 
-LanePlan PlanTransaction(const GroupMap& groups, store::Argv exec) {
+LanePlan PlanTransaction(const ShardMapCache& groups, store::Argv exec) {
   LanePlan plan;
   std::map<uint16_t, size_t> by_slot;
   std::vector<Step> steps;
@@ -204,7 +204,7 @@ LanePlan PlanTransaction(const GroupMap& groups, store::Argv exec) {
                                        store::EncodeWatches(Index(), {})},
                               .form = store::ExecRow().opcode});
       }
-      Words& transaction = plan.parts[at->second].argv;
+      PartArgv& transaction = plan.parts[at->second].argv;
       step.places.emplace_back(at->second, transaction.size() - store::kExecWatchesAt - 1);
       transaction.push_back(store::EncodeStep(database, words));
     }
@@ -242,13 +242,13 @@ bool AsksForScripts(const store::CommandRow& row) {
   return row.topic() == store::Topic::kScripting && MergeOf(row) == Merge::kAllHave;
 }
 
-LanePlan PlanInSlot(const GroupMap& groups, uint16_t slot, store::Argv argv) {
+LanePlan PlanInSlot(const ShardMapCache& groups, uint16_t slot, store::Argv argv) {
   LanePlan plan;
-  plan.parts.push_back({ShardOf(groups, slot), Words(argv.begin(), argv.end())});
+  plan.parts.push_back({ShardOf(groups, slot), PartArgv(argv.begin(), argv.end())});
   return plan;
 }
 
-LanePlan PlanBySlot(const GroupMap& groups, const store::CommandRow& row, store::Argv argv) {
+LanePlan PlanBySlot(const ShardMapCache& groups, const store::CommandRow& row, store::Argv argv) {
   if (&row == &store::ExecRow()) return PlanTransaction(groups, argv);
   LanePlan plan;
   std::map<uint16_t, size_t> by_slot;
@@ -271,13 +271,13 @@ LanePlan PlanBySlot(const GroupMap& groups, const store::CommandRow& row, store:
   return plan;
 }
 
-LanePlan PlanByShard(const GroupMap& groups, const store::CommandRow& row, store::Argv argv,
+LanePlan PlanByShard(const ShardMapCache& groups, const store::CommandRow& row, store::Argv argv,
                      uint64_t seed) {
   const Merge merge = MergeOf(row);
   if (merge == Merge::kCursor) return PlanScan(groups, argv);
   LanePlan plan{.by_shard = true};
   const auto add = [&](Branch shard) {
-    plan.parts.push_back({shard, Words(argv.begin(), argv.end())});
+    plan.parts.push_back({shard, PartArgv(argv.begin(), argv.end())});
     if (merge == Merge::kRandom) plan.parts.push_back({shard, {"dbsize"}, /*as_node=*/true});
   };
   add(groups.branch());

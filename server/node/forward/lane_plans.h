@@ -6,8 +6,8 @@
 
 #include <cstdint>
 
-#include "server/node/cluster/group_map.h"
 #include "server/node/forward/lanes.h"
+#include "server/node/topology/shard_map_cache.h"
 
 namespace kvorum::server {
 
@@ -17,14 +17,14 @@ namespace kvorum::server {
 [[nodiscard]] bool IsSplittableTransaction(store::Argv argv);
 // One part for each slot, also for such a transaction. The request's arguments must have been
 // checked.
-[[nodiscard]] LanePlan PlanBySlot(const GroupMap& groups, const store::CommandRow& row,
+[[nodiscard]] LanePlan PlanBySlot(const ShardMapCache& groups, const store::CommandRow& row,
                                   store::Argv argv);
 // The request as it is, in the lane of its slot.
-[[nodiscard]] LanePlan PlanInSlot(const GroupMap& groups, uint16_t slot, store::Argv argv);
+[[nodiscard]] LanePlan PlanInSlot(const ShardMapCache& groups, uint16_t slot, store::Argv argv);
 
 [[nodiscard]] bool AsksForScripts(const store::CommandRow& row);
 // For SCRIPT EXISTS, and for rows with store::kFlagWholeDatabase. Each slot must have an owner.
-[[nodiscard]] LanePlan PlanByShard(const GroupMap& groups, const store::CommandRow& row,
+[[nodiscard]] LanePlan PlanByShard(const ShardMapCache& groups, const store::CommandRow& row,
                                    store::Argv argv, uint64_t seed);
 
 }  // namespace kvorum::server

@@ -18,9 +18,9 @@
 #include <string>
 #include <vector>
 
-#include "server/node/cluster/group_map.h"
 #include "server/node/execute/replies.h"
 #include "server/node/session/inner_clients.h"
+#include "server/node/topology/shard_map_cache.h"
 
 namespace kvorum::server {
 
@@ -42,7 +42,7 @@ struct LanePlan {
 // The node's thread.
 class Lanes {
  public:
-  Lanes(Surroundings& around, Sessions& sessions, const GroupMap& groups, Replies& replies,
+  Lanes(Surroundings& around, Sessions& sessions, const ShardMapCache& groups, Replies& replies,
         InnerClients& inner)
       : around_(around), sessions_(sessions), groups_(groups), replies_(replies), inner_(inner) {}
 
@@ -82,7 +82,7 @@ class Lanes {
 
   Surroundings& around_;
   Sessions& sessions_;
-  const GroupMap& groups_;
+  const ShardMapCache& groups_;
   Replies& replies_;
   InnerClients& inner_;
   std::map<uint64_t, Client> clients_;  // by session id

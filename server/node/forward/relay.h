@@ -19,19 +19,19 @@
 #include <map>
 #include <optional>
 
-#include "server/node/cluster/group_map.h"
 #include "server/node/execute/replies.h"
 #include "server/node/forward/carrier.h"
 #include "server/node/forward/send_window.h"
 #include "server/node/session/sessions.h"
 #include "server/node/session/statistics.h"
+#include "server/node/topology/shard_map_cache.h"
 
 namespace kvorum::server {
 
 // The node's thread.
 class Relay {
  public:
-  Relay(Surroundings& around, Statistics& stats, Sessions& sessions, const GroupMap& groups,
+  Relay(Surroundings& around, Statistics& stats, Sessions& sessions, const ShardMapCache& groups,
         Replies& replies, const Carrier& carrier)
       : around_(around),
         stats_(stats),
@@ -113,7 +113,7 @@ class Relay {
   Surroundings& around_;
   Statistics& stats_;
   Sessions& sessions_;
-  const GroupMap& groups_;
+  const ShardMapCache& groups_;
   Replies& replies_;
   const Carrier& carrier_;
   uint64_t last_visit_ = 0;

@@ -185,7 +185,7 @@ void RelayHost::SendReplies() {
   ReportBlocked();
   for (auto& [node, outgoing] : outgoing_) {
     if (outgoing.message.replies.empty() || !wire.IsConnected(node)) continue;
-    if (std::exchange(outgoing.hands_back, false)) teller_.TellAgain(node);
+    if (std::exchange(outgoing.hands_back, false)) gossip_.TellAgain(node);
     outgoing.bytes = 0;
     wire.SendToPeer(node, std::exchange(outgoing.message, {}));
   }

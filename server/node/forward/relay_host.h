@@ -11,10 +11,10 @@
 #include <vector>
 
 #include "server/node/acl/access.h"
-#include "server/node/cluster/group_teller.h"
 #include "server/node/context/peer_message.h"
 #include "server/node/execute/blocked_clients.h"
 #include "server/node/session/sessions.h"
+#include "server/node/topology/shard_gossip.h"
 
 namespace kvorum::server {
 
@@ -23,13 +23,13 @@ class RelayHost final : public ReplyLink {
  public:
   // `end_input` and `close`: Node::InputEnded and Node::Closed.
   RelayHost(Surroundings& around, Sessions& sessions, Access& access, BlockedClients& blocked,
-            GroupTeller& teller, std::function<void(Session&)> end_input,
+            ShardGossip& gossip, std::function<void(Session&)> end_input,
             std::function<void(Session&)> close)
       : around_(around),
         sessions_(sessions),
         access_(access),
         blocked_(blocked),
-        teller_(teller),
+        gossip_(gossip),
         end_input_(std::move(end_input)),
         close_(std::move(close)) {}
 
@@ -95,7 +95,7 @@ class RelayHost final : public ReplyLink {
   Sessions& sessions_;
   Access& access_;
   BlockedClients& blocked_;
-  GroupTeller& teller_;
+  ShardGossip& gossip_;
   std::function<void(Session&)> end_input_;
   std::function<void(Session&)> close_;
   std::map<Key, Visit> visits_;

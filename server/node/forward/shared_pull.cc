@@ -20,20 +20,20 @@ OwnedRequest RequestOf(std::vector<std::string> argv) {
 
 }  // namespace
 
-bool AllKeepStamps(const store::Machine& machine, const GroupMap& groups) {
+bool AllKeepStamps(const store::Machine& machine, const ShardMapCache& groups) {
   if (machine.feature_level() < store::kStampsLevel) return false;
   bool any_has = machine.shared_changes().exists();
   bool all_can = true;
   for (const auto& [branch, record] : groups.records()) {
     if (branch == groups.branch()) continue;
-    const GroupMap::Leadership other = groups.LeadershipOf(branch);
+    const ShardMapCache::Leadership other = groups.LeadershipOf(branch);
     any_has |= other.stamped.value_or(store::SharedHashes()) != store::SharedHashes();
     all_can &= other.level.value_or(0) >= store::kStampsLevel;
   }
   return any_has || all_can;
 }
 
-SharedPull::SharedPull(Surroundings& around, const GroupMap& groups, InnerClients& inner,
+SharedPull::SharedPull(Surroundings& around, const ShardMapCache& groups, InnerClients& inner,
                        const std::set<Branch>& shards, uint64_t agreed)
     : around_(around),
       groups_(groups),

@@ -11,20 +11,20 @@
 #include <set>
 #include <string>
 
-#include "server/node/cluster/group_map.h"
 #include "server/node/session/inner_clients.h"
+#include "server/node/topology/shard_map_cache.h"
 #include "store/keyspace/stamped_items.h"
 
 namespace kvorum::server {
 
 // Whether all shards can keep stamps, as far as this node knows.
-[[nodiscard]] bool AllKeepStamps(const store::Machine& machine, const GroupMap& groups);
+[[nodiscard]] bool AllKeepStamps(const store::Machine& machine, const ShardMapCache& groups);
 
 // The node's thread.
 class SharedPull {
  public:
   // `agreed`: see store::SharedChanges.
-  SharedPull(Surroundings& around, const GroupMap& groups, InnerClients& inner,
+  SharedPull(Surroundings& around, const ShardMapCache& groups, InnerClients& inner,
              const std::set<Branch>& shards, uint64_t agreed);
 
   // Call it once a turn, until it returns true. It waits a second for a shard that is down.
@@ -41,7 +41,7 @@ class SharedPull {
   void Merge();
 
   Surroundings& around_;
-  const GroupMap& groups_;
+  const ShardMapCache& groups_;
   InnerClients& inner_;
   Micros began_at_;
   store::SharedChanges found_;
@@ -57,7 +57,7 @@ class SharedPull {
 // pull also makes a shard keep stamps.
 class SharedRepair {
  public:
-  SharedRepair(Surroundings& around, const GroupMap& groups, InnerClients& inner)
+  SharedRepair(Surroundings& around, const ShardMapCache& groups, InnerClients& inner)
       : around_(around), groups_(groups), inner_(inner) {}
 
   // Call it once a turn.
@@ -65,7 +65,7 @@ class SharedRepair {
 
  private:
   Surroundings& around_;
-  const GroupMap& groups_;
+  const ShardMapCache& groups_;
   InnerClients& inner_;
   Micros look_at_ = 0;
   std::set<Branch> differing_;  // at the last look

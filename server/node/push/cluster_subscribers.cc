@@ -7,7 +7,7 @@
 
 namespace kvorum::server {
 
-ClusterSubscribers::ClusterSubscribers(Surroundings& around, const GroupMap& groups,
+ClusterSubscribers::ClusterSubscribers(Surroundings& around, const ShardMapCache& groups,
                                        const Liveness& liveness, Sessions& sessions, PubSub& own,
                                        uint64_t start)
     : around_(around),

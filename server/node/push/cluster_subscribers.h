@@ -8,10 +8,10 @@
 #include <optional>
 #include <vector>
 
-#include "server/node/cluster/group_map.h"
 #include "server/node/cluster/liveness.h"
 #include "server/node/push/subscriber_feed.h"
 #include "server/node/session/sessions.h"
+#include "server/node/topology/shard_map_cache.h"
 
 namespace kvorum::server {
 
@@ -19,7 +19,7 @@ namespace kvorum::server {
 class ClusterSubscribers final : public store::SubscriberView {
  public:
   // `start` is another number after each start of the node.
-  ClusterSubscribers(Surroundings& around, const GroupMap& groups, const Liveness& liveness,
+  ClusterSubscribers(Surroundings& around, const ShardMapCache& groups, const Liveness& liveness,
                      Sessions& sessions, PubSub& own, uint64_t start);
 
   // The last known counts.
@@ -72,7 +72,7 @@ class ClusterSubscribers final : public store::SubscriberView {
   void CloseSubscribersOlderThan(uint64_t age_us);
 
   Surroundings& around_;
-  const GroupMap& groups_;
+  const ShardMapCache& groups_;
   const Liveness& liveness_;
   Sessions& sessions_;
   const PubSub& own_;

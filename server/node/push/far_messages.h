@@ -14,14 +14,15 @@
 #include <set>
 #include <vector>
 
-#include "server/node/cluster/group_map.h"
+#include "server/node/topology/shard_map_cache.h"
 
 namespace kvorum::server {
 
 // The node's thread.
 class FarMessages {
  public:
-  FarMessages(Surroundings& around, const GroupMap& groups) : around_(around), groups_(groups) {}
+  FarMessages(Surroundings& around, const ShardMapCache& groups)
+      : around_(around), groups_(groups) {}
 
   // Call it when the leader changes.
   void FollowLeadership();
@@ -48,7 +49,7 @@ class FarMessages {
   void FollowSplit();
 
   Surroundings& around_;
-  const GroupMap& groups_;
+  const ShardMapCache& groups_;
   std::deque<Term> led_;  // the last terms in which this process has led
   // During a split, the nodes of the new shard get no entries. If it fails, they get them all. So
   // their messages wait for its outcome.

@@ -11,8 +11,8 @@
 namespace kvorum::server {
 
 Notifications::Notifications(Surroundings& around, const Neighbours& neighbours,
-                             const GroupMap& groups, const Liveness& liveness, Sessions& sessions,
-                             uint64_t start)
+                             const ShardMapCache& groups, const Liveness& liveness,
+                             Sessions& sessions, uint64_t start)
     : around_(around),
       neighbours_(neighbours),
       sessions_(sessions),

@@ -27,7 +27,7 @@ namespace kvorum::server {
 // The node's thread.
 class Notifications {
  public:
-  Notifications(Surroundings& around, const Neighbours& neighbours, const GroupMap& groups,
+  Notifications(Surroundings& around, const Neighbours& neighbours, const ShardMapCache& groups,
                 const Liveness& liveness, Sessions& sessions, uint64_t start);
 
   [[nodiscard]] PubSub& pubsub() { return pubsub_; }

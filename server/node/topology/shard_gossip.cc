@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "server/node/cluster/group_teller.h"
+#include "server/node/topology/shard_gossip.h"
 
 #include <limits>
 
@@ -38,7 +38,7 @@ GroupNews::Shared SharedOf(const store::Machine& machine) {
 
 }  // namespace
 
-void GroupTeller::NoteInLog() {
+void ShardGossip::NoteInLog() {
   if (noted_ == map_.version() || !around_.member().Serves() || entries_.IsUnderWay(noting_))
     return;
   const store::GroupState& state = around_.machine().group();
@@ -60,7 +60,7 @@ void GroupTeller::NoteInLog() {
   }
 }
 
-void GroupTeller::Send(NodeId id, bool with_records) {
+void ShardGossip::Send(NodeId id, bool with_records) {
   PeerWire& wire = around_.wire();
   if (!wire.IsConnected(id)) return;
   // Older releases ignore this message from another shard, and know no report.
@@ -80,7 +80,7 @@ void GroupTeller::Send(NodeId id, bool with_records) {
   wire.SendToPeer(id, std::move(news));
 }
 
-bool GroupTeller::Tell(bool stops, bool wants_events) {
+bool ShardGossip::Tell(bool stops, bool wants_events) {
   if (map_.far_nodes().empty() || map_.IsIsolated()) return false;
   const bool due = around_.now().boot_us >= tell_at_;
   if (due) {
@@ -113,7 +113,7 @@ bool GroupTeller::Tell(bool stops, bool wants_events) {
   return due || reached;
 }
 
-void GroupTeller::TellStranger(NodeId id) {
+void ShardGossip::TellStranger(NodeId id) {
   if (map_.far_nodes().contains(id) || around_.member().core().configuration().Contains(id) ||
       map_.records().empty() || map_.IsIsolated())
     return;
@@ -122,12 +122,12 @@ void GroupTeller::TellStranger(NodeId id) {
   around_.wire().SendToPeer(id, std::move(news));
 }
 
-Micros GroupTeller::NextTelling() const {
+Micros ShardGossip::NextTelling() const {
   return map_.far_nodes().empty() || map_.IsIsolated() ? std::numeric_limits<Micros>::max()
                                                        : tell_at_;
 }
 
-void GroupTeller::Compare() {
+void ShardGossip::Compare() {
   shared_ = SharedOf(around_.machine());
   const raft::Core& core = around_.member().core();
   if (core.leader() == NodeId() || !around_.member().KnowsFeatureLevel())
@@ -150,7 +150,7 @@ void GroupTeller::Compare() {
   }
 }
 
-std::string GroupTeller::DifferencesOf(Branch branch) const {
+std::string ShardGossip::DifferencesOf(Branch branch) const {
   const auto found = differences_.find(branch);
   return found != differences_.end() && found->second.seconds >= kDiffersAfterS ? found->second.what
                                                                                 : "";

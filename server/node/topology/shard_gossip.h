@@ -8,17 +8,18 @@
 #include <set>
 #include <string>
 
-#include "server/node/cluster/group_map.h"
-#include "server/node/cluster/host_health.h"
 #include "server/node/context/own_entries.h"
 #include "server/node/context/surroundings.h"
+#include "server/node/topology/host_health.h"
+#include "server/node/topology/shard_map_cache.h"
 
 namespace kvorum::server {
 
 // The node's thread.
-class GroupTeller {
+class ShardGossip {
  public:
-  GroupTeller(Surroundings& around, GroupMap& map, const HostHealth& health, OwnEntries& entries)
+  ShardGossip(Surroundings& around, ShardMapCache& map, const HostHealth& health,
+              OwnEntries& entries)
       : around_(around), map_(map), health_(health), entries_(entries) {}
 
   // Call it once a turn, between two batches.
@@ -59,7 +60,7 @@ class GroupTeller {
   void Send(NodeId id, bool with_records);
 
   Surroundings& around_;
-  GroupMap& map_;
+  ShardMapCache& map_;
   const HostHealth& health_;
   OwnEntries& entries_;
   Told told_;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "server/node/cluster/group_map.h"
+#include "server/node/topology/shard_map_cache.h"
 
 #include <algorithm>
 
@@ -10,18 +10,18 @@
 namespace kvorum::server {
 namespace {
 
-// About a second (server/node/cluster/group_teller.h).
+// About a second (server/node/topology/shard_gossip.h).
 constexpr uint32_t kUnhealthyAfterTicks = 4;
 
 }  // namespace
 
-bool GroupMap::IsMember() const {
+bool ShardMapCache::IsMember() const {
   const raft::Core& core = around_.member().core();
   return core.configuration().Contains(core.id()) ||
          core.ConfigurationAt(core.commit()).Contains(core.id());
 }
 
-bool GroupMap::IsSuperseded() const {
+bool ShardMapCache::IsSuperseded() const {
   if (records_.empty()) return false;
   const raft::Group& group = around_.member().core().configuration().group;
   const auto own = records_.find(branch());
@@ -29,7 +29,7 @@ bool GroupMap::IsSuperseded() const {
          !own->second.members.contains(around_.config().node_id) && IsMember();
 }
 
-bool GroupMap::IsIsolated() const {
+bool ShardMapCache::IsIsolated() const {
   const raft::Core& core = around_.member().core();
   if (!core.configuration().group.IsRestored()) return false;
   const raft::Rejoining logged = core.configuration().group.rejoining;
@@ -38,11 +38,11 @@ bool GroupMap::IsIsolated() const {
          (applied.Waits() && applied.rejoining != raft::Rejoining::kClaims);
 }
 
-void GroupMap::AdoptIfNew(Branch branch) {
+void ShardMapCache::AdoptIfNew(Branch branch) {
   if (!IsMember()) adopted_ = branch;
 }
 
-bool GroupMap::IsLeftBehind(Branch other) const {
+bool ShardMapCache::IsLeftBehind(Branch other) const {
   const raft::Configuration& logged = around_.member().core().configuration();
   const NodeId self = around_.config().node_id;
   const auto record = records_.find(other);
@@ -50,21 +50,21 @@ bool GroupMap::IsLeftBehind(Branch other) const {
          record->second.epoch > logged.group.epoch && record->second.members.contains(self);
 }
 
-bool GroupMap::AdoptIfLeftBehind(Branch other) {
+bool ShardMapCache::AdoptIfLeftBehind(Branch other) {
   if (other == branch() || around_.member().core().leader() != NodeId() || !IsLeftBehind(other))
     return false;
   adopted_ = other;
   return true;
 }
 
-void GroupMap::FollowLog() {
+void ShardMapCache::FollowLog() {
   if (adopted_ && IsMember() && !IsLeftBehind(*adopted_)) adopted_.reset();
   if (around_.machine().group().own.version != followed_ || built_for_ != branch()) ReadMachine();
   followed_level_ = around_.machine().feature_level();
 }
 
 // The terms of a restored shard begin anew.
-bool GroupMap::Note(const store::GroupRecord& record) {
+bool ShardMapCache::Note(const store::GroupRecord& record) {
   if (!store::IsNews(records_, record)) return false;
   store::GroupRecord& known = records_[record.branch];
   if (known.generation() != record.generation()) leaders_.erase(record.branch);
@@ -73,12 +73,12 @@ bool GroupMap::Note(const store::GroupRecord& record) {
 }
 
 // Lines that did not bootstrap this shard would invent other shards. A snapshot knows better.
-void GroupMap::NoteFirstRecords() {
+void ShardMapCache::NoteFirstRecords() {
   const store::GroupRecords first = FirstRecordsOf(around_.config());
   if (first.contains(branch()) && around_.machine().applied() == Index()) records_ = first;
 }
 
-void GroupMap::ReadMachine() {
+void ShardMapCache::ReadMachine() {
   if (!built_for_) NoteFirstRecords();
   const store::GroupState& state = around_.machine().group();
   followed_ = state.own.version;
@@ -89,14 +89,14 @@ void GroupMap::ReadMachine() {
   followed_members_ = state.own.members;
 }
 
-bool GroupMap::Learn(std::span<const store::GroupRecord> records) {
+bool ShardMapCache::Learn(std::span<const store::GroupRecord> records) {
   bool changed = false;
   for (const store::GroupRecord& record : records) changed |= Note(record);
   if (changed) Rebuild();
   return changed;
 }
 
-bool GroupMap::OnNews(NodeId from, Branch branch, const GroupNews& news) {
+bool ShardMapCache::OnNews(NodeId from, Branch branch, const GroupNews& news) {
   bool changed = Learn(news.records);
   // A survivor of a lost shard has higher terms than the restored one.
   const auto record = records_.find(branch);
@@ -119,7 +119,7 @@ bool GroupMap::OnNews(NodeId from, Branch branch, const GroupNews& news) {
 }
 
 // True: commands may go to that node now, or should no longer.
-bool GroupMap::TakeReport(NodeId from, Branch branch, const GroupNews& news) {
+bool ShardMapCache::TakeReport(NodeId from, Branch branch, const GroupNews& news) {
   const auto far = far_nodes_.find(from);
   if (far == far_nodes_.end() || far->second.branch != branch) return false;
   const auto use = [&] { return std::pair(IsHealthy(from), TokenOf(from).has_value()); };
@@ -138,27 +138,27 @@ bool GroupMap::TakeReport(NodeId from, Branch branch, const GroupNews& news) {
   return use() != before;
 }
 
-void GroupMap::Heard(NodeId from) {
+void ShardMapCache::Heard(NodeId from) {
   const auto far = far_nodes_.find(from);
   if (far != far_nodes_.end()) far->second.silent_s = far->second.silent_ticks = 0;
 }
 
-void GroupMap::SetReports(NodeId id, bool reports) {
+void ShardMapCache::SetReports(NodeId id, bool reports) {
   if (reports) return (void)reporting_.insert(id);
   reporting_.erase(id);
   event_listeners_.erase(id);
 }
 
-void GroupMap::TickPassed() {
+void ShardMapCache::TickPassed() {
   for (auto& [id, far] : far_nodes_) ++far.silent_ticks;
 }
 
-void GroupMap::SecondPassed() {
+void ShardMapCache::SecondPassed() {
   for (auto& [id, far] : far_nodes_) ++far.silent_s;
   ReadMachine();
 }
 
-void GroupMap::Rebuild() {
+void ShardMapCache::Rebuild() {
   built_for_ = branch();
   if (records_.empty()) return;
   ++version_;
@@ -187,12 +187,12 @@ void GroupMap::Rebuild() {
   std::erase_if(far_nodes_, [this](const auto& one) { return one.second.branch == branch(); });
 }
 
-GroupMap::Leadership GroupMap::LeadershipOf(Branch branch) const {
+ShardMapCache::Leadership ShardMapCache::LeadershipOf(Branch branch) const {
   const auto found = leaders_.find(branch);
   return found == leaders_.end() ? Leadership() : found->second;
 }
 
-std::optional<store::FeatureLevel> GroupMap::LevelAt(NodeId id) const {
+std::optional<store::FeatureLevel> ShardMapCache::LevelAt(NodeId id) const {
   const auto far = far_nodes_.find(id);
   if (far == far_nodes_.end()) {
     if (around_.member().core().configuration().Contains(id))
@@ -206,18 +206,18 @@ std::optional<store::FeatureLevel> GroupMap::LevelAt(NodeId id) const {
              : told;
 }
 
-bool GroupMap::Reaches(NodeId far) const {
+bool ShardMapCache::Reaches(NodeId far) const {
   const auto found = far_nodes_.find(far);
   return found != far_nodes_.end() && found->second.silent_s < kSilentAfterS &&
          around_.wire().IsConnected(far);
 }
 
-bool GroupMap::IsUp(const store::GroupRecord& group) const {
+bool ShardMapCache::IsUp(const store::GroupRecord& group) const {
   const NodeId host = HostIn(group);
   return host != NodeId() && far_nodes_.at(host).hosts;
 }
 
-NodeId GroupMap::MasterOf(const store::GroupRecord& group) const {
+NodeId ShardMapCache::MasterOf(const store::GroupRecord& group) const {
   const NodeId leader = LeadershipOf(group.branch).leader;
   const auto rank = [&](const auto& member) {
     return std::pair(Reaches(member.first), member.first == leader);
@@ -225,14 +225,14 @@ NodeId GroupMap::MasterOf(const store::GroupRecord& group) const {
   return std::ranges::max_element(group.members, {}, rank)->first;
 }
 
-bool GroupMap::IsHealthy(NodeId far) const {
+bool ShardMapCache::IsHealthy(NodeId far) const {
   if (!Reaches(far)) return false;
   const FarNode& node = far_nodes_.at(far);
   if (!node.report) return node.hosts && !Reports(far);
   return node.hosts && node.report->healthy && node.silent_ticks < kUnhealthyAfterTicks;
 }
 
-std::optional<Index> GroupMap::TokenOf(NodeId far) const {
+std::optional<Index> ShardMapCache::TokenOf(NodeId far) const {
   const FarNode& node = far_nodes_.at(far);
   const std::optional<store::FeatureLevel> level = LeadershipOf(node.branch).level;
   if (level && *level < store::kFencedRelayLevel) return Index();
@@ -241,7 +241,7 @@ std::optional<Index> GroupMap::TokenOf(NodeId far) const {
 }
 
 // A follower learns the outcome of a write when its leader dies. Nodes choose different followers.
-NodeId GroupMap::HostIn(const store::GroupRecord& group) const {
+NodeId ShardMapCache::HostIn(const store::GroupRecord& group) const {
   const NodeId leader = LeadershipOf(group.branch).leader;
   const auto rank = [&](const auto& member) {
     const NodeId id = member.first;

@@ -19,7 +19,7 @@
 namespace kvorum::server {
 
 // The node's thread.
-class GroupMap {
+class ShardMapCache {
  public:
   // A member of another group.
   struct FarNode {
@@ -40,7 +40,7 @@ class GroupMap {
     std::optional<store::FeatureLevel> level{};
   };
 
-  explicit GroupMap(Surroundings& around) : around_(around) {}
+  explicit ShardMapCache(Surroundings& around) : around_(around) {}
 
   // ---- this node
 

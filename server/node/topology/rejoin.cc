@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "server/node/cluster/rejoin.h"
+#include "server/node/topology/rejoin.h"
 
 #include <algorithm>
 #include <tuple>
@@ -89,7 +89,7 @@ std::string Rejoin::Missing() const {
     const auto logged = search_.logged().find(branch);
     if (logged == search_.logged().end() || logged->second < version)
       return "the shard with slots " + record.slots.Text();
-    const GroupMap::Leadership other = map_.LeadershipOf(branch);
+    const ShardMapCache::Leadership other = map_.LeadershipOf(branch);
     const bool merges = other.level.value_or(store::kStampsLevel) >= store::kStampsLevel &&
                         logged->second != Index::Max();
     if (merges && other.stamped != around_.machine().shared_changes().Hashes())

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "server/node/cluster/shard_search.h"
+#include "server/node/topology/shard_search.h"
 
 #include <algorithm>
 #include <limits>

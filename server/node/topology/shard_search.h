@@ -4,7 +4,7 @@
 // are the nodes of the cluster-group lines, or those that a backup knew. A restored shard also asks
 // the nodes that call it, and those that the answers name. Clients never see a seed.
 //
-// While this node's shard is isolated (server/node/cluster/rejoin.h), the answers stay here.
+// While this node's shard is isolated (server/node/topology/rejoin.h), the answers stay here.
 #pragma once
 
 #include <map>
@@ -12,15 +12,15 @@
 #include <set>
 #include <vector>
 
-#include "server/node/cluster/group_map.h"
 #include "server/node/context/surroundings.h"
+#include "server/node/topology/shard_map_cache.h"
 
 namespace kvorum::server {
 
 // The node's thread.
 class ShardSearch {
  public:
-  ShardSearch(Surroundings& around, GroupMap& map, Micros now)
+  ShardSearch(Surroundings& around, ShardMapCache& map, Micros now)
       : around_(around), map_(map), started_at_(now) {}
 
   // Call it once a turn.
@@ -79,7 +79,7 @@ class ShardSearch {
   void Keep(const std::vector<store::GroupRecord>& records);
 
   Surroundings& around_;
-  GroupMap& map_;
+  ShardMapCache& map_;
   Micros started_at_;
   Micros ask_at_ = 0;
   std::vector<NodeAddress> seeds_;

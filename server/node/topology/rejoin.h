@@ -13,16 +13,16 @@
 
 #include <string>
 
-#include "server/node/cluster/group_map.h"
-#include "server/node/cluster/shard_search.h"
 #include "server/node/context/surroundings.h"
+#include "server/node/topology/shard_map_cache.h"
+#include "server/node/topology/shard_search.h"
 
 namespace kvorum::server {
 
 // The node's thread.
 class Rejoin {
  public:
-  Rejoin(Surroundings& around, const GroupMap& map, const ShardSearch& search)
+  Rejoin(Surroundings& around, const ShardMapCache& map, const ShardSearch& search)
       : around_(around), map_(map), search_(search) {}
 
   // Call it once a turn.
@@ -46,7 +46,7 @@ class Rejoin {
   void Report();
 
   Surroundings& around_;
-  const GroupMap& map_;
+  const ShardMapCache& map_;
   const ShardSearch& search_;
   Micros step_at_ = 0;
   Micros report_at_ = 0;
