@@ -286,7 +286,7 @@ void Watch(LocalCall& call) {
     call.next = next::Again{Stall::kOverdue};
     return;
   }
-  // The client's own node notes the keys, and this position (server/node/forward/relay.h).
+  // The client's own node notes the keys, and this position (server/node/cross_shard/relay.h).
   if (call.session.link != nullptr) {
     call.next = next::Reply{.position = {call.node.machine().applied()}};
     return call.reply.Ok();

@@ -4,11 +4,12 @@ kvorum_library(node
   SOURCES
     admission.cc node.cc
     dispatch/abandoned.cc dispatch/dispatcher.cc dispatch/farewell.cc dispatch/input.cc
-    dispatch/parting.cc dispatch/router.cc dispatch/slot_gate.cc
+    dispatch/ownership_changes.cc dispatch/router.cc dispatch/slot_gate.cc
     edits/edit_tracker.cc edits/file_edits.cc
-    forward/carrier.cc forward/every_group.cc forward/fences.cc forward/guests.cc
-    forward/lane_plans.cc forward/lanes.cc forward/relay.cc forward/relay_host.cc
-    forward/shared_pull.cc
+    cross_shard/fences.cc cross_shard/lane_plans.cc cross_shard/lanes.cc
+    cross_shard/metadata_sync.cc cross_shard/relay.cc cross_shard/relay_host.cc
+    cross_shard/shard_broadcast.cc
+    forward/carrier.cc forward/guests.cc
     execute/batch_sink.cc execute/batches.cc execute/blocked_clients.cc execute/inner_counts.cc
     execute/reads.cc execute/replies.cc execute/wait_list.cc
     migration/backup_time.cc migration/flush_records.cc migration/importer.cc migration/rdb_copy.cc

@@ -22,11 +22,17 @@
 #include "server/node/cluster/neighbours.h"
 #include "server/node/cluster/own_address.h"
 #include "server/node/context/turn_budget.h"
+#include "server/node/cross_shard/fences.h"
+#include "server/node/cross_shard/lanes.h"
+#include "server/node/cross_shard/metadata_sync.h"
+#include "server/node/cross_shard/relay.h"
+#include "server/node/cross_shard/relay_host.h"
+#include "server/node/cross_shard/shard_broadcast.h"
 #include "server/node/dispatch/abandoned.h"
 #include "server/node/dispatch/dispatcher.h"
 #include "server/node/dispatch/farewell.h"
 #include "server/node/dispatch/input.h"
-#include "server/node/dispatch/parting.h"
+#include "server/node/dispatch/ownership_changes.h"
 #include "server/node/dispatch/router.h"
 #include "server/node/dispatch/slot_gate.h"
 #include "server/node/edits/file_edits.h"
@@ -38,13 +44,7 @@
 #include "server/node/execute/replies.h"
 #include "server/node/execute/wait_list.h"
 #include "server/node/forward/carrier.h"
-#include "server/node/forward/every_group.h"
-#include "server/node/forward/fences.h"
 #include "server/node/forward/guests.h"
-#include "server/node/forward/lanes.h"
-#include "server/node/forward/relay.h"
-#include "server/node/forward/relay_host.h"
-#include "server/node/forward/shared_pull.h"
 #include "server/node/migration/backup_time.h"
 #include "server/node/migration/flush_records.h"
 #include "server/node/migration/importer.h"
@@ -169,11 +169,12 @@ struct Node::Parts {
             [&node](Session& session) { node.Closed(&session); }),
         fences(node, batches),
         lanes(node, sessions, groups, replies, inner_clients),
-        every_group(node, sessions, groups, gossip, waits, inner_clients),
+        broadcast(node, sessions, groups, gossip, waits, inner_clients),
         repair(node, groups, inner_clients),
         slots(node, stats, sessions, groups, neighbours, blocked, risks,
-              {guests, carrier, relay, relay_host, fences, lanes, every_group}, router),
-        parting(node, sessions, groups, guests, notifications, blocked, replies, reads, carrier),
+              {guests, carrier, relay, relay_host, fences, lanes, broadcast}, router),
+        ownership_changes(node, sessions, groups, guests, notifications, blocked, replies, reads,
+                          carrier),
         dispatcher(node, index, sessions, neighbours, room, notifications, pause, access, reads,
                    importer, abandoned, feature, file_edits, router, slots),
         input(node, stats, sessions, replies, router, dispatcher, budget) {}
@@ -232,10 +233,10 @@ struct Node::Parts {
   RelayHost relay_host;
   Fences fences;
   Lanes lanes;
-  EveryGroup every_group;
+  ShardBroadcast broadcast;
   SharedRepair repair;
   SlotGate slots;
-  Parting parting;
+  OwnershipChanges ownership_changes;
   Dispatcher dispatcher;
   Input input;
 };
@@ -353,7 +354,7 @@ void Node::EndTurn(Now time) {
   // After a pause, a sole voter stops serving and serves again within one turn.
   if (!served && member_.Serves()) parts_->replies.Resume(Stall::kParked);
   parts_->save_points.TellIfRunning();
-  parts_->parting.FollowLog();
+  parts_->ownership_changes.FollowLog();
   parts_->carrier.Expire(Micros{config().indoubt_timeout_ms} * 1000);
   parts_->reads.Serve();
   parts_->stats.FollowStore(/*counts=*/true);
@@ -578,7 +579,8 @@ struct Node::PeerHandlers {
   void operator()(const GroupNews& news) {
     if (!parts.search.OnNews(from, branch, news)) return;
     if (news.records.empty()) parts.gossip.TellStranger(from);
-    for (const store::GroupRecord& record : news.records) parts.parting.HeardOf(record.branch);
+    for (const store::GroupRecord& record : news.records)
+      parts.ownership_changes.HeardOf(record.branch);
     if (parts.groups.OnNews(from, branch, news)) node.FollowHosts();
   }
   void operator()(Relayed& relayed) {
@@ -592,7 +594,7 @@ bool Node::OnPeer(NodeId from, PeerMessage message, Now arrived, Branch branch) 
   TellTime(arrived);
   parts_->liveness.Heard(from);
   if (std::holds_alternative<raft::Message>(message)) parts_->groups.AdoptIfNew(branch);
-  if (branch != parts_->groups.branch()) parts_->parting.HeardOf(branch);
+  if (branch != parts_->groups.branch()) parts_->ownership_changes.HeardOf(branch);
   PeerHandlers handlers{*this, *parts_, from, branch, branch == parts_->groups.branch()};
   if (handlers.own_group) parts_->fences.Heard(from);
   std::visit(handlers, message);

@@ -31,7 +31,7 @@ def of_node(*layers: str) -> tuple[tuple[str, ...], tuple[str, ...]]:
     return below + tuple(f"server/node/{name}" for name in layers), ()
 
 
-NODE_LAYERS = ("dispatch", "edits", "forward", "execute", "migration", "acl", "push", "capacity", "cluster",
+NODE_LAYERS = ("dispatch", "edits", "cross_shard", "forward", "execute", "migration", "acl", "push", "capacity", "cluster",
                "session", "topology", "context")
 ARROWS = {
     "base": ((), ()),
@@ -66,7 +66,8 @@ ARROWS = {
     "server/import": (("base", "resp", "store"), ()),
     "server/node": of_node(*NODE_LAYERS),
     "server/node/dispatch": of_node(*NODE_LAYERS),
-    "server/node/edits": of_node("forward", "cluster", "session", "topology", "context"),
+    "server/node/edits": of_node("cross_shard", "cluster", "session", "topology", "context"),
+    "server/node/cross_shard": of_node("forward", "execute", "acl", "push", "session", "topology", "context"),
     "server/node/forward": of_node("execute", "acl", "push", "cluster", "session", "topology", "context"),
     "server/node/execute": of_node("acl", "push", "capacity", "session", "topology", "context"),
     "server/node/migration": of_node("capacity", "session", "topology", "context"),

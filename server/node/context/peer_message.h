@@ -35,8 +35,8 @@ struct ForwardedCommand {
   resp::Protocol protocol = resp::Protocol::kResp2;
   store::Opcode form = store::kNoOpcode;  // if given: the command, whatever argv[0] says
   std::vector<std::string> argv;
-  std::string login{};             // Login::Encode
-  Index token{};                   // of a relayed command (server/node/forward/fences.h); 0: none
+  std::string login{};  // Login::Encode
+  Index token{};        // of a relayed command (server/node/cross_shard/fences.h); 0: none
   std::optional<Caller> caller{};  // nothing: as before
 };
 // `term` is that of the leader that is meant. A leader of another term refuses. `repeated`: these
@@ -148,8 +148,8 @@ struct GroupNews {
   std::optional<HostReport> report{};
 };
 
-// Commands for another group (server/node/forward/relay.h). A command's `client` is a visit, and
-// the sequences of each visit count from 1.
+// Commands for another group (server/node/cross_shard/relay.h). A command's `client` is a visit,
+// and the sequences of each visit count from 1.
 struct Relayed {
   Forward forward;
 };
@@ -211,7 +211,7 @@ struct NewAddress {
 };
 
 // Asks a shard to refuse the writes that `host` has got with this token or an older one
-// (server/node/forward/fences.h). With `done`, the answer. Followers pass both on.
+// (server/node/cross_shard/fences.h). With `done`, the answer. Followers pass both on.
 struct Fence {
   NodeId asker;
   NodeId host;

@@ -4,14 +4,14 @@
 #include <algorithm>
 
 #include "server/node/cluster/neighbours.h"
+#include "server/node/cross_shard/fences.h"
+#include "server/node/cross_shard/lane_plans.h"
+#include "server/node/cross_shard/relay.h"
+#include "server/node/cross_shard/relay_host.h"
+#include "server/node/cross_shard/shard_broadcast.h"
 #include "server/node/dispatch/router.h"
 #include "server/node/execute/blocked_clients.h"
-#include "server/node/forward/every_group.h"
-#include "server/node/forward/fences.h"
 #include "server/node/forward/guests.h"
-#include "server/node/forward/lane_plans.h"
-#include "server/node/forward/relay.h"
-#include "server/node/forward/relay_host.h"
 #include "server/node/session/split_risks.h"
 #include "server/node/topology/shard_map_cache.h"
 #include "store/command/opcode.h"
@@ -227,8 +227,8 @@ std::optional<Verdict> SlotGate::Decide(Session& session, const Request& request
   if (relayed && !host)
     return Wait(session, request, {ParkCause::Kind::kShard, place.other->branch});
   const bool for_all = (host || place.kind == Place::Kind::kHere) && !groups_.records().empty() &&
-                       session.authenticated && ways_.every_group.IsFor(session, request, row);
-  if (for_all) return ways_.every_group.Run(session, request, row, host.has_value());
+                       session.authenticated && ways_.broadcast.IsFor(session, request, row);
+  if (for_all) return ways_.broadcast.Run(session, request, row, host.has_value());
   if (host) return RelayTo(*host, session, request, row);
   if (place.kind == Place::Kind::kRefused) return router_.Refuse(session, request, place.error);
   if (place.kind == Place::Kind::kOther) return Redirect(session, request, place.error);

@@ -5,8 +5,8 @@
 //   this group serves the slot        the request goes on to the router
 //   a division has closed the slot    it waits, as in an election
 //   a restored group is rejoining     the same
-//   another group has the slot        MOVED, or relayed there (server/node/forward/relay.h)
-//   several slots                     CROSSSLOT, or split (server/node/forward/lanes.h)
+//   another group has the slot        MOVED, or relayed there (server/node/cross_shard/relay.h)
+//   several slots                     CROSSSLOT, or split (server/node/cross_shard/lanes.h)
 //   a whole database                  for a standalone client, in all shards
 //
 // The gate asks the newest configuration of the log, committed or not. A leader appends behind that
@@ -25,7 +25,7 @@ namespace kvorum::server {
 
 class BlockedClients;
 class Carrier;
-class EveryGroup;
+class ShardBroadcast;
 class Fences;
 class ShardMapCache;
 class Guests;
@@ -47,7 +47,7 @@ class SlotGate {
     RelayHost& relay_host;
     Fences& fences;
     Lanes& lanes;
-    EveryGroup& every_group;
+    ShardBroadcast& broadcast;
   };
 
   SlotGate(Surroundings& around, Statistics& stats, Sessions& sessions, const ShardMapCache& groups,

@@ -15,8 +15,8 @@
 #include <vector>
 
 #include "server/node/cluster/catch_up.h"
+#include "server/node/cross_shard/metadata_sync.h"
 #include "server/node/edits/edit_tracker.h"
-#include "server/node/forward/shared_pull.h"
 #include "server/node/session/own_client.h"
 
 namespace kvorum::server {
@@ -76,7 +76,7 @@ class FileEdits {
   std::optional<Micros> waiting_since_;         // with a leader
   bool report_due_ = true;
   bool has_started_ = false;  // the start's edits and report are done
-  std::optional<SharedPull> pull_;
+  std::optional<MetadataSync> pull_;
   Micros pull_at_ = 0;
 };
 

@@ -26,7 +26,7 @@ struct Destination {
     kThisShard,  // reads here; writes in the log of this term's leader
     kLeader,     // reads and local commands that this node cannot serve
     kRelayHost,
-    kLanes,  // server/node/forward/lanes.h
+    kLanes,  // server/node/cross_shard/lanes.h
   };
   Kind kind = Kind::kThisShard;
   Term term;

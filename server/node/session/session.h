@@ -111,7 +111,7 @@ enum class Closing : uint8_t {
 enum class Verdict : uint8_t { kDone, kStalled };
 
 // A client of another node, whose commands were carried here (server/node/forward/guests.h) or
-// relayed (server/node/forward/relay_host.h).
+// relayed (server/node/cross_shard/relay_host.h).
 struct RemoteClient {
   NodeId node;
   uint64_t client = 0;  // its id at that node
@@ -121,7 +121,7 @@ struct RemoteClient {
   bool unlinked = false;     // its node has lost the link; close it when its backlog is empty
   bool sent_back = false;    // a command was refused for its slot or token: no later one may run
   bool handed_back = false;  // its node was told so, and sends the rest anew
-  Index token;               // of its relayed commands (server/node/forward/fences.h); 0: none
+  Index token;               // of its relayed commands (server/node/cross_shard/fences.h); 0: none
   Index acknowledged;        // by its node, when the oldest command of the backlog arrived
   size_t unsent = 0;         // bytes of its output that RelayHost has counted
   bool admitted = false;     // it may add a long reply although its link is full
@@ -137,7 +137,7 @@ struct Introduction {
 
 // A session's dealings with other groups.
 struct AcrossGroups {
-  std::map<NodeId, uint64_t> visits;  // by host (server/node/forward/relay.h)
+  std::map<NodeId, uint64_t> visits;  // by host (server/node/cross_shard/relay.h)
   // Keys of another group, each with the entry of that group's log from which on it is watched.
   std::vector<std::pair<store::WatchedKey, Index>> watched;
   std::optional<Branch> only;  // the session runs one shard's part of a command for all shards

@@ -11,7 +11,7 @@ namespace kvorum::server {
 enum class Source : uint8_t {
   kSocket,       // a connection to this node
   kForwarded,    // a client of a follower in this shard (server/node/forward/guests.h)
-  kRelayed,      // a client of a node in another shard (server/node/forward/relay_host.h)
+  kRelayed,      // a client of a node in another shard (server/node/cross_shard/relay_host.h)
   kFanOut,       // sends a client's commands to one shard (server/node/session/inner_clients.h)
   kOwnCommands,  // server/node/session/own_client.h
   kJoiningNode,  // a question on the peer port

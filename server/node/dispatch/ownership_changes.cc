@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "server/node/dispatch/parting.h"
+#include "server/node/dispatch/ownership_changes.h"
 
 #include <algorithm>
 
@@ -7,7 +7,7 @@
 
 namespace kvorum::server {
 
-void Parting::HeardOf(Branch branch) {
+void OwnershipChanges::HeardOf(Branch branch) {
   const raft::Core& core = around_.member().core();
   const Index cut = core.log().last_index();
   if (around_.member().Found(branch)) {
@@ -28,7 +28,7 @@ void Parting::HeardOf(Branch branch) {
     session->last_write = std::min(session->last_write, cut);
 }
 
-void Parting::FollowLog() {
+void OwnershipChanges::FollowLog() {
   groups_.FollowLog();
   const store::GroupState& state = around_.machine().group();
   if (std::exchange(version_, state.own.version) == state.own.version) return;

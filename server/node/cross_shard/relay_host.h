@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Plain clients of another group's node, whose commands were relayed here
-// (server/node/forward/relay.h is the other end). Each has a session like those of this node's
+// (server/node/cross_shard/relay.h is the other end). Each has a session like those of this node's
 // proxy port, but without a socket.
 #pragma once
 

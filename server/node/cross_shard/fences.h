@@ -19,7 +19,7 @@
 
 namespace kvorum::server {
 
-// The node's thread. The leader's side; server/node/forward/relay.h asks for fences.
+// The node's thread. The leader's side; server/node/cross_shard/relay.h asks for fences.
 class Fences {
  public:
   Fences(Surroundings& around, Batches& batches) : around_(around), batches_(batches) {}

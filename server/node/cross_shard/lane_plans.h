@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // How a standalone client's command for several slots or shards is cut into parts, and how their
-// replies are put together (server/node/forward/lanes.h).
+// replies are put together (server/node/cross_shard/lanes.h).
 #pragma once
 
 #include <cstdint>
 
-#include "server/node/forward/lanes.h"
+#include "server/node/cross_shard/lanes.h"
 #include "server/node/topology/shard_map_cache.h"
 
 namespace kvorum::server {

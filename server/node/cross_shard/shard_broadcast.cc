@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "server/node/forward/every_group.h"
+#include "server/node/cross_shard/shard_broadcast.h"
 
 #include <algorithm>
 #include <map>
 #include <memory>
 
-#include "server/node/forward/shared_pull.h"
+#include "server/node/cross_shard/metadata_sync.h"
 #include "store/command/families.h"
 #include "store/command/opcode.h"
 #include "store/entry/exec.h"
@@ -24,10 +24,10 @@ bool IsError(const std::string& reply) { return reply.starts_with('-'); }
 
 }  // namespace
 
-class EveryGroup::Change {
+class ShardBroadcast::Change {
  public:
-  Change(EveryGroup& owner, Session& client, const Request& request, const store::CommandRow& row,
-         bool elsewhere)
+  Change(ShardBroadcast& owner, Session& client, const Request& request,
+         const store::CommandRow& row, bool elsewhere)
       : owner_(owner),
         groups_(owner.groups_),
         client_(client),
@@ -126,20 +126,20 @@ class EveryGroup::Change {
     reply.Error("INDOUBT some groups may lack this change" + lacking);
   }
 
-  EveryGroup& owner_;
+  ShardBroadcast& owner_;
   const ShardMapCache& groups_;
   Session& client_;
   const store::CommandRow& row_;
   OwnedRequest request_;
   bool elsewhere_;  // a transaction with keys of another shard, so its change is fetched from there
   bool pulls_again_ = false;
-  std::optional<SharedPull> pull_;  // nothing: the change gets no stamp
+  std::optional<MetadataSync> pull_;  // nothing: the change gets no stamp
   InnerClients::Handle own_;
   std::map<Branch, InnerClients::Handle> others_;
 };
 
-bool EveryGroup::IsFor(const Session& session, const Request& request,
-                       const store::CommandRow& row) const {
+bool ShardBroadcast::IsFor(const Session& session, const Request& request,
+                           const store::CommandRow& row) const {
   if (LogsInElsewhere(session.source) || session.login.name.empty()) return false;
   if (row.Has(store::kFlagChangesUsers)) return row.opcode != store::Opcode::kAclSave;
   if (&row == &store::ExecRow()) {
@@ -158,7 +158,7 @@ bool EveryGroup::IsFor(const Session& session, const Request& request,
 
 // A shard that has a change gives its next one a later stamp. Users from before the first stamp may
 // differ, and then the same changes have different results.
-uint64_t EveryGroup::AgreedTime() const {
+uint64_t ShardBroadcast::AgreedTime() const {
   constexpr auto kUsers = static_cast<size_t>(store::SharedKind::kUsers);
   const store::StampedItems& users = around_.machine().shared_changes().kinds[kUsers];
   for (const auto& [branch, record] : groups_.records()) {
@@ -173,8 +173,8 @@ uint64_t EveryGroup::AgreedTime() const {
   return newest;
 }
 
-Verdict EveryGroup::Run(Session& session, const Request& request, const store::CommandRow& row,
-                        bool elsewhere) {
+Verdict ShardBroadcast::Run(Session& session, const Request& request, const store::CommandRow& row,
+                            bool elsewhere) {
   if (session.Owed()) return sessions_.Stalled(session, Stall::kOrder);
   const Config& config = around_.config();
   const Micros patience =

@@ -2,7 +2,7 @@
 //
 // Makes a change of users, settings, functions or scripts in every shard.
 //
-//   1. Pull the changes that this shard lacks (server/node/forward/shared_pull.h).
+//   1. Pull the changes that this shard lacks (server/node/cross_shard/metadata_sync.h).
 //   2. Run the command in this shard, which stamps it.
 //   3. Push the result to the other shards.
 //
@@ -19,10 +19,10 @@
 namespace kvorum::server {
 
 // The node's thread.
-class EveryGroup {
+class ShardBroadcast {
  public:
-  EveryGroup(Surroundings& around, Sessions& sessions, const ShardMapCache& groups,
-             const ShardGossip& gossip, WaitList& waits, InnerClients& inner)
+  ShardBroadcast(Surroundings& around, Sessions& sessions, const ShardMapCache& groups,
+                 const ShardGossip& gossip, WaitList& waits, InnerClients& inner)
       : around_(around),
         sessions_(sessions),
         groups_(groups),

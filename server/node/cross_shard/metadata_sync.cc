@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "server/node/forward/shared_pull.h"
+#include "server/node/cross_shard/metadata_sync.h"
 
 #include <algorithm>
 #include <utility>
@@ -33,8 +33,8 @@ bool AllKeepStamps(const store::Machine& machine, const ShardMapCache& groups) {
   return any_has || all_can;
 }
 
-SharedPull::SharedPull(Surroundings& around, const ShardMapCache& groups, InnerClients& inner,
-                       const std::set<Branch>& shards, uint64_t agreed)
+MetadataSync::MetadataSync(Surroundings& around, const ShardMapCache& groups, InnerClients& inner,
+                           const std::set<Branch>& shards, uint64_t agreed)
     : around_(around),
       groups_(groups),
       inner_(inner),
@@ -46,7 +46,7 @@ SharedPull::SharedPull(Surroundings& around, const ShardMapCache& groups, InnerC
     askers_[shard] = inner.Ask({}, shard, RequestOf(store::MergeCommand({}, own.Hashes())));
 }
 
-void SharedPull::Merge() {
+void MetadataSync::Merge() {
   for (const auto& [shard, asker] : std::exchange(askers_, {})) {
     const std::optional<store::SharedChanges> theirs = store::ChangesInReply(asker->output);
     if (!theirs) {
@@ -60,7 +60,7 @@ void SharedPull::Merge() {
   merger_ = inner_.Ask({}, std::nullopt, RequestOf(store::MergeCommand(found_)));
 }
 
-bool SharedPull::Advance() {
+bool MetadataSync::Advance() {
   if (merger_ != nullptr) {
     if (merger_->output.starts_with('-')) failure_ = merger_->output;
     return !merger_->output.empty();
@@ -76,7 +76,7 @@ bool SharedPull::Advance() {
   return false;
 }
 
-OwnedRequest SharedPull::PushFor(Branch shard, bool all) const {
+OwnedRequest MetadataSync::PushFor(Branch shard, bool all) const {
   const store::SharedChanges& own = around_.machine().shared_changes();
   store::SharedChanges push;
   for (size_t kind = 0; kind < store::kSharedKinds; ++kind)

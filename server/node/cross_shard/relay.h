@@ -4,11 +4,12 @@
 //
 //   client -> this node -> a host in the other group -> that group's leader
 //
-// The host treats the commands as those of a client of its own (server/node/forward/relay_host.h).
-// It is a follower, so it learns each outcome even when its leader dies
-// (server/node/forward/carrier.h). If the host or the link to it fails, a read is decided anew. A
-// write gets INDOUBT when the shard has fenced it (server/node/forward/fences.h), or when that
-// takes too long. Nothing is relayed to a shard while a fence is missing there.
+// The host treats the commands as those of a client of its own
+// (server/node/cross_shard/relay_host.h). It is a follower, so it learns each outcome even when its
+// leader dies (server/node/forward/carrier.h). If the host or the link to it fails, a read is
+// decided anew. A write gets INDOUBT when the shard has fenced it
+// (server/node/cross_shard/fences.h), or when that takes too long. Nothing is relayed to a shard
+// while a fence is missing there.
 //
 // A visit is the row of commands that one client sends to one host. A client has commands under way
 // in only one visit at a time, so they are executed in its order.

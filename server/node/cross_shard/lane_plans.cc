@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "server/node/forward/lane_plans.h"
+#include "server/node/cross_shard/lane_plans.h"
 
 #include <algorithm>
 #include <map>

@@ -21,11 +21,11 @@ namespace kvorum::server {
 [[nodiscard]] bool AllKeepStamps(const store::Machine& machine, const ShardMapCache& groups);
 
 // The node's thread.
-class SharedPull {
+class MetadataSync {
  public:
   // `agreed`: see store::SharedChanges.
-  SharedPull(Surroundings& around, const ShardMapCache& groups, InnerClients& inner,
-             const std::set<Branch>& shards, uint64_t agreed);
+  MetadataSync(Surroundings& around, const ShardMapCache& groups, InnerClients& inner,
+               const std::set<Branch>& shards, uint64_t agreed);
 
   // Call it once a turn, until it returns true. It waits a second for a shard that is down.
   bool Advance();
@@ -69,7 +69,7 @@ class SharedRepair {
   InnerClients& inner_;
   Micros look_at_ = 0;
   std::set<Branch> differing_;  // at the last look
-  std::optional<SharedPull> pull_;
+  std::optional<MetadataSync> pull_;
 };
 
 }  // namespace kvorum::server

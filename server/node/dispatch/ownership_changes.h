@@ -16,11 +16,11 @@
 namespace kvorum::server {
 
 // The node's thread.
-class Parting {
+class OwnershipChanges {
  public:
-  Parting(Surroundings& around, Sessions& sessions, ShardMapCache& groups, Guests& guests,
-          Notifications& notifications, BlockedClients& blocked, Replies& replies, Reads& reads,
-          Carrier& carrier)
+  OwnershipChanges(Surroundings& around, Sessions& sessions, ShardMapCache& groups, Guests& guests,
+                   Notifications& notifications, BlockedClients& blocked, Replies& replies,
+                   Reads& reads, Carrier& carrier)
       : around_(around),
         sessions_(sessions),
         groups_(groups),

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "server/node/forward/fences.h"
+#include "server/node/cross_shard/fences.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "server/node/forward/relay_host.h"
+#include "server/node/cross_shard/relay_host.h"
 
 #include "server/config/limits.h"
 #include "store/entry/exec.h"
