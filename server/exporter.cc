@@ -8,8 +8,8 @@
 #include "server/node/cluster/consistency_watch.h"
 #include "server/node/cluster/neighbours.h"
 #include "server/node/forward/carrier.h"
-#include "server/node/migration/importer.h"
-#include "server/node/migration/replica_links.h"
+#include "server/node/redis_sync/importer.h"
+#include "server/node/redis_sync/replica_links.h"
 #include "server/node/session/statistics.h"
 #include "store/entry/envelope.h"
 

@@ -15,10 +15,10 @@
 
 #include "disk/snapshot_store.h"
 #include "server/commands/subcommands.h"
+#include "server/node/backup/backup_time.h"
+#include "server/node/backup/snapshot_readers.h"
 #include "server/node/execute/batches.h"
 #include "server/node/execute/wait_list.h"
-#include "server/node/migration/backup_time.h"
-#include "server/node/migration/snapshot_readers.h"
 #include "server/node/session/statistics.h"
 
 namespace kvorum::server {

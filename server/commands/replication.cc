@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// PSYNC, SYNC and REPLCONF: see server/node/migration/replica_links.h.
+// PSYNC, SYNC and REPLCONF: see server/node/redis_sync/replica_links.h.
 #include "server/commands/families.h"
 #include "server/commands/subcommands.h"
-#include "server/node/migration/replica_links.h"
 #include "server/node/push/notifications.h"
+#include "server/node/redis_sync/replica_links.h"
 #include "store/command/families.h"
 #include "store/entry/import.h"
 

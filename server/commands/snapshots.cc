@@ -8,7 +8,7 @@
 #include "server/commands/info.h"
 #include "server/commands/local_call.h"
 #include "server/config/old_data.h"
-#include "server/node/migration/importer.h"
+#include "server/node/redis_sync/importer.h"
 
 namespace kvorum::server {
 namespace {

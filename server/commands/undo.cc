@@ -12,8 +12,8 @@
 #include "server/commands/fields.h"
 #include "server/commands/local_call.h"
 #include "server/commands/subcommands.h"
+#include "server/node/backup/flush_records.h"
 #include "server/node/execute/wait_list.h"
-#include "server/node/migration/flush_records.h"
 
 namespace kvorum::server {
 namespace {

@@ -12,8 +12,8 @@ kvorum_library(node
     forward/carrier.cc forward/guests.cc
     execute/batch_sink.cc execute/batches.cc execute/blocked_clients.cc execute/inner_counts.cc
     execute/reads.cc execute/replies.cc execute/wait_list.cc
-    migration/backup_time.cc migration/flush_records.cc migration/importer.cc migration/rdb_copy.cc
-    migration/replica_links.cc migration/snapshot_readers.cc
+    redis_sync/importer.cc redis_sync/rdb_copy.cc redis_sync/replica_links.cc
+    backup/backup_time.cc backup/flush_records.cc backup/snapshot_readers.cc
     acl/access.cc acl/client_line.cc
     push/cluster_subscribers.cc push/far_messages.cc push/key_watchers.cc push/monitors.cc
     push/notifications.cc push/pubsub.cc push/subscriber_feed.cc push/subscriber_log.cc

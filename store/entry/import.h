@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Data of Redis enter through the log, in pieces that the leader proposes
-// (server/node/migration/importer.h).
+// (server/node/redis_sync/importer.h).
 //
 //   replicaof     host port | NO ONE | ABORT       a client's command
 //   import-files  node path

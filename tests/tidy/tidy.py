@@ -31,8 +31,8 @@ def of_node(*layers: str) -> tuple[tuple[str, ...], tuple[str, ...]]:
     return below + tuple(f"server/node/{name}" for name in layers), ()
 
 
-NODE_LAYERS = ("dispatch", "edits", "cross_shard", "forward", "execute", "migration", "acl", "push", "capacity", "cluster",
-               "session", "topology", "context")
+NODE_LAYERS = ("dispatch", "edits", "cross_shard", "forward", "execute", "redis_sync", "backup", "acl", "push",
+               "capacity", "cluster", "session", "topology", "context")
 ARROWS = {
     "base": ((), ()),
     "resp": (("base",), ()),
@@ -70,7 +70,8 @@ ARROWS = {
     "server/node/cross_shard": of_node("forward", "execute", "acl", "push", "session", "topology", "context"),
     "server/node/forward": of_node("execute", "acl", "push", "cluster", "session", "topology", "context"),
     "server/node/execute": of_node("acl", "push", "capacity", "session", "topology", "context"),
-    "server/node/migration": of_node("capacity", "session", "topology", "context"),
+    "server/node/redis_sync": of_node("backup", "capacity", "session", "context"),
+    "server/node/backup": of_node("context"),
     "server/node/acl": of_node("push", "session", "topology", "context"),
     "server/node/push": of_node("cluster", "session", "topology", "context"),
     "server/node/capacity": of_node("cluster", "topology", "context"),

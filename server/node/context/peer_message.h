@@ -290,7 +290,7 @@ struct UpgradeHold {
   friend bool operator==(const UpgradeHold&, const UpgradeHold&) = default;
 };
 
-// The newest backup that the sender knows of (server/node/migration/backup_time.h).
+// The newest backup that the sender knows of (server/node/backup/backup_time.h).
 struct LastBackup {
   Branch shard;
   uint64_t time_ms = 0;

@@ -145,7 +145,7 @@ struct AcrossGroups {
   uint64_t counted = 0;        // the last request that was counted for using several slots
 };
 
-// A client's words in REPLCONF (server/node/migration/replica_links.h).
+// A client's words in REPLCONF (server/node/redis_sync/replica_links.h).
 struct ReplicaTraits {
   const store::CommandRow* follows_by = nullptr;  // PSYNC or SYNC; null: the client is no replica
   uint64_t acknowledged = 0;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "server/node/migration/flush_records.h"
+#include "server/node/backup/flush_records.h"
 
 #include <algorithm>
 #include <bit>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "server/node/migration/snapshot_readers.h"
+#include "server/node/backup/snapshot_readers.h"
 
 #include <utility>
 #include <vector>

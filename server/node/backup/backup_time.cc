@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "server/node/migration/backup_time.h"
+#include "server/node/backup/backup_time.h"
 
 namespace kvorum::server {
 

@@ -19,7 +19,7 @@
 #include <vector>
 
 #include "base/stats.h"
-#include "server/node/migration/snapshot_readers.h"
+#include "server/node/backup/snapshot_readers.h"
 #include "server/node/session/own_client.h"
 
 namespace kvorum::server {

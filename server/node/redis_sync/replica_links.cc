@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "server/node/migration/replica_links.h"
+#include "server/node/redis_sync/replica_links.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "server/node/migration/rdb_copy.h"
+#include "server/node/redis_sync/rdb_copy.h"
 #include "server/startup/boot.h"
 #include "store/command/opcode.h"
 

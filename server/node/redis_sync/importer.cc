@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "server/node/migration/importer.h"
+#include "server/node/redis_sync/importer.h"
 
 #include <utility>
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "server/node/migration/rdb_copy.h"
+#include "server/node/redis_sync/rdb_copy.h"
 
 #include <algorithm>
 #include <utility>
