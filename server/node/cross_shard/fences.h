@@ -26,7 +26,7 @@ class Fences {
 
   // The floor that the session's token is below. 0: its writes may pass.
   [[nodiscard]] Index Refuses(const Session& session) {
-    return session.remote.token == Index() ? Index() : FloorAbove(session);
+    return session.remote.IsFenced() ? FloorAbove(session) : Index();
   }
   // Call it before each message of a member is handled.
   void Heard(NodeId member);

@@ -11,7 +11,8 @@ void RelayHost::OnCommands(NodeId from, Forward forward) {
     const Key key{from, forward.start, command.client};
     if (command.sequence == 1 && !visits_.contains(key)) {
       Session& opened = sessions_.Open(Source::kRelayed, PortKind::kProxy, this);
-      opened.remote = {.node = from, .client = command.client, .start = forward.start};
+      opened.remote = {
+          .node = from, .client = command.client, .start = forward.start, .path = RelayedClient()};
       opened.peer_address = "node-" + std::to_string(from.value()) + ":0";
       visits_[key] = {&opened};
     }
@@ -22,7 +23,7 @@ void RelayHost::OnCommands(NodeId from, Forward forward) {
       continue;
     }
     Session& session = *visit->second.session;
-    if (session.remote.handed_back) continue;
+    if (session.remote.relayed().handed_back) continue;
     if (command.sequence != ++session.last_sequence) sessions_.Close(session, Closing::kNow);
     session.TakeToken(command.token);
     if (command.caller) session.remote.caller = std::move(command.caller);
@@ -44,12 +45,12 @@ void RelayHost::OnLeft(NodeId from, const RelayLeft& left) {
   if (visit == visits_.end()) return;
   Session& session = *visit->second.session;
   if (!left.recall) return end_input_(session);
-  session.remote.sent_back = true;
+  session.remote.Recall();
   blocked_.Unblock(session, kWaitElsewhere);
 }
 
 void RelayHost::HandBack(Session& session) {
-  session.remote.handed_back = true;
+  session.remote.relayed().handed_back = true;
   session.backlog.Clear();
   if (session.blocked != nullptr) blocked_.Forget(session);
   sessions_.MarkOutput(session);
@@ -117,7 +118,7 @@ bool RelayHost::IsFull(const Session& session) const {
 // have a small budget of their own.
 bool RelayHost::AdmitLong(Session& session) {
   if (outgoing_[session.remote.node].admitted >= kCarriedBytes / 16) return false;
-  session.remote.admitted = true;
+  session.remote.relayed().admitted = true;
   return true;
 }
 
@@ -127,29 +128,29 @@ void RelayHost::OutputMarked(Session& session) {
 }
 
 void RelayHost::NoteUnsent(Session& session, size_t bytes) {
-  RemoteClient& remote = session.remote;
-  Outgoing& outgoing = outgoing_[remote.node];
-  outgoing.in_sessions += bytes - std::exchange(remote.unsent, bytes);
-  const size_t admitted = remote.admitted ? bytes : 0;
-  outgoing.admitted += admitted - std::exchange(remote.unsent_admitted, admitted);
+  RelayedClient& client = session.remote.relayed();
+  Outgoing& outgoing = outgoing_[session.remote.node];
+  outgoing.in_sessions += bytes - std::exchange(client.unsent, bytes);
+  const size_t admitted = client.admitted ? bytes : 0;
+  outgoing.admitted += admitted - std::exchange(client.unsent_admitted, admitted);
 }
 
 void RelayHost::Collect(Session& session) {
   RemoteClient& remote = session.remote;
-  remote.admitted = false;
+  remote.relayed().admitted = false;
   const auto visit = visits_.find({remote.node, remote.start, remote.client});
   // No frame can hold these replies. The client's node reports that their outcome is unknown.
   if (session.output.size() > kMaxRequestBytes) sessions_.Close(session, Closing::kNow);
   const bool ended =
       session.killed() || (session.closing() && !session.Owed() && session.backlog.empty());
-  const bool last = ended || remote.handed_back;
+  const bool last = ended || remote.relayed().handed_back;
   const uint64_t before = std::exchange(visit->second.answered, session.commands);
   RelayedReply reply{.start = remote.start,
                      .visit = remote.client,
                      .before = before,
                      .state = last ? VisitState::kEnded : VisitState::kOpen,
                      .position = std::exchange(session.position, {})};
-  if (remote.handed_back && !session.killed()) {
+  if (remote.relayed().handed_back && !session.killed()) {
     reply.state = VisitState::kHandedBack;
     outgoing_[remote.node].hands_back = true;
   }

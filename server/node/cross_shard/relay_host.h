@@ -80,9 +80,9 @@ class RelayHost final : public ReplyLink {
   struct Outgoing {
     RelayReplies message;
     size_t bytes = 0;         // in `message`
-    size_t in_sessions = 0;   // the sum of RemoteClient::unsent
+    size_t in_sessions = 0;   // the sum of RelayedClient::unsent
     bool hands_back = false;  // so the origin needs a newer token
-    size_t admitted = 0;      // the sum of RemoteClient::unsent_admitted
+    size_t admitted = 0;      // the sum of RelayedClient::unsent_admitted
   };
 
   [[nodiscard]] size_t BytesInLink(NodeId node, const Outgoing& outgoing) const;

@@ -78,7 +78,8 @@ bool Dispatcher::AwaitsStart(const Session& session, const Request& request,
 }
 
 Verdict Dispatcher::Dispatch(Session& session, const Request& request) {
-  if (IsBoundToTerm(session.source) && session.remote.term != around_.member().core().term()) {
+  if (IsBoundToTerm(session.source) &&
+      session.remote.forwarded().term != around_.member().core().term()) {
     session.link->Refuse(session, request.sequence);
     return Verdict::kDone;
   }

@@ -153,7 +153,7 @@ SlotGate::Place SlotGate::PlaceOf(Session& session, const Request& request,
   if ((divides && for_both) || logged.IsFounder(around_.config().node_id))
     return {Place::Kind::kClosed};
   const bool alone = !queued && request.form == store::kNoOpcode;
-  const bool is_part = session.across.only || session.remote.token != Index();
+  const bool is_part = session.across.only || session.remote.IsFenced();
   if (use.whole_database && session.kind == PortKind::kProxy && !is_part)
     return PlaceOfDatabase(session, row, alone);
   if (session.across.only && *session.across.only != groups_.branch())
@@ -191,7 +191,7 @@ std::optional<std::string> SlotGate::Queue(Session& session, const Request& requ
 // closed by the time that the write is applied.
 bool SlotGate::MissesSplit(const Session& session, const store::CommandRow& row) {
   NoticeSplit();
-  return row.route == store::Route::kWrite && session.remote.acknowledged < split_at_;
+  return row.route == store::Route::kWrite && session.remote.forwarded().acknowledged < split_at_;
 }
 
 // A split may be over before the slowest follower has heard of it.
@@ -213,13 +213,13 @@ std::optional<Verdict> SlotGate::Decide(Session& session, const Request& request
   const Place place = PlaceOf(session, request, row, /*queued=*/false);
   const bool unserved = place.kind == Place::Kind::kClosed || place.kind == Place::Kind::kOther;
   const Index floor = row.route == store::Route::kWrite ? ways_.fences.Refuses(session) : Index();
-  const bool refused = session.remote.sent_back || floor != Index();
+  const bool refused = session.remote.MustReturn() || floor != Index();
   // The client's own node waits or relays, because only that node outlives this leader.
   if (IsBoundToTerm(session.source) && (unserved || refused || MissesSplit(session, row))) {
     ways_.guests.SendBack(session, request.sequence, floor);
     return Verdict::kDone;
   }
-  if (session.remote.token != Index() && (refused || place.kind == Place::Kind::kOther))
+  if (session.remote.IsFenced() && (refused || place.kind == Place::Kind::kOther))
     return HandBack(session, request, floor);
   if (place.kind == Place::Kind::kClosed) return Wait(session, request, {ParkCause::Kind::kSlot});
   const bool relayed = place.kind == Place::Kind::kOther && place.error.empty();

@@ -66,7 +66,7 @@ class SlotGate {
   // Nothing: the request runs in this group.
   std::optional<Verdict> Pass(Session& session, const Request& request,
                               const store::CommandRow& row) {
-    if (!session.remote.sent_back && session.remote.token == Index() && split_at_ == Index() &&
+    if (!session.remote.MustReturn() && !session.remote.IsFenced() && split_at_ == Index() &&
         has_place_ && IsPlainlyHere(request, row))
       return std::nullopt;
     return Decide(session, request, row);

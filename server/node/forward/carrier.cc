@@ -213,7 +213,7 @@ void Carrier::OnRefusal(Iterator it, Position position) {
   if (position.index != Index()) {
     slots_at_ = {pending.term, position.index};
     pending.session->reopens_forward = true;
-    pending.session->remote.sent_back = pending.session->remote.token != Index();
+    pending.session->remote.Recall();
   } else if (pending.term != kOtherGroup) {
     refused_term_ = std::max(refused_term_, pending.term);
   }

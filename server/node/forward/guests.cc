@@ -48,19 +48,18 @@ Session& Guests::SessionOf(NodeId from, const Forward& forward, uint64_t client)
   Session*& session = sessions_of_[{from, client}];
   if (session == nullptr) {
     session = &sessions_.Open(Source::kForwarded, PortKind::kCluster, this);
-    session->remote.node = from;
-    session->remote.client = client;
+    session->remote = {.node = from, .client = client, .path = ForwardedClient()};
   }
-  if (session->remote.term != forward.term) {
+  if (session->remote.forwarded().term != forward.term) {
     // The client's node knows that the rest was not executed, and has carried it again.
     session->backlog.Clear();
-    session->remote.sent_back = false;
+    session->remote.forwarded().sent_back = false;
     // This log has all acknowledged writes of this client, even those that other leaders proposed.
     session->last_write = around_.member().core().log().last_index();
   }
   session->remote.start = forward.start;
-  session->remote.term = forward.term;
-  session->remote.unlinked = false;
+  session->remote.forwarded().term = forward.term;
+  session->remote.forwarded().unlinked = false;
   return *session;
 }
 
@@ -68,7 +67,7 @@ void Guests::TakeOn(NodeId from, const Forward& forward, ForwardedCommand& comma
   Session& session = SessionOf(from, forward, command.client);
   if (session.backlog.empty()) {
     const raft::Progress* const progress = around_.member().core().ProgressOf(from);
-    session.remote.acknowledged = progress == nullptr ? Index() : progress->match();
+    session.remote.forwarded().acknowledged = progress == nullptr ? Index() : progress->match();
   }
   session.TakeToken(command.token);
   if (command.caller) session.remote.caller = std::move(command.caller);
@@ -107,12 +106,13 @@ void Guests::DismissFormerMembers() {
 }
 
 void Guests::Unlink(Session& session) {
-  session.remote.unlinked = true;
+  session.remote.forwarded().unlinked = true;
   BecameIdle(session);
 }
 
 void Guests::BecameIdle(Session& session) {
-  if (session.remote.unlinked && !session.Owed() && session.backlog.empty()) close_(session);
+  if (session.remote.forwarded().unlinked && !session.Owed() && session.backlog.empty())
+    close_(session);
 }
 
 // ---- replies ------------------------------------------------------------------------------------
@@ -140,7 +140,7 @@ void Guests::ReplyEnded(Session& session, uint64_t sequence, bool logged) {
 }
 
 void Guests::SendBack(Session& session, uint64_t sequence, Index floor) {
-  session.remote.sent_back = true;
+  session.remote.forwarded().sent_back = true;
   progress_[session.remote.node].sent_back.insert(sequence);
   const Index reason = std::max(around_.member().core().configuration_index(), floor);
   // A position must not be 0. The first configuration of a cluster is in no entry.

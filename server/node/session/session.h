@@ -31,6 +31,7 @@
 #include "server/node/session/exec_epilogue.h"
 #include "server/node/session/login.h"
 #include "server/node/session/open_calls.h"
+#include "server/node/session/remote_client.h"
 #include "server/node/session/reply_link.h"
 #include "server/node/session/request.h"
 #include "server/node/session/request_queue.h"
@@ -109,25 +110,6 @@ enum class Closing : uint8_t {
 
 // Whether a request has found its place. A stalled one is decided again later.
 enum class Verdict : uint8_t { kDone, kStalled };
-
-// A client of another node, whose commands were carried here (server/node/forward/guests.h) or
-// relayed (server/node/cross_shard/relay_host.h).
-struct RemoteClient {
-  NodeId node;
-  uint64_t client = 0;  // its id at that node
-  uint64_t start = 0;   // of that node's process
-  Term term;            // of the leader to which its backlog was carried; no other runs it
-  std::optional<std::string> login;  // as that node has sent it last
-  bool unlinked = false;     // its node has lost the link; close it when its backlog is empty
-  bool sent_back = false;    // a command was refused for its slot or token: no later one may run
-  bool handed_back = false;  // its node was told so, and sends the rest anew
-  Index token;               // of its relayed commands (server/node/cross_shard/fences.h); 0: none
-  Index acknowledged;        // by its node, when the oldest command of the backlog arrived
-  size_t unsent = 0;         // bytes of its output that RelayHost has counted
-  bool admitted = false;     // it may add a long reply although its link is full
-  size_t unsent_admitted = 0;
-  std::optional<Caller> caller{};
-};
 
 // What another node knows of a client's Caller.
 struct Introduction {
@@ -320,7 +302,7 @@ struct Session {
   // A relayed client with a token is counted at its own node.
   [[nodiscard]] bool CountsAsBlocked() const {
     return (stall == Stall::kWait || stall == Stall::kPaused || across.blocked) &&
-           remote.token == Index() && !closed();
+           !remote.IsFenced() && !closed();
   }
   [[nodiscard]] bool Owed() const { return !queue.idle(); }
   [[nodiscard]] std::string_view Unparsed() const { return std::string_view(input).substr(parsed); }

@@ -77,7 +77,7 @@ constexpr bool IsListed(Source source) {
   return true;
 }
 
-// Only the leader of RemoteClient::term may execute its commands. Their log entries name the
+// Only the leader of ForwardedClient::term may execute its commands. Their log entries name the
 // client's node, which learns their outcome from its own log.
 constexpr bool IsBoundToTerm(Source source) {
   switch (source) {
