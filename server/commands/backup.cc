@@ -20,6 +20,7 @@
 #include "server/node/execute/batches.h"
 #include "server/node/execute/wait_list.h"
 #include "server/node/session/statistics.h"
+#include "server/node/topology/slot_ownership.h"
 
 namespace kvorum::server {
 namespace {
@@ -43,7 +44,7 @@ void Mark(LocalCall& call) {
   Node& node = call.node;
   if (node.neighbours().Yields()) return call.reply.Error(kYields);
   replica::Member& member = node.member();
-  if (!member.Serves() || node.IsSplitting() || node.batches().IsHeld() ||
+  if (!member.Serves() || node.ownership().IsChanging() || node.batches().IsHeld() ||
       member.core().configuration().group.Waits())
     return call.reply.Error("TRYAGAIN this node does not lead, or a split or backup is under way");
   const Micros until = node.now().boot_us + ms * 1000;

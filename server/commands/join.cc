@@ -15,6 +15,7 @@
 #include "server/config/peer_trust.h"
 #include "server/node/cluster/feature_teller.h"
 #include "server/node/cluster/neighbours.h"
+#include "server/node/topology/slot_ownership.h"
 #include "server/startup/auto_id.h"
 #include "store/command/options.h"
 
@@ -92,7 +93,8 @@ std::string JoinRefusal(Node& node, const JoinRequest& request) {
     return std::string(kJoinNeverMet) + "that data directory";
   }
   if (node.neighbours().Yields()) return std::string(kErrJoinWhileYielding);
-  if (node.HasGroups()) return "ERR node-id auto is not supported in a cluster with several shards";
+  if (node.ownership().HasShardRecord())
+    return "ERR node-id auto is not supported in a cluster with several shards";
   if (!core.IsLeader()) {
     const std::optional<NodeAddress> leader = node.neighbours().PlaceOf(core.leader());
     if (!leader) return "CLUSTERDOWN no leader is known";

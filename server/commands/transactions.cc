@@ -17,6 +17,7 @@
 #include "server/node/execute/blocked_clients.h"
 #include "server/node/push/notifications.h"
 #include "server/node/session/pause.h"
+#include "server/node/topology/slot_ownership.h"
 #include "store/command/families.h"
 #include "store/entry/exec.h"
 
@@ -123,7 +124,7 @@ bool MaySplit(const Session& session) {
 // Asked before any command of the transaction runs.
 bool CrossesSlots(LocalCall& call, const OpenTransaction& transaction) {
   if (call.node.config().proxy_split_transactions && MaySplit(call.session)) return false;
-  if (!call.node.HasGroups() && !call.node.config().strict_slots) return false;
+  if (!call.node.ownership().HasShardRecord() && !call.node.config().strict_slots) return false;
   store::SlotUse use;
   for (const std::vector<std::string>& queued : transaction.queued) {
     const std::vector<std::string_view> argv(queued.begin(), queued.end());
@@ -227,8 +228,7 @@ void Exec(LocalCall& call) {
   if (transaction->refused) {
     return call.reply.Error("EXECABORT Transaction discarded because of previous errors.");
   }
-  if (crosses && may_split)
-    return call.reply.Error(SlotGate::CrossSlotError(/*in_transaction=*/true));
+  if (crosses && may_split) return call.reply.Error(route::CrossSlotError(/*in_transaction=*/true));
   if (crosses) return call.reply.Error(store::kCrossSlot);
   if (broken) return call.reply.NullArray();
   if (too_large) return AbortBecause(call, store::kErrMaxmemoryHard);

@@ -4,7 +4,7 @@ kvorum_library(node
   SOURCES
     admission.cc node.cc
     dispatch/abandoned.cc dispatch/dispatcher.cc dispatch/farewell.cc dispatch/input.cc
-    dispatch/ownership_changes.cc dispatch/router.cc dispatch/slot_gate.cc
+    dispatch/ownership_changes.cc dispatch/route.cc dispatch/router.cc dispatch/slot_gate.cc
     edits/edit_tracker.cc edits/file_edits.cc
     cross_shard/fences.cc cross_shard/lane_plans.cc cross_shard/lanes.cc
     cross_shard/metadata_sync.cc cross_shard/relay.cc cross_shard/relay_host.cc
@@ -27,6 +27,7 @@ kvorum_library(node
     session/request_queue.cc session/session.cc session/sessions.cc session/slow_log.cc
     session/split_risks.cc session/statistics.cc
     topology/rejoin.cc topology/shard_gossip.cc topology/shard_map_cache.cc topology/shard_search.cc
+    topology/slot_ownership.cc
     context/event_log.cc
   LINK kvorum_startup kvorum_config kvorum_replica kvorum_store kvorum_disk kvorum_raft kvorum_resp kvorum_base)
 kvorum_inline_more(kvorum_node)

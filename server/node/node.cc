@@ -62,6 +62,7 @@
 #include "server/node/topology/shard_gossip.h"
 #include "server/node/topology/shard_map_cache.h"
 #include "server/node/topology/shard_search.h"
+#include "server/node/topology/slot_ownership.h"
 #include "store/command/families.h"
 
 namespace kvorum::server {
@@ -110,19 +111,21 @@ struct Node::Parts {
         const NodeSeams& seams, uint64_t start, uint64_t seed, Now now)
       : index(AllCommands(seams.commands)),
         stats(node, now.boot_us),
+        groups(node),
+        ownership(node, groups),
         sessions(node, stats.count(), [&node](Session& session) { node.HungUp(&session); }),
         inner_clients(node, sessions, [&node](Session& session) { node.Closed(&session); }),
-        risks(node, stats, sessions),
-        reads(node, stats, sessions, notifications, access, blocked, replies, inner, budget),
+        risks(node, ownership, stats, sessions),
+        reads(node, ownership, stats, sessions, notifications, access, blocked, replies, inner,
+              budget),
         batches(node, stats, replies, room, sink, subscriber_log, seed),
-        groups(node),
         health(node),
         gossip(node, groups, health, batches),
         search(node, groups, now.boot_us),
         rejoin(node, groups, search),
         survey(node),
         addresses(node, groups, survey),
-        rivals(node, addresses, survey),
+        rivals(node, ownership, addresses, survey),
         own_address(node, addresses),
         neighbours(node, groups, search, addresses, rivals),
         liveness(node, groups, neighbours),
@@ -137,7 +140,7 @@ struct Node::Parts {
         uses(node, neighbours),
         room(node, batches, uses),
         guests(node, sessions, access, [&node](Session& session) { node.Closed(&session); }),
-        notifications(node, neighbours, groups, liveness, sessions, start),
+        notifications(node, ownership, neighbours, groups, liveness, sessions, start),
         subscriber_log(node, notifications.subscribers()),
         access(node, index, stats, sessions, notifications.monitors(), restart,
                seams.disk.stored()),
@@ -149,7 +152,7 @@ struct Node::Parts {
         replicas(node, sessions, snapshots, snapshot_readers, seams.background),
         watch(node),
         blocked(node, sessions, notifications.watchers(), replies),
-        replies(node, stats, sessions, notifications, blocked,
+        replies(node, ownership, stats, sessions, notifications, blocked,
                 [this](Session& session, const Request& request, const store::CommandRow& row) {
                   return router.RunDeferred(session, request, row);
                 }),
@@ -159,34 +162,35 @@ struct Node::Parts {
         abandoned(node, sessions),
         inner(node, index, stats, notifications, access, risks),
         sink(node, stats, replies, reads, inner),
-        router(node, node, stats, sessions, access, neighbours, leader, room, carrier, blocked,
-               replies, reads, batches, farewell, budget,
+        router(node, node, ownership, stats, sessions, access, neighbours, leader, room, carrier,
+               blocked, replies, reads, batches, farewell, budget,
                [this](Session& session) { input.ProcessBacklog(session); }),
         relay(node, stats, sessions, groups, replies, carrier),
         relay_host(
             node, sessions, access, blocked, gossip,
             [&node](Session& session) { node.InputEnded(&session); },
             [&node](Session& session) { node.Closed(&session); }),
-        fences(node, batches),
-        lanes(node, sessions, groups, replies, inner_clients),
+        fences(node, ownership, batches),
+        lanes(node, ownership, sessions, replies, inner_clients),
         broadcast(node, sessions, groups, gossip, waits, inner_clients),
-        repair(node, groups, inner_clients),
-        slots(node, stats, sessions, groups, neighbours, blocked, risks,
+        repair(node, ownership, groups, inner_clients),
+        slots(node, ownership, stats, sessions, groups, neighbours, blocked, risks,
               {guests, carrier, relay, relay_host, fences, lanes, broadcast}, router),
-        ownership_changes(node, sessions, groups, guests, notifications, blocked, replies, reads,
-                          carrier),
+        ownership_changes(node, ownership, sessions, groups, guests, notifications, blocked,
+                          replies, reads, carrier),
         dispatcher(node, index, sessions, neighbours, room, notifications, pause, access, reads,
                    importer, abandoned, feature, file_edits, router, slots),
         input(node, stats, sessions, replies, router, dispatcher, budget) {}
 
   store::CommandIndex index;
   Statistics stats;
+  ShardMapCache groups;
+  SlotOwnership ownership;
   Sessions sessions;
   InnerClients inner_clients;
   SplitRisks risks;
   Reads reads;
   Batches batches;
-  ShardMapCache groups;
   HostHealth health;
   ShardGossip gossip;
   ShardSearch search;
@@ -327,7 +331,7 @@ void Node::EndTurn(Now time) {
   if (!paused) parts_->input.ProcessSessions();
   parts_->stats.FollowStore(/*counts=*/true);
   machine().changes().Listen(parts_->notifications.listens() || !parts_->blocked.empty(),
-                             /*messages=*/HasGroups());
+                             /*messages=*/ownership().HasShardRecord());
   parts_->batches.ProposeOpen();
   parts_->settings.Found(parts_->file_edits.MayApplySoon());
   parts_->gossip.NoteInLog();
@@ -344,7 +348,7 @@ void Node::EndTurn(Now time) {
   parts_->feature.Tell();
   parts_->blocked.EndExpired();
   parts_->catch_up.Look(parts_->leader.cut_off());
-  if (!parts_->groups.far_nodes().empty()) parts_->health.Probe();
+  if (ownership().KnowsRemoteNodes()) parts_->health.Probe();
   parts_->auto_members.Tend(caught_up(), draining());
   parts_->search.Tend();
   if (now().boot_us >= periodic_at_) RunPeriodicTasks();
@@ -772,6 +776,7 @@ Reads& Node::reads() { return parts_->reads; }
 WaitList& Node::waits() { return parts_->waits; }
 Dispatcher& Node::dispatcher() { return parts_->dispatcher; }
 Pause& Node::pause() { return parts_->pause; }
+const SlotOwnership& Node::ownership() const { return parts_->ownership; }
 const ShardMapCache& Node::groups() const { return parts_->groups; }
 const ShardGossip& Node::gossip() const { return parts_->gossip; }
 ShardSearch& Node::shard_search() { return parts_->search; }

@@ -10,6 +10,7 @@
 #include "server/node/cluster/neighbours.h"
 #include "server/node/session/sessions.h"
 #include "server/node/session/statistics.h"
+#include "server/node/topology/slot_ownership.h"
 #include "store/keyspace/evictor.h"
 #include "tests/sim/message_level.h"
 #include "tests/sim/world.h"
@@ -558,7 +559,7 @@ void SimNode::ExpectDecodable(NodeId from, const server::PeerMessage& message) {
   if (needed <= supported || std::ranges::count(world_.MembersOfAllGroups(), id_) == 0) return;
   // The world knows only the newest configurations, and those may be uncommitted.
   const SimNode& sender = world_.node(from);
-  if (sender.alive() && !sender.node().HasGroups() &&
+  if (sender.alive() && !sender.node().ownership().HasShardRecord() &&
       !sender.node().member().core().configuration().Contains(id_))
     return;
   world_.Fail(Name() + " supports feature level " + std::to_string(supported) +
@@ -665,8 +666,8 @@ std::string SimNode::Ghosts() const {
     // The end of a connection takes some milliseconds. After a split or a snapshot, no log may tell
     // the outcome of a write.
     const Micros in_doubt_us =
-        session->queue.in_flight() > 0 &&
-                (node().HasGroups() || node().member().core().snapshot().index != Index())
+        session->queue.in_flight() > 0 && (node().ownership().HasShardRecord() ||
+                                           node().member().core().snapshot().index != Index())
             ? Micros{config_.indoubt_timeout_ms} * 1000
             : 0;
     const bool lately = node().now().boot_us - session->last_active < kFarewellUs + in_doubt_us;

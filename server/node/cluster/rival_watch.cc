@@ -20,8 +20,10 @@ constexpr size_t kMostRivals = 2 * raft::kMaxMembers;
 
 }  // namespace
 
-RivalWatch::RivalWatch(Surroundings& around, const AddressBook& addresses, PeerSurvey& survey)
+RivalWatch::RivalWatch(Surroundings& around, const SlotOwnership& ownership,
+                       const AddressBook& addresses, PeerSurvey& survey)
     : around_(around),
+      ownership_(ownership),
       addresses_(addresses),
       survey_(survey),
       rivals_(around.startup().rivals),
@@ -35,7 +37,7 @@ RivalWatch::RivalWatch(Surroundings& around, const AddressBook& addresses, PeerS
 // ---- finding rivals -----------------------------------------------------------------------------
 
 void RivalWatch::Suspect(const std::vector<NodeAddress>& addresses) {
-  if (around_.HasGroups()) return;
+  if (ownership_.HasShardRecord()) return;
   for (const NodeAddress& address : addresses) survey_.Ask(address, kAskRivalEveryUs);
 }
 
@@ -82,7 +84,7 @@ void RivalWatch::OnReport(const NodeReport& report) {
 
 // Shards have rules of their own for this: server/node/topology/rejoin.h.
 bool RivalWatch::IsRival(const NodeReport& report) const {
-  return report.state == NodeReport::State::kMember && !around_.HasGroups() &&
+  return report.state == NodeReport::State::kMember && !ownership_.HasShardRecord() &&
          !IsSamePeer(report.self, around_.config().Self()) && HasOtherHistory(report) &&
          SharesName(report);
 }

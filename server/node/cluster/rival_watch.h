@@ -18,6 +18,7 @@
 
 #include "server/node/cluster/address_book.h"
 #include "server/node/cluster/peer_survey.h"
+#include "server/node/topology/slot_ownership.h"
 
 namespace kvorum::server {
 
@@ -32,7 +33,8 @@ inline constexpr std::string_view kErrJoinWhileYielding =
 // The node's thread.
 class RivalWatch {
  public:
-  RivalWatch(Surroundings& around, const AddressBook& addresses, PeerSurvey& survey);
+  RivalWatch(Surroundings& around, const SlotOwnership& ownership, const AddressBook& addresses,
+             PeerSurvey& survey);
 
   // Call it before clients are served in a turn. True: this node has just begun to yield.
   bool Tend();
@@ -61,6 +63,7 @@ class RivalWatch {
   void ReportChange();
 
   Surroundings& around_;
+  const SlotOwnership& ownership_;
   const AddressBook& addresses_;
   PeerSurvey& survey_;
   std::vector<Rival> rivals_;

@@ -45,15 +45,6 @@ class Surroundings {
     return seams_.acquaintances == nullptr ? 0 : seams_.acquaintances->KnownAs(id);
   }
   [[nodiscard]] Now now() const { return member_.now(); }
-  // Whether the cluster has several groups, or is about to.
-  [[nodiscard]] bool HasGroups() const {
-    return member_.core().configuration().group.InUse() || machine_.group().InUse();
-  }
-  // Whether the log has a shard split whose outcome is not applied.
-  [[nodiscard]] bool IsSplitting() const {
-    const raft::Group& logged = member_.core().configuration().group;
-    return logged.division || machine_.group().child || logged.epoch != machine_.group().own.epoch;
-  }
   // Microseconds since 1970, for TIME. Between two milliseconds of the wall clock, the boot clock
   // counts.
   [[nodiscard]] int64_t WallMicros() {

@@ -46,8 +46,8 @@ void Fences::Raise(NodeId host) {
 
 // The origins of a paused follower's commands may have died, and their clients gone elsewhere.
 void Fences::Heard(NodeId member) {
-  if (!around_.HasGroups() || around_.machine().feature_level() < store::kFencedRelayLevel ||
-      !FollowTerm())
+  if (!ownership_.HasShardRecord() ||
+      around_.machine().feature_level() < store::kFencedRelayLevel || !FollowTerm())
     return;
   const Micros now = around_.now().boot_us;
   const Micros heartbeat = Micros{around_.config().heartbeat_interval_ms} * 1000;
@@ -72,7 +72,7 @@ void Fences::OnFence(NodeId from, const Fence& fence) {
 }
 
 void Fences::Propose() {
-  if (!around_.HasGroups() || !FollowTerm() || !around_.member().Serves() ||
+  if (!ownership_.HasShardRecord() || !FollowTerm() || !around_.member().Serves() ||
       around_.member().core().log().last_index() >= highest_floor_)
     return;
   store::EnvelopeWriter empty;

@@ -16,13 +16,15 @@
 #include "server/node/context/surroundings.h"
 #include "server/node/execute/batches.h"
 #include "server/node/session/session.h"
+#include "server/node/topology/slot_ownership.h"
 
 namespace kvorum::server {
 
 // The node's thread. The leader's side; server/node/cross_shard/relay.h asks for fences.
 class Fences {
  public:
-  Fences(Surroundings& around, Batches& batches) : around_(around), batches_(batches) {}
+  Fences(Surroundings& around, const SlotOwnership& ownership, Batches& batches)
+      : around_(around), ownership_(ownership), batches_(batches) {}
 
   // The floor that the session's token is below. 0: its writes may pass.
   [[nodiscard]] Index Refuses(const Session& session) {
@@ -51,6 +53,7 @@ class Fences {
   void Raise(NodeId host);
 
   Surroundings& around_;
+  const SlotOwnership& ownership_;
   Batches& batches_;
   Term term_;  // all that follows belongs to it
   Index first_floor_;

@@ -8,11 +8,8 @@
 
 namespace kvorum::server {
 
-// The sum of the epochs grows with each split.
 Destination Lanes::Here() const {
-  uint64_t epochs = 0;
-  for (const auto& [branch, record] : groups_.records()) epochs += record.epoch;
-  return {.kind = Destination::Kind::kLanes, .configuration = Index(epochs)};
+  return {.kind = Destination::Kind::kLanes, .configuration = Index(ownership_.Version())};
 }
 
 bool Lanes::Admits(const Session& session, bool by_shard) const {

@@ -20,7 +20,7 @@
 
 #include "server/node/execute/replies.h"
 #include "server/node/session/inner_clients.h"
-#include "server/node/topology/shard_map_cache.h"
+#include "server/node/topology/slot_ownership.h"
 
 namespace kvorum::server {
 
@@ -42,9 +42,13 @@ struct LanePlan {
 // The node's thread.
 class Lanes {
  public:
-  Lanes(Surroundings& around, Sessions& sessions, const ShardMapCache& groups, Replies& replies,
+  Lanes(Surroundings& around, const SlotOwnership& ownership, Sessions& sessions, Replies& replies,
         InnerClients& inner)
-      : around_(around), sessions_(sessions), groups_(groups), replies_(replies), inner_(inner) {}
+      : around_(around),
+        ownership_(ownership),
+        sessions_(sessions),
+        replies_(replies),
+        inner_(inner) {}
 
   [[nodiscard]] static bool IsUsedBy(const Session& session) {
     return !session.queue.empty() && session.queue.destination().kind == Destination::Kind::kLanes;
@@ -81,8 +85,8 @@ class Lanes {
   void Finish(Session& client, Task& task);
 
   Surroundings& around_;
+  const SlotOwnership& ownership_;
   Sessions& sessions_;
-  const ShardMapCache& groups_;
   Replies& replies_;
   InnerClients& inner_;
   std::map<uint64_t, Client> clients_;  // by session id

@@ -88,7 +88,7 @@ void SharedRepair::Tend() {
   if (pull_ && !pull_->Advance()) return;
   pull_.reset();
   const Micros now = around_.now().boot_us;
-  if (groups_.far_nodes().empty() || now < look_at_) return;
+  if (!ownership_.KnowsRemoteNodes() || now < look_at_) return;
   look_at_ = now + kLookEveryUs;
   const std::set<Branch> before = std::exchange(differing_, {});
   const store::Machine& machine = around_.machine();

@@ -13,6 +13,7 @@
 
 #include "server/node/session/inner_clients.h"
 #include "server/node/topology/shard_map_cache.h"
+#include "server/node/topology/slot_ownership.h"
 #include "store/keyspace/stamped_items.h"
 
 namespace kvorum::server {
@@ -57,14 +58,16 @@ class MetadataSync {
 // pull also makes a shard keep stamps.
 class SharedRepair {
  public:
-  SharedRepair(Surroundings& around, const ShardMapCache& groups, InnerClients& inner)
-      : around_(around), groups_(groups), inner_(inner) {}
+  SharedRepair(Surroundings& around, const SlotOwnership& ownership, const ShardMapCache& groups,
+               InnerClients& inner)
+      : around_(around), ownership_(ownership), groups_(groups), inner_(inner) {}
 
   // Call it once a turn.
   void Tend();
 
  private:
   Surroundings& around_;
+  const SlotOwnership& ownership_;
   const ShardMapCache& groups_;
   InnerClients& inner_;
   Micros look_at_ = 0;

@@ -78,8 +78,7 @@ bool Dispatcher::AwaitsStart(const Session& session, const Request& request,
 }
 
 Verdict Dispatcher::Dispatch(Session& session, const Request& request) {
-  if (IsBoundToTerm(session.source) &&
-      session.remote.forwarded().term != around_.member().core().term()) {
+  if (session.remote.IsForOtherTerm(around_.member().core().term())) {
     session.link->Refuse(session, request.sequence);
     return Verdict::kDone;
   }

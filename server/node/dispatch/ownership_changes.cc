@@ -30,19 +30,18 @@ void OwnershipChanges::HeardOf(Branch branch) {
 
 void OwnershipChanges::FollowLog() {
   groups_.FollowLog();
-  const store::GroupState& state = around_.machine().group();
-  if (std::exchange(version_, state.own.version) == state.own.version) return;
+  const store::GroupRecord& own = ownership_.own_shard();
+  if (std::exchange(version_, own.version) == own.version) return;
   replies_.Resume(Stall::kParked);
   const Term term = around_.member().core().term();
-  if (state.child) {
-    around_.Happened(
-        {"slots-closed",
-         term,
-         {{"slots", state.child->slots.Text()}, {"index", state.own.index().value()}}});
+  if (const std::optional<store::GroupRecord>& new_shard = ownership_.new_shard()) {
+    around_.Happened({"slots-closed",
+                      term,
+                      {{"slots", new_shard->slots.Text()}, {"index", own.index().value()}}});
   }
-  const bool other_slots = std::exchange(slots_, state.own.slots) != state.own.slots;
-  if (std::exchange(epoch_, state.own.epoch) == state.own.epoch && !other_slots) return;
-  const std::string slots = state.own.slots.Text();
+  const bool other_slots = std::exchange(slots_, own.slots) != own.slots;
+  if (std::exchange(epoch_, own.epoch) == own.epoch && !other_slots) return;
+  const std::string slots = own.slots.Text();
   around_.Happened({"slots", term, {{"slots", slots}, {"epoch", epoch_}}});
   around_.host().Log(Host::Level::kNotice, "this node's shard has slots " + slots);
   notifications_.Divided();

@@ -12,16 +12,18 @@
 #include "server/node/push/notifications.h"
 #include "server/node/session/sessions.h"
 #include "server/node/topology/shard_map_cache.h"
+#include "server/node/topology/slot_ownership.h"
 
 namespace kvorum::server {
 
 // The node's thread.
 class OwnershipChanges {
  public:
-  OwnershipChanges(Surroundings& around, Sessions& sessions, ShardMapCache& groups, Guests& guests,
-                   Notifications& notifications, BlockedClients& blocked, Replies& replies,
-                   Reads& reads, Carrier& carrier)
+  OwnershipChanges(Surroundings& around, const SlotOwnership& ownership, Sessions& sessions,
+                   ShardMapCache& groups, Guests& guests, Notifications& notifications,
+                   BlockedClients& blocked, Replies& replies, Reads& reads, Carrier& carrier)
       : around_(around),
+        ownership_(ownership),
         sessions_(sessions),
         groups_(groups),
         guests_(guests),
@@ -38,6 +40,7 @@ class OwnershipChanges {
 
  private:
   Surroundings& around_;
+  const SlotOwnership& ownership_;
   Sessions& sessions_;
   ShardMapCache& groups_;
   Guests& guests_;
@@ -47,9 +50,9 @@ class OwnershipChanges {
   Reads& reads_;
   Carrier& carrier_;
   // Of the machine, at the last call.
-  SlotSet slots_ = around_.machine().group().own.slots;
-  Index version_ = around_.machine().group().own.version;
-  uint64_t epoch_ = around_.machine().group().own.epoch;
+  SlotSet slots_ = ownership_.own_shard().slots;
+  Index version_ = ownership_.own_shard().version;
+  uint64_t epoch_ = ownership_.own_shard().epoch;
 };
 
 }  // namespace kvorum::server

@@ -196,7 +196,7 @@ Verdict Router::RunAtLeader(Session& session, const Request& request, const stor
   other.argv = argv;
   other.form = instead.logged_as != nullptr ? instead.logged_as->opcode : store::kNoOpcode;
   if (instead.logged_as == nullptr) return Elsewhere(session, other, row);
-  if (!around_.HasGroups()) return RunWrite(session, other, *instead.logged_as);
+  if (!ownership_.HasShardRecord()) return RunWrite(session, other, *instead.logged_as);
   // The slot gate must see this write, too.
   sessions_.PutBack(session, Own(other));
   return Verdict::kDone;
@@ -286,9 +286,7 @@ std::optional<std::string> Router::Redirection(const Session& session, const sto
   store::KeysOf(row, argv, keys);
   if (keys.empty() || address.host.empty()) return std::nullopt;
   // A transaction without keys names the empty one, and that may belong to another group.
-  const SlotSet& own = core.configuration().group.slots;
-  const uint16_t slot = store::SlotOf(keys.front());
-  return Moved(own.Has(slot) ? slot : own.ranges.front().first, address);
+  return Moved(ownership_.LocalSlotOr(store::SlotOf(keys.front())), address);
 }
 
 std::string Router::Moved(uint16_t slot, const Address& to) {

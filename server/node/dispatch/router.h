@@ -22,6 +22,7 @@
 #include "server/node/execute/reads.h"
 #include "server/node/forward/carrier.h"
 #include "server/node/session/local_call.h"
+#include "server/node/topology/slot_ownership.h"
 
 namespace kvorum::server {
 
@@ -34,12 +35,14 @@ inline bool IsBarrier(const store::CommandRow& row) {
 // The node's thread.
 class Router {
  public:
-  Router(Node& node, Surroundings& around, Statistics& stats, Sessions& sessions, Access& access,
-         const Neighbours& neighbours, const LeaderWatch& leader, Room& room, Carrier& carrier,
-         BlockedClients& blocked, Replies& replies, Reads& reads, Batches& batches,
-         Farewell& farewell, TurnBudget& budget, std::function<void(Session&)> run_backlog)
+  Router(Node& node, Surroundings& around, const SlotOwnership& ownership, Statistics& stats,
+         Sessions& sessions, Access& access, const Neighbours& neighbours,
+         const LeaderWatch& leader, Room& room, Carrier& carrier, BlockedClients& blocked,
+         Replies& replies, Reads& reads, Batches& batches, Farewell& farewell, TurnBudget& budget,
+         std::function<void(Session&)> run_backlog)
       : node_(node),
         around_(around),
+        ownership_(ownership),
         stats_(stats),
         sessions_(sessions),
         access_(access),
@@ -100,6 +103,7 @@ class Router {
 
   Node& node_;  // only handed on, to the handlers of local commands
   Surroundings& around_;
+  const SlotOwnership& ownership_;
   Statistics& stats_;
   Sessions& sessions_;
   Access& access_;

@@ -1,23 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Decides by its slots whether a request belongs to this group.
-//
-//   this group serves the slot        the request goes on to the router
-//   a division has closed the slot    it waits, as in an election
-//   a restored group is rejoining     the same
-//   another group has the slot        MOVED, or relayed there (server/node/cross_shard/relay.h)
-//   several slots                     CROSSSLOT, or split (server/node/cross_shard/lanes.h)
-//   a whole database                  for a standalone client, in all shards
-//
-// The gate asks the newest configuration of the log, committed or not. A leader appends behind that
-// configuration. So no write for a closed slot enters the log, and none has to be taken back.
+// Sends each request where server/node/dispatch/route.h says, and counts those that a split would
+// break. A local request goes on to the router.
 #pragma once
 
 #include <optional>
 #include <string>
 
+#include "server/node/dispatch/route.h"
 #include "server/node/session/park_timers.h"
 #include "server/node/session/sessions.h"
+#include "server/node/topology/slot_ownership.h"
 #include "store/entry/slot_use.h"
 #include "store/keyspace/slot.h"
 
@@ -25,15 +18,15 @@ namespace kvorum::server {
 
 class BlockedClients;
 class Carrier;
-class ShardBroadcast;
 class Fences;
-class ShardMapCache;
 class Guests;
 class Lanes;
 class Neighbours;
 class Relay;
 class RelayHost;
 class Router;
+class ShardBroadcast;
+class ShardMapCache;
 class SplitRisks;
 
 // The node's thread.
@@ -50,10 +43,11 @@ class SlotGate {
     ShardBroadcast& broadcast;
   };
 
-  SlotGate(Surroundings& around, Statistics& stats, Sessions& sessions, const ShardMapCache& groups,
-           const Neighbours& neighbours, BlockedClients& blocked, SplitRisks& risks,
-           const Ways& ways, Router& router)
+  SlotGate(Surroundings& around, const SlotOwnership& ownership, Statistics& stats,
+           Sessions& sessions, const ShardMapCache& groups, const Neighbours& neighbours,
+           BlockedClients& blocked, SplitRisks& risks, const Ways& ways, Router& router)
       : around_(around),
+        ownership_(ownership),
         stats_(stats),
         sessions_(sessions),
         groups_(groups),
@@ -77,8 +71,6 @@ class SlotGate {
                                    const store::CommandRow& row);
   // Counts a request with several slots, and returns whether it gets CROSSSLOT.
   bool RefusesSeveral(Session& session, uint64_t sequence);
-  // CROSSSLOT, with the setting that would allow the request.
-  [[nodiscard]] static std::string CrossSlotError(bool in_transaction);
 
   // Call these once a turn.
   void NoticeScripts();
@@ -86,60 +78,37 @@ class SlotGate {
   void StopParkTimers();
 
  private:
-  struct Place {
-    enum class Kind : uint8_t {
-      kHere,
-      kClosed,
-      kOther,
-      kRefused,
-      kSplit,
-      kAllShards,
-      kLane
-    } kind = Kind::kHere;
-    const store::GroupRecord* other = nullptr;
-    std::string error{};  // kRefused; for kOther, the MOVED of a cluster client
-    uint16_t slot = 0;    // kLane
-  };
+  struct Actions;
 
   // The most common request: it has one key, this group has that key, and nothing moves.
   [[nodiscard]] bool IsPlainlyHere(const Request& request, const store::CommandRow& row) const {
     if (row.keys.first != row.keys.last || row.MovesKeys() || request.form != store::kNoOpcode)
       return false;
-    if (!around_.HasGroups())
+    if (!ownership_.HasShardRecord())
       return !row.Has(store::kFlagWholeDatabase) && !row.Has(store::kFlagOneGroup);
-    const raft::Core& core = around_.member().core();
-    const raft::Group& group = core.configuration().group;
-    return row.keys.first == 1 && !group.division && !around_.config().proxy_parallel_pipelines &&
-           around_.machine().applied() >= core.configuration_index() &&
-           group.slots.Has(store::SlotOf(request.argv[1]));
+    return row.keys.first == 1 && !around_.config().proxy_parallel_pipelines &&
+           ownership_.IsSettledHere(store::SlotOf(request.argv[1]));
   }
-  // False: the group is rejoining, or a restored one has replaced it.
-  [[nodiscard]] bool HasPlace() const;
   // Requests must keep to one slot.
-  [[nodiscard]] bool IsStrict() const;
+  [[nodiscard]] bool IsStrict() const {
+    return around_.config().strict_slots || ownership_.HasOtherShards();
+  }
   std::optional<Verdict> Decide(Session& session, const Request& request,
                                 const store::CommandRow& row);
-  // `queued`: between MULTI and EXEC.
-  Place PlaceOf(Session& session, const Request& request, const store::CommandRow& row,
-                bool queued);
-  std::optional<Place> PlaceOfSeveral(Session& session, const Request& request,
-                                      const store::CommandRow& row, bool queued);
-  [[nodiscard]] Place PlaceOfDatabase(const Session& session, const store::CommandRow& row,
-                                      bool alone) const;
-  [[nodiscard]] bool GoesInLane(const Session& session, const store::CommandRow& row) const;
+  [[nodiscard]] route::Ownership OwnershipFor(const route::Command& command,
+                                              const route::Client& client) const;
   void NoteRisks(Session& session, const Request& request, const store::CommandRow& row,
-                 bool queued);
-  [[nodiscard]] Place PlaceOf(const Session& session, uint16_t slot) const;
-  [[nodiscard]] bool MissesSplit(const Session& session, const store::CommandRow& row);
-  Verdict Redirect(Session& session, const Request& request, std::string_view moved);
-  Verdict RelayTo(NodeId host, Session& session, const Request& request,
-                  const store::CommandRow& row);
-  Verdict HandBack(Session& session, const Request& request, Index floor);
-  Verdict Spread(Session& session, const Request& request, const store::CommandRow& row,
-                 const Place& place);
-  Verdict Wait(Session& session, const Request& request, ParkCause cause);
+                 const route::Command& command);
+  void NoteSeveral(Session& session, const Request& request, const store::CommandRow& row,
+                   const route::Command& command);
+  void CountSeveral(Session& session, uint64_t sequence);
+  [[nodiscard]] bool MissesSplit(const Session& session);
+  // Nothing: no address of that shard is known.
+  [[nodiscard]] std::optional<std::string> MovedTo(const route::Redirect& to,
+                                                   const Session& session) const;
 
   Surroundings& around_;
+  const SlotOwnership& ownership_;
   Statistics& stats_;
   Sessions& sessions_;
   const ShardMapCache& groups_;

@@ -105,11 +105,10 @@ bool Reads::Execute(const Moment& moment, Session& session, const Request& reque
 // A division may have taken the slot while the read waited.
 bool Reads::LostItsSlot(const Session& session, const store::CommandRow& row,
                         store::Argv argv) const {
-  const store::GroupState& group = around_.machine().group();
-  if (!group.InUse()) return false;
+  if (!ownership_.HasAppliedShardRecord()) return false;
   store::SlotUse use;
   use.Add(row, argv);
-  return use.several || (use.slot && !group.Serves(*use.slot)) ||
+  return use.several || (use.slot && !ownership_.ForExecution(*use.slot)) ||
          (use.whole_database && session.IsStandalone());
 }
 

@@ -21,6 +21,7 @@
 #include "server/node/execute/inner_counts.h"
 #include "server/node/execute/replies.h"
 #include "server/node/execute/script_hints.h"
+#include "server/node/topology/slot_ownership.h"
 
 namespace kvorum::server {
 
@@ -33,10 +34,11 @@ class Reads {
     kUnknown,  // no node leads
   };
 
-  Reads(Surroundings& around, Statistics& stats, Sessions& sessions,
+  Reads(Surroundings& around, const SlotOwnership& ownership, Statistics& stats, Sessions& sessions,
         const Notifications& notifications, Access& access, BlockedClients& blocked,
         Replies& replies, InnerCounts& inner, TurnBudget& budget)
       : around_(around),
+        ownership_(ownership),
         stats_(stats),
         sessions_(sessions),
         notifications_(notifications),
@@ -106,6 +108,7 @@ class Reads {
                                  store::Argv argv) const;
 
   Surroundings& around_;
+  const SlotOwnership& ownership_;
   Statistics& stats_;
   Sessions& sessions_;
   const Notifications& notifications_;

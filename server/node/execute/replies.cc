@@ -46,7 +46,7 @@ bool Replies::MayPassReads(Session& session) const {
                               std::max(present, queue.largest_write())};
   });
   return queue.unanswered_reads() <= Allowed(session) && cost.us <= kBatchUs &&
-         cost.bytes <= kShareReplyBytes && around_.member().KeepsUp() && !around_.IsSplitting();
+         cost.bytes <= kShareReplyBytes && around_.member().KeepsUp() && !ownership_.IsChanging();
 }
 
 // The size of a reply is known only when it exists, and then it must be accepted. So a session only

@@ -26,6 +26,7 @@
 
 #include "server/node/push/notifications.h"
 #include "server/node/session/sessions.h"
+#include "server/node/topology/slot_ownership.h"
 
 namespace kvorum::server {
 
@@ -38,9 +39,11 @@ class Replies {
   using RunDeferred =
       std::function<std::string(Session&, const Request&, const store::CommandRow&)>;
 
-  Replies(Surroundings& around, Statistics& stats, Sessions& sessions, Notifications& notifications,
-          BlockedClients& blocked, RunDeferred run_deferred)
+  Replies(Surroundings& around, const SlotOwnership& ownership, Statistics& stats,
+          Sessions& sessions, Notifications& notifications, BlockedClients& blocked,
+          RunDeferred run_deferred)
       : around_(around),
+        ownership_(ownership),
         stats_(stats),
         sessions_(sessions),
         notifications_(notifications),
@@ -128,6 +131,7 @@ class Replies {
   void NoticeIdle(Session& session);
 
   Surroundings& around_;
+  const SlotOwnership& ownership_;
   Statistics& stats_;
   Sessions& sessions_;
   Notifications& notifications_;

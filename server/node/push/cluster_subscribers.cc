@@ -7,10 +7,11 @@
 
 namespace kvorum::server {
 
-ClusterSubscribers::ClusterSubscribers(Surroundings& around, const ShardMapCache& groups,
-                                       const Liveness& liveness, Sessions& sessions, PubSub& own,
-                                       uint64_t start)
+ClusterSubscribers::ClusterSubscribers(Surroundings& around, const SlotOwnership& ownership,
+                                       const ShardMapCache& groups, const Liveness& liveness,
+                                       Sessions& sessions, PubSub& own, uint64_t start)
     : around_(around),
+      ownership_(ownership),
       groups_(groups),
       liveness_(liveness),
       sessions_(sessions),
@@ -168,8 +169,7 @@ void ClusterSubscribers::FollowMembers() {
   std::map<NodeId, Branch> shards;
   for (const NodeId id : around_.member().core().configuration().Members())
     shards[id] = groups_.branch();
-  for (const auto& [id, address] : around_.machine().group().own.members)
-    shards[id] = groups_.branch();
+  for (const auto& [id, address] : ownership_.own_shard().members) shards[id] = groups_.branch();
   for (const auto& [id, far] : groups_.far_nodes()) shards[id] = far.branch;
   shards.erase(around_.config().node_id);
 

@@ -12,6 +12,7 @@
 #include "server/node/push/subscriber_feed.h"
 #include "server/node/session/sessions.h"
 #include "server/node/topology/shard_map_cache.h"
+#include "server/node/topology/slot_ownership.h"
 
 namespace kvorum::server {
 
@@ -19,8 +20,9 @@ namespace kvorum::server {
 class ClusterSubscribers final : public store::SubscriberView {
  public:
   // `start` is another number after each start of the node.
-  ClusterSubscribers(Surroundings& around, const ShardMapCache& groups, const Liveness& liveness,
-                     Sessions& sessions, PubSub& own, uint64_t start);
+  ClusterSubscribers(Surroundings& around, const SlotOwnership& ownership,
+                     const ShardMapCache& groups, const Liveness& liveness, Sessions& sessions,
+                     PubSub& own, uint64_t start);
 
   // The last known counts.
   [[nodiscard]] uint64_t Subscribers(Subject subject, std::string_view name) const override;
@@ -72,6 +74,7 @@ class ClusterSubscribers final : public store::SubscriberView {
   void CloseSubscribersOlderThan(uint64_t age_us);
 
   Surroundings& around_;
+  const SlotOwnership& ownership_;
   const ShardMapCache& groups_;
   const Liveness& liveness_;
   Sessions& sessions_;

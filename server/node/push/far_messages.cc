@@ -36,7 +36,7 @@ bool FarMessages::HasRoom(NodeId to) const {
 }
 
 EntryMessage FarMessages::OfEntry(const Published& message) const {
-  const store::GroupRecord& own = around_.machine().group().own;
+  const store::GroupRecord& own = ownership_.own_shard();
   EntryMessage one{own.branch, around_.member().core().log().TermAt(message.seen), Use::kFirst,
                    message};
   one.message.seen = store::GroupRecord::VersionOf(own.generation(), message.seen);
@@ -56,30 +56,21 @@ void FarMessages::Send(NodeId to, const EntryMessage& message) {
   around_.wire().SendToPeer(to, std::move(plain));
 }
 
-// The map follows the entries only at the end of a turn, so the applied state has the last word.
 void FarMessages::SendToOtherShards(const EntryMessage& message) {
-  const store::GroupState& state = around_.machine().group();
   FollowSplit();
-  std::set<NodeId> nodes;
-  for (const auto& [id, far] : groups_.far_nodes()) nodes.insert(id);
-  for (const auto& [branch, record] : state.others) {
-    if (groups_.records().contains(branch)) continue;
-    for (const auto& [id, address] : record.members) nodes.insert(id);
-  }
-  for (const NodeId id : nodes) {
-    if (!state.own.members.contains(id)) Send(id, message);
-  }
-  if (!state.child || message.use != Use::kFirst || withheld_bytes_ >= kPublishedBytes) return;
+  for (const NodeId id : ownership_.RemoteNodes()) Send(id, message);
+  const std::optional<store::GroupRecord>& new_shard = ownership_.new_shard();
+  if (!new_shard || message.use != Use::kFirst || withheld_bytes_ >= kPublishedBytes) return;
   founders_.clear();
-  for (const auto& [id, address] : state.child->members) founders_.push_back(id);
+  for (const auto& [id, address] : new_shard->members) founders_.push_back(id);
   withheld_.push_back(message);
   withheld_bytes_ += BytesOf(message);
 }
 
 void FarMessages::SendMessage(const Published& message) {
-  if (!around_.HasGroups()) return;
+  if (!ownership_.HasShardRecord()) return;
   EntryMessage one = OfEntry(message);
-  if (around_.machine().group().InUse() && HasProposed(message.seen)) {
+  if (ownership_.HasAppliedShardRecord() && HasProposed(message.seen)) {
     RepeatOnce(one.term);
     SendToOtherShards(one);
   }
@@ -123,8 +114,7 @@ std::optional<Published> FarMessages::Receive(NodeId from, Branch sender_shard,
   if (arrived.shard == groups_.branch() && arrived.use != Use::kFirst) {
     // This node gets it from its own log. Messages of the new shard must not pass it.
     const store::GroupRecord named{.version = entry};
-    if (sender_shard != arrived.shard &&
-        named.generation() == around_.machine().group().own.generation())
+    if (sender_shard != arrived.shard && named.generation() == ownership_.own_shard().generation())
       inherited_ = std::max(inherited_, named.index());
     return std::nullopt;
   }
@@ -142,12 +132,11 @@ std::optional<Published> FarMessages::Receive(NodeId from, Branch sender_shard,
 }
 
 void FarMessages::FollowSplit() {
-  const store::GroupState& state = around_.machine().group();
-  if (withheld_.empty() || state.child) return;
+  if (withheld_.empty() || ownership_.new_shard()) return;
   withheld_bytes_ = 0;
   for (const EntryMessage& message : std::exchange(withheld_, {})) {
     for (const NodeId id : founders_) {
-      if (!state.own.members.contains(id)) Send(id, message);
+      if (!ownership_.own_shard().members.contains(id)) Send(id, message);
     }
   }
 }

@@ -15,14 +15,15 @@
 #include <vector>
 
 #include "server/node/topology/shard_map_cache.h"
+#include "server/node/topology/slot_ownership.h"
 
 namespace kvorum::server {
 
 // The node's thread.
 class FarMessages {
  public:
-  FarMessages(Surroundings& around, const ShardMapCache& groups)
-      : around_(around), groups_(groups) {}
+  FarMessages(Surroundings& around, const SlotOwnership& ownership, const ShardMapCache& groups)
+      : around_(around), ownership_(ownership), groups_(groups) {}
 
   // Call it when the leader changes.
   void FollowLeadership();
@@ -49,6 +50,7 @@ class FarMessages {
   void FollowSplit();
 
   Surroundings& around_;
+  const SlotOwnership& ownership_;
   const ShardMapCache& groups_;
   std::deque<Term> led_;  // the last terms in which this process has led
   // During a split, the nodes of the new shard get no entries. If it fails, they get them all. So

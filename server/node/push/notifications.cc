@@ -10,14 +10,15 @@
 
 namespace kvorum::server {
 
-Notifications::Notifications(Surroundings& around, const Neighbours& neighbours,
-                             const ShardMapCache& groups, const Liveness& liveness,
-                             Sessions& sessions, uint64_t start)
+Notifications::Notifications(Surroundings& around, const SlotOwnership& ownership,
+                             const Neighbours& neighbours, const ShardMapCache& groups,
+                             const Liveness& liveness, Sessions& sessions, uint64_t start)
     : around_(around),
+      ownership_(ownership),
       neighbours_(neighbours),
       sessions_(sessions),
-      subscribers_(around, groups, liveness, sessions, pubsub_, start),
-      far_(around, groups),
+      subscribers_(around, ownership, groups, liveness, sessions, pubsub_, start),
+      far_(around, ownership, groups),
       tracking_([&sessions](uint64_t id) { return sessions.FindClient(id); },
                 [&sessions](Session& session, std::string_view bytes) {
                   sessions.Push(session, bytes);
@@ -95,9 +96,8 @@ void Notifications::OnChange(store::Change& change, Index index) {
     return pubsub_.PublishOfEntry(std::move(message));
   }
   // A key of another group may expire here before it is removed.
-  const store::GroupState& group = around_.machine().group();
   if (change.event != nullptr &&
-      (!group.sweeps() || group.own.slots.Has(store::SlotOf(change.key)))) {
+      (!ownership_.HasStaleKeys() || ownership_.own_shard().slots.Has(store::SlotOf(change.key)))) {
     for (Published& message : MessagesOf(change.database, change.key, *change.event)) {
       message.seen = index;
       far_.SendEvent(message);
@@ -126,7 +126,7 @@ void Notifications::Divided() {
   for (const auto& [id, session] : sessions_.all()) {
     const auto& channels = session->subscriptions[static_cast<size_t>(Subject::kShardChannel)];
     for (const std::string& channel : std::vector(channels.begin(), channels.end())) {
-      if (around_.machine().group().own.slots.Has(store::SlotOf(channel))) continue;
+      if (ownership_.own_shard().slots.Has(store::SlotOf(channel))) continue;
       pubsub_.Unsubscribe(*session, Subject::kShardChannel, channel);
       std::string bytes;
       resp::Reply reply(&bytes, session->protocol);

@@ -20,6 +20,7 @@
 #include "server/node/push/pubsub.h"
 #include "server/node/push/tracking.h"
 #include "server/node/session/sessions.h"
+#include "server/node/topology/slot_ownership.h"
 #include "store/keyspace/key_events.h"
 
 namespace kvorum::server {
@@ -27,8 +28,9 @@ namespace kvorum::server {
 // The node's thread.
 class Notifications {
  public:
-  Notifications(Surroundings& around, const Neighbours& neighbours, const ShardMapCache& groups,
-                const Liveness& liveness, Sessions& sessions, uint64_t start);
+  Notifications(Surroundings& around, const SlotOwnership& ownership, const Neighbours& neighbours,
+                const ShardMapCache& groups, const Liveness& liveness, Sessions& sessions,
+                uint64_t start);
 
   [[nodiscard]] PubSub& pubsub() { return pubsub_; }
   [[nodiscard]] const PubSub& pubsub() const { return pubsub_; }
@@ -96,6 +98,7 @@ class Notifications {
   void TellMisses();
 
   Surroundings& around_;
+  const SlotOwnership& ownership_;
   const Neighbours& neighbours_;
   Sessions& sessions_;
   KeyWatchers watchers_;

@@ -44,6 +44,10 @@ struct RemoteClient {
   // Its commands come from another shard, directly or through a follower, and their origin can
   // fence them and take them back. Below store::kFencedRelayLevel it can do neither.
   [[nodiscard]] bool IsFenced() const { return token != Index(); }
+  [[nodiscard]] bool IsForOtherTerm(Term term) const {
+    const auto* const state = std::get_if<ForwardedClient>(&path);
+    return state != nullptr && state->term != term;
+  }
   // Only a relayed client's origin can take commands back.
   void Recall() {
     if (auto* const state = std::get_if<RelayedClient>(&path)) state->recalled = IsFenced();

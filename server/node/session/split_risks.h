@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "server/node/session/sessions.h"
+#include "server/node/topology/slot_ownership.h"
 
 namespace kvorum::server {
 
@@ -30,8 +31,9 @@ class SplitRisks {
   // Also for scripts whose client is not known.
   static constexpr std::string_view kUndeclaredKeys = "a script or SORT";
 
-  SplitRisks(Surroundings& around, Statistics& stats, const Sessions& sessions)
-      : around_(around), stats_(stats), sessions_(sessions) {}
+  SplitRisks(Surroundings& around, const SlotOwnership& ownership, Statistics& stats,
+             const Sessions& sessions)
+      : around_(around), ownership_(ownership), stats_(stats), sessions_(sessions) {}
 
   // Also for requests that a setting allows now. `command` must outlive this object. `session` may
   // be null.
@@ -61,6 +63,7 @@ class SplitRisks {
   void AddMissingSettings(std::vector<SplitRisk>& risks) const;
 
   Surroundings& around_;
+  const SlotOwnership& ownership_;
   Statistics& stats_;
   const Sessions& sessions_;
   std::vector<Noted> noted_;  // one for each kind and command

@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/node/topology/slot_ownership.h"
+
+#include "store/keyspace/slot.h"
+
+namespace kvorum::server {
+
+SlotOwner SlotOwnership::ForAdmission(uint16_t slot) const {
+  if (logged().Serves(slot) && applied().Serves(slot)) return {};
+  if (logged().Serves(slot)) return {SlotOwner::Kind::kFrozen};
+  const store::GroupRecord* const owner = map_.OwnerOf(slot);
+  if (owner != nullptr && owner->branch != map_.branch())
+    return {SlotOwner::Kind::kRemote, owner->branch};
+  return {applied().own.slots.Has(slot) ? SlotOwner::Kind::kFrozen : SlotOwner::Kind::kUnknown};
+}
+
+bool SlotOwnership::IsComplete() const {
+  size_t slots = 0;
+  for (const auto& [branch, record] : map_.records()) slots += record.slots.size();
+  for (uint16_t slot = 0; slot <= kLastHashSlot; ++slot) {
+    if (map_.OwnerOf(slot) == nullptr) return false;
+  }
+  return slots == store::kSlots;
+}
+
+Coverage SlotOwnership::ForAllShards() const {
+  bool is_known = around_.member().KnowsFeatureLevel();
+  if (is_known && around_.machine().feature_level() < store::kFencedRelayLevel)
+    return Coverage::kUnsupported;
+  for (const auto& [branch, record] : map_.records()) {
+    if (branch == map_.branch()) continue;
+    const std::optional<store::FeatureLevel> level = map_.LeadershipOf(branch).level;
+    if (level && *level < store::kFencedRelayLevel) return Coverage::kUnsupported;
+    is_known &= level.has_value();
+  }
+  return is_known && IsComplete() ? Coverage::kComplete : Coverage::kUnknown;
+}
+
+uint64_t SlotOwnership::Version() const {
+  uint64_t epochs = 0;
+  for (const auto& [branch, record] : map_.records()) epochs += record.epoch;
+  return epochs;
+}
+
+// The map follows the entries only at the end of a turn, so the applied state overrides it.
+std::set<NodeId> SlotOwnership::RemoteNodes() const {
+  std::set<NodeId> nodes;
+  for (const auto& [id, far] : map_.far_nodes()) nodes.insert(id);
+  for (const auto& [branch, record] : applied().others) {
+    if (map_.records().contains(branch)) continue;
+    for (const auto& [id, address] : record.members) nodes.insert(id);
+  }
+  for (const auto& [id, address] : own_shard().members) nodes.erase(id);
+  return nodes;
+}
+
+}  // namespace kvorum::server
