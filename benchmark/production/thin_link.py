@@ -30,7 +30,7 @@ def can_limit() -> bool:
 
 @contextmanager
 def limited(node: KvorumNode, peers: Iterable[KvorumNode], bytes_per_s: float) -> Iterator[None]:
-    """Each direction gets that rate. A node sends only on the connections that it has dialled."""
+    """Each direction gets that rate. Connections that the node dials later are not limited."""
     assert _private
     dialled = [line.split()[3].rpartition(":")[2] for peer in peers
                for line in call(f"ss -Htnp dport = :{peer.peer_port}").splitlines()
@@ -38,11 +38,11 @@ def limited(node: KvorumNode, peers: Iterable[KvorumNode], bytes_per_s: float) -
     call("ip link set lo mtu 9000")
     call("tc qdisc add dev lo root handle 1: htb")
     try:
-        for flow, matches in ("1:1", [f"dport {node.peer_port}"]), ("1:2", [f"sport {port}" for port in dialled]):
+        for flow, side in ("1:1", "dport"), ("1:2", "sport"):
             call(f"tc class add dev lo parent 1: classid {flow} htb rate {bytes_per_s:.0f}bps quantum 9000")
             call(f"tc qdisc add dev lo parent {flow} bfifo limit {max(bytes_per_s * 0.03, 40_000):.0f}")
-            for match in matches:
-                call(f"tc filter add dev lo parent 1: protocol ip u32 match ip {match} 0xffff flowid {flow}")
+            for port in node.peer_port, *dialled:
+                call(f"tc filter add dev lo parent 1: protocol ip u32 match ip {side} {port} 0xffff flowid {flow}")
         yield
     finally:
         call("tc qdisc del dev lo root")
