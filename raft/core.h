@@ -233,6 +233,9 @@ class Core {
   // Thesis 3.10. Target 0: the most advanced follower. False: this member does not lead, or no
   // follower can take over.
   bool TransferLeadership(NodeId target);
+  // Lets the target of the open transfer campaign without the entries that it lacks. Uncommitted
+  // ones may be lost, and another voter may win. This member stays out of that election.
+  void HurryTransfer();
   // Thesis chapter 4. Proposes the first step. A change of voters goes through a joint
   // configuration; when that is committed, the leader of the day proposes the second step by
   // itself.
@@ -370,6 +373,7 @@ class Core {
     NodeId target;
     Micros deadline;
     bool told = false;
+    bool hurried = false;
   };
   // The leader's reads of evicted entries for one follower.
   struct Backlog {
@@ -541,6 +545,7 @@ class Core {
   Micros commit_saved_at_ = 0;
   Micros former_promise_until_;  // the end of any promise from before the start
   Micros promise_until_;         // no vote before this time, whatever the role
+  Micros abstains_until_ = 0;    // it starts no election by itself before this time
   size_t uncommitted_bytes_ = 0;
   BatchNumber last_batch_;
   ReadId last_read_;

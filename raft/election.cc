@@ -124,7 +124,7 @@ void Core::TickFollower(Follower& follower) {
 }
 
 void Core::StartElection(Campaign kind, Micros evidence_until) {
-  if (!MayCampaign()) {
+  if (!MayCampaign() || (kind == Campaign::kPreVote && now_ < abstains_until_)) {
     BecomeFollower(hard_state_.term, NodeId());
     return;
   }
@@ -317,13 +317,25 @@ bool Core::TransferLeadership(NodeId target) {
   return true;
 }
 
+void Core::HurryTransfer() {
+  // Enough for the target's attempt, and then for one of a voter with a longer log.
+  constexpr Micros kAbstainedTimeouts = 4;
+  auto* leader = std::get_if<Leader>(&role_);
+  if (leader == nullptr || !leader->transfer) return;
+  leader->transfer->hurried = true;
+  abstains_until_ = now_ + kAbstainedTimeouts * timeout_us_;
+}
+
 void Core::ContinueTransfer(Leader& leader, Output& out) {
   if (!leader.transfer || leader.transfer->told) return;
   const Peer* target = FindPeer(leader.transfer->target);
-  if (target == nullptr || target->progress.match() != log_.last_index()) return;
+  if (target == nullptr) return;
+  const bool waits = !leader.transfer->hurried;
+  if (waits && target->progress.match() != log_.last_index()) return;
   // Clients get their replies from this leader, before they hear of the next one. But its disk may
   // be the reason for the transfer, so it waits only for half of its time.
-  if (commit() != log_.last_index() && now_ < leader.transfer->deadline - timeout_us_ / 2) return;
+  if (waits && commit() != log_.last_index() && now_ < leader.transfer->deadline - timeout_us_ / 2)
+    return;
   // From here on no read uses the lease: every promise excepts the target.
   leader.lease_released = true;
   leader.transfer->told = true;

@@ -107,11 +107,14 @@ void HandOver::BeginIfSick() {
       health_.Judge(member_.now.boot_us, member_.core.election_timeout_us());
   if (sickness == LeaderHealth::Sickness::kNone) return;
   if (sickness == LeaderHealth::Sickness::kDisk && !outrun) return;
-  BeginAsSick(WellFollower(sickness), sickness);
+  BeginAsSick(sickness);
 }
 
-void HandOver::BeginAsSick(NodeId target, LeaderHealth::Sickness sickness) {
+void HandOver::BeginAsSick(LeaderHealth::Sickness sickness) {
+  const NodeId target = WellFollower(sickness);
   if (target == NodeId() || !Begin(target, NameOf(sickness))) return;
+  // The queued entries may need seconds to cross the link. Their commands go to the next leader.
+  if (sickness == LeaderHealth::Sickness::kLink) member_.core.HurryTransfer();
   // A hand-over pauses service. If no follower is better off, do not try again soon.
   hand_over_from_ = member_.now.boot_us + kHandOverEvery * member_.core.election_timeout_us();
   sick_until_ = member_.now.boot_us + kConvalescenceUs;

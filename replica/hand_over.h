@@ -28,7 +28,7 @@ class HandOver {
   // Once a turn, on a leader that serves.
   void BeginIfSick();
   void BeginIfWished();
-  void BeginAsSick(NodeId target, LeaderHealth::Sickness sickness);
+  void BeginAsSick(LeaderHealth::Sickness sickness);
   // A member that has just started may win an election long before it can serve.
   void BeginIfReplayIsLong();
 

@@ -112,9 +112,7 @@ class Member {
   bool TransferLeadership(NodeId target, std::string_view why = "asked") {
     return hand_over_.Begin(target, why);
   }
-  void HandOverForLink(NodeId target) {
-    hand_over_.BeginAsSick(target, LeaderHealth::Sickness::kLink);
-  }
+  void HandOverForLink() { hand_over_.BeginAsSick(LeaderHealth::Sickness::kLink); }
   // A read has met a key whose deadline has passed. The leader then proposes a time pulse at once,
   // and the read waits for it. If the read said "gone" before, another read could still find the
   // key.

@@ -244,6 +244,20 @@ void SlowLeaderHandsOver(Lab& lab) {
   lab.Expect(next != story.leader && lab.leader() == next, "once");
 }
 
+// Each entry needs longer for the link than a transfer may take.
+void LeaderWithALongQueueHandsOver(Lab& lab) {
+  SlowStory story(lab);
+  story.LimitLinksOf(story.leader, 400'000);
+  for (const NodeId at : {story.leader, story.slow, story.other}) story.Write(at, 10, 250'000);
+  const auto replaced = [&] {
+    return story.member(story.slow).Serves() || story.member(story.other).Serves();
+  };
+  lab.Expect(lab.Until(replaced, 8 * kOneSecond), "the leader hands over");
+  lab.Expect(story.member(story.leader).stats().handed_over_link.Get() == 1,
+             "at its first attempt");
+  story.AwaitWriters();
+}
+
 void FailoverAfterAPause(Lab& lab) {
   SlowStory story(lab);
   const Micros pause = lab.Random(100'000, 300'000);
@@ -267,6 +281,7 @@ constexpr Scenario kSlowScenarios[] = {
     {246, "all nodes are throttled", AllAreThrottled},
     {247, "a leader with a slow processor or link hands over", SlowLeaderHandsOver},
     {248, "a failover after a follower's pause", FailoverAfterAPause},
+    {249, "a leader with a long queue on a thin link hands over", LeaderWithALongQueueHandsOver},
 };
 
 }  // namespace

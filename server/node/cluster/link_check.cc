@@ -89,8 +89,7 @@ void LinkCheck::Judge(const Probe& probe) {
                  ? 0
                  : around_.now().boot_us +
                        std::max(kProbeAgainUs, kRestPerPadding * static_cast<Micros>(padding_us));
-  if (std::exchange(suspected_, is_slower) && is_slower)
-    around_.member().HandOverForLink(probe.first);
+  if (std::exchange(suspected_, is_slower) && is_slower) around_.member().HandOverForLink();
 }
 
 }  // namespace kvorum::server
