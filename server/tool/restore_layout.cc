@@ -111,7 +111,8 @@ Result<ShardMembers> ChooseMembers(const SavedCluster& saved, const Config& conf
 
   Result<ShardMembers> configured = ConfiguredMembers(config);
   if (!configured.ok() || !has_peers) return configured;
-  if (std::ranges::count(configured.value(), own.voters, &raft::Configuration::voters) == 0 ||
+  if (!raft::Configuration::Has(own.voters, config.Self().id) ||
+      std::ranges::count(configured.value(), own.voters, &raft::Configuration::voters) == 0 ||
       own.group.InUse() != (configured.value().size() > 1))
     return Refusal(
         "this node's data has other members or shards than its configuration: list the present "
