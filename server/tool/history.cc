@@ -282,7 +282,6 @@ Status NoCommandAt(const LogPosition& position) {
   return {StatusCode::kNotFound, "the log has no command at " + position.Text()};
 }
 
-// The commands at `position`, each with what the log knows of its sender.
 // Calls `visit(command, number, time)` for the command at `position`, or for all of its entry.
 template <class Visit>
 Status VisitPosition(const raft::Entry& entry, const LogPosition& position, const Visit& visit) {
@@ -298,6 +297,7 @@ Status VisitPosition(const raft::Entry& entry, const LogPosition& position, cons
   return Status::Ok();
 }
 
+// The commands at `position`, each with what the log knows of its sender.
 Status PrintPosition(const raft::Entry& entry, const LogPosition& position) {
   const auto print = [&entry](store::EnvelopeCommand& command, uint64_t number, UnixMs time) {
     const bool has_user = command.opcode == store::Opcode::kAs;
