@@ -83,6 +83,7 @@ Micros ReactorWatch::ProcessorTime() const {
 ReactorWatch::Finding ReactorWatch::Look() const {
   const Micros now = BootMicros();
   const Micros turned_at = turned_at_.load(std::memory_order_relaxed);
+  if (turned_at == 0) return Finding::kHangs;  // still starting: alive, but not ready
   if (now - turned_at < kTurnsAtLeastUs) return Finding::kTurns;
   const Micros worked_at = worked_at_.load(std::memory_order_relaxed);
   if (now - std::max(turned_at, worked_at) >= kStandsStillUs) return Finding::kStandsStill;

@@ -28,5 +28,9 @@ TEST(ReactorWatch, TellsALongCommandFromAThreadThatStandsStill) {
   EXPECT_EQ(watch.Look(), ReactorWatch::Finding::kHangs) << "an endless command is a failure";
 }
 
+TEST(ReactorWatch, AThreadBeforeItsFirstTurnIsAliveButNotReady) {
+  EXPECT_EQ(ReactorWatch().Look(), ReactorWatch::Finding::kHangs);
+}
+
 }  // namespace
 }  // namespace kvorum::server
