@@ -3,6 +3,7 @@
 
 Faults of single peer connections, as a proxy between the nodes causes them.
 """
+import re
 import select
 import socket
 import socketserver
@@ -11,6 +12,7 @@ import sys
 import threading
 import time
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 
 from kvorum_cluster import Cluster, free_port, wait_until
@@ -34,6 +36,8 @@ class Link(socketserver.BaseRequestHandler):
                         return
                     if source is self.request:
                         self.register(data)
+                        if self.name == self.server.refused:
+                            return
                         listener.sendall(data)
                     elif not self.drops_replies:
                         self.request.sendall(data)
@@ -51,6 +55,7 @@ class Proxy(socketserver.ThreadingTCPServer):
         super().__init__(("127.0.0.1", port), Link)
         self.target = free_port()
         self.links = {}  # the newest, by kind and sender
+        self.refused = None  # a kind and sender
 
 
 class Proxied(Cluster):
@@ -70,13 +75,16 @@ class PeerLinkFaults(unittest.TestCase):
             self.addCleanup(proxy.shutdown)
         self.enterContext(self.cluster).finish_starts()
         self.leader = self.cluster.wait_for_leader()
-        self.follower, spare = (number for number in self.cluster.nodes if number != self.leader)
-        self.cluster.kill(spare)
+        self.follower, self.spare = (number for number in self.cluster.nodes if number != self.leader)
+        self.cluster.kill(self.spare)
         self.client = self.enterContext(self.cluster.client(self.follower, proxy=True, timeout=60))
         self.work()
 
     def work(self):
         self.assertEqual(self.client("INCR", "n"), int(self.client("GET", "n")))
+
+    def is_above_zero(self, number, metric):
+        return re.search(rf"^{metric}\S* [0.]*[1-9]", self.cluster.page(number)[1], re.MULTILINE)
 
     def break_link(self, kind, sender, receiver, fault):
         links = self.cluster.proxies[receiver].links
@@ -91,6 +99,17 @@ class PeerLinkFaults(unittest.TestCase):
         until = time.monotonic() + 2
         while time.monotonic() < until:
             self.work()
+
+    def test_a_reply_waits_for_the_link_back_to_a_restarted_follower(self):
+        cluster, spare = self.cluster, self.spare
+        cluster.proxies[spare].refused = BULK, self.leader
+        cluster.start(spare)
+        wait_until(lambda: self.is_above_zero(spare, "kvorum_lag_seconds"), "the follower lags")
+        with ThreadPoolExecutor() as pool, cluster.client(spare, proxy=True, timeout=20) as client:
+            reply = pool.submit(client, "GET", "n")
+            wait_until(lambda: self.is_above_zero(spare, "kvorum_forwarded_total"), "the read is forwarded")
+            cluster.proxies[spare].refused = None
+            self.assertEqual(reply.result(), b"1")
 
     def test_a_link_that_loses_its_replies_is_replaced(self):
         self.break_link(BULK, self.leader, self.follower, "drops_replies")

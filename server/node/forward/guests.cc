@@ -87,7 +87,8 @@ void Guests::OnClose(NodeId from, uint64_t client) {
 
 void Guests::OnLinkReset(NodeId peer) {
   VisitAll(peer, [this](Session& session) { Unlink(session); });
-  replies_.erase(peer);
+  // The lost link may be an old one, whose end the peer has noticed long ago.
+  if (!around_.wire().IsConnected(peer)) replies_.erase(peer);
 }
 
 void Guests::Dismiss() {
@@ -126,6 +127,9 @@ Guests::Replies& Guests::RepliesFor(NodeId node, uint64_t start) {
 
 void Guests::Reply(const Session& session, ForwardedReply reply, bool logged) {
   if (session.closed()) return;
+  // Replies must not pile up for a dead node. A live one has seen the same reset, and asks again.
+  if (session.remote.forwarded().unlinked && !around_.wire().IsConnected(session.remote.node))
+    return;
   Replies& replies = RepliesFor(session.remote.node, session.remote.start);
   if (logged && replies.bytes + reply.bytes.size() > kCarriedBytes) return;
   if (reply.bytes.size() > kMaxRequestBytes) reply.bytes = "-ERR reply too large\r\n";
@@ -177,6 +181,8 @@ bool Guests::MayOvertake(NodeId node, Replies& replies, size_t bytes) const {
 void Guests::SendReplies() {
   for (auto& [node, replies] : replies_) {
     std::vector<ForwardedReply>& list = replies.replies;
+    // A node's link to the leader may be up before the link back.
+    if (list.empty() || !around_.wire().IsConnected(node)) continue;
     size_t sent = 0;
     while (sent < list.size() && around_.wire().QueuedBytes(node) < kCarriedBytes) {
       ForwardReply message{.start = replies.start};
