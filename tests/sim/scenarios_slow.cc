@@ -244,11 +244,14 @@ void SlowLeaderHandsOver(Lab& lab) {
   lab.Expect(next != story.leader && lab.leader() == next, "once");
 }
 
-// Each entry needs longer for the link than a transfer may take.
+// Writers that start one after the other keep the queue longer than a transfer may take.
 void LeaderWithALongQueueHandsOver(Lab& lab) {
   SlowStory story(lab);
   story.LimitLinksOf(story.leader, 400'000);
-  for (const NodeId at : {story.leader, story.slow, story.other}) story.Write(at, 10, 250'000);
+  for (int writer = 0; writer < 30; ++writer) {
+    story.Write(story.leader, 10, 20'000);
+    lab.Run(10'000);
+  }
   const auto replaced = [&] {
     return story.member(story.slow).Serves() || story.member(story.other).Serves();
   };
