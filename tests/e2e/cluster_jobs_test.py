@@ -92,6 +92,22 @@ class Jobs(unittest.TestCase):
         self.job("operations.md", "Add a node")
         self.assertEqual(site.shards("failures_tolerated"), [1, 1])
 
+    def test_a_restore_changes_the_members_only_on_request(self):
+        site = self.site
+        self.bootstrap(SECOND_SHARD)
+        self.job(BACKUP, "Sharded clusters")
+        for config in site.configs.values():
+            config.write_text(re.sub(r"( 3=\S+)(\n.*)( 4=\S+)", r"\3\2\1", config.read_text()))
+        (restore,) = recipe(BACKUP, "Restore to a new cluster")
+        site.kill(1)
+        site.run(f"sed 's/=127.0.0.1/=127.0.0.2/g' {site.configs[1]} >moved.conf")
+        self.assertIn("--new-members", site.run(restore.replace("/etc/kvorum/kvorum.conf", "moved.conf"), code=1))
+        site.start(1)
+        self.assert_has(CARTS)
+        self.restore_all(restore + " --new-members")
+        self.assertEqual([[node["id"] for node in nodes] for nodes in site.shards("nodes")], [[1, 2, 4], [3, 5, 6]])
+        self.assert_has(CARTS)
+
     def test_every_member_knows_the_last_backup(self):
         site = self.site
         self.bootstrap()
