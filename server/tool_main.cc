@@ -43,7 +43,7 @@ struct ToolCommand {
 };
 
 constexpr ToolCommand kCommands[] = {
-    {"call", 2, "--follow ", Target::kCluster, CallNode, true},
+    {"call", 2, "--follow --all-shards ", Target::kCluster, CallNode, true},
     {"status", 1, "--json ", Target::kCluster, ShowStatus},
     {"backup", 2, "--rate= --all-shards --all-groups --recent-log ", Target::kCluster, TakeBackup},
     {"restore", 1,
@@ -51,7 +51,7 @@ constexpr ToolCommand kCommands[] = {
      Target::kNode, RestoreKeys, false, "--to"},
     {"restore", 1,
      "--config= --dir= --new-members --cluster-id= --yes --index= --before= --skip= --history= "
-     "--hold-expiry --reset-users ",
+     "--allow-idle --hold-expiry --reset-users ",
      Target::kFiles, RestoreByConfig, false, "--config"},
     {"export", 2, "--match= --index= --before= --skip= --history= --for= ", Target::kFiles,
      ExportRdb},

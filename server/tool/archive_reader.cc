@@ -9,9 +9,12 @@ namespace kvorum::server {
 namespace {
 
 UnixMs LatestTimeIn(const ArchiveListing& listing) {
-  UnixMs latest = listing.logs.empty() ? listing.snapshots.back().time : 0;
+  UnixMs latest = 0;
   for (const ArchiveFile& log : listing.logs) latest = std::max(latest, log.time);
-  return latest;
+  if (listing.snapshots.empty()) return latest;
+  const ArchiveFile& snapshot = listing.snapshots.back();
+  const bool is_beyond_logs = listing.logs.empty() || listing.logs.back().last < snapshot.last;
+  return latest == 0 || is_beyond_logs ? std::max(latest, snapshot.time) : latest;
 }
 
 }  // namespace
@@ -66,9 +69,14 @@ Status ArchiveReader::Visit(Index first, Index last,
   return Status::Ok();
 }
 
+UnixMs ArchiveReader::LatestTime() const { return LatestTimeIn(listing_); }
+
 Result<raft::Entry> ArchiveReader::FirstFrom(UnixMs time) {
   std::optional<ArchiveFile> wanted;
   Index reached;
+  for (const ArchiveFile& snapshot : listing_.snapshots) {
+    if (snapshot.time != 0 && snapshot.time < time) reached = snapshot.last;
+  }
   // No missing entry can be the first one: an earlier time stands between the last gap and here.
   bool certain = true;
   for (const ArchiveFile& log : listing_.logs) {

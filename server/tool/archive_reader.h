@@ -21,6 +21,8 @@ class ArchiveReader {
   [[nodiscard]] const ArchiveListing& listing() const { return listing_; }
   // Visits the entries from `first` to `last`. A missing one is an error, as is one of `visit`.
   Status Visit(Index first, Index last, const std::function<Status(const raft::Entry&)>& visit);
+  // No write that this history has is later.
+  [[nodiscard]] UnixMs LatestTime() const;
   // The first entry at or after this time.
   Result<raft::Entry> FirstFrom(UnixMs time);
 

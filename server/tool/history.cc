@@ -17,6 +17,7 @@
 #include "server/tool/archive_reader.h"
 #include "server/tool/clean_break.h"
 #include "server/tool/commands.h"
+#include "server/tool/moment.h"
 #include "server/tool/redis_file.h"
 #include "server/tool/skip_list.h"
 #include "store/command/description.h"
@@ -146,49 +147,6 @@ std::vector<std::string> LinesOf(store::EnvelopeCommand& command) {
   return lines;
 }
 
-// The state right before a command.
-struct Moment {
-  static constexpr Index kEnd{UINT64_MAX};
-
-  Index entry = kEnd;
-  uint64_t command = 1;
-  std::optional<UnixMs> time;  // --before: `entry` is still to be found
-
-  [[nodiscard]] uint64_t CommandsOf(Index index) const {
-    return index == entry ? command - 1 : UINT64_MAX;
-  }
-  // By the time of the next entry, keys may have expired that were there at `time`.
-  [[nodiscard]] Index LastEntry() const { return time ? entry - 1 : entry; }
-  void Found(const raft::Entry& first) {
-    entry = first.index;
-    std::cerr << "the first entry from " << TimeText(*time) << " (UTC) on is " << entry.value()
-              << ", at " << TimeText(TimeOfEntry(first)) << "; --index chooses another\n";
-  }
-};
-
-Status BadIndex() {
-  return {StatusCode::kInvalid,
-          "--index takes a position as 'kvorum-tool log' prints it, such as 17.2"};
-}
-
-Result<Moment> MomentIn(const ToolArguments& arguments) {
-  Moment moment;
-  if (arguments.options.contains("--before")) {
-    moment.time = ParseTime(arguments.Option("--before"));
-    if (!moment.time)
-      return Status(
-          StatusCode::kInvalid,
-          "--before takes a time such as '2026-12-23 10:41:07Z' or 2026-12-23T11:41:07.113+01:00");
-  }
-  if (!arguments.options.contains("--index")) return moment;
-  if (moment.time) return Status(StatusCode::kInvalid, "give --index or --before, not both");
-  const std::optional<LogPosition> position = LogPosition::Parse(arguments.Option("--index"));
-  if (!position || position->command == 0U) return BadIndex();
-  moment.entry = position->entry;
-  moment.command = position->command.value_or(1);
-  return moment;
-}
-
 Status EndsAt(const std::string& path, Index last) {
   return {StatusCode::kNotFound, path + ": the log ends at " + std::to_string(last.value())};
 }
@@ -228,7 +186,9 @@ Loaded LoadFromNode(disk::Files& files, const std::string& path, Moment moment, 
 
 Loaded LoadFromArchive(disk::Files& files, const std::string& path, ArchiveReader& archive,
                        Moment moment, SkipList& skips) {
-  if (moment.time) {
+  if (moment.time && moment.allows_idle && archive.LatestTime() < *moment.time) {
+    moment.entry = archive.listing().Last() + 1;
+  } else if (moment.time) {
     const Result<raft::Entry> first = archive.FirstFrom(*moment.time);
     if (!first.ok()) return first.status();
     moment.Found(first.value());

@@ -221,7 +221,7 @@ Result<Config> ReadNodeConfig(const ToolArguments& arguments) {
 
 Status RestoreInto(const std::filesystem::path& draft, const RestoreLayout& layout,
                    ToolArguments arguments) {
-  if (!layout.history.empty()) arguments.options.emplace("--history", layout.history);
+  if (!layout.history.empty()) arguments.options["--history"] = layout.history;
   disk::PosixFiles files("");
   FirstState first(files, arguments, layout.source);
   const uint64_t cluster = layout.cluster_id != 0 ? layout.cluster_id : Entropy() | 1;
@@ -258,7 +258,9 @@ Status RestoreByConfig(const ToolArguments& arguments) {
             "the new cluster would have the id of this directory's cluster, whose other nodes "
             "would disrupt it: give a new --cluster-id NUMBER on every machine, or in every file"};
   }
-  std::cout << "Plan: restore " << layout.value().source << " into " << dir.string() << ", as node "
+  const std::string& history = layout.value().history;
+  std::cout << "Plan: restore " << (history.empty() ? "" : "history " + history + " of ")
+            << layout.value().source << " into " << dir.string() << ", as node "
             << layout.value().node.value() << " of the members";
   for (const NodeId id : layout.value().members) std::cout << ' ' << id.value();
   std::cout << ".\n";

@@ -8,8 +8,6 @@
 #include "resp/reply_reader.h"
 #include "server/config/cluster_nodes.h"
 #include "server/tls/verify_mode.h"
-#include "server/tool/commands.h"
-#include "server/tool/routed_client.h"
 
 namespace kvorum::server {
 namespace {
@@ -44,16 +42,6 @@ Status Enter(BlockingClient& client, const Credentials& credentials, const NodeA
   const bool needs_none =
       status.message().find("without any password configured") != std::string::npos;
   return needs_none ? Status::Ok() : status;
-}
-
-std::string FirstReachable(const Credentials& credentials, const std::string& addresses) {
-  const size_t comma = addresses.find(',');
-  const std::string first = addresses.substr(0, comma);
-  if (comma == std::string::npos) return addresses;
-  const auto client = Reach(credentials, first, std::chrono::seconds(3));
-  return client.ok() && client.value()->Call(Command{"PING"}).ok()
-             ? first
-             : FirstReachable(credentials, addresses.substr(comma + 1));
 }
 
 }  // namespace
@@ -112,19 +100,6 @@ Result<std::vector<std::string>> ValuesOrError(const Result<std::string>& reply)
   std::vector<std::string> values = resp::ValuesIn(reply.value());
   if (reply.value().starts_with('-')) return Status(StatusCode::kInvalid, values[0]);
   return values;
-}
-
-// One value a line, as redis-cli prints into a pipe.
-Status CallNode(const ToolArguments& arguments) {
-  const Credentials credentials = Credentials::From(arguments);
-  const std::string node = FirstReachable(credentials, arguments.words[0]);
-  const Command command(arguments.words.begin() + 1, arguments.words.end());
-  const auto values = arguments.Has("--follow")
-                          ? RoutedClient(credentials, node).Demand(0, {command})
-                          : DemandAt(credentials, node, command);
-  if (!values.ok()) return values.status();
-  for (const std::string& value : values.value()) std::cout << value << '\n';
-  return Status::Ok();
 }
 
 }  // namespace kvorum::server

@@ -3,12 +3,12 @@
 
 #include <xxhash.h>
 #include <algorithm>
-#include <set>
 
 #include "disk/posix_files.h"
 #include "disk/snapshot_store.h"
 #include "server/archive/archive_files.h"
 #include "server/config/cluster_nodes.h"
+#include "server/tool/archived_cluster.h"
 #include "server/tool/cluster_job.h"
 #include "server/tool/history.h"
 #include "server/tool/manifest.h"
@@ -18,8 +18,8 @@ namespace {
 
 struct SavedShard {
   std::string path;
-  raft::Configuration members{};  // empty in an archive
-  std::string history{};          // in an archive; empty: --history, or the only one
+  raft::Configuration members;
+  std::string history{};  // in an archive
 };
 
 struct SavedCluster {
@@ -41,31 +41,18 @@ Result<SavedCluster> ReadBackup(const std::vector<std::string>& paths) {
          {file.value()->cluster_id(), meta.index.value(), meta.term.value()})
       saved.fingerprint += disk::Hex16(number);
   }
-  std::ranges::sort(saved.shards, {}, [](const SavedShard& shard) {
-    return shard.members.group.slots.ranges.front().first;
-  });
   return saved;
 }
 
-// Nothing, unless the archive has exactly one history for each of `count` shards.
-std::optional<std::vector<SavedShard>> ArchivedShards(
-    const std::string& dir, const std::map<History, ArchiveListing>& histories, size_t count) {
-  if (count < 2 || histories.size() != count) return std::nullopt;
-  disk::PosixFiles files("");
-  std::set<uint64_t> branches;
-  std::set<std::pair<uint16_t, std::string>> by_slot;
-  for (const auto& [history, listing] : histories) {
-    if (listing.snapshots.empty() || !branches.insert(history.branch).second) return std::nullopt;
-    const auto file =
-        disk::SnapshotReader::OpenFile(files, disk::JoinPath(dir, listing.snapshots.back().Name()));
-    if (!file.ok()) return std::nullopt;
-    by_slot.emplace(file.value()->meta().configuration.group.slots.ranges.front().first,
-                    history.Name());
+Result<SavedCluster> ReadArchivedCluster(const std::string& dir, const ToolArguments& arguments) {
+  const auto shards = FindArchivedShards(dir, arguments);
+  if (!shards.ok()) return shards.status();
+  SavedCluster saved{{}, arguments.Option("--index") + " " + arguments.Option("--skip")};
+  for (const ArchivedShard& shard : shards.value()) {
+    saved.shards.push_back({dir, shard.members, shard.history});
+    saved.fingerprint += shard.history + disk::Hex16(shard.last.value());
   }
-  std::vector<SavedShard> shards;
-  shards.reserve(count);
-  for (const auto& [slot, name] : by_slot) shards.push_back({.path = dir, .history = name});
-  return shards;
+  return saved;
 }
 
 Result<bool> HasThisMachine(const ShardMembers& shards, const Config& config) {
@@ -84,8 +71,9 @@ Result<bool> HasThisMachine(const ShardMembers& shards, const Config& config) {
 Result<ShardMembers> ConfiguredMembers(const Config& config) {
   if (!config.join.empty())
     return Refusal(
-        "a configuration with join names no members, and the source lacks this node: list all "
-        "present nodes in every file, without join, and add --new-members on every machine");
+        "this node was no member at the time of the source: add it after the restore. Or list all "
+        "nodes in cluster-nodes or cluster-shard lines of every file, remove join and learner, and "
+        "add --new-members on every machine");
   ShardMembers shards;
   for (const FirstGroup& line : config.first_groups.empty()
                                     ? std::vector{FirstGroup{.nodes = config.cluster_nodes}}
@@ -165,23 +153,20 @@ Result<RestoreLayout> DeriveLayout(const ToolArguments& arguments, const Config&
   const auto histories = ListArchive(files, first);
   if (histories.ok() && histories.value().empty())
     return RestoreLayout{first, self->id, {self->id}, {}, config.cluster_id};
-  if (histories.ok()) {
-    // Each shard's node reads its own history, so only a time can be common to all.
-    const size_t count = std::max<size_t>(config.first_groups.size(), 1);
-    SavedCluster archive{ArchivedShards(first, histories.value(), count)
-                             .value_or(std::vector(count, SavedShard{first})),
-                         "archive" + arguments.Option("--before")};
-    if (config.first_groups.empty())
-      archive.fingerprint += arguments.Option("--index") + arguments.Option("--skip");
-    return PlaceNode(archive, config, self->id, arguments.Has("--new-members"));
-  }
-  const Result<SavedCluster> backup = ReadBackup(paths.value());
-  if (!backup.ok()) return backup.status();
-  if (paths.value().size() == 1 && backup.value().shards[0].members.group.slots != SlotSet())
+  Result<SavedCluster> read =
+      histories.ok() ? ReadArchivedCluster(first, arguments) : ReadBackup(paths.value());
+  if (!read.ok()) return read.status();
+  SavedCluster& saved = read.value();
+  std::ranges::sort(saved.shards, {}, [](const SavedShard& shard) {
+    return shard.members.group.slots.ranges.front().first;
+  });
+  if (saved.shards.size() == 1 && saved.shards[0].members.group.slots != SlotSet())
     return Refusal(
         "this backup has only one of several shards: see docs/backup-and-recovery.md, Replace a "
         "lost shard");
-  return PlaceNode(backup.value(), config, self->id, arguments.Has("--new-members"));
+  if (saved.shards.size() == 1 && config.first_groups.size() > 1)
+    return Refusal("the source has one shard: replace the cluster-shard lines with cluster-nodes");
+  return PlaceNode(saved, config, self->id, arguments.Has("--new-members"));
 }
 
 }  // namespace kvorum::server

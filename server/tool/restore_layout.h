@@ -19,7 +19,7 @@ struct RestoreLayout {
   raft::Configuration::Ids members;
   std::map<NodeId, std::string> addresses{};  // none: the configurations have them
   uint64_t cluster_id = 0;                    // 0: a random one, for a node that the others join
-  std::string history{};                      // this shard's in an archive, if the tool can tell
+  std::string history{};                      // this shard's, in an archive
 };
 
 // The first word of `arguments` is the source.

@@ -142,7 +142,7 @@ for a snapshot and a log of each flushed shard in TMPDIR.
     {.command = "restore",
      .summary = "Create the data directory of a new cluster, or copy keys into a running one.",
      .synopsis = R"(       kvorum-tool restore <source> --config FILE [MOMENT] [SKIP] [--yes]
-                   [--dir DIR] [--new-members] [--hold-expiry] [--reset-users]
+                   [--dir DIR] [--new-members] [--allow-idle] [--hold-expiry] [--reset-users]
        kvorum-tool restore <source> <new directory> <node id> [MOMENT] [SKIP]
                    [--members ID,ID... --cluster-id NUMBER] [--shard SHARD]
                    [--hold-expiry] [--reset-users]
@@ -152,6 +152,7 @@ for a snapshot and a log of each flushed shard in TMPDIR.
      .details = R"(Run the first form on every machine, with that node's configuration.
     --dir DIR                the data directory, if the file names none
     --new-members            take the members from the file, not from the backup
+    --allow-idle             accept a shard whose archive ends before the time of --before
     --cluster-id NUMBER      the new cluster's id, if this source was restored before
     --yes                    do not ask before present data is moved aside
 The second form creates a single node, which other nodes can join.
@@ -216,11 +217,12 @@ check, and prints the last index and term.
      .summary = "Send one command to a node.",
      .synopsis =
          R"(       kvorum-tool call [--tls] [--cacert FILE] [--cert FILE --key FILE] [--sni NAME]
-                   [--user NAME] [--follow] <host:port> <command> [argument ...]
+                   [--user NAME] [--follow] [--all-shards] <host:port> <command> [argument ...]
 )",
      .details = "Prints one value per line. It follows MOVED only with --follow. Without an "
                 "address, it asks\n"
-                "the first node of --cluster that answers.\n",
+                "the first node of --cluster that answers. With --all-shards, it asks each shard's "
+                "leader.\n",
      .connects = true},
     {.command = "alive",
      .summary = "Check that the kvorum-server in this container is running.",

@@ -250,29 +250,65 @@ class Jobs(unittest.TestCase):
         self.assertIn("new --cluster-id", self.on_machine(1, restore + f" --history {history}", code=1))
         self.on_machine(1, restore + f" --history {history} --cluster-id 7")
 
+    def recovery_to_now(self, shards):
+        """Returns the restore command, and then writes to the first shard."""
+        archive = self.site.folder / "archive"
+        wait_until(lambda: len({file.name[:33] for file in archive.glob("*.snap")}) == shards, "all histories")
+        moment = int(time.time()) + 4
+        wait_until(lambda: time.time() > moment + 0.5, "a later time")
+        self.site.send("SET", "{b}later", shards)
+        wait_until(lambda: any(int(file.stem[-16:], 16) > moment * 1000 for file in archive.glob("*.log")), "archived")
+        restore, _ = recipe(BACKUP, "Point-in-time recovery")
+        return restore.replace("2026-12-23 10:41:07", time.strftime("%F %T", time.gmtime(moment)))
+
+    def resume_expiry(self):
+        site = self.site
+        wait_until(lambda: all(site.info(n)["ready"] for n in site.running), "all nodes")
+        site.run(recipe(BACKUP, "Point-in-time recovery")[1])
+
     def test_point_in_time_recovery_of_a_busy_and_an_idle_shard(self):
         site = self.site
         site.extra += f"archive-dir {site.folder}/archive\narchive-interval 50\n"
         self.bootstrap(SECOND_SHARD)
         slots = site.shards("slots")
-        wait_until(lambda: len({file.name[:33] for file in site.folder.glob("archive/*.snap")}) == 2, "two histories")
-        moment = int(time.time()) + 4
-        wait_until(lambda: time.time() > moment + 0.5, "a later time")
-        site.send("SET", "{b}later", 1)  # in the first shard
-        wait_until(lambda: any(b"later" in file.read_bytes() for file in site.folder.glob("archive/*.log")), "archived")
+        restore = self.recovery_to_now(shards=2)
         site.kill(*site.running)
-        restore, resume = recipe(BACKUP, "Point-in-time recovery")
-        restore = restore.replace("2026-12-23 10:41:07", time.strftime("%F %T", time.gmtime(moment)))
-        (cluster,) = {re.search(r"new cluster (\w+)", self.on_machine(n, restore))[1] for n in (1, 2, 3)}
-        index = re.search(r"--index \d+", self.on_machine(4, restore, code=1))[0]
-        for machine in 4, 5, 6:
-            self.on_machine(machine, re.sub("--before.*", f"{index} --cluster-id 0x{cluster}", restore))
-        site.start(*site.configs)
-        wait_until(lambda: all(site.info(n)["ready"] for n in site.running), "all nodes")
-        for machine in 1, 4:
-            site.run(resume.replace("--follow", f"--follow kv{machine}.example"))
+        self.assertIn("--allow-idle", self.on_machine(1, restore, code=1))
+        for line in re.sub("--before.*", "--index 9", restore), restore + " --skip 9.1":
+            self.assertIn("each has its own log", self.on_machine(1, line, code=1))
+        restore += " --allow-idle"
+        first, second = sorted({file.name[:33] for file in site.folder.glob("archive/*.snap")})
+        site.run(f"mkdir half; cp archive/{first}* half")
+        self.assertIn("no shard with the slots", self.on_machine(1, restore.replace("/archive", "half"), code=1))
+        self.assertIn("begins after", self.on_machine(1, re.sub(r'"\d{4}', '"2001', restore), code=1))
+        for machine in 1, 2, 3:
+            self.on_machine(machine, restore)
+        site.start(1, 2, 3)
+        wait_until(lambda: len({file.name[:33] for file in site.folder.glob("archive/*.snap")}) == 3, "a new history")
+        self.assertIn(f"--history {second}", self.on_machine(4, restore, code=1))
+        for machine, history in (4, first), (5, second), (6, f"{first},{second}"):
+            self.on_machine(machine, restore.replace('Z"', '+00:00"') + f" --history {history}")
+        site.start(4, 5, 6)
+        self.resume_expiry()
         self.assert_has(CARTS | {"{b}later": None})
         self.assertEqual(site.shards("slots"), slots)
+
+    def test_point_in_time_recovery_to_both_sides_of_a_split(self):
+        site = self.site
+        site.extra += f"archive-dir {site.folder}/archive\narchive-interval 50\n"
+        self.bootstrap()
+        before = self.recovery_to_now(shards=1)
+        before += " --history " + next(site.folder.glob("archive/*.snap")).name[:33]
+        self.job("sharding.md", "Split a shard")
+        after = self.recovery_to_now(shards=2)
+        self.restore_all(after + " --allow-idle")
+        self.resume_expiry()
+        self.assert_has(CARTS | {"{b}later": b"1"})
+        site.kill(4, 5, 6)
+        self.assertIn("no member at the time", self.on_machine(4, before, code=1))
+        self.restore_all(before)
+        self.resume_expiry()
+        self.assert_has(CARTS | {"{b}later": None})
 
     def test_a_killed_restore_can_be_repeated(self):
         site = self.site
