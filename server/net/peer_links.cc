@@ -194,7 +194,11 @@ void PeerLinks::NoteRejection(std::string_view why) {
 void PeerLinks::SendToPeer(NodeId to, PeerMessage message) {
   const auto it = dialled_.find(to);
   if (it == dialled_.end()) return;
-  Dialled& link = *it->second.links[LinkFor(message) == LinkKind::kControl ? 0 : 1];
+  // This report takes any link that is up, because it may say that the other one is down.
+  const bool takes_control = std::holds_alternative<SilentNodes>(message)
+                                 ? it->second.links[0]->connected()
+                                 : LinkFor(message) == LinkKind::kControl;
+  Dialled& link = *it->second.links[takes_control ? 0 : 1];
   // A node that cannot reach a peer must not look healthy there.
   if (!link.connected() || !SendBack(to, message)) link.Send(message);
 }

@@ -15,7 +15,7 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 
-from kvorum_cluster import Cluster, free_port, wait_until
+from kvorum_cluster import Cluster, ReplyError, free_port, wait_until
 
 SERVER = sys.argv.pop(1)
 CONTROL, BULK = 1, 2
@@ -110,6 +110,18 @@ class PeerLinkFaults(unittest.TestCase):
             wait_until(lambda: self.is_above_zero(spare, "kvorum_forwarded_total"), "the read is forwarded")
             cluster.proxies[spare].refused = None
             self.assertEqual(reply.result(), b"1")
+
+    def test_reads_end_at_a_follower_that_lacks_one_link_from_its_leader(self):
+        cluster, proxy = self.cluster, self.cluster.proxies[self.spare]
+        cluster.start(self.spare)
+        for kind in CONTROL, BULK:
+            wait_until(lambda: cluster.page(self.spare, "/readyz")[0] == 200, "a ready node")
+            proxy.refused = kind, self.leader
+            proxy.links[proxy.refused].is_closed = True
+            wait_until(lambda: self.work() or "leader" in cluster.page(self.spare, "/readyz")[1], "no leader")
+            with cluster.client(self.spare, proxy=True) as client:
+                self.assertRaisesRegex(ReplyError, "CLUSTERDOWN", client, "GET", "n")
+            proxy.refused = None
 
     def test_a_link_that_loses_its_replies_is_replaced(self):
         self.break_link(BULK, self.leader, self.follower, "drops_replies")

@@ -28,7 +28,12 @@ void Liveness::ReportIfDue() {
   SilentNodes report{silent_};
   if (around_.member().lag().is_severe()) report.nodes.push_back(around_.config().node_id);
   for (const auto& [id, peer] : peers_) {
-    if (around_.wire().IsConnected(id)) around_.wire().SendToPeer(id, report);
+    const bool is_connected = around_.wire().IsConnected(id);
+    if (!is_connected && FindLive(id) == nullptr) continue;
+    SilentNodes told = report;
+    // One of the links may still work. Then that peer must not wait for replies on the other.
+    if (!is_connected) told.nodes.push_back(id);
+    around_.wire().SendToPeer(id, std::move(told));
   }
 }
 
