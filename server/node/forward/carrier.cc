@@ -239,6 +239,7 @@ Carrier::Outgoing Carrier::AllOpen(NodeId leader, Term term) const {
 
 void Carrier::OnLeadership(NodeId leader, Term term) {
   ++link_;
+  if (term != Term()) ExtendTimeouts(term - 1);
   Settle(Outcome::kNotExecuted, [&](const Pending& pending) {
     return !pending.write && (pending.term != term || pending.leader != leader);
   });
@@ -316,7 +317,21 @@ Micros Carrier::ExpiryOf(const Pending& pending, Micros timeout) const {
                   pending.at + kMostTimeouts * timeout);
 }
 
-void Carrier::NoteInterruption() { interrupted_at_ = around_.member().answer_clock().Now(); }
+// Commands that have long waited in the leader's queue must not expire at the moment of a failover,
+// which is about to tell their outcome. So half of the timeout is left to them.
+void Carrier::ExtendTimeouts(Term since) {
+  const Micros earliest = around_.member().answer_clock().Now() -
+                          Micros{around_.config().indoubt_timeout_ms} * 1000 / 2;
+  for (auto it = pending_.rbegin(); it != pending_.rend(); ++it) {
+    if (it->second.at <= interrupted_at_ || it->second.term < since) break;
+    it->second.at = std::max(it->second.at, earliest);
+  }
+}
+
+void Carrier::NoteInterruption() {
+  ExtendTimeouts(Term());
+  interrupted_at_ = around_.member().answer_clock().Now();
+}
 
 void Carrier::Expire(Micros timeout) {
   ExpireWaits();

@@ -119,6 +119,7 @@ class Carrier {
   }
   [[nodiscard]] bool AwaitsApply(const Pending& answered) const;
   [[nodiscard]] Micros ExpiryOf(const Pending& pending, Micros timeout) const;
+  void ExtendTimeouts(Term since);
   void NoteInterruption();
   void ExpireWaits();
   void FindCommitted();
