@@ -18,6 +18,8 @@ constexpr size_t kLeastQueuedBytes = size_t{32} << 10;
 // Beyond the factor by which a leader's link is shared among its followers.
 constexpr size_t kFasterBy = 2;
 constexpr Micros kProbeLostUs = 30'000'000;
+// With bursts of writes, the second probe comes only with the next burst.
+constexpr Micros kSuspicionUs = 60'000'000;
 // After a probe that finds nothing, at least. The padding takes no more than 5% of a link.
 constexpr Micros kProbeAgainUs = 2'000'000;
 constexpr Micros kRestPerPadding = 20;
@@ -33,7 +35,7 @@ void LinkCheck::Tend() {
   const bool is_slow = core.commit() < std::exchange(proposed_, core.log().last_index());
   slow_looks_ =
       around_.member().Serves() ? std::clamp(slow_looks_ + (is_slow ? 1 : -1), 0, kSlowCommits) : 0;
-  suspected_ = suspected_ && slow_looks_ > 0;
+  if (!around_.member().Serves()) suspected_until_ = 0;
   if (slow_looks_ == kSlowCommits && around_.machine().feature_level() >= store::kLongLogLevel)
     Send();
 }
@@ -52,6 +54,9 @@ void LinkCheck::Send() {
                            [&](NodeId id) { return core.ProgressOf(id)->match(); });
   const raft::Progress& first = *core.ProgressOf(ids[0]);
   if (first.inflight_bytes() < kLeastQueuedBytes || core.IsBusy(ids[0])) return;
+  // A large entry that has just arrived still counts as in flight, but no longer fills the link.
+  if (std::exchange(probed_match_, first.match()) == first.match() && now < suspected_until_)
+    return;
   probe_ = Probe{now, ids[0], first.inflight_bytes()};
   look_at_ = now + kProbeLostUs;
   around_.wire().SendToPeer(ids[0], LinkProbe{static_cast<uint64_t>(now), ids[1], ""});
@@ -89,7 +94,9 @@ void LinkCheck::Judge(const Probe& probe) {
                  ? 0
                  : around_.now().boot_us +
                        std::max(kProbeAgainUs, kRestPerPadding * static_cast<Micros>(padding_us));
-  if (std::exchange(suspected_, is_slower) && is_slower) around_.member().HandOverForLink();
+  const Micros now = around_.now().boot_us;
+  if (is_slower && now < suspected_until_) around_.member().HandOverForLink();
+  suspected_until_ = is_slower ? now + kSuspicionUs : 0;
 }
 
 }  // namespace kvorum::server

@@ -39,10 +39,11 @@ class LinkCheck {
 
   Surroundings& around_;
   std::optional<Probe> probe_;
-  Index proposed_;  // at the last look
+  Index proposed_;      // at the last look
+  Index probed_match_;  // of the first follower, at the last probe
   Micros look_at_ = 0;
   int slow_looks_ = 0;
-  bool suspected_ = false;
+  Micros suspected_until_ = 0;
 };
 
 }  // namespace kvorum::server
