@@ -261,6 +261,30 @@ void LeaderWithALongQueueHandsOver(Lab& lab) {
   story.AwaitWriters();
 }
 
+// The queue is empty between the bursts.
+void LeaderHandsOverBetweenBursts(Lab& lab) {
+  SlowStory story(lab);
+  story.LimitLinksOf(story.leader, 200'000);
+  story.Write(story.leader, 4, 250'000, kOneSecond);
+  story.AwaitWriters();
+  lab.Expect(lab.leader() != story.leader, "the leader hands over");
+}
+
+// The follower's writes wait for the link for longer than indoubt-timeout.
+void FailoverDecidesALongWait(Lab& lab) {
+  SlowStory story(lab);
+  const Micros timeout = Micros{lab.node(story.other).node().config().indoubt_timeout_ms} * 1000;
+  story.LimitLinksOf(story.leader, 20'000);
+  for (int i = 0; i < 4; ++i) story.Write(story.other, 1, 250'000);
+  lab.Run(timeout + kOneSecond / 2);
+  if (lab.rng.OneIn(1, 2)) {
+    lab.Kill(story.leader);
+  } else {
+    lab.node(story.leader).Pause(2 * kOneSecond);
+  }
+  story.AwaitWriters();
+}
+
 void FailoverAfterAPause(Lab& lab) {
   SlowStory story(lab);
   const Micros pause = lab.Random(100'000, 300'000);
@@ -285,6 +309,8 @@ constexpr Scenario kSlowScenarios[] = {
     {247, "a leader with a slow processor or link hands over", SlowLeaderHandsOver},
     {248, "a failover after a follower's pause", FailoverAfterAPause},
     {249, "a leader with a long queue on a thin link hands over", LeaderWithALongQueueHandsOver},
+    {250, "a leader with a thin link hands over between bursts", LeaderHandsOverBetweenBursts},
+    {251, "a failover decides writes that have waited long", FailoverDecidesALongWait},
 };
 
 }  // namespace
