@@ -35,7 +35,8 @@ def limited(node: KvorumNode, peers: Iterable[KvorumNode], bytes_per_s: float) -
     dialled = [line.split()[3].rpartition(":")[2] for peer in peers
                for line in call(f"ss -Htnp dport = :{peer.peer_port}").splitlines()
                if f"pid={node.process.pid}," in line]
-    call("ip link set lo mtu 9000")
+    # A packet that is larger than the queue would never pass.
+    call("ip link set lo mtu 9000 gso_max_size 16384")
     call("tc qdisc add dev lo root handle 1: htb")
     try:
         for flow, side in ("1:1", "dport"), ("1:2", "sport"):
@@ -46,4 +47,4 @@ def limited(node: KvorumNode, peers: Iterable[KvorumNode], bytes_per_s: float) -
         yield
     finally:
         call("tc qdisc del dev lo root")
-        call("ip link set lo mtu 65536")
+        call("ip link set lo mtu 65536 gso_max_size 65536")
