@@ -30,10 +30,17 @@ struct SlotRange {
   friend bool operator==(const SlotRange&, const SlotRange&) = default;
 };
 
+// The range of a split whose new shard starts empty.
+inline constexpr SlotRange kNoSlots{1, 0};
+
 // All slots, unless others are given.
 struct SlotSet {
   std::vector<SlotRange> ranges{SlotRange()};  // ascending
 
+  static SlotSet Of(SlotRange range) {
+    return {std::vector<SlotRange>(range.IsValid() ? 1 : 0, range)};
+  }
+  [[nodiscard]] bool empty() const { return ranges.empty(); }
   [[nodiscard]] bool Has(uint32_t slot) const {
     return std::ranges::any_of(ranges, [slot](SlotRange range) { return range.Has(slot); });
   }
@@ -42,11 +49,13 @@ struct SlotSet {
              return range.Has(part.first) && range.Has(part.last);
            });
   }
-  // The set must cover `part`.
+  // Unlike in Covers, `part` may span adjacent ranges.
+  [[nodiscard]] bool Contains(SlotRange part) const { return Of(part).Minus(*this).empty(); }
+  [[nodiscard]] bool Overlaps(SlotRange part) const { return Without(part) != *this; }
   [[nodiscard]] SlotSet Without(SlotRange part) const {
     std::vector<SlotRange> rest;
     for (const SlotRange range : ranges) {
-      if (!range.Has(part.first)) {
+      if (std::max(range.first, part.first) > std::min(range.last, part.last)) {
         rest.push_back(range);
         continue;
       }
@@ -60,18 +69,17 @@ struct SlotSet {
   // The result may have no ranges.
   [[nodiscard]] SlotSet Minus(const SlotSet& other) const {
     SlotSet rest = *this;
-    for (const SlotRange theirs : other.ranges) {
-      for (const SlotRange own : ranges) {
-        const SlotRange both{std::max(own.first, theirs.first), std::min(own.last, theirs.last)};
-        if (both.IsValid()) rest = rest.Without(both);
-      }
-    }
+    for (const SlotRange theirs : other.ranges) rest = rest.Without(theirs);
     return rest;
   }
-  [[nodiscard]] bool IsValid() const {
+  // Joins all adjacent ranges.
+  [[nodiscard]] SlotSet With(SlotRange part) const {
+    return SlotSet().Minus(SlotSet().Minus(*this).Without(part));
+  }
+  [[nodiscard]] bool IsValid() const { return !empty() && IsValidOrEmpty(); }
+  [[nodiscard]] bool IsValidOrEmpty() const {
     const auto overlap = [](SlotRange a, SlotRange b) { return a.last >= b.first; };
-    return !ranges.empty() && ranges.size() <= kMaxSlotRanges &&
-           std::ranges::all_of(ranges, &SlotRange::IsValid) &&
+    return ranges.size() <= kMaxSlotRanges && std::ranges::all_of(ranges, &SlotRange::IsValid) &&
            std::ranges::adjacent_find(ranges, overlap) == ranges.end();
   }
   [[nodiscard]] size_t size() const {
@@ -96,7 +104,7 @@ struct SlotSet {
   void Load(Reader& in) {
     ranges.resize(in.U8());
     for (SlotRange& range : ranges) range = {in.U16(), in.U16()};
-    if (!IsValid()) in.Fail();
+    if (!IsValidOrEmpty()) in.Fail();
   }
   friend bool operator==(const SlotSet&, const SlotSet&) = default;
 };

@@ -38,7 +38,7 @@ void PrintVoters(const raft::SnapshotMeta& meta, std::ostream& out) {
   if (c.group.InUse())
     out << " group " << Hex16(c.group.branch.value()) << " slots " << c.group.slots.Text();
   if (c.group.IsRestored()) out << " generation " << c.group.generation;
-  if (c.group.division) out << " closed " << c.group.division->range.Text();
+  if (c.group.division) out << " closed " << SlotSet::Of(c.group.division->range).Text();
 }
 
 void PrintRecord(const std::string& file, uint64_t batch, const Record& record, std::ostream& out) {

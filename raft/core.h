@@ -240,8 +240,8 @@ class Core {
   // configuration; when that is committed, the leader of the day proposes the second step by
   // itself.
   ChangeResult ProposeChange(const Change& change);
-  // Proposes a configuration with the same members: other addresses, or the place of a restored
-  // group.
+  // Proposes a configuration with the same members: other addresses, the place of a restored
+  // group, or the CUT or ADOPT of a slot migration.
   ChangeResult ProposeRevision(const Configuration& next);
   // A division (raft/division.cc). ProposeCut begins it, unless CutRefusal has a reason against
   // that. `founders` are sorted.
@@ -251,7 +251,7 @@ class Core {
   // This member leads, and the cut is committed. Only then may the next three be called.
   [[nodiscard]] bool MayDecideDivision() const;
   [[nodiscard]] bool FoundersHaveCut() const;
-  void ProposeGive();
+  void ProposeGive(uint64_t receiver_epoch = 0);
   void ProposeKeep();
   // The group of this branch exists. True: this member was waiting to found it, and is its voter
   // now.

@@ -9,6 +9,9 @@
 // All four entries are configurations. CUT closes a range of slots. The old group alone decides, so
 // it never waits for a node that may be dead. It gives the range away only when the cut is on the
 // disks of all founders. Why one entry is not enough: docs/decisions/0021-groups.md.
+//
+// A slot migration ends with the same entries, but without founders or a fork
+// (docs/decisions/0037-slot-migration.md).
 #include <algorithm>
 
 #include "base/check.h"
@@ -25,8 +28,7 @@ std::optional<ChangeError> Core::CutRefusal(const Configuration::Ids& founders,
       std::ranges::any_of(founders, joins)) {
     return ChangeError::kNotFounder;
   }
-  const SlotSet& slots = now.group.slots;
-  if (!slots.Covers(range) || !slots.Without(range).IsValid()) return ChangeError::kBadRange;
+  if (!MaySplit(now.group, range)) return ChangeError::kBadRange;
   return std::nullopt;
 }
 
@@ -64,12 +66,12 @@ bool Core::FoundersHaveCut() const {
   return std::ranges::all_of(division.founders, has_cut);
 }
 
-void Core::ProposeGive() {
+void Core::ProposeGive(uint64_t receiver_epoch) {
   KV_CHECK(MayDecideDivision());
   Configuration next = configuration();
   const Division division = *std::exchange(next.group.division, std::nullopt);
   next.group.slots = next.group.slots.Without(division.range);
-  ++next.group.epoch;
+  next.group.epoch = std::max(next.group.epoch, receiver_epoch) + 1;
   for (const NodeId id : division.founders) {
     std::erase(next.learners, id);
     next.addresses.erase(id);
@@ -96,7 +98,7 @@ bool Core::Found(Branch branch) {
   first.removed_up_to = old.removed_up_to;
   first.addresses = old.addresses;
   std::erase_if(first.addresses, [&](const auto& one) { return !first.Contains(one.first); });
-  first.group = {branch, old.group.epoch + 1, {{division.range}}, std::nullopt};
+  first.group = {branch, old.group.epoch + 1, SlotSet::Of(division.range), std::nullopt};
 
   CommitTo(division.cut);  // the new group exists only behind a committed cut
   AppendOwn(log_.last_term(), first);

@@ -22,6 +22,9 @@ struct Division {
   SlotRange range;
   std::vector<NodeId> founders;  // sorted; learners
 
+  // The range goes to an existing shard, which `branch` names.
+  [[nodiscard]] bool IsMigration() const { return founders.empty(); }
+
   friend bool operator==(const Division&, const Division&) = default;
 };
 
@@ -74,13 +77,17 @@ inline Branch BranchBehind(Branch parent, Index cut, Term term) {
   return Branch(hash | 1);
 }
 
+// Stands in place of the number of founders.
+inline constexpr uint8_t kMigrationMark = 0xFF;
+
 inline void PutGroup(std::string& out, const Group& group) {
   PutU64(out, group.branch.value());
   PutU64(out, group.epoch);
   group.slots.Save(out);
   if (!group.division) return PutU8(out, 0);
   const Division& division = *group.division;
-  PutU8(out, static_cast<uint8_t>(division.founders.size()));
+  PutU8(out,
+        division.IsMigration() ? kMigrationMark : static_cast<uint8_t>(division.founders.size()));
   for (const NodeId id : division.founders) PutU64(out, id.value());
   PutU64(out, division.cut.value());
   PutU64(out, division.branch.value());
@@ -91,25 +98,36 @@ inline void PutGroup(std::string& out, const Group& group) {
 inline Group ReadGroup(Reader& in) {
   Group group{.branch = Branch(in.U64()), .epoch = in.U64()};
   group.slots.Load(in);
-  std::vector<NodeId> founders(in.U8());
+  const uint8_t count = in.U8();
+  std::vector<NodeId> founders(count == kMigrationMark ? 0 : count);
   for (NodeId& id : founders) id = NodeId(in.U64());
-  if (!founders.empty()) {
+  if (count != 0) {
     group.division =
         Division{Index(in.U64()), Branch(in.U64()), {in.U16(), in.U16()}, std::move(founders)};
   }
   return group;
 }
 
+inline bool MaySplit(const Group& group, SlotRange range) {
+  return range == kNoSlots || (group.slots.Covers(range) && group.slots.Without(range).IsValid());
+}
+
+inline bool MayMigrate(const Group& group, SlotRange range) {
+  return group.epoch != 0 && range.IsValid() && group.slots.Contains(range) &&
+         group.slots.Without(range).IsValidOrEmpty();
+}
+
 // `learners` are sorted.
 inline bool IsValid(const Group& group, const std::vector<NodeId>& learners) {
-  if (!group.slots.IsValid()) return false;
+  if (!group.slots.IsValidOrEmpty()) return false;
   if (group.generation > kMaxGeneration || group.rejoining > Rejoining::kSawOriginal) return false;
   const bool is_whole = group.branch == Branch() && group.slots.Covers({});
   if (group.epoch == 0 && !is_whole && !group.Waits()) return false;
   if (!group.division) return true;
   const Division& division = *group.division;
-  return group.slots.Covers(division.range) && group.slots.Without(division.range).IsValid() &&
-         !division.founders.empty() && std::ranges::is_sorted(division.founders) &&
+  const bool fits =
+      division.IsMigration() ? MayMigrate(group, division.range) : MaySplit(group, division.range);
+  return fits && std::ranges::is_sorted(division.founders) &&
          std::ranges::includes(learners, division.founders) && division.branch != group.branch;
 }
 

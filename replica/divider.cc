@@ -2,6 +2,7 @@
 #include "replica/divider.h"
 
 #include "base/check.h"
+#include "store/keyspace/migration_state.h"
 
 namespace kvorum::replica {
 
@@ -18,7 +19,8 @@ void ApplyWithoutCommands(store::Machine& machine, const raft::Entry& entry) {
   const raft::Group& group = next->group;
   std::optional<store::GroupRecord> child;
   if (const std::optional<raft::Division>& division = group.division) {
-    child = record_of(division->branch, group.epoch + 1, {{division->range}}, division->founders);
+    child = record_of(division->branch, group.epoch + 1, SlotSet::Of(division->range),
+                      division->founders);
   }
   store::GroupRecord own = record_of(group.branch, group.epoch, group.slots, next->Members());
   own.version = store::GroupRecord::VersionOf(group.generation, entry.index);
@@ -28,6 +30,7 @@ void ApplyWithoutCommands(store::Machine& machine, const raft::Entry& entry) {
 // The cut must be applied, because an import may have begun right before it.
 bool Divider::MayDecide() const {
   return member_.core.MayDecideDivision() &&
+         !member_.core.configuration().group.division->IsMigration() &&
          member_.machine.applied() >= member_.core.configuration_index();
 }
 
@@ -35,13 +38,17 @@ void Divider::DecideIfDue() {
   if (!MayDecide()) return waits_since_.reset();
   if (!waits_since_) waits_since_ = member_.now.boot_us;
   raft::Core& core = member_.core;
-  const bool imports = member_.machine.import().active();
-  if (!imports && core.FoundersHaveCut()) {
+  const store::Machine& machine = member_.machine;
+  const char* obstacle = nullptr;
+  if (machine.import().active()) obstacle = "an import runs";
+  if (machine.migration().active()) obstacle = "a slot migration runs";
+  if (machine.group().own.retired) obstacle = "the shard is retired";
+  if (obstacle == nullptr && core.FoundersHaveCut()) {
     core.ProposeGive();
-  } else if (imports ||
+  } else if (obstacle != nullptr ||
              member_.now.boot_us - *waits_since_ >= member_.options.division_timeout_us) {
     member_.Tell("division-given-up",
-                 {{"why", imports ? "an import runs" : "a founder lacks the cut"}});
+                 {{"why", obstacle != nullptr ? obstacle : "a founder lacks the cut"}});
     core.ProposeKeep();
   }
 }

@@ -108,6 +108,9 @@ class Member {
     return core_.ProposeCut(founders, range);
   }
   bool Found(Branch branch);
+  // The end of a slot migration's cut. Those of a split are the Divider's.
+  void ProposeGive(uint64_t receiver_epoch) { core_.ProposeGive(receiver_epoch); }
+  void ProposeKeep() { core_.ProposeKeep(); }
   // `why` is for the event log.
   bool TransferLeadership(NodeId target, std::string_view why = "asked") {
     return hand_over_.Begin(target, why);

@@ -17,12 +17,18 @@ class GroupMetrics {
 
  private:
   const Node& node_;
+  Gauge map_version_;
   Gauge first_slot_;
   Gauge slots_;
   Gauge closed_;
   Gauge groups_;
   Gauge down_;
   Gauge differing_;
+  Gauge jobs_;
+  Gauge waits_;
+  Gauge failed_;
+  Gauge backlog_;
+  Gauge staged_;
 };
 
 }  // namespace kvorum::server

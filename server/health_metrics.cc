@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "disk/files.h"
 #include "server/commands/fields.h"
 #include "server/commands/subcommands.h"
 #include "server/net/clocks.h"
@@ -14,6 +15,11 @@ namespace {
 constexpr const char* kShardLabel = "shard";
 
 int64_t ZeroIfNoLimit(uint64_t limit) { return limit == store::kNoLimit ? 0 : Signed(limit); }
+
+template <typename AnyShard>
+std::string LabelOfShard(const AnyShard& shard) {
+  return shard.slots.empty() ? "empty-" + disk::Hex16(shard.branch.value()) : shard.slots.Text();
+}
 
 }  // namespace
 
@@ -110,19 +116,20 @@ void HealthMetrics::PublishShards() {
   const std::vector<Shard> shards = ShardsOf(node_, /*tls=*/false);
   const auto own = std::ranges::find(shards, true, &Shard::own);
   const metrics::Labels labels{
-      {kShardLabel, (own != shards.end() ? own->slots : node_.machine().group().own.slots).Text()},
+      {kShardLabel,
+       own != shards.end() ? LabelOfShard(*own) : LabelOfShard(node_.machine().group().own)},
       {"node_id", std::to_string(core.id().value())},
       {"membership",
        node_.neighbours().Removed() ? "removed" : std::string(MembershipOf(core, core.id()))}};
   const bool same =
       shards.size() == shards_up_.size() && std::ranges::all_of(shards, [this](const Shard& shard) {
-        return shards_up_.contains(shard.slots.Text());
+        return shards_up_.contains(LabelOfShard(shard));
       });
   if (!same || labels != node_labels_) AddShards(shards, labels);
   // A node that is not a member may have an outdated view.
   const bool knows = core.configuration().Contains(core.id()) && !node_.neighbours().Removed();
   for (const Shard& shard : shards) {
-    shards_up_.at(shard.slots.Text()).Set(knows ? Signed(shard.up) : metrics::kUnknown);
+    shards_up_.at(LabelOfShard(shard)).Set(knows ? Signed(shard.up) : metrics::kUnknown);
   }
   const raft::Configuration::Ids& voters = core.configuration().voters;
   const auto up = std::ranges::count_if(voters, [this](NodeId id) { return IsUp(node_, id); });
@@ -145,10 +152,10 @@ void HealthMetrics::AddShards(const std::vector<Shard>& shards,
                "Voters of this node's shard that it hears from, including itself.", voters_up_,
                own);
   for (const Shard& shard : shards) {
-    Gauge& up = shards_up_[shard.slots.Text()];
+    Gauge& up = shards_up_[LabelOfShard(shard)];
     up.Set(metrics::kUnknown);
     catalog_.Add("kvorum_shard_up", "1 if this node reaches the shard, and the shard has a leader.",
-                 up, {{kShardLabel, shard.slots.Text()}});
+                 up, {{kShardLabel, LabelOfShard(shard)}});
   }
 }
 

@@ -8,6 +8,7 @@
 
 #include "base/json.h"
 #include "server/commands/shards.h"
+#include "server/commands/slot_migration.h"
 #include "server/commands/subcommands.h"
 #include "server/config/cluster_nodes.h"
 #include "server/config/version.h"
@@ -190,6 +191,7 @@ void StatusPage::Publish(const Diagnosis& diagnosis) {
       .Flag("upgrade_held", node_.feature().hold().level != 0 ||
                                 node_.feature().Can() < machine.options().level_known)
       .Flag("tls_reload_failed", node_.host().TlsInForce().reload_failed)
+      .Text("slot_migration", MigrationStatusOf(node_).text)
       .Text("retired", node_.neighbours().Retired())
       .Number("started_us", node_.stats().started_at())
       .Number("now_us", node_.now().boot_us)

@@ -167,6 +167,11 @@ kvorum_library(store
     users/user_changes.cc
     entry/import.cc
     keyspace/import_state.cc
+    keyspace/migration_state.cc
+    migration/commands.cc
+    migration/slot_export.cc
+    migration/staging.cc
+    migration/steps.cc
   LINK
     kvorum_base
     kvorum_resp

@@ -58,7 +58,8 @@ std::span<const std::span<const CommandRow>> LogOnlyFamilies() {
       FeatureCommands(),        TransactionCommands(), EvictionCommands(),
       UserCommands(),           AsUserCommands(),      ImportCommands(),
       ReplicationCommands(),    GroupNoteCommands(),   MergeSharedCommands(),
-      SharedFunctionCommands(), FileEditCommands(),    SubscriberNoteCommands()};
+      SharedFunctionCommands(), FileEditCommands(),    SubscriberNoteCommands(),
+      MigrationCommands()};
   return families;
 }
 

@@ -95,7 +95,7 @@ std::string LineOf(Node& node, const Shard::Member& member, const Shard& shard) 
   text += member.leads ? " -" : " " + shard.members.front().name;
   text += " 0 0 " + std::to_string(shard.term.value()) +
           (member.connected ? " connected" : " disconnected");
-  if (member.leads) text += " " + shard.slots.Text();
+  if (member.leads && !shard.slots.empty()) text += " " + shard.slots.Text();
   return text;
 }
 
@@ -173,7 +173,7 @@ void Info(LocalCall& call) {
   add("slots_pfail", failing);
   add("slots_fail", failed);
   add("known_nodes", nodes);
-  add("size", shards.size());
+  add("size", std::ranges::count_if(shards, [](const Shard& one) { return !one.slots.empty(); }));
   add("current_epoch", newest.value());
   add("my_epoch", core.term().value());
   text += "cluster_stats_messages_sent:0\r\ncluster_stats_messages_received:0\r\n";
@@ -328,6 +328,26 @@ constexpr CommandRow kSubcommands[] = {
      .docs = {"Transfers the shard's leadership to this follower.", "3.0.0", "cluster", "O(1)"},
      .syntax = "[FORCE | TAKEOVER]",
      .local = ClusterFailover},
+    {.name = "cluster|migrateslots",
+     .arity = -4,
+     .flags = store::kFlagAdmin | store::kFlagNoScript | store::kFlagStale | store::kFlagNoMulti,
+     .docs = {"Starts to move slots of this shard to the shards of the named nodes.", "9.0.0",
+              "cluster", "O(N), for N ranges."},
+     .syntax = "SLOTSRANGE first:integer last:integer [first last ...] NODE node-id",
+     .local = ClusterMigrateSlots},
+    {.name = "cluster|getslotmigrations",
+     .arity = 2,
+     .flags = store::kFlagAdmin | store::kFlagNoScript | store::kFlagStale,
+     .docs = {"Lists this shard's open and recent slot migrations, the newest first.", "9.0.0",
+              "cluster", "O(N), for N jobs."},
+     .tips = "nondeterministic_output",
+     .local = ClusterGetSlotMigrations},
+    {.name = "cluster|cancelslotmigrations",
+     .arity = 2,
+     .flags = store::kFlagAdmin | store::kFlagNoScript | store::kFlagStale | store::kFlagNoMulti,
+     .docs = {"Cancels this shard's outgoing slot migrations. Moved ranges stay moved.", "9.0.0",
+              "cluster", "O(N), for N jobs."},
+     .local = ClusterCancelSlotMigrations},
     {.name = "cluster|help",
      .arity = 2,
      .flags = store::kFlagLoading | store::kFlagStale,

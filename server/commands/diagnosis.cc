@@ -82,7 +82,8 @@ void CheckOthers(const Node& node, Findings& found) {
   }
   for (const Shard& shard : ShardsOf(node, /*tls=*/false)) {
     if (shard.own) continue;
-    const std::string name = "slots " + shard.slots.Text();
+    const std::string name =
+        shard.slots.empty() ? "it has no slots" : "slots " + shard.slots.Text();
     if (!shard.up) found.push_back({Problem::kShardDown, name});
     if (!node.gossip().DifferencesOf(shard.branch).empty()) {
       found.push_back({Problem::kShardsDiffer, name});

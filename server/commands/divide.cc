@@ -14,6 +14,7 @@
 #include "server/node/session/statistics.h"
 #include "server/node/topology/shard_map_cache.h"
 #include "store/command/options.h"
+#include "store/keyspace/migration_state.h"
 
 namespace kvorum::server {
 namespace {
@@ -33,7 +34,9 @@ bool ParseDivision(LocalCall& call, DivisionPlan& plan) {
   std::ranges::sort(plan.founders);
   store::Options options(call.argv, at);
   while (options.Next()) {
-    if (options.Is("slots")) {
+    if (options.Is("empty") && !plan.range) {
+      plan.range = kNoSlots;
+    } else if (options.Is("slots") && plan.range != kNoSlots) {
       const int64_t first = options.Integer();
       const int64_t last = options.Integer();
       if (first < 0 || first > last || last > kLastHashSlot)
@@ -99,7 +102,7 @@ SlotRange RangeWithShare(const SlotSizes& sizes, const SlotSet& own, int64_t per
 }
 
 // Why the division must not be tried, or "".
-std::string ObstacleOf(const Node& node) {
+std::string ObstacleOf(const Node& node, const DivisionPlan& plan) {
   if (node.machine().feature_level() < store::kGroupsLevel) {
     return "ERR a division needs feature level " + std::to_string(store::kGroupsLevel) +
            ", which is not in force yet: see RAFT INFO";
@@ -107,7 +110,12 @@ std::string ObstacleOf(const Node& node) {
   if (node.machine().import().active()) return "ERR a group cannot divide during an import";
   if (node.groups().records().size() >= store::kMaxGroups)
     return "ERR there are as many groups as are possible";
-  return {};
+  if (node.machine().migration().active())
+    return "ERR a shard cannot split during a slot migration";
+  if (node.groups().IsRetired()) return "ERR this shard is retired";
+  if (plan.range == kNoSlots) return node.groups().LevelRefusal(store::kMigrationLevel);
+  return node.member().core().configuration().group.slots.empty() ? "ERR this shard has no slots"
+                                                                  : "";
 }
 
 std::string TextOf(const SplitRisk& risk) {
@@ -146,7 +154,7 @@ void ReplyDryRun(LocalCall& call, const DivisionPlan& plan, const SlotSizes& siz
   Fields fields(call.reply.protocol());
   const std::string warning = WarningOf(node, plan);
   fields.Add("verdict", warning.empty() ? "ready" : warning.substr(warning.find(' ') + 1));
-  fields.Add("moving_slots", plan.range->Text());
+  fields.Add("moving_slots", SlotSet::Of(*plan.range).Text());
   fields.Add("moving_keys", moving.keys);
   fields.Add("moving_bytes", moving.bytes);
   fields.Add("staying_slots",
@@ -208,7 +216,7 @@ bool JoinEarlierTry(LocalCall& call, const DivisionPlan& plan) {
     const bool same_nodes = std::ranges::equal(group.members, plan.founders, {},
                                                [](const auto& one) { return one.first; });
     if (branch == call.node.groups().branch() || !same_nodes ||
-        (plan.range && group.slots != SlotSet{{*plan.range}}))
+        (plan.range && group.slots != SlotSet::Of(*plan.range)))
       continue;
     call.reply.Ok();
     return true;
@@ -228,7 +236,7 @@ void RaftDivide(LocalCall& call) {
   if (!call.node.member().KnowsFeatureLevel())
     return RefuseChange(call, raft::ChangeError::kNotReady);
   if (!plan.dry_run && JoinEarlierTry(call, plan)) return;
-  if (const std::string obstacle = ObstacleOf(call.node); !obstacle.empty())
+  if (const std::string obstacle = ObstacleOf(call.node, plan); !obstacle.empty())
     return call.reply.Error(obstacle);
   const SlotSizes sizes = plan.dry_run || !plan.range ? SizesOf(call.node.machine()) : SlotSizes();
   if (!plan.range)

@@ -312,6 +312,7 @@ void Replication(const Scene& scene, Lines& lines) {
   if (import.active()) {
     lines.Add("import_stage", import.StageName());
     lines.Add("import_offset", import.offset);
+    if (import.from_cluster) lines.Add("import_masters", import.masters);
     lines.Add("import_lag_bytes", scene.node.importer().LagBytes());
     if (!import.trouble.empty()) lines.Add("import_error", import.trouble);
   }

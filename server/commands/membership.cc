@@ -174,8 +174,8 @@ std::optional<ChangeError> ClashWithOtherGroups(const ShardMapCache& groups,
     if (id == node.id) return ChangeError::kMember;
     if (far.place && ShareAPort(*far.place, node)) return ChangeError::kAddressTaken;
   }
-  for (const auto& [branch, record] : groups.records()) {
-    if (node.id <= record.removed_up_to) return ChangeError::kRemovedId;
+  for (const auto& [branch, record] : groups.all_records()) {
+    if (node.id <= HighestRemovedIdOf(record)) return ChangeError::kRemovedId;
   }
   return std::nullopt;
 }

@@ -8,6 +8,7 @@
 #include "server/commands/families.h"
 #include "server/commands/fields.h"
 #include "server/commands/local_call.h"
+#include "server/commands/slot_migration.h"
 #include "server/commands/subcommands.h"
 #include "server/config/cluster_nodes.h"
 #include "server/config/limits.h"
@@ -94,13 +95,16 @@ void AddMaintenance(Fields& fields, const Node& node) {
   const Config& config = node.config();
   fields.Add("first_seed", config.auto_id ? AddressText(config.cluster_nodes.front()) : "none");
   NodeId removed = node.member().core().configuration().removed_up_to;
-  for (const auto& [branch, record] : node.groups().records())
-    removed = std::max(removed, record.removed_up_to);
+  for (const auto& [branch, record] : node.groups().all_records())
+    removed = std::max(removed, HighestRemovedIdOf(record));
   fields.Add("highest_removed_id", removed);
   fields.Add("upgrade_hold", node.feature().hold().level);
   fields.Add("upgrade_serial", node.feature().hold().serial);
   fields.Add("last_backup_ms", node.backup_time().Newest());
   fields.AddBool("tls_reload_failed", node.host().TlsInForce().reload_failed);
+  const MigrationStatus migration = MigrationStatusOf(node);
+  fields.Add("slot_migration_jobs", migration.open_jobs);
+  fields.Add("slot_migration", migration.text.empty() ? "none" : migration.text);
 }
 
 void Info(LocalCall& call) {
@@ -394,13 +398,28 @@ constexpr CommandRow kSubcommands[] = {
      .syntax = "node [FORCE]",
      .local = RaftDemote},
     {.name = "raft|divide",
-     .arity = -5,
+     .arity = -4,
      .flags = kFlagsAdmin | store::kFlagBlocking | store::kFlagNoMulti,
      .docs = {"Splits the shard: the named learners become a new shard with a range of slots.",
               "7.2.0", "raft", "O(N), for N slots."},
-     .syntax = "node [node ...] <SLOTS first:integer last:integer | KEYS percent> [DRYRUN] [FORCE]",
+     .syntax = "node [node ...] <SLOTS first:integer last:integer | KEYS percent | EMPTY> [DRYRUN] "
+               "[FORCE]",
      .local = RaftDivide,
      .alias = "raft|split"},
+    {.name = "raft|slotsizes",
+     .arity = -2,
+     .flags = kFlagsAdmin,
+     .docs = {"Lists this shard's slots that have keys, with their keys and estimated bytes.",
+              "9.0.0", "raft", "O(N), for N slots."},
+     .syntax = "[first:integer last:integer]",
+     .local = RaftSlotSizes},
+    {.name = "raft|retire",
+     .arity = -2,
+     .flags = kFlagsAdmin | store::kFlagBlocking | store::kFlagNoMulti,
+     .docs = {"Removes a shard without slots from the cluster.", "9.0.0", "raft",
+              "O(N), for N shards."},
+     .syntax = "[shard FORCE]",
+     .local = RaftRetire},
     {.name = "raft|begin",
      .arity = 2,
      .flags = kFlagsAdmin | store::kFlagBlocking | store::kFlagNoMulti,

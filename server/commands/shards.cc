@@ -93,10 +93,12 @@ std::vector<Shard> ShardsOf(const Node& node, bool tls) {
   for (const auto& [branch, group] : groups.records()) {
     Shard shard = branch == groups.branch() ? OwnShard(node, tls) : FarShard(node, tls, group);
     shard.slots = SlotsOf(groups, group);
-    if (!shard.slots.ranges.empty()) shards.push_back(std::move(shard));
+    if (!shard.slots.empty() || group.slots.empty() || shard.own)
+      shards.push_back(std::move(shard));
   }
-  std::ranges::sort(shards, {},
-                    [](const Shard& shard) { return shard.slots.ranges.front().first; });
+  std::ranges::stable_sort(shards, {}, [](const Shard& shard) {
+    return shard.slots.empty() ? store::kSlots : shard.slots.ranges.front().first;
+  });
   return shards;
 }
 

@@ -33,7 +33,7 @@ struct Shard {
   std::vector<Member> members{};  // the master first, then the others by id
 };
 
-// In the order of their first slots.
+// In the order of their first slots, and then those without any.
 // `tls`: for a client that uses it.
 [[nodiscard]] std::vector<Shard> ShardsOf(const Node& node, bool tls);
 [[nodiscard]] inline std::vector<Shard> ShardsOf(const LocalCall& call) {

@@ -23,9 +23,18 @@ void RefuseChange(store::LocalCall& call, raft::ChangeError error, const std::st
 // ": node 5 belongs to ...", to follow an error. Empty if the node is in no other shard.
 std::string HintOfOtherShard(const store::LocalCall& call, NodeId id);
 
+// New nodes need a higher id.
+inline NodeId HighestRemovedIdOf(const store::GroupRecord& shard) {
+  return std::max(shard.removed_up_to, shard.retired ? shard.members.rbegin()->first : NodeId());
+}
 void RaftBegin(store::LocalCall& call);
 void RaftDivide(store::LocalCall& call);
 void RaftGroups(store::LocalCall& call);
+void RaftRetire(store::LocalCall& call);
+void RaftSlotSizes(store::LocalCall& call);
+void ClusterMigrateSlots(store::LocalCall& call);
+void ClusterGetSlotMigrations(store::LocalCall& call);
+void ClusterCancelSlotMigrations(store::LocalCall& call);
 void RaftBackup(store::LocalCall& call);
 // Its forms FLUSHES, KEEP and UNDO. False: it is none of them.
 bool RaftBackupForUndo(store::LocalCall& call);

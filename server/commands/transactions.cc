@@ -124,7 +124,7 @@ bool MaySplit(const Session& session) {
 // Asked before any command of the transaction runs.
 bool CrossesSlots(LocalCall& call, const OpenTransaction& transaction) {
   if (call.node.config().proxy_split_transactions && MaySplit(call.session)) return false;
-  if (!call.node.ownership().HasShardRecord() && !call.node.config().strict_slots) return false;
+  if (!call.node.ownership().IsSharded() && !call.node.config().strict_slots) return false;
   store::SlotUse use;
   for (const std::vector<std::string>& queued : transaction.queued) {
     const std::vector<std::string_view> argv(queued.begin(), queued.end());
@@ -140,6 +140,7 @@ std::string TakeWatches(LocalCall& call) {
   AcrossGroups& across = call.session.across;
   if (across.watched.empty())
     return store::EncodeWatches(call.node.machine().applied(), call.session.watched);
+  across.watching_exec = call.sequence;
   const Index first = across.watched.front().second;
   std::vector<store::WatchedKey> earliest;
   std::string later;

@@ -615,10 +615,10 @@ constexpr Directive kStorage[] = {
         "snapshot-log-entries",
         "Number of Raft log entries that triggers a snapshot and compaction. The default grows "
         "with the data."),
-    Bytes<&C::snapshot_rate, 0, kMaxBytes>(
-        "snapshot-rate",
-        "Bytes per second for all snapshot transfers to followers together. 0: no limit.",
-        kRuntime),
+    Bytes<&C::snapshot_rate, 0, kMaxBytes>("snapshot-rate",
+                                           "Bytes per second for all snapshot transfers together, "
+                                           "and for a slot migration. 0: no limit.",
+                                           kRuntime),
     Bytes<&C::keep_log_bytes, 0, kMaxBytes>(
         "keep-log-size",
         "Bytes of the Raft log that are kept after a snapshot, so that a lagging follower can "

@@ -58,6 +58,8 @@ enum class Kind : uint8_t {
   kEntryMessage = 34,
   kUpgradeHold = 35,
   kLastBackup = 36,
+  kSlotPiece = 37,
+  kSlotAck = 38,
 };
 
 // Fills in the header of the bytes behind `at` and adds the tag. The tag also covers payloads that
@@ -277,6 +279,22 @@ struct PutMessage {
     PutU64(out, m.shard.value());
     PutU64(out, m.time_ms);
   }
+  void operator()(const SlotPiece& m) const {
+    PutU8(out, static_cast<uint8_t>(Kind::kSlotPiece));
+    PutVarint(out, m.round);
+    PutU64(out, m.piece.run);
+    PutVarint(out, m.piece.number);
+    PutU8(out, static_cast<uint8_t>(m.piece.kind));
+    PutString(out, m.piece.body);
+  }
+  void operator()(const SlotAck& m) const {
+    PutU8(out, static_cast<uint8_t>(Kind::kSlotAck));
+    PutU64(out, m.run);
+    PutU8(out, static_cast<uint8_t>(m.state));
+    PutString(out, m.why);
+    for (const uint64_t number : {m.pieces, m.broken_round, m.term.value()}) PutVarint(out, number);
+    PutFixed(out, m.log_time);
+  }
   void operator()(const SnapshotNotice& /*m*/) const {
     PutU8(out, static_cast<uint8_t>(Kind::kSnapshotNotice));
   }
@@ -438,6 +456,26 @@ GroupNews GetGroupNews(Reader& in, bool has_report) {
   return news;
 }
 
+SlotPiece GetSlotPiece(Reader& in) {
+  using PieceKind = store::MigrationPiece::Kind;
+  SlotPiece m{in.Varint(),
+              {in.U64(), in.Varint(), static_cast<PieceKind>(in.U8()), std::string(in.String())}};
+  if (m.piece.kind > PieceKind::kProbe) in.Fail();
+  return m;
+}
+
+SlotAck GetSlotAck(Reader& in) {
+  SlotAck m{in.U64(),
+            static_cast<SlotAck::State>(in.U8()),
+            std::string(in.String()),
+            in.Varint(),
+            in.Varint(),
+            Term(in.Varint()),
+            in.Fixed<UnixMs>()};
+  if (m.state > SlotAck::State::kReady) in.Fail();
+  return m;
+}
+
 RelayReplies GetRelayReplies(Reader& in) {
   RelayReplies all;
   while (in.ok() && in.remaining() > 0) {
@@ -484,6 +522,10 @@ bool GetBetweenGroups(Kind kind, Reader& in, PeerMessage* message) {
     *message = UpgradeHold{in.U32(), in.U16()};
   } else if (kind == Kind::kLastBackup) {
     *message = LastBackup{Branch(in.U64()), in.U64()};
+  } else if (kind == Kind::kSlotPiece) {
+    *message = GetSlotPiece(in);
+  } else if (kind == Kind::kSlotAck) {
+    *message = GetSlotAck(in);
   } else if (kind == Kind::kSnapshotNotice) {
     *message = SnapshotNotice{};
   } else if (kind == Kind::kLinkProbe) {

@@ -37,7 +37,7 @@ class SourceLink {
       : config_(config), from_(from), sink_(sink) {}
 
   void Run() {
-    link_ = Connect();
+    link_ = EnterSource(config_, from_.source, from_.port, client_);
     if (link_.ok() && Greet()) Synchronize();
     if (link_.ok() && !in_.ok() && !in_.ended())
       return out_.Say(PieceKind::kFailure,
@@ -47,22 +47,9 @@ class SourceLink {
   }
 
  private:
-  Status Connect() {
-    Status status = client_.Connect(from_.source, from_.port);
-    if (!status.ok() || !config_.tls_replication) return status;
-    const Result<TlsContext> context = TlsContext::ForClient(TlsAsClient(config_));
-    return context.ok() ? client_.StartTls(context.value(), from_.source) : context.status();
-  }
-
   bool Greet() {
-    if (!config_.masterauth.empty()) {
-      std::vector<std::string> auth{"AUTH", config_.masterauth};
-      if (!config_.masteruser.empty()) auth.insert(auth.begin() + 1, config_.masteruser);
-      // The rest of an error may repeat the password.
-      const std::string reply = Ask(auth);
-      if (reply != "+OK") return Refused("masterauth", reply.substr(0, reply.find(' ')));
-    }
-    if (from_.stage != store::ImportState::Stage::kFollowing) WarnOfCluster();
+    if (from_.stage != store::ImportState::Stage::kFollowing && !from_.from_cluster)
+      WarnOfCluster();
     // Older servers refuse these, and that does no harm. Without the version, Valkey cannot send
     // fields with deadlines.
     Ask({"REPLCONF", "listening-port",
@@ -85,7 +72,7 @@ class SourceLink {
     if (!is_cluster) return;
     out_.Warn(
         "the source is a node of a Redis Cluster, and only the keys of its own slots are copied. "
-        "For several shards, see docs/migration.md");
+        "REPLICAOF host port CLUSTER copies all");
   }
 
   void Synchronize() {
@@ -194,6 +181,23 @@ class SourceLink {
 };
 
 }  // namespace
+
+Status EnterSource(const Config& config, const std::string& host, uint16_t port,
+                   BlockingClient& client) {
+  Status status = client.Connect(host, port);
+  if (status.ok() && config.tls_replication) {
+    const Result<TlsContext> context = TlsContext::ForClient(TlsAsClient(config));
+    status = context.ok() ? client.StartTls(context.value(), host) : context.status();
+  }
+  if (!status.ok() || config.masterauth.empty()) return status;
+  std::vector<std::string> auth{"AUTH", config.masterauth};
+  if (!config.masteruser.empty()) auth.insert(auth.begin() + 1, config.masteruser);
+  const Result<std::string> reply = client.Call(auth);
+  if (!reply.ok() || reply.value() == "+OK\r\n") return reply.status();
+  // The rest of an error may repeat the password.
+  return {StatusCode::kInvalid, "masterauth was answered with " +
+                                    reply.value().substr(0, reply.value().find_first_of(" \r"))};
+}
 
 void FollowSource(const Config& config, const store::ImportState& from, PieceSink& sink) {
   SourceLink(config, from, sink).Run();

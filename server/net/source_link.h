@@ -6,9 +6,14 @@
 
 #include "server/config/config.h"
 #include "server/import/piece_writer.h"
+#include "server/net/blocking_client.h"
 #include "store/keyspace/import_state.h"
 
 namespace kvorum::server {
+
+// Connects and logs in, as tls-replication and masterauth say.
+Status EnterSource(const Config& config, const std::string& host, uint16_t port,
+                   BlockingClient& client);
 
 // Goes on where `from` ends, or with a new copy. The last piece is kLinkLost or kFailure.
 void FollowSource(const Config& config, const store::ImportState& from, PieceSink& sink);

@@ -2,6 +2,8 @@
 #include "server/net/source_thread.h"
 
 #include "server/import/import_files.h"
+#include "server/import/slot_filter.h"
+#include "server/net/source_cluster.h"
 #include "server/net/source_link.h"
 #include "server/net/thread_name.h"
 
@@ -17,15 +19,20 @@ SourceThread::~SourceThread() {
   if (thread_.joinable()) thread_.join();
 }
 
-bool SourceThread::Start(const store::ImportState& from) {
+bool SourceThread::Start(const store::ImportState& from, const SlotSet& slots) {
   if (runs_) return false;
   if (thread_.joinable()) thread_.join();
   applied_ = 0;
   wanted_ = true;
   runs_ = true;
-  thread_ = std::thread([this, config = config_, from] {
+  thread_ = std::thread([this, config = config_, from, slots] {
     NameThread("kvorum-source");
-    from.from_server() ? FollowSource(config, from, *this) : ImportFiles(from.source, *this);
+    if (from.from_cluster) {
+      FollowCluster(config, from, slots, *this);
+    } else {
+      FilteredSink own(slots, *this);
+      from.from_server() ? FollowSource(config, from, own) : ImportFiles(from.source, own);
+    }
     runs_ = false;
   });
   return true;

@@ -24,7 +24,7 @@ class SourceThread final : public ImportSource, private PieceSink {
       : config_(config), wake_(std::move(wake)) {}
   ~SourceThread() override;
 
-  bool Start(const store::ImportState& from) override;
+  bool Start(const store::ImportState& from, const SlotSet& slots) override;
   void Stop() override;
   std::optional<store::ImportPiece> Take() override;
   void Applied(uint64_t offset) override { applied_ = offset; }

@@ -12,6 +12,7 @@ kvorum_library(node
     forward/carrier.cc forward/guests.cc
     execute/batch_sink.cc execute/batches.cc execute/blocked_clients.cc execute/inner_counts.cc
     execute/reads.cc execute/replies.cc execute/wait_list.cc
+    migration/slot_receiver.cc migration/slot_sender.cc
     redis_sync/importer.cc redis_sync/rdb_copy.cc redis_sync/replica_links.cc
     backup/backup_time.cc backup/flush_records.cc backup/snapshot_readers.cc
     acl/access.cc acl/client_line.cc

@@ -48,6 +48,8 @@
 #include "server/node/execute/wait_list.h"
 #include "server/node/forward/carrier.h"
 #include "server/node/forward/guests.h"
+#include "server/node/migration/slot_receiver.h"
+#include "server/node/migration/slot_sender.h"
 #include "server/node/push/notifications.h"
 #include "server/node/redis_sync/importer.h"
 #include "server/node/redis_sync/replica_links.h"
@@ -145,6 +147,8 @@ struct Node::Parts {
         access(node, index, stats, sessions, notifications.monitors(), restart,
                seams.disk.stored()),
         importer(node, sessions, batches, room, seams.source),
+        slot_sender(node, groups, batches, room, ~seed),
+        slot_receiver(node, groups, batches, room),
         snapshot_readers(node, snapshots, seams.background),
         flushes(node, seams.background),
         backup_time(node, stats.count().backup_at_ms, seams.background),
@@ -216,6 +220,8 @@ struct Node::Parts {
   SubscriberLog subscriber_log;
   Access access;
   Importer importer;
+  SlotSender slot_sender;
+  SlotReceiver slot_receiver;
   SnapshotReaders snapshot_readers;
   FlushRecords flushes;
   BackupTime backup_time;
@@ -330,12 +336,15 @@ void Node::EndTurn(Now time) {
   // After a pause within this turn, the sockets are read first: their clients may have closed.
   if (!paused) parts_->input.ProcessSessions();
   parts_->stats.FollowStore(/*counts=*/true);
+  const bool has_shard_record = ownership().HasShardRecord();
   machine().changes().Listen(parts_->notifications.listens() || !parts_->blocked.empty(),
-                             /*messages=*/ownership().HasShardRecord());
+                             /*messages=*/has_shard_record);
   parts_->batches.ProposeOpen();
   parts_->settings.Found(parts_->file_edits.MayApplySoon());
   parts_->gossip.NoteInLog();
   parts_->fences.Propose();
+  if (has_shard_record) parts_->slot_sender.Tend();
+  if (has_shard_record) parts_->slot_receiver.Propose();
   const bool awaited = parts_->importer.AwaitsLog();
   parts_->importer.Tend();
   if (awaited && !parts_->importer.AwaitsLog()) parts_->router.EntryApplied();
@@ -359,6 +368,7 @@ void Node::EndTurn(Now time) {
   if (!served && member_.Serves()) parts_->replies.Resume(Stall::kParked);
   parts_->save_points.TellIfRunning();
   parts_->ownership_changes.FollowLog();
+  if (has_shard_record) parts_->slot_receiver.Acknowledge();
   parts_->carrier.Expire(Micros{config().indoubt_timeout_ms} * 1000);
   parts_->reads.Serve();
   parts_->stats.FollowStore(/*counts=*/true);
@@ -434,7 +444,7 @@ Micros Node::NextWakeup() const {
        parts_->blocked.NextDeadline(), parts_->waits.NextDeadline(), parts_->pause.until(),
        parts_->leader.step_down_until(), parts_->gossip.NextTelling(),
        parts_->auto_members.NextWakeup(), parts_->search.NextWakeup(), parts_->batches.HeldUntil(),
-       parts_->notifications.subscribers().NextWakeup()});
+       parts_->notifications.subscribers().NextWakeup(), parts_->slot_sender.NextWakeup()});
 }
 
 // ---- sessions ---------------------------------------------------------------------------------
@@ -524,6 +534,8 @@ struct Node::PeerHandlers {
     if (own_group) (void)parts.feature.SetHold(hold);  // the sender repeats it
   }
   void operator()(const LastBackup& report) { parts.backup_time.OnReport(report); }
+  void operator()(SlotPiece& piece) { parts.slot_receiver.OnPiece(from, std::move(piece)); }
+  void operator()(const SlotAck& ack) { parts.slot_sender.OnAck(ack); }
   void operator()(const KeyUses& uses) {
     if (own_group) parts.uses.OnKeyUses(from, uses);
   }
@@ -696,7 +708,7 @@ bool Node::WantsTurn() const {
   return parts_->sessions.has_dirty() || parts_->reads.WantsTurn() || member_.WantsTurn() ||
          parts_->notifications.Due() || parts_->room.WantsTurn() || parts_->blocked.WantsTurn() ||
          parts_->batches.WantsTurn() || parts_->importer.WantsTurn() ||
-         parts_->replicas.WantsTurn();
+         parts_->replicas.WantsTurn() || parts_->slot_sender.WantsTurn();
 }
 
 void Node::BeginDrain() { parts_->farewell.BeginDrain(); }
@@ -766,6 +778,7 @@ BlockedClients& Node::blocked() { return parts_->blocked; }
 const BlockedClients& Node::blocked() const { return parts_->blocked; }
 Access& Node::access() { return parts_->access; }
 const Importer& Node::importer() const { return parts_->importer; }
+const SlotSender& Node::slot_sender() const { return parts_->slot_sender; }
 SnapshotReaders& Node::snapshot_readers() { return parts_->snapshot_readers; }
 ReplicaLinks& Node::replicas() { return parts_->replicas; }
 const ReplicaLinks& Node::replicas() const { return parts_->replicas; }

@@ -60,6 +60,7 @@ class ShardMapCache;
 class ShardSearch;
 class SlotGate;
 class SlotOwnership;
+class SlotSender;
 class SnapshotReaders;
 class SplitRisks;
 class Statistics;
@@ -146,6 +147,7 @@ class Node final : public Surroundings, private replica::Clients, private replic
   [[nodiscard]] const BlockedClients& blocked() const;
   [[nodiscard]] Access& access();
   [[nodiscard]] const Importer& importer() const;
+  [[nodiscard]] const SlotSender& slot_sender() const;
   [[nodiscard]] ReplicaLinks& replicas();
   [[nodiscard]] const ReplicaLinks& replicas() const;
   [[nodiscard]] SnapshotReaders& snapshot_readers();

@@ -13,8 +13,8 @@ namespace {
 // checked again only around a division, because each replica would hash the key once more. Returns
 // the error, or "".
 std::string_view GroupRefusal(const GroupState& group, const CommandRow& row, Argv argv,
-                              bool in_script) {
-  if (row.Has(kFlagOneGroup))
+                              bool in_script, bool in_all_shards) {
+  if (row.Has(kFlagOneGroup) && !in_all_shards)
     return "ERR this command is not allowed in a cluster of several groups";
   const bool writes = row.route == Route::kWrite;
   if (writes && group.child && row.Has(kFlagWholeDatabase))
@@ -43,6 +43,10 @@ bool HasMemory(Call& call, const Call::Scene& scene) {
 
 }  // namespace
 
+bool IsReplicaOf(const CommandRow& row) {
+  return row.opcode == Opcode::kReplicaof || row.opcode == Opcode::kSlaveof;
+}
+
 std::string ImportRefusal(const ImportState& import, const CommandRow& row) {
   if (!import.active() || row.Has(kFlagLoading) || row.Has(kFlagAdmin)) return {};
   if (import.stage == ImportState::Stage::kFailed)
@@ -61,8 +65,10 @@ void RunCommand(const Call::Context& context, const CommandRow& row, Argv argv,
     const std::string refusal = ImportRefusal(context.keyspace.import(), row);
     if (!refusal.empty()) return reply.Error(refusal);
   }
-  if (const GroupState& group = context.keyspace.group(); group.InUse()) {
-    const std::string_view refusal = GroupRefusal(group, row, argv, scene.in_script);
+  if (const GroupState& group = context.keyspace.group(); group.IsSharded()) {
+    const bool in_all_shards =
+        context.level >= kShardedImportLevel && (context.imports || IsReplicaOf(row));
+    const std::string_view refusal = GroupRefusal(group, row, argv, scene.in_script, in_all_shards);
     if (!refusal.empty()) return reply.Error(refusal);
   }
   reply.SetLongNumbers(Call::LongNumbersAt(context.level));
@@ -70,11 +76,14 @@ void RunCommand(const Call::Context& context, const CommandRow& row, Argv argv,
   Call call(context, row, argv, scene, reply);
   if (row.route == Route::kRead) return row.handler(call);
   if (row.Has(kFlagDenyOom) && !HasMemory(call, scene)) return;
+  KeyObserver* const observer = context.keyspace.observer();
+  if (observer != nullptr) observer->BeforeWrite(call);
   if (row.effect > Effect::kOwn && call.replicates()) {
     call.RunWithEffect();
   } else {
     row.handler(call);
   }
+  if (observer != nullptr) observer->AfterWrite(call, scene.seed);
   context.keyspace.FreeForGrowth();
 }
 

@@ -392,6 +392,7 @@ class Call {
 // CommandRow::changes_nothing of pops.
 [[nodiscard]] bool LacksAllKeys(const Call& call);
 
+[[nodiscard]] bool IsReplicaOf(const CommandRow& row);
 // The error for a command that must not run because of the import, or "".
 [[nodiscard]] std::string ImportRefusal(const ImportState& import, const CommandRow& row);
 

@@ -76,6 +76,7 @@ std::span<const CommandRow> GroupNoteCommands();    // note_group.cc
 std::span<const CommandRow> MergeSharedCommands();     // store/merge_shared.cc
 std::span<const CommandRow> FileEditCommands();        // store/entry/file_edits.cc
 std::span<const CommandRow> SubscriberNoteCommands();  // store/entry/note_subscribers.cc
+std::span<const CommandRow> MigrationCommands();       // store/migration/commands.cc
 std::span<const CommandRow> SharedFunctionCommands();  // store/lua/functions.cc
 
 // An index of all commands, built on first use.

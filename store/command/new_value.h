@@ -12,9 +12,6 @@
 
 namespace kvorum::store {
 
-struct FreeCollection {
-  void operator()(Collection* content) const { content->Free(); }
-};
 template <class T>
 using NewValue = std::unique_ptr<T, FreeCollection>;
 

@@ -166,8 +166,13 @@ enum class Opcode : uint16_t {
   kSharedFunctionRestore = 152,
   kFileEdits = 153,  // store/entry/file_edits.h
   kNoteSubscribers = 154,
+  kMigrateSlots = 155,  // these five: store/migration/commands.h
+  kCancelSlotMigrations = 156,
+  kNoteMigration = 157,
+  kMigrationPiece = 158,
+  kRetire = 159,
 };
 
-inline constexpr uint16_t kOpcodeEnd = 155;  // one past the last
+inline constexpr uint16_t kOpcodeEnd = 160;  // one past the last
 
 }  // namespace kvorum::store

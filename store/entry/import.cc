@@ -51,16 +51,21 @@ void Follow(Call& call, ImportState& state) {
   if (host.empty() || host != PlainLine(host, kMostHostBytes))
     return call.reply.Error("ERR Invalid master host");
   if (!state.active() && HasData(call.WritableKeyspace())) return call.reply.Error(kErrHasData);
-  if (state.stage != Stage::kFailed && state.source == host && state.port == port) {
+  if (call.group().child || call.WritableKeyspace().migration().active())
+    return call.reply.Error("ERR an import cannot start during a split or slot migration");
+  const bool from_cluster = call.argc() == 4;
+  const bool same_kind = state.from_cluster == from_cluster;
+  if (state.stage != Stage::kFailed && state.source == host && state.port == port && same_kind) {
     return call.reply.Simple("OK Already connected to specified master");
   }
-  if (state.stage == Stage::kFollowing) {
+  if (state.stage == Stage::kFollowing && same_kind) {
     ++state.run;  // the source's successor may go on with the same stream
     state.trouble = "not connected yet";
   } else {
     BeginRun(state, Stage::kCopying);
   }
   state.source = host;
+  state.from_cluster = from_cluster;
   state.port = static_cast<uint16_t>(port);
   call.reply.Ok();
 }
@@ -68,6 +73,9 @@ void Follow(Call& call, ImportState& state) {
 void ReplicaOf(Call& call) {
   ImportState& state = call.WritableKeyspace().import();
   const bool aborts = call.argc() == 2 && resp::EqualsIgnoreCase(call.Arg(1), "abort");
+  if (call.argc() == 4 && resp::EqualsIgnoreCase(call.Arg(3), "cluster") &&
+      call.feature_level() >= kShardedImportLevel)
+    return Follow(call, state);
   if (!aborts && call.argc() != 3) return ReplyWrongArity(call.row(), call.reply);
   if (!aborts &&
       !(resp::EqualsIgnoreCase(call.Arg(1), "no") && resp::EqualsIgnoreCase(call.Arg(2), "one")))
@@ -155,7 +163,13 @@ void ApplyPiece(Call& call) {
     return;
   }
   state.stage = streams ? Stage::kFollowing : Stage::kCopying;
-  state.stream_id = PlainLine(streams ? text : "");
+  if (!state.from_cluster) {
+    state.stream_id = PlainLine(streams ? text : "");
+  } else if (streams || kind == Kind::kBegin) {
+    const size_t end = std::min(text.find('\n'), text.size());
+    state.masters = PlainLine(text.substr(0, end), end);
+    state.trouble = PlainLine(text.substr(std::min(end + 1, text.size())), kMostTroubleBytes);
+  }
   state.offset = offset;
   state.database = database;
   state.piece_at = call.log_time();
@@ -174,7 +188,7 @@ constexpr CommandRow kRows[] = {
      .flags = kFlagsImport | kFlagOneGroup,
      .docs = {"Starts a live migration from a Redis server, or ends it with NO ONE.", "5.0.0",
               "server", "O(1)"},
-     .syntax = "<host port | NO ONE | ABORT>",
+     .syntax = "<host port [CLUSTER] | NO ONE | ABORT>",
      .handler = ReplicaOf},
     {.name = "slaveof",
      .opcode = Opcode::kSlaveof,
@@ -184,7 +198,7 @@ constexpr CommandRow kRows[] = {
      .effect = Effect::kNone,
      .flags = kFlagsImport | kFlagOneGroup,
      .docs = {"An older name of REPLICAOF.", "1.0.0", "server", "O(1)"},
-     .syntax = "<host port | NO ONE | ABORT>",
+     .syntax = "<host port [CLUSTER] | NO ONE | ABORT>",
      .handler = ReplicaOf},
 };
 static_assert(ValidRows(kRows));

@@ -3,7 +3,7 @@
 // Data of Redis enter through the log, in pieces that the leader proposes
 // (server/node/redis_sync/importer.h).
 //
-//   replicaof     host port | NO ONE | ABORT       a client's command
+//   replicaof     host port [CLUSTER] | NO ONE | ABORT       a client's command
 //   import-files  node path
 //   import        head steps
 //   head        = run varint, number varint, kind u8, offset varint, database u8, text bytes
@@ -11,6 +11,9 @@
 //
 // A piece counts only if it is the next one of the present run. So none is applied twice, or behind
 // a gap, or behind REPLICAOF NO ONE.
+//
+// From a Redis Cluster, the text of kBegin and kStream is ImportState::masters. A second line says
+// why the link to one of them is down.
 //
 // While an import is active, nothing expires and nothing is evicted. The source may have renewed a
 // deadline in bytes that have not come yet, and it sends a DEL for each key that it removes.

@@ -16,6 +16,7 @@ void NoteGroup(Call& call) {
   if (!in.Done() || group.own.epoch == 0 || record.branch == group.own.branch)
     return call.reply.Error(kErrSyntax);
   NoteRecord(group.others, record);
+  call.WritableKeyspace().migration().Follow(group, call.log_time());
   call.reply.Ok();
 }
 

@@ -331,7 +331,7 @@ bool MayUsePatterns(Call& call) {
     const bool tagged = HashTag(fixed) != fixed && HashTag(fixed) == HashTag(call.Arg(1));
     if (store || fixed == pattern || tagged) continue;
     call.NoteUndeclaredSlot();
-    if (!call.group().InUse()) break;
+    if (!call.group().IsSharded()) break;
     call.reply.Error(std::string(by ? "ERR BY" : "ERR GET") +
                      " option of SORT denied in Cluster mode when keys formed by the pattern may "
                      "be in different slots.");

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <iterator>
 #include <limits>
+#include <utility>
 
 #include "base/check.h"
 #include "base/prefetch.h"
@@ -86,6 +87,7 @@ void Database::Uncount(const Record& record) {
 }
 
 void Database::Detach(Record* record) {
+  if (observer_ != nullptr) observer_->KeyChanges(number_, record->key());
   DetachSilently(record);
   shared_.recent->KeyChanged(number_, record->key());
 }
@@ -94,7 +96,7 @@ void Database::DetachSilently(Record* record) {
   shared_.snapshot->BeforeChange(*this, record);
   Uncount(*record);
   if (const auto at = record->deadline()) {
-    deadlines_.erase(Deadline{*at, record});
+    deadlines_.Erase(Deadline{*at, record});
     deadline_s_ -= *at / 1000;
     deadline_ms_ -= *at % 1000;
   }
@@ -104,7 +106,7 @@ void Database::DetachSilently(Record* record) {
 void Database::Attach(Record* record) {
   Count(*record);
   if (const auto at = record->deadline()) {
-    deadlines_.insert(Deadline{*at, record});
+    deadlines_.Insert(Deadline{*at, record});
     deadline_s_ += *at / 1000;
     deadline_ms_ += *at % 1000;
   }
@@ -114,14 +116,14 @@ void Database::Attach(Record* record) {
 void Database::ForgetElementDeadline(Record* record) {
   if (record->is_string()) return;
   if (const auto at = record->collection()->NextDeadline()) {
-    element_deadlines_.erase(Deadline{*at, record});
+    element_deadlines_.Erase(Deadline{*at, record});
   }
 }
 
 void Database::NoteElementDeadline(Record* record) {
   if (record->is_string()) return;
   if (const auto at = record->collection()->NextDeadline()) {
-    element_deadlines_.insert(Deadline{*at, record});
+    element_deadlines_.Insert(Deadline{*at, record});
   }
 }
 
@@ -130,7 +132,8 @@ void Database::Add(SlotTable& table, Record* record, uint64_t hash, SlotTable::A
   const auto slot = static_cast<uint32_t>(&table - slots_->data());
   KeyCame(slot);
   Attach(record);
-  if (arrival == SlotTable::Arrival::kSorted) return;
+  if (arrival == SlotTable::Arrival::kSorted || shared_.recent->muted()) return;
+  if (observer_ != nullptr) observer_->KeyChanges(number_, record->key());
   shared_.recent->KeyAdded(number_, record->key());
   const bool newcomer = shared_.newcomers->Add({number_, slot, hash}, record->AllocatedBytes());
   record->set_use({.hits = 0, .newcomer = newcomer});
@@ -226,6 +229,27 @@ void Database::RemoveFirstOfSlot(uint16_t slot, size_t count) {
   }
 }
 
+void Database::Absorb(Database& staged, SlotRange range) {
+  shared_.snapshot->BeforeAbsorb(staged, *this, range);
+  if (staged.slots_ == nullptr) return;
+  if (slots_ == nullptr) slots_ = std::make_unique<Slots>();
+  for (uint32_t slot = range.first; slot <= range.last; ++slot) {
+    KV_CHECK((*slots_)[slot].empty());
+    (*slots_)[slot].Swap((*staged.slots_)[slot]);
+  }
+  staged.slots_.reset();
+  for (size_t i = 0; i < in_group_.size(); ++i) in_group_[i] += staged.in_group_[i];
+  for (size_t i = 0; i < occupied_.size(); ++i) occupied_[i] |= staged.occupied_[i];
+  deadlines_.Absorb(staged.deadlines_);
+  element_deadlines_.Absorb(staged.element_deadlines_);
+  deadline_s_ += staged.deadline_s_;
+  deadline_ms_ += staged.deadline_ms_;
+  count_ += std::exchange(staged.count_, 0);
+  record_bytes_ += std::exchange(staged.record_bytes_, 0);
+  volatile_bytes_ += staged.volatile_bytes_;
+  data_bytes_ += staged.data_bytes_;
+}
+
 Record* Database::MoveOut(std::string_view key, std::string_view new_key) {
   const LocatedKey at = Locate(key);
   Record** const place = Place(at);
@@ -264,28 +288,31 @@ char* Database::Grow(std::string_view key, size_t size) {
 std::optional<UnixMs> Database::next_deadline() const {
   std::optional<UnixMs> next;
   for (const auto* const index : {&deadlines_, &element_deadlines_}) {
-    if (index->empty() || (next.has_value() && *next <= index->begin()->at)) continue;
-    next = index->begin()->at;
+    if (index->empty() || (next.has_value() && *next <= index->front().at)) continue;
+    next = index->front().at;
   }
   return next;
 }
 
 bool Database::ElementsExpireFirst() const {
   return !element_deadlines_.empty() &&
-         (deadlines_.empty() || Earlier()(*element_deadlines_.begin(), *deadlines_.begin()));
+         (deadlines_.empty() || Earlier()(element_deadlines_.front(), deadlines_.front()));
 }
 
 Expired Database::RemoveFirstExpired(size_t limit) {
   if (ElementsExpireFirst()) {
-    Record* const record = element_deadlines_.begin()->record;
+    Record* const record = element_deadlines_.front().record;
+    KeyObserver* const observer = std::exchange(observer_, nullptr);
+    if (observer != nullptr) observer->FieldsExpire(number_, record->key(), limit);
     BeginEdit(record);
+    observer_ = observer;
     const size_t removed = record->collection()->RemoveFirstExpired(limit);
     shared_.recent->Happened(number_, record->key(), events::kHexpired);
     EndEdit(record);
     return {.fields = removed};
   }
   KV_CHECK(!deadlines_.empty());
-  const std::string key(deadlines_.begin()->record->key());
+  const std::string key(deadlines_.front().record->key());
   const bool removed = Remove(key);
   KV_CHECK(removed);
   shared_.recent->Happened(number_, key, events::kExpired);
@@ -293,6 +320,7 @@ Expired Database::RemoveFirstExpired(size_t limit) {
 }
 
 void Database::BeginEdit(Record* record) {
+  if (observer_ != nullptr) observer_->KeyChanges(number_, record->key());
   record->NoteHit();
   shared_.snapshot->BeforeChange(*this, record);
   Uncount(*record);
@@ -307,6 +335,16 @@ bool Database::EndEdit(Record* record) {
   Remove(key);
   shared_.recent->Happened(number_, key, events::kDel);
   return true;
+}
+
+size_t Database::CountIn(SlotRange range) const {
+  size_t keys = 0;
+  for (uint32_t slot = range.first; slot <= range.last;) {
+    const bool is_whole = slot % kSlotsInGroup == 0 && range.Has(slot + kSlotsInGroup - 1);
+    keys += is_whole ? in_group_[slot / kSlotsInGroup] : CountInSlot(static_cast<uint16_t>(slot));
+    slot += is_whole ? kSlotsInGroup : 1;
+  }
+  return keys;
 }
 
 uint32_t Database::SlotAt(size_t& rank) const {
@@ -332,7 +370,7 @@ bool Database::FreeSome(size_t budget) {
   size_t freed = 0;
   // Empty the indexes before the records that they point at. Erasing by position compares no keys.
   for (auto* const index : {&deadlines_, &element_deadlines_}) {
-    for (; freed < budget && !index->empty(); ++freed) index->erase(index->begin());
+    for (; freed < budget && !index->empty(); ++freed) index->EraseAny();
   }
   for (; freed < budget && freed_slots_ < kSlots; ++freed_slots_) {
     SlotTable& table = (*slots_)[freed_slots_];

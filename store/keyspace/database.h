@@ -17,9 +17,11 @@
 #include <string_view>
 #include <utility>
 
-#include "absl/container/btree_set.h"
+#include "base/slots.h"
 #include "base/time.h"
+#include "store/keyspace/key_observer.h"
 #include "store/keyspace/limits.h"
+#include "store/keyspace/merging_set.h"
 #include "store/keyspace/newcomers.h"
 #include "store/keyspace/record.h"
 #include "store/keyspace/slot.h"
@@ -101,6 +103,14 @@ class Database {
   // than before, with zeroes appended. Returns the bytes to write into.
   char* Grow(std::string_view key, size_t size);
 
+  // Takes all keys of `staged`, which must then be destroyed. They lie in `range`, where this
+  // database has none. The time does not depend on their number.
+  void Absorb(Database& staged, SlotRange range);
+  // Call it after Absorb, until it returns false.
+  bool MergeDeadlines(size_t budget) {
+    return deadlines_.MergeSome(budget) || element_deadlines_.MergeSome(budget);
+  }
+  void SetObserver(KeyObserver* observer) { observer_ = observer; }
   // Epoch and heap for records that are made for Put.
   [[nodiscard]] uint16_t epoch() const;
   [[nodiscard]] RecordHeap& heap() { return *shared_.heap; }
@@ -123,7 +133,7 @@ class Database {
   Expired RemoveFirstExpired(size_t limit);
   // The record that RemoveFirstExpired will change.
   [[nodiscard]] const Record& FirstToExpire() const {
-    return *(ElementsExpireFirst() ? element_deadlines_ : deadlines_).begin()->record;
+    return *(ElementsExpireFirst() ? element_deadlines_ : deadlines_).front().record;
   }
   [[nodiscard]] size_t with_element_deadlines() const { return element_deadlines_.size(); }
 
@@ -136,9 +146,10 @@ class Database {
   // `position` behind the last visited one. False: no keys are left.
   template <class Visit>
   bool VisitByDeadline(DeadlinePosition& position, Visit visit) const {
-    auto next = deadlines_.lower_bound(position);
-    for (bool more = true; more && next != deadlines_.end(); ++next) more = visit(next->record);
-    if (next == deadlines_.end()) return false;
+    auto next = deadlines_.merged().lower_bound(position);
+    for (bool more = true; more && next != deadlines_.merged().end(); ++next)
+      more = visit(next->record);
+    if (next == deadlines_.merged().end()) return false;
     position = {next->at, std::string(next->record->key())};
     return true;
   }
@@ -161,6 +172,7 @@ class Database {
     return slots_ == nullptr ? 0 : (*slots_)[slot].size();
   }
 
+  [[nodiscard]] size_t CountIn(SlotRange range) const;
   // The slot of key number `rank`, which must be below size(), in the order of slots. `rank`
   // becomes the key's number within that slot.
   [[nodiscard]] uint32_t SlotAt(size_t& rank) const;
@@ -280,10 +292,11 @@ class Database {
 
   Shared shared_;
   uint8_t number_;
+  KeyObserver* observer_ = nullptr;
   std::unique_ptr<Slots> slots_;
-  absl::btree_set<Deadline, Earlier> deadlines_;
+  MergingSet<Deadline, Earlier> deadlines_;
   // The earliest deadline of each collection whose elements have deadlines.
-  absl::btree_set<Deadline, Earlier> element_deadlines_;
+  MergingSet<Deadline, Earlier> element_deadlines_;
   // The sum of all deadlines: whole seconds, and the milliseconds behind them.
   int64_t deadline_s_ = 0;
   int64_t deadline_ms_ = 0;

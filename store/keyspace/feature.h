@@ -100,6 +100,10 @@ inline constexpr FeatureLevel kReplyLinksLevel = 10;
 inline constexpr FeatureLevel kUpgradeHoldLevel = 10;
 // Members share the time of their shard's last backup.
 inline constexpr FeatureLevel kLastBackupLevel = 10;
+// Slots move between shards, and shards may be empty or retired. Every shard needs this level.
+inline constexpr FeatureLevel kMigrationLevel = 10;
+// Imports from a Redis Cluster, and into several shards.
+inline constexpr FeatureLevel kShardedImportLevel = 10;
 // The highest level that this release supports.
 inline constexpr FeatureLevel kFeatureLevel = std::size(kFeatures);
 inline constexpr size_t kMaxReleaseBytes = 32;

@@ -11,6 +11,7 @@ void GroupRecord::Save(std::string& out) const {
   PutVarint(out, epoch);
   PutVarint(out, version.value());
   slots.Save(out);
+  if (slots.empty()) PutU8(out, retired ? 1 : 0);
   PutVarint(out, removed_up_to.value());
   PutU8(out, static_cast<uint8_t>(members.size()));
   for (const auto& [id, address] : members) {
@@ -19,16 +20,27 @@ void GroupRecord::Save(std::string& out) const {
   }
 }
 
-GroupRecord GroupRecord::Load(Reader& in) {
+namespace {
+
+GroupRecord LoadWithAnyMembers(Reader& in) {
   GroupRecord record{
       .branch = Branch(in.U64()), .epoch = in.Varint(), .version = Index(in.Varint())};
   record.slots.Load(in);
+  record.retired = record.slots.empty() && in.U8() != 0;
   record.removed_up_to = NodeId(in.Varint());
   for (uint8_t left = in.U8(); left > 0 && in.ok(); --left) {
     const NodeId id(in.Varint());
     record.members[id] = in.String();
   }
-  if (record.members.empty() || record.members.contains(NodeId())) in.Fail();
+  if (record.members.contains(NodeId())) in.Fail();
+  return record;
+}
+
+}  // namespace
+
+GroupRecord GroupRecord::Load(Reader& in) {
+  GroupRecord record = LoadWithAnyMembers(in);
+  if (record.members.empty()) in.Fail();
   return record;
 }
 
@@ -46,10 +58,16 @@ bool NoteRecord(GroupRecords& known, const GroupRecord& record) {
 
 bool GroupState::Follow(GroupRecord next, std::optional<GroupRecord> next_child) {
   const bool divided = child && next.epoch > own.epoch;
-  if (divided && next.branch == child->branch) {
+  if (divided && HandsOver()) {
+    GroupRecord& gift = others.at(child->branch);
+    gift.epoch = next.epoch;
+    gift.version = GroupRecord::VersionOf(gift.generation(), Index());
+    gift.slots = gift.slots.With(child->slots.ranges.front());
+    gift.retired = false;
+  } else if (divided && next.branch == child->branch) {
     GroupRecord parent = own;
     parent.epoch = next.epoch;
-    parent.slots = own.slots.Without(child->slots.ranges.front());
+    parent.slots = own.slots.Minus(child->slots);
     for (const auto& [id, address] : child->members) parent.members.erase(id);
     NoteRecord(others, parent);
   } else if (divided) {
@@ -57,6 +75,7 @@ bool GroupState::Follow(GroupRecord next, std::optional<GroupRecord> next_child)
   }
   const bool moved = divided || (next.generation() != 0 && next.slots != own.slots);
   if (moved) sweep = 0;
+  next.retired = own.retired;
   own = std::move(next);
   child = std::move(next_child);
   if (!InUse()) *this = {};
@@ -76,7 +95,7 @@ bool GroupState::Load(std::string_view bytes) {
   Reader in(bytes);
   own = GroupRecord::Load(in);
   sweep = in.U16();
-  if (in.U8() != 0) child = GroupRecord::Load(in);
+  if (in.U8() != 0) child = LoadWithAnyMembers(in);
   while (in.ok() && in.remaining() > 0) NoteRecord(others, GroupRecord::Load(in));
   return in.Done() && InUse();
 }

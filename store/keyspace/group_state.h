@@ -5,6 +5,7 @@
 // groups. A cluster that never divides has none of it in its snapshots and digests.
 #pragma once
 
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <string>
@@ -27,6 +28,7 @@ struct GroupRecord {
   SlotSet slots;
   NodeId removed_up_to;
   std::map<NodeId, std::string> members;  // with their addresses; "": not known
+  bool retired = false;                   // a tombstone; it has no slots
 
   // The index of that configuration in the group's own log. A restored log is shorter than the
   // lost one, so the generation stands above the index, where every release compares it.
@@ -40,6 +42,9 @@ struct GroupRecord {
   [[nodiscard]] Index index() const {
     return Index(version.value() & ((uint64_t{1} << kIndexBits) - 1));
   }
+
+  // A source's GIVE has made this record. The shard itself has not adopted the new slots yet.
+  [[nodiscard]] bool IsGift() const { return index() == Index(); }
 
   void Save(std::string& out) const;
   // Fails the reader if the bytes are malformed.
@@ -62,6 +67,14 @@ struct GroupState {
   uint16_t sweep = kLastHashSlot + 1;
 
   [[nodiscard]] bool InUse() const { return own.epoch != 0 || child.has_value(); }
+  // All other shards are retired, so this one is an ordinary cluster again.
+  [[nodiscard]] bool IsLast() const {
+    return own.epoch > 1 && !child && own.slots.Covers({}) &&
+           std::ranges::all_of(others, [](const auto& other) { return other.second.retired; });
+  }
+  [[nodiscard]] bool IsSharded() const { return InUse() && !IsLast(); }
+  // The closed slots go to an existing shard.
+  [[nodiscard]] bool HandsOver() const { return child && child->members.empty(); }
   [[nodiscard]] bool Serves(uint32_t slot) const {
     return own.slots.Has(slot) && !(child && child->slots.Has(slot));
   }

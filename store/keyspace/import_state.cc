@@ -14,6 +14,7 @@ void ImportState::Save(std::string& out) const {
   PutFixed(out, piece_at);
   for (const uint64_t number : {run, pieces, node, offset}) PutVarint(out, number);
   for (const std::string* text : {&source, &stream_id, &trouble}) PutString(out, *text);
+  if (from_cluster) PutString(out, masters);
 }
 
 bool ImportState::Load(std::string_view bytes) {
@@ -25,6 +26,8 @@ bool ImportState::Load(std::string_view bytes) {
   piece_at = in.Fixed<UnixMs>();
   for (uint64_t* number : {&run, &pieces, &node, &offset}) *number = in.Varint();
   for (std::string* text : {&source, &stream_id, &trouble}) *text = in.String();
+  from_cluster = in.remaining() > 0;
+  if (from_cluster) masters = in.String();
   return in.Done() && run != 0 && stage <= Stage::kFailed && database < kDatabases;
 }
 

@@ -30,12 +30,15 @@ struct ImportState {
   std::string source;   // a host, or a path at `node`
   uint16_t port = 0;    // 0: files
   uint64_t node = 0;
-  std::string stream_id;    // kFollowing: the source's replication id
-  uint64_t offset = 0;      // in that stream; kCopying: the bytes so far
-  uint8_t database = 0;     // the one that the stream has selected there
-  UnixMs piece_at = 0;      // when the last data came
-  std::string trouble;      // why the import has failed, or the link is down
-  bool files_done = false;  // files are imported once
+  std::string stream_id;      // kFollowing: the source's replication id
+  uint64_t offset = 0;        // in that stream; kCopying: the bytes so far
+  uint8_t database = 0;       // the one that the stream has selected there
+  UnixMs piece_at = 0;        // when the last data came
+  std::string trouble;        // why the import has failed, or the link is down
+  bool files_done = false;    // files are imported once
+  bool from_cluster = false;  // `source` is one node of a Redis Cluster
+  // In place of `stream_id`: the position at each master (server/import/redis_cluster.h).
+  std::string masters{};
 
   [[nodiscard]] bool active() const { return stage != Stage::kNone; }
   [[nodiscard]] bool from_server() const { return active() && port != 0; }

@@ -35,7 +35,7 @@ uint64_t HashOfBoth(std::string& head, std::string_view value) {
 }
 }  // namespace
 
-Keyspace::Keyspace(const KeyHash& key_hash, int databases, ChangeFeed& feed)
+Keyspace::Keyspace(const KeyHash& key_hash, ChangeFeed& feed)
     : recent_(feed),
       shared_{key_hash,
               &snapshot_,
@@ -44,9 +44,10 @@ Keyspace::Keyspace(const KeyHash& key_hash, int databases, ChangeFeed& feed)
               &data_bytes_,
               &current_key_,
               std::make_shared<RecordHeap>()},
-      databases_(static_cast<size_t>(databases)) {}
+      databases_(kDatabasesWithHidden) {}
 
 Keyspace::~Keyspace() {
+  unfinished_ = {};
   snapshot_.Abort();
   databases_.clear();
   dropped_.clear();
@@ -58,6 +59,7 @@ Database& Keyspace::Open(size_t number) {
   auto& database = databases_[number];
   if (database == nullptr) {
     database = std::make_unique<Database>(shared_, static_cast<uint8_t>(number));
+    database->SetObserver(observer_);
   }
   return *database;
 }
@@ -68,7 +70,10 @@ void Keyspace::Drop(size_t number) {
   data_bytes_ -= database->data_bytes();
   // An empty database is no part of the state. A replica that has loaded a snapshot does not have
   // it, and notes no change, so this one must not either.
-  if (database->size() > 0) recent_.DatabaseChanged(static_cast<uint8_t>(number));
+  if (database->size() > 0 && number < kFirstStagedDatabase) {
+    recent_.DatabaseChanged(static_cast<uint8_t>(number));
+    if (observer_ != nullptr) observer_->DatabaseDropped(static_cast<uint8_t>(number));
+  }
   if (database->size() > kFreeAtOnceKeys || snapshot_.Holds(*database)) {
     dropped_.push_back(std::move(database));
   }
@@ -86,7 +91,7 @@ void Keyspace::Swap(size_t a, size_t b) {
 Database* Keyspace::EarliestDeadline() const {
   if (!expires()) return nullptr;
   Database* first = nullptr;
-  for (const auto& database : databases_) {
+  for (const auto& database : visible()) {
     if (database == nullptr || !database->next_deadline().has_value()) continue;
     if (first == nullptr || *database->next_deadline() < *first->next_deadline()) {
       first = database.get();
@@ -134,13 +139,75 @@ Expired Keyspace::RemoveExpired(size_t limit) {
 void Keyspace::Sweep(size_t limit) {
   for (size_t removed = 0; group_.sweeps() && removed < limit; ++group_.sweep) {
     if (group_.own.slots.Has(group_.sweep)) continue;
-    for (const auto& database : databases_) {
+    for (const auto& database : visible()) {
       if (database == nullptr) continue;
       if (feature_level_ >= kSlicedSweepLevel && database->CountInSlot(group_.sweep) > limit)
         return database->RemoveFirstOfSlot(group_.sweep, limit);
       removed += database->RemoveSlot(group_.sweep);
     }
   }
+}
+
+void Keyspace::SetObserver(KeyObserver* observer) {
+  observer_ = observer;
+  for (const auto& database : visible()) {
+    if (database != nullptr) database->SetObserver(observer);
+  }
+}
+
+uint64_t Keyspace::CountIn(SlotRange range) const {
+  uint64_t keys = 0;
+  for (const auto& database : visible()) {
+    if (database != nullptr) keys += database->CountIn(range);
+  }
+  return keys;
+}
+
+void Keyspace::Staging::Exchange() {
+  for (size_t number = 0; number < kDatabases; ++number)
+    keyspace_.databases_[number].swap(keyspace_.databases_[kFirstStagedDatabase + number]);
+  std::swap(keyspace_.settings_, keyspace_.migration_.arrival->settings);
+  std::swap(keyspace_.log_time_, time_);
+  std::swap(keyspace_.replication_, replication_);
+  std::swap(keyspace_.observer_, observer_);
+  keyspace_.recent_.Mute(!keyspace_.recent_.muted());
+}
+
+// Without the arrays of slot tables, which end with the arrival. No key is evicted for them.
+size_t Keyspace::StagedBytes() const {
+  size_t bytes = unfinished_.content == nullptr ? 0 : unfinished_.content->MemoryBytes();
+  for (const auto& database : Databases(databases_).subspan(kFirstStagedDatabase)) {
+    if (database != nullptr && database->size() > 0)
+      bytes += database->MemoryBytes() - kSlots * sizeof(SlotTable);
+  }
+  return bytes;
+}
+
+void Keyspace::AdoptStaged() {
+  for (uint8_t number = 0; number < kDatabases; ++number) {
+    // A watched key may have changed, or vanished, while another shard had its slot.
+    recent_.DatabaseChanged(number);
+    std::unique_ptr<Database>& staged = databases_[kFirstStagedDatabase + number];
+    if (staged == nullptr) continue;
+    Open(number).Absorb(*staged, migration_.arrival->range());
+    dropped_.push_back(std::move(staged));
+  }
+  merges_deadlines_ = true;
+  DropStaged();
+}
+
+void Keyspace::DropStaged() {
+  for (size_t number = kFirstStagedDatabase; number < kDatabasesWithHidden; ++number) Drop(number);
+  unfinished_ = {};
+  migration_.arrival.reset();
+}
+
+bool Keyspace::MergeDeadlines(size_t budget) {
+  merges_deadlines_ =
+      merges_deadlines_ && std::ranges::any_of(visible(), [budget](const auto& database) {
+        return database != nullptr && database->MergeDeadlines(budget);
+      });
+  return merges_deadlines_;
 }
 
 void Keyspace::Inherit(Keyspace& old) {
@@ -177,9 +244,9 @@ void Keyspace::FreeDownTo(size_t heap_bytes) {
 }
 
 size_t Keyspace::MemoryBytes() const {
-  size_t bytes = 0;
-  for (const auto* all : {&databases_, &dropped_}) {
-    for (const auto& database : *all) {
+  size_t bytes = migration_.arrival ? StagedBytes() : 0;
+  for (const Databases all : {visible(), Databases(dropped_)}) {
+    for (const auto& database : all) {
       if (database != nullptr) bytes += database->MemoryBytes();
     }
   }
@@ -222,6 +289,7 @@ uint64_t Keyspace::DigestOfSlots(uint32_t first, uint32_t count) const {
   }
   if (edit_history_.exists()) edit_history_.Save(bytes);
   if (subscribers_.exists()) PutFixed(bytes, subscribers_.Fingerprint());
+  if (migration_.exists()) migration_.Save(bytes);
   if (feature_level_ >= kBoundsLevel) PutFixed(bytes, data_bytes_);
   uint64_t digest = XXH3_64bits(bytes.data(), bytes.size());
   for (size_t i = 0; i < databases_.size(); ++i) {

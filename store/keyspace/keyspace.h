@@ -21,6 +21,7 @@
 #include "store/keyspace/function_libraries.h"
 #include "store/keyspace/group_state.h"
 #include "store/keyspace/import_state.h"
+#include "store/keyspace/migration_state.h"
 #include "store/keyspace/newcomers.h"
 #include "store/keyspace/recent_changes.h"
 #include "store/keyspace/replication_stream.h"
@@ -38,18 +39,19 @@ namespace kvorum::store {
 class Keyspace {
  public:
   // `feed` must outlive it.
-  Keyspace(const KeyHash& key_hash, int databases, ChangeFeed& feed);
+  Keyspace(const KeyHash& key_hash, ChangeFeed& feed);
   Keyspace(const Keyspace&) = delete;
   Keyspace& operator=(const Keyspace&) = delete;
   ~Keyspace();
 
-  [[nodiscard]] int databases() const { return static_cast<int>(databases_.size()); }
+  [[nodiscard]] int databases() const { return static_cast<int>(visible().size()); }
   // Null: the database never had a key, or was dropped.
   [[nodiscard]] const Database* Get(size_t number) const { return databases_[number].get(); }
   // Creates the database if necessary.
   Database& Open(size_t number);
 
   [[nodiscard]] LocatedKey Locate(std::string_view key) const { return {key, shared_.key_hash}; }
+  [[nodiscard]] uint64_t HashOf(std::string_view key) const { return shared_.key_hash(key); }
   // Databases recognise this key by its address in memory, and do not hash it again. So its bytes
   // must not change or be freed before the next call.
   void SetCurrentKey(const LocatedKey& key) { current_key_ = key; }
@@ -102,15 +104,52 @@ class Keyspace {
   [[nodiscard]] SharedChanges& shared_changes() { return shared_changes_; }
   [[nodiscard]] EditHistory& edit_history() { return edit_history_; }
   [[nodiscard]] SubscriberCounts& subscribers() { return subscribers_; }
+  [[nodiscard]] MigrationState& migration() { return migration_; }
   // The stamp for a change now. Nothing: this shard keeps no stamps.
   [[nodiscard]] std::optional<Stamp> NextStamp(SharedKind kind) const;
   // Records the setting's present value as a change, if this shard keeps stamps.
   void StampSetting(Setting setting);
+  // --- Slot migration (store/migration).
+  [[nodiscard]] KeyObserver* observer() const { return observer_; }
+  void SetObserver(KeyObserver* observer);
+  // Over all visible databases.
+  [[nodiscard]] uint64_t CountIn(SlotRange range) const;
+  // While it lives, the staged databases and the source's settings and time replace this shard's.
+  // No listener or replica hears of changes.
+  class Staging {
+   public:
+    explicit Staging(Keyspace& keyspace) : keyspace_(keyspace) { Exchange(); }
+    Staging(const Staging&) = delete;
+    Staging& operator=(const Staging&) = delete;
+    ~Staging() { Exchange(); }
+    void SetTime(UnixMs time) { keyspace_.log_time_ = time; }
+
+   private:
+    void Exchange();
+
+    Keyspace& keyspace_;
+    UnixMs time_ = 0;
+    ReplicationStream replication_;
+    KeyObserver* observer_ = nullptr;
+  };
+  // A collection whose parts are arriving. It is no state, but a cache of kPartsDatabase.
+  struct Unfinished {
+    std::string record;
+    OwnedCollection content;
+  };
+  [[nodiscard]] Unfinished& unfinished() { return unfinished_; }
+  [[nodiscard]] size_t StagedBytes() const;
+  // Both end the arrival.
+  void AdoptStaged();
+  void DropStaged();
+  // Call it now and then. True: there is more to do.
+  bool MergeDeadlines(size_t budget);
+
   SnapshotWriter& snapshot() { return snapshot_; }
   [[nodiscard]] const SnapshotWriter& snapshot() const { return snapshot_; }
   void BeginSnapshot() {
-    snapshot_.Begin(databases_, log_time_, feature_level_, settings_, recent_, scripts_,
-                    functions_);
+    snapshot_.Begin(migration_.arrival ? Databases(databases_) : visible(), log_time_,
+                    feature_level_, settings_, recent_, scripts_, functions_);
     if (scripts_.loaded().size() > 0)
       snapshot_.Add(SnapshotKind::kLoadedScripts, scripts_.loaded());
     if (short_of_memory_) snapshot_.Mark(SnapshotKind::kShortOfMemory);
@@ -123,6 +162,7 @@ class Keyspace {
     if (shared_changes_.exists()) snapshot_.Add(SnapshotKind::kSharedChanges, shared_changes_);
     if (edit_history_.exists()) snapshot_.Add(SnapshotKind::kEditHistory, edit_history_);
     if (subscribers_.exists()) snapshot_.Add(SnapshotKind::kSubscribers, subscribers_);
+    if (migration_.exists()) snapshot_.Add(SnapshotKind::kMigration, migration_);
   }
 
   // Takes over all databases of `old`, to free them in slices.
@@ -150,6 +190,8 @@ class Keyspace {
   [[nodiscard]] uint64_t DigestOfSlots(uint32_t first, uint32_t count) const;
 
  private:
+  using Databases = std::span<const std::unique_ptr<Database>>;
+  [[nodiscard]] Databases visible() const { return Databases(databases_).first(kDatabases); }
   // The database with the earliest deadline. Among equal ones, the one with the lowest number.
   [[nodiscard]] Database* EarliestDeadline() const;
   void ReplicateExpiry(const Database& database, size_t limit);
@@ -180,6 +222,10 @@ class Keyspace {
   SubscriberCounts subscribers_;
   ReplicationStream replication_;
   bool short_of_memory_ = false;
+  bool merges_deadlines_ = false;
+  KeyObserver* observer_ = nullptr;
+  MigrationState migration_;
+  Unfinished unfinished_;
 };
 
 }  // namespace kvorum::store

@@ -31,7 +31,11 @@ class RecentChanges {
   explicit RecentChanges(ChangeFeed& feed) : feed_(feed) {}
 
   void BeginEntry(Index index) { index_ = index; }
+  // Nobody hears of the changes of staged keys.
+  void Mute(bool muted) { muted_ = muted; }
+  [[nodiscard]] bool muted() const { return muted_; }
   void KeyChanged(uint8_t database, std::string_view key) {
+    if (muted_) return;
     Note(HashOf(database, key));
     feed_.KeyChanged(database, key);
   }
@@ -40,10 +44,12 @@ class RecentChanges {
     feed_.Happened(database, key, events::kNew);
   }
   void Happened(uint8_t database, std::string_view key, const KeyEvent& event) {
+    if (muted_) return;
     Note(HashOf(database, key));
     feed_.Happened(database, key, event);
   }
   void DatabaseChanged(uint8_t database) {
+    if (muted_) return;
     Note(HashOf(database));
     feed_.DatabaseChanged(database);
   }
@@ -77,6 +83,7 @@ class RecentChanges {
   void Note(uint64_t hash);
 
   ChangeFeed& feed_;
+  bool muted_ = false;
   Index index_;
   std::vector<Change> changes_;  // a ring once it is full
   size_t next_ = 0;              // the place of the next change

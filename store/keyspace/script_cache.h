@@ -5,6 +5,7 @@
 // of EVAL, so that generated EVALs cannot push them out.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -62,6 +63,9 @@ class ScriptCache {
   // as a unique member. Only when the log's time was set back by a second or more, this goes back,
   // too.
   int64_t NextTime(UnixMs now);
+  // For keys that move to another shard.
+  [[nodiscard]] int64_t last_time() const { return last_time_; }
+  void RaiseLastTime(int64_t time) { last_time_ = std::max(last_time_, time); }
 
   [[nodiscard]] size_t size() const { return evaluated_.size() + loaded_.size(); }
   [[nodiscard]] uint64_t Fingerprint() const;

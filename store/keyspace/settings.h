@@ -107,6 +107,7 @@ class Settings {
     values_[At(setting)] = value;
     set_[At(setting)] = true;
   }
+  friend bool operator==(const Settings&, const Settings&) = default;
 
  private:
   static size_t At(Setting setting) { return static_cast<size_t>(setting); }

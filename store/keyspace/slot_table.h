@@ -31,6 +31,7 @@
 #include <cstdint>
 #include <span>
 #include <string_view>
+#include <utility>
 
 #include "store/keyspace/limits.h"
 #include "store/keyspace/record.h"
@@ -89,6 +90,7 @@ class SlotTable {
   void Erase(Record** place, uint64_t hash, const KeyHash& key_hash);
   // Forgets all records, without freeing them.
   void Clear();
+  void Swap(SlotTable& other) { std::swap(root_, other.root_); }
 
   [[nodiscard]] bool empty() const { return root_ == 0; }
   [[nodiscard]] size_t size() const;

@@ -123,7 +123,8 @@ bool ReadSnapshotHeader(std::string_view body, SnapshotHeader& header) {
   header.log_time = reader.Fixed<UnixMs>();
   const uint64_t databases = reader.Varint();
   header.databases = static_cast<uint32_t>(databases);
-  return reader.Done() && databases >= 1 && databases <= kDatabases;
+  const bool has_staged = databases == kDatabasesWithHidden && level >= kMigrationLevel;
+  return reader.Done() && databases >= 1 && (databases <= kDatabases || has_staged);
 }
 
 bool ReadSnapshotRecord(std::string_view body, size_t max_string_bytes, SnapshotRecord& record) {
@@ -173,6 +174,16 @@ bool ReadSnapshotSetting(std::string_view body, Settings& settings) {
   int64_t meant = 0;
   if (!ParseSetting(*row, SettingText(*row, value), meant).empty() || meant != value) return false;
   settings.Set(row->setting, value);
+  return true;
+}
+
+bool ReadSnapshotSettings(std::string_view frames, Settings& settings) {
+  settings = {};
+  for (Reader in(frames); !in.Done();) {
+    if (in.U8() != static_cast<uint8_t>(SnapshotKind::kSetting) ||
+        !ReadSnapshotSetting(in.String(), settings))
+      return false;
+  }
   return true;
 }
 

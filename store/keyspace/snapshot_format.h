@@ -3,7 +3,8 @@
 // The bytes of a snapshot's records (docs/formats/snapshot-records.md):
 //
 //   stream  = header setting* recent scripts functions? loaded? short? users? group? import?
-//             replication? hold? timeline? shared? edits? (record | part)* end
+//             replication? hold? timeline? shared? edits? subscribers? migration? (record | part)*
+//             end
 //   each    = kind u8, body length varint, body
 //
 // A string is one record. A collection is a record without a value, and one or more parts behind
@@ -48,6 +49,7 @@ enum class SnapshotKind : uint8_t {
   kSharedChanges = 18,
   kEditHistory = 19,
   kSubscribers = 20,
+  kMigration = 21,
 };
 
 struct SnapshotHeader {
@@ -102,6 +104,8 @@ struct SnapshotRecord {
 // `max_string_bytes` limits the value.
 bool ReadSnapshotRecord(std::string_view body, size_t max_string_bytes, SnapshotRecord& record);
 bool ReadSnapshotSetting(std::string_view body, Settings& settings);
+// Replaces `settings` by the frames of AppendSnapshotSettings.
+bool ReadSnapshotSettings(std::string_view frames, Settings& settings);
 bool ReadSnapshotEnd(std::string_view body, uint64_t& records);
 
 }  // namespace kvorum::store

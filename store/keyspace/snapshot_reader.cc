@@ -79,9 +79,6 @@ Status SnapshotReader::TakeFrame(uint8_t kind, std::string_view body) {
       if (state_ != State::kHeader) return Corrupt("second header");
       if (failed_ = DemandOf(body, level_known_); !failed_.ok()) return failed_;
       if (!ReadSnapshotHeader(body, header_)) return Corrupt("bad header");
-      if (header_.databases > static_cast<uint32_t>(keyspace_->databases())) {
-        return Corrupt("more databases than this node has");
-      }
       keyspace_->AdvanceTime(header_.log_time);
       keyspace_->RaiseFeatureLevel(header_.level);
       state_ = State::kRecords;
@@ -121,6 +118,8 @@ Status SnapshotReader::TakeFrame(uint8_t kind, std::string_view body) {
       return TakeState(keyspace_->edit_history(), body, "bad history of file edits");
     case SnapshotKind::kSubscribers:
       return TakeState(keyspace_->subscribers(), body, "bad subscriber counts");
+    case SnapshotKind::kMigration:
+      return TakeState(keyspace_->migration(), body, "bad slot migration");
     case SnapshotKind::kGroup:
       if (state_ != State::kRecords || !keyspace_->group().Load(body)) return Corrupt("bad group");
       return Status::Ok();
@@ -201,8 +200,10 @@ Status SnapshotReader::TakePart(std::string_view body, bool last) {
 }
 
 Status SnapshotReader::Add(Database& database, Record* record) {
-  if (divert_) {
-    divert_(database.number(), *record);
+  const bool is_hidden = database.number() >= kFirstStagedDatabase;
+  // A restore removes the arrival from a backup, and leaves its keys to be dropped here.
+  if (divert_ || (is_hidden && !keyspace_->migration().arrival)) {
+    if (!is_hidden) divert_(database.number(), *record);
     Record::Free(database.heap(), record);
     keyspace_->FreeSome(SIZE_MAX);
   } else if (!database.Load(record)) {

@@ -25,9 +25,9 @@ namespace kvorum::store {
 
 class SnapshotReader {
  public:
-  SnapshotReader(const KeyHash& key_hash, int databases, ChangeFeed& feed, size_t max_string_bytes,
+  SnapshotReader(const KeyHash& key_hash, ChangeFeed& feed, size_t max_string_bytes,
                  FeatureLevel level_known)
-      : keyspace_(std::make_unique<Keyspace>(key_hash, databases, feed)),
+      : keyspace_(std::make_unique<Keyspace>(key_hash, feed)),
         max_string_bytes_(max_string_bytes),
         level_known_(level_known) {}
 

@@ -48,6 +48,7 @@ void SnapshotWriter::Begin(std::span<const std::unique_ptr<Database>> databases,
   if (aborted_in_a_row_ >= kMaxAbortedInARow) ForgetEpochs(databases);
   running_ = true;
   ++epoch_;
+  absorbed_.reset();
   parts_.clear();
   for (size_t i = 0; i < databases.size(); ++i) {
     if (databases[i] == nullptr) continue;
@@ -72,6 +73,20 @@ void SnapshotWriter::ForgetEpochs(std::span<const std::unique_ptr<Database>> dat
   aborted_in_a_row_ = 0;
 }
 
+void SnapshotWriter::BeforeAbsorb(const Database& staged, const Database& to, SlotRange range) {
+  for (Part& part : std::span(parts_).subspan(running_ ? part_ : 0)) {
+    if (part.database != &staged) continue;
+    part.database = &to;
+    absorbed_ = range;
+  }
+}
+
+uint8_t SnapshotWriter::NumberOf(const Part& part, const Record& record) const {
+  const bool was_staged =
+      absorbed_ && part.number < kFirstStagedDatabase && absorbed_->Has(SlotOf(record.key()));
+  return static_cast<uint8_t>(part.number + (was_staged ? kFirstStagedDatabase : 0));
+}
+
 void SnapshotWriter::Serialize(const Part& part, Record* record, std::string& out) {
   record->set_epoch(epoch_);
   ++records_;
@@ -81,7 +96,7 @@ void SnapshotWriter::Serialize(const Part& part, Record* record, std::string& ou
                          ? !IsLargeString(*record)
                          : &out != &side_ && content->MemoryBytes() <= kWholeCollectionBytes;
   if (whole) {
-    AppendSnapshotRecord(out, part.number, *record);
+    AppendSnapshotRecord(out, NumberOf(part, *record), *record);
     for (uint64_t from = 0; content != nullptr && from != Collection::kSaved;) {
       from = AppendSnapshotPart(out, *content, from, kMaxSnapshotRecordBytes);
     }
@@ -90,14 +105,16 @@ void SnapshotWriter::Serialize(const Part& part, Record* record, std::string& ou
   held_.push_back({{}, content == nullptr ? nullptr : content->Share()});
   Held& held = held_.back();
   Digits unused;  // a large string is no integer
-  held.pieces = CopyInPieces(AppendSnapshotRecordHead(held.record, part.number, *record, unused));
+  held.pieces =
+      CopyInPieces(AppendSnapshotRecordHead(held.record, NumberOf(part, *record), *record, unused));
 }
 
 void SnapshotWriter::Borrow(const Part& part, Record* record) {
   ++records_;
   held_.push_back({{}, nullptr});
   Digits unused;  // a large string is no integer
-  unwritten_ = AppendSnapshotRecordHead(held_.back().record, part.number, *record, unused);
+  unwritten_ =
+      AppendSnapshotRecordHead(held_.back().record, NumberOf(part, *record), *record, unused);
   borrowed_ = record;
 }
 
@@ -157,7 +174,8 @@ void SnapshotWriter::Save(const Database& database, Record* record) {
     ++saved_by_writes_;
     return;
   }
-  for (const Part& part : parts_) {
+  // A finished part may name a freed database, whose address another one has now.
+  for (const Part& part : std::span(parts_).subspan(part_)) {
     if (part.database != &database) continue;
     Serialize(part, record, side_);
     ++saved_by_writes_;

@@ -31,6 +31,7 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -65,6 +66,8 @@ class SnapshotWriter {
   void BeforeChange(const Database& database, Record* record) {
     if (running_ && record->epoch() != epoch_) Save(database, record);
   }
+  // The walk goes on in `to`, and still writes the old records of `range` as staged ones.
+  void BeforeAbsorb(const Database& staged, const Database& to, SlotRange range);
   // Whether the walk still needs a database that was dropped from the keyspace.
   [[nodiscard]] bool Holds(const Database& database) const;
 
@@ -94,6 +97,7 @@ class SnapshotWriter {
     std::vector<std::string> pieces{};
   };
 
+  [[nodiscard]] uint8_t NumberOf(const Part& part, const Record& record) const;
   void Save(const Database& database, Record* record);
   void Serialize(const Part& part, Record* record, std::string& out);
   // Holds a large string without copying its value. Nothing else may be held.
@@ -110,7 +114,8 @@ class SnapshotWriter {
   uint16_t epoch_ = 0;
   uint32_t aborted_in_a_row_ = 0;
   std::vector<Part> parts_;
-  size_t part_ = 0;  // of the walk
+  std::optional<SlotRange> absorbed_;  // it was staged at the cut
+  size_t part_ = 0;                    // of the walk
   Database::Position position_;
   std::string side_;  // the header, and small strings that writes saved
   std::deque<Held> held_;

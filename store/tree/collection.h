@@ -18,6 +18,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <new>
 #include <optional>
 #include <string>
@@ -85,6 +86,12 @@ class Collection {
  protected:
   [[nodiscard]] RecordHeap& heap() const { return RecordHeap::Of(this); }
 };
+
+// A collection that no record owns. It must not outlive its heap.
+struct FreeCollection {
+  void operator()(Collection* collection) const { collection->Free(); }
+};
+using OwnedCollection = std::unique_ptr<Collection, FreeCollection>;
 
 // The part that all types share. `T` has
 //   void ShareTo(T& copy);   gives an empty collection the same content

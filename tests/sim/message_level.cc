@@ -80,6 +80,8 @@ struct MessageLevel {
   Level operator()(const server::RivalAddress&) const { return store::kRivalsLevel; }
   Level operator()(const server::SnapshotNotice&) const { return store::kLongLogLevel; }
   Level operator()(const server::LinkProbe&) const { return store::kLongLogLevel; }
+  Level operator()(const server::SlotPiece&) const { return store::kMigrationLevel; }
+  Level operator()(const server::SlotAck&) const { return store::kMigrationLevel; }
   Level operator()(const server::LastBackup&) const { return store::kLastBackupLevel; }
   Level operator()(const server::UpgradeHold&) const { return store::kUpgradeHoldLevel; }
   Level operator()(const server::EntryMessage&) const { return store::kOneServerLevel; }

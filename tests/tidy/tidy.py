@@ -32,14 +32,14 @@ def of_node(*layers: str) -> tuple[tuple[str, ...], tuple[str, ...]]:
 
 
 NODE_LAYERS = ("dispatch", "edits", "cross_shard", "forward", "execute", "redis_sync", "backup", "acl", "push",
-               "capacity", "cluster", "session", "topology", "context")
+               "migration", "capacity", "cluster", "session", "topology", "context")
 ARROWS = {
     "base": ((), ()),
     "resp": (("base",), ()),
     "raft": (("base",), ()),
     "disk": (("base",), ("raft/types.h",)),
     "store": of_store("lua", "keys", "geo", "strings", "lists", "hashes", "sets", "zsets", "streams",
-                      "entry", "users", "command", "rdb", "keyspace", "tree"),
+                      "migration", "entry", "users", "command", "rdb", "keyspace", "tree"),
     "store/lua": of_store("geo", "users", "command", "rdb", "keyspace", "tree"),
     "store/keys": of_store("lists", "hashes", "sets", "zsets", "streams", "command", "rdb", "keyspace",
                            "tree", "users"),
@@ -51,6 +51,7 @@ ARROWS = {
     "store/sets": of_store("command", "rdb", "keyspace", "tree"),
     "store/streams": of_store("command", "rdb", "keyspace", "tree"),
     "store/users": of_store("command", "keyspace", "tree"),
+    "store/migration": of_store("entry", "command", "keyspace", "tree"),
     "store/entry": of_store("users", "command", "keyspace", "tree"),
     "store/command": of_store("keyspace", "tree"),
     "store/rdb": of_store("keyspace", "tree"),
@@ -70,6 +71,7 @@ ARROWS = {
     "server/node/cross_shard": of_node("forward", "execute", "acl", "push", "session", "topology", "context"),
     "server/node/forward": of_node("execute", "acl", "push", "cluster", "session", "topology", "context"),
     "server/node/execute": of_node("acl", "push", "capacity", "session", "topology", "context"),
+    "server/node/migration": of_node("execute", "capacity", "topology", "context"),
     "server/node/redis_sync": of_node("backup", "capacity", "session", "context"),
     "server/node/backup": of_node("context"),
     "server/node/acl": of_node("push", "session", "topology", "context"),

@@ -182,6 +182,34 @@ bool Room::CanEvict() const {
   return false;
 }
 
+// An estimate for the volatile policies. Staged keys are never evicted.
+uint64_t Room::EvictableBytes() const {
+  const store::Machine& machine = around_.machine();
+  if (!CanEvict()) return 0;
+  const uint64_t bytes = machine.MemoryBytes() - machine.StagedBytes();
+  const int64_t policy = machine.settings().Get(store::Setting::kMaxmemoryPolicy);
+  if (!store::NeedsDeadline(static_cast<store::EvictionPolicy>(policy))) return bytes;
+  uint64_t keys = 0;
+  uint64_t with_ttl = 0;
+  for (int database = 0; database < store::kDatabases; ++database) {
+    keys += machine.KeyCount(database);
+    with_ttl += machine.ExpiryCount(database);
+  }
+  return bytes / std::max<uint64_t>(keys, 1) * with_ttl;
+}
+
+// The disk gets the keys twice: in the log, and in the next snapshot.
+std::string_view Room::ArrivalRefusal(uint64_t bytes) const {
+  const replica::DiskRoom& disk = around_.member().disk_room();
+  if (disk_full_ || disk.free().value_or(store::kNoLimit) < disk.reserved() + 2 * bytes)
+    return "has too little free disk space";
+  const uint64_t most = Limit();
+  if (most != 0 && (OutOfMemory() || UsedBytes() + bytes > most + EvictableBytes()))
+    return "would exceed its maxmemory";
+  const uint64_t after = std::min(AllocatedBytes() + bytes, most == 0 ? store::kNoLimit : most);
+  return after > Ceiling() / 10 * 9 ? "has too little memory (maxmemory-hard)" : "";
+}
+
 // A write may use only half of what is left, so large values are refused well below the ceiling.
 // A single huge command on a node with much free memory is its client's mistake.
 bool Room::IsAtCeiling() const {

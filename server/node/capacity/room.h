@@ -68,6 +68,11 @@ class Room {
   // Whether this node lacks the memory for the copies of a request of so many bytes, while its
   // clients hold `buffered` bytes.
   [[nodiscard]] bool IsTooLarge(uint64_t bytes, uint64_t buffered) const;
+  // Why this shard cannot take so many more bytes of arriving slots, or "". It continues "the
+  // target".
+  [[nodiscard]] std::string_view ArrivalRefusal(uint64_t bytes) const;
+  // New data must wait for evictions or for earlier writes.
+  [[nodiscard]] bool IsCrowded() const;
   // Whether this write must wait for evictions, for earlier writes or for TellShortOfMemory. Then
   // WantsTurn says when to ask again, until ClientsGoOn.
   bool MustWait(const store::CommandRow& row, store::Argv argv);
@@ -95,10 +100,10 @@ class Room {
   [[nodiscard]] uint64_t SettingOrOwn(store::Setting setting) const;
   [[nodiscard]] MemoryFacts Facts(uint64_t machine_memory) const;
   [[nodiscard]] size_t UsedBytes() const;
+  [[nodiscard]] uint64_t EvictableBytes() const;
   [[nodiscard]] bool IsAboveMaxmemory() const;
   [[nodiscard]] size_t CopiesOfRequest() const;
   [[nodiscard]] bool MustSlowDown() const;
-  [[nodiscard]] bool IsCrowded() const;
   void FollowLimit();
   [[nodiscard]] uint64_t ClientsLimit(uint64_t free) const;
   // Whether the replicas do not know yet that memory is short, or that it is not.

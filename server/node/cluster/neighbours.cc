@@ -155,6 +155,7 @@ bool Neighbours::WasRemoved(NodeId id) const {
   if (committed.group.Waits()) return false;  // it does not know the other shards' ids yet
   // The node may have gone to another group. The map knows that when the division is applied.
   if (groups_.far_nodes().contains(id) || committed.group.epoch != groups_.epoch()) return false;
+  if (groups_.IsOfRetiredShard(id)) return false;
   return id != NodeId() && id <= committed.removed_up_to && !committed.Contains(id) &&
          core.ProgressOf(id) == nullptr;
 }
@@ -211,6 +212,7 @@ std::string_view Neighbours::Retired() const {
   if (Removed()) return kRemoved;
   if (Yields()) return kYields;
   if (groups_.IsSuperseded()) return kSuperseded;
+  if (groups_.IsRetired()) return kShardRetired;
   return around_.member().core().lost_by_others() == Index() ? "" : kLostByOthers;
 }
 
@@ -242,7 +244,12 @@ bool Neighbours::Look() {
   if (removal) ReportRemoval();
   const bool superseded = !superseded_told_ && groups_.IsSuperseded();
   if (superseded) ReportSuperseded();
-  return members || loss || removal || superseded;
+  const bool retired = groups_.IsRetired() && !std::exchange(retirement_told_, true);
+  if (retired) {
+    around_.Happened({"retired", core.term(), {}});
+    around_.host().Log(Host::Level::kWarning, "this node's shard was retired: stop the node");
+  }
+  return members || loss || removal || superseded || retired;
 }
 
 void Neighbours::ReportMembers() {

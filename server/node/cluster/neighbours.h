@@ -136,6 +136,7 @@ class Neighbours {
   NodeId removed_says_;    // the node that said so, or none
   bool loss_told_ = false;
   bool superseded_told_ = false;
+  bool retirement_told_ = false;
 };
 
 }  // namespace kvorum::server

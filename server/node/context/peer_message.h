@@ -12,11 +12,13 @@
 
 #include <array>
 #include "base/ids.h"
+#include "base/time.h"
 #include "raft/messages.h"
 #include "resp/reply.h"
 #include "store/command/opcode_type.h"
 #include "store/keyspace/group_state.h"
 #include "store/keyspace/stamped_items.h"
+#include "store/migration/piece.h"
 
 namespace kvorum::server {
 
@@ -296,11 +298,37 @@ struct LastBackup {
   uint64_t time_ms = 0;
 };
 
+// From the leader of a slot migration's source to that of its target
+// (server/node/migration/slot_sender.h). A probe has the number of the next piece to be sent.
+struct SlotPiece {
+  uint64_t round = 0;  // grows when the sender goes back to an earlier piece
+  store::MigrationPiece piece;
+};
+
+// The applied state of that run at the target.
+struct SlotAck {
+  enum class State : uint8_t {
+    kAbsent,
+    kQueued,  // behind another run
+    kBusy,
+    kFailed,
+    kCopying,
+    kReady,
+  };
+  uint64_t run = 0;
+  State state = State::kAbsent;
+  std::string why{};  // continues "the target ..."
+  uint64_t pieces = 0;
+  uint64_t broken_round = 0;  // it has missed a piece of this round
+  Term term{};
+  UnixMs log_time = 0;
+};
+
 using PeerMessage =
     std::variant<raft::Message, Forward, ForwardReply, ForwardClose, StateDigest, FeatureAbility,
                  Published, KeyUses, Busy, TlsPorts, OnBranch, GroupNews, Relayed, RelayLeft,
                  RelayReplies, SilentNodes, VoteWish, ShardMap, NewAddress, Fence, SplitRiskReport,
                  RivalAddress, SnapshotNotice, LinkProbe, SubscriberQuery, SubscriberReport,
-                 EntryMessage, UpgradeHold, LastBackup>;
+                 EntryMessage, UpgradeHold, LastBackup, SlotPiece, SlotAck>;
 
 }  // namespace kvorum::server

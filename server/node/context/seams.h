@@ -12,6 +12,7 @@
 
 #include <optional>
 #include "base/ids.h"
+#include "base/slots.h"
 #include "base/status.h"
 #include "disk/acquaintances.h"
 #include "replica/member.h"
@@ -81,8 +82,8 @@ class Host {
 class ImportSource {
  public:
   virtual ~ImportSource() = default;
-  // False: the last reading has not ended yet.
-  virtual bool Start(const store::ImportState& from) = 0;
+  // Keys outside of `slots` are left out. False: the last reading has not ended yet.
+  virtual bool Start(const store::ImportState& from, const SlotSet& slots) = 0;
   // Drops the pieces that were not taken.
   virtual void Stop() = 0;
   // A new piece begins a turn of the node.

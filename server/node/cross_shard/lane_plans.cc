@@ -282,7 +282,8 @@ LanePlan PlanByShard(const ShardMapCache& groups, const store::CommandRow& row, 
   };
   add(groups.branch());
   for (const auto& [branch, record] : groups.records()) {
-    if (branch != groups.branch() && (merge != Merge::kAllHave || groups.IsUp(record))) add(branch);
+    const bool has_say = merge == Merge::kAllHave ? groups.IsUp(record) : !record.slots.empty();
+    if (branch != groups.branch() && has_say) add(branch);
   }
   plan.combine = [&row, merge, seed](PartReplies replies, resp::Reply& reply) {
     if (merge == Merge::kAllHave) return ReplyAllHave(replies, reply);

@@ -68,7 +68,7 @@ bool MetadataSync::Advance() {
   const Micros waited = around_.now().boot_us - began_at_;
   const Micros patience = Micros{around_.config().election_park_timeout_ms} * 1000;
   const auto is_settled = [&](const auto& asker) {
-    const bool is_up = groups_.IsUp(groups_.records().at(asker.first));
+    const bool is_up = groups_.IsUp(groups_.all_records().at(asker.first));
     return !asker.second->output.empty() ||
            waited >= std::max(is_up ? patience : 0, kWaitForDownShardUs);
   };

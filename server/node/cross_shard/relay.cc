@@ -185,6 +185,9 @@ void Relay::AnswerFirst(Visit& visit, std::string bytes, Position position) {
   if (IsWatch(*command.row) && bytes.starts_with('+') && session.link == nullptr) {
     // A shard without tokens knows only one position for all keys.
     auto& watched = session.across.watched;
+    // The slot has moved since an earlier WATCH.
+    if (std::exchange(session.across.watched_in, visit.shard) != visit.shard && !watched.empty())
+      session.watch_broken = true;
     const bool own_position = watched.empty() || visit.token != Index();
     const Index since = own_position ? position.index : watched.front().second;
     for (const std::string& key : std::span(command.argv).subspan(1))
@@ -297,7 +300,7 @@ void Relay::Watch(uint64_t id, Visit& visit) {
   const auto host = groups_.far_nodes().find(visit.host);
   if (host == groups_.far_nodes().end() || host->second.silent_s > patience_s) return End(id);
   if (visit.open.empty() || groups_.IsHealthy(visit.host) ||
-      !groups_.IsHealthy(groups_.HostIn(groups_.records().at(visit.shard))))
+      !groups_.IsHealthy(groups_.HostIn(groups_.all_records().at(visit.shard))))
     return;
   if (std::ranges::none_of(visit.open, [](const Command& one) { return HasEffect(*one.row); }))
     return End(id);

@@ -6,6 +6,7 @@
 #include <memory>
 
 #include "server/node/cross_shard/metadata_sync.h"
+#include "store/command/call.h"
 #include "store/command/families.h"
 #include "store/command/opcode.h"
 #include "store/entry/exec.h"
@@ -49,6 +50,12 @@ class ShardBroadcast::Change {
       if (last || is_late || !pull_->failure().empty()) return reply.Error(kClusterDown), true;
     }
     if (own_ == nullptr) RunHere();
+    // An import that this shard refuses must not make the others read-only.
+    if (store::IsReplicaOf(row_) && !own_->output.starts_with('+')) {
+      if (own_->output.empty() && !last) return false;
+      own_->output.empty() ? reply.Error(kInDoubt) : reply.Raw(own_->output);
+      return true;
+    }
     const bool pushes = pull_ && !own_->output.empty() && !IsError(own_->output);
     if (pushes && elsewhere_ && !last) {
       if (!std::exchange(pulls_again_, true)) Pull();
@@ -90,6 +97,9 @@ class ShardBroadcast::Change {
     const store::CommandRow* const shared = SharedFormOf(row_);
     if (pull_ && shared != nullptr) request.form = shared->opcode;
     own_ = owner_.inner_.Ask(client_.login, std::nullopt, std::move(request));
+    if (client_.across.watching_exec != request_.sequence) return;
+    own_->across.watched_in = client_.across.watched_in;
+    own_->across.watching_exec = own_->last_sequence;
   }
 
   void AddSender(const store::GroupRecord& shard, bool can_push) {
@@ -142,6 +152,7 @@ bool ShardBroadcast::IsFor(const Session& session, const Request& request,
                            const store::CommandRow& row) const {
   if (LogsInElsewhere(session.source) || session.login.name.empty()) return false;
   if (row.Has(store::kFlagChangesUsers)) return row.opcode != store::Opcode::kAclSave;
+  if (store::IsReplicaOf(row)) return true;
   if (&row == &store::ExecRow()) {
     // The change of any other transaction spreads by itself, a moment after the reply.
     if (session.blocked != nullptr || session.tracking != nullptr) return false;

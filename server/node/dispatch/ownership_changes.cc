@@ -31,6 +31,8 @@ void OwnershipChanges::HeardOf(Branch branch) {
 void OwnershipChanges::FollowLog() {
   groups_.FollowLog();
   const store::GroupRecord& own = ownership_.own_shard();
+  const bool awaits_slots = own.epoch != 0 && ownership_.AwaitsSlots();
+  if (std::exchange(awaits_slots_, awaits_slots) && !awaits_slots) replies_.Resume(Stall::kParked);
   if (std::exchange(version_, own.version) == own.version) return;
   replies_.Resume(Stall::kParked);
   const Term term = around_.member().core().term();
@@ -43,7 +45,8 @@ void OwnershipChanges::FollowLog() {
   if (std::exchange(epoch_, own.epoch) == own.epoch && !other_slots) return;
   const std::string slots = own.slots.Text();
   around_.Happened({"slots", term, {{"slots", slots}, {"epoch", epoch_}}});
-  around_.host().Log(Host::Level::kNotice, "this node's shard has slots " + slots);
+  around_.host().Log(Host::Level::kNotice,
+                     "this node's shard has " + (slots.empty() ? "no slots" : "slots " + slots));
   notifications_.Divided();
   blocked_.TryAll();
   guests_.DismissFormerMembers();

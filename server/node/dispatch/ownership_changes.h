@@ -53,6 +53,7 @@ class OwnershipChanges {
   SlotSet slots_ = ownership_.own_shard().slots;
   Index version_ = ownership_.own_shard().version;
   uint64_t epoch_ = ownership_.own_shard().epoch;
+  bool awaits_slots_ = false;
 };
 
 }  // namespace kvorum::server

@@ -36,6 +36,7 @@ Route AmongShards(const Command& command, const Client& client, const Config& co
     return ForWholeDatabase(command, client, config, ownership.coverage);
   if (client.only_shard && *client.only_shard != ownership.own_shard)
     return Relay{*client.only_shard};
+  if (use.whole_database && ownership.awaits_slots) return Wait();
   if (command.form == Command::Form::kPlain && client.IsStandalone()) {
     if (command.asks_for_scripts) return AllShards();
     if (use.slot && config.proxy_parallel_pipelines && client.fits_lane) return Lane{*use.slot};

@@ -57,6 +57,7 @@ struct Ownership {
   Branch own_shard = Branch();
   SlotOwner owner{};                        // of the first key
   Coverage coverage = Coverage::kComplete;  // for a whole database
+  bool awaits_slots = false;                // the same
 };
 
 struct Local {};

@@ -14,6 +14,7 @@
 #include "server/node/forward/guests.h"
 #include "server/node/session/split_risks.h"
 #include "server/node/topology/shard_map_cache.h"
+#include "store/command/call.h"
 #include "store/command/opcode.h"
 #include "store/entry/exec.h"
 
@@ -86,7 +87,7 @@ void SlotGate::NoteRisks(Session& session, const Request& request, const store::
   const bool breaks = row.Has(store::kFlagOneGroup) ||
                       (on_proxy_port && whole && (queued || command.writes)) ||
                       (on_proxy_port && queued && row.route == store::Route::kLocal);
-  if (breaks && IsOwnClient(session.source) && !ownership_.HasShardRecord() &&
+  if (breaks && IsOwnClient(session.source) && !ownership_.IsSharded() &&
       std::exchange(session.across.counted, request.sequence) != request.sequence) {
     using Kind = SplitRisks::Kind;
     const Kind of_whole = queued ? Kind::kWholeInTransaction : Kind::kFlush;
@@ -123,7 +124,12 @@ struct SlotGate::Actions {
   Index floor;  // Fences::Refuses
 
   Outcome operator()(route::Local /*route*/) const {
+    if (HasWatchesOutside(gate.groups_.branch())) return Abort();
     if (!IsBroadcast()) return std::nullopt;
+    if (store::IsReplicaOf(row)) {
+      const std::string error = gate.groups_.LevelRefusal(store::kShardedImportLevel);
+      if (!error.empty()) return gate.router_.Refuse(session, request, error);
+    }
     return gate.ways_.broadcast.Run(session, request, row, /*elsewhere=*/false);
   }
   Outcome operator()(route::Wait /*route*/) const { return Park({ParkCause::Kind::kSlot}); }
@@ -138,19 +144,17 @@ struct SlotGate::Actions {
     return verdict;
   }
   Outcome operator()(route::Relay to) const {
-    const std::optional<NodeId> host =
-        gate.ways_.relay.HostFor(gate.groups_.records().at(to.shard));
+    if (HasWatchesOutside(to.shard)) return Abort();
+    const store::GroupRecord& shard = gate.groups_.all_records().at(to.shard);
+    if (shard.retired) return gate.router_.Refuse(session, request, kClusterDown);
+    const std::optional<NodeId> host = gate.ways_.relay.HostFor(shard);
     if (!host) return Park({ParkCause::Kind::kShard, to.shard});
     if (IsBroadcast()) return gate.ways_.broadcast.Run(session, request, row, /*elsewhere=*/true);
     if (row.Has(store::kFlagWhileSubscribed))
       return gate.router_.Refuse(session, request, kErrShardChannel);
     if (session.blocked == nullptr) return gate.ways_.relay.Take(session, request, row, *host);
     // Its keys were watched here, and may have changed there.
-    if (session.blocked->exec && !session.watched.empty()) {
-      std::string aborted;
-      resp::Reply(&aborted, request.protocol).NullArray();
-      return gate.router_.Deliver(session, request, aborted);
-    }
+    if (session.blocked->exec && !session.watched.empty()) return Abort();
     gate.blocked_.DecideAnew(session);
     return Verdict::kDone;
   }
@@ -176,8 +180,18 @@ struct SlotGate::Actions {
   }
 
   [[nodiscard]] bool IsBroadcast() const {
-    return !gate.groups_.records().empty() && session.authenticated &&
-           gate.ways_.broadcast.IsFor(session, request, row);
+    return !gate.groups_.records().empty() && !gate.ownership_.IsLastShard() &&
+           session.authenticated && gate.ways_.broadcast.IsFor(session, request, row);
+  }
+  // The slot has moved, and the positions of the watches mean nothing in another shard's log.
+  [[nodiscard]] bool HasWatchesOutside(Branch shard) const {
+    return &row == &store::ExecRow() && session.across.watching_exec == request.sequence &&
+           session.across.watched_in != shard;
+  }
+  [[nodiscard]] Verdict Abort() const {
+    std::string aborted;
+    resp::Reply(&aborted, request.protocol).NullArray();
+    return gate.router_.Deliver(session, request, aborted);
   }
   [[nodiscard]] Verdict AwaitReplies() const {
     return gate.sessions_.Stalled(session, Stall::kOrder);
@@ -206,15 +220,17 @@ struct SlotGate::Actions {
 route::Ownership SlotGate::OwnershipFor(const route::Command& command,
                                         const route::Client& client) const {
   if (!command.needs_shard) return {};
-  route::Ownership now{
-      .has_place = ownership_.HasPlace(),
-      .has_other_shards = ownership_.HasOtherShards(),
-      .routes_by_slot = ownership_.HasShardRecord() && neighbours_.Retired().empty()};
+  route::Ownership now{.has_place = ownership_.HasPlace(),
+                       .has_other_shards = ownership_.HasOtherShards(),
+                       .routes_by_slot = ownership_.IsSharded() && neighbours_.Retired().empty()};
+  // Until its clients have left, a retired shard's node still takes their keys to the owners.
+  if (groups_.IsRetired()) now.has_place = now.routes_by_slot = command.slots.slot.has_value();
   if (!now.routes_by_slot) return now;
   now.is_changing = ownership_.IsChanging();
   now.is_leaving = ownership_.IsLeaving();
   now.own_shard = groups_.branch();
   if (command.slots.slot) now.owner = ownership_.ForAdmission(*command.slots.slot);
+  now.awaits_slots = command.slots.whole_database && ownership_.AwaitsSlots();
   if (command.slots.whole_database && client.IsStandalone())
     now.coverage = ownership_.ForAllShards();
   return now;
@@ -280,7 +296,7 @@ void SlotGate::NoticeSplit() {
 void SlotGate::StopParkTimers() {
   sessions_.park_timers().StopIf([this](ParkCause cause) {
     if (cause.kind == ParkCause::Kind::kSlot)
-      return ownership_.HasPlace() && !ownership_.IsChanging();
+      return ownership_.HasPlace() && !ownership_.IsChanging() && !ownership_.AwaitsSlots();
     if (cause.kind != ParkCause::Kind::kShard) return router_.HasEnded(cause.kind);
     const auto shard = groups_.records().find(cause.shard);
     return shard == groups_.records().end() || ways_.relay.HostFor(shard->second).has_value();

@@ -105,7 +105,7 @@ bool Reads::Execute(const Moment& moment, Session& session, const Request& reque
 // A division may have taken the slot while the read waited.
 bool Reads::LostItsSlot(const Session& session, const store::CommandRow& row,
                         store::Argv argv) const {
-  if (!ownership_.HasAppliedShardRecord()) return false;
+  if (!ownership_.IsShardedForExecution()) return false;
   store::SlotUse use;
   use.Add(row, argv);
   return use.several || (use.slot && !ownership_.ForExecution(*use.slot)) ||
@@ -160,7 +160,8 @@ void Reads::ServeHeads(Session& session) {
     const bool has_room =
         session.closed() ||
         (replies_.TakesMore(session) && !replies_.WaitsForLink(session, request, *read->row));
-    if (misses_write || !has_room || LostItsSlot(session, *read->row, argv) ||
+    const bool misses_slots = read->row->Has(store::kFlagWholeDatabase) && ownership_.AwaitsSlots();
+    if (misses_write || misses_slots || !has_room || LostItsSlot(session, *read->row, argv) ||
         !Execute(Present(session), session, request, *read->row, place)) {
       return replies_.NotExecuted(session, place);
     }

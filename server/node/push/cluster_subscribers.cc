@@ -170,7 +170,9 @@ void ClusterSubscribers::FollowMembers() {
   for (const NodeId id : around_.member().core().configuration().Members())
     shards[id] = groups_.branch();
   for (const auto& [id, address] : ownership_.own_shard().members) shards[id] = groups_.branch();
-  for (const auto& [id, far] : groups_.far_nodes()) shards[id] = far.branch;
+  for (const auto& [id, far] : groups_.far_nodes()) {
+    if (groups_.records().contains(far.branch)) shards[id] = far.branch;
+  }
   shards.erase(around_.config().node_id);
 
   for (auto& [id, copy] : copies_) {

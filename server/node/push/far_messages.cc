@@ -5,12 +5,15 @@
 #include <utility>
 
 #include "server/config/limits.h"
+#include "store/keyspace/migration_state.h"
 
 namespace kvorum::server {
 
 namespace {
 
 using Use = EntryMessage::Use;
+
+constexpr UnixMs kRepeatedForMs = 5'000;
 
 size_t BytesOf(const EntryMessage& one) {
   return sizeof(one) + one.message.channel.size() + one.message.text.size();
@@ -70,39 +73,64 @@ void FarMessages::SendToOtherShards(const EntryMessage& message) {
 void FarMessages::SendMessage(const Published& message) {
   if (!ownership_.HasShardRecord()) return;
   EntryMessage one = OfEntry(message);
-  if (ownership_.HasAppliedShardRecord() && HasProposed(message.seen)) {
+  if (ownership_.IsShardedForExecution() && HasProposed(message.seen)) {
+    RepeatAfterAdoption();
     RepeatOnce(one.term);
     SendToOtherShards(one);
   }
-  Remember(std::move(one));
+  recent_.Add(around_.machine().log_time(), std::move(one));
 }
 
-void FarMessages::Remember(EntryMessage message) {
+void FarMessages::Recent::Add(UnixMs time, EntryMessage message) {
   constexpr size_t kMostBytes = size_t{1} << 20;
   message.use = BytesOf(message) > kMostBytes ? Use::kExpired : Use::kRepeated;
   if (message.use == Use::kExpired)
     message = {message.shard, message.term, message.use, {message.message.seen}};
-  recent_bytes_ += BytesOf(message);
-  recent_.emplace_back(around_.machine().log_time(), std::move(message));
-  for (; recent_bytes_ > kMostBytes; recent_.pop_front())
-    recent_bytes_ -= BytesOf(recent_.front().second);
+  bytes += BytesOf(message);
+  messages.emplace_back(time, std::move(message));
+  for (; bytes > kMostBytes; messages.pop_front()) bytes -= BytesOf(messages.front().second);
 }
 
 // The newest message always goes, so that no older one of the shard before a split is delivered
 // later.
 void FarMessages::RepeatOnce(Term term) {
-  constexpr UnixMs kRecentMs = 5'000;
   if (term <= repeated_in_) return;
   repeated_in_ = term;
-  for (auto& [time, message] : recent_) {
+  for (auto& [time, message] : recent_.messages) {
     message.term = term;
-    if (around_.member().log_time() - time > kRecentMs) message.use = Use::kExpired;
-    if (message.use == Use::kRepeated || &message == &recent_.back().second)
+    if (around_.member().log_time() - time > kRepeatedForMs) message.use = Use::kExpired;
+    if (message.use == Use::kRepeated || &message == &recent_.messages.back().second)
       SendToOtherShards(message);
   }
 }
 
+// A follower keeps this duty, because its leader may die before the repeats arrive.
+void FarMessages::RepeatAfterAdoption() {
+  const store::GroupRecord& own = ownership_.own_shard();
+  if (const auto& arrival = around_.machine().migration().arrival; arrival && arrival->IsReady())
+    cut_ = {arrival->header.source, arrival->cut_version};
+  if (std::exchange(epoch_, own.epoch) != own.epoch)
+    has_adopted_ |= std::exchange(slots_, own.slots.size()) < own.slots.size();
+  const raft::Core& core = around_.member().core();
+  if (!core.IsLeader() || !std::exchange(has_adopted_, false)) return;
+  std::set<NodeId> nodes = ownership_.RemoteNodes();
+  for (const auto& [id, address] : own.members) nodes.insert(id);
+  nodes.erase(core.id());
+  const Recent received = std::exchange(received_, {});
+  Index& of_source = passed_[{cut_.first, false}].entry;
+  of_source = std::max(of_source, cut_.second);
+  for (const NodeId id : nodes) {
+    for (const auto& [time, one] : received.messages) {
+      if (around_.member().log_time() - time <= kRepeatedForMs) Send(id, one);
+    }
+    for (const auto& [origin, passed] : passed_) {
+      if (!origin.second) Send(id, {origin.first, core.term(), Use::kExpired, {passed.entry}});
+    }
+  }
+}
+
 void FarMessages::Tend() {
+  if (ownership_.KnowsRemoteNodes()) RepeatAfterAdoption();
   FollowSplit();
   const replica::Member& member = around_.member();
   if (member.core().IsLeader() && member.KnowsFeatureLevel()) RepeatOnce(member.core().term());
@@ -127,6 +155,7 @@ std::optional<Published> FarMessages::Receive(NodeId from, Branch sender_shard,
   // Before that, this node may have had the message from a log, or in an earlier process.
   passed.takes_repeats |= arrived.use == Use::kFirst;
   if (arrived.use == Use::kExpired || !passed.takes_repeats) return std::nullopt;
+  if (!arrived.message.far_event) received_.Add(around_.member().log_time(), arrived);
   arrived.message.seen = inherited_;
   return std::move(arrived.message);
 }

@@ -6,6 +6,9 @@
 // The node that has proposed the entry sends them, even if it no longer leads. A later leader could
 // overtake it. So each leader first repeats the recent messages of scripts, and a receiver drops
 // the entries that it has passed.
+//
+// A shard that has adopted slots could overtake their former owner. So its leader first repeats the
+// recent messages of the other shards in the same way.
 #pragma once
 
 #include <deque>
@@ -40,12 +43,20 @@ class FarMessages {
   [[nodiscard]] bool has_listeners() const { return !groups_.event_listeners().empty(); }
 
  private:
+  // A bounded queue of messages to be repeated, with the log's time.
+  struct Recent {
+    std::deque<std::pair<UnixMs, EntryMessage>> messages;
+    size_t bytes = 0;
+
+    void Add(UnixMs time, EntryMessage message);
+  };
+
   [[nodiscard]] bool HasProposed(Index index) const;
   [[nodiscard]] EntryMessage OfEntry(const Published& message) const;
   [[nodiscard]] bool HasRoom(NodeId to) const;
   void Send(NodeId to, const EntryMessage& message);
   void SendToOtherShards(const EntryMessage& message);
-  void Remember(EntryMessage message);
+  void RepeatAfterAdoption();
   void RepeatOnce(Term term);
   void FollowSplit();
 
@@ -59,8 +70,13 @@ class FarMessages {
   std::vector<EntryMessage> withheld_;
   size_t withheld_bytes_ = 0;
 
-  std::deque<std::pair<UnixMs, EntryMessage>> recent_;  // with the log's time
-  size_t recent_bytes_ = 0;
+  Recent recent_;
+  Recent received_;
+  // The source of the last arrival, and its entry that has closed the range.
+  std::pair<Branch, Index> cut_;
+  bool has_adopted_ = false;  // since this node has last repeated received_
+  uint64_t epoch_ = 0;
+  size_t slots_ = store::kSlots;
   Term repeated_in_;
 
   // The newest entry that has arrived, and who may send its other messages.

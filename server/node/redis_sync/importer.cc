@@ -70,7 +70,7 @@ void Importer::StartReading(const store::ImportState& state) {
   if (!member.Serves() || !member.KnowsFeatureLevel() || under_way ||
       around_.now().boot_us < start_at_)
     return;
-  if (source_->Start(state))
+  if (source_->Start(state, around_.machine().group().own.slots))
     reading_ = {.term = term, .run = state.run, .number = state.pieces, .first = state.pieces};
 }
 

@@ -8,8 +8,7 @@ namespace kvorum::server {
 
 RdbCopy::Pass::Pass(std::unique_ptr<disk::SnapshotReader> from, store::RdbForm form, bool with_keys)
     : file(std::move(from)),
-      records(store::KeyHash(0), store::kDatabases, feed, store::kMaxStringBytes,
-              store::kFeatureLevel),
+      records(store::KeyHash(0), feed, store::kMaxStringBytes, store::kFeatureLevel),
       writer(form) {
   records.Divert([this, with_keys](uint8_t database, const store::Record& record) {
     const store::GroupState& group = records.group();

@@ -60,6 +60,7 @@ inline constexpr std::string_view kReadInDoubt =
 inline constexpr std::string_view kClusterDown = "CLUSTERDOWN The cluster is down";
 inline constexpr std::string_view kLagging = "CLUSTERDOWN This node lags behind its shard";
 inline constexpr std::string_view kRemoved = "CLUSTERDOWN This node was removed from the cluster";
+inline constexpr std::string_view kShardRetired = "CLUSTERDOWN This node's shard was retired";
 inline constexpr std::string_view kSuperseded =
     "CLUSTERDOWN This node's shard was replaced by a restored one";
 inline constexpr std::string_view kLostByOthers =
@@ -122,6 +123,8 @@ struct AcrossGroups {
   std::map<NodeId, uint64_t> visits;  // by host (server/node/cross_shard/relay.h)
   // Keys of another group, each with the entry of that group's log from which on it is watched.
   std::vector<std::pair<store::WatchedKey, Index>> watched;
+  Branch watched_in;           // that group
+  uint64_t watching_exec = 0;  // the last EXEC that has taken such watches
   std::optional<Branch> only;  // the session runs one shard's part of a command for all shards
   bool blocked = false;        // its command waits for a key at a relay host
   uint64_t counted = 0;        // the last request that was counted for using several slots

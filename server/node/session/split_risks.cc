@@ -72,7 +72,7 @@ void SplitRisks::Note(RiskKind kind, std::string_view command, const Session* se
   const bool fails = kind == RiskKind::kWholeInTransaction ||
                      (kind == RiskKind::kFlush && !IsCured(kind, around_.config()));
   if (is_partial || fails) stats_.count().whole_keyspace.Add();
-  if ((is_partial || kind == RiskKind::kKeyspaceEvents) && ownership_.HasShardRecord() &&
+  if ((is_partial || kind == RiskKind::kKeyspaceEvents) && ownership_.IsSharded() &&
       session != nullptr) {
     around_.host().LogRarely(
         Host::Nuisance::kPartialResult,

@@ -19,13 +19,13 @@ constexpr Micros kRemindEveryUs = 10'000'000;
 
 // After `restore --group`, only another shard's answer can tell the slots.
 bool HasPlace(const raft::Group& group) {
-  return group.slots.IsValid() && (group.epoch != 0 || group.branch == Branch());
+  return group.slots.IsValidOrEmpty() && (group.epoch != 0 || group.branch == Branch());
 }
 
 }  // namespace
 
 store::GroupRecords Rejoin::Known() const {
-  store::GroupRecords known = map_.records();
+  store::GroupRecords known = map_.all_records();
   for (const auto& [branch, record] : search_.heard()) store::NoteRecord(known, record);
   return known;
 }
@@ -62,6 +62,14 @@ raft::Configuration Rejoin::Placed() const {
   return next;
 }
 
+// It has given its slots away, and has not lost them to others.
+bool Rejoin::IsDrained() const {
+  const raft::Group& group = members().group;
+  const auto own = Known().extract(group.branch);
+  if (own && own.mapped().retired) return !group.Waits();
+  return group.slots.empty() || (own && own.mapped().slots.empty());
+}
+
 bool Rejoin::IsAlone() const {
   if (!around_.config().first_groups.empty() || !search_.heard().empty() ||
       !search_.logged().empty())
@@ -77,7 +85,8 @@ std::string Rejoin::Missing() const {
   const raft::Group& group = members().group;
   for (const FirstGroup& line : around_.config().first_groups) {
     const auto is_heard = [this](const NodeAddress& node) {
-      return members().Contains(node.id) || search_.HasAnswered(node.id);
+      return members().Contains(node.id) || search_.HasAnswered(node.id) ||
+             map_.IsOfRetiredShard(node.id);
     };
     if (std::ranges::none_of(line.nodes, is_heard))
       return "the shard of node " + std::to_string(line.nodes.front().id.value());
@@ -97,7 +106,7 @@ std::string Rejoin::Missing() const {
     unowned = unowned.Minus(record.slots);
   }
   for (const auto& [branch, logged] : search_.logged()) {
-    if (!map_.records().contains(branch)) return "shard " + disk::Hex16(branch.value());
+    if (!map_.all_records().contains(branch)) return "shard " + disk::Hex16(branch.value());
   }
   return unowned.ranges.empty() ? "" : "a shard with slots " + unowned.Text();
 }
@@ -118,7 +127,7 @@ raft::Configuration Rejoin::Next() const {
   if (stage == Rejoining::kSawOriginal || (search_.HasSeenRival() && stage != Rejoining::kNo))
     return next;
   raft::Configuration placed = Placed();
-  if (!placed.group.slots.IsValid()) {
+  if (!placed.group.slots.IsValid() && !IsDrained()) {
     next.group.rejoining = Rejoining::kRefused;
     return next;
   }

@@ -46,8 +46,10 @@ void ShardGossip::NoteInLog() {
       around_.machine().feature_level() < store::kGroupsLevel)
     return;
   store::EnvelopeWriter writer;
-  for (const auto& [branch, record] : map_.records()) {
+  for (const auto& [branch, record] : map_.all_records()) {
     if (branch == state.own.branch || !store::IsNews(state.others, record)) continue;
+    // Only a shard that was restored from an old backup meets such a record below that level.
+    if (record.slots.empty() && around_.machine().feature_level() < store::kMigrationLevel) return;
     std::string bytes;
     record.Save(bytes);
     const std::string_view argv[] = {"note-group", bytes};
@@ -75,7 +77,7 @@ void ShardGossip::Send(NodeId id, bool with_records) {
       news.report->token = around_.machine().applied();
   }
   if (with_records) {
-    for (const auto& [branch, record] : map_.records()) news.records.push_back(record);
+    for (const auto& [branch, record] : map_.all_records()) news.records.push_back(record);
   }
   wire.SendToPeer(id, std::move(news));
 }
@@ -118,7 +120,7 @@ void ShardGossip::TellStranger(NodeId id) {
       map_.records().empty() || map_.IsIsolated())
     return;
   GroupNews news;
-  for (const auto& [branch, record] : map_.records()) news.records.push_back(record);
+  for (const auto& [branch, record] : map_.all_records()) news.records.push_back(record);
   around_.wire().SendToPeer(id, std::move(news));
 }
 

@@ -65,17 +65,20 @@ void ShardMapCache::FollowLog() {
 
 // The terms of a restored shard begin anew.
 bool ShardMapCache::Note(const store::GroupRecord& record) {
-  if (!store::IsNews(records_, record)) return false;
-  store::GroupRecord& known = records_[record.branch];
+  if (!store::IsNews(all_records_, record)) return false;
+  store::GroupRecord& known = all_records_[record.branch];
   if (known.generation() != record.generation()) leaders_.erase(record.branch);
   known = record;
+  records_[record.branch] = record;
+  if (record.retired && record.branch != branch()) records_.erase(record.branch);
   return true;
 }
 
 // Lines that did not bootstrap this shard would invent other shards. A snapshot knows better.
 void ShardMapCache::NoteFirstRecords() {
   const store::GroupRecords first = FirstRecordsOf(around_.config());
-  if (first.contains(branch()) && around_.machine().applied() == Index()) records_ = first;
+  if (first.contains(branch()) && around_.machine().applied() == Index())
+    all_records_ = records_ = first;
 }
 
 void ShardMapCache::ReadMachine() {
@@ -98,6 +101,10 @@ bool ShardMapCache::Learn(std::span<const store::GroupRecord> records) {
 
 bool ShardMapCache::OnNews(NodeId from, Branch branch, const GroupNews& news) {
   bool changed = Learn(news.records);
+  if (!far_nodes_.contains(from) && branch != this->branch() && IsOfRetiredShard(from)) {
+    far_nodes_[from].branch = branch;
+    Rebuild();
+  }
   // A survivor of a lost shard has higher terms than the restored one.
   const auto record = records_.find(branch);
   if (record != records_.end() && record->second.generation() != 0 &&
@@ -155,6 +162,10 @@ void ShardMapCache::TickPassed() {
 
 void ShardMapCache::SecondPassed() {
   for (auto& [id, far] : far_nodes_) ++far.silent_s;
+  const auto has_left = [this](const auto& far) {
+    return far.second.silent_s >= kSilentAfterS && !records_.contains(far.second.branch);
+  };
+  if (std::erase_if(far_nodes_, has_left) > 0) Rebuild();
   ReadMachine();
 }
 
@@ -165,6 +176,10 @@ void ShardMapCache::Rebuild() {
   std::vector<const store::GroupRecord*> by_epoch;
   by_epoch.reserve(records_.size());
   for (const auto& [name, record] : records_) by_epoch.push_back(&record);
+  for (const auto& [name, record] : all_records_) {
+    if (!records_.contains(name)) by_epoch.push_back(&record);
+  }
+  is_retired_ = all_records_.contains(branch()) && all_records_.at(branch()).retired;
   std::ranges::sort(by_epoch, {}, [](const store::GroupRecord* one) {
     return std::pair(one->epoch, one->branch);
   });
@@ -177,6 +192,7 @@ void ShardMapCache::Rebuild() {
     for (const SlotRange range : record->slots.ranges)
       std::fill_n(owners_.begin() + range.first, range.size(), record);
     for (const auto& [id, address] : record->members) {
+      if (record->retired && !before.contains(id)) continue;
       FarNode& far = far_nodes_[id] = before[id];
       far.branch = record->branch;
       if (const std::optional<MemberPlace> place = ParsePlace(id, address))
@@ -204,6 +220,25 @@ std::optional<store::FeatureLevel> ShardMapCache::LevelAt(NodeId id) const {
   return !told && far->second.inherited_level >= store::kOneServerLevel
              ? far->second.inherited_level
              : told;
+}
+
+bool ShardMapCache::IsOfRetiredShard(NodeId id) const {
+  return std::ranges::any_of(all_records_, [id](const auto& shard) {
+    return shard.second.retired && shard.second.members.contains(id);
+  });
+}
+
+std::string ShardMapCache::LevelRefusal(store::FeatureLevel needed) const {
+  const std::string need = "this needs feature level " + std::to_string(needed) + " (release " +
+                           std::string(store::ReleaseOf(needed)) + ") in every shard, and ";
+  if (around_.machine().feature_level() < needed) return "ERR " + need + "this one lacks it";
+  for (const auto& [name, record] : records_) {
+    const std::optional<store::FeatureLevel> level = LevelAt(record.members.begin()->first);
+    if (name == branch() || record.slots.empty() || level >= needed) continue;
+    const std::string shard = need + "the one with slots " + record.slots.Text();
+    return level ? "ERR " + shard + " lacks it" : "TRYAGAIN " + shard + " has not answered";
+  }
+  return {};
 }
 
 bool ShardMapCache::Reaches(NodeId far) const {

@@ -56,6 +56,7 @@ class ShardMapCache {
   [[nodiscard]] bool IsMember() const;
   // A restore has replaced this node's shard.
   [[nodiscard]] bool IsSuperseded() const;
+  [[nodiscard]] bool IsRetired() const { return is_retired_; }
   // This node's shard was restored, and has not taken its place. Until then the map has no other
   // shard, so neither clients nor records go there.
   [[nodiscard]] bool IsIsolated() const;
@@ -78,6 +79,10 @@ class ShardMapCache {
 
   // With this node's own group. Empty: the cluster has one group.
   [[nodiscard]] const store::GroupRecords& records() const { return records_; }
+  // Also the tombstones of retired shards.
+  [[nodiscard]] const store::GroupRecords& all_records() const { return all_records_; }
+  [[nodiscard]] bool IsOfRetiredShard(NodeId id) const;
+  // The nodes of a retired shard stay here only while they speak.
   [[nodiscard]] const std::map<NodeId, FarNode>& far_nodes() const { return far_nodes_; }
   // The epoch of the machine when the map has followed it last.
   [[nodiscard]] uint64_t epoch() const { return epoch_; }
@@ -90,6 +95,8 @@ class ShardMapCache {
   [[nodiscard]] Leadership LeadershipOf(Branch branch) const;
   // The feature level in force at another node, as far as it is known.
   [[nodiscard]] std::optional<store::FeatureLevel> LevelAt(NodeId id) const;
+  // Why the feature level `needed` may not be in force in every shard, as an error reply. Or "".
+  [[nodiscard]] std::string LevelRefusal(store::FeatureLevel needed) const;
   [[nodiscard]] bool Reaches(NodeId far) const;
   // Whether a node of that other group is reached, and has a leader.
   [[nodiscard]] bool IsUp(const store::GroupRecord& group) const;
@@ -117,6 +124,8 @@ class ShardMapCache {
   Surroundings& around_;
   std::optional<Branch> adopted_;
   store::GroupRecords records_;
+  store::GroupRecords all_records_;
+  bool is_retired_ = false;
   std::map<Branch, Leadership> leaders_;
   std::set<NodeId> reporting_;
   std::set<NodeId> event_listeners_;

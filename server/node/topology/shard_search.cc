@@ -76,7 +76,7 @@ void ShardSearch::Tend() {
   }
   std::set<NodeId> ids;
   for (const NodeAddress& seed : seeds_) ids.insert(seed.id);
-  if (members().group.rejoining == raft::Rejoining::kClaims) {
+  if (members().group.rejoining == raft::Rejoining::kClaims || map_.IsRetired()) {
     for (const auto& [id, far] : map_.far_nodes()) ids.insert(id);
   }
   for (const NodeId id : ids) Ask(id);
@@ -112,7 +112,7 @@ bool ShardSearch::IsRunning(const store::GroupRecord& shard) const {
 void ShardSearch::OnQuestion(NodeId from, Branch branch) {
   ShardMap answer;
   if (!map_.IsIsolated()) {
-    for (const auto& [name, record] : map_.records()) answer.records.push_back(record);
+    for (const auto& [name, record] : map_.all_records()) answer.records.push_back(record);
   }
   const auto record = map_.records().find(branch);
   answer.asker_is_running =

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/node/topology/slot_ownership.h"
 
+#include "store/keyspace/migration_state.h"
 #include "store/keyspace/slot.h"
 
 namespace kvorum::server {
@@ -9,9 +10,19 @@ SlotOwner SlotOwnership::ForAdmission(uint16_t slot) const {
   if (logged().Serves(slot) && applied().Serves(slot)) return {};
   if (logged().Serves(slot)) return {SlotOwner::Kind::kFrozen};
   const store::GroupRecord* const owner = map_.OwnerOf(slot);
+  // The source may already redirect its clients to this shard.
+  const std::optional<store::Arrival>& arrival = around_.machine().migration().arrival;
+  if (arrival && arrival->IsReady() && arrival->range().Has(slot) &&
+      (owner == nullptr || !arrival->IsDecidedBy(*owner)))
+    return {SlotOwner::Kind::kFrozen};
   if (owner != nullptr && owner->branch != map_.branch())
     return {SlotOwner::Kind::kRemote, owner->branch};
   return {applied().own.slots.Has(slot) ? SlotOwner::Kind::kFrozen : SlotOwner::Kind::kUnknown};
+}
+
+bool SlotOwnership::AwaitsSlots() const {
+  const std::optional<store::Arrival>& arrival = around_.machine().migration().arrival;
+  return arrival && arrival->IsReady();
 }
 
 bool SlotOwnership::IsComplete() const {
@@ -28,7 +39,7 @@ Coverage SlotOwnership::ForAllShards() const {
   if (is_known && around_.machine().feature_level() < store::kFencedRelayLevel)
     return Coverage::kUnsupported;
   for (const auto& [branch, record] : map_.records()) {
-    if (branch == map_.branch()) continue;
+    if (branch == map_.branch() || record.slots.empty()) continue;
     const std::optional<store::FeatureLevel> level = map_.LeadershipOf(branch).level;
     if (level && *level < store::kFencedRelayLevel) return Coverage::kUnsupported;
     is_known &= level.has_value();
@@ -38,7 +49,8 @@ Coverage SlotOwnership::ForAllShards() const {
 
 uint64_t SlotOwnership::Version() const {
   uint64_t epochs = 0;
-  for (const auto& [branch, record] : map_.records()) epochs += record.epoch;
+  for (const auto& [branch, record] : map_.all_records())
+    epochs += record.epoch + (record.retired ? 1 : 0);
   return epochs;
 }
 
@@ -47,7 +59,7 @@ std::set<NodeId> SlotOwnership::RemoteNodes() const {
   std::set<NodeId> nodes;
   for (const auto& [id, far] : map_.far_nodes()) nodes.insert(id);
   for (const auto& [branch, record] : applied().others) {
-    if (map_.records().contains(branch)) continue;
+    if (record.retired || map_.all_records().contains(branch)) continue;
     for (const auto& [id, address] : record.members) nodes.insert(id);
   }
   for (const auto& [id, address] : own_shard().members) nodes.erase(id);

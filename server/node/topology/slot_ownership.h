@@ -27,22 +27,27 @@ class SlotOwnership {
 
   // ---- Whether the cluster is sharded. A first split makes these true in this order.
 
-  // From the start of a split, which may still fail.
+  // From the start of a split, which may still fail. Only this one stays true in the last shard.
   [[nodiscard]] bool HasShardRecord() const { return logged().InUse() || applied().InUse(); }
-  [[nodiscard]] bool HasAppliedShardRecord() const { return applied().InUse(); }
+  [[nodiscard]] bool IsSharded() const { return HasShardRecord() && !IsLastShard(); }
+  [[nodiscard]] bool IsShardedForExecution() const { return applied().IsSharded(); }
   // From the moment when its success is in the log.
-  [[nodiscard]] bool HasOtherShards() const { return logged().epoch != 0; }
+  [[nodiscard]] bool HasOtherShards() const { return logged().epoch != 0 && !IsLastShard(); }
   // A restored shard knows none while it is isolated.
   [[nodiscard]] bool KnowsRemoteNodes() const { return !map_.far_nodes().empty(); }
+  // All other shards are retired.
+  [[nodiscard]] bool IsLastShard() const { return applied().IsLast() && !IsChanging(); }
 
   // ---- For new requests
 
   // False: this shard is rejoining after a restore, or a restored one has replaced it.
   [[nodiscard]] bool HasPlace() const { return !logged().Waits() && !map_.IsSuperseded(); }
-  // The log has a split whose outcome is not applied.
+  // The log has a split or a handover of slots whose outcome is not applied.
   [[nodiscard]] bool IsChanging() const {
     return logged().division || applied().child || logged().epoch != applied().own.epoch;
   }
+  // Another shard may have given slots to this one, which has not adopted them. Neither shows them.
+  [[nodiscard]] bool AwaitsSlots() const;
   // This node will belong to the new shard, if the open split succeeds.
   [[nodiscard]] bool IsLeaving() const { return logged().IsFounder(around_.config().node_id); }
   [[nodiscard]] SlotOwner ForAdmission(uint16_t slot) const;
@@ -54,7 +59,8 @@ class SlotOwnership {
   }
   // This slot if the log gives it to this shard, or else another one of this shard.
   [[nodiscard]] uint16_t LocalSlotOr(uint16_t slot) const {
-    return logged().slots.Has(slot) ? slot : logged().slots.ranges.front().first;
+    return logged().slots.Has(slot) || logged().slots.empty() ? slot
+                                                              : logged().slots.ranges.front().first;
   }
   [[nodiscard]] Coverage ForAllShards() const;
   // Grows when the map learns that slots have a new owner.
@@ -67,7 +73,8 @@ class SlotOwnership {
   [[nodiscard]] bool HasStaleKeys() const { return applied().sweeps(); }
   // Its slots include the frozen ones.
   [[nodiscard]] const store::GroupRecord& own_shard() const { return applied().own; }
-  // The shard that an open split would create. Its slots are the frozen ones.
+  // The shard that an open split would create, or without members the target of a handover. Its
+  // slots are the frozen ones.
   [[nodiscard]] const std::optional<store::GroupRecord>& new_shard() const {
     return applied().child;
   }

@@ -1,0 +1,230 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/net/source_cluster.h"
+
+#include <algorithm>
+#include <atomic>
+#include <chrono>
+#include <deque>
+#include <list>
+#include <mutex>
+#include <thread>
+
+#include "server/config/cluster_nodes.h"
+#include "server/import/redis_cluster.h"
+#include "server/import/slot_filter.h"
+#include "server/net/source_link.h"
+#include "server/net/thread_name.h"
+
+namespace kvorum::server {
+namespace {
+
+using PieceKind = PieceWriter::Kind;
+
+constexpr const char* kResharded =
+    "slots have moved between the source's masters: start again when its resharding has ended";
+
+Result<RedisCluster> AskRedisNode(const Config& config, const std::string& address) {
+  const std::optional<NodeAddress> node = ParseAddress(NodeId(), address);
+  if (!node) return Status(StatusCode::kInvalid, "this is no address");
+  BlockingClient client(std::chrono::seconds(3));
+  if (Status status = EnterSource(config, node->host, node->port, client); !status.ok())
+    return status;
+  const std::string argv[] = {"CLUSTER", "SLOTS"};
+  const Result<std::string> reply = client.Call(argv);
+  auto cluster = reply.ok() ? RedisCluster::Parse(reply.value(), node->host) : reply.status();
+  if (!cluster.ok()) return cluster;
+  for (const std::string& named : cluster.value().nodes) {
+    // At a loopback address of another machine, the wrong server would get the password.
+    const std::optional<NodeAddress> other = ParseAddress(NodeId(), named);
+    if (!other || (IsLoopback(other->host) && !IsLoopback(client.there())))
+      return Status(StatusCode::kInvalid, "it names " + named + ", which this node cannot reach");
+  }
+  return cluster;
+}
+
+// One attempt, which ends when all masters must begin again.
+class ClusterImport {
+ public:
+  ClusterImport(const Config& config, const SlotSet& slots, std::string seed,
+                ClusterPosition& position, PieceSink& sink)
+      : config_(config),
+        slots_(slots),
+        seed_(std::move(seed)),
+        sink_(sink),
+        position_(position),
+        has_begun_(!position.streams.empty()) {}
+
+  // True: try again, with full syncs.
+  bool Run() {
+    const Result<RedisCluster> cluster = Discover();
+    if (!cluster.ok()) {
+      End({PieceKind::kLinkLost, cluster.status().message()});
+      return false;
+    }
+    for (const RedisMaster& master : cluster.value().masters) {
+      // A shard without slots still needs the functions.
+      if (slots_.Minus(master.slots) == slots_ && !(slots_.empty() && links_.empty())) continue;
+      links_.emplace_back(*this, master);
+      if (has_begun_ && !position_.streams.contains(master.Name()))
+        End({PieceKind::kFailure, kResharded});
+    }
+    Follow(cluster.value());
+    std::vector<std::thread> threads;
+    threads.reserve(links_.size());
+    for (Link& link : links_) threads.emplace_back([this, &link] { KeepLinked(link); });
+    while (Pause()) {
+      if (const Result<RedisCluster> now = Discover(); now.ok()) Follow(now.value());
+    }
+    for (std::thread& thread : threads) thread.join();
+    return begins_again_ && sink_.wanted();
+  }
+
+ private:
+  struct Link final : PieceSink {
+    Link(ClusterImport& its_owner, const RedisMaster& master)
+        : owner(its_owner),
+          name(master.Name()),
+          filter(owner.slots_, master.slots, /*takes_functions=*/owner.links_.empty()) {}
+
+    void Put(store::ImportPiece piece) override { owner.Merge(*this, std::move(piece)); }
+    [[nodiscard]] bool wanted() const override { return owner.IsWanted() && !has_moved; }
+    [[nodiscard]] uint64_t applied() const override { return owner.AppliedAt(*this); }
+
+    ClusterImport& owner;
+    uint32_t name;
+    SlotFilter filter;
+    std::atomic<bool> has_moved = false;
+    // Guarded by the owner's mutex.
+    std::string address;
+    std::string trouble;
+  };
+
+  [[nodiscard]] bool IsWanted() const { return !has_ended_ && sink_.wanted(); }
+
+  // False: the attempt has ended.
+  [[nodiscard]] bool Pause() const {
+    constexpr std::chrono::milliseconds kStep{20};
+    for (int step = 0; step < 25 && IsWanted(); ++step) std::this_thread::sleep_for(kStep);
+    return IsWanted();
+  }
+
+  // Only this thread changes the known nodes. It stays with the one that has answered.
+  Result<RedisCluster> Discover() {
+    Result<RedisCluster> first = AskRedisNode(config_, seed_);
+    if (first.ok()) return first;
+    for (const std::string& node : position_.nodes) {
+      if (node == seed_ || !IsWanted()) continue;
+      Result<RedisCluster> other = AskRedisNode(config_, node);
+      if (!other.ok()) continue;
+      seed_ = node;
+      return other;
+    }
+    return Status(first.status().code(), seed_ + ": " + first.status().message());
+  }
+
+  void Follow(const RedisCluster& cluster) {
+    const std::lock_guard lock(mutex_);
+    position_.nodes = cluster.nodes;
+    for (Link& link : links_) {
+      const auto master = std::ranges::find(cluster.masters, link.name, &RedisMaster::Name);
+      if (master == cluster.masters.end()) return End({PieceKind::kFailure, kResharded});
+      if (std::exchange(link.address, master->address) != master->address) link.has_moved = true;
+    }
+  }
+
+  store::ImportState StartOf(Link& link) {
+    const std::lock_guard lock(mutex_);
+    link.has_moved = false;
+    const NodeAddress master = ParseAddress(NodeId(), link.address).value_or(NodeAddress());
+    store::ImportState from{.source = master.host, .port = master.port, .from_cluster = true};
+    if (const auto known = position_.streams.find(link.name); known != position_.streams.end()) {
+      from.stage = store::ImportState::Stage::kFollowing;
+      from.stream_id = known->second.id;
+      from.offset = known->second.offset;
+      from.database = known->second.database;
+    }
+    return from;
+  }
+
+  void KeepLinked(Link& link) {
+    NameThread("kvorum-source");
+    for (bool goes_on = IsWanted(); goes_on; goes_on = Pause())
+      FollowSource(config_, StartOf(link), link);
+  }
+
+  void Merge(Link& link, store::ImportPiece piece) {
+    const bool flushes = !link.filter.Apply(piece);
+    const std::lock_guard lock(mutex_);
+    if (has_ended_) return;
+    const bool streams = position_.streams.contains(link.name);
+    if (flushes || (piece.kind == PieceKind::kBegin && streams)) {
+      has_ended_ = begins_again_ = true;
+    } else if (piece.kind == PieceKind::kBegin) {
+      if (!std::exchange(has_begun_, true)) sink_.Put({PieceKind::kBegin, position_.Text()});
+    } else if (piece.kind == PieceKind::kLinkLost && streams) {
+      if (std::exchange(link.trouble, piece.text) != piece.text) PassOn(link, {});
+    } else if (piece.kind == PieceKind::kLinkLost || piece.kind == PieceKind::kFailure) {
+      End(std::move(piece));
+    } else {
+      if (piece.kind == PieceKind::kStream)
+        position_.streams[link.name] = {piece.text, piece.offset, piece.database};
+      link.trouble.clear();
+      PassOn(link, std::move(piece));
+    }
+  }
+
+  // The data are whole only when all masters have sent their copies.
+  void PassOn(const Link& from, store::ImportPiece piece) {
+    if (position_.streams.size() < links_.size()) {
+      piece.kind = PieceKind::kCopy;
+      piece.text = from.address;
+      piece.offset = copied_bytes_ += piece.steps.size();
+      return sink_.Put(std::move(piece));
+    }
+    piece.kind = PieceKind::kStream;
+    piece.offset = position_.SumOfOffsets();
+    piece.text = position_.Text();
+    const auto down =
+        std::ranges::find_if(links_, [](const Link& one) { return !one.trouble.empty(); });
+    if (down != links_.end()) piece.text += "\n" + down->trouble;
+    under_way_.push_back({position_.streams, {}});
+    sink_.Put(std::move(piece));
+  }
+
+  uint64_t AppliedAt(const Link& link) {
+    const std::lock_guard lock(mutex_);
+    const auto applied =
+        std::ranges::find(under_way_, sink_.applied(), &ClusterPosition::SumOfOffsets);
+    if (applied == under_way_.end()) return 0;
+    under_way_.erase(under_way_.begin(), applied);
+    return under_way_.front().streams[link.name].offset;
+  }
+
+  void End(store::ImportPiece last) {
+    if (!has_ended_.exchange(true)) sink_.Put(std::move(last));
+  }
+
+  const Config& config_;
+  const SlotSet& slots_;
+  std::string seed_;
+  PieceSink& sink_;
+  std::list<Link> links_;
+  std::atomic<bool> has_ended_ = false;
+  std::mutex mutex_;  // guards the rest, and keeps pieces in the order of their positions
+  ClusterPosition& position_;
+  std::deque<ClusterPosition> under_way_;  // from the newest applied one on
+  bool has_begun_;
+  bool begins_again_ = false;
+  uint64_t copied_bytes_ = 0;
+};
+
+}  // namespace
+
+void FollowCluster(const Config& config, const store::ImportState& from, const SlotSet& slots,
+                   PieceSink& sink) {
+  ClusterPosition position = ClusterPosition::Parse(from.masters);
+  const std::string seed = AddressText({NodeId(), from.source, from.port});
+  while (ClusterImport(config, slots, seed, position, sink).Run()) position.streams.clear();
+}
+
+}  // namespace kvorum::server

@@ -1,0 +1,149 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/node/migration/slot_receiver.h"
+
+#include <string>
+#include <utility>
+
+#include "server/node/capacity/room.h"
+#include "server/node/migration/run_id.h"
+#include "server/node/topology/shard_map_cache.h"
+#include "store/migration/commands.h"
+#include "store/migration/staging.h"
+
+namespace kvorum::server {
+namespace {
+
+using PieceKind = store::MigrationPiece::Kind;
+
+constexpr Micros kSourceSilenceUs = 10'000'000;
+
+}  // namespace
+
+bool SlotReceiver::FollowState() {
+  const replica::Member& member = around_.member();
+  if (std::exchange(term_, member.core().term()) != member.core().term() ||
+      (intake_ && (!arrival() || arrival()->run != intake_->run)))
+    intake_.reset();
+  if (!member.Serves() || !member.KnowsFeatureLevel() ||
+      member.core().configuration().group.Waits() ||
+      around_.machine().feature_level() < store::kMigrationLevel)
+    return false;
+  if (arrival() && !intake_)
+    intake_ = Intake{arrival()->run, arrival()->pieces, around_.now().boot_us};
+  return true;
+}
+
+void SlotReceiver::OnPiece(NodeId from, SlotPiece message) {
+  if (!FollowState()) return;
+  store::MigrationPiece& piece = message.piece;
+  if (piece.kind == PieceKind::kAbort) {
+    aborted_ = piece.run;
+    return;
+  }
+  const store::MigrationState& state = around_.machine().migration();
+  if (piece.run == state.failed_run)
+    return Answer(from, {piece.run, SlotAck::State::kFailed, state.failure});
+  if (!intake_ || intake_->run != piece.run) {
+    if (piece.kind == PieceKind::kBegin) return OnBegin(from, std::move(piece));
+    return Answer(from, {piece.run, SlotAck::State::kAbsent});
+  }
+  sender_ = from;
+  intake_->heard_at = around_.now().boot_us;
+  if (piece.number > intake_->next) intake_->broken_round = message.round;
+  const bool has_data = piece.kind == PieceKind::kSteps || piece.kind == PieceKind::kLast;
+  if (has_data && piece.number == intake_->next) {
+    ++intake_->next;
+    intake_->inbox.push_back(std::move(piece));
+  } else {
+    intake_->is_asked = true;
+  }
+}
+
+// The source repeats this piece until the run has begun.
+void SlotReceiver::OnBegin(NodeId from, store::MigrationPiece piece) {
+  const store::Machine& machine = around_.machine();
+  Reader in(piece.body);
+  const store::RunHeader header = store::RunHeader::Load(in);
+  if (!in.Done()) return;
+  if (arrival() && !arrival()->IsReady() && arrival()->header.source == header.source &&
+      TermOfRun(piece.run) >= TermOfRun(arrival()->run))
+    End(PieceKind::kAbort);
+  const bool expires = !machine.import().active() && !machine.holds_expiry();
+  std::string why(store::ArrivalObstacle(machine.group(), machine.migration(), expires, header));
+  if (!why.empty()) {
+    const bool passes = arrival() || machine.group().sweeps();
+    return Answer(from, {piece.run, passes ? SlotAck::State::kQueued : SlotAck::State::kBusy, why});
+  }
+  if (why = room_.ArrivalRefusal(header.bytes); !why.empty()) {
+    why += ": the slots need about " + std::to_string((header.bytes >> 20) + 1) + " MiB";
+    return Answer(
+        from, {piece.run, machine.frees() ? SlotAck::State::kBusy : SlotAck::State::kFailed, why});
+  }
+  piece.number = 0;
+  if (ProposeAlone(piece)) sender_ = from;
+}
+
+void SlotReceiver::Propose() {
+  if (!arrival() || !FollowState()) return;
+  if (arrival()->IsReady()) return AwaitDecision();
+  if (intake_->run == aborted_ || around_.now().boot_us - intake_->heard_at >= kSourceSilenceUs)
+    return End(PieceKind::kAbort);
+  ProposeInbox();
+}
+
+void SlotReceiver::ProposeInbox() {
+  for (auto& inbox = intake_->inbox; !inbox.empty(); inbox.pop_front()) {
+    const std::string_view why = room_.ArrivalRefusal(inbox.front().body.size() +
+                                                      around_.member().core().uncommitted_bytes());
+    if (!why.empty() && !around_.machine().frees()) return End(PieceKind::kAbort, why);
+    if (!why.empty() || room_.IsCrowded() || !Append(inbox.front())) return;
+  }
+}
+
+void SlotReceiver::AwaitDecision() {
+  replica::Member& member = around_.member();
+  if (member.applied() < member.core().configuration_index()) return;
+  for (const auto& [branch, record] : map_.records()) {
+    if (!arrival()->IsDecidedBy(record)) continue;
+    if (branch != map_.branch()) return End(PieceKind::kDrop);
+    raft::Configuration next = member.core().configuration();
+    next.group.epoch = record.epoch;
+    next.group.slots = next.group.slots.With(arrival()->range());
+    return (void)member.ProposeRevision(next);
+  }
+}
+
+void SlotReceiver::Acknowledge() {
+  if ((!arrival() && !intake_) || !FollowState() || !intake_) return;
+  const bool is_news = std::exchange(intake_->acknowledged, arrival()->pieces) != arrival()->pieces;
+  if (!std::exchange(intake_->is_asked, false) && !is_news) return;
+  Answer(sender_,
+         {.run = intake_->run,
+          .state = arrival()->IsReady() ? SlotAck::State::kReady : SlotAck::State::kCopying,
+          .pieces = arrival()->pieces,
+          .broken_round = intake_->broken_round});
+}
+
+void SlotReceiver::End(PieceKind how, std::string_view failure) {
+  ProposeAlone({.run = intake_->run, .kind = how, .body = std::string(failure)});
+}
+
+bool SlotReceiver::ProposeAlone(const store::MigrationPiece& piece) {
+  if (entries_.IsUnderWay(alone_)) return false;
+  alone_ = Append(piece).value_or(0);
+  return alone_ != 0;
+}
+
+std::optional<replica::ProposalId> SlotReceiver::Append(const store::MigrationPiece& piece) {
+  store::EnvelopeWriter writer;
+  store::AddPiece(writer, piece);
+  return entries_.ProposeOwn(writer);
+}
+
+void SlotReceiver::Answer(NodeId to, SlotAck ack) {
+  ack.term = term_;
+  ack.log_time = around_.member().log_time();
+  if (around_.wire().IsConnected(to)) around_.wire().SendToPeer(to, std::move(ack));
+}
+
+}  // namespace kvorum::server
