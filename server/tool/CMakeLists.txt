@@ -5,5 +5,5 @@ kvorum_library(tool COLD
           routed_client.cc seeds.cc skip_list.cc source_check.cc spool.cc state.cc status.cc
           usage.cc verify.cc cluster_job.cc data_directory.cc init.cc member.cc new_nodes.cc node_files.cc
           reload_secrets.cc restore_layout.cc split.cc survey.cc undo_data.cc undo_flush.cc upgrade.cc
-          archived_cluster.cc call.cc moment.cc
+          archived_cluster.cc call.cc moment.cc migration_ends.cc rebalance.cc rebalance_plan.cc
   LINK kvorum_archive kvorum_net)

@@ -14,6 +14,8 @@
 namespace kvorum::server {
 namespace {
 
+constexpr const char* kHandOverHint = "If slots moved right then, choose a second earlier";
+
 struct HistoryChoice {
   ArchivedShard shard;
   uint64_t cluster_id = 0;  // the history's name may have a timeline instead
@@ -150,8 +152,13 @@ Status KeepOneCluster(std::vector<HistoryChoice>& choices, std::string_view name
     std::erase_if(choices, [named = *found](const auto& other) { return named.Excludes(other); });
   }
   for (const HistoryChoice& one : choices) {
-    if (std::ranges::any_of(choices, [&one](const auto& other) { return one.Excludes(other); }))
-      return AskForHistory(choices);
+    const auto rival =
+        std::ranges::find_if(choices, [&one](const auto& other) { return one.Excludes(other); });
+    if (rival == choices.end()) continue;
+    const bool is_other_shard = rival->cluster_id == one.cluster_id &&
+                                rival->shard.members.group.branch != one.shard.members.group.branch;
+    if (is_other_shard) std::cerr << "two shards have the same slots. " << kHandOverHint << '\n';
+    return AskForHistory(choices);
   }
   return Status::Ok();
 }
@@ -164,6 +171,9 @@ Result<std::vector<ArchivedShard>> FindArchivedShards(const std::string& dir,
   auto choices = moment.ok() ? ReadChoices(dir, moment.value()) : moment.status();
   if (!choices.ok()) return choices.status();
   DropLaterSplits(choices.value());
+  std::erase_if(choices.value(),
+                [](const HistoryChoice& choice) { return choice.slots().empty(); });
+  if (choices.value().empty()) return Refusal(dir + " has only shards without slots at that time");
   if (Status status = KeepOneCluster(choices.value(), arguments.Option("--history")); !status.ok())
     return status;
   if (choices.value()[0].slots() != SlotSet() && (!moment.value().time || arguments.Has("--skip")))
@@ -178,8 +188,10 @@ Result<std::vector<ArchivedShard>> FindArchivedShards(const std::string& dir,
     shards.push_back(choice.shard);
   }
   if (!missing.ranges.empty())
-    return Refusal(dir + " has no shard with the slots " + missing.Text() +
-                   " at that time. If the nodes archive separately, copy all their files into it");
+    return Refusal(
+        dir + " has no shard with the slots " + missing.Text() +
+        " at that time. If the nodes archive separately, copy all their files into it. " +
+        kHandOverHint);
   if (moment.value().time && std::ranges::all_of(choices.value(), &HistoryChoice::is_empty))
     return Refusal(dir + ": the archive begins after that time");
   if (Status status = CheckIdleShards(choices.value(), moment.value()); !status.ok()) return status;

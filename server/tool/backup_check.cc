@@ -16,8 +16,8 @@ Result<CheckedBackup> CheckBackup(const std::string& path) {
   CheckedBackup backup{file.cluster_id(), file.meta()};
 
   store::ChangeFeed feed;
-  store::SnapshotReader records(store::KeyHash(backup.cluster_id), store::kDatabases, feed,
-                                store::kMaxStringBytes, store::kFeatureLevel);
+  store::SnapshotReader records(store::KeyHash(backup.cluster_id), feed, store::kMaxStringBytes,
+                                store::kFeatureLevel);
   // Just after a split, a snapshot still has keys of the other shard.
   records.Divert([&](uint8_t /*database*/, const store::Record& record) {
     if (records.group().own.slots.Has(store::SlotOf(record.key()))) ++backup.keys;

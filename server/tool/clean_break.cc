@@ -8,6 +8,7 @@
 #include "disk/snapshot_store.h"
 #include "store/keyspace/group_state.h"
 #include "store/keyspace/import_state.h"
+#include "store/keyspace/migration_state.h"
 #include "store/keyspace/snapshot_format.h"
 #include "store/keyspace/timeline.h"
 
@@ -22,6 +23,7 @@ struct SnapshotHead {
   store::SnapshotHeader header;
   store::GroupState group;
   store::ImportState import;
+  store::MigrationState migration;
   std::string kept;  // other frames
   std::string rest;  // bytes that were read beyond the head
   bool has_more = true;
@@ -35,6 +37,8 @@ struct SnapshotHead {
       valid = group.Load(body);
     } else if (kind == SnapshotKind::kImport) {
       valid = import.Load(body);
+    } else if (kind == SnapshotKind::kMigration) {
+      valid = migration.Load(body);
     } else if (kind != SnapshotKind::kReplication && kind != SnapshotKind::kTimeline) {
       PutU8(kept, static_cast<uint8_t>(kind));
       PutString(kept, body);
@@ -85,8 +89,9 @@ Rejoining FirstStage(const RestoreSource& source, const RestoreTarget& target, b
 
 disk::Seeds SeedsIn(const store::GroupState& group, uint64_t cluster_id) {
   disk::Seeds seeds{.cluster_id = cluster_id};
-  for (const auto& [branch, record] : group.others)
-    seeds.addresses.insert(record.members.begin(), record.members.end());
+  for (const auto& [branch, record] : group.others) {
+    if (!record.retired) seeds.addresses.insert(record.members.begin(), record.members.end());
+  }
   if (group.child) seeds.addresses.insert(group.child->members.begin(), group.child->members.end());
   return seeds;
 }
@@ -104,6 +109,13 @@ std::string NewHead(SnapshotHead head, const raft::Group& group, const RestoreSo
         .sweep = head.group.sweep};
     for (const NodeId id : target.members) alone.own.members[id] = "";
     store::AppendSnapshotState(bytes, SnapshotKind::kGroup, alone);
+  }
+  // Jobs end. But the source of a complete copy may have given its slots to this shard.
+  if (const auto& arrival = head.migration.arrival; arrival && arrival->IsReady() &&
+                                                    group.rejoining == Rejoining::kAsks &&
+                                                    group.branch == head.group.own.branch) {
+    store::AppendSnapshotState(bytes, SnapshotKind::kMigration,
+                               store::MigrationState{.arrival = arrival});
   }
   if (head.import.run != 0)
     store::AppendSnapshotState(bytes, SnapshotKind::kImport, WithoutSource(head.import));
@@ -153,7 +165,7 @@ Result<disk::MadeState> MakeCleanBreak(RestoreSource source, const RestoreTarget
   made.group = {.branch = target.branch.value_or(old.own.branch),
                 .epoch = other_shard ? 0 : old.own.epoch,
                 .slots = old.own.slots,
-                .rejoining = FirstStage(source, target, old.InUse() || target.branch)};
+                .rejoining = FirstStage(source, target, old.IsSharded() || target.branch)};
   if (made.group.Waits()) {
     made.group.generation = other_shard ? 0 : old.own.generation();
     made.seeds = SeedsIn(old, source.cluster_id);

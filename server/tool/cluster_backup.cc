@@ -53,8 +53,10 @@ Result<ShardDownloads> FindLeaders(const Credentials& credentials, const std::st
   if (!seed.ok() && comma == std::string::npos) return AtNode(given, seed.status());
   if (!seed.ok()) return FindLeaders(credentials, addresses.substr(comma + 1));
   ShardDownloads shards;
-  for (const resp::ReplyView row : resp::ReplyView(seed.value().reply).Elements())
+  for (const resp::ReplyView row : resp::ReplyView(seed.value().reply).Elements()) {
+    if (row.Field("slots").empty()) continue;
     shards.push_back({std::string(row.Field("group")), std::string(row.Field("address"))});
+  }
   for (ShardDownload& shard : shards) {
     // The wrong server would get the password.
     if (IsLoopbackElsewhere(shard.address, *seed.value().client))
@@ -182,7 +184,7 @@ class ClusterBackup {
       return {StatusCode::kInvalid, "this state contains an unfinished import"};
     const raft::Configuration& members = backup.value().meta.configuration;
     const SlotSet& slots = members.group.slots;
-    if (members.group.division || !slots.Minus(unsaved_).ranges.empty())
+    if (members.group.division || slots.empty() || !slots.Minus(unsaved_).ranges.empty())
       return {StatusCode::kBusy, "the slots " + slots.Text() + " have no single owner"};
     unsaved_ = unsaved_.Minus(slots);
     cluster_id_ = backup.value().cluster_id;

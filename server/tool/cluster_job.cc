@@ -122,10 +122,10 @@ Result<ShardStatus> ClusterJob::FindShard(const std::string& name) const {
   return AskForShard();
 }
 
-Status ClusterJob::AskForShard() const {
+Status ClusterJob::AskForShard(const std::string& option) const {
   std::string text = "choose one of these shards:";
   for (const ShardStatus& shard : shards_)
-    text += "\n  --shard " + shard.id + "    slots " + shard.slots + ", " +
+    text += "\n  " + option + " " + shard.id + "    slots " + shard.SlotsOrNone() + ", " +
             std::to_string(shard.Voters()) + " voters";
   return Refusal(text);
 }

@@ -42,8 +42,8 @@ class ClusterJob {
   [[nodiscard]] std::optional<Member> Find(const std::string& name) const;
   // By its id, its slots, or one of its members.
   Result<ShardStatus> FindShard(const std::string& name) const;
-  // The error that lists the values for --shard.
-  Status AskForShard() const;
+  // The error that lists the values for that option.
+  Status AskForShard(const std::string& option = "--shard") const;
   Status DemandAllNodes() const;
   // Writes the present addresses into the file `env` of --files.
   void UpdateEnvFile() const;

@@ -132,12 +132,12 @@ Result<ValueComparison::Keys> ValueComparison::Differing(uint8_t database, const
   return differing;
 }
 
-Status ValueComparison::FirstPass(uint8_t database, uint64_t most) {
+Status ValueComparison::FirstPass(RoutedClient& master, uint8_t database, uint64_t most) {
   std::string cursor = "0";
   uint64_t seen = 0;
   do {
     const auto found =
-        source_.Demand(database, {{"SCAN", cursor, "COUNT", std::to_string(kKeysAtOnce)}});
+        master.Demand(database, {{"SCAN", cursor, "COUNT", std::to_string(kKeysAtOnce)}});
     if (!found.ok()) return found.status();
     cursor = found.value()[0];
     const Keys keys(found.value().begin() + 1, found.value().end());

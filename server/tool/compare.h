@@ -17,8 +17,8 @@ class ValueComparison {
  public:
   ValueComparison(RoutedClient& source, RoutedClient& target) : source_(source), target_(target) {}
 
-  // Reads about `most` keys of the database, or all if it has fewer.
-  Status FirstPass(uint8_t database, uint64_t most);
+  // Reads about `most` keys of that master's database, or all if it has fewer.
+  Status FirstPass(RoutedClient& master, uint8_t database, uint64_t most);
   // The error names a key that still differs.
   Status Finish();
   [[nodiscard]] uint64_t compared() const { return compared_; }

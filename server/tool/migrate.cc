@@ -4,13 +4,16 @@
 // the cutover.
 #include <algorithm>
 #include <csignal>
+#include <functional>
 #include <iostream>
 #include <thread>
 
 #include "resp/format.h"
 #include "server/config/cluster_nodes.h"
+#include "server/import/redis_cluster.h"
 #include "server/tool/commands.h"
 #include "server/tool/compare.h"
+#include "server/tool/migration_ends.h"
 #include "server/tool/source_check.h"
 #include "store/keyspace/limits.h"
 
@@ -22,6 +25,7 @@ using std::chrono::steady_clock;
 constexpr const char* kPauseMs = "86400000";
 constexpr std::chrono::hours kSyncPatience{24};
 constexpr std::chrono::seconds kPausedPatience{10};
+constexpr std::chrono::seconds kFailoverPatience{60};
 constexpr std::chrono::seconds kProgressEvery{5};
 constexpr std::chrono::milliseconds kLookEvery{20};
 constexpr int kInterrupts[] = {SIGINT, SIGTERM, SIGHUP, SIGPIPE};
@@ -40,16 +44,6 @@ bool IsInterrupted() {
   return std::ranges::any_of(kInterrupts, [&](int one) { return sigismember(&pending, one) == 1; });
 }
 
-// By database: "keys=2,expires=1".
-InfoFields KeyCountsIn(const InfoFields& info) {
-  InfoFields counts;
-  for (const auto& [name, text] : info) {
-    if (name.starts_with("db") && text.starts_with("keys="))
-      counts[name] = text.substr(0, text.find(',', text.find("expires=")));
-  }
-  return counts;
-}
-
 class Migration {
  public:
   Migration(const ToolArguments& arguments, NodeAddress from, uint64_t keys_to_compare)
@@ -61,44 +55,115 @@ class Migration {
 
   Status Run() {
     std::cout << "1. Checking " << from_.host << ':' << from_.port << std::endl;
-    if (Status status = CheckSource(source_); !status.ok()) return status;
-    WarnOfMissingFeatures(source_, target_);
+    auto info = InfoOf(source_.any());
+    if (!info.ok()) return info.status();
+    from_cluster_ = info.value()["cluster_enabled"] == "1";
+    if (Status status = CheckBothEnds(); !status.ok()) return status;
+    WarnOfMissingFeatures(source_.At(source_.servers().front()), target_.any());
+
     std::cout << "2. Replicating; clients keep using Redis" << std::endl;
-    Status status =
-        target_.Demand(0, {{"REPLICAOF", from_.host, std::to_string(from_.port)}}).status();
-    if (status.message().starts_with("ERR this cluster has keys")) {
-      return {StatusCode::kInvalid,
-              "Kvorum has keys or functions, perhaps from a migration that has finished: the "
-              "target must be empty"};
-    }
-    if (status.ok()) status = CatchUp(kSyncPatience);
-    if (status.ok()) status = CompareValues();
+    Status status = Replicate();
+    if (status.ok()) status = InSync([this] { return CompareValues(); });
     if (status.ok()) status = Confirm();
-    if (status.ok()) status = CheckSource(source_);
-    if (status.ok()) status = CatchUp(kSyncPatience);
+    if (status.ok()) status = InSync([] { return Status::Ok(); });
     return status.ok() ? CutOver() : status;
   }
 
  private:
-  // Waits until Kvorum has all that the source has now.
+  Status CheckBothEnds() {
+    Status status = from_cluster_ ? source_.FindRedisMasters() : Status::Ok();
+    for (const MigrationEnd::Server& master : source_.servers()) {
+      if (status.ok()) status = CheckSource(source_.At(master));
+    }
+    return status.ok() ? target_.FindKvorumLeaders() : status;
+  }
+
+  Status Replicate() {
+    constexpr const char* kNotEmpty =
+        "Kvorum has keys or functions, perhaps from a migration that has finished: the target must "
+        "be empty";
+    // Otherwise the empty shards would become read-only beside one that refuses.
+    const auto shards = target_.Infos();
+    if (!shards.ok()) return shards.status();
+    for (const InfoFields& shard : shards.value()) {
+      const auto has_keys = [](const auto& field) { return field.second.starts_with("keys="); };
+      if (shards.value().size() > 1 && !shard.contains("import_stage") &&
+          std::ranges::any_of(shard, has_keys))
+        return {StatusCode::kInvalid, kNotEmpty};
+    }
+    Command command{"REPLICAOF", from_.host, std::to_string(from_.port)};
+    if (from_cluster_) command.emplace_back("CLUSTER");
+    Status status = target_.any().Demand(0, {command}).status();
+    if (status.message().starts_with("ERR this cluster has keys"))
+      return {StatusCode::kInvalid, kNotEmpty};
+    return status;
+  }
+
+  // Runs `step` when Kvorum has caught up. With several servers, it outlasts the failover of one.
+  Status InSync(const std::function<Status()>& step) {
+    std::string shown;
+    for (worked_at_ = steady_clock::now();; std::this_thread::sleep_for(std::chrono::seconds(1))) {
+      Status status = CheckBothEnds();
+      if (status.ok()) status = CatchUp(kSyncPatience);
+      if (status.ok()) status = step();
+      const bool may_pass =
+          (from_cluster_ || target_.servers().size() > 1) && status.code() != StatusCode::kCorrupt;
+      if (status.ok() || !may_pass || steady_clock::now() - worked_at_ > kFailoverPatience)
+        return status;
+      if (std::exchange(shown, status.message()) != status.message())
+        std::cerr << shown << "; trying again for a minute\n";
+    }
+  }
+
+  // Keeps the offsets in `wanted`, unless their streams have ended.
+  Status LookAtSource(ClusterPosition& wanted) {
+    auto masters = source_.Infos("replication");
+    if (!masters.ok()) return masters.status();
+    for (size_t i = 0; i < masters.value().size(); ++i) {
+      InfoFields& info = masters.value()[i];
+      if (info["role"] != "master") return {StatusCode::kBusy, "the source has failed over"};
+      ClusterPosition::Stream& stream = wanted.streams[source_.servers()[i].name];
+      if (std::exchange(stream.id, info["master_replid"]) != info["master_replid"])
+        stream.offset = resp::ParseUnsigned(info["master_repl_offset"]).value_or(0);
+    }
+    return Status::Ok();
+  }
+
+  [[nodiscard]] bool HasReached(InfoFields& shard, const ClusterPosition& wanted) const {
+    ClusterPosition own = ClusterPosition::Parse(shard["import_masters"]);
+    if (!from_cluster_) {
+      own.streams[0] = {shard["master_replid"],
+                        resp::ParseUnsigned(shard["slave_repl_offset"]).value_or(0)};
+    }
+    return shard["import_stage"] == "following" && shard["master_link_status"] == "up" &&
+           std::ranges::all_of(own.streams, [&wanted](const auto& stream) {
+             const auto goal = wanted.streams.find(stream.first);
+             return goal != wanted.streams.end() && stream.second.id == goal->second.id &&
+                    stream.second.offset >= goal->second.offset;
+           });
+  }
+
+  // Waits until each shard has all that the source has now.
   Status CatchUp(steady_clock::duration patience) {
-    auto old = InfoOf(source_, "replication");
-    if (!old.ok()) return old.status();
-    const int64_t wanted = resp::ParseInteger(old.value()["master_repl_offset"]).value_or(0);
+    ClusterPosition wanted;
     const auto began = steady_clock::now();
     for (auto told = began; steady_clock::now() - began < patience && !IsInterrupted();) {
-      auto info = InfoOf(target_);
-      old = InfoOf(source_, "replication");
-      if (!info.ok() || !old.ok()) return info.ok() ? old.status() : info.status();
-      InfoFields& own = info.value();
-      if (own["master_link_status"] == "up" &&
-          own["master_replid"] == old.value()["master_replid"] &&
-          resp::ParseInteger(own["slave_repl_offset"]).value_or(-1) >= wanted)
-        return Status::Ok();
-      if (!own["import_error"].empty()) return {StatusCode::kIo, own["import_error"]};
+      if (Status status = LookAtSource(wanted); !status.ok()) return status;
+      auto shards = target_.Infos();
+      if (!shards.ok()) return shards.status();
+      std::string behind;
+      for (InfoFields& shard : shards.value()) {
+        if (HasReached(shard, wanted)) continue;
+        if (!shard["import_error"].empty()) {
+          return {shard["import_stage"] == "failed" ? StatusCode::kCorrupt : StatusCode::kIo,
+                  shard["import_error"]};
+        }
+        behind += shard["import_stage"] + ", at byte " + shard["import_offset"] + "\n";
+      }
+      if (behind.empty()) return Status::Ok();
       if (steady_clock::now() - told >= kProgressEvery) {
-        told = steady_clock::now();
-        std::cerr << own["import_stage"] << ", at byte " << own["import_offset"] << '\n';
+        worked_at_ = told = steady_clock::now();
+        std::cerr << behind;
       }
       std::this_thread::sleep_for(kLookEvery);
     }
@@ -106,16 +171,20 @@ class Migration {
   }
 
   Status CompareValues() {
-    const auto info = InfoOf(source_, "keyspace");
-    if (!info.ok() || keys_to_compare_ == 0) return info.status();
+    comparison_.emplace(source_.any(), target_.any());
+    const auto counts = source_.CountKeys();
+    if (!counts.ok() || keys_to_compare_ == 0) return counts.status();
+    Status status;
     for (uint8_t database = 0; database < store::kDatabases; ++database) {
-      if (!info.value().contains("db" + std::to_string(database))) continue;
-      Status status = comparison_.FirstPass(database, keys_to_compare_);
-      if (status.ok()) continue;
-      if (!status.message().starts_with("NOPERM")) return status;
-      std::cerr << "warning: cannot compare the values: " << status.message() << '\n';
-      break;
+      if (!counts.value().contains("db" + std::to_string(database))) continue;
+      for (const MigrationEnd::Server& master : source_.servers()) {
+        if (status.ok())
+          status = comparison_->FirstPass(source_.At(master), database,
+                                          keys_to_compare_ / source_.servers().size());
+      }
     }
+    if (!status.message().starts_with("NOPERM")) return status;
+    std::cerr << "warning: cannot compare the values: " << status.message() << '\n';
     return Status::Ok();
   }
 
@@ -129,15 +198,17 @@ class Migration {
   }
 
   Status PauseAndCheck() {
-    Status status = source_.Demand(0, {{"CLIENT", "PAUSE", kPauseMs, "WRITE"}}).status();
+    Status status = source_.Tell({"CLIENT", "PAUSE", kPauseMs, "WRITE"});
     if (status.ok()) status = CatchUp(kPausedPatience);
     if (!status.ok()) return status;
-    const auto old = InfoOf(source_, "keyspace");
-    const auto own = InfoOf(target_, "keyspace");
+    const auto old = source_.CountKeys();
+    const auto own = target_.CountKeys();
     if (!old.ok() || !own.ok()) return old.ok() ? own.status() : old.status();
-    if (KeyCountsIn(old.value()) != KeyCountsIn(own.value()))
+    if (old.value() != own.value())
       return {StatusCode::kCorrupt, "the key counts differ: see INFO keyspace"};
-    status = comparison_.Finish();
+    status = comparison_->Finish();
+    // A replica that has taken over is not paused.
+    if (status.ok()) status = CatchUp(kPausedPatience);
     return IsInterrupted() ? Status(StatusCode::kBusy, "interrupted") : status;
   }
 
@@ -145,15 +216,15 @@ class Migration {
     HoldInterrupts();
     std::cout << "3. Pausing writes on Redis" << std::endl;
     if (Status status = PauseAndCheck(); !status.ok()) {
-      const bool resumed = source_.Demand(0, {{"CLIENT", "UNPAUSE"}}).ok();
+      const bool resumed = source_.Tell({"CLIENT", "UNPAUSE"}).ok();
       std::cerr << (resumed ? "Redis accepts writes again\n"
                             : "Redis may still be paused: send it CLIENT UNPAUSE\n");
       return status;
     }
-    std::cout << "4. Cutting over; the key counts and " << comparison_.compared()
+    std::cout << "4. Cutting over; the key counts and " << comparison_->compared()
               << " compared values are equal" << std::endl;
     // Without a reply, Kvorum may have switched. Then Redis must not take writes.
-    if (const auto done = target_.Demand(0, {{"REPLICAOF", "NO", "ONE"}}); !done.ok()) {
+    if (const auto done = target_.any().Demand(0, {{"REPLICAOF", "NO", "ONE"}}); !done.ok()) {
       return {done.status().code(),
               done.status().message() +
                   ". Redis is still paused: send REPLICAOF NO ONE to Kvorum again"};
@@ -162,9 +233,11 @@ class Migration {
     return Status::Ok();
   }
 
-  RoutedClient source_;
-  RoutedClient target_;
-  ValueComparison comparison_{source_, target_};
+  MigrationEnd source_;
+  MigrationEnd target_;
+  bool from_cluster_ = false;
+  steady_clock::time_point worked_at_;
+  std::optional<ValueComparison> comparison_;
   NodeAddress from_;
   uint64_t keys_to_compare_;
   bool confirmed_;

@@ -28,6 +28,14 @@ Status CheckForSentinel(RoutedClient& source) {
       "SENTINEL REMOVE to every Sentinel first (docs/migration.md)");
 }
 
+// A node lists a slot that is on its way as "[slot->-node]" or "[slot-<-node]".
+Status CheckForResharding(RoutedClient& master) {
+  const auto nodes = master.Demand(0, {{"CLUSTER", "NODES"}});
+  if (!nodes.ok() || nodes.value().empty() || nodes.value()[0].find(" [") == std::string::npos)
+    return nodes.status();
+  return SourceRefusal("is moving slots between its masters: finish that resharding first");
+}
+
 }  // namespace
 
 Result<InfoFields> InfoOf(RoutedClient& server, const std::string& section) {
@@ -48,18 +56,13 @@ Status CheckSource(RoutedClient& source) {
   auto info = InfoOf(source);
   if (!info.ok()) return info.status();
   InfoFields& fields = info.value();
-  if (fields["cluster_enabled"] == "1") {
-    return SourceRefusal(
-        "is a node of a Redis Cluster, and has only a part of the keys: load an RDB file of each "
-        "master with 'kvorum-tool restore FILE --to'");
-  }
   if (fields["role"] != "master") return SourceRefusal("is not a master");
   for (const auto& [name, value] : fields) {
     if (name.starts_with("db") &&
         resp::ParseUnsigned(name.substr(2)).value_or(0) >= store::kDatabases)
       return SourceRefusal("has keys in " + name + ", and Kvorum has the databases 0 to 15");
   }
-  return CheckForSentinel(source);
+  return fields["cluster_enabled"] == "1" ? CheckForResharding(source) : CheckForSentinel(source);
 }
 
 void WarnOfMissingFeatures(RoutedClient& source, RoutedClient& target) {

@@ -33,6 +33,7 @@ class ShardSplit {
     std::cout
         << "These nodes form " << job_.Find(hosts_[0])->shard.Name()
         << ".\nAdd them to the load balancer and Prometheus, and back up with --all-shards.\n";
+    if (arguments_.Has("--empty")) std::cout << "kvorum-tool rebalance gives them slots.\n";
     return Status::Ok();
   }
 
@@ -56,6 +57,12 @@ class ShardSplit {
   }
 
   Status ChooseRange(const ShardStatus& shard) {
+    if (arguments_.Has("--empty")) {
+      range_ = {"EMPTY"};
+      return arguments_.Has("--slots") || arguments_.Has("--keys")
+                 ? Refusal("--empty takes neither --keys nor --slots")
+                 : Status::Ok();
+    }
     if (!arguments_.Has("--slots")) {
       std::string share = arguments_.Option("--keys", "50");
       if (share.ends_with('%')) share.pop_back();
@@ -128,11 +135,11 @@ class ShardSplit {
     if (plan["verdict"].find("does not keep up") != std::string::npos)
       return NotYet("the learners to keep up");
     const auto part = [&plan](const std::string& which) {
+      if (plan[which + "_slots"].empty()) return std::string("no slots\n");
       return "slots " + plan[which + "_slots"] + ", " + plan[which + "_keys"] + " keys, " +
              plan[which + "_bytes"] + " bytes\n";
     };
-    std::cout << "Plan: split shard " << shard_id_
-              << ". Shards cannot be merged again.\n  moving:  " << part("moving")
+    std::cout << "Plan: split shard " << shard_id_ << ".\n  moving:  " << part("moving")
               << "  staying: " << part("staying") << "  pause:   about " << plan["pause_ms"]
               << " ms\n  recent requests that would break: " << plan["would_break"] << '\n';
     if (const auto slots = ParseSlotRange(plan["moving_slots"])) UseSlots(*slots);

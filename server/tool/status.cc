@@ -26,8 +26,8 @@ void PrintTable(const std::vector<ShardStatus>& shards) {
   const auto or_dash = [](const std::string& text) { return text.empty() ? "-" : text; };
   for (const ShardStatus& shard : shards) {
     for (const NodeStatus& node : shard.nodes) {
-      rows.push_back({shard.slots, std::to_string(node.id), or_dash(node.address), node.role,
-                      node.lag ? std::to_string(*node.lag) : "-", or_dash(node.version),
+      rows.push_back({shard.SlotsOrNone(), std::to_string(node.id), or_dash(node.address),
+                      node.role, node.lag ? std::to_string(*node.lag) : "-", or_dash(node.version),
                       node.problem.empty() ? "ok" : node.problem});
     }
   }
@@ -43,7 +43,7 @@ void PrintTable(const std::vector<ShardStatus>& shards) {
   }
   for (const ShardStatus& shard : shards) {
     if (!shard.problem.empty())
-      std::cout << "shard " << shard.slots << ": " << shard.problem << '\n';
+      std::cout << "shard " << shard.SlotsOrNone() << ": " << shard.problem << '\n';
   }
 }
 
@@ -63,6 +63,13 @@ bool IsUpgradeHeld(const ShardStatus& shard) {
   return shard.Highest("upgrade_hold") != 0 || shard.Highest("feature_level_max") != 0;
 }
 
+// Empty: none runs, or has failed lately.
+std::string MigrationOf(const ShardStatus& shard) {
+  if (shard.Leader() == nullptr) return {};
+  const auto field = shard.Leader()->raft.find("slot_migration");
+  return field == shard.Leader()->raft.end() || field->second == "none" ? "" : field->second;
+}
+
 // To standard error, because scripts read every line of standard output as a node or a problem.
 void PrintSafety(const ShardStatus& shard) {
   const int failures = shard.FailuresTolerated();
@@ -70,6 +77,8 @@ void PrintSafety(const ShardStatus& shard) {
   std::cerr << shard.Name() << " tolerates " << (failures == 0 ? "NO" : std::to_string(failures))
             << (failures > 1 ? " failures; " : " failure; ")
             << (age ? "last backup " + AgeText(*age) + " ago" : "no backup known") << '\n';
+  if (const std::string migration = MigrationOf(shard); !migration.empty())
+    std::cerr << "  migration of " << migration << '\n';
   if (shard.Highest("upgrade_hold") != 0)
     std::cerr << "  its upgrade is held at feature level " << shard.Highest("feature_level")
               << '\n';
@@ -100,6 +109,7 @@ std::string ShardJson(const ShardStatus& shard) {
   JsonObject object;
   object.Text("slots", shard.slots).Json("nodes", JsonList(shard.nodes, NodeJson));
   const std::optional<int64_t> age = BackupAgeS(shard);
+  AddOrNull(object, "slot_migration", MigrationOf(shard));
   return AddOrNull(object, "problem", shard.problem)
       .Text("id", shard.id)
       .Number("failures_tolerated", shard.FailuresTolerated())

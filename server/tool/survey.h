@@ -44,7 +44,10 @@ struct ShardStatus {
   [[nodiscard]] int FailuresTolerated() const;
   // The highest value of a field among the nodes.
   [[nodiscard]] uint64_t Highest(const std::string& field) const;
-  [[nodiscard]] std::string Name() const { return "shard " + id + " (slots " + slots + ")"; }
+  [[nodiscard]] std::string SlotsOrNone() const { return slots.empty() ? "none" : slots; }
+  [[nodiscard]] std::string Name() const {
+    return "shard " + id + " (slots " + SlotsOrNone() + ")";
+  }
 };
 
 using ClusterStatus = std::vector<ShardStatus>;

@@ -86,17 +86,32 @@ With host:port, it uses that port and the next three. Nothing is overwritten.
      .summary = "Move a part of a shard's slots to a new shard on these hosts.",
      .synopsis =
          R"(       kvorum-tool split <host>... [--shard SHARD] [--keys PERCENT | --slots FIRST-LAST]
-                   [--dry-run] [--force] [--yes]
+                   [--empty] [--dry-run] [--force] [--yes]
 )",
      .details = R"(Prints the new nodes' configurations, waits until they have the data, shows the
 plan, and asks for confirmation. A learner's id can stand for a host.
     --shard SHARD       the id or slots of the shard to split, if there are several
     --keys PERCENT      the share of its data that moves; 50 by default
     --slots FIRST-LAST  the slots that move
+    --empty             no slots move; rebalance fills the new shard later
     --dry-run           only show the plan, for learners that have joined
     --force             split although recent requests would break
     --files DIR         the directory of init, to write the new nodes' files there
     --timeout SECONDS   give up then; a later run goes on
+)",
+     .connects = true},
+    {.command = "rebalance",
+     .summary = "Move slots until the shards are even, or until one of them is empty.",
+     .synopsis = R"(       kvorum-tool rebalance [host:port] [--by bytes|keys|slots] [--dry-run]
+                   [--drain SHARD [--retire]] [--force]
+)",
+     .details = R"(Prints its plan, and migrates the slots while clients keep writing.
+    --by MEASURE       what should be even, within 5 %; bytes by default
+    --drain SHARD      move all slots of this shard: its id, its slots or a member
+    --retire           then remove that shard from the cluster
+    --dry-run          only show the plan
+    --force            move although a shard would exceed maxmemory, and evict keys
+    --timeout SECONDS  give up then; a later run goes on
 )",
      .connects = true},
     {.command = "upgrade",
@@ -187,6 +202,7 @@ The third form writes the source's keys to a running cluster.
      .details = R"(Checks Redis, replicates from it, asks for confirmation, pauses its writes, and
 cuts over. The options with "from" are for Redis, whose password is read from
 FROM_PASSWORD. The nodes need their own masterauth and tls-replication.
+For a Redis Cluster, name any of its nodes.
     --yes           do not ask before the cutover
     --compare KEYS  compare so many values in each database, or all; 100000 by default
 )",

@@ -92,7 +92,7 @@ class Migrate(unittest.TestCase):
         self.assertIn("has keys in db17", self.migrate(code=1))
         with Redis("--cluster-enabled", "yes", "--cluster-port", free_port()) as shard:
             self.source = f"127.0.0.1:{shard.port}"
-            self.assertIn("only a part of the keys", self.migrate(code=1))
+            self.assertIn("no master for slot 0", self.migrate(code=1))
         self.assertEqual(self.client("SET", "writable", 1), "OK")
 
     def test_the_script_takes_options_of_redis_cli_and_a_user_with_few_rights(self):

@@ -1,0 +1,234 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// kvorum-tool rebalance: evens out the shards, or drains and retires one. It runs one migration at
+// a time, so a run that is interrupted leaves at most that one, which ends by itself.
+#include <algorithm>
+#include <iostream>
+
+#include "resp/format.h"
+#include "server/config/first_groups.h"
+#include "server/tool/cluster_job.h"
+#include "server/tool/commands.h"
+#include "server/tool/rebalance_plan.h"
+#include "server/tool/source_check.h"
+#include "store/keyspace/feature.h"
+#include "store/keyspace/limits.h"
+#include "store/users/user.h"
+
+namespace kvorum::server {
+namespace {
+
+// A failover repeats only the running job.
+constexpr uint64_t kMostJobBytes = uint64_t{1} << 30;
+
+// The leader knows a change before the map does.
+SlotSet OwnSlotsOf(const NodeStatus& leader) {
+  SlotSet slots = SlotSet::Of(kNoSlots);
+  for (const std::string_view word : store::WordsOf(leader.raft.at("slots")))
+    slots.ranges.push_back(ParseSlotRange(word).value_or(kNoSlots));
+  return slots;
+}
+
+class Rebalancing {
+ public:
+  explicit Rebalancing(const ToolArguments& arguments) : arguments_(arguments), job_(arguments) {}
+
+  Status Run() {
+    const std::string by = arguments_.Option("--by", "bytes");
+    if (by != "bytes" && by != "keys" && by != "slots")
+      return Refusal("--by takes bytes, keys or slots");
+    if (arguments_.Has("--retire") && !arguments_.Has("--drain"))
+      return Refusal("--retire needs --drain SHARD");
+    Status status = job_.Begin();
+    if (status.ok()) status = FindDrained();
+    if (status.ok()) status = job_.Await([this] { return Measure(); });
+    if (status.ok())
+      status = Plan(by == "bytes" ? bytes_ : by == "keys" ? keys_ : SlotWeights(store::kSlots, 1));
+    if (!status.ok() || arguments_.Has("--dry-run")) return status;
+    if (status = MoveAll(); !status.ok()) return status;
+    if (arguments_.Has("--retire")) return Retire();
+    std::cout << (drained_.empty()
+                      ? "Done.\n"
+                      : "Done. Shard " + drained_ + " has no slots; --retire removes it.\n");
+    return Status::Ok();
+  }
+
+ private:
+  Status FindDrained() {
+    if (!arguments_.Has("--drain")) return Status::Ok();
+    const Result<ShardStatus> shard = job_.FindShard(arguments_.Option("--drain"));
+    if (!shard.ok() || arguments_.Option("--drain").empty()) return job_.AskForShard("--drain");
+    drained_ = shard.value().id;
+    return job_.shards().size() > 1 ? Status::Ok() : Refusal("the only shard cannot be drained");
+  }
+
+  Status Measure() {
+    ids_.clear();
+    slots_.clear();
+    size_t slots = 0;
+    for (const ShardStatus& shard : job_.shards()) {
+      const NodeStatus* const leader = shard.Leader();
+      if (leader == nullptr) return NotYet("a leader of " + shard.Name());
+      if (leader->Number("feature_level") < store::kMigrationLevel)
+        return Refusal(shard.Name() + " lacks feature level 10: finish the upgrade first");
+      if (leader->Number("slot_migration_jobs") > 0)
+        return NotYet(leader->raft.at("slot_migration"));
+      ids_.push_back(shard.id);
+      slots += slots_.emplace_back(OwnSlotsOf(*leader)).size();
+    }
+    if (slots != store::kSlots) return NotYet("an owner for each slot");
+    keys_ = bytes_ = SlotWeights(store::kSlots);
+    for (const ShardStatus& shard : job_.shards()) {
+      if (Status status = ReadSizes(shard); !status.ok()) return status;
+    }
+    return Status::Ok();
+  }
+
+  // In parts, which the leader's clients do not notice.
+  Status ReadSizes(const ShardStatus& shard) {
+    constexpr uint32_t kSlotsAtOnce = 512;
+    for (uint32_t first = 0; first < store::kSlots; first += kSlotsAtOnce) {
+      const auto sizes = job_.TellLeader(shard, {"RAFT", "SLOTSIZES", std::to_string(first),
+                                                 std::to_string(first + kSlotsAtOnce - 1)});
+      if (!sizes.ok()) return sizes.status();
+      const auto number = [&sizes](size_t i) {
+        return resp::ParseUnsigned(sizes.value()[i]).value_or(0);
+      };
+      for (size_t i = 0; i + 2 < sizes.value().size(); i += 3) {
+        keys_[number(i) % store::kSlots] = number(i + 1);
+        bytes_[number(i) % store::kSlots] = number(i + 2);
+      }
+    }
+    return Status::Ok();
+  }
+
+  [[nodiscard]] std::string Describe(const SlotSet& slots) const {
+    if (slots.empty()) return "no slots";
+    return "slots " + slots.Text() + " (" + std::to_string(WeightOf(keys_, slots)) + " keys, " +
+           std::to_string(WeightOf(bytes_, slots)) + " bytes)";
+  }
+
+  Status Plan(const SlotWeights& weights) {
+    std::optional<size_t> drained;
+    if (!drained_.empty()) drained = std::ranges::find(ids_, drained_) - ids_.begin();
+    if (drained == ids_.size()) return job_.AskForShard("--drain");
+    std::vector<SlotSet> after = slots_;
+    moves_ = PlanMoves(after, weights, drained);
+    std::cout << (moves_.empty() ? "Plan: nothing to move.\n" : "Plan:\n");
+    for (const SlotMove& move : moves_) {
+      std::cout << "  move " << Describe(SlotSet::Of(move.range)) << " from shard "
+                << ids_[move.from] << " to " << ids_[move.to] << '\n';
+    }
+    std::cout << "Result:\n";
+    for (size_t i = 0; i < after.size(); ++i)
+      std::cout << "  shard " << ids_[i] << ": " << Describe(after[i]) << std::endl;
+    if (drained && !after[*drained].empty())
+      return Refusal("the other shards have too many slot ranges");
+    for (size_t i = 0; i < after.size() && !arguments_.Has("--force"); ++i) {
+      if (Status status = CheckMemory(i, after[i]); !status.ok()) return status;
+    }
+    return Status::Ok();
+  }
+
+  // A shard with an eviction policy would make room by itself, and lose keys.
+  Status CheckMemory(size_t place, const SlotSet& after) const {
+    const uint64_t gained = WeightOf(bytes_, after.Minus(slots_[place]));
+    const ShardStatus& shard = job_.shards()[place];
+    RoutedClient leader(job_.credentials(), shard.Leader()->address);
+    auto info = InfoOf(leader, "memory");
+    if (!info.ok()) return info.status();
+    const uint64_t most = resp::ParseUnsigned(info.value()["maxmemory"]).value_or(0);
+    const uint64_t needed = resp::ParseUnsigned(info.value()["used_memory"]).value_or(0) + gained;
+    if (most == 0 || gained == 0 || needed <= most) return Status::Ok();
+    return Refusal(shard.Name() + " would need " + std::to_string(needed) +
+                   " bytes, and its maxmemory is " + std::to_string(most) +
+                   ". Nothing has moved. Raise that, or add --force to let its policy evict keys");
+  }
+
+  Status MoveAll() {
+    std::vector<SlotMove> jobs;
+    for (const SlotMove& move : moves_) {
+      for (const SlotRange part : PartsOf(move, bytes_, kMostJobBytes))
+        jobs.push_back({move.from, move.to, part});
+    }
+    for (size_t done = 0; const SlotMove& job : jobs) {
+      newest_job_.reset();
+      if (Status status = job_.Await([&] { return Advance(job); }); !status.ok()) return status;
+      std::cout << ++done << " of " << jobs.size() << ": moved slots " << job.range.Text()
+                << " to shard " << ids_[job.to] << std::endl;
+    }
+    return Status::Ok();
+  }
+
+  Status Advance(const SlotMove& move) {
+    const Result<ShardStatus> source = job_.FindShard(ids_[move.from]);
+    const Result<ShardStatus> target = job_.FindShard(ids_[move.to]);
+    if (!source.ok() || !target.ok()) return NotYet("a current map of the shards");
+    const auto jobs = job_.TellLeader(source.value(), {"CLUSTER", "GETSLOTMIGRATIONS"});
+    const auto node = job_.TellLeader(target.value(), {"CLUSTER", "MYID"});
+    if (!jobs.ok() || !node.ok()) return jobs.ok() ? node.status() : jobs.status();
+    ReplyFields newest;
+    for (size_t i = 0; i + 1 < jobs.value().size(); i += 2)
+      newest.emplace(jobs.value()[i], jobs.value()[i + 1]);
+    const bool is_new = newest_job_.value_or(newest["name"]) != newest["name"];
+    const std::string& state = newest["state"];
+    const std::string name = "the migration of slots " + move.range.Text();
+    const NodeStatus& leader = *source.value().Leader();
+    if (state == "waiting" || state == "copying" || state == "handing-over")
+      return NotYet(leader.Number("slot_migration_jobs") > 0 ? leader.raft.at("slot_migration")
+                                                             : name);
+    const std::string first = std::to_string(move.range.first);
+    const std::string last = std::to_string(move.range.last);
+    if (OwnSlotsOf(*target.value().Leader()).Contains(move.range) ||
+        (is_new && state == "success" && newest["slot_ranges"] == first + "-" + last))
+      return Status::Ok();
+    if (is_new && state == "cancelled") return Refusal(name + " was cancelled");
+    if (is_new && state == "failed") return Refusal(name + " has failed: " + newest["message"]);
+    newest_job_ = newest["name"];
+    const auto sent = job_.TellLeader(source.value(), {"CLUSTER", "MIGRATESLOTS", "SLOTSRANGE",
+                                                       first, last, "NODE", node.value().at(0)});
+    // A new leader may not have applied the job of an earlier attempt when it was asked.
+    return sent.ok() || sent.status().message().starts_with("ERR another job") ? NotYet(name)
+                                                                               : sent.status();
+  }
+
+  // The shard vanishes from the survey before all others have recorded that, so its nodes are kept.
+  Status Retire() {
+    const Result<ShardStatus> found = job_.FindShard(drained_);
+    if (!found.ok()) return found.status();
+    const ShardStatus& shard = found.value();
+    Status status = job_.Await([&] {
+      Status last;
+      for (const NodeStatus& node : shard.nodes) {
+        const auto reply = DemandAt(job_.credentials(), node.address, {"RAFT", "RETIRE"});
+        if (reply.ok() || reply.status().message().starts_with("ERR") ||
+            reply.status().message().starts_with("NOPERM"))
+          return reply.status();
+        if (last.ok() || !reply.status().message().starts_with("MOVED")) last = reply.status();
+      }
+      return NotYet(shard.Name() + ": " + last.message());
+    });
+    if (!status.ok()) return status;
+    std::cout
+        << "Shard " << drained_
+        << " is retired. Take its nodes out of the load balancer and Prometheus, and stop them:\n";
+    for (const NodeStatus& node : shard.nodes) std::cout << "  " << node.address << '\n';
+    return Status::Ok();
+  }
+
+  const ToolArguments& arguments_;
+  ClusterJob job_;
+  std::string drained_;  // an id
+  std::vector<std::string> ids_;
+  std::vector<SlotSet> slots_;
+  SlotWeights keys_;
+  SlotWeights bytes_;
+  std::vector<SlotMove> moves_;
+  std::optional<std::string> newest_job_;  // at the source, before this run's
+};
+
+}  // namespace
+
+Status Rebalance(const ToolArguments& arguments) { return Rebalancing(arguments).Run(); }
+
+}  // namespace kvorum::server
