@@ -120,6 +120,7 @@ class Replay {
     const Op* op = Head();
     if (!Model::Knows(command.argv)) {  // an entry of the leader's own
       if (command.argv.front() == "EVICT") Evict(command, index);
+      if (command.argv.front() == kAdoption) adopted_ = index;
       return ReadsAt(index, rank);
     }
     const std::vector<Before> before = ValuesBefore(command);
@@ -180,7 +181,7 @@ class Replay {
   }
   [[nodiscard]] bool ChangedSince(Index since, int database, const std::string& key) const {
     const auto it = changed_.find({database, key});
-    return it != changed_.end() && it->second > since;
+    return adopted_ > since || (it != changed_.end() && it->second > since);
   }
   [[nodiscard]] bool WatchIsBroken(const LogCommand& command) const {
     return command.looked_at != Index() && ChangedSince(command.looked_at, 0, kWatchedKey);
@@ -205,6 +206,7 @@ class Replay {
   size_t next_ = 0;
   Model model_;
   UnixMs time_ = 0;
+  Index adopted_;
   std::map<std::pair<int, std::string>, Index> changed_;  // by database and key
 };
 

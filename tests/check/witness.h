@@ -24,6 +24,9 @@ struct LogCommand {
   // key was watched.
   Index looked_at;
 };
+// The command that stands for the arrival of slots. All keys count as changed by it.
+inline constexpr const char* kAdoption = "ADOPT";
+
 struct LogEntry {
   UnixMs time_ms = 0;  // the log's time
   std::vector<LogCommand> commands;

@@ -6,7 +6,7 @@ target_compile_options(kvorum_judge_clock PRIVATE -Wall -Wextra -Werror)
 
 kvorum_program(kvorum-judge COLD
   SOURCES arguments.cc effects.cc judge.cc main.cc print.cc redis.cc release.cc reply.cc
-          scripts.cc syntax.cc table.cc
+          migration.cc scripts.cc syntax.cc table.cc
   LINK kvorum_store_fixture)
 kvorum_knows_source_dir(main.cc)
 set_source_files_properties(redis.cc PROPERTIES
@@ -16,8 +16,10 @@ add_dependencies(kvorum-judge kvorum_judge_clock)
 add_test(NAME judge_scripts COMMAND kvorum-judge --scripts)
 add_test(NAME judge_commands COMMAND kvorum-judge --seeds 2000)
 add_test(NAME judge_effects COMMAND kvorum-judge --effects --seeds 300)
-set_tests_properties(judge_scripts judge_commands judge_effects PROPERTIES LABELS judge SKIP_RETURN_CODE 77)
-kvorum_cpu_bound(judge_scripts judge_commands judge_effects)
+add_test(NAME judge_migration COMMAND kvorum-judge --migration --seeds 300)
+set_tests_properties(judge_scripts judge_commands judge_effects judge_migration
+  PROPERTIES LABELS judge SKIP_RETURN_CODE 77)
+kvorum_cpu_bound(judge_scripts judge_commands judge_effects judge_migration)
 
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 add_test(NAME judge_routes COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/routes_test.py

@@ -16,6 +16,7 @@
 #include "store/command/families.h"
 #include "tests/judge/effects.h"
 #include "tests/judge/judge.h"
+#include "tests/judge/migration.h"
 #include "tests/judge/print.h"
 #include "tests/judge/scripts.h"
 #include "tests/judge/table.h"
@@ -31,6 +32,7 @@ constexpr size_t kMostReported = 10;
 struct Options {
   bool scripts = false;
   bool effects = false;
+  bool migration = false;
   bool print = false;
   std::string server;  // empty: the one that is installed
   std::vector<std::string> families;
@@ -55,9 +57,9 @@ class Findings : public testing::EmptyTestEventListener {
 };
 
 [[noreturn]] void Usage() {
-  std::cerr
-      << "kvorum-judge [--family hashes,lists] [--seeds 1000] [--first-seed 1] [--commands "
-         "150] [--effects | --print] [--server path]\nkvorum-judge --scripts [--server path]\n";
+  std::cerr << "kvorum-judge [--family hashes,lists] [--seeds 1000] [--first-seed 1] [--commands "
+               "150] [--effects | --migration | --print] [--server path]\nkvorum-judge --scripts "
+               "[--server path]\n";
   std::exit(2);
 }
 
@@ -69,8 +71,8 @@ Options Parse(int argc, char** argv) {
       (name == "--scripts" ? options.scripts : options.effects) = true;
       continue;
     }
-    if (name == "--print") {
-      options.print = true;
+    if (name == "--print" || name == "--migration") {
+      (name == "--print" ? options.print : options.migration) = true;
       continue;
     }
     if (++i == argc) Usage();
@@ -128,6 +130,12 @@ size_t JudgeSeeds(Judge& judge, const Table& table, const Differences& differenc
   std::set<std::string> reported;
   for (uint64_t seed = options.first_seed; seed < options.first_seed + options.seeds; ++seed) {
     Sequence sequence = table.Draw(seed, options.commands, differences);
+    if (options.migration) {
+      const std::string fault = CompareMigrated(sequence, seed);
+      if (fault.empty()) continue;
+      std::cout << "\nseed " << seed << "\n" << ToText(sequence) << fault << "\n";
+      return 1;
+    }
     if (options.effects) {
       if (CompareEffects(judge.redis(), sequence).empty()) continue;
       ReportEffects(judge.redis(), seed, std::move(sequence));
@@ -162,7 +170,8 @@ int Main(int argc, char** argv) {
     return 2;
   }
   const auto forgotten = table.Forget([&](std::string_view name) {
-    return store::StoreIndex().Find(name) != nullptr && judge.redis().Knows(name);
+    return store::StoreIndex().Find(name) != nullptr &&
+           (options.migration || judge.redis().Knows(name));
   });
   if (!forgotten.empty()) {
     std::cout << "not judged, because one side does not know them:";

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Seeded histories of splits, backups, losses and restores, with partitions meanwhile.
+// Seeded histories of splits, migrations, backups, losses and restores, with partitions meanwhile.
 // RESTORE_SEEDS=1000 runs more of them.
 #include <gtest/gtest.h>
 
@@ -15,6 +15,8 @@
 #include "disk/seeds.h"
 #include "server/config/cluster_nodes.h"
 #include "server/node/topology/shard_map_cache.h"
+#include "server/startup/boot.h"
+#include "store/keyspace/migration_state.h"
 #include "store/keyspace/slot.h"
 #include "tests/server/node_fixture.h"
 #include "tests/server/restored_files.h"
@@ -60,6 +62,13 @@ class RestoreStory {
         EXPECT_TRUE(Ask(id, "GET " + key).starts_with("-CLUSTERDOWN This node's shard")) << key;
     }
     ExpectOneCluster();
+  }
+
+  // The keys that a shard has gained since its backup are lost, but each slot has one owner.
+  void MigrateAndReplaceShards() {
+    for (uint64_t moves = 1 + rng_.Below(4); moves > 0; --moves) Migrate();
+    world_.Advance(1'100'000);
+    ReplaceShards();
   }
 
   // All shards come back under a new cluster id, each from a backup of another moment.
@@ -186,6 +195,34 @@ class RestoreStory {
     for (Shard* shard : SomeShards(rng_.Below(shards_.size() + 1))) BackUp(*shard);
   }
 
+  // To the neighbour above, with backups of both shards during the copy.
+  void Migrate() {
+    Shard& source = *SomeShards(1)[0];
+    const auto target = std::ranges::find_if(shards_, [&](const Shard& other) {
+      return other.first == source.end && other.first < other.end;
+    });
+    if (source.first == source.end || target == shards_.end()) return;
+    const size_t key = target->first = --source.end;
+    Node& node = world_.Find(source.nodes[0])->node();
+    node.config().snapshot_rate = 100;
+    Ask(source.nodes[0], "SET {" + keys_[key] + "}long " + std::string(50, 'x'));
+    EXPECT_EQ(
+        Ask(source.nodes[0], "CLUSTER MIGRATESLOTS SLOTSRANGE " + std::to_string(key * kPartSlots) +
+                                 " " + std::to_string((key + 1) * kPartSlots - 1) + " NODE " +
+                                 ClusterNodeName(kOriginalId, target->nodes[0])),
+        "+OK\r\n");
+    for (const bool is_copying : {true, false}) {
+      world_.Advance(150'000);
+      if (!is_copying) world_.Advance(1'500'000);
+      for (Shard* shard : {&source, &*target}) {
+        if (is_copying || rng_.OneIn(1, 2)) BackUp(*shard);
+      }
+      node.config().snapshot_rate = 0;
+    }
+    EXPECT_EQ(node.machine().migration().jobs.back().state, store::MigrationJob::State::kSuccess);
+    moved_.insert(keys_[key]);
+  }
+
   void Restore(const Shard& shard, uint64_t cluster_id, bool lines, const std::set<NodeId>& away) {
     const std::string& backup = shard.backups[rng_.Below(shard.backups.size())];
     const RestoreTarget target{cluster_id, true, shard.nodes, shard.branch};
@@ -254,10 +291,14 @@ class RestoreStory {
     EXPECT_EQ(maps[0].size(), shards_.size());
     for (const NodeId id : Nodes()) {
       for (const std::string& key : keys_) {
-        ASSERT_EQ(Ask(id, "GET " + key, PortKind::kProxy), "$3\r\nold\r\n")
+        const std::string value = Ask(id, "GET " + key, PortKind::kProxy);
+        if (value == "$-1\r\n" && moved_.contains(key)) continue;
+        ASSERT_EQ(value, "$3\r\nold\r\n")
             << "node " << id.value() << ": " << world_.Find(id)->logged().back();
       }
       EXPECT_FALSE(world_.Find(id)->node().machine().group().sweeps());
+      EXPECT_FALSE(world_.Find(id)->node().machine().migration().active());
+      EXPECT_EQ(world_.Find(id)->node().machine().StagedBytes(), 0U);
     }
   }
 
@@ -265,6 +306,7 @@ class RestoreStory {
   TestGroup world_{0};
   uint64_t last_id_ = 0;
   std::vector<std::string> keys_;
+  std::set<std::string> moved_;
   std::vector<Shard> shards_;
 };
 
@@ -281,6 +323,9 @@ TEST(RestoreSimulation, LostShardsRejoinWithoutASecondOwner) {
   ForSeeds(&RestoreStory::ReplaceShards);
 }
 
+TEST(RestoreSimulation, LostShardsRejoinAfterMigrations) {
+  ForSeeds(&RestoreStory::MigrateAndReplaceShards);
+}
 TEST(RestoreSimulation, AllShardsComeBackFromBackupsOfDifferentAges) {
   ForSeeds(&RestoreStory::RestoreAll);
 }

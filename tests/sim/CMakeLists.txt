@@ -38,6 +38,8 @@ kvorum_library(simulator
     sim_process.cc
     watcher.cc
     watcher_groups.cc
+    slot_history.cc
+    scenarios_migration.cc
     workload.cc
     world.cc
   LINK
@@ -56,9 +58,10 @@ kvorum_program(kvorum-sim COLD SOURCES sim_main.cc LINK kvorum_simulator)
 add_test(NAME sim_thousand_seeds COMMAND kvorum-sim --seeds 1000)
 add_test(NAME sim_scenarios COMMAND kvorum-sim --scenario all --seeds 3)
 add_test(NAME sim_groups COMMAND kvorum-sim --groups --seeds 500)
+add_test(NAME sim_migrations COMMAND kvorum-sim --migrations --seeds 300)
 add_test(NAME sim_two_shards COMMAND kvorum-sim --scenario 220 --seeds 300)
 add_test(NAME sim_course COMMAND kvorum-sim --course all --seeds 2)
-set(runs sim_thousand_seeds sim_scenarios sim_groups sim_two_shards sim_course)
+set(runs sim_thousand_seeds sim_scenarios sim_groups sim_migrations sim_two_shards sim_course)
 set_tests_properties(${runs} PROPERTIES LABELS sim)
 kvorum_cpu_bound(${runs})
 

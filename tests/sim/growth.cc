@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tests/sim/growth.h"
 
+#include "server/node/execute/batches.h"
+#include "server/node/topology/shard_map_cache.h"
+#include "store/command/opcode.h"
+#include "store/keyspace/migration_state.h"
 #include "tests/sim/operator.h"
 #include "tests/sim/sim_node.h"
 #include "tests/sim/world.h"
@@ -38,10 +42,66 @@ void Growth::Try(Branch branch, const raft::Configuration::Ids& founders) {
         node.member().ProposeChange({.id = id, .address = AddressOf(id), .stays_learner = true});
       return;
     }
-    const SlotRange range = DrawRange(core.configuration().group.slots);
-    if (std::holds_alternative<raft::Proposed>(node.ProposeCut(founders, range)))
+    const SlotSet& slots = core.configuration().group.slots;
+    const bool empty =
+        slots.empty() || (world_.plan().migrates && rng_.OneIn(1, 4) &&
+                          node.groups().LevelRefusal(store::kMigrationLevel).empty());
+    const SlotRange range = empty ? kNoSlots : DrawRange(slots);
+    if (std::holds_alternative<raft::Proposed>(node.ProposeCut(founders, range)) &&
+        !world_.plan().migrates)
       Disturb(leader, founders);
   });
+}
+
+void Growth::KeepMigrating() {
+  if (stopped_) return;
+  world_.events().After(rng_.Between(1'000, 60'000), [this] { KeepMigrating(); });
+  const Branch source = world_.SomeGroup(rng_.Next());
+  const Branch target = world_.SomeGroup(rng_.Next());
+  const NodeId leader = world_.Leader(source);
+  if (source != target && leader != NodeId())
+    world_.node(leader).Input([this, leader, target] { Migrate(leader, target); });
+}
+
+// The state machine refuses what is not possible.
+void Growth::Migrate(NodeId leader, Branch target) {
+  server::Node& node = world_.node(leader).node();
+  if (!node.member().Serves() || !node.groups().LevelRefusal(store::kMigrationLevel).empty())
+    return;
+  const SlotSet& own = node.machine().group().own.slots;
+  const auto propose = [&node](store::Opcode opcode, const std::vector<std::string_view>& argv) {
+    store::EnvelopeWriter writer;
+    writer.Add(opcode, 0, nullptr, argv);
+    node.batches().ProposeOwn(writer);
+  };
+  if (own.empty()) {
+    if (rng_.OneIn(1, 6)) propose(store::Opcode::kRetire, {"", "retire"});
+  } else if (node.machine().migration().Current() != nullptr && rng_.OneIn(7, 8)) {
+    if (rng_.OneIn(1, 8)) propose(store::Opcode::kCancelSlotMigrations, {"", "cancel"});
+  } else {
+    std::string job;
+    store::MigrationJob{.target = target,
+                        .slots = rng_.OneIn(1, 4) ? own : SlotSet::Of(DrawRange(own))}
+        .Save(job);
+    propose(store::Opcode::kMigrateSlots, {"", "migrateslots", job});
+    if (rng_.OneIn(1, 2)) SlowDownCopy(leader);
+  }
+}
+
+// The few keys would be copied in one turn.
+void Growth::SlowDownCopy(NodeId leader) {
+  SimNode& node = world_.node(leader);
+  node.config().snapshot_rate = 1'000 + rng_.Below(10'000);
+  world_.events().After(rng_.Between(20'000, 200'000), [&node, rate = world_.plan().snapshot_rate] {
+    node.config().snapshot_rate = rate;
+    if (node.alive()) node.node().member().SetSnapshotRate(rate);
+  });
+}
+
+void Growth::HandoverBegins(NodeId leader, Branch target) {
+  if (!world_.plan().migrates || stopped_ || rng_.OneIn(1, 2)) return;
+  const NodeId other = world_.Leader(target);
+  Disturb(leader, other == NodeId() ? world_.Members(target).Members() : std::vector{other});
 }
 
 SlotRange Growth::DrawRange(const SlotSet& slots) {

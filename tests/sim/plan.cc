@@ -183,6 +183,16 @@ Plan Plan::Growing(uint64_t seed) {
   return plan;
 }
 
+Plan Plan::Migrating(uint64_t seed) {
+  Rng rng(seed ^ 0x6d6f7665);
+  Plan plan = Growing(seed);
+  plan.migrates = true;
+  plan.divisions.resize(std::min<size_t>(plan.divisions.size(), 2));
+  plan.divisions.front() = 0;
+  if (rng.OneIn(7, 8)) plan.division_ms = 300;
+  return plan;
+}
+
 std::vector<Fault> MakeSchedule(const Plan& plan) {
   Rng rng(plan.seed ^ 0x6e656d);
   const auto nodes = static_cast<uint64_t>(plan.nodes);

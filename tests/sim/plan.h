@@ -145,6 +145,7 @@ struct Plan {
   Micros quiet_us = 400'000;      // all is healed, and clients go on
   std::vector<Fault> faults;      // by time
   std::vector<Micros> divisions;  // when a group gets learners, and divides (growth.h)
+  bool migrates = false;          // slots move between those groups all the time
   // With divisions: one disk rots or is lost, so groups keep three voters.
   bool loses_a_disk = false;
   bool trace = false;
@@ -153,6 +154,8 @@ struct Plan {
   static Plan Swarm(uint64_t seed);
   // The same with groups that divide.
   static Plan Growing(uint64_t seed);
+  // The same with slots that migrate, and shards that start empty or retire.
+  static Plan Migrating(uint64_t seed);
   // A plan without faults.
   static Plan Calm(uint64_t seed, int nodes);
 };

@@ -63,6 +63,12 @@ constexpr const char* kMarkNames[] = {
     "founding lost in a crash",
     "command sent back",
     "command relayed",
+    "slots adopted",
+    "handover given up",
+    "handover given up by another leader",
+    "slots given to a shard without a leader",
+    "shard drained",
+    "shard retired",
 };
 static_assert(std::size(kMarkNames) == kMarks);
 
@@ -126,10 +132,9 @@ uint64_t EnoughSeeds(Mark mark) {
   return mark == Mark::kTornTail || mark == Mark::kOlderTermWon ? 10'000 : 1000;
 }
 
-std::string MissingMarks(const Figures& figures, bool groups) {
+std::string MissingMarks(const Figures& figures, Mark first, Mark end) {
   std::string missing;
-  for (size_t i = 0; i < kMarks; ++i) {
-    if ((static_cast<Mark>(i) >= Mark::kSlotsGiven) != groups) continue;
+  for (auto i = static_cast<size_t>(first); i < static_cast<size_t>(end); ++i) {
     if (figures.marks[i] != 0 || figures.seeds < EnoughSeeds(static_cast<Mark>(i))) continue;
     missing += std::string(missing.empty() ? "" : ", ") + kMarkNames[i];
   }

@@ -72,6 +72,13 @@ enum class Mark : uint8_t {
   kFoundLost,  // a crash took FOUND, and the node was a founder again
   kSentBack,   // the leader refused a carried command for its slot
   kRelayed,
+  // Only where slots migrate.
+  kSlotsAdopted,
+  kHandoverKept,
+  kHandoverKeptByAnother,
+  kGivenWithoutLeader,  // at the target
+  kShardDrained,
+  kShardRetired,
   kCount,
 };
 constexpr size_t kMarks = static_cast<size_t>(Mark::kCount);
@@ -110,6 +117,6 @@ struct Report {
 // For people. `seconds` of real time, in `jobs` processes.
 std::string Describe(const Figures& figures, double seconds, int jobs);
 // The marks that so many seeds should have reached and did not, in one line. Empty: none.
-std::string MissingMarks(const Figures& figures, bool groups = false);
+std::string MissingMarks(const Figures& figures, Mark first, Mark end);
 
 }  // namespace kvorum::sim

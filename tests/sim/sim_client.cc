@@ -329,8 +329,8 @@ void SimClient::OneReply(const std::string& reply, server::Position position) {
   pending.op.position = position.index;
   pending.op.rank = position.rank;
   // Stricter than any client could notice: an answer must cover everything that was committed
-  // before the question.
-  if (position.index != Index() && position.index < pending.committed &&
+  // before the question. Where slots migrate, JoinLogs checks that.
+  if (position.index != Index() && position.index < pending.committed && !world_.plan().migrates &&
       world_.OwnerOf(pending.op.argv) == pending.owner) {
     world_.Fail(check::Describe(pending.op) + " is answered from index " +
                 std::to_string(position.index.value()) + ", but " +

@@ -27,13 +27,21 @@ struct Arguments {
   bool minimize = false;
   bool list = false;
   bool groups = false;
+  bool migrations = false;
   std::string scenario;
   std::string course;
 
   [[nodiscard]] Plan Draw(uint64_t from) const {
+    if (migrations) return Plan::Migrating(from);
     return groups ? Plan::Growing(from) : Plan::Swarm(from);
   }
+  [[nodiscard]] std::string Missing(const Figures& figures) const {
+    if (migrations) return MissingMarks(figures, Mark::kSlotsAdopted, Mark::kCount);
+    return groups ? MissingMarks(figures, Mark::kSlotsGiven, Mark::kSlotsAdopted)
+                  : MissingMarks(figures, Mark{}, Mark::kSlotsGiven);
+  }
   [[nodiscard]] const char* Program() const {
+    if (migrations) return "kvorum-sim --migrations";
     return groups ? "kvorum-sim --groups" : "kvorum-sim";
   }
 };
@@ -47,6 +55,7 @@ int Usage() {
       "kvorum-sim --seeds COUNT | --campaign SECONDS [--first-seed S] [--jobs N]\n"
       "                                                runs many; stops at the first that fails\n"
       "kvorum-sim --groups ...                         the same three with groups that divide\n"
+      "kvorum-sim --migrations ...                     the same three with slots that migrate\n"
       "kvorum-sim --scenario N|all [--seeds COUNT] [--trace]\n"
       "                                                the scripted fault scenarios, by number\n"
       "kvorum-sim --course NAME|all [--seeds COUNT]    the course simulator's scenarios, scored\n"
@@ -78,8 +87,8 @@ bool Parse(int argc, char** argv, Arguments* arguments) {
       arguments->minimize = true;
       continue;
     }
-    if (option == "--groups") {
-      arguments->groups = true;
+    if (option == "--groups" || option == "--migrations") {
+      (option == "--groups" ? arguments->groups : arguments->migrations) = true;
       continue;
     }
     if (option == "--list") {
@@ -177,7 +186,7 @@ int RunMany(const Arguments& arguments) {
   std::fputs(Describe(result.figures, result.seconds, arguments.campaign.jobs).c_str(), stdout);
   // The same seeds give the same hash with every compiler, optimized or not.
   std::printf("trace hash %016llx\n", static_cast<unsigned long long>(result.trace_hash));
-  const std::string missing = MissingMarks(result.figures, arguments.groups);
+  const std::string missing = arguments.Missing(result.figures);
   if (missing.empty()) return 0;
   std::fprintf(stderr, "these states never came up, so they were not tested: %s\n",
                missing.c_str());

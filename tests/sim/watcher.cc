@@ -295,6 +295,7 @@ void Watcher::TurnEnded(SimNode& node) {
   SeeCommit(node.id(), core);
   SeeApplied(node, life);
   SeeCounters(node, life);
+  if (node.node().machine().slot_export() != nullptr) exported_to_[core.term()] = life.applied;
 }
 
 // 3.6.2: a leader commits by counting only entries of its own term, and earlier ones with them.
@@ -386,6 +387,8 @@ void Watcher::SeeEntry(NodeId node, const raft::Entry& entry, Term prev_term) {
     configurations_[{entry.index, entry.term}] = *raft::DecodeConfiguration(bytes);
     world_.Trace("a configuration at " + I(entry.index) + " of " + T(entry.term));
     if (!raft::DecodeConfiguration(bytes)->IsJoint()) Hit(Mark::kMembersChanged);
+    const std::optional<raft::Division> cut = raft::DecodeConfiguration(bytes)->group.division;
+    if (cut && cut->IsMigration()) world_.growth().HandoverBegins(node, cut->branch);
   }
   if (it->second != hash) {
     world_.Fail(N(node) + " has another entry at " + I(entry.index) + " of " + T(entry.term));
@@ -558,6 +561,7 @@ void Watcher::SeeCommit(NodeId node, const raft::Core& core) {
     if (term < core.term() && core.IsLeader()) Hit(Mark::kOldTermCommitted);
     committed_terms_[i] = term;
     committed_in_[i] = core.term();
+    committed_at_[world_.events().now()] = i;
     Record(log.At(i));
     SeeDecision(core, log.At(i));
     SeeSlots(log.At(i));
@@ -600,6 +604,7 @@ void Watcher::Record(const raft::Entry& entry) {
     for (char& c : name) c = c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
     copy.argv.push_back(std::move(name));
     if (command.opcode == store::Opcode::kAs) continue;  // the model has no users
+    if (command.opcode == store::Opcode::kMigrationPiece) continue;
     if (command.opcode == store::Opcode::kExec) {
       Unpack(command, copy);
       continue;

@@ -16,6 +16,7 @@
 //   knowledge            everything that a leader believes of a peer was said by it in this term
 //   divisions            one watcher for each group; slots are given only when the cut is on the
 //                        platters of all founders; no committed command has a key of a closed slot
+//   migrations           slots are adopted only where they were given
 //   leases               a read by lease is within the lease, and no member votes before the end of
 //                        all leases that it has answered: in true time, which no node can read
 //
@@ -65,6 +66,7 @@ class Watcher {
   // ---- what was seen ----------------------------------------------------------------------------
   [[nodiscard]] const check::CommittedLog& log() const { return log_; }
   [[nodiscard]] Index committed() const { return committed_; }
+  [[nodiscard]] Index CommittedAt(Micros time) const;
   // Whether any node has proposed another configuration.
   [[nodiscard]] bool membership_changed() const { return membership_changed_; }
   // The newest configuration that is known to be committed, and all later ones that a node, dead or
@@ -128,6 +130,7 @@ class Watcher {
   void SeeDecision(const raft::Core& core, const raft::Entry& entry);
   void ExpectNothingBehindCut(NodeId from, NodeId to, const raft::Message& message);
   void SeeSlots(const raft::Entry& entry);
+  void SeeAdoption(const SlotSet& slots, Index index);
   void SeeApplied(SimNode& node, Life& life);
   void SeeCounters(SimNode& node, Life& life);
   [[nodiscard]] bool OnQuorum(const raft::Core& core, Index index) const;
@@ -164,6 +167,8 @@ class Watcher {
   std::map<Index, Term> committed_terms_;
   std::map<Index, Term> committed_in_;  // the term of the first node that knew it
   Index committed_;
+  std::map<Micros, Index> committed_at_{{-1, Index()}};
+  std::map<Term, Index> exported_to_;  // the last entry that this leader's export has seen
   std::map<std::pair<Index, Term>, raft::Configuration> configurations_;
   Index committed_configuration_;
   raft::Group group_;  // as of committed_

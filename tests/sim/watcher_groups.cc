@@ -21,6 +21,7 @@ Watcher::Watcher(const Watcher& parent, Index cut) : Watcher(parent.world_) {
   inherit(digests_, parent.digests_, cut);
   inherit(log_, parent.log_, cut);
   damaged_ = parent.damaged_;
+  for (const auto& [time, index] : parent.committed_at_) committed_at_[time] = std::min(index, cut);
   committed_ = cut;
   level_ = parent.level_;
 }
@@ -34,9 +35,18 @@ void Watcher::TakeOver(NodeId node, Watcher& from) {
 void Watcher::SeeDecision(const raft::Core& core, const raft::Entry& entry) {
   if (entry.type != raft::EntryType::kConfig) return;
   const raft::Group before = std::exchange(group_, core.ConfigurationAt(entry.index).group);
+  if (const SlotSet gained = group_.slots.Minus(before.slots); !gained.empty())
+    SeeAdoption(gained, entry.index);
   if (!before.division) return;
   const raft::Division& division = *before.division;
   const Term cut_term = committed_terms_[division.cut];
+  if (division.IsMigration()) {
+    if (group_.epoch == before.epoch)
+      return Hit(entry.term == cut_term ? Mark::kHandoverKept : Mark::kHandoverKeptByAnother);
+    if (world_.Leader(division.branch) == NodeId()) Hit(Mark::kGivenWithoutLeader);
+    if (group_.slots.empty()) Hit(Mark::kShardDrained);
+    return world_.slots().Given(division.range, division.branch, exported_to_[entry.term]);
+  }
   if (entry.term != cut_term) Hit(Mark::kDecidedByAnother);
   if (group_.epoch == before.epoch) return Hit(Mark::kSlotsKept);
   Hit(Mark::kSlotsGiven);
@@ -47,6 +57,19 @@ void Watcher::SeeDecision(const raft::Core& core, const raft::Entry& entry) {
     world_.Fail("slots are given, and the disk of " + world_.node(id).Name() + " lacks the cut");
   }
   world_.AddGroup(*this, division);
+}
+
+void Watcher::SeeAdoption(const SlotSet& slots, Index index) {
+  Hit(Mark::kSlotsAdopted);
+  world_.Trace("slots " + slots.Text() + " are adopted at " + std::to_string(index.value()));
+  if (!world_.slots().Adopted(slots, group_.branch, index))
+    world_.Fail("a shard adopts the slots " + slots.Text() + ", which nobody has given to it");
+  const UnixMs time = log_.rbegin()->second.time_ms;
+  log_[index] = {time, {{{check::kAdoption}, 0, Index()}}};
+}
+
+Index Watcher::CommittedAt(Micros time) const {
+  return std::prev(committed_at_.upper_bound(time))->second;
 }
 
 void Watcher::ExpectNothingBehindCut(NodeId from, NodeId to, const raft::Message& message) {

@@ -12,6 +12,7 @@
 
 #include "replica/limits.h"
 #include "server/node/topology/shard_map_cache.h"
+#include "store/keyspace/migration_state.h"
 #include "store/keyspace/slot.h"
 #include "tests/check/linearizability.h"
 #include "tests/check/witness.h"
@@ -60,7 +61,7 @@ check::History WithoutTime(const check::History& history) {
 World::World(const Plan& plan)
     : plan_(plan), rng_(plan.seed ^ 0x776f726c), nemesis_(*this), growth_(*this) {
   for (int i = 1; i <= plan.nodes; ++i) ids_.emplace_back(static_cast<uint64_t>(i));
-  groups_.push_back({Branch(), {}, ids_, std::make_unique<Watcher>(*this)});
+  groups_.push_back({Branch(), ids_, std::make_unique<Watcher>(*this)});
   network_ = std::make_unique<Network>(*this);
   for (const NodeId id : ids_) {
     nodes_.push_back(std::make_unique<SimNode>(*this, id, plan.seed * 1000 + id.value()));
@@ -108,8 +109,9 @@ const World::Group& World::GroupOf(Branch branch) const {
 
 void World::AddGroup(const Watcher& parent, const raft::Division& division) {
   Trace("a new group has the slots " + division.range.Text());
-  groups_.push_back({division.branch, division.range, division.founders,
-                     std::make_unique<Watcher>(parent, division.cut)});
+  slots_.Split(division.range, division.branch);
+  groups_.push_back(
+      {division.branch, division.founders, std::make_unique<Watcher>(parent, division.cut)});
 }
 
 Watcher& World::WatcherOf(NodeId id) {
@@ -123,12 +125,13 @@ Watcher& World::WatcherOf(NodeId id) {
   return watcher(home);
 }
 
+Tenures World::TenuresOf(const std::vector<std::string>& argv) const {
+  if (groups_.size() == 1) return Tenures(1);
+  return slots_.TenuresOf(store::SlotOf(model::Model::KeysOf(argv).keys.at(0)));
+}
+
 Branch World::OwnerOf(const std::vector<std::string>& argv) const {
-  if (groups_.size() == 1) return {};
-  const uint16_t slot = store::SlotOf(model::Model::KeysOf(argv).keys.at(0));
-  return std::find_if(groups_.rbegin(), groups_.rend(),
-                      [slot](const Group& group) { return group.slots.Has(slot); })
-      ->branch;
+  return TenuresOf(argv).back().shard;
 }
 
 raft::Configuration::Ids World::MembersOfAllGroups() const {
@@ -143,11 +146,15 @@ bool World::KnowsAllGroups(const SimNode& one) const {
   const server::ShardMapCache& map = one.node().groups();
   const store::GroupRecords& noted = one.node().machine().group().others;
   return std::ranges::all_of(groups_, [&](const Group& group) {
-    if (group.branch == map.branch()) return true;
+    if (group.branch == map.branch() || map.IsRetired()) return true;
     const NodeId leader = Leader(group.branch);
     if (leader == NodeId()) return false;
     const store::GroupRecord& truth = node(leader).node().machine().group().own;
-    const store::GroupRecord* const known = map.OwnerOf(truth.slots.ranges.front().first);
+    if (truth.retired) return noted.contains(group.branch) && noted.at(group.branch).retired;
+    if (!map.records().contains(group.branch)) return false;
+    const store::GroupRecord* const known = truth.slots.empty()
+                                                ? &map.records().at(group.branch)
+                                                : map.OwnerOf(truth.slots.ranges.front().first);
     return known != nullptr && *known == truth && map.MasterOf(truth) == leader &&
            !store::IsNews(noted, truth);
   });
@@ -257,6 +264,9 @@ bool World::Converged(Branch branch) const {
     const replica::Member& member = node(id).node().member();
     leader |= member.Serves();
     if (node(id).node().machine().group().sweeps() || !KnowsAllGroups(node(id))) return false;
+    if (node(id).node().machine().migration().active()) return false;
+    // The last command of a client that has left may still wait for a shard that was down.
+    if (plan_.migrates && !node(id).Ghosts().empty()) return false;
     if (raised && node(id).node().machine().feature_level() != store::kFeatureLevel) return false;
     if (!applied) applied = member.applied();
     if (member.applied() != *applied || member.core().commit() != *applied ||
@@ -294,6 +304,10 @@ std::string World::States() const {
             std::to_string(core.commit().value()) + " applied " +
             std::to_string(one.node().member().applied().value()) +
             (core.MayVote() ? "" : " barred");
+    const store::MigrationState& migration = one.node().machine().migration();
+    if (migration.arrival) text += migration.arrival->IsReady() ? " ready" : " receives";
+    if (const store::MigrationJob* const job = migration.Current())
+      text += " job " + std::string(job->StateName()) + " " + job->message;
     for (const NodeId peer : ids_) {
       const raft::Progress* progress = core.ProgressOf(peer);
       if (progress == nullptr || peer == id) continue;
@@ -337,11 +351,7 @@ void World::HearLastMessages(Micros patience) {
 
 // ---- judgement --------------------------------------------------------------------------------
 
-void World::CheckHistory(const Group& group) {
-  // The group's log has all commands on its keys, also those from before it began.
-  const check::CommittedLog& log = group.watcher->log();
-  check::History history = history_;
-  std::erase_if(history, [&](const check::Op& op) { return OwnerOf(op.argv) != group.branch; });
+void World::CheckHistory(const check::CommittedLog& log, const check::History& history) {
   std::string fault = check::CheckOnce(log, history_);
   if (!fault.empty()) return Fail(fault);
   fault = check::CheckWitness(log, history);
@@ -387,10 +397,27 @@ void World::CheckStates(Branch branch) {
   }
 }
 
+// A group's log has all commands on its keys, also those from before it began.
 void World::CheckEverything() {
+  std::map<Tenures, check::History> histories;
   for (const Group& group : groups_) {
     if (report_.ok) CheckStates(group.branch);
-    if (report_.ok) CheckHistory(group);
+    histories[{{group.branch}}];
+    const NodeId leader = Leader(group.branch);
+    if (leader != NodeId() && node(leader).node().groups().IsRetired())
+      watcher().Hit(Mark::kShardRetired);
+  }
+  for (const check::Op& op : history_) histories[TenuresOf(op.argv)].push_back(op);
+  const auto watcher_of = [this](Branch branch) -> const Watcher& { return watcher(branch); };
+  for (auto& [tenures, history] : histories) {
+    if (!report_.ok) return;
+    if (tenures.size() == 1 && !plan_.migrates) {
+      CheckHistory(watcher(tenures[0].shard).log(), history);
+      continue;
+    }
+    check::CommittedLog log;
+    const std::string fault = JoinLogs(tenures, watcher_of, log, history);
+    fault.empty() ? CheckHistory(log, history) : Fail(fault);
   }
 }
 
@@ -410,6 +437,7 @@ void World::Chaos() {
     events_.At(fault.at, [this, fault] { nemesis_.Do(fault); });
   }
   for (const Micros at : plan_.divisions) events_.At(at, [this] { growth_.Begin(); });
+  if (plan_.migrates) growth_.KeepMigrating();
   RunFor(plan_.chaos_us);
   growth_.Stop();
   nemesis_.Stop();
@@ -484,7 +512,8 @@ Report World::Run() {
   if (report_.ok) {
     HealAll();
     RunFor(plan_.quiet_us);
-    Converge(kPatienceUs);
+    // A target keeps the run of a silent source for ten seconds.
+    Converge(plan_.migrates ? 3 * kPatienceUs : kPatienceUs);
     CheckEverything();
   }
   return Finish();

@@ -35,6 +35,7 @@
 #include "tests/sim/network.h"
 #include "tests/sim/plan.h"
 #include "tests/sim/report.h"
+#include "tests/sim/slot_history.h"
 #include "tests/sim/watcher.h"
 #include "tests/sim/workload.h"
 
@@ -85,6 +86,8 @@ class World {
   // The watcher of the node's present group.
   Watcher& WatcherOf(NodeId id);
   [[nodiscard]] Nemesis& nemesis() { return nemesis_; }
+  [[nodiscard]] Growth& growth() { return growth_; }
+  [[nodiscard]] SlotHistory& slots() { return slots_; }
   [[nodiscard]] Figures& figures() { return report_.figures; }
   [[nodiscard]] const std::vector<NodeId>& Ids() const { return ids_; }
   [[nodiscard]] SimNode& node(NodeId id) const { return *nodes_.at(id.value() - 1); }
@@ -120,7 +123,6 @@ class World {
   // As it began.
   struct Group {
     Branch branch;
-    SlotRange slots;
     raft::Configuration::Ids voters;
     std::unique_ptr<Watcher> watcher;
   };
@@ -135,7 +137,8 @@ class World {
   void MajorityServes();
   [[nodiscard]] bool MayBeRaised(Branch branch) const;
   [[nodiscard]] bool Converged() const;
-  void CheckHistory(const Group& group);
+  [[nodiscard]] Tenures TenuresOf(const std::vector<std::string>& argv) const;
+  void CheckHistory(const check::CommittedLog& log, const check::History& history);
 
   Plan plan_;
   EventQueue events_;
@@ -145,6 +148,7 @@ class World {
   std::map<NodeId, Branch> homes_;
   Nemesis nemesis_;
   Growth growth_;
+  SlotHistory slots_;
   std::unique_ptr<Network> network_;
   std::vector<std::unique_ptr<SimNode>> nodes_;
   std::vector<std::unique_ptr<SimClient>> clients_;

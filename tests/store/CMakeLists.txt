@@ -1,5 +1,5 @@
 kvorum_library(store_fixture COLD
-  SOURCES fixture.cc printable.cc
+  SOURCES fixture.cc moving_slots.cc printable.cc
   LINK kvorum_store GTest::gtest)
 
 kvorum_test(store_test
@@ -46,6 +46,7 @@ kvorum_test(store_test
     subscriber_counts_test.cc
     syntax_test.cc
     zset_value_test.cc
+    migration_test.cc
   LINK
     kvorum_store_fixture
     ${LUA_CJSON_LIBRARY})

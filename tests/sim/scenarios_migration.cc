@@ -1,0 +1,261 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Slot migration at the moments that random runs rarely meet, and as standalone clients see it
+// (docs/decisions/0037-slot-migration.md).
+#include <deque>
+#include <set>
+
+#include "server/node/topology/slot_ownership.h"
+#include "server/startup/boot.h"
+#include "store/keyspace/migration_state.h"
+#include "tests/model/model.h"
+#include "tests/sim/operator.h"
+#include "tests/sim/scenario.h"
+#include "tests/sim/sim_node.h"
+#include "tests/sim/talker.h"
+
+namespace kvorum::sim {
+namespace {
+
+using JobState = store::MigrationJob::State;
+
+// Nodes 1 to 3 have the slots 0-8191 with the tag {b}, nodes 4 to 6 the others with {a}, and node 7
+// has none.
+class ThreeShards {
+ public:
+  static constexpr size_t kLow = 0;
+  static constexpr size_t kHigh = 1;
+  static constexpr size_t kEmpty = 2;
+
+  explicit ThreeShards(Lab& lab) : lab_(lab) {
+    lab.Begin();
+    for (int i = 0; i < 4; ++i) {
+      const NodeId id = lab.world().AddNode();
+      lab.Start(id);
+      MustTell(lab, AddLine(id) + " LEARNER");
+    }
+    lab.Run(300'000);
+    MustTell(lab, "RAFT SPLIT 4 5 6 SLOTS 8192 16383 FORCE");
+    MustTell(lab, "RAFT SPLIT 7 EMPTY FORCE");
+    lab.Run(500'000);
+  }
+
+  NodeId Leader(size_t shard) {
+    const auto leader = [&] { return lab_.world().Leader(lab_.world().SomeGroup(shard)); };
+    lab_.Expect(lab_.Until([&] { return leader() != NodeId(); }, kAnswerUs), "a leader");
+    return std::max(leader(), NodeId(1));
+  }
+  const store::MigrationState& StateOf(size_t shard) {
+    return lab_.node(Leader(shard)).node().machine().migration();
+  }
+  NodeId AnyNode() { return NodeId(1 + lab_.rng.Below(7)); }
+
+  std::string Line(size_t to, const std::string& range) {
+    const uint64_t cluster = server::ClusterIdOf(lab_.node(NodeId(1)).config());
+    return "CLUSTER MIGRATESLOTS SLOTSRANGE " + range + " NODE " +
+           server::ClusterNodeName(cluster, NodeId(1 + 3 * to));
+  }
+  void Start(size_t from, size_t to, const std::string& range) {
+    const std::string reply = Tell(lab_, Leader(from), Line(to, range));
+    lab_.Expect(reply == "+OK\r\n", "the job is accepted, not: " + reply);
+  }
+  void Await(size_t from, JobState end = JobState::kSuccess) {
+    lab_.Until([&] { return StateOf(from).Current() == nullptr; }, 2 * kAnswerUs);
+    const auto& jobs = StateOf(from).jobs;
+    lab_.Expect(!jobs.empty() && jobs.back().state == end, "the job ends" + lab_.world().States());
+  }
+  void Move(size_t from, size_t to, const std::string& range) {
+    Start(from, to, range);
+    Await(from);
+  }
+  void Expect(Talker& talker, const Talker::Words& words, const std::string& start) {
+    const std::string reply = talker.Ask(words);
+    lab_.Expect(reply.starts_with(start), words[0] + " gets " + reply + ", not " + start);
+  }
+
+ private:
+  Lab& lab_;
+};
+
+constexpr const char* kSlotOfB = "3300 3300";
+
+void WatchBreaksWhenItsSlotMoves(Lab& lab) {
+  ThreeShards shards(lab);
+  Talker writer(lab, shards.AnyNode());
+  // The first log must be the longest, so that its positions would hide changes in the others.
+  for (int i = 0; i < 100; ++i) writer.Ask({"INCR", "{b}"});
+  for (const bool returns : {true, false}) {
+    std::deque<Talker> watchers;
+    for (const NodeId id : lab.world().Ids())
+      shards.Expect(watchers.emplace_back(lab, id), {"WATCH", "{b}"}, "+OK");
+    shards.Move(ThreeShards::kLow, ThreeShards::kHigh, kSlotOfB);
+    shards.Expect(writer, {"INCR", "{b}"}, ":");
+    if (returns) shards.Move(ThreeShards::kHigh, ThreeShards::kLow, kSlotOfB);
+    for (Talker& watcher : watchers) {
+      watcher.Ask({"MULTI"});
+      watcher.Ask({"SET", "{b}", "0"});
+      shards.Expect(watcher, {"EXEC"}, "*-1");
+    }
+  }
+}
+
+void WholeDatabaseCrossesMigrations(Lab& lab) {
+  ThreeShards shards(lab);
+  Talker writer(lab, shards.AnyNode());
+  for (int i = 0; i < 40; ++i) writer.Ask({"SET", "key" + std::to_string(i), "v"});
+  for (size_t from = 0; from < 6 && !lab.failed(); ++from) {
+    Talker reader(lab, shards.AnyNode());
+    // The target hears late that it has been given the slots.
+    const Micros until = lab.world().events().now() + lab.Random(0, 60'000);
+    lab.Tap([&lab, until, target = shards.Leader((from + 1) % 3)](NodeId, NodeId to,
+                                                                  const auto& message) {
+      return to != target || lab.world().events().now() >= until ||
+             !std::holds_alternative<raft::Message>(message) ||
+             !lab.node(to).node().ownership().AwaitsSlots();
+    });
+    shards.Start(from % 3, (from + 1) % 3, "1000 7000");
+    while (shards.StateOf(from % 3).Current() != nullptr && !lab.failed()) {
+      shards.Expect(reader, {"DBSIZE"}, ":40\r");
+      std::multiset<std::string> keys;
+      for (std::string cursor; cursor != "0" && !lab.failed();) {
+        const auto found = BulksIn(reader.Ask({"SCAN", cursor.empty() ? "0" : cursor}));
+        if (found.empty()) return lab.Expect(false, "SCAN is answered");
+        cursor = found[0];
+        keys.insert(found.begin() + 1, found.end());
+      }
+      lab.Expect(keys.size() == 40 && std::ranges::adjacent_find(keys) == keys.end(),
+                 "SCAN has each key once");
+    }
+  }
+  lab.Untap();
+}
+
+void BlockedClientsFollowTheirSlot(Lab& lab) {
+  ThreeShards shards(lab);
+  std::deque<Talker> waiting;
+  const auto replies = std::make_shared<std::string>();
+  const auto hear = [replies](const std::string& bytes) { *replies += bytes; };
+  for (const NodeId id : lab.world().Ids()) {
+    waiting.emplace_back(lab, id).Say({"BLPOP", "{b}list", "0"}, hear);
+    waiting.emplace_back(lab, id).Say({"XREAD", "BLOCK", "0", "STREAMS", "{b}stream", "$"}, hear);
+  }
+  lab.Run(100'000);
+  shards.Move(ThreeShards::kLow, ThreeShards::kHigh, "0 8191");
+  Talker writer(lab, NodeId(4));
+  writer.Ask({"XADD", "{b}stream", "*", "field", "entry"});
+  lab.Expect(Tell(lab, shards.Leader(ThreeShards::kLow), "RAFT RETIRE") == "+OK\r\n", "it retires");
+  for (int i = 0; i < 7; ++i) writer.Ask({"RPUSH", "{b}list", "job"});
+  lab.Run(500'000);
+  const std::vector<std::string> words = BulksIn(*replies);
+  lab.Expect(std::ranges::count(words, "job") == 7 && std::ranges::count(words, "entry") == 7,
+             "each client is served, not: " + *replies);
+}
+
+void ShardsSendToEachOther(Lab& lab) {
+  ThreeShards shards(lab);
+  lab.CutBoth(shards.Leader(ThreeShards::kLow), shards.Leader(ThreeShards::kHigh));
+  shards.Start(ThreeShards::kLow, ThreeShards::kHigh, "0 4000");
+  shards.Start(ThreeShards::kHigh, ThreeShards::kLow, "12000 16383");
+  lab.network().Heal();
+  shards.Await(ThreeShards::kLow);
+  shards.Await(ThreeShards::kHigh);
+}
+
+// The source keeps the range, and gives it to a third shard, before the first target hears of it.
+void ReadyTargetWaitsForTheDecision(Lab& lab) {
+  ThreeShards shards(lab);
+  const NodeId target(7);
+  lab.Tap([](NodeId, NodeId, const server::PeerMessage& message) {
+    const auto* const ack = std::get_if<server::SlotAck>(&message);
+    return ack == nullptr || ack->state != server::SlotAck::State::kReady;
+  });
+  shards.Start(ThreeShards::kLow, ThreeShards::kEmpty, kSlotOfB);
+  const auto is_ready = [&] { return lab.node(target).node().ownership().AwaitsSlots(); };
+  lab.Expect(lab.Until(is_ready, kAnswerUs), "the target gets ready");
+  lab.Isolate(target);
+  lab.Untap();
+  Tell(lab, shards.Leader(ThreeShards::kLow), "CLUSTER CANCELSLOTMIGRATIONS");
+  shards.Await(ThreeShards::kLow, JobState::kCancelled);
+  shards.Move(ThreeShards::kLow, ThreeShards::kHigh, kSlotOfB);
+  lab.Run(11'000'000);
+  lab.Expect(is_ready(), "a ready target does not give up");
+}
+
+// One subscriber hears the source's leader late.
+void ScriptMessagesKeepTheirOrder(Lab& lab) {
+  ThreeShards shards(lab);
+  const NodeId source = shards.Leader(ThreeShards::kLow);
+  const NodeId target = shards.Leader(ThreeShards::kHigh);
+  NodeId late = source;
+  while (late == source || late == target) late = shards.AnyNode();
+  const auto heard = std::make_shared<std::string>();
+  Talker subscriber(lab, late);
+  subscriber.Say({"SUBSCRIBE", "news"}, [heard](const std::string& bytes) { *heard += bytes; });
+  const auto publish = [&](NodeId at, const std::string& text) {
+    Talker(lab, at).Ask({"EVAL", std::string(model::kPublishNews), "1", "{b}", text});
+  };
+  lab.Run(100'000);
+  publish(source, "m1");
+  lab.Run(100'000);
+  lab.network().Cut(source, late);
+  publish(source, "m2");
+  shards.Move(ThreeShards::kLow, ThreeShards::kHigh, kSlotOfB);
+  publish(target, "m3");
+  lab.Run(20'000);
+  lab.network().Heal();
+  lab.Run(500'000);
+  std::vector<std::string> texts = BulksIn(*heard);
+  std::erase_if(texts, [](const std::string& word) { return word.size() != 2; });
+  lab.Expect(texts == Talker::Words{"m1", "m2", "m3"}, "all messages in order, not: " + *heard);
+}
+
+void SetClocks(Lab& lab, NodeId id, UnixMs ahead_ms) {
+  lab.node(id).JumpWallClock(ahead_ms);
+  lab.Run(3'000'000);
+}
+
+void ExpiredKeysDoNotReturn(Lab& lab) {
+  ThreeShards shards(lab);
+  SetClocks(lab, NodeId(7), -60'000);
+  Talker writer(lab, shards.Leader(ThreeShards::kLow));
+  // Far more keys than the entries before the handover remove.
+  Talker::Words words{"MSETEX", "8000"};
+  for (int i = 0; i < 8000; ++i) words.insert(words.end(), {"{b}" + std::to_string(i), "1"});
+  words.insert(words.end(), {"PX", "1000"});
+  shards.Expect(writer, words, ":1");
+  const store::Machine& source = lab.node(shards.Leader(ThreeShards::kLow)).node().machine();
+  const auto& member = lab.node(shards.Leader(ThreeShards::kLow)).node().member();
+  const UnixMs deadline = source.next_deadline().value_or(0);
+  lab.Until([&, lead = lab.Random(0, 25)] { return member.log_time() + lead >= deadline; },
+            kAnswerUs);
+  shards.Move(ThreeShards::kLow, ThreeShards::kEmpty, kSlotOfB);
+  const size_t keys = lab.node(NodeId(7)).node().machine().KeyCount(0);
+  lab.Expect(keys == 0 || keys == 8000,
+             "all keys have expired or none, not " + std::to_string(keys));
+}
+
+void ClockAheadFailsTheJob(Lab& lab) {
+  ThreeShards shards(lab);
+  SetClocks(lab, NodeId(7), 60'000);
+  shards.Start(ThreeShards::kLow, ThreeShards::kEmpty, kSlotOfB);
+  shards.Await(ThreeShards::kLow, JobState::kFailed);
+}
+
+constexpr Scenario kScenarios[] = {
+    {260, "WATCH breaks when its slot moves, and when it moves back", WatchBreaksWhenItsSlotMoves},
+    {261, "DBSIZE and SCAN see each key once while slots move", WholeDatabaseCrossesMigrations},
+    {262, "blocked clients follow their slot out of a retiring shard",
+     BlockedClientsFollowTheirSlot},
+    {263, "two shards send slots to each other", ShardsSendToEachOther},
+    {264, "a ready target waits for the source's decision", ReadyTargetWaitsForTheDecision},
+    {265, "expired keys do not return at a target whose clock is behind", ExpiredKeysDoNotReturn},
+    {266, "a target whose clock is ahead gets no slots", ClockAheadFailsTheJob},
+    {267, "messages of scripts keep their order when their slot moves",
+     ScriptMessagesKeepTheirOrder},
+};
+
+}  // namespace
+
+std::span<const Scenario> MigrationScenarios() { return kScenarios; }
+
+}  // namespace kvorum::sim
