@@ -35,10 +35,12 @@ def quantile(share: float, name: str, by: str = "") -> str:
 
 def of_shards(name: str) -> str:
     """The best view that any running node has of each shard, whichever nodes are selected. A node that
-    missed a split still reports the old shard, so the node that knows the most shards names them."""
+    missed a split or migration still reports the old shards, so the node with the newest map names them."""
     views = f"kvorum_shard_up{{{JOB}}}"
+    versions = (f"kvorum_shard_map_version{{{JOB}}} and on (instance) {views} "
+                f"or on (instance) count by (instance) ({views})")
     return (f'max by (job, shard) (kvorum_{name}{{{JOB},shard=~"$shard"}} unless on (job, instance) {HUNG} '
-            f"and on (shard) ({views} and on (instance) topk(1, count by (instance) ({views}))))")
+            f"and on (shard) ({views} and on (instance) topk(1, {versions})))")
 
 
 def each_node(name: str) -> dict[str, str]:
@@ -177,6 +179,13 @@ ROWS: dict[str, list[Panel]] = {
               {"commands": rate("cross_slot_commands_total"),
                "scripts": f"max({rate('cross_slot_scripts_total', 'instance')})",
                "whole keyspace": rate("whole_keyspace_commands_total")}),
+        graph("Slot migration jobs", "short", "Open jobs of each node's shard.",
+              each_node("slot_migration_jobs")),
+        graph("Slot migration speed", "Bps", "Sent by the source's leader. snapshot-rate limits the copy.",
+              {NODE: rate("slot_migration_sent_bytes_total", "instance")}),
+        graph("Slot migration memory", "bytes", "The source's backlog, and the keys that have arrived.",
+              {"backlog": f"max({gauge('slot_migration_backlog_bytes')})",
+               "arrived": f"max({gauge('slot_migration_staged_bytes')})"}),
     ],
     "Archive, migration and TLS": [
         graph("Archive lag", "short", "Log entries that are not archived. Empty without archive-dir.",

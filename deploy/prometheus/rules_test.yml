@@ -87,6 +87,41 @@ tests:
       - expr: 'ALERTS{severity="critical"}'
         eval_time: 8m
 
+  - name: a voter that missed a merge does not decide which shards exist
+    interval: 15s
+    input_series:
+      - {series: 'kvorum_shard_map_version{job="kvorum",instance="a"}', values: '7x90'}
+      - {series: 'kvorum_shard_up{job="kvorum",instance="a",shard="0-16383"}', values: '1x90'}
+      - {series: 'kvorum_shard_map_version{job="kvorum",instance="b"}', values: '4x90'}
+      - {series: 'kvorum_shard_up{job="kvorum",instance="b",shard="0-99"}', values: '0x90'}
+      - {series: 'kvorum_shard_up{job="kvorum",instance="b",shard="100-16383"}', values: '0x90'}
+    promql_expr_test:
+      - expr: 'group by (shard) (shard:kvorum_superseded)'
+        eval_time: 8m
+        exp_samples:
+          - {labels: '{shard="0-99"}', value: 1}
+          - {labels: '{shard="100-16383"}', value: 1}
+
+  - name: a slot migration waits behind another, then for nothing, and fails
+    interval: 1m
+    input_series:
+      - {series: 'kvorum_node_info{job="kvorum",instance="a",shard="0-99"}', values: '1x40'}
+      - {series: 'kvorum_raft_is_leader{job="kvorum",instance="a"}', values: '1x40'}
+      - {series: 'kvorum_slot_migration_waiting{job="kvorum",instance="a"}', values: '1x25 0x14'}
+      - {series: 'kvorum_slot_migration_failed{job="kvorum",instance="a"}', values: '0x25 1x14'}
+      - {series: 'kvorum_slot_migration_sent_bytes_total{job="kvorum",instance="b"}', values: '0+100x10 1000x29'}
+    promql_expr_test:
+      - expr: 'group by (alertname) (ALERTS{alertstate="firing",alertname=~"KvorumSlot.*"})'
+        eval_time: 10m
+      - expr: 'group by (alertname) (ALERTS{alertstate="firing",alertname=~"KvorumSlot.*"})'
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="KvorumSlotMigrationStuck"}', value: 1}
+      - expr: 'group by (alertname) (ALERTS{alertstate="firing",alertname=~"KvorumSlot.*"})'
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{alertname="KvorumSlotMigrationFailed"}', value: 1}
+
   - name: all nodes die, and then leave service discovery
     interval: 15s
     input_series:
@@ -447,6 +482,8 @@ tests:
       - {series: 'kvorum_backup_last_timestamp_seconds{job="kvorum",instance="a"}', values: '-100000x30'}
       - {series: 'kvorum_backup_last_timestamp_seconds{job="kvorum",instance="b"}', values: '60x2 0x28'}
       - {series: 'kvorum_backup_last_timestamp_seconds{job="kvorum",instance="c"}', values: '-100000x30'}
+      - {series: 'kvorum_node_info{job="kvorum",instance="d",shard="empty-07"}', values: '1x30'}
+      - {series: 'kvorum_backup_last_timestamp_seconds{job="kvorum",instance="d"}', values: '-100000x30'}
     promql_expr_test:
       - expr: 'group by (shard) (ALERTS{alertstate="firing",alertname="KvorumBackupOld"})'
         eval_time: 20m

@@ -7,11 +7,14 @@
 groups:
   - name: kvorum
     rules:
-      # A node that missed a split still reports the old shard. The node that knows the most shards is right.
+      # A node that missed a split or migration still reports the old shards. The newest map is right.
+      # Before 0.5.0, that is the one with the most shards.
       - record: shard:kvorum_superseded
         expr: >-
           group by (job, shard) (kvorum_shard_up) unless on (job, shard)
-          (kvorum_shard_up and on (job, instance) topk by (job) (1, count by (job, instance) (kvorum_shard_up)))
+          (kvorum_shard_up and on (job, instance) topk by (job) (1,
+          kvorum_shard_map_version and on (job, instance) kvorum_shard_up
+          or on (job, instance) count by (job, instance) (kvorum_shard_up)))
 
       - alert: KvorumNodeDown
         # A dead node has no series, so its shard comes from its last ones. If service discovery has
@@ -211,6 +214,30 @@ groups:
           summary: "Shards have different users, functions or settings"
           description: >-
             A value was set in only one shard. RAFT SHARDS shows what differs; set it through a proxy port.
+
+      - alert: KvorumSlotMigrationStuck
+        # A job may wait for any time behind one that makes progress.
+        expr: >-
+          max by (job, shard) ((kvorum_slot_migration_waiting == 1 and kvorum_raft_is_leader == 1)
+          * on (job, instance) group_left (shard) kvorum_node_info)
+          unless on (job) rate(kvorum_slot_migration_sent_bytes_total[2m]) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          runbook_url: docs/troubleshooting.md#maintenance-alerts
+          summary: "A slot migration of shard {{ $labels.shard }} waits for the other shard"
+          description: "kvorum-tool status gives the reason. The job goes on by itself."
+
+      - alert: KvorumSlotMigrationFailed
+        expr: >-
+          max by (job, shard) ((kvorum_slot_migration_failed == 1 and kvorum_raft_is_leader == 1)
+          * on (job, instance) group_left (shard) kvorum_node_info)
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          runbook_url: docs/troubleshooting.md#maintenance-alerts
+          summary: "A slot migration of shard {{ $labels.shard }} has failed"
+          description: "The shard still serves those slots. kvorum-tool status gives the reason."
 
       - alert: KvorumTwoClusters
         expr: max by (job) (kvorum_problem{problem="two_clusters"}) == 1
@@ -467,6 +494,7 @@ groups:
         expr: >-
           time() - max by (job, shard) ((max_over_time(kvorum_backup_last_timestamp_seconds[7d]) != 0)
           * on (job, instance) group_left (shard) topk by (job, instance) (1, kvorum_node_info)) > 26 * 3600
+          unless on (job, shard) kvorum_node_info{shard=~"empty-.*"}
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -479,7 +507,8 @@ groups:
         expr: >-
           max_over_time(max by (job, shard) (kvorum_backup_last_timestamp_seconds
           * on (job, instance) group_left (shard) topk by (job, instance) (1, kvorum_node_info))[26h:1h]) == 0
-          and on (job, shard) kvorum_node_info and on (job) kvorum_backup_last_timestamp_seconds != 0
+          and on (job, shard) kvorum_node_info{shard!~"empty-.*"}
+          and on (job) kvorum_backup_last_timestamp_seconds != 0
         for: 1h
         labels: {severity: warning}
         annotations:
