@@ -102,3 +102,22 @@ class Groups(Cluster):
 
     def divide(self, member, founders, *how):
         return self.tell_leader(member, "RAFT", "DIVIDE", *founders, *how)
+
+    def jobs(self, member):
+        """The slot migrations of this member's shard, the newest first."""
+        return [fields_of(job) for job in self.ask(self.leader_of(member), "CLUSTER", "GETSLOTMIGRATIONS")]
+
+    def begin_migration(self, source, target, *slots):
+        name = self.ask(target, "CLUSTER", "MYID")
+        return self.tell_leader(source, "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", *slots, "NODE", name)
+
+    def await_job(self, member, *states):
+        """Returns the newest job, once it has one of these states, or else has ended."""
+        def reached():
+            return next((job for job in self.jobs(member)[:1]
+                         if job["state"] in (states or ("success", "failed", "cancelled"))), None)
+        return wait_until(reached, f"a slot migration of node {member}: {states or 'its end'}", patience=90)
+
+    def tool_line(self, command, member, *options):
+        return [self.server.removesuffix("server") + "tool", command, f"127.0.0.1:{self.nodes[member].port}",
+                *map(str, options)]

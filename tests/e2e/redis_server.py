@@ -2,6 +2,7 @@
 """A real Redis or Valkey for tests, data of every type, and all values of a server to compare them.
 
 REDIS_SERVER in the environment is the command of another server than the distribution's."""
+import contextlib
 import os
 import shlex
 import subprocess
@@ -40,6 +41,26 @@ class Redis:
 
     def __call__(self, *argv):
         return self.client(*argv)
+
+
+@contextlib.contextmanager
+def redis_cluster(masters=3, *options, replicas=0, command=COMMAND):
+    """Yields the masters, with equal ranges, and then a replica for each of the first `replicas` masters."""
+    with contextlib.ExitStack() as stack:
+        bus_ports = [free_port() for _ in range(masters + replicas)]
+        nodes = [stack.enter_context(Redis("--cluster-enabled", "yes", "--cluster-port", port, *options,
+                                           command=command)) for port in bus_ports]
+        for i, node in enumerate(nodes):
+            node("CLUSTER", "SET-CONFIG-EPOCH", i + 1)
+            if i < masters:
+                node("CLUSTER", "ADDSLOTSRANGE", i * 16384 // masters, (i + 1) * 16384 // masters - 1)
+            for other, port in zip(nodes[:i], bus_ports, strict=False):
+                node("CLUSTER", "MEET", "127.0.0.1", other.port, port)
+        wait_until(lambda: all(b"cluster_state:ok" in node("CLUSTER", "INFO") for node in nodes), "a Redis Cluster")
+        for master, replica in zip(nodes, nodes[masters:], strict=False):
+            replica("CLUSTER", "REPLICATE", master("CLUSTER", "MYID"))
+            wait_until(lambda replica=replica: info(replica)["master_link_status"] == "up", "a replica")
+        yield nodes
 
 
 def info(client, section="replication"):
@@ -93,10 +114,10 @@ def value_of(client, key, kind):
     return client("GET", key) if kind == "string" else client("LRANGE", key, 0, -1)
 
 
-def content(client):
+def content(client, databases=16):
     """{(database, key): (deadline, value)}, and the libraries of functions."""
     found = {"functions": sorted(pairs(one)[b"library_code"] for one in client("FUNCTION", "LIST", "WITHCODE"))}
-    for database in reversed(range(16)):
+    for database in reversed(range(databases)):
         client("SELECT", database)
         for key in client("KEYS", "*"):
             kind, deadline = client.pipeline([("TYPE", key), ("PEXPIRETIME", key)])
