@@ -34,6 +34,8 @@ std::string SlotFilter::CutDown(const store::CommandRow* row,
                                 std::vector<std::string_view>& argv) const {
   const auto is_own = [this](std::string_view key) { return own_[store::SlotOf(key)]; };
   if (row == nullptr || !store::CheckArity(*row, argv.size())) {
+    if (resp::EqualsIgnoreCase(argv[0], "cluster"))
+      return "slots are moving: finish the resharding of the source first";
     // One shard passes a message on to all nodes.
     const bool publishes =
         resp::EqualsIgnoreCase(argv[0], "publish") || resp::EqualsIgnoreCase(argv[0], "spublish");

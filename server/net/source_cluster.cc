@@ -21,7 +21,7 @@ namespace {
 using PieceKind = PieceWriter::Kind;
 
 constexpr const char* kResharded =
-    "slots have moved between the source's masters: start again when its resharding has ended";
+    "the source's masters have other slots than before: start again when no resharding runs";
 
 Result<RedisCluster> AskRedisNode(const Config& config, const std::string& address) {
   const std::optional<NodeAddress> node = ParseAddress(NodeId(), address);
@@ -47,12 +47,7 @@ class ClusterImport {
  public:
   ClusterImport(const Config& config, const SlotSet& slots, std::string seed,
                 ClusterPosition& position, PieceSink& sink)
-      : config_(config),
-        slots_(slots),
-        seed_(std::move(seed)),
-        sink_(sink),
-        position_(position),
-        has_begun_(!position.streams.empty()) {}
+      : config_(config), slots_(slots), seed_(std::move(seed)), sink_(sink), position_(position) {}
 
   // True: try again, with full syncs.
   bool Run() {
@@ -65,10 +60,11 @@ class ClusterImport {
       // A shard without slots still needs the functions.
       if (slots_.Minus(master.slots) == slots_ && !(slots_.empty() && links_.empty())) continue;
       links_.emplace_back(*this, master);
-      if (has_begun_ && !position_.streams.contains(master.Name()))
+      if (!position_.streams.empty() && !position_.streams.contains(master.Name()))
         End({PieceKind::kFailure, kResharded});
     }
     Follow(cluster.value());
+    if (position_.streams.empty()) sink_.Put({PieceKind::kBegin, position_.Text()});
     std::vector<std::thread> threads;
     threads.reserve(links_.size());
     for (Link& link : links_) threads.emplace_back([this, &link] { KeepLinked(link); });
@@ -97,6 +93,7 @@ class ClusterImport {
     // Guarded by the owner's mutex.
     std::string address;
     std::string trouble;
+    bool has_begun = false;  // its copy
   };
 
   [[nodiscard]] bool IsWanted() const { return !has_ended_ && sink_.wanted(); }
@@ -160,8 +157,8 @@ class ClusterImport {
     if (flushes || (piece.kind == PieceKind::kBegin && streams)) {
       has_ended_ = begins_again_ = true;
     } else if (piece.kind == PieceKind::kBegin) {
-      if (!std::exchange(has_begun_, true)) sink_.Put({PieceKind::kBegin, position_.Text()});
-    } else if (piece.kind == PieceKind::kLinkLost && streams) {
+      link.has_begun = true;
+    } else if (piece.kind == PieceKind::kLinkLost && (streams || !link.has_begun)) {
       if (std::exchange(link.trouble, piece.text) != piece.text) PassOn(link, {});
     } else if (piece.kind == PieceKind::kLinkLost || piece.kind == PieceKind::kFailure) {
       End(std::move(piece));
@@ -175,18 +172,18 @@ class ClusterImport {
 
   // The data are whole only when all masters have sent their copies.
   void PassOn(const Link& from, store::ImportPiece piece) {
+    const auto down =
+        std::ranges::find_if(links_, [](const Link& one) { return !one.trouble.empty(); });
+    const std::string trouble = down == links_.end() ? "" : "\n" + down->trouble;
     if (position_.streams.size() < links_.size()) {
       piece.kind = PieceKind::kCopy;
-      piece.text = from.address;
+      piece.text = from.address + trouble;
       piece.offset = copied_bytes_ += piece.steps.size();
       return sink_.Put(std::move(piece));
     }
     piece.kind = PieceKind::kStream;
     piece.offset = position_.SumOfOffsets();
-    piece.text = position_.Text();
-    const auto down =
-        std::ranges::find_if(links_, [](const Link& one) { return !one.trouble.empty(); });
-    if (down != links_.end()) piece.text += "\n" + down->trouble;
+    piece.text = position_.Text() + trouble;
     under_way_.push_back({position_.streams, {}});
     sink_.Put(std::move(piece));
   }
@@ -213,7 +210,6 @@ class ClusterImport {
   std::mutex mutex_;  // guards the rest, and keeps pieces in the order of their positions
   ClusterPosition& position_;
   std::deque<ClusterPosition> under_way_;  // from the newest applied one on
-  bool has_begun_;
   bool begins_again_ = false;
   uint64_t copied_bytes_ = 0;
 };

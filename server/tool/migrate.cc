@@ -6,6 +6,7 @@
 #include <csignal>
 #include <functional>
 #include <iostream>
+#include <set>
 #include <thread>
 
 #include "resp/format.h"
@@ -64,39 +65,53 @@ class Migration {
     std::cout << "2. Replicating; clients keep using Redis" << std::endl;
     Status status = Replicate();
     if (status.ok()) status = InSync([this] { return CompareValues(); });
+    if (status.ok()) WarnOfMemory();
     if (status.ok()) status = Confirm();
     if (status.ok()) status = InSync([] { return Status::Ok(); });
     return status.ok() ? CutOver() : status;
   }
 
  private:
+  Status CheckMasters() {
+    std::set<std::multiset<std::string>> libraries;
+    for (const MigrationEnd::Server& master : source_.servers()) {
+      if (Status status = CheckSource(source_.At(master)); !status.ok()) return status;
+      if (!from_cluster_) continue;
+      const auto words = source_.At(master).Demand(0, {{"FUNCTION", "LIST", "WITHCODE"}});
+      if (words.ok()) libraries.emplace(words.value().begin(), words.value().end());
+    }
+    if (libraries.size() < 2) return Status::Ok();
+    return {StatusCode::kInvalid,
+            "the source's masters have different functions: load each library on all of them"};
+  }
+
   Status CheckBothEnds() {
     Status status = from_cluster_ ? source_.FindRedisMasters() : Status::Ok();
-    for (const MigrationEnd::Server& master : source_.servers()) {
-      if (status.ok()) status = CheckSource(source_.At(master));
-    }
+    if (status.ok()) status = CheckMasters();
     return status.ok() ? target_.FindKvorumLeaders() : status;
   }
 
-  Status Replicate() {
-    constexpr const char* kNotEmpty =
-        "Kvorum has keys or functions, perhaps from a migration that has finished: the target must "
-        "be empty";
-    // Otherwise the empty shards would become read-only beside one that refuses.
-    const auto shards = target_.Infos();
-    if (!shards.ok()) return shards.status();
-    for (const InfoFields& shard : shards.value()) {
-      const auto has_keys = [](const auto& field) { return field.second.starts_with("keys="); };
-      if (shards.value().size() > 1 && !shard.contains("import_stage") &&
-          std::ranges::any_of(shard, has_keys))
-        return {StatusCode::kInvalid, kNotEmpty};
+  // No refusal, because a full cache is meant to evict.
+  void WarnOfMemory() {
+    auto shards = target_.Infos("memory");
+    for (size_t i = 0; shards.ok() && i < shards.value().size(); ++i) {
+      InfoFields& shard = shards.value()[i];
+      const uint64_t most = resp::ParseUnsigned(shard["maxmemory"]).value_or(0);
+      if (most == 0 || resp::ParseUnsigned(shard["used_memory"]) <= most) continue;
+      std::cerr << "warning: " << target_.servers()[i].address << " has " << shard["used_memory"]
+                << " bytes, and its maxmemory is " << most
+                << ". After the cutover it evicts keys or refuses writes\n";
     }
+  }
+
+  Status Replicate() {
     Command command{"REPLICAOF", from_.host, std::to_string(from_.port)};
     if (from_cluster_) command.emplace_back("CLUSTER");
     Status status = target_.any().Demand(0, {command}).status();
-    if (status.message().starts_with("ERR this cluster has keys"))
-      return {StatusCode::kInvalid, kNotEmpty};
-    return status;
+    if (!status.message().starts_with("ERR this cluster has keys")) return status;
+    return {StatusCode::kInvalid,
+            "Kvorum has keys or functions, perhaps from a migration that has finished: the target "
+            "must be empty"};
   }
 
   // Runs `step` when Kvorum has caught up. With several servers, it outlasts the failover of one.
@@ -158,6 +173,9 @@ class Migration {
           return {shard["import_stage"] == "failed" ? StatusCode::kCorrupt : StatusCode::kIo,
                   shard["import_error"]};
         }
+        // A follower may not have applied REPLICAOF yet.
+        if (shard["import_stage"].empty() && steady_clock::now() - began >= kProgressEvery)
+          return {StatusCode::kCorrupt, "Kvorum does not replicate any more: run this again"};
         behind += shard["import_stage"] + ", at byte " + shard["import_offset"] + "\n";
       }
       if (behind.empty()) return Status::Ok();
@@ -207,6 +225,7 @@ class Migration {
     if (old.value() != own.value())
       return {StatusCode::kCorrupt, "the key counts differ: see INFO keyspace"};
     status = comparison_->Finish();
+    if (status.ok() && from_cluster_) status = CheckMasters();
     // A replica that has taken over is not paused.
     if (status.ok()) status = CatchUp(kPausedPatience);
     return IsInterrupted() ? Status(StatusCode::kBusy, "interrupted") : status;

@@ -93,7 +93,8 @@ Status MigrationEnd::Tell(const Command& command) {
   Status first;
   for (const Server& server : servers_) {
     const auto reply = At(server).Demand(0, {command});
-    if (first.ok()) first = reply.status();
+    if (first.ok() && !reply.ok())
+      first = servers_.size() > 1 ? WithAddress(server.address, reply.status()) : reply.status();
   }
   return first;
 }

@@ -28,11 +28,14 @@ Status CheckForSentinel(RoutedClient& source) {
       "SENTINEL REMOVE to every Sentinel first (docs/migration.md)");
 }
 
-// A node lists a slot that is on its way as "[slot->-node]" or "[slot-<-node]".
-Status CheckForResharding(RoutedClient& master) {
+// A node lists a slot that is on its way as "[slot->-node]" or "[slot-<-node]". A master that is
+// cut off only suspects the others, and may have been replaced.
+Status CheckRedisCluster(RoutedClient& master) {
   const auto nodes = master.Demand(0, {{"CLUSTER", "NODES"}});
-  if (!nodes.ok() || nodes.value().empty() || nodes.value()[0].find(" [") == std::string::npos)
-    return nodes.status();
+  if (!nodes.ok() || nodes.value().empty()) return nodes.status();
+  if (nodes.value()[0].find("master,fail?") != std::string::npos)
+    return SourceRefusal("has masters that do not reach each other");
+  if (nodes.value()[0].find(" [") == std::string::npos) return Status::Ok();
   return SourceRefusal("is moving slots between its masters: finish that resharding first");
 }
 
@@ -62,7 +65,7 @@ Status CheckSource(RoutedClient& source) {
         resp::ParseUnsigned(name.substr(2)).value_or(0) >= store::kDatabases)
       return SourceRefusal("has keys in " + name + ", and Kvorum has the databases 0 to 15");
   }
-  return fields["cluster_enabled"] == "1" ? CheckForResharding(source) : CheckForSentinel(source);
+  return fields["cluster_enabled"] == "1" ? CheckRedisCluster(source) : CheckForSentinel(source);
 }
 
 void WarnOfMissingFeatures(RoutedClient& source, RoutedClient& target) {
@@ -78,7 +81,7 @@ void WarnOfMissingFeatures(RoutedClient& source, RoutedClient& target) {
   if (!used.ok()) return;
   constexpr std::string_view kPrefix = "cmdstat_";
   for (const auto& [field, counts] : used.value()) {
-    if (!field.starts_with(kPrefix)) continue;
+    if (!field.starts_with(kPrefix) || field.starts_with("cmdstat_cluster|")) continue;
     const std::string name = field.substr(kPrefix.size());
     const auto known = target.Demand(0, {{"COMMAND", "INFO", name}});
     if (!known.ok() || known.value().size() > 1) continue;

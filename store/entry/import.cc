@@ -23,6 +23,10 @@ constexpr size_t kMostHostBytes = 255;
 constexpr std::string_view kErrHasData =
     "ERR this cluster has keys or functions, and an import would delete them: send FLUSHALL and "
     "FUNCTION FLUSH first";
+constexpr std::string_view kErrSlotsMove =
+    "ERR an import cannot start during a split or slot migration";
+constexpr std::string_view kErrPartial =
+    "ERR only a part of the data has come: see INFO replication. REPLICAOF ABORT deletes it";
 
 bool HasData(Keyspace& keyspace) {
   for (int number = 0; number < keyspace.databases(); ++number) {
@@ -44,6 +48,23 @@ void BeginRun(ImportState& state, Stage stage) {
   state = {.stage = stage, .run = state.run + 1, .files_done = state.files_done};
 }
 
+bool MovesSlots(Call& call) {
+  return call.group().child || call.WritableKeyspace().migration().active();
+}
+
+std::string_view ReadinessOf(Call& call, const ImportState& state) {
+  const bool has_data = HasData(call.WritableKeyspace());
+  if (state.hides_data()) return has_data ? "partial" : "waiting";
+  if (state.active()) return "following";
+  if (has_data) return "used";
+  return MovesSlots(call) ? "busy" : "empty";
+}
+
+bool IsCutover(Argv argv) {
+  return argv.size() == 3 && resp::EqualsIgnoreCase(argv[1], "no") &&
+         resp::EqualsIgnoreCase(argv[2], "one");
+}
+
 void Follow(Call& call, ImportState& state) {
   const std::string_view host = call.Arg(1);
   const int64_t port = resp::ParseInteger(call.Arg(2)).value_or(0);
@@ -51,8 +72,7 @@ void Follow(Call& call, ImportState& state) {
   if (host.empty() || host != PlainLine(host, kMostHostBytes))
     return call.reply.Error("ERR Invalid master host");
   if (!state.active() && HasData(call.WritableKeyspace())) return call.reply.Error(kErrHasData);
-  if (call.group().child || call.WritableKeyspace().migration().active())
-    return call.reply.Error("ERR an import cannot start during a split or slot migration");
+  if (MovesSlots(call)) return call.reply.Error(kErrSlotsMove);
   const bool from_cluster = call.argc() == 4;
   const bool same_kind = state.from_cluster == from_cluster;
   if (state.stage != Stage::kFailed && state.source == host && state.port == port && same_kind) {
@@ -61,6 +81,7 @@ void Follow(Call& call, ImportState& state) {
   if (state.stage == Stage::kFollowing && same_kind) {
     ++state.run;  // the source's successor may go on with the same stream
     state.trouble = "not connected yet";
+    state.masters.resize(std::min(state.masters.find(" @"), state.masters.size()));  // old seeds
   } else {
     BeginRun(state, Stage::kCopying);
   }
@@ -73,19 +94,18 @@ void Follow(Call& call, ImportState& state) {
 void ReplicaOf(Call& call) {
   ImportState& state = call.WritableKeyspace().import();
   const bool aborts = call.argc() == 2 && resp::EqualsIgnoreCase(call.Arg(1), "abort");
-  if (call.argc() == 4 && resp::EqualsIgnoreCase(call.Arg(3), "cluster") &&
-      call.feature_level() >= kShardedImportLevel)
-    return Follow(call, state);
+  const bool has_level = call.feature_level() >= kShardedImportLevel;
+  if (call.argc() == 4 && resp::EqualsIgnoreCase(call.Arg(3), "cluster")) {
+    if (has_level) return Follow(call, state);
+    return call.reply.Error("ERR a Redis Cluster needs feature level 10: finish the upgrade first");
+  }
+  if (has_level && call.argc() == 2 && call.Arg(1) == kImportQuestion)
+    return call.reply.Simple(ReadinessOf(call, state));
   if (!aborts && call.argc() != 3) return ReplyWrongArity(call.row(), call.reply);
-  if (!aborts &&
-      !(resp::EqualsIgnoreCase(call.Arg(1), "no") && resp::EqualsIgnoreCase(call.Arg(2), "one")))
-    return Follow(call, state);
+  if (!aborts && !IsCutover(call.argv)) return Follow(call, state);
   if (!state.active()) return call.reply.Ok();
   if (aborts) RemoveData(call);
-  if (state.hides_data() && HasData(call.WritableKeyspace())) {
-    return call.reply.Error(
-        "ERR only a part of the data has come: see INFO replication. REPLICAOF ABORT deletes it");
-  }
+  if (state.hides_data() && HasData(call.WritableKeyspace())) return call.reply.Error(kErrPartial);
   BeginRun(state, Stage::kNone);
   call.reply.Ok();
 }
@@ -165,9 +185,9 @@ void ApplyPiece(Call& call) {
   state.stage = streams ? Stage::kFollowing : Stage::kCopying;
   if (!state.from_cluster) {
     state.stream_id = PlainLine(streams ? text : "");
-  } else if (streams || kind == Kind::kBegin) {
+  } else {
     const size_t end = std::min(text.find('\n'), text.size());
-    state.masters = PlainLine(text.substr(0, end), end);
+    if (kind != Kind::kCopy) state.masters = PlainLine(text.substr(0, end), end);
     state.trouble = PlainLine(text.substr(std::min(end + 1, text.size())), kMostTroubleBytes);
   }
   state.offset = offset;
@@ -229,6 +249,17 @@ static_assert(ValidRows(kPieceRows));
 
 std::span<const CommandRow> ReplicaOfCommands() { return kRows; }
 std::span<const CommandRow> ImportCommands() { return kPieceRows; }
+
+std::string_view ImportRefusal(Argv argv, const std::vector<std::string>& answers) {
+  const auto any = [&answers](const std::string& word) {
+    return std::ranges::count(answers, "+" + word + "\r\n") > 0;
+  };
+  if (IsCutover(argv))
+    return any("partial") || (any("waiting") && (any("following") || any("used"))) ? kErrPartial
+                                                                                   : "";
+  if (any("used")) return kErrHasData;
+  return any("busy") ? kErrSlotsMove : "";
+}
 
 void ImportPiece::AddTo(EnvelopeWriter& writer, uint64_t run, uint64_t number) const {
   std::string head;

@@ -12,8 +12,8 @@
 // A piece counts only if it is the next one of the present run. So none is applied twice, or behind
 // a gap, or behind REPLICAOF NO ONE.
 //
-// From a Redis Cluster, the text of kBegin and kStream is ImportState::masters. A second line says
-// why the link to one of them is down.
+// From a Redis Cluster, the text of kBegin and kStream is ImportState::masters. A second line, also
+// of kCopy, says why the link to one of them is down.
 //
 // While an import is active, nothing expires and nothing is evicted. The source may have renewed a
 // deadline in bytes that have not come yet, and it sends a DEL for each key that it removes.
@@ -21,6 +21,8 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
+#include <vector>
 
 #include "store/command/command.h"
 #include "store/entry/envelope.h"
@@ -51,5 +53,10 @@ struct ImportPiece {
 void AppendImportStep(std::string& steps, uint64_t place, uint8_t database, Argv argv);
 // Foreign bytes for one line of a log or of INFO: cut, and with '?' for what cannot be printed.
 [[nodiscard]] std::string PlainLine(std::string_view bytes, size_t most = 100);
+
+// With several shards, REPLICAOF first goes to each with this argument, which changes nothing.
+inline constexpr std::string_view kImportQuestion = "readiness";
+// The error for the REPLICAOF `argv` after these replies, or "".
+[[nodiscard]] std::string_view ImportRefusal(Argv argv, const std::vector<std::string>& answers);
 
 }  // namespace kvorum::store

@@ -126,6 +126,26 @@ class ClusterImport(unittest.TestCase):
         self.await_error("resharding")
         self.assertEqual(self.client("REPLICAOF", "ABORT"), "OK")
 
+    def test_an_import_begins_and_ends_in_all_shards_or_in_none(self):
+        nodes = self.enterContext(redis_cluster(3))
+        self.start(shards=2)
+        start = ("REPLICAOF", "127.0.0.1", nodes[0].port, "CLUSTER")
+        self.client("SET", "a", 1)
+        self.assertRaisesRegex(ReplyError, "^ERR this cluster has keys", self.client, *start)
+        self.assertEqual(self.client.pipeline([("DEL", "a"), ("DEL", "b")]), [1, 0])
+        nodes[0]("SET", "b", 1)
+        nodes[2]("ACL", "SETUSER", "default", "-psync")
+        self.client(*start)
+        self.await_error("NOPERM")
+        wait_until(lambda: self.states()[0]["import_stage"] == "following", "the first shard's copy")
+        self.assertRaisesRegex(ReplyError, "^ERR only a part", self.client, "REPLICAOF", "NO", "ONE")
+        self.assertEqual([state["import_stage"] for state in self.states()], ["following", "copying"])
+        nodes[2]("ACL", "SETUSER", "default", "+psync")
+        self.await_links()
+        self.assertEqual(info(nodes[1], "stats")["sync_full"], "2", "one for each shard")
+        nodes[1]("FUNCTION", "LOAD", LIBRARY)
+        self.assertIn("different functions", self.begin_tool(nodes[0]).communicate(timeout=60)[0])
+
     def test_one_redis_goes_into_two_shards(self):
         redis = self.enterContext(Redis())
         fill(redis.client, 100)

@@ -10,6 +10,7 @@
 #include "store/command/families.h"
 #include "store/command/opcode.h"
 #include "store/entry/exec.h"
+#include "store/entry/import.h"
 
 namespace kvorum::server {
 namespace {
@@ -38,10 +39,12 @@ class ShardBroadcast::Change {
     const bool has_stamp = row.Has(store::kFlagChangesUsers) || &row == &store::ExecRow() ||
                            SharedFormOf(row) != nullptr;
     if (has_stamp && AllKeepStamps(owner.around_.machine(), groups_)) Pull();
+    if (store::IsReplicaOf(row) && request.argv.size() > 2) AskForReadiness();
   }
 
   // False: not yet. With `last`, it always replies.
   bool Advance(resp::Reply& reply, bool last) {
+    const auto is_open = [](const auto& one) { return one.second->output.empty(); };
     if (own_ == nullptr && pull_) {
       const bool pulled = pull_->Advance();
       if (!pulled && !last) return false;
@@ -49,13 +52,12 @@ class ShardBroadcast::Change {
       const bool is_late = client_.hung_up && client_.WaitedUs(now()) >= kPausedUs;
       if (last || is_late || !pull_->failure().empty()) return reply.Error(kClusterDown), true;
     }
-    if (own_ == nullptr) RunHere();
-    // An import that this shard refuses must not make the others read-only.
-    if (store::IsReplicaOf(row_) && !own_->output.starts_with('+')) {
-      if (own_->output.empty() && !last) return false;
-      own_->output.empty() ? reply.Error(kInDoubt) : reply.Raw(own_->output);
-      return true;
+    if (own_ == nullptr && !questions_.empty()) {
+      if (!last && std::ranges::any_of(questions_, is_open)) return false;
+      if (const std::string error = ImportRefusal(); !error.empty())
+        return reply.Error(error), true;
     }
+    if (own_ == nullptr) RunHere();
     const bool pushes = pull_ && !own_->output.empty() && !IsError(own_->output);
     if (pushes && elsewhere_ && !last) {
       if (!std::exchange(pulls_again_, true)) Pull();
@@ -67,7 +69,6 @@ class ShardBroadcast::Change {
     for (const auto& [branch, record] : groups_.records()) {
       if (!last) AddSender(record, pushes && is_applied);
     }
-    const auto is_open = [](const auto& one) { return one.second->output.empty(); };
     if (!last &&
         (own_->output.empty() || (pushes && !is_applied) || std::ranges::any_of(others_, is_open)))
       return false;
@@ -90,6 +91,25 @@ class ShardBroadcast::Change {
       if (branch != groups_.branch()) shards.insert(branch);
     }
     pull_.emplace(owner_.around_, groups_, owner_.inner_, shards, owner_.AgreedTime());
+  }
+
+  // An import must not begin or end in only some shards.
+  void AskForReadiness() {
+    OwnedRequest question = request_;
+    question.argv = {std::string(row_.name), std::string(store::kImportQuestion)};
+    for (const auto& [branch, record] : groups_.records())
+      questions_[branch] = owner_.inner_.Ask(client_.login, branch, question);
+  }
+
+  [[nodiscard]] std::string ImportRefusal() const {
+    std::vector<std::string> answers;
+    for (const auto& [branch, asked] : questions_) {
+      const std::string& answer = answers.emplace_back(asked->output);
+      if (answer.empty() || answer.starts_with("-INDOUBT")) return std::string(kClusterDown);
+      if (IsError(answer)) return answer.substr(1, answer.size() - 3);
+    }
+    const std::vector<std::string_view> argv(request_.argv.begin(), request_.argv.end());
+    return std::string(store::ImportRefusal(argv, answers));
   }
 
   void RunHere() {
@@ -146,6 +166,7 @@ class ShardBroadcast::Change {
   std::optional<MetadataSync> pull_;  // nothing: the change gets no stamp
   InnerClients::Handle own_;
   std::map<Branch, InnerClients::Handle> others_;
+  std::map<Branch, InnerClients::Handle> questions_;
 };
 
 bool ShardBroadcast::IsFor(const Session& session, const Request& request,
