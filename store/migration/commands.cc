@@ -69,7 +69,11 @@ void MigrateSlots(Call& call) {
 // A GIVE may already follow in the log, and the machine cannot refuse a configuration.
 void CancelSlotMigrations(Call& call) {
   MigrationState& migration = call.WritableKeyspace().migration();
-  if (migration.Current() == nullptr) return call.reply.Error("ERR No migrations ongoing");
+  if (migration.Current() == nullptr) {
+    return call.reply.Error(migration.arrival
+                                ? "ERR this shard is the target: cancel the job at its source"
+                                : "ERR No migrations ongoing");
+  }
   for (MigrationJob& job : migration.jobs) {
     if (job.state == JobState::kHandingOver) {
       job.must_cancel = true;

@@ -56,7 +56,8 @@ void SlotExport::QueueStep(MigrationStep kind) {
 void SlotExport::QueueRecord(uint8_t database, const Record& record) {
   const bool is_large = record.DataBytes() > slice_bytes_;
   if (is_large && record.encoding() == Encoding::kRaw) return QueueLargeString(database, record);
-  Chunk& chunk = Tail();
+  // A stale value is a change, and must not take the pace of the walk.
+  Chunk& chunk = is_large && !walks_ ? queue_.emplace_back() : Tail();
   const size_t before = chunk.steps.size();
   AppendSnapshotRecord(chunk.steps, database, record);
   Collection* const content = record.collection();
@@ -86,8 +87,9 @@ void SlotExport::QueueLargeString(uint8_t database, const Record& record) {
 
 SlotExport::Next SlotExport::next() const {
   if (queue_.empty()) return Next::kNothing;
-  if (queue_.front().content != nullptr || queue_.front().walked_bytes > 0) return Next::kCopy;
-  return queue_.size() > 1 ? Next::kManyChanges : Next::kFewChanges;
+  if (queue_.front().walked_bytes > 0) return Next::kCopy;
+  return queue_.size() > 1 || queue_.front().content != nullptr ? Next::kManyChanges
+                                                                : Next::kFewChanges;
 }
 
 std::string SlotExport::Take() {
@@ -95,7 +97,7 @@ std::string SlotExport::Take() {
   std::string steps = std::exchange(chunk.steps, {});
   if (chunk.content != nullptr) {
     chunk.next_part = AppendSnapshotPart(steps, *chunk.content, chunk.next_part, slice_bytes_);
-    copied_bytes_ += steps.size();
+    if (chunk.walked_bytes > 0) copied_bytes_ += steps.size();
     if (chunk.next_part != Collection::kSaved) return steps;
   } else {
     copied_bytes_ += chunk.walked_bytes;

@@ -5,11 +5,9 @@
 // A walk queues the keys in the order of (slot, database, hash). A key is *copied* when the walk
 // has passed it: after all queued steps, the target has it exactly as it is here. Then:
 //
-// - A command whose keys are all copied is queued with its time and seed, and the target replays
-// it.
+// - A command whose keys are all copied is queued with its time and seed, for the target to replay.
 // - Any other change makes a copied key *stale*. It is queued again as a whole, when the walk has
-// left
-//   its slot. So the keys of one LMOVE become copied together.
+//   left its slot. So the keys of one LMOVE become copied together.
 //
 // A large collection is shared (Collection::Share), and serialized only when its turn has come.
 #pragma once

@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "store/command/opcode.h"
+#include "store/migration/staging.h"
 #include "tests/store/moving_slots.h"
 #include "tests/store/random_words.h"
 
@@ -104,6 +105,19 @@ TEST(SlotMigration, AKeyThatChangesAfterTheLastPieceIsSentBeforeLast) {
   ExpectArrival(move);
 }
 
+TEST(SlotMigration, AValueThatIsSentAgainDoesNotCountAsTheCopy) {
+  MovingSlots move(kMoving);
+  move.source.RunLine("EVAL \"for i = 1, 500 do redis.call('rpush', '{c}', i) end\" 0");
+  move.Begin();
+  move.keys().Walk(100);
+  move.source.RunLine("SORT {c} STORE {a}");
+  move.keys().QueueStaleKeys();
+  move.Send();
+  EXPECT_EQ(move.keys().next(), SlotExport::Next::kManyChanges);
+  EXPECT_EQ(move.keys().copied_bytes(), 0U);
+  ExpectArrival(move);
+}
+
 TEST(SlotMigration, OwnAndAdoptedKeysExpireInOneOrder) {
   MovingSlots move(kMoving, kOfTarget);
   for (int i = 1; i <= 100; ++i) {
@@ -150,7 +164,7 @@ TEST(SlotMigration, ASnapshotRunsThroughTheAdoption) {
 TEST(SlotMigration, OnlyTheNextPieceOfThePresentRunCounts) {
   MovingSlots move(kMoving);
   move.Deliver({5, 0, PieceKind::kBegin, move.Header(/*target_epoch=*/2)});
-  EXPECT_FALSE(move.arriving().arrival);
+  ASSERT_FALSE(move.arriving().arrival);
   move.Begin();
   move.Deliver({MovingSlots::kRun, 0, PieceKind::kSteps});
   move.Deliver({MovingSlots::kRun, 2, PieceKind::kSteps});
@@ -172,6 +186,15 @@ TEST(SlotMigration, AReadyRunEndsOnlyByTheSourcesDecision) {
   EXPECT_TRUE(move.arriving().arrival->IsDecidedBy(source.own));
   move.Deliver({MovingSlots::kRun, 0, PieceKind::kDrop});
   EXPECT_EQ(move.target.machine().DataBytes(), 0U);
+}
+
+TEST(SlotMigration, ASourceReceivesNothing) {
+  MovingSlots move(kMoving, kOfTarget);
+  const Machine& source = move.source.machine();
+  const RunHeader back{{.slots = SlotSet::Of(kOfTarget)}, Branch(9), /*target_epoch=*/1};
+  EXPECT_EQ(ArrivalObstacle(source.group(), source.migration(), true, back), "");
+  move.Begin();
+  EXPECT_EQ(ArrivalObstacle(source.group(), source.migration(), true, back), "is sending slots");
 }
 
 TEST(SlotMigration, ACancellationDuringTheCutWaitsForItsOutcome) {
