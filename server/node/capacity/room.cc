@@ -233,6 +233,11 @@ void Room::EvictIfFull() {
   std::vector<store::Victim> victims;
   const size_t wanted = UsedBytes() - most + most / kEvictionReserve;
   sparing_policy_ = machine.ChooseVictims(wanted, kMostVictims, victims) ? 0 : policy;
+  // Arriving keys must not stop this shard's writes. Their next piece ends the run.
+  if (sparing_policy_ != 0 && UsedBytes() - machine.StagedBytes() <= most) {
+    sparing_policy_ = 0;
+    tolerated_ = UsedBytes() - most;
+  }
   evict_at_ = now + kEvictAgainUs;
   if (victims.empty()) return;
   const std::string chosen_at = std::to_string(machine.applied().value());
