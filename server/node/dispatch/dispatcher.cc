@@ -256,8 +256,11 @@ const char* Dispatcher::Gate(const Session& session, const store::CommandRow& ro
   if (neighbours_.Yields() && row.route != store::Route::kLocal &&
       (IsOwnClient(session.source) || !row.Has(store::kFlagAdmin)))
     return kYields.data();
-  // This node hears no messages of the others.
-  if (row.Has(store::kFlagPubsub) && !neighbours_.Retired().empty()) {
+  // This node hears no messages of the others. In a retired shard it keeps running, and Farewell
+  // closes the connections of subscribers instead.
+  if (row.Has(store::kFlagPubsub) && !neighbours_.Retired().empty() &&
+      !(neighbours_.Retired() == kShardRetired &&
+        (row.name == "subscribe" || row.name == "psubscribe"))) {
     return neighbours_.Retired().data();
   }
   if (!around_.member().core().IsLeader()) return nullptr;  // the leader decides the rest

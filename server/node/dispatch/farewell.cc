@@ -64,15 +64,16 @@ void Farewell::DismissIfStale() {
   // Clients that come later may be served by other shards, so they go only after an error.
   const bool first = !std::exchange(dismisses_, leader_.dismisses()) && dismisses_;
   const bool lags = around_.member().lag().is_severe();
-  const bool is_stale = lags || leader_.cut_off();
+  const bool is_retired = neighbours_.Retired() == kShardRetired;
+  const bool is_stale = lags || is_retired || leader_.cut_off();
   if (!is_stale) dismiss_at_ = 0;
   if (!is_stale || (!first && around_.now().boot_us < dismiss_at_)) return;
   dismiss_at_ = around_.now().boot_us + kDismissEveryUs;
   for (const auto& [id, session] : sessions_.all()) {
     if (!IsOwnClient(session->source) || session->closed()) continue;
     const bool waits = session->blocked != nullptr;
-    const bool listens =
-        ((dismisses_ || lags) && session->SubscriptionCount() > 0) || session->tracking != nullptr;
+    const bool listens = ((dismisses_ || lags || is_retired) && session->SubscriptionCount() > 0) ||
+                         session->tracking != nullptr;
     if (waits) blocked_.GiveUp(*session);
     if (waits || listens || (first && NeedsLeader(*session))) {
       sessions_.Close(*session, Closing::kWhenIdle);
