@@ -157,7 +157,8 @@ Result<disk::MadeState> MakeCleanBreak(RestoreSource source, const RestoreTarget
                   "the source is of another shard than --shard. That needs the --cluster-id of the "
                   "source, whose other shards know the slots");
   }
-  if (other_shard && old.others.contains(*target.branch)) {
+  if (other_shard && old.others.contains(*target.branch) &&
+      !old.others.at(*target.branch).slots.empty()) {
     return Status(StatusCode::kInvalid,
                   "the source is of another shard than --shard, and has none of its keys");
   }
@@ -166,6 +167,9 @@ Result<disk::MadeState> MakeCleanBreak(RestoreSource source, const RestoreTarget
                 .epoch = other_shard ? 0 : old.own.epoch,
                 .slots = old.own.slots,
                 .rejoining = FirstStage(source, target, old.IsSharded() || target.branch)};
+  // A copy leaves empty shards behind, so it is the last one (store::GroupState::IsLast).
+  if (made.group.rejoining != Rejoining::kAsks && !old.others.empty() && old.own.slots.Covers({}))
+    ++made.group.epoch;
   if (made.group.Waits()) {
     made.group.generation = other_shard ? 0 : old.own.generation();
     made.seeds = SeedsIn(old, source.cluster_id);

@@ -125,7 +125,7 @@ Result<ShardStatus> ClusterJob::FindShard(const std::string& name) const {
 Status ClusterJob::AskForShard(const std::string& option) const {
   std::string text = "choose one of these shards:";
   for (const ShardStatus& shard : shards_)
-    text += "\n  " + option + " " + shard.id + "    slots " + shard.SlotsOrNone() + ", " +
+    text += "\n  " + option + " " + shard.id + "    slots " + shard.Label() + ", " +
             std::to_string(shard.Voters()) + " voters";
   return Refusal(text);
 }

@@ -60,6 +60,7 @@ Result<std::string> ChooseSource(const ToolArguments& arguments, std::optional<B
       return disk::JoinPath(arguments.words[0], shard.file);
     choices += "\n  --shard " + disk::Hex16(shard.branch.value());
   }
+  if (branch) choices += "\nFor a shard that had no slots then, give the file of one of these.";
   return Status(StatusCode::kInvalid, arguments.words[0] + ": choose one of its shards:" + choices);
 }
 

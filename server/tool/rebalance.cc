@@ -57,7 +57,9 @@ class Rebalancing {
   Status FindDrained() {
     if (!arguments_.Has("--drain")) return Status::Ok();
     const Result<ShardStatus> shard = job_.FindShard(arguments_.Option("--drain"));
-    if (!shard.ok() || arguments_.Option("--drain").empty()) return job_.AskForShard("--drain");
+    if (arguments_.Option("--drain").empty()) return job_.AskForShard("--drain");
+    if (!shard.ok())
+      return Refusal("there is no such shard; it may be retired already. See kvorum-tool status");
     drained_ = shard.value().id;
     return job_.shards().size() > 1 ? Status::Ok() : Refusal("the only shard cannot be drained");
   }
@@ -68,6 +70,9 @@ class Rebalancing {
     size_t slots = 0;
     for (const ShardStatus& shard : job_.shards()) {
       const NodeStatus* const leader = shard.Leader();
+      if (leader == nullptr && shard.slots.empty())
+        return NotYet("a leader of " + shard.Name() + "; if it is lost, send RAFT RETIRE " +
+                      shard.id + " FORCE to another shard");
       if (leader == nullptr) return NotYet("a leader of " + shard.Name());
       if (leader->Number("feature_level") < store::kMigrationLevel)
         return Refusal(shard.Name() + " lacks feature level 10: finish the upgrade first");
@@ -124,25 +129,60 @@ class Rebalancing {
       std::cout << "  shard " << ids_[i] << ": " << Describe(after[i]) << std::endl;
     if (drained && !after[*drained].empty())
       return Refusal("the other shards have too many slot ranges");
-    for (size_t i = 0; i < after.size() && !arguments_.Has("--force"); ++i) {
-      if (Status status = CheckMemory(i, after[i]); !status.ok()) return status;
-    }
-    return Status::Ok();
+    if (drained && arguments_.Has("--retire")) WarnOfUndoData(job_.shards()[*drained]);
+    if (arguments_.Has("--force") || (moves_.empty() && !drained)) return Status::Ok();
+    const Status status = CheckSharedState();
+    return status.ok() ? CheckMemory() : status;
   }
 
-  // A shard with an eviction policy would make room by itself, and lose keys.
-  Status CheckMemory(size_t place, const SlotSet& after) const {
-    const uint64_t gained = WeightOf(bytes_, after.Minus(slots_[place]));
-    const ShardStatus& shard = job_.shards()[place];
-    RoutedClient leader(job_.credentials(), shard.Leader()->address);
-    auto info = InfoOf(leader, "memory");
-    if (!info.ok()) return info.status();
-    const uint64_t most = resp::ParseUnsigned(info.value()["maxmemory"]).value_or(0);
-    const uint64_t needed = resp::ParseUnsigned(info.value()["used_memory"]).value_or(0) + gained;
-    if (most == 0 || gained == 0 || needed <= most) return Status::Ok();
-    return Refusal(shard.Name() + " would need " + std::to_string(needed) +
-                   " bytes, and its maxmemory is " + std::to_string(most) +
-                   ". Nothing has moved. Raise that, or add --force to let its policy evict keys");
+  void WarnOfUndoData(const ShardStatus& shard) {
+    const auto flushes = job_.TellLeader(shard, {"RAFT", "BACKUP", "FLUSHES"});
+    if (flushes.ok() && !flushes.value().empty())
+      std::cerr << "warning: undo-flush cannot undo this shard's flushes once it is retired\n";
+  }
+
+  // Users, functions and settings do not move with the slots.
+  Status CheckSharedState() {
+    const auto rows = job_.TellLeader(job_.shards().front(), {"RAFT", "SHARDS"});
+    for (size_t i = 1; rows.ok() && i < rows.value().size(); ++i) {
+      if (rows.value()[i - 1] != "differs_in" || rows.value()[i] == "nothing") continue;
+      return Refusal("the shards differ in " + rows.value()[i] +
+                     ". Nothing has moved. Set them through a proxy port, or add --force");
+    }
+    return rows.status();
+  }
+
+  // A shard with an eviction policy would make room by itself, and lose keys. What the sample has
+  // missed in a source may be one huge key among those that move.
+  [[nodiscard]] Status CheckMemory() const {
+    struct Memory {
+      uint64_t most;
+      uint64_t used;
+      uint64_t gained = 0;
+      uint64_t unknown = 0;
+    };
+    std::vector<Memory> shards;
+    for (const ShardStatus& shard : job_.shards()) {
+      RoutedClient leader(job_.credentials(), shard.Leader()->address);
+      auto info = InfoOf(leader, "memory");
+      if (!info.ok()) return info.status();
+      shards.push_back({resp::ParseUnsigned(info.value()["maxmemory"]).value_or(0),
+                        resp::ParseUnsigned(info.value()["used_memory"]).value_or(0)});
+    }
+    for (const SlotMove& move : moves_) {
+      const uint64_t used = shards[move.from].used;
+      Memory& target = shards[move.to];
+      target.gained += WeightOf(bytes_, SlotSet::Of(move.range));
+      target.unknown =
+          std::max(target.unknown, used - std::min(used, WeightOf(bytes_, slots_[move.from])));
+      const uint64_t needed = target.used + target.gained + target.unknown;
+      if (target.most == 0 || target.gained == 0 || needed <= target.most) continue;
+      return Refusal(
+          job_.shards()[move.to].Name() + " may need " + std::to_string(needed) +
+          " bytes, and its maxmemory is " + std::to_string(target.most) +
+          ". Nothing has moved. Raise that, or add --force to let its policy evict keys");
+    }
+    return Status::Ok();
   }
 
   Status MoveAll() {

@@ -167,6 +167,11 @@ Result<RestoreLayout> DeriveLayout(const ToolArguments& arguments, const Config&
         "lost shard");
   if (saved.shards.size() == 1 && config.first_groups.size() > 1)
     return Refusal("the source has one shard: replace the cluster-shard lines with cluster-nodes");
+  if (config.first_groups.size() > saved.shards.size())
+    return Refusal("the source has " + std::to_string(saved.shards.size()) +
+                   " shards, and the configuration " + std::to_string(config.first_groups.size()) +
+                   ": remove the cluster-shard lines of shards that had no slots, and add their "
+                   "ranges to another line");
   return PlaceNode(saved, config, self->id, arguments.Has("--new-members"));
 }
 

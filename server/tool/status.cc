@@ -26,8 +26,8 @@ void PrintTable(const std::vector<ShardStatus>& shards) {
   const auto or_dash = [](const std::string& text) { return text.empty() ? "-" : text; };
   for (const ShardStatus& shard : shards) {
     for (const NodeStatus& node : shard.nodes) {
-      rows.push_back({shard.SlotsOrNone(), std::to_string(node.id), or_dash(node.address),
-                      node.role, node.lag ? std::to_string(*node.lag) : "-", or_dash(node.version),
+      rows.push_back({shard.Label(), std::to_string(node.id), or_dash(node.address), node.role,
+                      node.lag ? std::to_string(*node.lag) : "-", or_dash(node.version),
                       node.problem.empty() ? "ok" : node.problem});
     }
   }
@@ -43,7 +43,7 @@ void PrintTable(const std::vector<ShardStatus>& shards) {
   }
   for (const ShardStatus& shard : shards) {
     if (!shard.problem.empty())
-      std::cout << "shard " << shard.SlotsOrNone() << ": " << shard.problem << '\n';
+      std::cout << "shard " << shard.Label() << ": " << shard.problem << '\n';
   }
 }
 

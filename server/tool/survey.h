@@ -44,9 +44,9 @@ struct ShardStatus {
   [[nodiscard]] int FailuresTolerated() const;
   // The highest value of a field among the nodes.
   [[nodiscard]] uint64_t Highest(const std::string& field) const;
-  [[nodiscard]] std::string SlotsOrNone() const { return slots.empty() ? "none" : slots; }
+  [[nodiscard]] std::string Label() const { return slots.empty() ? "empty-" + id : slots; }
   [[nodiscard]] std::string Name() const {
-    return "shard " + id + " (slots " + SlotsOrNone() + ")";
+    return "shard " + id + (slots.empty() ? " (no slots)" : " (slots " + slots + ")");
   }
 };
 

@@ -57,7 +57,8 @@ class FlushUndo {
       return Refusal("--since takes a time such as '2026-12-23 10:41:07Z'");
     const auto shards = ListShards(credentials_, arguments_.words[0]);
     if (!shards.ok()) return shards.status();
-    for (const ShardAddresses& shard : shards.value()) {
+    for (ShardAddresses shard : shards.value()) {
+      if (shard.slots.empty() && !shard.nodes.empty()) shard.slots = "none, at " + shard.nodes[0];
       if (Status status = FindFlushes(shard); !status.ok()) return status;
     }
     Status status = Choose(since);

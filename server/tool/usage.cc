@@ -110,7 +110,7 @@ plan, and asks for confirmation. A learner's id can stand for a host.
     --drain SHARD      move all slots of this shard: its id, its slots or a member
     --retire           then remove that shard from the cluster
     --dry-run          only show the plan
-    --force            move although a shard would exceed maxmemory, and evict keys
+    --force            move although a shard may evict keys, or the shards differ
     --timeout SECONDS  give up then; a later run goes on
 )",
      .connects = true},

@@ -11,7 +11,7 @@ from pathlib import Path
 
 from kvorum_cluster import Cluster, ReplyError, Writer, wait_until
 from kvorum_groups import Groups
-from redis_server import content, fill
+from redis_server import LIBRARY, content, fill
 
 SERVER = sys.argv.pop(1)
 
@@ -66,6 +66,9 @@ class SlotMigration(unittest.TestCase):
         for number in (1, 2):
             self.assertIn("is retired", self.tool("rebalance", number, "--drain", number, "--retire"))
             wait_until(lambda number=number: cluster.page(number, "/readyz")[0] == 503, "a node that is not ready")
+            with cluster.client(number) as subscriber:
+                self.assertEqual(subscriber("SUBSCRIBE", "news")[2], 1, "libraries do not repeat a failed one")
+                self.assertRaises(ConnectionError, subscriber.read)
             self.assertEqual(cluster.terminate(number), 0)
         writer.stop(at_least=10)
         cluster.kill(3)
@@ -141,6 +144,27 @@ class SlotMigration(unittest.TestCase):
         wait_until(lambda: "disk" in cluster.info(2)["problems"], "a full disk")
         self.assertIn("disk space", self.tool("rebalance", 1, "--drain", 1, code=1))
         self.assertEqual(cluster.info(1)["slots"], "0-8191")
+
+    def test_the_tool_loses_neither_keys_nor_functions(self):
+        cluster = self.start(options=("--maxmemory", "8mb", "--maxmemory-policy", "allkeys-lru"))
+        self.proxy(1).pipeline([("SET", f"{{b}}{n}", 1) for n in range(3000)]
+                               + [("SET", key, "x" * 5_000_000) for key in ("{a}", "{b}")])
+        self.assertIn("maxmemory", self.tool("rebalance", 1, "--drain", 1, code=1))
+        cluster.ask(1, "FUNCTION", "LOAD", LIBRARY)
+        wait_until(lambda: cluster.groups(1)[1]["differs_in"] == "functions", "the comparison")
+        self.assertIn("differ in functions", self.tool("rebalance", 1, "--drain", 1, code=1))
+
+    def test_a_backup_beside_an_empty_shard_serves_both_restores(self):
+        cluster = self.start(shards=1)
+        cluster.divide(1, cluster.add_learners(1, 1), "EMPTY", "FORCE")
+        cluster.settle(2)
+        empty = cluster.info(2)
+        wait_until(lambda: f'shard="empty-{empty["group"]}"' in cluster.page(1)[1], "a label of its own")
+        self.tool("backup", 1, backup := Path(cluster.folder, "first.snap"))
+        self.assertEqual(self.restored(backup)("MSET", "a", 1, "b", 2), "OK")
+        subprocess.run([cluster.tool_line("", 1)[0], "restore", backup, Path(cluster.folder, "new"), "7",
+                        "--members", "7", "--cluster-id", str(empty["cluster_id"]), "--shard", empty["group"]],
+                       check=True, capture_output=True)
 
     def test_every_shard_needs_the_feature_level(self):
         cluster = self.cluster = self.enterContext(Groups(SERVER, first=3, size=1, start=False))
