@@ -13,7 +13,8 @@ An entry of mutants.txt:
     kind expression|statement
     after <text>          optional: OLD is the first match behind this text, which is unique
     scenario <number>     optional: this scenario must find the mutant, instead of the swarm;
-                          "twins": kvorum-twins (tests/twins) must find it; "groups": kvorum-sim --groups
+                          "twins": kvorum-twins (tests/twins) must find it; "groups": kvorum-sim --groups;
+                          "migrations": kvorum-sim --migrations; "store": store_test's SlotMigration tests
     bug <what a client or a test would see, in one line>
     <<<
     OLD: a piece of source that is unique in the file
@@ -129,8 +130,8 @@ def check_complete(mutant):
         raise Broken(f"{mutant.id}: ids are kebab-case")
     if mutant.kind not in ("expression", "statement"):
         raise Broken(f"{mutant.id}: kind is expression or statement")
-    if mutant.scenario not in (None, "twins", "groups") and not mutant.scenario.isdigit():
-        raise Broken(f"{mutant.id}: scenarios have numbers, or are twins or groups")
+    if mutant.scenario not in (None, "twins", "groups", "migrations", "store") and not mutant.scenario.isdigit():
+        raise Broken(f"{mutant.id}: scenarios have numbers, or are twins, groups, migrations or store")
     if not mutant.file or not mutant.bug or not mutant.old.strip():
         raise Broken(f"{mutant.id}: file, bug and OLD are needed")
     if mutant.kind == "expression" and not mutant.new.strip():

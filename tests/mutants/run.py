@@ -4,8 +4,8 @@
 
 Runs the simulator of a tree with mutants: once without a mutant, which must pass, and once with
 each, which must fail. A mutant with a scenario is tested by that scenario alone, with
-SCENARIO_SEEDS seeds. kvorum-twins must be in the simulator's folder. Prints a table. Exit code 1: a
-mutant was not found, or the run without a mutant failed.
+SCENARIO_SEEDS seeds. kvorum-twins and store_test must be in the simulator's folder. Prints a table.
+Exit code 1: a mutant was not found, or the run without a mutant failed.
 """
 import argparse
 import concurrent.futures
@@ -54,8 +54,10 @@ def simulate(simulator, mutant, seeds, scenario=None, few=False):
     if scenario is not None:
         command = [simulator, "--seeds", str(FIRST_SEEDS if few else SCENARIO_SEEDS),
                    "--scenario", scenario]
-    if scenario == "groups":
-        command = [simulator, "--groups", "--seeds", str(FIRST_SEEDS if few else GROUPS_SEEDS)]
+    if scenario == "store":
+        command = [os.path.join(os.path.dirname(simulator), "store_test"), "--gtest_filter=SlotMigration.*"]
+    if scenario in ("groups", "migrations"):
+        command = [simulator, f"--{scenario}", "--seeds", str(FIRST_SEEDS if few else GROUPS_SEEDS)]
     if scenario == "twins":
         command = [os.path.join(os.path.dirname(simulator), "kvorum-twins"), "--seeds",
                    str(FIRST_SEEDS if few else TWINS_SEEDS)]

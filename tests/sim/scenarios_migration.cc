@@ -159,6 +159,9 @@ void ShardsSendToEachOther(Lab& lab) {
   lab.network().Heal();
   shards.Await(ThreeShards::kLow);
   shards.Await(ThreeShards::kHigh);
+  // This target's epoch is far ahead of its source's.
+  shards.Move(ThreeShards::kLow, ThreeShards::kEmpty, "5000 5000 5002 5002 5004 5004");
+  shards.Move(ThreeShards::kHigh, ThreeShards::kLow, "0 4000");
 }
 
 // The source keeps the range, and gives it to a third shard, before the first target hears of it.
@@ -179,6 +182,48 @@ void ReadyTargetWaitsForTheDecision(Lab& lab) {
   shards.Move(ThreeShards::kLow, ThreeShards::kHigh, kSlotOfB);
   lab.Run(11'000'000);
   lab.Expect(is_ready(), "a ready target does not give up");
+  lab.network().Heal();
+  lab.Expect(lab.Until([&] { return !is_ready(); }, kAnswerUs), "it hears the decision");
+  lab.Expect(lab.node(target).node().machine().group().own.slots.empty(), "and adopts nothing");
+}
+
+void OldAnswerEndsNoHandover(Lab& lab) {
+  ThreeShards shards(lab);
+  const NodeId source = shards.Leader(ThreeShards::kLow);
+  std::optional<server::SlotAck> old;
+  bool is_closed = false;
+  lab.Tap([&](NodeId, NodeId, const server::PeerMessage& message) {
+    if (const auto* const sent = std::get_if<server::SlotPiece>(&message)) {
+      is_closed |= old && sent->piece.run != old->run &&
+                   sent->piece.kind == store::MigrationPiece::Kind::kLast;
+      return !is_closed;
+    }
+    if (is_closed) return true;
+    const auto* const ack = std::get_if<server::SlotAck>(&message);
+    if (ack == nullptr || ack->state != server::SlotAck::State::kReady) return true;
+    old = *ack;
+    return false;
+  });
+  shards.Start(ThreeShards::kLow, ThreeShards::kEmpty, kSlotOfB);
+  lab.Expect(lab.Until([&] { return is_closed; }, 2 * kAnswerUs), "a second run loses its LAST");
+  if (old) lab.network().Inject(NodeId(7), source, *old, 0);
+  lab.Run(200'000);
+  lab.Untap();
+  shards.Await(ThreeShards::kLow);
+}
+
+void TargetLosesItsLastPiece(Lab& lab) {
+  ThreeShards shards(lab);
+  const NodeId target = shards.Leader(ThreeShards::kHigh);
+  bool is_sent = false;
+  lab.Tap([&](NodeId from, NodeId, const server::PeerMessage& message) {
+    const auto* const sent = std::get_if<server::SlotPiece>(&message);
+    is_sent |= sent != nullptr && sent->piece.kind == store::MigrationPiece::Kind::kLast;
+    return !is_sent || from != target || !std::holds_alternative<raft::Message>(message);
+  });
+  shards.Start(ThreeShards::kLow, ThreeShards::kHigh, kSlotOfB);
+  shards.Await(ThreeShards::kLow);
+  lab.Untap();
 }
 
 // One subscriber hears the source's leader late.
@@ -252,6 +297,8 @@ constexpr Scenario kScenarios[] = {
     {266, "a target whose clock is ahead gets no slots", ClockAheadFailsTheJob},
     {267, "messages of scripts keep their order when their slot moves",
      ScriptMessagesKeepTheirOrder},
+    {268, "an answer to an earlier run does not end a handover", OldAnswerEndsNoHandover},
+    {269, "the target's leader cannot commit the last piece", TargetLosesItsLastPiece},
 };
 
 }  // namespace
