@@ -71,7 +71,7 @@ class Writer:
         self.output = Path(folder, f"{self.library}-{way}.out")
         self.log = self.output.with_suffix(".log")
         self.bytes_read = 0
-        self.writes, self.jobs, self.messages = [], [], []
+        self.writes, self.jobs, self.messages, self.scans = [], [], [], []
         arguments = [way, ",".join(addresses), str(pause_ms), ",".join(keys), *([topic] if topic else [])]
         with self.output.open("w") as output, self.log.open("w") as log:
             self.process = subprocess.Popen([*command, *arguments], stdout=output, stderr=log,
@@ -92,7 +92,7 @@ class Writer:
         self.read()
 
     def read(self):
-        """Adds the program's new output to `writes`, `jobs` and `messages`."""
+        """Adds the program's new output to `writes`, `jobs`, `messages` and `scans`."""
         with self.output.open("rb") as output:
             output.seek(self.bytes_read)
             complete = output.read().rpartition(b"\n")
@@ -105,6 +105,8 @@ class Writer:
                     self.jobs.append(int(number))
                 case ["message", number]:
                     self.messages.append(int(number))
+                case ["scan", keys, distinct]:
+                    self.scans.append((int(keys), int(distinct)))
 
     def has_written(self, since_ms, count=1):
         """Whether the last `count` writes began after that time and were acknowledged."""

@@ -6,9 +6,8 @@ import time
 from pathlib import Path
 from typing import NamedTuple
 
-from deployment import FIRST, MARKERS, MEMBERS, MOVING, PASSWORD, PATIENCE_S, STAYING, TAGS, USER_OPTIONS
+from deployment import FIRST, MARKERS, MEMBERS, MOVING, PASSWORD, PATIENCE_S, STAYING, TAGS, USER_OPTIONS, tags_in
 from kvorum_cluster import Cluster, wait_until
-from kvorum_groups import slot_of
 from redis_server import content
 from workloads.expiry import KeyExpiry
 from workloads.order import Order
@@ -92,9 +91,9 @@ def shards_of(directory):
     """(file, hash tags) for each shard in the manifest (docs/formats/backup-directory.md)."""
     lines = [line.split() for line in (directory / "manifest").read_text().splitlines()]
     files = [directory / words[2] for words in lines if words[:1] == ["shard"]]
-    ranges = [[int(slot) for slot in words[2].split("-")] for words in lines if words[:2] == ["#", "cluster-group"]]
-    return [(file, [tag for tag in TAGS if first <= slot_of(tag) <= last])
-            for file, (first, last) in zip(files, ranges, strict=True)]
+    tags = [tags_in(word for word in words[2:] if "=" not in word)
+            for words in lines if words[:2] == ["#", "cluster-group"]]
+    return list(zip(files, tags, strict=True))
 
 
 def check_backup(backup, restored, final, requests, report):

@@ -29,6 +29,12 @@ NEW_MEMBERS = MEMBERS[MOVING]  # until then, learners of the second shard
 MARKERS = {tag: [f"app:{{{tag}}}:marker:{number}" for number in range(20)] for tag in TAGS}
 
 
+def tags_in(ranges):
+    """The hash tags in slot ranges such as "0-9" and "12"."""
+    bounds = [[int(slot) for slot in text.split("-")] for text in ranges]
+    return [tag for tag in TAGS if any(one[0] <= slot_of(tag) <= one[-1] for one in bounds)]
+
+
 class Shard(NamedTuple):
     members: tuple[int, ...]
     leader: int | None
@@ -99,11 +105,12 @@ class Deployment(Groups):
     def refresh(self, number):
         """Takes over one node's view of the shards, if it answers soon."""
         with contextlib.suppress(OSError, ReplyError), self.client(number, timeout=1) as client:
-            for shard in map(fields_of, client("RAFT", "GROUPS")):
-                first, last = map(int, shard["slots"].split("-"))
-                self.leaders |= {tag: shard["leader"] for tag in TAGS if first <= slot_of(tag) <= last}
-                if (first, last) == MOVING_SLOTS:
-                    self.members = MEMBERS
+            shards = list(map(fields_of, client("RAFT", "GROUPS")))
+            for shard in shards:
+                tags = tags_in(shard["slots"].split())
+                self.leaders |= dict.fromkeys(tags, shard["leader"])
+                if len(shards) == len(TAGS):
+                    self.members = self.members | dict.fromkeys(tags, tuple(sorted(map(int, shard["nodes"].split()))))
 
     def count_cut_offs(self, number):
         """How often a node has begun to disconnect its clients for lack of a leader, or for its lag."""

@@ -12,6 +12,7 @@ from clients import open_sessions
 from cluster_wide import ClusterWide
 from deployment import NEW_MEMBERS, PATIENCE_S, TAGS
 from final_state import at_leader, check_copies
+from mover import Mover
 from nemesis import Nemesis
 from pipeline import exchange
 from replica import Replica
@@ -106,7 +107,7 @@ class Run:
         clients = [functools.partial(open_sessions, self, route) for route in Route]
         wide = ClusterWide(self)
         return [self.spawn(work) for work in (*clients, wide.scan, wide.rotate, self.watch_leaders,
-                                              replica.follow, backups.take_regularly)]
+                                              replica.follow, backups.take_regularly, Mover(self).work)]
 
     def watch_leaders(self):
         generator = random.Random(f"{self.seed} leaders")

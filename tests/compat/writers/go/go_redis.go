@@ -21,7 +21,10 @@ func connectGoRedis(way string, addresses []string) client {
 	return goRedis{redis.NewClient(&redis.Options{Addr: addresses[0]})}
 }
 
-func connectTunedGoRedis(_ string, addresses []string) client {
+func connectTunedGoRedis(way string, addresses []string) client {
+	if way != "cluster" {
+		return connectGoRedis(way, addresses)
+	}
 	options := redis.ClusterOptions{Addrs: addresses, ClusterStateReloadInterval: time.Second}
 	return goRedis{redis.NewClusterClient(&options)}
 }
@@ -41,4 +44,13 @@ func (c goRedis) listen(channel string, heard func(string)) error {
 		heard(message.Payload)
 	}
 	return errors.New("the subscription has ended")
+}
+
+func (c goRedis) scan(pattern string) (total, distinct int, err error) {
+	seen := map[string]bool{}
+	keys := c.Scan(ctx, 0, pattern, 100).Iterator()
+	for ; keys.Next(ctx); total++ {
+		seen[keys.Val()] = true
+	}
+	return total, len(seen), keys.Err()
 }

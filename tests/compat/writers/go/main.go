@@ -53,6 +53,17 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
+	if strings.HasSuffix(os.Args[5], "*") {
+		scanner := connect(way, addresses).(goRedis)
+		repeat(func() error {
+			total, distinct, err := scanner.scan(os.Args[5])
+			if err == nil {
+				fmt.Println("scan", total, distinct)
+			}
+			time.Sleep(pause)
+			return err
+		})
+	}
 	if len(os.Args) > 6 {
 		topic, worker, subscriber := os.Args[6], connect(way, addresses), connect(way, addresses)
 		go repeat(func() error {

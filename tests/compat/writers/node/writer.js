@@ -19,6 +19,7 @@ async function ioredis() {
   client.on("error", log);
   return {
     push: (key, value) => client.rpush(key, value),
+    scan: async (match) => (await client.scanStream({ match, count: 100 }).toArray()).flat(),
     pop: async (key) => (await client.blpop(key, 1))?.[1],
     subscribe: (channel, heard) => client.on("message", (_, message) => heard(message)).subscribe(channel),
   };
@@ -69,6 +70,10 @@ const connect = {
   "node-redis-tuned": () => nodeRedis({ topologyRefreshOnReconnectionAttemptStrategy: 1 }),
 }[library];
 const writer = await connect();
+while (keyList.endsWith("*")) {
+  await writer.scan(keyList).then((keys) => console.log(`scan ${keys.length} ${new Set(keys).size}`), log);
+  await sleep(Number(pauseMs));
+}
 if (topic) {
   takeJobs(await connect());
   // Only ioredis needs a client of its own for subscriptions.

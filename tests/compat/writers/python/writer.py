@@ -79,6 +79,12 @@ def listen(client, topic):
         say("message", int(message))
 
 
+def scan(client, pause_ms, pattern):
+    keys = list(client.client.scan_iter(pattern, 100))
+    say("scan", len(keys), len(set(keys)))
+    time.sleep(pause_ms / 1000)
+
+
 def repeat(action, *arguments):
     while True:
         try:
@@ -91,6 +97,8 @@ def repeat(action, *arguments):
 def main(library, way, nodes, pause_ms, keys, topic=None):
     addresses = [(host, int(port)) for host, port in (node.split(":") for node in nodes.split(","))]
     connect = {"redis-py": RedisPy, "glide": Glide}[library]
+    if keys.endswith("*"):
+        repeat(scan, connect(way, addresses), int(pause_ms), keys)
     for action in (take_job, listen) if topic else ():
         threading.Thread(target=repeat, args=(action, connect(way, addresses), topic), daemon=True).start()
     write(connect(way, addresses), int(pause_ms), keys.split(","))

@@ -2,6 +2,7 @@
 package writer;
 
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.function.Consumer;
@@ -11,6 +12,7 @@ import redis.clients.jedis.RedisClient;
 import redis.clients.jedis.RedisClusterClient;
 import redis.clients.jedis.RedisSentinelClient;
 import redis.clients.jedis.UnifiedJedis;
+import redis.clients.jedis.params.ScanParams;
 
 class JedisClient implements Client {
   private final UnifiedJedis jedis;
@@ -33,6 +35,17 @@ class JedisClient implements Client {
   public String pop(String key) {
     List<String> job = jedis.blpop(1, key);
     return job == null || job.isEmpty() ? null : job.get(1);
+  }
+
+  public List<String> scan(String pattern) {
+    var keys = new ArrayList<String>();
+    String cursor = "0";
+    do {
+      var page = jedis.scan(cursor, new ScanParams().match(pattern).count(100));
+      keys.addAll(page.getResult());
+      cursor = page.getCursor();
+    } while (!cursor.equals("0"));
+    return keys;
   }
 
   public void listen(String channel, Consumer<String> heard) {

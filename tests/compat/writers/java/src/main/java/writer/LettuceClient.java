@@ -4,10 +4,13 @@ package writer;
 import io.lettuce.core.ClientOptions.DisconnectedBehavior;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
+import io.lettuce.core.ScanArgs;
+import io.lettuce.core.ScanIterator;
 import io.lettuce.core.api.sync.RedisListCommands;
 import io.lettuce.core.cluster.ClusterClientOptions;
 import io.lettuce.core.cluster.ClusterTopologyRefreshOptions;
 import io.lettuce.core.cluster.RedisClusterClient;
+import io.lettuce.core.cluster.api.sync.RedisClusterCommands;
 import io.lettuce.core.pubsub.RedisPubSubAdapter;
 import io.lettuce.core.pubsub.StatefulRedisPubSubConnection;
 import java.time.Duration;
@@ -16,7 +19,7 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 class LettuceClient implements Client {
-  private final RedisListCommands<String, String> writer;
+  private final RedisClusterCommands<String, String> writer;
   private final RedisListCommands<String, String> worker; // BLPOP blocks its connection
   private final Supplier<StatefulRedisPubSubConnection<String, String>> connectPubSub;
 
@@ -50,6 +53,10 @@ class LettuceClient implements Client {
   public String pop(String key) {
     var job = worker.blpop(1, key);
     return job == null ? null : job.getValueOrElse(null);
+  }
+
+  public List<String> scan(String pattern) {
+    return ScanIterator.scan(writer, ScanArgs.Builder.matches(pattern).limit(100)).stream().toList();
   }
 
   public void listen(String channel, Consumer<String> heard) throws InterruptedException {

@@ -2,6 +2,7 @@
 package writer;
 
 import java.util.List;
+import java.util.Set;
 
 /** The writer for Jedis, Lettuce and Spring Boot. See the README of tests/compat/writers. */
 public class Main {
@@ -58,6 +59,14 @@ public class Main {
       case "spring", "spring-tuned" -> new SpringClient(way, addresses, tuned);
       default -> throw new IllegalArgumentException(args[0]);
     };
+    if (args[4].endsWith("*")) {
+      repeat(() -> {
+        List<String> keys = client.scan(args[4]);
+        System.out.println("scan " + keys.size() + " " + Set.copyOf(keys).size());
+        sleep(Long.parseLong(args[3]));
+      });
+      sleep(Long.MAX_VALUE);
+    }
     if (args.length > 5) {
       repeat(() -> {
         String job = client.pop(args[5]);
