@@ -115,9 +115,10 @@ bench-members:  ##bench growth from one node to five under write load: ARGS="--r
 	@scripts/install-packages build bench
 	@benchmark/run members $(ARGS)
 
-bench-groups:   ##bench overhead of two and four shards, and the pause of a shard split
+bench-groups:   ##bench overhead of shards, the pause of a split, and slot migration beside Valkey
 	@scripts/install-packages build bench
 	@benchmark/run groups $(ARGS)
+	@benchmark/run slot_migration
 
 bench-prices:   ##bench work counted by script-work-limit, compared with CPU time
 	@benchmark/run prices $(ARGS)
@@ -144,6 +145,7 @@ compat:         ##tests test client, queue and lock libraries, and the Helm char
 	@scripts/build release kvorum-server kvorum-tool kvorum-judge
 	@python3 tests/compat/run.py --server build/release/bin/kvorum-server
 	@python3 tests/compat/growing.py build/release/bin/kvorum-server
+	@python3 tests/compat/elastic.py build/release/bin/kvorum-server
 	@python3 tests/compat/sharded.py build/release/bin/kvorum-server
 	@python3 tests/compat/failover.py build/release/bin/kvorum-server
 	@python3 tests/compat/with_newer_servers.py build/release/bin/kvorum-server

@@ -1,0 +1,131 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""A slot migration under steady writes, beside Valkey's. Prints a Markdown table.
+
+Both systems have two shards and sync every write. The first shard holds the data, and moves half of its slots.
+The writes go to all its keys at a fixed rate, and their latency counts from when they were due.
+"""
+import argparse
+import contextlib
+import statistics
+import sys
+import tempfile
+import time
+from collections.abc import Iterator
+from dataclasses import astuple, dataclass
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parent.parent
+sys.path.insert(0, str(ROOT / "tests/e2e"))
+
+from groups import result_of, start_load  # noqa: E402
+from kvorum_cluster import Client, wait_until  # noqa: E402
+from kvorum_groups import Groups, fields_of  # noqa: E402
+from newer_servers import valkey_or_exit  # noqa: E402
+from redis_server import info, redis_cluster  # noqa: E402
+
+VALUE_BYTES = 1000
+PATIENCE_S = 600
+
+
+@dataclass
+class Shards:
+    source_port: int
+    target_port: int
+    source_pid: int
+
+
+@dataclass
+class Figures:
+    megabytes_per_s: float
+    p99_ms: float
+    longest_ms: float
+    calm_longest_ms: float
+    growth_mb: float
+
+
+@contextlib.contextmanager
+def kvorum(options: argparse.Namespace) -> Iterator[Shards]:
+    with (tempfile.TemporaryDirectory() as folder,
+          Groups(options.bin / "kvorum-server", first=2, size=options.members, folder=folder,
+                 options=["--snapshot-rate", options.snapshot_rate]) as cluster):
+        source, target = (cluster.nodes[leader] for leader in cluster.settle(2))
+        yield Shards(source.port, target.port, source.process.pid)
+
+
+@contextlib.contextmanager
+def valkey(options: argparse.Namespace) -> Iterator[Shards]:
+    command = [options.valkey] if options.valkey else valkey_or_exit(ROOT / "build/bench")
+    with redis_cluster(2, "--appendonly", "yes", "--appendfsync", "always", command=command) as (source, target):
+        yield Shards(source.port, target.port, source.process.pid)
+
+
+def resident_mb(pid: int) -> float:
+    """Without a forked child, whose copied pages would add to it."""
+    lines = Path(f"/proc/{pid}/status").read_text(encoding="ascii").splitlines()
+    return next(int(line.split()[1]) for line in lines if line.startswith("VmRSS")) * 1024 / 1e6
+
+
+def migrate(shards: Shards) -> tuple[float, float]:
+    """The seconds that it takes, and the growth of the source's resident memory."""
+    with Client(shards.source_port, timeout=PATIENCE_S) as source, Client(shards.target_port) as target:
+        before = peak = resident_mb(shards.source_pid)
+        began = time.monotonic()
+        source("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", 4096, 8191, "NODE", target("CLUSTER", "MYID"))
+        while (job := fields_of(source("CLUSTER", "GETSLOTMIGRATIONS")[0]))["state"] != "success":
+            if job["state"] == "failed":
+                sys.exit(f"the migration has failed: {job['message']}")
+            peak = max(peak, resident_mb(shards.source_pid))
+            time.sleep(0.02)
+        return time.monotonic() - began, peak - before
+
+
+def measure(shards: Shards, megabytes: int, least_speed: float, options: argparse.Namespace) -> Figures:
+    keys = f"--cluster --slots 8192 --keys {2 * megabytes * 10**6 // VALUE_BYTES} --value-size {VALUE_BYTES}"
+    result_of(start_load(options.bin, shards.source_port, f"{keys} --fill --pipeline 32"))
+    with Client(shards.source_port, timeout=PATIENCE_S) as source:
+        wait_until(lambda: not any(value == "1" for name, value in info(source, "persistence").items()
+                                   if name.endswith("_in_progress")), "the end of snapshots", PATIENCE_S, pause=1)
+    steady = f"{keys} --clients 16 --pipeline 64 --rate {options.rate} --warmup 1 --duration"
+    calm = result_of(start_load(options.bin, shards.source_port, f"{steady} 2"))["writes"]
+    duration = 2 + megabytes / least_speed
+    load = start_load(options.bin, shards.source_port, f"{steady} {duration}")
+    time.sleep(1.5)
+    seconds, growth = migrate(shards)
+    if load.poll() is not None:
+        sys.exit("the writes have ended before the migration: lower --least-speed")
+    writes = result_of(load)["writes"]
+    return Figures(megabytes / seconds, writes["p99_us"] / 1000, writes["max_us"] / 1000, calm["max_us"] / 1000, growth)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--bin", type=Path, default=ROOT / "build/release/bin")
+    parser.add_argument("--valkey", help="path of a valkey-server; without it Debian's newest is fetched")
+    parser.add_argument("--folder", type=Path, default=ROOT / "build/bench", help="for the data")
+    parser.add_argument("--megabytes", type=int, nargs="+", default=[100, 1000], help="that move")
+    parser.add_argument("--runs", type=int, default=3)
+    parser.add_argument("--rate", type=int, default=2000, help="writes a second")
+    parser.add_argument("--members", type=int, default=1, help="of each Kvorum shard; Valkey has no replicas")
+    parser.add_argument("--snapshot-rate", default="0", help="Kvorum's limit for the copy; Valkey has none")
+    parser.add_argument("--least-speed", type=float, nargs=2, default=[70, 14],
+                        help="MB/s of Kvorum and Valkey; it decides how long the writes last")
+    options = parser.parse_args()
+    options.folder.mkdir(parents=True, exist_ok=True)
+    tempfile.tempdir = str(options.folder)
+    print("| moved MB | system | MB/s | SET p99, ms | longest SET, ms | longest before, ms | source's RSS, +MB |")
+    print("|---|---|---|---|---|---|---|")
+    for megabytes in options.megabytes:
+        runs: dict[str, list[Figures]] = {"Kvorum": [], "Valkey": []}
+        for _ in range(options.runs):
+            for name, start, least_speed in zip(runs, (kvorum, valkey), options.least_speed, strict=True):
+                with start(options) as shards:
+                    runs[name].append(measure(shards, megabytes, least_speed, options))
+        for name, figures in runs.items():
+            cells = (f"{statistics.median(column):.0f} ({min(column):.0f}-{max(column):.0f})"
+                     for column in zip(*map(astuple, figures), strict=True))
+            print(f"| {megabytes} | {name} | {' | '.join(cells)} |", flush=True)
+
+
+if __name__ == "__main__":
+    main()
