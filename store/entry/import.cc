@@ -54,7 +54,8 @@ bool MovesSlots(Call& call) {
 
 std::string_view ReadinessOf(Call& call, const ImportState& state) {
   const bool has_data = HasData(call.WritableKeyspace());
-  if (state.hides_data()) return has_data ? "partial" : "waiting";
+  // A Redis Cluster's keys are deleted before its next full sync begins.
+  if (state.hides_data()) return has_data || state.from_cluster ? "partial" : "waiting";
   if (state.active()) return "following";
   if (has_data) return "used";
   return MovesSlots(call) ? "busy" : "empty";
@@ -105,7 +106,7 @@ void ReplicaOf(Call& call) {
   if (!aborts && !IsCutover(call.argv)) return Follow(call, state);
   if (!state.active()) return call.reply.Ok();
   if (aborts) RemoveData(call);
-  if (state.hides_data() && HasData(call.WritableKeyspace())) return call.reply.Error(kErrPartial);
+  if (!aborts && ReadinessOf(call, state) == "partial") return call.reply.Error(kErrPartial);
   BeginRun(state, Stage::kNone);
   call.reply.Ok();
 }

@@ -124,6 +124,7 @@ class ClusterImport(unittest.TestCase):
         for node in reversed(nodes):
             node("CLUSTER", "SETSLOT", 5, "NODE", nodes[1]("CLUSTER", "MYID"))
         self.await_error("resharding")
+        self.assertRaisesRegex(ReplyError, "^ERR only a part", self.client, "REPLICAOF", "NO", "ONE")
         self.assertEqual(self.client("REPLICAOF", "ABORT"), "OK")
 
     def test_an_import_begins_and_ends_in_all_shards_or_in_none(self):
