@@ -86,7 +86,7 @@ TEST(SlotRoutes, WithDefaultSettings) {
        "local wait local local ERR"},
       {kDbSize, With(kSharded, &Ownership::coverage, Coverage::kUnsupported),
        "local ERR local local ERR"},
-      {kDbSize, With(kSharded, &Ownership::awaits_slots, true), "wait wait wait wait wait"},
+      {kDbSize, With(kSharded, &Ownership::awaits_slots, true), "wait all back wait ERR"},
       {With(kDbSize, &Command::form, Command::Form::kExec), kSharded, "local ERR local local ERR"},
       {kFlushAll, kSharded, "local proxy-split-commands local local ERR"},
       {{.asks_for_scripts = true}, kSharded, "local all local local local"},
