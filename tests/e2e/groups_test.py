@@ -127,8 +127,11 @@ class TwoGroups(unittest.TestCase):
         self.assertEqual(self.plain("CONFIG", "GET", "databases"), {b"databases": b"16"})
 
     def test_what_one_group_cannot_do_is_refused(self):
-        for command in (["FLUSHALL"], ["FLUSHDB"], ["SWAPDB", 0, 1], ["REPLICAOF", "127.0.0.1", 1]):
+        for command in (["FLUSHALL"], ["FLUSHDB"], ["SWAPDB", 0, 1]):
             self.refused("several groups", self.plain, *command)
+        self.plain("SET", FAR, 1)
+        self.refused("has keys", self.plain, "REPLICAOF", "127.0.0.1", 1)
+        self.assertEqual(self.plain("DEL", FAR), 1)
         self.refused("CROSSSLOT", self.plain, "MSET", NEAR, 1, "c", 2)
         replies = self.plain.pipeline([["MULTI"], ["SET", NEAR, 1], ["SET", FAR, 1], ["EXEC"]])
         self.assertEqual(replies[-1].word, "CROSSSLOT")
