@@ -176,7 +176,7 @@ Result<std::vector<ArchivedShard>> FindArchivedShards(const std::string& dir,
   if (choices.value().empty()) return Refusal(dir + " has only shards without slots at that time");
   if (Status status = KeepOneCluster(choices.value(), arguments.Option("--history")); !status.ok())
     return status;
-  if (choices.value()[0].slots() != SlotSet() && (!moment.value().time || arguments.Has("--skip")))
+  if (!choices.value()[0].slots().Covers({}) && (!moment.value().time || arguments.Has("--skip")))
     return Refusal(
         "several shards need --before, and take no --index or --skip: each has its own log. "
         "kvorum-tool log prints the time of a command");

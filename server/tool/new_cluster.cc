@@ -114,7 +114,7 @@ class FirstState {
     } else if (group_.Waits()) {
       std::cout << "This is one shard of several. If the others have new addresses, start the "
                    "nodes with cluster-shard lines.\n";
-    } else if (group_.slots != SlotSet()) {
+    } else if (!group_.slots.Covers({})) {
       std::cout << "This is a copy of one shard, with slots " << group_.slots.Text()
                 << ". To replace a lost shard, restore with --members and --cluster-id.\n";
     }

@@ -92,7 +92,7 @@ Result<ShardMembers> ChooseMembers(const SavedCluster& saved, const Config& conf
   const bool has_peers = own.voters.size() > 1 && !own.addresses.empty();
   ShardMembers recorded;
   for (const SavedShard& shard : saved.shards) recorded.push_back(shard.members);
-  if (has_peers && recorded.size() == 1 && own.group.slots == SlotSet()) recorded = {own};
+  if (has_peers && recorded.size() == 1 && own.group.slots.Covers({})) recorded = {own};
   const Result<bool> is_recorded = HasThisMachine(recorded, config);
   if (!is_recorded.ok()) return is_recorded.status();
   if (is_recorded.value()) return recorded;
@@ -101,7 +101,7 @@ Result<ShardMembers> ChooseMembers(const SavedCluster& saved, const Config& conf
   if (!configured.ok() || !has_peers) return configured;
   if (!raft::Configuration::Has(own.voters, config.Self().id) ||
       std::ranges::count(configured.value(), own.voters, &raft::Configuration::voters) == 0 ||
-      (own.group.slots != SlotSet()) != (configured.value().size() > 1))
+      own.group.slots.Covers({}) == (configured.value().size() > 1))
     return Refusal(
         "this node's data has other members or shards than its configuration: list the present "
         "ones in every file, and add --new-members on every machine");
@@ -161,7 +161,7 @@ Result<RestoreLayout> DeriveLayout(const ToolArguments& arguments, const Config&
     const SlotSet& slots = shard.members.group.slots;
     return slots.empty() ? 0 : slots.ranges.front().first;
   });
-  if (saved.shards.size() == 1 && saved.shards[0].members.group.slots != SlotSet())
+  if (saved.shards.size() == 1 && !saved.shards[0].members.group.slots.Covers({}))
     return Refusal(
         "this backup has only one of several shards: see docs/backup-and-recovery.md, Replace a "
         "lost shard");
