@@ -17,7 +17,8 @@ std::string CompareMigrated(const Sequence& sequence, uint64_t seed) {
     if (step.kind == Step::Kind::kDatabase)
       move.source.SetDatabase(static_cast<uint8_t>(step.number));
     if (step.kind == Step::Kind::kAdvance) move.source.Advance(step.number);
-    if (before_walk > 0 && --before_walk > 0) continue;
+    if (before_walk > 0) --before_walk;
+    if (before_walk > 0) continue;
     move.keys().Walk(32 + rng.Below(500));
     move.Send();
   }
