@@ -8,6 +8,7 @@
 #include "server/node/session/statistics.h"
 #include "server/node/topology/shard_gossip.h"
 #include "server/node/topology/shard_map_cache.h"
+#include "server/node/topology/slot_ownership.h"
 
 namespace kvorum::server {
 
@@ -61,10 +62,7 @@ GroupMetrics::GroupMetrics(const Node& node, metrics::Catalog& catalog) : node_(
 void GroupMetrics::Publish() {
   const store::GroupState& state = node_.machine().group();
   const ShardMapCache& map = node_.groups();
-  uint64_t version = 0;
-  for (const auto& [branch, record] : node_.groups().all_records())
-    version += record.epoch + (record.retired ? 1 : 0);
-  map_version_.Set(static_cast<int64_t>(version));
+  map_version_.Set(static_cast<int64_t>(node_.ownership().Version()));
   constexpr uint64_t kNames = 49'999;  // KvorumTwoLeadersInATerm has five digits for it
   first_slot_.Set(state.own.slots.empty()
                       ? -1 - static_cast<int64_t>(state.own.branch.value() % kNames)
