@@ -53,6 +53,7 @@ kvorum_library(store
     keys/waiting_pops.cc
     keyspace/change_feed.cc
     keyspace/database.cc
+    keyspace/digest.cc
     keyspace/edit_history.cc
     keyspace/evictor.cc
     keyspace/function_libraries.cc

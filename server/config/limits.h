@@ -81,11 +81,9 @@ inline constexpr size_t kTrackedPrefixes = 1024;
 // Messages for subscribers are sent to another node while its link has less than this queued.
 inline constexpr size_t kPublishedBytes = size_t{64} << 20;
 
-// The consistency watch hashes a part of the keyspace every kDigestEvery entries. A part has about
-// kDigestKeys keys and at most kDigestSlots slots. kDigestsKept digests are kept for comparison.
+// The consistency watch hashes a part of the keyspace every kDigestEvery entries.
+// kDigestsKept digests are kept for comparison.
 inline constexpr uint64_t kDigestEvery = 128;
-inline constexpr size_t kDigestKeys = 512;
-inline constexpr size_t kDigestSlots = 4096;
 inline constexpr size_t kDigestsKept = 64;
 
 // A member repeats so often that it could do a higher feature level.

@@ -104,6 +104,8 @@ inline constexpr FeatureLevel kLastBackupLevel = 10;
 inline constexpr FeatureLevel kMigrationLevel = 10;
 // Imports from a Redis Cluster, and into several shards.
 inline constexpr FeatureLevel kShardedImportLevel = 10;
+// The consistency check divides the keyspace by the number of keys, not by slots.
+inline constexpr FeatureLevel kEvenDigestLevel = 10;
 // The highest level that this release supports.
 inline constexpr FeatureLevel kFeatureLevel = std::size(kFeatures);
 inline constexpr size_t kMaxReleaseBytes = 32;

@@ -1,14 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "store/keyspace/keyspace.h"
 
-#include <xxhash.h>
-
 #include <algorithm>
 #include <utility>
 
-#include "base/coding.h"
-#include "base/out_of_memory.h"
-#include "store/keyspace/snapshot_format.h"
 #include "store/tree/packed_tree.h"
 
 namespace kvorum::store {
@@ -16,23 +11,6 @@ namespace kvorum::store {
 namespace {
 // A smaller database is freed at once, because even an empty one takes memory.
 constexpr size_t kFreeAtOnceKeys = 1000;
-// The digest hashes a longer value in place, without a copy.
-constexpr size_t kCopiedValueBytes = size_t{64} << 10;
-
-// The hash of `head` followed by `value`. May append to `head`.
-uint64_t HashOfBoth(std::string& head, std::string_view value) {
-  if (value.size() <= kCopiedValueBytes) {
-    head.append(value);
-    return XXH3_64bits(head.data(), head.size());
-  }
-  auto* const state = static_cast<XXH3_state_t*>(AllocateOrEnd([&] { return XXH3_createState(); }));
-  XXH3_64bits_reset(state);
-  XXH3_64bits_update(state, head.data(), head.size());
-  XXH3_64bits_update(state, value.data(), value.size());
-  const uint64_t hash = XXH3_64bits_digest(state);
-  XXH3_freeState(state);
-  return hash;
-}
 }  // namespace
 
 Keyspace::Keyspace(const KeyHash& key_hash, ChangeFeed& feed)
@@ -264,53 +242,6 @@ void Keyspace::StampSetting(Setting setting) {
   const SettingRow& row = RowOf(setting);
   shared_changes_.of(SharedKind::kSettings)
       .Add(std::string(row.name), {*stamp, true, {SettingText(row, settings_.Get(setting))}});
-}
-
-uint64_t Keyspace::Digest() const { return DigestOfSlots(0, kSlots); }
-
-uint64_t Keyspace::DigestOfSlots(uint32_t first, uint32_t count) const {
-  std::string bytes;
-  PutFixed(bytes, log_time_);
-  PutFixed(bytes, recent_.Fingerprint());
-  PutFixed(bytes, scripts_.Fingerprint());
-  PutFixed(bytes, functions_.Fingerprint());
-  PutU8(bytes, short_of_memory_ ? 1 : 0);
-  // Level 1 is left out, because releases that knew no levels did not hash any, and both are
-  // compared.
-  if (feature_level_ > kFirstFeatureLevel) PutFixed(bytes, feature_level_);
-  AppendSnapshotSettings(bytes, settings_);
-  if (users_.exists()) users_.Save(bytes);
-  if (group_.InUse()) group_.Save(bytes);
-  if (import_.run != 0) import_.Save(bytes);
-  if (replication_.on()) replication_.Save(bytes);
-  if (hold_.active()) hold_.Save(bytes);
-  if (shared_changes_.exists()) {
-    for (const uint64_t hash : shared_changes_.Hashes()) PutFixed(bytes, hash);
-  }
-  if (edit_history_.exists()) edit_history_.Save(bytes);
-  if (subscribers_.exists()) PutFixed(bytes, subscribers_.Fingerprint());
-  if (migration_.exists()) migration_.Save(bytes);
-  if (feature_level_ >= kBoundsLevel) PutFixed(bytes, data_bytes_);
-  uint64_t digest = XXH3_64bits(bytes.data(), bytes.size());
-  for (size_t i = 0; i < databases_.size(); ++i) {
-    if (databases_[i] == nullptr) continue;
-    // The digests are added, because replicas with another hash seed visit records in another
-    // order.
-    const auto add = [&](const Record* record) {
-      bytes.clear();
-      Digits digits;
-      const std::string_view value =
-          AppendSnapshotRecordHead(bytes, static_cast<uint8_t>(i), *record, digits);
-      if (const Collection* const content = record->collection()) {
-        PutFixed(bytes, content->Fingerprint());
-      }
-      digest += HashOfBoth(bytes, value);
-    };
-    const uint32_t end = std::min<uint32_t>(first + count, kSlots);
-    databases_[i]->ForEachInSlots(first, end, add);
-    databases_[i]->ForEachInSlots(0, first + count - end, add);
-  }
-  return digest;
 }
 
 }  // namespace kvorum::store

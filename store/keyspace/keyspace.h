@@ -15,6 +15,7 @@
 
 #include "base/time.h"
 #include "store/keyspace/database.h"
+#include "store/keyspace/digest.h"
 #include "store/keyspace/edit_history.h"
 #include "store/keyspace/expiry_hold.h"
 #include "store/keyspace/feature.h"
@@ -188,6 +189,7 @@ class Keyspace {
   [[nodiscard]] bool frees() const { return !dropped_.empty(); }
   [[nodiscard]] uint64_t Digest() const;
   [[nodiscard]] uint64_t DigestOfSlots(uint32_t first, uint32_t count) const;
+  [[nodiscard]] PartDigest DigestOfPart(uint64_t turn) const;
 
  private:
   using Databases = std::span<const std::unique_ptr<Database>>;
@@ -196,6 +198,8 @@ class Keyspace {
   [[nodiscard]] Database* EarliestDeadline() const;
   void ReplicateExpiry(const Database& database, size_t limit);
   void FreeDownTo(size_t heap_bytes);
+  [[nodiscard]] uint64_t DigestWithoutKeys() const;
+  [[nodiscard]] PartDigest DigestOfRanks(size_t keys, uint64_t turn) const;
 
   // These members stand before the databases, which refer to them.
   RecentChanges recent_;

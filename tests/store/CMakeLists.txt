@@ -9,6 +9,7 @@ kvorum_test(store_test
     bad_inputs_test.cc
     command_test.cc
     decimal_test.cc
+    digest_test.cc
     dump_test.cc
     earth_test.cc
     envelope_test.cc

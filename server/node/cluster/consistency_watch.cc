@@ -7,7 +7,6 @@
 
 #include "raft/quorum.h"
 #include "server/config/limits.h"
-#include "store/keyspace/slot.h"
 
 namespace kvorum::server {
 namespace {
@@ -17,27 +16,13 @@ void KeepNewest(Map& map) {
   while (map.size() > kDigestsKept) map.erase(map.begin());
 }
 
-// Which part is hashed depends only on replicated state.
-ConsistencyWatch::Part PartAt(const store::Machine& machine, Index index) {
-  size_t keys = 1;
-  for (int database = 0; database < store::kDatabases; ++database) {
-    keys += machine.KeyCount(database);
-  }
-  const size_t slots = std::clamp<size_t>(kDigestKeys * store::kSlots / keys, 1, kDigestSlots);
-  const uint64_t turn = index.value() / kDigestEvery;
-  return {.index = index,
-          .first_slot = static_cast<uint32_t>(turn * slots % store::kSlots),
-          .slots = static_cast<uint32_t>(slots)};
-}
-
 std::string Name(NodeId id) { return "node " + std::to_string(id.value()); }
 
 }  // namespace
 
 void ConsistencyWatch::EntryApplied(Index index) {
   if (index.value() % kDigestEvery != 0) return;
-  newest_ = PartAt(around_.machine(), index);
-  newest_.digest = around_.machine().DigestOfSlots(newest_.first_slot, newest_.slots);
+  newest_ = {around_.machine().DigestOfPart(index.value() / kDigestEvery), index};
   own_[index] = newest_.digest;
   KeepNewest(own_);
   const raft::Core& core = around_.member().core();

@@ -29,11 +29,8 @@ class ConsistencyWatch {
     Counter divergences;  // those that differed
   };
   // The newest part that this node has hashed.
-  struct Part {
+  struct Part : store::PartDigest {
     Index index;
-    uint32_t first_slot = 0;
-    uint32_t slots = 0;
-    uint64_t digest = 0;
   };
 
   explicit ConsistencyWatch(Surroundings& around) : around_(around) {}
