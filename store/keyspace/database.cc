@@ -87,13 +87,17 @@ void Database::Uncount(const Record& record) {
 }
 
 void Database::Detach(Record* record) {
+  shared_.snapshot->BeforeChange(*this, record);
+  DetachUnchanged(record);
+}
+
+void Database::DetachUnchanged(Record* record) {
   if (observer_ != nullptr) observer_->KeyChanges(number_, record->key());
   DetachSilently(record);
   shared_.recent->KeyChanged(number_, record->key());
 }
 
 void Database::DetachSilently(Record* record) {
-  shared_.snapshot->BeforeChange(*this, record);
   Uncount(*record);
   if (const auto at = record->deadline()) {
     deadlines_.Erase(Deadline{*at, record});
@@ -189,10 +193,10 @@ bool Database::Remove(std::string_view key) {
   Record** const place = Place(at);
   if (place == nullptr) return false;
   Record* const record = *place;
-  Detach(record);
+  DetachUnchanged(record);
   (*slots_)[at.slot].Erase(place, at.hash, shared_.key_hash);
   KeyWent(at.slot);
-  Record::Free(*shared_.heap, record);
+  shared_.snapshot->Dispose(*this, record);
   return true;
 }
 
@@ -203,7 +207,7 @@ size_t Database::RemoveSlot(uint16_t slot) {
   for (Record* const record : records) {
     DetachSilently(record);
     KeyWent(slot);
-    Record::Free(*shared_.heap, record);
+    shared_.snapshot->Dispose(*this, record);
   }
   (*slots_)[slot].Clear();
   return records.size();
@@ -225,7 +229,7 @@ void Database::RemoveFirstOfSlot(uint16_t slot, size_t count) {
     DetachSilently(record);
     table.Erase(place, hash, shared_.key_hash);
     KeyWent(slot);
-    Record::Free(*shared_.heap, record);
+    shared_.snapshot->Dispose(*this, record);
   }
 }
 

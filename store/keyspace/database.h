@@ -278,6 +278,9 @@ class Database {
   [[nodiscard]] Record** Place(const LocatedKey& at) const;
   // Before a change: lets the snapshot save the record, and takes it out of index and counts.
   void Detach(Record* record);
+  // The same without the snapshot, for a record that goes to SnapshotWriter::Dispose.
+  void DetachUnchanged(Record* record);
+  // Also without the listeners.
   void DetachSilently(Record* record);
   // After the change: puts it back into index and counts.
   void Attach(Record* record);

@@ -87,7 +87,7 @@ uint8_t SnapshotWriter::NumberOf(const Part& part, const Record& record) const {
   return static_cast<uint8_t>(part.number + (was_staged ? kFirstStagedDatabase : 0));
 }
 
-void SnapshotWriter::Serialize(const Part& part, Record* record, std::string& out) {
+void SnapshotWriter::Serialize(uint8_t number, Record* record, std::string& out) {
   record->set_epoch(epoch_);
   ++records_;
   Collection* const content = record->collection();
@@ -96,7 +96,7 @@ void SnapshotWriter::Serialize(const Part& part, Record* record, std::string& ou
                          ? !IsLargeString(*record)
                          : &out != &side_ && content->MemoryBytes() <= kWholeCollectionBytes;
   if (whole) {
-    AppendSnapshotRecord(out, NumberOf(part, *record), *record);
+    AppendSnapshotRecord(out, number, *record);
     for (uint64_t from = 0; content != nullptr && from != Collection::kSaved;) {
       from = AppendSnapshotPart(out, *content, from, kMaxSnapshotRecordBytes);
     }
@@ -105,8 +105,7 @@ void SnapshotWriter::Serialize(const Part& part, Record* record, std::string& ou
   held_.push_back({{}, content == nullptr ? nullptr : content->Share()});
   Held& held = held_.back();
   Digits unused;  // a large string is no integer
-  held.pieces =
-      CopyInPieces(AppendSnapshotRecordHead(held.record, NumberOf(part, *record), *record, unused));
+  held.pieces = CopyInPieces(AppendSnapshotRecordHead(held.record, number, *record, unused));
 }
 
 void SnapshotWriter::Borrow(const Part& part, Record* record) {
@@ -167,22 +166,38 @@ bool SnapshotWriter::WriteHeld(size_t end, std::string& out) {
   return true;
 }
 
-void SnapshotWriter::Save(const Database& database, Record* record) {
-  if (record == borrowed_) {
-    held_.front().pieces = CopyInPieces(unwritten_);
-    ReturnBorrowed();
-    ++saved_by_writes_;
-    return;
+bool SnapshotWriter::WriteRemoved(size_t end, std::string& out) {
+  for (; WriteHeld(end, out); removed_.pop_front()) {
+    if (removed_.empty()) return true;
+    if (out.size() >= end) return false;
+    const auto [record, heap, number] = removed_.front();
+    Serialize(number, record, out);
+    Record::Free(*heap, record);
   }
+  return false;
+}
+
+const SnapshotWriter::Part& SnapshotWriter::PartOf(const Database& database) const {
   // A finished part may name a freed database, whose address another one has now.
   for (const Part& part : std::span(parts_).subspan(part_)) {
-    if (part.database != &database) continue;
-    Serialize(part, record, side_);
-    ++saved_by_writes_;
-    return;
+    if (part.database == &database) return part;
   }
   // A database that was made after the cut has no old records.
   CheckFailed(__FILE__, __LINE__, "database is part of the cut", {});
+}
+
+void SnapshotWriter::Save(const Database& database, Record* record) {
+  ++saved_by_writes_;
+  if (record != borrowed_) return Serialize(NumberOf(PartOf(database), *record), record, side_);
+  held_.front().pieces = CopyInPieces(unwritten_);
+  ReturnBorrowed();
+}
+
+void SnapshotWriter::Dispose(Database& database, Record* record) {
+  if (record == borrowed_) Save(database, record);
+  if (!running_ || record->epoch() == epoch_) return Record::Free(database.heap(), record);
+  ++saved_by_writes_;
+  removed_.push_back({record, &database.heap(), NumberOf(PartOf(database), *record)});
 }
 
 bool SnapshotWriter::Step(size_t budget_bytes, std::string& out) {
@@ -194,7 +209,7 @@ bool SnapshotWriter::Step(size_t budget_bytes, std::string& out) {
   out.append(side_);
   side_.clear();
   if (side_.capacity() > 4 * budget_bytes) side_.shrink_to_fit();
-  if (!WriteHeld(end, out)) return true;
+  if (!WriteRemoved(end, out)) return true;
   while (part_ < parts_.size()) {
     const Part& part = parts_[part_];
     for (size_t page = 0; !position_.AtEnd(); ++page) {
@@ -212,7 +227,7 @@ bool SnapshotWriter::Step(size_t budget_bytes, std::string& out) {
         } else if (large) {
           Borrow(part, record);
         } else {
-          Serialize(part, record, out);
+          Serialize(NumberOf(part, *record), record, out);
         }
       });
       if (!WriteHeld(end, out) || !whole_page) return true;
@@ -238,6 +253,8 @@ void SnapshotWriter::Abort() {
     if (held.content != nullptr) held.content->Free();
   }
   held_.clear();
+  for (const Removed& one : removed_) Record::Free(*one.heap, one.record);
+  removed_.clear();
   borrowed_ = nullptr;
   unwritten_ = {};
   held_from_ = 0;

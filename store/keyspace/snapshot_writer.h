@@ -5,12 +5,15 @@
 // Begin raises the epoch. That is the cut: a record with an older epoch belongs to the snapshot and
 // is not serialized yet. A record with the current epoch was serialized, or was made after the cut.
 // A walk visits the databases of the cut in hash order and serializes old records. A write that
-// will change or remove an old record serializes it first, into a side buffer for the next step.
+// will change an old record serializes it first, into a side buffer for the next step.
 // So:
 //
 // - Every record of the cut appears exactly once, in its state at the cut.
 // - A write pays for the one record that it changes, never for its neighbours. Marking whole pages
 //   would be cheaper, but then one write could have to serialize 27 values of 64 MiB.
+// - A removed record is not serialized at once, but waits for a step, which frees it. Expiry and
+//   the removal of another shard's slots are much faster than the disk. They would fill the side
+//   buffer with gigabytes.
 // - Splits and merges of pages need no care. A record keeps its epoch wherever it moves, and the
 //   position of the walk is a hash.
 // - A collection is shared (store/tree/collection.h) when the walk or a write meets it, and written
@@ -62,10 +65,12 @@ class SnapshotWriter {
   bool Step(size_t budget_bytes, std::string& out);
   void Abort();
 
-  // A database calls this before it changes or removes one of its records.
+  // A database calls this before it changes one of its records.
   void BeforeChange(const Database& database, Record* record) {
     if (running_ && record->epoch() != epoch_) Save(database, record);
   }
+  // Takes over a record that has left its database, and frees it now or when it is written.
+  void Dispose(Database& database, Record* record);
   // The walk goes on in `to`, and still writes the old records of `range` as staged ones.
   void BeforeAbsorb(const Database& staged, const Database& to, SlotRange range);
   // Whether the walk still needs a database that was dropped from the keyspace.
@@ -97,9 +102,16 @@ class SnapshotWriter {
     std::vector<std::string> pieces{};
   };
 
+  struct Removed {
+    Record* record;
+    RecordHeap* heap;
+    uint8_t number;  // of its database at the cut
+  };
+
+  [[nodiscard]] const Part& PartOf(const Database& database) const;
   [[nodiscard]] uint8_t NumberOf(const Part& part, const Record& record) const;
   void Save(const Database& database, Record* record);
-  void Serialize(const Part& part, Record* record, std::string& out);
+  void Serialize(uint8_t number, Record* record, std::string& out);
   // Holds a large string without copying its value. Nothing else may be held.
   void Borrow(const Part& part, Record* record);
   // Ends the use of the borrowed record.
@@ -108,6 +120,8 @@ class SnapshotWriter {
   bool WriteHeld(size_t end, std::string& out);
   // The same for the first held value alone, which is a string.
   bool WriteHeldString(size_t end, std::string& out);
+  // Like WriteHeld, and then the same for the removed records.
+  bool WriteRemoved(size_t end, std::string& out);
   void ForgetEpochs(std::span<const std::unique_ptr<Database>> databases);
 
   bool running_ = false;
@@ -118,6 +132,7 @@ class SnapshotWriter {
   size_t part_ = 0;                    // of the walk
   Database::Position position_;
   std::string side_;  // the header, and small strings that writes saved
+  std::deque<Removed> removed_;
   std::deque<Held> held_;
   uint64_t held_from_ = 0;  // the position in the first one
   // If not null, the first held string is written from this record, and has `unwritten_` left.

@@ -87,6 +87,32 @@ TEST_F(DividingStore, ARunningSnapshotKeepsTheKeysThatAreRemovedMeanwhile) {
   EXPECT_EQ(machine.KeyCount(0), kKeys + 1 - lower_keys_);
 }
 
+TEST_F(DividingStore, RemovedKeysDoNotEnlargeTheStepsOfARunningSnapshot) {
+  constexpr size_t kStepBytes = 5000;
+  const std::string value(1000, 'v');
+  for (int i = 0; i < 500; ++i) {
+    store_.Bytes({"SET", "{b}" + std::to_string(i), value});
+    store_.Bytes({"SET", "{a}" + std::to_string(i), value, "PX", "10"});
+  }
+  Machine& machine = store_.machine();
+  const uint64_t digest = machine.Digest();
+  std::string bytes;
+  machine.BeginSnapshot();
+  machine.SnapshotStep(1, bytes);
+  store_.ApplyGroup(whole_, upper_);
+  store_.ApplyGroup(upper_);
+  Advance(20);
+  while (machine.group().sweeps() || machine.next_deadline()) store_.Pulse();
+  for (bool more = true; more;) {
+    const size_t before = bytes.size();
+    more = machine.SnapshotStep(kStepBytes, bytes);
+    ASSERT_LT(bytes.size() - before, kStepBytes + 2 * value.size());
+  }
+  Machine loaded;
+  ASSERT_TRUE(Load(loaded, bytes, Index(1)).ok());
+  EXPECT_EQ(loaded.Digest(), digest);
+}
+
 TEST_F(DividingStore, ANewGroupKnowsTheOldOneInTheseGoldenBytes) {
   store_.ApplyGroup(whole_, upper_);
   store_.ApplyGroup(upper_);
