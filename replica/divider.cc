@@ -44,7 +44,9 @@ void Divider::DecideIfDue() {
   if (machine.migration().active()) obstacle = "a slot migration runs";
   if (machine.group().own.retired) obstacle = "the shard is retired";
   if (obstacle == nullptr && core.FoundersHaveCut()) {
-    core.ProposeGive();
+    // Epoch 1 with all slots would never count as the last shard (store::GroupState::IsLast).
+    const bool keeps_slots = core.configuration().group.division->range == kNoSlots;
+    core.ProposeGive(keeps_slots ? 1 : 0);
   } else if (obstacle != nullptr ||
              member_.now.boot_us - *waits_since_ >= member_.options.division_timeout_us) {
     member_.Tell("division-given-up",

@@ -167,9 +167,6 @@ Result<disk::MadeState> MakeCleanBreak(RestoreSource source, const RestoreTarget
                 .epoch = other_shard ? 0 : old.own.epoch,
                 .slots = old.own.slots,
                 .rejoining = FirstStage(source, target, old.IsSharded() || target.branch)};
-  // A copy leaves empty shards behind, so it is the last one (store::GroupState::IsLast).
-  if (made.group.rejoining != Rejoining::kAsks && !old.others.empty() && old.own.slots.Covers({}))
-    ++made.group.epoch;
   if (made.group.Waits()) {
     made.group.generation = other_shard ? 0 : old.own.generation();
     made.seeds = SeedsIn(old, source.cluster_id);

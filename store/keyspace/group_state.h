@@ -67,7 +67,8 @@ struct GroupState {
   uint16_t sweep = kLastHashSlot + 1;
 
   [[nodiscard]] bool InUse() const { return own.epoch != 0 || child.has_value(); }
-  // All other shards are retired, so this one is an ordinary cluster again.
+  // All other shards are retired, so this one is an ordinary cluster again. A shard that was
+  // configured with all slots has epoch 1, and keeps the rules of a sharded cluster.
   [[nodiscard]] bool IsLast() const {
     return own.epoch > 1 && !child && own.slots.Covers({}) &&
            std::ranges::all_of(others, [](const auto& other) { return other.second.retired; });

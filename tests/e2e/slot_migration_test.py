@@ -166,6 +166,14 @@ class SlotMigration(unittest.TestCase):
                         "--members", "7", "--cluster-id", str(empty["cluster_id"]), "--shard", empty["group"]],
                        check=True, capture_output=True)
 
+    def test_a_shard_that_never_had_slots_leaves_an_ordinary_cluster(self):
+        cluster = self.start(shards=1)
+        cluster.divide(1, cluster.add_learners(1, 1), "EMPTY", "FORCE")
+        cluster.settle(2)
+        self.refuses("CROSSSLOT", 1, "MSET", "a", 1, "b", 2)
+        self.tool("rebalance", 1, "--drain", 2, "--retire")
+        self.assertEqual(cluster.ask(1, "MSET", "a", 1, "b", 2), "OK")
+
     def test_every_shard_needs_the_feature_level(self):
         cluster = self.cluster = self.enterContext(Groups(SERVER, first=3, size=1, start=False))
         cluster.start(3, "--feature-level-max", "9")
