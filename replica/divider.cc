@@ -27,11 +27,9 @@ void ApplyWithoutCommands(store::Machine& machine, const raft::Entry& entry) {
   machine.ApplyGroup(entry.index, std::move(own), std::move(child));
 }
 
-// The cut must be applied, because an import may have begun right before it.
 bool Divider::MayDecide() const {
-  return member_.core.MayDecideDivision() &&
-         !member_.core.configuration().group.division->IsMigration() &&
-         member_.machine.applied() >= member_.core.configuration_index();
+  return MayDecideCut(member_.core, member_.machine) &&
+         !member_.core.configuration().group.division->IsMigration();
 }
 
 void Divider::DecideIfDue() {

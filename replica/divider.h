@@ -13,6 +13,12 @@ namespace kvorum::replica {
 // Applies a no-op or a configuration.
 void ApplyWithoutCommands(store::Machine& machine, const raft::Entry& entry);
 
+// Whether this leader may append GIVE or KEEP. The cut must be applied, because the decision
+// depends on the entries right before it.
+[[nodiscard]] inline bool MayDecideCut(const raft::Core& core, const store::Machine& machine) {
+  return core.MayDecideDivision() && machine.applied() >= core.configuration_index();
+}
+
 class Divider {
  public:
   explicit Divider(const Context& member) : member_(member) {}

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "disk/files.h"
+#include "replica/divider.h"
 #include "replica/limits.h"
 #include "server/node/capacity/room.h"
 #include "server/node/execute/batches.h"
@@ -248,8 +249,7 @@ void SlotSender::Close() {
 void SlotSender::Decide(const Job* job) {
   replica::Member& member = around_.member();
   store::Machine& machine = around_.machine();
-  if (!member.core().MayDecideDivision() || member.applied() < member.core().configuration_index())
-    return;
+  if (!replica::MayDecideCut(member.core(), machine)) return;
   if (!run_ || job == nullptr || job->must_cancel) {
     EndRun();
     return member.ProposeKeep();
