@@ -109,4 +109,9 @@ struct SlotSet {
   friend bool operator==(const SlotSet&, const SlotSet&) = default;
 };
 
+// Names a shard in metrics and tables. `slots` is its SlotSet::Text.
+[[nodiscard]] inline std::string ShardLabel(const std::string& slots, const std::string& id) {
+  return slots.empty() ? "empty-" + id : slots;
+}
+
 }  // namespace kvorum

@@ -18,7 +18,7 @@ int64_t ZeroIfNoLimit(uint64_t limit) { return limit == store::kNoLimit ? 0 : Si
 
 template <typename AnyShard>
 std::string LabelOfShard(const AnyShard& shard) {
-  return shard.slots.empty() ? "empty-" + disk::Hex16(shard.branch.value()) : shard.slots.Text();
+  return ShardLabel(shard.slots.Text(), disk::Hex16(shard.branch.value()));
 }
 
 }  // namespace

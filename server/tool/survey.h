@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "base/slots.h"
 #include "server/tool/remote.h"
 
 namespace kvorum::server {
@@ -44,7 +45,7 @@ struct ShardStatus {
   [[nodiscard]] int FailuresTolerated() const;
   // The highest value of a field among the nodes.
   [[nodiscard]] uint64_t Highest(const std::string& field) const;
-  [[nodiscard]] std::string Label() const { return slots.empty() ? "empty-" + id : slots; }
+  [[nodiscard]] std::string Label() const { return ShardLabel(slots, id); }
   [[nodiscard]] std::string Name() const {
     return "shard " + id + (slots.empty() ? " (no slots)" : " (slots " + slots + ")");
   }
