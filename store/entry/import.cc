@@ -251,7 +251,7 @@ static_assert(ValidRows(kPieceRows));
 std::span<const CommandRow> ReplicaOfCommands() { return kRows; }
 std::span<const CommandRow> ImportCommands() { return kPieceRows; }
 
-std::string_view ImportRefusal(Argv argv, const std::vector<std::string>& answers) {
+std::string_view ReadinessRefusal(Argv argv, const std::vector<std::string>& answers) {
   const auto any = [&answers](const std::string& word) {
     return std::ranges::count(answers, "+" + word + "\r\n") > 0;
   };

@@ -57,6 +57,6 @@ void AppendImportStep(std::string& steps, uint64_t place, uint8_t database, Argv
 // With several shards, REPLICAOF first goes to each with this argument, which changes nothing.
 inline constexpr std::string_view kImportQuestion = "readiness";
 // The error for the REPLICAOF `argv` after these replies, or "".
-[[nodiscard]] std::string_view ImportRefusal(Argv argv, const std::vector<std::string>& answers);
+[[nodiscard]] std::string_view ReadinessRefusal(Argv argv, const std::vector<std::string>& answers);
 
 }  // namespace kvorum::store

@@ -109,7 +109,7 @@ class ShardBroadcast::Change {
       if (IsError(answer)) return answer.substr(1, answer.size() - 3);
     }
     const std::vector<std::string_view> argv(request_.argv.begin(), request_.argv.end());
-    return std::string(store::ImportRefusal(argv, answers));
+    return std::string(store::ReadinessRefusal(argv, answers));
   }
 
   void RunHere() {
