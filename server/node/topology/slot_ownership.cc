@@ -12,7 +12,7 @@ SlotOwner SlotOwnership::ForAdmission(uint16_t slot) const {
   const store::GroupRecord* const owner = map_.OwnerOf(slot);
   // The source may already redirect its clients to this shard.
   const std::optional<store::Arrival>& arrival = around_.machine().migration().arrival;
-  if (arrival && arrival->IsReady() && arrival->range().Has(slot) &&
+  if (AwaitsSlots() && arrival->range().Has(slot) &&
       (owner == nullptr || !arrival->IsDecidedBy(*owner)))
     return {SlotOwner::Kind::kFrozen};
   if (owner != nullptr && owner->branch != map_.branch())
