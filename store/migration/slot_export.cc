@@ -133,7 +133,7 @@ void SlotExport::Walk(size_t slice_bytes) {
   walks_ = false;
 }
 
-// It may stop within the page, whose values may all be large.
+// The walk may stop within the page, whose values may all be large.
 bool SlotExport::WalkPage(const Database& database) {
   absl::InlinedVector<std::pair<uint64_t, const Record*>, kPageRecords> page;
   Database::Position next{slot_, hash_};

@@ -10,7 +10,7 @@
 
 namespace kvorum::judge {
 
-// What differs at the target afterwards, or "".
+// Describes the difference at the target afterwards, or "".
 std::string CompareMigrated(const Sequence& sequence, uint64_t seed);
 
 }  // namespace kvorum::judge

@@ -62,7 +62,7 @@ raft::Configuration Rejoin::Placed() const {
   return next;
 }
 
-// It has given its slots away, and has not lost them to others.
+// This shard has given its slots away, and has not lost them to others.
 bool Rejoin::IsDrained() const {
   const raft::Group& group = members().group;
   const auto own = Known().extract(group.branch);
