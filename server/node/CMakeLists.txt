@@ -2,7 +2,7 @@
 set(KVORUM_HOT_SOURCES "^(session|dispatch|execute|push)/")
 kvorum_library(node
   SOURCES
-    admission.cc node.cc
+    admission.cc node.cc node_peers.cc
     dispatch/abandoned.cc dispatch/dispatcher.cc dispatch/farewell.cc dispatch/input.cc
     dispatch/ownership_changes.cc dispatch/route.cc dispatch/router.cc dispatch/slot_gate.cc
     edits/edit_tracker.cc edits/file_edits.cc

@@ -1,0 +1,146 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Passes the messages of other nodes to the components that they are for.
+#include <algorithm>
+#include <utility>
+#include <variant>
+
+#include "server/config/cluster_nodes.h"
+#include "server/node/node_parts.h"
+
+namespace kvorum::server {
+
+// One handler for each kind of message, so that a kind without one does not compile.
+struct Node::PeerHandlers {
+  Node& node;
+  Parts& parts;
+  NodeId from;
+  Branch branch;
+  // Terms and indexes of some messages mean nothing in another group's log.
+  bool own_group;
+  bool plausible = true;
+
+  void operator()(raft::Message& message) {
+    if (own_group) plausible = node.member_.Receive(from, std::move(message));
+  }
+  void operator()(Forward& forward) {
+    if (own_group) parts.guests.OnForward(from, std::move(forward));
+  }
+  void operator()(const ForwardClose& close) {
+    if (own_group) parts.guests.OnClose(from, close.client);
+  }
+  void operator()(const StateDigest& digest) {
+    if (own_group) parts.watch.OnDigest(from, digest);
+  }
+  void operator()(const FeatureAbility& ability) {
+    if (own_group) node.member_.PeerCan(from, ability.level);
+    const bool is_member = own_group && node.member_.core().configuration().Contains(from);
+    if (is_member) parts.feature.OnAbility(from, ability.level);
+    if (std::min(ability.level, node.machine().options().level_known) < store::kRejoinLevel) return;
+    parts.groups.SetReports(from, true);
+    if (!is_member) parts.search.OnQuestion(from, branch);
+  }
+  void operator()(const UpgradeHold& hold) {
+    if (own_group) (void)parts.feature.SetHold(hold);  // the sender repeats it
+  }
+  void operator()(const LastBackup& report) { parts.backup_time.OnReport(report); }
+  void operator()(SlotPiece& piece) { parts.slot_receiver.OnPiece(from, std::move(piece)); }
+  void operator()(const SlotAck& ack) { parts.slot_sender.OnAck(ack); }
+  void operator()(const KeyUses& uses) {
+    if (own_group) parts.uses.OnKeyUses(from, uses);
+  }
+  void operator()(SilentNodes& report) {
+    if (own_group) parts.liveness.OnReport(from, std::move(report));
+  }
+  void operator()(const SnapshotNotice& /*notice*/) {
+    if (own_group) node.member_.PeerTakesSnapshot();
+  }
+  void operator()(const LinkProbe& probe) {
+    if (own_group) parts.link_check.OnProbe(from, probe);
+  }
+  void operator()(const VoteWish& wish) {
+    if (own_group) parts.auto_members.OnWish(from, wish);
+  }
+  void operator()(ForwardReply& reply) { parts.carrier.OnReply(from, std::move(reply)); }
+  void operator()(Published& published) {
+    if (!own_group) published.seen = Index();
+    parts.notifications.pubsub().Publish(std::move(published));
+  }
+  void operator()(const SubscriberQuery& query) {
+    parts.notifications.subscribers().OnQuery(from, query);
+  }
+  void operator()(SubscriberReport& report) {
+    plausible = parts.notifications.subscribers().OnReport(from, std::move(report));
+  }
+  void operator()(EntryMessage& arrived) {
+    if (auto message = parts.notifications.far().Receive(from, branch, std::move(arrived)))
+      parts.notifications.pubsub().Publish(std::move(*message));
+  }
+  void operator()(const NewAddress& address) {
+    if (own_group) parts.own_address.OnNewAddress(from, address);
+  }
+  void operator()(const RivalAddress& rival) {
+    if (const auto address = ParseAddress(NodeId(), rival.text)) parts.rivals.Suspect({*address});
+  }
+  void operator()(const ShardMap& map) {
+    parts.groups.SetReports(from, true);
+    parts.search.OnAnswer(from, branch, map);
+  }
+  void operator()(SplitRiskReport& report) {
+    if (own_group) parts.risks.OnReport(from, std::move(report));
+  }
+  void operator()(const Fence& fence) {
+    const bool is_answer = fence.done && fence.asker == node.config().node_id;
+    is_answer ? parts.relay.OnFenced(fence) : parts.fences.OnFence(from, fence);
+  }
+  void operator()(const TlsPorts& ports) {
+    parts.neighbours.AnnouncedTls(from, ports);
+    parts.search.OnLink(from);
+  }
+  void operator()(const Busy& busy) {
+    node.member_.PeerBusy(from, busy.term, busy.commit);
+    parts.groups.Heard(from);
+  }
+  void operator()(const OnBranch& /*on*/) {}  // the link has noted it
+  void operator()(const GroupNews& news) {
+    if (!parts.search.OnNews(from, branch, news)) return;
+    if (news.records.empty()) parts.gossip.TellStranger(from);
+    for (const store::GroupRecord& record : news.records)
+      parts.ownership_changes.HeardOf(record.branch);
+    if (parts.groups.OnNews(from, branch, news)) node.FollowHosts();
+  }
+  void operator()(Relayed& relayed) {
+    parts.relay_host.OnCommands(from, std::move(relayed.forward));
+  }
+  void operator()(const RelayLeft& left) { parts.relay_host.OnLeft(from, left); }
+  void operator()(RelayReplies& replies) { parts.relay.OnReplies(from, std::move(replies)); }
+};
+
+bool Node::OnPeer(NodeId from, PeerMessage message, Now arrived, Branch branch) {
+  TellTime(arrived);
+  parts_->liveness.Heard(from);
+  if (std::holds_alternative<raft::Message>(message)) parts_->groups.AdoptIfNew(branch);
+  if (branch != parts_->groups.branch()) parts_->ownership_changes.HeardOf(branch);
+  PeerHandlers handlers{*this, *parts_, from, branch, branch == parts_->groups.branch()};
+  if (handlers.own_group) parts_->fences.Heard(from);
+  std::visit(handlers, message);
+  return handlers.plausible;
+}
+
+Busy Node::WhenBusy() const {
+  const raft::Core& core = member_.core();
+  const bool understood = machine().feature_level() >= store::kCorrectedLevel;
+  return understood && core.IsLeader() ? Busy{core.term(), core.commit()} : Busy{};
+}
+
+void Node::OnLinkReset(NodeId peer) {
+  member_.PeerLost(peer);
+  parts_->carrier.OnLinkReset(peer);
+  parts_->guests.OnLinkReset(peer);
+  parts_->gossip.OnLinkReset(peer);
+  parts_->relay.OnLinkReset(peer);
+  parts_->relay_host.OnLinkReset(peer);
+  parts_->notifications.subscribers().OnLinkReset(peer);
+}
+
+}  // namespace kvorum::server
