@@ -57,7 +57,7 @@ constexpr ToolCommand kCommands[] = {
      ExportRdb},
     {"verify", 1, "--history= ", Target::kFiles, VerifySource},
     {"migrate", 2,
-     "--yes --compare= --from-tls --from-cacert= --from-cert= --from-key= --from-sni= "
+     "--yes --force --compare= --from-tls --from-cacert= --from-cert= --from-key= --from-sni= "
      "--from-tls-verify= --from-user= ",
      Target::kNode, Migrate},
     {"log", 1, "--match= --index= --history= ", Target::kFiles, ListCommands},

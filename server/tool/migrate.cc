@@ -52,7 +52,8 @@ class Migration {
         target_(Credentials::From(arguments), arguments.words[1]),
         from_(std::move(from)),
         keys_to_compare_(keys_to_compare),
-        confirmed_(arguments.options.contains("--yes")) {}
+        confirmed_(arguments.options.contains("--yes")),
+        forced_(arguments.Has("--force")) {}
 
   Status Run() {
     std::cout << "1. Checking " << from_.host << ':' << from_.port << std::endl;
@@ -65,7 +66,7 @@ class Migration {
     std::cout << "2. Replicating; clients keep using Redis" << std::endl;
     Status status = Replicate();
     if (status.ok()) status = InSync([this] { return CompareValues(); });
-    if (status.ok()) WarnOfMemory();
+    if (status.ok()) status = CheckMemory();
     if (status.ok()) status = Confirm();
     if (status.ok()) status = InSync([] { return Status::Ok(); });
     return status.ok() ? CutOver() : status;
@@ -91,17 +92,25 @@ class Migration {
     return status.ok() ? target_.FindKvorumLeaders() : status;
   }
 
-  // No refusal, because a full cache is meant to evict.
-  void WarnOfMemory() {
+  [[nodiscard]] bool HasShards() const { return from_cluster_ || target_.servers().size() > 1; }
+
+  // From one server into one shard it only warns, because scripts for release 0.4.0 lack --force.
+  Status CheckMemory() {
     auto shards = target_.Infos("memory");
     for (size_t i = 0; shards.ok() && i < shards.value().size(); ++i) {
       InfoFields& shard = shards.value()[i];
       const uint64_t most = resp::ParseUnsigned(shard["maxmemory"]).value_or(0);
       if (most == 0 || resp::ParseUnsigned(shard["used_memory"]) <= most) continue;
-      std::cerr << "warning: " << target_.servers()[i].address << " has " << shard["used_memory"]
-                << " bytes, and its maxmemory is " << most
-                << ". After the cutover it evicts keys or refuses writes\n";
+      const std::string excess = target_.servers()[i].address + " has " + shard["used_memory"] +
+                                 " bytes, and its maxmemory is " + std::to_string(most) +
+                                 ", so it would evict keys or refuse writes after the cutover";
+      if (HasShards() && !forced_) {
+        return {StatusCode::kInvalid,
+                excess + ". Kvorum keeps replicating. Raise maxmemory, or add --force"};
+      }
+      std::cerr << "warning: " << excess << '\n';
     }
+    return Status::Ok();
   }
 
   Status Replicate() {
@@ -121,8 +130,7 @@ class Migration {
       Status status = CheckBothEnds();
       if (status.ok()) status = CatchUp(kSyncPatience);
       if (status.ok()) status = step();
-      const bool may_pass =
-          (from_cluster_ || target_.servers().size() > 1) && status.code() != StatusCode::kCorrupt;
+      const bool may_pass = HasShards() && status.code() != StatusCode::kCorrupt;
       if (status.ok() || !may_pass || steady_clock::now() - worked_at_ > kFailoverPatience)
         return status;
       if (std::exchange(shown, status.message()) != status.message())
@@ -260,6 +268,7 @@ class Migration {
   NodeAddress from_;
   uint64_t keys_to_compare_;
   bool confirmed_;
+  bool forced_;
 };
 
 }  // namespace

@@ -197,7 +197,7 @@ The third form writes the source's keys to a running cluster.
      .synopsis =
          R"(       kvorum-tool migrate <Redis host:port> <host:port> [--yes] [--compare KEYS]
                    [--from-user NAME] [--from-tls] [--from-cacert FILE] [--from-sni NAME]
-                   [--from-cert FILE --from-key FILE] [--from-tls-verify MODE]
+                   [--from-cert FILE --from-key FILE] [--from-tls-verify MODE] [--force]
 )",
      .details = R"(Checks Redis, replicates from it, asks for confirmation, pauses its writes, and
 cuts over. The options with "from" are for Redis, whose password is read from
@@ -205,6 +205,7 @@ FROM_PASSWORD. The nodes need their own masterauth and tls-replication.
 For a Redis Cluster, name any of its nodes.
     --yes           do not ask before the cutover
     --compare KEYS  compare so many values in each database, or all; 100000 by default
+    --force         cut over although a shard is above its maxmemory
 )",
      .connects = true},
     {.command = "log",

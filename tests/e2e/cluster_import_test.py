@@ -63,10 +63,10 @@ class ClusterImport(unittest.TestCase):
     def await_error(self, text):
         wait_until(lambda: any(text in state.get("import_error", "") for state in self.states()), text)
 
-    def begin_tool(self, source):
+    def begin_tool(self, source, *options):
         tool, command, target = self.cluster.tool_line("migrate", 1)
         process = self.enterContext(subprocess.Popen(
-            [tool, command, f"127.0.0.1:{source.port}", target], text=True,
+            [tool, command, f"127.0.0.1:{source.port}", target, *options], text=True,
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT))
         self.addCleanup(process.kill)
         return process
@@ -146,6 +146,18 @@ class ClusterImport(unittest.TestCase):
         self.assertEqual(info(nodes[1], "stats")["sync_full"], "2", "one for each shard")
         nodes[1]("FUNCTION", "LOAD", LIBRARY)
         self.assertIn("different functions", self.begin_tool(nodes[0]).communicate(timeout=60)[0])
+
+    def test_the_tool_cuts_over_above_maxmemory_only_by_force(self):
+        redis = self.enterContext(Redis())
+        redis("SET", "a", "x" * 3_000_000)
+        self.start(shards=2)
+        self.client("CONFIG", "SET", "maxmemory", "2mb")
+        tool = self.begin_tool(redis, "--yes")
+        self.assertIn("Raise maxmemory", tool.communicate(timeout=60)[0])
+        self.assertEqual(tool.returncode, 1)
+        self.assertEqual(redis("SET", "b", 1), "OK")
+        self.cut_over(self.begin_tool(redis, "--force"))
+        self.assertEqual(differences(redis.client, self.client), [])
 
     def test_one_redis_goes_into_two_shards(self):
         redis = self.enterContext(Redis())
