@@ -76,7 +76,7 @@ class Rebalancing {
       if (leader == nullptr) return NotYet("a leader of " + shard.Name());
       if (leader->Number("feature_level") < store::kMigrationLevel)
         return Refusal(shard.Name() + " lacks feature level 10: finish the upgrade first");
-      if (leader->Number("slot_migration_jobs") > 0)
+      if (leader->Number("slot_migration_jobs") > 0 && !arguments_.Has("--dry-run"))
         return NotYet(leader->raft.at("slot_migration"));
       ids_.push_back(shard.id);
       slots += slots_.emplace_back(OwnSlotsOf(*leader)).size();
@@ -119,6 +119,7 @@ class Rebalancing {
     if (drained == ids_.size()) return job_.AskForShard("--drain");
     std::vector<SlotSet> after = slots_;
     moves_ = PlanMoves(after, weights, drained);
+    WarnOfRunningJobs();
     std::cout << (moves_.empty() ? "Plan: nothing to move.\n" : "Plan:\n");
     for (const SlotMove& move : moves_) {
       std::cout << "  move " << Describe(SlotSet::Of(move.range)) << " from shard "
@@ -133,6 +134,15 @@ class Rebalancing {
     if (arguments_.Has("--force") || (moves_.empty() && !drained)) return Status::Ok();
     const Status status = CheckSharedState();
     return status.ok() ? CheckMemory() : status;
+  }
+
+  // Only a dry run meets them.
+  void WarnOfRunningJobs() const {
+    for (const ShardStatus& shard : job_.shards()) {
+      if (shard.Leader()->Number("slot_migration_jobs") == 0) continue;
+      std::cerr << "warning: the plan does not include the migration of "
+                << shard.Leader()->raft.at("slot_migration") << '\n';
+    }
   }
 
   void WarnOfUndoData(const ShardStatus& shard) {

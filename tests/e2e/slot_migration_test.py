@@ -124,6 +124,7 @@ class SlotMigration(unittest.TestCase):
                             "another job": f"0 9 NODE {other} SLOTSRANGE 3000 4000 NODE {other}"}.items():
             self.refuses(text, 1, "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", *words.split())
         cluster.await_job(1, "copying")
+        self.assertIn("does not include the migration of slots 3300", self.tool("rebalance", 1, "--dry-run"))
         self.refuses("is receiving", 2, "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", 9000, 9000, "NODE", own)
         self.assertEqual(cluster.ask(1, "CLUSTER", "CANCELSLOTMIGRATIONS"), "OK")
         self.assertEqual([job["state"] for job in cluster.jobs(1)], ["cancelled"])
