@@ -78,8 +78,7 @@ class Migration {
     for (const MigrationEnd::Server& master : source_.servers()) {
       if (Status status = CheckSource(source_.At(master)); !status.ok()) return status;
       if (!from_cluster_) continue;
-      const auto words = source_.At(master).Demand(0, {{"FUNCTION", "LIST", "WITHCODE"}});
-      if (words.ok()) libraries.emplace(words.value().begin(), words.value().end());
+      if (const auto words = FunctionsOf(source_.At(master))) libraries.insert(*words);
     }
     if (libraries.size() < 2) return Status::Ok();
     return {StatusCode::kInvalid,

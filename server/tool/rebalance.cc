@@ -4,6 +4,7 @@
 // a time, so a run that is interrupted leaves at most that one, which ends by itself.
 #include <algorithm>
 #include <iostream>
+#include <set>
 
 #include "resp/format.h"
 #include "server/config/first_groups.h"
@@ -151,15 +152,25 @@ class Rebalancing {
       std::cerr << "warning: undo-flush cannot undo this shard's flushes once it is retired\n";
   }
 
-  // Users, functions and settings do not move with the slots.
+  // Users, functions and settings do not move with the slots. The nodes report a difference only
+  // when it lasts, so the functions, which any client can load in one shard, are also read here.
   Status CheckSharedState() {
-    const auto rows = job_.TellLeader(job_.shards().front(), {"RAFT", "SHARDS"});
-    for (size_t i = 1; rows.ok() && i < rows.value().size(); ++i) {
-      if (rows.value()[i - 1] != "differs_in" || rows.value()[i] == "nothing") continue;
-      return Refusal("the shards differ in " + rows.value()[i] +
+    const auto refusal = [](const std::string& what) {
+      return Refusal("the shards differ in " + what +
                      ". Nothing has moved. Set them through a proxy port, or add --force");
+    };
+    const auto rows = job_.TellLeader(job_.shards().front(), {"RAFT", "SHARDS"});
+    if (!rows.ok()) return rows.status();
+    for (size_t i = 1; i < rows.value().size(); ++i) {
+      if (rows.value()[i - 1] == "differs_in" && rows.value()[i] != "nothing")
+        return refusal(rows.value()[i]);
     }
-    return rows.status();
+    std::set<std::multiset<std::string>> functions;
+    for (const ShardStatus& shard : job_.shards()) {
+      RoutedClient leader(job_.credentials(), shard.Leader()->address);
+      if (const auto words = FunctionsOf(leader)) functions.insert(*words);
+    }
+    return functions.size() < 2 ? Status::Ok() : refusal("functions");
   }
 
   // A shard with an eviction policy would make room by itself, and lose keys. What the sample has

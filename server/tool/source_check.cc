@@ -55,6 +55,12 @@ Result<InfoFields> InfoOf(RoutedClient& server, const std::string& section) {
   return fields;
 }
 
+std::optional<std::multiset<std::string>> FunctionsOf(RoutedClient& server) {
+  const auto words = server.Demand(0, {{"FUNCTION", "LIST", "WITHCODE"}});
+  if (!words.ok()) return std::nullopt;
+  return std::multiset<std::string>(words.value().begin(), words.value().end());
+}
+
 Status CheckSource(RoutedClient& source) {
   auto info = InfoOf(source);
   if (!info.ok()) return info.status();

@@ -4,6 +4,8 @@
 #pragma once
 
 #include <map>
+#include <optional>
+#include <set>
 #include <string>
 
 #include "server/tool/routed_client.h"
@@ -14,6 +16,9 @@ using InfoFields = std::map<std::string, std::string>;
 
 // An empty `section` asks for the default ones.
 Result<InfoFields> InfoOf(RoutedClient& server, const std::string& section = {});
+
+// The words of FUNCTION LIST, whose order differs between servers. Nothing: the server has refused.
+std::optional<std::multiset<std::string>> FunctionsOf(RoutedClient& server);
 
 // An error if the migration would lose data. A check that the ACL user may not make is a warning.
 Status CheckSource(RoutedClient& source);

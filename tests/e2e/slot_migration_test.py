@@ -152,6 +152,7 @@ class SlotMigration(unittest.TestCase):
                                + [("SET", key, "x" * 5_000_000) for key in ("{a}", "{b}")])
         self.assertIn("maxmemory", self.tool("rebalance", 1, "--drain", 1, code=1))
         cluster.ask(1, "FUNCTION", "LOAD", LIBRARY)
+        self.assertIn("differ in functions", self.tool("rebalance", 1, "--drain", 1, code=1))
         wait_until(lambda: cluster.groups(1)[1]["differs_in"] == "functions", "the comparison")
         self.assertIn("differ in functions", self.tool("rebalance", 1, "--drain", 1, code=1))
 
