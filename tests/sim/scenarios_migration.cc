@@ -226,6 +226,21 @@ void TargetLosesItsLastPiece(Lab& lab) {
   lab.Untap();
 }
 
+void SourceLosesItsGive(Lab& lab) {
+  ThreeShards shards(lab);
+  const NodeId source = shards.Leader(ThreeShards::kLow);
+  bool is_ready = false;
+  lab.Tap([&](NodeId from, NodeId, const server::PeerMessage& message) {
+    const auto* const ack = std::get_if<server::SlotAck>(&message);
+    is_ready |= ack != nullptr && ack->state == server::SlotAck::State::kReady;
+    return !is_ready || from != source || !std::holds_alternative<raft::Message>(message);
+  });
+  shards.Start(ThreeShards::kLow, ThreeShards::kHigh, kSlotOfB);
+  shards.Await(ThreeShards::kLow);
+  lab.Expect(shards.Leader(ThreeShards::kLow) != source, "another leader has moved the slot");
+  lab.Untap();
+}
+
 // One subscriber hears the source's leader late.
 void ScriptMessagesKeepTheirOrder(Lab& lab) {
   ThreeShards shards(lab);
@@ -299,6 +314,7 @@ constexpr Scenario kScenarios[] = {
      ScriptMessagesKeepTheirOrder},
     {268, "an answer to an earlier run does not end a handover", OldAnswerEndsNoHandover},
     {269, "the target's leader cannot commit the last piece", TargetLosesItsLastPiece},
+    {270, "the source's leader cannot commit its GIVE", SourceLosesItsGive},
 };
 
 }  // namespace
