@@ -191,6 +191,9 @@ void Core::BecomeLeader() {
 }
 
 void Core::OnPreVote(NodeId from, const PreVote& m) {
+  // A leader that asks for the next term has stopped leading. If it restarted before a reconnect
+  // was refused, this is the only evidence.
+  if (m.term > hard_state_.term && from == leader()) PeerUnreachable(from);
   const bool grant = m.term > hard_state_.term && log_.IsUpToDate(m.last_index, m.last_term) &&
                      now_ >= promise_until_ && !LeaderSeemsAlive() && MayVote();
   SendNow(from, PreVoteReply{grant ? m.term : hard_state_.term, grant});
