@@ -88,7 +88,8 @@ bool HashValue::RemoveExpiring(std::string_view name) {
 }
 
 std::optional<UnixMs> HashValue::NextDeadline() const {
-  if (expiring_ == nullptr) return std::nullopt;
+  // Only a malformed part leaves it empty.
+  if (expiring_ == nullptr || expiring_->size() == 0) return std::nullopt;
   return expiring_->first_deadline();
 }
 

@@ -78,6 +78,10 @@ class HashValue final : public CollectionOf<HashValue> {
   uint64_t Save(uint64_t from, size_t budget, std::string& out) const override;
   bool Load(std::string_view part) override;
   bool FinishLoad() override;
+  bool Extend(std::string_view part, bool is_first) override {
+    loading_ = !is_first;
+    return Load(part) && FinishLoad();
+  }
   void ShareTo(HashValue& copy);
   void FreeTrees();
 

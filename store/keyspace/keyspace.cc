@@ -25,7 +25,6 @@ Keyspace::Keyspace(const KeyHash& key_hash, ChangeFeed& feed)
       databases_(kDatabasesWithHidden) {}
 
 Keyspace::~Keyspace() {
-  unfinished_ = {};
   snapshot_.Abort();
   databases_.clear();
   dropped_.clear();
@@ -153,7 +152,7 @@ void Keyspace::Staging::Exchange() {
 
 // Without the arrays of slot tables, which end with the arrival. No key is evicted for them.
 size_t Keyspace::StagedBytes() const {
-  size_t bytes = unfinished_.content == nullptr ? 0 : unfinished_.content->MemoryBytes();
+  size_t bytes = 0;
   for (const auto& database : Databases(databases_).subspan(kFirstStagedDatabase)) {
     if (database != nullptr && database->size() > 0)
       bytes += database->MemoryBytes() - kSlots * sizeof(SlotTable);
@@ -176,7 +175,6 @@ void Keyspace::AdoptStaged() {
 
 void Keyspace::DropStaged() {
   for (size_t number = kFirstStagedDatabase; number < kDatabasesWithHidden; ++number) Drop(number);
-  unfinished_ = {};
   migration_.arrival.reset();
 }
 

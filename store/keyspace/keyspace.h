@@ -133,12 +133,6 @@ class Keyspace {
     ReplicationStream replication_;
     KeyObserver* observer_ = nullptr;
   };
-  // A collection whose parts are arriving. It is no state, but a cache of kPartsDatabase.
-  struct Unfinished {
-    std::string record;
-    OwnedCollection content;
-  };
-  [[nodiscard]] Unfinished& unfinished() { return unfinished_; }
   [[nodiscard]] size_t StagedBytes() const;
   // Both end the arrival.
   void AdoptStaged();
@@ -229,7 +223,6 @@ class Keyspace {
   bool merges_deadlines_ = false;
   KeyObserver* observer_ = nullptr;
   MigrationState migration_;
-  Unfinished unfinished_;
 };
 
 }  // namespace kvorum::store

@@ -10,11 +10,10 @@
 namespace kvorum::store {
 
 inline constexpr int kDatabases = 16;
-// While slots arrive, hidden databases follow the visible ones: one for the staged keys of each,
-// and one for the parts of an unfinished collection (store/migration/staging.h).
+// While slots arrive, hidden databases follow the visible ones: one for the staged keys of each
+// (store/migration/staging.h).
 inline constexpr size_t kFirstStagedDatabase = kDatabases;
-inline constexpr size_t kPartsDatabase = kFirstStagedDatabase + kDatabases;
-inline constexpr size_t kDatabasesWithHidden = kPartsDatabase + 1;
+inline constexpr size_t kDatabasesWithHidden = kFirstStagedDatabase + kDatabases;
 inline constexpr uint32_t kSlots = 16384;
 
 // The longest string value, whatever proto-max-bulk-len a node is configured with.

@@ -67,6 +67,10 @@ class ListValue final : public CollectionOf<ListValue> {
   uint64_t Save(uint64_t from, size_t budget, std::string& out) const override;
   bool Load(std::string_view part) override;
   bool FinishLoad() override { return !empty(); }
+  bool Extend(std::string_view part, bool is_first) override {
+    loading_ = is_first ? 0 : 1;
+    return Load(part) && FinishLoad();
+  }
   void ShareTo(ListValue& copy);
   void FreeTrees() { elements_.Free(heap()); }
 

@@ -12,6 +12,9 @@ namespace {
 constexpr size_t kStaleKeyBytes = 80;  // beside the key itself
 // A share holds only what changes later. It counts so that endless copies of one key overflow.
 constexpr size_t kMostShareBytes = size_t{1} << 20;
+// Beside their bytes, see SlotExport::Steps.
+constexpr size_t kStepWeight = 256;
+constexpr size_t kElementWeight = 64;
 
 }  // namespace
 
@@ -28,8 +31,8 @@ SlotExport::~SlotExport() { keyspace_.SetObserver(nullptr); }
 // ---- the queue
 
 SlotExport::Chunk& SlotExport::Tail() {
-  const bool has_room = !queue_.empty() && queue_.back().content == nullptr &&
-                        queue_.back().steps.size() < kPieceBytes;
+  const bool has_room =
+      !queue_.empty() && !queue_.back().parts && queue_.back().steps.weight < kPieceBytes;
   return has_room ? queue_.back() : queue_.emplace_back();
 }
 
@@ -44,13 +47,30 @@ void SlotExport::BeginStep(uint8_t database, std::string_view key) {
   PutString(body_, key);
 }
 
-void SlotExport::QueueStep(MigrationStep kind) {
-  Chunk& chunk = Tail();
-  PutU8(chunk.steps, static_cast<uint8_t>(kind));
-  PutString(chunk.steps, body_);
-  Count(chunk, body_.size());
+void SlotExport::AppendStep(MigrationStep kind, Steps& steps, size_t weight_per_byte) {
+  PutU8(steps.bytes, static_cast<uint8_t>(kind));
+  PutString(steps.bytes, body_);
+  steps.weight += kStepWeight + body_.size() * weight_per_byte;
   body_.clear();
   if (body_.capacity() > 4 * kPieceBytes) body_.shrink_to_fit();
+}
+
+void SlotExport::QueueStep(MigrationStep kind) {
+  Chunk& chunk = Tail();
+  Count(chunk, body_.size());
+  AppendStep(kind, chunk.steps);
+}
+
+void SlotExport::AppendPart(Parts& parts, size_t weight, Steps& steps) {
+  const Collection& content = *parts.content;
+  const size_t weight_per_byte = 1 + kElementWeight * content.size() / (content.DataBytes() + 1);
+  const bool is_first = parts.next == 0;
+  is_first ? (void)body_.append(parts.record) : BeginStep(parts.database, parts.key);
+  // Each part repeats the key.
+  parts.next =
+      content.Save(parts.next, std::max(weight / weight_per_byte, parts.key.size()), body_);
+  AppendStep(is_first ? MigrationStep::kCollection : MigrationStep::kCollectionPart, steps,
+             weight_per_byte);
 }
 
 void SlotExport::QueueRecord(uint8_t database, const Record& record) {
@@ -58,16 +78,21 @@ void SlotExport::QueueRecord(uint8_t database, const Record& record) {
   if (is_large && record.encoding() == Encoding::kRaw) return QueueLargeString(database, record);
   // A stale value is a change, and must not take the pace of the walk.
   Chunk& chunk = is_large && !walks_ ? queue_.emplace_back() : Tail();
-  const size_t before = chunk.steps.size();
-  AppendSnapshotRecord(chunk.steps, database, record);
-  Collection* const content = record.collection();
-  if (is_large && content != nullptr) {
-    chunk.content.reset(content->Share());
-    return Count(chunk, std::min(record.DataBytes(), kMostShareBytes));
+  const size_t before = chunk.steps.bytes.size();
+  if (record.is_string()) {
+    AppendSnapshotRecord(chunk.steps.bytes, database, record);
+    chunk.steps.weight += kStepWeight + chunk.steps.bytes.size() - before;
+  } else {
+    Parts parts{
+        database, std::string(record.key()), {}, OwnedCollection(record.collection()->Share())};
+    AppendSnapshotRecord(parts.record, database, record);
+    if (is_large) {
+      chunk.parts = std::move(parts);
+      return Count(chunk, std::min(record.DataBytes(), kMostShareBytes));
+    }
+    while (parts.next != Collection::kSaved) AppendPart(parts, kPieceBytes, chunk.steps);
   }
-  for (uint64_t from = 0; content != nullptr && from != Collection::kSaved;)
-    from = AppendSnapshotPart(chunk.steps, *content, from, kMaxSnapshotRecordBytes);
-  Count(chunk, chunk.steps.size() - before);
+  Count(chunk, chunk.steps.bytes.size() - before);
 }
 
 void SlotExport::QueueLargeString(uint8_t database, const Record& record) {
@@ -88,17 +113,16 @@ void SlotExport::QueueLargeString(uint8_t database, const Record& record) {
 SlotExport::Next SlotExport::next() const {
   if (queue_.empty()) return Next::kNothing;
   if (queue_.front().walked_bytes > 0) return Next::kCopy;
-  return queue_.size() > 1 || queue_.front().content != nullptr ? Next::kManyChanges
-                                                                : Next::kFewChanges;
+  return queue_.size() > 1 || queue_.front().parts ? Next::kManyChanges : Next::kFewChanges;
 }
 
-std::string SlotExport::Take() {
+SlotExport::Steps SlotExport::Take() {
   Chunk& chunk = queue_.front();
-  std::string steps = std::exchange(chunk.steps, {});
-  if (chunk.content != nullptr) {
-    chunk.next_part = AppendSnapshotPart(steps, *chunk.content, chunk.next_part, slice_bytes_);
-    if (chunk.walked_bytes > 0) copied_bytes_ += steps.size();
-    if (chunk.next_part != Collection::kSaved) return steps;
+  Steps steps = std::exchange(chunk.steps, {});
+  if (chunk.parts) {
+    AppendPart(*chunk.parts, slice_bytes_, steps);
+    if (chunk.walked_bytes > 0) copied_bytes_ += steps.bytes.size();
+    if (chunk.parts->next != Collection::kSaved) return steps;
   } else {
     copied_bytes_ += chunk.walked_bytes;
   }

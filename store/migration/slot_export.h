@@ -27,8 +27,14 @@ namespace kvorum::store {
 
 class SlotExport final : private KeyObserver {
  public:
-  // A piece ends with the step that reaches this size.
+  // A piece ends with the step that reaches this weight.
   static constexpr size_t kPieceBytes = size_t{128} << 10;
+  struct Steps {
+    std::string bytes{};
+    // The time to apply them, in bytes of a long string. Tiny keys and elements cost far more than
+    // their size, and the target's own writes wait behind them.
+    size_t weight = 0;
+  };
 
   // `keyspace` must outlive it.
   SlotExport(Keyspace& keyspace, SlotRange range, size_t most_backlog_bytes);
@@ -41,7 +47,7 @@ class SlotExport final : private KeyObserver {
   void Walk(size_t slice_bytes);
   void QueueStaleKeys();
   // The steps of the next piece. The queue must not be empty.
-  std::string Take();
+  Steps Take();
   // The body of the last piece, when the range is closed and IsDrained.
   [[nodiscard]] std::string Last() const;
 
@@ -57,10 +63,17 @@ class SlotExport final : private KeyObserver {
   [[nodiscard]] uint64_t walked_keys() const { return walked_keys_; }
 
  private:
+  // The rest of a collection.
+  struct Parts {
+    uint8_t database;
+    std::string key;
+    std::string record;  // its frame
+    OwnedCollection content;
+    uint64_t next = 0;
+  };
   struct Chunk {
-    std::string steps{};
-    OwnedCollection content{};  // its parts follow the steps
-    uint64_t next_part = 0;
+    Steps steps{};
+    std::optional<Parts> parts{};  // of a large collection, behind the steps
     size_t walked_bytes = 0;
     size_t backlog_bytes = 0;
   };
@@ -86,10 +99,13 @@ class SlotExport final : private KeyObserver {
   bool WalkPage(const Database& database);
   void QueueRecord(uint8_t database, const Record& record);
   void QueueLargeString(uint8_t database, const Record& record);
+  // Appends the step with a part of about `weight`.
+  void AppendPart(Parts& parts, size_t weight, Steps& steps);
   void QueueSettings();
   // Begins body_ for QueueStep.
   void BeginStep(uint8_t database, std::string_view key);
   void QueueStep(MigrationStep kind);
+  void AppendStep(MigrationStep kind, Steps& steps, size_t weight_per_byte = 1);
   Chunk& Tail();
   void Count(Chunk& chunk, size_t bytes);
 

@@ -21,31 +21,23 @@ class StepRunner {
 
   // Returns what has failed, or "".
   std::string Run(std::string_view steps) {
-    if (unfinished_.content == nullptr && !ReloadParts()) return failure_;
-    std::string_view of_unfinished = steps;
     for (Reader in(steps); !in.Done();) {
-      if (unfinished_.content == nullptr)
-        of_unfinished = steps.substr(steps.size() - in.remaining());
       const auto kind = static_cast<MigrationStep>(in.U8());
       const std::string_view body = in.String();
       if (!in.ok() || !Take(kind, body)) return failure_;
     }
-    if (unfinished_.content != nullptr) KeepParts(of_unfinished);
     return {};
   }
 
  private:
   bool Take(MigrationStep kind, std::string_view body) {
-    const bool is_part = kind == MigrationStep::kPart || kind == MigrationStep::kLastPart;
-    if (is_part != (unfinished_.content != nullptr)) return false;
     Reader in(body);
     switch (kind) {
       case MigrationStep::kRecord:
-        return TakeRecord(body);
-      case MigrationStep::kPart:
-        return unfinished_.content->Load(body);
-      case MigrationStep::kLastPart:
-        return unfinished_.content->Load(body) && FinishCollection();
+        return TakeString(body);
+      case MigrationStep::kCollection:
+        return BeginCollection(in);
+      case MigrationStep::kCollectionPart:
       case MigrationStep::kStringPart:
       case MigrationStep::kDelete:
       case MigrationStep::kExpireFields:
@@ -68,57 +60,40 @@ class StepRunner {
     if (!database.Load(record)) database.Put(record);
   }
 
-  bool TakeRecord(std::string_view body) {
+  bool TakeString(std::string_view body) {
     SnapshotRecord head;
-    if (!ReadSnapshotRecord(body, max_string_bytes_, head) || !Arrives(head.database, head.key))
+    if (!ReadSnapshotRecord(body, max_string_bytes_, head) || head.type != Type::kString ||
+        !Arrives(head.database, head.key))
       return false;
     Database& database = keyspace_.Open(head.database);
-    if (head.type == Type::kString) {
-      Store(database,
-            Record::Create(database.heap(), head.key, head.value, head.deadline, database.epoch()));
-      return true;
-    }
-    unfinished_.record = body;
-    unfinished_.content.reset(NewCollection(head.type, database.heap()));
-    return unfinished_.content != nullptr;
-  }
-
-  bool FinishCollection() {
-    SnapshotRecord head;
-    if (!unfinished_.content->FinishLoad() || !ReadSnapshotRecord(unfinished_.record, 0, head))
-      return false;
-    Database& database = keyspace_.Open(head.database);
-    Store(database, Record::Create(database.heap(), head.key, head.type,
-                                   unfinished_.content.release(), head.deadline, database.epoch()));
-    keyspace_.Drop(kPartsDatabase);
+    Store(database,
+          Record::Create(database.heap(), head.key, head.value, head.deadline, database.epoch()));
     return true;
   }
 
-  void KeepParts(std::string_view frames) {
-    const size_t size = std::min(size_t{32} << 10, max_string_bytes_);
-    Database& parts = keyspace_.Open(kPartsDatabase);
-    for (size_t at = 0; at < frames.size(); at += size)
-      parts.Set(std::to_string(parts.size()), {.text = frames.substr(at, size)}, std::nullopt);
+  bool BeginCollection(Reader& in) {
+    SnapshotRecord head;
+    if (static_cast<MigrationStep>(in.U8()) != MigrationStep::kRecord ||
+        !ReadSnapshotRecord(in.String(), 0, head) || !Arrives(head.database, head.key))
+      return false;
+    Database& database = keyspace_.Open(head.database);
+    OwnedCollection content(NewCollection(head.type, database.heap()));
+    if (content == nullptr || !content->Extend(in.Take(in.remaining()), /*is_first=*/true))
+      return false;
+    Store(database, Record::Create(database.heap(), head.key, head.type, content.release(),
+                                   head.deadline, database.epoch()));
+    return true;
   }
 
-  // After a snapshot was loaded.
-  bool ReloadParts() {
-    const Database* const parts = keyspace_.Get(kPartsDatabase);
-    std::string frames;
-    for (size_t number = 0; parts != nullptr && number < parts->size(); ++number) {
-      const Record* const record = parts->Find(std::to_string(number));
-      if (record == nullptr || !record->is_string()) return false;
-      Digits digits;
-      frames += record->Text(digits);
-      for (Reader in(frames);; in = Reader(frames)) {
-        const auto kind = static_cast<MigrationStep>(in.U8());
-        const std::string_view body = in.String();
-        if (!in.ok()) break;
-        if (kind == MigrationStep::kLastPart || !Take(kind, body)) return false;
-        frames.erase(0, frames.size() - in.remaining());
-      }
-    }
-    return frames.empty();
+  // `change` gets the key's collection, and returns whether the step was valid.
+  template <class Change>
+  static bool EditCollection(Database& database, std::string_view key, Change change) {
+    auto* const record = const_cast<Record*>(database.Find(key));
+    if (record == nullptr || record->is_string()) return false;
+    database.BeginEdit(record);
+    const bool is_valid = change(*record->collection());
+    database.EndEdit(record);
+    return is_valid;
   }
 
   bool ChangeKey(MigrationStep kind, Reader& in) {
@@ -127,9 +102,17 @@ class StepRunner {
     if (!in.ok() || !Arrives(number, key)) return false;
     Database& database = keyspace_.Open(number);
     if (kind == MigrationStep::kStringPart) return FillString(database, key, in);
-    if (kind == MigrationStep::kExpireFields) return ExpireFields(database, key, in.Varint());
-    database.Remove(key);
-    return true;
+    if (kind == MigrationStep::kDelete) {
+      database.Remove(key);
+      return true;
+    }
+    return EditCollection(database, key, [&](Collection& content) {
+      if (kind == MigrationStep::kCollectionPart)
+        return content.Extend(in.Take(in.remaining()), /*is_first=*/false);
+      if (!content.NextDeadline()) return false;
+      content.RemoveFirstExpired(in.Varint());
+      return true;
+    });
   }
 
   bool FillString(Database& database, std::string_view key, Reader& in) const {
@@ -150,16 +133,6 @@ class StepRunner {
     constexpr size_t kHugeBytes = size_t{16} << 20;
     if (at + part.size() == size && size < kHugeBytes)
       database.Put(database.Find(key)->CopyAs(database.heap(), key, database.epoch()));
-    return true;
-  }
-
-  static bool ExpireFields(Database& database, std::string_view key, size_t limit) {
-    auto* const record = const_cast<Record*>(database.Find(key));
-    if (record == nullptr || record->is_string() || !record->collection()->NextDeadline())
-      return false;
-    database.BeginEdit(record);
-    record->collection()->RemoveFirstExpired(limit);
-    database.EndEdit(record);
     return true;
   }
 
@@ -213,7 +186,6 @@ class StepRunner {
   Keyspace& keyspace_;
   size_t max_string_bytes_;
   Arrival& arrival_ = *keyspace_.migration().arrival;
-  Keyspace::Unfinished& unfinished_ = keyspace_.unfinished();
   Keyspace::Staging staging_{keyspace_};
   std::string failure_ = "got a malformed piece";
   std::vector<std::string_view> argv_;
@@ -245,7 +217,7 @@ std::string FinishArrival(Keyspace& keyspace, std::string_view body) {
   arrival.cut_version = Index(in.Varint());
   const uint64_t keys = in.Varint();
   const auto script_time = in.Fixed<int64_t>();
-  if (!in.Done() || keys != CountStagedKeys(keyspace) || keyspace.Get(kPartsDatabase) != nullptr)
+  if (!in.Done() || keys != CountStagedKeys(keyspace))
     return "has another number of keys than the source";
   keyspace.scripts().RaiseLastTime(script_time);
   arrival.header.job.Enter(MigrationJob::State::kHandingOver, keyspace.log_time());

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The target's end of a run. Its keys are *staged* in hidden databases, so commands, expiry and
-// eviction do not see them. They are state, and in snapshots. So are the parts of an unfinished
-// collection, as numbered strings in a database of their own.
+// eviction do not see them. They are state, and in snapshots. A large value is a staged key from
+// its first part on, and grows with each further one.
 #pragma once
 
 #include <string_view>

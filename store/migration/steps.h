@@ -15,14 +15,14 @@ namespace kvorum::store {
 // Append-only.
 enum class MigrationStep : uint8_t {
   kRecord = static_cast<uint8_t>(SnapshotKind::kRecord),
-  kPart = static_cast<uint8_t>(SnapshotKind::kPart),
-  kLastPart = static_cast<uint8_t>(SnapshotKind::kLastPart),
   kStringPart = 128,
   kDelete = 129,
   kFlush = 130,
   kExpireFields = 131,
   kCommand = 132,
   kSettings = 133,
+  kCollection = 134,
+  kCollectionPart = 135,
 };
 
 // Whether the write's result follows from its own keys, the time, its seed and the settings.

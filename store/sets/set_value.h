@@ -62,6 +62,10 @@ class SetValue final : public CollectionOf<SetValue> {
   uint64_t Save(uint64_t from, size_t budget, std::string& out) const override;
   bool Load(std::string_view part) override;
   bool FinishLoad() override { return !empty(); }
+  bool Extend(std::string_view part, bool is_first) override {
+    loading_ = !is_first;
+    return Load(part) && FinishLoad();
+  }
   void ShareTo(SetValue& copy);
   void FreeTrees() { members_.Free(heap()); }
 

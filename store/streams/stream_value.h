@@ -175,6 +175,10 @@ class StreamValue final : public CollectionOf<StreamValue> {
   uint64_t Save(uint64_t from, size_t budget, std::string& out) const override;
   bool Load(std::string_view part) override;
   bool FinishLoad() override { return loading_ >= kSavedTrees - 1; }
+  bool Extend(std::string_view part, bool is_first) override {
+    if (!is_first) loading_ = Reader(part).U8();
+    return Load(part);
+  }
   void ShareTo(StreamValue& copy);
   void FreeTrees();
 

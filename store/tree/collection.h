@@ -82,6 +82,9 @@ class Collection {
   // Call it after the last part. False: something is missing, or the collection is empty and must
   // not be.
   virtual bool FinishLoad() = 0;
+  // Like Load, but the collection is a valid value after each part. So it may be saved and loaded
+  // between two parts. After false, it may only be freed.
+  virtual bool Extend(std::string_view part, bool is_first) = 0;
 
  protected:
   [[nodiscard]] RecordHeap& heap() const { return RecordHeap::Of(this); }

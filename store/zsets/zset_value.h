@@ -94,6 +94,9 @@ class ZsetValue final : public CollectionOf<ZsetValue> {
   uint64_t Save(uint64_t from, size_t budget, std::string& out) const override;
   bool Load(std::string_view part) override;
   bool FinishLoad() override { return !empty(); }
+  bool Extend(std::string_view part, bool /*is_first*/) override {
+    return Load(part) && FinishLoad();
+  }
   void ShareTo(ZsetValue& copy);
   void FreeTrees();
 

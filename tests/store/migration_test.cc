@@ -75,6 +75,62 @@ TEST(SlotMigration, ALargeCollectionTravelsOnceInPartsThatSurviveARestart) {
   ExpectArrival(move);
 }
 
+// Each fills the key {a} with a type, and with all that the type keeps beside its elements.
+constexpr const char* kLargeValues[] = {
+    "for i = 1, 600 do redis.call('rpush', '{a}', i) end",
+    "for i = 1, 600 do redis.call('sadd', '{a}', 'm' .. i) end",
+    "for i = 1, 300 do redis.call('sadd', '{a}', i) end",
+    "for i = 1, 600 do redis.call('zadd', '{a}', i % 7, i) end",
+    "for i = 1, 600 do redis.call('hset', '{a}', i, i) end "
+    "for i = 1, 200 do redis.call('hexpire', '{a}', 100 + i, 'FIELDS', 1, i) end",
+    "for i = 1, 150 do redis.call('xadd', '{a}', 'IDMP', 'p' .. i % 9, i, '*', 'f' .. i % 2, i) "
+    "end "
+    "for g = 1, 3 do redis.call('xgroup', 'create', '{a}', g, 0) for c = 1, 20 do "
+    "redis.call('xreadgroup', 'GROUP', g, c, 'COUNT', 5, 'STREAMS', '{a}', '>') end end",
+};
+
+TEST(SlotMigration, TheTargetHoldsAGrowingCollectionOnceAndSnapshotsIt) {
+  for (const char* const script : kLargeValues) {
+    SCOPED_TRACE(script);
+    MovingSlots move(kMoving);
+    ASSERT_EQ(move.source.Bytes({"EVAL", script, "0"}), "$-1\r\n");
+    move.Begin();
+    move.keys().Walk(1000);
+    size_t pieces = 0;
+    for (; move.keys().next() != SlotExport::Next::kNothing; ++pieces) {
+      if (pieces % 3 == 0) move.target.Reload();
+      Machine& target = move.target.machine();
+      const uint64_t digest = target.Digest();
+      target.BeginSnapshot();
+      move.Send();
+      ASSERT_LE(target.DataBytes(), move.source.machine().DataBytes());
+      std::string stream;
+      while (target.SnapshotStep(1 << 20, stream)) continue;
+      Machine loaded;
+      ASSERT_TRUE(Load(loaded, stream, Index(1)).ok());
+      ASSERT_EQ(loaded.Digest(), digest);
+    }
+    EXPECT_GT(pieces, 2U);
+    ExpectArrival(move);
+  }
+}
+
+TEST(SlotMigration, APieceHasFewKeysOrElementsHoweverSmallTheyAre) {
+  for (const char* const call : {"'set', i, 1", "'zadd', '{a}', i, i"}) {
+    MovingSlots move(SlotRange{});
+    move.source.Bytes(
+        {"EVAL", std::string("for i = 1, 30000 do redis.call(") + call + ") end", "0"});
+    move.Begin();
+    size_t pieces = 0;
+    for (; !move.keys().IsDrained(); ++pieces) {
+      move.keys().Walk(SlotExport::kPieceBytes);
+      move.Send();
+    }
+    EXPECT_GE(pieces, 6U) << call;
+    ExpectArrival(move);
+  }
+}
+
 TEST(SlotMigration, StagedKeysAreHiddenAndNeitherExpireNorFlush) {
   MovingSlots move(kMoving, kOfTarget);
   move.target.Log(Opcode::kKeepStream, {"", "1"});
@@ -252,7 +308,7 @@ TEST(SlotMigration, AMalformedPieceFailsItsRunAndLeavesNothing) {
     move.Begin();
     move.keys().Walk(SlotExport::kPieceBytes);
     for (int i = 0; i < 10; ++i) WriteAtRandom(move.source, rng);
-    std::string steps = move.keys().Take();
+    std::string steps = move.keys().Take().bytes;
     steps[rng.Below(steps.size())] = static_cast<char>(rng.Next());
     move.Deliver({MovingSlots::kRun, 1, PieceKind::kSteps, steps});
     if (move.arriving().arrival) continue;

@@ -65,7 +65,7 @@ void MovingSlots::Deliver(const MigrationPiece& piece) {
 
 void MovingSlots::Send() {
   if (keys().next() != SlotExport::Next::kNothing)
-    Deliver({kRun, pieces_++, Kind::kSteps, keys().Take()});
+    Deliver({kRun, pieces_++, Kind::kSteps, keys().Take().bytes});
 }
 
 void MovingSlots::Cut() {

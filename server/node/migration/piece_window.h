@@ -19,20 +19,24 @@ class PieceWindow {
   [[nodiscard]] uint64_t run() const { return run_; }
   [[nodiscard]] size_t size() const { return pieces_.size(); }
   [[nodiscard]] size_t bytes() const { return bytes_; }
-  [[nodiscard]] bool IsFull() const { return bytes_ >= kWindowBytes; }
+  // See store::SlotExport::Steps.
+  [[nodiscard]] size_t weight() const { return weight_; }
+  [[nodiscard]] bool IsFull() const { return weight_ >= kWindowWeight; }
   [[nodiscard]] Micros LagUs(Micros now) const {
-    return pieces_.empty() ? 0 : now - pieces_.front().second;
+    return pieces_.empty() ? 0 : now - pieces_.front().added_at;
   }
 
-  void Add(store::MigrationPiece::Kind kind, std::string body, Micros now) {
+  void Add(store::MigrationPiece::Kind kind, std::string body, size_t weight, Micros now) {
     bytes_ += body.size();
-    pieces_.push_back({{run_, first_ + pieces_.size(), kind, std::move(body)}, now});
+    weight_ += weight;
+    pieces_.push_back({{run_, first_ + pieces_.size(), kind, std::move(body)}, weight, now});
   }
 
   // False: the target lacks pieces that it had acknowledged.
   bool Acknowledge(const SlotAck& ack) {
     for (; first_ < ack.pieces && !pieces_.empty(); ++first_) {
-      bytes_ -= pieces_.front().first.body.size();
+      bytes_ -= pieces_.front().piece.body.size();
+      weight_ -= pieces_.front().weight;
       pieces_.pop_front();
       if (sent_ > 0) --sent_;
     }
@@ -45,7 +49,7 @@ class PieceWindow {
     if (std::exchange(to_, to) != to) Rewind();
     if (!wire.IsConnected(to)) return false;
     for (; sent_ < pieces_.size() && wire.QueuedBytes(to) < kMostQueuedBytes; ++sent_)
-      wire.SendToPeer(to, SlotPiece{round_, pieces_[sent_].first});
+      wire.SendToPeer(to, SlotPiece{round_, pieces_[sent_].piece});
     return sent_ < pieces_.size();
   }
 
@@ -56,7 +60,13 @@ class PieceWindow {
   }
 
  private:
-  static constexpr size_t kWindowBytes = size_t{2} << 20;
+  struct Kept {
+    store::MigrationPiece piece;
+    size_t weight;
+    Micros added_at;
+  };
+
+  static constexpr size_t kWindowWeight = size_t{2} << 20;
   static constexpr size_t kMostQueuedBytes = size_t{512} << 10;
 
   void Rewind() {
@@ -65,10 +75,11 @@ class PieceWindow {
   }
 
   uint64_t run_;
-  std::deque<std::pair<store::MigrationPiece, Micros>> pieces_;  // with their times
+  std::deque<Kept> pieces_;
   uint64_t first_ = 1;  // the number of the first one; BEGIN has 0
   size_t sent_ = 0;
   size_t bytes_ = 0;
+  size_t weight_ = 0;
   uint64_t round_ = 1;
   NodeId to_;
 };

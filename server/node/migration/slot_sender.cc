@@ -176,9 +176,9 @@ void SlotSender::Copy() {
     return next == Ahead::kManyChanges;
   };
   while (!window.IsFull() && may_take(keys.next())) {
-    std::string steps = keys.Take();
+    auto [steps, weight] = keys.Take();
     sent_bytes_.Add(steps.size());
-    window.Add(PieceKind::kSteps, std::move(steps), now());
+    window.Add(PieceKind::kSteps, std::move(steps), weight, now());
   }
   if (rate != 0) {
     run_->copy_at = std::max(run_->copy_at, now() - kMostCreditUs) +
@@ -225,7 +225,7 @@ bool SlotSender::MayClose() const {
   if (!run_->walked_at || keys.next() > store::SlotExport::Next::kFewChanges) return false;
   const Micros short_lag = Micros{around_.config().division_timeout_ms} * 1000 / 8;
   const bool is_near =
-      run_->window.bytes() + keys.backlog_bytes() < kCloseBelowBytes ||
+      run_->window.weight() + keys.backlog_bytes() < kCloseBelowBytes ||
       (now() - *run_->walked_at >= kBrieflyUs && run_->window.LagUs(now()) < short_lag);
   return is_near && now() - run_->heard_at < 3 * kProbeTargetEveryUs && IsSettled() &&
          !around_.member().core().configuration().IsJoint() && !batches_.IsHeld() &&
@@ -270,7 +270,7 @@ void SlotSender::Decide(const Job* job) {
   if (run_->stage != Stage::kClosed || !machine.slot_export()->IsDrained() ||
       HasKeysExpiredAt(run_->closed_at))
     return;
-  run_->window.Add(PieceKind::kLast, machine.slot_export()->Last(), now());
+  run_->window.Add(PieceKind::kLast, machine.slot_export()->Last(), /*weight=*/0, now());
   run_->stage = Stage::kSent;
   machine.EndExport();
 }
