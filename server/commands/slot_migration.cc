@@ -182,8 +182,11 @@ MigrationStatus MigrationStatusOf(const Node& node) {
   if (const MigrationJob* const job = state.Current()) {
     status.waits = job->state != MigrationJob::State::kCopying;
     status.text = TextOfJob(*job, "to", job->target);
-    if (!status.waits && node.member().core().IsLeader())
-      status.text += ", " + std::to_string(node.slot_sender().progress().percent) + " %";
+    if (!status.waits && node.member().core().IsLeader()) {
+      const SlotSender::Progress progress = node.slot_sender().progress();
+      status.text += ", " + std::to_string(progress.percent) + " % of the keys, " +
+                     std::to_string(progress.sent_bytes >> 20) + " MiB sent";
+    }
   } else if (state.arrival) {
     status.waits = state.arrival->IsReady();
     status.text = TextOfJob(state.arrival->header.job, "from", state.arrival->header.source);

@@ -178,6 +178,7 @@ void SlotSender::Copy() {
   while (!window.IsFull() && may_take(keys.next())) {
     auto [steps, weight] = keys.Take();
     sent_bytes_.Add(steps.size());
+    run_->sent_bytes += steps.size();
     window.Add(PieceKind::kSteps, std::move(steps), weight, now());
   }
   if (rate != 0) {
@@ -324,7 +325,7 @@ void SlotSender::Report() {
 
 SlotSender::Progress SlotSender::progress() const {
   if (!run_ || run_->stage < Stage::kCopying) return {};
-  Progress progress{100, run_->window.bytes(), run_->acked_at};
+  Progress progress{100, run_->sent_bytes, run_->window.bytes(), run_->acked_at};
   if (const store::SlotExport* const keys = around_.machine().slot_export()) {
     progress.percent = std::min<uint64_t>(100 * keys->walked_keys() / (run_->range_keys + 1), 99);
     progress.backlog_bytes += keys->backlog_bytes();

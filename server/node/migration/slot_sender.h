@@ -43,6 +43,7 @@ class SlotSender {
   // Of this node's run; all 0 without one.
   struct Progress {
     uint64_t percent = 0;  // of the range's keys
+    uint64_t sent_bytes = 0;
     uint64_t backlog_bytes = 0;
     UnixMs acked_at = 0;
   };
@@ -61,6 +62,7 @@ class SlotSender {
     uint32_t measured_to = 0;  // a slot
     uint64_t job_bytes = 0;
     uint64_t range_keys = 0;
+    uint64_t sent_bytes = 0;
     Term target_term{};
     UnixMs acked_at = 0;
     Micros probe_at = 0;
