@@ -96,20 +96,19 @@ class Migration {
   // From one server into one shard it only warns, because scripts for release 0.4.0 lack --force.
   Status CheckMemory() {
     auto shards = target_.Infos("memory");
+    bool is_full = false;
     for (size_t i = 0; shards.ok() && i < shards.value().size(); ++i) {
       InfoFields& shard = shards.value()[i];
       const uint64_t most = resp::ParseUnsigned(shard["maxmemory"]).value_or(0);
       if (most == 0 || resp::ParseUnsigned(shard["used_memory"]) <= most) continue;
-      const std::string excess = target_.servers()[i].address + " has " + shard["used_memory"] +
-                                 " bytes, and its maxmemory is " + std::to_string(most) +
-                                 ", so it would evict keys or refuse writes after the cutover";
-      if (HasShards() && !forced_) {
-        return {StatusCode::kInvalid,
-                excess + ". Kvorum keeps replicating. Raise maxmemory, or add --force"};
-      }
-      std::cerr << "warning: " << excess << '\n';
+      is_full = true;
+      std::cerr << "warning: " << target_.servers()[i].address << " has " << shard["used_memory"]
+                << " bytes, and its maxmemory is " << most
+                << ". After the cutover it evicts keys or refuses writes\n";
     }
-    return Status::Ok();
+    if (!is_full || !HasShards() || forced_) return Status::Ok();
+    return {StatusCode::kInvalid,
+            "no cutover; Kvorum keeps replicating from Redis. Raise maxmemory, or add --force"};
   }
 
   Status Replicate() {
