@@ -192,6 +192,7 @@ void StatusPage::Publish(const Diagnosis& diagnosis) {
                                 node_.feature().Can() < machine.options().level_known)
       .Flag("tls_reload_failed", node_.host().TlsInForce().reload_failed)
       .Text("slot_migration", MigrationStatusOf(node_).text)
+      .Text("import", node_.machine().import().Description())
       .Text("retired", node_.neighbours().Retired())
       .Number("started_us", node_.stats().started_at())
       .Number("now_us", node_.now().boot_us)

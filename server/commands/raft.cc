@@ -105,6 +105,8 @@ void AddMaintenance(Fields& fields, const Node& node) {
   const MigrationStatus migration = MigrationStatusOf(node);
   fields.Add("slot_migration_jobs", migration.open_jobs);
   fields.Add("slot_migration", migration.text.empty() ? "none" : migration.text);
+  const store::ImportState& import = node.machine().import();
+  fields.Add("import", import.active() ? import.Description() : "none");
 }
 
 void Info(LocalCall& call) {

@@ -63,10 +63,10 @@ bool IsUpgradeHeld(const ShardStatus& shard) {
   return shard.Highest("upgrade_hold") != 0 || shard.Highest("feature_level_max") != 0;
 }
 
-// Empty: none runs, or has failed lately.
-std::string MigrationOf(const ShardStatus& shard) {
+// The description of the shard's "slot_migration" or "import". Empty: there is none.
+std::string JobOf(const ShardStatus& shard, const std::string& kind) {
   if (shard.Leader() == nullptr) return {};
-  const auto field = shard.Leader()->raft.find("slot_migration");
+  const auto field = shard.Leader()->raft.find(kind);
   return field == shard.Leader()->raft.end() || field->second == "none" ? "" : field->second;
 }
 
@@ -77,8 +77,10 @@ void PrintSafety(const ShardStatus& shard) {
   std::cerr << shard.Name() << " tolerates " << (failures == 0 ? "NO" : std::to_string(failures))
             << (failures > 1 ? " failures; " : " failure; ")
             << (age ? "last backup " + AgeText(*age) + " ago" : "no backup known") << '\n';
-  if (const std::string migration = MigrationOf(shard); !migration.empty())
+  if (const std::string migration = JobOf(shard, "slot_migration"); !migration.empty())
     std::cerr << "  migration of " << migration << '\n';
+  if (const std::string import = JobOf(shard, "import"); !import.empty())
+    std::cerr << "  import " << import << '\n';
   if (shard.Highest("upgrade_hold") != 0)
     std::cerr << "  its upgrade is held at feature level " << shard.Highest("feature_level")
               << '\n';
@@ -109,7 +111,8 @@ std::string ShardJson(const ShardStatus& shard) {
   JsonObject object;
   object.Text("slots", shard.slots).Json("nodes", JsonList(shard.nodes, NodeJson));
   const std::optional<int64_t> age = BackupAgeS(shard);
-  AddOrNull(object, "slot_migration", MigrationOf(shard));
+  AddOrNull(object, "slot_migration", JobOf(shard, "slot_migration"));
+  AddOrNull(object, "import", JobOf(shard, "import"));
   return AddOrNull(object, "problem", shard.problem)
       .Text("id", shard.id)
       .Number("failures_tolerated", shard.FailuresTolerated())

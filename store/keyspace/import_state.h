@@ -51,6 +51,13 @@ struct ImportState {
     return kNames[static_cast<size_t>(stage)];
   }
 
+  // For people: "from redis.example:6379: following". Empty without an import.
+  [[nodiscard]] std::string Description() const {
+    if (!active()) return {};
+    return "from " + source + (port == 0 ? "" : ":" + std::to_string(port)) + ": " +
+           std::string(StageName());
+  }
+
   void Save(std::string& out) const;
   [[nodiscard]] bool Load(std::string_view bytes);
 };

@@ -156,6 +156,8 @@ class ClusterImport(unittest.TestCase):
         self.assertIn("Raise maxmemory", tool.communicate(timeout=60)[0])
         self.assertEqual(tool.returncode, 1)
         self.assertEqual(redis("SET", "b", 1), "OK")
+        status = subprocess.run(self.cluster.tool_line("status", 1), capture_output=True, text=True, check=True)
+        self.assertIn(f"import from 127.0.0.1:{redis.port}: following", status.stderr)
         self.cut_over(self.begin_tool(redis, "--force"))
         self.assertEqual(differences(redis.client, self.client), [])
 
