@@ -3,11 +3,13 @@
 """A slot migration under steady writes, beside Valkey's. Prints a Markdown table.
 
 Both systems have two shards and sync every write. The first shard holds the data, and moves half of its slots.
-The writes go to all its keys at a fixed rate, and their latency counts from when they were due.
+Writes go at a fixed rate to all its keys, and to a few keys of the second shard. Their latency counts from when they
+were due, and the table shows the worse of both shards.
 """
 import argparse
 import contextlib
 import statistics
+import subprocess
 import sys
 import tempfile
 import time
@@ -80,21 +82,32 @@ def migrate(shards: Shards) -> tuple[float, float]:
         return time.monotonic() - began, peak - before
 
 
+def start_writes(shards: Shards, source_keys: str, seconds: float,
+                 options: argparse.Namespace) -> list[subprocess.Popen[bytes]]:
+    target_keys = f"--cluster --first-slot 8192 --slots 8192 --keys 1000 --value-size {VALUE_BYTES}"
+    steady = f"--clients 16 --pipeline 64 --warmup 1 --duration {seconds} --rate"
+    return [start_load(options.bin, shards.source_port, f"{source_keys} {steady} {options.rate}"),
+            start_load(options.bin, shards.target_port, f"{target_keys} {steady} {options.rate // 4}")]
+
+
+def figures_of(loads: list[subprocess.Popen[bytes]]) -> dict[str, float]:
+    results = [result_of(load)["writes"] for load in loads]
+    return {name: max(result[name] for result in results) for name in ("p99_us", "max_us")}
+
+
 def measure(shards: Shards, megabytes: int, least_speed: float, options: argparse.Namespace) -> Figures:
     keys = f"--cluster --slots 8192 --keys {2 * megabytes * 10**6 // VALUE_BYTES} --value-size {VALUE_BYTES}"
     result_of(start_load(options.bin, shards.source_port, f"{keys} --fill --pipeline 32"))
     with Client(shards.source_port, timeout=PATIENCE_S) as source:
         wait_until(lambda: not any(value == "1" for name, value in info(source, "persistence").items()
                                    if name.endswith("_in_progress")), "the end of snapshots", PATIENCE_S, pause=1)
-    steady = f"{keys} --clients 16 --pipeline 64 --rate {options.rate} --warmup 1 --duration"
-    calm = result_of(start_load(options.bin, shards.source_port, f"{steady} 2"))["writes"]
-    duration = 2 + megabytes / least_speed
-    load = start_load(options.bin, shards.source_port, f"{steady} {duration}")
+    calm = figures_of(start_writes(shards, keys, 2, options))
+    loads = start_writes(shards, keys, 2 + megabytes / least_speed, options)
     time.sleep(1.5)
     seconds, growth = migrate(shards)
-    if load.poll() is not None:
+    if any(load.poll() is not None for load in loads):
         sys.exit("the writes have ended before the migration: lower --least-speed")
-    writes = result_of(load)["writes"]
+    writes = figures_of(loads)
     return Figures(megabytes / seconds, writes["p99_us"] / 1000, writes["max_us"] / 1000, calm["max_us"] / 1000, growth)
 
 
@@ -105,7 +118,7 @@ def main() -> None:
     parser.add_argument("--folder", type=Path, default=ROOT / "build/bench", help="for the data")
     parser.add_argument("--megabytes", type=int, nargs="+", default=[100, 1000], help="that move")
     parser.add_argument("--runs", type=int, default=3)
-    parser.add_argument("--rate", type=int, default=2000, help="writes a second")
+    parser.add_argument("--rate", type=int, default=2000, help="writes a second; the target gets a quarter as many")
     parser.add_argument("--members", type=int, default=1, help="of each Kvorum shard; Valkey has no replicas")
     parser.add_argument("--snapshot-rate", default="0", help="Kvorum's limit for the copy; Valkey has none")
     parser.add_argument("--least-speed", type=float, nargs=2, default=[70, 14],
