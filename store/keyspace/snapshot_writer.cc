@@ -167,12 +167,19 @@ bool SnapshotWriter::WriteHeld(size_t end, std::string& out) {
 }
 
 bool SnapshotWriter::WriteRemoved(size_t end, std::string& out) {
-  for (; WriteHeld(end, out); removed_.pop_front()) {
+  while (WriteHeld(end, out)) {
     if (removed_.empty()) return true;
-    if (out.size() >= end) return false;
     const auto [record, heap, number] = removed_.front();
-    Serialize(number, record, out);
-    Record::Free(*heap, record);
+    if (record->epoch() == epoch_) {
+      Record::Free(*heap, record);
+      removed_.pop_front();
+    } else if (out.size() >= end) {
+      return false;
+    } else if (IsLargeString(*record)) {
+      Borrow({nullptr, number}, record);
+    } else {
+      Serialize(number, record, out);
+    }
   }
   return false;
 }

@@ -94,6 +94,7 @@ TEST_F(DividingStore, RemovedKeysDoNotEnlargeTheStepsOfARunningSnapshot) {
     store_.Bytes({"SET", "{b}" + std::to_string(i), value});
     store_.Bytes({"SET", "{a}" + std::to_string(i), value, "PX", "10"});
   }
+  store_.Bytes({"SET", "{b}large", std::string(200'000, 'v')});
   Machine& machine = store_.machine();
   const uint64_t digest = machine.Digest();
   std::string bytes;
