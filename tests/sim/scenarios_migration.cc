@@ -241,6 +241,33 @@ void SourceLosesItsGive(Lab& lab) {
   lab.Untap();
 }
 
+// The source has given the slot away, so its own FLUSHALL does not reach the key.
+void FlushAtReadyTargetCoversItsNewSlots(Lab& lab) {
+  ThreeShards shards(lab);
+  const NodeId source = shards.Leader(ThreeShards::kLow);
+  const NodeId target(7);
+  Talker writer(lab, source);
+  shards.Expect(writer, {"SET", "{b}", "v"}, "+OK");
+  shards.Start(ThreeShards::kLow, ThreeShards::kEmpty, kSlotOfB);
+  const auto is_ready = [&] { return lab.node(target).node().ownership().AwaitsSlots(); };
+  lab.Tap([&](NodeId from, NodeId to, const server::PeerMessage&) {
+    if (to == target && is_ready()) lab.network().Cut(from, to);
+    return true;
+  });
+  const auto is_given = [&] {
+    return !lab.node(source).node().machine().group().own.slots.Has(3300);
+  };
+  lab.Expect(lab.Until(is_given, kAnswerUs) && is_ready(), "the target has not heard of the gift");
+  lab.world().events().After(50'000, [&lab] {
+    lab.Untap();
+    lab.network().Heal();
+  });
+  lab.Expect(Tell(lab, target, "FLUSHALL") == "+OK\r\n", "the target flushes");
+  lab.Run(50'000);
+  shards.Await(ThreeShards::kLow);
+  shards.Expect(writer, {"EXISTS", "{b}"}, ":0");
+}
+
 // One subscriber hears the source's leader late.
 void ScriptMessagesKeepTheirOrder(Lab& lab) {
   ThreeShards shards(lab);
@@ -315,6 +342,7 @@ constexpr Scenario kScenarios[] = {
     {268, "an answer to an earlier run does not end a handover", OldAnswerEndsNoHandover},
     {269, "the target's leader cannot commit the last piece", TargetLosesItsLastPiece},
     {270, "the source's leader cannot commit its GIVE", SourceLosesItsGive},
+    {271, "FLUSHALL at a ready target covers its new slots", FlushAtReadyTargetCoversItsNewSlots},
 };
 
 }  // namespace
