@@ -215,7 +215,7 @@ class Jobs(unittest.TestCase):
         committed = max(site.info(n)["commit_index"] for n in site.running)
         wait_until(lambda: site.info(3)["durable_index"] >= committed, "node 3 has all writes")
         site.kill(1, 2, 3)
-        verify, restore = recipe("troubleshooting.md", "Quorum loss")
+        verify, restore = recipe("disaster-recovery.md", "Quorum loss")
         self.assertIn("last index", self.on_machine(3, verify))
         self.on_machine(3, restore)
         self.on_machine(3, "sed -i 's/ 1=.* 3=/ 3=/' /etc/kvorum/kvorum.conf")
