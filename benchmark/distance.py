@@ -5,9 +5,6 @@
 The client is next to each node. A failover lasts from kill -9 of a leader that is being read until a
 new write is acknowledged. Writes are tried at both other nodes, several at a time."""
 import argparse
-import base64
-import http.client
-import json
 import statistics
 import threading
 import time
@@ -17,12 +14,15 @@ from contextlib import closing, suppress
 from pathlib import Path
 from typing import Any
 
+from command_lines import etcd_command, kvorum_command
 from delayed_network import NODES, address, delayed, inside, set_up
-from peers import SECRET, Client, ReplyError, System, wait_until
+from etcd_client import EtcdClient, coded
+from peers import Client, ReplyError, System, wait_until
 from side_by_side import ROOT
 
 PORT, PROXY_PORT, PEER_PORT = 7001, 7002, 7003
-FAILURES = (OSError, ReplyError, http.client.HTTPException)
+MEMBERS = {node: (address(node), PORT, PEER_PORT) for node in NODES}
+FAILURES = (OSError, ReplyError)
 
 
 class Replicated(ABC):
@@ -36,7 +36,7 @@ class Replicated(ABC):
             self.system.start([*inside(node), *self.command(node, options)])
 
     @abstractmethod
-    def command(self, node: int, options: argparse.Namespace) -> list[object]: ...
+    def command(self, node: int, options: argparse.Namespace) -> list[str]: ...
 
     @abstractmethod
     def connect(self, node: int) -> Any: ...
@@ -66,10 +66,9 @@ class Replicated(ABC):
 class Kvorum(Replicated):
     title = "Kvorum"
 
-    def command(self, node: int, options: argparse.Namespace) -> list[object]:
-        members = " ".join(f"{n}={address(n)}:{PORT}@{PEER_PORT}" for n in NODES)
-        return [options.server.resolve(), "--node-id", node, "--cluster-nodes", members, "--dir", "data",
-                "--bind", address(node), "--proxy-port", PROXY_PORT, "--protected-mode", "no", *SECRET]
+    def command(self, node: int, options: argparse.Namespace) -> list[str]:
+        return kvorum_command(options.server.resolve(), node, MEMBERS, "--bind", address(node),
+                              "--proxy-port", PROXY_PORT, "--protected-mode", "no")
 
     def connect(self, node: int) -> Any:
         return Client(PROXY_PORT, address(node))
@@ -87,35 +86,22 @@ class Kvorum(Replicated):
 
 class Etcd(Replicated):
     title = "etcd"
-    KEY = base64.b64encode(b"key").decode()
+    KEY = coded("key")
 
-    def command(self, node: int, options: argparse.Namespace) -> list[object]:
-        url, peer = (f"http://{address(node)}:{port}" for port in (PORT, PEER_PORT))
-        members = ",".join(f"{n}=http://{address(n)}:{PEER_PORT}" for n in NODES)
-        return ["etcd", "--name", node, "--data-dir", "data", "--initial-cluster", members,
-                "--listen-client-urls", url, "--advertise-client-urls", url,
-                "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer]
+    def command(self, node: int, options: argparse.Namespace) -> list[str]:
+        return etcd_command(node, MEMBERS)
 
     def connect(self, node: int) -> Any:
-        return http.client.HTTPConnection(address(node), PORT, timeout=10)
-
-    def post(self, connection: Any, path: str, **body: str) -> Any:
-        connection.request("POST", f"/v3/{path}", json.dumps(body))
-        reply = connection.getresponse()
-        text = reply.read()
-        if reply.status != 200:
-            raise http.client.HTTPException(text)
-        return json.loads(text)
+        return EtcdClient(address(node), PORT, timeout=10)
 
     def read(self, connection: Any) -> None:
-        self.post(connection, "kv/range", key=self.KEY)
+        connection.post("kv/range", key=self.KEY)
 
     def write(self, connection: Any) -> None:
-        self.post(connection, "kv/put", key=self.KEY, value=self.KEY)
+        connection.post("kv/put", key=self.KEY, value=self.KEY)
 
     def leads(self, connection: Any) -> bool:
-        status = self.post(connection, "maintenance/status")
-        return bool(status.get("leader") == status["header"]["member_id"])
+        return bool(connection.leads())
 
 
 def median_ms(cluster: Replicated, node: int, request: Callable[[Any], None], seconds: float) -> float:

@@ -7,8 +7,9 @@ import subprocess
 from contextlib import closing
 from pathlib import Path
 
+from command_lines import etcd_command
 from measure import Measure
-from peers import System, free_port, kvorum, wait_until
+from peers import System, kvorum, local_members, wait_until
 
 
 def writes_per_second(parent_folder):
@@ -16,15 +17,12 @@ def writes_per_second(parent_folder):
     if not shutil.which("etcd") or not shutil.which("etcdctl"):
         return None
     system = System(parent_folder)
-    nodes = {f"n{i}": (f"http://127.0.0.1:{free_port()}", f"http://127.0.0.1:{free_port()}") for i in range(3)}
-    members = ",".join(f"{name}={peer}" for name, (_, peer) in nodes.items())
-    etcdctl = ["etcdctl", "--endpoints", ",".join(client for client, _ in nodes.values())]
+    members = local_members(3)
+    etcdctl = ["etcdctl", "--endpoints", ",".join(f"http://{host}:{port}" for host, port, _ in members.values())]
     environment = dict(os.environ, ETCDCTL_API="3")
     try:
-        for name, (client, peer) in nodes.items():
-            system.start(["etcd", "--name", name, "--data-dir", "data", "--listen-client-urls", client,
-                          "--advertise-client-urls", client, "--listen-peer-urls", peer,
-                          "--initial-advertise-peer-urls", peer, "--initial-cluster", members])
+        for number in members:
+            system.start(etcd_command(number, members))
 
         def healthy():
             return subprocess.run([*etcdctl, "endpoint", "health"], env=environment,

@@ -10,6 +10,8 @@ import subprocess
 import sys
 import tempfile
 
+from command_lines import ALWAYS, kvorum_command, redis_command
+
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests", "e2e"))
 from kvorum_cluster import Client, ReplyError, die_with_parent, free_port, wait_until  # noqa: E402
 from kvorum_slow import SlowDisk, throttled  # noqa: E402, F401
@@ -18,8 +20,6 @@ from kvorum_tls import Authority  # noqa: E402
 PAGE_BYTES = os.sysconf("SC_PAGE_SIZE")
 TICKS_PER_S = os.sysconf("SC_CLK_TCK")
 SERVE_S = 600.0  # a start that loads much data
-
-SECRET = ("--cluster-secret", "what-the-nodes-of-a-benchmark-know")
 
 
 def ask(port, *argv):
@@ -128,18 +128,21 @@ def started(make):
     return start
 
 
+def local_members(count):
+    return {number: ("127.0.0.1", free_port(), free_port()) for number in range(1, count + 1)}
+
+
 def kvorum(binary, nodes, *extra, tls=False, at_follower=False):
     def make(system):
-        ports = {i: (free_port(), free_port()) for i in range(1, nodes + 1)}
-        proxies = {port: free_port() for port, _ in ports.values() if at_follower}
-        members = " ".join(f"{i}=127.0.0.1:{port}@{peer}" for i, (port, peer) in ports.items())
-        for i in ports:
-            system.start([binary, "--node-id", i, "--cluster-nodes", members, "--dir", "data",
-                          *SECRET, *extra, *(system.tls_options(ports[i][0]) if tls else ()),
-                          *(("--proxy-port", proxies[ports[i][0]]) if at_follower else ())])
+        members = local_members(nodes)
+        ports = [port for _, port, _ in members.values()]
+        proxies = {port: free_port() for port in ports if at_follower}
+        for number, port in zip(members, ports):
+            system.start(kvorum_command(binary, number, members, *extra, *(system.tls_options(port) if tls else ()),
+                                        *(("--proxy-port", proxies[port]) if at_follower else ())))
 
         def leader():
-            for port, _ in ports.values():
+            for port in ports:
                 role = ask(port, "ROLE")
                 # A leader that serves: it has followers and a term of its own.
                 if role and role[0] == b"master" and ask(port, "EXISTS", "kvorum-bench") is not None:
@@ -151,8 +154,8 @@ def kvorum(binary, nodes, *extra, tls=False, at_follower=False):
 
 def join(system, binary, number):
     """Starts a new node, which adds itself to the cluster of `system`."""
-    system.start([binary, "--node-id", number, "--join", f"127.0.0.1:{system.port}", "--port", free_port(),
-                  "--raft-port", free_port(), "--dir", "data", *SECRET])
+    system.start(kvorum_command(binary, number, {}, "--join", f"127.0.0.1:{system.port}", "--port", free_port(),
+                                "--raft-port", free_port()))
 
 
 def raft_nodes(port):
@@ -179,11 +182,11 @@ def redis(command, *extra, replicas=0, after=None, tls=False):
     def make(system):
         port = free_port()
         system.after = after
-        common = ["--save", "", "--dir", ".", "--repl-diskless-sync-delay", "0", *extra]
-        system.start([*command, "--port", port, *common, *(system.tls_options(port) if tls else ())])
+        common = ["--repl-diskless-sync-delay", "0", *extra]
+        system.start(redis_command(command, port, *common, *(system.tls_options(port) if tls else ())))
         system.serve(lambda: port if ask(port, "PING") == "PONG" else None)
         for _ in range(replicas):
-            system.start([*command, "--port", free_port(), "--replicaof", f"127.0.0.1 {port}", *common])
+            system.start(redis_command(command, free_port(), "--replicaof", f"127.0.0.1 {port}", *common))
 
         def in_step():
             info = ask(port, "INFO", "replication") or b""
@@ -208,7 +211,6 @@ class Peer:
         self.quick = quick
 
 
-ALWAYS = ("--appendonly", "yes", "--appendfsync", "always")
 EVERYSEC = ("--appendonly", "yes", "--appendfsync", "everysec")
 
 

@@ -4,8 +4,9 @@ import http.client
 from contextlib import closing
 from pathlib import Path
 
+from command_lines import kvorum_command
 from haproxy import readyz_backend
-from peers import SECRET, Client, SlowDisk, System, ask, free_port, raft_nodes
+from peers import Client, SlowDisk, System, ask, free_port, raft_nodes
 
 from production.node import NODES, REPLY_S, Node, Status, fields
 
@@ -20,9 +21,6 @@ class KvorumNode(Node):
         self.disk = SlowDisk(server, Path(system.folder, f"delay{index}"))
         self.id = index + 1
         self.peer_port, self.proxy_port, self.metrics_port = free_port(), free_port(), free_port()
-
-    def address(self) -> str:
-        return f"{self.id}=127.0.0.1:{self.port}@{self.peer_port}"
 
     def status(self, client: Client) -> Status:
         info = fields(client("INFO", "persistence").decode())
@@ -60,12 +58,12 @@ class Kvorum:
         self.options = options
         self.nodes = [KvorumNode(system, index, server) for index in range(NODES)]
         for node in self.nodes:
-            node.first_start(*self.command(node, " ".join(other.address() for other in self.nodes)))
+            node.first_start(*self.command(node, self.nodes))
 
-    def command(self, node: KvorumNode, members: str, *more: str) -> list[str]:
-        return [str(word) for word in (
-            *node.disk.prefix, self.server, "--node-id", node.id, "--cluster-nodes", members, "--dir", "data", *SECRET,
-            "--proxy-port", node.proxy_port, "--metrics-port", node.metrics_port, *more, *self.options)]
+    def command(self, node: KvorumNode, known: list[KvorumNode], *more: str) -> list[str]:
+        members = {other.id: ("127.0.0.1", other.port, other.peer_port) for other in known}
+        return [*node.disk.prefix, *kvorum_command(self.server, node.id, members, "--proxy-port", node.proxy_port,
+                                                   "--metrics-port", node.metrics_port, *more, *self.options)]
 
     def backend(self) -> list[str]:
         return readyz_backend((node.id, node.proxy_port, node.metrics_port) for node in self.nodes)
@@ -81,5 +79,5 @@ class Kvorum:
             return False
         node.id = max(other.id for other in self.nodes) + 1
         self.system.commands[node.index] = self.command(
-            node, node.address(), "--join", f"127.0.0.1:{self.nodes[leader.index].peer_port}")
+            node, [node], "--join", f"127.0.0.1:{self.nodes[leader.index].peer_port}")
         return True

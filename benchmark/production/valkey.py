@@ -2,7 +2,8 @@
 """A Valkey primary and two replicas, all with `appendfsync always`. Clients use the primary."""
 from pathlib import Path
 
-from peers import ALWAYS, Client, System, ask
+from command_lines import ALWAYS, redis_command
+from peers import Client, System, ask
 
 from production.node import NODES, Node, Status, fields
 
@@ -32,8 +33,8 @@ class Valkey:
         for node in self.nodes:
             role = ("--replicaof", "127.0.0.1", self.nodes[0].port) if node.index else ()
             # With the default limit, a full sync of gigabytes under this load can overflow and repeat forever.
-            node.first_start(*command, "--bind", "127.0.0.1", "--port", node.port, "--dir", ".", "--save", "", *ALWAYS,
-                             "--client-output-buffer-limit", "replica 0 0 0", *role)
+            node.first_start(*redis_command(command, node.port, "--bind", "127.0.0.1", *ALWAYS,
+                                            "--client-output-buffer-limit", "replica 0 0 0", *role))
 
     def backend(self) -> list[str]:
         return [f"server primary 127.0.0.1:{self.nodes[0].port}"]
