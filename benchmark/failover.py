@@ -20,16 +20,20 @@ import os
 import shutil
 import signal
 import statistics
-import subprocess
 import sys
 import tempfile
 import time
+from contextlib import closing, suppress
 
 import newer_servers
 import picture
-from side_by_side import commit
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests", "e2e"))
-from kvorum_cluster import Client, ReplyError, die_with_parent, free_port, wait_until  # noqa: E402
+from command_lines import etcd_command
+from etcd_client import EtcdClient, coded
+from peers import Client, ReplyError, wait_until
+from side_by_side import ROOT, commit
+sys.path.append(os.path.join(ROOT, "tests", "compat"))
+from failover_systems import TAG, System, ValkeyCluster, ValkeySentinel  # noqa: E402
+from redis_server import pairs  # noqa: E402
 
 CLIENTS = 4
 CLIENT_TIMEOUT_S = 0.1
@@ -43,23 +47,32 @@ MOST_S = 30.0    # a trial without an acknowledged write ends after so long
 class RespWriter:
     """Follows MOVED. After any other failure it goes to the next node."""
 
-    def __init__(self, ports, number):
-        self.ports = ports
-        self.at = ports[number % len(ports)]
+    def __init__(self, system, leader, number):
+        self.addresses = self.addresses_in(system, leader)
+        self.at = self.addresses[number % len(self.addresses)]
         self.connection = None
+
+    @staticmethod
+    def addresses_in(system, _leader):
+        return [(node.host, node.port) for number, node in system.nodes.items() if number not in system.SENTINELS]
+
+    @staticmethod
+    def stored(system, leader, _prefix, keys):
+        return {key for key, value in zip(keys, system.ask(leader, "MGET", *keys)) if value is not None}
 
     def set(self, key, value):
         """None if the write was acknowledged, else the error."""
         try:
             if self.connection is None:
-                self.connection = Client(self.at, timeout=CLIENT_TIMEOUT_S)
+                self.connection = Client(self.at[1], self.at[0], timeout=CLIENT_TIMEOUT_S)
             self.connection("SET", key, value)
             return None
         except ReplyError as error:
             if error.word == "MOVED":
-                self.go_to(int(str(error).rsplit(":", 1)[1]))
+                host, port = str(error).split()[2].rsplit(":", 1)
+                self.go_to((host, int(port)))
                 return "MOVED"
-            if len(self.ports) > 1:
+            if len(self.addresses) > 1:
                 self.go_to(self.other())
             return error.word
         except OSError as error:
@@ -67,12 +80,12 @@ class RespWriter:
             return type(error).__name__
 
     def other(self):
-        at = self.ports.index(self.at) if self.at in self.ports else 0
-        return self.ports[(at + 1) % len(self.ports)]
+        at = self.addresses.index(self.at) if self.at in self.addresses else 0
+        return self.addresses[(at + 1) % len(self.addresses)]
 
-    def go_to(self, port):
+    def go_to(self, address):
         self.close()
-        self.at = port
+        self.at = address
 
     def close(self):
         if self.connection is not None:
@@ -80,15 +93,26 @@ class RespWriter:
             self.connection = None
 
 
+class ProxyWriter(RespWriter):
+    @staticmethod
+    def addresses_in(system, leader):
+        return [(node.host, node.proxy_port) for number, node in system.nodes.items() if number != leader]
+
+
 class EtcdWriter(RespWriter):
     """Uses the JSON gateway that every etcd node has."""
+
+    @staticmethod
+    def stored(system, leader, prefix, _keys):
+        with system.client(leader) as client:
+            reply = client.post("kv/range", key=coded(prefix + ":"), range_end=coded(prefix + ";"), keys_only=True)
+        return {base64.b64decode(entry["key"]).decode() for entry in reply.get("kvs", [])}
 
     def set(self, key, value):
         try:
             if self.connection is None:
-                self.connection = http.client.HTTPConnection("127.0.0.1", self.at, timeout=CLIENT_TIMEOUT_S)
-            body = json.dumps({"key": base64.b64encode(key.encode()).decode(),
-                               "value": base64.b64encode(str(value).encode()).decode()})
+                self.connection = http.client.HTTPConnection(*self.at, timeout=CLIENT_TIMEOUT_S)
+            body = json.dumps({"key": coded(key), "value": coded(value)})
             self.connection.request("POST", "/v3/kv/put", body)
             reply = self.connection.getresponse()
             reply.read()
@@ -125,220 +149,39 @@ def write(writer, prefix, stop, newest, queue):
 
 # ---- systems -------------------------------------------------------------------------------------
 
-class System:
-    """Named processes in a folder."""
-
-    def __init__(self):
-        self.folder = tempfile.mkdtemp(prefix="kvorum-failover-", dir=ARGUMENTS.folder)
-        self.commands = {}
-        self.processes = {}
-
-    def add(self, name, argv):
-        os.makedirs(os.path.join(self.folder, name), exist_ok=True)
-        self.commands[name] = argv
-        self.start(name)
-
-    def start(self, name):
-        with open(os.path.join(self.folder, name + ".log"), "ab") as log:
-            self.processes[name] = subprocess.Popen(self.commands[name], stdout=log, stderr=log,
-                                                    cwd=os.path.join(self.folder, name),
-                                                    preexec_fn=die_with_parent)
-
-    def signal(self, name, number):
-        self.processes[name].send_signal(number)
-
-    def restart(self, name):
-        self.processes[name].wait()
-        self.start(name)
-
-    def close(self):
-        for process in self.processes.values():
-            process.kill()
-            process.wait()
-        shutil.rmtree(self.folder, ignore_errors=True)
-
-    def client_ports(self):
-        return list(self.ports.values())
-
-    def writer(self, number):
-        return RespWriter(self.client_ports(), number)
-
-    def missing(self, _prefix, keys):
-        """How many of the keys are missing."""
-        def count():
-            values = ask(self.ports[self.leader() or "node1"], "MGET", *keys)
-            return None if values is None else (values.count(None),)
-        return wait_until(count, "a reply")[0]
-
-
-def ask(port, *argv, timeout=1.0):
-    """The reply, or None if there is none."""
-    try:
-        with Client(port, timeout=timeout) as client:
-            return client(*argv)
-    except (OSError, ReplyError):
-        return None
-
-
 class Kvorum(System):
-    def __init__(self, proxy=False):
-        super().__init__()
-        self.proxy = proxy
-        self.ports = {f"node{i}": free_port() for i in (1, 2, 3)}
-        self.proxies = {name: free_port() for name in self.ports}
-        peers = {name: free_port() for name in self.ports}
-        members = " ".join(f"{name[-1]}=127.0.0.1:{self.ports[name]}@{peers[name]}" for name in self.ports)
-        for name in self.ports:
-            self.add(name, [os.path.join(os.path.abspath(ARGUMENTS.bin), "kvorum-server"), "--node-id",
-                            name[-1], "--cluster-nodes", members, "--dir", ".",
-                            "--proxy-port", str(self.proxies[name]),
-                            "--cluster-secret", "what-the-nodes-of-a-benchmark-know"])
+    title = "Kvorum"
 
-    def leader(self):
-        for name, port in self.ports.items():
-            role = ask(port, "ROLE")
-            if role and role[0] == b"master":
-                return name
-        return None
+    def __init__(self, folder):
+        super().__init__(os.path.join(ARGUMENTS.bin, "kvorum-server"), options=["--metrics-port", 0], folder=folder)
 
-    def healthy(self):
-        roles = [ask(port, "ROLE") for port in self.ports.values()]
-        if not all(roles) or [role[0] for role in roles].count(b"master") != 1:
-            return False
-        infos = [ask(port, "RAFT", "INFO") for port in self.ports.values()]
-        applied = [dict(zip(info[::2], info[1::2]))[b"applied_index"] for info in infos if info]
-        return len(applied) == 3 and max(applied) - min(applied) < 100
-
-    def client_ports(self):
-        if not self.proxy:
-            return list(self.ports.values())
-        leader = self.leader()
-        return [port for name, port in self.proxies.items() if name != leader]
+    def is_followed(self, _):
+        applied = [pairs(self.ask(number, "RAFT", "INFO"))[b"applied_index"] for number in self.nodes]
+        return max(applied) - min(applied) < 100
 
 
 class Etcd(System):
-    def __init__(self, *extra):
-        super().__init__()
-        self.ports = {f"node{i}": free_port() for i in (1, 2, 3)}
-        peers = {name: free_port() for name in self.ports}
-        cluster = ",".join(f"{name}=http://127.0.0.1:{peers[name]}" for name in self.ports)
-        for name, port in self.ports.items():
-            url, peer = f"http://127.0.0.1:{port}", f"http://127.0.0.1:{peers[name]}"
-            self.add(name, ["etcd", "--name", name, "--data-dir", "data", "--listen-client-urls", url,
-                            "--advertise-client-urls", url, "--listen-peer-urls", peer,
-                            "--initial-advertise-peer-urls", peer, "--initial-cluster", cluster,
-                            "--log-level", "error", *extra])
+    title = "etcd"
 
-    def post(self, port, path, body):
-        try:
-            connection = http.client.HTTPConnection("127.0.0.1", port, timeout=1.0)
-            connection.request("POST", path, json.dumps(body))
-            reply = connection.getresponse()
-            return json.loads(reply.read()) if reply.status == 200 else None
-        except (OSError, http.client.HTTPException, ValueError):
-            return None
+    def __init__(self, folder, *extra):
+        super().__init__(shutil.which("etcd"), options=["--log-level", "error", *extra], folder=folder)
 
-    def states(self):
-        return {name: self.post(port, "/v3/maintenance/status", {}) for name, port in self.ports.items()}
+    def arguments(self, number):
+        members = {n: (node.host, node.port, node.peer_port) for n, node in self.nodes.items()}
+        return etcd_command(number, members, *self.options, folder=self.nodes[number].dir)
 
-    def leader(self):
-        for name, state in self.states().items():
-            if state and state.get("leader") == state["header"]["member_id"]:
-                return name
-        return None
+    def client(self, number):
+        return closing(EtcdClient(self.nodes[number].host, self.nodes[number].port, timeout=1.0))
 
-    def healthy(self):
-        states = self.states()
-        return self.leader() is not None and all(state and state.get("leader") for state in states.values())
+    def leads(self, number):
+        with self.client(number) as client:
+            return client.leads()
 
-    def writer(self, number):
-        return EtcdWriter(self.client_ports(), number)
-
-    def missing(self, prefix, keys):
-        def coded(text):
-            return base64.b64encode(text.encode()).decode()
-
-        def there():
-            query = {"key": coded(prefix + ":"), "range_end": coded(prefix + ";"), "keys_only": True}
-            for port in self.ports.values():
-                reply = self.post(port, "/v3/kv/range", query)
-                if reply is not None:
-                    return ({base64.b64decode(entry["key"]).decode() for entry in reply.get("kvs", [])},)
-            return None
-        return len(set(keys) - wait_until(there, "a reply")[0])
-
-
-DURABLE = ["--save", "", "--appendonly", "yes", "--appendfsync", "always", "--repl-diskless-sync-delay", "0"]
-
-
-class Sentinel(System):
-    """`server`: the command that runs redis-server or valkey-server."""
-
-    def __init__(self, server):
-        super().__init__()
-        self.ports = {f"node{i}": free_port() for i in (1, 2, 3)}
-        self.sentinels = [free_port() for _ in range(3)]
-        first = self.ports["node1"]
-        for name, port in self.ports.items():
-            argv = [*server, *DURABLE, "--port", str(port)]
-            self.add(name, argv if port == first else [*argv, "--replicaof", "127.0.0.1", str(first)])
-        for number, port in enumerate(self.sentinels):
-            folder = os.path.join(self.folder, f"sentinel{number}")
-            os.makedirs(folder)
-            with open(os.path.join(folder, "sentinel.conf"), "w", encoding="ascii") as file:
-                file.write(f"port {port}\nsentinel monitor m 127.0.0.1 {first} 2\n"
-                           "sentinel down-after-milliseconds m 500\nsentinel failover-timeout m 2000\n")
-            self.add(f"sentinel{number}", [*server, "sentinel.conf", "--sentinel"])
-
-    def leader(self):
-        address = ask(self.sentinels[0], "SENTINEL", "GET-MASTER-ADDR-BY-NAME", "m")
-        for name, port in self.ports.items():
-            if address and int(address[1]) == port and (ask(port, "ROLE") or [b""])[0] == b"master":
-                return name
-        return None
-
-    def healthy(self):
-        leader = self.leader()
-        if leader is None:
-            return False
-        role = ask(self.ports[leader], "ROLE")
-        known = [ask(port, "SENTINEL", "MASTER", "m") for port in self.sentinels]
-        return (role is not None and len(role[2]) == 2 and all(known) and all(
-            dict(zip(k[::2], k[1::2]))[b"num-other-sentinels"] == b"2" and
-            dict(zip(k[::2], k[1::2]))[b"flags"] == b"master" for k in known))
-
-
-class Cluster(System):
-    def __init__(self, server):
-        super().__init__()
-        self.ports = {f"node{i}": free_port() for i in range(1, 7)}
-        for name, port in self.ports.items():
-            self.add(name, [*server, *DURABLE, "--port", str(port), "--cluster-enabled", "yes",
-                            "--cluster-port", str(free_port()), "--cluster-node-timeout", "500"])
-        for port in self.ports.values():
-            wait_until(lambda p=port: ask(p, "PING"), "the servers' start")
-        subprocess.run(["redis-cli", "--cluster", "create", "--cluster-yes", "--cluster-replicas", "1",
-                        *[f"127.0.0.1:{port}" for port in self.ports.values()]],
-                       check=True, stdout=subprocess.DEVNULL)
-        self.slot = None
-
-    def leader(self):
-        """The master of the slot that all clients use."""
-        for port in self.ports.values():
-            if self.slot is None:
-                self.slot = ask(port, "CLUSTER", "KEYSLOT", "{failover}")
-            for entry in ask(port, "CLUSTER", "SLOTS") or []:
-                if self.slot is not None and entry[0] <= self.slot <= entry[1]:
-                    for name, at in self.ports.items():
-                        if at == entry[2][1] and (ask(at, "ROLE") or [b""])[0] == b"master":
-                            return name
-        return None
-
-    def healthy(self):
-        infos = [ask(port, "CLUSTER", "INFO") for port in self.ports.values()]
-        leader = self.leader()
-        return (all(info and b"cluster_state:ok" in info for info in infos) and leader is not None and
-                len((ask(self.ports[leader], "ROLE") or [0, 0, []])[2]) >= 1)
+    def is_followed(self, _):
+        def knows_leader(number):
+            with self.client(number) as client:
+                return client.post("maintenance/status").get("leader")
+        return all(map(knows_leader, self.nodes))
 
 
 ETCD_TUNED = ("--heartbeat-interval", "20", "--election-timeout", "200")
@@ -346,32 +189,40 @@ KILL, STOP, TERM = signal.SIGKILL, signal.SIGSTOP, signal.SIGTERM
 
 
 def rows():
-    """(name, how to start the system, the signal to its leader). Sentinel and Cluster are Valkey's
-    if Valkey is there, see newer_servers.py."""
+    """(name, how to start the system, its clients, the signal to its leader). Sentinel and Cluster are
+    Valkey's if Valkey is there, see newer_servers.py."""
     newer, _ = newer_servers.prepare(os.path.join("build", "bench", newer_servers.SUITE))
-    title, server = ("Valkey", newer["valkey"]) if "valkey" in newer else ("Redis", ["redis-server"])
+    title, server = ("Valkey", newer["valkey"]) if "valkey" in newer else ("Redis", [shutil.which("redis-server")])
     title += f" {newer_servers.version(server)}"
-    kvorum = ("Kvorum, `port`", Kvorum)
-    proxy = ("Kvorum, `proxy-port` of followers", lambda: Kvorum(proxy=True))
-    etcd = ("etcd", Etcd)
-    tuned = ("etcd, heartbeat 20 ms, election 200 ms", lambda: Etcd(*ETCD_TUNED))
-    sentinel = (f"{title} Sentinel, down after 500 ms", lambda: Sentinel(server))
-    cluster = (f"{title} Cluster, node timeout 500 ms", lambda: Cluster(server))
+    kvorum = ("Kvorum, `port`", Kvorum, RespWriter)
+    proxy = ("Kvorum, `proxy-port` of followers", Kvorum, ProxyWriter)
+    etcd = ("etcd", Etcd, EtcdWriter)
+    tuned = ("etcd, heartbeat 20 ms, election 200 ms", lambda folder: Etcd(folder, *ETCD_TUNED), EtcdWriter)
+    sentinel = (f"{title} Sentinel, down after 500 ms", lambda folder: ValkeySentinel(server, folder, 500), RespWriter)
+    cluster = (f"{title} Cluster, node timeout 500 ms", lambda folder: ValkeyCluster(server, folder, 500), RespWriter)
     by_signal = {KILL: (kvorum, proxy, etcd, tuned, sentinel, cluster),
                  STOP: (kvorum, proxy, etcd, sentinel, cluster),
                  TERM: (kvorum, proxy, etcd)}
-    return [(name, start, number) for number, chosen in by_signal.items() for name, start in chosen]
+    return [(*row, number) for number, chosen in by_signal.items() for row in chosen]
 
 
 # ---- trials --------------------------------------------------------------------------------------
 
-def trial(system, number):
+def missing(system, writer, prefix, keys):
+    """How many of the keys are missing."""
+    def count():
+        with suppress(OSError, ReplyError):
+            return (len(set(keys) - writer.stored(system, system.wait_until_healthy(PATIENCE_S), prefix, keys)),)
+    return wait_until(count, "a reply")[0]
+
+
+def trial(system, writer, number):
     """(ms until a later write is acknowledged, failures, lost writes)"""
-    wait_until(system.healthy, "all nodes are up", patience=PATIENCE_S, pause=0.1)
-    leader = system.leader()
-    prefixes = [f"{{failover}}:{time.time_ns()}:{i}" for i in range(CLIENTS)]
+    leader = system.wait_until_healthy(PATIENCE_S)
+    prefixes = [f"{TAG}:{time.time_ns()}:{i}" for i in range(CLIENTS)]
     stop, newest, queue = multiprocessing.Event(), multiprocessing.Value("Q", 0, lock=False), multiprocessing.Queue()
-    clients = [multiprocessing.Process(target=write, args=(system.writer(i), prefix, stop, newest, queue), daemon=True)
+    clients = [multiprocessing.Process(target=write, args=(writer(system, leader, i), prefix, stop, newest, queue),
+                                       daemon=True)
                for i, prefix in enumerate(prefixes)]
     for client in clients:
         client.start()
@@ -390,22 +241,21 @@ def trial(system, number):
     for client in clients:
         client.join()
     if number != STOP:
-        system.restart(leader)
-    wait_until(system.healthy, "all nodes are up again", patience=PATIENCE_S, pause=0.1)
+        system.nodes[leader].process.wait()
+        system.start(leader)
+    system.wait_until_healthy(PATIENCE_S)
     acknowledged = [one for list_, _ in results for one in list_]
     answered = [done for sent, done, _ in acknowledged if sent >= begun]
     failures = [what for _, failed in results for at, what in failed if at >= begun and what != "MOVED"]
-    lost = sum(system.missing(prefix, [key for _, _, key in acknowledged if key.startswith(prefix + ":")])
+    lost = sum(missing(system, writer, prefix, [key for _, _, key in acknowledged if key.startswith(prefix + ":")])
                for prefix in prefixes)
     return (min(answered) - begun) / 1e6 if answered else float("inf"), failures, lost
 
 
-def measure(start, number):
-    system = start()
-    try:
-        return [trial(system, number) for _ in range(ARGUMENTS.trials)]
-    finally:
-        system.close()
+def measure(start, writer, number):
+    with tempfile.TemporaryDirectory(prefix="kvorum-failover-", dir=ARGUMENTS.folder) as folder, \
+            start(os.path.abspath(folder)) as system:
+        return [trial(system, writer, number) for _ in range(ARGUMENTS.trials)]
 
 
 def main():
@@ -414,10 +264,10 @@ def main():
     print("| leader gets | | median | worst | errors that clients saw, per trial | acknowledged writes lost, all trials |")
     print("|---|---|---|---|---|---|", flush=True)
     pictured = {}
-    for name, start, number in rows():
+    for name, start, writer, number in rows():
         if ARGUMENTS.only and ARGUMENTS.only not in f"{number.name} {name}":
             continue
-        trials = measure(start, number)
+        trials = measure(start, writer, number)
         times = [ms for ms, _, _ in trials]
         errors = sum(len(failures) for _, failures, _ in trials) / len(trials)
         lost = sum(count for _, _, count in trials)

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The systems that failover.py compares: Kvorum, Valkey Cluster and Valkey with Sentinel.
+benchmark/failover.py uses them too.
 
 In each, nodes 1 and 2 replicate the keys with the hash tag TAG, and either can be their leader."""
 import contextlib
@@ -7,7 +8,9 @@ import sys
 from pathlib import Path
 
 sys.path[:0] = [str(Path(__file__).resolve().parents[1] / folder) for folder in ("e2e", "chaos/everything")]
+sys.path.append(str(Path(__file__).resolve().parents[2] / "benchmark"))
 import firewall  # noqa: E402
+from command_lines import ALWAYS, redis_command  # noqa: E402
 from kvorum_cluster import Cluster, ReplyError, free_port, wait_until  # noqa: E402
 from network import Network  # noqa: E402
 from redis_server import info, pairs  # noqa: E402
@@ -20,6 +23,7 @@ PATIENCE_S = 90
 
 class System(Cluster):
     replicas = (1, 2, 3)  # the nodes that have the keys
+    SENTINELS = ()
     failed = None  # the node that an event has made unusable
 
     def ask(self, number, *command):
@@ -36,13 +40,13 @@ class System(Cluster):
     def leads(self, number):
         return self.ask(number, "ROLE")[0] == b"master"
 
-    def wait_until_healthy(self):
+    def wait_until_healthy(self, patience=PATIENCE_S):
         """Returns the leader, once it is the only one and all replicas follow it."""
         def settled():
             with contextlib.suppress(OSError):
                 leaders = [number for number in self.replicas if self.leads(number)]
                 return len(leaders) == 1 and self.is_followed(leaders[0]) and leaders[0]
-        return wait_until(settled, f"{self.title} is healthy", PATIENCE_S, pause=0.1)
+        return wait_until(settled, f"{self.title} is healthy", patience, pause=0.1)
 
     def transfer(self, successor):
         self.request_transfer(successor)
@@ -93,20 +97,20 @@ class Kvorum(System):
 class Valkey(System):
     """Six processes. Each simulated machine has its own loopback address, so a firewall can isolate it."""
 
-    def __init__(self, command, folder, machines):
+    def __init__(self, command, folder, detection_ms=VALKEY_DETECTION_MS):
         super().__init__(command[-1], nodes=6, folder=folder)
         self.command = command
-        for node, machine in zip(self.nodes.values(), machines, strict=True):
+        self.detection_ms = detection_ms
+        for node, machine in zip(self.nodes.values(), self.machines, strict=True):
             node.host = f"127.0.0.{10 + machine}"
 
-    def listening(self, number):
+    def command_line(self, number, *first):
         node = self.nodes[number]
-        return ["--port", str(node.port), "--bind", node.host, "--bind-source-addr", node.host,
-                "--protected-mode", "no", "--dir", node.dir]
+        return redis_command([*self.command, *first], node.port, "--bind", node.host, "--bind-source-addr", node.host,
+                             "--protected-mode", "no", folder=node.dir)
 
-    def arguments(self, number):
-        return [*self.command, *self.listening(number), "--save", "", "--appendonly", "yes",
-                "--appendfsync", "always", "--repl-diskless-sync-delay", "0"]
+    def arguments(self, number, *first):
+        return [*self.command_line(number, *first), *ALWAYS, "--repl-diskless-sync-delay", "0"]
 
     def is_followed(self, leader):
         def follows(number):
@@ -128,16 +132,14 @@ class ValkeyCluster(Valkey):
 
     title = "Valkey Cluster"
     ways = ("cluster",)
+    machines = range(1, 7)
     replicas = (1, 2)
     SLOTS = {1: (0, 5460), 3: (5461, 10922), 5: (10923, 16383)}
-
-    def __init__(self, command, folder):
-        super().__init__(command, folder, machines=range(1, 7))
 
     def arguments(self, number):
         return [*super().arguments(number), "--cluster-enabled", "yes",
                 "--cluster-port", str(self.nodes[number].peer_port),
-                "--cluster-node-timeout", str(VALKEY_DETECTION_MS)]
+                "--cluster-node-timeout", str(self.detection_ms)]
 
     def start_all(self):
         super().start_all()
@@ -172,26 +174,24 @@ class ValkeySentinel(Valkey):
 
     title = "Valkey with Sentinel"
     ways = ("sentinel",)
+    machines = (1, 2, 3, 1, 2, 3)
     SENTINELS = (4, 5, 6)
-
-    def __init__(self, command, folder):
-        super().__init__(command, folder, machines=(1, 2, 3, 1, 2, 3))
 
     def arguments(self, number):
         """Sentinel records each node's role in its configuration file, which thus outlives a restart."""
         first = f"{self.nodes[1].host} {self.nodes[1].port}"
-        if number in self.SENTINELS:
-            options = ["--sentinel", *self.listening(number)]
-            text = (f"sentinel monitor mymaster {first} 2\n"
-                    f"sentinel down-after-milliseconds mymaster {VALKEY_DETECTION_MS}\n"
-                    f"sentinel failover-timeout mymaster {3 * VALKEY_DETECTION_MS}\n")
-        else:
-            options = super().arguments(number)[len(self.command):]
-            text = "" if number == 1 else f"replicaof {first}\n"
         file = Path(self.nodes[number].dir, "valkey.conf")
+        if number in self.SENTINELS:
+            arguments = self.command_line(number, file, "--sentinel")
+            text = (f"sentinel monitor mymaster {first} 2\n"
+                    f"sentinel down-after-milliseconds mymaster {self.detection_ms}\n"
+                    f"sentinel failover-timeout mymaster {2 * self.detection_ms + 1000}\n")
+        else:
+            arguments = super().arguments(number, file)
+            text = "" if number == 1 else f"replicaof {first}\n"
         if not file.exists():
             file.write_text(text)
-        return [*self.command, str(file), *options]
+        return arguments
 
     def start_all(self):
         """A sentinel that starts before the replicas have connected finds them only ten seconds later."""
@@ -234,7 +234,7 @@ class ValkeySentinel(Valkey):
             self.ask(self.SENTINELS[0], "SENTINEL", "FAILOVER", "mymaster")
         wait_until(lambda: epoch() != before, "Sentinel's failover", pause=0.1)
         self.wait_until_healthy()
-        self.detect_failures_after(VALKEY_DETECTION_MS)
+        self.detect_failures_after(self.detection_ms)
 
     def detect_failures_after(self, milliseconds):
         for sentinel in self.SENTINELS:
