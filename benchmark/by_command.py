@@ -13,7 +13,6 @@ import contextlib
 import math
 import os
 import random
-import socket
 import statistics
 import sys
 import time
@@ -22,7 +21,7 @@ from typing import Any, NamedTuple
 
 import newer_servers
 from command_rows import FAMILIES, MANY, Command, name
-from peers import kvorum, redis
+from peers import Client, kvorum, redis
 from side_by_side import ROOT, commit
 
 # Small enough for a socket's buffer, so the client may send a pipeline before it reads.
@@ -37,25 +36,19 @@ class Cost(NamedTuple):
     waited: float
 
 
-def encode(command: Command) -> bytes:
-    words = [word if isinstance(word, bytes) else str(word).encode() for word in command]
-    return b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%b\r\n" % (len(word), word) for word in words)
-
-
 def pipelines(commands: Iterable[Command]) -> list[bytes]:
     found = [bytearray()]
     for command in commands:
         if len(found[-1]) > PIPELINE_BYTES:
             found.append(bytearray())
-        found[-1] += encode(command)
-    return [bytes(one) + encode(("ECHO", END)) for one in found]
+        found[-1] += Client.encode(command)
+    return [bytes(one) + Client.encode(("ECHO", END)) for one in found]
 
 
 class Server:
     def __init__(self, start: Callable[[str], Any], folder: str, stack: contextlib.ExitStack) -> None:
         system = stack.enter_context(contextlib.closing(start(folder)))
-        self.socket = stack.enter_context(socket.create_connection(("127.0.0.1", system.port), 300))
-        self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        self.socket = stack.enter_context(Client(system.port, timeout=300)).socket
         # What clock_getcpuclockid returns on Linux. /proc/<pid>/stat counts only hundredths of a second.
         self.clock: int = ~system.processes[0].pid << 3 | 2
 

@@ -14,7 +14,7 @@ import sys
 import time
 
 from measure import Measure
-from peers import ALWAYS, ask, kvorum, redis, wait_until
+from peers import ALWAYS, Client, ask, kvorum, redis, wait_until
 from side_by_side import ROOT, commit
 
 PATIENCE_S = 600.0
@@ -99,7 +99,7 @@ class Session:
         try:
             for _ in range(count):
                 sockets.append(socket.create_connection(("127.0.0.1", self.system.port)))
-                sockets[-1].sendall(b"*1\r\n$4\r\nPING\r\n")
+                sockets[-1].sendall(Client.encode(["PING"]))
                 sockets[-1].recv(16)
             grown = sum(self.system.rss_mib()) - sum(before)
             beside = self.load(self.measure.duration_s)

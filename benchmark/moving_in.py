@@ -7,8 +7,10 @@ import tempfile
 import time
 from pathlib import Path
 
-from peers import free_port
+from peers import Client, free_port
 from side_by_side import ROOT
+
+SET = Client.encode(("SET", "k" * 16, "v" * 100)).replace(b"k" * 16, b"key:%012d").replace(b"v" * 100, b"%0100d")
 
 
 def load(name: str, command: list[str], keys: int) -> float:
@@ -39,8 +41,7 @@ def main() -> None:
     options = parser.parse_args()
     with tempfile.TemporaryDirectory(dir=Path(ROOT, "build")) as folder:
         with open(Path(folder, "appendonly.aof"), "wb") as file:
-            file.writelines(b"*3\r\n$3\r\nSET\r\n$16\r\nkey:%012d\r\n$100\r\n%0100d\r\n" % (i, i)
-                            for i in range(options.keys))
+            file.writelines(SET % (i, i) for i in range(options.keys))
         subprocess.run(["sync"], check=True)
         ours = load("Kvorum", [options.server, "--dir", folder], options.keys)
         theirs = load("Redis", ["redis-server", "--dir", folder, "--appendonly", "yes", "--save", ""], options.keys)

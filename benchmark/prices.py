@@ -7,14 +7,11 @@ CPU time is between once and eight times the counted work, and grows at most fou
 """
 import argparse
 import re
-import socket
-import subprocess
-import tempfile
-import time
+from contextlib import closing
 from pathlib import Path
-from typing import BinaryIO
 
-from peers import free_port
+from command_lines import redis_command
+from peers import Client, System, ask, free_port
 from side_by_side import ROOT
 
 LEAST_RATIO, MOST_RATIO, MOST_GROWTH = 0.8, 8.0, 4.0  # the first one allows for noise
@@ -72,20 +69,6 @@ LUA = [
 ]
 
 
-class Connection:
-    """Enough of RESP for replies of one line or one string."""
-
-    def __init__(self, port: int) -> None:
-        self.file: BinaryIO = socket.create_connection(("127.0.0.1", port)).makefile("rwb")  # type: ignore[assignment]
-
-    def __call__(self, *argv: object) -> str:
-        words = [str(word).encode() for word in argv]
-        self.file.write(b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(w), w) for w in words))
-        self.file.flush()
-        line = self.file.readline().decode()
-        return self.file.read(int(line[1:]) + 2).decode() if line[0] == "$" and line[1] != "-" else line
-
-
 def cpu_ms(pid: int) -> float:
     """Of the main thread, which runs the scripts."""
     return int(Path(f"/proc/{pid}/schedstat").read_text().split()[0]) / 1e6
@@ -98,29 +81,22 @@ def loop_of(commands: str) -> str:
 def ratios(server: str, loops: dict[str, str], elements: int, limit_ms: int) -> dict[str, float]:
     """CPU time over counted work. It is too low if the instruction budget stops a loop first."""
     port = free_port()
-    with tempfile.TemporaryDirectory() as folder, subprocess.Popen(
-            [server, "--port", str(port), "--dir", folder, "--save", "", "--metrics-port", "0"],
-            stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
-        try:
-            while subprocess.run(["redis-cli", "-p", str(port), "set", "k", "v"], capture_output=True,
-                                 check=False).stdout != b"OK\n" and process.poll() is None:
-                time.sleep(0.05)
-            ask = Connection(port)
-            if (reply := ask("EVAL", FILL, 0, elements)).startswith("-"):
-                raise SystemExit(reply)
-            ask("CONFIG", "SET", "script-work-limit", limit_ms)
-            found = {}
+    with closing(System(None)) as system:
+        system.start(redis_command([Path(server).resolve()], port))
+        system.serve(lambda: ask(port, "SET", "k", "v") and port)
+        with Client(port, timeout=None) as client:
+            client("EVAL", FILL, 0, elements)
+            client("CONFIG", "SET", "script-work-limit", limit_ms)
+            found, pid = {}, system.processes[0].pid
             for name, loop in loops.items():
                 prelude = " ".join(code for word, code in VARIABLES.items() if re.search(rf"\b{word}\b", loop))
                 script = f"local n, call = tonumber(ARGV[1]), redis.call {prelude} while true do {loop} end"
-                before = cpu_ms(process.pid)
-                reply = ask("EVAL", script, 0, elements)
-                if "took too long" not in reply:
+                before = cpu_ms(pid)
+                [reply] = client.pipeline([("EVAL", script, 0, elements)])
+                if "took too long" not in str(reply):
                     raise SystemExit(f"{name}: {reply}")
-                found[name] = (cpu_ms(process.pid) - before) / limit_ms
+                found[name] = (cpu_ms(pid) - before) / limit_ms
             return found
-        finally:
-            process.kill()
 
 
 def main() -> int:

@@ -22,7 +22,7 @@ REPLIES = b"+OK\r\n" * COMMANDS
 
 
 def seconds_of_pipeline(client: Client, rng: random.Random) -> float:
-    request = b"".join(b"SET key:%d value\r\n" % rng.randrange(1_000_000) for _ in range(COMMANDS))
+    request = b"".join(Client.encode(("SET", f"key:{rng.randrange(1_000_000)}", "value")) for _ in range(COMMANDS))
     began = time.perf_counter()
     client.socket.sendall(request)
     replies = client.stream.read(len(REPLIES))

@@ -21,9 +21,10 @@ PIPELINE = 100
 SERIALS = itertools.count()
 
 
-def for_all_channels(client: Client, command: bytes) -> float:
+def for_all_channels(client: Client, command: str) -> float:
     """Commands a second."""
-    requests = [b"".join(command % (n * 7919 % CHANNELS) for n in range(first, first + PIPELINE)) + b"PING end\r\n"
+    commands = [Client.encode((command % (n * 7919 % CHANNELS)).split()) for n in range(CHANNELS)]
+    requests = [b"".join(commands[first:first + PIPELINE]) + Client.encode(("PING", "end"))
                 for first in range(0, CHANNELS, PIPELINE)]
     began = time.perf_counter()
     for request in requests:
@@ -36,14 +37,14 @@ def for_all_channels(client: Client, command: bytes) -> float:
 
 def subscribe_to_many(cluster: Cluster) -> float:
     with cluster.client(1, proxy=True) as client:
-        return statistics.harmonic_mean([for_all_channels(client, b"SUBSCRIBE user:%d\r\n"),
-                                         for_all_channels(client, b"UNSUBSCRIBE user:%d\r\n")])
+        return statistics.harmonic_mean([for_all_channels(client, "SUBSCRIBE user:%d"),
+                                         for_all_channels(client, "UNSUBSCRIBE user:%d")])
 
 
 def publish_to_many(cluster: Cluster) -> float:
     with cluster.client(1, proxy=True) as listener, cluster.client(2, proxy=True) as publisher:
-        for_all_channels(listener, b"SUBSCRIBE user:%d\r\n")
-        return for_all_channels(publisher, b"PUBLISH user:%d m\r\n")
+        for_all_channels(listener, "SUBSCRIBE user:%d")
+        return for_all_channels(publisher, "PUBLISH user:%d m")
 
 
 def subscribe_for_each_request(cluster: Cluster) -> float:
