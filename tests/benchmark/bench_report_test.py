@@ -7,6 +7,7 @@ import os
 import sys
 import tempfile
 import unittest
+import unittest.mock
 import xml.etree.ElementTree
 
 ROOT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..")
@@ -98,7 +99,7 @@ class CommandLineTest(unittest.TestCase):
             side_by_side.choose(rows, side_by_side.parse(["--only", "memcached"]))
 
     def test_newer_servers_may_be_missing(self):
-        with tempfile.TemporaryDirectory() as folder:
+        with tempfile.TemporaryDirectory() as folder, unittest.mock.patch.dict(os.environ, PATH=folder):
             self.assertEqual(newer_servers.find(folder), {})
 
 
