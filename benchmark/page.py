@@ -14,8 +14,7 @@ from side_by_side import ROOT, commit
 
 PAGE = Path(ROOT, "benchmark/README.md")
 MEASUREMENT = re.compile(r"```\nbenchmark/run (?P<command>[^`]+?)\n```\n"
-                         r"<!-- output of (?P<commit>\w+) -->\n(?P<output>.*?)<!-- end -->", re.DOTALL)
-HEADLINE = re.compile(r"(?<=All tables are from commit )\w+")
+                         r"Output at commit (?P<commit>\w+):\n(?P<output>.*?)<!-- end -->", re.DOTALL)
 # Some programs begin with a paragraph that the page has in its own words.
 PREAMBLE = re.compile(r"\A(Kvorum at commit|\d+ trials each).*?\n\n", re.DOTALL)
 
@@ -41,8 +40,7 @@ def main() -> None:
         print(f"== {found['command']}", flush=True)
         output = run(found["command"])
         text = found.string
-        PAGE.write_text(f"{text[:found.start('commit')]}{now} -->\n{output}{text[found.end('output'):]}", "utf-8")
-    PAGE.write_text(HEADLINE.sub(now, PAGE.read_text("utf-8")), "utf-8")
+        PAGE.write_text(f"{text[:found.start('commit')]}{now}:\n{output}{text[found.end('output'):]}", "utf-8")
 
 
 if __name__ == "__main__":
