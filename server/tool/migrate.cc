@@ -6,7 +6,6 @@
 #include <csignal>
 #include <functional>
 #include <iostream>
-#include <set>
 #include <thread>
 
 #include "resp/format.h"
@@ -74,13 +73,12 @@ class Migration {
 
  private:
   Status CheckMasters() {
-    std::set<std::multiset<std::string>> libraries;
+    FunctionComparison functions;
     for (const MigrationEnd::Server& master : source_.servers()) {
       if (Status status = CheckSource(source_.At(master)); !status.ok()) return status;
-      if (!from_cluster_) continue;
-      if (const auto words = FunctionsOf(source_.At(master))) libraries.insert(*words);
+      if (from_cluster_) functions.Add(source_.At(master));
     }
-    if (libraries.size() < 2) return Status::Ok();
+    if (functions.AreEqual()) return Status::Ok();
     return {StatusCode::kInvalid,
             "the source's masters have different functions: load each library on all of them"};
   }

@@ -4,7 +4,6 @@
 // a time, so a run that is interrupted leaves at most that one, which ends by itself.
 #include <algorithm>
 #include <iostream>
-#include <set>
 
 #include "resp/format.h"
 #include "server/config/first_groups.h"
@@ -165,12 +164,12 @@ class Rebalancing {
       if (rows.value()[i - 1] == "differs_in" && rows.value()[i] != "nothing")
         return refusal(rows.value()[i]);
     }
-    std::set<std::multiset<std::string>> functions;
+    FunctionComparison functions;
     for (const ShardStatus& shard : job_.shards()) {
       RoutedClient leader(job_.credentials(), shard.Leader()->address);
-      if (const auto words = FunctionsOf(leader)) functions.insert(*words);
+      functions.Add(leader);
     }
-    return functions.size() < 2 ? Status::Ok() : refusal("functions");
+    return functions.AreEqual() ? Status::Ok() : refusal("functions");
   }
 
   // A shard with an eviction policy would make room by itself, and lose keys. What the sample has

@@ -55,10 +55,9 @@ Result<InfoFields> InfoOf(RoutedClient& server, const std::string& section) {
   return fields;
 }
 
-std::optional<std::multiset<std::string>> FunctionsOf(RoutedClient& server) {
+void FunctionComparison::Add(RoutedClient& server) {
   const auto words = server.Demand(0, {{"FUNCTION", "LIST", "WITHCODE"}});
-  if (!words.ok()) return std::nullopt;
-  return std::multiset<std::string>(words.value().begin(), words.value().end());
+  if (words.ok()) variants_.emplace(words.value().begin(), words.value().end());
 }
 
 Status CheckSource(RoutedClient& source) {

@@ -4,7 +4,6 @@
 #pragma once
 
 #include <map>
-#include <optional>
 #include <set>
 #include <string>
 
@@ -17,8 +16,17 @@ using InfoFields = std::map<std::string, std::string>;
 // An empty `section` asks for the default ones.
 Result<InfoFields> InfoOf(RoutedClient& server, const std::string& section = {});
 
-// The words of FUNCTION LIST, whose order differs between servers. Nothing: the server has refused.
-std::optional<std::multiset<std::string>> FunctionsOf(RoutedClient& server);
+// Compares the function libraries of several servers.
+class FunctionComparison {
+ public:
+  // A server that refuses FUNCTION LIST is left out.
+  void Add(RoutedClient& server);
+  [[nodiscard]] bool AreEqual() const { return variants_.size() < 2; }
+
+ private:
+  // The words of each reply, whose order differs between servers.
+  std::set<std::multiset<std::string>> variants_;
+};
 
 // An error if the migration would lose data. A check that the ACL user may not make is a warning.
 Status CheckSource(RoutedClient& source);
