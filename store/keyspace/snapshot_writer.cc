@@ -108,12 +108,11 @@ void SnapshotWriter::Serialize(uint8_t number, Record* record, std::string& out)
   held.pieces = CopyInPieces(AppendSnapshotRecordHead(held.record, number, *record, unused));
 }
 
-void SnapshotWriter::Borrow(const Part& part, Record* record) {
+void SnapshotWriter::Borrow(uint8_t number, Record* record) {
   ++records_;
   held_.push_back({{}, nullptr});
   Digits unused;  // a large string is no integer
-  unwritten_ =
-      AppendSnapshotRecordHead(held_.back().record, NumberOf(part, *record), *record, unused);
+  unwritten_ = AppendSnapshotRecordHead(held_.back().record, number, *record, unused);
   borrowed_ = record;
 }
 
@@ -176,7 +175,7 @@ bool SnapshotWriter::WriteRemoved(size_t end, std::string& out) {
     } else if (out.size() >= end) {
       return false;
     } else if (IsLargeString(*record)) {
-      Borrow({nullptr, number}, record);
+      Borrow(number, record);
     } else {
       Serialize(number, record, out);
     }
@@ -232,7 +231,7 @@ bool SnapshotWriter::Step(size_t budget_bytes, std::string& out) {
         if (out.size() >= end || (large && !held_.empty())) {
           whole_page = false;
         } else if (large) {
-          Borrow(part, record);
+          Borrow(NumberOf(part, *record), record);
         } else {
           Serialize(NumberOf(part, *record), record, out);
         }

@@ -113,7 +113,7 @@ class SnapshotWriter {
   void Save(const Database& database, Record* record);
   void Serialize(uint8_t number, Record* record, std::string& out);
   // Holds a large string without copying its value. Nothing else may be held.
-  void Borrow(const Part& part, Record* record);
+  void Borrow(uint8_t number, Record* record);
   // Ends the use of the borrowed record.
   void ReturnBorrowed();
   // Writes what is held until `out` has `end` bytes. True: nothing is left.
