@@ -32,7 +32,7 @@ SlotExport::~SlotExport() { keyspace_.SetObserver(nullptr); }
 
 SlotExport::Chunk& SlotExport::Tail() {
   const bool has_room =
-      !queue_.empty() && !queue_.back().parts && queue_.back().steps.weight < kPieceBytes;
+      !queue_.empty() && !queue_.back().parts && queue_.back().steps.weight < kPieceWeight;
   return has_room ? queue_.back() : queue_.emplace_back();
 }
 
@@ -52,7 +52,7 @@ void SlotExport::AppendStep(MigrationStep kind, Steps& steps, size_t weight_per_
   PutString(steps.bytes, body_);
   steps.weight += kStepWeight + body_.size() * weight_per_byte;
   body_.clear();
-  if (body_.capacity() > 4 * kPieceBytes) body_.shrink_to_fit();
+  if (body_.capacity() > 4 * kPieceWeight) body_.shrink_to_fit();
 }
 
 void SlotExport::QueueStep(MigrationStep kind) {
@@ -61,16 +61,15 @@ void SlotExport::QueueStep(MigrationStep kind) {
   AppendStep(kind, chunk.steps);
 }
 
-void SlotExport::AppendPart(Parts& parts, size_t weight, Steps& steps) {
-  const Collection& content = *parts.content;
+uint64_t SlotExport::AppendPart(uint8_t database, std::string_view key, const Collection& content,
+                                uint64_t from, size_t weight, Steps& steps) {
   const size_t weight_per_byte = 1 + kElementWeight * content.size() / (content.DataBytes() + 1);
-  const bool is_first = parts.next == 0;
-  is_first ? (void)body_.append(parts.record) : BeginStep(parts.database, parts.key);
+  if (from != 0) BeginStep(database, key);
   // Each part repeats the key.
-  parts.next =
-      content.Save(parts.next, std::max(weight / weight_per_byte, parts.key.size()), body_);
-  AppendStep(is_first ? MigrationStep::kCollection : MigrationStep::kCollectionPart, steps,
+  const uint64_t next = content.Save(from, std::max(weight / weight_per_byte, key.size()), body_);
+  AppendStep(from == 0 ? MigrationStep::kCollection : MigrationStep::kCollectionPart, steps,
              weight_per_byte);
+  return next;
 }
 
 void SlotExport::QueueRecord(uint8_t database, const Record& record) {
@@ -82,15 +81,16 @@ void SlotExport::QueueRecord(uint8_t database, const Record& record) {
   if (record.is_string()) {
     AppendSnapshotRecord(chunk.steps.bytes, database, record);
     chunk.steps.weight += kStepWeight + chunk.steps.bytes.size() - before;
-  } else {
-    Parts parts{
+  } else if (is_large) {
+    chunk.parts = Parts{
         database, std::string(record.key()), {}, OwnedCollection(record.collection()->Share())};
-    AppendSnapshotRecord(parts.record, database, record);
-    if (is_large) {
-      chunk.parts = std::move(parts);
-      return Count(chunk, std::min(record.DataBytes(), kMostShareBytes));
-    }
-    while (parts.next != Collection::kSaved) AppendPart(parts, kPieceBytes, chunk.steps);
+    AppendSnapshotRecord(chunk.parts->record, database, record);
+    return Count(chunk, std::min(record.DataBytes(), kMostShareBytes));
+  } else {
+    AppendSnapshotRecord(body_, database, record);
+    const Collection& content = *record.collection();
+    for (uint64_t from = 0; from != Collection::kSaved;)
+      from = AppendPart(database, record.key(), content, from, kPieceWeight, chunk.steps);
   }
   Count(chunk, chunk.steps.bytes.size() - before);
 }
@@ -120,9 +120,12 @@ SlotExport::Steps SlotExport::Take() {
   Chunk& chunk = queue_.front();
   Steps steps = std::exchange(chunk.steps, {});
   if (chunk.parts) {
-    AppendPart(*chunk.parts, slice_bytes_, steps);
+    Parts& parts = *chunk.parts;
+    if (parts.next == 0) body_.append(parts.record);
+    parts.next =
+        AppendPart(parts.database, parts.key, *parts.content, parts.next, slice_bytes_, steps);
     if (chunk.walked_bytes > 0) copied_bytes_ += steps.bytes.size();
-    if (chunk.parts->next != Collection::kSaved) return steps;
+    if (parts.next != Collection::kSaved) return steps;
   } else {
     copied_bytes_ += chunk.walked_bytes;
   }
@@ -144,7 +147,7 @@ std::string SlotExport::Last() const {
 // ---- the walk
 
 void SlotExport::Walk(size_t slice_bytes) {
-  slice_bytes_ = std::clamp<size_t>(slice_bytes, 1, kPieceBytes);
+  slice_bytes_ = std::clamp<size_t>(slice_bytes, 1, kPieceWeight);
   if (walked_bytes_ > 0 || overflowed_) return;
   walks_ = true;
   while (!walked() && walked_bytes_ < slice_bytes_) {

@@ -28,7 +28,7 @@ namespace kvorum::store {
 class SlotExport final : private KeyObserver {
  public:
   // A piece ends with the step that reaches this weight.
-  static constexpr size_t kPieceBytes = size_t{128} << 10;
+  static constexpr size_t kPieceWeight = size_t{128} << 10;
   struct Steps {
     std::string bytes{};
     // The time to apply them, in bytes of a long string. Tiny keys and elements cost far more than
@@ -99,8 +99,10 @@ class SlotExport final : private KeyObserver {
   bool WalkPage(const Database& database);
   void QueueRecord(uint8_t database, const Record& record);
   void QueueLargeString(uint8_t database, const Record& record);
-  // Appends the step with a part of about `weight`.
-  void AppendPart(Parts& parts, size_t weight, Steps& steps);
+  // Appends the step with a part of about `weight`, and returns where the next part begins. For the
+  // first part, body_ must hold the collection's record.
+  uint64_t AppendPart(uint8_t database, std::string_view key, const Collection& content,
+                      uint64_t from, size_t weight, Steps& steps);
   void QueueSettings();
   // Begins body_ for QueueStep.
   void BeginStep(uint8_t database, std::string_view key);
@@ -112,7 +114,7 @@ class SlotExport final : private KeyObserver {
   Keyspace& keyspace_;
   SlotRange range_;
   size_t most_backlog_bytes_;
-  size_t slice_bytes_ = kPieceBytes;
+  size_t slice_bytes_ = kPieceWeight;
   // The walk has passed all keys before this position.
   uint16_t slot_;
   uint8_t database_ = 0;

@@ -123,7 +123,7 @@ TEST(SlotMigration, APieceHasFewKeysOrElementsHoweverSmallTheyAre) {
     move.Begin();
     size_t pieces = 0;
     for (; !move.keys().IsDrained(); ++pieces) {
-      move.keys().Walk(SlotExport::kPieceBytes);
+      move.keys().Walk(SlotExport::kPieceWeight);
       move.Send();
     }
     EXPECT_GE(pieces, 6U) << call;
@@ -306,7 +306,7 @@ TEST(SlotMigration, AMalformedPieceFailsItsRunAndLeavesNothing) {
     for (int i = 0; i < 20; ++i) WriteAtRandom(move.source, rng);
     move.source.RunLine("SET {a} 1");
     move.Begin();
-    move.keys().Walk(SlotExport::kPieceBytes);
+    move.keys().Walk(SlotExport::kPieceWeight);
     for (int i = 0; i < 10; ++i) WriteAtRandom(move.source, rng);
     std::string steps = move.keys().Take().bytes;
     steps[rng.Below(steps.size())] = static_cast<char>(rng.Next());

@@ -75,7 +75,7 @@ void MovingSlots::Cut() {
 
 void MovingSlots::Close() {
   while (!keys().IsDrained()) {
-    keys().Walk(SlotExport::kPieceBytes);
+    keys().Walk(SlotExport::kPieceWeight);
     keys().QueueStaleKeys();
     Send();
   }

@@ -26,7 +26,7 @@ constexpr Micros kTargetSilenceUs = 10'000'000;
 constexpr Micros kTargetBusyUs = 60'000'000;
 constexpr uint64_t kMostBacklogBytes = uint64_t{256} << 20;
 // The pause lasts until the target has applied what is left.
-constexpr size_t kCloseBelowBytes = size_t{128} << 10;
+constexpr size_t kCloseBelowWeight = size_t{128} << 10;
 constexpr const char* kNoAnswer = "the target does not answer";
 
 }  // namespace
@@ -219,14 +219,14 @@ bool SlotSender::HasKeysExpiredAt(UnixMs time) const {
   return around_.machine().next_deadline().value_or(time + 1) <= time;
 }
 
-// Under steady writes, a distant target is never within kCloseBelowBytes.
+// Under steady writes, a distant target is never within kCloseBelowWeight.
 bool SlotSender::MayClose() const {
   const store::Machine& machine = around_.machine();
   const store::SlotExport& keys = *machine.slot_export();
   if (!run_->walked_at || keys.next() > store::SlotExport::Next::kFewChanges) return false;
   const Micros short_lag = Micros{around_.config().division_timeout_ms} * 1000 / 8;
   const bool is_near =
-      run_->window.weight() + keys.backlog_bytes() < kCloseBelowBytes ||
+      run_->window.weight() + keys.backlog_bytes() < kCloseBelowWeight ||
       (now() - *run_->walked_at >= kBrieflyUs && run_->window.LagUs(now()) < short_lag);
   return is_near && now() - run_->heard_at < 3 * kProbeTargetEveryUs && IsSettled() &&
          !around_.member().core().configuration().IsJoint() && !batches_.IsHeld() &&
