@@ -12,10 +12,10 @@
 #include <utility>
 
 #include "disk/posix_files.h"
+#include "server/config/cluster_id.h"
 #include "server/net/clocks.h"
 #include "server/net/thread_name.h"
 #include "server/node/cluster/feature_teller.h"
-#include "server/startup/boot.h"
 
 namespace kvorum::server {
 namespace {

@@ -20,6 +20,7 @@
 #include "metrics/http_endpoint.h"
 #include "server/archive_service.h"
 #include "server/commands/families.h"
+#include "server/config/cluster_id.h"
 #include "server/config/cluster_nodes.h"
 #include "server/config/config_load.h"
 #include "server/config/descriptors.h"

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "disk/posix_files.h"
-#include "server/startup/boot.h"
+#include "server/config/cluster_id.h"
 
 namespace kvorum::server {
 namespace {

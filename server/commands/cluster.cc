@@ -9,10 +9,10 @@
 #include "server/commands/local_call.h"
 #include "server/commands/shards.h"
 #include "server/commands/subcommands.h"
+#include "server/config/cluster_id.h"
 #include "server/node/cluster/leader_watch.h"
 #include "server/node/cluster/neighbours.h"
 #include "server/node/topology/shard_map_cache.h"
-#include "server/startup/boot.h"
 #include "store/keyspace/slot.h"
 
 namespace kvorum::server {

@@ -12,6 +12,7 @@
 #include "metrics/process.h"
 #include "resp/format.h"
 #include "server/commands/diagnosis.h"
+#include "server/config/cluster_id.h"
 #include "server/config/version.h"
 #include "server/node/capacity/room.h"
 #include "server/node/cluster/leader_watch.h"
@@ -23,7 +24,6 @@
 #include "server/node/redis_sync/replica_links.h"
 #include "server/node/session/sessions.h"
 #include "server/node/session/statistics.h"
-#include "server/startup/boot.h"
 
 namespace kvorum::server {
 namespace {

@@ -11,6 +11,7 @@
 #include "server/commands/fields.h"
 #include "server/commands/local_call.h"
 #include "server/commands/subcommands.h"
+#include "server/config/cluster_id.h"
 #include "server/config/cluster_nodes.h"
 #include "server/config/peer_trust.h"
 #include "server/node/cluster/feature_teller.h"

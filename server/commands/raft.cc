@@ -10,6 +10,7 @@
 #include "server/commands/local_call.h"
 #include "server/commands/slot_migration.h"
 #include "server/commands/subcommands.h"
+#include "server/config/cluster_id.h"
 #include "server/config/cluster_nodes.h"
 #include "server/config/limits.h"
 #include "server/node/acl/access.h"
@@ -20,7 +21,6 @@
 #include "server/node/forward/carrier.h"
 #include "server/node/session/statistics.h"
 #include "server/node/topology/shard_map_cache.h"
-#include "server/startup/boot.h"
 #include "store/command/description.h"
 #include "store/entry/envelope.h"
 

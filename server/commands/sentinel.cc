@@ -20,10 +20,10 @@
 #include "server/commands/families.h"
 #include "server/commands/local_call.h"
 #include "server/commands/subcommands.h"
+#include "server/config/cluster_id.h"
 #include "server/config/cluster_nodes.h"
 #include "server/node/cluster/leader_watch.h"
 #include "server/node/cluster/neighbours.h"
-#include "server/startup/boot.h"
 
 namespace kvorum::server {
 namespace {

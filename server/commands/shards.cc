@@ -6,11 +6,11 @@
 #include "disk/files.h"
 #include "server/commands/fields.h"
 #include "server/commands/subcommands.h"
+#include "server/config/cluster_id.h"
 #include "server/node/cluster/leader_watch.h"
 #include "server/node/cluster/neighbours.h"
 #include "server/node/topology/shard_gossip.h"
 #include "server/node/topology/shard_map_cache.h"
-#include "server/startup/boot.h"
 
 namespace kvorum::server {
 namespace {

@@ -14,9 +14,9 @@
 #include "server/commands/local_call.h"
 #include "server/commands/shards.h"
 #include "server/commands/subcommands.h"
+#include "server/config/cluster_id.h"
 #include "server/node/migration/slot_sender.h"
 #include "server/node/topology/shard_map_cache.h"
-#include "server/startup/boot.h"
 #include "store/command/families.h"
 #include "store/command/opcode.h"
 

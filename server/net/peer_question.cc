@@ -4,10 +4,10 @@
 #include <utility>
 
 #include "resp/parser.h"
+#include "server/config/cluster_id.h"
 #include "server/config/peer_trust.h"
 #include "server/net/blocking_client.h"
 #include "server/net/peer_frame.h"
-#include "server/startup/boot.h"
 
 namespace kvorum::server {
 namespace {

@@ -3,9 +3,9 @@
 
 #include <utility>
 
+#include "server/config/cluster_id.h"
 #include "server/node/cluster/neighbours.h"
 #include "server/node/topology/shard_search.h"
-#include "server/startup/boot.h"
 
 namespace kvorum::server {
 namespace {

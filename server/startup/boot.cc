@@ -6,18 +6,13 @@
 #include <utility>
 
 #include "base/coding.h"
-#include "base/rng.h"
 #include "disk/identity.h"
 #include "raft/limits.h"
-#include "server/config/first_groups.h"
+#include "server/config/cluster_id.h"
 #include "store/entry/as_user.h"
 
 namespace kvorum::server {
 namespace {
-
-uint64_t Mix(uint64_t hash, uint64_t value) {
-  return Rng(hash * 0x9E3779B97F4A7C15ULL ^ value).Next();
-}
 
 // Loads the newest usable snapshot into `machine`. Appends its findings to `note`.
 Result<std::optional<raft::SnapshotMeta>> LoadNewest(disk::SnapshotStore& snapshots,
@@ -119,25 +114,6 @@ Result<std::unique_ptr<disk::Wal>> OpenLog(disk::Files& files, const disk::WalOp
 }
 
 }  // namespace
-
-uint64_t ClusterIdOf(const Config& config) {
-  if (config.cluster_id != 0) return config.cluster_id;
-  if (!config.first_groups.empty()) return FirstRecordsOf(config).begin()->first.value();
-  uint64_t hash = 0x6B766F72756D;  // "kvorum"
-  for (const NodeAddress& node : config.cluster_nodes) hash = Mix(hash, node.id.value());
-  return hash == 0 ? 1 : hash;
-}
-
-std::string ClusterNodeName(uint64_t cluster_id, NodeId node) {
-  std::string name;
-  uint64_t hash = Mix(cluster_id, node.value());
-  while (name.size() < 40) {
-    name += disk::Hex16(hash);
-    hash = Mix(hash, node.value());
-  }
-  name.resize(40);
-  return name;
-}
 
 Result<Booted> Boot(disk::Files& files, const Config& config, uint64_t random,
                     const std::function<void(uint64_t)>& loaded) {

@@ -19,11 +19,6 @@
 
 namespace kvorum::server {
 
-// The id of the cluster: the directive, or a number computed from the members' ids.
-uint64_t ClusterIdOf(const Config& config);
-// A node's name in Redis Cluster's form, 40 hex digits. It is the same on every node.
-std::string ClusterNodeName(uint64_t cluster_id, NodeId node);
-
 struct Booted {
   std::unique_ptr<disk::Lock> lock;
   std::optional<disk::Acquaintances> acquaintances;

@@ -6,6 +6,7 @@
 
 #include "disk/identity.h"
 #include "disk/seeds.h"
+#include "server/config/cluster_id.h"
 #include "server/config/cluster_nodes.h"
 
 namespace kvorum::server {

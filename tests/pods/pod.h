@@ -9,6 +9,7 @@
 #include <memory>
 #include <string>
 
+#include "server/config/cluster_id.h"
 #include "server/node/context/hello.h"
 #include "tests/disk/memory_files.h"
 #include "tests/server/memory_process.h"

@@ -3,8 +3,8 @@
 // The directive cluster-group.
 #include <gtest/gtest.h>
 
+#include "server/config/cluster_id.h"
 #include "server/config/cluster_nodes.h"
-#include "server/startup/boot.h"
 #include "tests/server/config_fixture.h"
 
 namespace kvorum::server {

@@ -13,9 +13,9 @@
 
 #include "base/rng.h"
 #include "disk/seeds.h"
+#include "server/config/cluster_id.h"
 #include "server/config/cluster_nodes.h"
 #include "server/node/topology/shard_map_cache.h"
-#include "server/startup/boot.h"
 #include "store/keyspace/migration_state.h"
 #include "store/keyspace/slot.h"
 #include "tests/server/node_fixture.h"

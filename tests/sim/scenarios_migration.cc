@@ -5,8 +5,8 @@
 #include <deque>
 #include <set>
 
+#include "server/config/cluster_id.h"
 #include "server/node/topology/slot_ownership.h"
-#include "server/startup/boot.h"
 #include "store/keyspace/migration_state.h"
 #include "tests/model/model.h"
 #include "tests/sim/operator.h"

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "server/commands/families.h"
+#include "server/config/cluster_id.h"
 #include "server/node/capacity/room.h"
 #include "server/node/cluster/neighbours.h"
 #include "server/node/session/sessions.h"

@@ -4,8 +4,8 @@
 #include <algorithm>
 #include <string>
 
+#include "server/config/cluster_id.h"
 #include "server/config/cluster_nodes.h"
-#include "server/startup/boot.h"
 
 namespace kvorum::server {
 namespace {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "raft/quorum.h"
+#include "server/config/cluster_id.h"
 #include "server/config/cluster_nodes.h"
 #include "server/startup/auto_id.h"
 

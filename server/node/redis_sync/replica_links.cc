@@ -4,8 +4,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/config/cluster_id.h"
 #include "server/node/redis_sync/rdb_copy.h"
-#include "server/startup/boot.h"
 #include "store/command/opcode.h"
 
 namespace kvorum::server {
