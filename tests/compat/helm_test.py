@@ -24,7 +24,7 @@ ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests/e2e"))
 import firewall  # noqa: E402
 from control_plane import ControlPlane, find_programs  # noqa: E402
-from kvorum_cluster import RELEASE, Client, ReplyError, wait_until  # noqa: E402
+from kvorum_cluster import VERSION, Client, ReplyError, wait_until  # noqa: E402
 from kvorum_tls import Authority  # noqa: E402
 from pod_runner import GATEWAY, PodRunner  # noqa: E402
 from released_programs import released_program  # noqa: E402
@@ -116,7 +116,7 @@ class Lifecycle(unittest.TestCase):
         cls.folder = Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
         cls.plane = cls.enterClassContext(ControlPlane(cls.folder, GATEWAY))
         cls.runner = PodRunner(cls.plane, cls.folder)
-        cls.runner.add_image(f"kvorum:{RELEASE}", BIN / "kvorum-server", BIN / "kvorum-tool")
+        cls.runner.add_image(f"kvorum:{VERSION}", BIN / "kvorum-server", BIN / "kvorum-tool")
         cls.plane.start()
         cls.runner.start()
         cls.addClassCleanup(cls.runner.stop)

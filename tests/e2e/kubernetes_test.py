@@ -13,7 +13,7 @@ import sys
 import unittest
 from pathlib import Path
 
-from kvorum_cluster import PATIENCE_S, RELEASE, ReplyError, wait_until
+from kvorum_cluster import PATIENCE_S, VERSION, ReplyError, wait_until
 from kvorum_containers import Containers
 from kvorum_yaml import documents
 
@@ -140,7 +140,7 @@ class ManifestTest(unittest.TestCase):
             self.assertTrue(selector and selector.items() <= LABELS.items(), name)
 
     def test_the_image_is_of_this_release(self) -> None:
-        self.assertEqual(CONTAINER["image"], f"kvorum:{RELEASE}")
+        self.assertEqual(CONTAINER["image"], f"kvorum:{VERSION}")
 
     def test_five_nodes_start_with_its_environment(self) -> None:
         probes = [CONTAINER[name]["httpGet"] for name in ("livenessProbe", "readinessProbe")]

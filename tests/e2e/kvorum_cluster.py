@@ -33,7 +33,9 @@ import urllib.request
 
 PATIENCE_S = 30.0  # for work of about a second, on a busy machine
 SECRET = "what-all-nodes-of-a-test-know"
-_features = pathlib.Path(__file__).resolve().parents[2].joinpath("store/keyspace/feature.h").read_text("utf-8")
+_root = pathlib.Path(__file__).resolve().parents[2]
+VERSION = re.search(r"project\(kvorum VERSION (\S+)", _root.joinpath("CMakeLists.txt").read_text("utf-8"))[1]
+_features = _root.joinpath("store/keyspace/feature.h").read_text("utf-8")
 # The newest feature level, and the release that brings it.
 LEVEL, RELEASE = max((int(level), name) for level, name in re.findall(r'^ +\{(\d+),\s+"([\d.]+)",', _features, re.M))
 PR_SET_PDEATHSIG = 1
