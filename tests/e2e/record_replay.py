@@ -12,7 +12,7 @@ from pathlib import Path
 
 import kvorum_sample_data as sample
 from kvorum_cluster import Cluster, wait_until
-from kvorum_groups import SLOTS, fields_of
+from kvorum_groups import fields_of
 from record_release import FIXTURES, SMALL_LOG, pack
 from upgrade_test import CORRECTED
 
@@ -21,6 +21,8 @@ REPLAYED = [*CORRECTED, ("SPOP", "set:4", 3), ("SET", "short-lived", 1, "PX", 1)
             ("SETRANGE", "large", 300_000, "end"),
             ("EVAL", "redis.call('SET', 'random', math.random() .. redis.call('TIME')[2])", 0),
             ("MULTI",), ("RPUSH", "queue", "a", "b"), ("LPOP", "queue"), ("EXEC",)]
+# Up to this many keys, so many consecutive digests cover all of them.
+MOST_KEYS, DIGESTS = 2047, 4
 
 
 def digest_of(client):
@@ -31,15 +33,15 @@ def digest_of(client):
 
 
 def write_logs(server, commit, folder):
-    """The released server adds commands of every kind to its data. A digest covers a quarter of the slots, so
+    """The released server adds commands of every kind to its data. A digest covers only a part of the keys, so
     the data directory is copied into `folder` at several digests. Returns the digest for each copy's name."""
-    digests, slots = {}, set()
+    digests = {}
     with Cluster(server, nodes=1, options=SMALL_LOG, start=False) as old:
         shutil.unpack_archive(FIXTURES / commit / "one.tar.xz", old.folder)
         old.start(1)
         with old.client(wait_until(old.leader, "a leader")) as client:
             client.pipeline([argv for part in (0, 1) for argv in sample.commands(4, part)])
-            while len(slots) < SLOTS:
+            while len(digests) < DIGESTS:
                 client.pipeline(REPLAYED)
                 before = digest_of(client)
                 while (digest := digest_of(client)) == before:
@@ -49,7 +51,7 @@ def write_logs(server, commit, folder):
                 old.pause(1)
                 shutil.copytree(old.nodes[1].dir, Path(folder, name))
                 old.resume(1)
-                slots.update((digest["first_slot"] + n) % SLOTS for n in range(digest["slots"]))
+            assert client("DBSIZE") <= MOST_KEYS
     return digests
 
 

@@ -185,6 +185,10 @@ class FromRelease04(ShardedUpgrade, unittest.TestCase):
     commit = "e50644e"
 
 
+class FromRelease05(ShardedUpgrade, unittest.TestCase):
+    commit = "e113c4f"
+
+
 if __name__ == "__main__":
     NEW = os.path.abspath(sys.argv.pop(1))
     unittest.main(verbosity=2)

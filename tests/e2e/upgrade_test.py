@@ -366,6 +366,11 @@ class FromRelease04(Upgrade, unittest.TestCase):
     unbounded = UNBOUNDED
 
 
+class FromRelease05(Upgrade, unittest.TestCase):
+    commit = "e113c4f"
+    unbounded = UNBOUNDED
+
+
 if __name__ == "__main__":
     NEW = os.path.abspath(sys.argv.pop(1))
     unittest.main(verbosity=2)
