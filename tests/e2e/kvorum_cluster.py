@@ -489,13 +489,25 @@ class Cluster:
         """Two nodes can elect a leader while the third still starts. Gives each new process some time to hear
         of the leader. In some tests a node never does."""
         deadline = time.monotonic() + 5
-        for node in list(self.nodes.values()):
-            starts_at, node.starts_at = node.starts_at, None
-            while starts_at is not None and node.running and time.monotonic() < deadline and os.path.isfile(node.log):
-                with open(node.log, "rb") as log:
-                    if b" leads" in log.read()[starts_at:]:
-                        break
+        for number, node in list(self.nodes.items()):
+            is_new, node.starts_at = node.starts_at is not None, None
+            while is_new and node.running and time.monotonic() < deadline and not self.has_started(number):
                 time.sleep(0.01)
+
+    def has_started(self, number):
+        """Whether the node knows a leader and has applied what it knows to be committed. A new shard begins
+        at feature level 1, and raises it as soon as all its members run."""
+        try:
+            with self.client(number, timeout=1.0) as client:
+                reply = client("RAFT", "INFO")
+        except OSError:
+            return False
+        except ReplyError as error:
+            return error.word != "LOADING"  # the node serves, but tells nothing without a password
+        info = dict(zip(reply[::2], reply[1::2], strict=True))
+        level_will_rise = (info[b"feature_level"] == 1 and info[b"feature_level_max"] != 1
+                           and info[b"voters"] + info[b"learners"] <= len(self.running()))
+        return bool(info[b"leader"]) and info[b"applied_index"] >= info[b"commit_index"] and not level_will_rise
 
     def wait_for_follower(self, patience=PATIENCE_S):
         """A running node that is connected to the leader."""
