@@ -18,8 +18,8 @@ SEEDS = (1, 2, 3)
 class Pods(Cluster):
     """Nodes 1 to 3 are the seeds."""
 
-    def __init__(self, *options):
-        super().__init__(SERVER, nodes=5, options=options, start=False)
+    def __init__(self):
+        super().__init__(SERVER, nodes=5, start=False)
 
     def address(self, number):
         return f"127.0.0.1:{self.nodes[number].port}@{self.nodes[number].peer_port}"
@@ -50,25 +50,36 @@ class Pods(Cluster):
         wait_until(lambda: self.members() == wanted, f"the members {wanted}")
         wait_until(lambda: all(self.page(number, "/readyz")[0] == 200 for number in self.running()), "all are ready")
 
+    def forget_stopped_extra(self):
+        """The short timeout applies only now, because it would also remove a node that starts slowly."""
+        self.set_forget_after(1)
+        self.expect(SEEDS)
+        self.set_forget_after(0)
+
+    def set_forget_after(self, seconds):
+        for number in self.running():
+            with self.client(number) as client:
+                client("CONFIG", "SET", "cluster-forget-after", seconds)
+
     def expect_waiting(self, number, text):
         wait_until(lambda: text in self.page(number, "/readyz")[1], f"pod {number} says '{text}'")
         assert self.page(number, "/livez")[0] == 200
 
 
 class AutoId(unittest.TestCase):
-    def three(self, *options):
-        pods = self.enterContext(Pods(*options))
+    def three(self):
+        pods = self.enterContext(Pods())
         pods.run(*SEEDS)
         pods.expect(SEEDS)
         return pods
 
     def test_each_lost_directory_is_replaced_and_a_forgotten_extra_returns(self):
-        pods = self.three("--cluster-forget-after", 2)
+        pods = self.three()
         writer = Writer(pods, forgives=(OSError, ReplyError))
         pods.run(4)
         pods.expect((1, 2, 3, 4))
         self.assertEqual(pods.terminate(4), 0)
-        pods.expect(SEEDS)
+        pods.forget_stopped_extra()
         for number, voters in ((1, (2, 3, 5)), (2, (3, 5, 6))):
             pods.wipe(number)
             pods.run(number)
@@ -141,11 +152,11 @@ class AutoId(unittest.TestCase):
         self.assertIn("belongs to node 4", pods.log_tail(1))
 
     def test_a_removed_node_keeps_data_that_no_member_vouches_for(self):
-        pods = self.three("--cluster-forget-after", 1)
+        pods = self.three()
         pods.run(4)
         pods.expect((1, 2, 3, 4))
         pods.kill(4)
-        pods.expect(SEEDS)
+        pods.forget_stopped_extra()
         for number, voters in ((1, (2, 3, 5)), (2, (3, 5, 6)), (3, (5, 6, 7))):
             pods.wipe(number)
             pods.run(number)

@@ -171,7 +171,9 @@ class Membership(unittest.TestCase):
                 cluster.start(number)
             for number in (1, 2):
                 wait_until(lambda: "RAFT BEGIN" in cluster.log_tail(number), "it waits for node 3")
-                cluster.client(number)("RAFT", "BEGIN")
+            # Node 2 stops waiting as soon as it sees that node 1 has begun.
+            with cluster.client(1) as client:
+                client("RAFT", "BEGIN")
             cluster.wait_for_leader()
             with cluster.cluster_client() as client:
                 self.assertEqual(client("SET", "early", "1"), "OK")
