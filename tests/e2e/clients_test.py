@@ -10,7 +10,7 @@ import unittest
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, HERE)
 sys.path.insert(0, os.path.join(HERE, "..", "compat"))
-from kvorum_cluster import Cluster, wait_until  # noqa: E402
+from kvorum_cluster import Client, Cluster, wait_until  # noqa: E402
 from run import prepare, run_client  # noqa: E402
 
 SERVER = sys.argv.pop(1)
@@ -60,7 +60,7 @@ class RedisCli(unittest.TestCase):
         self.assertIn("Biggest string found", redis_cli(self.port, options=["--bigkeys"]))
 
     def test_mass_insertion_by_pipe(self):
-        stream = "".join(f"*3\r\n$3\r\nSET\r\n$8\r\npiped:{i:02}\r\n$2\r\n{i:02}\r\n" for i in range(50))
+        stream = "".join(Client.encode(("SET", f"piped:{i:02}", f"{i:02}")).decode() for i in range(50))
         self.assertIn("errors: 0, replies: 50", redis_cli(self.port, options=["--pipe"], stdin=stream))
         self.assertEqual(redis_cli(self.port, "GET", "piped:49"), "49")
 
@@ -86,7 +86,7 @@ class RedisCliThroughAKill(unittest.TestCase):
             leader = cluster.wait_for_leader()
             follower = cluster.wait_for_follower()
             port = port_of(cluster.nodes[follower])
-            acknowledged, errors = [], 0
+            acknowledged, errors = [], []
             for i in range(60):
                 if i == 20:
                     cluster.kill(leader)
@@ -94,19 +94,19 @@ class RedisCliThroughAKill(unittest.TestCase):
                 if reply.isdigit():
                     acknowledged.append(int(reply))
                 else:
-                    errors += 1
+                    errors.append(reply)
             self.assertEqual(acknowledged, sorted(set(acknowledged)), "a counter went back or stood still")
             self.assertGreaterEqual(int(redis_cli(port, "GET", "n", options=options)), acknowledged[-1])
             return acknowledged, errors
 
     def test_a_proxy_port_shows_nothing_of_it(self):
         acknowledged, errors = self.count(lambda node: node.proxy_port, [])
-        self.assertEqual((acknowledged, errors), (list(range(1, 61)), 0))
+        self.assertEqual((errors, acknowledged), ([], list(range(1, 61))))
 
     def test_redirects_lead_to_the_new_leader(self):
         acknowledged, errors = self.count(lambda node: node.port, ["-c"])
         self.assertGreater(len(acknowledged), 30)
-        print(f"redis-cli -c: {errors} of 60 failed while the leader was dead")
+        print(f"redis-cli -c: {len(errors)} of 60 failed while the leader was dead")
 
 
 class RedisPy(unittest.TestCase):
