@@ -73,8 +73,12 @@ void Core::Tick(Micros now) {
       TickFollower(std::get<Follower>(role_));
       break;
     case RoleKind::kCandidate: {
-      const Candidate& candidate = std::get<Candidate>(role_);
+      auto& candidate = std::get<Candidate>(role_);
       if (now_ < candidate.deadline) break;
+      if (hard_state_write_) {  // no voter was asked yet, and a new term would only add a write
+        candidate.deadline = now_ + timeout_us_;
+        break;
+      }
       // Votes wait for disks, and the disks may be too slow for this timeout.
       if (!candidate.pre && now_ >= candidate.evidence_until) SetTimeout(2 * timeout_us_);
       StartElection(Campaign::kPreVote, candidate.evidence_until);
@@ -163,6 +167,10 @@ void Core::Persisted(BatchNumber number) {
   KV_CHECK(number <= last_batch_);
   log_.Persisted(number);
   if (IsLeader()) MaybeCommit();
+  if (hard_state_write_ && number >= hard_state_write_->batch) {
+    AllowForOtherDisks(now_ - hard_state_write_->began_at);
+    hard_state_write_.reset();
+  }
   auto* candidate = std::get_if<Candidate>(&role_);
   if (candidate != nullptr && !candidate->pre && number >= candidate->vote_batch &&
       candidate->granted.empty()) {  // the others are asked now, so none has answered yet
@@ -265,6 +273,7 @@ void Core::SetHardState(Term term, NodeId vote) {
   if (next == hard_state_) return;
   hard_state_ = next;
   hard_state_dirty_ = true;
+  hard_state_write_ = HardStateWrite{last_batch_ + 1, now_};
 }
 
 void Core::SendNow(NodeId to, Message message) { send_now_.push_back({to, std::move(message)}); }

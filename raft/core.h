@@ -359,6 +359,10 @@ class Core {
     std::vector<NodeId> refused;
     bool yields = false;  // to another member's pre-vote: answers no longer count
   };
+  struct HardStateWrite {
+    BatchNumber batch;
+    Micros began_at;
+  };
   struct OpenRound {
     Round round;
     Micros sent_at;
@@ -513,6 +517,7 @@ class Core {
   [[nodiscard]] bool AskFew(Leader& leader, Output& out);
 
   void SetHardState(Term term, NodeId vote);
+  void AllowForOtherDisks(Micros own_write_us);
   void SendNow(NodeId to, Message message);
   void SendDurable(NodeId to, Message message);
 
@@ -528,6 +533,7 @@ class Core {
   UnixMs log_ms_ = 0;
   HardState hard_state_;
   bool hard_state_dirty_ = false;
+  std::optional<HardStateWrite> hard_state_write_;  // until the newest hard state is durable
   Log log_;
   Index commit_;   // log_.evicted_index() <= commit_ <= last_index()
   Index applied_;  // applied_ <= commit_

@@ -123,8 +123,21 @@ void Core::TickFollower(Follower& follower) {
   StartElection(Campaign::kPreVote, follower.evidence_until);
 }
 
+// The election goes on only now that this member's term or vote is durable. The other disks may be
+// as slow, and a voter may have to write twice: the term, and then its vote.
+void Core::AllowForOtherDisks(Micros own_write_us) {
+  if (leader() != NodeId()) return;
+  auto* const follower = std::get_if<Follower>(&role_);
+  Micros& deadline = follower != nullptr ? follower->deadline : std::get<Candidate>(role_).deadline;
+  const Micros longest = std::max(timeout_us_, options_.election_timeout_most_us);
+  const Micros wait = std::min(2 * own_write_us, longest);
+  if (deadline < now_ + wait) deadline = now_ + wait + rng_.Between(0, wait);
+}
+
 void Core::StartElection(Campaign kind, Micros evidence_until) {
-  if (!MayCampaign() || (kind == Campaign::kPreVote && now_ < abstains_until_)) {
+  // A member whose vote is still on its way to the disk would spoil the election that it supports.
+  const bool abstains = now_ < abstains_until_ || hard_state_write_;
+  if (!MayCampaign() || (kind == Campaign::kPreVote && abstains)) {
     BecomeFollower(hard_state_.term, NodeId());
     return;
   }

@@ -22,7 +22,13 @@ Options ThreeNodes() {
 
 class LateFollower : public ::testing::Test {
  protected:
-  LateFollower() { Hear(); }
+  LateFollower() {
+    Hear();
+    Output new_term;
+    core_.Take(new_term);
+    core_.Persisted(new_term.save.number);
+    Hear();
+  }
   void Hear() { core_.Step(NodeId(2), Heartbeat{Term(1), Index(), Round(1)}); }
 
   Core core_{ThreeNodes(), {}, 0};

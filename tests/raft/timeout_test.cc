@@ -131,6 +131,9 @@ TEST(ElectionTimeout, GrowsWhenAnElectionRunsOutOfTime) {
   while (core.role() == RoleKind::kFollower) core.Tick(now += 10'000);
   core.Step(kNear, PreVoteReply{Term(1), true});
   ASSERT_EQ(core.term(), Term(1)) << "it asks for votes";
+  Output own_vote;
+  core.Take(own_vote);
+  core.Persisted(own_vote.save.number);
   while (core.term() == Term(1) && now < 10'000'000) {
     core.Tick(now += 10'000);
     core.Step(kNear, PreVoteReply{core.term() + 1, true});

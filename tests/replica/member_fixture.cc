@@ -131,6 +131,7 @@ void TestMember::Settle() {
 // ---- roles ------------------------------------------------------------------------------------
 
 void TestMember::Campaign() {
+  Persist();  // a member whose term is not durable does not campaign
   while (member_->core().role() == raft::RoleKind::kFollower) {
     Turn([] {}, std::max<Micros>(1'000, member_->core().NextWakeup() - now_.boot_us));
   }

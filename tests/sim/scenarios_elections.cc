@@ -429,6 +429,30 @@ void SlowLeaderDisk(Lab& lab) {  // 24
   }
 }
 
+// No leader has measured these disks, so the election timeout is far shorter than one write.
+void FailoverOnSlowDisks(Lab& lab) {  // 272
+  lab.plan.election_ms = 150;
+  lab.plan.election_most = 10;
+  lab.plan.heartbeat_ms = 50;
+  lab.plan.delay_most_us = 300;
+  lab.plan.sync_most_us = 500;
+  const NodeId leader = lab.Begin(lab.rng.OneIn(1, 2) ? 3 : 5);
+  lab.Run(lab.ET(5));
+  const Term before = lab.term();
+  const std::vector<NodeId> others = lab.Others(leader);
+  const Micros write_us = lab.Random(200'000, 400'000);
+  for (const NodeId id : others) {
+    lab.node(id).SlowDisk(write_us, 10'000'000);
+    lab.node(id).config().election_park_timeout_ms = server::Config().election_park_timeout_ms;
+    lab.node(id).config().indoubt_timeout_ms = server::Config().indoubt_timeout_ms;
+  }
+  lab.Kill(leader);
+  const NodeId at = others[lab.rng.Below(others.size())];
+  const std::string reply = lab.Ask(at, {"SET", "probe", lab.Unique()}, 6'000'000);
+  lab.Expect(reply == "+OK\r\n", "the client notices nothing, not: " + reply);
+  lab.Expect(lab.term() <= before + 2, "no term begins while a vote is written");
+}
+
 // Commands wait while leadership is handed on. If that fails, they are executed after all.
 void HandOverFails(Lab& lab) {  // 21
   lab.plan.delay_most_us = 300;
@@ -529,6 +553,7 @@ constexpr Scenario kScenarios[] = {
     {22, "transfer with leases and pre-vote on", TransferWithLease},
     {23, "figure 8: an old entry on a majority is not committed by counting", FigureEight},
     {24, "leader's disk slower than the followers'", SlowLeaderDisk},
+    {272, "a failover while all disks have just become slow", FailoverOnSlowDisks},
     {118, "long commands on one node and on all", LongCommands},
     {112, "leadership goes where it is wished for", Wishes},
 };
