@@ -182,12 +182,13 @@ void Carrier::OnReply(NodeId from, ForwardReply reply) {
     const Iterator it = pending_.find(one.sequence);
     if (it == pending_.end() || it->second.leader != from) continue;
     Pending& pending = it->second;
-    if (pending.term == kOtherGroup) one.position = {};
+    const bool has_left = pending.term == kOtherGroup;
+    if (has_left && (one.refused || one.position.index > left_at_)) one.position = {};
     if (one.refused) {
       OnRefusal(it, one.position);
       continue;
     }
-    if (one.position.index > applied_there.index)
+    if (!has_left && one.position.index > applied_there.index)
       applied_there = {pending.term, one.position.index};
     pending.answered = true;
     pending.bytes = std::move(one.bytes);
@@ -281,14 +282,16 @@ void Carrier::LeftGroup() {
   NoteInterruption();
   outgoing_.clear();
   slots_at_ = {};
+  left_at_ = around_.member().core().commit();
   for (auto& [sequence, pending] : pending_) {
     pending.term = kOtherGroup;
     pending.blocking = false;
-    pending.position = {};
+    if (pending.position.index > left_at_) pending.position = {};
     pending.session->queue.Seal();
   }
-  Settle(Outcome::kNotExecuted,
-         [](const Pending& pending) { return !pending.write || pending.answered; });
+  Settle(Outcome::kNotExecuted, [this](const Pending& pending) {
+    return !pending.write || (pending.answered && !AwaitsApply(pending));
+  });
 }
 
 void Carrier::ExpireWaits() {

@@ -69,8 +69,8 @@ class Carrier {
   store::ReplySink* Watch();
   void TermApplied(Term term);
   void StateReplaced();
-  // This node has founded a group. Its log no longer tells what becomes of pending writes, but
-  // their leader may still answer.
+  // This node has founded a group. Its log still has the pending writes up to the cut. Only their
+  // leader can tell what becomes of the others.
   void LeftGroup();
   // Ends commands that have waited too long for their outcome. A WAIT whose own timeout has passed
   // is decided anew, and so answered by this node.
@@ -154,6 +154,7 @@ class Carrier {
   raft::Proposed slots_at_;
   Index looked_to_;    // FindCommitted has looked at the entries up to here
   Index answered_to_;  // the newest entry for which a leader has sent a reply
+  Index left_at_;      // the log is that of kOtherGroup up to here
   SendWindow window_;
   std::map<uint64_t, Pending> pending_;   // by sequence
   std::map<uint64_t, Micros> deadlines_;  // of forwarded WAITs, by sequence
