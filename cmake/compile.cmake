@@ -120,6 +120,27 @@ function(kvorum_cpu_bound)
   endif()
 endfunction()
 
+# kvorum_seeded_test(<name> SEEDS <n> [LABELS ...] COMMAND ...): a test of the seeds 1 to n, as two
+# tests. <name> runs the first fifth, and <name>_rest, which is "extended", the others. The command has
+# the words FIRST and COUNT for the first seed and their number.
+function(kvorum_seeded_test name)
+  cmake_parse_arguments(ARG "" "SEEDS" "LABELS;COMMAND" ${ARGN})
+  math(EXPR fifth "(${ARG_SEEDS} + 4) / 5")
+  math(EXPR next "${fifth} + 1")
+  math(EXPR rest "${ARG_SEEDS} - ${fifth}")
+  set(tests ${name} ${name}_rest)
+  set(firsts 1 ${next})
+  set(counts ${fifth} ${rest})
+  foreach(test first count IN ZIP_LISTS tests firsts counts)
+    list(TRANSFORM ARG_COMMAND REPLACE "^FIRST$" ${first} OUTPUT_VARIABLE command)
+    list(TRANSFORM command REPLACE "^COUNT$" ${count})
+    add_test(NAME ${test} COMMAND ${command})
+  endforeach()
+  set_property(TEST ${tests} PROPERTY LABELS ${ARG_LABELS})
+  set_property(TEST ${name}_rest APPEND PROPERTY LABELS extended)
+  kvorum_cpu_bound(${tests})
+endfunction()
+
 # kvorum_test(<name> SOURCES ... LINK ...): one GoogleTest binary, run as one ctest entry. The
 # product's code is optimized as in a release. The tests' own code is not, because compiling it would
 # take longer than running it.

@@ -1,16 +1,24 @@
-# Tests mirror the folders. `unit-tests` builds all tests but those of the source text and those
-# with real processes. Sanitizers run what it builds, the simulator included.
+# Tests mirror the folders. `main-tests` builds what `make test` runs: all tests without the label
+# "extended". `unit-tests` builds all tests but those of the source text and those with real
+# processes. Sanitizers run what it builds, the simulator included.
+add_custom_target(main-tests)
+add_dependencies(main-tests kvorum-server kvorum-tool)
 add_custom_target(unit-tests)
 foreach(folder base resp raft disk store bounds model twins check replica metrics server benchmark fuzz sim pods judge tidy mutants e2e chaos)
   if(NOT EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)
     continue()
   endif()
   add_subdirectory(${folder})
-  if(folder MATCHES "^(judge|tidy|mutants|e2e|chaos)$")
+  get_property(targets DIRECTORY ${folder} PROPERTY BUILDSYSTEM_TARGETS)
+  if(NOT targets)
     continue()
   endif()
-  get_property(targets DIRECTORY ${folder} PROPERTY BUILDSYSTEM_TARGETS)
-  if(targets)
+  if(folder MATCHES "^(bounds|benchmark|fuzz|chaos)$")
+    set_property(DIRECTORY ${folder} PROPERTY LABELS extended)
+  else()
+    add_dependencies(main-tests ${targets})
+  endif()
+  if(NOT folder MATCHES "^(judge|e2e|chaos)$")
     add_dependencies(unit-tests ${targets})
   endif()
 endforeach()

@@ -14,12 +14,14 @@ set_source_files_properties(redis.cc PROPERTIES
 add_dependencies(kvorum-judge kvorum_judge_clock)
 
 add_test(NAME judge_scripts COMMAND kvorum-judge --scripts)
-add_test(NAME judge_commands COMMAND kvorum-judge --seeds 2000)
-add_test(NAME judge_effects COMMAND kvorum-judge --effects --seeds 300)
-add_test(NAME judge_migration COMMAND kvorum-judge --migration --seeds 300)
-set_tests_properties(judge_scripts judge_commands judge_effects judge_migration
-  PROPERTIES LABELS judge SKIP_RETURN_CODE 77)
-kvorum_cpu_bound(judge_scripts judge_commands judge_effects judge_migration)
+set_tests_properties(judge_scripts PROPERTIES LABELS judge)
+kvorum_cpu_bound(judge_scripts)
+set(judge LABELS judge COMMAND kvorum-judge --first-seed FIRST --seeds COUNT)
+kvorum_seeded_test(judge_commands SEEDS 2000 ${judge})
+kvorum_seeded_test(judge_effects SEEDS 300 ${judge} --effects)
+kvorum_seeded_test(judge_migration SEEDS 300 ${judge} --migration)
+get_property(tests DIRECTORY PROPERTY TESTS)
+set_tests_properties(${tests} PROPERTIES SKIP_RETURN_CODE 77)
 
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 add_test(NAME judge_routes COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/routes_test.py

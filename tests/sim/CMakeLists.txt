@@ -12,34 +12,12 @@ kvorum_library(simulator
     operator.cc
     plan.cc
     report.cc
-    scenario.cc
-    scenarios_clients.cc
-    scenarios_distance.cc scenarios_elections.cc
-    scenarios_groups.cc
-    scenarios_leases.cc
-    scenarios_log.cc
-    scenarios_membership.cc
-    scenarios_pipelines.cc
-    scenarios_reads.cc
-    scenarios_replicas.cc
-    scenarios_replication.cc
-    scenarios_shards.cc
-    scenarios_slow.cc
-    scenarios_snapshots.cc
-    scenarios_storage.cc
-    scenarios_time.cc
-    scenarios_timeouts.cc
-    scenarios_upgrades.cc
-    scenarios_users.cc
-    scenarios_waiting.cc
-    scenarios_work.cc
     sim_client.cc
     sim_node.cc
     sim_process.cc
     watcher.cc
     watcher_groups.cc
     slot_history.cc
-    scenarios_migration.cc
     workload.cc
     world.cc
   LINK
@@ -52,17 +30,35 @@ kvorum_library(simulator
 set_source_files_properties(course.cc PROPERTIES COMPILE_DEFINITIONS
   KVORUM_COURSE_FILE="${CMAKE_CURRENT_SOURCE_DIR}/cs3700-scenarios.csv")
 
-kvorum_program(kvorum-sim COLD SOURCES sim_main.cc LINK kvorum_simulator)
+# No test runs the scenarios under a sanitizer, so such a build leaves them out unless it is asked.
+string(COMPARE EQUAL "${KVORUM_SANITIZE}" "" unsanitized)
+option(KVORUM_SCENARIOS "Build the simulator with its scripted scenarios" ${unsanitized})
+if(KVORUM_SCENARIOS)
+  kvorum_library(scenarios COLD
+    SOURCES
+      scenario.cc scenarios_clients.cc scenarios_distance.cc scenarios_elections.cc
+      scenarios_groups.cc scenarios_leases.cc scenarios_log.cc scenarios_membership.cc
+      scenarios_migration.cc scenarios_pipelines.cc scenarios_reads.cc scenarios_replicas.cc
+      scenarios_replication.cc scenarios_shards.cc scenarios_slow.cc scenarios_snapshots.cc
+      scenarios_storage.cc scenarios_time.cc scenarios_timeouts.cc scenarios_upgrades.cc
+      scenarios_users.cc scenarios_waiting.cc scenarios_work.cc
+    LINK kvorum_simulator)
+  kvorum_program(kvorum-sim COLD SOURCES sim_main.cc LINK kvorum_scenarios)
+else()
+  kvorum_program(kvorum-sim COLD SOURCES no_scenarios.cc sim_main.cc LINK kvorum_simulator)
+endif()
 
-# A short run of the simulator. `make campaign` runs long ones.
-add_test(NAME sim_thousand_seeds COMMAND kvorum-sim --seeds 1000)
-add_test(NAME sim_scenarios COMMAND kvorum-sim --scenario all --seeds 3)
-add_test(NAME sim_groups COMMAND kvorum-sim --groups --seeds 500)
-add_test(NAME sim_migrations COMMAND kvorum-sim --migrations --seeds 300)
-add_test(NAME sim_two_shards COMMAND kvorum-sim --scenario 220 --seeds 300)
-add_test(NAME sim_course COMMAND kvorum-sim --course all --seeds 2)
-set(runs sim_thousand_seeds sim_scenarios sim_groups sim_migrations sim_two_shards sim_course)
-set_tests_properties(${runs} PROPERTIES LABELS sim)
-kvorum_cpu_bound(${runs})
+# Short runs of the simulator. `make campaign` runs long ones.
+set(sim LABELS sim COMMAND kvorum-sim --first-seed FIRST --seeds COUNT)
+kvorum_seeded_test(sim_swarm SEEDS 1000 ${sim})
+kvorum_seeded_test(sim_groups SEEDS 500 ${sim} --groups)
+kvorum_seeded_test(sim_migrations SEEDS 300 ${sim} --migrations)
+kvorum_seeded_test(sim_course SEEDS 2 ${sim} --course all)
+if(KVORUM_SCENARIOS)
+  kvorum_seeded_test(sim_scenarios SEEDS 3 ${sim} --scenario all)
+  kvorum_seeded_test(sim_two_shards SEEDS 300 ${sim} --scenario 220)
+  # One seed in some hundred has a reply in flight just when its node leaves the shard.
+  kvorum_seeded_test(sim_split_pipelines SEEDS 600 ${sim} --scenario 222)
+endif()
 
 kvorum_test(sim_test SOURCES message_level_test.cc sim_test.cc LINK kvorum_simulator)

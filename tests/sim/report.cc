@@ -129,7 +129,7 @@ std::string Describe(const Figures& f, double seconds, int jobs) {
 
 // After so many seeds, this mark must have come up.
 uint64_t EnoughSeeds(Mark mark) {
-  return mark == Mark::kTornTail || mark == Mark::kOlderTermWon ? 10'000 : 1000;
+  return mark == Mark::kTornTail || mark == Mark::kOlderTermWon ? 10'000 : 800;
 }
 
 std::string MissingMarks(const Figures& figures, Mark first, Mark end) {

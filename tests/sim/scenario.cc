@@ -21,11 +21,4 @@ std::vector<Scenario> AllScenarios() {
   return all;
 }
 
-Report RunScenario(const Scenario& scenario, uint64_t seed, bool trace) {
-  Lab lab(seed * 1000 + static_cast<uint64_t>(scenario.number));
-  lab.plan.trace = trace;
-  scenario.run(lab);
-  return lab.End();
-}
-
 }  // namespace kvorum::sim

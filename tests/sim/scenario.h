@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The scripted fault scenarios, by number. docs/testing.md has the list.
+// The scripted fault scenarios, by number. scenarios.md has the list.
 #pragma once
 
 #include <cstdint>
@@ -43,6 +43,5 @@ std::span<const Scenario> WorkScenarios();
 
 // All of them, by number.
 std::vector<Scenario> AllScenarios();
-Report RunScenario(const Scenario& scenario, uint64_t seed, bool trace);
 
 }  // namespace kvorum::sim

@@ -193,6 +193,13 @@ int RunMany(const Arguments& arguments) {
   return 1;
 }
 
+Report RunScenario(const Scenario& scenario, uint64_t seed, bool trace) {
+  Lab lab(seed * 1000 + static_cast<uint64_t>(scenario.number));
+  lab.plan.trace = trace;
+  scenario.run(lab);
+  return lab.End();
+}
+
 int RunScenarios(const Arguments& arguments) {
   int failed = 0;
   int found = 0;
