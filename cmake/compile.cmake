@@ -70,6 +70,28 @@ function(kvorum_optimize_less name)
   target_compile_options(${name} PRIVATE $<$<CONFIG:Release>:-O1>)
 endfunction()
 
+# For test cases, which take longer to compile than to run. clang without optimization needs less than
+# half of g++'s time, and the objects of both can be linked. ccache exchanges the compiler.
+find_program(KVORUM_QUICK_CXX clang++-19)
+function(kvorum_compile_quickly name)
+  if(NOT (KVORUM_QUICK_CXX AND CCACHE_PROGRAM IN_LIST CMAKE_CXX_COMPILER_LAUNCHER)
+     OR NOT CMAKE_BUILD_TYPE STREQUAL "Release" OR CMAKE_CROSSCOMPILING OR KVORUM_SANITIZE)
+    return()
+  endif()
+  set_target_properties(${name} PROPERTIES DISABLE_PRECOMPILE_HEADERS ON
+    CXX_COMPILER_LAUNCHER "env;CCACHE_COMPILER=${KVORUM_QUICK_CXX};${CMAKE_CXX_COMPILER_LAUNCHER}")
+  target_compile_options(${name} PRIVATE -O0 -Wno-unknown-warning-option
+    -Wno-unused-command-line-argument -Wno-deprecated-declarations)
+endfunction()
+
+# For the present folder and those below it. With ASan's checks, optimizing this code would take longer
+# than the tests spend in it.
+function(kvorum_do_not_optimize_under_asan)
+  if(KVORUM_SANITIZE MATCHES address AND NOT KVORUM_FUZZ)
+    add_compile_options(-O0)
+  endif()
+endfunction()
+
 # In a unit of many sources, g++ uses up its budget for inlining, and then calls even the smallest
 # functions. For the folders on the path of every request.
 function(kvorum_inline_more name)
@@ -150,6 +172,7 @@ function(kvorum_test name)
   kvorum_units(${name} ${ARG_SOURCES})
   target_link_libraries(${name} PRIVATE ${ARG_LINK} GTest::gtest GTest::gtest_main)
   kvorum_optimize_less(${name})
+  kvorum_compile_quickly(${name})
   if(ARG_PRECOMPILED)
     list(APPEND ARG_PRECOMPILED <gtest/gtest.h>)
   endif()

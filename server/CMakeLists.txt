@@ -1,3 +1,5 @@
+kvorum_do_not_optimize_under_asan()
+
 # The subfolders of the server, lowest first. Each may include those before it, but commands/ and
 # net/ do not include each other. tests/tidy/tidy.py checks that.
 add_subdirectory(tls)

@@ -4,6 +4,7 @@
 add_custom_target(main-tests)
 add_dependencies(main-tests kvorum-server kvorum-tool)
 add_custom_target(unit-tests)
+kvorum_do_not_optimize_under_asan()
 foreach(folder base resp raft disk store bounds model twins check replica metrics server benchmark fuzz sim pods judge tidy mutants e2e chaos)
   if(NOT EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)
     continue()

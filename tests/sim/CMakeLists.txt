@@ -43,6 +43,7 @@ if(KVORUM_SCENARIOS)
       scenarios_storage.cc scenarios_time.cc scenarios_timeouts.cc scenarios_upgrades.cc
       scenarios_users.cc scenarios_waiting.cc scenarios_work.cc
     LINK kvorum_simulator)
+  kvorum_compile_quickly(kvorum_scenarios)
   kvorum_program(kvorum-sim COLD SOURCES sim_main.cc LINK kvorum_scenarios)
 else()
   kvorum_program(kvorum-sim COLD SOURCES no_scenarios.cc sim_main.cc LINK kvorum_simulator)
