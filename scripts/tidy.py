@@ -5,8 +5,8 @@ With --since COMMIT, it looks at all C++ files that changed since then, tests to
 what is in changed lines. Older lines stay as they are.
 
 A file's stamp is a hash of everything that the result depends on: the rules, the compile command,
-and the content of the file and of all our headers that it includes, directly or not. The
-clone's path is not part of it, so all clones share their stamps.
+the lines to report, and the content of the file and of all our headers that it includes, directly
+or not. The clone's path is not part of it, so all clones share their stamps.
 """
 import argparse
 import concurrent.futures
@@ -24,6 +24,8 @@ FOLDERS = ("base", "resp", "raft", "disk", "store", "replica", "metrics", "serve
 # clang cannot use g++'s precompiled headers. They would also hide a missing include.
 PRECOMPILED = re.compile(r" -Winvalid-pch| -include \S*cmake_pch\S*")
 INCLUDE = re.compile(rb'^\s*#\s*include\s*"([^"]+)"', re.M)
+# Beyond this many sources of one unit (cmake/units.cmake), checking the whole unit is faster.
+MAX_SINGLE_SOURCES = 5
 
 
 class Stamps:
@@ -81,6 +83,13 @@ def filter_options(lines: Lines, files: set[str]) -> list[str]:
     return ["--line-filter=" + json.dumps(ranges), "--header-filter=.*"] if lines else []
 
 
+def commands_for(entry: dict[str, str], sources: list[str], root: pathlib.Path) -> list[dict[str, str]]:
+    """The compile commands that cover these sources of an entry: its own, or one for each source."""
+    command = PRECOMPILED.sub("", entry["command"])
+    files = [entry["file"]] if len(sources) > MAX_SINGLE_SOURCES else [str(root / name) for name in sources]
+    return [entry | {"file": file, "command": command.replace(entry["file"], file)} for file in files]
+
+
 def check(source, build, line_filter):
     begun = time.monotonic()
     # The stable_sort of libstdc++ 12 uses functions that it calls deprecated itself.
@@ -109,25 +118,24 @@ def main():
     cache.mkdir(parents=True, exist_ok=True)
     stamps = Stamps(root)
     commands = json.loads((root / options.build / "compile_commands.json").read_text())
-    for entry in commands:
-        entry["command"] = PRECOMPILED.sub("", entry["command"])
+    compiled = [(entry, sources_in(path, root)) for entry in commands
+                if (path := pathlib.Path(entry["file"])).is_file() and root in path.parents]
+    sources = [name for _, names in compiled for name in names]
+    if options.since:
+        selected = set(lines) | includers_of_headers(set(lines), sources, stamps)
+    else:
+        selected = {name for name in sources if name.split("/")[0] in FOLDERS}
+    if options.files:
+        selected &= set(options.files)
+    commands = [command for entry, names in compiled
+                for command in commands_for(entry, [name for name in names if name in selected], root)]
     database = root / options.build / "tidy"
     database.mkdir(exist_ok=True)
     (database / "compile_commands.json").write_text(json.dumps(commands))
-    paths = [pathlib.Path(entry["file"]) for entry in commands]
-    sources = [name for path in paths if path.is_file() and root in path.parents for name in sources_in(path, root)]
-    selected = set(lines) | includers_of_headers(set(lines), sources, stamps)
     wanted, skipped = {}, 0
     for entry in commands:
-        path = pathlib.Path(entry["file"])
-        if not path.is_file() or root not in path.parents:
-            continue
-        source = str(path.relative_to(root))
-        ours = [name for name in sources_in(path, root)
-                if (name in selected if options.since else name.split("/")[0] in FOLDERS)]
-        if not ours or (options.files and not set(ours) & set(options.files)):
-            continue
-        stamp = cache / stamps.of(source, entry["command"] + (options.since or ""))
+        source = str(pathlib.Path(entry["file"]).relative_to(root))
+        stamp = cache / stamps.of(source, entry["command"] + "".join(filter_options(lines, stamps.files_of(source))))
         if stamp.exists():
             skipped += 1
         else:
