@@ -1,0 +1,96 @@
+# SPDX-License-Identifier: Apache-2.0
+"""scripts/ci, lint-new and build-released, in a temporary repository with stubs for what they call."""
+import lzma
+import os
+import shutil
+import subprocess
+import tempfile
+import unittest
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+STEPS = ("static-checks", "make", "build-released", "test", "ctest", "monitoring", "sanitize")
+
+
+class Repository(unittest.TestCase):
+    def setUp(self):
+        self.root = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.scripts = shutil.copytree(ROOT / "scripts", self.root / "scripts")
+        (self.root / "tests/e2e").mkdir(parents=True)
+        shutil.copy(ROOT / "tests/e2e/kvorum_releases.py", self.root / "tests/e2e")
+        self.environment = {"PATH": f"{self.scripts}:{os.environ['PATH']}", "HOME": str(self.root), "JOBS": "1"}
+        self.stub("install-packages")
+        self.run_("git", "init", "-q")
+        self.run_("git", "-c", "user.name=Test", "-c", "user.email=test@example.org", "commit", "-qm", "first",
+                  "--allow-empty")
+
+    def stub(self, name, status=0):
+        path = self.scripts / name
+        path.write_text(f'#!/bin/sh\necho {name} >>"{self.root}/calls"\nexit {status}\n')
+        path.chmod(0o755)
+
+    def calls(self):
+        return (self.root / "calls").read_text().split()
+
+    def run_(self, *command):
+        return subprocess.run(command, cwd=self.root, env=self.environment, text=True, timeout=60,
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
+
+
+class Ci(Repository):
+    def run_ci(self, failing=None):
+        (self.root / "calls").write_text("")
+        for name in STEPS:
+            self.stub(name, status=int(name == failing))
+        return self.run_("scripts/ci")
+
+    def test_the_summary_has_the_cpu_time_of_each_step(self):
+        done = self.run_ci()
+        self.assertEqual(done.returncode, 0, done.stdout)
+        self.assertRegex(done.stdout, r"passed +make test +\d+ s +\d+ s of CPU")
+        self.assertRegex(done.stdout, r"total +\d+ s +\d+ s of CPU")
+
+    def test_a_finding_ends_the_run_before_any_test(self):
+        self.assertEqual(self.run_ci(failing="static-checks").returncode, 1)
+        self.assertEqual(self.calls(), ["install-packages", "static-checks"])
+
+    def test_any_later_step_fails_the_run_and_stops_no_other(self):
+        for name in STEPS[1:]:
+            with self.subTest(name):
+                done = self.run_ci(failing=name)
+                self.assertEqual(done.returncode, 1)
+                self.assertRegex(done.stdout, r"FAILED +\w.* s of CPU")
+                self.assertEqual(set(self.calls()), {"install-packages", *STEPS})
+
+
+class Lint(Repository):
+    def test_it_fails_without_the_history(self):
+        done = self.run_("scripts/lint-new")
+        self.assertEqual(done.returncode, 1)
+        self.assertIn("git fetch --unshallow", done.stdout)
+
+
+class Released(Repository):
+    def provide(self, tool_status):
+        commit = self.run_("git", "rev-parse", "HEAD").stdout[:7]
+        folder = self.root / "prebuilt" / commit
+        folder.mkdir(parents=True)
+        (folder / "kvorum-server.xz").write_bytes(lzma.compress(b"#!/bin/sh\necho server\n"))
+        (folder / "kvorum-tool").write_text(f"#!/bin/sh\nexit {tool_status}\n")
+        self.environment["RELEASED_PROGRAMS"] = str(folder.parent)
+        self.stub("cmake", status=1)
+        return self.run_("scripts/build-released", commit), self.root / ".cache/kvorum/released" / commit
+
+    def test_prebuilt_programs_are_copied(self):
+        done, cached = self.provide(tool_status=0)
+        self.assertEqual(done.returncode, 0, done.stdout)
+        self.assertEqual(self.run_(cached / "kvorum-server").stdout, "server\n")
+
+    def test_a_program_that_does_not_start_here_is_built_instead(self):
+        done, cached = self.provide(tool_status=127)
+        self.assertIn("building", done.stdout)
+        self.assertFalse(cached.exists())
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
