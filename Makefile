@@ -40,16 +40,16 @@ cluster-stop:   ## stop those nodes and keep their data
 check:          ## quick tests: unit tests and a short simulation
 	@scripts/check
 
-test:           ## unit, simulation and the main end-to-end tests; run before a commit
+test:           ## unit tests, a fifth of the seeds and the main end-to-end tests; run before a commit
 	@scripts/test
 
-test-all:       ## make test, and the extended end-to-end tests
+test-all:       ## make test, the remaining seeds and the extended tests
 	@scripts/test --all
 
-precheck:       ## format, ruff, mypy, generated pages, and clang-tidy on recent lines: SINCE=commit
+precheck:       ## format, source rules, lint of new code and generated pages: SINCE=commit
 	@scripts/precheck $(SINCE)
 
-ci:             ## make test-all, chaos-scenarios, monitoring and asan, and lint of new code
+ci:             ## static checks, then make test, the extended tests, chaos-scenarios, monitoring and asan
 	@scripts/ci
 
 format:         ## format the tracked C++ files with clang-format
@@ -131,7 +131,7 @@ bench-distance: ##bench reads, writes and failover with 4 and 40 ms between the 
 	@scripts/install-packages build distance
 	@benchmark/run distance $(ARGS)
 
-bench-page:     ##bench measure all tables of benchmark/README.md again; needs root
+bench-page:     ##bench measure the generated tables of benchmark/README.md again; needs root
 	@scripts/install-packages build bench compat distance
 	@benchmark/run page $(ARGS)
 
