@@ -3,7 +3,7 @@
 
 A new cluster from a snapshot file that was copied while the old one ran, and from the directory of
 the last node of a cluster that has lost its majority. Follows docs/backup-and-recovery.md,
-and docs/troubleshooting.md, "Quorum loss".
+and docs/disaster-recovery.md, "Quorum loss".
 """
 import glob
 import os
