@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """mixed_startup_test.py <kvorum-server>
 
-Bootstrap and join between the newest release and this build, in both directions, with fixed node ids and
-with `node-id auto`.
+Bootstrap and join between a release and this build, in both directions, with fixed node ids and with
+`node-id auto`.
 """
 import os
 import shutil
@@ -23,8 +23,9 @@ SEEDS = (1, 2, 3)
 class Nodes(Cluster):
     """The feature level is held, so that the release can still join."""
 
-    def __init__(self, auto):
+    def __init__(self, commit, auto):
         super().__init__(NEW, nodes=5, start=False)
+        self.level = COMMITS[commit]
         self.auto = auto
 
     def address(self, number):
@@ -33,7 +34,7 @@ class Nodes(Cluster):
     def arguments(self, number):
         node = self.nodes[number]
         words = ["--dir", node.dir, "--proxy-port", node.proxy_port, "--metrics-port", node.metrics_port,
-                 "--cluster-secret", SECRET, "--feature-level-max", COMMITS[NEWEST]]
+                 "--cluster-secret", SECRET, "--feature-level-max", self.level]
         if self.auto:
             words += ["--node-id", "auto", "--node-address", self.address(number)]
         else:
@@ -61,8 +62,10 @@ class Nodes(Cluster):
 class MixedStartup:
     """A subclass chooses the program of most nodes, and that of the others."""
 
+    commit = NEWEST
+
     def setUp(self):
-        old = released_program(NEWEST, "kvorum-server", self.enterContext(tempfile.TemporaryDirectory()))
+        old = released_program(self.commit, "kvorum-server", self.enterContext(tempfile.TemporaryDirectory()))
         self.most, self.other = (old, NEW) if self.mostly_old else (NEW, old)
 
     def bootstrap(self, nodes, other=None):
@@ -83,12 +86,12 @@ class MixedStartup:
     def test_bootstrap(self):
         for auto in (False, True):
             for other in (1, 3):
-                with self.subTest(auto=auto, other=other), Nodes(auto) as nodes:
+                with self.subTest(auto=auto, other=other), Nodes(self.commit, auto) as nodes:
                     self.bootstrap(nodes, other)
                     self.expect_one_cluster(nodes, SEEDS)
 
     def test_join_with_fixed_ids_through_both_ports_of_a_follower(self):
-        with Nodes(auto=False) as nodes:
+        with Nodes(self.commit, auto=False) as nodes:
             self.bootstrap(nodes)
             follower = nodes.nodes[nodes.wait_for_follower()]
             for number, port in ((4, follower.peer_port), (5, follower.port)):
@@ -96,7 +99,7 @@ class MixedStartup:
                 self.expect_one_cluster(nodes, range(1, number + 1))
 
     def test_join_and_replace_a_lost_directory_with_automatic_ids(self):
-        with Nodes(auto=True) as nodes:
+        with Nodes(self.commit, auto=True) as nodes:
             self.bootstrap(nodes)
             nodes.run(4, self.other)
             self.expect_one_cluster(nodes, (1, 2, 3, 4))
@@ -106,7 +109,7 @@ class MixedStartup:
             self.expect_one_cluster(nodes, (1, 3, 4, 5))
 
     def test_the_other_program_restarts_all_nodes_with_automatic_ids(self):
-        with Nodes(auto=True) as nodes:
+        with Nodes(self.commit, auto=True) as nodes:
             self.bootstrap(nodes)
             nodes.run(4, self.most)
             self.expect_one_cluster(nodes, (1, 2, 3, 4))
@@ -122,6 +125,14 @@ class NewAmongOld(MixedStartup, unittest.TestCase):
 
 class OldAmongNew(MixedStartup, unittest.TestCase):
     mostly_old = False
+
+
+class NewAmongRelease04(NewAmongOld):
+    commit = "e50644e"
+
+
+class Release04AmongNew(OldAmongNew):
+    commit = "e50644e"
 
 
 class RestoredByAnOlderRelease(unittest.TestCase):

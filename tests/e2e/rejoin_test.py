@@ -223,6 +223,9 @@ class LostShards(Restores):
     def test_the_other_shard_runs_an_older_release(self):
         self.rejoin_beside("8d9bd93")
 
+    def test_the_other_shard_runs_a_release_without_slot_migration(self):
+        self.rejoin_beside("e50644e")
+
     def test_the_other_shard_runs_the_newest_release(self):
         self.rejoin_beside(NEWEST)
 

@@ -87,6 +87,7 @@ def json_case(rng):
 
 class LikeTheRelease(unittest.TestCase):
     commit = "8d9bd93"
+    options = ()
 
     @classmethod
     def setUpClass(cls):
@@ -94,7 +95,7 @@ class LikeTheRelease(unittest.TestCase):
         cls.clients = []
         level = COMMITS[cls.commit]
         for program in released_program(cls.commit, "kvorum-server", folder), SERVER:
-            cluster = cls.enterClassContext(Cluster(program, 1, ["--feature-level-max", level]))
+            cluster = cls.enterClassContext(Cluster(program, 1, ["--feature-level-max", level, *cls.options]))
             client = cls.enterClassContext(cluster.client(cluster.wait_for_leader(), timeout=120))
             wait_until(lambda c=client: fields_of(c("RAFT", "INFO"))["feature_level"] >= level, f"level {level}")
             cls.clients.append(client)
@@ -156,8 +157,13 @@ class LikeTheRelease(unittest.TestCase):
             self.assertEqual(new, old)
 
 
+class LikeRelease04(LikeTheRelease):
+    commit = "e50644e"
+
+
 class LikeTheNewestRelease(LikeTheRelease):
     commit = NEWEST
+    options = ("--script-work-limit", 100)  # from level 10 on, only this limit stops COST
 
 
 if __name__ == "__main__":
