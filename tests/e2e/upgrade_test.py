@@ -301,6 +301,8 @@ class Upgrade:
             cluster.data_limit = DATA_LIMIT
             cluster.start(1)
             cluster.wait_for_level(self.old_level)
+            # A crash before that would count, and the third start would report a crash loop.
+            wait_until(lambda: "applying" not in os.listdir(node.dir), "the end of the start")
             with cluster.client(cluster.wait_for_leader()) as client, self.assertRaises(OSError):
                 client("SET", "kept", "yes")
                 client(*TOO_LARGE)
