@@ -112,10 +112,11 @@ class Checks(unittest.TestCase):
         cluster = self.run_.cluster = self.cluster_of_files()
         log, cut_off = cluster.nodes[1].log, "no leader within election-park-timeout: disconnecting clients\n"
 
-        def talk(state=b"ok", meanwhile="", replies=b""):
+        def talk(state=b"ok", meanwhile="", replies=b"", lag=b"none"):
             def connect(_, user="admin", **__):
                 if user == "admin":
-                    return client_reading(b"$%d\r\ncluster_state:%b\r\n" % (14 + len(state), state))
+                    return client_reading(b"$%d\r\ncluster_state:%b\r\n" % (14 + len(state), state)
+                                          + b"*2\r\n+lag_cause\r\n+%b\r\n" % lag)
                 log.write_text(log.read_text() + meanwhile)
                 return client_reading(replies)
             cluster.client, session = connect, Session(self.run_, Route.LEADER, 1)
@@ -130,6 +131,7 @@ class Checks(unittest.TestCase):
         self.assertEqual(talk(), UNKNOWN, "no longer cut off")
         self.assertEqual(talk(b"fail"), UNKNOWN, "an ordinary election")
         self.assertEqual(talk(meanwhile=cut_off), [], "cut off again")
+        self.assertEqual(talk(lag=b"disk"), [], "it has a leader, but lags")
         self.nemesis.killed.add("process")
         self.assertEqual(talk(), [])
         self.assertEqual(talk(replies=b"$5\r\nab"), [], "a truncated reply")

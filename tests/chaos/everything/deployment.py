@@ -117,11 +117,12 @@ class Deployment(Groups):
         return Path(self.nodes[number].log).read_bytes().count(b"disconnecting clients")
 
     def count_ended_cut_offs(self, number):
-        """A lower bound. A node reports cluster_state:ok only while it is not cut off."""
+        """A lower bound. A node that is cut off reports cluster_state:fail. One that lags does not."""
         begun = self.count_cut_offs(number)
         if begun > self.ended_cut_offs.get(number, 0):
             with contextlib.suppress(OSError, ReplyError), self.client(number, timeout=1) as client:
-                if b"cluster_state:ok" in client("CLUSTER", "INFO"):
+                has_leader = b"cluster_state:ok" in client("CLUSTER", "INFO")
+                if has_leader and fields_of(client("RAFT", "INFO"))["lag_cause"] == "none":
                     self.ended_cut_offs[number] = begun
         return self.ended_cut_offs.get(number, 0)
 
