@@ -121,6 +121,13 @@ def main():
     compiled = [(entry, sources_in(path, root)) for entry in commands
                 if (path := pathlib.Path(entry["file"])).is_file() and root in path.parents]
     sources = [name for _, names in compiled for name in names]
+    # A source of another build configuration, such as a sanitizer's, borrows the command of a neighbour.
+    for name in sorted(name for name in lines if name.endswith(".cc") and name not in sources):
+        neighbours = [entry for entry, names in compiled if any(pathlib.Path(name).parent == pathlib.Path(other).parent
+                                                                for other in names)]
+        if not neighbours:
+            sys.exit(f"{name}: no target compiles a source of this folder, so clang-tidy cannot read it")
+        compiled.append((neighbours[0], [name]))
     if options.since:
         selected = set(lines) | includers_of_headers(set(lines), sources, stamps)
     else:

@@ -1,4 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=bash
 # Writes and reads through a kill of the leader, with a new connection for each ten writes.
 cli=(redis-cli -e -p "$2")
 [[ "$1" != cluster ]] || cli+=(-c)
