@@ -58,7 +58,7 @@ kvorum_seeded_test(sim_course SEEDS 2 ${sim} --course all)
 if(KVORUM_SCENARIOS)
   kvorum_seeded_test(sim_scenarios SEEDS 3 ${sim} --scenario all)
   kvorum_seeded_test(sim_two_shards SEEDS 300 ${sim} --scenario 220)
-  # One seed in some hundred has a reply in flight just when its node leaves the shard.
+  # Few seeds have a reply in flight just when the client's node leaves the shard.
   kvorum_seeded_test(sim_split_pipelines SEEDS 600 ${sim} --scenario 222)
 endif()
 
