@@ -172,7 +172,7 @@ void Core::Persisted(BatchNumber number) {
     hard_state_write_.reset();
   }
   auto* candidate = std::get_if<Candidate>(&role_);
-  if (candidate != nullptr && !candidate->pre && number >= candidate->vote_batch &&
+  if (candidate != nullptr && !candidate->pre && !hard_state_write_ &&
       candidate->granted.empty()) {  // the others are asked now, so none has answered yet
     candidate->granted.push_back(options_.id);
     CheckVotes();

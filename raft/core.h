@@ -354,7 +354,6 @@ class Core {
     bool pre = true;
     Micros evidence_until = 0;  // started on evidence: retried soon until then
     Micros deadline = 0;        // give up and start again then
-    BatchNumber vote_batch;     // when it is durable, the own vote counts; 0 in a pre-vote
     std::vector<NodeId> granted;
     std::vector<NodeId> refused;
     bool yields = false;  // to another member's pre-vote: answers no longer count

@@ -156,7 +156,6 @@ void Core::StartElection(Campaign kind, Micros evidence_until) {
   } else {
     stats_.elections_started.Add();
     SetHardState(hard_state_.term + 1, options_.id);
-    candidate.vote_batch = last_batch_ + 1;
   }
   role_ = std::move(candidate);
   const Index last = log_.last_index();
