@@ -65,9 +65,11 @@ class RelayHost final : public ReplyLink {
   }
   // Call it in each turn while the node stops.
   void Drain();
-  // The other nodes have had the time to choose another host.
+  // The other nodes have had the time to choose another host. Until then, a client's first command
+  // may be on its way here, although no visit is open.
   [[nodiscard]] bool Drained() const {
-    return visits_.empty() || (drained_at_ && around_.now().boot_us >= *drained_at_);
+    return (visits_.empty() && !gossip_.HasListeners()) ||
+           (drained_at_ && around_.now().boot_us >= *drained_at_);
   }
 
  private:

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/node/topology/shard_gossip.h"
 
+#include <algorithm>
 #include <limits>
 
 #include "base/crc64.h"
@@ -127,6 +128,11 @@ void ShardGossip::TellStranger(NodeId id) {
 Micros ShardGossip::NextTelling() const {
   return map_.far_nodes().empty() || map_.IsIsolated() ? std::numeric_limits<Micros>::max()
                                                        : tell_at_;
+}
+
+bool ShardGossip::HasListeners() const {
+  return std::ranges::any_of(map_.far_nodes(),
+                             [this](const auto& far) { return map_.Reaches(far.first); });
 }
 
 void ShardGossip::Compare() {

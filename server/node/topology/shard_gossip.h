@@ -37,6 +37,8 @@ class ShardGossip {
     map_.SetReports(peer, false);
   }
   [[nodiscard]] Micros NextTelling() const;
+  // A node of another shard is connected, so it may choose this one as its relay host.
+  [[nodiscard]] bool HasListeners() const;
 
   // "users", "functions", "settings", or several of them: that group has had others than this one
   // for some seconds.
