@@ -9,8 +9,8 @@
         cluster.start(leader)
 
 Nodes use free ports of 127.0.0.1 and a temporary folder. They end with the block, or with the
-process that started them. After an exception, the folder stays, and the ends of the logs are
-printed.
+process that started them. After an exception or a failed test, the folder stays, and the ends of the
+logs are printed.
 """
 import ctypes
 import functools
@@ -30,6 +30,7 @@ import time
 import unittest
 import urllib.error
 import urllib.request
+import weakref
 
 PATIENCE_S = 30.0  # for work of about a second, on a busy machine
 SECRET = "what-all-nodes-of-a-test-know"
@@ -330,8 +331,34 @@ class Node:
         return self.process is not None and self.process.poll() is None
 
 
+class ResultWithLogs(unittest.TextTestResult):
+    """A cluster that `enterContext` has opened does not see the test's exception. So this result tells it."""
+
+    def _report(self):
+        for cluster in Cluster.entered:
+            cluster.report_failure()
+
+    def addError(self, test, err):
+        self._report()
+        super().addError(test, err)
+
+    def addFailure(self, test, err):
+        self._report()
+        super().addFailure(test, err)
+
+    def addSubTest(self, test, subtest, err):
+        if err is not None:
+            self._report()
+        super().addSubTest(test, subtest, err)
+
+
+unittest.TextTestRunner.resultclass = ResultWithLogs
+
+
 class Cluster:
     """Nodes have the numbers 1 to n. `data_limit`: RLIMIT_DATA of each node, in bytes."""
+
+    entered = weakref.WeakSet()
 
     def __init__(self, server, nodes=3, options=(), start=True, folder=None, data_limit=None):
         self.data_limit = data_limit
@@ -341,8 +368,10 @@ class Cluster:
         self.folder = folder or tempfile.mkdtemp(prefix="kvorum-test-")
         self.nodes = {n: Node(n, self.folder) for n in range(1, nodes + 1)}
         self.start_at_once = start
+        self.has_failed = False
 
     def __enter__(self):
+        Cluster.entered.add(self)
         try:
             if self.start_at_once:
                 self.start_all()
@@ -352,16 +381,20 @@ class Cluster:
         return self
 
     def __exit__(self, kind, *_):
+        Cluster.entered.discard(self)
         try:
             # Only a normal exit makes a sanitizer check for leaks.
             if kind is None and self.running() and is_sanitized(self.server):
                 self.terminate_all()
         finally:
             self.kill_all()
-        if kind is None:
-            if self.own_folder:
-                shutil.rmtree(self.folder, ignore_errors=True)
-            return
+        if kind is not None:
+            self.report_failure()
+        elif self.own_folder and not self.has_failed:
+            shutil.rmtree(self.folder, ignore_errors=True)
+
+    def report_failure(self):
+        self.has_failed = True
         for node in self.nodes.values():
             print(f"---- end of {node.log}", file=sys.stderr)
             print(self.log_tail(node.number), file=sys.stderr)
