@@ -52,7 +52,7 @@ class Plant(unittest.TestCase):
 
     def test_malformed_entries_are_refused(self):
         for text in (entry(kind="other"), entry(old=""), entry(new=""), entry() + entry(), entry()[:-4],
-                     "hello\n", "<<<\n"):
+                     "hello\n", "<<<\n", entry(more="test a_test\n"), entry(more="scenario 1\ntest a_test A.B\n")):
             with self.assertRaises(plant.Broken):
                 plant.parse(text)
 
@@ -68,6 +68,8 @@ class Judge(unittest.TestCase):
         self.assertEqual((found.seed, found.how), ("3", "check failed at a.cc:1: x"))
         found = run.judge(1, "", "FAILED  72  log shortened\n  seed 4: not equal\n  replay: ...\n")
         self.assertEqual((found.seed, found.how), ("4", "not equal"))
+        found = run.judge(1, "", "[ RUN      ] Log.Resets\n[  FAILED  ] Log.Resets (0 ms)\n")
+        self.assertEqual((found.seed, found.how), ("-", "Log.Resets"))
         found = run.judge(1, "these states never came up: pulse\n")
         self.assertEqual(found.seed, "-")
 

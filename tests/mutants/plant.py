@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""plant.py SRC DST | plant.py --check SRC
+"""plant.py SRC DST | plant.py --check SRC | plant.py --programs
 
 Copies the tree of SRC to DST and inserts every mutant of mutants.txt into the copy. All mutants are
 inactive. The environment variable KVORUM_MUTANT activates one by its id, so one build has them all.
---check only tests whether every mutant still fits.
+--check only tests whether every mutant still fits. --programs lists the GoogleTest programs that
+mutants name.
 
 An entry of mutants.txt:
 
@@ -14,7 +15,10 @@ An entry of mutants.txt:
     after <text>          optional: OLD is the first match behind this text, which is unique
     scenario <number>     optional: this scenario must find the mutant, instead of the swarm;
                           "twins": kvorum-twins (tests/twins) must find it; "groups": kvorum-sim --groups;
-                          "migrations": kvorum-sim --migrations; "store": store_test's SlotMigration tests
+                          "migrations": kvorum-sim --migrations
+    test <program> <filter>
+                          optional, in place of a scenario: the tests of this GoogleTest program that
+                          match the filter must find the mutant
     bug <what a client or a test would see, in one line>
     <<<
     OLD: a piece of source that is unique in the file
@@ -31,7 +35,7 @@ import subprocess
 import sys
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-FIELDS = ("mutant", "file", "kind", "after", "scenario", "bug")
+FIELDS = ("mutant", "file", "kind", "after", "scenario", "test", "bug")
 
 HEADER = """// SPDX-License-Identifier: Apache-2.0
 //
@@ -75,7 +79,7 @@ class Mutant:
         self.number = number
         self.line = line
         self.id = self.file = self.kind = self.bug = ""
-        self.after = self.scenario = None
+        self.after = self.scenario = self.test = None
         self.old = self.new = ""
 
 
@@ -130,8 +134,10 @@ def check_complete(mutant):
         raise Broken(f"{mutant.id}: ids are kebab-case")
     if mutant.kind not in ("expression", "statement"):
         raise Broken(f"{mutant.id}: kind is expression or statement")
-    if mutant.scenario not in (None, "twins", "groups", "migrations", "store") and not mutant.scenario.isdigit():
-        raise Broken(f"{mutant.id}: scenarios have numbers, or are twins, groups, migrations or store")
+    if mutant.scenario not in (None, "twins", "groups", "migrations") and not mutant.scenario.isdigit():
+        raise Broken(f"{mutant.id}: scenarios have numbers, or are twins, groups or migrations")
+    if mutant.test is not None and (mutant.scenario is not None or len(mutant.test.split()) != 2):
+        raise Broken(f"{mutant.id}: a test is a program and a filter, and replaces the scenario")
     if not mutant.file or not mutant.bug or not mutant.old.strip():
         raise Broken(f"{mutant.id}: file, bug and OLD are needed")
     if mutant.kind == "expression" and not mutant.new.strip():
@@ -261,11 +267,14 @@ def plant(source, target, mutants):
 
 
 def main(arguments):
-    if len(arguments) != 2:
-        print("usage: plant.py SRC DST | plant.py --check SRC", file=sys.stderr)
+    if len(arguments) != 2 and arguments != ["--programs"]:
+        print("usage: plant.py SRC DST | plant.py --check SRC | plant.py --programs", file=sys.stderr)
         return 2
     try:
         mutants = parse(read(os.path.join(HERE, "mutants.txt")))
+        if arguments[0] == "--programs":
+            print("\n".join(sorted({mutant.test.split()[0] for mutant in mutants if mutant.test})))
+            return 0
         if arguments[0] == "--check":
             wrong = check(arguments[1], mutants)
             for line in wrong:

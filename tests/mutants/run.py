@@ -4,7 +4,8 @@
 
 Runs the simulator of a tree with mutants: once without a mutant, which must pass, and once with
 each, which must fail. A mutant with a scenario is tested by that scenario alone, with
-SCENARIO_SEEDS seeds. kvorum-twins and store_test must be in the simulator's folder. Prints a table.
+SCENARIO_SEEDS seeds, and a mutant with a test by that test alone. kvorum-twins and the programs of
+those tests must be in the simulator's folder. Prints a table.
 Exit code 1: a mutant was not found, or the run without a mutant failed.
 """
 import argparse
@@ -30,9 +31,12 @@ class Finding:
 
 
 def judge(code, stderr, stdout=""):
-    """The Finding in a run of the simulator, or None."""
+    """The Finding in a run of the simulator or of a GoogleTest program, or None."""
     if code == 0:
         return None
+    test = re.search(r"^\[  FAILED  \] (\S+\.\S+)", stdout, re.MULTILINE)
+    if test:
+        return Finding("-", test.group(1))
     scripted = re.search(r"^  seed (\d+): (.*)$", stdout, re.MULTILINE)
     if scripted:
         stderr += f"seed {scripted.group(1)} failed: {scripted.group(2)}\n"
@@ -49,18 +53,27 @@ def judge(code, stderr, stdout=""):
 
 
 def simulate(simulator, mutant, seeds, scenario=None, few=False):
-    environment = dict(os.environ, KVORUM_MUTANT=mutant)
     command = [simulator, "--seeds", str(seeds), "--first-seed", "1"]
     if scenario is not None:
         command = [simulator, "--seeds", str(FIRST_SEEDS if few else SCENARIO_SEEDS),
                    "--scenario", scenario]
-    if scenario == "store":
-        command = [os.path.join(os.path.dirname(simulator), "store_test"), "--gtest_filter=SlotMigration.*"]
     if scenario in ("groups", "migrations"):
         command = [simulator, f"--{scenario}", "--seeds", str(FIRST_SEEDS if few else GROUPS_SEEDS)]
     if scenario == "twins":
         command = [os.path.join(os.path.dirname(simulator), "kvorum-twins"), "--seeds",
                    str(FIRST_SEEDS if few else TWINS_SEEDS)]
+    return execute(command, mutant)
+
+
+def run_test(simulator, mutant, test):
+    """Like simulate, for a GoogleTest program and its filter."""
+    program, pattern = test.split()
+    return execute([os.path.join(os.path.dirname(simulator), program), f"--gtest_filter={pattern}"], mutant)
+
+
+def execute(command, mutant):
+    """Returns the Finding or None, the exit code and the seconds."""
+    environment = dict(os.environ, KVORUM_MUTANT=mutant)
     started = time.monotonic()
     try:
         done = subprocess.run(command, env=environment, capture_output=True, text=True, errors="replace",
@@ -72,10 +85,12 @@ def simulate(simulator, mutant, seeds, scenario=None, few=False):
         return Finding(seeds_seen[-1] if seeds_seen else "-", "did not end within an hour"), -1, 3600.0
 
 
-def search(simulator: str, mutant: str, seeds: int, scenario: str | None) -> tuple:
+def search(simulator: str, mutant: plant.Mutant, seeds: int) -> tuple:
     """Like simulate. Few seeds come first, because all scenarios of one number run in turn."""
-    first = simulate(simulator, mutant, seeds, scenario, few=True)
-    return first if first[0] or scenario is None else simulate(simulator, mutant, seeds, scenario)
+    if mutant.test is not None:
+        return run_test(simulator, mutant.id, mutant.test)
+    first = simulate(simulator, mutant.id, seeds, mutant.scenario, few=True)
+    return first if first[0] or mutant.scenario is None else simulate(simulator, mutant.id, seeds, mutant.scenario)
 
 
 def row(mutant, finding, seconds):
@@ -83,6 +98,8 @@ def row(mutant, finding, seconds):
     how = finding.how if finding else ""
     if mutant.scenario is not None:
         seed += f" of scenario {mutant.scenario}"
+    if mutant.test is not None:
+        seed += f" in {mutant.test.split()[0]}"
     cells = [f"`{mutant.id}`", mutant.bug, seed, how[:160], f"{seconds:.0f}"]
     return "| " + " | ".join(cell.replace("|", "\\|") for cell in cells) + " |"
 
@@ -112,14 +129,17 @@ def main():
         if code != 0:
             print(f"without a mutant: scenario {scenario}, seed {finding.seed} fails: {finding.how}", file=sys.stderr)
             return 1
+    for test in sorted({mutant.test for mutant in mutants} - {None}):
+        finding, code, _ = run_test(arguments.simulator, "", test)
+        if code != 0:
+            print(f"without a mutant: {test} fails: {finding.how}", file=sys.stderr)
+            return 1
     print(f"== without a mutant: {arguments.seeds} seeds pass in {seconds:.0f} s", file=sys.stderr)
 
     rows = {}
     missed = []
     with concurrent.futures.ThreadPoolExecutor(arguments.jobs) as pool:
-        runs = {pool.submit(search, arguments.simulator, mutant.id, arguments.seeds,
-                            mutant.scenario): mutant
-                for mutant in mutants}
+        runs = {pool.submit(search, arguments.simulator, mutant, arguments.seeds): mutant for mutant in mutants}
         for done in concurrent.futures.as_completed(runs):
             mutant = runs[done]
             finding, code, seconds = done.result()
