@@ -390,6 +390,27 @@ TEST_F(MemberRestore, FreesTheOldKeysBeforeItLoads) {
   EXPECT_EQ(node_.machine().Digest(), digest_);
 }
 
+// Entries that were read from the disk outlive the log that the snapshot replaces.
+TEST_F(MemberRestore, EndsAReplayFromTheDisk) {
+  constexpr Index kCommit{4 * kApplyEntriesPerTurn};
+  TestMember node({.log_memory_bytes = 2'048});
+  raft::Append append{.term = Term(3), .commit = kCommit};
+  for (Index index(1); index <= kCommit; ++index)
+    append.entries.push_back({Term(3), index, raft::EntryType::kBatch, Envelope(1, {"INCR", "n"})});
+  node.Receive(kPeer, std::move(append));
+  node.Persist();
+  node.RunJobs();  // reads ahead
+  node.Receive(kPeer, Whole(kCommit.value() + 9, 3));
+  ASSERT_TRUE(node.member().replays());
+  ASSERT_TRUE(node.member().WantsTurn()) << "entries are ready to be applied";
+  const uint64_t applied = node.member().stats().entries_applied.Get();
+  node.RunJobs();  // writes the file
+  ASSERT_TRUE(node.member().restoring());
+  node.Settle();
+  EXPECT_EQ(node.member().stats().entries_applied.Get(), applied);
+  EXPECT_EQ(node.machine().Digest(), digest_);
+}
+
 TEST_F(MemberRestore, ReadsGoToTheLeaderDuringTheTransfer) {
   node_.Receive(kPeer, raft::Heartbeat{.term = Term(3), .round = Round(1), .log_ms = 1'000});
   node_.Settle();
