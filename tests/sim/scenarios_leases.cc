@@ -210,6 +210,32 @@ void TransferUnderReads(Lab& lab) {  // 105
   }
 }
 
+// The old leader hears nothing after it has handed over. Its successor has acknowledged a write
+// before the old lease would have run out.
+void ReadBehindATransfer(Lab& lab) {  // 105
+  LongLeases(lab);
+  lab.plan.delay_most_us = 300;
+  lab.plan.sync_most_us = 300;
+  const NodeId old = lab.Begin();
+  const NodeId next = lab.Others(old)[lab.rng.Below(2)];
+  lab.Ask(old, {"SET", "probe", lab.Unique()});
+  KeepReading(lab, old, 100'000);  // reads renew the lease before half of it is over
+  const replica::Member& member = lab.node(old).node().member();
+  lab.Expect(member.stats().reads_by_lease.Get() > 0, "the leader reads on its lease");
+  const Micros began = lab.world().events().now();
+  bool deaf = false;
+  lab.Tap([&deaf, old](NodeId /*from*/, NodeId to, const server::PeerMessage& message) {
+    deaf |= std::get_if<raft::TimeoutNow>(std::get_if<raft::Message>(&message)) != nullptr;
+    return !deaf || to != old;
+  });
+  lab.MakeLeader(next);
+  lab.Expect(lab.Ask(next, {"SET", "probe", lab.Unique()}) == "+OK\r\n", "the successor writes");
+  lab.Expect(member.core().IsLeader() && lab.world().events().now() - began < 25'000,
+             "the old leader does not know of its successor, and its lease is not over");
+  lab.Expect(lab.Ask(old, {"GET", "probe"}, 5'000).empty(), "the old leader answers no read");
+  lab.Untap();
+}
+
 void EveryLeaseLapses(Lab& lab) {  // 106
   const NodeId leader = lab.Begin();
   Readers(lab, 4);
@@ -381,7 +407,8 @@ Network::Tap Quiet(NodeId from, NodeId to, Index last) {
     if (auto* append = std::get_if<raft::Append>(raft)) {
       append->commit = std::min(append->commit, last);
     }
-    return true;
+    const auto* point = std::get_if<raft::ReadIndexReply>(raft);
+    return point == nullptr || point->index <= last;
   };
 }
 
@@ -391,6 +418,7 @@ void ElectedAgain(Lab& lab, bool handing_over) {
   lab.plan.delay_most_us = 300;
   lab.plan.sync_most_us = 2'000;
   lab.Begin();
+  bool reached = false;
   for (int i = 0; i < 6 && !lab.failed(); ++i) {
     const NodeId first = lab.WaitForLeader(lab.ET(10));
     lab.Run(50'000);  // all nodes know the leader
@@ -403,17 +431,28 @@ void ElectedAgain(Lab& lab, bool handing_over) {
     lab.network().Cut(first, from);
     lab.network().Cut(first, second);
     const Index last = core.log().last_index();
-    lab.Tap(Quiet(from, first, last));
+    // If the leader is to hand over, only the first command reaches it before that.
+    std::vector<server::Forward> held;
+    lab.Tap([&, quiet = Quiet(from, first, last)](NodeId sender, NodeId to,
+                                                  server::PeerMessage& message) {
+      auto* forward = std::get_if<server::Forward>(&message);
+      if (!handing_over || forward == nullptr) return quiet(sender, to, message);
+      held.push_back(*forward);
+      forward->commands.resize(1);
+      return held.size() == 1;
+    });
     SimClient& client = lab.Client();
     client.Use(from, PortKind::kProxy);
     std::vector<std::vector<std::string>> commands{{"INCR", "counter"}};
     for (int n = 0; n < 4; ++n) commands.push_back({"APPEND", "key", lab.Unique()});
     client.AskAll(commands);
     lab.Run(1'500);
+    lab.Tap(Quiet(from, first, last));
     if (handing_over) {  // the commands behind the first one wait at the leader
       lab.Run(lab.Random(0, 3'000));
       lab.node(first).Input(
           [&lab, first, second] { lab.node(first).node().member().TransferLeadership(second); });
+      for (server::Forward& forward : held) lab.network().Inject(from, first, forward, 100);
       lab.Run(lab.Random(3'000, 6'000));
     }
     lab.node(second).PeerUnreachable(first);
@@ -439,12 +478,15 @@ void ElectedAgain(Lab& lab, bool handing_over) {
     lab.node(from).SlowDisk(5'000, 200'000);
     lab.Until([&] { return follower.leader() == NodeId(); }, lab.ET(1));
     if (!handing_over && client.idle()) client.Ask({"APPEND", "key", lab.Unique()});
+    lab.Until([&] { return core.IsLeader(); }, lab.ET(10));
+    reached |= core.IsLeader() && core.term() > term && core.commit() == last;
     lab.WaitForLeader(lab.ET(10));
     lab.Untap();
     lab.Run(lab.Random(20'000, 400'000));
     lab.Start(second);
     lab.Run(100'000);
   }
+  lab.Expect(reached, "a leader is elected again before it knows the outcome of its entry");
 }
 
 void ElectedAgainUnknowing(Lab& lab) { ElectedAgain(lab, false); }   // 110
@@ -541,6 +583,7 @@ constexpr Scenario kScenarios[] = {
     {103, "only one follower sees the evidence", EvidenceAtOneOnly},
     {104, "both followers see it at once", EvidenceAtBoth},
     {105, "leadership handed on with lease reads in flight", TransferUnderReads},
+    {105, "a read at the old leader behind a write at the new one", ReadBehindATransfer},
     {106, "every lease lapses", EveryLeaseLapses},
     {107, "a short pause of the machine ends a lease, too", BrieflyPausedMachine},
     {107, "a paused machine whose boot clock stood still", PausedMachine},

@@ -2,7 +2,6 @@
 //
 // More scripts of scenarios 3 and 6: reads during a change of leader, or while a long log is
 // applied.
-#include <optional>
 #include <string>
 
 #include "tests/sim/scenario.h"
@@ -181,39 +180,38 @@ void ReadsAtFollowers(Lab& lab) {  // 6
   lab.Run(lab.ET(2));
 }
 
-// A follower restarts and asks its first question. Then the answer to the first question of its
-// former life arrives. It does not cover the writes in between.
+// A follower restarts and numbers its questions anew. Then an answer to its former life arrives,
+// with a number that covers the open question. It does not cover the writes in between.
 void AnswerToAFormerLife(Lab& lab) {  // 6
   lab.plan.delay_most_us = 300;
   const NodeId leader = lab.Begin();
   const NodeId follower = lab.Others(leader)[0];
   lab.Ask(leader, {"SET", "probe", lab.Unique()});
   lab.Run(lab.ET(1));  // a follower needs the log's time before it reads
-  std::optional<server::PeerMessage> kept;
+  raft::ReadIndexReply kept;
+  ReadId asked;
   bool deaf = false;
-  lab.Tap([&](NodeId /*from*/, NodeId to, const server::PeerMessage& message) {
+  lab.Tap([&](NodeId from, NodeId to, const server::PeerMessage& message) {
     const auto* raft = std::get_if<raft::Message>(&message);
-    if (raft == nullptr || to != follower) return true;
-    if (!std::holds_alternative<raft::ReadIndexReply>(*raft)) return !deaf;
-    if (!kept) kept = message;
-    return false;
+    const auto* question = std::get_if<raft::ReadIndex>(raft);
+    if (question != nullptr && from == follower && deaf) asked = question->id;
+    const auto* answer = std::get_if<raft::ReadIndexReply>(raft);
+    if (answer != nullptr && to == follower && answer->id > kept.id) kept = *answer;
+    return !deaf || to != follower;
   });
-  ReadProbe(lab, follower);
-  lab.Until([&] { return kept.has_value(); }, lab.ET(2));
-  lab.Expect(kept.has_value(), "the follower asks, and is answered");
+  // A node also asks questions of its own when it starts.
+  for (int i = 0; i < 8; ++i) lab.Ask(follower, {"GET", "probe"});
+  lab.Expect(kept.id != ReadId(), "the follower asks, and is answered");
+  const raft::ReadIndexReply late = kept;
   lab.Kill(follower);
   lab.Start(follower);
-  const auto follows = [&] {
-    return lab.node(follower).alive() &&
-           lab.node(follower).node().member().core().leader() == leader;
-  };
-  lab.Until(follows, lab.ET(4));
-  if (!kept || !follows()) return;
+  lab.Run(lab.ET(2));
   deaf = true;
   lab.Ask(leader, {"SET", "probe", lab.Unique()});
   ReadProbe(lab, follower);
   lab.Run(5'000);
-  lab.network().Inject(leader, follower, *kept, 0);
+  lab.Expect(asked != ReadId() && asked <= late.id, "the old answer fits the new question");
+  lab.network().Inject(leader, follower, raft::Message(late), 0);
   lab.Run(5'000);
   lab.Untap();
   lab.Run(lab.ET(2));

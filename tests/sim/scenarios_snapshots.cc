@@ -51,6 +51,16 @@ bool CaughtUp(Lab& lab, NodeId id) {
   return lab.node(id).alive() && lab.node(id).node().member().applied() >= committed;
 }
 
+// Makes the leader drop the entries that a node which is cut off needs next. A leader keeps them
+// until that node has been silent for an election timeout.
+void CompactLog(Lab& lab, NodeId leader) {
+  lab.Run(lab.ET(2));
+  for (int i = 0; i < 5; ++i)
+    lab.Ask(leader, {"SET", "probe", std::string(2'000, 'x') + lab.Unique()});
+  RequestSnapshot(lab, leader);
+  lab.Run(60'000);
+}
+
 void CrashAtEveryStep(Lab& lab) {  // 53
   lab.plan.snapshot_log_bytes = 2 << 10;
   lab.plan.segment_bytes = 8 << 10;
@@ -275,9 +285,10 @@ void InstalledOverWhatIsBeingSaved(Lab& lab) {  // 60
   lab.plan.sync_most_us = 300;
   const NodeId old = lab.Begin();
   lab.Ask(old, {"SET", "probe", lab.Unique()});
-  lab.Run(50'000);
+  // Only saves that begin now take long. A look at the disk, which is due at each full quarter of a
+  // second, must not: the snapshot would wait behind it.
+  lab.Run(300'000 - lab.world().events().now() % 250'000);
   lab.Isolate(old);
-  // Only saves that begin now take long.
   lab.node(old).SlowDisk(2'000'000, 3'000);
   for (int i = 0; i < 60; ++i) {
     SimClient& client = lab.Client();
@@ -287,14 +298,15 @@ void InstalledOverWhatIsBeingSaved(Lab& lab) {  // 60
   }
   for (const NodeId id : lab.Others(old)) lab.node(id).PeerUnreachable(old);
   const auto other = [&] { return lab.leader() != NodeId() && lab.leader() != old; };
-  lab.Until(other, lab.ET(6));
-  lab.Expect(other(), "another leader");
-  for (int i = 0; i < 5; ++i) {
-    lab.Ask(lab.leader(), {"SET", "probe", std::string(2'000, 'x') + lab.Unique()});
-  }
-  for (const NodeId id : lab.Others(old)) RequestSnapshot(lab, id);
-  lab.Run(60'000);
+  if (!lab.Until(other, lab.ET(6))) return lab.Expect(false, "another leader");
+  CompactLog(lab, lab.leader());
+  const raft::Log& log = lab.node(old).node().member().core().log();
+  const Index durable = log.durable_index();
+  const Index saving = log.last_index();
   lab.network().Heal();
+  lab.Until([&] { return log.durable_index() != durable; }, lab.ET(4));
+  lab.Expect(log.base_index() > durable && log.last_index() < saving,
+             "a snapshot replaces the log, and ends before the entries that are being saved");
   lab.Run(3'000'000);
 }
 
@@ -312,15 +324,14 @@ void ProposedAcrossASnapshot(Lab& lab) {  // 63
   client.Ask({"APPEND", "key", lab.Unique()});
   lab.Run(3'000);
   lab.Isolate(old);
+  const replica::Member& member = lab.node(old).node().member();
   const auto other = [&] { return lab.leader() != NodeId() && lab.leader() != old; };
   if (!lab.Until(other, lab.ET(20))) return lab.Expect(false, "another leader");
-  const NodeId leader = lab.leader();
-  for (int i = 0; i < 5; ++i)
-    lab.Ask(leader, {"SET", "probe", std::string(2'000, 'x') + lab.Unique()});
-  RequestSnapshot(lab, leader);
-  lab.Run(60'000);
+  CompactLog(lab, lab.leader());
+  lab.Expect(!client.idle(), "the write still waits for its outcome");
   lab.network().Heal();
   lab.Run(1'000'000);
+  lab.Expect(member.inbox().bytes_received().Get() > 0, "a snapshot is sent");
 }
 
 void CarriedAcrossASnapshot(Lab& lab) {  // 63

@@ -4,6 +4,8 @@
 #include <memory>
 #include <string>
 
+#include "server/config/limits.h"
+#include "server/node/forward/carrier.h"
 #include "tests/sim/scenario.h"
 
 namespace kvorum::sim {
@@ -62,6 +64,29 @@ void NoLeader(Lab& lab) {
   ExpectOnlyTheRetry(lab, survivor);
 }
 
+// The leader dies before it reads a forwarded write. The failover is too short to count as a long
+// wait, and the client's node knows the next leader before it knows that the write is lost.
+void ForwardedToADeadLeader(Lab& lab) {
+  const NodeId leader = lab.Begin();
+  const NodeId survivor = lab.Others(leader).front();
+  lab.Run(100'000);
+  lab.Tap([=](NodeId from, NodeId to, const server::PeerMessage& message) {
+    if (from != survivor) return true;
+    if (std::holds_alternative<server::Forward>(message)) return to != leader;
+    return std::get_if<raft::PreVote>(std::get_if<raft::Message>(&message)) == nullptr;
+  });
+  const server::Node& node = lab.node(survivor).node();
+  const Micros began = node.now().boot_us;
+  TimeOut(lab, survivor, lab.Random(20'000, 50'000));
+  lab.Expect(node.carrier().pending() == 2, "both writes are forwarded");
+  lab.Run(5'000);
+  lab.Kill(leader);
+  lab.Until([&] { return node.carrier().pending() == 0; }, lab.ET(4));
+  lab.Expect(node.now().boot_us - began < server::kPausedUs, "they are soon known to be lost");
+  lab.Untap();
+  ExpectOnlyTheRetry(lab, survivor);
+}
+
 // The client resends at +switch-master if it has no reply by then.
 void SentinelClientResends(Lab& lab) {
   lab.Begin();
@@ -96,6 +121,7 @@ void SentinelClientResends(Lab& lab) {
 constexpr Scenario kScenarios[] = {
     {200, "a paused node drops the writes of clients that have given up", NodeIsPaused},
     {201, "a write that waits for a leader ends with its client", NoLeader},
+    {201, "so does a write that was forwarded to a dead leader", ForwardedToADeadLeader},
     {202, "a transfer doubles no write of a Sentinel client", SentinelClientResends},
 };
 

@@ -50,15 +50,48 @@ void AQueueOfLongWrites(Lab& lab) {  // 121
   }
 }
 
-// Nobody writes to the log meanwhile. The leader, or the client's own node, is at a long read.
+// After a lost link, a forwarded write has only one timeout left. That must not count for a write
+// which the follower has in its committed log, behind others that are too short for a beat.
+void ALinkIsLostBehindAQueue(Lab& lab) {  // 121
+  constexpr int kClients = 80;
+  constexpr Micros kWorks = 15'000;
+  constexpr uint32_t kTimeoutMs = 500;
+  BeginAtNewestLevel(lab);
+  const NodeId leader = lab.leader();
+  const NodeId follower = lab.Others(leader)[lab.rng.Below(2)];
+  lab.node(follower).config().indoubt_timeout_ms = kTimeoutMs;
+  // The leader learns how long such a write takes, and gives each an entry of its own.
+  lab.Ask(leader, LongWrite(kWorks, lab.Unique()));
+  auto ok = std::make_shared<int>(0);
+  for (int i = 0; i < kClients; ++i) {
+    SimClient& client = lab.Client();
+    client.Use(follower, server::PortKind::kProxy);
+    client.Ask(LongWrite(kWorks, lab.Unique()),
+               [ok](const check::Op& op) { *ok += op.reply == "+OK\r\n" ? 1 : 0; });
+  }
+  lab.Run(200'000);
+  lab.network().Reset(leader, follower, 0);
+  lab.Run(Micros{kTimeoutMs} * 1000 + kSlackUs);
+  lab.Expect(*ok < kClients, "writes wait for longer than the timeout");
+  lab.Until([&] { return *ok == kClients; }, kClients * kWorks);
+  lab.Expect(*ok == kClients, "OK for each of the writes, not for " + std::to_string(*ok));
+}
+
+// Nobody writes to the log meanwhile. The leader, or the client's own node, is at a long read. It
+// lasts longer than the twelve timeouts for which a follower waits while its link holds.
 void WritesDuringALongRead(Lab& lab) {  // 122
+  constexpr uint32_t kTimeoutMs = 150;
   const NodeId leader = lab.Begin();
+  for (const NodeId id : lab.Others(leader)) lab.node(id).config().indoubt_timeout_ms = kTimeoutMs;
+  lab.Run(kSlackUs);
   for (int i = 0; i < 4; ++i) {
     const NodeId follower = lab.Others(leader)[lab.rng.Below(2)];
-    lab.node(lab.rng.OneIn(1, 2) ? leader : follower).Work(2'500'000);
+    lab.node(i % 2 == 0 ? leader : follower).Work(2'500'000);
     lab.Run(lab.Random(0, 100'000));
+    const Micros began = lab.world().events().now();
     const std::string reply = lab.Ask(follower, {"SET", "key", lab.Unique()});
     lab.Expect(reply == "+OK\r\n", "OK, not " + reply);
+    lab.Expect(Ago(lab, began) > Micros{kTimeoutMs} * 15'000, "the write waits for the read");
     lab.Run(lab.Random(0, 300'000));
   }
 }
@@ -92,6 +125,7 @@ void ARestartRepeatsLittle(Lab& lab) {  // 124
 
 constexpr Scenario kScenarios[] = {
     {121, "a queue of writes that each take long", AQueueOfLongWrites},
+    {121, "a link is lost while forwarded writes wait in that queue", ALinkIsLostBehindAQueue},
     {122, "writes while the leader or the client's node is at a long read", WritesDuringALongRead},
     {123, "all replicas execute a long write at the same time", AllReplicasWorkAtTheSameTime},
     {124, "a restart repeats little of many long writes", ARestartRepeatsLittle},
