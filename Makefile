@@ -159,7 +159,7 @@ redis-suite:    ##tests run Redis's test suite against Kvorum; downloads the dis
 campaign:       ##tests long run of simulation, fuzzing and chaos: SEEDS=100000 SCENARIOS=200 COURSE=200 FUZZ=0.1 CHAOS=600; 0 skips one
 	@scripts/campaign
 
-mutants:        ##tests mutation testing: the simulator must find each bug in SEEDS=2000; select: ONLY=id,id
+mutants:        ##tests mutation testing: the tests must find each bug in SEEDS=2000; select: ONLY=id,id
 	@scripts/mutants $(or $(SEEDS),2000) $(ONLY)
 
 fuzz:           ##tests run libFuzzer on all parsers of untrusted input: FUZZ=1 scales the runs (10 million for RESP, 1 million for the others)

@@ -412,6 +412,17 @@ Network::Tap Quiet(NodeId from, NodeId to, Index last) {
   };
 }
 
+// The commands then wait at the leader.
+void DeliverDuringTransfer(Lab& lab, std::vector<server::Forward>& held, NodeId from, NodeId leader,
+                           NodeId successor) {
+  lab.Run(lab.Random(0, 3'000));
+  lab.node(leader).Input([&lab, leader, successor] {
+    lab.node(leader).node().member().TransferLeadership(successor);
+  });
+  for (server::Forward& forward : held) lab.network().Inject(from, leader, forward, 100);
+  lab.Run(lab.Random(3'000, 6'000));
+}
+
 // A leader has accepted a carried command, is deposed, and is elected again before it knows which
 // entry took that command's place. By then the client's node has carried the command again.
 void ElectedAgain(Lab& lab, bool handing_over) {
@@ -448,13 +459,7 @@ void ElectedAgain(Lab& lab, bool handing_over) {
     client.AskAll(commands);
     lab.Run(1'500);
     lab.Tap(Quiet(from, first, last));
-    if (handing_over) {  // the commands behind the first one wait at the leader
-      lab.Run(lab.Random(0, 3'000));
-      lab.node(first).Input(
-          [&lab, first, second] { lab.node(first).node().member().TransferLeadership(second); });
-      for (server::Forward& forward : held) lab.network().Inject(from, first, forward, 100);
-      lab.Run(lab.Random(3'000, 6'000));
-    }
+    if (handing_over) DeliverDuringTransfer(lab, held, from, first, second);
     lab.node(second).PeerUnreachable(first);
     lab.node(from).PeerUnreachable(first);
     lab.Until(
