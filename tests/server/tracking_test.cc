@@ -54,6 +54,19 @@ TEST_F(TrackingInAGroup, EachNodeTellsItsOwnClients) {
 }
 
 // `flag` says that `data` is new: a client that sees it must already know that its copy is old.
+TEST_F(TrackingInAGroup, ClosedClientsDoNotAddUp) {
+  TestClient& stays = Track(leader(), PortKind::kCluster);
+  Send(leader(), stays, "GET k\r\n");
+  for (int i = 0; i < 100; ++i) {
+    TestClient& leaves = Track(leader(), PortKind::kCluster);
+    Send(leader(), leaves, "GET k\r\n");
+    leader().Disconnect(leaves);
+  }
+  EXPECT_EQ(leader().node().notifications().tracking().items(), 2U);
+  Send(leader(), leader().Connect(), "SET k 1\r\n");
+  EXPECT_EQ(Got(leader(), stays), Invalidate("k"));
+}
+
 TEST_F(TrackingInAGroup, AChangeIsToldBeforeAnyReplyThatShowsSomethingNewer) {
   TestClient& reader = Track(leader(), PortKind::kCluster);
   Send(leader(), reader, "GET data\r\n");

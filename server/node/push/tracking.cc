@@ -61,9 +61,12 @@ bool Tracking::Remembers(const Session& session, uint64_t sequence) {
 void Tracking::Remember(const Session& session, const std::vector<std::string>& keys, size_t most) {
   for (const std::string& key : keys) {
     std::vector<uint64_t>& readers = readers_[key];
-    const auto at = std::lower_bound(readers.begin(), readers.end(), session.id);
-    if (at != readers.end() && *at == session.id) continue;
-    readers.insert(at, session.id);
+    if (std::ranges::binary_search(readers, session.id)) continue;
+    if (readers.size() == readers.capacity()) {
+      items_ -= std::erase_if(readers, [this](uint64_t id) { return !clients_.contains(id); });
+      readers.reserve(2 * readers.size());
+    }
+    readers.insert(std::ranges::lower_bound(readers, session.id), session.id);
     ++items_;
   }
   while (most != 0 && readers_.size() > most) {

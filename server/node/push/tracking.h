@@ -90,8 +90,8 @@ class Tracking {
   Find find_;
   Push push_;
   std::map<uint64_t, Session*> clients_;  // that are tracked, by id
-  // By key: the ids of its readers. A client's ids stay when it leaves, because finding them would
-  // take long.
+  // By key: the ids of its readers. Finding the ids of a client that leaves would take long, so
+  // they are dropped when a key's list would grow.
   Readers readers_;
   size_t items_ = 0;
   std::string hand_;  // the next key to give up; it goes round, so that each key has its time
