@@ -28,7 +28,10 @@ inline constexpr size_t kPartialStepBytes = size_t{32} << 10;
 
 // Larger buffers of a client are given back when they are empty.
 inline constexpr size_t kKeptBufferBytes = size_t{1} << 20;
-// The same for its request queue.
+// So are those above the first size, while all clients together keep the second.
+inline constexpr size_t kAlwaysKeptBufferBytes = size_t{4} << 10;
+inline constexpr uint64_t kAllKeptBufferBytes = uint64_t{64} << 20;
+// A request queue with room for more items gives its memory back when it is empty.
 inline constexpr size_t kKeptQueueItems = 256;
 
 // maxmemory-clients is at least this, as in Redis. Above it, clients go first whose sockets have

@@ -145,7 +145,7 @@ void Connection::Transmitted() {
     output.clear();
     written_ = 0;
     slow_since_ = 0;
-    if (output.capacity() > kKeptBufferBytes) output.shrink_to_fit();
+    node_.sessions().memory().KeepOrFree(output, session_->kept_output_bytes);
     if (session_->closing() && !session_->Owed() && session_->backlog.empty()) {
       Close();
       return;

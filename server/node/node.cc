@@ -113,6 +113,7 @@ void Node::BeginTurn(Now time) {
   TellTime(time);
   parts_->batches.BeginTurn();
   parts_->room.BeginTurn();
+  parts_->sessions.memory().SetProcessLimit(config().machine_memory);
   parts_->sessions.memory().SetLimit(parts_->room.clients_limit(), parts_->room.available(),
                                      parts_->relay_host.BytesInLinks());
   if (parts_->batches.log_has_room()) {

@@ -30,6 +30,22 @@ class ClientBuffers : public ThreeNodes {
   Config& config() { return group.at(leader).node().config(); }
 };
 
+TEST_F(ClientBuffers, IdleClientsTogetherKeepA64thOfTheMemory) {
+  config().machine_memory = 64'000'000;
+  std::vector<Client> idle;
+  size_t kept = 0;
+  for (int i = 0; i < 50; ++i) {
+    idle.push_back(At(leader));
+    EXPECT_EQ(idle.back()(Multibulk({"SET", "k", std::string(100'000, 'v')})), "+OK\r\n");
+    kept += idle.back().socket.session->input.capacity();
+  }
+  EXPECT_GT(kept, 800'000U);
+  EXPECT_LT(kept, 1'001'000U);
+  for (const Client& client : idle) client.node.Disconnect(client.socket);
+  group.Settle();
+  EXPECT_EQ(group.at(leader).node().sessions().memory().bytes(), 0U);
+}
+
 TEST_F(ClientBuffers, AReadBetweenWritesIsAnsweredWhileExpiredFieldsAreLeft) {
   const Client client = At(leader);
   client("HSET 1 name n token t\nHPEXPIRE 1 50 FIELDS 1 token");

@@ -157,7 +157,7 @@ bool Input::ProcessInput(Session& session) {
   if (session.parsed == session.input.size()) {
     session.input.clear();
     session.parsed = 0;
-    if (session.input.capacity() > kKeptBufferBytes) session.input.shrink_to_fit();
+    sessions_.memory().KeepOrFree(session.input, session.kept_input_bytes);
   } else if (session.parsed > session.input.size() / 2) {
     session.input.erase(0, session.parsed);
     session.parsed = 0;

@@ -63,6 +63,28 @@ class ClientMemory {
     session.pushed_bytes = std::min(session.pushed_bytes, session.output.size());
     if (total_ <= limit_) tolerated_ = 0;
   }
+  [[nodiscard]] uint64_t bytes() const { return total_ + relayed_ + kept_; }
+
+  // An empty buffer keeps its memory for the next request or reply, unless it is very large, or
+  // other sessions keep too much already. `kept` is the buffer's share of that.
+  void KeepOrFree(std::string& buffer, size_t& kept) {
+    kept_ -= std::exchange(kept, 0);
+    if (buffer.capacity() <= kAlwaysKeptBufferBytes) return;
+    if (buffer.capacity() > kKeptBufferBytes || kept_ + buffer.capacity() > most_kept_)
+      return buffer.shrink_to_fit();
+    kept = buffer.capacity();
+    kept_ += kept;
+  }
+  // 0: it is not known.
+  void SetProcessLimit(uint64_t bytes) {
+    most_kept_ = bytes == 0 ? kAllKeptBufferBytes : std::min(kAllKeptBufferBytes, bytes / 64);
+  }
+  // The session is about to be destroyed.
+  void Forget(Session& session) {
+    Count(session);
+    kept_ -= session.kept_input_bytes + session.kept_output_bytes;
+  }
+
   // The node must stop reading ahead, or its own queues would get clients evicted.
   [[nodiscard]] bool IsShort() const { return limit_ != 0 && total_ > limit_ / 2; }
   [[nodiscard]] bool MayBeOverLimit() const { return limit_ != 0 && total_ > limit_ + tolerated_; }
@@ -86,6 +108,8 @@ class ClientMemory {
   uint64_t available_ = UINT64_MAX;
   uint64_t relayed_ = 0;
   uint64_t total_ = 0;
+  uint64_t kept_ = 0;
+  uint64_t most_kept_ = kAllKeptBufferBytes;
   uint64_t tolerated_ = 0;  // above the limit, as found by the last ChooseVictims
 };
 

@@ -170,9 +170,12 @@ struct Session {
   Micros input_at = 0;  // when its newest bytes arrived
   std::string output;
   resp::Parser parser;
-  size_t pushed_bytes = 0;   // of output: messages, invalidations and lines of MONITOR
-  size_t counted_bytes = 0;  // by ClientMemory
-  Micros unread_since = 0;   // since when the socket has accepted nothing of output; 0: it has all
+  size_t pushed_bytes = 0;  // of output: messages, invalidations and lines of MONITOR
+  // For ClientMemory.
+  size_t counted_bytes = 0;
+  size_t kept_input_bytes = 0;
+  size_t kept_output_bytes = 0;
+  Micros unread_since = 0;  // since when the socket has accepted nothing of output; 0: it has all
 
   // ---- settings -------------------------------------------------------------------------------
   resp::Protocol protocol = resp::Protocol::kResp2;

@@ -249,7 +249,7 @@ void Sessions::FreeClosed() {
         session->in_readers) {
       return false;
     }
-    memory_.Count(*session);
+    memory_.Forget(*session);
     park_timers_.Forget(*session);
     evicted |= session->evicted;
     all_.erase(session->id);
