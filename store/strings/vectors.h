@@ -58,13 +58,13 @@ template <size_t kLevel>
 // How many bits are set. Only one vector in 16 is counted word by word (Harley and Seal's method).
 [[gnu::always_inline]] inline uint64_t CountOnes(std::string_view bytes) {
   constexpr size_t kLevels = 4;
-  constexpr size_t kStep = kVectorBytes << kLevels;
+  constexpr size_t kStride = kVectorBytes << kLevels;
   const auto ones = [](const WordVector& v) -> uint64_t {
     return std::popcount(v[0]) + std::popcount(v[1]) + std::popcount(v[2]) + std::popcount(v[3]);
   };
   uint64_t count = 0;
   WordVector digits[kLevels] = {};
-  for (; bytes.size() >= kStep; bytes.remove_prefix(kStep)) {
+  for (; bytes.size() >= kStride; bytes.remove_prefix(kStride)) {
     // The processor fetches ahead by itself, but not into the next page.
     constexpr size_t kPageBytes = 4096;
     if (bytes.size() > kPageBytes) PrefetchLine(bytes.data() + kPageBytes);
@@ -84,12 +84,12 @@ template <size_t kLevel>
 
 // How many bytes at the front are `byte`.
 [[gnu::always_inline]] inline size_t CountLeading(std::string_view bytes, char byte) {
-  constexpr size_t kStep = 4 * kVectorBytes;
+  constexpr size_t kStride = 4 * kVectorBytes;
   const uint64_t word = 0x0101010101010101ULL * static_cast<uint8_t>(byte);
   size_t at = 0;
-  for (; at + kStep <= bytes.size(); at += kStep) {
+  for (; at + kStride <= bytes.size(); at += kStride) {
     WordVector differs = {};
-    for (size_t i = 0; i < kStep; i += kVectorBytes) {
+    for (size_t i = 0; i < kStride; i += kVectorBytes) {
       WordVector next;
       std::memcpy(&next, bytes.data() + at + i, kVectorBytes);
       differs |= next ^ word;
