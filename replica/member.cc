@@ -61,6 +61,7 @@ Member::~Member() = default;
 void Member::BeginTurn(Now now) {
   time_.CompareClocks(now);
   now_ = now;
+  machine_.TellTime(now.boot_us);
   answer_clock_.TurnBegins(now.boot_us);
   core_.SetTimes(now.wall_ms, KnowsTime() ? log_time() : 0);
   if (machine_.feature_level() >= store::kLongLeasesLevel) core_.AllowLongLeases();

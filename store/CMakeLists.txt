@@ -73,6 +73,8 @@ kvorum_library(store
     keyspace/snapshot_reader.cc
     keyspace/snapshot_writer.cc
     keyspace/subscriber_counts.cc
+    keyspace/use_clock.cc
+    keyspace/uses.cc
     lists/list_edits.cc
     lists/list_moves.cc
     lists/list_value.cc

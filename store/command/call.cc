@@ -160,7 +160,15 @@ const Record* Call::FindForWriteIn(size_t number, std::string_view key) {
   const Database* const db = context_.keyspace.Get(number);
   const Record* const record = db == nullptr ? nullptr : db->Find(key);
   if (record == nullptr) return nullptr;
-  if (!record->ExpiredAt(now())) return record;
+  if (!record->ExpiredAt(now())) {
+    // The other nodes see no write that is tried as a read, so they must be told of it.
+    if (context_.touches && is_tried_as_read()) {
+      context_.keyspace.NoteRead(static_cast<uint8_t>(number), *record);
+    } else if (context_.touches) {
+      context_.keyspace.uses().Met(*record);
+    }
+    return record;
+  }
   const bool fields = !record->has_deadline() || *record->deadline() > now();
   if (fields) {
     context_.stats.expired_fields.Add(record->collection()->size());

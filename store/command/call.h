@@ -135,17 +135,13 @@ class Call {
     return Rng(++counter).Next();
   }
 
-  // How often a key was used, as far as this node knows. In an entry of the log the answer is
-  // always "nothing", because other nodes would know something else.
-  [[nodiscard]] Record::Use UseOf(const Record& record) const {
-    return scene_.seed == 0 ? record.use() : Record::Use{};
+  // What this node knows of the uses of keys. Null in an entry of the log, because other nodes
+  // would know something else.
+  [[nodiscard]] const Uses* LocalUses() const {
+    return scene_.seed == 0 ? &context_.keyspace.uses() : nullptr;
   }
-  // Lookups count as uses although the client has turned that off.
-  void TouchAnyway() { context_.touches = true; }
-  // Since when a key without hits was not used.
-  [[nodiscard]] UnixMs idle_since() const {
-    return scene_.seed == 0 ? context_.keyspace.newcomers().turn_began() : log_time();
-  }
+  // Whether lookups count as uses, whatever the client has chosen.
+  void SetTouching(bool touches) { context_.touches = touches; }
 
   // --- Reads. Null when absent or expired.
   [[nodiscard]] const Record* Find(std::string_view key) const {
@@ -368,11 +364,7 @@ class Call {
   const Record* Counted(const Record* record, std::string_view key) {
     (record != nullptr ? context_.stats.keyspace_hits : context_.stats.keyspace_misses).Add();
     if (record != nullptr) {
-      if (context_.touches) {
-        const bool rose = record->NoteHit();
-        if (setting(Setting::kMaxmemory) != 0 && context_.keyspace.newcomers().TakesUse(rose))
-          context_.keyspace.NoteUse(scene_.database, key);
-      }
+      if (context_.touches) context_.keyspace.NoteRead(scene_.database, *record);
     } else if ((setting(Setting::kNotifyKeyspaceEvents) & EventClass(events::kKeymiss.letter)) !=
                0) {
       context_.reads.Missed(scene_.database, key);

@@ -40,31 +40,27 @@ void Dump(Call& call) {
 struct RestoreOptions {
   bool replace = false;
   bool absolute = false;
-  std::optional<uint8_t> hits;
+  std::optional<uint64_t> idle_seconds;
+  std::optional<uint8_t> counter;
 };
 
-// A key has only a short count of its uses (see OBJECT). FREQ sets it, and IDLETIME clears it.
 bool ParseRestore(Argv argv, resp::Reply& reply, RestoreOptions& restore) {
   Options options(argv, 4);
-  bool idle = false;
-  bool frequency = false;
   while (options.Next()) {
     if (options.Is("replace")) {
       restore.replace = true;
     } else if (options.Is("absttl")) {
       restore.absolute = true;
-    } else if (options.Is("idletime") && options.HasMore() && !frequency) {
-      idle = true;
+    } else if (options.Is("idletime") && options.HasMore() && !restore.counter) {
       const int64_t seconds = options.Integer();
       if (seconds < 0) options.Fail("ERR Invalid IDLETIME value, must be >= 0");
-      if (seconds > 0) restore.hits = 0;
-    } else if (options.Is("freq") && options.HasMore() && !idle) {
-      frequency = true;
+      restore.idle_seconds = static_cast<uint64_t>(seconds);
+    } else if (options.Is("freq") && options.HasMore() && !restore.idle_seconds) {
       const int64_t value = options.Integer();
       if (value < 0 || value > UINT8_MAX) {
         options.Fail("ERR Invalid FREQ value, must be >= 0 and <= 255");
       }
-      restore.hits = static_cast<uint8_t>(std::min<int64_t>(value, Record::kMostHits));
+      restore.counter = static_cast<uint8_t>(value);
     } else {
       options.Syntax();
     }
@@ -178,7 +174,12 @@ void Restore(Call& call) {
   }
   call.ReportOverwrite(call.database(), key, record->type());
   call.WritableDb().Put(record);
-  if (restore.hits) record->set_use({*restore.hits, record->use().newcomer});
+  const Uses& uses = call.WritableKeyspace().uses();
+  if (uses.counts_frequency()) {
+    if (restore.counter) uses.SetCounter(*record, *restore.counter);
+  } else if (restore.idle_seconds) {
+    uses.SetIdleSeconds(*record, *restore.idle_seconds);
+  }
   call.Report(events::kRestore, key);
 }
 

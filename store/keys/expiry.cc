@@ -85,6 +85,7 @@ void Expire(Call& call) {
 
 template <bool kSeconds, bool kAbsolute>
 void Ttl(Call& call) {
+  call.SetTouching(false);
   const Record* const record = call.Lookup(call.Arg(1));
   if (record == nullptr) {
     call.reply.Integer(-2);

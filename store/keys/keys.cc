@@ -18,7 +18,9 @@ void Del(Call& call) {
 }
 
 // A key that is named twice counts twice.
+template <bool kTouches>
 void Exists(Call& call) {
+  call.SetTouching(kTouches);
   int64_t found = 0;
   for (const std::string_view key : call.argv.subspan(1)) {
     found += call.Lookup(key) != nullptr ? 1 : 0;
@@ -26,12 +28,8 @@ void Exists(Call& call) {
   call.reply.Integer(found);
 }
 
-void TouchKeys(Call& call) {
-  call.TouchAnyway();
-  Exists(call);
-}
-
 void TypeOfKey(Call& call) {
+  call.SetTouching(false);
   const Record* const record = call.Lookup(call.Arg(1));
   call.reply.Simple(record == nullptr ? "none" : TypeName(record->type()));
 }
@@ -181,7 +179,7 @@ constexpr CommandRow kRows[] = {
      .docs = {"Counts how many of the keys exist.", "1.0.0", "generic", "O(1) per key."},
      .syntax = "key [key ...]",
      .tips = "request_policy:multi_shard response_policy:agg_sum",
-     .handler = Exists},
+     .handler = Exists<false>},
     {.name = "touch",
      .arity = -2,
      .route = Route::kRead,
@@ -192,7 +190,7 @@ constexpr CommandRow kRows[] = {
               "generic", "O(1) per key."},
      .syntax = "key [key ...]",
      .tips = "request_policy:multi_shard response_policy:agg_sum",
-     .handler = TouchKeys},
+     .handler = Exists<true>},
     {.name = "type",
      .arity = 2,
      .route = Route::kRead,

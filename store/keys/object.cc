@@ -6,7 +6,7 @@
 #include "store/command/call.h"
 #include "store/command/families.h"
 #include "store/command/help.h"
-#include "store/keyspace/evictor.h"
+#include "store/keyspace/eviction_policy.h"
 
 namespace kvorum::store {
 
@@ -24,14 +24,15 @@ void EncodingOf(Call& call) {
 }
 
 bool CountsFrequency(const Call& call) {
-  const auto policy = static_cast<EvictionPolicy>(call.setting(Setting::kMaxmemoryPolicy));
-  return policy == EvictionPolicy::kAllkeysLfu || policy == EvictionPolicy::kVolatileLfu;
+  return IsLfu(static_cast<EvictionPolicy>(call.setting(Setting::kMaxmemoryPolicy)));
 }
 
 void Freq(Call& call) {
   const Record* const record = FindOrNull(call);
   if (record == nullptr) return;
-  if (CountsFrequency(call)) return call.reply.Integer(call.UseOf(*record).hits);
+  const Uses* const uses = call.LocalUses();
+  if (CountsFrequency(call))
+    return call.reply.Integer(uses == nullptr ? 0 : uses->CounterOf(*record));
   call.reply.Error(
       "ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note "
       "that when switching between policies at runtime LRU and LFU data will take some time to "
@@ -46,9 +47,8 @@ void Idletime(Call& call) {
         "ERR An LFU maxmemory policy is selected, idle time not tracked. Please note that when "
         "switching between policies at runtime LRU and LFU data will take some time to adjust.");
   }
-  const Record::Use use = call.UseOf(*record);
-  const bool idle = use.hits == 0 && !use.newcomer && call.idle_since() != 0;
-  call.reply.Integer(idle ? (call.log_time() - call.idle_since()) / 1000 : 0);
+  const Uses* const uses = call.LocalUses();
+  call.reply.Integer(uses == nullptr ? 0 : static_cast<int64_t>(uses->IdleSecondsOf(*record)));
 }
 
 // A value always belongs to one key.
@@ -74,8 +74,8 @@ constexpr CommandRow kSubcommands[] = {
      .flags = kFlagReadonly,
      .keys = {2, 2, 1},
      .key_use = {kKeyRo},
-     .docs = {"Shows how often a key was used, from 0 to 3. Needs an LFU policy.", "4.0.0",
-              "generic", "O(1)"},
+     .docs = {"Shows a key's logarithmic access counter, from 0 to 255. Needs an LFU policy.",
+              "4.0.0", "generic", "O(1)"},
      .syntax = "key",
      .tips = "nondeterministic_output",
      .handler = Freq},
@@ -85,8 +85,8 @@ constexpr CommandRow kSubcommands[] = {
      .flags = kFlagReadonly,
      .keys = {2, 2, 1},
      .key_use = {kKeyRo},
-     .docs = {"Estimates the seconds since a key was used. It is 0 until the cache is full.",
-              "2.2.3", "generic", "O(1)"},
+     .docs = {"Shows the seconds since a key was last read or written.", "2.2.3", "generic",
+              "O(1)"},
      .syntax = "key",
      .tips = "nondeterministic_output",
      .handler = Idletime},

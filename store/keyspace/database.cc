@@ -136,11 +136,11 @@ void Database::Add(SlotTable& table, Record* record, uint64_t hash, SlotTable::A
   const auto slot = static_cast<uint32_t>(&table - slots_->data());
   KeyCame(slot);
   Attach(record);
-  if (arrival == SlotTable::Arrival::kSorted || shared_.recent->muted()) return;
+  if (arrival == SlotTable::Arrival::kSorted || shared_.recent->muted())
+    return shared_.uses->Loaded(*record);
   if (observer_ != nullptr) observer_->KeyChanges(number_, record->key());
   shared_.recent->KeyAdded(number_, record->key());
-  const bool newcomer = shared_.newcomers->Add({number_, slot, hash}, record->AllocatedBytes());
-  record->set_use({.hits = 0, .newcomer = newcomer});
+  shared_.uses->Added(*record, {number_, slot, hash});
 }
 
 void Database::Set(std::string_view key, const Record::Value& value,
@@ -162,7 +162,7 @@ void Database::Set(std::string_view key, const Record::Value& value,
     (*place)->set_use(old->use());
     Record::Free(*shared_.heap, old);
   }
-  (*place)->NoteHit();
+  shared_.uses->Used(**place);
   Attach(*place);
 }
 
@@ -180,6 +180,7 @@ void Database::Put(Record* record) {
   if (Record** const place = table.Find(at.key, at.hash)) {
     Detach(*place);
     record->set_use((*place)->use());
+    shared_.uses->Met(*record);
     Record::Free(*shared_.heap, *place);
     *place = record;
     Attach(record);
@@ -284,7 +285,7 @@ char* Database::Grow(std::string_view key, size_t size) {
   KV_CHECK(place != nullptr);
   Detach(*place);
   *place = Record::Resize(*shared_.heap, *place, size);
-  (*place)->NoteHit();
+  shared_.uses->Used(**place);
   Attach(*place);
   return (*place)->MutableBytes();
 }
@@ -308,7 +309,9 @@ Expired Database::RemoveFirstExpired(size_t limit) {
     Record* const record = element_deadlines_.front().record;
     KeyObserver* const observer = std::exchange(observer_, nullptr);
     if (observer != nullptr) observer->FieldsExpire(number_, record->key(), limit);
+    const Use use = record->use();
     BeginEdit(record);
+    record->set_use(use);  // no client has used it
     observer_ = observer;
     const size_t removed = record->collection()->RemoveFirstExpired(limit);
     shared_.recent->Happened(number_, record->key(), events::kHexpired);
@@ -325,7 +328,7 @@ Expired Database::RemoveFirstExpired(size_t limit) {
 
 void Database::BeginEdit(Record* record) {
   if (observer_ != nullptr) observer_->KeyChanges(number_, record->key());
-  record->NoteHit();
+  shared_.uses->Used(*record);
   shared_.snapshot->BeforeChange(*this, record);
   Uncount(*record);
   ForgetElementDeadline(record);

@@ -22,10 +22,10 @@
 #include "store/keyspace/key_observer.h"
 #include "store/keyspace/limits.h"
 #include "store/keyspace/merging_set.h"
-#include "store/keyspace/newcomers.h"
 #include "store/keyspace/record.h"
 #include "store/keyspace/slot.h"
 #include "store/keyspace/slot_table.h"
+#include "store/keyspace/uses.h"
 
 namespace kvorum::store {
 
@@ -57,7 +57,7 @@ class Database {
     KeyHash key_hash;
     SnapshotWriter* snapshot;
     RecentChanges* recent;
-    Newcomers* newcomers;
+    Uses* uses;
     uint64_t* data_bytes;           // the sum over all databases that are not dropped
     const LocatedKey* current_key;  // see Keyspace::SetCurrentKey
     std::shared_ptr<RecordHeap> heap;

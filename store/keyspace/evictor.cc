@@ -3,19 +3,13 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <utility>
 
 namespace kvorum::store {
 
 namespace {
 
 constexpr size_t kNewcomersShare = 10;  // a tenth of the memory
-
-bool IsRandom(EvictionPolicy policy) {
-  return policy == EvictionPolicy::kAllkeysRandom || policy == EvictionPolicy::kVolatileRandom;
-}
-bool AsksForUse(EvictionPolicy policy) {
-  return !IsRandom(policy) && policy != EvictionPolicy::kVolatileTtl;
-}
 
 // The keys that a policy may evict.
 struct Evictable {
@@ -68,15 +62,58 @@ bool Evictor::Settle(const Search& search) {
     database_ = static_cast<uint8_t>((database_ + 1) % keyspace.databases());
     hand_ = {};
     volatile_hand_ = {};
-    if (database_ == 0) keyspace.newcomers().BeginTurn(keyspace.log_time());
+    if (database_ == 0) ++rounds_;
   }
   return false;
 }
 
-uint64_t Evictor::WorthOf(const Record& record, EvictionPolicy policy) {
-  if (IsRandom(policy)) return rng_.Below(kMostLooks);
-  const Record::Use use = record.use();
-  if (use.hits > 0) record.set_use({static_cast<uint8_t>(use.hits - 1), use.newcomer});
+template <class Look>
+void Evictor::MoveHand(Search& search, Look look) {
+  const Database& database = *search.keyspace.Get(database_);
+  if (!NeedsDeadline(search.policy)) {
+    --search.budget;  // an empty page is work, too
+    database.VisitPage(hand_, look);
+  } else if (!database.VisitByDeadline(volatile_hand_, look)) {
+    hand_ = {kSlots};
+  }
+}
+
+// A call that has victims ends with the round, because the next one would meet them again.
+void Evictor::ChooseByAge(Search& search, size_t bytes, size_t most, std::vector<Victim>& victims) {
+  constexpr size_t kPagesAhead = 8;
+  Uses& uses = search.keyspace.uses();
+  size_t chosen = 0;
+  const auto wants_more = [&] { return chosen < bytes && victims.size() < most; };
+  const auto look = [&](const Record* record) {
+    search.budget -= std::min<size_t>(search.budget, 1);
+    const uint64_t last_use = uses.LastOf(*record);
+    if (last_use <= cutoff_.tick() && wants_more()) {
+      victims.push_back({database_, std::string(record->key()), record->AllocatedBytes()});
+      chosen += victims.back().bytes;
+    } else {
+      cutoff_.Spared(last_use, rng_);
+    }
+    return wants_more() && search.budget > 0;
+  };
+  for (size_t page = 0; wants_more() && search.budget > 0; ++page) {
+    const uint64_t rounds = rounds_;
+    if (!Settle(search)) return;
+    if (rounds_ != rounds) {
+      cutoff_.EndRound();
+      // Keys that are used from now on must not tie with those that go.
+      if (cutoff_.tick() == uses.ticks().now()) uses.ticks().AddTick();
+      if (!victims.empty()) return;
+    }
+    if (page % kPagesAhead == 0 && !NeedsDeadline(search.policy))
+      search.keyspace.Get(database_)->PrefetchPages(hand_, kPagesAhead);
+    MoveHand(search, look);
+  }
+}
+
+uint64_t Evictor::WorthOf(const Record& record, const Search& search) {
+  if (!IsLfu(search.policy)) return rng_.Below(kMostLooks);
+  const Use::Frequency use = record.use().frequency();
+  if (use.hits > 0) search.keyspace.uses().SetHits(record, use.hits - 1, use.newcomer);
   return use.hits;
 }
 
@@ -88,38 +125,30 @@ Evictor::Candidate Evictor::FromHand(Search& search) {
   const auto goes_on = [&] { return best.worth > 0 && looks < kMostLooks && search.budget > 0; };
   const auto look = [&](const Record* record) {
     search.budget -= std::min<size_t>(search.budget, 1);
-    if (best.worth > 0 && !(AsksForUse(policy) && record->use().newcomer)) {
+    if (best.worth > 0 && !(IsLfu(policy) && record->use().frequency().newcomer)) {
       ++looks;
-      const uint64_t worth = WorthOf(*record, policy);
+      const uint64_t worth = WorthOf(*record, search);
       if (worth < best.worth) best = {database_, record, worth};
     }
     return goes_on();
   };
-  while (goes_on() && Settle(search)) {
-    const Database& database = *search.keyspace.Get(database_);
-    if (!NeedsDeadline(policy)) {
-      --search.budget;  // an empty page is work, too
-      database.VisitPage(hand_, look);
-    } else if (!database.VisitByDeadline(volatile_hand_, look)) {
-      hand_ = {kSlots};
-    }
-  }
+  while (goes_on() && Settle(search)) MoveHand(search, look);
   return best;
 }
 
 // Chooses the first newcomer that was not used since it came.
 Evictor::Candidate Evictor::FromNewcomers(Search& search) {
-  Newcomers& newcomers = search.keyspace.newcomers();
-  while (search.budget > 0) {
+  Newcomers& newcomers = search.keyspace.uses().newcomers();
+  while (search.budget > 0 && IsLfu(search.policy)) {
     const std::optional<KeyPlace> place = newcomers.TakeOldest();
     if (!place) break;
     --search.budget;
     const Database* const database = search.keyspace.Get(place->database());
     const Record* const record = database == nullptr ? nullptr : database->Find(*place);
     newcomers.Forget(record == nullptr ? 0 : record->AllocatedBytes());
-    if (record == nullptr || !record->use().newcomer) continue;
-    const uint8_t hits = record->use().hits;
-    record->set_use({.hits = static_cast<uint8_t>(hits > 0 ? 1 : 0), .newcomer = false});
+    if (record == nullptr || !record->use().frequency().newcomer) continue;
+    const uint8_t hits = record->use().frequency().hits;
+    search.keyspace.uses().SetHits(*record, hits > 0 ? 1 : 0, /*newcomer=*/false);
     if (hits > 0 || (NeedsDeadline(search.policy) && !record->has_deadline())) continue;
     newcomers.Left(*place);
     return {place->database(), record, 0};
@@ -136,12 +165,27 @@ bool Evictor::Choose(Keyspace& keyspace, EvictionPolicy policy, size_t bytes, si
     keys += evictable.keys;
     bytes_of_all += evictable.bytes;
   }
+  is_searching_ = false;
   if (keys == 0) return false;
   if (policy == EvictionPolicy::kVolatileTtl) {
     ChooseByDeadline(keyspace, bytes, most, victims);
     return true;
   }
-  if (AsksForUse(policy)) keyspace.newcomers().Follow(keys);
+  // The sample must come from a whole round over the keys of this policy.
+  if (std::exchange(cutoff_for_, policy) != policy && IsLru(policy)) {
+    cutoff_ = {};
+    database_ = 0;
+    hand_ = {};
+    volatile_hand_ = {};
+  }
+  if (IsLru(policy)) {
+    Search search{keyspace, policy, kMostPassedByAge};
+    ChooseByAge(search, bytes, most, victims);
+    is_searching_ = victims.empty();
+    return true;
+  }
+  Newcomers& newcomers = keyspace.uses().newcomers();
+  if (IsLfu(policy)) newcomers.Follow(keys);
   const size_t newcomers_aim = bytes_of_all / kNewcomersShare;
   // At most once around, and a little more, because empty pages count, too.
   const size_t all = keys + keys / 4 + 1;
@@ -149,7 +193,7 @@ bool Evictor::Choose(Keyspace& keyspace, EvictionPolicy policy, size_t bytes, si
   Search search{keyspace, policy, granted};
   for (size_t chosen = 0; chosen < bytes && victims.size() < most;) {
     Candidate candidate;
-    if (keyspace.newcomers().bytes() > newcomers_aim) candidate = FromNewcomers(search);
+    if (newcomers.bytes() > newcomers_aim) candidate = FromNewcomers(search);
     if (candidate.record == nullptr) candidate = FromHand(search);
     // If the hand has spared all keys on the way, the newcomers are left.
     if (victims.empty()) search.budget = std::max(search.budget, kMostLooks);
@@ -159,19 +203,19 @@ bool Evictor::Choose(Keyspace& keyspace, EvictionPolicy policy, size_t bytes, si
     victims.push_back({candidate.database, std::string(record.key()), record.AllocatedBytes()});
     chosen += victims.back().bytes;
     // So it is not chosen again. If it stays, a client has written it meanwhile.
-    record.set_use({.hits = Record::kMostHits, .newcomer = false});
+    if (IsLfu(policy)) keyspace.uses().SetHits(record, Use::kMostHits, /*newcomer=*/false);
   }
   in_vain_ = victims.empty() ? in_vain_ + granted - search.budget : 0;
   return in_vain_ < all;
 }
 
 void Evictor::Practise(Keyspace& keyspace, EvictionPolicy policy, size_t keys) {
-  if (!AsksForUse(policy)) return;
+  if (!IsLfu(policy)) return;
   std::vector<Victim> victims;
   Choose(keyspace, policy, SIZE_MAX, keys, victims);
   for (const Victim& victim : victims) {
     const Record* const record = keyspace.Get(victim.database)->Find(victim.key);
-    record->set_use({.hits = 0, .newcomer = false});
+    keyspace.uses().SetHits(*record, 0, /*newcomer=*/false);
   }
 }
 

@@ -3,8 +3,12 @@
 // Chooses the keys that a full cache gives up. Only the leader chooses, and an entry of the log
 // removes the keys on all replicas (EVICT, store/entry/evict.cc).
 //
-//   new keys ---> newcomers (store/keyspace/newcomers.h): a tenth of the memory, first in, first
-//   out
+// The LRU policies have a hand that walks over the table, and takes the keys that are older than a
+// cutoff (store/keyspace/age_cutoff.h).
+//
+// The LFU policies have a queue in front of the hand:
+//
+//   new keys ---> newcomers (store/keyspace/newcomers.h): a tenth of the memory, in their order
 //                     | those that were used meanwhile
 //                     v
 //                 all other keys: a hand walks over their table
@@ -18,7 +22,7 @@
 // For a volatile policy, the hand walks over the index of deadlines, so keys without a TTL cost
 // nothing. volatile-ttl needs no hand: it takes the earliest deadlines of all databases.
 //
-// Each node counts the uses of keys for itself. The counters are no part of the state.
+// Each node notes the uses of keys for itself (store/keyspace/uses.h).
 #pragma once
 
 #include <cstddef>
@@ -26,31 +30,20 @@
 #include <vector>
 
 #include "base/rng.h"
+#include "store/keyspace/age_cutoff.h"
+#include "store/keyspace/eviction_policy.h"
 #include "store/keyspace/keyspace.h"
 #include "store/keyspace/victim.h"
 
 namespace kvorum::store {
-
-// In the order of the setting's choices.
-enum class EvictionPolicy : uint8_t {
-  kNoeviction,
-  kAllkeysLru,
-  kAllkeysLfu,
-  kAllkeysRandom,
-  kVolatileLru,
-  kVolatileLfu,
-  kVolatileRandom,
-  kVolatileTtl,
-};
-
-// Whether the policy evicts only keys with a TTL.
-inline bool NeedsDeadline(EvictionPolicy policy) { return policy >= EvictionPolicy::kVolatileLru; }
 
 class Evictor {
  public:
   // How many records are compared for one victim, and how many one call may pass.
   static constexpr size_t kMostLooks = 64;
   static constexpr size_t kMostPassed = 50'000;
+  // The LRU policies pass about ten records for a victim.
+  static constexpr size_t kMostPassedByAge = 12'000;
 
   explicit Evictor(uint64_t seed) : rng_(seed) {}
 
@@ -58,7 +51,10 @@ class Evictor {
   // there are.
   bool Choose(Keyspace& keyspace, EvictionPolicy policy, size_t bytes, size_t most,
               std::vector<Victim>& victims);
-  // Another node has chosen so many keys. This node does the same work, but evicts none.
+  // The last call has chosen nothing, but has come closer to the next victim.
+  [[nodiscard]] bool is_searching() const { return is_searching_; }
+  // Another node has chosen so many keys. For an LFU policy, this node does the same work, but
+  // evicts none.
   void Practise(Keyspace& keyspace, EvictionPolicy policy, size_t keys);
 
  private:
@@ -73,9 +69,13 @@ class Evictor {
     EvictionPolicy policy;
     size_t budget;  // records that may still be passed
   };
+  void ChooseByAge(Search& search, size_t bytes, size_t most, std::vector<Victim>& victims);
   Candidate FromNewcomers(Search& search);
   Candidate FromHand(Search& search);
-  uint64_t WorthOf(const Record& record, EvictionPolicy policy);
+  uint64_t WorthOf(const Record& record, const Search& search);
+  // Moves the hand over a page, or along the deadlines until look(record) is false.
+  template <class Look>
+  void MoveHand(Search& search, Look look);
   // Moves the hand to a place that has keys. False: there is none.
   bool Settle(const Search& search);
 
@@ -83,7 +83,11 @@ class Evictor {
   uint8_t database_ = 0;
   Database::Position hand_;  // its end is that of both
   Database::DeadlinePosition volatile_hand_;
-  size_t in_vain_ = 0;  // records that were passed since the last victim
+  uint64_t rounds_ = 0;  // that the hand has ended
+  size_t in_vain_ = 0;   // records that were passed since the last victim
+  AgeCutoff cutoff_;
+  EvictionPolicy cutoff_for_ = EvictionPolicy::kNoeviction;
+  bool is_searching_ = false;
 };
 
 }  // namespace kvorum::store

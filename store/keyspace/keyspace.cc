@@ -18,7 +18,7 @@ Keyspace::Keyspace(const KeyHash& key_hash, ChangeFeed& feed)
       shared_{key_hash,
               &snapshot_,
               &recent_,
-              &newcomers_,
+              &uses_,
               &data_bytes_,
               &current_key_,
               std::make_shared<RecordHeap>()},
@@ -58,7 +58,7 @@ void Keyspace::Drop(size_t number) {
 
 void Keyspace::Swap(size_t a, size_t b) {
   databases_[a].swap(databases_[b]);
-  newcomers_.Swap(static_cast<uint8_t>(a), static_cast<uint8_t>(b));
+  uses_.newcomers().Swap(static_cast<uint8_t>(a), static_cast<uint8_t>(b));
   for (const size_t number : {a, b}) {
     if (databases_[number] != nullptr) databases_[number]->SetNumber(static_cast<uint8_t>(number));
     recent_.DatabaseChanged(static_cast<uint8_t>(number));

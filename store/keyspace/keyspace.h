@@ -23,7 +23,6 @@
 #include "store/keyspace/group_state.h"
 #include "store/keyspace/import_state.h"
 #include "store/keyspace/migration_state.h"
-#include "store/keyspace/newcomers.h"
 #include "store/keyspace/recent_changes.h"
 #include "store/keyspace/replication_stream.h"
 #include "store/keyspace/script_cache.h"
@@ -34,6 +33,7 @@
 #include "store/keyspace/subscriber_counts.h"
 #include "store/keyspace/timeline.h"
 #include "store/keyspace/user_table.h"
+#include "store/keyspace/uses.h"
 
 namespace kvorum::store {
 
@@ -89,11 +89,14 @@ class Keyspace {
   void Sweep(size_t limit);
 
   [[nodiscard]] RecentChanges& recent() { return recent_; }
-  [[nodiscard]] Newcomers& newcomers() { return newcomers_; }
-  // A client of this node has used the key (store/keyspace/evictor.h).
-  void NoteUse(uint8_t database, std::string_view key) {
-    newcomers_.Used({database, SlotOf(key), shared_.key_hash(key)});
+  [[nodiscard]] Uses& uses() { return uses_; }
+  // A client of this node has read the key.
+  void NoteRead(uint8_t database, const Record& record) {
+    if (!uses_.HasRoomFor(uses_.Used(record)) || settings_.Get(Setting::kMaxmemory) == 0) return;
+    uses_.Report({database, SlotOf(record.key()), shared_.key_hash(record.key())});
   }
+  // In bytes, as this node has it; 0: no limit.
+  void SetMaxmemory(uint64_t bytes) { maxmemory_ = bytes; }
   [[nodiscard]] ScriptCache& scripts() { return scripts_; }
   [[nodiscard]] FunctionLibraries& functions() { return functions_; }
   [[nodiscard]] UserTable& users() { return users_; }
@@ -169,7 +172,9 @@ class Keyspace {
   // that a loop of overwrites needs no more memory than one of them.
   void FreeForGrowth() {
     const size_t before = std::exchange(heap_bytes_, shared_.heap->bytes());
-    if (heap_bytes_ > before && (frees() || !shared_.heap->waiting().empty())) FreeDownTo(before);
+    if (heap_bytes_ <= before) return;
+    uses_.Grew(heap_bytes_ - before, maxmemory_);
+    if (frees() || !shared_.heap->waiting().empty()) FreeDownTo(before);
   }
 
   // Call it when loading is over.
@@ -197,7 +202,8 @@ class Keyspace {
 
   // These members stand before the databases, which refer to them.
   RecentChanges recent_;
-  Newcomers newcomers_;
+  Settings settings_;
+  Uses uses_{settings_};
   ScriptCache scripts_;
   FunctionLibraries functions_;
   SnapshotWriter snapshot_;
@@ -209,7 +215,7 @@ class Keyspace {
   std::vector<std::unique_ptr<Database>> dropped_;
   UnixMs log_time_ = 0;
   FeatureLevel feature_level_ = kFirstFeatureLevel;
-  Settings settings_;
+  uint64_t maxmemory_ = 0;
   UserTable users_;
   GroupState group_;
   ImportState import_;

@@ -18,10 +18,8 @@
 #include <cstdint>
 #include <deque>
 #include <optional>
-#include <utility>
 #include <vector>
 
-#include "base/time.h"
 #include "store/keyspace/limits.h"
 
 namespace kvorum::store {
@@ -68,28 +66,14 @@ class Newcomers {
   void Forget(size_t bytes);
   // The key was not read, and was removed.
   void Left(KeyPlace place);
-  // A client of this node has used a key again. The other nodes will be told.
-  void Used(KeyPlace place) { used_.push_back(place.bits()); }
-  // Whether there is room for that. A use that has raised the key's count is news to all nodes. Any
-  // other may be news to one that has restarted, or had no limit before, so those get half the
-  // room.
-  [[nodiscard]] bool TakesUse(bool rose) const {
-    return used_.size() < (rose ? kMostUsed : kMostUsed / 2);
-  }
-  [[nodiscard]] std::vector<uint64_t> TakeUsed() { return std::exchange(used_, {}); }
   // Two databases have changed places.
   void Swap(uint8_t a, uint8_t b);
-
-  // The hand of store/keyspace/evictor.h has gone around once more. 0: not yet.
-  void BeginTurn(UnixMs now) { turn_began_ = now; }
-  [[nodiscard]] UnixMs turn_began() const { return turn_began_; }
 
   // About the bytes of the keys in the queue.
   [[nodiscard]] size_t bytes() const { return bytes_; }
 
  private:
   static constexpr size_t kBucket = 8;
-  static constexpr size_t kMostUsed = 4096;  // between two messages to the other nodes
 
   // kBucket fingerprints, the newest first.
   [[nodiscard]] uint16_t* BucketOf(KeyPlace place);
@@ -98,8 +82,6 @@ class Newcomers {
   size_t room_ = 0;  // in keys; 0: not following
   std::deque<KeyPlace> queue_;
   size_t bytes_ = 0;
-  UnixMs turn_began_ = 0;
-  std::vector<uint64_t> used_;
   std::vector<uint16_t> left_;  // buckets, found by the upper bits of the hash
 };
 

@@ -29,22 +29,23 @@ Record::Value Record::Encode(std::string_view text) {
 Record* Record::Allocate(RecordHeap& heap, std::string_view key, size_t value_room,
                          std::optional<UnixMs> deadline, uint16_t epoch, Form form) {
   KV_CHECK(key.size() <= kMaxKeyBytes && value_room <= kMaxStringBytes);
-  const bool is_long = form == Form::kLong || std::max(key.size(), value_room) > UINT16_MAX;
+  const bool is_long =
+      form == Form::kLong || key.size() > kMostShortKeyBytes || value_room > kMostShortValueBytes;
   const size_t header = (is_long ? kLongHeaderBytes : kShortHeaderBytes) +
                         (deadline.has_value() ? sizeof(UnixMs) : 0);
   auto* record = new (heap.Allocate(header + key.size() + value_room)) Record();
-  record->epoch_ = epoch;
+  record->set_epoch(epoch);
   if (is_long) {
-    record->flags_ = kLong;
-    record->Set<uint32_t>(kKeyBytesAt, key.size());
-    record->Set<uint32_t>(kLongValueBytesAt, value_room);
-    record->Set<uint32_t>(kLongRoomAt, value_room);
+    record->is_long_ = 1;
+    record->Set(kLongKeyBytesAt, key.size());
+    record->Set(kLongValueBytesAt, value_room);
+    record->Set(kLongRoomAt, value_room);
   } else {
-    record->Set<uint16_t>(kKeyBytesAt, key.size());
-    record->Set<uint16_t>(kShortValueBytesAt, value_room);
+    record->key_bytes_ = key.size() & kMostShortKeyBytes;
+    record->value_bytes_ = value_room & kMostShortValueBytes;
   }
   if (deadline.has_value()) {
-    record->flags_ |= kHasDeadline;
+    record->has_deadline_ = 1;
     record->ChangeDeadline(*deadline);
   }
   if (!key.empty()) std::memcpy(record->Bytes() + header, key.data(), key.size());
@@ -53,13 +54,13 @@ Record* Record::Allocate(RecordHeap& heap, std::string_view key, size_t value_ro
 
 void Record::SetValueBytes(size_t bytes) {
   if (is_long()) {
-    Set<uint32_t>(kLongValueBytesAt, bytes);
+    Set(kLongValueBytesAt, bytes);
     return;
   }
   const size_t spare = value_room() - bytes;
   KV_CHECK(spare <= kMostSpare);
-  flags_ = static_cast<uint8_t>((flags_ & ~(kMostSpare << kSpareShift)) | spare << kSpareShift);
-  Set<uint16_t>(kShortValueBytesAt, bytes);
+  spare_ = spare & kMostSpare;
+  value_bytes_ = bytes & kMostShortValueBytes;
 }
 
 void Record::StoreValue(const Value& value) {
@@ -82,15 +83,18 @@ Record* Record::Create(RecordHeap& heap, std::string_view key, const Value& valu
 Record* Record::Create(RecordHeap& heap, std::string_view key, Type type, Collection* collection,
                        std::optional<UnixMs> deadline, uint16_t epoch) {
   Record* record = Allocate(heap, key, sizeof(collection), deadline, epoch);
-  record->type_ = type;
-  record->SetEncoding(Encoding::kCollection);
-  std::memcpy(record->ValueBytes(), static_cast<const void*>(&collection), sizeof(collection));
+  record->kind_ = (static_cast<unsigned>(type) + kKindOfType) & 15U;
+  record->SetCollection(collection);
   return record;
+}
+
+void Record::SetCollection(Collection* collection) {
+  std::memcpy(ValueBytes(), static_cast<const void*>(&collection), sizeof(collection));
 }
 
 Record* Record::CopyAs(RecordHeap& heap, std::string_view key, uint16_t epoch) const {
   if (Collection* const content = collection()) {
-    return Create(heap, key, type_, content->Share(), deadline(), epoch);
+    return Create(heap, key, type(), content->Share(), deadline(), epoch);
   }
   if (encoding() == Encoding::kInt) return Create(heap, key, Integer(integer()), deadline(), epoch);
   return Create(heap, key, Value{encoding(), {ValueBytes(), value_bytes()}, 0}, deadline(), epoch);
@@ -101,8 +105,7 @@ Record* Record::Rebuild(RecordHeap& heap, Record* record, std::string_view key,
   // Copy encoding and bytes as they are, with their room.
   Record* const built = Allocate(heap, key, record->value_room(), deadline, epoch,
                                  record->is_long() ? Form::kLong : Form::kThatFits);
-  built->type_ = record->type_;
-  built->SetEncoding(record->encoding());
+  built->kind_ = record->kind_;
   built->SetValueBytes(record->value_bytes());
   std::memcpy(built->ValueBytes(), record->ValueBytes(), record->value_bytes());
   built->set_use(record->use());
@@ -130,11 +133,11 @@ Record* Record::WithRoom(RecordHeap& heap, Record* record, size_t value_room) {
   if (record->is_long()) {
     const size_t after = before - record->value_room() + value_room;
     auto* const resized = static_cast<Record*>(heap.Resize(record, before, after));
-    resized->Set<uint32_t>(kLongRoomAt, value_room);
+    resized->Set(kLongRoomAt, value_room);
     return resized;
   }
   Record* const built =
-      Allocate(heap, record->key(), value_room, record->deadline(), record->epoch_, Form::kLong);
+      Allocate(heap, record->key(), value_room, record->deadline(), record->epoch(), Form::kLong);
   // An integer may be longer than the text that replaces it.
   const size_t kept = std::min(record->value_bytes(), value_room);
   built->SetValueBytes(kept);

@@ -2,18 +2,11 @@
 //
 // One key with its value, in one block of a RecordHeap.
 //
-//   0      1       2       4           6             8             (or 16)
-//   +------+-------+-------+-----------+-------------+------------+-----+-------+
-//   | type | flags | epoch | key bytes | value bytes | deadline 8 | key | value |
-//   +------+-------+-------+-----------+-------------+------------+-----+-------+
-//                                    only with kHasDeadline ^
-//   0      1       2       4           8             12            16            (or 24)
-//   +------+-------+-------+-----------+-------------+-------------+------------+-----+-------+
-//   | type | flags | epoch | key bytes | value bytes | value room  | deadline 8 | key | value |
-//   +------+-------+-------+-----------+-------------+-------------+------------+-----+-------+
-//          kLong: for lengths that do not fit the short form
+//   | header 8 | deadline 8, if any | key | value |
+//   | header 8 | key bytes 4 | value bytes 4 | value room 4 | deadline 8, if any | key | value |
 //
-//   flags: bits 0-2 encoding, 3-5 room behind the value of the short form, 6 kLong, 7 kHasDeadline
+// The second form is for keys above 255 bytes, values above 2,047 bytes, and strings that grow.
+//
 //   value, by encoding:
 //     kInt     int64_t, 8 bytes: the text is its canonical decimal
 //     kEmbstr  the bytes of a string that was set whole, at most 44 (for OBJECT ENCODING)
@@ -37,6 +30,7 @@
 #include "base/time.h"
 #include "resp/format.h"
 #include "store/keyspace/limits.h"
+#include "store/keyspace/use.h"
 #include "store/tree/collection.h"
 #include "store/tree/record_heap.h"
 
@@ -85,8 +79,12 @@ class Record {
   // only.
   static Record* Resize(RecordHeap& heap, Record* record, size_t size);
 
-  [[nodiscard]] Type type() const { return type_; }
-  [[nodiscard]] Encoding encoding() const { return static_cast<Encoding>(flags_ & kEncodingBits); }
+  [[nodiscard]] Type type() const {
+    return is_string() ? Type::kString : static_cast<Type>(kind_ - kKindOfType);
+  }
+  [[nodiscard]] Encoding encoding() const {
+    return is_string() ? static_cast<Encoding>(kind_) : Encoding::kCollection;
+  }
   [[nodiscard]] std::string_view EncodingName() const;
   [[nodiscard]] std::string_view key() const { return {Bytes() + KeyOffset(), key_bytes()}; }
   [[nodiscard]] std::optional<UnixMs> deadline() const {
@@ -95,7 +93,7 @@ class Record {
     std::memcpy(&at, Bytes() + HeaderBytes(), sizeof(at));
     return at;
   }
-  [[nodiscard]] bool has_deadline() const { return (flags_ & kHasDeadline) != 0; }
+  [[nodiscard]] bool has_deadline() const { return has_deadline_ != 0; }
   // Whether the key's deadline has come, or those of all its elements.
   [[nodiscard]] bool ExpiredAt(UnixMs now) const {
     if (has_deadline() && *deadline() <= now) return true;
@@ -110,7 +108,9 @@ class Record {
   }
   void ChangeDeadline(UnixMs at) { std::memcpy(Bytes() + HeaderBytes(), &at, sizeof(at)); }
 
-  [[nodiscard]] bool is_string() const { return type_ == Type::kString; }
+  [[nodiscard]] bool is_string() const {
+    return kind_ < static_cast<unsigned>(Encoding::kCollection);
+  }
   // The bytes of a string. `digits` is used for kInt. Valid until the record changes.
   [[nodiscard]] std::string_view Text(Digits& digits) const {
     if (encoding() == Encoding::kInt) return resp::FormatInteger(integer(), digits.chars);
@@ -133,33 +133,21 @@ class Record {
   // Replaces a string's value in place if it fits and wastes little. False: nothing changed.
   bool AssignInPlace(const Value& value);
 
-  // How often the key was used lately, and whether it is in the queue of newcomers
-  // (store/keyspace/evictor.h). Each process counts for itself; it is no part of the state.
-  struct Use {
-    uint8_t hits = 0;
-    bool newcomer = false;
-  };
-  static constexpr uint8_t kMostHits = 3;
-  [[nodiscard]] Use use() const { return {hits_, newcomer_ != 0}; }
-  void set_use(Use use) const {
-    hits_ = use.hits & kMostHits;
-    newcomer_ = use.newcomer ? 1 : 0;
-  }
-  // Returns whether the count rose.
-  bool NoteHit() const {
-    if (hits_ == kMostHits) return false;
-    ++hits_;
-    return true;
-  }
+  [[nodiscard]] Use use() const { return Use(use_); }
+  void set_use(Use use) const { use_ = use.bits() & ((1U << Use::kBits) - 1); }
 
   // Asks the processor to fetch a short record, without waiting for it.
   void Prefetch() const {
     PrefetchLine(this);
     PrefetchLine(Bytes() + kCacheLineBytes);
   }
+  static constexpr unsigned kEpochBits = 9;
+  static constexpr uint16_t kEpochs = 1U << kEpochBits;
   [[nodiscard]] uint16_t epoch() const { return epoch_; }
-  void set_epoch(uint16_t epoch) { epoch_ = epoch; }
-  // The bytes that were asked of the heap, and those of a collection.
+  void set_epoch(uint16_t epoch) { epoch_ = epoch % kEpochs; }
+  // The bytes that were asked of the heap for the record itself.
+  [[nodiscard]] size_t BlockBytes() const { return KeyOffset() + key_bytes() + value_room(); }
+  // With those of a collection.
   [[nodiscard]] size_t AllocatedBytes() const {
     const Collection* const content = collection();
     return BlockBytes() + (content == nullptr ? 0 : content->MemoryBytes());
@@ -176,18 +164,16 @@ class Record {
   }
 
  private:
-  static constexpr uint8_t kEncodingBits = 0x07;
-  static constexpr unsigned kSpareShift = 3;
+  // The kind of a string is its encoding. That of a collection is its type plus this.
+  static constexpr unsigned kKindOfType = 1;
   static constexpr size_t kMostSpare = 7;
-  static constexpr uint8_t kLong = 0x40;
-  static constexpr uint8_t kHasDeadline = 0x80;
-  // Offsets of fields, in both forms or in one.
-  static constexpr size_t kKeyBytesAt = 4;
-  static constexpr size_t kShortValueBytesAt = 6;
-  static constexpr size_t kLongValueBytesAt = 8;
-  static constexpr size_t kLongRoomAt = 12;
+  static constexpr size_t kMostShortKeyBytes = 255;
+  static constexpr size_t kMostShortValueBytes = 2047;
+  static constexpr size_t kLongKeyBytesAt = 8;
+  static constexpr size_t kLongValueBytesAt = 12;
+  static constexpr size_t kLongRoomAt = 16;
   static constexpr size_t kShortHeaderBytes = 8;
-  static constexpr size_t kLongHeaderBytes = 16;
+  static constexpr size_t kLongHeaderBytes = 20;
   static constexpr size_t kCacheLineBytes = 64;
 
   Record() = default;
@@ -197,34 +183,30 @@ class Record {
                           Form form = Form::kThatFits);
   // Makes a record of the long form.
   static Record* WithRoom(RecordHeap& heap, Record* record, size_t value_room);
-  void SetEncoding(Encoding encoding) {
-    flags_ = static_cast<uint8_t>((flags_ & ~kEncodingBits) | static_cast<uint8_t>(encoding));
-  }
+  // For a string.
+  void SetEncoding(Encoding encoding) { kind_ = static_cast<unsigned>(encoding) & 3U; }
+  void SetCollection(Collection* collection);
   // `bytes` must not exceed the room.
   void SetValueBytes(size_t bytes);
   void StoreValue(const Value& value);
 
-  template <class Number>
+  // For the lengths of the long form.
   [[nodiscard]] size_t Get(size_t offset) const {
-    Number number = 0;
+    uint32_t number = 0;
     std::memcpy(&number, Bytes() + offset, sizeof(number));
     return number;
   }
-  template <class Number>
   void Set(size_t offset, size_t value) {
-    const auto number = static_cast<Number>(value);
+    const auto number = static_cast<uint32_t>(value);
     std::memcpy(Bytes() + offset, &number, sizeof(number));
   }
-  [[nodiscard]] bool is_long() const { return (flags_ & kLong) != 0; }
-  [[nodiscard]] size_t key_bytes() const {
-    return is_long() ? Get<uint32_t>(kKeyBytesAt) : Get<uint16_t>(kKeyBytesAt);
-  }
+  [[nodiscard]] bool is_long() const { return is_long_ != 0; }
+  [[nodiscard]] size_t key_bytes() const { return is_long() ? Get(kLongKeyBytesAt) : key_bytes_; }
   [[nodiscard]] size_t value_bytes() const {
-    return is_long() ? Get<uint32_t>(kLongValueBytesAt) : Get<uint16_t>(kShortValueBytesAt);
+    return is_long() ? Get(kLongValueBytesAt) : value_bytes_;
   }
   [[nodiscard]] size_t value_room() const {
-    return is_long() ? Get<uint32_t>(kLongRoomAt)
-                     : Get<uint16_t>(kShortValueBytesAt) + ((flags_ >> kSpareShift) & kMostSpare);
+    return is_long() ? Get(kLongRoomAt) : size_t{value_bytes_} + spare_;
   }
 
   [[nodiscard]] size_t HeaderBytes() const {
@@ -233,18 +215,22 @@ class Record {
   [[nodiscard]] size_t KeyOffset() const {
     return HeaderBytes() + (has_deadline() ? sizeof(UnixMs) : 0);
   }
-  [[nodiscard]] size_t BlockBytes() const { return KeyOffset() + key_bytes() + value_room(); }
   [[nodiscard]] char* Bytes() const {
     return const_cast<char*>(reinterpret_cast<const char*>(this));
   }
   [[nodiscard]] char* ValueBytes() const { return Bytes() + KeyOffset() + key_bytes(); }
 
-  // Both forms begin with these.
-  Type type_ : 5 = Type::kString;
-  mutable uint8_t hits_ : 2 = 0;
-  mutable uint8_t newcomer_ : 1 = 0;
-  uint8_t flags_ = 0;
-  uint16_t epoch_ = 0;
+  // The header. The long form does not use the two lengths and spare_.
+  uint32_t key_bytes_ : 8 = 0;
+  uint32_t value_bytes_ : 11 = 0;
+  uint32_t kind_ : 4 = 0;
+  uint32_t epoch_ : kEpochBits = 0;
+  mutable uint32_t use_ : Use::kBits = 0;
+  uint32_t spare_ : 3 = 0;  // the room behind the value
+  uint32_t is_long_ : 1 = 0;
+  uint32_t has_deadline_ : 1 = 0;
 };
+
+static_assert(sizeof(Record) == 8);
 
 }  // namespace kvorum::store

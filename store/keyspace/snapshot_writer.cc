@@ -10,13 +10,13 @@
 namespace kvorum::store {
 
 namespace {
-constexpr uint32_t kMaxAbortedInARow = 60000;
+constexpr uint32_t kMaxAbortedInARow = 500;
 // The cost of looking at a page. Without it, a long range that writes have saved already would make
 // one long step.
 constexpr size_t kPageCostBytes = 64;
 // So many pages are fetched together: waiting for a record costs several times its serialization.
 constexpr size_t kPagesAhead = 8;
-static_assert(kMaxAbortedInARow < UINT16_MAX);
+static_assert(kMaxAbortedInARow < Record::kEpochs - 1);
 // The walk writes a smaller collection at once.
 constexpr size_t kWholeCollectionBytes = size_t{16} << 10;
 // A smaller string is written at once.
@@ -47,7 +47,7 @@ void SnapshotWriter::Begin(std::span<const std::unique_ptr<Database>> databases,
   KV_CHECK(!running_);
   if (aborted_in_a_row_ >= kMaxAbortedInARow) ForgetEpochs(databases);
   running_ = true;
-  ++epoch_;
+  epoch_ = static_cast<uint16_t>((epoch_ + 1) % Record::kEpochs);
   absorbed_.reset();
   parts_.clear();
   for (size_t i = 0; i < databases.size(); ++i) {

@@ -25,7 +25,7 @@
 // - FLUSHALL and SWAPDB need little care. The walk keeps the databases and their numbers at the
 //   cut, and a dropped database is not freed before the walk has finished with it.
 //
-// The epoch has 16 bits. After a completed snapshot all records have the current epoch. So an old
+// The epoch has 9 bits. After a completed snapshot all records have the current epoch. So an old
 // epoch is at most as many behind as there were aborted snapshots in a row. Before that number can
 // wrap, all records are marked anew (ForgetEpochs).
 #pragma once

@@ -124,7 +124,7 @@ TEST_F(Eviction, ReadsOfAClientWithNoTouchDoNotCount) {
   EXPECT_EQ(Ask("SET k v\r\nCLIENT NO-TOUCH ON\r\nGET k\r\nOBJECT FREQ k"),
             "+OK\r\n+OK\r\n$1\r\nv\r\n:0\r\n");
   EXPECT_EQ(Ask("TOUCH k\r\nOBJECT FREQ k"), ":1\r\n:1\r\n");
-  EXPECT_EQ(Ask("CLIENT NO-TOUCH OFF\r\nEXISTS k\r\nOBJECT FREQ k"), "+OK\r\n:1\r\n:2\r\n");
+  EXPECT_EQ(Ask("CLIENT NO-TOUCH OFF\r\nSTRLEN k\r\nOBJECT FREQ k"), "+OK\r\n:1\r\n:2\r\n");
 }
 
 // Followers tell the leader what their clients read, because the leader chooses the keys to evict.

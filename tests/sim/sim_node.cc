@@ -59,7 +59,8 @@ SimNode::SimNode(World& world, NodeId id, uint64_t seed)
   if (plan.full_cache) {
     config_.settings[static_cast<size_t>(store::Setting::kMaxmemory)] = kFullCacheBytes;
     config_.settings[static_cast<size_t>(store::Setting::kMaxmemoryPolicy)] =
-        static_cast<int64_t>(store::EvictionPolicy::kAllkeysLru);
+        static_cast<int64_t>(plan.seed % 2 == 0 ? store::EvictionPolicy::kAllkeysLru
+                                                : store::EvictionPolicy::kAllkeysLfu);
   }
   if (plan.listeners > 0) {
     int64_t classes = 0;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Which keys a full cache removes.
+// Which keys a full cache removes. recency_test.cc has the LRU policies.
 #include "store/keyspace/evictor.h"
 
 #include <gtest/gtest.h>
@@ -18,7 +18,7 @@ constexpr size_t kRoom = 200;  // keys
 
 class EvictorTest : public testing::Test {
  protected:
-  EvictorTest() { store_.Configure("maxmemory-policy", "allkeys-lru"); }
+  EvictorTest() { store_.Configure("maxmemory-policy", "allkeys-lfu"); }
 
   static std::string Key(const std::string& prefix, size_t i) { return prefix + std::to_string(i); }
   void Write(const std::string& key) { store_.Run({"SET", key, std::string(50, 'v')}); }
@@ -111,7 +111,7 @@ TEST_F(EvictorTest, VolatileTtlTakesTheEarliestDeadlinesOfAllDatabases) {
 TEST_F(EvictorTest, VolatilePoliciesDoNotLookAtKeysWithoutATtl) {
   store_.Run({"EVAL", "for i = 1, ARGV[1] do redis.call('SET', i, 1) end", "0",
               std::to_string(2 * Evictor::kMostPassed)});
-  for (const std::string policy : {"volatile-lru", "volatile-ttl"}) {
+  for (const std::string policy : {"volatile-lru", "volatile-lfu", "volatile-ttl"}) {
     store_.Configure("maxmemory-policy", policy);
     std::vector<Victim> victims;
     EXPECT_FALSE(store_.machine().ChooseVictims(1, 1, victims)) << policy;
@@ -125,7 +125,7 @@ TEST_F(EvictorTest, VolatilePoliciesDoNotLookAtKeysWithoutATtl) {
 }
 
 TEST_F(EvictorTest, VolatileKeysThatAreReadStay) {
-  store_.Configure("maxmemory-policy", "volatile-lru");
+  store_.Configure("maxmemory-policy", "volatile-lfu");
   for (size_t i = 0; i < 10 * kRoom; ++i) {
     store_.Run({"SET", Key(i < kRoom / 4 ? "read" : "new", i), "v", "EX", "100"});
     for (size_t read = 0; i % 20 == 0 && read < kRoom / 4; ++read) Read(Key("read", read));
@@ -134,13 +134,17 @@ TEST_F(EvictorTest, VolatileKeysThatAreReadStay) {
   EXPECT_EQ(evicted_["r"], 0U);
 }
 
-TEST_F(EvictorTest, ObjectTellsHowAKeyIsUsed) {
+TEST_F(EvictorTest, TheCounterOfAKeyGrowsEverMoreSlowly) {
+  const auto counter = [this] {
+    return std::stoi(store_.Bytes({"OBJECT", "FREQ", "k"}).substr(1));
+  };
   Write("k");
-  EXPECT_EQ(store_.Run({"OBJECT", "IDLETIME", "k"}), "(integer) 0");
-  store_.Configure("maxmemory-policy", "allkeys-lfu");
-  EXPECT_EQ(store_.Run({"OBJECT", "FREQ", "k"}), "(integer) 0");
-  for (int i = 0; i < 9; ++i) Read("k");
-  EXPECT_EQ(store_.Run({"OBJECT", "FREQ", "k"}), "(integer) 3");
+  for (int reads = 0; reads <= 5; ++reads) {
+    EXPECT_EQ(counter(), reads);
+    Read("k");
+  }
+  for (int i = 0; i < 1000; ++i) Read("k");
+  EXPECT_NEAR(counter(), 19, 6);
 }
 
 }  // namespace

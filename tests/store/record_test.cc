@@ -47,14 +47,14 @@ TEST(Record, AShortKeyAndValueHaveEightBytesMore) {
 }
 
 TEST(Record, LengthsAtTheEdgeOfTheShortForm) {
-  for (const size_t key : {size_t{0}, size_t{65535}, size_t{65536}}) {
-    for (const size_t value : {size_t{0}, size_t{65535}, size_t{65536}, size_t{70000}}) {
+  for (const size_t key : {size_t{0}, size_t{255}, size_t{256}, size_t{65536}}) {
+    for (const size_t value : {size_t{0}, size_t{2047}, size_t{2048}, size_t{70000}}) {
       for (const bool expires : {false, true}) {
         const std::optional<UnixMs> deadline = expires ? std::optional<UnixMs>(99) : std::nullopt;
         Kept record(std::string(key, 'k'), std::string(value, 'v'), deadline);
-        const bool is_long = std::max(key, value) > 65535;
+        const bool is_long = key > 255 || value > 2047;
         EXPECT_EQ(record->AllocatedBytes(),
-                  (is_long ? 16U : 8U) + (expires ? 8U : 0U) + key + value);
+                  (is_long ? 20U : 8U) + (expires ? 8U : 0U) + key + value);
         EXPECT_EQ(record->key(), std::string(key, 'k'));
         EXPECT_EQ(record.Text(), std::string(value, 'v'));
         EXPECT_EQ(record->deadline(), deadline);

@@ -90,7 +90,7 @@ TEST(Snapshot, EpochsMayWrap) {
   for (int i = 0; i < 140000; ++i) {
     machine.BeginSnapshot();
     machine.AbortSnapshot();
-    if (i % 20000 == 0 || i == 65534 || i == 65535 || i == 65536) {
+    if (i % 20000 == 0 || i == 511 || i == 1024 || i == 1538) {
       Machine loaded;
       ASSERT_TRUE(Load(loaded, TakeSnapshot(machine), Index(1)).ok());
       ASSERT_EQ(loaded.KeyCount(0), 1U) << i;

@@ -79,7 +79,7 @@ void Room::FollowLimit() {
 void Room::BeginTurn() {
   FollowLimit();
   MemoryFacts facts = Facts(around_.config().machine_memory);
-  around_.machine().SetLocalLimits({Headroom(facts), WorkLimit(), LuaBytes(facts)});
+  around_.machine().SetLocalLimits({Headroom(facts), WorkLimit(), LuaBytes(facts), Limit()});
   // Growth and its copies may use much of the free memory at the same time.
   const uint64_t free = MemoryBesideData(facts);
   const uint64_t share = free / 4;
@@ -145,6 +145,7 @@ bool Room::MustWait(const store::CommandRow& row, store::Argv argv) {
 
 // While the log writes entries, or one of these is under way, its end begins a turn.
 bool Room::WantsTurn() const {
+  if (searches_victims_) return true;
   if (!waited_for_ || log_is_full_) return false;
   if (entries_.IsUnderWay(evicting_) || entries_.IsUnderWay(telling_)) return false;
   if (MustSlowDown()) return false;
@@ -220,6 +221,7 @@ bool Room::IsAtCeiling() const {
 }
 
 void Room::EvictIfFull() {
+  searches_victims_ = false;
   store::Machine& machine = around_.machine();
   const int64_t policy = machine.settings().Get(store::Setting::kMaxmemoryPolicy);
   if (policy == 0 || !IsAboveMaxmemory()) {
@@ -239,6 +241,7 @@ void Room::EvictIfFull() {
     tolerated_ = UsedBytes() - most;
   }
   evict_at_ = now + kEvictAgainUs;
+  searches_victims_ = machine.searches_victims();
   if (victims.empty()) return;
   const std::string chosen_at = std::to_string(machine.applied().value());
   store::EnvelopeWriter writer;

@@ -124,8 +124,9 @@ class Room {
   uint64_t tolerated_ = 0;  // bytes above that limit, because it was lowered
   uint64_t clients_limit_ = 0;
   uint64_t available_ = store::kNoLimit;
-  bool log_is_full_ = false;  // it has refused the last eviction
-  bool waited_for_ = false;   // by writes
+  bool searches_victims_ = false;  // the next turn goes on with it
+  bool log_is_full_ = false;       // it has refused the last eviction
+  bool waited_for_ = false;        // by writes
   bool disk_full_ = false;
   bool lacks_memory_ = false;
 };
