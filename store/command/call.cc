@@ -156,6 +156,12 @@ void Call::RunInner(const InnerCalls::Inner& inner, uint64_t number, resp::Reply
   if (listener != nullptr) listener->AfterInner(inner, before, reply_to.IsErrorAt(begin));
 }
 
+bool Call::InnerChangesNothing(const CommandRow& row, Argv arguments, uint8_t number) const {
+  if (row.changes_nothing == nullptr) return false;
+  resp::Reply unused = resp::Reply::Discard();
+  return row.changes_nothing(Call(context_, row, arguments, {number, display_now()}, unused));
+}
+
 const Record* Call::FindForWriteIn(size_t number, std::string_view key) {
   const Database* const db = context_.keyspace.Get(number);
   const Record* const record = db == nullptr ? nullptr : db->Find(key);

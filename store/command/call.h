@@ -294,6 +294,9 @@ class Call {
   }
 
   // --- For scripts.
+  // See CommandRow::changes_nothing. False if the row has no such hook.
+  [[nodiscard]] bool InnerChangesNothing(const CommandRow& row, Argv arguments,
+                                         uint8_t number) const;
   [[nodiscard]] bool is_in_log() const { return context_.met_overdue == nullptr; }
   [[nodiscard]] bool is_tried_as_read() const { return context_.needs_log != nullptr; }
   // Ask before each change. True: this call is tried as a read. It must end, and its reply is

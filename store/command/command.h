@@ -233,9 +233,10 @@ struct CommandRow {
   // For a short request that can add much data: about how many bytes it would add now. The leader
   // paces a pipeline by it, so that eviction keeps up. It decides no result.
   size_t (*growth)(const Call&) = nullptr;
-  // For a write: whether the handler would leave the present state as it is. Then the request may
-  // run as a read, without a log entry. Not for removals: they must follow an earlier write that is
-  // in doubt, or that write could appear behind them.
+  // For a write: whether the handler would leave the present state as it is. Then the request, or
+  // the script that calls it, may run as a read, without a log entry. The arguments may be wrong.
+  // Not for removals: they must follow an earlier write that is in doubt, or that write could
+  // appear behind them.
   bool (*changes_nothing)(const Call&) = nullptr;
   // A second name of a subcommand, which the help teaches. Requests and ACL rules may use either.
   // Statistics and COMMAND keep `name`.

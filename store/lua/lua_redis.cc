@@ -234,7 +234,9 @@ void RunCommandOf(const std::vector<std::string_view>& argv, resp::Reply& reply)
   }
   if (row->route == Route::kWrite && !run.may_write) return reply.Error(kErrReadOnly);
   if (row->Has(kFlagDenyOom) && !run.may_grow) return reply.Error(kErrMaxmemory);
-  if (row->route == Route::kWrite) StopIfTriedAsRead();
+  const bool changes = row->route == Route::kWrite && run.call.is_tried_as_read() &&
+                       !run.call.InnerChangesNothing(*row, argv, database);
+  if (changes) StopIfTriedAsRead();
   run.has_written |= row->route == Route::kWrite;
   run.may_grow |= run.has_written;
   RunBounded(*row, argv, reply);

@@ -178,7 +178,7 @@ void Run(ScriptRun& run, const What& what, lua_CFunction start, std::string_view
                           error.starts_with("ERR not enough memory script") ||
                           error.find(": not enough memory script") != error.npos ||
                           error.starts_with(kErrMaxmemoryHard);
-    if (at_limit && run.has_written) {
+    if (at_limit && run.has_written && call.is_in_log()) {
       call.stats().scripts_half_done.Add();
       call.stats().last_half_done = name;
     }

@@ -12,6 +12,7 @@
 #include "store/command/options.h"
 #include "store/keyspace/key_events.h"
 #include "store/streams/group_effects.h"
+#include "store/streams/idle_polls.h"
 #include "store/streams/stream_replies.h"
 #include "store/streams/stream_value.h"
 
@@ -276,9 +277,20 @@ bool CheckXautoclaim(Argv argv, FeatureLevel /*level*/, resp::Reply& error) {
   return ParseAutoclaim(argv, error, claim);
 }
 
+bool HasNothingToClaim(const Call& call) {
+  const auto polled = WithRecentlySeenConsumer(call, call.Arg(1), call.Arg(2), call.Arg(3));
+  return polled && polled->stream.PendingOf(polled->group) == 0;
+}
+
 void Xautoclaim(Call& call) {
   AutoclaimOptions options;
   if (!ParseAutoclaim(call.argv, call.reply, options)) return;
+  if (call.is_tried_as_read() && call.FindForWrite(call.Arg(1)) != nullptr) {
+    call.reply.Array(3);
+    ReplyId(call.reply, {});
+    call.reply.Array(0);
+    return call.reply.Array(0);
+  }
   // The reply says where to go on, so looking at fewer entries is no error.
   const size_t most_items = call.most_items();
   Edited<StreamValue> stream;
@@ -367,7 +379,8 @@ constexpr CommandRow kRows[] = {
      .syntax = "key group consumer min-idle-time start [COUNT count] [JUSTID]",
      .tips = "nondeterministic_output",
      .handler = Xautoclaim,
-     .check = CheckXautoclaim},
+     .check = CheckXautoclaim,
+     .changes_nothing = HasNothingToClaim},
 };
 static_assert(ValidRows(kRows));
 

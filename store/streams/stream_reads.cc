@@ -12,6 +12,7 @@
 #include "store/command/timeout.h"
 #include "store/keyspace/key_events.h"
 #include "store/streams/group_effects.h"
+#include "store/streams/idle_polls.h"
 #include "store/streams/stream_replies.h"
 #include "store/streams/stream_value.h"
 
@@ -338,10 +339,26 @@ bool HaveGroup(Call& call, const ReadOptions& read) {
   return true;
 }
 
+bool FindsNothingNew(const Call& call) {
+  ReadOptions read;
+  resp::Reply ignored = resp::Reply::Discard();
+  if (!ParseRead<true>(call.argv, call.feature_level(), ignored, read)) return false;
+  for (size_t i = 0; i < read.streams; ++i) {
+    const std::optional<PolledGroup> polled = WithRecentlySeenConsumer(
+        call, read.Key(call.argv, i), read.group.value_or(""), read.consumer);
+    if (!polled || read.Id(call.argv, i) != kNew ||
+        !EntriesBehind(polled->stream, polled->group.last_delivered, 1).empty() ||
+        (read.claim_after_ms && polled->stream.PendingOf(polled->group) > 0))
+      return false;
+  }
+  return true;
+}
+
 void Xreadgroup(Call& call) {
   ReadOptions read;
   if (!ParseRead<true>(call.argv, call.feature_level(), call.reply, read) || !HaveGroup(call, read))
     return;
+  if (call.is_tried_as_read()) return call.reply.NullArray();
   if (!ReserveRead(call, read)) return;
   StreamsReply replies(call.reply);
   for (size_t i = 0; i < read.streams; ++i) {
@@ -421,7 +438,8 @@ constexpr CommandRow kRows[] = {
      .check = CheckRead<true>,
      .timeout = Timeout::kBlockOption,
      .waits_for = Type::kStream,
-     .ms_until_ready = MsUntilClaim},
+     .ms_until_ready = MsUntilClaim,
+     .changes_nothing = FindsNothingNew},
 };
 static_assert(ValidRows(kRows));
 

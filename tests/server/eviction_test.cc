@@ -141,6 +141,22 @@ TEST_F(Eviction, AKeyThatIsReadAtAFollowerStays) {
   }
 }
 
+TEST_F(Eviction, KeysThatAreOnlyPolledWithoutALogEntryStay) {
+  Limit("allkeys-lru");
+  Ask("SET lock v\r\nXGROUP CREATE read g $ MKSTREAM\r\nXGROUP CREATE claimed g $ MKSTREAM");
+  TestNode& follower = group_.at(leader_ % 3 + 1);
+  TestClient& worker = follower.Connect(PortKind::kProxy);
+  for (int i = 0; i < 40; ++i) {
+    ASSERT_EQ(Write("k" + std::to_string(i) + ":", 150), "");
+    group_.Advance(100'000);
+    ASSERT_EQ(Exchange(group_, follower, worker,
+                       "SETNX lock w\r\nXREADGROUP GROUP g c STREAMS read >\r\nXAUTOCLAIM claimed "
+                       "g c 0 0\r\n"),
+              ":0\r\n*-1\r\n*3\r\n$3\r\n0-0\r\n*0\r\n*0\r\n")
+        << i;
+  }
+}
+
 // Its count at the follower is at the maximum before there is a limit.
 TEST_F(Eviction, AKeyThatWasHotAtAFollowerBeforeTheLimitStays) {
   EXPECT_EQ(Ask("SET hot v EX 100"), "+OK\r\n");

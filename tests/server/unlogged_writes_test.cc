@@ -40,10 +40,17 @@ TEST_P(UnloggedWrites, ReplyAsTheyWouldFromTheLog) {
       {"set", "SET k 2 NX PX 100"},
       {"set", "SET k 2 GET NX"},
       {"setnx", "SETNX k 2"},
+      {"xreadgroup", "XREADGROUP GROUP g c STREAMS s >"},
+      {"xreadgroup", "XREADGROUP GROUP g c CLAIM 5 NOACK STREAMS s >"},
+      {"xautoclaim", "XAUTOCLAIM s g c 0 0"},
+      {"eval",
+       "EVAL \"return {redis.call('rpoplpush', 'a', 'b'), redis.call('setnx', 'k', 2)}\" 0"},
       {"exec", "MULTI\nGET k\nPING\nTTL k\nLLEN k\nEXEC"}};
   for (const store::CommandRow* row : group.at(here).node().commands().rows()) {
     EXPECT_TRUE(row->changes_nothing == nullptr || requests.contains(row->name)) << row->name;
   }
+  client("XGROUP CREATE s g $ MKSTREAM");
+  client(requests.find("eval")->second);  // the first call of a script is always logged
   for (const auto& [name, request] : requests) {
     const std::string logged = client("SET k 1\n" + request);
     EXPECT_EQ("+OK\r\n" + Counted(request), logged + "0") << request;
@@ -56,6 +63,40 @@ TEST_P(UnloggedWrites, RemovalsAndWatchedTransactionsUseTheLog) {
                               "SET k nx IFEQ nx", "WATCH k\nMULTI\nGET k\nEXEC"}) {
     EXPECT_TRUE(Counted(request).ends_with("\r\n1")) << request;
   }
+}
+
+TEST_P(UnloggedWrites, APollOfAStreamIsLoggedWhenItsConsumerWouldLookDead) {
+  const std::string poll = "XREADGROUP GROUP g c STREAMS s >";
+  client("XGROUP CREATE s g $ MKSTREAM");
+  EXPECT_EQ(Counted(poll), "*-1\r\n1") << "it creates the consumer";
+  group.Advance(4'000'000);
+  EXPECT_EQ(Counted(poll), "*-1\r\n0");
+  group.Advance(2'000'000);
+  EXPECT_EQ(Counted(poll), "*-1\r\n1");
+  client("XADD s 1-1 f v");
+  EXPECT_TRUE(client(poll).starts_with("*1\r\n"));
+  EXPECT_EQ(Counted(poll), "*-1\r\n1") << "it has a pending entry";
+  client("XACK s g 1-1");
+  group.Advance(100'000);
+  EXPECT_EQ(Counted(poll), "*-1\r\n1") << "it was active just now";
+}
+
+TEST_P(UnloggedWrites, ABlockingPollOfAStreamStillGetsItsEntry) {
+  client("XGROUP CREATE s g $ MKSTREAM\nXGROUP CREATECONSUMER s g c");
+  EXPECT_EQ(Counted("XREADGROUP GROUP g c BLOCK 0 STREAMS s >"), "0");
+  At(leader)("XADD s 1-1 f v");
+  group.Advance(100'000);
+  EXPECT_NE(client.Heard().find("1-1"), std::string::npos);
+}
+
+TEST_P(UnloggedWrites, AScriptThatSeldomFindsAJobSeldomUsesTheLog) {
+  const std::string poll = "EVAL \"return redis.call('rpop', 'jobs')\" 0";
+  const Index before = Last();
+  for (int i = 0; i < 200; ++i) {
+    if (i % 50 == 10) client("RPUSH jobs j");
+    EXPECT_EQ(client(poll), i % 50 == 10 ? "$1\r\nj\r\n" : "$-1\r\n");
+  }
+  EXPECT_LE(Last() - before, 1U + 4 * 4);
 }
 
 TEST_P(UnloggedWrites, ALaterWriteTakesThemIntoItsEntry) {

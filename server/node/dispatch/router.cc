@@ -32,8 +32,11 @@ Verdict Router::Run(Session& session, const Request& request, const store::Comma
 bool Router::RanAsRead(Session& session, const Request& request, const store::CommandRow& row) {
   const bool here = session.kind == PortKind::kProxy ||
                     (session.kind == PortKind::kCluster && around_.member().core().IsLeader());
+  // Later tries of a blocking command follow a push, which may not be applied yet.
+  const BlockedCommand* const blocked = session.blocked.get();
+  const bool follows_push = blocked != nullptr && (blocked->exec || blocked->waited);
   if (request.tried || session.queue.had_write() || !here || !WaitsHere(session.source) ||
-      session.readonly || session.blocked != nullptr || !reads_.IsWorthTrying(request, row)) {
+      session.readonly || follows_push || !reads_.IsWorthTrying(request, row)) {
     return false;
   }
   if (!neighbours_.Retired().empty() || around_.member().lag().delays_reads() ||

@@ -2,10 +2,12 @@
 //
 // Which scripts have only read lately. Such a script is tried as a read, which needs no entry of
 // the log. If it then wants to write, it is stopped before anything has happened, and goes through
-// the log. So a wrong hint only costs time.
+// the log. So a wrong hint only costs time. A script that keeps writing is tried ever more rarely,
+// and the poll of a worker that seldom finds a job is tried again soon.
 #pragma once
 
 #include <xxhash.h>
+#include <algorithm>
 #include <cstdint>
 #include <string_view>
 
@@ -19,21 +21,33 @@ class ScriptHints {
   // through the log, because EVAL must leave its script in the cache.
   bool TryAsRead(std::string_view script) {
     if (hints_.size() >= kMostScripts) hints_.clear();
-    uint32_t& left = hints_.try_emplace(KeyOf(script), 1).first->second;
-    if (left == 0) return true;
-    --left;
-    return false;
+    Hint& hint = hints_[KeyOf(script)];
+    if (hint.logged_calls > 0) {
+      --hint.logged_calls;
+      return false;
+    }
+    hint.pause /= 2;
+    return true;
   }
-  void NeededLog(std::string_view script) { hints_[KeyOf(script)] = kCallsAfterWrite; }
+  void NeededLog(std::string_view script) {
+    Hint& hint = hints_[KeyOf(script)];
+    hint.pause = std::clamp<uint32_t>(4 * hint.pause, kLeastPause, kMostPause);
+    hint.logged_calls = hint.pause;
+  }
 
  private:
+  struct Hint {
+    uint32_t logged_calls = 1;  // so many calls still go through the log
+    uint32_t pause = 0;         // it doubles with each try that fails, and halves with each other
+  };
   static constexpr size_t kMostScripts = 4096;
-  static constexpr uint32_t kCallsAfterWrite = 256;
+  static constexpr uint32_t kLeastPause = 2;
+  static constexpr uint32_t kMostPause = 256;
   static uint64_t KeyOf(std::string_view script) {
     return XXH3_64bits(script.data(), script.size());
   }
 
-  absl::flat_hash_map<uint64_t, uint32_t> hints_;  // so many calls still go through the log
+  absl::flat_hash_map<uint64_t, Hint> hints_;
 };
 
 }  // namespace kvorum::server
