@@ -52,7 +52,9 @@ kvorum_library(store
     keys/sort.cc
     keys/waiting_pops.cc
     keyspace/change_feed.cc
+    keyspace/compactor.cc
     keyspace/database.cc
+    keyspace/database_compaction.cc
     keyspace/digest.cc
     keyspace/edit_history.cc
     keyspace/evictor.cc
@@ -148,6 +150,7 @@ kvorum_library(store
     tree/packed_tree_changes.cc
     tree/packed_tree_invariants.cc
     tree/record_heap.cc
+    tree/slab_pool.cc
     tree/tree_builder.cc
     types.cc
     zsets/rdb_zset.cc

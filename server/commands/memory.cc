@@ -66,15 +66,16 @@ void Doctor(LocalCall& call) {
   if (resident < kLittle) {
     text = "This node uses little memory: there is nothing to find.\n";
   } else {
-    if (static_cast<double>(call.node.stats().memory_peak()) > 1.5 * used) {
+    const auto reclaimable = static_cast<double>(call.node.machine().ReclaimableBytes());
+    if (reclaimable > kLittle + used / 8) {
       text +=
-          "The data was half as large again once: the allocator may still hold that memory. "
-          "MEMORY PURGE gives it back.\n";
+          "Much memory of deleted data is still in use. The node gives it back by itself, but "
+          "may have to wait for a running snapshot or slot migration.\n";
     }
-    if (resident > 1.5 * (used + log)) {
+    if (resident > kLittle + 1.25 * used + reclaimable + log) {
       text +=
-          "The process holds half as much again as data and log need: buffers of clients "
-          "(CLIENT LIST), or memory that MEMORY PURGE gives back.\n";
+          "The process holds much more than data and log need: buffers of clients (CLIENT "
+          "LIST), or freed buffers, which MEMORY PURGE gives back.\n";
     }
     if (text.empty()) text = "Nothing stands out.\n";
   }

@@ -25,7 +25,8 @@ struct Reason {
 // ---- why nothing depends on them ---------------------------------------------------------------
 
 constexpr Reason kSlices{Fate::kIgnored, "Large values are always freed incrementally."};
-constexpr Reason kAllocator{Fate::kIgnored, "The allocator returns unused memory automatically."};
+constexpr Reason kAllocator{
+    Fate::kIgnored, "Defragmentation always runs, and returns unused memory to the system."};
 constexpr Reason kTables{Fate::kIgnored, "Kvorum's data structures and key expiry need no tuning."};
 constexpr Reason kNoSamples{
     Fate::kIgnored,

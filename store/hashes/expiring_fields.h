@@ -14,6 +14,7 @@
 // pointer. And a random choice must find living fields by rank, however many have expired.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
@@ -72,6 +73,9 @@ class ExpiringFields {
   void Free(RecordHeap& heap) {
     by_name_.Free(heap);
     by_deadline_.Free(heap);
+  }
+  [[nodiscard]] std::array<PackedTree*, 2> trees() {
+    return {by_name_.tree_to_compact(), &by_deadline_};
   }
 
  private:

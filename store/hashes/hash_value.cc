@@ -116,6 +116,12 @@ void HashValue::ShareTo(HashValue& copy) {
   expiring_->ShareTo(heap(), *copy.expiring_);
 }
 
+Collection::TreeList HashValue::trees() {
+  if (expiring_ == nullptr) return {fields_.tree_to_compact()};
+  const auto [by_name, by_deadline] = expiring_->trees();
+  return {fields_.tree_to_compact(), by_name, by_deadline};
+}
+
 void HashValue::FreeTrees() {
   fields_.Free(heap());
   DropExpiring();

@@ -84,6 +84,7 @@ class HashValue final : public CollectionOf<HashValue> {
   }
   void ShareTo(HashValue& copy);
   void FreeTrees();
+  [[nodiscard]] TreeList trees() override;
 
  private:
   using Fields = NameTree<HashField::NameOf>;

@@ -132,7 +132,7 @@ void Database::NoteElementDeadline(Record* record) {
 }
 
 void Database::Add(SlotTable& table, Record* record, uint64_t hash, SlotTable::Arrival arrival) {
-  table.Insert(record, hash, shared_.key_hash, arrival);
+  table.Insert(heap(), record, hash, shared_.key_hash, arrival);
   const auto slot = static_cast<uint32_t>(&table - slots_->data());
   KeyCame(slot);
   Attach(record);
@@ -195,7 +195,7 @@ bool Database::Remove(std::string_view key) {
   if (place == nullptr) return false;
   Record* const record = *place;
   DetachUnchanged(record);
-  (*slots_)[at.slot].Erase(place, at.hash, shared_.key_hash);
+  (*slots_)[at.slot].Erase(heap(), place, at.hash, shared_.key_hash);
   KeyWent(at.slot);
   shared_.snapshot->Dispose(*this, record);
   return true;
@@ -205,12 +205,12 @@ size_t Database::RemoveSlot(uint16_t slot) {
   if (CountInSlot(slot) == 0) return 0;
   std::vector<Record*> records;
   ForEachInSlots(slot, slot + 1, [&](Record* record) { records.push_back(record); });
+  (*slots_)[slot].Clear(heap());  // first, so that KeyWent sees the slot empty
   for (Record* const record : records) {
     DetachSilently(record);
     KeyWent(slot);
     shared_.snapshot->Dispose(*this, record);
   }
-  (*slots_)[slot].Clear();
   return records.size();
 }
 
@@ -228,7 +228,7 @@ void Database::RemoveFirstOfSlot(uint16_t slot, size_t count) {
     Record** const place = table.Find(key, hash);
     Record* const record = *place;
     DetachSilently(record);
-    table.Erase(place, hash, shared_.key_hash);
+    table.Erase(heap(), place, hash, shared_.key_hash);
     KeyWent(slot);
     shared_.snapshot->Dispose(*this, record);
   }
@@ -261,7 +261,7 @@ Record* Database::MoveOut(std::string_view key, std::string_view new_key) {
   KV_CHECK(place != nullptr);
   Record* const record = *place;
   Detach(record);
-  (*slots_)[at.slot].Erase(place, at.hash, shared_.key_hash);
+  (*slots_)[at.slot].Erase(heap(), place, at.hash, shared_.key_hash);
   KeyWent(at.slot);
   return Record::Rebuild(*shared_.heap, record, new_key, record->deadline(), epoch());
 }
@@ -391,7 +391,7 @@ bool Database::FreeSome(size_t budget) {
         ++freed;
       });
     } while (from != 0);
-    table.Clear();
+    table.Clear(heap());
   }
   if (freed_slots_ < kSlots) return false;
   slots_.reset();

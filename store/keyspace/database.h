@@ -16,6 +16,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "base/slots.h"
 #include "base/time.h"
@@ -62,7 +63,11 @@ class Database {
     const LocatedKey* current_key;  // see Keyspace::SetCurrentKey
     std::shared_ptr<RecordHeap> heap;
   };
-  Database(Shared shared, uint8_t number) : shared_(std::move(shared)), number_(number) {}
+  Database(Shared shared, uint8_t number)
+      : shared_(std::move(shared)),
+        number_(number),
+        deadlines_(*shared_.heap),
+        element_deadlines_(*shared_.heap) {}
   Database(const Database&) = delete;
   Database& operator=(const Database&) = delete;
   ~Database();
@@ -106,7 +111,7 @@ class Database {
   // Takes all keys of `staged`, which must then be destroyed. They lie in `range`, where this
   // database has none. The time does not depend on their number.
   void Absorb(Database& staged, SlotRange range);
-  // Call it after Absorb, until it returns false.
+  // Call it after Absorb or BeginIndexRebuild, until it returns false.
   bool MergeDeadlines(size_t budget) {
     return deadlines_.MergeSome(budget) || element_deadlines_.MergeSome(budget);
   }
@@ -146,10 +151,9 @@ class Database {
   // `position` behind the last visited one. False: no keys are left.
   template <class Visit>
   bool VisitByDeadline(DeadlinePosition& position, Visit visit) const {
-    auto next = deadlines_.merged().lower_bound(position);
-    for (bool more = true; more && next != deadlines_.merged().end(); ++next)
-      more = visit(next->record);
-    if (next == deadlines_.merged().end()) return false;
+    const Deadline* const next =
+        deadlines_.VisitFrom(position, [&](const Deadline& one) { return visit(one.record); });
+    if (next == nullptr) return false;
     position = {next->at, std::string(next->record->key())};
     return true;
   }
@@ -209,6 +213,14 @@ class Database {
     for (Position position; !position.AtEnd();) VisitPage(position, visit);
   }
 
+  // --- Compaction (store/keyspace/compactor.h). Each call invalidates every Record*.
+  // Moves the blocks of the page at `position` out of draining slabs, and moves `position` on.
+  // Large collections are only added to `large`.
+  void CompactPage(Position& position, std::vector<KeyPlace>& large, CompactionBudget& budget);
+  // True: it is done with this collection.
+  bool CompactCollection(KeyPlace place, Collection::Progress& progress, CompactionBudget& budget);
+  void BeginIndexRebuild();
+
   // Frees about `budget` records from the front, and what is left of collections, without telling
   // anybody. Afterwards only FreeSome may be called. True: nothing is left.
   bool FreeSome(size_t budget);
@@ -218,7 +230,7 @@ class Database {
 
   struct Deadline {
     UnixMs at;
-    Record* record;
+    mutable Record* record;  // it may move, and keeps its key
   };
   // Equal deadlines are ordered by key, so the order of removal depends on the state alone.
   struct Earlier {
@@ -235,15 +247,16 @@ class Database {
   // `position` after all visits. Reads no record.
   template <class Visit>
   void VisitWholePage(Position& position, Visit visit) const {
-    if (slots_ == nullptr) {
-      position.slot = kSlots;
-      return;
-    }
-    if (!position.AtEnd() && (*slots_)[position.slot].empty())
-      position = {OccupiedFrom(position.slot)};
-    if (position.AtEnd()) return;
+    if (!SkipEmptySlots(position)) return;
     position.hash = (*slots_)[position.slot].VisitPage(position.hash, visit);
     if (position.hash == 0) NextSlot(position);
+  }
+  // False: that was the end.
+  bool SkipEmptySlots(Position& position) const {
+    if (slots_ == nullptr) position.slot = kSlots;
+    if (!position.AtEnd() && (*slots_)[position.slot].empty())
+      position = {OccupiedFrom(position.slot)};
+    return !position.AtEnd();
   }
   // The first slot with keys from `slot` on, or kSlots.
   [[nodiscard]] uint32_t OccupiedFrom(uint32_t slot) const {
@@ -289,6 +302,9 @@ class Database {
   void ForgetElementDeadline(Record* record);
   void NoteElementDeadline(Record* record);
   [[nodiscard]] bool ElementsExpireFirst() const;
+  void MoveRecord(Record*& record, CompactionBudget& budget);
+  // Does a part of the record's collection. True: it was the last one.
+  bool CompactContent(Record& record, Collection::Progress& progress, CompactionBudget& budget);
   // Adds a record whose key is not there yet. `table` is its slot's.
   void Add(SlotTable& table, Record* record, uint64_t hash,
            SlotTable::Arrival arrival = SlotTable::Arrival::kAny);

@@ -229,6 +229,12 @@ size_t Keyspace::MemoryBytes() const {
   return bytes;
 }
 
+// The blocks beyond those of the databases wait to be freed, or are held by a snapshot.
+size_t Keyspace::ReclaimableBytes() const {
+  const size_t blocks = shared_.heap->bytes();
+  return compactor_.WasteBytes() + blocks - std::min(blocks, MemoryBytes());
+}
+
 std::optional<Stamp> Keyspace::NextStamp(SharedKind kind) const {
   if (!shared_changes_.exists()) return std::nullopt;
   return shared_changes_.of(kind).Next(log_time_, group_.own.branch);

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "base/time.h"
+#include "store/keyspace/compactor.h"
 #include "store/keyspace/database.h"
 #include "store/keyspace/digest.h"
 #include "store/keyspace/edit_history.h"
@@ -177,11 +178,19 @@ class Keyspace {
     if (frees() || !shared_.heap->waiting().empty()) FreeDownTo(before);
   }
 
+  // See Compactor::Step.
+  bool Compact(Micros now, bool is_tight) {
+    return compactor_.Step(databases_, now, is_tight, /*may_begin=*/!frees());
+  }
+  [[nodiscard]] Compactor& compactor() { return compactor_; }
+
   // Call it when loading is over.
-  void WantHugePages() { shared_.heap->WantHugePages(); }
+  void WantHugePages() { shared_.heap->pool().WantHugePages(); }
 
   [[nodiscard]] size_t MemoryBytes() const;
   [[nodiscard]] size_t RoundingBytes() const { return shared_.heap->rounding_bytes(); }
+  // What the heap holds beyond MemoryBytes and RoundingBytes, and could give back.
+  [[nodiscard]] size_t ReclaimableBytes() const;
   // The sum of Record::DataBytes, without a collection that is being edited.
   [[nodiscard]] uint64_t DataBytes() const { return data_bytes_; }
   // Whether dropped databases still use memory.
@@ -211,6 +220,7 @@ class Keyspace {
   size_t heap_bytes_ = 0;  // at the last FreeForGrowth
   LocatedKey current_key_;
   Database::Shared shared_;
+  Compactor compactor_{*shared_.heap};
   std::vector<std::unique_ptr<Database>> databases_;
   std::vector<std::unique_ptr<Database>> dropped_;
   UnixMs log_time_ = 0;

@@ -37,6 +37,7 @@ struct MachineStats {
   Gauge script_work_peak_ns;   // the most work of one script since the start
   Counter undeclared_slots;  // scripts and SORTs that used a key outside the slot of their request
   Counter subscriber_lookups;       // by scripts in the log
+  Counter compacted_bytes;          // moved to other blocks
   Counter snapshots;                // completed
   Counter snapshot_copied_records;  // serialized early, because a write was about to change them
 };

@@ -2,59 +2,104 @@
 //
 // An ordered set that takes over another one in constant time. It keeps both, and merges them in
 // slices. So the pause at the end of a slot migration does not grow with the number of TTLs.
+// Compaction uses the same way to get new nodes for the whole set.
 #pragma once
 
 #include <absl/container/btree_set.h>
+#include <absl/container/inlined_vector.h>
 
 #include <cstddef>
 #include <cstdint>
+#include <utility>
+#include <vector>
+
+#include "store/tree/record_heap.h"
 
 namespace kvorum::store {
 
 template <class T, class Less>
 class MergingSet {
  public:
-  using Tree = absl::btree_set<T, Less>;
+  explicit MergingSet(RecordHeap& heap) : merged_(Less(), HeapAllocator<T>(heap)) {}
 
-  [[nodiscard]] bool empty() const { return merged_.empty() && rest_.empty(); }
-  [[nodiscard]] size_t size() const { return merged_.size() + rest_.size(); }
-  [[nodiscard]] const T& front() const {
-    const bool is_merged =
-        rest_.empty() || (!merged_.empty() && Less()(*merged_.begin(), *rest_.begin()));
-    return *(is_merged ? merged_ : rest_).begin();
+  [[nodiscard]] bool empty() const { return merged_.empty() && rests_.empty(); }
+  [[nodiscard]] size_t size() const {
+    size_t size = merged_.size();
+    for (const Tree& rest : rests_) size += rest.size();
+    return size;
   }
-  // Lacks some elements until MergeSome is done.
-  [[nodiscard]] const Tree& merged() const { return merged_; }
+  [[nodiscard]] const T& front() const {
+    const T* first = &*(merged_.empty() ? rests_.front() : merged_).begin();
+    for (const Tree& rest : rests_) {
+      if (Less()(*rest.begin(), *first)) first = &*rest.begin();
+    }
+    return *first;
+  }
+  // The element that is equal to `value`. It must be there.
+  [[nodiscard]] const T& Find(const T& value) const {
+    for (const Tree& rest : rests_) {
+      if (const auto found = rest.find(value); found != rest.end()) return *found;
+    }
+    return *merged_.find(value);
+  }
+  // Visits the elements from `first` on in order, until visit(element) is false. Returns the next
+  // element, or null.
+  template <class Key, class Visit>
+  const T* VisitFrom(const Key& first, Visit visit) const {
+    using Range = std::pair<typename Tree::const_iterator, typename Tree::const_iterator>;
+    absl::InlinedVector<Range, 2> ranges{{merged_.lower_bound(first), merged_.end()}};
+    for (const Tree& rest : rests_) ranges.emplace_back(rest.lower_bound(first), rest.end());
+    for (bool more = true;;) {
+      Range* least = nullptr;
+      for (Range& range : ranges) {
+        if (range.first == range.second) continue;
+        if (least == nullptr || Less()(*range.first, *least->first)) least = &range;
+      }
+      if (least == nullptr) return nullptr;
+      if (!more) return &*least->first;
+      more = visit(*least->first++);
+    }
+  }
 
   void Insert(const T& value) { merged_.insert(value); }
   void Erase(const T& value) {
-    if (merged_.erase(value) == 0) rest_.erase(value);
+    if (merged_.erase(value) != 0) return;
+    for (Tree& rest : rests_) rest.erase(value);
+    std::erase_if(rests_, [](const Tree& rest) { return rest.empty(); });
   }
   // Compares no elements.
-  void EraseAny() {
-    Tree& tree = merged_.empty() ? rest_ : merged_;
-    tree.erase(tree.begin());
-  }
+  void EraseAny() { rests_.empty() ? (void)merged_.erase(merged_.begin()) : EraseFirstOfRest(); }
 
-  // The sets must be disjoint. Finishes their earlier merges first.
+  // The sets must be disjoint, and have the same heap.
   void Absorb(MergingSet& other) {
-    MergeSome(SIZE_MAX);
-    other.MergeSome(SIZE_MAX);
-    rest_.swap(other.merged_);
-    if (rest_.size() > merged_.size()) rest_.swap(merged_);
+    if (other.merged_.size() > merged_.size()) other.merged_.swap(merged_);
+    other.BeginRebuild();
+    for (Tree& rest : std::exchange(other.rests_, {})) rests_.push_back(std::move(rest));
+  }
+  // When MergeSome is done, none of the present nodes is in use.
+  void BeginRebuild() {
+    if (!merged_.empty()) rests_.emplace_back(Less(), merged_.get_allocator()).swap(merged_);
   }
   // True: more is left.
   bool MergeSome(size_t budget) {
-    for (; budget > 0 && !rest_.empty(); --budget) {
-      merged_.insert(*rest_.begin());
-      rest_.erase(rest_.begin());
+    if (rests_.empty()) return false;
+    for (auto behind = merged_.end(); budget > 0 && !rests_.empty(); --budget) {
+      behind = std::next(merged_.insert(behind, *rests_.back().begin()));
+      EraseFirstOfRest();
     }
-    return !rest_.empty();
+    return !rests_.empty();
   }
 
  private:
+  using Tree = absl::btree_set<T, Less, HeapAllocator<T>>;
+
+  void EraseFirstOfRest() {
+    rests_.back().erase(rests_.back().begin());
+    if (rests_.back().empty()) rests_.pop_back();
+  }
+
   Tree merged_;
-  Tree rest_;
+  std::vector<Tree> rests_;  // none is empty
 };
 
 }  // namespace kvorum::store

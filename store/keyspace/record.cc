@@ -92,6 +92,12 @@ void Record::SetCollection(Collection* collection) {
   std::memcpy(ValueBytes(), static_cast<const void*>(&collection), sizeof(collection));
 }
 
+void Record::MoveCollection() {
+  Collection* const old = collection();
+  SetCollection(old->Share());
+  old->Free();
+}
+
 Record* Record::CopyAs(RecordHeap& heap, std::string_view key, uint16_t epoch) const {
   if (Collection* const content = collection()) {
     return Create(heap, key, type(), content->Share(), deadline(), epoch);

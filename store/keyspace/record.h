@@ -75,6 +75,12 @@ class Record {
   static Record* Rebuild(RecordHeap& heap, Record* record, std::string_view key,
                          std::optional<UnixMs> deadline, uint16_t epoch);
   static void Free(RecordHeap& heap, Record* record);
+  // Copies the record as it is to another block, and frees the old one.
+  static Record* Move(RecordHeap& heap, Record* record) {
+    return static_cast<Record*>(heap.Resize(record, record->BlockBytes(), record->BlockBytes()));
+  }
+  // The same for its collection, but not for the nodes of the collection's trees.
+  void MoveCollection();
   // Makes the record a kRaw string of `size` bytes, with zeroes appended. May move it. Strings
   // only.
   static Record* Resize(RecordHeap& heap, Record* record, size_t size);

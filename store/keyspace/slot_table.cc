@@ -5,19 +5,16 @@
 
 #include <algorithm>
 #include <bit>
-#include <cstdlib>
 #include <cstring>
 
 #include "base/check.h"
-#include "base/out_of_memory.h"
 #include "base/prefetch.h"
 
 namespace kvorum::store {
 
 namespace {
 
-// With these capacities, a page has a size class of jemalloc: 48, 64, 80, 112, 128, 160, 192, 224
-// or 256 bytes.
+// With these capacities, a page has 48, 64, 80, 112, 128, 152, 192, 224 or 256 bytes.
 constexpr uint32_t kCapacities[] = {4, 6, 8, 11, 13, 16, 20, 24, kPageRecords};
 constexpr uint32_t kFirstCapacity = kCapacities[0];
 constexpr uint32_t kMaxCapacity = (1U << 26) - 8;
@@ -54,18 +51,18 @@ void SlotTable::Page::Add(Record* record, uint64_t hash) {
   ++count;
 }
 
-SlotTable::Page* SlotTable::NewPage(uint32_t capacity, uint32_t depth) {
-  // Fingerprints are read eight at a time. With calloc the reader needs no check of bounds.
-  auto* page =
-      static_cast<Page*>(AllocateOrEnd([&] { return std::calloc(1, Page::BytesFor(capacity)); }));
+SlotTable::Page* SlotTable::NewPage(RecordHeap& heap, uint32_t capacity, uint32_t depth) {
+  // Fingerprints are read eight at a time, also behind the last one.
+  const size_t bytes = Page::BytesFor(capacity);
+  auto* page = static_cast<Page*>(heap.Allocate(bytes));
+  std::memset(page, 0, bytes - size_t{capacity} * sizeof(Record*));
   page->capacity = capacity & ((1U << 26) - 1);
   page->depth = depth & 63U;
   return page;
 }
 
-SlotTable::Directory* SlotTable::NewDirectory(uint32_t depth) {
-  auto* directory = static_cast<Directory*>(AllocateOrEnd(
-      [&] { return std::malloc(sizeof(Directory) + (size_t{1} << depth) * sizeof(Page*)); }));
+SlotTable::Directory* SlotTable::NewDirectory(RecordHeap& heap, uint32_t depth) {
+  auto* directory = static_cast<Directory*>(heap.Allocate(Directory::BytesFor(depth)));
   directory->depth = depth;
   directory->deepest = 0;
   directory->count = 0;
@@ -165,21 +162,36 @@ size_t SlotTable::MemoryBytes() const {
   return bytes;
 }
 
-void SlotTable::Clear() {
+void SlotTable::Clear(RecordHeap& heap) {
   if (root_ == 0) return;
   if (!has_directory()) {
-    std::free(reinterpret_cast<Page*>(root_));
+    Free(heap, reinterpret_cast<Page*>(root_));
   } else {
     Directory* const d = directory();
     const size_t entries = size_t{1} << d->depth;
     for (size_t i = 0; i < entries;) {
       Page* page = d->pages()[i];
       i += size_t{1} << (d->depth - page->depth);
-      std::free(page);
+      Free(heap, page);
     }
-    std::free(d);
+    Free(heap, d);
   }
   root_ = 0;
+}
+
+std::span<Record*> SlotTable::CompactPage(RecordHeap& heap, uint64_t hash,
+                                          CompactionBudget& budget) {
+  if (has_directory() && heap.IsDraining(directory())) {
+    const size_t bytes = Directory::BytesFor(directory()->depth);
+    root_ = reinterpret_cast<uintptr_t>(heap.Resize(directory(), bytes, bytes)) + 1;
+    budget.Moved(bytes);
+  }
+  Page* page = PageOf(hash);
+  if (heap.IsDraining(page)) {
+    page = WithCapacity(heap, page, hash, page->capacity);
+    budget.Moved(Page::BytesFor(page->capacity));
+  }
+  return {page->records(), page->count};
 }
 
 void SlotTable::Link(Page* page, uint64_t hash) {
@@ -193,13 +205,14 @@ void SlotTable::Link(Page* page, uint64_t hash) {
   std::fill_n(d->pages() + first, size_t{1} << free_bits, page);
 }
 
-SlotTable::Page* SlotTable::WithCapacity(Page* page, uint64_t hash, uint32_t capacity) {
-  Page* const grown = NewPage(capacity, page->depth);
+SlotTable::Page* SlotTable::WithCapacity(RecordHeap& heap, Page* page, uint64_t hash,
+                                         uint32_t capacity) {
+  Page* const grown = NewPage(heap, capacity, page->depth);
   grown->count = page->count;
   std::memcpy(grown->fingerprints(), page->fingerprints(), page->count);
   std::memcpy(static_cast<void*>(grown->records()), static_cast<const void*>(page->records()),
               page->count * sizeof(Record*));
-  std::free(page);
+  Free(heap, page);
   Link(grown, hash);
   return grown;
 }
@@ -212,40 +225,42 @@ bool SlotTable::MaySplit(const Page* page) const {
   return d->depth < kMaxDirectoryDepth && d->count >= (kRecordsPerEntry << (d->depth + 1));
 }
 
-void SlotTable::Insert(Record* record, uint64_t hash, const KeyHash& key_hash, Arrival arrival) {
-  if (root_ == 0) root_ = reinterpret_cast<uintptr_t>(NewPage(kFirstCapacity, 0));
+void SlotTable::Insert(RecordHeap& heap, Record* record, uint64_t hash, const KeyHash& key_hash,
+                       Arrival arrival) {
+  if (root_ == 0) root_ = reinterpret_cast<uintptr_t>(NewPage(heap, kFirstCapacity, 0));
   Page* page = PageOf(hash);
   // A split may leave all records on one side. Then the loop asks again, one level deeper.
   while (page->count == page->capacity) {
     if (MaySplit(page)) {
       const bool doubles = has_directory() && page->depth == directory()->depth;
-      Split(page, hash, key_hash);
-      if (doubles && arrival == Arrival::kSorted) SplitLargePages(key_hash);
+      Split(heap, page, hash, key_hash);
+      if (doubles && arrival == Arrival::kSorted) SplitLargePages(heap, key_hash);
       page = PageOf(hash);
     } else {
-      page = WithCapacity(page, hash, CapacityFor(page->count + 1));
+      page = WithCapacity(heap, page, hash, CapacityFor(page->count + 1));
     }
   }
   page->Add(record, hash);
   if (has_directory()) ++directory()->count;
 }
 
-void SlotTable::SplitLargePages(const KeyHash& key_hash) {
+void SlotTable::SplitLargePages(RecordHeap& heap, const KeyHash& key_hash) {
   const uint32_t depth = directory()->depth;
   for (size_t i = 0; i < size_t{1} << depth;) {
     Page* const page = directory()->pages()[i];
     if (page->count > kPageRecords && page->depth < depth) {
-      Split(page, uint64_t{i} << (64 - depth), key_hash);  // the loop looks at its lower half again
+      Split(heap, page, uint64_t{i} << (64 - depth),
+            key_hash);  // the loop looks at its lower half again
     } else {
       i += size_t{1} << (depth - page->depth);
     }
   }
 }
 
-void SlotTable::DoubleDirectory() {
+void SlotTable::DoubleDirectory(RecordHeap& heap) {
   if (!has_directory()) {
     Page* const page = reinterpret_cast<Page*>(root_);
-    Directory* const d = NewDirectory(1);
+    Directory* const d = NewDirectory(heap, 1);
     d->count = page->count;
     d->pages()[0] = page;
     d->pages()[1] = page;
@@ -253,38 +268,38 @@ void SlotTable::DoubleDirectory() {
     return;
   }
   Directory* const old = directory();
-  Directory* const d = NewDirectory(old->depth + 1);
+  Directory* const d = NewDirectory(heap, old->depth + 1);
   d->count = old->count;
   for (size_t i = 0; i < size_t{1} << old->depth; ++i) {
     d->pages()[2 * i] = old->pages()[i];
     d->pages()[2 * i + 1] = old->pages()[i];
   }
-  std::free(old);
+  Free(heap, old);
   root_ = reinterpret_cast<uintptr_t>(d) + 1;
 }
 
-void SlotTable::Split(Page* page, uint64_t hash, const KeyHash& key_hash) {
-  if (!has_directory() || page->depth == directory()->depth) DoubleDirectory();
+void SlotTable::Split(RecordHeap& heap, Page* page, uint64_t hash, const KeyHash& key_hash) {
+  if (!has_directory() || page->depth == directory()->depth) DoubleDirectory(heap);
   const uint32_t depth = page->depth + 1U;
   const uint64_t bit = uint64_t{1} << (64 - depth);
   uint32_t ones = 0;
   for (uint32_t i = 0; i < page->count; ++i) {
     if ((key_hash(page->records()[i]->key()) & bit) != 0) ++ones;
   }
-  Page* const low = NewPage(CapacityFor(page->count - ones + 1), depth);
-  Page* const high = NewPage(CapacityFor(ones + 1), depth);
+  Page* const low = NewPage(heap, CapacityFor(page->count - ones + 1), depth);
+  Page* const high = NewPage(heap, CapacityFor(ones + 1), depth);
   for (uint32_t i = 0; i < page->count; ++i) {
     Record* const record = page->records()[i];
     const uint64_t record_hash = key_hash(record->key());
     ((record_hash & bit) != 0 ? high : low)->Add(record, record_hash);
   }
-  std::free(page);
+  Free(heap, page);
   Link(low, hash & ~bit);
   Link(high, hash | bit);
   if (depth == directory()->depth) directory()->deepest += 2;
 }
 
-void SlotTable::Erase(Record** place, uint64_t hash, const KeyHash& key_hash) {
+void SlotTable::Erase(RecordHeap& heap, Record** place, uint64_t hash, const KeyHash& key_hash) {
   Page* const page = PageOf(hash);
   const auto i = static_cast<uint32_t>(place - page->records());
   KV_CHECK(i < page->count);
@@ -293,53 +308,54 @@ void SlotTable::Erase(Record** place, uint64_t hash, const KeyHash& key_hash) {
   page->fingerprints()[i] = page->fingerprints()[page->count];
   if (has_directory()) --directory()->count;
   if (size() == 0) {
-    Clear();
+    Clear(heap);
     return;
   }
-  Shrink(page, hash, key_hash);
+  Shrink(heap, page, hash, key_hash);
 }
 
-void SlotTable::Shrink(Page* page, uint64_t hash, const KeyHash& key_hash) {
-  while (page->depth > 0 && MergeWithBuddy(page, hash, key_hash)) page = PageOf(hash);
-  while (has_directory() && directory()->deepest == 0) HalveDirectory();
+void SlotTable::Shrink(RecordHeap& heap, Page* page, uint64_t hash, const KeyHash& key_hash) {
+  while (page->depth > 0 && MergeWithBuddy(heap, page, hash, key_hash)) page = PageOf(hash);
+  while (has_directory() && directory()->deepest == 0) HalveDirectory(heap);
   if (page->capacity > kFirstCapacity && page->count <= page->capacity / 2) {
     const uint32_t capacity = CapacityFor(page->count + 1);
-    if (capacity < page->capacity) WithCapacity(page, hash, capacity);
+    if (capacity < page->capacity) WithCapacity(heap, page, hash, capacity);
   }
 }
 
-bool SlotTable::MergeWithBuddy(Page* page, uint64_t hash, const KeyHash& key_hash) {
+bool SlotTable::MergeWithBuddy(RecordHeap& heap, Page* page, uint64_t hash,
+                               const KeyHash& key_hash) {
   const uint64_t bit = uint64_t{1} << (64 - page->depth);
   Page* const buddy = PageOf(hash ^ bit);
   if (buddy->depth != page->depth || page->count + buddy->count > kMergeRecords) return false;
   if (page->depth == directory()->depth) directory()->deepest -= 2;
-  Page* const merged = NewPage(CapacityFor(page->count + buddy->count + 1), page->depth - 1U);
+  Page* const merged = NewPage(heap, CapacityFor(page->count + buddy->count + 1), page->depth - 1U);
   for (const Page* from : {page, buddy}) {
     for (uint32_t i = 0; i < from->count; ++i) {
       merged->Add(from->records()[i], key_hash(from->records()[i]->key()));
     }
   }
-  std::free(page);
-  std::free(buddy);
+  Free(heap, page);
+  Free(heap, buddy);
   Link(merged, hash);
   return true;
 }
 
 // No page is as deep as the directory, so every second entry repeats the one before.
-void SlotTable::HalveDirectory() {
+void SlotTable::HalveDirectory(RecordHeap& heap) {
   Directory* const old = directory();
   if (old->depth == 1) {
     root_ = reinterpret_cast<uintptr_t>(old->pages()[0]);
-    std::free(old);
+    Free(heap, old);
     return;
   }
-  Directory* const d = NewDirectory(old->depth - 1);
+  Directory* const d = NewDirectory(heap, old->depth - 1);
   d->count = old->count;
   for (size_t i = 0; i < size_t{1} << d->depth; ++i) {
     d->pages()[i] = old->pages()[2 * i];
     if (d->pages()[i]->depth == d->depth) ++d->deepest;
   }
-  std::free(old);
+  Free(heap, old);
   root_ = reinterpret_cast<uintptr_t>(d) + 1;
 }
 

@@ -35,6 +35,7 @@
 
 #include "store/keyspace/limits.h"
 #include "store/keyspace/record.h"
+#include "store/tree/compaction_budget.h"
 
 namespace kvorum::store {
 
@@ -49,13 +50,13 @@ class KeyHash {
   uint64_t seed_;
 };
 
-// Owns its pages and directory, not the records.
+// Owns its pages and directory, not the records. The caller passes the same heap each time, and
+// leaves the table empty.
 class SlotTable {
  public:
   SlotTable() = default;
   SlotTable(const SlotTable&) = delete;
   SlotTable& operator=(const SlotTable&) = delete;
-  ~SlotTable() { Clear(); }
 
   // The place of the record of `key`, or nullptr. Valid until the next Insert or Erase. A new
   // record with the same key may be stored through it.
@@ -84,12 +85,15 @@ class SlotTable {
   // with the number of records, so for the first pages it is always too shallow, and pages that are
   // not touched again would stay large. With kSorted they are split when the directory doubles.
   enum class Arrival : uint8_t { kAny, kSorted };
-  void Insert(Record* record, uint64_t hash, const KeyHash& key_hash,
+  void Insert(RecordHeap& heap, Record* record, uint64_t hash, const KeyHash& key_hash,
               Arrival arrival = Arrival::kAny);
   // `place` comes from Find with the same hash. Does not free the record.
-  void Erase(Record** place, uint64_t hash, const KeyHash& key_hash);
+  void Erase(RecordHeap& heap, Record** place, uint64_t hash, const KeyHash& key_hash);
   // Forgets all records, without freeing them.
-  void Clear();
+  void Clear(RecordHeap& heap);
+  // Moves the directory and the page with `hash` out of draining slabs. Returns the places of that
+  // page's records. The table must not be empty.
+  std::span<Record*> CompactPage(RecordHeap& heap, uint64_t hash, CompactionBudget& budget);
   void Swap(SlotTable& other) { std::swap(root_, other.root_); }
 
   [[nodiscard]] bool empty() const { return root_ == 0; }
@@ -141,11 +145,18 @@ class SlotTable {
     uint32_t depth;    // at least 1
     uint32_t deepest;  // pages as deep as the directory
     uint64_t count;    // records
+    static size_t BytesFor(uint32_t depth) { return sizeof(Directory) + (sizeof(Page*) << depth); }
     Page** pages() { return reinterpret_cast<Page**>(this + 1); }
   };
 
-  static Page* NewPage(uint32_t capacity, uint32_t depth);
-  static Directory* NewDirectory(uint32_t depth);
+  static Page* NewPage(RecordHeap& heap, uint32_t capacity, uint32_t depth);
+  static Directory* NewDirectory(RecordHeap& heap, uint32_t depth);
+  static void Free(RecordHeap& heap, Page* page) {
+    heap.Free(page, Page::BytesFor(page->capacity));
+  }
+  static void Free(RecordHeap& heap, Directory* directory) {
+    heap.Free(directory, Directory::BytesFor(directory->depth));
+  }
   static uint8_t Fingerprint(uint64_t hash) { return static_cast<uint8_t>(hash); }
 
   [[nodiscard]] bool has_directory() const { return (root_ & 1) != 0; }
@@ -157,14 +168,14 @@ class SlotTable {
   }
   // Makes each directory entry that `page` covers point at `page`.
   void Link(Page* page, uint64_t hash);
-  Page* WithCapacity(Page* page, uint64_t hash, uint32_t capacity);
+  Page* WithCapacity(RecordHeap& heap, Page* page, uint64_t hash, uint32_t capacity);
   [[nodiscard]] bool MaySplit(const Page* page) const;
-  void Split(Page* page, uint64_t hash, const KeyHash& key_hash);
-  void DoubleDirectory();
-  void SplitLargePages(const KeyHash& key_hash);
-  void Shrink(Page* page, uint64_t hash, const KeyHash& key_hash);
-  bool MergeWithBuddy(Page* page, uint64_t hash, const KeyHash& key_hash);
-  void HalveDirectory();
+  void Split(RecordHeap& heap, Page* page, uint64_t hash, const KeyHash& key_hash);
+  void DoubleDirectory(RecordHeap& heap);
+  void SplitLargePages(RecordHeap& heap, const KeyHash& key_hash);
+  void Shrink(RecordHeap& heap, Page* page, uint64_t hash, const KeyHash& key_hash);
+  bool MergeWithBuddy(RecordHeap& heap, Page* page, uint64_t hash, const KeyHash& key_hash);
+  void HalveDirectory(RecordHeap& heap);
 
   uintptr_t root_ = 0;  // null, Page*, or Directory* + 1
 };

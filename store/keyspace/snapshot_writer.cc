@@ -21,6 +21,7 @@ static_assert(kMaxAbortedInARow < Record::kEpochs - 1);
 constexpr size_t kWholeCollectionBytes = size_t{16} << 10;
 // A smaller string is written at once.
 constexpr size_t kWholeStringBytes = size_t{64} << 10;
+static_assert(kWholeStringBytes > RecordHeap::kMostSlabBytes, "a borrowed string must not move");
 // With its terminator, a piece is just large enough for jemalloc's arena of huge blocks. So it can
 // use the address space that was reserved with the string, which matters under RLIMIT_DATA.
 constexpr size_t kStringPieceBytes = (size_t{8} << 20) - 1;

@@ -76,6 +76,9 @@ class SnapshotWriter {
   // Whether the walk still needs a database that was dropped from the keyspace.
   [[nodiscard]] bool Holds(const Database& database) const;
 
+  // Whether the next steps will free records or old content of collections.
+  [[nodiscard]] bool holds_removed_data() const { return !removed_.empty() || !held_.empty(); }
+
   // Call it right after Begin. Adds a frame without a body.
   void Mark(SnapshotKind kind) { AppendSnapshotMark(side_, kind); }
   template <class State>

@@ -73,6 +73,7 @@ class ListValue final : public CollectionOf<ListValue> {
   }
   void ShareTo(ListValue& copy);
   void FreeTrees() { elements_.Free(heap()); }
+  [[nodiscard]] TreeList trees() override { return {&elements_}; }
 
  private:
   // MayGrow: before `bytes` of text are added. MayShrink: after a removal.

@@ -68,6 +68,7 @@ class SetValue final : public CollectionOf<SetValue> {
   }
   void ShareTo(SetValue& copy);
   void FreeTrees() { members_.Free(heap()); }
+  [[nodiscard]] TreeList trees() override { return {members_.tree_to_compact()}; }
 
  private:
   friend class SetBuilder;

@@ -67,6 +67,7 @@ class ProducerIds {
   [[nodiscard]] ProducerIds Share(RecordHeap& heap);
   // Forgets all ids.
   void Free(RecordHeap& heap);
+  [[nodiscard]] std::array<PackedTree, 3>& trees_to_compact() { return trees_; }
 
  private:
   // Each tree has all items, in an order of its own.

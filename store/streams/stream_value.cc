@@ -201,6 +201,12 @@ void StreamValue::ShareTo(StreamValue& copy) {
   copy.last_number_ = last_number_;
 }
 
+Collection::TreeList StreamValue::trees() {
+  TreeList all{&entries_, &groups_, &consumers_, &pending_, &owned_, &idle_};
+  for (PackedTree& tree : producer_ids_.trees_to_compact()) all.push_back(&tree);
+  return all;
+}
+
 void StreamValue::FreeTrees() {
   for (PackedTree* const tree : {&entries_, &groups_, &consumers_, &pending_, &owned_, &idle_}) {
     tree->Free(heap());

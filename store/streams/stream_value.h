@@ -181,6 +181,7 @@ class StreamValue final : public CollectionOf<StreamValue> {
   }
   void ShareTo(StreamValue& copy);
   void FreeTrees();
+  [[nodiscard]] TreeList trees() override;
 
  private:
   static constexpr size_t kTrees = 5;

@@ -16,6 +16,8 @@
 // and a line in store/types.cc.
 #pragma once
 
+#include <absl/container/inlined_vector.h>
+
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -71,6 +73,15 @@ class Collection {
   virtual Collection* Share() = 0;
   // Ends this collection. A large one is freed in slices.
   virtual void Free() = 0;
+
+  // --- Compaction. Each block of a collection that is no node of a tree holds one of its trees.
+  using TreeList = absl::InlinedVector<PackedTree*, 9>;
+  [[nodiscard]] virtual TreeList trees() = 0;
+  // The next element to look at. It stays valid, but not exact, while the content changes.
+  struct Progress {
+    size_t tree = 0;
+    size_t rank = 0;
+  };
 
   // --- Snapshots. Saves the content in parts. Each call appends a part of about `budget` bytes,
   // and returns the `from` of the next call. The first `from` is 0; kSaved means that this was the

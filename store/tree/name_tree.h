@@ -38,6 +38,7 @@ class NameTree {
   NameTree(const PackedTree& tree, bool hashed) : tree_(tree), hashed_(hashed) {}
 
   [[nodiscard]] const PackedTree& tree() const { return tree_; }
+  [[nodiscard]] PackedTree* tree_to_compact() { return &tree_; }
   [[nodiscard]] bool hashed() const { return hashed_; }
   [[nodiscard]] size_t size() const { return tree_.size(); }
   [[nodiscard]] bool empty() const { return tree_.empty(); }

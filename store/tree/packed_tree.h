@@ -50,6 +50,7 @@
 #include <string_view>
 
 #include "base/prefetch.h"
+#include "store/tree/compaction_budget.h"
 #include "store/tree/record_heap.h"
 
 namespace kvorum::store {
@@ -63,8 +64,8 @@ class PackedTree {
 
   // The size limit of a leaf with several elements, its header included. It is the largest block
   // that the record heap allocates to the byte.
-  static constexpr size_t kLeafBytes = RecordHeap::kMostSlabBytes;
-  // Children of an inner node. It then has 1528 bytes, just below a size of the general allocator.
+  static constexpr size_t kLeafBytes = block_sizes::kMostFineBytes;
+  // Children of an inner node. It then has 1528 bytes.
   static constexpr size_t kFanout = 63;
   static constexpr size_t kMaxHeight = 12;
   static constexpr size_t kMaxElementBytes = size_t{1} << 31;
@@ -139,6 +140,9 @@ class PackedTree {
   void Free(RecordHeap& heap);
   // Frees about `budget` nodes of trees that were given back. True: there are more.
   static bool FreeSome(RecordHeap& heap, size_t budget);
+  // Moves nodes out of draining slabs: those above element number `rank`, and the leaves of its
+  // parent. `rank` moves on behind them. True: that was the end of the tree.
+  bool CompactSome(RecordHeap& heap, size_t& rank, CompactionBudget& budget);
 
   // Equal for equal contents, whatever the nodes look like. For a sorted tree it is the sum of the
   // elements' hashes, O(1). For a sequence it is a polynomial of them, and only nodes that have
@@ -259,6 +263,11 @@ class PackedTree {
   // Adds an owner to `node`, or returns a copy if the count of owners is full.
   static Node* AddOwner(RecordHeap& heap, Node* node, size_t height);
   static Node* Copy(RecordHeap& heap, Node* node, size_t height);
+  static size_t BytesOf(const Node& node, size_t height) {
+    return height == 0 ? sizeof(Node) + node.size : InnerBytes(node.size);
+  }
+  // `link` belongs to this tree alone. Afterwards its node does, too, and lies in another block.
+  static void Relocate(RecordHeap& heap, Node*& link, size_t height, CompactionBudget& budget);
   // Takes away one owner. The last one frees the leaf.
   void ReleaseLeaf(RecordHeap& heap, Node* leaf);
   void FreeInner(RecordHeap& heap, Inner* node);

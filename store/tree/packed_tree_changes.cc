@@ -177,7 +177,7 @@ PackedTree::Node* PackedTree::AddOwner(RecordHeap& heap, Node* node, size_t heig
 }
 
 PackedTree::Node* PackedTree::Copy(RecordHeap& heap, Node* node, size_t height) {
-  const size_t bytes = height == 0 ? sizeof(Node) + node->size : InnerBytes(node->size);
+  const size_t bytes = BytesOf(*node, height);
   auto* const copy = static_cast<Node*>(heap.Allocate(bytes));
   std::memcpy(static_cast<void*>(copy), node, bytes);
   copy->owners = 1;
@@ -507,7 +507,12 @@ PackedTree PackedTree::Share(RecordHeap& heap) {
 void PackedTree::Free(RecordHeap& heap) {
   std::vector<RecordHeap::Waiting>& waiting = heap.waiting();
   const size_t before = waiting.size();
-  if (root_ != nullptr) waiting.push_back({root_, height_});
+  // A root that waits would make the other owner copy its nodes at the next change.
+  if (root_ != nullptr && root_->owners > 1) {
+    --root_->owners;
+  } else if (root_ != nullptr) {
+    waiting.push_back({root_, height_});
+  }
   // Nodes are freed from the back. When only those are left that waited before, this tree is freed.
   while (bytes_ <= kFreeAtOnceBytes && waiting.size() > before) FreeSome(heap, 1);
   *this = {};
@@ -531,6 +536,47 @@ bool PackedTree::FreeSome(RecordHeap& heap, size_t budget) {
     heap.Free(inner, InnerBytes(inner->size));
   }
   return !waiting.empty();
+}
+
+void PackedTree::Relocate(RecordHeap& heap, Node*& link, size_t height, CompactionBudget& budget) {
+  const size_t bytes = BytesOf(*link, height);
+  budget.Moved(bytes);
+  if (link->owners == 1) {
+    link = static_cast<Node*>(heap.Resize(link, bytes, bytes));
+  } else {
+    --link->owners;
+    link = Copy(heap, link, height);
+  }
+}
+
+bool PackedTree::CompactSome(RecordHeap& heap, size_t& rank, CompactionBudget& budget) {
+  const auto drains = [&heap](const Node* node) { return heap.IsDraining(node); };
+  if (height_ == 0) {
+    if (root_ != nullptr && drains(root_)) Relocate(heap, root_, 0, budget);
+    return true;
+  }
+  Cursor cursor = At(rank);
+  const std::span<Step> path = std::span(cursor.path_).first(height_);
+  const auto leaves = [&] {
+    return std::span(path.back().node->children(), path.back().node->count);
+  };
+  budget.Visited(path.size() + leaves().size() / 4);
+  if (std::ranges::any_of(path, drains, &Step::node) || std::ranges::any_of(leaves(), drains)) {
+    OwnPath(heap, cursor);
+    Node** link = &root_;
+    for (size_t level = 0; level < path.size(); ++level) {
+      if (drains(*link)) Relocate(heap, *link, height_ - level, budget);
+      path[level].node = static_cast<Inner*>(*link);
+      link = &path[level].node->children()[path[level].index];
+    }
+    for (Node*& leaf : leaves()) {
+      if (drains(leaf)) Relocate(heap, leaf, 0, budget);
+    }
+  }
+  path.back().index = path.back().node->count;
+  cursor.index_ = 0;
+  rank = RankOf(cursor);
+  return rank == size();
 }
 
 }  // namespace kvorum::store

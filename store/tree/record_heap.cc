@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "store/tree/record_heap.h"
 
-#include <sys/mman.h>
-
 #include <algorithm>
 #include <bit>
 #include <cstdlib>
@@ -24,23 +22,23 @@ namespace kvorum::store {
 
 namespace {
 
-constexpr size_t kSlabBytes = size_t{256} << 10;
-constexpr size_t kChunkBytes = size_t{2} << 20;
-constexpr size_t kChunkSlabs = kChunkBytes / kSlabBytes;
+using block_sizes::kSlabBytes;
 
-void* AlignedOrEnd(size_t bytes) {
-  return AllocateOrEnd([&] { return std::aligned_alloc(bytes, bytes); });
-}
-
-// jemalloc has four size classes for each power of two.
-size_t RoundingOf(size_t bytes) {
-  if (bytes <= RecordHeap::kMostSlabBytes) return 0;
+// jemalloc has four size classes for each power of two, and adds a page to each large block.
+size_t RoundingOfLarge(size_t bytes) {
+  constexpr size_t kPageBytes = 4096;
   const size_t step = std::bit_floor(bytes) / 4;
-  return (0 - bytes) & (step - 1);
+  return ((0 - bytes) & (step - 1)) + kPageBytes;
 }
 
-// If the system refuses, the memory has small pages.
-void AskForHugePage(void* chunk) { (void)madvise(chunk, kChunkBytes, MADV_HUGEPAGE); }
+size_t RoundingOf(size_t bytes) {
+  if (bytes <= block_sizes::kMostFineBytes) [[likely]]
+    return 0;
+  if (bytes > RecordHeap::kMostSlabBytes) return RoundingOfLarge(bytes);
+  return block_sizes::kBytes[block_sizes::ClassOf(bytes)] - bytes;
+}
+
+size_t BlocksInSlab(size_t size) { return block_sizes::kSlabRoom / block_sizes::kBytes[size]; }
 
 }  // namespace
 
@@ -49,26 +47,19 @@ struct RecordHeap::Slab {
   Slab* previous = nullptr;
   void* freed = nullptr;  // each block links to the one that was freed before it
   uint32_t used = 0;      // blocks in use
-  uint32_t untouched = sizeof(Slab);
+  uint32_t untouched = block_sizes::kSlabHeaderBytes;
   RecordHeap* heap = nullptr;
-  Slab* chunk = nullptr;  // the first slab of its chunk; null: it stands alone
-  // For the first slab of a chunk: how many slabs are in use, and the chunk's place in the heap's
-  // list.
-  uint32_t chunk_used = 0;
-  uint32_t chunk_at = 0;
+  SlabPool::Number number = 0;
+  uint8_t size = 0;  // the class
+  bool drains = false;
 
-  static Slab* Make(void* place, Slab* chunk) {
-    auto* const slab = new (place) Slab();
-    slab->chunk = chunk;
-    ASAN_POISON_MEMORY_REGION(slab + 1, kSlabBytes - sizeof(Slab));
-    return slab;
-  }
   static Slab* Of(const void* block) {
     return reinterpret_cast<Slab*>(reinterpret_cast<uintptr_t>(block) & ~(kSlabBytes - 1));
   }
   [[nodiscard]] bool HasRoom(size_t bytes) const {
     return freed != nullptr || untouched + bytes <= kSlabBytes;
   }
+  [[nodiscard]] bool HasRoom() const { return HasRoom(block_sizes::kBytes[size]); }
 
   // Under ASan, free blocks must not be touched.
   void* Take(size_t bytes) {
@@ -95,91 +86,35 @@ struct RecordHeap::Slab {
 
 RecordHeap& RecordHeap::Of(const void* place) { return *Slab::Of(place)->heap; }
 
-RecordHeap::~RecordHeap() {
-  KV_CHECK(blocks_ == 0);
-  for (size_t size = 1; size < with_room_.size(); ++size) {
-    Slab* const slab = with_room_[size];
-    if (slab == nullptr) continue;
-    KV_CHECK(slab->next == nullptr);
-    Release(slab);
-  }
-  if (unused_ > 0) FreeChunk(with_room_[kUnused]->chunk);
-  KV_CHECK(unused_ == 0 && slabs_ == 0);
-}
+RecordHeap::~RecordHeap() { KV_CHECK(blocks_ == 0); }
 
 RecordHeap::Slab* RecordHeap::NewSlab(size_t size) {
-  Slab* slab = nullptr;
-  if (unused_ == 0 && SlabBytes() < kChunksFromBytes) {
-    slab = Slab::Make(AlignedOrEnd(kSlabBytes), nullptr);
-  } else {
-    if (unused_ == 0) AddChunk();
-    slab = with_room_[kUnused];
-    Unlink(slab, kUnused);
-    --unused_;
-    ++slab->chunk->chunk_used;
-  }
-  slab->heap = this;
-  ++slabs_;
-  Link(slab, size);
+  static_assert(sizeof(Slab) <= block_sizes::kSlabHeaderBytes);
+  const SlabPool::Number number = pool_.Take();
+  auto* const slab = new (pool_.PlaceOf(number))
+      Slab{.heap = this, .number = number, .size = static_cast<uint8_t>(size)};
+  ASAN_POISON_MEMORY_REGION(slab + 1, kSlabBytes - sizeof(Slab));
+  ++sizes_[size].slabs;
+  Link(slab);
   return slab;
 }
 
 void RecordHeap::Release(Slab* slab) {
-  --slabs_;
-  if (slab->chunk == nullptr) {
-    ASAN_UNPOISON_MEMORY_REGION(slab, kSlabBytes);
-    std::free(slab);
-    return;
-  }
-  slab->freed = nullptr;
-  slab->untouched = sizeof(Slab);
-  Link(slab, kUnused);
-  ++unused_;
-  // The last chunk with unused slabs stays. Otherwise a heap near its edge would free and allocate
-  // it again and again.
-  if (--slab->chunk->chunk_used == 0 && unused_ > kChunkSlabs) FreeChunk(slab->chunk);
+  slab->drains ? SetDraining(slab, false) : Unlink(slab);
+  --sizes_[slab->size].slabs;
+  pool_.GiveBack(slab->number);
 }
 
-void RecordHeap::AddChunk() {
-  char* const place = static_cast<char*>(AlignedOrEnd(kChunkBytes));
-  // Ask before the first byte is touched: a huge page cannot replace a small one later.
-  if (want_huge_pages_) AskForHugePage(place);
-  auto* const chunk = reinterpret_cast<Slab*>(place);
-  for (size_t at = 0; at < kChunkBytes; at += kSlabBytes) {
-    Link(Slab::Make(place + at, chunk), kUnused);
-  }
-  unused_ += kChunkSlabs;
-  chunk->chunk_at = static_cast<uint32_t>(chunks_.size());
-  chunks_.push_back(chunk);
-}
-
-void RecordHeap::WantHugePages() {
-  want_huge_pages_ = true;
-  for (Slab* const chunk : chunks_) AskForHugePage(chunk);
-}
-
-// All slabs of the chunk must be unused.
-void RecordHeap::FreeChunk(Slab* chunk) {
-  for (size_t at = 0; at < kChunkBytes; at += kSlabBytes) {
-    Unlink(reinterpret_cast<Slab*>(reinterpret_cast<char*>(chunk) + at), kUnused);
-  }
-  unused_ -= kChunkSlabs;
-  chunks_.back()->chunk_at = chunk->chunk_at;
-  chunks_[chunk->chunk_at] = chunks_.back();
-  chunks_.pop_back();
-  ASAN_UNPOISON_MEMORY_REGION(chunk, kChunkBytes);
-  std::free(chunk);
-}
-
-void RecordHeap::Link(Slab* slab, size_t size) {
+void RecordHeap::Link(Slab* slab) {
+  Slab*& first = sizes_[slab->size].with_room;
   slab->previous = nullptr;
-  slab->next = with_room_[size];
-  if (slab->next != nullptr) slab->next->previous = slab;
-  with_room_[size] = slab;
+  slab->next = first;
+  if (first != nullptr) first->previous = slab;
+  first = slab;
 }
 
-void RecordHeap::Unlink(Slab* slab, size_t size) {
-  (slab->previous != nullptr ? slab->previous->next : with_room_[size]) = slab->next;
+void RecordHeap::Unlink(Slab* slab) {
+  (slab->previous != nullptr ? slab->previous->next : sizes_[slab->size].with_room) = slab->next;
   if (slab->next != nullptr) slab->next->previous = slab->previous;
 }
 
@@ -188,10 +123,11 @@ void* RecordHeap::Allocate(size_t bytes) {
   rounding_bytes_ += RoundingOf(bytes);
   ++blocks_;
   if (bytes > kMostSlabBytes) return AllocateOrEnd([&] { return std::malloc(bytes); });
-  const size_t size = SizeOf(bytes);
-  Slab* const slab = with_room_[size] != nullptr ? with_room_[size] : NewSlab(size);
-  void* const block = slab->Take(size * kStep);
-  if (!slab->HasRoom(size * kStep)) Unlink(slab, size);
+  const size_t size = block_sizes::ClassOf(bytes);
+  ++sizes_[size].blocks;
+  Slab* const slab = sizes_[size].with_room != nullptr ? sizes_[size].with_room : NewSlab(size);
+  void* const block = slab->Take(block_sizes::kBytes[size]);
+  if (!slab->HasRoom(block_sizes::kBytes[size])) Unlink(slab);
   return block;
 }
 
@@ -203,14 +139,15 @@ void RecordHeap::Free(void* place, size_t bytes) {
     std::free(place);
     return;
   }
-  const size_t size = SizeOf(bytes);
+  const size_t size = block_sizes::ClassOf(bytes);
+  --sizes_[size].blocks;
+  ++frees_;
   Slab* const slab = Slab::Of(place);
-  if (!slab->HasRoom(size * kStep)) Link(slab, size);
-  slab->GiveBack(place, size * kStep);
+  if (!slab->HasRoom(block_sizes::kBytes[size]) && !slab->drains) Link(slab);
+  slab->GiveBack(place, block_sizes::kBytes[size]);
+  if (slab->used > 0) return;
   const bool alone = slab->previous == nullptr && slab->next == nullptr;
-  if (slab->used > 0 || alone) return;
-  Unlink(slab, size);
-  Release(slab);
+  if (slab->drains || !alone) Release(slab);
 }
 
 void* RecordHeap::Resize(void* place, size_t bytes, size_t new_bytes) {
@@ -225,6 +162,58 @@ void* RecordHeap::Resize(void* place, size_t bytes, size_t new_bytes) {
   return resized;
 }
 
-size_t RecordHeap::SlabBytes() const { return slabs_ * kSlabBytes; }
+// ---- compaction ---------------------------------------------------------------------------------
+
+// A size keeps one slab without blocks, as in Free.
+size_t RecordHeap::NeededSlabs(size_t size) const {
+  return (std::max<size_t>(sizes_[size].blocks, 1) - 1) / BlocksInSlab(size) + 1;
+}
+
+size_t RecordHeap::SurplusSlabs() const {
+  size_t surplus = 0;
+  for (size_t size = 0; size < sizes_.size(); ++size) {
+    if (sizes_[size].slabs > 1) surplus += sizes_[size].slabs - NeededSlabs(size);
+  }
+  return surplus;
+}
+
+RecordHeap::Slab* RecordHeap::InUse(SlabPool::Number number) const {
+  return pool_.IsInUse(number) ? Slab::Of(pool_.PlaceOf(number)) : nullptr;
+}
+
+void RecordHeap::DrainIfSurplus(SlabPool::Number number, size_t quarters) {
+  const Slab* const slab = InUse(number);
+  if (slab == nullptr || !slab->HasRoom()) return;
+  const Size& size = sizes_[slab->size];
+  const bool is_sparse = 4 * size_t{slab->used} <= quarters * BlocksInSlab(slab->size);
+  if (is_sparse && size.slabs - size.draining > NeededSlabs(slab->size)) Drain(number);
+}
+
+void RecordHeap::Drain(SlabPool::Number number) {
+  Slab* const slab = InUse(number);
+  if (slab == nullptr || slab->drains) return;
+  if (slab->used == 0) return Release(slab);
+  if (slab->HasRoom()) Unlink(slab);
+  SetDraining(slab, true);
+}
+
+void RecordHeap::Reopen(SlabPool::Number number) {
+  if (!pool_.IsInUse(number) || !IsDraining(pool_.PlaceOf(number))) return;
+  Slab* const slab = InUse(number);
+  SetDraining(slab, false);
+  if (slab->HasRoom()) Link(slab);
+}
+
+void RecordHeap::SetDraining(Slab* slab, bool drains) {
+  const uintptr_t address = reinterpret_cast<uintptr_t>(slab) / kSlabBytes;
+  slab->drains = drains;
+  if (drains) {
+    draining_.insert(address);
+    ++sizes_[slab->size].draining;
+  } else {
+    draining_.erase(address);
+    --sizes_[slab->size].draining;
+  }
+}
 
 }  // namespace kvorum::store

@@ -1,33 +1,36 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The memory of a keyspace's records. A general allocator has blocks of 80 and 96 bytes and nothing
-// between, so a record of 88 bytes would waste a tenth. Here sizes differ by eight bytes.
+// The memory of a keyspace's records, tables and indexes. A general allocator has blocks of 80 and
+// 96 bytes and nothing between, so a record of 88 bytes would waste a tenth. And it cannot say
+// which blocks must move so that its memory becomes free.
 //
-// After Bonwick, "The Slab Allocator" (1994). Blocks of one size fill slabs of 256 KiB, aligned so
-// that a block's address tells its slab. Slabs with room are in a list for each size. A slab
+// After Bonwick, "The Slab Allocator" (1994). Blocks of one size (store/tree/block_sizes.h) fill
+// slabs of 256 KiB (store/tree/slab_pool.h). Slabs with room are in a list for each size. A slab
 // without blocks is given back, unless it is the only one of its size with room. Larger blocks than
 // kMostSlabBytes come from the general allocator.
 //
-// A large heap takes its slabs from chunks of 2 MiB, and may ask for huge pages there. A record
-// that is found by its hash also misses the processor's address cache. The walk through page tables
-// costs as much as the record itself, on a virtual machine through the host's, too. A small heap
-// does without chunks: they would only make it larger, because each size of record has a slab of
-// its own.
-//
 //   slab | size, blocks in use, ... | block | block | freed, links | ... | never used yet |
+//
+// A slab may *drain*: nothing is allocated from it, and store/keyspace/compactor.h moves its blocks
+// away. Only so many slabs of a size drain that their blocks fit into the others.
 #pragma once
+
+#include <absl/container/flat_hash_set.h>
 
 #include <array>
 #include <cstddef>
 #include <cstdint>
 #include <vector>
 
+#include "store/tree/block_sizes.h"
+#include "store/tree/slab_pool.h"
+
 namespace kvorum::store {
 
 // One thread at a time. The heap may be handed over with all its blocks, as a loaded snapshot is.
 class RecordHeap {
  public:
-  static constexpr size_t kMostSlabBytes = 512;
+  static constexpr size_t kMostSlabBytes = block_sizes::kMostBytes;
 
   RecordHeap() = default;
   RecordHeap(const RecordHeap&) = delete;
@@ -45,11 +48,6 @@ class RecordHeap {
   // Like realloc.
   void* Resize(void* place, size_t bytes, size_t new_bytes);
 
-  // From now on the heap asks for huge pages. For existing chunks the system makes them when it has
-  // time. Do not call it while a snapshot is loaded, because that needs memory at once: a virtual
-  // machine may have to ask its host for each whole page (docs/decisions/0001-keyspace.md).
-  void WantHugePages();
-
   // Nodes of trees that were given back and wait to be freed (PackedTree::FreeSome). They are here
   // because the code that gives a value back has its heap at hand. Must be empty at the end.
   struct Waiting {
@@ -60,44 +58,77 @@ class RecordHeap {
 
   // The bytes of all blocks in use, as they were asked for.
   [[nodiscard]] size_t bytes() const { return bytes_; }
-  // About how much the general allocator adds to the large ones among them.
+  // About how much more the blocks above 512 bytes take.
   [[nodiscard]] size_t rounding_bytes() const { return rounding_bytes_; }
-
   // The bytes of all slabs that have blocks or had some just now.
-  [[nodiscard]] size_t SlabBytes() const;
-  // From this size on the heap uses chunks.
-  static constexpr size_t kChunksFromBytes = size_t{64} << 20;
+  [[nodiscard]] size_t SlabBytes() const { return pool_.in_use() * block_sizes::kSlabBytes; }
+
+  // --- Compaction.
+  [[nodiscard]] SlabPool& pool() { return pool_; }
+  [[nodiscard]] const SlabPool& pool() const { return pool_; }
+  // So many blocks of slabs were freed since the start.
+  [[nodiscard]] uint64_t frees() const { return frees_; }
+  // So many slabs would become unused if all blocks were packed.
+  [[nodiscard]] size_t SurplusSlabs() const;
+  // Lets the slab drain if it is in use, has room, is at most `quarters` full, and its size has
+  // slabs to spare.
+  void DrainIfSurplus(SlabPool::Number number, size_t quarters);
+  // For tests: the same without any condition but the first.
+  void Drain(SlabPool::Number number);
+  // The slab no longer drains, if it did.
+  void Reopen(SlabPool::Number number);
+  [[nodiscard]] size_t draining_slabs() const { return draining_.size(); }
+  // `place` is any byte of any block. The block is not read.
+  [[nodiscard]] bool IsDraining(const void* place) const {
+    return draining_.contains(reinterpret_cast<uintptr_t>(place) / block_sizes::kSlabBytes);
+  }
 
  private:
   struct Slab;
-
-  static constexpr size_t kStep = 8;
-  static constexpr size_t kSizes = kMostSlabBytes / kStep + 1;
-
-  // Sizes are counted in steps. An empty block takes a step, too, because it needs an address of
-  // its own.
-  static constexpr size_t SizeOf(size_t bytes) {
-    return bytes == 0 ? 1 : (bytes + kStep - 1) / kStep;
-  }
-  // In place of a size: slabs of chunks that are not in use.
-  static constexpr size_t kUnused = 0;
+  struct Size {
+    Slab* with_room = nullptr;
+    size_t blocks = 0;
+    uint32_t slabs = 0;
+    uint32_t draining = 0;  // of these
+  };
 
   Slab* NewSlab(size_t size);
   void Release(Slab* slab);
-  void AddChunk();
-  void FreeChunk(Slab* chunk);
-  void Link(Slab* slab, size_t size);
-  void Unlink(Slab* slab, size_t size);
+  [[nodiscard]] Slab* InUse(SlabPool::Number number) const;
+  [[nodiscard]] size_t NeededSlabs(size_t size) const;
+  void SetDraining(Slab* slab, bool drains);
+  void Link(Slab* slab);
+  void Unlink(Slab* slab);
 
-  std::array<Slab*, kSizes> with_room_{};
-  size_t slabs_ = 0;           // not the unused ones
-  size_t unused_ = 0;          // slabs
-  std::vector<Slab*> chunks_;  // by their first slabs
-  std::vector<Waiting> waiting_;
-  bool want_huge_pages_ = false;
+  std::array<Size, block_sizes::kClasses> sizes_{};
   size_t blocks_ = 0;  // blocks in use, large ones included
   size_t bytes_ = 0;
   size_t rounding_bytes_ = 0;
+  uint64_t frees_ = 0;
+  SlabPool pool_;
+  absl::flat_hash_set<uintptr_t> draining_;  // addresses, in units of slabs
+  std::vector<Waiting> waiting_;
+};
+
+// For containers whose nodes lie in a RecordHeap.
+template <class T>
+class HeapAllocator {
+ public:
+  using value_type = T;
+
+  explicit HeapAllocator(RecordHeap& heap) : heap_(&heap) {}
+  template <class Other>
+  explicit(false) HeapAllocator(const HeapAllocator<Other>& other) : heap_(&other.heap()) {}
+
+  // NOLINTBEGIN(readability-identifier-naming): the standard names these.
+  T* allocate(size_t count) { return static_cast<T*>(heap_->Allocate(count * sizeof(T))); }
+  void deallocate(T* place, size_t count) { heap_->Free(place, count * sizeof(T)); }
+  // NOLINTEND(readability-identifier-naming)
+  [[nodiscard]] RecordHeap& heap() const { return *heap_; }
+  friend bool operator==(HeapAllocator, HeapAllocator) = default;
+
+ private:
+  RecordHeap* heap_;
 };
 
 }  // namespace kvorum::store

@@ -59,6 +59,7 @@ class ScoreIndex {
     return shared;
   }
   void Free(RecordHeap& heap) { tree_.Free(heap); }
+  [[nodiscard]] PackedTree* tree_to_compact() { return &tree_; }
 
  private:
   static constexpr size_t kHeadBytes = 8;

@@ -99,6 +99,10 @@ class ZsetValue final : public CollectionOf<ZsetValue> {
   }
   void ShareTo(ZsetValue& copy);
   void FreeTrees();
+  [[nodiscard]] TreeList trees() override {
+    return index_ == nullptr ? TreeList{&elements_}
+                             : TreeList{&elements_, index_->tree_to_compact()};
+  }
 
   // For tests: ends the process if index and elements disagree. O(n log n).
   void CheckInvariants() const;

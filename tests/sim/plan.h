@@ -100,6 +100,8 @@ struct Plan {
 
   // A cache that is full: there is room for half of the keys.
   bool full_cache = false;
+  // Now and then, each node moves all its blocks. So little data would never be defragmented.
+  bool defragments = false;
 
   // The release of all nodes at first. With `upgrades` each start of a process may bring another
   // one: a newer one, or an older one in place of one that is held back. Healed nodes are new.

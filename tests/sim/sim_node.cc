@@ -417,6 +417,7 @@ void SimNode::BeginTurn(uint64_t life) {
   for (const auto& input : inputs) input();
   process.node->SocketsDrained();
   const Plan& plan = world_.plan();
+  if (plan.defragments && turn_rng_.OneIn(1, 200)) process.node->machine().MoveEverything();
   const bool interrupted = turn_rng_.OneIn(static_cast<uint64_t>(plan.long_turns_per_mille), 1000);
   const Micros most = interrupted ? plan.long_turn_most_us : plan.turn_most_us;
   world_.events().After(turn_rng_.Between(kShortestTurnUs, std::max(most, kShortestTurnUs)),

@@ -8,6 +8,7 @@ kvorum_test(store_test
     algebra_test.cc
     bad_inputs_test.cc
     command_test.cc
+    compactor_test.cc
     decimal_test.cc
     digest_test.cc
     dump_test.cc

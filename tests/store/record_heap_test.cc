@@ -40,7 +40,9 @@ TEST(RecordHeap, BlocksAreAlignedAndDoNotTouch) {
       // Phases of growth and decay, so that slabs are filled, emptied, given back and made again.
       const bool grow = (step / 4000) % 2 == 0;
       if (blocks.empty() || rng.OneIn(grow ? 3 : 1, 4)) {
-        const size_t bytes = rng.Below(seed % 2 == 0 ? 100 : 2 * RecordHeap::kMostSlabBytes);
+        const size_t bytes = rng.Below(seed % 2 == 0      ? 100
+                                       : rng.OneIn(1, 50) ? 2 * RecordHeap::kMostSlabBytes
+                                                          : 1024);
         auto* const place = static_cast<char*>(heap.Allocate(bytes));
         ASSERT_EQ(reinterpret_cast<uintptr_t>(place) % 8, 0U);
         blocks.push_back({place, bytes, static_cast<char>(rng.Below(256))});
@@ -72,8 +74,23 @@ TEST(RecordHeap, SizesDifferByEightBytes) {
   RecordHeap heap;
   std::vector<void*> blocks;
   while (heap.SlabBytes() < 4 * kSlab) blocks.push_back(heap.Allocate(81));
-  EXPECT_EQ(blocks.size(), 3 * ((kSlab - 48) / 88) + 1) << "and a slab's own takes 48";
+  EXPECT_EQ(blocks.size(), 3 * ((kSlab - 64) / 88) + 1) << "and a slab's own takes 64";
   for (void* block : blocks) heap.Free(block, 81);
+}
+
+TEST(RecordHeap, NoBlockTakesMoreThanASeventhBeyondItsSize) {
+  for (size_t bytes = 64; bytes <= RecordHeap::kMostSlabBytes; ++bytes) {
+    const size_t block = block_sizes::kBytes[block_sizes::ClassOf(bytes)];
+    ASSERT_GE(block, bytes);
+    ASSERT_LE(kSlab / (block_sizes::kSlabRoom / block), bytes * 1146 / 1000) << bytes;
+  }
+}
+
+TEST(RecordHeap, TheAllocatorsPageCountsForLargeBlocks) {
+  RecordHeap heap;
+  void* const block = heap.Allocate(40'000);
+  EXPECT_EQ(heap.rounding_bytes(), 960U + 4096);
+  heap.Free(block, 40'000);
 }
 
 TEST(RecordHeap, EmptySlabsAreGivenBackButOne) {
@@ -93,12 +110,12 @@ TEST(RecordHeap, EmptySlabsAreGivenBackButOne) {
 // Frees blocks in any order, so that chunks are created, emptied and created again.
 TEST(RecordHeap, ALargeHeapTakesItsSlabsFromChunks) {
   constexpr size_t kBytes = 512;
-  constexpr size_t kLarge = RecordHeap::kChunksFromBytes + 24 * kSlab;
+  constexpr size_t kLarge = SlabPool::kHugePagesFromBytes + 24 * kSlab;
   Rng rng(1);
   RecordHeap heap;
   std::vector<void*> blocks;
   for (int wave = 0; wave < 2; ++wave) {
-    if (wave == 1) heap.WantHugePages();  // some chunks exist already, others come later
+    if (wave == 1) heap.pool().WantHugePages();  // some chunks exist already, others come later
     while (heap.SlabBytes() < kLarge) {
       blocks.push_back(heap.Allocate(kBytes));
       std::memset(blocks.back(), 'x', kBytes);
@@ -108,6 +125,7 @@ TEST(RecordHeap, ALargeHeapTakesItsSlabsFromChunks) {
     while (blocks.size() > kept) {
       heap.Free(blocks.back(), kBytes);
       blocks.pop_back();
+      if (heap.pool().warm() > 3) heap.pool().CoolOne();
     }
   }
   EXPECT_EQ(heap.SlabBytes(), kSlab);
@@ -146,13 +164,13 @@ TEST(RecordHeap, NewChunksAreHugePagesFromTheBeginning) {
     some = HugePageBytes();
   }
   RecordHeap heap;
-  heap.WantHugePages();
+  heap.pool().WantHugePages();
   std::vector<void*> blocks;
-  while (heap.SlabBytes() < RecordHeap::kChunksFromBytes + 16 * kHuge) {
-    blocks.push_back(heap.Allocate(RecordHeap::kMostSlabBytes));
+  while (heap.SlabBytes() < SlabPool::kHugePagesFromBytes + 16 * kHuge) {
+    blocks.push_back(heap.Allocate(512));
   }
   const size_t more = HugePageBytes();
-  for (void* block : blocks) heap.Free(block, RecordHeap::kMostSlabBytes);
+  for (void* block : blocks) heap.Free(block, 512);
   for (void* place : tries) std::free(place);
   if (some == none) {
     GTEST_SKIP() << "this system gives none to who asks in time";

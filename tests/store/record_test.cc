@@ -129,14 +129,15 @@ TEST(Record, AKeyCostsAHundredBytes) {
   const std::string value(64, 'v');
   for (size_t i = 0; i < kKeys; ++i) {
     const std::string key = "key:" + std::to_string(100'000'000'000 + i);
-    table.Insert(Record::Create(heap, key, {Encoding::kRaw, value, 0}, std::nullopt, 0), hash(key),
-                 hash);
+    table.Insert(heap, Record::Create(heap, key, {Encoding::kRaw, value, 0}, std::nullopt, 0),
+                 hash(key), hash);
   }
-  EXPECT_LT(heap.SlabBytes() + table.MemoryBytes(), 101 * kKeys);
+  EXPECT_LT(heap.bytes() + heap.rounding_bytes(), 101 * kKeys);
   uint64_t from = 0;
   do {
     from = table.VisitPage(from, [&](Record* record) { Record::Free(heap, record); });
   } while (from != 0);
+  table.Clear(heap);
 }
 
 }  // namespace

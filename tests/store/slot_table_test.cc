@@ -17,11 +17,12 @@ class Table {
  public:
   ~Table() {
     for (auto& [key, record] : model_) Record::Free(heap_, record);
+    table_.Clear(heap_);
   }
   void Insert(const std::string& key) {
     if (table_.Find(key, hash_(key)) != nullptr) return;
     Record* const record = Record::Create(heap_, key, Record::Integer(1), std::nullopt, 0);
-    table_.Insert(record, hash_(key), hash_);
+    table_.Insert(heap_, record, hash_(key), hash_);
     model_[key] = record;
   }
   void Erase(const std::string& key) {
@@ -30,7 +31,7 @@ class Table {
     if (place == nullptr) return;
     ASSERT_EQ(*place, model_[key]);
     Record* const record = *place;
-    table_.Erase(place, hash_(key), hash_);
+    table_.Erase(heap_, place, hash_(key), hash_);
     model_.erase(key);
     Record::Free(heap_, record);
   }

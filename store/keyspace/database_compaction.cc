@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Moves the blocks of a Database out of draining slabs (store/keyspace/compactor.h). A move is no
+// change, so it tells no snapshot, watcher or export.
+#include <algorithm>
+
+#include "store/keyspace/database.h"
+#include "store/tree/packed_tree.h"
+
+namespace kvorum::store {
+namespace {
+
+// The walk does a smaller collection at once.
+constexpr size_t kCompactedAtOnceBytes = size_t{16} << 10;
+// A search in an index of deadlines.
+constexpr size_t kVisitsPerSearch = 4;
+
+}  // namespace
+
+void Database::CompactPage(Position& position, std::vector<KeyPlace>& large,
+                           CompactionBudget& budget) {
+  budget.Visited();
+  if (!SkipEmptySlots(position)) return;
+  const uint32_t slot = position.slot;
+  SlotTable& table = (*slots_)[slot];
+  for (Record*& record : table.CompactPage(heap(), position.hash, budget)) {
+    budget.Visited();
+    if (heap().IsDraining(record)) MoveRecord(record, budget);
+    if (record->is_string()) continue;
+    if (record->collection()->MemoryBytes() > kCompactedAtOnceBytes) {
+      large.emplace_back(0, slot, shared_.key_hash(record->key()));
+      continue;
+    }
+    for (Collection::Progress progress; !CompactContent(*record, progress, budget);) {
+    }
+  }
+  position.hash = table.VisitPage(position.hash, [](const Record*) {});
+  if (position.hash == 0) NextSlot(position);
+}
+
+bool Database::CompactCollection(KeyPlace place, Collection::Progress& progress,
+                                 CompactionBudget& budget) {
+  auto* const record = const_cast<Record*>(Find(place));
+  if (record == nullptr || record->is_string()) return true;
+  while (!CompactContent(*record, progress, budget)) {
+    if (budget.is_spent()) return false;
+  }
+  return true;
+}
+
+void Database::BeginIndexRebuild() {
+  deadlines_.BeginRebuild();
+  element_deadlines_.BeginRebuild();
+}
+
+// The indexes compare keys, so their entries must be found while the old record is there.
+void Database::MoveRecord(Record*& record, CompactionBudget& budget) {
+  const auto entry_in = [&](const auto& index, std::optional<UnixMs> at) -> const Deadline* {
+    if (!at) return nullptr;
+    budget.Visited(kVisitsPerSearch);
+    return &index.Find({*at, record});
+  };
+  const Collection* const content = record->collection();
+  const Deadline* const entries[] = {
+      entry_in(deadlines_, record->deadline()),
+      entry_in(element_deadlines_, content == nullptr ? std::nullopt : content->NextDeadline())};
+  budget.Moved(record->BlockBytes());
+  record = Record::Move(heap(), record);
+  for (const Deadline* const entry : entries) {
+    if (entry != nullptr) entry->record = record;
+  }
+}
+
+// The trees lie in the collection's own blocks, so their addresses tell whether those must move.
+bool Database::CompactContent(Record& record, Collection::Progress& progress,
+                              CompactionBudget& budget) {
+  Collection::TreeList trees = record.collection()->trees();
+  if (std::ranges::any_of(trees, [this](const auto* tree) { return heap().IsDraining(tree); })) {
+    Uncount(record);
+    record.MoveCollection();
+    Count(record);
+    budget.Moved(trees.size() * sizeof(PackedTree));
+    trees = record.collection()->trees();
+  }
+  budget.Visited();
+  for (; progress.tree < trees.size(); progress = {.tree = progress.tree + 1}) {
+    if (!trees[progress.tree]->CompactSome(heap(), progress.rank, budget)) return false;
+  }
+  return true;
+}
+
+}  // namespace kvorum::store
