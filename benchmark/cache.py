@@ -4,8 +4,8 @@
 
 Each server gets the same streams of requests (benchmark/cache/streams.h) and has room for a part of
 the keys. First at equal memory: each server gets what Valkey needs for that part, plus what the
-server itself uses when empty. Then at an equal number of keys. Prints a Markdown table: Kvorum's
-misses relative to the better of Valkey's two policies.
+server itself uses when empty. Then at an equal number of keys. Prints a Markdown table for
+each policy: Kvorum's misses relative to those of Valkey with the same policy.
 """
 import argparse
 import json
@@ -21,9 +21,11 @@ from side_by_side import ROOT, commit
 STREAMS = (("popular keys, Zipf 0.8", "zipf", 0.8), ("popular keys, Zipf 0.99", "zipf", 0.99),
            ("popular keys, Zipf 1.2", "zipf", 1.2), ("... with scans, 0.99", "scan", 0.99),
            ("... with scans, 1.2", "scan", 1.2), ("popularity changes", "moving", 0.99),
-           ("recent keys come again", "recent", 0.99), ("values of 16 to 2,048 bytes", "sizes", 0.99))
+           ("recent keys come again", "recent", 0.99), ("values of 16 to 2,048 bytes", "sizes", 0.99),
+           ("results that are fetched later, beside popular keys", "later", 0.99))
 POLICIES = ("allkeys-lru", "allkeys-lfu")
 SHARES = (0.01, 0.1, 0.3)
+RESULTS_SHARE = 0.2  # of the room: results that are not fetched yet
 FEWEST_MISSES = 0.005
 
 
@@ -38,6 +40,7 @@ class Cache:
     def __init__(self, program, start, keys, requests, folder):
         self.program = program
         self.start = start
+        self.keys = keys
         self.usual = ("--keys", keys)
         self.counted = ("--requests", requests, "--warmup", requests)
         self.folder = folder
@@ -60,15 +63,16 @@ class Cache:
         finally:
             system.close()
 
-    def misses(self, stream, theta, policy, room):
-        """(share of missed requests, number of keys at the end) with `room` bytes for keys."""
+    def misses(self, stream, theta, policy, room, share):
+        """The share of missed requests, with `room` bytes for about that share of the keys."""
         system = self.start(self.folder)
         try:
             ask(system.port, "SET", "first", "1")
             ask(system.port, "CONFIG", "SET", "maxmemory", used(system.port) + int(room))
             ask(system.port, "CONFIG", "SET", "maxmemory-policy", policy)
-            counted = json.loads(self.ask_for(system, stream, theta, *self.counted))
-            return counted["misses"] / counted["requests"], ask(system.port, "DBSIZE")
+            counted = json.loads(self.ask_for(system, stream, theta, *self.counted,
+                                              "--delay", int(self.keys * share * RESULTS_SHARE)))
+            return counted["misses"] / counted["requests"]
         finally:
             system.close()
 
@@ -78,16 +82,16 @@ def ratio(misses, best):
     return f"{misses / best:.2f}" if best >= FEWEST_MISSES else "-"
 
 
-def compare(ours, theirs, name, stream, theta, shares):
+def compare(ours, theirs, policy, name, stream, theta):
     """One row: for each share of the keys, the misses at equal memory and at equal numbers."""
     their_full, our_full = theirs.full(stream, theta), ours.full(stream, theta)
     cells = []
-    for share in shares:
-        best = min(theirs.misses(stream, theta, policy, share * their_full)[0] for policy in POLICIES)
-        equal_memory, _ = ours.misses(stream, theta, POLICIES[0], share * their_full)
-        equal_keys, _ = ours.misses(stream, theta, POLICIES[0], share * our_full)
+    for share in SHARES:
+        best = theirs.misses(stream, theta, policy, share * their_full, share)
+        equal_memory = ours.misses(stream, theta, policy, share * their_full, share)
+        equal_keys = ours.misses(stream, theta, policy, share * our_full, share)
         cells.append(f"{ratio(equal_memory, best)} ({ratio(equal_keys, best)}) of {best * 100:.1f} %")
-        print(f"  {name}, {share:.0%}: {cells[-1]}", file=sys.stderr, flush=True)
+        print(f"  {policy}, {name}, {share:.0%}: {cells[-1]}", file=sys.stderr, flush=True)
     return f"| {name} | " + " | ".join(cells) + " |"
 
 
@@ -109,13 +113,14 @@ def main():
     ours = Cache(program, kvorum(binary, 1), *usual)
     theirs = Cache(program, redis(valkey), *usual)
     wanted = [one for one in STREAMS if arguments.only in (None, one[1])]
-    rows = [compare(ours, theirs, *one, SHARES) for one in wanted]
     print(f"Kvorum at commit {commit()}, Valkey {newer_servers.version(valkey)}; {arguments.keys:,} keys. "
-          "Misses relative to the better of allkeys-lru and allkeys-lfu, at equal memory and, in brackets, at "
-          "equal numbers of keys; then its own misses.\n")
-    print("| room for | " + " | ".join(f"{share:.0%} of the keys" for share in SHARES) + " |")
-    print("|---|" + "---|" * len(SHARES))
-    print("\n".join(rows))
+          "Misses relative to Valkey with the same policy, at equal memory and, in brackets, at "
+          "equal numbers of keys; then Valkey's misses.")
+    for policy in POLICIES:
+        print(f"\n| `{policy}`, room for | " + " | ".join(f"{share:.0%} of the keys" for share in SHARES) + " |")
+        print("|---|" + "---|" * len(SHARES))
+        for one in wanted:
+            print(compare(ours, theirs, policy, *one), flush=True)
 
 
 if __name__ == "__main__":

@@ -26,9 +26,9 @@ namespace kvorum::load {
 namespace {
 
 constexpr std::string_view kUsage =
-    "kvorum-cache --port P [--stream zipf|scan|moving|recent|sizes] [--theta 0.99] [--keys "
-    "200000]\n"
-    "             [--requests 1000000] [--warmup 1000000] [--bytes 64] [--seed 1]\n"
+    "kvorum-cache --port P [--stream zipf|scan|moving|recent|sizes|later] [--theta 0.99]\n"
+    "             [--keys 200000] [--delay 1000] [--requests 1000000] [--warmup 1000000]\n"
+    "             [--bytes 64] [--seed 1]\n"
     "kvorum-cache --port P --fill [--stream ...] [--keys ...]    writes every key once\n";
 
 // the number of requests in flight
@@ -147,7 +147,8 @@ int Run(std::map<std::string, std::string, std::less<>>& options) {
   if (!kind) Fail("no such stream: " + options["--stream"]);
   const uint64_t keys = number("--keys");
   const size_t usual = number("--bytes");
-  Stream stream(*kind, keys, std::strtod(options["--theta"].c_str(), nullptr), number("--seed"));
+  Stream stream(*kind, keys, std::strtod(options["--theta"].c_str(), nullptr), number("--delay"),
+                number("--seed"));
   Client client(static_cast<uint16_t>(number("--port")));
   if (options.contains("--fill")) {
     for (uint64_t key = 0; key < keys; ++key) {
@@ -171,10 +172,9 @@ int Run(std::map<std::string, std::string, std::less<>>& options) {
 
 int main(int argc, char** argv) {
   std::map<std::string, std::string, std::less<>> options{
-      {"--stream", "zipf"}, {"--theta", "0.99"},
-      {"--keys", "200000"}, {"--requests", "1000000"},
-      {"--bytes", "64"},    {"--warmup", "1000000"},
-      {"--seed", "1"}};
+      {"--stream", "zipf"},      {"--theta", "0.99"}, {"--keys", "200000"},
+      {"--requests", "1000000"}, {"--bytes", "64"},   {"--warmup", "1000000"},
+      {"--seed", "1"},           {"--delay", "1000"}};
   for (int i = 1; i < argc; ++i) {
     const std::string_view word = argv[i];
     if (word == "--fill") {

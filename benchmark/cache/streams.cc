@@ -10,6 +10,7 @@ namespace kvorum::load {
 namespace {
 
 constexpr uint64_t kScanEvery = 5;
+constexpr uint64_t kResultEvery = 4;
 constexpr uint64_t kNewEvery = 10;
 constexpr uint64_t kChangeEvery = 20;
 
@@ -38,14 +39,19 @@ uint64_t Ranks::Next(Rng& rng) const {
 }
 
 std::optional<StreamKind> ParseStream(std::string_view name) {
-  constexpr std::string_view kNames[] = {"zipf", "scan", "moving", "recent", "sizes"};
+  constexpr std::string_view kNames[] = {"zipf", "scan", "moving", "recent", "sizes", "later"};
   const auto* const at = std::find(std::begin(kNames), std::end(kNames), name);
   if (at == std::end(kNames)) return std::nullopt;
   return static_cast<StreamKind>(at - std::begin(kNames));
 }
 
-Stream::Stream(StreamKind kind, uint64_t keys, double theta, uint64_t seed)
-    : kind_(kind), ranks_(keys, theta), rng_(seed), next_new_(keys) {
+Stream::Stream(StreamKind kind, uint64_t keys, double theta, uint64_t delay, uint64_t seed)
+    : kind_(kind),
+      ranks_(keys, theta),
+      rng_(seed),
+      delay_(delay),
+      first_new_(keys),
+      next_new_(keys) {
   if (kind != StreamKind::kMoving && kind != StreamKind::kRecent) return;
   keys_.resize(keys);
   std::iota(keys_.begin(), keys_.end(), 0);
@@ -55,6 +61,11 @@ uint64_t Stream::Next() {
   ++requests_;
   if (kind_ == StreamKind::kRecent) return NextRecent();
   if (kind_ == StreamKind::kScan && requests_ % kScanEvery == 0) return next_new_++;
+  if (kind_ == StreamKind::kLater) {
+    if (requests_ % kResultEvery == 0) return next_new_++;
+    if (requests_ % kResultEvery == 1 && next_new_ > first_new_ + delay_)
+      return next_new_ - delay_ - 1;
+  }
   const uint64_t rank = ranks_.Next(rng_);
   if (kind_ != StreamKind::kMoving) return rank;
   if (requests_ % kChangeEvery == 0) {

@@ -9,6 +9,8 @@
 //   recent   a key comes again soon or never: its chance falls with each request since its last;
 //            every tenth request is for a new key
 //   sizes    as zipf, with values of 16 to 2,048 bytes, small ones as often as large ones
+//   later    as zipf, but every fourth request writes a result, and the next one fetches a result
+//            for the only time, which was written `delay` results earlier
 #pragma once
 
 #include <cstdint>
@@ -30,13 +32,13 @@ class Ranks {
   std::vector<double> up_to_;  // the share of all ranks up to this one
 };
 
-enum class StreamKind : uint8_t { kZipf, kScan, kMoving, kRecent, kSizes };
+enum class StreamKind : uint8_t { kZipf, kScan, kMoving, kRecent, kSizes, kLater };
 std::optional<StreamKind> ParseStream(std::string_view name);
 
 class Stream {
  public:
   // `keys`: the number of keys, without those of scans.
-  Stream(StreamKind kind, uint64_t keys, double theta, uint64_t seed);
+  Stream(StreamKind kind, uint64_t keys, double theta, uint64_t delay, uint64_t seed);
 
   uint64_t Next();
   // The size of the key's value, always the same.
@@ -49,6 +51,8 @@ class Stream {
   Ranks ranks_;
   Rng rng_;
   uint64_t requests_ = 0;
+  uint64_t delay_;
+  uint64_t first_new_;
   uint64_t next_new_;           // the number of the next new key
   std::vector<uint64_t> keys_;  // kMoving: by rank; kRecent: a ring of the newest requests
   size_t newest_ = 0;           // the newest position in that ring
