@@ -1,9 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "metrics/process.h"
 
+#include <fcntl.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <array>
+#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <sstream>
@@ -62,6 +66,18 @@ Process ReadProcess() {
   rlimit limit{};
   if (getrlimit(RLIMIT_NOFILE, &limit) == 0) process.max_fds = static_cast<double>(limit.rlim_cur);
   return process;
+}
+
+// The file stays open, because a process may run out of descriptors. It has pages: all, resident
+// ones, and those of these that belong to files.
+uint64_t AnonymousBytes() {
+  static const int statm = open("/proc/self/statm", O_RDONLY | O_CLOEXEC);
+  std::array<char, 128> text{};
+  if (pread(statm, text.data(), text.size() - 1, 0) <= 0) return 0;
+  std::array<uint64_t, 3> pages{};
+  char* rest = text.data();
+  for (uint64_t& field : pages) field = std::strtoull(rest, &rest, 10);
+  return (pages[1] - std::min(pages[1], pages[2])) * static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
 }
 
 // 4096 means all arenas (MALLCTL_ARENAS_ALL).

@@ -3,6 +3,8 @@
 // The kernel's figures for this process (proc(5)), and its allocator. Any thread.
 #pragma once
 
+#include <cstdint>
+
 namespace kvorum::metrics {
 
 struct Process {
@@ -15,6 +17,9 @@ struct Process {
 };
 
 Process ReadProcess();
+
+// The resident memory that no file backs. It takes one system call. 0: not known.
+uint64_t AnonymousBytes();
 
 // Returns freed memory to the kernel now. jemalloc otherwise keeps it for some seconds. Allocates
 // nothing. False: that has failed.

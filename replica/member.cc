@@ -101,7 +101,8 @@ void Member::EndTurn() {
 }
 
 bool Member::WantsTurn() const {
-  const bool backlog = !restoring() && !halted_ && log_reads_.NextToApply() != nullptr;
+  const bool backlog =
+      !restoring() && !halted_ && !machine_.ReclaimsFirst() && log_reads_.NextToApply() != nullptr;
   return backlog || housekeeping_ || taker().WantsTurn() || divider_.WantsTurn() ||
          (cut_.WantsTurn() && !restoring());
 }
@@ -389,7 +390,7 @@ void Member::BeginRestore(const raft::SnapshotMeta& meta) {
 
 Micros Member::ApplyCommitted() {
   if (restoring()) return 0;
-  if (halted_) return 0;
+  if (halted_ || machine_.ReclaimsFirst()) return 0;
   size_t bytes = 0;
   size_t entries = 0;
   const uint64_t before_us = stats_.apply_us.SumUs();

@@ -56,6 +56,20 @@ void HealthMetrics::AddLimits() {
   catalog_.Add("kvorum_store_allocated_bytes",
                "Like kvorum_store_bytes, but with the sizes that the allocator rounds up to.",
                allocated_);
+  catalog_.Add("kvorum_maxmemory_effective_bytes",
+               "Like kvorum_maxmemory_bytes, but lower if a cache of that size would not fit into "
+               "the memory of this process.",
+               maxmemory_effective_);
+  catalog_.Add(
+      "kvorum_memory_limit_bytes",
+      "The most memory that this process may use: that of the machine, or a lower limit of "
+      "its cgroup or of ulimit. 0 if it is not known.",
+      memory_limit_);
+  catalog_.Add("kvorum_reclaimable_bytes",
+               "Memory of deleted data that the node has not reused or given back yet.",
+               reclaimable_);
+  catalog_.Add("kvorum_defragmented_bytes_total", "Data that defragmentation has moved in memory.",
+               node_.machine().stats().compacted_bytes);
   catalog_.Add("kvorum_eviction_enabled",
                "1 if the node evicts keys at maxmemory. 0 if it refuses writes there, because "
                "maxmemory-policy has no keys to evict.",
@@ -97,6 +111,9 @@ void HealthMetrics::Publish(const Diagnosis& diagnosis) {
 void HealthMetrics::PublishLimits() {
   const Room& room = node_.room();
   maxmemory_.Set(Signed(room.Limit()));
+  maxmemory_effective_.Set(Signed(room.LimitInForce()));
+  memory_limit_.Set(Signed(node_.config().machine_memory));
+  reclaimable_.Set(Signed(node_.machine().ReclaimableBytes()));
   allocated_.Set(Signed(room.AllocatedBytes()));
   maxmemory_hard_.Set(ZeroIfNoLimit(room.Ceiling()));
   evicts_.Set(room.CanEvict() ? 1 : 0);

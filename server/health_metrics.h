@@ -43,6 +43,9 @@ class HealthMetrics {
 
   Gauge maxmemory_;
   Gauge maxmemory_hard_;
+  Gauge maxmemory_effective_;
+  Gauge memory_limit_;
+  Gauge reclaimable_;
   Gauge allocated_;
   Gauge evicts_;
   Gauge disk_free_;

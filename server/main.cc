@@ -14,8 +14,9 @@
 
 // jemalloc reads this before main (see TUNING in its manual). A thread of its own gives back memory
 // that was unused for five seconds. Otherwise only allocations do that, and an idle node would keep
-// it.
-#define KVORUM_MALLOC_OPTIONS "background_thread:true,max_background_threads:1,dirty_decay_ms:5000"
+// it. Only the keyspace gets huge pages, also where the system's default is to give them to all.
+#define KVORUM_MALLOC_OPTIONS \
+  "background_thread:true,max_background_threads:1,dirty_decay_ms:5000,thp:never"
 extern "C" {
 extern const char* malloc_conf;
 const char* malloc_conf = KVORUM_MALLOC_OPTIONS;

@@ -167,10 +167,14 @@ void Memory(const Scene& scene, Lines& lines) {
   lines.Add("maxmemory_human", Human(maxmemory));
   const uint64_t ceiling = scene.node.room().Ceiling();
   lines.Add("maxmemory_hard", ceiling == store::kNoLimit ? 0 : ceiling);
+  lines.Add("maxmemory_effective", scene.node.room().LimitInForce());
+  lines.Add("process_memory_limit", scene.node.config().machine_memory);
   lines.Add("maxmemory_policy", store::SettingText(store::RowOf(store::Setting::kMaxmemoryPolicy),
                                                    settings.Get(store::Setting::kMaxmemoryPolicy)));
   lines.Add("mem_fragmentation_ratio",
             Fixed(used == 0 ? 1.0 : static_cast<double>(resident) / static_cast<double>(used)));
+  lines.Add("mem_reclaimable", scene.node.machine().ReclaimableBytes());
+  lines.Add("active_defrag_running", scene.node.machine().compacts() ? 1 : 0);
   lines.Add("mem_clients_normal", ClientMemory::BytesOf(scene.node.sessions().all()));
   lines.Add("mem_raft_log", scene.core().log().bytes());
   const store::Machine::ScriptCounts scripts = scene.node.machine().scripts();

@@ -186,7 +186,7 @@ struct Config {
 
   // store
   uint32_t databases = 16;
-  uint64_t machine_memory = 0;  // bytes; found at the start (server/config/machine_memory.h)
+  uint64_t machine_memory = 0;  // bytes; read each second (server/config/machine_memory.h)
   // The group's settings in this node's file, by store::Setting. The group's own values may differ.
   std::array<std::optional<int64_t>, store::kSettingCount> settings{};
 

@@ -73,7 +73,11 @@ uint64_t MachineMemory(const std::string& root) {
     const std::string controllers = line.substr(first + 1, second - first - 1);
     const std::string mount = root + "/sys/fs/cgroup";
     const std::string group = line.substr(second + 1);
-    if (controllers.empty()) least = std::min(least, LimitOf(mount, group, "memory.max"));
+    if (controllers.empty()) {
+      // Above memory.high, the kernel throttles a process that it cannot swap.
+      least = std::min(
+          {least, LimitOf(mount, group, "memory.max"), LimitOf(mount, group, "memory.high")});
+    }
     if (controllers == "memory") {
       least = std::min(least, LimitOf(mount + "/memory", group, "memory.limit_in_bytes"));
     }

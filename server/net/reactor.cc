@@ -13,6 +13,7 @@
 
 #include "metrics/process.h"
 #include "server/config/limits.h"
+#include "server/config/machine_memory.h"
 #include "server/net/clocks.h"
 #include "server/node/acl/access.h"
 #include "server/node/cluster/neighbours.h"
@@ -325,6 +326,10 @@ Status Reactor::UseTls(const TlsSettings& settings) {
 TlsFacts Reactor::TlsInForce() const { return greeter_.certificates().facts(); }
 
 void Reactor::ReleaseFreedMemory() { (void)metrics::ReleaseFreedMemory(); }
+
+uint64_t Reactor::ResidentBytes() const { return metrics::AnonymousBytes(); }
+
+uint64_t Reactor::MemoryLimit() const { return MachineMemory(); }
 
 void Reactor::Halt(const Status& why) {
   Log(Level::kWarning, "this node stops: " + why.message());

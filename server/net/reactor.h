@@ -58,6 +58,8 @@ class Reactor final : public Host {
 
   void Halt(const Status& why) override;
   void ReleaseFreedMemory() override;
+  [[nodiscard]] uint64_t ResidentBytes() const override;
+  [[nodiscard]] uint64_t MemoryLimit() const override;
   void RequestShutdown() override;
   void RestartAsNewNode() override;
   void LogRarely(Nuisance kind, std::string_view line) override;

@@ -19,7 +19,7 @@ kvorum_library(node
     push/cluster_subscribers.cc push/far_messages.cc push/key_watchers.cc push/monitors.cc
     push/notifications.cc push/pubsub.cc push/subscriber_feed.cc push/subscriber_log.cc
     push/tracking.cc
-    capacity/room.cc capacity/save_points.cc capacity/use_exchange.cc
+    capacity/memory_guard.cc capacity/room.cc capacity/save_points.cc capacity/use_exchange.cc
     cluster/address_book.cc cluster/auto_members.cc cluster/consistency_watch.cc
     cluster/feature_teller.cc cluster/group_settings.cc cluster/leader_watch.cc
     cluster/link_check.cc cluster/liveness.cc cluster/move_check.cc cluster/neighbours.cc

@@ -112,7 +112,7 @@ void Node::PeerRefuses(NodeId peer) {
 void Node::BeginTurn(Now time) {
   TellTime(time);
   parts_->batches.BeginTurn();
-  parts_->room.BeginTurn();
+  parts_->room.BeginTurn(parts_->sessions.memory().bytes());
   parts_->sessions.memory().SetProcessLimit(config().machine_memory);
   parts_->sessions.memory().SetLimit(parts_->room.clients_limit(), parts_->room.available(),
                                      parts_->relay_host.BytesInLinks());

@@ -10,7 +10,8 @@ kvorum_test(server_test
     reactor_watch_test.cc reading_scripts_test.cc
     redis_config_test.cc script_test.cc secrets_test.cc sentinel_test.cc time_test.cc
     tracking_test.cc transactions_test.cc turn_test.cc users_test.cc waiting_test.cc
-    archive_test.cc replicas_test.cc client_memory_test.cc memory_limits_test.cc
+    archive_test.cc replicas_test.cc client_memory_test.cc memory_guard_test.cc
+    memory_limits_test.cc
     withheld_replies_test.cc mixed_pipelines_test.cc unlogged_writes_test.cc
     abandoned_writes_test.cc cut_off_test.cc counting_test.cc diagnosis_test.cc
     client_filter_test.cc one_server_test.cc far_messages_test.cc route_test.cc

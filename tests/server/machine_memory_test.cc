@@ -36,6 +36,8 @@ TEST_F(MachineMemoryTest, AContainersWhenItIsLess) {
   EXPECT_EQ(MachineMemory(root_), 1'024'000U);
   Write("sys/fs/cgroup/system.slice/memory.max", "500000\n");
   EXPECT_EQ(MachineMemory(root_), 500'000U);
+  Write("sys/fs/cgroup/system.slice/kvorum.service/memory.high", "400000\n");
+  EXPECT_EQ(MachineMemory(root_), 400'000U);
 }
 
 TEST_F(MachineMemoryTest, TheSoftResourceLimits) {

@@ -39,6 +39,7 @@ TEST(MemoryCeiling, FollowsMaxmemoryAndTheMachine) {
   EXPECT_EQ(MemoryCeiling({.maxmemory = kOneGiB, .machine = 10 * kOneGiB}), 3 * kOneGiB);
   EXPECT_EQ(MemoryCeiling({.used = 2 * kOneGiB, .maxmemory = kOneGiB}), 5 * kOneGiB);
   EXPECT_EQ(MemoryCeiling({.maxmemory = 4 * kOneGiB, .machine = 4 * kOneGiB}), 5 * kOneGiB);
+  EXPECT_EQ(MemoryCeiling({.maxmemory = 400, .machine = 400, .rounding = 120}), 620U);
   EXPECT_GT(MemoryCeiling({.maxmemory = INT64_MAX}), uint64_t{1} << 60);
   EXPECT_EQ(Headroom({.used = 40, .maxmemory = 1, .maxmemory_hard = 100, .machine = 1}), 30U);
   EXPECT_EQ(Headroom({.used = 140, .maxmemory_hard = 100}), 0U);

@@ -65,6 +65,18 @@ class TestNode final : public MemoryProcess {
   void SetCommandUs(Micros us) { command_us_ = us; }
   // Sets how many bytes wait on the links to the peers.
   void SetQueuedBytes(size_t bytes) { queued_bytes_ = bytes; }
+  // Gives the process a memory limit, and a size: that of its keyspace, and so much more.
+  void SetProcess(uint64_t limit, uint64_t overhead) {
+    memory_limit_ = limit;
+    overhead_ = overhead;
+  }
+  [[nodiscard]] uint64_t MemoryLimit() const override { return memory_limit_; }
+  [[nodiscard]] uint64_t ResidentBytes() const override {
+    const store::Machine& machine = node_->machine();
+    return memory_limit_ == 0 ? 0
+                              : overhead_ + machine.MemoryBytes() + machine.RoundingBytes() +
+                                    machine.ReclaimableBytes();
+  }
   // The largest message with forwarded commands, and the largest with replies to them.
   [[nodiscard]] size_t largest_forward() const { return largest_forward_; }
   [[nodiscard]] size_t largest_reply_message() const { return largest_reply_message_; }
@@ -104,6 +116,8 @@ class TestNode final : public MemoryProcess {
   Micros command_us_ = 0;
   Micros commands_took_us_ = 0;
   size_t queued_bytes_ = 0;
+  uint64_t memory_limit_ = 0;
+  uint64_t overhead_ = 0;
   size_t largest_forward_ = 0;
   size_t largest_reply_message_ = 0;
   size_t relayed_reply_bytes_ = 0;

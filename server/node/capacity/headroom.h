@@ -11,19 +11,23 @@
 
 namespace kvorum::server {
 
-// In bytes. 0 means unknown, or not set.
+// In bytes. For the first four, 0 means unknown, or not set.
 struct MemoryFacts {
   uint64_t used = 0;
   uint64_t maxmemory = 0;
   uint64_t maxmemory_hard = 0;
   uint64_t machine = 0;
+  uint64_t rounding = 0;  // the part of `used` that maxmemory does not count
+  // As measured (server/node/capacity/memory_guard.h): the most data, and the most growth.
+  uint64_t capacity = store::kNoLimit;
+  uint64_t safe_growth = store::kNoLimit;
 };
 
 // A tenth of the memory is left for fragmentation.
 inline uint64_t UsableMemory(const MemoryFacts& facts) { return facts.machine / 10 * 9; }
 
-// The size that the data must not exceed.
-inline uint64_t MemoryCeiling(const MemoryFacts& facts) {
+// The size that the data must not exceed, by the settings and by an estimate of the rest.
+inline uint64_t PlannedCeiling(const MemoryFacts& facts) {
   constexpr uint64_t kProcessBytes = uint64_t{256} << 20;  // stacks, Lua, the Raft log
   constexpr uint64_t kSpareBytes = uint64_t{1} << 30;
   constexpr uint64_t kMostBytes = uint64_t{1} << 60;  // the sums below cannot overflow
@@ -34,13 +38,18 @@ inline uint64_t MemoryCeiling(const MemoryFacts& facts) {
   if (facts.maxmemory == 0) return usable;
   const uint64_t maxmemory = std::min(facts.maxmemory, kMostBytes);
   return std::max(std::min(usable, 2 * std::max(maxmemory, facts.used) + kSpareBytes),
-                  maxmemory + maxmemory / 4);
+                  maxmemory + maxmemory / 4 + facts.rounding);
+}
+
+inline uint64_t MemoryCeiling(const MemoryFacts& facts) {
+  return std::min(PlannedCeiling(facts), facts.capacity);
 }
 
 // Half of what is left below the ceiling. The other half is for copies, replies and snapshots.
 inline uint64_t Headroom(const MemoryFacts& facts) {
   const uint64_t ceiling = MemoryCeiling(facts);
-  return ceiling == store::kNoLimit ? ceiling : (ceiling - std::min(ceiling, facts.used)) / 2;
+  if (ceiling == store::kNoLimit) return ceiling;
+  return std::min(ceiling - std::min(ceiling, facts.used), facts.safe_growth) / 2;
 }
 
 // What the Raft log and the copies of a request may use.

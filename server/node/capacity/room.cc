@@ -50,11 +50,34 @@ uint64_t Room::SettingOrOwn(store::Setting setting) const {
   return static_cast<uint64_t>(own && !settings.IsSet(setting) ? *own : settings.Get(setting));
 }
 
+bool Room::IsGuarded() const {
+  return SettingOrOwn(store::Setting::kMaxmemoryHard) <= around_.config().machine_memory;
+}
+
 MemoryFacts Room::Facts(uint64_t machine_memory) const {
-  return {.used = AllocatedBytes(),
-          .maxmemory = LimitInForce(),
-          .maxmemory_hard = SettingOrOwn(store::Setting::kMaxmemoryHard),
-          .machine = machine_memory};
+  MemoryFacts facts{.used = AllocatedBytes(),
+                    .maxmemory = ConfiguredLimit(),
+                    .maxmemory_hard = SettingOrOwn(store::Setting::kMaxmemoryHard),
+                    .machine = machine_memory,
+                    .rounding = around_.machine().RoundingBytes()};
+  if (IsGuarded()) {
+    facts.capacity = guard_.capacity();
+    facts.safe_growth = guard_.SafeGrowth(facts.used);
+  }
+  return facts;
+}
+
+// A cache gives up at most half of its keys for whatever else fills the process. Its limit counts
+// no rounding.
+uint64_t Room::CacheLimit() const {
+  const uint64_t configured = ConfiguredLimit();
+  if (configured == 0 || guard_.cache_capacity() / 2 >= configured || !IsGuarded() ||
+      store::PolicyOf(around_.machine().settings()) == store::EvictionPolicy::kNoeviction)
+    return store::kNoLimit;
+  const uint64_t planned = PlannedCeiling({.machine = around_.config().machine_memory});
+  const double share = static_cast<double>(UsedBytes()) / static_cast<double>(AllocatedBytes());
+  const auto fitting = static_cast<uint64_t>(static_cast<double>(guard_.cache_capacity()) * share);
+  return std::max(fitting, (std::min(configured, planned) + 1) / 2);
 }
 
 uint64_t Room::WorkLimit() const {
@@ -71,15 +94,18 @@ uint64_t Room::LuaBytes(const MemoryFacts& facts) const {
 }
 
 void Room::FollowLimit() {
-  const uint64_t most = LimitInForce();
+  const uint64_t most = ConfiguredLimit();
   if (std::exchange(followed_limit_, most) != most) tolerated_ = most == 0 ? 0 : store::kNoLimit;
   if (tolerated_ != 0) tolerated_ = std::min(tolerated_, std::max(UsedBytes(), most) - most);
 }
 
-void Room::BeginTurn() {
+void Room::BeginTurn(uint64_t buffers) {
+  guard_.Look(AllocatedBytes(), buffers);
+  cache_limit_ = CacheLimit();
   FollowLimit();
   MemoryFacts facts = Facts(around_.config().machine_memory);
-  around_.machine().SetLocalLimits({Headroom(facts), WorkLimit(), LuaBytes(facts), Limit()});
+  around_.machine().SetLocalLimits({Headroom(facts), WorkLimit(), LuaBytes(facts), LimitInForce(),
+                                    guard_.is_tight(), guard_.must_reclaim()});
   // Growth and its copies may use much of the free memory at the same time.
   const uint64_t free = MemoryBesideData(facts);
   const uint64_t share = free / 4;
@@ -231,7 +257,7 @@ void Room::EvictIfFull() {
   const Micros now = around_.now().boot_us;
   const bool looked = policy == sparing_policy_ && now < evict_at_;
   if (looked || !around_.member().Serves() || entries_.IsUnderWay(evicting_)) return;
-  const size_t most = Limit();
+  const size_t most = LimitInForce();
   std::vector<store::Victim> victims;
   const size_t wanted = UsedBytes() - most + most / kEvictionReserve;
   sparing_policy_ = machine.ChooseVictims(wanted, kMostVictims, victims) ? 0 : policy;

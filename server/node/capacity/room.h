@@ -19,9 +19,11 @@
 // disk is kept for commands that free memory, because only a smaller snapshot frees the log.
 #pragma once
 
+#include <algorithm>
 #include <optional>
 
 #include "server/node/capacity/headroom.h"
+#include "server/node/capacity/memory_guard.h"
 #include "server/node/capacity/use_exchange.h"
 #include "server/node/context/own_entries.h"
 #include "server/node/context/surroundings.h"
@@ -35,13 +37,19 @@ inline constexpr Micros kRefusalShownUs = 10'000'000;
 class Room {
  public:
   Room(Surroundings& around, OwnEntries& entries, const UseExchange& uses)
-      : around_(around), entries_(entries), uses_(uses) {}
+      : around_(around), entries_(entries), uses_(uses), guard_(around) {}
 
   // maxmemory in bytes; 0: no limit. A percentage refers to the smallest of the voters' machines.
   [[nodiscard]] uint64_t Limit() const;
 
-  // Call it at the start of each turn. Gives the machine this node's own limits.
-  void BeginTurn();
+  // The limit above which this node evicts as the leader. It is lower than maxmemory if the process
+  // would outgrow its memory. The limit does not hold during an import, because the source decides
+  // what is evicted.
+  [[nodiscard]] uint64_t LimitInForce() const { return std::min(ConfiguredLimit(), cache_limit_); }
+
+  // Call it at the start of each turn. Gives the machine this node's own limits. `buffers`: the
+  // memory of the clients.
+  void BeginTurn(uint64_t buffers);
   // For the leader's next entry with commands of clients. Nothing: the feature level has none.
   [[nodiscard]] std::optional<store::EntryLimits> EntryLimits() const;
   // The ceiling that this node would use as the leader; store::kNoLimit: none.
@@ -91,8 +99,7 @@ class Room {
 
  private:
   [[nodiscard]] uint64_t LuaBytes(const MemoryFacts& facts) const;
-  // The limit does not hold during an import, because the source decides what is evicted.
-  [[nodiscard]] uint64_t LimitInForce() const {
+  [[nodiscard]] uint64_t ConfiguredLimit() const {
     const uint64_t limit = Limit();
     return limit != 0 && around_.machine().import().active() ? 0 : limit;
   }
@@ -105,6 +112,9 @@ class Room {
   [[nodiscard]] size_t CopiesOfRequest() const;
   [[nodiscard]] bool MustSlowDown() const;
   void FollowLimit();
+  // A maxmemory-hard above the process's limit turns the guard off.
+  [[nodiscard]] bool IsGuarded() const;
+  [[nodiscard]] uint64_t CacheLimit() const;
   [[nodiscard]] uint64_t ClientsLimit(uint64_t free) const;
   // Whether the replicas do not know yet that memory is short, or that it is not.
   [[nodiscard]] bool MustTell() const;
@@ -112,6 +122,8 @@ class Room {
   Surroundings& around_;
   OwnEntries& entries_;
   const UseExchange& uses_;
+  MemoryGuard guard_;
+  uint64_t cache_limit_ = store::kNoLimit;     // as of this turn
   replica::ProposalId evicting_ = 0;           // the newest proposal of EvictIfFull
   int64_t sparing_policy_ = 0;                 // the policy that spared all keys; 0: none did
   Micros evict_at_ = 0;                        // when that policy is asked again

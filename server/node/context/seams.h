@@ -48,6 +48,10 @@ class Host {
   virtual void Halt(const Status& why) = 0;
   // Much memory was just freed, and the process may be close to its limit.
   virtual void ReleaseFreedMemory() {}
+  // The memory of the process that no file backs, and the most that it may use
+  // (server/config/machine_memory.h). In bytes; 0: not known.
+  [[nodiscard]] virtual uint64_t ResidentBytes() const { return 0; }
+  [[nodiscard]] virtual uint64_t MemoryLimit() const { return 0; }
   // SHUTDOWN was called.
   virtual void RequestShutdown() = 0;
   // The node shuts down, and the process starts again to get a new id (server/startup/auto_id.h).
