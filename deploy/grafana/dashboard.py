@@ -148,7 +148,8 @@ ROWS: dict[str, list[Panel]] = {
                for name, metric in (("all", "keys"), ("with a TTL", "expiring_keys"))}),
         graph("Data size", "bytes", "The limit is maxmemory, or else maxmemory-hard.",
               {**each_node("store_bytes"), "limit": f"min({MEMORY_LIMIT})"}),
-        graph("Process memory", "bytes", "Resident memory.", each_node("process_resident_memory_bytes")),
+        graph("Process memory", "bytes", "Resident memory. The limit is that of the smallest machine or container.",
+              {**each_node("process_resident_memory_bytes"), "limit": f"min({gauge('memory_limit_bytes')} > 0)"}),
     ],
     "Disk": [
         graph("Free disk space", "bytes", "Below the limit, a leader refuses writes.",

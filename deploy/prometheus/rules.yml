@@ -137,6 +137,16 @@ groups:
           summary: "Shard {{ $labels.shard }} uses {{ $value | humanizePercentage }} of its memory limit"
           description: "At the limit, writes get OOM."
 
+      - alert: KvorumProcessNearMemoryLimit
+        # From 84 % on, a cache holds less than maxmemory. From 90 % on, writes are refused.
+        expr: process_resident_memory_bytes / (kvorum_memory_limit_bytes > 0) > 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          runbook_url: docs/troubleshooting.md#capacity-alerts
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of the memory of its machine or container"
+          description: "Give it more memory, or lower maxmemory."
+
       - alert: KvorumDiskFull
         expr: kvorum_problem{problem="disk_full"} * on (job, instance) group_left (shard) kvorum_node_info == 1
         for: 15s

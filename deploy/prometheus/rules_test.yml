@@ -230,6 +230,22 @@ tests:
           - {labels: '{alertname="KvorumOutOfMemory"}', value: 1}
           - {labels: '{alertname="KvorumRequestsFail"}', value: 1}
 
+  - name: the limit of a container is lowered
+    interval: 15s
+    input_series:
+      - {series: 'up{job="kvorum",instance="a"}', values: '1x90'}
+      - {series: 'process_resident_memory_bytes{job="kvorum",instance="a"}', values: '85x90'}
+      - {series: 'kvorum_memory_limit_bytes{job="kvorum",instance="a"}', values: '0x24 200x24 100x40'}
+    promql_expr_test:
+      - expr: 'ALERTS{alertname="KvorumProcessNearMemoryLimit"}'
+        eval_time: 6m
+      - expr: 'ALERTS{alertname="KvorumProcessNearMemoryLimit"}'
+        eval_time: 12m
+      - expr: 'group by (alertname) (ALERTS{alertname="KvorumProcessNearMemoryLimit",alertstate="firing"})'
+        eval_time: 19m
+        exp_samples:
+          - {labels: '{alertname="KvorumProcessNearMemoryLimit"}', value: 1}
+
   - name: a disk fills up
     interval: 1m
     input_series:
