@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "disk/log_reader.h"
 #include "server/commands/families.h"
 #include "server/config/cluster_id.h"
 #include "server/node/capacity/room.h"
@@ -352,13 +353,20 @@ bool SimNode::Rot(uint64_t dice) {
     }
   }
   if (paths.empty()) return false;
-  const std::string& path = paths[rng.Below(paths.size())];
+  std::string path = paths[rng.Below(paths.size())];
   const std::string bytes = files_.Contents(path);
   uint64_t offset = rng.Below(bytes.size());
   // Damage at the very end of the data looks like a torn write.
   const size_t last = bytes.find_last_not_of('\0');
   if (last != std::string::npos && rng.OneIn(1, 2))
     offset = last - rng.Below(std::min<uint64_t>(last + 1, 700));
+  // Chance rarely hits the log's last batch, where only the witness tells damage from a torn write.
+  disk::LogContents log;
+  if (rng.OneIn(1, 4) && disk::ReadLog(files_, "wal", {}, &log).ok() && !log.segments.empty()) {
+    const disk::LogContents::Segment& newest = log.segments.back();
+    path = disk::JoinPath("wal", disk::SegmentName(newest.header.sequence));
+    offset = files_.Contents(path).find_last_not_of('\0', newest.used_bytes - 1);
+  }
   files_.Corrupt(path, offset, static_cast<uint8_t>(1U << rng.Below(8)));
   world_.Trace(Name() + ": " + path + " rots at byte " + std::to_string(offset));
   return true;
