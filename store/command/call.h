@@ -135,7 +135,7 @@ class Call {
     return Rng(++counter).Next();
   }
 
-  // What this node knows of the uses of keys. Null in an entry of the log, because other nodes
+  // This node's notes on the uses of keys. Null in an entry of the log, because other nodes
   // would know something else.
   [[nodiscard]] const Uses* LocalUses() const {
     return scene_.seed == 0 ? &context_.keyspace.uses() : nullptr;

@@ -189,7 +189,7 @@ class Keyspace {
 
   [[nodiscard]] size_t MemoryBytes() const;
   [[nodiscard]] size_t RoundingBytes() const { return shared_.heap->rounding_bytes(); }
-  // What the heap holds beyond MemoryBytes and RoundingBytes, and could give back.
+  // The heap's memory beyond MemoryBytes and RoundingBytes that it could give back.
   [[nodiscard]] size_t ReclaimableBytes() const;
   // The sum of Record::DataBytes, without a collection that is being edited.
   [[nodiscard]] uint64_t DataBytes() const { return data_bytes_; }

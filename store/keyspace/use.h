@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a node remembers of the uses of one key, in 27 bits of its record. It is no part of the
+// A node's own note on the uses of one key, in 27 bits of its record. It is no part of the
 // state. store/keyspace/uses.h keeps it.
 //
 //   recency     | 0 | the tick of the last use 26 |

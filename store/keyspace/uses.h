@@ -19,7 +19,7 @@ namespace kvorum::store {
 
 class Uses {
  public:
-  // What a read means to the other nodes.
+  // The importance of a read to the other nodes.
   enum class News : uint8_t { kNone, kSlight, kImportant };
 
   // `settings` must outlive it.

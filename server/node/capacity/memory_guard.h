@@ -33,7 +33,7 @@ class MemoryGuard {
   [[nodiscard]] uint64_t SafeGrowth(uint64_t data) const;
   // Memory that could be given back must not wait.
   [[nodiscard]] bool is_tight() const { return is_tight_; }
-  // That memory is so much, and so little is left, that entries should wait for it.
+  // Entries should wait: little memory is left, and much of it could be given back.
   [[nodiscard]] bool must_reclaim() const { return must_reclaim_; }
 
  private:
