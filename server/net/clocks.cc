@@ -18,9 +18,11 @@ Micros ThreadMicros() {
 }
 
 Now ReadClocks() {
-  timespec wall{};
-  clock_gettime(CLOCK_REALTIME, &wall);
-  return {BootMicros(), UnixMs{wall.tv_sec} * 1000 + wall.tv_nsec / 1'000'000};
+  return ReadTogether(BootMicros, [] {
+    timespec wall{};
+    clock_gettime(CLOCK_REALTIME, &wall);
+    return UnixMs{wall.tv_sec} * 1000 + wall.tv_nsec / 1'000'000;
+  });
 }
 
 }  // namespace kvorum::server
