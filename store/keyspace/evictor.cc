@@ -167,16 +167,16 @@ bool Evictor::Choose(Keyspace& keyspace, EvictionPolicy policy, size_t bytes, si
   }
   is_searching_ = false;
   if (keys == 0) return false;
-  if (policy == EvictionPolicy::kVolatileTtl) {
-    ChooseByDeadline(keyspace, bytes, most, victims);
-    return true;
-  }
   // The sample must come from a whole round over the keys of this policy.
   if (std::exchange(cutoff_for_, policy) != policy && IsLru(policy)) {
     cutoff_ = {};
     database_ = 0;
     hand_ = {};
     volatile_hand_ = {};
+  }
+  if (policy == EvictionPolicy::kVolatileTtl) {
+    ChooseByDeadline(keyspace, bytes, most, victims);
+    return true;
   }
   if (IsLru(policy)) {
     Search search{keyspace, policy, kMostPassedByAge};
