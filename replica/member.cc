@@ -96,14 +96,13 @@ void Member::EndTurn() {
   streams_.Tick(now_.boot_us, core_.election_timeout_us());
   TendLog();
   cut_.ContinueSnapshot(applied_us);
-  housekeeping_ = machine_.Housekeep(kHousekeepKeysPerTurn);
-  if (!housekeeping_) restore_.MemoryFreed();
+  if (!machine_.Housekeep(kHousekeepKeysPerTurn)) restore_.MemoryFreed();
 }
 
 bool Member::WantsTurn() const {
   const bool backlog =
       !restoring() && !halted_ && !machine_.ReclaimsFirst() && log_reads_.NextToApply() != nullptr;
-  return backlog || housekeeping_ || taker().WantsTurn() || divider_.WantsTurn() ||
+  return backlog || machine_.keeps_house() || taker().WantsTurn() || divider_.WantsTurn() ||
          (cut_.WantsTurn() && !restoring());
 }
 

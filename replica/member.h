@@ -277,7 +277,6 @@ class Member {
   bool lacks_memory_ = false;
   bool unheard_ = false;
   bool halted_ = false;
-  bool housekeeping_ = false;
 
   // The feature level.
   Index raise_;  // the newest raise of the feature level proposed, to raised_to_
