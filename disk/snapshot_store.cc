@@ -30,6 +30,7 @@ Status ReadThrough(SnapshotReader& reader, const SnapshotSink& sink, bool* refus
       *refused = true;
       return s;
     }
+    if (sink.progress) sink.progress(reader.share_read());
   }
 }
 

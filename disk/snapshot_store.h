@@ -79,6 +79,9 @@ class SnapshotReader {
   [[nodiscard]] uint64_t file_bytes() const { return size_; }
   [[nodiscard]] uint64_t content_bytes() const { return content_bytes_; }  // read so far
   [[nodiscard]] uint64_t chunks() const { return chunks_; }                // read so far
+  [[nodiscard]] double share_read() const {
+    return static_cast<double>(offset_) / static_cast<double>(size_);
+  }
 
   // Reads and checks the header.
   static Result<std::unique_ptr<SnapshotReader>> OpenFile(Files& files, const std::string& path);
@@ -135,10 +138,11 @@ class SnapshotReceiver {
   Status failure_;
 };
 
-// Receives the content of a snapshot. An error from `chunk` ends the reading. Both may be empty.
+// Receives the content of a snapshot. An error from `chunk` ends the reading. All may be empty.
 struct SnapshotSink {
   std::function<void()> begin;  // start anew: the chunks before came from a damaged file
   std::function<Status(std::string_view chunk)> chunk;
+  std::function<void(double share)> progress{};  // of the file, after each chunk
 };
 
 class SnapshotStore {

@@ -201,6 +201,7 @@ class Member {
   [[nodiscard]] Index applied() const { return machine_.applied(); }
   [[nodiscard]] const SnapshotTaker& taker() const { return cut_.taker(); }
   [[nodiscard]] bool restoring() const { return restore_.running(); }
+  [[nodiscard]] double restored_share() const { return restore_.share(); }
   // The next entry to apply comes from the disk.
   [[nodiscard]] bool replays() const { return core_.replays(); }
   // This member receives or loads a snapshot of the leader.

@@ -38,6 +38,7 @@ void Restore::Continue(const std::shared_ptr<Run>& run) {
         if (run_ != run) return;
         if (run->status.ok() && run->more) {
           run->status = member_.machine.LoadChunk(run->chunk);
+          run->share = run->reader->share_read();
         } else if (run->status.ok()) {
           run->status = member_.machine.FinishLoad(run->meta.index);
           if (run->status.ok()) {

@@ -31,12 +31,15 @@ class Restore {
   // Call it when the machine has nothing left to free. Starts the load that waits for this.
   void MemoryFreed();
   [[nodiscard]] bool running() const { return run_ != nullptr; }
+  // How much of the file has been loaded.
+  [[nodiscard]] double share() const { return run_ == nullptr ? 0 : run_->share; }
 
  private:
   struct Run {
     raft::SnapshotMeta meta;
-    std::shared_ptr<disk::SnapshotReader> reader;  // touched by background jobs only
+    std::shared_ptr<disk::SnapshotReader> reader;  // read by background jobs only
     std::string chunk;
+    double share = 0;
     bool more = true;
     bool loads = false;
     Status status;

@@ -45,11 +45,16 @@ Result<Started> StartNode(disk::Files& files, Config& config, LoadingDoor& door,
   Probes probes;
   if (Status status = probes.Start(config, tls, door); !status.ok()) return status;
   Micros told_at = 0;
-  Startup startup(files, config, Entropy, [&told_at](uint64_t bytes) {
+  std::string warning;
+  Startup startup(files, config, Entropy, [&](const LoadProgress& progress) {
+    if (warning.empty()) {
+      warning = LoadWarning(progress, config.machine_memory);
+      if (!warning.empty()) spdlog::warn("{}", warning);
+    }
     if (told_at == 0) told_at = BootMicros();
     if (BootMicros() - told_at < kLoadingLogUs) return;
     told_at = BootMicros();
-    spdlog::info("loading the data: {} MiB so far", bytes >> 20);
+    spdlog::info("loading the data: {} MiB so far", progress.memory_bytes >> 20);
   });
   if (Status status = RunStartup(startup, config, door); !status.ok()) return status;
   return startup.Take();

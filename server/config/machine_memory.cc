@@ -85,4 +85,16 @@ uint64_t MachineMemory(const std::string& root) {
   return least == kUnlimited ? 0 : least;
 }
 
+// The advice is that of docs/deployment.md.
+std::string LoadWarning(const LoadProgress& progress, uint64_t limit) {
+  if (limit == 0 || progress.memory_bytes < limit / 3 || progress.share <= 0) return "";
+  const auto whole =
+      static_cast<uint64_t>(static_cast<double>(progress.memory_bytes) / progress.share);
+  if (whole < limit / 10 * 9) return "";
+  return "the snapshot that is being loaded has about " + std::to_string(whole >> 20) +
+         " MiB of data, but this process may use only " + std::to_string(limit >> 20) +
+         " MiB and will probably be killed: give it " +
+         std::to_string((whole >> 20) * 3 / 2 + 200) + " MiB";
+}
+
 }  // namespace kvorum::server

@@ -11,4 +11,14 @@ namespace kvorum::server {
 // and /sys.
 uint64_t MachineMemory(const std::string& root = "");
 
+// How far the load of a snapshot has come.
+struct LoadProgress {
+  uint64_t memory_bytes = 0;  // of the keys so far
+  double share = 0;           // of the file
+};
+
+// A line for the log if the whole snapshot will probably not fit into `limit`, or else "". It comes
+// while there is still memory, because the kernel kills a process without a word.
+std::string LoadWarning(const LoadProgress& progress, uint64_t limit);
+
 }  // namespace kvorum::server

@@ -18,16 +18,13 @@ namespace {
 Result<std::optional<raft::SnapshotMeta>> LoadNewest(disk::SnapshotStore& snapshots,
                                                      const raft::SnapshotMeta& log_base,
                                                      store::Machine& machine, std::string* note,
-                                                     const std::function<void(uint64_t)>& loaded) {
+                                                     const OnLoadProgress& loaded) {
   std::string passed_over;
-  uint64_t bytes = 0;
-  auto chosen = snapshots.ChooseForRecovery(log_base, &passed_over,
-                                            {.begin = [&machine] { machine.BeginLoad(); },
-                                             .chunk =
-                                                 [&](std::string_view chunk) {
-                                                   loaded(bytes += chunk.size());
-                                                   return machine.LoadChunk(chunk);
-                                                 }});
+  auto chosen = snapshots.ChooseForRecovery(
+      log_base, &passed_over,
+      {.begin = [&] { machine.BeginLoad(); },
+       .chunk = [&](std::string_view chunk) { return machine.LoadChunk(chunk); },
+       .progress = [&](double share) { loaded({machine.MemoryBytes(), share}); }});
   if (!passed_over.empty()) *note += (note->empty() ? "" : "; ") + passed_over;
   if (!chosen.ok()) return chosen;
   if (!chosen.value()) {
@@ -116,7 +113,7 @@ Result<std::unique_ptr<disk::Wal>> OpenLog(disk::Files& files, const disk::WalOp
 }  // namespace
 
 Result<Booted> Boot(disk::Files& files, const Config& config, uint64_t random,
-                    const std::function<void(uint64_t)>& loaded) {
+                    const OnLoadProgress& loaded) {
   Booted booted;
   const uint64_t cluster_id = ClusterIdOf(config);
   if (Status status = files.MakeDir(""); !status.ok()) return status;

@@ -15,6 +15,7 @@
 #include "disk/wal.h"
 #include "raft/core.h"
 #include "server/config/config.h"
+#include "server/config/machine_memory.h"
 #include "store/machine.h"
 
 namespace kvorum::server {
@@ -31,11 +32,13 @@ struct Booted {
   bool fresh = false;      // first start
 };
 
+using OnLoadProgress = std::function<void(const LoadProgress&)>;
+
 // `files` begins at the data directory. Slow, because it reads everything. `random` becomes the
-// incarnation of a new directory; not 0. Calls `loaded` now and then with the bytes loaded so far.
+// incarnation of a new directory; not 0. Calls `loaded` now and then while it loads a snapshot.
 Result<Booted> Boot(
     disk::Files& files, const Config& config, uint64_t random,
-    const std::function<void(uint64_t bytes)>& loaded = [](uint64_t) {});
+    const OnLoadProgress& loaded = [](const LoadProgress&) {});
 
 // These facts decide how a node goes on when it has loaded its data.
 struct StartFacts {

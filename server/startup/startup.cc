@@ -49,7 +49,7 @@ Status OtherFirstMembers(const Config& config) {
 }  // namespace
 
 Startup::Startup(disk::Files& files, Config& config, std::function<uint64_t()> random,
-                 std::function<void(uint64_t)> loaded)
+                 OnLoadProgress loaded)
     : files_(files),
       config_(config),
       random_(std::move(random)),

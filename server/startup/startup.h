@@ -40,7 +40,7 @@ class Startup {
   // where it leaves them open. `loaded` is as in Boot.
   Startup(
       disk::Files& files, Config& config, std::function<uint64_t()> random,
-      std::function<void(uint64_t bytes)> loaded = [](uint64_t) {});
+      OnLoadProgress loaded = [](const LoadProgress&) {});
   Startup(const Startup&) = delete;
   Startup& operator=(const Startup&) = delete;
 
@@ -80,7 +80,7 @@ class Startup {
   disk::Files& files_;
   Config& config_;
   std::function<uint64_t()> random_;
-  std::function<void(uint64_t)> loaded_;
+  OnLoadProgress loaded_;
   Step step_;
   Phase* phase_ = nullptr;  // runs before step_
   Micros now_ = 0;

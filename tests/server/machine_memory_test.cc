@@ -56,5 +56,15 @@ TEST_F(MachineMemoryTest, TheFirstVersionOfControlGroups) {
   EXPECT_EQ(MachineMemory(root_), 300'000U);
 }
 
+TEST(LoadWarning, ComesEarlyAndOnlyIfTheSnapshotWillNotFit) {
+  constexpr uint64_t kMiB = 1 << 20;
+  EXPECT_EQ(LoadWarning({100 * kMiB, 0.25}, 256 * kMiB),
+            "the snapshot that is being loaded has about 400 MiB of data, but this process may use "
+            "only 256 MiB and will probably be killed: give it 800 MiB");
+  EXPECT_EQ(LoadWarning({100 * kMiB, 0.5}, 256 * kMiB), "");
+  EXPECT_EQ(LoadWarning({10 * kMiB, 0.001}, 256 * kMiB), "");
+  EXPECT_EQ(LoadWarning({100 * kMiB, 0.25}, 0), "");
+}
+
 }  // namespace
 }  // namespace kvorum::server
