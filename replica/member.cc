@@ -399,6 +399,7 @@ Micros Member::ApplyCommitted() {
     if (entry == nullptr || !ApplyEntry(*entry)) break;
     bytes += entry->payload.size();
     ++entries;
+    if (machine_.NeedsMeasuring()) break;
   }
   if (entries == 0) return 0;
   cut_.EntriesApplied();

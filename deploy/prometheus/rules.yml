@@ -121,7 +121,9 @@ groups:
         annotations:
           runbook_url: docs/troubleshooting.md#capacity-alerts
           summary: "Shard {{ $labels.shard }} is out of memory, and refuses writes"
-          description: "Delete keys, raise maxmemory, or choose a maxmemory-policy that evicts."
+          description: >-
+            Delete keys, raise maxmemory, or choose a maxmemory-policy that evicts. If a node is short of
+            memory, kvorum-tool status names it.
 
       - alert: KvorumMemoryNearLimit
         # A cache that evicts is meant to be full.

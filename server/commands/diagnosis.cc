@@ -54,10 +54,13 @@ void CheckReadiness(const Node& node, Findings& found) {
 void CheckLimits(const Node& node, Findings& found) {
   const Room& room = node.room();
   const bool leads = node.member().core().IsLeader();
-  if (leads ? room.OutOfMemory() : node.machine().short_of_memory()) {
-    found.push_back({Problem::kOutOfMemory, "maxmemory is reached, and writes get OOM"});
-  } else if (room.IsAtCeiling()) {
-    found.push_back({Problem::kOutOfMemory, "maxmemory-hard is reached, and writes get OOM"});
+  const bool is_full = leads ? room.OutOfMemory() : node.machine().short_of_memory();
+  if (is_full || room.IsAtCeiling()) {
+    std::string detail = is_full ? "maxmemory" : "maxmemory-hard";
+    detail += " is reached, and writes get OOM";
+    if (const NodeId id = room.ShortNode(); id != NodeId())
+      detail += " (node " + std::to_string(id.value()) + " is short of memory)";
+    found.push_back({Problem::kOutOfMemory, std::move(detail)});
   }
   if (room.disk_full()) found.push_back({Problem::kDiskFull, leads ? "writes get MISCONF" : ""});
   if (node.stats().count().connections.Get() >= node.config().maxclients) {

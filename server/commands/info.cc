@@ -169,6 +169,7 @@ void Memory(const Scene& scene, Lines& lines) {
   lines.Add("maxmemory_hard", ceiling == store::kNoLimit ? 0 : ceiling);
   lines.Add("maxmemory_effective", scene.node.room().LimitInForce());
   lines.Add("process_memory_limit", scene.node.config().machine_memory);
+  lines.Add("short_of_memory_node", scene.node.room().ShortNode().value());
   lines.Add("maxmemory_policy", store::SettingText(store::RowOf(store::Setting::kMaxmemoryPolicy),
                                                    settings.Get(store::Setting::kMaxmemoryPolicy)));
   lines.Add("mem_fragmentation_ratio",

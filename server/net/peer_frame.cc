@@ -60,6 +60,7 @@ enum class Kind : uint8_t {
   kLastBackup = 36,
   kSlotPiece = 37,
   kSlotAck = 38,
+  kMemoryOverhead = 39,
 };
 
 // Fills in the header of the bytes behind `at` and adds the tag. The tag also covers payloads that
@@ -216,6 +217,10 @@ struct PutMessage {
     PutVarint(out, m.memory);
     PutVarint(out, m.keys.size());
     for (const uint64_t key : m.keys) PutU64(out, key);
+  }
+  void operator()(const MemoryOverhead& m) const {
+    PutU8(out, static_cast<uint8_t>(Kind::kMemoryOverhead));
+    PutVarint(out, m.bytes);
   }
   void operator()(const SilentNodes& m) const {
     PutU8(out, static_cast<uint8_t>(Kind::kSilentNodes));
@@ -593,6 +598,9 @@ bool GetMessage(std::string_view body, const raft::Whole& whole, PeerMessage* me
     }
     case Kind::kKeyUses:
       return GetKeyUses(in, &message->emplace<KeyUses>());
+    case Kind::kMemoryOverhead:
+      *message = MemoryOverhead{in.Varint()};
+      return in.Done();
     case Kind::kPublished:
       return GetPublished(in, &message->emplace<Published>());
     case Kind::kFarEvent:

@@ -192,7 +192,8 @@ void Node::RunPeriodicTasks() {
   if (!draining()) parts_->save_points.SaveIfDue();
   parts_->stats.Sample();
   parts_->liveness.ReportIfDue();
-  parts_->uses.TellIfDue();
+  // The process of a node that loads or replays says little about its later size.
+  parts_->uses.TellIfDue(caught_up() ? parts_->room.guard().lasting_overhead() : std::nullopt);
   parts_->rejoin.Tend();
   parts_->link_check.Tend();
   parts_->snapshot_readers.Tend();

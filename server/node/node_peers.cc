@@ -49,6 +49,9 @@ struct Node::PeerHandlers {
   void operator()(const KeyUses& uses) {
     if (own_group) parts.uses.OnKeyUses(from, uses);
   }
+  void operator()(const MemoryOverhead& overhead) {
+    if (own_group) parts.uses.OnOverhead(from, overhead);
+  }
   void operator()(SilentNodes& report) {
     if (own_group) parts.liveness.OnReport(from, std::move(report));
   }

@@ -67,6 +67,9 @@ std::string ProblemIn(ReplyFields& raft, const std::string& info) {
     const bool known = row != std::end(kProblems);
     if (known && (row->elsewhere || row == &RowOf(Problem::kRefusingWrites))) continue;
     text += (text.empty() ? "" : ", ") + (known ? std::string(row->text) : name);
+    const uint64_t short_node = NumberIn(InfoField(info, "short_of_memory_node"));
+    if (row == &RowOf(Problem::kOutOfMemory) && short_node != 0)
+      text += " (node " + std::to_string(short_node) + " is short of memory)";
   }
   return text;
 }

@@ -46,6 +46,7 @@ inline constexpr Feature kFeatures[] = {
     {8, "0.3.0", "several groups"},
     {9, "0.4.0", "limits for memory growth and scripts; see also kNewCommandsLevel"},
     {10, "0.5.0", "an edit of the configuration files applies once for the cluster"},
+    {11, "0.6.0", "members report their memory overhead"},
 };
 
 inline constexpr FeatureLevel kFirstFeatureLevel = 1;
@@ -106,6 +107,8 @@ inline constexpr FeatureLevel kMigrationLevel = 10;
 inline constexpr FeatureLevel kShardedImportLevel = 10;
 // The consistency check divides the keyspace by the number of keys, not by slots.
 inline constexpr FeatureLevel kEvenDigestLevel = 10;
+// Members report what their process needs beside the data.
+inline constexpr FeatureLevel kOverheadLevel = 11;
 // The highest level that this release supports.
 inline constexpr FeatureLevel kFeatureLevel = std::size(kFeatures);
 inline constexpr size_t kMaxReleaseBytes = 32;

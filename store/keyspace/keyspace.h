@@ -191,6 +191,7 @@ class Keyspace {
   [[nodiscard]] size_t RoundingBytes() const { return shared_.heap->rounding_bytes(); }
   // The heap's memory beyond MemoryBytes and RoundingBytes that it could give back.
   [[nodiscard]] size_t ReclaimableBytes() const;
+  [[nodiscard]] size_t HeapBytes() const { return shared_.heap->bytes() + compactor_.WasteBytes(); }
   // The sum of Record::DataBytes, without a collection that is being edited.
   [[nodiscard]] uint64_t DataBytes() const { return data_bytes_; }
   // Whether dropped databases still use memory.

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <string>
 
+#include "server/commands/diagnosis.h"
 #include "server/node/capacity/room.h"
 #include "tests/server/three_nodes.h"
 
@@ -25,7 +26,7 @@ class GuardedMemory : public ThreeNodes {
       group.Advance(2'000);
       const std::string reply = client("SETRANGE " + std::to_string(++keys_) + " 29999 x");
       if (reply != ":30000\r\n") return reply;
-      peak = std::max(peak, group.at(leader).ResidentBytes());
+      for (uint64_t id = 1; id <= 3; ++id) peak = std::max(peak, group.at(id).ResidentBytes());
     }
     return "";
   }
@@ -62,6 +63,36 @@ TEST_F(GuardedMemory, ACacheKeepsHalfOfItsKeysWhateverFillsTheProcess) {
   SetProcess(kProcessLimit, kProcessLimit);
   EXPECT_NEAR(static_cast<double>(group.at(leader).node().machine().MemoryBytes()), 5e6, 2e5);
   EXPECT_TRUE(Write(1).starts_with("-OOM"));
+}
+
+TEST_F(GuardedMemory, AFollowerWithMoreOverheadLimitsTheShardAndIsNamed) {
+  group.at(follower).SetProcess(kProcessLimit, 16'000'000);
+  group.Advance(2'200'000);
+  EXPECT_TRUE(Write(2000).starts_with("-OOM"));
+  EXPECT_LT(peak, kProcessLimit / 100 * 95);
+  EXPECT_EQ(room().ShortNode(), NodeId(follower));
+  const Diagnosis diagnosis = Diagnose(group.at(leader).node());
+  ASSERT_TRUE(diagnosis.Has(Problem::kOutOfMemory));
+  const std::string text =
+      std::ranges::find(diagnosis.findings, Problem::kOutOfMemory, &Diagnosis::Finding::problem)
+          ->Text();
+  EXPECT_TRUE(text.ends_with("(node " + std::to_string(follower) + " is short of memory)")) << text;
+}
+
+TEST_F(GuardedMemory, NoNodeIsNamedIfASettingRefusesTheWrites) {
+  client("CONFIG SET maxmemory-hard 1000000");
+  EXPECT_TRUE(Write(100).starts_with("-OOM"));
+  EXPECT_EQ(room().ShortNode(), NodeId());
+}
+
+TEST_F(GuardedMemory, AFollowersShortPeakEvictsNothing) {
+  client("CONFIG SET maxmemory 10000000 maxmemory-policy allkeys-lru");
+  EXPECT_EQ(Write(300), "");
+  group.at(follower).SetProcess(kProcessLimit, 22'000'000);
+  group.Advance(900'000);
+  EXPECT_EQ(room().LimitInForce(), 10'000'000U);
+  group.Advance(1'500'000);
+  EXPECT_LT(room().LimitInForce(), 6'000'000U);
 }
 
 TEST_F(GuardedMemory, AMaxmemoryHardAboveTheLimitTurnsItOff) {

@@ -117,6 +117,7 @@ TEST(PeerWire, MessagesBetweenGroupsHaveTheseBytes) {
        "\x0f" + eight(0) + '\0' + eight(7) + "\1\1\3\0\2\0\1\1X\1u"s},
       {SilentNodes{{NodeId(2), NodeId(300)}}, "\x12\2\xac\2"},
       {VoteWish{true}, "\x13\1"},
+      {MemoryOverhead{300}, "\x27\xac\2"},
       {ShardMap{Index(5), true, {}}, "\x14\5\1"},
       {NewAddress{"a:1@2"}, "\x15\5a:1@2"},
       {RivalAddress{"a:1@2"}, "\x1d\5a:1@2"},

@@ -18,6 +18,7 @@ store::FeatureLevel LevelOfForm(store::Opcode form) {
   if (form <= store::Opcode::kResumeExpiry) return store::kReplicasLevel;
   if (form <= store::Opcode::kNoteGroup) return store::kGroupsLevel;
   if (form <= store::Opcode::kSharedFunctionRestore) return store::kStampsLevel;
+  if (form <= store::Opcode::kRetire) return store::kMigrationLevel;
   return store::kFeatureLevel;
 }
 
@@ -71,6 +72,7 @@ struct MessageLevel {
   Level operator()(const server::StateDigest&) const { return kAny; }
   Level operator()(const server::FeatureAbility&) const { return kAny; }
   Level operator()(const server::KeyUses&) const { return kAny; }
+  Level operator()(const server::MemoryOverhead&) const { return store::kOverheadLevel; }
   Level operator()(const server::TlsPorts&) const { return store::kEncryptedLevel; }
   Level operator()(const server::OnBranch&) const { return store::kGroupsLevel; }
   Level operator()(const server::SilentNodes&) const { return store::kBoundsLevel; }

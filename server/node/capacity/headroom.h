@@ -26,15 +26,18 @@ struct MemoryFacts {
 // A tenth of the memory is left for fragmentation.
 inline uint64_t UsableMemory(const MemoryFacts& facts) { return facts.machine / 10 * 9; }
 
+// An estimate of what a process needs beside its data: stacks, Lua, the Raft log.
+inline uint64_t PlannedOverhead(uint64_t machine) {
+  return std::min(uint64_t{256} << 20, machine / 8);
+}
+
 // The size that the data must not exceed, by the settings and by an estimate of the rest.
 inline uint64_t PlannedCeiling(const MemoryFacts& facts) {
-  constexpr uint64_t kProcessBytes = uint64_t{256} << 20;  // stacks, Lua, the Raft log
   constexpr uint64_t kSpareBytes = uint64_t{1} << 30;
   constexpr uint64_t kMostBytes = uint64_t{1} << 60;  // the sums below cannot overflow
   if (facts.maxmemory_hard != 0) return facts.maxmemory_hard;
-  const uint64_t usable = facts.machine == 0
-                              ? store::kNoLimit
-                              : UsableMemory(facts) - std::min(kProcessBytes, facts.machine / 8);
+  const uint64_t usable =
+      facts.machine == 0 ? store::kNoLimit : UsableMemory(facts) - PlannedOverhead(facts.machine);
   if (facts.maxmemory == 0) return usable;
   const uint64_t maxmemory = std::min(facts.maxmemory, kMostBytes);
   return std::max(std::min(usable, 2 * std::max(maxmemory, facts.used) + kSpareBytes),

@@ -10,10 +10,12 @@ namespace kvorum::server {
 namespace {
 
 constexpr Micros kLookEveryUs = 10'000;
-constexpr Micros kReadLimitEveryUs = 1'000'000;
+constexpr Micros kSecondUs = 1'000'000;
 // As shares of the limit: the distance between a cache and the capacity, the growth after which the
-// allocator is purged again, what is worth waiting for, and what always stays free.
+// process is measured or the allocator is purged again, what is worth waiting for, and what always
+// stays free.
 constexpr uint64_t kCacheMarginShare = 16;
+constexpr uint64_t kLookShare = 64;
 constexpr uint64_t kPurgeShare = 128;
 constexpr uint64_t kReclaimShare = 32;
 constexpr uint64_t kLastShare = 20;
@@ -22,28 +24,72 @@ uint64_t Without(uint64_t bytes, uint64_t part) { return bytes - std::min(bytes,
 
 }  // namespace
 
-void MemoryGuard::Look(uint64_t data, uint64_t buffers) {
+void MemoryGuard::Look(uint64_t data, uint64_t buffers, uint64_t hard) {
   const Micros now = around_.now().boot_us;
-  if (now < look_at_) return;
+  if (now < look_at_ && hard == hard_ && !around_.machine().NeedsMeasuring()) return;
   look_at_ = now + kLookEveryUs;
-  if (now >= read_limit_at_) {
-    read_limit_at_ = now + kReadLimitEveryUs;
+  if (now >= next_second_at_) {
+    next_second_at_ = now + kSecondUs;
+    least_lately_ = {least_lately_[1], store::kNoLimit};
     FollowLimit();
   }
   data_ = data;
+  hard_ = hard;
+  const uint64_t overhead = LookAtProcess(buffers);
+  measure_at_ =
+      resident_ == 0 ? store::kNoLimit : around_.machine().HeapBytes() + limit() / kLookShare;
+  NoteLasting(overhead);
+  FindTightest(overhead);
+}
+
+uint64_t MemoryGuard::LookAtProcess(uint64_t buffers) {
   const uint64_t reclaimable = around_.machine().ReclaimableBytes();
-  uint64_t overhead = Measure(data + reclaimable + buffers);
+  uint64_t overhead = Measure(data_ + reclaimable + buffers);
   const uint64_t usable = UsableMemory({.machine = limit()});
   is_tight_ = resident_ > usable - limit() / kCacheMarginShare;
   // The allocator keeps freed memory for some seconds.
   if (is_tight_ && overhead > least_overhead_ + limit() / kPurgeShare) {
     around_.host().ReleaseFreedMemory();
-    overhead = Measure(data + reclaimable + buffers);
+    overhead = Measure(data_ + reclaimable + buffers);
     least_overhead_ = overhead;
   }
   least_overhead_ = is_tight_ ? std::min(least_overhead_, overhead) : 0;
   must_reclaim_ = resident_ > usable && reclaimable > limit() / kReclaimShare;
-  capacity_ = resident_ == 0 ? store::kNoLimit : std::max<uint64_t>(Without(usable, overhead), 1);
+  return overhead;
+}
+
+// One node's script or burst of entries must not evict the data of a shard. Replicas may pack the
+// same data differently, so the report refers to DataBytes.
+void MemoryGuard::NoteLasting(uint64_t overhead) {
+  if (resident_ == 0) return lasting_overhead_.reset();
+  const uint64_t log = around_.member().core().log().bytes();
+  least_lately_[1] = std::min(least_lately_[1], Without(overhead, log));
+  lasting_overhead_ =
+      Without(std::ranges::min(least_lately_) + data_, around_.machine().DataBytes());
+}
+
+// A voter without a recent report still counts by its limit, so that it can return after a
+// restart. If the data has outgrown that limit already, the others go on without it.
+void MemoryGuard::FindTightest(uint64_t overhead) {
+  tightest_ = {};
+  cache_capacity_ = store::kNoLimit;
+  if (resident_ == 0) return;
+  Consider(around_.config().node_id, limit(), overhead);
+  peers_.ForEachVoter([&](NodeId voter, const PeerMemory& peer) {
+    if (around_.now().boot_us < peer.overhead_holds_until) {
+      Consider(voter, peer.limit, Without(peer.overhead + around_.machine().DataBytes(), data_));
+    } else if (data_ <= UsableMemory({.machine = peer.limit})) {
+      Consider(voter, peer.limit, std::min(overhead, PlannedOverhead(peer.limit)));
+    }
+  });
+}
+
+void MemoryGuard::Consider(NodeId node, uint64_t its_limit, uint64_t overhead) {
+  if (hard_ > its_limit) return;
+  const uint64_t capacity =
+      std::max<uint64_t>(Without(UsableMemory({.machine = its_limit}), overhead), 1);
+  if (capacity < tightest_.capacity) tightest_ = {node, its_limit, capacity};
+  cache_capacity_ = std::min(cache_capacity_, Without(capacity, its_limit / kCacheMarginShare));
 }
 
 uint64_t MemoryGuard::Measure(uint64_t explained) {
@@ -62,12 +108,8 @@ void MemoryGuard::FollowLimit() {
   around_.config().machine_memory = present;
 }
 
-uint64_t MemoryGuard::cache_capacity() const {
-  return resident_ == 0 ? store::kNoLimit : Without(capacity_, limit() / kCacheMarginShare);
-}
-
 uint64_t MemoryGuard::SafeGrowth(uint64_t data) const {
-  if (resident_ == 0) return store::kNoLimit;
+  if (resident_ == 0 || hard_ > limit()) return store::kNoLimit;
   return Without(limit() - limit() / kLastShare, resident_ + Without(data, data_));
 }
 

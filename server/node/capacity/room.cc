@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "server/config/limits.h"
+#include "server/config/machine_memory.h"
 #include "store/command/opcode.h"
 #include "store/entry/exec.h"
 #include "store/keyspace/evictor.h"
@@ -50,31 +51,33 @@ uint64_t Room::SettingOrOwn(store::Setting setting) const {
   return static_cast<uint64_t>(own && !settings.IsSet(setting) ? *own : settings.Get(setting));
 }
 
-bool Room::IsGuarded() const {
-  return SettingOrOwn(store::Setting::kMaxmemoryHard) <= around_.config().machine_memory;
+MemoryFacts Room::Facts(uint64_t machine_memory) const {
+  const uint64_t used = AllocatedBytes();
+  return {.used = used,
+          .maxmemory = ConfiguredLimit(),
+          .maxmemory_hard = SettingOrOwn(store::Setting::kMaxmemoryHard),
+          .machine = machine_memory,
+          .rounding = around_.machine().RoundingBytes(),
+          .capacity = guard_.tightest().capacity,
+          .safe_growth = guard_.SafeGrowth(used)};
 }
 
-MemoryFacts Room::Facts(uint64_t machine_memory) const {
-  MemoryFacts facts{.used = AllocatedBytes(),
-                    .maxmemory = ConfiguredLimit(),
-                    .maxmemory_hard = SettingOrOwn(store::Setting::kMaxmemoryHard),
-                    .machine = machine_memory,
-                    .rounding = around_.machine().RoundingBytes()};
-  if (IsGuarded()) {
-    facts.capacity = guard_.capacity();
-    facts.safe_growth = guard_.SafeGrowth(facts.used);
-  }
-  return facts;
+NodeId Room::ShortNode() const {
+  const MemoryGuard::Tightest& tightest = guard_.tightest();
+  if (LimitInForce() < ConfiguredLimit()) return tightest.node;
+  const uint64_t fitting =
+      MemoryCeiling({.machine = tightest.limit, .capacity = tightest.capacity});
+  return !OutOfMemory() && IsAtCeiling() && Ceiling() >= fitting ? tightest.node : NodeId();
 }
 
 // A cache gives up at most half of its keys for whatever else fills the process. Its limit counts
 // no rounding.
 uint64_t Room::CacheLimit() const {
   const uint64_t configured = ConfiguredLimit();
-  if (configured == 0 || guard_.cache_capacity() / 2 >= configured || !IsGuarded() ||
+  if (configured == 0 || guard_.cache_capacity() / 2 >= configured ||
       store::PolicyOf(around_.machine().settings()) == store::EvictionPolicy::kNoeviction)
     return store::kNoLimit;
-  const uint64_t planned = PlannedCeiling({.machine = around_.config().machine_memory});
+  const uint64_t planned = PlannedCeiling({.machine = guard_.tightest().limit});
   const double share = static_cast<double>(UsedBytes()) / static_cast<double>(AllocatedBytes());
   const auto fitting = static_cast<uint64_t>(static_cast<double>(guard_.cache_capacity()) * share);
   return std::max(fitting, (std::min(configured, planned) + 1) / 2);
@@ -94,18 +97,31 @@ uint64_t Room::LuaBytes(const MemoryFacts& facts) const {
 }
 
 void Room::FollowLimit() {
-  const uint64_t most = ConfiguredLimit();
-  if (std::exchange(followed_limit_, most) != most) tolerated_ = most == 0 ? 0 : store::kNoLimit;
-  if (tolerated_ != 0) tolerated_ = std::min(tolerated_, std::max(UsedBytes(), most) - most);
+  const uint64_t set = ConfiguredLimit();
+  if (std::exchange(followed_limit_, set) != set) tolerated_ = set == 0 ? 0 : store::kNoLimit;
+  if (tolerated_ == 0) return;
+  const uint64_t most = LimitInForce();
+  tolerated_ = std::min(tolerated_, std::max(UsedBytes(), most) - most);
+}
+
+void Room::WarnOfLargeSnapshot() {
+  warned_of_snapshot_ &= around_.member().restoring();
+  if (!around_.member().restoring() || warned_of_snapshot_) return;
+  const std::string warning =
+      LoadWarning({around_.machine().MemoryBytes(), around_.member().restored_share()},
+                  around_.config().machine_memory);
+  warned_of_snapshot_ = !warning.empty();
+  if (warned_of_snapshot_) around_.host().Log(Host::Level::kWarning, warning);
 }
 
 void Room::BeginTurn(uint64_t buffers) {
-  guard_.Look(AllocatedBytes(), buffers);
+  guard_.Look(AllocatedBytes(), buffers, SettingOrOwn(store::Setting::kMaxmemoryHard));
+  WarnOfLargeSnapshot();
   cache_limit_ = CacheLimit();
   FollowLimit();
   MemoryFacts facts = Facts(around_.config().machine_memory);
   around_.machine().SetLocalLimits({Headroom(facts), WorkLimit(), LuaBytes(facts), LimitInForce(),
-                                    guard_.is_tight(), guard_.must_reclaim()});
+                                    guard_.is_tight(), guard_.must_reclaim(), guard_.measure_at()});
   // Growth and its copies may use much of the free memory at the same time.
   const uint64_t free = MemoryBesideData(facts);
   const uint64_t share = free / 4;
@@ -200,8 +216,7 @@ bool Room::OutOfMemory() const {
 }
 
 bool Room::CanEvict() const {
-  const auto policy = static_cast<store::EvictionPolicy>(
-      around_.machine().settings().Get(store::Setting::kMaxmemoryPolicy));
+  const store::EvictionPolicy policy = store::PolicyOf(around_.machine().settings());
   if (!store::NeedsDeadline(policy)) return policy != store::EvictionPolicy::kNoeviction;
   for (int database = 0; database < store::kDatabases; ++database) {
     if (around_.machine().ExpiryCount(database) > 0) return true;
@@ -214,8 +229,7 @@ uint64_t Room::EvictableBytes() const {
   const store::Machine& machine = around_.machine();
   if (!CanEvict()) return 0;
   const uint64_t bytes = machine.MemoryBytes() - machine.StagedBytes();
-  const int64_t policy = machine.settings().Get(store::Setting::kMaxmemoryPolicy);
-  if (!store::NeedsDeadline(static_cast<store::EvictionPolicy>(policy))) return bytes;
+  if (!store::NeedsDeadline(store::PolicyOf(machine.settings()))) return bytes;
   uint64_t keys = 0;
   uint64_t with_ttl = 0;
   for (int database = 0; database < store::kDatabases; ++database) {

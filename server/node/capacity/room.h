@@ -37,12 +37,12 @@ inline constexpr Micros kRefusalShownUs = 10'000'000;
 class Room {
  public:
   Room(Surroundings& around, OwnEntries& entries, const UseExchange& uses)
-      : around_(around), entries_(entries), uses_(uses), guard_(around) {}
+      : around_(around), entries_(entries), uses_(uses), guard_(around, uses) {}
 
   // maxmemory in bytes; 0: no limit. A percentage refers to the smallest of the voters' machines.
   [[nodiscard]] uint64_t Limit() const;
 
-  // The limit above which this node evicts as the leader. It is lower than maxmemory if the process
+  // The limit above which this node evicts as the leader. It is lower than maxmemory if a voter
   // would outgrow its memory. The limit does not hold during an import, because the source decides
   // what is evicted.
   [[nodiscard]] uint64_t LimitInForce() const { return std::min(ConfiguredLimit(), cache_limit_); }
@@ -68,6 +68,9 @@ class Room {
   }
   // The data is so close to maxmemory-hard that ordinary writes get OOM.
   [[nodiscard]] bool IsAtCeiling() const;
+  // The voter for whose memory the shard evicts early or refuses writes, or none.
+  [[nodiscard]] NodeId ShortNode() const;
+  [[nodiscard]] const MemoryGuard& guard() const { return guard_; }
   // The data exceeds maxmemory, and the policy evicts nothing.
   [[nodiscard]] bool OutOfMemory() const;
 
@@ -112,8 +115,7 @@ class Room {
   [[nodiscard]] size_t CopiesOfRequest() const;
   [[nodiscard]] bool MustSlowDown() const;
   void FollowLimit();
-  // A maxmemory-hard above the process's limit turns the guard off.
-  [[nodiscard]] bool IsGuarded() const;
+  void WarnOfLargeSnapshot();
   [[nodiscard]] uint64_t CacheLimit() const;
   [[nodiscard]] uint64_t ClientsLimit(uint64_t free) const;
   // Whether the replicas do not know yet that memory is short, or that it is not.
@@ -141,6 +143,7 @@ class Room {
   bool waited_for_ = false;        // by writes
   bool disk_full_ = false;
   bool lacks_memory_ = false;
+  bool warned_of_snapshot_ = false;
 };
 
 }  // namespace kvorum::server

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The nodes tell each other how much memory their machines have, and with `maxmemory` which keys
-// their clients have read.
+// The nodes tell each other how much memory their machines have, how much of it their processes
+// need beside the data, and with `maxmemory` which keys their clients have read.
 //
 // The leader chooses the keys to evict (server/node/capacity/room.h), so it must know the reads on
 // followers. Any node may lead next, so all nodes tell all others. A report has room for a few
@@ -10,11 +10,19 @@
 #pragma once
 
 #include <map>
+#include <optional>
 
 #include "server/node/cluster/neighbours.h"
 #include "server/node/context/surroundings.h"
 
 namespace kvorum::server {
+
+// What another node has last said about its memory.
+struct PeerMemory {
+  uint64_t limit = 0;     // 0: not known
+  uint64_t overhead = 0;  // see MemoryOverhead
+  Micros overhead_holds_until = 0;
+};
 
 // The node's thread.
 class UseExchange {
@@ -22,9 +30,19 @@ class UseExchange {
   UseExchange(Surroundings& around, const Neighbours& neighbours)
       : around_(around), neighbours_(neighbours) {}
 
-  // Call it once a turn.
-  void TellIfDue();
+  // Call it once a turn, with the bytes for MemoryOverhead if they are known.
+  void TellIfDue(std::optional<uint64_t> overhead);
   void OnKeyUses(NodeId from, const KeyUses& usage);
+  void OnOverhead(NodeId from, const MemoryOverhead& overhead);
+
+  // Visits the other voters whose limit is known.
+  template <class Visit>
+  void ForEachVoter(Visit visit) const {
+    const raft::Configuration& configuration = around_.member().core().configuration();
+    for (const auto& [node, memory] : memory_) {
+      if (configuration.IsVoter(node) && memory.limit != 0) visit(node, memory);
+    }
+  }
 
   // The smallest memory of this machine and those of the voters, in bytes. 0: this machine's is
   // unknown.
@@ -34,7 +52,7 @@ class UseExchange {
   Surroundings& around_;
   const Neighbours& neighbours_;
   Micros next_ = 0;
-  std::map<NodeId, uint64_t> memory_;
+  std::map<NodeId, PeerMemory> memory_;
 };
 
 }  // namespace kvorum::server

@@ -109,6 +109,12 @@ struct KeyUses {
   std::vector<uint64_t> keys;  // recently used ones, as store::KeyPlace
 };
 
+// What the sender's process needs for good, beyond store::Machine::DataBytes
+// (server/node/capacity/memory_guard.h).
+struct MemoryOverhead {
+  uint64_t bytes = 0;
+};
+
 // The sender's process lives and is at one long command (server/net/busy_beat.h). A leader also
 // says which entries of its log are committed. So the others begin with the same command while the
 // leader is still at it. `term` 0: no leader, or the group has nodes that do not know these fields.
@@ -329,6 +335,6 @@ using PeerMessage =
                  Published, KeyUses, Busy, TlsPorts, OnBranch, GroupNews, Relayed, RelayLeft,
                  RelayReplies, SilentNodes, VoteWish, ShardMap, NewAddress, Fence, SplitRiskReport,
                  RivalAddress, SnapshotNotice, LinkProbe, SubscriberQuery, SubscriberReport,
-                 EntryMessage, UpgradeHold, LastBackup, SlotPiece, SlotAck>;
+                 EntryMessage, UpgradeHold, LastBackup, SlotPiece, SlotAck, MemoryOverhead>;
 
 }  // namespace kvorum::server
