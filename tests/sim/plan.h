@@ -9,11 +9,13 @@
 #include <array>
 #include <cstdint>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/ids.h"
 #include "base/time.h"
 #include "store/keyspace/feature.h"
+#include "store/keyspace/settings.h"
 
 namespace kvorum::sim {
 
@@ -132,6 +134,7 @@ struct Plan {
   uint32_t heartbeat_ms = 40;
   uint32_t division_ms = 500;
   uint64_t segment_bytes = 32 << 10;
+  std::vector<std::pair<store::Setting, int64_t>> settings{};  // in the nodes' files
   uint64_t snapshot_log_bytes = 16 << 10;
   uint64_t keep_log_bytes = 4 << 10;
   uint64_t log_memory_bytes = 16 << 20;

@@ -8,12 +8,12 @@ namespace kvorum::sim {
 std::vector<Scenario> AllScenarios() {
   std::vector<Scenario> all;
   for (const std::span<const Scenario> group :
-       {GroupScenarios(),      ElectionScenarios(), ReplicationScenarios(), SnapshotScenarios(),
-        StorageScenarios(),    ClientScenarios(),   LeaseScenarios(),       DistanceScenarios(),
-        MembershipScenarios(), ReadScenarios(),     UpgradeScenarios(),     TimeScenarios(),
-        WaitingScenarios(),    WorkScenarios(),     UserScenarios(),        ReplicaScenarios(),
-        PipelineScenarios(),   TimeoutScenarios(),  ShardScenarios(),       LogScenarios(),
-        SlowScenarios(),       MigrationScenarios()}) {
+       {GroupScenarios(),      ElectionScenarios(),  ReplicationScenarios(), SnapshotScenarios(),
+        StorageScenarios(),    ClientScenarios(),    LeaseScenarios(),       DistanceScenarios(),
+        MembershipScenarios(), ReadScenarios(),      UpgradeScenarios(),     TimeScenarios(),
+        WaitingScenarios(),    WorkScenarios(),      UserScenarios(),        ReplicaScenarios(),
+        PipelineScenarios(),   TimeoutScenarios(),   ShardScenarios(),       LogScenarios(),
+        SlowScenarios(),       MigrationScenarios(), MemoryScenarios()}) {
     all.insert(all.end(), group.begin(), group.end());
   }
   std::sort(all.begin(), all.end(),

@@ -28,6 +28,7 @@ std::span<const Scenario> LeaseScenarios();
 std::span<const Scenario> LogScenarios();
 std::span<const Scenario> DistanceScenarios();
 std::span<const Scenario> MembershipScenarios();
+std::span<const Scenario> MemoryScenarios();
 std::span<const Scenario> MigrationScenarios();
 std::span<const Scenario> PipelineScenarios();
 std::span<const Scenario> ReadScenarios();

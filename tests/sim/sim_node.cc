@@ -63,6 +63,8 @@ SimNode::SimNode(World& world, NodeId id, uint64_t seed)
         static_cast<int64_t>(plan.seed % 2 == 0 ? store::EvictionPolicy::kAllkeysLru
                                                 : store::EvictionPolicy::kAllkeysLfu);
   }
+  for (const auto& [setting, value] : plan.settings)
+    config_.settings[static_cast<size_t>(setting)] = value;
   if (plan.listeners > 0) {
     int64_t classes = 0;
     for (const char letter : {'E', '$', 'x', 'e'}) classes |= store::EventClass(letter);
@@ -496,8 +498,23 @@ void SimNode::CheckClients() {
   }
 }
 
+// The overhead varies by up to a 64th of the limit.
+uint64_t SimNode::ResidentBytes() const {
+  if (memory_limit_ == 0) return 0;
+  const store::Machine& machine = node().machine();
+  Rng noise(static_cast<uint64_t>(world_.events().now() / 20'000) * 8 + id_.value());
+  return overhead_ + noise.Below(memory_limit_ / 64) + machine.MemoryBytes() +
+         machine.RoundingBytes() + machine.ReclaimableBytes() +
+         node().member().core().log().bytes();
+}
+
 void SimNode::TurnEnded(uint64_t life) {
   if (life != life_ || !alive()) return;
+  if (ResidentBytes() > memory_limit_) {
+    world_.Trace(Name() + " exceeds its memory limit");
+    ++oom_kills_;
+    return Die(disk::CrashMode::kProcess, /*silent=*/false);
+  }
   SimProcess& process = *process_;
   process.in_turn = false;
   process.SendLate();

@@ -53,6 +53,12 @@ class SimNode {
   void StickDisk(Micros length);
   // Leaves room for so many more bytes; 0: no limit.
   void LimitDisk(uint64_t more_bytes);
+  // The process needs about `overhead` bytes beside its keyspace and its log, and is killed when it
+  // exceeds `limit`.
+  void LimitMemory(uint64_t limit, uint64_t overhead) {
+    memory_limit_ = limit;
+    overhead_ = overhead;
+  }
   // Changes one byte of a file while the process is down. False: there is no file.
   bool Rot(uint64_t dice);
   // The node cannot go on. That is an error unless its disk was damaged.
@@ -76,6 +82,9 @@ class SimNode {
     const uint16_t most = config_.feature_level_max;
     return most == 0 ? config_.feature_level_known : std::min(config_.feature_level_known, most);
   }
+  [[nodiscard]] uint64_t memory_limit() const { return memory_limit_; }  // 0: none
+  [[nodiscard]] uint64_t ResidentBytes() const;
+  [[nodiscard]] int oom_kills() const { return oom_kills_; }
   [[nodiscard]] NodeId id() const { return id_; }
   [[nodiscard]] uint64_t life() const { return life_; }
   // Runs now, or when the present pause ends, in this life only.
@@ -170,6 +179,9 @@ class SimNode {
   Micros reads_slow_until_ = 0;
   Micros reads_fail_until_ = 0;
   Micros disk_stuck_until_ = 0;
+  uint64_t memory_limit_ = 0;
+  uint64_t overhead_ = 0;
+  int oom_kills_ = 0;
   std::function<void()> doom_;  // called in the next write
   std::unique_ptr<SimProcess> process_;
 };

@@ -187,6 +187,9 @@ size_t SimProcess::QueuedBytes(NodeId to) const {
   return owner_.world().network().QueuedBytes(owner_.id(), to);
 }
 
+uint64_t SimProcess::ResidentBytes() const { return owner_.ResidentBytes(); }
+uint64_t SimProcess::MemoryLimit() const { return owner_.memory_limit(); }
+
 void SimProcess::Halt(const Status& why) {
   if (read_failed_ && why.message().starts_with(kUnreadable)) {
     owner_.world().events().After(10'000, [&node = owner_] { node.Start(); });

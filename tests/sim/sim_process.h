@@ -62,6 +62,8 @@ class SimProcess final : public replica::LogDisk,
   [[nodiscard]] size_t QueuedBytes(NodeId to) const override;
   // server::Host
   void Halt(const Status& why) override;
+  [[nodiscard]] uint64_t ResidentBytes() const override;
+  [[nodiscard]] uint64_t MemoryLimit() const override;
   void RequestShutdown() override {}
   void Log(Level level, std::string_view line) override;
   void SetLogLevel(std::string_view /*loglevel*/) override {}
