@@ -112,7 +112,9 @@ void Node::PeerRefuses(NodeId peer) {
 void Node::BeginTurn(Now time) {
   TellTime(time);
   parts_->batches.BeginTurn();
-  parts_->room.BeginTurn(parts_->sessions.memory().bytes());
+  Tracking& tracking = parts_->notifications.tracking();
+  parts_->room.BeginTurn(parts_->sessions.memory().bytes() + tracking.bytes());
+  tracking.SetMostBytes(parts_->room.TrackingLimit());
   parts_->sessions.memory().SetProcessLimit(config().machine_memory);
   parts_->sessions.memory().SetLimit(parts_->room.clients_limit(), parts_->room.available(),
                                      parts_->relay_host.BytesInLinks());
@@ -192,8 +194,7 @@ void Node::RunPeriodicTasks() {
   if (!draining()) parts_->save_points.SaveIfDue();
   parts_->stats.Sample();
   parts_->liveness.ReportIfDue();
-  // The process of a node that loads or replays says little about its later size.
-  parts_->uses.TellIfDue(caught_up() ? parts_->room.guard().lasting_overhead() : std::nullopt);
+  parts_->uses.TellIfDue(caught_up(), parts_->room.guard().lasting_overhead());
   parts_->rejoin.Tend();
   parts_->link_check.Tend();
   parts_->snapshot_readers.Tend();

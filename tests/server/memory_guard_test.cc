@@ -6,6 +6,7 @@
 
 #include "server/commands/diagnosis.h"
 #include "server/node/capacity/room.h"
+#include "server/node/push/notifications.h"
 #include "tests/server/three_nodes.h"
 
 namespace kvorum::server {
@@ -93,6 +94,34 @@ TEST_F(GuardedMemory, AFollowersShortPeakEvictsNothing) {
   EXPECT_EQ(room().LimitInForce(), 10'000'000U);
   group.Advance(1'500'000);
   EXPECT_LT(room().LimitInForce(), 6'000'000U);
+}
+
+TEST_F(GuardedMemory, AVoterThatHasDiedOfALoweredLimitStopsNoWrite) {
+  EXPECT_EQ(Write(250), "");
+  ASSERT_GT(room().AllocatedBytes(), 10'000'000U);
+  const uint64_t small = follower % 3 + 1;
+  group.at(small).SetProcess(10'000'000, 0);
+  group.Advance(1'200'000);
+  EXPECT_TRUE(Write(1).starts_with("-OOM"));
+  EXPECT_TRUE(std::ranges::any_of(group.at(small).logged(), [](const std::string& line) {
+    return line.ends_with("give it more memory");
+  }));
+  group.Cut({NodeId(small)});
+  group.Advance(2'200'000);
+  EXPECT_EQ(Write(20), "");
+}
+
+TEST_F(GuardedMemory, TrackedKeysAreGivenUpBeforeTheyFillTheNode) {
+  client("HELLO 3");
+  client("CLIENT TRACKING ON");
+  const Tracking& tracking = group.at(follower).node().notifications().tracking();
+  std::string replies;
+  for (int i = 0; i < 300; ++i)
+    replies += client("EXISTS " + std::string(30'000, 'k') + std::to_string(i));
+  EXPECT_NEAR(static_cast<double>(tracking.bytes()), kProcessLimit * 0.9 / 4, 100'000);
+  EXPECT_NE(replies.find("invalidate"), std::string::npos);
+  client("CLIENT TRACKING OFF");
+  EXPECT_EQ(tracking.bytes(), 0U);
 }
 
 TEST_F(GuardedMemory, AMaxmemoryHardAboveTheLimitTurnsItOff) {

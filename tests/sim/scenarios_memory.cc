@@ -18,8 +18,9 @@ constexpr Micros kLimitIsNoticedUs = 2'500'000;
 // A shard whose clients write new keys, of a size that changes now and then.
 class FillingShard {
  public:
-  explicit FillingShard(Lab& lab) : lab_(lab) {
-    lab.plan.snapshot_log_bytes = 8192 << lab.rng.Below(3);
+  explicit FillingShard(Lab& lab) : lab_(lab), sends_values_(lab.rng.OneIn(1, 3)) {
+    lab.plan.snapshot_log_bytes = (sends_values_ ? 4 * kMiB : 8192) << lab.rng.Below(3);
+    lab.plan.log_memory_bytes = 4 * kMiB;
   }
 
   // In a quarter of the runs, the nodes report only their limits, and have equal overheads.
@@ -53,8 +54,12 @@ class FillingShard {
   std::string Write(uint64_t bytes) {
     for (uint64_t written = 0; written < bytes && !lab_.failed(); written += size_) {
       if (lab_.rng.OneIn(1, 200)) size_ = 16'000 + lab_.rng.Below(100'000);
+      const std::string key = "big" + std::to_string(++keys_);
+      const std::string size = std::to_string(size_);
       std::string reply =
-          Ask("SETRANGE big" + std::to_string(++keys_) + " " + std::to_string(size_) + " x");
+          sends_values_ ? Ask("*3\r\n$6\r\nAPPEND\r\n$" + std::to_string(key.size()) + "\r\n" +
+                              key + "\r\n$" + size + "\r\n" + std::string(size_, 'x'))
+                        : Ask("SETRANGE " + key + " " + size + " x");
       if (!reply.starts_with(':')) return reply;
     }
     return "";
@@ -107,6 +112,7 @@ class FillingShard {
   }
 
   Lab& lab_;
+  bool sends_values_;  // or else small entries make large values
   uint64_t keys_ = 0;
   uint64_t size_ = 60'000;
 };
@@ -147,11 +153,12 @@ void WritesAreRefusedInTime(Lab& lab) {  // 281
 void AVoterReturnsTooSmall(Lab& lab) {  // 282
   FillingShard shard(lab);
   MakeCache(lab, 24 * kMiB);
+  if (lab.rng.OneIn(1, 2)) lab.plan.snapshot_log_bytes = 1024 * kMiB;
   const NodeId small = lab.Others(lab.Begin())[0];
   shard.LimitAll(64 * kMiB);
   lab.Kill(small);
   shard.ExpectWrites(30 * kMiB);
-  shard.Save();
+  if (lab.rng.OneIn(1, 2)) shard.Save();
   lab.node(small).LimitMemory(16 * kMiB, kMiB);
   lab.Start(small);
   shard.ExpectWrites(4 * kMiB);

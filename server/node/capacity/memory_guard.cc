@@ -55,6 +55,15 @@ uint64_t MemoryGuard::LookAtProcess(uint64_t buffers) {
   }
   least_overhead_ = is_tight_ ? std::min(least_overhead_, overhead) : 0;
   must_reclaim_ = resident_ > usable && reclaimable > limit() / kReclaimShare;
+  const bool is_critical = resident_ > limit() - limit() / kLastShare;
+  if (is_critical && !has_warned_) {
+    around_.host().Log(Host::Level::kWarning,
+                       "this process uses " + std::to_string(resident_ >> 20) + " of its " +
+                           std::to_string(limit() >> 20) + " MiB, with " +
+                           std::to_string(data_ >> 20) +
+                           " MiB of data so far, and may be killed: give it more memory");
+  }
+  has_warned_ = is_critical || (has_warned_ && is_tight_);
   return overhead;
 }
 
@@ -62,23 +71,24 @@ uint64_t MemoryGuard::LookAtProcess(uint64_t buffers) {
 // same data differently, so the report refers to DataBytes.
 void MemoryGuard::NoteLasting(uint64_t overhead) {
   if (resident_ == 0) return lasting_overhead_.reset();
-  const uint64_t log = around_.member().core().log().bytes();
-  least_lately_[1] = std::min(least_lately_[1], Without(overhead, log));
+  const uint64_t backlog =
+      Without(around_.member().core().log().bytes(), around_.config().log_memory_bytes);
+  least_lately_[1] = std::min(least_lately_[1], Without(overhead, backlog));
   lasting_overhead_ =
       Without(std::ranges::min(least_lately_) + data_, around_.machine().DataBytes());
 }
 
-// A voter without a recent report still counts by its limit, so that it can return after a
-// restart. If the data has outgrown that limit already, the others go on without it.
+// A follower judges itself as the leader does, so that both report the same problems.
 void MemoryGuard::FindTightest(uint64_t overhead) {
   tightest_ = {};
   cache_capacity_ = store::kNoLimit;
   if (resident_ == 0) return;
-  Consider(around_.config().node_id, limit(), overhead);
+  Consider(around_.config().node_id, limit(),
+           around_.member().core().IsLeader() ? overhead : std::ranges::min(least_lately_));
   peers_.ForEachVoter([&](NodeId voter, const PeerMemory& peer) {
     if (around_.now().boot_us < peer.overhead_holds_until) {
       Consider(voter, peer.limit, Without(peer.overhead + around_.machine().DataBytes(), data_));
-    } else if (data_ <= UsableMemory({.machine = peer.limit})) {
+    } else {
       Consider(voter, peer.limit, std::min(overhead, PlannedOverhead(peer.limit)));
     }
   });

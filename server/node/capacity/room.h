@@ -58,6 +58,11 @@ class Room {
   [[nodiscard]] uint64_t clients_limit() const { return clients_limit_; }
   // The memory that neither the data nor the log uses, as of this turn.
   [[nodiscard]] uint64_t available() const { return available_; }
+  // For the keys that CLIENT TRACKING remembers. They can be given up, so they must not take room
+  // from the data.
+  [[nodiscard]] uint64_t TrackingLimit() const {
+    return std::max(available_ / 4, uint64_t{1} << 20);
+  }
   // script-work-limit in nanoseconds; store::kNoLimit: none.
   [[nodiscard]] uint64_t WorkLimit() const;
   // Whether the policy has keys to choose from.

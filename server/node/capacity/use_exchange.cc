@@ -5,31 +5,48 @@
 #include <utility>
 
 #include "server/config/limits.h"
+#include "server/node/capacity/headroom.h"
 
 namespace kvorum::server {
 
-void UseExchange::TellIfDue(std::optional<uint64_t> overhead) {
+namespace {
+
+constexpr Micros kReportHoldsUs = 2'000'000;
+
+}  // namespace
+
+void UseExchange::TellIfDue(bool caught_up, std::optional<uint64_t> overhead) {
   if (around_.now().boot_us < next_) return;
   next_ = around_.now().boot_us + kTellUsesEveryUs;
-  KeyUses usage{around_.config().machine_memory, around_.machine().TakeUses()};
+  KeyUses usage{caught_up ? around_.config().machine_memory : 0, around_.machine().TakeUses()};
   if (usage.keys.empty() && usage.memory == 0) return;
   const bool understood = around_.machine().feature_level() >= store::kOverheadLevel;
   for (const NodeId peer : neighbours_.ConnectedPeers()) {
     around_.wire().SendToPeer(peer, usage);
-    if (overhead && understood) around_.wire().SendToPeer(peer, MemoryOverhead{*overhead});
+    if (caught_up && overhead && understood)
+      around_.wire().SendToPeer(peer, MemoryOverhead{*overhead});
   }
 }
 
 void UseExchange::OnKeyUses(NodeId from, const KeyUses& usage) {
-  memory_[from].limit = usage.memory;
+  if (usage.memory != 0) {
+    memory_[from].limit = usage.memory;
+    memory_[from].limit_holds_until = around_.now().boot_us + kReportHoldsUs;
+  }
   around_.machine().NoteUses(usage.keys);
 }
 
 void UseExchange::OnOverhead(NodeId from, const MemoryOverhead& overhead) {
-  constexpr Micros kHoldsUs = 2'000'000;
   PeerMemory& memory = memory_[from];
   memory.overhead = std::min(overhead.bytes, memory.limit);
-  memory.overhead_holds_until = around_.now().boot_us + kHoldsUs;
+  memory.overhead_holds_until = around_.now().boot_us + kReportHoldsUs;
+}
+
+bool UseExchange::Counts(const PeerMemory& voter) const {
+  if (around_.now().boot_us < voter.limit_holds_until) return true;
+  const store::Machine& machine = around_.machine();
+  return voter.limit != 0 &&
+         machine.MemoryBytes() + machine.RoundingBytes() <= UsableMemory({.machine = voter.limit});
 }
 
 uint64_t UseExchange::SmallestMemory() const {

@@ -22,6 +22,7 @@ struct PeerMemory {
   uint64_t limit = 0;     // 0: not known
   uint64_t overhead = 0;  // see MemoryOverhead
   Micros overhead_holds_until = 0;
+  Micros limit_holds_until = 0;
 };
 
 // The node's thread.
@@ -30,17 +31,19 @@ class UseExchange {
   UseExchange(Surroundings& around, const Neighbours& neighbours)
       : around_(around), neighbours_(neighbours) {}
 
-  // Call it once a turn, with the bytes for MemoryOverhead if they are known.
-  void TellIfDue(std::optional<uint64_t> overhead);
+  // Call it once a turn, with the bytes for MemoryOverhead if they are known. A node that has not
+  // caught up tells nothing about its memory, because the data may not fit.
+  void TellIfDue(bool caught_up, std::optional<uint64_t> overhead);
   void OnKeyUses(NodeId from, const KeyUses& usage);
   void OnOverhead(NodeId from, const MemoryOverhead& overhead);
 
-  // Visits the other voters whose limit is known.
+  // Visits the other voters whose limit is known. A silent one counts too, so that it can return
+  // after a restart, unless the data has outgrown its limit already.
   template <class Visit>
   void ForEachVoter(Visit visit) const {
     const raft::Configuration& configuration = around_.member().core().configuration();
     for (const auto& [node, memory] : memory_) {
-      if (configuration.IsVoter(node) && memory.limit != 0) visit(node, memory);
+      if (configuration.IsVoter(node) && Counts(memory)) visit(node, memory);
     }
   }
 
@@ -49,6 +52,8 @@ class UseExchange {
   [[nodiscard]] uint64_t SmallestMemory() const;
 
  private:
+  [[nodiscard]] bool Counts(const PeerMemory& voter) const;
+
   Surroundings& around_;
   const Neighbours& neighbours_;
   Micros next_ = 0;

@@ -40,7 +40,7 @@ void Tracking::Stop(Session& session) {
   clients_.erase(session.id);
   if (!clients_.empty()) return;
   readers_.clear();
-  items_ = 0;
+  items_ = name_bytes_ = 0;
 }
 
 bool Tracking::Remembers(const Session& session, uint64_t sequence) {
@@ -61,6 +61,7 @@ bool Tracking::Remembers(const Session& session, uint64_t sequence) {
 void Tracking::Remember(const Session& session, const std::vector<std::string>& keys, size_t most) {
   for (const std::string& key : keys) {
     std::vector<uint64_t>& readers = readers_[key];
+    if (readers.empty()) name_bytes_ += key.size();
     if (std::ranges::binary_search(readers, session.id)) continue;
     if (readers.size() == readers.capacity()) {
       items_ -= std::erase_if(readers, [this](uint64_t id) { return !clients_.contains(id); });
@@ -69,7 +70,7 @@ void Tracking::Remember(const Session& session, const std::vector<std::string>& 
     readers.insert(std::ranges::lower_bound(readers, session.id), session.id);
     ++items_;
   }
-  while (most != 0 && readers_.size() > most) {
+  while ((most != 0 && readers_.size() > most) || bytes() > most_bytes_) {
     auto next = readers_.upper_bound(hand_);
     if (next == readers_.end()) next = readers_.begin();
     hand_ = next->first;
@@ -93,7 +94,7 @@ void Tracking::Follow(std::span<const store::Change> changes, const Session* by)
 
 void Tracking::InvalidateAll() {
   readers_.clear();
-  items_ = 0;
+  items_ = name_bytes_ = 0;
   for (const auto& [id, session] : clients_) Tell(*session, nullptr);
 }
 
@@ -106,6 +107,7 @@ void Tracking::Invalidate(std::string_view key, const Session* by) {
 void Tracking::GiveUp(Readers::iterator readers, const Session* by) {
   const std::vector<std::string_view> key{readers->first};
   items_ -= readers->second.size();
+  name_bytes_ -= readers->first.size();
   for (const uint64_t id : readers->second) {
     const auto client = clients_.find(id);
     if (client == clients_.end() || Broadcasts(*client->second)) continue;

@@ -53,9 +53,15 @@ class Tracking {
 
   // Whether to remember the keys that this request reads.
   [[nodiscard]] static bool Remembers(const Session& session, uint64_t sequence);
-  // The client has read these keys. If more than `most` keys are remembered, others are given up,
-  // and their readers are told.
+  // The client has read these keys. If more than `most` keys are remembered, or they take too much
+  // memory, others are given up, and their readers are told.
   void Remember(const Session& session, const std::vector<std::string>& keys, size_t most);
+  void SetMostBytes(uint64_t bytes) { most_bytes_ = bytes; }
+  // An estimate for the remembered keys.
+  [[nodiscard]] uint64_t bytes() const {
+    constexpr uint64_t kBytesPerKey = 128;
+    return name_bytes_ + readers_.size() * kBytesPerKey + items_ * 2 * sizeof(uint64_t);
+  }
 
   // Tells clients about these changes. `by` is the client whose command made them, if known.
   void Follow(std::span<const store::Change> changes, const Session* by);
@@ -94,6 +100,8 @@ class Tracking {
   // they are dropped when a key's list would grow.
   Readers readers_;
   size_t items_ = 0;
+  uint64_t name_bytes_ = 0;
+  uint64_t most_bytes_ = UINT64_MAX;
   std::string hand_;  // the next key to give up; it goes round, so that each key has its time
   std::map<std::string, Audience, std::less<>> prefixes_;
   std::vector<Audience*> to_tell_;
