@@ -6,6 +6,7 @@ Usage: slot_migration_test.py <kvorum-server> [unittest arguments]"""
 import json
 import subprocess
 import sys
+import time
 import unittest
 from pathlib import Path
 

@@ -63,7 +63,12 @@ void BlockedClients::Begin(Session& session, const Request& request, const store
   command.ticket = ++last_ticket_;
   by_ticket_[command.ticket] = &session;
   for (const store::WatchedKey& key : command.keys) by_key_[key][command.ticket] = &session;
-  if (patience_ms != 0) SetDeadline(command, around_.now().boot_us + patience_ms * 1000);
+  // It may have waited in another shard, until its slot moved.
+  if (session.wait.sequence == request.sequence && session.wait.deadline != 0) {
+    SetDeadline(command, session.wait.deadline);
+  } else if (patience_ms != 0) {
+    SetDeadline(command, around_.now().boot_us + patience_ms * 1000);
+  }
   around_.machine().Pin(row, command.request.argv, request.database);
   if (FindsSomething(command) || redirected || around_.member().lag().delays_reads())
     return Try(session);
