@@ -228,6 +228,7 @@ void Node::TendGroups() {
   parts_->fences.Confirm();
   parts_->lanes.Collect();
   parts_->repair.Tend();
+  if (parts_->scripts.Tend()) parts_->replies.Resume(Stall::kSoon);
   parts_->inner_clients.CloseReleased();
   if (draining()) parts_->relay_host.Drain();
   parts_->relay_host.SendReplies();

@@ -26,6 +26,7 @@
 #include "server/node/cross_shard/metadata_sync.h"
 #include "server/node/cross_shard/relay.h"
 #include "server/node/cross_shard/relay_host.h"
+#include "server/node/cross_shard/script_spread.h"
 #include "server/node/cross_shard/shard_broadcast.h"
 #include "server/node/dispatch/abandoned.h"
 #include "server/node/dispatch/dispatcher.h"
@@ -136,12 +137,13 @@ struct Node::Parts {
         lanes(node, ownership, sessions, replies, inner_clients),
         broadcast(node, sessions, groups, gossip, waits, inner_clients),
         repair(node, ownership, groups, inner_clients),
+        scripts(node, ownership, groups, inner_clients),
         slots(node, ownership, stats, sessions, groups, neighbours, blocked, risks,
               {guests, carrier, relay, relay_host, fences, lanes, broadcast}, router),
         ownership_changes(node, ownership, sessions, groups, guests, notifications, blocked,
                           replies, reads, carrier),
         dispatcher(node, index, sessions, neighbours, room, notifications, pause, access, reads,
-                   importer, abandoned, feature, file_edits, router, slots),
+                   importer, abandoned, feature, file_edits, router, slots, scripts),
         input(node, stats, sessions, replies, router, dispatcher, budget) {}
 
   store::CommandIndex index;
@@ -203,6 +205,7 @@ struct Node::Parts {
   Lanes lanes;
   ShardBroadcast broadcast;
   SharedRepair repair;
+  ScriptSpread scripts;
   SlotGate slots;
   OwnershipChanges ownership_changes;
   Dispatcher dispatcher;

@@ -10,6 +10,7 @@
 #include "server/node/capacity/room.h"
 #include "server/node/cluster/feature_teller.h"
 #include "server/node/cluster/neighbours.h"
+#include "server/node/cross_shard/script_spread.h"
 #include "server/node/dispatch/abandoned.h"
 #include "server/node/dispatch/router.h"
 #include "server/node/dispatch/slot_gate.h"
@@ -29,6 +30,12 @@ namespace {
 bool MayShowSecrets(const store::CommandRow& row) {
   return row.Has(store::kFlagAdmin) || row.Has(store::kFlagNoAuth) ||
          row.Has(store::kFlagSeesUsers) || row.topic() == store::Topic::kServer;
+}
+
+std::string ErrorWhileSubscribed(const store::CommandRow& row) {
+  return "ERR Can't execute '" + std::string(row.name) +
+         "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this "
+         "context";
 }
 
 }  // namespace
@@ -89,13 +96,10 @@ Verdict Dispatcher::Dispatch(Session& session, const Request& request) {
   if (row != nullptr && AwaitsStart(session, request, *row))
     return sessions_.Stalled(session, Stall::kSoon);
   if (row != nullptr && session.protocol == resp::Protocol::kResp2 &&
-      session.SubscriptionCount() > 0 && !row->Has(store::kFlagWhileSubscribed)) {
-    return router_.Refuse(
-        session, request,
-        "ERR Can't execute '" + std::string(row->name) +
-            "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed "
-            "in this context");
-  }
+      session.SubscriptionCount() > 0 && !row->Has(store::kFlagWhileSubscribed))
+    return router_.Refuse(session, request, ErrorWhileSubscribed(*row));
+  if (const std::optional<Stall> why = scripts_.Prepare(session, request, row))
+    return sessions_.Stalled(session, *why);
   if (IsQueued(session, request, row)) return Queue(session, request, row, std::move(error));
   if (row == nullptr) {
     NoteRefused(session, request);

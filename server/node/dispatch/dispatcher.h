@@ -23,6 +23,7 @@ class Pause;
 class Reads;
 class Room;
 class Router;
+class ScriptSpread;
 class SlotGate;
 
 // The node's thread.
@@ -32,7 +33,7 @@ class Dispatcher {
              const Neighbours& neighbours, Room& room, Notifications& notifications,
              const Pause& pause, Access& access, Reads& reads, const Importer& importer,
              const AbandonedRequests& abandoned, const FeatureTeller& feature,
-             const FileEdits& file_edits, Router& router, SlotGate& slots)
+             const FileEdits& file_edits, Router& router, SlotGate& slots, ScriptSpread& scripts)
       : around_(around),
         index_(index),
         sessions_(sessions),
@@ -47,7 +48,8 @@ class Dispatcher {
         feature_(feature),
         file_edits_(file_edits),
         router_(router),
-        slots_(slots) {}
+        slots_(slots),
+        scripts_(scripts) {}
 
   Verdict Dispatch(Session& session, const Request& request);
   void WrongPassword(const Session& session) {
@@ -95,6 +97,7 @@ class Dispatcher {
   const FileEdits& file_edits_;
   Router& router_;
   SlotGate& slots_;
+  ScriptSpread& scripts_;
   GuessGuard guesses_;
 };
 

@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Lets a standalone client see one script cache. EVAL caches a script only in the shard of its
+// keys. So before the first EVALSHA of a script runs or is queued, the client's node copies the
+// script from any shard that has it to all others. A transaction then finds it wherever its slot
+// is.
+//
+// A script that is never called by its SHA-1 stays in one shard, so generated scripts cost nothing.
+// The node keeps no body, so SCRIPT FLUSH forgets as usual.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+
+#include "absl/container/flat_hash_map.h"
+#include "server/node/session/inner_clients.h"
+#include "server/node/topology/slot_ownership.h"
+
+namespace kvorum::server {
+
+// The node's thread.
+class ScriptSpread {
+ public:
+  ScriptSpread(Surroundings& around, const SlotOwnership& ownership, const ShardMapCache& groups,
+               InnerClients& inner)
+      : around_(around), ownership_(ownership), groups_(groups), inner_(inner) {}
+
+  // Call it before a request runs or is queued. `row` may be null. Nothing: it need not wait.
+  std::optional<Stall> Prepare(const Session& session, const Request& request,
+                               const store::CommandRow* row) {
+    if (row == nullptr || !ownership_.IsSharded() || row->topic() != store::Topic::kScripting)
+      return std::nullopt;
+    return PrepareScript(session, request, *row);
+  }
+  // Call it once a turn. True: waiting requests may go on.
+  bool Tend();
+
+ private:
+  // First SCRIPT SHOW to all shards, and then SCRIPT LOAD to those that lack the script.
+  struct Copy {
+    std::map<Branch, InnerClients::Handle> requests;
+    Micros ends_at = 0;
+    bool loads = false;
+    bool is_complete = true;
+  };
+  struct Checked {
+    Micros again_at = 0;  // in the background
+    bool is_everywhere = false;
+  };
+
+  std::optional<Stall> PrepareScript(const Session& session, const Request& request,
+                                     const store::CommandRow& row);
+  void Begin(const std::string& name);
+  // False: the copy goes on.
+  bool Advance(Copy& copy);
+
+  Surroundings& around_;
+  const SlotOwnership& ownership_;
+  const ShardMapCache& groups_;
+  InnerClients& inner_;
+  std::map<std::string, Copy> copies_;  // by SHA-1
+  absl::flat_hash_map<std::string, Checked> checked_;
+};
+
+}  // namespace kvorum::server
