@@ -8,6 +8,7 @@
 #include "server/commands/fields.h"
 #include "server/commands/local_call.h"
 #include "server/commands/subcommands.h"
+#include "server/config/error_prefixes.h"
 #include "server/node/execute/wait_list.h"
 #include "server/node/session/sessions.h"
 #include "server/node/session/split_risks.h"
@@ -198,7 +199,7 @@ void AwaitDivision(LocalCall& call, const raft::Division& division) {
         } else {
           reply.Error(
               open ? "INDOUBT it is not known yet whether the group divides: ask RAFT GROUPS"
-                   : "ERR the group has not divided, and keeps its slots: RAFT EVENTS says why");
+                   : std::string(kErrNotDivided) + ", and keeps its slots: RAFT EVENTS says why");
         }
         return Wait::Answer::kReplied;
       });

@@ -12,6 +12,7 @@
 #include "server/commands/shards.h"
 #include "server/commands/subcommands.h"
 #include "server/config/cluster_nodes.h"
+#include "server/config/error_prefixes.h"
 #include "server/config/peer_trust.h"
 #include "server/node/cluster/feature_teller.h"
 #include "server/node/cluster/neighbours.h"
@@ -88,6 +89,7 @@ constexpr std::string_view kChangeUnknown =
     "INDOUBT it is not known yet whether the change is made: ask RAFT NODES";
 constexpr std::string_view kChangeLost =
     "ERR the change was not made: another leader came before it was committed";
+static_assert(kChangeLost.starts_with(kErrChangeNotMade));
 
 // The outcome of a proposed change. Nothing: not decided yet. Empty: it is made.
 std::optional<std::string_view> OutcomeOf(const raft::Core& core, const raft::Proposed& change) {
@@ -213,8 +215,9 @@ void RefuseChange(LocalCall& call, ChangeError error, const std::string& hint) {
   const Address address = call.node.neighbours().AddressOf(leader, call.session.tls);
   const bool moved =
       call.session.kind == PortKind::kCluster;  // only cluster clients understand MOVED
-  call.reply.Error((moved ? "MOVED 0 " : "ERR only the leader changes the members, ask ") +
-                   address.host + ":" + std::to_string(address.port));
+  call.reply.Error(
+      (moved ? "MOVED 0 " : std::string(kErrOnlyTheLeader) + " changes the members, ask ") +
+      address.host + ":" + std::to_string(address.port));
 }
 
 void RaftBegin(LocalCall& call) {

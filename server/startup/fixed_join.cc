@@ -6,6 +6,7 @@
 #include "disk/identity.h"
 #include "resp/reply_reader.h"
 #include "server/config/cluster_nodes.h"
+#include "server/config/error_prefixes.h"
 #include "server/startup/node_replies.h"
 
 namespace kvorum::server {
@@ -15,8 +16,8 @@ constexpr int kJoinTries = 150;
 constexpr Micros kJoinRetryUs = 200'000;
 
 bool IsRefusal(std::string_view reply) {
-  const bool leader_has_changed = reply.starts_with("-ERR the change was not made") ||
-                                  reply.starts_with("-ERR only the leader");
+  const bool leader_has_changed =
+      reply.find(kErrChangeNotMade) == 1 || reply.find(kErrOnlyTheLeader) == 1;
   return !leader_has_changed && (reply.starts_with("-ERR") || reply.starts_with("-NO") ||
                                  reply.starts_with("-WRONG") || reply.starts_with("-DENIED"));
 }
