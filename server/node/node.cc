@@ -314,6 +314,7 @@ void Node::EntryApplied(const raft::Entry& entry) {
   parts_->access.EntryApplied();
   parts_->router.EntryApplied();
   parts_->reads.EntryApplied();
+  parts_->notifications.FollowHandover(entry);
   if (!machine().changes().wanted()) return;
   parts_->notifications.EntryApplied();
   parts_->notifications.DisconnectIfDropped();

@@ -30,9 +30,10 @@ std::string CheckJobs(const GroupState& group, const std::vector<MigrationJob>& 
     const size_t given = job.moved + (job.given_epoch == 0 ? 0U : 1U);
     for (const SlotRange range : std::span(job.slots.ranges).subspan(given)) {
       if (!group.own.slots.Contains(range))
-        return "ERR this node's shard does not own all of the slots " + range.Text();
+        return "ERR this node's shard does not own all of the slots " + range.Text() +
+               ". Slots are not served by this node.";  // Valkey's text, which tools look for
       if (!own.Contains(range))
-        return "ERR another job already migrates some of the slots " + range.Text();
+        return std::string(kErrAnotherJob) + " already migrates some of the slots " + range.Text();
       own = own.Without(range);
       theirs = theirs.With(range);
       if (!own.IsValidOrEmpty() || !theirs.IsValid())
@@ -188,6 +189,19 @@ void AddJobNote(EnvelopeWriter& writer, uint64_t job, MigrationJob::State state,
   const std::string number = std::to_string(static_cast<int>(state));
   const std::string_view argv[] = {"note-migration", id, number, message};
   writer.Add(Opcode::kNoteMigration, 0, nullptr, argv);
+}
+
+void AddEndOfExport(EnvelopeWriter& writer, uint64_t job, Index index) {
+  AddJobNote(writer, job, JobState::kHandingOver, std::to_string(index.value()));
+}
+
+std::optional<Index> EndOfExportIn(std::string_view envelope) {
+  EnvelopeReader reader(envelope);
+  EnvelopeCommand command;
+  if (!reader.Next(command) || command.opcode != Opcode::kNoteMigration ||
+      resp::ParseUnsigned(command.args[2]) != static_cast<uint64_t>(JobState::kHandingOver))
+    return std::nullopt;
+  return Index(resp::ParseUnsigned(command.args[3]).value_or(0));
 }
 
 void AddPiece(EnvelopeWriter& writer, const MigrationPiece& piece) {

@@ -9,6 +9,7 @@
 //   raft retire [branch]                   this shard, or another one that is lost
 #pragma once
 
+#include <optional>
 #include <string_view>
 
 #include "store/entry/envelope.h"
@@ -17,9 +18,15 @@
 
 namespace kvorum::store {
 
+// kvorum-tool knows this error by its beginning.
+inline constexpr std::string_view kErrAnotherJob = "ERR another job";
+
 // `state` is kWaiting, kFailed, or kCopying for a new run. It has no effect during a handover.
 void AddJobNote(EnvelopeWriter& writer, uint64_t job, MigrationJob::State state,
                 std::string_view message);
+// A note without effect: the last piece has all changes up to that entry.
+void AddEndOfExport(EnvelopeWriter& writer, uint64_t job, Index index);
+[[nodiscard]] std::optional<Index> EndOfExportIn(std::string_view envelope);
 void AddPiece(EnvelopeWriter& writer, const MigrationPiece& piece);
 
 }  // namespace kvorum::store

@@ -274,6 +274,10 @@ void SlotSender::Decide(const Job* job) {
   run_->window.Add(PieceKind::kLast, machine.slot_export()->Last(), /*weight=*/0, now());
   run_->stage = Stage::kSent;
   machine.EndExport();
+  // For server/node/push/handover_events.h. Without it, an expiry may be announced twice.
+  store::EnvelopeWriter writer;
+  store::AddEndOfExport(writer, run_->job.id, machine.applied());
+  (void)batches_.ProposeOwn(writer);
 }
 
 // ---- the job

@@ -100,11 +100,27 @@ void Notifications::OnChange(store::Change& change, Index index) {
       (!ownership_.HasStaleKeys() || ownership_.own_shard().slots.Has(store::SlotOf(change.key)))) {
     for (Published& message : MessagesOf(change.database, change.key, *change.event)) {
       message.seen = index;
-      far_.SendEvent(message);
-      pubsub_.PublishOfEntry(std::move(message));
+      const store::GroupState& group = around_.machine().group();
+      if (group.HandsOver() && group.child->slots.Has(store::SlotOf(change.key))) {
+        handover_.Add(store::SlotOf(change.key), std::move(message));
+      } else {
+        PublishEvent(std::move(message));
+      }
     }
   }
   watchers_.OnChange(change);
+}
+
+void Notifications::PublishEvent(Published event) {
+  far_.SendEvent(event);
+  pubsub_.PublishOfEntry(std::move(event));
+}
+
+void Notifications::FollowHandover(const raft::Entry& entry) {
+  for (Published& event : handover_.Follow(around_.machine().group(), entry)) {
+    event.seen = entry.index;
+    PublishEvent(std::move(event));
+  }
 }
 
 // Clients take a lost connection for lost messages, and recover.

@@ -15,6 +15,7 @@
 #include "server/node/cluster/neighbours.h"
 #include "server/node/push/cluster_subscribers.h"
 #include "server/node/push/far_messages.h"
+#include "server/node/push/handover_events.h"
 #include "server/node/push/key_watchers.h"
 #include "server/node/push/monitors.h"
 #include "server/node/push/pubsub.h"
@@ -59,6 +60,8 @@ class Notifications {
   }
   // Entry `index` was applied. Call it before OnChange for its changes.
   void EntryApplied() { tracking_.Follow(around_.machine().changes().Peek(), nullptr); }
+  // Call it after each entry, also if nobody listens.
+  void FollowHandover(const raft::Entry& entry);
   void OnChange(store::Change& change, Index index);
   // Disconnects the subscribers if the change feed has dropped messages or events for them.
   void DisconnectIfDropped();
@@ -95,6 +98,7 @@ class Notifications {
   // there are both, one or none.
   [[nodiscard]] std::vector<Published> MessagesOf(uint8_t database, std::string key,
                                                   const store::KeyEvent& event) const;
+  void PublishEvent(Published event);
   void TellMisses();
 
   Surroundings& around_;
@@ -105,6 +109,7 @@ class Notifications {
   PubSub pubsub_;
   ClusterSubscribers subscribers_;
   FarMessages far_;
+  HandoverEvents handover_;
   Tracking tracking_;
   Monitors monitors_;
 };
