@@ -7,6 +7,7 @@
 
 #include "server/config/cluster_id.h"
 #include "server/node/topology/slot_ownership.h"
+#include "store/keyspace/key_events.h"
 #include "store/keyspace/migration_state.h"
 #include "tests/model/model.h"
 #include "tests/sim/operator.h"
@@ -268,6 +269,59 @@ void FlushAtReadyTargetCoversItsNewSlots(Lab& lab) {
   shards.Expect(writer, {"EXISTS", "{b}"}, ":0");
 }
 
+// A cluster client flushes the target first, and the source a little later.
+void FlushOfEachShardCoversMovingSlots(Lab& lab) {
+  ThreeShards shards(lab);
+  const NodeId source = shards.Leader(ThreeShards::kLow);
+  Talker writer(lab, source);
+  shards.Expect(writer, {"SET", "{b}", "v"}, "+OK");
+  lab.Tap([](NodeId, NodeId, const server::PeerMessage& message) {
+    const auto* const sent = std::get_if<server::SlotPiece>(&message);
+    return sent == nullptr || sent->piece.kind != store::MigrationPiece::Kind::kSteps;
+  });
+  shards.Start(ThreeShards::kLow, ThreeShards::kEmpty, kSlotOfB);
+  lab.Expect(
+      lab.Until([&] { return shards.StateOf(ThreeShards::kEmpty).arrival.has_value(); }, kAnswerUs),
+      "the copy begins");
+  lab.Expect(Tell(lab, NodeId(7), "FLUSHALL") == "+OK\r\n", "the target flushes");
+  lab.Untap();
+  lab.Run(lab.Random(1'000'000, 4'000'000));
+  lab.Expect(Tell(lab, source, "FLUSHALL") == "+OK\r\n", "the source flushes");
+  shards.Await(ThreeShards::kLow);
+  shards.Expect(writer, {"EXISTS", "{b}"}, ":0");
+}
+
+// The target's answer to the last piece is late, or so late that the source keeps the slot.
+void ExpiryDuringAHandoverIsAnnouncedOnce(Lab& lab) {
+  constexpr size_t kKeys = 40;
+  lab.plan.settings = {
+      {store::Setting::kNotifyKeyspaceEvents, store::EventClass('E') | store::EventClass('x')}};
+  ThreeShards shards(lab);
+  std::string heard;
+  std::deque<Talker> subscribers;
+  for (const NodeId id : {NodeId(1 + lab.rng.Below(3)), NodeId(7)}) {
+    subscribers.emplace_back(lab, id).Say({"SUBSCRIBE", "__keyevent@0__:expired"},
+                                          [&heard](const std::string& bytes) { heard += bytes; });
+  }
+  Talker writer(lab, shards.AnyNode());
+  for (size_t i = 0; i < kKeys; ++i)
+    shards.Expect(
+        writer, {"SET", "{b}" + std::to_string(i), "v", "PX", std::to_string(200 + 50 * i)}, "+OK");
+  lab.Tap([](NodeId, NodeId, const server::PeerMessage& message) {
+    const auto* const ack = std::get_if<server::SlotAck>(&message);
+    return ack == nullptr || ack->state != server::SlotAck::State::kReady;
+  });
+  shards.Start(ThreeShards::kLow, ThreeShards::kEmpty, kSlotOfB);
+  lab.Run(lab.rng.OneIn(1, 2) ? 600'000 : Micros{lab.plan.division_ms} * 1000 + 500'000);
+  lab.Untap();
+  shards.Await(ThreeShards::kLow);
+  lab.Run(3'000'000);
+  std::vector<std::string> keys = BulksIn(heard);
+  std::erase_if(keys, [](const std::string& word) { return !word.starts_with("{b}"); });
+  lab.Expect(keys.size() == kKeys && std::set(keys.begin(), keys.end()).size() == kKeys,
+             "one event for each key, not " + std::to_string(keys.size()));
+}
+
 // One subscriber hears the source's leader late.
 void ScriptMessagesKeepTheirOrder(Lab& lab) {
   ThreeShards shards(lab);
@@ -343,6 +397,10 @@ constexpr Scenario kScenarios[] = {
     {269, "the target's leader cannot commit the last piece", TargetLosesItsLastPiece},
     {270, "the source's leader cannot commit its GIVE", SourceLosesItsGive},
     {271, "FLUSHALL at a ready target covers its new slots", FlushAtReadyTargetCoversItsNewSlots},
+    {273, "a flush of each shard in turn covers slots that are moving",
+     FlushOfEachShardCoversMovingSlots},
+    {274, "a key that expires during a handover is announced once",
+     ExpiryDuringAHandoverIsAnnouncedOnce},
 };
 
 }  // namespace

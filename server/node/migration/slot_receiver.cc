@@ -16,6 +16,7 @@ namespace {
 using PieceKind = store::MigrationPiece::Kind;
 
 constexpr Micros kSourceSilenceUs = 10'000'000;
+constexpr Micros kFlushOfAllShardsUs = 5'000'000;
 
 }  // namespace
 
@@ -68,6 +69,8 @@ void SlotReceiver::OnBegin(NodeId from, store::MigrationPiece piece) {
   if (arrival() && !arrival()->IsReady() && arrival()->header.source == header.source &&
       TermOfRun(piece.run) >= TermOfRun(arrival()->run))
     End(PieceKind::kAbort);
+  if (WasJustFlushed())
+    return Answer(from, {piece.run, SlotAck::State::kQueued, "was just flushed"});
   const bool expires = !machine.import().active() && !machine.holds_expiry();
   std::string why(store::ArrivalObstacle(machine.group(), machine.migration(), expires, header));
   if (!why.empty()) {
@@ -83,7 +86,16 @@ void SlotReceiver::OnBegin(NodeId from, store::MigrationPiece piece) {
   if (ProposeAlone(piece)) sender_ = from;
 }
 
+// A cluster client flushes one shard after the other. Keys that moved between the target's flush
+// and the source's would survive both.
+void SlotReceiver::NoticeFlush() {
+  const Index flush = around_.machine().stats().flushes_at;
+  if (std::exchange(flushed_at_, flush) != flush && arrival())
+    flush_lasts_until_ = around_.now().boot_us + kFlushOfAllShardsUs;
+}
+
 void SlotReceiver::Propose() {
+  NoticeFlush();
   if (!arrival() || !FollowState()) return;
   if (arrival()->IsReady()) return AwaitDecision();
   if (intake_->run == aborted_ || around_.now().boot_us - intake_->heard_at >= kSourceSilenceUs)
@@ -93,6 +105,7 @@ void SlotReceiver::Propose() {
 
 void SlotReceiver::ProposeInbox() {
   for (auto& inbox = intake_->inbox; !inbox.empty(); inbox.pop_front()) {
+    if (inbox.front().kind == PieceKind::kLast && WasJustFlushed()) return End(PieceKind::kAbort);
     const std::string_view why = room_.ArrivalRefusal(inbox.front().body.size() +
                                                       around_.member().core().uncommitted_bytes());
     if (!why.empty() && !around_.machine().frees()) return End(PieceKind::kAbort, why);

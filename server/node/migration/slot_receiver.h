@@ -50,6 +50,8 @@ class SlotReceiver {
     return around_.machine().migration().arrival;
   }
   void OnBegin(NodeId from, store::MigrationPiece piece);
+  void NoticeFlush();
+  [[nodiscard]] bool WasJustFlushed() const { return around_.now().boot_us < flush_lasts_until_; }
   void ProposeInbox();
   void AwaitDecision();
   // Ends the present run.
@@ -68,6 +70,8 @@ class SlotReceiver {
   NodeId sender_;
   uint64_t aborted_ = 0;  // a run that its source has given up, perhaps before it began here
   replica::ProposalId alone_ = 0;
+  Index flushed_at_;
+  Micros flush_lasts_until_ = 0;
 };
 
 }  // namespace kvorum::server
