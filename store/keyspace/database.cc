@@ -363,12 +363,17 @@ uint32_t Database::SlotAt(size_t& rank) const {
   return slot;
 }
 
+// Tables take nearly eleven bytes a key. Asking each table would make INFO walk through all
+// slots.
+constexpr size_t kTableBytesPerKey = 11;
+
+size_t Database::MemoryBytesOf(const Record& record) {
+  return record.AllocatedBytes() + kTableBytesPerKey + (record.has_deadline() ? kDeadlineBytes : 0);
+}
+
 size_t Database::MemoryBytes() const {
   size_t bytes = record_bytes_ + (deadlines_.size() + element_deadlines_.size()) * kDeadlineBytes;
   if (slots_ == nullptr) return bytes;
-  // Tables take nearly eleven bytes a key. Asking each table would make INFO walk through all
-  // slots.
-  constexpr size_t kTableBytesPerKey = 11;
   return bytes + sizeof(Slots) + count_ * kTableBytesPerKey;
 }
 

@@ -167,6 +167,8 @@ class Database {
         (static_cast<double>(deadline_s_) * 1000 + static_cast<double>(deadline_ms_)) / keys);
   }
   [[nodiscard]] size_t MemoryBytes() const;
+  // A key's share in that, with its entries in the table and in the index of TTLs.
+  [[nodiscard]] static size_t MemoryBytesOf(const Record& record);
   [[nodiscard]] size_t record_bytes() const { return record_bytes_; }
   // The share of keys with a TTL in record_bytes.
   [[nodiscard]] size_t volatile_bytes() const { return volatile_bytes_; }
