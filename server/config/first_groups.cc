@@ -99,13 +99,18 @@ std::string ChooseOwnGroup(Config& config) {
   if (!config.import_path.empty())
     return "an import needs a single shard: import first, then split it with RAFT SPLIT";
   if (std::string fault = SlotFaultOf(config.first_groups); !fault.empty()) return fault;
-  if (config.first_groups.size() < 2) return "there is only one shard: use cluster-nodes instead";
   if (config.first_groups.size() > store::kMaxGroups)
     return "at most " + std::to_string(store::kMaxGroups) + " shards are possible";
   if (std::string fault = NodeFaultOf(config); !fault.empty()) return fault;
   for (const FirstGroup& group : config.first_groups) {
     config.cluster_nodes = group.nodes;
-    if (config.Find(config.node_id) != nullptr) return {};
+    if (config.Find(config.node_id) == nullptr) continue;
+    // The line that is left when all other shards are retired.
+    if (config.first_groups.size() == 1) {
+      config.first_groups.clear();
+      config.shard_seeds.clear();
+    }
+    return {};
   }
   return "no shard has node-id " + std::to_string(config.node_id.value());
 }

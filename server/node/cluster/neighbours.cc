@@ -11,6 +11,9 @@
 namespace kvorum::server {
 namespace {
 
+constexpr std::string_view kUnwanted =
+    "CLUSTERDOWN The other shards refuse this node's shard, and may own its slots";
+
 void List(std::string& text, std::string_view name, const raft::Configuration::Ids& ids) {
   if (ids.empty()) return;
   text += (text.empty() ? "" : ", ") + std::string(name);
@@ -208,9 +211,14 @@ bool Neighbours::Removed() const {
   return core.IsRemoved() && core.configuration_index() <= core.commit();
 }
 
+const char* Neighbours::Outcast() const {
+  if (Yields()) return kYields.data();
+  return search_.IsUnwanted() ? kUnwanted.data() : nullptr;
+}
+
 std::string_view Neighbours::Retired() const {
   if (Removed()) return kRemoved;
-  if (Yields()) return kYields;
+  if (const char* const reason = Outcast()) return reason;
   if (groups_.IsSuperseded()) return kSuperseded;
   if (groups_.IsRetired()) return kShardRetired;
   return around_.member().core().lost_by_others() == Index() ? "" : kLostByOthers;
@@ -219,7 +227,7 @@ std::string_view Neighbours::Retired() const {
 bool Neighbours::IsMasterFor(PortKind kind) const {
   const raft::Core& core = around_.member().core();
   if (HidesMembersFrom(kind)) return Retired().empty();
-  if (core.IsLeader()) return !Yields();
+  if (core.IsLeader()) return Outcast() == nullptr;
   return kind == PortKind::kProxy && around_.config().proxy_role == ProxyRole::kAny &&
          Retired().empty() && core.leader() != NodeId() &&
          around_.wire().IsConnected(core.leader());

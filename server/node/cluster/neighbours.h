@@ -92,7 +92,9 @@ class Neighbours {
   [[nodiscard]] bool Removed() const;
   // Why this node no longer serves clients, as an error for them. Empty: it does.
   [[nodiscard]] std::string_view Retired() const;
-  // The one such reason under which the node may still have a leader.
+  // Among those reasons, the ones under which its shard may go on with a leader and with slots.
+  // Null: none.
+  [[nodiscard]] const char* Outcast() const;
   [[nodiscard]] bool Yields() const { return rivals_.yields(); }
   // Whether clients of such a port may write here, so that INFO, ROLE and HELLO say "master". A
   // follower carries the writes of its proxy port to the leader, as long as it reaches one.

@@ -130,7 +130,7 @@ Verdict Dispatcher::Dispatch(Session& session, const Request& request) {
   if (const char* refusal = Gate(session, *row, request.argv)) {
     // Behind a load balancer, the client's next connection leads to a node that serves.
     if ((refusal == Access::kErrLoadingUsers && SetsUpConnection(request.argv)) ||
-        (refusal == kYields && IsOwnClient(session.source))) {
+        (refusal == neighbours_.Outcast() && IsOwnClient(session.source))) {
       sessions_.Close(session, Closing::kWhenIdle);
     }
     return Reject(session, request, *row, refusal);
@@ -257,9 +257,10 @@ const char* Dispatcher::Gate(const Session& session, const store::CommandRow& ro
   if (session.kind == PortKind::kProxy && row.topic() == store::Topic::kCluster) {
     return "ERR This instance has cluster support disabled";
   }
-  if (neighbours_.Yields() && row.route != store::Route::kLocal &&
+  if (const char* const outcast = neighbours_.Outcast();
+      outcast != nullptr && row.route != store::Route::kLocal &&
       (IsOwnClient(session.source) || !row.Has(store::kFlagAdmin)))
-    return kYields.data();
+    return outcast;
   // This node hears no messages of the others. In a retired shard it keeps running, and Farewell
   // closes the connections of subscribers instead.
   if (row.Has(store::kFlagPubsub) && !neighbours_.Retired().empty() &&

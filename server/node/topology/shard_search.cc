@@ -69,6 +69,7 @@ void ShardSearch::Tend() {
   const Micros now = around_.now().boot_us;
   if (now < ask_at_) return;
   ask_at_ = now + (members().group.Waits() ? kAskWhileWaitingUs : kAskSeedsEveryUs);
+  is_unwanted_ = is_unwanted_ && !HasMetOtherShards();
   std::erase_if(callers_, [now](const auto& one) { return now - one.second.at > kCallerLastsUs; });
   if (std::vector<NodeAddress> seeds = ChooseSeeds(); seeds != seeds_) {
     seeds_ = std::move(seeds);
@@ -169,6 +170,21 @@ void ShardSearch::RefusedBy(NodeId id) {
   if (std::ranges::count(seeds_, id, &NodeAddress::id) == 0) return;
   refuser_ = id;
   refused_at_ = around_.now().boot_us;
+  if (is_unwanted_ || members().group.epoch != 1 || members().group.IsRestored() ||
+      around_.config().first_groups.empty() || !map_.far_nodes().contains(id) ||
+      HasMetOtherShards())
+    return;
+  is_unwanted_ = true;
+  around_.host().Log(
+      Host::Level::kWarning,
+      "node " + std::to_string(id.value()) +
+          " refuses this new shard, so it does not serve. If it was retired, stop it. "
+          "Otherwise compare the cluster-shard lines, and see that node's log");
+}
+
+bool ShardSearch::HasMetOtherShards() const {
+  return std::ranges::any_of(
+      map_.far_nodes(), [this](const auto& far) { return around_.IncarnationOf(far.first) != 0; });
 }
 
 NodeId ShardSearch::Refuser() const {

@@ -38,6 +38,10 @@ class ShardSearch {
   // The node at that address does not accept this one.
   void RefusedBy(NodeId id);
 
+  // This shard was bootstrapped by cluster-shard lines, another shard of those lines has refused
+  // it, and none has ever spoken to it. That happens to the wiped nodes of a retired shard.
+  [[nodiscard]] bool IsUnwanted() const { return is_unwanted_; }
+
   // The nodes of the cluster-group lines, or else those that the backup knew.
   [[nodiscard]] const std::vector<NodeAddress>& GivenSeeds() const;
   // The nodes to dial. The version grows when they change.
@@ -72,6 +76,7 @@ class ShardSearch {
     return around_.member().core().configuration();
   }
   [[nodiscard]] bool MissesShards() const;
+  [[nodiscard]] bool HasMetOtherShards() const;
   [[nodiscard]] bool IsOlderRelease(NodeId id) const;
   [[nodiscard]] std::vector<NodeAddress> ChooseSeeds() const;
   [[nodiscard]] bool IsRunning(const store::GroupRecord& shard) const;
@@ -93,6 +98,7 @@ class ShardSearch {
   Micros rival_at_ = 0;
   NodeId refuser_;
   Micros refused_at_ = 0;
+  bool is_unwanted_ = false;
 };
 
 }  // namespace kvorum::server
