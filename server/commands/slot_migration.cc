@@ -58,7 +58,10 @@ std::optional<MigrationJob> TakeJob(LocalCall& call, store::Argv& words) {
     call.reply.Error(error);
     return std::nullopt;
   };
-  if (!resp::EqualsIgnoreCase(words[0], "slotsrange")) return fail(store::kErrSyntax);
+  // valkey-cli sends the word with its terminating zero byte.
+  const std::string_view keyword =
+      words[0].substr(0, words[0].size() - (words[0].ends_with('\0') ? 1 : 0));
+  if (!resp::EqualsIgnoreCase(keyword, "slotsrange")) return fail(store::kErrSyntax);
   words = words.subspan(1);
   MigrationJob job{.source_node = call.node.config().node_id, .slots = SlotSet::Of(kNoSlots)};
   while (!words.empty() && !resp::EqualsIgnoreCase(words[0], "node")) {

@@ -44,6 +44,11 @@ void ReplyUnknownSubcommand(const CommandRow& container, std::string_view word,
   text.append(Printable(word, kErrorEchoBytes)).append("'. Try ");
   for (const char c : container.name) text.push_back(resp::ToUpper(c));
   text.append(" HELP.");
+  // The tools of Redis and Valkey send these to move slots and to remove nodes.
+  if (container.name == "cluster" && resp::EqualsIgnoreCase(word, "setslot"))
+    text.append(" To move slots, use kvorum-tool rebalance or CLUSTER MIGRATESLOTS.");
+  if (container.name == "cluster" && resp::EqualsIgnoreCase(word, "forget"))
+    text.append(" To remove a node, use kvorum-tool member remove.");
   reply.Error(text);
 }
 

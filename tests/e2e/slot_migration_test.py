@@ -3,7 +3,9 @@
 """Slot migration, rebalancing and retirement on real processes. tests/compat/elastic.py has client libraries.
 
 Usage: slot_migration_test.py <kvorum-server> [unittest arguments]"""
+import hashlib
 import json
+import re
 import subprocess
 import sys
 import time
@@ -11,7 +13,7 @@ import unittest
 from pathlib import Path
 
 from kvorum_cluster import Cluster, ReplyError, Writer, wait_until
-from kvorum_groups import Groups
+from kvorum_groups import Groups, slot_of
 from redis_server import LIBRARY, content, fill
 
 SERVER = sys.argv.pop(1)
@@ -168,6 +170,56 @@ class SlotMigration(unittest.TestCase):
         subprocess.run([cluster.tool_line("", 1)[0], "restore", backup, Path(cluster.folder, "new"), "7",
                         "--members", "7", "--cluster-id", str(empty["cluster_id"]), "--shard", empty["group"]],
                        check=True, capture_output=True)
+
+    def test_a_standalone_client_sees_one_script_cache(self):
+        cluster = self.start()
+        script = "return redis.call('INCR', KEYS[1])"
+        name = hashlib.sha1(script.encode()).hexdigest()
+        cluster.ask(1, "ACL", "SETUSER", "app", "on", "nopass", "~*", "+@all", "-script")
+        client = self.proxy(1)
+        client("AUTH", "app", "")
+
+        def transaction(*call):
+            return ("MULTI",), call, ("EXEC",)
+        replies = client.pipeline([*transaction("EVAL", script, 1, "{a}"), *transaction("EVALSHA", name, 1, "{b}")])
+        self.assertEqual(replies[2::3], [[1], [1]])
+        self.proxy(2)("SCRIPT", "FLUSH")
+        with self.assertRaisesRegex(ReplyError, "NOSCRIPT"):
+            client("EVALSHA", name, 1, "{b}")
+        self.assertEqual([client("EVAL", script, 1, "{b}"), client("EVALSHA", name, 1, "{b}")], [2, 3])
+        cluster.begin_migration(1, 2, 0, 4095)
+        self.assertEqual(cluster.await_job(1)["state"], "success")
+        self.assertEqual(client.pipeline(transaction("EVALSHA", name, 1, "{b}"))[2], [4])
+        client("EVAL", "return 1", 1, "{a}")
+        self.assertEqual(cluster.ask(1, "SCRIPT", "EXISTS", hashlib.sha1(b"return 1").hexdigest()), [0])
+
+    def test_a_pop_keeps_its_deadline_when_its_slot_arrives(self):
+        cluster = self.start()
+        client = self.proxy(2)
+        began = time.monotonic()
+        client.send(("BLPOP", "{b}", 4))
+        time.sleep(2)
+        cluster.begin_migration(1, 2, 3300, 3300)
+        self.assertIsNone(client.read())
+        self.assertEqual(cluster.await_job(1)["state"], "success")
+        self.assertTrue(4 <= time.monotonic() - began < 6, "a second timeout would end after 6 s")
+
+    def test_a_full_shard_of_small_keys_is_relieved(self):
+        cluster = self.start()
+        for number, count in (1, 120_000), (2, 60_000):
+            keys = [key for n in range(count) if (slot_of(key := f"rate:{n}") < 8192) == (number == 1)]
+            for first in range(0, len(keys), 5000):
+                self.proxy(number).pipeline([("SET", key, 1, "EX", 9999) for key in keys[first:first + 5000]])
+        used = re.search(rb"used_memory:(\d+)", cluster.ask(1, "INFO", "memory"))[1]
+        cluster.ask(1, "CONFIG", "SET", "maxmemory", used)
+        self.tool("rebalance", 1, "--dry-run")
+
+    def test_the_commands_of_valkey_cli(self):
+        cluster = self.start()
+        cluster.tell_leader(1, "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE\0", 0, 9, "NODE", cluster.ask(2, "CLUSTER", "MYID"))
+        self.assertEqual(cluster.await_job(1)["state"], "success")
+        self.refuses("kvorum-tool rebalance", 1, "CLUSTER", "SETSLOT", 10, "STABLE")
+        self.refuses("kvorum-tool member remove", 1, "CLUSTER", "FORGET", "name")
 
     def test_a_shard_that_never_had_slots_leaves_an_ordinary_cluster(self):
         cluster = self.start(shards=1)
