@@ -32,6 +32,19 @@ tests:
         exp_samples:
           - {labels: '{alertname="KvorumNodeDown",shard="0-16383",node_id="4"}', value: 1}
 
+  - name: a restore has left slots without an owner
+    interval: 15s
+    input_series:
+      - {series: 'up{job="kvorum",instance="a"}', values: '1x20'}
+      - {series: 'kvorum_problem{job="kvorum",instance="a",problem="slots_unowned"}', values: '0x4 1x16'}
+    promql_expr_test:
+      - expr: 'group by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 90s
+      - expr: 'group by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 4m
+        exp_samples:
+          - {labels: '{alertname="KvorumSlotsUnowned"}', value: 1}
+
   - name: one of two shards loses its majority
     interval: 15s
     input_series:

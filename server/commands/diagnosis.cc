@@ -83,7 +83,9 @@ void CheckOthers(const Node& node, Findings& found) {
       found.push_back({Problem::kMemberLagging, name});
     }
   }
+  SlotSet unowned;
   for (const Shard& shard : ShardsOf(node, /*tls=*/false)) {
+    unowned = unowned.Minus(shard.slots);
     if (shard.own) continue;
     const std::string name =
         shard.slots.empty() ? "it has no slots" : "slots " + shard.slots.Text();
@@ -92,6 +94,8 @@ void CheckOthers(const Node& node, Findings& found) {
       found.push_back({Problem::kShardsDiffer, name});
     }
   }
+  if (!unowned.empty() && node.caught_up() && !node.member().core().configuration().group.Waits())
+    found.push_back({Problem::kSlotsUnowned, "slots " + unowned.Text()});
   for (const Rival& rival : node.rivals().all())
     found.push_back({Problem::kTwoClusters, AddressText(rival.node.address)});
   if (node.watch().stats().divergences.Get() != 0) found.push_back({Problem::kDiverged, ""});

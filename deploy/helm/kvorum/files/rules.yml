@@ -90,6 +90,15 @@ groups:
           summary: "Shard {{ $labels.shard }} has no leader or is down"
           description: "Its slots are unavailable. The other shards keep serving."
 
+      - alert: KvorumSlotsUnowned
+        expr: max by (job) (kvorum_problem{problem="slots_unowned"}) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          runbook_url: docs/troubleshooting.md#availability-alerts
+          summary: "Some slots have no owner"
+          description: "Their keys are unavailable. kvorum-tool status names the slots."
+
       - alert: KvorumShardUnreachable
         expr: kvorum_shard_up == 0 and on (job, instance) kvorum_ready == 1 and on (job, shard) kvorum_shard_up == 1
         for: 1m
