@@ -15,6 +15,7 @@
 #include "disk/seeds.h"
 #include "server/config/cluster_id.h"
 #include "server/config/cluster_nodes.h"
+#include "server/node/topology/rejoin.h"
 #include "server/node/topology/shard_map_cache.h"
 #include "store/keyspace/migration_state.h"
 #include "store/keyspace/slot.h"
@@ -64,7 +65,8 @@ class RestoreStory {
     ExpectOneCluster();
   }
 
-  // The keys that a shard has gained since its backup are lost, but each slot has one owner.
+  // A shard that has gained slots since its backup serves only after RAFT BEGIN, without their
+  // keys.
   void MigrateAndReplaceShards() {
     for (uint64_t moves = 1 + rng_.Below(4); moves > 0; --moves) Migrate();
     world_.Advance(1'100'000);
@@ -281,8 +283,20 @@ class RestoreStory {
     for (int probes = 0; probes < 60 && std::ranges::any_of(Nodes(), waits); ++probes) {
       world_.Advance(kProbeEveryUs);
       Probe(Nodes());
+      if (probes >= 20) BeginWithoutGainedSlots();
     }
     world_.Advance(2'100'000);
+  }
+
+  void BeginWithoutGainedSlots() {
+    for (const NodeId id : Nodes()) {
+      const Node& node = world_.Find(id)->node();
+      if (!node.member().core().IsLeader() || !node.member().core().configuration().group.Waits() ||
+          !node.rejoin().Obstacle().starts_with("its backup has no keys"))
+        continue;
+      EXPECT_EQ(Ask(id, "RAFT BEGIN"), "+OK\r\n");
+      has_lost_keys_ = true;
+    }
   }
 
   void ExpectOneCluster() {
@@ -292,7 +306,7 @@ class RestoreStory {
     for (const NodeId id : Nodes()) {
       for (const std::string& key : keys_) {
         const std::string value = Ask(id, "GET " + key, PortKind::kProxy);
-        if (value == "$-1\r\n" && moved_.contains(key)) continue;
+        if (value == "$-1\r\n" && moved_.contains(key) && has_lost_keys_) continue;
         ASSERT_EQ(value, "$3\r\nold\r\n")
             << "node " << id.value() << ": " << world_.Find(id)->logged().back();
       }
@@ -307,6 +321,7 @@ class RestoreStory {
   uint64_t last_id_ = 0;
   std::vector<std::string> keys_;
   std::set<std::string> moved_;
+  bool has_lost_keys_ = false;
   std::vector<Shard> shards_;
 };
 

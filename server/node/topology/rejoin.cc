@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "disk/files.h"
+#include "store/keyspace/migration_state.h"
 
 namespace kvorum::server {
 namespace {
@@ -60,6 +61,13 @@ raft::Configuration Rejoin::Placed() const {
       group.slots = group.slots.Minus(record.slots);
   }
   return next;
+}
+
+// The slots that have moved to this shard since its backup. A complete copy of them may be staged.
+SlotSet Rejoin::Lacking() const {
+  const SlotSet gained = Placed().group.slots.Minus(members().group.slots);
+  const std::optional<store::Arrival>& arrival = around_.machine().migration().arrival;
+  return arrival && arrival->IsReady() ? gained.Without(arrival->range()) : gained;
 }
 
 // This shard has given its slots away, and has not lost them to others.
@@ -131,7 +139,7 @@ raft::Configuration Rejoin::Next() const {
     next.group.rejoining = Rejoining::kRefused;
     return next;
   }
-  if (!HasPlace(placed.group)) return next;
+  if (!HasPlace(placed.group) || (next.group.Waits() && !Lacking().empty())) return next;
   if (stage == Rejoining::kNo || stage == Rejoining::kClaims) {
     if (placed == next && stage == Rejoining::kClaims && Missing().empty())
       placed.group.rejoining = Rejoining::kNo;
@@ -154,7 +162,7 @@ void Rejoin::Tend() {
   const raft::Configuration next = Next();
   if (next == members()) return;
   const bool unsure = members().group.rejoining == Rejoining::kUnsure && IsAlone();
-  const SlotSet gained = next.group.slots.Minus(members().group.slots);
+  const SlotSet gained = members().group.Waits() ? SlotSet::Of(kNoSlots) : Lacking();
   if (!std::holds_alternative<raft::Proposed>(member.ProposeRevision(next))) return;
   if (unsure) {
     around_.host().Log(Host::Level::kWarning,
@@ -184,6 +192,11 @@ std::string Rejoin::Obstacle() const {
   if (std::string why = BeginRefusal(); !why.empty()) return why;
   if (search_.HasSeenRival() || members().group.rejoining == Rejoining::kSawOriginal)
     return "the original shard was running; if it is stopped for good, send RAFT BEGIN";
+  if (const SlotSet lacking = Lacking(); !lacking.empty()) {
+    return "its backup has no keys of its slots " + lacking.Text() +
+           ". Restore a backup of all shards with --slots and new node ids, or send RAFT BEGIN to "
+           "serve those slots empty";
+  }
   if (members().group.rejoining == Rejoining::kClaims) {
     const std::string missing = Missing();
     if (!missing.empty()) return "it waits for " + missing + "; RAFT BEGIN stops waiting";

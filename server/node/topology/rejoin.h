@@ -40,6 +40,7 @@ class Rejoin {
   }
   [[nodiscard]] store::GroupRecords Known() const;
   [[nodiscard]] raft::Configuration Placed() const;
+  [[nodiscard]] SlotSet Lacking() const;
   [[nodiscard]] bool IsDrained() const;
   [[nodiscard]] bool IsAlone() const;
   [[nodiscard]] std::string Missing() const;
