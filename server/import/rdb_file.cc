@@ -24,6 +24,7 @@ enum class Mark : uint8_t {
   kLastTemplateHash = 32,
   kFirstWithoutKey = 240,
   kHashTemplate = 242,
+  kSlotImport = 243,
   kSlotInfo = 244,
   kFunction = 245,
   kModuleData = 247,
@@ -108,6 +109,10 @@ class RdbFile {
           in_.Fail(
               "the data has hash templates (compact hashes of Redis 8.10), which Kvorum cannot "
               "read");
+          break;
+        }
+        if (mark == Mark::kSlotImport && version_ >= store::kRdbVersionOfValkey) {
+          in_.Fail("Valkey was receiving slots when it saved this: finish its resharding first");
           break;
         }
         if (mark >= Mark::kFirstWithoutKey)

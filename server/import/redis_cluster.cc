@@ -54,6 +54,11 @@ Result<RedisCluster> RedisCluster::Parse(std::string_view reply, const std::stri
   return Status(StatusCode::kBusy, "the source has no master for slot " + std::to_string(next));
 }
 
+// Such a slot is written as "[slot->-node]" or "[slot-<-node]".
+bool HasOpenSlot(std::string_view cluster_nodes) {
+  return cluster_nodes.find(" [") != std::string_view::npos;
+}
+
 ClusterPosition ClusterPosition::Parse(const std::string& text) {
   ClusterPosition position;
   std::istringstream words(text);

@@ -30,6 +30,9 @@ struct RedisCluster {
   static Result<RedisCluster> Parse(std::string_view reply, const std::string& host);
 };
 
+// Whether a master's reply to CLUSTER NODES lists a slot that is on its way from or to it.
+[[nodiscard]] bool HasOpenSlot(std::string_view cluster_nodes);
+
 // store::ImportState::masters: the words "name/replication id/offset/database" and "@host:port".
 struct ClusterPosition {
   struct Stream {

@@ -20,6 +20,18 @@ bool TreatsKeysAlike(const store::CommandRow& row) {
          row.opcode == store::Opcode::kDel || row.opcode == store::Opcode::kUnlink;
 }
 
+// A master replicates the expiry and the eviction of an orphan.
+bool OnlyDeletes(const store::CommandRow& row) {
+  return row.opcode == store::Opcode::kDel || row.opcode == store::Opcode::kUnlink ||
+         row.opcode == store::Opcode::kHdel;
+}
+
+bool Flushes(const store::CommandRow* row, store::Argv argv) {
+  if (row != nullptr) return row->Has(store::kFlagWholeDatabase);
+  return argv.size() > 1 && resp::EqualsIgnoreCase(argv[0], "cluster") &&
+         resp::EqualsIgnoreCase(argv[1], "flushslot");
+}
+
 }  // namespace
 
 SlotFilter::SlotFilter(const SlotSet& own, const SlotSet& of_source, bool takes_functions)
@@ -30,9 +42,12 @@ SlotFilter::SlotFilter(const SlotSet& own, const SlotSet& of_source, bool takes_
   }
 }
 
-std::string SlotFilter::CutDown(const store::CommandRow* row,
-                                std::vector<std::string_view>& argv) const {
-  const auto is_own = [this](std::string_view key) { return own_[store::SlotOf(key)]; };
+std::string SlotFilter::CutDown(const store::CommandRow* row, std::vector<std::string_view>& argv,
+                                Findings& findings) const {
+  const auto is_own = [this](std::string_view key) {
+    const uint16_t slot = store::SlotOf(key);
+    return own_[slot] && of_source_[slot];
+  };
   if (row == nullptr || !store::CheckArity(*row, argv.size())) {
     if (resp::EqualsIgnoreCase(argv[0], "cluster"))
       return "slots are moving: finish the resharding of the source first";
@@ -46,9 +61,8 @@ std::string SlotFilter::CutDown(const store::CommandRow* row,
   store::KeysOf(*row, argv, keys);
   if (!takes_functions_ && resp::EqualsIgnoreCase(argv[0], "function")) argv.clear();
   for (const std::string_view key : keys) {
-    if (of_source_[store::SlotOf(key)]) continue;
-    return "the key '" + store::PlainLine(key) +
-           "' is outside of its master's slots: finish the resharding of the source first";
+    if (of_source_[store::SlotOf(key)] || OnlyDeletes(*row)) continue;
+    if (findings.foreign_writes++ == 0) findings.foreign_key = store::PlainLine(key);
   }
   const auto own_keys = static_cast<size_t>(std::ranges::count_if(keys, is_own));
   if (own_keys == keys.size()) return {};
@@ -70,8 +84,9 @@ std::string SlotFilter::CutDown(const store::CommandRow* row,
   return {};
 }
 
-bool SlotFilter::Apply(store::ImportPiece& piece) const {
-  if (own_.all() && of_source_.all()) return true;
+SlotFilter::Findings SlotFilter::Apply(store::ImportPiece& piece) const {
+  Findings findings;
+  if (own_.all() && of_source_.all()) return findings;
   std::string kept;
   std::vector<std::string_view> argv;
   for (Reader steps(piece.steps); steps.remaining() > 0;) {
@@ -79,15 +94,15 @@ bool SlotFilter::Apply(store::ImportPiece& piece) const {
     uint8_t database = 0;
     KV_CHECK(store::DecodeStep(steps.String(), database, argv));
     const store::CommandRow* const row = store::StoreIndex().FindFor(argv);
-    if (row != nullptr && row->Has(store::kFlagWholeDatabase) && !of_source_.all()) return false;
-    if (std::string failure = CutDown(row, argv); !failure.empty()) {
+    if (Flushes(row, argv) && !of_source_.all()) return {.flushes = true};
+    if (std::string failure = CutDown(row, argv, findings); !failure.empty()) {
       piece = {store::ImportPiece::Kind::kFailure, std::move(failure)};
-      return true;
+      return {};
     }
     if (!argv.empty()) store::AppendImportStep(kept, place, database, argv);
   }
   piece.steps = std::move(kept);
-  return true;
+  return findings;
 }
 
 }  // namespace kvorum::server

@@ -17,15 +17,25 @@ class SlotFilter {
   // `of_source`: the slots that the source owns. All masters of a cluster have the same functions.
   SlotFilter(const SlotSet& own, const SlotSet& of_source, bool takes_functions);
 
-  // A piece that cannot be cut down becomes a kFailure. False: it flushes the source, which has
-  // only some slots, so it would delete the keys of other masters.
-  bool Apply(store::ImportPiece& piece) const;
+  struct Findings {
+    // The piece flushes the source, which has only some slots. It would delete the keys of other
+    // masters.
+    bool flushes = false;
+    // Dropped writes to keys outside of the source's slots. Clients see such keys only while their
+    // slot is on its way to the source. Otherwise they are orphans, which a resharding has left.
+    uint64_t foreign_writes = 0;
+    std::string foreign_key{};  // one of them
+  };
+
+  // A piece that cannot be cut down becomes a kFailure.
+  Findings Apply(store::ImportPiece& piece) const;
 
  private:
   using Slots = std::bitset<store::kSlots>;
 
   // Empties `argv` if nothing is left. Returns why that is not possible, or "".
-  std::string CutDown(const store::CommandRow* row, std::vector<std::string_view>& argv) const;
+  std::string CutDown(const store::CommandRow* row, std::vector<std::string_view>& argv,
+                      Findings& findings) const;
 
   Slots own_;
   Slots of_source_;

@@ -9,6 +9,7 @@
 #include <mutex>
 #include <thread>
 
+#include "resp/reply_reader.h"
 #include "server/config/cluster_nodes.h"
 #include "server/import/redis_cluster.h"
 #include "server/import/slot_filter.h"
@@ -40,6 +41,24 @@ Result<RedisCluster> AskRedisNode(const Config& config, const std::string& addre
       return Status(StatusCode::kInvalid, "it names " + named + ", which this node cannot reach");
   }
   return cluster;
+}
+
+// kIo: the master has not answered.
+Status CheckForOpenSlots(const Config& config, const std::string& address) {
+  const NodeAddress node = ParseAddress(NodeId(), address).value_or(NodeAddress());
+  BlockingClient client(std::chrono::seconds(3));
+  const Status entered = EnterSource(config, node.host, node.port, client);
+  const std::string argv[] = {"CLUSTER", "NODES"};
+  const Result<std::string> reply = entered.ok() ? client.Call(argv) : entered;
+  if (!reply.ok()) return {StatusCode::kIo, reply.status().message()};
+  const resp::ReplyView nodes(reply.value());
+  if (nodes.IsError()) {
+    return {StatusCode::kInvalid,
+            "CLUSTER NODES, which tells whether a resharding runs, was answered with " +
+                store::PlainLine(nodes.Text())};
+  }
+  if (!HasOpenSlot(nodes.Text())) return Status::Ok();
+  return {StatusCode::kInvalid, "finish the resharding of the source first"};
 }
 
 // One attempt, which ends when all masters must begin again.
@@ -90,6 +109,7 @@ class ClusterImport {
     uint32_t name;
     SlotFilter filter;
     std::atomic<bool> has_moved = false;
+    uint64_t unreported_orphans = 0;
     // Guarded by the owner's mutex.
     std::string address;
     std::string trouble;
@@ -149,12 +169,38 @@ class ClusterImport {
       FollowSource(config_, StartOf(link), link);
   }
 
+  std::string AddressOf(const Link& link) {
+    const std::lock_guard lock(mutex_);
+    return link.address;
+  }
+
+  // Foreign keys stay dropped only if they are orphans. False: that cannot be told now.
+  bool SettleForeignKeys(Link& link, const SlotFilter::Findings& found, store::ImportPiece& piece) {
+    if (found.foreign_writes > 0) {
+      const std::string master = AddressOf(link);
+      const Status status = CheckForOpenSlots(config_, master);
+      if (status.code() == StatusCode::kIo) return false;
+      if (!status.ok()) {
+        piece = {PieceKind::kFailure, "the key '" + found.foreign_key + "' at " + master +
+                                          " is outside of its master's slots: " + status.message()};
+      }
+      link.unreported_orphans += found.foreign_writes;
+    }
+    if (piece.kind == PieceKind::kStream && link.unreported_orphans > 0) {
+      piece.warning += (piece.warning.empty() ? "" : "; ") + AddressOf(link) +
+                       " has orphan keys outside of its slots, which no client sees; skipped: " +
+                       std::to_string(std::exchange(link.unreported_orphans, 0));
+    }
+    return true;
+  }
+
   void Merge(Link& link, store::ImportPiece piece) {
-    const bool flushes = !link.filter.Apply(piece);
+    const SlotFilter::Findings found = link.filter.Apply(piece);
+    const bool is_unusable = found.flushes || !SettleForeignKeys(link, found, piece);
     const std::lock_guard lock(mutex_);
     if (has_ended_) return;
     const bool streams = position_.streams.contains(link.name);
-    if (flushes || (piece.kind == PieceKind::kBegin && streams)) {
+    if (is_unusable || (piece.kind == PieceKind::kBegin && streams)) {
       has_ended_ = begins_again_ = true;
     } else if (piece.kind == PieceKind::kBegin) {
       link.has_begun = true;
