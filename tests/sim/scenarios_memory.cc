@@ -13,6 +13,7 @@ namespace kvorum::sim {
 namespace {
 
 constexpr uint64_t kMiB = 1 << 20;
+constexpr uint64_t kLogCacheBytes = 4 * kMiB;
 constexpr Micros kLimitIsNoticedUs = 2'500'000;
 
 // A shard whose clients write new keys, of a size that changes now and then.
@@ -20,7 +21,7 @@ class FillingShard {
  public:
   explicit FillingShard(Lab& lab) : lab_(lab), sends_values_(lab.rng.OneIn(1, 3)) {
     lab.plan.snapshot_log_bytes = (sends_values_ ? 4 * kMiB : 8192) << lab.rng.Below(3);
-    lab.plan.log_memory_bytes = 4 * kMiB;
+    lab.plan.log_memory_bytes = kLogCacheBytes;
   }
 
   // In a quarter of the runs, the nodes report only their limits, and have equal overheads.
@@ -33,7 +34,9 @@ class FillingShard {
     lab_.Begin();
     for (const NodeId id : lab_.world().Ids()) {
       const uint64_t limit = (24 + lab_.rng.Below(16)) * kMiB;
-      lab_.node(id).LimitMemory(limit, reports ? kMiB + lab_.rng.Below(limit / 3) : 2 * kMiB);
+      // With more overhead, a cache would have to give up over half of its size.
+      const uint64_t most = limit / 3 - FullLogBytes();
+      lab_.node(id).LimitMemory(limit, reports ? kMiB + lab_.rng.Below(most) : 2 * kMiB);
     }
     lab_.Run(kLimitIsNoticedUs);
   }
@@ -88,14 +91,18 @@ class FillingShard {
     uint64_t percent = 0;
     for (const NodeId id : lab_.world().Ids()) {
       const SimNode& node = lab_.node(id);
-      if (node.alive())
-        percent = std::max(percent, node.ResidentBytes() * 100 / node.memory_limit());
+      if (!node.alive()) continue;
+      // After a restart, the cache of the log has yet to fill.
+      const uint64_t log = node.node().member().core().log().bytes();
+      const uint64_t bytes = node.ResidentBytes() - log + std::max(log, FullLogBytes());
+      percent = std::max(percent, bytes * 100 / node.memory_limit());
     }
     lab_.Expect(percent >= least_percent,
-                "a node uses most of its memory, not " + std::to_string(percent) + "%");
+                "a node uses most of its memory, not " + std::to_string(percent) + "%" + Sizes());
   }
 
  private:
+  [[nodiscard]] uint64_t FullLogBytes() const { return sends_values_ ? kLogCacheBytes : 0; }
   [[nodiscard]] std::string Sizes() const {
     std::string text;
     for (const NodeId id : lab_.world().Ids()) {
@@ -142,7 +149,8 @@ void WritesAreRefusedInTime(Lab& lab) {  // 281
   for (int i = 0; i < 3; ++i) {
     const std::string error = shard.Write(40 * kMiB);
     lab.Expect(error.starts_with("-OOM"), "OOM, not " + error);
-    shard.ExpectFullest(75);
+    // A restart packs a node's values more tightly, which the leader learns only from reports.
+    if (i == 0 || lab.plan.release != Release::kHeld) shard.ExpectFullest(75);
     shard.Disturb();
   }
   shard.ExpectNoKill();

@@ -71,11 +71,10 @@ uint64_t MemoryGuard::LookAtProcess(uint64_t buffers) {
 // same data differently, so the report refers to DataBytes.
 void MemoryGuard::NoteLasting(uint64_t overhead) {
   if (resident_ == 0) return lasting_overhead_.reset();
-  const uint64_t backlog =
-      Without(around_.member().core().log().bytes(), around_.config().log_memory_bytes);
-  least_lately_[1] = std::min(least_lately_[1], Without(overhead, backlog));
-  lasting_overhead_ =
-      Without(std::ranges::min(least_lately_) + data_, around_.machine().DataBytes());
+  least_lately_[1] =
+      std::min(least_lately_[1], Without(overhead, around_.member().core().log().bytes()));
+  lasting_overhead_ = Without(std::ranges::min(least_lately_) + peers_.LogCacheBytes() + data_,
+                              around_.machine().DataBytes());
 }
 
 // A follower judges itself as the leader does, so that both report the same problems.
@@ -83,13 +82,16 @@ void MemoryGuard::FindTightest(uint64_t overhead) {
   tightest_ = {};
   cache_capacity_ = store::kNoLimit;
   if (resident_ == 0) return;
-  Consider(around_.config().node_id, limit(),
-           around_.member().core().IsLeader() ? overhead : std::ranges::min(least_lately_));
+  const uint64_t log_cache = peers_.LogCacheBytes();
+  Consider(
+      around_.config().node_id, limit(),
+      around_.member().core().IsLeader() ? overhead : std::ranges::min(least_lately_) + log_cache);
   peers_.ForEachVoter([&](NodeId voter, const PeerMemory& peer) {
     if (around_.now().boot_us < peer.overhead_holds_until) {
-      Consider(voter, peer.limit, Without(peer.overhead + around_.machine().DataBytes(), data_));
+      const uint64_t by_now = peer.overhead + Without(log_cache, peer.own_log_cache);
+      Consider(voter, peer.limit, Without(by_now + around_.machine().DataBytes(), data_));
     } else {
-      Consider(voter, peer.limit, std::min(overhead, PlannedOverhead(peer.limit)));
+      Consider(voter, peer.limit, std::min(overhead, PlannedOverhead(peer.limit) + log_cache));
     }
   });
 }

@@ -68,8 +68,8 @@ class MemoryGuard {
   uint64_t data_ = 0;            // the same
   uint64_t hard_ = 0;            // the same
   uint64_t least_overhead_ = 0;  // since the allocator was last purged
-  // Without a backlog of the Raft log: in the second before, and in this one.
-  std::array<uint64_t, 2> least_lately_{0, 0};
+  // Without the Raft log: in the second before, and in this one.
+  std::array<uint64_t, 2> least_lately_{store::kNoLimit, store::kNoLimit};
   std::optional<uint64_t> lasting_overhead_;
   uint64_t measure_at_ = store::kNoLimit;
   Tightest tightest_;

@@ -39,7 +39,13 @@ void UseExchange::OnKeyUses(NodeId from, const KeyUses& usage) {
 void UseExchange::OnOverhead(NodeId from, const MemoryOverhead& overhead) {
   PeerMemory& memory = memory_[from];
   memory.overhead = std::min(overhead.bytes, memory.limit);
+  memory.own_log_cache = LogCacheBytes();
   memory.overhead_holds_until = around_.now().boot_us + kReportHoldsUs;
+}
+
+uint64_t UseExchange::LogCacheBytes() const {
+  return std::min<uint64_t>(around_.member().core().log().bytes(),
+                            around_.config().log_memory_bytes);
 }
 
 bool UseExchange::Counts(const PeerMemory& voter) const {

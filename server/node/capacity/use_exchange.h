@@ -19,8 +19,9 @@ namespace kvorum::server {
 
 // What another node has last said about its memory.
 struct PeerMemory {
-  uint64_t limit = 0;     // 0: not known
-  uint64_t overhead = 0;  // see MemoryOverhead
+  uint64_t limit = 0;          // 0: not known
+  uint64_t overhead = 0;       // see MemoryOverhead
+  uint64_t own_log_cache = 0;  // UseExchange::LogCacheBytes when `overhead` came
   Micros overhead_holds_until = 0;
   Micros limit_holds_until = 0;
 };
@@ -50,6 +51,8 @@ class UseExchange {
   // The smallest memory of this machine and those of the voters, in bytes. 0: this machine's is
   // unknown.
   [[nodiscard]] uint64_t SmallestMemory() const;
+  // The Raft log in this node's memory, without a backlog. It grows alike on all members.
+  [[nodiscard]] uint64_t LogCacheBytes() const;
 
  private:
   [[nodiscard]] bool Counts(const PeerMemory& voter) const;
