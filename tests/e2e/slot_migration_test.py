@@ -190,6 +190,11 @@ class SlotMigration(unittest.TestCase):
         cluster.begin_migration(1, 2, 0, 4095)
         self.assertEqual(cluster.await_job(1)["state"], "success")
         self.assertEqual(client.pipeline(transaction("EVALSHA", name, 1, "{b}"))[2], [4])
+        cluster.ask(2, "SCRIPT", "FLUSH")
+        self.assertEqual(client.pipeline([("EVAL", script, 1, "{c}"), ("EVALSHA", name, 1, "{a}")]), [1, 2])
+        other = hashlib.sha1(b"return 2").hexdigest()
+        client.pipeline([("MULTI",), ("EVAL", "return 2", 1, "{c}"), ("EVALSHA", other, 1, "{c}"), ("EXEC",)])
+        self.assertEqual(client.pipeline(transaction("EVALSHA", other, 1, "{a}"))[2], [2])
         client("EVAL", "return 1", 1, "{a}")
         self.assertEqual(cluster.ask(1, "SCRIPT", "EXISTS", hashlib.sha1(b"return 1").hexdigest()), [0])
 

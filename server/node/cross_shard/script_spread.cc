@@ -17,39 +17,60 @@ namespace {
 constexpr size_t kSha1Digits = 40;
 constexpr size_t kMostCheckedScripts = 4096;
 constexpr size_t kMostCopies = 64;
-// A slow shard delays only the first call of a script, and not for longer than this.
+// A slow shard delays a call no longer than this. Then known scripts wait for no check for a while.
 constexpr Micros kCopyTimeoutUs = 2'000'000;
 // A shard may have been down, or may have dropped the script to make room.
 constexpr Micros kCheckAgainUs = 60'000'000;
 constexpr Micros kCopyAgainUs = 3'000'000;
 
+// For clients that mix EVAL and EVALSHA, or call a script that does not exist.
+constexpr int kRepeatedChecksPerSecond = 20;
+
+std::optional<std::string_view> BodyIn(const Request& request, const store::CommandRow& row) {
+  if (row.opcode == store::Opcode::kEval) return request.argv[1];
+  if (row.name == "script|load") return request.argv[2];
+  return std::nullopt;
+}
+
 }  // namespace
 
-std::optional<Stall> ScriptSpread::PrepareScript(const Session& session, const Request& request,
+bool ScriptSpread::MayCheckAgain() {
+  if (around_.now().boot_us >= more_checks_at_) {
+    more_checks_at_ = around_.now().boot_us + 1'000'000;
+    checks_left_ = kRepeatedChecksPerSecond;
+  }
+  return checks_left_ > 0;
+}
+
+std::optional<Stall> ScriptSpread::PrepareScript(Session& session, const Request& request,
                                                  const store::CommandRow& row) {
   if (!session.IsStandalone() || !session.authenticated) return std::nullopt;
   if (row.opcode == store::Opcode::kScriptFlush) {
     checked_.clear();
     copies_.clear();
   }
-  if (row.opcode == store::Opcode::kEval && !checked_.empty()) {
-    const auto known = checked_.find(store::ScriptName(request.argv[1]));
-    if (known != checked_.end() &&
-        (!known->second.is_everywhere || around_.machine().FindScript(known->first) == nullptr))
-      checked_.erase(known);
+  if (const auto body = BodyIn(request, row); body && !checked_.empty()) {
+    const auto known = checked_.find(store::ScriptName(*body));
+    if (known != checked_.end()) known->second.is_doubted = true;
   }
   if (!row.name.starts_with("evalsha") || request.argv[1].size() != kSha1Digits)
     return std::nullopt;
   const std::string name = store::LowerCase(request.argv[1]);
+  if (session.asked_sequence == request.sequence)
+    return copies_.contains(name) ? std::optional(Stall::kSoon) : std::nullopt;
   const auto known = checked_.find(name);
-  const bool is_first = known == checked_.end();
-  if ((!is_first && around_.now().boot_us < known->second.again_at) ||
+  const bool waits = known == checked_.end() || (known->second.is_doubted && MayCheckAgain());
+  if ((!waits && around_.now().boot_us < known->second.again_at) ||
       Access::Check(session, row, request))
     return std::nullopt;
-  // An earlier EVAL of this client must have reached its shard.
-  if (is_first && session.Owed()) return Stall::kOrder;
-  if (!copies_.contains(name) && copies_.size() < kMostCopies) Begin(name);
-  return is_first ? std::optional(Stall::kSoon) : std::nullopt;
+  // An earlier EVAL of this client must have reached its shard before the check begins.
+  if (waits && session.Owed()) return Stall::kOrder;
+  if (!copies_.contains(name) && copies_.size() < kMostCopies) {
+    Begin(name);
+    if (waits) session.asked_sequence = request.sequence;
+    if (waits && known != checked_.end()) --checks_left_;
+  }
+  return waits ? std::optional(Stall::kSoon) : std::nullopt;
 }
 
 void ScriptSpread::Begin(const std::string& name) {
@@ -68,7 +89,11 @@ void ScriptSpread::Begin(const std::string& name) {
 bool ScriptSpread::Advance(Copy& copy) {
   const Micros now = around_.now().boot_us;
   const auto is_open = [](const auto& one) { return one.second->output.empty(); };
-  if (now < copy.ends_at && std::ranges::any_of(copy.requests, is_open)) return false;
+  if (std::ranges::any_of(copy.requests, is_open)) {
+    if (now < copy.ends_at) return false;
+    checks_left_ = 0;
+    more_checks_at_ = now + kCheckAgainUs;
+  }
   std::optional<std::string> body;
   std::vector<Branch> lacking;
   for (const auto& [branch, request] : std::exchange(copy.requests, {})) {
@@ -80,7 +105,7 @@ bool ScriptSpread::Advance(Copy& copy) {
       copy.is_complete = false;
     }
   }
-  copy.is_complete &= body.has_value();
+  copy.is_found |= body.has_value();
   if (std::exchange(copy.loads, true) || !body || lacking.empty()) return true;
   copy.ends_at = now + kCopyTimeoutUs;
   for (const Branch branch : lacking)
@@ -96,9 +121,9 @@ bool ScriptSpread::Tend() {
       continue;
     }
     if (checked_.size() >= kMostCheckedScripts) checked_.clear();
-    const bool is_everywhere = it->second.is_complete;
+    const bool is_everywhere = it->second.is_found && it->second.is_complete;
     checked_[it->first] = {around_.now().boot_us + (is_everywhere ? kCheckAgainUs : kCopyAgainUs),
-                           is_everywhere};
+                           /*is_doubted=*/!it->second.is_found};
     it = copies_.erase(it);
   }
   return copies_.size() < before;

@@ -6,7 +6,8 @@
 // is.
 //
 // A script that is never called by its SHA-1 stays in one shard, so generated scripts cost nothing.
-// The node keeps no body, so SCRIPT FLUSH forgets as usual.
+// The node keeps no body, so SCRIPT FLUSH forgets as usual. It does not hear of every flush, so it
+// checks again after a client has sent the body again.
 #pragma once
 
 #include <map>
@@ -27,7 +28,7 @@ class ScriptSpread {
       : around_(around), ownership_(ownership), groups_(groups), inner_(inner) {}
 
   // Call it before a request runs or is queued. `row` may be null. Nothing: it need not wait.
-  std::optional<Stall> Prepare(const Session& session, const Request& request,
+  std::optional<Stall> Prepare(Session& session, const Request& request,
                                const store::CommandRow* row) {
     if (row == nullptr || !ownership_.IsSharded() || row->topic() != store::Topic::kScripting)
       return std::nullopt;
@@ -43,14 +44,17 @@ class ScriptSpread {
     Micros ends_at = 0;
     bool loads = false;
     bool is_complete = true;
+    bool is_found = false;
   };
   struct Checked {
-    Micros again_at = 0;  // in the background
-    bool is_everywhere = false;
+    Micros again_at = 0;      // in the background
+    bool is_doubted = false;  // the next call waits for another check
   };
 
-  std::optional<Stall> PrepareScript(const Session& session, const Request& request,
+  std::optional<Stall> PrepareScript(Session& session, const Request& request,
                                      const store::CommandRow& row);
+  // Whether requests may wait for one more check of a known script.
+  bool MayCheckAgain();
   void Begin(const std::string& name);
   // False: the copy goes on.
   bool Advance(Copy& copy);
@@ -61,6 +65,8 @@ class ScriptSpread {
   InnerClients& inner_;
   std::map<std::string, Copy> copies_;  // by SHA-1
   absl::flat_hash_map<std::string, Checked> checked_;
+  int checks_left_ = 0;
+  Micros more_checks_at_ = 0;
 };
 
 }  // namespace kvorum::server
