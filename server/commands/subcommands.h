@@ -30,6 +30,7 @@ inline NodeId HighestRemovedIdOf(const store::GroupRecord& shard) {
 void RaftBegin(store::LocalCall& call);
 void RaftDivide(store::LocalCall& call);
 void RaftGroups(store::LocalCall& call);
+void RaftIdentity(store::LocalCall& call);
 void RaftRetire(store::LocalCall& call);
 void RaftSlotSizes(store::LocalCall& call);
 void ClusterMigrateSlots(store::LocalCall& call);
