@@ -99,7 +99,7 @@ bench-full:     ##bench cost of eviction for writes: ARGS="--nodes 3"
 	@scripts/install-packages build bench
 	@benchmark/run full $(ARGS)
 
-bench-soak:     ##bench one-hour memory soak test with eviction and snapshot installs: ARGS="--minutes 10"
+bench-soak:     ##bench the memory of a cache that ages for an hour, beside Valkey: ARGS="--minutes 10"
 	@scripts/install-packages build bench
 	@benchmark/run soak $(ARGS)
 

@@ -15,9 +15,11 @@ def words(*values: object) -> list[str]:
 
 
 def kvorum_command(server: object, number: int, members: Members, *extra: object) -> list[str]:
-    """Without `members`, `extra` must say which cluster the node joins."""
+    """`server`: the program, or a list of words that runs it. Without `members`, `extra` must say which
+    cluster the node joins."""
+    program = server if isinstance(server, list) else [server]
     nodes = " ".join(f"{n}={host}:{port}@{peer}" for n, (host, port, peer) in members.items())
-    return words(server, "--node-id", number, *(("--cluster-nodes", nodes) if members else ()),
+    return words(*program, "--node-id", number, *(("--cluster-nodes", nodes) if members else ()),
                  "--dir", "data", "--cluster-secret", SECRET, *extra)
 
 
