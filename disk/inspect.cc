@@ -1,12 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "disk/inspect.h"
 
-#include <charconv>
 #include <string_view>
 
-#include "base/entropy.h"
 #include "disk/log_reader.h"
-#include "disk/restore.h"
 #include "disk/snapshot_format.h"
 #include "disk/snapshot_store.h"
 
@@ -116,72 +113,6 @@ Status PrintSnapshot(Files& files, const std::string& path, std::ostream& out) {
   return Status::Ok();
 }
 
-struct Members {
-  raft::Configuration::Ids voters;  // none: the node is alone
-  uint64_t cluster_id = 0;
-};
-
-// Latches its first error, asked once.
-class Arguments {
- public:
-  explicit Arguments(const std::vector<std::string>& all) : all_(all) {}
-
-  std::string Word() { return next_ < all_.size() ? all_[next_++] : Fail(); }
-  DumpOptions Options() {
-    DumpOptions options;
-    while (next_ < all_.size()) {
-      const std::string name = all_[next_++];
-      if (name == "--from") {
-        options.from_index = Number();
-      } else if (name == "--limit") {
-        options.limit = Number();
-      } else {
-        Fail();
-      }
-    }
-    return options;
-  }
-  // What a restored node is told of its cluster. Both or neither.
-  Members Beginners() {
-    Members members;
-    while (next_ < all_.size()) {
-      const std::string name = all_[next_++];
-      if (name == "--members") {
-        std::string list = Word();
-        for (size_t comma = 0; comma != std::string::npos; list.erase(0, comma + 1)) {
-          comma = list.find(',');
-          members.voters.emplace_back(ToNumber(list.substr(0, comma)));
-          if (comma == std::string::npos) break;
-        }
-      } else if (name == "--cluster-id") {
-        members.cluster_id = Number();
-      } else {
-        Fail();
-      }
-    }
-    if (members.voters.empty() != (members.cluster_id == 0)) Fail();
-    return members;
-  }
-  uint64_t Number() { return ToNumber(Word()); }
-  [[nodiscard]] bool Done() const { return ok_ && next_ == all_.size(); }
-
- private:
-  uint64_t ToNumber(const std::string& word) {
-    uint64_t value = 0;
-    const auto [end, error] = std::from_chars(word.data(), word.data() + word.size(), value);
-    if (word.empty() || error != std::errc() || end != word.data() + word.size()) Fail();
-    return value;
-  }
-  std::string Fail() {
-    ok_ = false;
-    return {};
-  }
-
-  const std::vector<std::string>& all_;
-  size_t next_ = 0;
-  bool ok_ = true;
-};
-
 }  // namespace
 
 Status DumpWal(Files& files, const std::string& dir, const DumpOptions& options,
@@ -222,54 +153,6 @@ Status SnapshotInfo(Files& files, const std::string& path, std::ostream& out) {
   }
   if (found == 0) return {StatusCode::kNotFound, path + ": no snapshots here"};
   return first;
-}
-
-namespace {
-
-Status RestoreAndTell(Files& files, const std::string& source, const std::string& target,
-                      uint64_t node, const Members& members, const StateMaker& make,
-                      std::ostream& out) {
-  const uint64_t cluster = members.cluster_id == 0 ? Entropy() | 1 : members.cluster_id;
-  MakeState make_state;
-  const raft::Configuration::Ids all =
-      members.voters.empty() ? raft::Configuration::Ids{NodeId(node)} : members.voters;
-  if (make) make_state = [&] { return make(cluster, all); };
-  const auto restored = Restore(files, source, target, {cluster, NodeId(node), Entropy() | 1},
-                                members.voters, make_state);
-  if (!restored.ok()) return restored.status();
-  out << "node " << node << " of a new cluster, " << Hex16(restored.value().cluster_id)
-      << ", with everything up to index " << restored.value().index.value()
-      << ".\nStart it with --dir " << target << " --node-id " << node
-      << (members.voters.empty() ? ", and other nodes with empty directories and --join.\n"
-                                 : ", and the other members in the same way: this line must say "
-                                   "the same index there.\n");
-  return Status::Ok();
-}
-
-}  // namespace
-
-int RunTool(Files& files, const std::vector<std::string>& arguments, std::ostream& out,
-            std::ostream& err, const StateMaker& make) {
-  Arguments in(arguments);
-  const std::string topic = in.Word();
-  const bool restore = topic == "restore";
-  const std::string action = in.Word();
-  const std::string path = in.Word();
-  const bool dump = topic == "wal" && action == "dump";
-  const bool verify = topic == "wal" && action == "verify";
-  const bool info = topic == "snapshot" && action == "info";
-  const DumpOptions options = dump ? in.Options() : DumpOptions();
-  const uint64_t node = restore ? in.Number() : 0;
-  const Members members = restore ? in.Beginners() : Members();
-  if (!in.Done() || !(dump || verify || info || node > 0)) return 2;
-  Status s;
-  if (dump) s = DumpWal(files, path, options, out);
-  if (verify) s = VerifyWal(files, path, out);
-  if (info) s = SnapshotInfo(files, path, out);
-  if (restore) s = RestoreAndTell(files, action, path, node, members, make, out);
-  if (s.ok()) return 0;
-  err << "kvorum-tool: " << s.message() << '\n';
-  return 1;
 }
 
 }  // namespace kvorum::disk

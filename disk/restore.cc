@@ -46,16 +46,7 @@ Result<raft::SnapshotMeta> Copy(Files& files, const std::string& path,
 Result<raft::SnapshotMeta> WriteMade(const MadeState& made, const raft::Configuration& members,
                                      SnapshotStore& store) {
   raft::SnapshotMeta meta{made.index, Term(1), InGroup(members, made.group)};
-  auto writer = store.Create(meta);
-  if (!writer.ok()) return writer.status();
-  for (bool more = true; more;) {
-    std::string bytes;
-    const Result<bool> next = made.next(bytes);
-    if (!next.ok()) return next.status();
-    more = next.value();
-    if (Status status = writer.value()->Add(bytes); !status.ok()) return status;
-  }
-  if (Status status = writer.value()->Finish(); !status.ok()) return status;
+  if (Status status = WriteSnapshot(store, meta, made.next); !status.ok()) return status;
   return meta;
 }
 
@@ -229,6 +220,20 @@ Result<Restored> Fill(Files& files, const std::string& path, Source source,
 }
 
 }  // namespace
+
+Status WriteSnapshot(SnapshotStore& store, const raft::SnapshotMeta& meta,
+                     const std::function<Result<bool>(std::string&)>& next) {
+  auto writer = store.Create(meta);
+  if (!writer.ok()) return writer.status();
+  for (bool has_more = true; has_more;) {
+    std::string bytes;
+    const Result<bool> more = next(bytes);
+    if (!more.ok()) return more.status();
+    has_more = more.value();
+    if (Status status = writer.value()->Add(bytes); !status.ok()) return status;
+  }
+  return writer.value()->Finish();
+}
 
 Result<Restored> Restore(Files& files, const std::string& source, const std::string& target,
                          const Identity& identity, raft::Configuration::Ids voters,

@@ -41,6 +41,11 @@ struct MadeState {
       addresses{};  // of the members; none: their configurations have them
 };
 
+class SnapshotStore;
+// `next` is as in MadeState.
+Status WriteSnapshot(SnapshotStore& store, const raft::SnapshotMeta& meta,
+                     const std::function<Result<bool>(std::string&)>& next);
+
 // Nothing: the source's files are copied as they are.
 using MakeState = std::function<Result<std::optional<MadeState>>()>;
 

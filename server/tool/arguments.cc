@@ -31,8 +31,6 @@ Result<ToolArguments> ToolArguments::Parse(std::span<const std::string> line,
       return wrong("there is no option " + word);
     }
   }
-  if (arguments.options.contains("--cert") != arguments.options.contains("--key"))
-    return wrong("--cert and --key must be given together");
   for (const auto& [old, name] :
        {std::pair("--all-groups", "--all-shards"), {"--group", "--shard"}}) {
     if (arguments.Has(old)) arguments.options.try_emplace(name, arguments.Option(old));

@@ -4,7 +4,6 @@
 #include "server/tool/backup.h"
 
 #include <iostream>
-#include <thread>
 
 #include "resp/format.h"
 #include "resp/reply_reader.h"
@@ -12,7 +11,6 @@
 #include "server/tool/commands.h"
 #include "server/tool/new_file.h"
 #include "server/tool/remote.h"
-#include "server/tool/seeds.h"
 #include "server/tool/state.h"
 #include "server/tool/undo_data.h"
 
@@ -24,33 +22,28 @@ using std::chrono::steady_clock;
 constexpr std::chrono::seconds kProgressEvery{2};
 
 // Followers first. The given address comes last, because the others may not be in reach from here.
-Result<std::vector<Endpoint>> NodesToAsk(const Credentials& credentials, const std::string& given) {
-  const auto seed = AskSeed(credentials, given, {"RAFT", "NODES"}, kBackupPatience);
-  if (!seed.ok()) return WithAddress(given, seed.status());
-  std::vector<Endpoint> nodes;
-  for (const resp::ReplyView row : resp::ReplyView(seed.value().reply).Elements()) {
-    const std::string address(row.Field("address"));
-    if (row.Field("role") == "follower" && !IsLoopbackElsewhere(address, *seed.value().client))
-      nodes.push_back({address, credentials});
-  }
-  nodes.push_back(seed.value().endpoint);
+Result<std::vector<NamedNode>> NodesToAsk(ClusterClient& cluster) {
+  std::vector<NamedNode> nodes;
+  const Status status = cluster.WithAnyNode(kBackupPatience, [&nodes](const Connection& client) {
+    const Result<std::string> reply = client->Call(Command{"RAFT", "NODES"});
+    if (const auto values = ValuesOrError(reply); !values.ok()) return values.status();
+    for (const resp::ReplyView row : resp::ReplyView(reply.value()).Elements()) {
+      if (row.Field("role") != "follower") continue;
+      nodes.push_back({resp::ParseUnsigned(row.Field("id")).value_or(0),
+                       std::string(row.Field("address")), std::string(row.Field("peer_address"))});
+    }
+    return Status::Ok();
+  });
+  if (!status.ok()) return status;
+  nodes.push_back(cluster.seed());
   return nodes;
-}
-
-Result<std::vector<Endpoint>> NodesBehindAnyOf(const Credentials& credentials,
-                                               const std::string& addresses) {
-  const size_t comma = addresses.find(',');
-  auto nodes = NodesToAsk(credentials, addresses.substr(0, comma));
-  if (nodes.ok() || comma == std::string::npos) return nodes;
-  std::cerr << nodes.status().message() << '\n';
-  return NodesBehindAnyOf(credentials, addresses.substr(comma + 1));
 }
 
 Status Download(BlockingClient& client, BlockingClient& watcher, double rate, NewFile& file) {
   const auto snapshot = AwaitSnapshot(client, watcher);
   if (!snapshot.ok()) return snapshot.status();
-  const auto began = steady_clock::now();
-  auto told = began;
+  const RateLimit limit(rate);
+  auto told = steady_clock::now();
   for (;;) {
     const auto part = ReadBackupPart(client, snapshot.value(), file.size());
     if (!part.ok() || part.value().bytes.empty()) return part.status();
@@ -59,24 +52,23 @@ Status Download(BlockingClient& client, BlockingClient& watcher, double rate, Ne
       told = steady_clock::now();
       std::cerr << file.size() << " of " << part.value().file_size << " bytes\n";
     }
-    std::this_thread::sleep_until(
-        began + std::chrono::duration<double>(static_cast<double>(file.size()) / rate));
+    limit.WaitFor(file.size());
   }
 }
 
-Status BackupFrom(const ToolArguments& arguments, const Endpoint& node, double rate,
-                  NewFile& file) {
-  const auto& [address, credentials] = node;
-  const auto client = Reach(credentials, address, kBackupPatience);
+Status BackupFrom(const ToolArguments& arguments, ClusterClient& cluster, const NamedNode& node,
+                  double rate, NewFile& file) {
+  const auto client = cluster.Connect(node, kBackupPatience);
   if (!client.ok()) return client.status();
-  const auto watcher = Reach(credentials, address, kBackupPatience);
+  const std::string address = cluster.AddressFor(node);
+  const auto watcher = cluster.Connect(node, kBackupPatience);
   if (!watcher.ok()) return watcher.status();
   if (Status status = Download(*client.value(), *watcher.value(), rate, file); !status.ok())
     return file.failed() ? status : Status(status.code(), address + ": " + status.message());
   const Result<CheckedBackup> backup = CheckBackup(file.draft());
   if (!backup.ok()) return backup.status();
   if (Status status = file.Keep(); !status.ok()) return status;
-  ReportBackup(credentials, address);
+  if (!arguments.Has("--no-report")) ReportBackup(cluster, node);
   file.report() << arguments.words[1] << ": " << backup.value().keys << " keys at index "
                 << backup.value().meta.index.value() << ", " << file.size() << " bytes from "
                 << address << ", verified\n"
@@ -106,8 +98,8 @@ Result<BackupBytes> ReadBackupPart(BlockingClient& client, const std::vector<std
   return BackupBytes{std::move(part.value()[0]), std::move(part.value()[1])};
 }
 
-void ReportBackup(const Credentials& credentials, const std::string& address) {
-  if (const auto client = Reach(credentials, address, kBackupPatience); client.ok())
+void ReportBackup(ClusterClient& cluster, const NamedNode& node) {
+  if (const auto client = cluster.Connect(node, kBackupPatience); client.ok())
     (void)Demand(*client.value(), {"RAFT", "BACKUP", "DONE"});
 }
 
@@ -117,14 +109,15 @@ Status TakeBackup(const ToolArguments& arguments) {
   if (arguments.Has("--recent-log")) return SaveRecentLog(arguments, static_cast<double>(rate));
   if (arguments.options.contains("--all-shards"))
     return BackUpAllShards(arguments, static_cast<double>(rate));
-  const auto nodes = NodesBehindAnyOf(Credentials::From(arguments), arguments.words[0]);
+  ClusterClient cluster(Credentials::From(arguments), arguments.words[0]);
+  const auto nodes = NodesToAsk(cluster);
   if (!nodes.ok()) return nodes.status();
   NewFile file(arguments.words[1]);
   Status status;
-  for (const Endpoint& node : nodes.value()) {
+  for (const NamedNode& node : nodes.value()) {
     if (Status begun = file.Begin(); !begun.ok()) return begun;
     if (!status.ok()) std::cerr << status.message() << "; asking " << node.address << '\n';
-    status = BackupFrom(arguments, node, static_cast<double>(rate), file);
+    status = BackupFrom(arguments, cluster, node, static_cast<double>(rate), file);
     if (status.ok() || file.failed()) break;
   }
   return status;

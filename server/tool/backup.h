@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "server/tool/remote.h"
+#include "server/tool/cluster_client.h"
 
 namespace kvorum::server {
 
@@ -27,7 +27,7 @@ Result<std::vector<std::string>> AwaitSnapshot(BlockingClient& client, BlockingC
 Result<BackupBytes> ReadBackupPart(BlockingClient& client, const std::vector<std::string>& snapshot,
                                    uint64_t offset);
 // Only for the node's metric, so errors are ignored.
-void ReportBackup(const Credentials& credentials, const std::string& address);
+void ReportBackup(ClusterClient& cluster, const NamedNode& node);
 
 Status BackUpAllShards(const ToolArguments& arguments, double rate);
 

@@ -11,15 +11,7 @@
 namespace kvorum::server {
 namespace {
 
-std::string FirstReachable(const Credentials& credentials, const std::string& addresses) {
-  const size_t comma = addresses.find(',');
-  const std::string first = addresses.substr(0, comma);
-  if (comma == std::string::npos) return addresses;
-  const auto client = Reach(credentials, first, std::chrono::seconds(3));
-  return client.ok() && client.value()->Call(Command{"PING"}).ok()
-             ? first
-             : FirstReachable(credentials, addresses.substr(comma + 1));
-}
+constexpr std::chrono::seconds kChoiceTimeout{3};
 
 // One value a line, as redis-cli prints into a pipe.
 Status PrintValues(const Result<std::vector<std::string>>& values) {
@@ -35,9 +27,12 @@ Status CallLeaders(const ToolArguments& arguments, const Command& command) {
   std::string failures;
   for (const ShardStatus& shard : job.shards()) {
     const Status status = PrintValues(job.TellLeader(shard, command));
-    if (!status.ok())
-      failures += "\n  " + shard.Name() + ": " +
-                  (shard.Leader() == nullptr ? "no leader" : status.message());
+    if (status.ok()) continue;
+    const bool has_leader = shard.Leader() != nullptr;
+    failures += "\n  " + shard.Name() + ": " + (has_leader ? status.message() : "no leader");
+    for (const NodeStatus& node : shard.nodes) {
+      if (!has_leader && !node.Answers()) failures += "\n    " + node.Name() + ": " + node.problem;
+    }
   }
   return failures.empty() ? Status::Ok() : Refusal("the command failed in:" + failures);
 }
@@ -47,11 +42,18 @@ Status CallLeaders(const ToolArguments& arguments, const Command& command) {
 Status CallNode(const ToolArguments& arguments) {
   const Command command(arguments.words.begin() + 1, arguments.words.end());
   if (arguments.Has("--all-shards")) return CallLeaders(arguments, command);
-  const Credentials credentials = Credentials::From(arguments);
-  const std::string node = FirstReachable(credentials, arguments.words[0]);
+  ClusterClient cluster(Credentials::From(arguments), arguments.words[0]);
+  // A node that waits for its first members answers only few commands.
+  if (!arguments.Has("--follow")) cluster.AskForNoIdentity();
+  if (arguments.words[0].find(',') != std::string::npos) {
+    const auto ping = [](const Connection& client) {
+      return client->Call(Command{"PING"}).status();
+    };
+    if (Status status = cluster.WithAnyNode(kChoiceTimeout, ping); !status.ok()) return status;
+  }
   return PrintValues(arguments.Has("--follow")
-                         ? RoutedClient(credentials, node).Demand(0, {command})
-                         : DemandAt(credentials, node, command));
+                         ? RoutedClient(cluster, cluster.seed()).Demand(0, {command})
+                         : cluster.Ask(cluster.seed(), command));
 }
 
 }  // namespace kvorum::server

@@ -7,20 +7,18 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <optional>
 #include <string>
 
 #include "disk/restore.h"
+#include "server/tool/snapshot_head.h"
 
 namespace kvorum::server {
 
-struct RestoreSource {
-  uint64_t cluster_id = 0;
-  Index index;
-  NodeId highest_node;  // as far as it is known
-  // Appends the next bytes of the snapshot's records. False: they are the last ones.
-  std::function<Result<bool>(std::string&)> next;
+// A shard of a new layout, whose other shards are restored from the same source.
+struct NewPlace {
+  raft::Group group;
+  disk::Seeds seeds;
 };
 
 struct RestoreTarget {
@@ -28,12 +26,12 @@ struct RestoreTarget {
   bool names_cluster = false;  // with --cluster-id; otherwise no other shard can have that id
   raft::Configuration::Ids members;
   std::optional<Branch> branch{};  // --shard
+  std::optional<SlotSet> slots{};  // the source has the keys of exactly these
+  std::optional<NewPlace> place{};
 };
 
-// A backup file, which is read as the result is.
-Result<RestoreSource> SourceOfBackup(disk::Files& files, const std::string& path);
 // Whether a backup file has other shards or an import. A damaged one may.
 [[nodiscard]] bool KnowsOutside(disk::Files& files, const std::string& path);
-Result<disk::MadeState> MakeCleanBreak(RestoreSource source, const RestoreTarget& target);
+Result<disk::MadeState> MakeCleanBreak(const RestoreSource& source, const RestoreTarget& target);
 
 }  // namespace kvorum::server

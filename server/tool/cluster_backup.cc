@@ -9,13 +9,11 @@
 
 #include "base/entropy.h"
 #include "disk/snapshot_store.h"
-#include "resp/reply_reader.h"
 #include "server/config/cluster_nodes.h"
 #include "server/tool/backup.h"
 #include "server/tool/backup_check.h"
 #include "server/tool/manifest.h"
 #include "server/tool/new_file.h"
-#include "server/tool/seeds.h"
 
 namespace kvorum::server {
 namespace {
@@ -28,8 +26,8 @@ constexpr std::chrono::milliseconds kAwaitSnapshots{20};
 
 struct ShardDownload {
   std::string group;
-  std::string address;
-  std::unique_ptr<BlockingClient> client{};
+  NamedNode leader;
+  Connection client{};
   std::vector<std::string> snapshot{};  // index and term
   std::string name{};
   std::unique_ptr<NewFile> file{};
@@ -38,32 +36,22 @@ struct ShardDownload {
 using ShardDownloads = std::deque<ShardDownload>;
 
 // Another try may work, unless the node refuses the request itself.
-Status AtNode(const std::string& address, const Status& status) {
-  const std::string& text = status.message();
-  const bool refused =
-      text.starts_with("ERR") || text.starts_with("NO") || text.starts_with("WRONG");
-  const char* const hint = text.starts_with("ERR wrong number") ? " (it needs release 0.4.0)" : "";
-  return {refused ? StatusCode::kInvalid : StatusCode::kBusy, address + ": " + text + hint};
+Status AtNode(const NamedNode& node, const Status& status) {
+  const bool is_old = status.message().starts_with("ERR wrong number");
+  return {
+      MayPass(status) ? StatusCode::kBusy : StatusCode::kInvalid,
+      WithAddress(node.address, status).message() + (is_old ? " (it needs release 0.4.0)" : "")};
 }
 
-Result<ShardDownloads> FindLeaders(const Credentials& credentials, const std::string& addresses) {
-  const size_t comma = addresses.find(',');
-  const std::string given = addresses.substr(0, comma);
-  const auto seed = AskSeed(credentials, given, {"RAFT", "GROUPS"}, kBackupPatience);
-  if (!seed.ok() && comma == std::string::npos) return AtNode(given, seed.status());
-  if (!seed.ok()) return FindLeaders(credentials, addresses.substr(comma + 1));
+Result<ShardDownloads> FindLeaders(ClusterClient& cluster) {
+  const auto rows = cluster.ListShards(kBackupPatience);
+  if (!rows.ok()) return AtNode({}, rows.status());
   ShardDownloads shards;
-  for (const resp::ReplyView row : resp::ReplyView(seed.value().reply).Elements()) {
-    if (row.Field("slots").empty()) continue;
-    shards.push_back({std::string(row.Field("group")), std::string(row.Field("address"))});
-  }
-  for (ShardDownload& shard : shards) {
-    // The wrong server would get the password.
-    if (IsLoopbackElsewhere(shard.address, *seed.value().client))
-      return Status(StatusCode::kInvalid, shard.address + " is on another machine: run this there");
-    auto leader = Reach(credentials, shard.address, kBackupPatience);
-    if (!leader.ok()) return AtNode(shard.address, leader.status());
-    shard.client = std::move(leader).value();
+  for (const ShardRow& row : rows.value()) {
+    if (row.slots.empty()) continue;
+    auto leader = cluster.Connect(row.master, kBackupPatience);
+    if (!leader.ok()) return AtNode({}, leader.status());
+    shards.push_back({row.id, row.master, std::move(leader).value()});
   }
   return shards;
 }
@@ -74,7 +62,7 @@ Status TellLeaders(ShardDownloads& shards, const std::vector<std::string>& argv)
   for (ShardDownload& shard : shards) (void)shard.client->Send(RequestOf(argv));
   for (ShardDownload& shard : shards) {
     auto reply = ValuesOrError(shard.client->NextReply());
-    if (!reply.ok() && first.ok()) first = AtNode(shard.address, reply.status());
+    if (!reply.ok() && first.ok()) first = AtNode(shard.leader, reply.status());
     if (reply.ok() && reply.value().size() == 2) shard.snapshot = std::move(reply).value();
   }
   return first;
@@ -88,21 +76,21 @@ Status FixMoment(ShardDownloads& shards, int hold_ms) {
 
 // In turns, because a node keeps only a snapshot that is being read.
 Status DownloadAll(ShardDownloads& shards, double rate) {
-  const auto began = std::chrono::steady_clock::now();
+  const RateLimit limit(rate);
   for (uint64_t bytes = 0; !std::ranges::all_of(shards, &ShardDownload::done);) {
     const uint64_t before = bytes;
     for (ShardDownload& shard : shards) {
       if (shard.done) continue;
       const auto part = ReadBackupPart(*shard.client, shard.snapshot, shard.file->size());
       if (part.status().message().starts_with("TRYAGAIN")) continue;
-      if (!part.ok()) return {StatusCode::kBusy, shard.address + ": " + part.status().message()};
+      if (!part.ok())
+        return {StatusCode::kBusy, shard.leader.address + ": " + part.status().message()};
       if (Status status = shard.file->Append(part.value().bytes); !status.ok()) return status;
       shard.done = part.value().bytes.empty();
       bytes += part.value().bytes.size();
     }
     if (bytes == before) std::this_thread::sleep_for(kAwaitSnapshots);
-    std::this_thread::sleep_until(began +
-                                  std::chrono::duration<double>(static_cast<double>(bytes) / rate));
+    limit.WaitFor(bytes);
   }
   return Status::Ok();
 }
@@ -120,7 +108,7 @@ class ClusterBackup {
  public:
   ClusterBackup(const ToolArguments& arguments, double rate)
       : arguments_(arguments),
-        credentials_(Credentials::From(arguments)),
+        cluster_(Credentials::From(arguments), arguments.words[0]),
         rate_(rate),
         manifest_file_(PathOf(kManifestName)) {}
 
@@ -153,14 +141,14 @@ class ClusterBackup {
   }
 
   Status Try(int hold_ms) {
-    auto found = FindLeaders(credentials_, arguments_.words[0]);
+    auto found = FindLeaders(cluster_);
     if (!found.ok()) return found.status();
     ShardDownloads& shards = found.value();
     if (Status status = FixMoment(shards, hold_ms); !status.ok()) return status;
     for (ShardDownload& shard : shards) {
       uint64_t branch = 0;
       if (shard.snapshot.empty() || !disk::ParseHex16(shard.group, &branch))
-        return {StatusCode::kCorrupt, shard.address + ": the reply names no snapshot"};
+        return {StatusCode::kCorrupt, shard.leader.address + ": the reply names no snapshot"};
       shard.name = shard.group + "-" + disk::Hex16(run_) + ".snap";
       shard.file = std::make_unique<NewFile>(PathOf(shard.name));
       if (Status status = shard.file->Begin(); !status.ok()) return status;
@@ -212,13 +200,15 @@ class ClusterBackup {
       for (const Manifest::Shard& old : earlier.value()->shards)
         (void)files_.Remove(PathOf(old.file));
     }
-    for (const ShardDownload& shard : shards) ReportBackup(credentials_, shard.address);
+    for (const ShardDownload& shard : shards) {
+      if (!arguments_.Has("--no-report")) ReportBackup(cluster_, shard.leader);
+    }
     std::cout << report_ << arguments_.words[1] << ": all slots at one moment\n";
     return Status::Ok();
   }
 
   const ToolArguments& arguments_;
-  Credentials credentials_;
+  ClusterClient cluster_;
   double rate_;
   disk::PosixFiles files_{""};
   NewFile manifest_file_;

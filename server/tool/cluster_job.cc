@@ -15,20 +15,6 @@ namespace {
 
 using JobClock = std::chrono::steady_clock;
 
-bool MayPass(const Status& error) {
-  constexpr std::string_view kPassing[] = {"TRYAGAIN",
-                                           "MOVED",
-                                           "CLUSTERDOWN",
-                                           "INDOUBT",
-                                           "LOADING",
-                                           "ERR the change was not made",
-                                           "ERR only the leader",
-                                           "ERR the group has not divided"};
-  return error.code() != StatusCode::kInvalid ||
-         std::ranges::any_of(
-             kPassing, [&](std::string_view start) { return error.message().starts_with(start); });
-}
-
 // Nodes write an IPv6 address without brackets.
 bool IsAt(const NodeStatus& node, const NodeAddress& wanted) {
   const auto is = [&wanted](const std::string& address, uint16_t port) {
@@ -44,12 +30,11 @@ bool IsAt(const NodeStatus& node, const NodeAddress& wanted) {
 
 // Leaders first: they know their members best, and the given node may be the one that is removed.
 Status ClusterJob::Look() {
-  std::string leaders;
-  std::string others;
+  std::vector<NamedNode> nodes;
   for (const auto& [shard, node] : Members()) {
-    if (node.Answers()) (&node == shard.Leader() ? leaders : others) += node.address + ",";
+    if (node.Answers()) nodes.insert(&node == shard.Leader() ? nodes.begin() : nodes.end(), node);
   }
-  Result<ClusterStatus> found = SurveyCluster(credentials_, leaders + others + arguments_.words[0]);
+  Result<ClusterStatus> found = SurveyCluster(cluster_, nodes);
   if (!found.ok()) return found.status();
   shards_ = std::move(found).value();
   return Status::Ok();
@@ -89,10 +74,10 @@ Status ClusterJob::Await(const std::function<Status()>& step) {
 }
 
 Result<std::vector<std::string>> ClusterJob::TellLeader(const ShardStatus& shard,
-                                                        const Command& command) const {
+                                                        const Command& command) {
   if (shard.Leader() == nullptr) return NotYet("a leader of " + shard.Name());
-  auto reply = DemandAt(credentials_, shard.Leader()->address, command);
-  if (reply.ok() || !MayPass(reply.status())) return reply;
+  auto reply = cluster_.Ask(*shard.Leader(), command);
+  if (!MayPass(reply.status())) return reply;
   return NotYet(shard.Leader()->Name() + ": " + reply.status().message());
 }
 

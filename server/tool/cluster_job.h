@@ -22,7 +22,7 @@ class ClusterJob {
  public:
   // The first word of `arguments` has the cluster's addresses.
   explicit ClusterJob(const ToolArguments& arguments)
-      : arguments_(arguments), credentials_(Credentials::From(arguments)) {}
+      : arguments_(arguments), cluster_(Credentials::From(arguments), arguments.words[0]) {}
 
   // Takes the first look at the cluster. Waits for an election that is under way.
   Status Begin();
@@ -30,8 +30,7 @@ class ClusterJob {
   // It invalidates all references into shards().
   Status Await(const std::function<Status()>& step);
   // One attempt. Errors that may pass are NotYet.
-  Result<std::vector<std::string>> TellLeader(const ShardStatus& shard,
-                                              const Command& command) const;
+  Result<std::vector<std::string>> TellLeader(const ShardStatus& shard, const Command& command);
 
   struct Member {
     const ShardStatus& shard;
@@ -50,13 +49,13 @@ class ClusterJob {
 
   [[nodiscard]] const ClusterStatus& shards() const { return shards_; }
   [[nodiscard]] const ToolArguments& arguments() const { return arguments_; }
-  [[nodiscard]] const Credentials& credentials() const { return credentials_; }
+  [[nodiscard]] ClusterClient& cluster() { return cluster_; }
 
  private:
   Status Look();
 
   const ToolArguments& arguments_;
-  Credentials credentials_;
+  ClusterClient cluster_;
   ClusterStatus shards_;
   std::chrono::steady_clock::time_point deadline_ = std::chrono::steady_clock::time_point::max();
 };

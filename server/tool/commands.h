@@ -8,17 +8,19 @@
 
 namespace kvorum::server {
 
-Status CallNode(const ToolArguments& arguments);         // call host:port command...
-Status ShowStatus(const ToolArguments& arguments);       // status host:port
-Status TakeBackup(const ToolArguments& arguments);       // backup host:port FILE
-Status RestoreKeys(const ToolArguments& arguments);      // restore SOURCE --to host:port
-Status ExportRdb(const ToolArguments& arguments);        // export SOURCE FILE
-Status VerifySource(const ToolArguments& arguments);     // verify SOURCE
-Status Migrate(const ToolArguments& arguments);          // migrate host:port host:port
-Status ListCommands(const ToolArguments& arguments);     // log DIR
-Status RestoreByConfig(const ToolArguments& arguments);  // restore SOURCE --config FILE
-Status InitCluster(const ToolArguments& arguments);      // init DIR HOST...
-Status ResetNode(const ToolArguments& arguments);        // reset DIR
+Status CallNode(const ToolArguments& arguments);           // call host:port command...
+Status ShowStatus(const ToolArguments& arguments);         // status host:port
+Status TakeBackup(const ToolArguments& arguments);         // backup host:port FILE
+Status RestoreKeys(const ToolArguments& arguments);        // restore SOURCE --to host:port
+Status ExportRdb(const ToolArguments& arguments);          // export SOURCE FILE
+Status VerifySource(const ToolArguments& arguments);       // verify SOURCE
+Status Migrate(const ToolArguments& arguments);            // migrate host:port host:port
+Status ListCommands(const ToolArguments& arguments);       // log DIR
+Status RestoreByConfig(const ToolArguments& arguments);    // restore SOURCE --config FILE
+Status InitCluster(const ToolArguments& arguments);        // init DIR HOST...
+Status ResetNode(const ToolArguments& arguments);          // reset DIR
+Status CheckWal(const ToolArguments& arguments);           // wal verify DIR
+Status DescribeSnapshots(const ToolArguments& arguments);  // snapshot info PATH
 
 // The first word of these has the cluster's addresses, wherever they came from.
 Status AddMember(const ToolArguments& arguments);      // member add HOST
@@ -31,7 +33,10 @@ Status FinalizeUpgrade(const ToolArguments& arguments);
 Status ReloadSecrets(const ToolArguments& arguments);
 Status UndoFlush(const ToolArguments& arguments);
 
-// restore SOURCE DIR ID. Prints its own errors, and returns the exit code.
-int BeginCluster(const ToolArguments& arguments);
+// These have a check of their arguments, which must have passed.
+Status CheckNewNode(const ToolArguments& arguments);
+Status RestoreNewNode(const ToolArguments& arguments);  // restore SOURCE DIR ID
+Status CheckWalDump(const ToolArguments& arguments);
+Status PrintWal(const ToolArguments& arguments);  // wal dump DIR
 
 }  // namespace kvorum::server

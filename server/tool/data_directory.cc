@@ -22,6 +22,8 @@ constexpr const char* kStateFiles[] = {
     "began-beside", "former-addresses", "join-address", "other-cluster", "flushes",
     "last-backup",  disk::kIdentityName};
 
+constexpr const char* kAsidePrefix = "replaced-";
+
 bool IsPresent(const std::filesystem::path& path) {
   std::error_code ignored;
   return std::filesystem::exists(path, ignored);
@@ -41,7 +43,7 @@ Status DemandUnused(const std::filesystem::path& dir) {
 }  // namespace
 
 DataDirectory::DataDirectory(std::filesystem::path path) : path_(std::move(path)) {
-  std::string name = "replaced-" + TimeText(ReadClocks().wall_ms);
+  std::string name = kAsidePrefix + TimeText(ReadClocks().wall_ms);
   std::erase(name, ':');
   aside_ = path_ / name;
 }
@@ -56,6 +58,16 @@ Result<std::unique_ptr<disk::Lock>> DataDirectory::Lock() {
 bool DataDirectory::HasState() const {
   return std::ranges::any_of(kStateFiles,
                              [this](const char* name) { return IsPresent(path_ / name); });
+}
+
+std::vector<std::filesystem::path> DataDirectory::ReplacedStates() const {
+  std::vector<std::filesystem::path> states;
+  std::error_code missing;
+  for (const auto& entry : std::filesystem::directory_iterator(path_, missing)) {
+    if (entry.path().filename().string().starts_with(kAsidePrefix)) states.push_back(entry.path());
+  }
+  std::ranges::sort(states, std::greater());
+  return states;
 }
 
 bool DataDirectory::HasRunIn(uint64_t cluster_id) {

@@ -6,6 +6,7 @@
 
 #include <filesystem>
 #include <memory>
+#include <vector>
 
 #include "disk/posix_files.h"
 
@@ -18,6 +19,8 @@ class DataDirectory {
   // Fails while a node runs there.
   Result<std::unique_ptr<disk::Lock>> Lock();
   [[nodiscard]] bool HasState() const;
+  // What earlier restores have moved aside, the newest first.
+  [[nodiscard]] std::vector<std::filesystem::path> ReplacedStates() const;
   // Whether peers in that cluster know this directory.
   [[nodiscard]] bool HasRunIn(uint64_t cluster_id);
   [[nodiscard]] const std::filesystem::path& aside() const { return aside_; }

@@ -52,6 +52,8 @@ Status ExportRdb(const ToolArguments& arguments) {
   std::error_code ignored;
   if (std::filesystem::equivalent(arguments.words[0], arguments.words[1], ignored))
     return {StatusCode::kInvalid, "the RDB file would replace its source: choose another name"};
+  const Result<RecoveryPoint> point = RecoveryPoint::From(arguments);
+  if (!point.ok()) return point.status();
   NewFile file(arguments.words[1]);
   if (Status status = file.Begin(); !status.ok()) return status;
   const auto sources = SourcesIn(arguments.words[0]);
@@ -59,7 +61,7 @@ Status ExportRdb(const ToolArguments& arguments) {
   store::RdbWriter writer(form);
   std::string missing;
   for (const std::string& source : sources.value()) {
-    const auto state = LoadState(source, arguments);
+    const auto state = LoadState(source, point.value());
     if (!state.ok()) return state.status();
     if (Status status = WriteKeys(*state.value(), arguments, writer, file); !status.ok())
       return status;

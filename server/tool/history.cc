@@ -64,23 +64,29 @@ std::unique_ptr<store::Machine> MachineOf(uint64_t cluster_id) {
 }
 
 Loaded LoadSnapshot(disk::Files& files, const std::string& path) {
-  const auto reader = disk::SnapshotReader::OpenFile(files, path);
-  if (!reader.ok()) return reader.status();
-  std::unique_ptr<store::Machine> machine = MachineOf(reader.value()->cluster_id());
-  machine->BeginLoad();
-  for (std::string chunk;;) {
-    const Result<bool> more = reader.value()->Next(chunk);
-    if (!more.ok()) return more.status();
-    if (!more.value()) break;
-    if (Status status = machine->LoadChunk(chunk); !status.ok()) return status;
-  }
-  if (Status status = machine->FinishLoad(reader.value()->meta().index); !status.ok())
-    return status;
-  return machine;
+  const Result<RestoreSource> source = SourceOfBackup(files, path);
+  return source.ok() ? LoadState(source.value()) : source.status();
+}
+
+Loaded LoadWithoutKeys(disk::Files& files, const std::string& path) {
+  Result<RestoreSource> source = SourceOfBackup(files, path);
+  if (!source.ok()) return source.status();
+  FrameReader reader(source.value());
+  const Result<SnapshotHead> head = SnapshotHead::Read(reader);
+  if (!head.ok()) return head.status();
+  source.value().next = [&head](std::string& out) {
+    store::AppendSnapshotHeader(out, head.value().header);
+    if (head.value().group.InUse())
+      store::AppendSnapshotState(out, store::SnapshotKind::kGroup, head.value().group);
+    store::AppendSnapshotEnd(out, 0);
+    return false;
+  };
+  return LoadState(source.value());
 }
 
 // The newest intact snapshot before `end` that the log continues.
-Loaded LoadBase(disk::Files& files, const std::string& dir, StoppedNode& node, Index end) {
+Loaded LoadBase(disk::Files& files, const std::string& dir, StoppedNode& node, Index end,
+                Loaded (*load)(disk::Files&, const std::string&) = LoadSnapshot) {
   std::vector<std::string> names;
   if (const auto all = files.List(dir); all.ok()) names = all.value();
   std::ranges::reverse(names);  // the index comes first in a name
@@ -91,7 +97,7 @@ Loaded LoadBase(disk::Files& files, const std::string& dir, StoppedNode& node, I
     if (!disk::ParseSnapshotName(name, &meta) || meta.index < node.log.base.index ||
         meta.index >= end)
       continue;
-    Loaded loaded = LoadSnapshot(files, disk::JoinPath(dir, name));
+    Loaded loaded = load(files, disk::JoinPath(dir, name));
     if (node.log.IsReplacedBy(meta)) {
       node.log.SetBase(meta, /*reset=*/true);
       return loaded;
@@ -118,6 +124,26 @@ Status ApplyFirst(store::Machine& machine, const raft::Entry& entry, uint64_t co
   if (!skipped.ok()) return skipped.status();
   machine.Apply(entry.index, entry.payload.view(), nullptr, skipped.value());
   machine.replication().DropBefore(machine.replication().offset());
+  return Status::Ok();
+}
+
+// The state may be the reason for a restore, so no other command runs.
+Status ApplyOnlyTopology(store::Machine& machine, const raft::Entry& entry) {
+  SkipList none;
+  if (entry.type != raft::EntryType::kBatch) return ApplyFirst(machine, entry, 0, none);
+  if (Status status = store::EnvelopeReader::Validate(entry.payload.view()); !status.ok())
+    return status;
+  if (Status status = machine.DemandOf(entry.payload.view()); !status.ok()) return status;
+  using enum store::Opcode;
+  constexpr store::Opcode kTopology[] = {kRaiseFeatureLevel, kNoteGroup, kRetire};
+  std::vector<uint32_t> skipped;
+  store::EnvelopeReader reader(entry.payload.view());
+  store::EnvelopeCommand command;
+  for (uint32_t number = 0; reader.Next(command); ++number) {
+    store::LookThroughAs(command);
+    if (std::ranges::count(kTopology, command.opcode) == 0) skipped.push_back(number);
+  }
+  machine.Apply(entry.index, entry.payload.view(), nullptr, skipped);
   return Status::Ok();
 }
 
@@ -354,15 +380,25 @@ Loaded LoadSource(const std::string& path, const std::string& history, const Mom
 
 }  // namespace
 
-Loaded LoadState(const std::string& path, const ToolArguments& arguments) {
-  const Result<Moment> moment = MomentIn(arguments);
-  if (!moment.ok()) return moment.status();
-  Result<SkipList> skips = SkipList::From(arguments);
-  if (!skips.ok()) return skips.status();
-  Loaded loaded = LoadSource(path, arguments.Option("--history"), moment.value(), skips.value());
+Loaded LoadState(const std::string& path, RecoveryPoint point) {
+  Loaded loaded = LoadSource(path, point.history, point.moment, point.skips);
   if (!loaded.ok()) return loaded;
-  if (Status status = skips.value().Finish(); !status.ok()) return status;
+  if (Status status = point.skips.Finish(); !status.ok()) return status;
   return loaded;
+}
+
+Loaded LoadState(const RestoreSource& source) {
+  std::unique_ptr<store::Machine> machine = MachineOf(source.cluster_id);
+  machine->BeginLoad();
+  for (bool has_more = true; has_more;) {
+    std::string chunk;
+    const Result<bool> more = source.next(chunk);
+    if (!more.ok()) return more.status();
+    if (Status status = machine->LoadChunk(chunk); !status.ok()) return status;
+    has_more = more.value();
+  }
+  if (Status status = machine->FinishLoad(source.index); !status.ok()) return status;
+  return machine;
 }
 
 Status DemandNoClientWrites(const std::string& dir) {
@@ -397,6 +433,21 @@ raft::Configuration LastMembersIn(const std::string& dir) {
   if (node.log.configurations.empty()) return node.log.base.configuration;
   return raft::DecodeConfiguration(node.log.configurations.back().payload.view())
       .value_or(raft::Configuration());
+}
+
+Result<store::GroupState> LastShardsIn(const std::string& dir) {
+  disk::PosixFiles files("");
+  StoppedNode node;
+  if (Status status = ReadNode(files, dir, node); !status.ok()) return status;
+  const Loaded loaded =
+      LoadBase(files, disk::JoinPath(dir, "snapshots"), node, Moment::kEnd, LoadWithoutKeys);
+  if (!loaded.ok()) return loaded.status();
+  store::Machine& machine = *loaded.value();
+  Status status = node.log.stored->Visit(
+      machine.applied() + 1, node.log.last_index,
+      [&machine](const raft::Entry& entry) { return ApplyOnlyTopology(machine, entry); });
+  if (!status.ok()) return status;
+  return machine.group();
 }
 
 Result<std::vector<std::string>> StepsAt(const std::string& archive, Index index, uint64_t number) {

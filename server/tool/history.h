@@ -8,22 +8,24 @@
 
 #include "base/status.h"
 #include "disk/snapshot_store.h"
-#include "server/tool/arguments.h"
+#include "server/tool/moment.h"
+#include "server/tool/snapshot_head.h"
 #include "store/machine.h"
 
 namespace kvorum::server {
 
-// The options --index, --before and --history choose the moment. Without them it is the end of the
-// log. In a data directory that includes entries that may never have been committed. --skip leaves
-// commands out.
+// The end of a data directory's log includes entries that may never have been committed.
 Result<std::unique_ptr<store::Machine>> LoadState(const std::string& path,
-                                                  const ToolArguments& arguments = {});
+                                                  RecoveryPoint point = {});
+Result<std::unique_ptr<store::Machine>> LoadState(const RestoreSource& source);
 
 // Ok if the log of this node shows that no client has ever written to it. The caller has locked
 // the directory.
 Status DemandNoClientWrites(const std::string& dir);
 // Of a stopped node. Empty if its directory cannot be read.
 raft::Configuration LastMembersIn(const std::string& dir);
+// What a stopped node knew of the shards. It loads no key, and executes no command of a client.
+Result<store::GroupState> LastShardsIn(const std::string& dir);
 // The lines that `kvorum-tool log` prints for one command, without position and time.
 Result<std::vector<std::string>> StepsAt(const std::string& archive, Index index, uint64_t number);
 // Whether the state of a stopped node may have other shards or an import. It loads no key.

@@ -219,16 +219,35 @@ class Migration {
     return {StatusCode::kInvalid, "no cutover; Kvorum keeps replicating from Redis"};
   }
 
+  Status CompareCounts() {
+    const std::string differ = "the key counts differ: see INFO keyspace";
+    auto old = source_.CountKeys();
+    auto own = target_.CountKeys();
+    if (!old.ok() || !own.ok()) return old.ok() ? own.status() : old.status();
+    for (uint8_t database = 0; database < store::kDatabases; ++database) {
+      const std::string name = "db" + std::to_string(database);
+      if (old.value()[name] == own.value()[name]) continue;
+      const Result<uint64_t> orphans = source_.CountOrphans(database);
+      if (!orphans.ok()) {
+        return {StatusCode::kCorrupt,
+                differ + ". Cannot count the source's orphan keys: " + orphans.status().message()};
+      }
+      const auto [old_keys, old_ttls] = old.value()[name];
+      const auto [own_keys, own_ttls] = own.value()[name];
+      if (old_keys != own_keys + orphans.value() || old_ttls < own_ttls ||
+          old_ttls > own_ttls + orphans.value())
+        return {StatusCode::kCorrupt, differ};
+      std::cerr << "warning: orphan keys outside of their master's slots, which no client sees, "
+                << "stay behind in " << name << ": " << orphans.value() << '\n';
+    }
+    return Status::Ok();
+  }
+
   Status PauseAndCheck() {
     Status status = source_.Tell({"CLIENT", "PAUSE", kPauseMs, "WRITE"});
     if (status.ok()) status = CatchUp(kPausedPatience);
-    if (!status.ok()) return status;
-    const auto old = source_.CountKeys();
-    const auto own = target_.CountKeys();
-    if (!old.ok() || !own.ok()) return old.ok() ? own.status() : old.status();
-    if (old.value() != own.value())
-      return {StatusCode::kCorrupt, "the key counts differ: see INFO keyspace"};
-    status = comparison_->Finish();
+    if (status.ok()) status = CompareCounts();
+    if (status.ok()) status = comparison_->Finish();
     if (status.ok() && from_cluster_) status = CheckMasters();
     // A replica that has taken over is not paused.
     if (status.ok()) status = CatchUp(kPausedPatience);

@@ -6,9 +6,7 @@
 
 #include "resp/format.h"
 #include "resp/reply_reader.h"
-#include "server/config/cluster_nodes.h"
 #include "server/import/redis_cluster.h"
-#include "store/users/user.h"
 
 namespace kvorum::server {
 namespace {
@@ -23,60 +21,55 @@ uint64_t NumberAfter(std::string_view name, std::string_view text) {
 
 }  // namespace
 
-Status MigrationEnd::Find(const Command& question, Reading read) {
-  Status first;
-  for (const std::string& asked : std::vector(nodes_)) {
-    const auto client = Reach(credentials_, asked, std::chrono::seconds(5));
-    const Result<std::string> reply =
-        client.ok() ? client.value()->Call(question) : client.status();
-    Result<Layout> layout = reply.ok() ? read(reply.value(), asked) : reply.status();
-    if (first.ok()) first = layout.status();
-    if (!layout.ok()) continue;
-    for (const std::string& node : layout.value().nodes) {
-      // The wrong server would get the password.
-      if (IsLoopbackElsewhere(node, *client.value()))
-        return {StatusCode::kInvalid, node + " is on another machine: run this there"};
-    }
-    servers_ = std::move(layout.value().servers);
-    nodes_ = std::move(layout.value().nodes);
-    nodes_.insert(nodes_.begin(), asked);
-    any_ = RoutedClient(credentials_, asked);
-    return Status::Ok();
-  }
-  return first;
-}
-
 Status MigrationEnd::FindRedisMasters() {
-  return Find({"CLUSTER", "SLOTS"},
-              [](const std::string& reply, const std::string& asked) -> Result<Layout> {
-                const auto cluster = RedisCluster::Parse(
-                    reply, ParseAddress(NodeId(), asked).value_or(NodeAddress()).host);
-                if (!cluster.ok()) return cluster.status();
-                Layout layout{.nodes = cluster.value().nodes};
-                for (const RedisMaster& master : cluster.value().masters)
-                  layout.servers.push_back({master.address, master.Name()});
-                return layout;
-              });
+  Result<RedisCluster> layout = RedisCluster();
+  Status status = AskAnyNode([&](const Connection& client) {
+    const Result<std::string> reply = client->Call(Command{"CLUSTER", "SLOTS"});
+    layout = reply.ok() ? RedisCluster::Parse(reply.value(), host_) : reply.status();
+    return layout.status();
+  });
+  if (!status.ok()) return status;
+  nodes_.clear();
+  servers_.clear();
+  for (const std::string& node : layout.value().nodes) nodes_.push_back({.address = node});
+  for (const RedisMaster& master : layout.value().masters)
+    servers_.push_back({{.address = master.address}, master.Name(), master.slots});
+  return status;
 }
 
 // A user who may not ask gets an error later if there are several shards: the key counts differ.
 Status MigrationEnd::FindKvorumLeaders() {
-  return Find({"RAFT", "GROUPS"},
-              [](const std::string& reply, const std::string& asked) -> Result<Layout> {
-                const std::vector<resp::ReplyView> shards = resp::ReplyView(reply).Elements();
-                if (shards.size() < 2) return Layout{{{asked}}, {}};
-                Layout layout;
-                for (const resp::ReplyView shard : shards) {
-                  layout.servers.push_back({std::string(shard.Field("address"))});
-                  for (const std::string_view node : store::WordsOf(shard.Field("addresses")))
-                    layout.nodes.emplace_back(node);
-                }
-                return layout;
-              });
+  std::vector<ShardRow> shards;
+  Status status = AskAnyNode([&shards](const Connection& client) {
+    auto rows = AskForShards(*client);
+    if (rows.ok()) shards = std::move(rows).value();
+    return MayPass(rows.status()) ? rows.status() : Status::Ok();
+  });
+  if (!status.ok() || shards.size() < 2) return status;
+  nodes_.clear();
+  servers_.clear();
+  for (const ShardRow& shard : shards) {
+    servers_.push_back({shard.master});
+    nodes_.insert(nodes_.end(), shard.nodes.begin(), shard.nodes.end());
+  }
+  return status;
+}
+
+Status MigrationEnd::AskAnyNode(const ClusterClient::Use& use) {
+  constexpr std::chrono::seconds kTimeout{5};
+  Status status = cluster_.WithAnyNode(kTimeout, use);
+  any_ = RoutedClient(cluster_);
+  for (auto node = nodes_.begin(); !status.ok() && node != nodes_.end(); ++node) {
+    Result<Connection> client = cluster_.Connect(*node, kTimeout);
+    if (!client.ok() || !use(client.value()).ok()) continue;
+    any_ = RoutedClient(cluster_, *node);
+    status = Status::Ok();
+  }
+  return status;
 }
 
 RoutedClient& MigrationEnd::At(const Server& server) {
-  return clients_.try_emplace(server.address, credentials_, server.address).first->second;
+  return clients_.try_emplace(server.address, cluster_, server).first->second;
 }
 
 Result<std::vector<InfoFields>> MigrationEnd::Infos(const std::string& section) {
@@ -111,6 +104,26 @@ Result<MigrationEnd::KeyCounts> MigrationEnd::CountKeys() {
     }
   }
   return counts;
+}
+
+Result<uint64_t> MigrationEnd::CountOrphans(uint8_t database) {
+  uint64_t orphans = 0;
+  for (const Server& server : servers_) {
+    std::vector<Command> questions;
+    for (uint32_t slot = 0; slot <= kLastHashSlot; ++slot) {
+      if (!server.slots.Has(slot))
+        questions.push_back({"CLUSTER", "COUNTKEYSINSLOT", std::to_string(slot)});
+    }
+    if (questions.empty()) continue;
+    const auto replies = At(server).Pipeline(database, questions);
+    if (!replies.ok()) return replies.status();
+    for (const std::string& reply : replies.value()) {
+      const resp::ReplyView count(reply);
+      if (count.IsError()) return Status(StatusCode::kInvalid, std::string(count.Text()));
+      orphans += static_cast<uint64_t>(count.Number());
+    }
+  }
+  return orphans;
 }
 
 }  // namespace kvorum::server

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "base/slots.h"
 #include "server/tool/routed_client.h"
 #include "server/tool/source_check.h"
 
@@ -15,17 +16,21 @@ namespace kvorum::server {
 
 class MigrationEnd {
  public:
-  struct Server {
-    std::string address;
+  struct Server : NamedNode {
     uint32_t name = 0;  // RedisMaster::Name
-    friend bool operator==(const Server&, const Server&) = default;
+    SlotSet slots{};    // of a Redis master
+    friend bool operator==(const Server& a, const Server& b) {
+      return a.address == b.address && a.name == b.name;
+    }
   };
 
   MigrationEnd(Credentials credentials, const std::string& given)
-      : credentials_(std::move(credentials)),
-        nodes_{given},
-        servers_{{given}},
-        any_(credentials_, given) {}
+      : cluster_(std::move(credentials), given),
+        host_(HostOf(given)),
+        servers_{{{.address = given}}},
+        any_(cluster_) {}
+  MigrationEnd(const MigrationEnd&) = delete;
+  MigrationEnd& operator=(const MigrationEnd&) = delete;
 
   // Asks for the present masters. A single shard is reached at the given address, which may be a
   // tunnel or a load balancer.
@@ -43,17 +48,16 @@ class MigrationEnd {
   // The sums of the keys, and of those with a TTL, by database.
   using KeyCounts = std::map<std::string, std::pair<uint64_t, uint64_t>>;
   Result<KeyCounts> CountKeys();
+  // The keys that Redis masters keep outside of their slots. INFO counts them.
+  Result<uint64_t> CountOrphans(uint8_t database);
 
  private:
-  struct Layout {
-    std::vector<Server> servers;
-    std::vector<std::string> nodes;
-  };
-  using Reading = Result<Layout> (*)(const std::string& reply, const std::string& asked);
-  Status Find(const Command& question, Reading read);
+  // Also directs any() to the node that has answered.
+  Status AskAnyNode(const ClusterClient::Use& use);
 
-  Credentials credentials_;
-  std::vector<std::string> nodes_;  // the first has answered last
+  ClusterClient cluster_;
+  std::string host_;
+  std::vector<NamedNode> nodes_;  // to ask if the given address fails
   std::vector<Server> servers_;
   RoutedClient any_;
   std::map<std::string, RoutedClient> clients_;

@@ -38,4 +38,11 @@ Result<Moment> MomentIn(const ToolArguments& arguments) {
   return moment;
 }
 
+Result<RecoveryPoint> RecoveryPoint::From(const ToolArguments& arguments) {
+  const Result<Moment> moment = MomentIn(arguments);
+  Result<SkipList> skips = moment.ok() ? SkipList::From(arguments) : moment.status();
+  if (!skips.ok()) return skips.status();
+  return RecoveryPoint{moment.value(), std::move(skips).value(), arguments.Option("--history")};
+}
+
 }  // namespace kvorum::server

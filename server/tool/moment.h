@@ -8,6 +8,7 @@
 #include "base/time_text.h"
 #include "raft/types.h"
 #include "server/tool/arguments.h"
+#include "server/tool/skip_list.h"
 
 namespace kvorum::server {
 
@@ -20,6 +21,7 @@ struct Moment {
   std::optional<UnixMs> time;  // --before: `entry` is still to be found
   bool allows_idle = false;    // an archive may end before `time`
 
+  [[nodiscard]] bool IsGiven() const { return entry != kEnd || time; }
   [[nodiscard]] uint64_t CommandsOf(Index index) const {
     return index == entry ? command - 1 : UINT64_MAX;
   }
@@ -27,6 +29,16 @@ struct Moment {
   [[nodiscard]] Index LastEntry() const { return time ? entry - 1 : entry; }
   // Takes the first entry at or after `time`, and tells the user.
   void Found(const raft::Entry& first);
+};
+
+// Which state of a log is wanted. By default it is the last one.
+struct RecoveryPoint {
+  Moment moment{};
+  SkipList skips{};
+  std::string history{};  // in an archive; empty: its only one
+
+  // From --index, --before, --allow-idle, --skip and --history.
+  static Result<RecoveryPoint> From(const ToolArguments& arguments);
 };
 
 Result<Moment> MomentIn(const ToolArguments& arguments);

@@ -1,28 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// kvorum-tool restore SOURCE DIR ID. A backup file is not loaded, unless an option changes its
-// data. Nor is a data directory that knows nothing of the outside.
+// kvorum-tool restore SOURCE DIR ID, and restore SOURCE --config FILE.
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include <charconv>
 #include <filesystem>
 #include <iostream>
+#include <sstream>
 
 #include "base/entropy.h"
-#include "base/time_text.h"
-#include "disk/inspect.h"
 #include "disk/posix_files.h"
 #include "resp/format.h"
-#include "server/archive/archive_files.h"
 #include "server/config/config_load.h"
-#include "server/tool/clean_break.h"
 #include "server/tool/commands.h"
 #include "server/tool/data_directory.h"
-#include "server/tool/history.h"
+#include "server/tool/first_state.h"
 #include "server/tool/manifest.h"
 #include "server/tool/redis_file.h"
 #include "server/tool/restore_layout.h"
+#include "server/tool/slot_merge.h"
 
 namespace kvorum::server {
 namespace {
@@ -47,11 +44,11 @@ void GiveFilesToOwner(const std::string& target) {
 }
 
 // The file of one shard, if the source is the backup of a whole cluster.
-Result<std::string> ChooseSource(const ToolArguments& arguments, std::optional<Branch> branch) {
+Result<std::string> ChooseSource(const ToolArguments& arguments, NodeId node,
+                                 std::optional<Branch> branch) {
   const auto manifest = ReadManifest(arguments.words[0]);
   if (!manifest.ok()) return manifest.status();
   if (!manifest.value()) return arguments.words[0];
-  const NodeId node(resp::ParseUnsigned(arguments.words[2]).value_or(0));
   const std::vector<Manifest::Shard>& shards = manifest.value()->shards;
   std::string choices;
   for (const Manifest::Shard& shard : shards) {
@@ -60,99 +57,12 @@ Result<std::string> ChooseSource(const ToolArguments& arguments, std::optional<B
       return disk::JoinPath(arguments.words[0], shard.file);
     choices += "\n  --shard " + disk::Hex16(shard.branch.value());
   }
-  if (branch) choices += "\nFor a shard that had no slots then, give the file of one of these.";
+  choices +=
+      branch
+          ? "\nFor a shard that had no slots then, add --slots, or give the file of one of these."
+          : "\nOr take all keys with --slots 0-16383.";
   return Status(StatusCode::kInvalid, arguments.words[0] + ": choose one of its shards:" + choices);
 }
-
-class FirstState {
- public:
-  FirstState(disk::Files& files, const ToolArguments& arguments, std::string source)
-      : files_(files), arguments_(arguments), source_(std::move(source)) {}
-
-  // Nothing: the source's files will do.
-  Result<std::optional<disk::MadeState>> Make(const RestoreTarget& target) {
-    const auto folder = ListArchive(files_, source_);
-    const bool archive = folder.ok() && !folder.value().empty();
-    const bool holds =
-        archive || Has("--index") || Has("--before") || Has("--history") || Has("--hold-expiry");
-    const bool changes = holds || Has("--reset-users") || Has("--skip");
-    if (folder.ok() && !archive) {
-      if (target.members.size() > 1) {
-        return Status(StatusCode::kInvalid, source_ +
-                                                ": restoring several members requires a "
-                                                "snapshot file or an archive as the source");
-      }
-      if (!changes && !target.names_cluster && !target.branch && !MayKnowOutside(source_))
-        return {std::nullopt};
-    }
-    if (target.members.size() > 1 && archive && !Has("--index") && !Has("--before"))
-      return Status(StatusCode::kInvalid,
-                    source_ + " may grow: give each member the same --index or --before");
-    auto source = changes || folder.ok() ? Load(holds) : SourceOfBackup(files_, source_);
-    if (!source.ok()) return source.status();
-    auto made = MakeCleanBreak(std::move(source).value(), target);
-    if (!made.ok()) return made.status();
-    group_ = made.value().group;
-    return std::optional(std::move(made).value());
-  }
-
-  void ReportData() const {
-    if (machine_ != nullptr) {
-      std::cout << "Its data are as of " << TimeText(machine_->log_time()) << ".\n";
-      if (machine_->holds_expiry())
-        std::cout << "No key expires until you send RAFT RESUME-EXPIRY.\n";
-      if (machine_->users().exists())
-        std::cout
-            << "It has the users and passwords of that time; --reset-users leaves them out.\n";
-    }
-  }
-
-  void ReportShard() const {
-    if (group_.rejoining == raft::Rejoining::kUnsure) {
-      std::cout << "If the cluster was split after this backup, start the nodes with cluster-shard "
-                   "lines.\n";
-    } else if (group_.Waits()) {
-      std::cout << "This is one shard of several. If the others have new addresses, start the "
-                   "nodes with cluster-shard lines.\n";
-    } else if (!group_.slots.Covers({})) {
-      std::cout << "This is a copy of one shard, with slots " << group_.slots.Text()
-                << ". To replace a lost shard, restore with --members and --cluster-id.\n";
-    }
-  }
-
- private:
-  [[nodiscard]] bool Has(const char* option) const { return arguments_.options.contains(option); }
-
-  // An archive does not say. Assuming the lowest id makes the restored shard wait, which is safe.
-  NodeId HighestNode() {
-    if (const auto backup = SourceOfBackup(files_, source_); backup.ok())
-      return backup.value().highest_node;
-    const auto owner = disk::ReadIdentity(files_, source_);
-    return owner.ok() && owner.value() ? owner.value()->node : NodeId(1);
-  }
-
-  Result<RestoreSource> Load(bool holds) {
-    static constexpr size_t kStepBytes = size_t{1} << 20;
-    auto state = LoadState(source_, arguments_);
-    if (!state.ok()) return state.status();
-    machine_ = std::move(state).value();
-    if (holds && machine_->import().hides_data())
-      return Status(StatusCode::kInvalid, "this state contains an unfinished import");
-    if (holds) machine_->HoldExpiry();
-    if (Has("--reset-users")) machine_->ForgetUsers();
-    machine_->BeginSnapshot();
-    return RestoreSource{machine_->options().hash_seed, std::max(machine_->applied(), Index(1)),
-                         HighestNode(), [this](std::string& out) -> Result<bool> {
-                           return machine_->SnapshotStep(kStepBytes, out);
-                         }};
-  }
-
-  disk::Files& files_;
-  const ToolArguments& arguments_;
-  std::string source_;
-  std::unique_ptr<store::Machine> machine_;
-  raft::Group group_;
-};
 
 Result<std::optional<Branch>> GroupOption(const ToolArguments& arguments) {
   uint64_t branch = 0;
@@ -175,29 +85,70 @@ uint64_t ParseClusterId(std::string_view text) {
 }
 
 Result<uint64_t> ClusterIdOption(const ToolArguments& arguments) {
+  const uint64_t id = ParseClusterId(arguments.Option("--cluster-id"));
+  if (id != 0) return id;
+  return Status(StatusCode::kInvalid,
+                "--cluster-id takes a positive 64-bit number: decimal, or hexadecimal with 0x");
+}
+
+void WarnOfDecimalClusterId(const ToolArguments& arguments) {
   const std::string text = arguments.Option("--cluster-id");
-  const uint64_t id = ParseClusterId(text);
-  if (id == 0) {
-    return Status(StatusCode::kInvalid,
-                  "--cluster-id takes a positive 64-bit number: decimal, or hexadecimal with 0x");
-  }
-  if (uint64_t as_hex = 0; disk::ParseHex16(text, &as_hex) && as_hex != id) {
+  if (uint64_t as_hex = 0; disk::ParseHex16(text, &as_hex) && as_hex != ParseClusterId(text)) {
     std::cerr << "kvorum-tool: warning: --cluster-id " << text
               << " is read as decimal. For the id that restore printed, write 0x" << text << '\n';
   }
-  return id;
 }
 
-// Adds --members and --cluster-id to the command line for disk::RunTool.
-Status AppendMembership(const ToolArguments& arguments, std::vector<std::string>& line) {
-  const bool has_members = arguments.options.contains("--members");
-  if (!has_members && arguments.Option("--cluster-id", "0") == "0") return Status::Ok();
-  if (!has_members || !arguments.options.contains("--cluster-id"))
-    return {StatusCode::kInvalid, "--members and --cluster-id must be given together"};
+// 0: invalid.
+NodeId ParseNodeId(std::string_view text) {
+  uint64_t id = 0;
+  const char* const end = text.data() + text.size();
+  const auto parsed = std::from_chars(text.data(), end, id);
+  return NodeId(parsed.ec == std::errc() && parsed.ptr == end ? id : 0);
+}
+
+// From --members and --cluster-id. Without them, the target has neither.
+Result<RestoreTarget> MembershipIn(const ToolArguments& arguments) {
+  RestoreTarget target{.names_cluster = arguments.Has("--cluster-id")};
+  if (!arguments.Has("--members") && arguments.Option("--cluster-id", "0") == "0") return target;
+  if (!arguments.Has("--members") || !arguments.Has("--cluster-id"))
+    return Status(StatusCode::kInvalid, "--members and --cluster-id must be given together");
   const Result<uint64_t> id = ClusterIdOption(arguments);
   if (!id.ok()) return id.status();
-  line.insert(line.end(), {"--members", arguments.Option("--members"), "--cluster-id",
-                           std::to_string(id.value())});
+  target.cluster_id = id.value();
+  std::istringstream list(arguments.Option("--members") + ",");
+  for (std::string word; std::getline(list, word, ',');)
+    target.members.push_back(ParseNodeId(word));
+  if (std::ranges::count(target.members, NodeId()) > 0)
+    return Status(StatusCode::kInvalid, "--members takes node ids, with commas");
+  return target;
+}
+
+// The shard's own file comes first, because it knows the shard's earlier restores.
+Status ChooseSlots(const ToolArguments& arguments, StateRecipe& recipe, RestoreTarget& target) {
+  const Result<SlotSet> slots = SlotsIn(arguments.Option("--slots"));
+  const auto saved = slots.ok() ? ReadSavedCluster(arguments) : slots.status();
+  if (!saved.ok()) return saved.status();
+  if (!saved.value())
+    return {StatusCode::kInvalid,
+            "--slots needs a backup file, a backup directory with its manifest, or an archive"};
+  recipe.parts = saved.value()->shards;
+  target.slots = slots.value();
+  if (!target.branch && (!slots.value().Covers({}) || !target.members.empty())) {
+    return {StatusCode::kInvalid,
+            "--slots needs --shard, to replace a lost shard. Only --slots 0-16383 without "
+            "--members makes a single node"};
+  }
+  if (target.branch && recipe.maxmemory)
+    return {StatusCode::kInvalid,
+            "a lost shard takes the settings of the others: leave out --maxmemory"};
+  if (!target.branch) target.place.emplace();
+  std::ranges::stable_partition(recipe.parts, [&target](const SavedShard& shard) {
+    return shard.members.group.branch == target.branch;
+  });
+  if (const SlotSet lacking = saved.value()->Lacking(slots.value()); !lacking.empty())
+    std::cerr << "warning: the source lacks the slots " << lacking.Text()
+              << ", which will be empty\n";
   return Status::Ok();
 }
 
@@ -210,9 +161,14 @@ Result<Config> ReadNodeConfig(const ToolArguments& arguments) {
   Config config;
   CommandLine ignored;
   if (Status status = LoadConfig(line, environment, &config, &ignored); !status.ok()) return status;
+  if (config.cluster_id != 0 && arguments.Option("--layout", "backup") != "backup")
+    return Status(
+        StatusCode::kInvalid,
+        "another layout needs a cluster id of its own: remove cluster-id from the configuration");
   if (arguments.Has("--cluster-id")) {
     const Result<uint64_t> id = ClusterIdOption(arguments);
     if (!id.ok()) return id.status();
+    WarnOfDecimalClusterId(arguments);
     config.cluster_id = id.value();
   }
   if (!config.dir_given)
@@ -221,23 +177,43 @@ Result<Config> ReadNodeConfig(const ToolArguments& arguments) {
 }
 
 Status RestoreInto(const std::filesystem::path& draft, const RestoreLayout& layout,
-                   ToolArguments arguments) {
-  if (!layout.history.empty()) arguments.options["--history"] = layout.history;
+                   StateRecipe recipe) {
+  RestoreTarget target = layout.target;
+  target.names_cluster = target.cluster_id != 0;
+  if (!target.names_cluster) target.cluster_id = Entropy() | 1;
+  const SavedShard& first_part = layout.parts.front();
+  recipe.source = first_part.path;
+  recipe.parts = layout.parts;
+  if (!first_part.history.empty()) recipe.point.history = first_part.history;
   disk::PosixFiles files("");
-  FirstState first(files, arguments, layout.source);
-  const uint64_t cluster = layout.cluster_id != 0 ? layout.cluster_id : Entropy() | 1;
-  const auto restored = disk::Restore(
-      files, layout.source, draft, {cluster, layout.node, Entropy() | 1}, layout.members, [&] {
-        auto made = first.Make({cluster, layout.cluster_id != 0, layout.members});
-        if (made.ok() && made.value()) made.value()->addresses = layout.addresses;
-        return made;
-      });
+  FirstState first(files, std::move(recipe));
+  const disk::Identity identity{target.cluster_id, layout.node, Entropy() | 1};
+  const auto restored = disk::Restore(files, first_part.path, draft, identity, target.members, [&] {
+    auto made = first.Make(target);
+    if (made.ok() && made.value()) made.value()->addresses = layout.addresses;
+    return made;
+  });
   if (!restored.ok()) return restored.status();
-  std::cout << "The new cluster " << disk::Hex16(cluster) << " has everything up to index "
-            << restored.value().index.value() << ".\n";
+  std::cout << "The new cluster " << disk::Hex16(target.cluster_id)
+            << " has everything up to index " << restored.value().index.value() << ".\n";
   first.ReportData();
-  if (layout.cluster_id == 0) first.ReportShard();
+  if (!target.names_cluster) first.ReportShard();
   return Status::Ok();
+}
+
+void PrintPlan(const RestoreLayout& layout, const std::string& source, const std::string& dir) {
+  const SavedShard& part = layout.parts.front();
+  std::cout << "Plan: restore ";
+  if (layout.target.slots) {
+    std::cout << "the slots " << layout.target.slots->Text() << " of " << source;
+  } else {
+    std::cout << (part.history.empty() ? "" : "history " + part.history + " of ") << part.path;
+  }
+  std::cout << " into " << dir << ", as node " << layout.node.value() << " of the members";
+  for (const NodeId id : layout.target.members) std::cout << ' ' << id.value();
+  std::cout << ".\n";
+  if (!layout.machines.empty())
+    std::cout << "The cluster needs the same restore on these nodes:\n" << layout.machines;
 }
 
 }  // namespace
@@ -246,7 +222,8 @@ Status RestoreInto(const std::filesystem::path& draft, const RestoreLayout& layo
 Status RestoreByConfig(const ToolArguments& arguments) {
   if (IsRdbFile(arguments.words[0]))
     return {StatusCode::kInvalid, "this is an RDB file: start a node with --import, or use --to"};
-  const Result<Config> config = ReadNodeConfig(arguments);
+  const Result<StateRecipe> recipe = StateRecipe::From(arguments);
+  const Result<Config> config = recipe.ok() ? ReadNodeConfig(arguments) : recipe.status();
   const Result<RestoreLayout> layout =
       config.ok() ? DeriveLayout(arguments, config.value()) : config.status();
   if (!layout.ok()) return layout.status();
@@ -254,17 +231,12 @@ Status RestoreByConfig(const ToolArguments& arguments) {
   DataDirectory directory(dir);
   auto lock = directory.Lock();
   if (!lock.ok()) return lock.status();
-  if (directory.HasRunIn(layout.value().cluster_id)) {
+  if (directory.HasRunIn(layout.value().target.cluster_id)) {
     return {StatusCode::kInvalid,
             "the new cluster would have the id of this directory's cluster, whose other nodes "
             "would disrupt it: give a new --cluster-id NUMBER on every machine, or in every file"};
   }
-  const std::string& history = layout.value().history;
-  std::cout << "Plan: restore " << (history.empty() ? "" : "history " + history + " of ")
-            << layout.value().source << " into " << dir.string() << ", as node "
-            << layout.value().node.value() << " of the members";
-  for (const NodeId id : layout.value().members) std::cout << ' ' << id.value();
-  std::cout << ".\n";
+  PrintPlan(layout.value(), arguments.words[0], dir);
   if (directory.HasState())
     std::cout << "The present data moves to " << directory.aside().string() << ".\n";
   Status status = directory.HasState() ? arguments.Confirm() : Status::Ok();
@@ -272,9 +244,9 @@ Status RestoreByConfig(const ToolArguments& arguments) {
   std::error_code ignored;
   std::filesystem::remove_all(draft, ignored);
   // A directory is locked anew when it is read as the source.
-  const bool is_in_place = std::filesystem::equivalent(dir, layout.value().source, ignored);
+  const bool is_in_place = std::filesystem::equivalent(dir, arguments.words[0], ignored);
   if (is_in_place) lock.value().reset();
-  if (status.ok()) status = RestoreInto(draft, layout.value(), arguments);
+  if (status.ok()) status = RestoreInto(draft, layout.value(), recipe.value());
   if (is_in_place) lock = directory.Lock();
   if (status.ok()) status = lock.ok() ? directory.Replace(draft) : lock.status();
   std::filesystem::remove_all(draft, ignored);
@@ -283,40 +255,55 @@ Status RestoreByConfig(const ToolArguments& arguments) {
   return status;
 }
 
-int BeginCluster(const ToolArguments& arguments) {
-  if (arguments.words.size() > 1 && IsSnapshotOfTarget(arguments.words[0], arguments.words[1])) {
-    std::cerr << "kvorum-tool: " << arguments.words[0]
-              << " is inside the target: restore into another directory\n";
-    return 1;
-  }
-  if (IsRdbFile(arguments.words[0])) {
-    std::cerr << "kvorum-tool: this is an RDB file: start a node with --import, or use --to\n";
-    return 1;
-  }
+Status CheckNewNode(const ToolArguments& arguments) {
+  if (ParseNodeId(arguments.words[2]) == NodeId())
+    return {StatusCode::kInvalid, "the node id must be a positive number"};
+  return MembershipIn(arguments).status();
+}
+
+Status RestoreNewNode(const ToolArguments& arguments) {
+  const std::string& dir = arguments.words[1];
+  if (IsSnapshotOfTarget(arguments.words[0], dir))
+    return {StatusCode::kInvalid,
+            arguments.words[0] + " is inside the target: restore into another directory"};
+  if (IsRdbFile(arguments.words[0]))
+    return {StatusCode::kInvalid, "this is an RDB file: start a node with --import, or use --to"};
   const Result<std::optional<Branch>> branch = GroupOption(arguments);
-  const Result<std::string> source =
-      branch.ok() ? ChooseSource(arguments, branch.value()) : branch.status();
-  if (!source.ok()) {
-    std::cerr << "kvorum-tool: " << source.status().message() << '\n';
-    return 1;
+  Result<StateRecipe> recipe = branch.ok() ? StateRecipe::From(arguments) : branch.status();
+  if (!recipe.ok()) return recipe.status();
+  const NodeId node = ParseNodeId(arguments.words[2]);
+  RestoreTarget target = MembershipIn(arguments).value();
+  target.branch = branch.value();
+  WarnOfDecimalClusterId(arguments);
+  if (arguments.Has("--slots")) {
+    if (Status status = ChooseSlots(arguments, recipe.value(), target); !status.ok()) return status;
+    recipe.value().source = recipe.value().parts.front().path;
+  } else if (recipe.value().maxmemory) {
+    return {StatusCode::kInvalid, "--maxmemory needs --slots 0-16383"};
+  } else {
+    const Result<std::string> file = ChooseSource(arguments, node, target.branch);
+    if (!file.ok()) return file.status();
+    recipe.value().source = file.value();
   }
-  std::vector<std::string> line{"restore", source.value(), arguments.words[1], arguments.words[2]};
-  if (const Status status = AppendMembership(arguments, line); !status.ok()) {
-    std::cerr << "kvorum-tool: " << status.message() << '\n';
-    return 2;
-  }
+  const bool is_alone = target.members.empty();
+  if (is_alone) target.members = {node};
+  if (is_alone) target.cluster_id = Entropy() | 1;
   disk::PosixFiles files("");
-  FirstState first(files, arguments, source.value());
-  const auto make = [&](uint64_t cluster, const raft::Configuration::Ids& members) {
-    return first.Make(
-        {cluster, arguments.options.contains("--cluster-id"), members, branch.value()});
-  };
-  const int code = disk::RunTool(files, line, std::cout, std::cerr, make);
-  if (code != 0) return code;
-  GiveFilesToOwner(arguments.words[1]);
+  FirstState first(files, recipe.value());
+  const auto restored =
+      disk::Restore(files, recipe.value().source, dir, {target.cluster_id, node, Entropy() | 1},
+                    target.members, [&] { return first.Make(target); });
+  if (!restored.ok()) return restored.status();
+  GiveFilesToOwner(dir);
+  std::cout << "node " << node.value() << " of a new cluster, " << disk::Hex16(target.cluster_id)
+            << ", with everything up to index " << restored.value().index.value()
+            << ".\nStart it with --dir " << dir << " --node-id " << node.value()
+            << (is_alone ? ", and other nodes with empty directories and --join.\n"
+                         : ", and the other members in the same way: this line must say the same "
+                           "index there.\n");
   first.ReportData();
   first.ReportShard();
-  return 0;
+  return Status::Ok();
 }
 
 }  // namespace kvorum::server

@@ -13,6 +13,7 @@
 #include "server/tool/source_check.h"
 #include "store/keyspace/feature.h"
 #include "store/keyspace/limits.h"
+#include "store/migration/commands.h"
 #include "store/users/user.h"
 
 namespace kvorum::server {
@@ -166,7 +167,7 @@ class Rebalancing {
     }
     FunctionComparison functions;
     for (const ShardStatus& shard : job_.shards()) {
-      RoutedClient leader(job_.credentials(), shard.Leader()->address);
+      RoutedClient leader(job_.cluster(), *shard.Leader());
       functions.Add(leader);
     }
     return functions.AreEqual() ? Status::Ok() : refusal("functions");
@@ -174,7 +175,7 @@ class Rebalancing {
 
   // A shard with an eviction policy would make room by itself, and lose keys. What the sample has
   // missed in a source may be one huge key among those that move.
-  [[nodiscard]] Status CheckMemory() const {
+  [[nodiscard]] Status CheckMemory() {
     struct Memory {
       uint64_t most;
       uint64_t used;
@@ -183,7 +184,7 @@ class Rebalancing {
     };
     std::vector<Memory> shards;
     for (const ShardStatus& shard : job_.shards()) {
-      RoutedClient leader(job_.credentials(), shard.Leader()->address);
+      RoutedClient leader(job_.cluster(), *shard.Leader());
       auto info = InfoOf(leader, "memory");
       if (!info.ok()) return info.status();
       shards.push_back({resp::ParseUnsigned(info.value()["maxmemory"]).value_or(0),
@@ -248,8 +249,8 @@ class Rebalancing {
     const auto sent = job_.TellLeader(source.value(), {"CLUSTER", "MIGRATESLOTS", "SLOTSRANGE",
                                                        first, last, "NODE", node.value().at(0)});
     // A new leader may not have applied the job of an earlier attempt when it was asked.
-    return sent.ok() || sent.status().message().starts_with("ERR another job") ? NotYet(name)
-                                                                               : sent.status();
+    return sent.ok() || sent.status().message().starts_with(store::kErrAnotherJob) ? NotYet(name)
+                                                                                   : sent.status();
   }
 
   // The shard vanishes from the survey before all others have recorded that, so its nodes are kept.
@@ -260,7 +261,7 @@ class Rebalancing {
     Status status = job_.Await([&] {
       Status last;
       for (const NodeStatus& node : shard.nodes) {
-        const auto reply = DemandAt(job_.credentials(), node.address, {"RAFT", "RETIRE"});
+        const auto reply = job_.cluster().Ask(node, {"RAFT", "RETIRE"});
         if (reply.ok() || reply.status().message().starts_with("ERR") ||
             reply.status().message().starts_with("NOPERM"))
           return reply.status();

@@ -13,11 +13,11 @@ Status ReloadSecrets(const ToolArguments& arguments) {
   Status status = job.Begin();
   if (status.ok()) status = job.DemandAllNodes();
   if (!status.ok()) return status;
-  std::vector<std::pair<std::string, std::unique_ptr<BlockingClient>>> nodes;
+  std::vector<std::pair<std::string, Connection>> nodes;
   for (const auto& [shard, node] : job.Members()) {
     if (!node.raft.contains("upgrade_hold"))
       return Refusal(node.Name() + " runs " + node.version + ": upgrade it first");
-    auto client = Reach(job.credentials(), node.address);
+    auto client = job.cluster().Connect(node);
     status = client.ok() ? Demand(*client.value(), {"RAFT", "RELOAD-SECRETS", "DRYRUN"}).status()
                          : client.status();
     if (!status.ok())

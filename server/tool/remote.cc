@@ -3,10 +3,11 @@
 
 #include <algorithm>
 #include <cstdlib>
-#include <iostream>
+#include <thread>
 
 #include "resp/reply_reader.h"
 #include "server/config/cluster_nodes.h"
+#include "server/config/error_prefixes.h"
 #include "server/tls/verify_mode.h"
 
 namespace kvorum::server {
@@ -28,22 +29,6 @@ Status StartTls(BlockingClient& client, const TlsSettings& settings, const std::
   return client.StartTls(context.value(), name);
 }
 
-Status Enter(BlockingClient& client, const Credentials& credentials, const NodeAddress& node) {
-  Status status = client.Connect(node.host, node.port);
-  if (status.ok() && credentials.tls) {
-    status = StartTls(client, *credentials.tls, credentials.verify,
-                      credentials.server_name.empty() ? node.host : credentials.server_name);
-  }
-  if (!status.ok() || (!credentials.password && !credentials.user)) return status;
-  // Redis before 6.0 takes no user name.
-  std::vector<std::string> auth{"AUTH", credentials.password.value_or("")};
-  if (credentials.user) auth.insert(auth.begin() + 1, *credentials.user);
-  status = Demand(client, auth).status();
-  const bool needs_none =
-      status.message().find("without any password configured") != std::string::npos;
-  return needs_none ? Status::Ok() : status;
-}
-
 }  // namespace
 
 Credentials Credentials::From(const ToolArguments& arguments, const std::string& prefix,
@@ -62,20 +47,34 @@ Credentials Credentials::From(const ToolArguments& arguments, const std::string&
   return credentials;
 }
 
-Result<std::unique_ptr<BlockingClient>> Reach(const Credentials& credentials,
-                                              const std::string& address,
-                                              std::chrono::seconds patience) {
+Result<Connection> Open(const Credentials& credentials, const std::string& address,
+                        std::chrono::seconds timeout) {
   const std::optional<NodeAddress> node = ParseAddress(NodeId(), WithBrackets(address));
   if (!node) return Status(StatusCode::kInvalid, "'" + address + "' is not of the form host:port");
-  auto client = std::make_unique<BlockingClient>(patience);
-  const Status status = Enter(*client, credentials, *node);
+  auto client = std::make_unique<BlockingClient>(timeout);
+  Status status = client->Connect(node->host, node->port);
+  if (status.ok() && credentials.tls) {
+    status = StartTls(*client, *credentials.tls, credentials.verify,
+                      credentials.server_name.empty() ? node->host : credentials.server_name);
+  }
   if (!status.ok()) return Status(status.code(), address + ": " + status.message());
   return client;
 }
 
-bool IsLoopbackElsewhere(const std::string& address, const BlockingClient& client) {
-  const std::optional<NodeAddress> node = ParseAddress(NodeId(), WithBrackets(address));
-  return node && IsLoopback(node->host) && !IsLoopback(client.there());
+Status LogIn(BlockingClient& client, const Credentials& credentials) {
+  if (!credentials.password && !credentials.user) return Status::Ok();
+  // Redis before 6.0 takes no user name.
+  Command auth{"AUTH", credentials.password.value_or("")};
+  if (credentials.user) auth.insert(auth.begin() + 1, *credentials.user);
+  const Status status = Demand(client, auth).status();
+  const bool needs_none =
+      status.message().find("without any password configured") != std::string::npos;
+  return needs_none ? Status::Ok() : status;
+}
+
+std::string HostOf(const std::string& address) {
+  const std::string host = address.substr(0, address.rfind(':'));
+  return host.starts_with('[') ? host.substr(1, host.size() - 2) : host;
 }
 
 Status WithAddress(const std::string& address, const Status& error) {
@@ -83,22 +82,28 @@ Status WithAddress(const std::string& address, const Status& error) {
   return {error.code(), address + ": " + error.message()};
 }
 
-Result<std::vector<std::string>> Demand(BlockingClient& client,
-                                        const std::vector<std::string>& argv) {
-  return ValuesOrError(client.Call(argv));
+Status ErrorOf(std::string reply) {
+  constexpr std::string_view kPassing[] = {"TRYAGAIN",        "MOVED",       "CLUSTERDOWN",
+                                           "INDOUBT",         "LOADING",     kErrChangeNotMade,
+                                           kErrOnlyTheLeader, kErrNotDivided};
+  const bool may_pass = std::ranges::any_of(
+      kPassing, [&reply](std::string_view start) { return reply.starts_with(start); });
+  return {may_pass ? StatusCode::kBusy : StatusCode::kInvalid, std::move(reply)};
 }
 
-Result<std::vector<std::string>> DemandAt(const Credentials& credentials,
-                                          const std::string& address,
-                                          const std::vector<std::string>& argv) {
-  const auto client = Reach(credentials, address);
-  return client.ok() ? Demand(*client.value(), argv) : client.status();
+void RateLimit::WaitFor(uint64_t bytes) const {
+  std::this_thread::sleep_until(began_ +
+                                std::chrono::duration<double>(static_cast<double>(bytes) / rate_));
+}
+
+Result<std::vector<std::string>> Demand(BlockingClient& client, const Command& command) {
+  return ValuesOrError(client.Call(command));
 }
 
 Result<std::vector<std::string>> ValuesOrError(const Result<std::string>& reply) {
   if (!reply.ok()) return reply.status();
   std::vector<std::string> values = resp::ValuesIn(reply.value());
-  if (reply.value().starts_with('-')) return Status(StatusCode::kInvalid, values[0]);
+  if (reply.value().starts_with('-')) return ErrorOf(values[0]);
   return values;
 }
 

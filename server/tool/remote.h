@@ -15,6 +15,10 @@
 
 namespace kvorum::server {
 
+using Command = std::vector<std::string>;
+using Connection = std::unique_ptr<BlockingClient>;
+
+inline constexpr std::chrono::seconds kReplyTimeout{30};
 inline constexpr std::string_view kRemoteOptions =
     "--tls --cacert= --cert= --key= --sni= --tls-verify= --user= ";
 
@@ -31,22 +35,36 @@ struct Credentials {
   std::optional<std::string> password;
 };
 
-Result<std::unique_ptr<BlockingClient>> Reach(
-    const Credentials& credentials, const std::string& address,
-    std::chrono::seconds patience = std::chrono::seconds(30));
-// Whether `address`, which the node behind `client` has named, is a loopback address of another
-// machine. From here it would lead to a different server.
-[[nodiscard]] bool IsLoopbackElsewhere(const std::string& address, const BlockingClient& client);
+// Connects, with TLS if it is wanted. Commands use server/tool/cluster_client.h instead.
+Result<Connection> Open(const Credentials& credentials, const std::string& address,
+                        std::chrono::seconds timeout);
+Status LogIn(BlockingClient& client, const Credentials& credentials);
+
+// Of "host:port", without brackets.
+std::string HostOf(const std::string& address);
 // Prefixes the error with `address`, unless it names that already.
 Status WithAddress(const std::string& address, const Status& error);
-// The values of the reply. An error reply is kInvalid.
-Result<std::vector<std::string>> Demand(BlockingClient& client,
-                                        const std::vector<std::string>& argv);
-// The same on a new connection.
-Result<std::vector<std::string>> DemandAt(const Credentials& credentials,
-                                          const std::string& address,
-                                          const std::vector<std::string>& argv);
+// An error reply as a Status: kBusy if the same command may succeed later, or else kInvalid.
+Status ErrorOf(std::string reply);
+// Whether that is an error, and another attempt may succeed.
+[[nodiscard]] inline bool MayPass(const Status& status) {
+  return !status.ok() && status.code() != StatusCode::kInvalid;
+}
+// The values of the reply, or its error.
+Result<std::vector<std::string>> Demand(BlockingClient& client, const Command& command);
 // The same for a reply that has been read.
 Result<std::vector<std::string>> ValuesOrError(const Result<std::string>& reply);
+
+// Keeps a download at a number of bytes per second.
+class RateLimit {
+ public:
+  explicit RateLimit(double bytes_per_second) : rate_(bytes_per_second) {}
+  // Sleeps until so many bytes since the construction are due.
+  void WaitFor(uint64_t bytes) const;
+
+ private:
+  double rate_;
+  std::chrono::steady_clock::time_point began_ = std::chrono::steady_clock::now();
+};
 
 }  // namespace kvorum::server

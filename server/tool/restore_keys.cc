@@ -16,8 +16,10 @@
 #include "server/tool/manifest.h"
 #include "server/tool/redis_file.h"
 #include "server/tool/restore_keys.h"
+#include "server/tool/slot_merge.h"
 #include "server/tool/state.h"
 #include "store/keyspace/record.h"
+#include "store/keyspace/slot.h"
 #include "store/streams/stream_value.h"
 
 namespace kvorum::server {
@@ -45,62 +47,60 @@ std::string NameOf(uint8_t database, const std::string& key) {
 
 class KeyRestorer {
  public:
-  KeyRestorer(const ToolArguments& arguments, store::Machine& source, bool keeps_deadlines)
-      : source_(source),
-        target_(Credentials::From(arguments), arguments.Option("--to")),
-        replace_(arguments.options.contains("--replace")),
-        dry_run_(arguments.options.contains("--dry-run")),
-        keeps_deadlines_(keeps_deadlines) {
+  KeyRestorer(store::Machine& source, const KeyChoice& choice, RoutedClient& target)
+      : source_(source), choice_(choice), target_(target) {
     const bool held = source.holds_expiry() && !source.import().active();
     then_ = held ? source.expiry_time() : source.log_time();
   }
 
-  // `databases` has a bit for each.
-  Status Run(uint64_t databases, const std::string& pattern) {
+  Status Run() {
     Status status;
     for (uint8_t database = 0; database < store::kDatabases && status.ok(); ++database) {
-      if ((databases >> database & 1) != 0) status = RestoreDatabase(database, pattern);
+      if ((choice_.databases >> database & 1) != 0) status = RestoreDatabase(database);
     }
     if (Report() || !status.ok()) return status;
     return {StatusCode::kInvalid, "some keys are too large: raise proto-max-bulk-len, and repeat"};
   }
 
  private:
-  Status RestoreDatabase(uint8_t database, const std::string& pattern) {
+  Status RestoreDatabase(uint8_t database) {
     database_ = database;
     const Status status =
-        VisitKeys(source_, database, pattern, [this](const std::string& key) { return Add(key); });
+        VisitKeys(source_, database, choice_.pattern, [this](const std::string& key) {
+          return choice_.slots.Has(store::SlotOf(key)) ? Add(key) : Status::Ok();
+        });
     return status.ok() ? Flush() : status;
   }
 
   // Whether all keys could be sent.
   [[nodiscard]] bool Report() const {
-    if (!dry_run_ && kept_ > kMostNamedKeys)
+    if (!choice_.is_dry_run && kept_ > kMostNamedKeys)
       std::cerr << "and " << kept_ - kMostNamedKeys << " more; --dry-run lists all keys\n";
-    std::cout << restored_ << (dry_run_ ? " keys would be restored, " : " keys restored, ") << kept_
-              << (dry_run_ ? " exist and would be" : " exist and were") << " left as they are\n";
+    std::cout << restored_
+              << (choice_.is_dry_run ? " keys would be restored, " : " keys restored, ") << kept_
+              << (choice_.is_dry_run ? " exist and would be" : " exist and were")
+              << " left as they are\n";
     return too_large_ == 0;
   }
 
   Status Add(const std::string& name) {
-    if (dry_run_) return Queue({"EXISTS", name});
+    if (choice_.is_dry_run) return Queue({"EXISTS", name});
     const UnixMs deadline = NumberFrom(source_, database_, {"pexpiretime", name});
     const bool large = IsLarge(name);
-    const UnixMs ttl = keeps_deadlines_ ? deadline : deadline - then_;
-    const UnixMs later = keeps_deadlines_ ? 0 : ReadClocks().wall_ms - then_;
+    const UnixMs ttl = choice_.keeps_deadlines ? deadline : deadline - then_;
+    const UnixMs later = choice_.keeps_deadlines ? 0 : ReadClocks().wall_ms - then_;
     const KeyCopy key{.database = database_,
                       .name = name,
                       .ttl = deadline <= 0 ? 0 : std::max<UnixMs>(ttl, 1),
-                      .absolute = keeps_deadlines_,
+                      .absolute = choice_.keeps_deadlines,
                       .later = std::max<UnixMs>(later, 0),
-                      .replace = replace_,
+                      .replace = choice_.replaces,
                       .stream = large ? FindLargeStream(name) : nullptr};
     if (large && CanTravelInParts(source_, key)) {
       const Result<bool> copied = CopyInParts(source_, key, target_);
       if (copied.ok()) return Count(name, copied.value());
       // A user who may only send RESTORE can still restore what fits into one argument.
-      if (!copied.status().message().starts_with("NOPERM"))
-        return Failure(name, copied.status().message());
+      if (!copied.status().message().starts_with("NOPERM")) return Failure(name, copied.status());
     }
     Command command{"RESTORE", name, std::to_string(key.ttl)};
     command.push_back(DumpOf(source_, database_, name, key.later));
@@ -110,7 +110,7 @@ class KeyRestorer {
       std::cerr << "too large for proto-max-bulk-len: " << NameOf(database_, name) << '\n';
       return Status::Ok();
     }
-    if (replace_) command.emplace_back("REPLACE");
+    if (choice_.replaces) command.emplace_back("REPLACE");
     if (key.absolute) command.emplace_back("ABSTTL");
     return Queue(std::move(command));
   }
@@ -162,8 +162,8 @@ class KeyRestorer {
       const std::string& name = commands[i][1];
       const bool exists = reply.starts_with("-BUSYKEY") || reply == ":1\r\n";
       const Status status = exists || !reply.starts_with('-')
-                                ? Count(name, replace_ || !exists)
-                                : Failure(name, resp::ValuesIn(reply)[0]);
+                                ? Count(name, choice_.replaces || !exists)
+                                : Failure(name, ErrorOf(resp::ValuesIn(reply)[0]));
       if (first.ok()) first = status;
     }
     return first;
@@ -171,7 +171,7 @@ class KeyRestorer {
 
   Status Count(const std::string& name, bool restored) {
     ++(restored ? restored_ : kept_);
-    if (dry_run_) {
+    if (choice_.is_dry_run) {
       std::cout << (restored ? "restore " : "skip ") << NameOf(database_, name) << '\n';
     } else if (!restored && kept_ <= kMostNamedKeys) {
       std::cerr << "skipped, because it exists: " << NameOf(database_, name) << '\n';
@@ -179,15 +179,13 @@ class KeyRestorer {
     return Status::Ok();
   }
 
-  [[nodiscard]] Status Failure(const std::string& name, const std::string& why) const {
-    return {StatusCode::kInvalid, NameOf(database_, name) + ": " + why};
+  [[nodiscard]] Status Failure(const std::string& name, const Status& why) const {
+    return {why.code(), NameOf(database_, name) + ": " + why.message()};
   }
 
   store::Machine& source_;
-  RoutedClient target_;
-  bool replace_;
-  bool dry_run_;
-  bool keeps_deadlines_;
+  const KeyChoice& choice_;
+  RoutedClient& target_;
   UnixMs then_ = 0;  // TTLs count from here
   uint8_t database_ = 0;
   int64_t most_argument_bytes_ = 0;
@@ -199,34 +197,44 @@ class KeyRestorer {
   size_t too_large_ = 0;
 };
 
-Status RestoreKeysOf(const std::string& source, const ToolArguments& arguments,
-                     std::optional<uint64_t> only, bool is_only_source) {
-  const auto state = LoadState(source, arguments);
+Status RestoreKeysIn(const std::string& source, const RecoveryPoint& point, KeyChoice choice,
+                     RoutedClient& target, bool is_only_source) {
+  const auto state = LoadState(source, point);
   if (!state.ok()) return state.status();
   if (state.value()->import().hides_data())
     return {StatusCode::kInvalid, "this state contains an unfinished import"};
-  KeyRestorer restorer(arguments, *state.value(), IsRdbFile(source));
+  choice.keeps_deadlines = IsRdbFile(source);
   if (is_only_source) std::cerr << MissingSlots(state.value()->group().own.slots);
-  return restorer.Run(only ? uint64_t{1} << *only : UINT64_MAX, arguments.Option("--match", "*"));
+  return RestoreKeysOf(*state.value(), choice, target);
 }
 
 }  // namespace
 
-Status RestoreDatabases(store::Machine& state, uint64_t databases, const ToolArguments& arguments) {
-  KeyRestorer restorer(arguments, state, /*keeps_deadlines=*/false);
-  return restorer.Run(databases, "*");
+Status RestoreKeysOf(store::Machine& state, const KeyChoice& choice, RoutedClient& target) {
+  return KeyRestorer(state, choice, target).Run();
 }
 
 Status RestoreKeys(const ToolArguments& arguments) {
   const std::optional<uint64_t> only = resp::ParseUnsigned(arguments.Option("--db"));
   if (arguments.options.contains("--db") && only.value_or(store::kDatabases) >= store::kDatabases)
     return {StatusCode::kInvalid, "--db takes a number from 0 to 15"};
+  const Result<SlotSet> slots = SlotsIn(arguments.Option("--slots", "0-16383"));
+  const Result<RecoveryPoint> point = slots.ok() ? RecoveryPoint::From(arguments) : slots.status();
+  if (!point.ok()) return point.status();
+  const KeyChoice choice{.databases = only ? uint64_t{1} << *only : UINT64_MAX,
+                         .pattern = arguments.Option("--match", "*"),
+                         .slots = slots.value(),
+                         .replaces = arguments.Has("--replace"),
+                         .is_dry_run = arguments.Has("--dry-run")};
+  ClusterClient cluster(Credentials::From(arguments), arguments.Option("--to"));
+  RoutedClient target(cluster);
   const auto sources = SourcesIn(arguments.words[0]);
   if (!sources.ok()) return sources.status();
   // A failure in one shard does not keep the keys of the others back.
   Status result;
   for (const std::string& source : sources.value()) {
-    const Status status = RestoreKeysOf(source, arguments, only, sources.value().size() == 1);
+    const Status status =
+        RestoreKeysIn(source, point.value(), choice, target, sources.value().size() == 1);
     if (status.ok()) continue;
     if (!result.ok()) std::cerr << result.message() << '\n';
     result = status;

@@ -3,12 +3,23 @@
 // Writes keys of a loaded state into a running cluster.
 #pragma once
 
-#include "server/tool/arguments.h"
+#include <string>
+
+#include "base/slots.h"
+#include "server/tool/routed_client.h"
 #include "store/machine.h"
 
 namespace kvorum::server {
 
-// `databases` has a bit for each. `arguments` are those of restore --to.
-Status RestoreDatabases(store::Machine& state, uint64_t databases, const ToolArguments& arguments);
+struct KeyChoice {
+  uint64_t databases = UINT64_MAX;  // a bit for each
+  std::string pattern = "*";
+  SlotSet slots{};
+  bool replaces = false;
+  bool is_dry_run = false;
+  bool keeps_deadlines = false;  // otherwise each key gets the time that it had left
+};
+
+Status RestoreKeysOf(store::Machine& state, const KeyChoice& choice, RoutedClient& target);
 
 }  // namespace kvorum::server

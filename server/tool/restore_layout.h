@@ -6,20 +6,22 @@
 
 #include <map>
 #include <string>
+#include <vector>
 
 #include "raft/types.h"
 #include "server/config/config.h"
 #include "server/tool/arguments.h"
+#include "server/tool/clean_break.h"
+#include "server/tool/saved_cluster.h"
 
 namespace kvorum::server {
 
 struct RestoreLayout {
-  std::string source;  // of this node's shard
   NodeId node;
-  raft::Configuration::Ids members;
+  std::vector<SavedShard> parts{};  // only one, unless the target has slots of its own
+  RestoreTarget target{};           // cluster id 0: a random one, for a node that the others join
   std::map<NodeId, std::string> addresses{};  // none: the configurations have them
-  uint64_t cluster_id = 0;                    // 0: a random one, for a node that the others join
-  std::string history{};                      // this shard's, in an archive
+  std::string machines{};                     // a line for each shard
 };
 
 // The first word of `arguments` is the source.

@@ -9,11 +9,17 @@
 
 namespace kvorum::server {
 
+std::string RoutedClient::PresentAddress() const {
+  return moved_to_.empty() ? cluster_->AddressFor(first_.value_or(cluster_->seed())) : moved_to_;
+}
+
 Result<BlockingClient*> RoutedClient::Connect(uint8_t database) {
-  Connection& connection = connections_[address_];
+  Route& connection = routes_[moved_to_];
   // A server may close a connection that was idle. Nothing else makes it speak unasked.
   if (connection.client == nullptr || connection.client->Speaks({})) {
-    auto reached = Reach(credentials_, address_);
+    auto reached = !moved_to_.empty() ? cluster_->Connect({.address = moved_to_})
+                   : first_           ? cluster_->Connect(*first_)
+                                      : cluster_->ConnectToAny();
     if (!reached.ok()) return reached.status();
     connection = {std::move(reached).value()};
   }
@@ -36,30 +42,34 @@ Result<std::vector<std::string>> RoutedClient::Pipeline(uint8_t database,
     if (tries == kMostRedirections)
       return Status(StatusCode::kBusy, "the leader changes too often");
     const Result<BlockingClient*> client = Connect(database);
-    if (!client.ok() && address_ != given_ && tries + 2 < kMostRedirections) {
-      // The leader may have died. The given node will name its successor.
+    if (MayPass(client.status()) && !moved_to_.empty() && tries + 2 < kMostRedirections) {
+      // The leader may have died. The given node will name its successor. A load balancer may lead
+      // the next connection to the leader.
       std::this_thread::sleep_for(kElectionPause);
-      address_ = given_;
+      moved_to_.clear();
+      routes_.erase(moved_to_);
       continue;
     }
     if (!client.ok()) return client.status();
     std::string requests;
     for (const size_t i : open) requests += RequestOf(commands[i]);
     Status status = client.value()->Send(requests);
-    std::string next = address_;
+    std::string next = moved_to_;
     for (const size_t i : std::exchange(open, {})) {
       Result<std::string> reply = status.ok() ? client.value()->NextReply() : status;
       if (!reply.ok()) {
-        connections_.erase(address_);
-        return Status(reply.status().code(), address_ + ": " + reply.status().message());
+        routes_.erase(moved_to_);
+        return WithAddress(PresentAddress(), reply.status());
       }
       replies[i] = std::move(reply).value();
       if (!replies[i].starts_with("-MOVED")) continue;
       const std::string line = resp::ValuesIn(replies[i])[0];
       next = line.substr(line.rfind(' ') + 1);
+      // Redis Cluster may leave out the host, which is then that of the sender.
+      if (next.starts_with(':')) next.insert(0, HostOf(PresentAddress()));
       open.push_back(i);
     }
-    address_ = next;
+    moved_to_ = next;
   }
   return replies;
 }
@@ -69,7 +79,7 @@ Result<std::vector<std::string>> RoutedClient::Demand(uint8_t database,
   const auto replies = Pipeline(database, commands);
   if (!replies.ok()) return replies.status();
   for (const std::string& reply : replies.value()) {
-    if (reply.starts_with('-')) return Status(StatusCode::kInvalid, resp::ValuesIn(reply)[0]);
+    if (reply.starts_with('-')) return ErrorOf(resp::ValuesIn(reply)[0]);
   }
   return resp::ValuesIn(replies.value().back());
 }

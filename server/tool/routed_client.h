@@ -4,39 +4,39 @@
 #pragma once
 
 #include <map>
-#include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "server/tool/remote.h"
+#include "server/tool/cluster_client.h"
 
 namespace kvorum::server {
 
-using Command = std::vector<std::string>;
-
 class RoutedClient {
  public:
-  RoutedClient(Credentials credentials, std::string address)
-      : credentials_(std::move(credentials)), given_(std::move(address)), address_(given_) {}
+  // Begins at `first`, or else at a given address. `cluster` must outlive this object.
+  explicit RoutedClient(ClusterClient& cluster, std::optional<NamedNode> first = std::nullopt)
+      : cluster_(&cluster), first_(std::move(first)) {}
 
   // The replies as they came, error replies too. A command that gets MOVED is sent again there.
   Result<std::vector<std::string>> Pipeline(uint8_t database, const std::vector<Command>& commands);
-  // The values of the last reply. Any error reply is kInvalid.
+  // The values of the last reply, or the first error reply.
   Result<std::vector<std::string>> Demand(uint8_t database, const std::vector<Command>& commands);
 
  private:
-  struct Connection {
-    std::unique_ptr<BlockingClient> client;
+  struct Route {
+    Connection client;
     uint8_t database = 0;
   };
 
   Result<BlockingClient*> Connect(uint8_t database);
+  [[nodiscard]] std::string PresentAddress() const;
 
-  Credentials credentials_;
-  std::string given_;
-  std::string address_;  // where the next commands go
-  std::map<std::string, Connection> connections_;
+  ClusterClient* cluster_;
+  std::optional<NamedNode> first_;
+  std::string moved_to_;  // where the next commands go; empty: to the first node
+  std::map<std::string, Route> routes_;
 };
 
 }  // namespace kvorum::server

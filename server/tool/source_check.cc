@@ -6,6 +6,7 @@
 #include <sstream>
 
 #include "resp/format.h"
+#include "server/import/redis_cluster.h"
 #include "store/entry/import.h"
 #include "store/keyspace/limits.h"
 
@@ -28,14 +29,13 @@ Status CheckForSentinel(RoutedClient& source) {
       "SENTINEL REMOVE to every Sentinel first (docs/migration.md)");
 }
 
-// A node lists a slot that is on its way as "[slot->-node]" or "[slot-<-node]". A master that is
-// cut off only suspects the others, and may have been replaced.
+// A master that is cut off only suspects the others, and may have been replaced.
 Status CheckRedisCluster(RoutedClient& master) {
   const auto nodes = master.Demand(0, {{"CLUSTER", "NODES"}});
   if (!nodes.ok() || nodes.value().empty()) return nodes.status();
   if (nodes.value()[0].find("master,fail?") != std::string::npos)
     return SourceRefusal("has masters that do not reach each other");
-  if (nodes.value()[0].find(" [") == std::string::npos) return Status::Ok();
+  if (!HasOpenSlot(nodes.value()[0])) return Status::Ok();
   return SourceRefusal("is moving slots between its masters: finish that resharding first");
 }
 

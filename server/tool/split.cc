@@ -110,7 +110,7 @@ class ShardSplit {
   }
 
   // Older leaders know only the name DIVIDE.
-  Result<std::vector<std::string>> Send(bool dry_run) const {
+  Result<std::vector<std::string>> Send(bool dry_run) {
     Command command{"RAFT", "DIVIDE"};
     for (const std::string& host : hosts_) {
       const auto member = job_.Find(host);
@@ -148,7 +148,7 @@ class ShardSplit {
                : Refusal(plan["verdict"] + "; --force splits anyway");
   }
 
-  Status Split() const {
+  Status Split() {
     if (!IsDone()) {
       const auto reply = Send(/*dry_run=*/false);
       return reply.ok() ? NotYet("the new shard") : reply.status();

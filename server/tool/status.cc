@@ -8,6 +8,7 @@
 #include "base/json.h"
 #include "server/net/clocks.h"
 #include "server/tool/commands.h"
+#include "server/tool/slot_merge.h"
 #include "server/tool/survey.h"
 
 namespace kvorum::server {
@@ -45,6 +46,15 @@ void PrintTable(const std::vector<ShardStatus>& shards) {
     if (!shard.problem.empty())
       std::cout << "shard " << shard.Label() << ": " << shard.problem << '\n';
   }
+}
+
+SlotSet UnownedSlots(const std::vector<ShardStatus>& shards) {
+  SlotSet unowned;
+  for (const ShardStatus& shard : shards) {
+    if (const Result<SlotSet> slots = SlotsIn(shard.slots); slots.ok())
+      unowned = unowned.Minus(slots.value());
+  }
+  return unowned;
 }
 
 std::optional<int64_t> BackupAgeS(const ShardStatus& shard) {
@@ -132,18 +142,20 @@ void PrintJson(bool healthy, const std::vector<ShardStatus>& shards, const std::
 
 Status ShowStatus(const ToolArguments& arguments) {
   const bool json = arguments.options.contains("--json");
-  const Result<std::vector<ShardStatus>> shards =
-      SurveyCluster(Credentials::From(arguments), arguments.words[0]);
+  ClusterClient cluster(Credentials::From(arguments), arguments.words[0]);
+  const Result<std::vector<ShardStatus>> shards = SurveyCluster(cluster);
   if (!shards.ok()) {
     Status failure = shards.status();
     if (json) PrintJson(/*healthy=*/false, {}, failure.message());
     return failure;
   }
-  const bool healthy = std::ranges::all_of(shards.value(), IsHealthy);
+  const SlotSet unowned = UnownedSlots(shards.value());
+  const bool healthy = unowned.empty() && std::ranges::all_of(shards.value(), IsHealthy);
   if (json) {
     PrintJson(healthy, shards.value(), /*error=*/"");
   } else {
     PrintTable(shards.value());
+    if (!unowned.empty()) std::cout << "slots " << unowned.Text() << ": no shard owns them\n";
     std::ranges::for_each(shards.value(), PrintSafety);
   }
   return healthy ? Status::Ok() : Status(StatusCode::kInvalid, "the cluster is not healthy");

@@ -6,7 +6,6 @@
 #include <chrono>
 #include <sstream>
 
-#include "server/config/cluster_nodes.h"
 #include "server/config/problems.h"
 
 namespace kvorum::server {
@@ -74,99 +73,70 @@ std::string ProblemIn(ReplyFields& raft, const std::string& info) {
   return text;
 }
 
-// Names the node, and the timeout if that was the reason.
-Status FailureAt(const std::string& address, const Status& status) {
-  std::string message = WithAddress(address, status).message();
-  if (status.code() == StatusCode::kBusy) {
-    message += " within " + std::to_string(kNodeTimeout.count()) + " seconds";
-  }
-  return {status.code(), message};
+// Names the timeout if that was the reason.
+Status WithTimeout(const Status& status) {
+  if (!status.message().ends_with("no reply")) return status;
+  return {status.code(),
+          status.message() + " within " + std::to_string(kNodeTimeout.count()) + " seconds"};
+}
+
+Status DemandService(BlockingClient& client) {
+  auto self = AskForMaps(client, {"RAFT", "INFO"});
+  if (!self.ok()) return self.status();
+  const std::string& problems = self.value()[0]["problems"];
+  if (!problems.starts_with(RowOf(Problem::kRetired).name)) return Status::Ok();
+  return {StatusCode::kInvalid,
+          problems.find(RowOf(Problem::kTwoClusters).name) != std::string::npos
+              ? "this node yields to another cluster: see docs/troubleshooting.md, Two clusters"
+              : "this node no longer serves its cluster; ask another one"};
 }
 
 class Survey {
  public:
-  Survey(const Credentials& credentials, std::string given)
-      : credentials_(credentials), given_(std::move(given)) {}
+  explicit Survey(ClusterClient& cluster) : cluster_(cluster) {}
 
-  Result<std::vector<ShardStatus>> Run() {
-    const auto client = Reach(credentials_, given_, kNodeTimeout);
-    if (!client.ok()) return client.status();
-    auto self = AskForMaps(*client.value(), {"RAFT", "INFO"});
-    if (!self.ok()) return self.status();
-    auto groups = AskForMaps(*client.value(), {"RAFT", "GROUPS"});
-    if (!groups.ok()) return groups.status();
-    const std::string& problems = self.value()[0]["problems"];
-    if (problems.starts_with(RowOf(Problem::kRetired).name)) {
-      if (problems.find(RowOf(Problem::kTwoClusters).name) != std::string::npos) {
-        return Status(
-            StatusCode::kInvalid,
-            "this node yields to another cluster: see docs/troubleshooting.md, Two clusters");
-      }
-      return Status(StatusCode::kInvalid,
-                    "this node no longer serves its cluster; ask another one");
-    }
-    first_id_ = NumberIn(self.value()[0]["node_id"]);
-    cluster_id_ = self.value()[0]["cluster_id"];
-    on_this_machine_ = IsLoopback(client.value()->there());
-    own_members_ = AskForMaps(*client.value(), {"RAFT", "NODES"});
-    std::vector<ShardStatus> shards;
-    for (ReplyFields& group : groups.value()) shards.push_back(AskShard(group));
+  Result<ClusterStatus> Run(std::span<const NamedNode> preferred) {
+    Result<std::vector<ShardRow>> rows = std::vector<ShardRow>();
+    const auto ask = [&](const Connection& client) {
+      if (Status status = DemandService(*client); !status.ok()) return status;
+      rows = AskForShards(*client);
+      own_members_ = AskForMaps(*client, {"RAFT", "NODES"});
+      return rows.status();
+    };
+    if (const Status status = cluster_.WithAnyNode(kNodeTimeout, ask, preferred); !status.ok())
+      return WithTimeout(status);
+    ClusterStatus shards;
+    for (const ShardRow& row : rows.value()) shards.push_back(AskShard(row));
     return shards;
   }
 
  private:
-  [[nodiscard]] Result<std::unique_ptr<BlockingClient>> Connect(bool first,
-                                                                const std::string& address) const {
-    if (first) return Reach(credentials_, given_, kNodeTimeout);
-    if (address.empty() || address == ":0")
-      return Status(StatusCode::kNotFound, "its address is not known");
-    // Such an address would lead to another server, which would get the password.
-    if (!on_this_machine_ && IsLoopback(address.substr(0, address.rfind(':')))) {
-      return Status(StatusCode::kInvalid, "it has a loopback address on another machine");
-    }
-    return Reach(credentials_, address, kNodeTimeout);
-  }
-
-  Result<std::vector<ReplyFields>> AskMembers(const std::string& address) const {
-    const auto client = Connect(/*first=*/false, address);
+  Result<std::vector<ReplyFields>> AskMembers(const NamedNode& node) const {
+    const auto client = cluster_.Connect(node, kNodeTimeout);
     return client.ok() ? AskForMaps(*client.value(), {"RAFT", "NODES"}) : client.status();
   }
 
   // A member knows them best. Releases before 0.4.0 do not list the addresses of other shards.
-  std::vector<NodeStatus> MembersOf(ReplyFields& group) const {
+  std::vector<NodeStatus> MembersOf(const ShardRow& row) const {
     std::vector<NodeStatus> nodes;
-    if (auto members = group["own"] == "1" ? own_members_ : AskMembers(group["address"]);
-        members.ok()) {
+    if (auto members = row.is_own ? own_members_ : AskMembers(row.master); members.ok()) {
       for (ReplyFields& member : members.value())
-        nodes.push_back({NumberIn(member["id"]), member["address"], member["peer_address"],
+        nodes.push_back({{NumberIn(member["id"]), member["address"], member["peer_address"]},
                          member["membership"]});
       return nodes;
     }
-    std::istringstream ids(group["nodes"]);
-    std::istringstream addresses(group["addresses"]);
-    for (uint64_t id = 0; ids >> id;) addresses >> nodes.emplace_back(NodeStatus{.id = id}).address;
+    for (const NamedNode& node : row.nodes) nodes.push_back({node});
     return nodes;
   }
 
-  // The given address may be a load balancer's, which leads to another node each time.
   Status AskNode(NodeStatus& node) const {
-    Status status = AskAt(node, node.id == first_id_);
-    const bool tries_own = node.id == first_id_ && status.code() == StatusCode::kInvalid;
-    return tries_own && AskAt(node, /*at_given=*/false).ok() ? Status::Ok() : status;
-  }
-
-  Status AskAt(NodeStatus& node, bool at_given) const {
-    const auto client = Connect(at_given, node.address);
+    const auto client = cluster_.Connect(node, kNodeTimeout);
     if (!client.ok()) return client.status();
     auto maps = AskForMaps(*client.value(), {"RAFT", "INFO"});
-    if (!maps.ok()) return maps.status();
-    const Result<std::vector<std::string>> info = Demand(*client.value(), {"INFO"});
-    if (!info.ok()) return info.status();
+    const auto info = maps.ok() ? Demand(*client.value(), {"INFO"}) : maps.status();
+    if (!info.ok()) return WithAddress(cluster_.AddressFor(node), info.status());
+    if (info.value().empty()) return {StatusCode::kInvalid, "the reply is empty"};
     ReplyFields& raft = maps.value()[0];
-    if (NumberIn(raft["node_id"]) != node.id || raft["cluster_id"] != cluster_id_ ||
-        info.value().empty()) {
-      return {StatusCode::kInvalid, "another node answers at its address"};
-    }
     node.role = raft["membership"] == "learner" ? "learner" : raft["role"];
     node.version = InfoField(info.value()[0], "kvorum_version");
     node.raft = raft;
@@ -176,17 +146,14 @@ class Survey {
     return Status::Ok();
   }
 
-  ShardStatus AskShard(ReplyFields& group) const {
-    ShardStatus shard{.id = group["group"], .slots = group["slots"], .nodes = MembersOf(group)};
+  ShardStatus AskShard(const ShardRow& row) const {
+    ShardStatus shard{.id = row.id, .slots = row.slots, .nodes = MembersOf(row)};
     // The leader goes first, so that writes during the survey do not look like lag.
-    std::ranges::stable_partition(shard.nodes, [&group](const NodeStatus& node) {
-      return node.id == NumberIn(group["leader"]);
-    });
+    std::ranges::stable_partition(shard.nodes,
+                                  [&row](const NodeStatus& node) { return node.id == row.leader; });
     for (NodeStatus& node : shard.nodes) {
-      if (const Status status = AskNode(node); !status.ok()) {
-        const std::string& address = node.id == first_id_ ? given_ : node.address;
-        node.problem = "no answer: " + FailureAt(address, status).message();
-      }
+      if (const Status status = AskNode(node); !status.ok())
+        node.problem = "no answer: " + WithTimeout(status).message();
     }
     std::ranges::sort(shard.nodes, {}, &NodeStatus::id);
     const auto leader = std::ranges::find(shard.nodes, "leader", &NodeStatus::role);
@@ -196,7 +163,7 @@ class Survey {
       shard.problem = known ? "the leader did not answer" : "no leader";
       return shard;
     }
-    if (group["differs_in"] != "nothing") shard.problem = "differs in " + group["differs_in"];
+    if (row.differs_in != "nothing") shard.problem = "differs in " + row.differs_in;
     for (NodeStatus& node : shard.nodes) {
       if (node.version.empty()) continue;
       const uint64_t commit = leader->Number("commit_index");
@@ -206,12 +173,8 @@ class Survey {
     return shard;
   }
 
-  const Credentials& credentials_;
-  std::string given_;
-  uint64_t first_id_ = 0;  // of the node that the user named
-  std::string cluster_id_;
+  ClusterClient& cluster_;
   Result<std::vector<ReplyFields>> own_members_{std::vector<ReplyFields>()};
-  bool on_this_machine_ = false;
 };
 
 }  // namespace
@@ -243,16 +206,8 @@ uint64_t ShardStatus::Highest(const std::string& field) const {
   return highest;
 }
 
-Result<ClusterStatus> SurveyCluster(const Credentials& credentials, const std::string& addresses) {
-  const size_t comma = addresses.find(',');
-  const std::string first = addresses.substr(0, comma);
-  Result<ClusterStatus> shards = Survey(credentials, first).Run();
-  if (shards.ok()) return shards;
-  if (comma != std::string::npos) {
-    if (auto later = SurveyCluster(credentials, addresses.substr(comma + 1)); later.ok())
-      return later;
-  }
-  return FailureAt(first, shards.status());
+Result<ClusterStatus> SurveyCluster(ClusterClient& cluster, std::span<const NamedNode> preferred) {
+  return Survey(cluster).Run(preferred);
 }
 
 }  // namespace kvorum::server

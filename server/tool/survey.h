@@ -9,17 +9,14 @@
 #include <vector>
 
 #include "base/slots.h"
-#include "server/tool/remote.h"
+#include "server/tool/cluster_client.h"
 
 namespace kvorum::server {
 
 using ReplyFields = std::map<std::string, std::string>;
 
-struct NodeStatus {
-  uint64_t id = 0;
-  std::string address;       // empty: not known
-  std::string peer_address;  // the same
-  std::string membership;    // as in RAFT NODES; empty: not known
+struct NodeStatus : NamedNode {
+  std::string membership;  // as in RAFT NODES; empty: not known
   std::string role = "unknown";
   std::string version;          // empty: the node did not answer
   ReplyFields raft;             // its RAFT INFO
@@ -53,7 +50,8 @@ struct ShardStatus {
 
 using ClusterStatus = std::vector<ShardStatus>;
 
-// Begins at the first of these addresses, which are separated by commas, where a member answers.
-Result<ClusterStatus> SurveyCluster(const Credentials& credentials, const std::string& addresses);
+// Begins at the first member that answers, as in ClusterClient::WithAnyNode.
+Result<ClusterStatus> SurveyCluster(ClusterClient& cluster,
+                                    std::span<const NamedNode> preferred = {});
 
 }  // namespace kvorum::server

@@ -2,13 +2,9 @@
 #include "server/tool/undo_data.h"
 
 #include <iostream>
-#include <thread>
 
-#include "resp/reply_reader.h"
 #include "server/tool/backup.h"
 #include "server/tool/new_file.h"
-#include "server/tool/seeds.h"
-#include "store/users/user.h"
 
 namespace kvorum::server {
 namespace {
@@ -18,7 +14,7 @@ Status FetchUndoFile(BlockingClient& client, const std::string& entry, const std
   if (name.find('/') != std::string::npos)
     return {StatusCode::kCorrupt, "the node names a path as a file"};
   NewFile file(disk::JoinPath(folder, name));
-  const auto began = std::chrono::steady_clock::now();
+  const RateLimit limit(rate);
   Status status = file.Begin();
   while (status.ok()) {
     const auto part =
@@ -26,41 +22,17 @@ Status FetchUndoFile(BlockingClient& client, const std::string& entry, const std
     if (!part.ok()) return part.status();
     if (part.value().empty() || part.value()[0].empty()) return file.Keep();
     status = file.Append(part.value()[0]);
-    std::this_thread::sleep_until(
-        began + std::chrono::duration<double>(static_cast<double>(file.size()) / rate));
+    limit.WaitFor(file.size());
   }
   return status;
 }
 
 }  // namespace
 
-Result<std::vector<ShardAddresses>> ListShards(const Credentials& credentials,
-                                               const std::string& addresses) {
-  const size_t comma = addresses.find(',');
-  const auto seed =
-      AskSeed(credentials, addresses.substr(0, comma), {"RAFT", "GROUPS"}, kBackupPatience);
-  if (!seed.ok())
-    return comma == std::string::npos ? seed.status()
-                                      : ListShards(credentials, addresses.substr(comma + 1));
-  std::vector<ShardAddresses> shards;
-  for (const resp::ReplyView row : resp::ReplyView(seed.value().reply).Elements()) {
-    shards.push_back({std::string(row.Field("slots"))});
-    for (const std::string_view word : store::WordsOf(row.Field("addresses"))) {
-      const std::string& address = shards.back().nodes.emplace_back(word);
-      // The wrong server would get the password.
-      if (IsLoopbackElsewhere(address, *seed.value().client))
-        return Status(StatusCode::kInvalid, address + " is on another machine: run this there");
-    }
-    if (shards.back().nodes.empty())
-      return Status(StatusCode::kInvalid, "this needs release 0.5.0 or newer");
-  }
-  return shards;
-}
-
-Status FetchUndoData(const Credentials& credentials, const std::string& node,
-                     std::optional<uint64_t> entry, const std::string& folder, double rate) {
-  const auto reached = Reach(credentials, node);
-  const auto watcher = Reach(credentials, node);
+Status FetchUndoData(ClusterClient& cluster, const NamedNode& node, std::optional<uint64_t> entry,
+                     const std::string& folder, double rate) {
+  const auto reached = cluster.Connect(node);
+  const auto watcher = cluster.Connect(node);
   if (!reached.ok() || !watcher.ok()) return reached.ok() ? watcher.status() : reached.status();
   BlockingClient& client = *reached.value();
   std::string index = std::to_string(entry.value_or(0));
@@ -88,8 +60,9 @@ Status SaveRecentLog(const ToolArguments& arguments, double rate) {
   const std::string& folder = arguments.words[1];
   if (folder == "-" || arguments.Has("--all-shards"))
     return {StatusCode::kInvalid, "--recent-log writes one node's log into a directory"};
-  const Status status =
-      FetchUndoData(Credentials::From(arguments), node, std::nullopt, folder, rate);
+  ClusterClient cluster(Credentials::From(arguments), node);
+  Status status = cluster.ConnectToAny().status();
+  if (status.ok()) status = FetchUndoData(cluster, cluster.seed(), std::nullopt, folder, rate);
   if (!status.ok()) return WithAddress(node, status);
   std::cout << folder << ": an archive of the log that " << node
             << " had since its last snapshot\n";

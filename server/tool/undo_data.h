@@ -7,22 +7,14 @@
 #include <string>
 #include <vector>
 
-#include "server/tool/remote.h"
+#include "server/tool/cluster_client.h"
 
 namespace kvorum::server {
 
-struct ShardAddresses {
-  std::string slots;
-  std::vector<std::string> nodes;  // the leader first
-};
-// Asks the first of these addresses, which are separated by commas, that answers.
-Result<std::vector<ShardAddresses>> ListShards(const Credentials& credentials,
-                                               const std::string& addresses);
-
 // Puts the files that may have this log entry into `folder`. Without an entry: the log since the
 // node's last snapshot. `rate` is in bytes per second.
-Status FetchUndoData(const Credentials& credentials, const std::string& node,
-                     std::optional<uint64_t> entry, const std::string& folder, double rate);
+Status FetchUndoData(ClusterClient& cluster, const NamedNode& node, std::optional<uint64_t> entry,
+                     const std::string& folder, double rate);
 
 // backup --recent-log
 Status SaveRecentLog(const ToolArguments& arguments, double rate);

@@ -49,16 +49,18 @@ struct PastFlush {
 class FlushUndo {
  public:
   explicit FlushUndo(const ToolArguments& arguments)
-      : arguments_(arguments), credentials_(Credentials::From(arguments)) {}
+      : arguments_(arguments), cluster_(Credentials::From(arguments), arguments.words[0]) {}
 
   Status Run() {
     const std::optional<UnixMs> since = ParseTime(arguments_.Option("--since"));
     if (arguments_.Has("--since") && !since)
       return Refusal("--since takes a time such as '2026-12-23 10:41:07Z'");
-    const auto shards = ListShards(credentials_, arguments_.words[0]);
+    const auto shards = cluster_.ListShards(kBackupPatience);
     if (!shards.ok()) return shards.status();
-    for (ShardAddresses shard : shards.value()) {
-      if (shard.slots.empty() && !shard.nodes.empty()) shard.slots = "none, at " + shard.nodes[0];
+    for (ShardRow shard : shards.value()) {
+      if (shard.nodes.empty() || shard.nodes[0].address.empty())
+        return Refusal("this needs release 0.5.0 or newer");
+      if (shard.slots.empty()) shard.slots = "none, at " + shard.nodes[0].address;
       if (Status status = FindFlushes(shard); !status.ok()) return status;
     }
     Status status = Choose(since);
@@ -73,16 +75,16 @@ class FlushUndo {
  private:
   // A member that has received a snapshot has missed the flushes in it, so one answer is not
   // enough.
-  Status FindFlushes(const ShardAddresses& shard) {
+  Status FindFlushes(const ShardRow& shard) {
     constexpr size_t kColumns = 5;
     size_t answers = 0;
     std::string errors;
-    for (const std::string& node : shard.nodes) {
-      const auto client = Reach(credentials_, node, kBackupPatience);
+    for (const NamedNode& node : shard.nodes) {
+      const auto client = cluster_.Connect(node, kBackupPatience);
       const auto values =
           client.ok() ? Demand(*client.value(), {"RAFT", "BACKUP", "FLUSHES"}) : client.status();
       if (!values.ok()) {
-        errors += "\n  " + WithAddress(node, values.status()).message();
+        errors += "\n  " + WithAddress(cluster_.AddressFor(node), values.status()).message();
         if (values.status().message().starts_with("ERR wrong number"))
           errors += " (it needs release 0.5.0)";
         continue;
@@ -146,9 +148,8 @@ class FlushUndo {
   Status Load(size_t number) {
     const PastFlush& flush = chosen_[number];
     state_.reset();
-    auto loaded =
-        LoadState(FolderOf(number), {.options = {{"--index", std::to_string(flush.entry) + "." +
-                                                                 std::to_string(flush.command)}}});
+    auto loaded = LoadState(FolderOf(number),
+                            {.moment = {.entry = Index(flush.entry), .command = flush.command}});
     if (!loaded.ok()) return loaded.status();
     state_ = std::move(loaded).value();
     return Status::Ok();
@@ -178,15 +179,16 @@ class FlushUndo {
   Status Fetch(size_t number) {
     constexpr double kBytesPerSecond = 256 << 20;
     const PastFlush& flush = chosen_[number];
-    const std::vector<std::string>& nodes = witnesses_.at(flush);
+    const std::vector<NamedNode>& nodes = witnesses_.at(flush);
     std::string errors;
     for (auto node = nodes.rbegin(); node != nodes.rend(); ++node) {  // followers first
-      std::cerr << "fetching the undo data of slots " << flush.slots << " from " << *node << '\n';
+      const std::string address = cluster_.AddressFor(*node);
+      std::cerr << "fetching the undo data of slots " << flush.slots << " from " << address << '\n';
       Status status =
-          FetchUndoData(credentials_, *node, flush.entry, FolderOf(number), kBytesPerSecond);
+          FetchUndoData(cluster_, *node, flush.entry, FolderOf(number), kBytesPerSecond);
       if (status.ok()) status = Load(number);
       if (status.ok()) return CheckEarlierSteps(number);
-      errors += "\n  " + WithAddress(*node, status).message();
+      errors += "\n  " + WithAddress(address, status).message();
       std::error_code ignored;
       std::filesystem::remove_all(FolderOf(number), ignored);
     }
@@ -198,27 +200,23 @@ class FlushUndo {
   Status Restore(size_t number) {
     constexpr size_t kRestoreTries = 10;
     if (Status status = number == 0 ? Status::Ok() : Load(number); !status.ok()) return status;
-    ToolArguments target = arguments_;
+    const KeyChoice choice{.databases = chosen_[number].databases,
+                           .is_dry_run = arguments_.Has("--dry-run")};
     for (size_t tries = 1;; ++tries) {
-      target.options["--to"] = running_[tries % running_.size()];
-      Status status = RestoreDatabases(*state_, chosen_[number].databases, target);
-      const auto has = [&status](const char* word) {
-        return status.message().find(word) != std::string::npos;
-      };
-      const bool may_pass =
-          status.code() != StatusCode::kInvalid || has(": INDOUBT") || has(": CLUSTERDOWN");
-      if (status.ok() || !may_pass || tries == kRestoreTries) return status;
+      RoutedClient target(cluster_, running_[tries % running_.size()]);
+      Status status = RestoreKeysOf(*state_, choice, target);
+      if (!MayPass(status) || tries == kRestoreTries) return status;
       std::cerr << status.message() << "; trying again\n";
       std::this_thread::sleep_for(std::chrono::seconds(1));
     }
   }
 
   const ToolArguments& arguments_;
-  Credentials credentials_;
-  std::map<PastFlush, std::vector<std::string>, std::greater<>>
+  ClusterClient cluster_;
+  std::map<PastFlush, std::vector<NamedNode>, std::greater<>>
       witnesses_;                  // the nodes that know each flush
   std::vector<PastFlush> chosen_;  // the newest first
-  std::vector<std::string> running_;
+  std::vector<NamedNode> running_;
   ScratchFolder scratch_;
   std::unique_ptr<store::Machine> state_;
 };

@@ -20,10 +20,9 @@ std::string NextSerial(const ClusterJob& job) {
   return std::to_string(serial + 1);
 }
 
-Status TellUpgradedNodes(const ClusterJob& job, const ShardStatus& shard, const Command& command) {
+Status TellUpgradedNodes(ClusterJob& job, const ShardStatus& shard, const Command& command) {
   for (const NodeStatus& node : shard.nodes) {
-    const Status status =
-        CanHold(node) ? DemandAt(job.credentials(), node.address, command).status() : Status::Ok();
+    const Status status = CanHold(node) ? job.cluster().Ask(node, command).status() : Status::Ok();
     if (!status.ok()) return Refusal(node.Name() + ": " + status.message());
   }
   return Status::Ok();

@@ -15,9 +15,9 @@
 namespace kvorum::server {
 namespace {
 
-Status VerifyState(const std::string& name, const ToolArguments& arguments,
+Status VerifyState(const std::string& name, const std::string& path, const std::string& history,
                    SlotSet* unverified = nullptr) {
-  const auto state = LoadState(arguments.words[0], arguments);
+  const auto state = LoadState(path, {.history = history});
   if (!state.ok()) return state.status();
   store::Machine& machine = *state.value();
   if (machine.import().hides_data())
@@ -33,10 +33,11 @@ Status VerifyBackup(const ToolArguments& arguments) {
   const std::string& path = arguments.words[0];
   const auto sources = SourcesIn(path);
   if (!sources.ok()) return sources.status();
-  if (sources.value().front() == path) return VerifyState(path, arguments);
+  if (sources.value().front() == path)
+    return VerifyState(path, path, arguments.Option("--history"));
   SlotSet unverified;
   for (const std::string& source : sources.value()) {
-    if (Status status = VerifyState(source, {{source}, arguments.options}, &unverified);
+    if (Status status = VerifyState(source, source, arguments.Option("--history"), &unverified);
         !status.ok())
       return status;
   }
@@ -72,17 +73,19 @@ Status VerifySource(const ToolArguments& arguments) {
   if (!archive.ok() || archive.value().empty()) return VerifyBackup(arguments);
   size_t histories = 0;
   size_t faults = 0;
+  SlotSet unverified;
   for (const auto& [history, listing] : archive.value()) {
     if (arguments.Option("--history", history.Name()) != history.Name()) continue;
     ++histories;
     faults += CheckFiles(files, path, listing);
-    const Status newest = VerifyState(history.Name(), {{path}, {{"--history", history.Name()}}});
+    const Status newest = VerifyState(history.Name(), path, history.Name(), &unverified);
     if (newest.ok()) continue;
     ++faults;
     std::cout << history.Name() << ": the newest state cannot be restored: " << newest.message()
               << '\n';
   }
   if (histories == 0) return {StatusCode::kNotFound, path + " has no such history"};
+  if (!unverified.empty()) std::cout << MissingSlots(SlotSet().Minus(unverified));
   if (faults == 0) return Status::Ok();
   return {StatusCode::kCorrupt, path + ": some points in time cannot be restored"};
 }

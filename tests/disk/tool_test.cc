@@ -81,14 +81,21 @@ class Script {
     return Say(writer->Finish());
   }
   std::string Tool(std::istream& in) {
-    std::vector<std::string> arguments;
-    for (std::string word; in >> word;) arguments.push_back(word);
+    std::string topic;
+    std::string action;
+    std::string path;
+    in >> topic >> action >> path;
+    DumpOptions options;
+    for (std::string name; in >> name;)
+      (name == "--from" ? options.from_index : options.limit) = Number(in);
     std::ostringstream out;
-    std::ostringstream err;
     const uint64_t before = log_.files.changes();
-    const int code = RunTool(log_.files, arguments, out, err);
+    const Status status = topic == "snapshot" ? SnapshotInfo(log_.files, path, out)
+                          : action == "dump"  ? DumpWal(log_.files, path, options, out)
+                                              : VerifyWal(log_.files, path, out);
     EXPECT_EQ(log_.files.changes(), before) << "the tool only reads";
-    return out.str() + err.str() + "exit " + std::to_string(code) + "\n";
+    return out.str() +
+           (status.ok() ? "exit 0\n" : "kvorum-tool: " + status.message() + "\nexit 1\n");
   }
 
   TestLog log_;

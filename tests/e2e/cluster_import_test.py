@@ -15,6 +15,7 @@ from kvorum_groups import Groups
 from redis_server import LIBRARY, Redis, content, differences, fill, info, redis_cluster
 
 SERVER = sys.argv.pop(1)
+SLOT_OF_B = 3300
 
 
 @contextlib.contextmanager
@@ -44,6 +45,13 @@ def load_on(nodes):
     finally:
         stopping.set()
         thread.join()
+
+
+def write_into_open_slot(owner, other, *commands):
+    other("CLUSTER", "SETSLOT", SLOT_OF_B, "IMPORTING", owner("CLUSTER", "MYID"))
+    for command in commands:
+        other("ASKING")
+        other(*command)
 
 
 class ClusterImport(unittest.TestCase):
@@ -126,6 +134,34 @@ class ClusterImport(unittest.TestCase):
         self.await_error("resharding")
         self.assertRaisesRegex(ReplyError, "^ERR only a part", self.client, "REPLICAOF", "NO", "ONE")
         self.assertEqual(self.client("REPLICAOF", "ABORT"), "OK")
+
+    def test_orphan_keys_stay_behind_and_their_expiry_spares_the_live_key(self):
+        owner, other = self.enterContext(redis_cluster(2))
+        owner("MSET", "{b}stale", "current", "{b}expires", "current")
+        other("SET", "{a}", 1)
+        write_into_open_slot(owner, other, ("SET", "{b}stale", "old"), ("SET", "{b}expires", "old", "EX", 1000),
+                             ("HSET", "{b}only", "f", 1))
+        other("CLUSTER", "SETSLOT", SLOT_OF_B, "STABLE")
+        self.start(shards=2)
+        tool = self.begin_tool(owner)
+        self.await_links()
+        other("CONFIG", "SET", "maxmemory-policy", "volatile-random", "maxmemory", 1)
+        wait_until(lambda: other("CLUSTER", "COUNTKEYSINSLOT", SLOT_OF_B) == 2, "the eviction of an orphan")
+        other("CONFIG", "SET", "maxmemory", 0)
+        output = tool.communicate("yes\n", timeout=120)[0]
+        self.assertEqual(tool.returncode, 0, output)
+        self.assertIn("stay behind in db0: 2", output)
+        self.assertEqual(self.client("MGET", "{b}stale", "{b}expires"), [b"current", b"current"])
+        self.assertEqual(self.client("DBSIZE"), 3)
+        self.assertRegex(self.cluster.log_tail(2, 1000), f"{other.port} has orphan keys .* skipped: 3")
+
+    def test_a_key_of_a_half_moved_slot_fails_the_import(self):
+        owner, other = self.enterContext(redis_cluster(2))
+        self.start(shards=1)
+        self.client("REPLICAOF", "127.0.0.1", owner.port, "CLUSTER")
+        self.await_links()
+        write_into_open_slot(owner, other, ("SET", "{b}live", 1))
+        self.await_error(f"'{{b}}live' at 127.0.0.1:{other.port} is outside of its master's slots: finish")
 
     def test_an_import_begins_and_ends_in_all_shards_or_in_none(self):
         nodes = self.enterContext(redis_cluster(3))

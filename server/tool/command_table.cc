@@ -1,18 +1,27 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "server/tool/usage.h"
+#include "server/tool/command_table.h"
 
 #include <algorithm>
+#include <array>
+
+#include "server/tool/commands.h"
 
 namespace kvorum::server {
 namespace {
 
-struct ToolHelp {
+using enum CommandForm::Target;
+
+struct ToolCommand {
   std::string_view command;
+  std::array<CommandForm, 3> forms;
   std::string_view summary;
   std::string_view synopsis;  // indented as deep as "usage: "
   std::string_view details;
   bool reads_source = false;
-  bool connects = false;
+
+  [[nodiscard]] bool Connects() const {
+    return std::ranges::any_of(forms, [](const CommandForm& form) { return form.target >= kNode; });
+  }
 };
 
 constexpr std::string_view kSourceHelp = R"(
@@ -40,8 +49,9 @@ constexpr std::string_view kExitHelp = R"(
 Exit codes: 0 success; 1 error, corrupt data or unhealthy; 2 usage; 4 out of memory.
 )";
 
-constexpr ToolHelp kToolHelp[] = {
+constexpr ToolCommand kToolCommands[] = {
     {.command = "status",
+     .forms = {{{ShowStatus, kCluster, 1, "--json "}}},
      .summary = "Show the shards and nodes of a cluster, with role, lag and version.",
      .synopsis = "       kvorum-tool status <host:port> [--json]\n",
      .details =
@@ -52,9 +62,12 @@ differ from those of other shards. It is also 1 if a node does not answer within
 as no leader, a full disk, full memory or a certificate that expires soon.
 Standard error gets the failures that each shard tolerates, and its last backup.
     --json  print one JSON object instead of the table
-)",
-     .connects = true},
+)"},
     {.command = "init",
+     .forms = {{{.run = InitCluster,
+                 .words = 2,
+                 .options = "--tls --shards= --balancer= ",
+                 .takes_more = true}}},
      .summary = "Write the configurations, secrets and certificates of a new cluster.",
      .synopsis = "       kvorum-tool init <new directory> <host>... [--tls] [--shards NUMBER]\n"
                  "                   [--balancer HOST]\n",
@@ -65,10 +78,15 @@ With host:port, it uses that port and the next three. Nothing is overwritten.
     --balancer HOST  the load balancer, for the certificates and the clients' URL
 )"},
     {.command = "reset",
+     .forms = {{{ResetNode, kFiles, 1, "--yes "}}},
      .summary = "Let a stopped node give up its own cluster, if it was never used.",
      .synopsis = "       kvorum-tool reset <data directory> [--yes]\n",
      .details = "It fails if a client has ever written to the node, or if it has had a peer.\n"},
     {.command = "member",
+     .forms = {{{AddMember, kCluster, 2, "--shard= --learner --files= --yes --timeout= ", "add"},
+                {ReplaceMember, kCluster, 3,
+                 "--shard= --learner --files= --yes --timeout= ", "replace"},
+                {RemoveMember, kCluster, 2, "--yes --timeout= ", "remove"}}},
      .summary = "Add, replace or remove a node.",
      .synopsis = R"(       kvorum-tool member add <host> [--shard SHARD] [--learner]
        kvorum-tool member replace <node id> <host> [--yes]
@@ -80,9 +98,15 @@ With host:port, it uses that port and the next three. Nothing is overwritten.
     --files DIR        the directory of init, to write the new node's files there
     --yes              do not ask before a removal
     --timeout SECONDS  give up then; a later run goes on
-)",
-     .connects = true},
+)"},
     {.command = "split",
+     .forms =
+         {{{.run = SplitShard,
+            .target = kCluster,
+            .words = 2,
+            .options =
+                "--shard= --keys= --slots= --empty --dry-run --force --files= --yes --timeout= ",
+            .takes_more = true}}},
      .summary = "Move a part of a shard's slots to a new shard on these hosts.",
      .synopsis =
          R"(       kvorum-tool split <host>... [--shard SHARD] [--keys PERCENT | --slots FIRST-LAST]
@@ -98,9 +122,9 @@ plan, and asks for confirmation. A learner's id can stand for a host.
     --force             split although recent requests would break
     --files DIR         the directory of init, to write the new nodes' files there
     --timeout SECONDS   give up then; a later run goes on
-)",
-     .connects = true},
+)"},
     {.command = "rebalance",
+     .forms = {{{Rebalance, kCluster, 1, "--by= --drain= --retire --dry-run --force --timeout= "}}},
      .summary = "Move slots until the shards are even, or until one of them is empty.",
      .synopsis = R"(       kvorum-tool rebalance [host:port] [--by bytes|keys|slots] [--dry-run]
                    [--drain SHARD [--retire]] [--force]
@@ -112,32 +136,34 @@ plan, and asks for confirmation. A learner's id can stand for a host.
     --dry-run          only show the plan
     --force            move although a shard may evict keys, or the shards differ
     --timeout SECONDS  give up then; a later run goes on
-)",
-     .connects = true},
+)"},
     {.command = "upgrade",
+     .forms = {{{HoldUpgrade, kCluster, 1, "--yes --timeout= ", "hold"},
+                {FinalizeUpgrade, kCluster, 1, "--yes --timeout= ", "finalize"}}},
      .summary = "Keep a rollback possible during an upgrade, or end that.",
      .synopsis = R"(       kvorum-tool upgrade hold [host:port]
        kvorum-tool upgrade finalize [host:port] [--yes] [--timeout SECONDS]
 )",
      .details = R"(hold keeps the feature level from rising. It needs one node of release 0.5.0 or
 newer in each shard. finalize needs all nodes on the same release.
-)",
-     .connects = true},
+)"},
     {.command = "reload-secrets",
+     .forms = {{{ReloadSecrets, kCluster}}},
      .summary = "Make every node read cluster-secret-file and requirepass-file again.",
      .synopsis = "       kvorum-tool reload-secrets [host:port]\n",
-     .details = "If any file is empty or unreadable, no node changes anything.\n",
-     .connects = true},
+     .details = "If any file is empty or unreadable, no node changes anything.\n"},
     {.command = "undo-flush",
+     .forms = {{{UndoFlush, kCluster, 1, "--since= --dry-run --yes "}}},
      .summary = "Bring back the keys that the last FLUSHALL or FLUSHDB has deleted.",
      .synopsis = "       kvorum-tool undo-flush [host:port] [--since TIME] [--dry-run] [--yes]\n",
      .details = R"(Covers all shards, and keeps keys that exist. It needs a node's memory, and room
 for a snapshot and a log of each flushed shard in TMPDIR.
     --since TIME  undo all flushes from that time on
     --dry-run     list the keys that would be restored or skipped
-)",
-     .connects = true},
+)"},
     {.command = "backup",
+     .forms = {{{TakeBackup, kCluster, 2,
+                 "--rate= --all-shards --all-groups --recent-log --no-report "}}},
      .summary = "Copy a snapshot of one shard or of all shards, and verify it.",
      .synopsis = "       kvorum-tool backup <host:port[,host:port...]> <file> [--rate BYTES]\n"
                  "       kvorum-tool backup <host:port[,host:port...]> <directory> --all-shards\n"
@@ -145,26 +171,47 @@ for a snapshot and a log of each flushed shard in TMPDIR.
      .details = R"(Prefers a follower of the first node that answers. The file - is standard output.
     --all-shards  back up every shard at one moment, from its leader
     --recent-log  save that node's log since its last snapshot, as an archive
+    --no-report   the nodes count this backup only when they get RAFT BACKUP DONE
     --rate BYTES  the limit per second; 64mb by default
-)",
-     .connects = true},
+)"},
     {.command = "verify",
+     .forms = {{{VerifySource, kFiles, 1, "--history= "}}},
      .summary = "Check that a backup, or every file of an archive, can be restored.",
      .synopsis = "       kvorum-tool verify <source> [--history NAME]\n",
      .details = R"(The exit code is 1 if a file is damaged, or if an archive has a gap.
     --history NAME  only this cluster or shard of an archive
 )"},
     {.command = "restore",
+     .forms =
+         {{{.run = RestoreKeys,
+            .target = kNode,
+            .options = "--to= --match= --slots= --index= --before= --skip= --history= --replace "
+                       "--db= --dry-run ",
+            .chosen_by = "--to"},
+           {.run = RestoreByConfig,
+            .options =
+                "--config= --dir= --layout= --maxmemory= --new-members --cluster-id= --yes "
+                "--index= --before= --skip= --history= --allow-idle --hold-expiry --reset-users ",
+            .chosen_by = "--config"},
+           {.run = RestoreNewNode,
+            .words = 3,
+            .options = "--members= --cluster-id= --shard= --group= --slots= --maxmemory= --index= "
+                       "--before= --skip= --history= --allow-idle --hold-expiry --reset-users ",
+            .check = CheckNewNode}}},
      .summary = "Create the data directory of a new cluster, or copy keys into a running one.",
      .synopsis = R"(       kvorum-tool restore <source> --config FILE [MOMENT] [SKIP] [--yes]
-                   [--dir DIR] [--new-members] [--allow-idle] [--hold-expiry] [--reset-users]
+                   [--layout backup|present|config] [--maxmemory BYTES] [--dir DIR]
+                   [--new-members] [--allow-idle] [--hold-expiry] [--reset-users]
        kvorum-tool restore <source> <new directory> <node id> [MOMENT] [SKIP]
-                   [--members ID,ID... --cluster-id NUMBER] [--shard SHARD]
-                   [--hold-expiry] [--reset-users]
-       kvorum-tool restore <source> --to <host:port>
+                   [--members ID,ID... --cluster-id NUMBER] [--shard SHARD] [--slots RANGES]
+                   [--maxmemory BYTES] [--allow-idle] [--hold-expiry] [--reset-users]
+       kvorum-tool restore <source> --to <host:port> [--slots RANGES]
                    [--match PATTERN] [--db NUMBER] [MOMENT] [SKIP] [--replace] [--dry-run]
 )",
      .details = R"(Run the first form on every machine, with that node's configuration.
+    --layout LAYOUT          the shards of the source (backup, the default), of the nodes'
+                             data (present) or of their files (config)
+    --maxmemory BYTES        set maxmemory, for shards that get more data than before
     --dir DIR                the data directory, if the file names none
     --new-members            take the members from the file, not from the backup
     --allow-idle             accept a shard whose archive ends before the time of --before
@@ -173,17 +220,19 @@ for a snapshot and a log of each flushed shard in TMPDIR.
 The second form creates a single node, which other nodes can join.
     --members, --cluster-id  create each member from the same source instead
     --shard SHARD            the shard that the node is for, as in RAFT SHARDS
+    --slots RANGES           that shard's present slots; 0-16383 alone takes all shards
     --hold-expiry            let no key expire until RAFT RESUME-EXPIRY
     --reset-users            leave out the source's ACL users
 The third form writes the source's keys to a running cluster.
     --match PATTERN          only keys that match this glob pattern
+    --slots RANGES           only keys in these slots, such as 0-4095,8192-12287
     --db NUMBER              only keys of this database
     --replace                overwrite keys that exist
     --dry-run                list the keys that would be restored or skipped
 )",
-     .reads_source = true,
-     .connects = true},
+     .reads_source = true},
     {.command = "export",
+     .forms = {{{ExportRdb, kFiles, 2, "--match= --index= --before= --skip= --history= --for= "}}},
      .summary = "Write the data of a source as an RDB file for Redis or Valkey.",
      .synopsis = R"(       kvorum-tool export <source> <RDB file>
                    [--match PATTERN] [MOMENT] [SKIP] [--for redis|valkey]
@@ -193,6 +242,9 @@ The third form writes the source's keys to a running cluster.
 )",
      .reads_source = true},
     {.command = "migrate",
+     .forms = {{{Migrate, kNode, 2,
+                 "--yes --force --compare= --from-tls --from-cacert= --from-cert= --from-key= "
+                 "--from-sni= --from-tls-verify= --from-user= "}}},
      .summary = "Move the data of a running Redis or Valkey into an empty cluster.",
      .synopsis =
          R"(       kvorum-tool migrate <Redis host:port> <host:port> [--yes] [--compare KEYS]
@@ -206,9 +258,9 @@ For a Redis Cluster, name any of its nodes.
     --yes           do not ask before the cutover
     --compare KEYS  compare so many values in each database, or all; 100000 by default
     --force         cut over although a shard is above its maxmemory
-)",
-     .connects = true},
+)"},
     {.command = "log",
+     .forms = {{{ListCommands, kFiles, 1, "--match= --index= --history= "}}},
      .summary = "List the commands in a Raft log, with their positions and times.",
      .synopsis = R"(       kvorum-tool log <archive or data directory>
                    [--match TEXT | --index POSITION] [--history NAME]
@@ -218,6 +270,12 @@ For a Redis Cluster, name any of its nodes.
     --history NAME    select one of several clusters in an archive
 )"},
     {.command = "wal",
+     .forms = {{{.run = PrintWal,
+                 .target = kRawFiles,
+                 .options = "--from= --limit= ",
+                 .action = "dump",
+                 .check = CheckWalDump},
+                {CheckWal, kRawFiles, 1, "", "verify"}}},
      .summary = "Verify or print the write-ahead log of a stopped node.",
      .synopsis = R"(       kvorum-tool wal dump <dir> [--from INDEX] [--limit LINES]
        kvorum-tool wal verify <dir>
@@ -227,10 +285,16 @@ dump prints one line per record. verify checks what a start of the node would
 check, and prints the last index and term.
 )"},
     {.command = "snapshot",
+     .forms = {{{DescribeSnapshots, kRawFiles, 1, "", "info"}}},
      .summary = "Verify snapshot files, and print their index, members and size.",
      .synopsis = "       kvorum-tool snapshot info <file or dir>\n",
      .details = "A backup is such a file, too. Nothing is changed.\n"},
     {.command = "call",
+     .forms = {{{.run = CallNode,
+                 .target = kCluster,
+                 .words = 2,
+                 .options = "--follow --all-shards ",
+                 .takes_more = true}}},
      .summary = "Send one command to a node.",
      .synopsis =
          R"(       kvorum-tool call [--tls] [--cacert FILE] [--cert FILE --key FILE] [--sni NAME]
@@ -239,9 +303,9 @@ check, and prints the last index and term.
      .details = "Prints one value per line. It follows MOVED only with --follow. Without an "
                 "address, it asks\n"
                 "the first node of --cluster that answers. With --all-shards, it asks each shard's "
-                "leader.\n",
-     .connects = true},
+                "leader.\n"},
     {.command = "alive",
+     .forms = {},
      .summary = "Check that the kvorum-server in this container is running.",
      .synopsis = "       kvorum-tool alive\n",
      .details = "A liveness probe that needs no port and no password.\n"},
@@ -255,9 +319,9 @@ std::string WithUsagePrefix(std::string text) {
 std::string Overview() {
   constexpr size_t kNameColumns = 16;
   std::string text;
-  for (const ToolHelp& help : kToolHelp) text += help.synopsis;
+  for (const ToolCommand& help : kToolCommands) text += help.synopsis;
   text += "       kvorum-tool --version\n\n";
-  for (const ToolHelp& help : kToolHelp) {
+  for (const ToolCommand& help : kToolCommands) {
     text.append("    ").append(help.command).append(kNameColumns - help.command.size(), ' ');
     text.append(help.summary).append("\n");
   }
@@ -267,13 +331,27 @@ std::string Overview() {
 
 }  // namespace
 
+const CommandForm* FindForm(std::span<const std::string> line) {
+  if (line.empty()) return nullptr;
+  const ToolCommand* const command =
+      std::ranges::find(kToolCommands, line[0], &ToolCommand::command);
+  if (command == std::end(kToolCommands)) return nullptr;
+  for (const CommandForm& form : command->forms) {
+    if (form.run != nullptr &&
+        (form.action.empty() || (line.size() > 1 && line[1] == form.action)) &&
+        (form.chosen_by.empty() || std::ranges::count(line, form.chosen_by) > 0))
+      return &form;
+  }
+  return nullptr;
+}
+
 std::string ToolUsage(std::string_view command) {
-  const ToolHelp* const help = std::ranges::find(kToolHelp, command, &ToolHelp::command);
-  if (help == std::end(kToolHelp)) return WithUsagePrefix(Overview());
+  const ToolCommand* const help = std::ranges::find(kToolCommands, command, &ToolCommand::command);
+  if (help == std::end(kToolCommands)) return WithUsagePrefix(Overview());
   std::string text(help->synopsis);
   text.append("\n").append(help->summary).append("\n").append(help->details);
   if (help->reads_source) text += kSourceHelp;
-  if (help->connects) text += kConnectionHelp;
+  if (help->Connects()) text += kConnectionHelp;
   return WithUsagePrefix(text.append(kExitHelp));
 }
 
