@@ -151,6 +151,7 @@ compat:         ##tests test client, queue and lock libraries, and the Helm char
 	@python3 tests/compat/with_newer_servers.py build/release/bin/kvorum-server
 	@python3 tests/compat/valkey_cli_test.py build/release/bin/kvorum-server
 	@python3 tests/compat/helm_test.py build/release/bin
+	@python3 tests/compat/offsite_backup_test.py build/release/bin
 
 redis-suite:    ##tests run Redis's test suite against Kvorum; downloads the distribution's source package
 	@scripts/install-packages build suite

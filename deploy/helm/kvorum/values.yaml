@@ -91,6 +91,12 @@ backup:
   user: ""
   # A Secret with that user's `password`. Empty: the Secret of the nodes.
   existingSecret: ""
+  restic:
+    # A Secret with restic's environment variables: RESTIC_REPOSITORY, RESTIC_PASSWORD and those of the
+    # storage, such as AWS_ACCESS_KEY_ID. Empty: the backups stay in the claim.
+    existingSecret: ""
+    # It needs restic and sh.
+    image: restic/restic:0.18.0
   # To verify the backup, the job needs memory for the largest value.
   resources:
     requests: {cpu: 100m, memory: 256Mi}
