@@ -24,12 +24,16 @@ class FillingShard {
     lab.plan.log_memory_bytes = kLogCacheBytes;
   }
 
-  // In a quarter of the runs, the nodes report only their limits, and have equal overheads.
+  // In a quarter of the runs, the nodes report only their limits, so they must use equal memory.
+  // Values from SET have no spare room that a restart would drop on one node.
   void BeginWithUnequalNodes() {
     const bool reports = !lab_.rng.OneIn(1, 4);
     if (!reports) {
       lab_.plan.old_level = store::kOverheadLevel - 1;
       lab_.plan.release = Release::kHeld;
+      lab_.plan.snapshot_log_bytes = 4 * kMiB << lab_.rng.Below(3);
+      sends_values_ = true;
+      command_ = "$3\r\nSET";
     }
     lab_.Begin();
     for (const NodeId id : lab_.world().Ids()) {
@@ -60,10 +64,10 @@ class FillingShard {
       const std::string key = "big" + std::to_string(++keys_);
       const std::string size = std::to_string(size_);
       std::string reply =
-          sends_values_ ? Ask("*3\r\n$6\r\nAPPEND\r\n$" + std::to_string(key.size()) + "\r\n" +
+          sends_values_ ? Ask("*3\r\n" + command_ + "\r\n$" + std::to_string(key.size()) + "\r\n" +
                               key + "\r\n$" + size + "\r\n" + std::string(size_, 'x'))
                         : Ask("SETRANGE " + key + " " + size + " x");
-      if (!reply.starts_with(':')) return reply;
+      if (!reply.starts_with(':') && reply != "+OK\r\n") return reply;
     }
     return "";
   }
@@ -120,6 +124,7 @@ class FillingShard {
 
   Lab& lab_;
   bool sends_values_;  // or else small entries make large values
+  std::string command_ = "$6\r\nAPPEND";
   uint64_t keys_ = 0;
   uint64_t size_ = 60'000;
 };
@@ -149,8 +154,7 @@ void WritesAreRefusedInTime(Lab& lab) {  // 281
   for (int i = 0; i < 3; ++i) {
     const std::string error = shard.Write(40 * kMiB);
     lab.Expect(error.starts_with("-OOM"), "OOM, not " + error);
-    // A restart packs a node's values more tightly, which the leader learns only from reports.
-    if (i == 0 || lab.plan.release != Release::kHeld) shard.ExpectFullest(75);
+    shard.ExpectFullest(75);
     shard.Disturb();
   }
   shard.ExpectNoKill();
