@@ -96,7 +96,7 @@ Status ClusterClient::TryGiven(const Endpoint& endpoint, std::chrono::seconds ti
   const bool is_first = kind_ == Kind::kUnknown;
   Result<Checked> entered = Enter(endpoint, timeout);
   const std::string ip = entered.ok() ? entered.value().client->there() : "";
-  const Status status = entered.ok() ? use(entered.value().client) : entered.status();
+  Status status = entered.ok() ? use(entered.value().client) : entered.status();
   if (status.ok()) {
     seed_ = endpoint;
     seed_ip_ = ip;

@@ -74,7 +74,7 @@ class ClusterClient {
     std::string address;
     std::string server_name{};  // for TLS, if `address` stands for that host
   };
-  // What a node that lacks RAFT IDENTITY tells, as far as the user may ask.
+  // The replies of a node that lacks RAFT IDENTITY, as far as the user may ask.
   struct Facts {
     bool is_kvorum = true;
     bool has_leader = false;

@@ -19,7 +19,7 @@ class DataDirectory {
   // Fails while a node runs there.
   Result<std::unique_ptr<disk::Lock>> Lock();
   [[nodiscard]] bool HasState() const;
-  // What earlier restores have moved aside, the newest first.
+  // The folders that restores have moved aside, the newest first.
   [[nodiscard]] std::vector<std::filesystem::path> ReplacedStates() const;
   // Whether peers in that cluster know this directory.
   [[nodiscard]] bool HasRunIn(uint64_t cluster_id);

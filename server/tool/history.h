@@ -24,7 +24,7 @@ Result<std::unique_ptr<store::Machine>> LoadState(const RestoreSource& source);
 Status DemandNoClientWrites(const std::string& dir);
 // Of a stopped node. Empty if its directory cannot be read.
 raft::Configuration LastMembersIn(const std::string& dir);
-// What a stopped node knew of the shards. It loads no key, and executes no command of a client.
+// The shards as a stopped node knew them. It loads no key, and executes no command of a client.
 Result<store::GroupState> LastShardsIn(const std::string& dir);
 // The lines that `kvorum-tool log` prints for one command, without position and time.
 Result<std::vector<std::string>> StepsAt(const std::string& archive, Index index, uint64_t number);

@@ -41,8 +41,8 @@ Status MigrationEnd::FindRedisMasters() {
 Status MigrationEnd::FindKvorumLeaders() {
   std::vector<ShardRow> shards;
   Status status = AskAnyNode([&shards](const Connection& client) {
-    auto rows = AskForShards(*client);
-    if (rows.ok()) shards = std::move(rows).value();
+    const auto rows = AskForShards(*client);
+    if (rows.ok()) shards = rows.value();
     return MayPass(rows.status()) ? rows.status() : Status::Ok();
   });
   if (!status.ok() || shards.size() < 2) return status;

@@ -81,7 +81,7 @@ class KeyStream {
   bool wants_collection_ = false;  // the one whose parts are coming
 };
 
-// What the heads of all sources contribute.
+// The state that the heads of all sources contribute.
 struct Shared {
   store::FunctionLibraries functions;
   store::ExpiryHold hold;

@@ -221,7 +221,8 @@ class SlotMigration(unittest.TestCase):
 
     def test_the_commands_of_valkey_cli(self):
         cluster = self.start()
-        cluster.tell_leader(1, "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE\0", 0, 9, "NODE", cluster.ask(2, "CLUSTER", "MYID"))
+        target = cluster.ask(2, "CLUSTER", "MYID")
+        cluster.tell_leader(1, "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE\0", 0, 9, "NODE", target)
         self.assertEqual(cluster.await_job(1)["state"], "success")
         self.refuses("kvorum-tool rebalance", 1, "CLUSTER", "SETSLOT", 10, "STABLE")
         self.refuses("kvorum-tool member remove", 1, "CLUSTER", "FORGET", "name")

@@ -93,7 +93,7 @@ class ToolConnections(unittest.TestCase):
         self.tool("reload-secrets", address)
         self.tool("upgrade", "hold", address)
         self.assertIn("1 keys", self.tool("backup", address, Path(given.folder, "all"), "--all-shards"))
-        self.assertEqual([(cluster.ask(1, "DBSIZE"), cluster.info(1)["upgrade_hold"] != 0) for cluster in (given, twin)],
+        self.assertEqual([(one.ask(1, "DBSIZE"), one.info(1)["upgrade_hold"] != 0) for one in (given, twin)],
                          [(1, True), (0, False)])
 
     def test_a_mapped_node_is_not_taken_for_its_twin(self):

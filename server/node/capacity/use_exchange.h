@@ -17,7 +17,7 @@
 
 namespace kvorum::server {
 
-// What another node has last said about its memory.
+// Another node's last report of its memory.
 struct PeerMemory {
   uint64_t limit = 0;          // 0: not known
   uint64_t overhead = 0;       // see MemoryOverhead

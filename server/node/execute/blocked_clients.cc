@@ -63,7 +63,7 @@ void BlockedClients::Begin(Session& session, const Request& request, const store
   command.ticket = ++last_ticket_;
   by_ticket_[command.ticket] = &session;
   for (const store::WatchedKey& key : command.keys) by_key_[key][command.ticket] = &session;
-  // It may have waited in another shard, until its slot moved.
+  // The command may have waited in another shard, until its slot moved.
   if (session.wait.sequence == request.sequence && session.wait.deadline != 0) {
     SetDeadline(command, session.wait.deadline);
   } else if (patience_ms != 0) {
