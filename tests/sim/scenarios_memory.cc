@@ -61,12 +61,7 @@ class FillingShard {
   std::string Write(uint64_t bytes) {
     for (uint64_t written = 0; written < bytes && !lab_.failed(); written += size_) {
       if (lab_.rng.OneIn(1, 200)) size_ = 16'000 + lab_.rng.Below(100'000);
-      const std::string key = "big" + std::to_string(++keys_);
-      const std::string size = std::to_string(size_);
-      std::string reply =
-          sends_values_ ? Ask("*3\r\n" + command_ + "\r\n$" + std::to_string(key.size()) + "\r\n" +
-                              key + "\r\n$" + size + "\r\n" + std::string(size_, 'x'))
-                        : Ask("SETRANGE " + key + " " + size + " x");
+      std::string reply = Ask(NextWrite());
       if (!reply.starts_with(':') && reply != "+OK\r\n") return reply;
     }
     return "";
@@ -106,6 +101,13 @@ class FillingShard {
   }
 
  private:
+  std::string NextWrite() {
+    const std::string key = "big" + std::to_string(++keys_);
+    const std::string size = std::to_string(size_);
+    if (!sends_values_) return "SETRANGE " + key + " " + size + " x";
+    return "*3\r\n" + command_ + "\r\n$" + std::to_string(key.size()) + "\r\n" + key + "\r\n$" +
+           size + "\r\n" + std::string(size_, 'x');
+  }
   [[nodiscard]] uint64_t FullLogBytes() const { return sends_values_ ? kLogCacheBytes : 0; }
   [[nodiscard]] std::string Sizes() const {
     std::string text;
