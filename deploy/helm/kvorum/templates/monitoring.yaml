@@ -24,7 +24,7 @@ spec:
 {{- range $group := $rules.groups }}
 {{- range $rule := $group.rules }}
 {{- $expr := regexReplaceAll `\b(kvorum_\w+)\{` $rule.expr (printf "${1}{%s," $matcher) }}
-{{- $expr = regexReplaceAll `\b(kvorum_\w+)([^\w{]|$)` $expr (printf "${1}{%s}${2}" $matcher) }}
+{{- $expr = regexReplaceAll `\b((?:kvorum|process)_\w+)([^\w{]|$)` $expr (printf "${1}{%s}${2}" $matcher) }}
 {{- $_ := set $rule "expr" (replace `,job="kvorum"` "" $expr | replace `job="kvorum"` $matcher) }}
 {{- if dig "labels" "job" "" $rule }}{{ $_ := set $rule.labels "job" $job }}{{ end }}
 {{- end }}
