@@ -21,17 +21,24 @@ namespace {
 
 using PieceKind = PieceWriter::Kind;
 
+constexpr std::chrono::seconds kNodePatience{3};
 constexpr const char* kResharded =
     "the source's masters have other slots than before: start again when no resharding runs";
+
+// Sends one subcommand of CLUSTER on a new connection.
+Result<std::string> AskClusterCommand(const Config& config, const NodeAddress& node,
+                                      const char* subcommand, BlockingClient& client) {
+  if (Status status = EnterSource(config, node.host, node.port, client); !status.ok())
+    return status;
+  const std::string argv[] = {"CLUSTER", subcommand};
+  return client.Call(argv);
+}
 
 Result<RedisCluster> AskRedisNode(const Config& config, const std::string& address) {
   const std::optional<NodeAddress> node = ParseAddress(NodeId(), address);
   if (!node) return Status(StatusCode::kInvalid, "this is no address");
-  BlockingClient client(std::chrono::seconds(3));
-  if (Status status = EnterSource(config, node->host, node->port, client); !status.ok())
-    return status;
-  const std::string argv[] = {"CLUSTER", "SLOTS"};
-  const Result<std::string> reply = client.Call(argv);
+  BlockingClient client(kNodePatience);
+  const Result<std::string> reply = AskClusterCommand(config, *node, "SLOTS", client);
   auto cluster = reply.ok() ? RedisCluster::Parse(reply.value(), node->host) : reply.status();
   if (!cluster.ok()) return cluster;
   for (const std::string& named : cluster.value().nodes) {
@@ -46,10 +53,8 @@ Result<RedisCluster> AskRedisNode(const Config& config, const std::string& addre
 // kIo: the master has not answered.
 Status CheckForOpenSlots(const Config& config, const std::string& address) {
   const NodeAddress node = ParseAddress(NodeId(), address).value_or(NodeAddress());
-  BlockingClient client(std::chrono::seconds(3));
-  const Status entered = EnterSource(config, node.host, node.port, client);
-  const std::string argv[] = {"CLUSTER", "NODES"};
-  const Result<std::string> reply = entered.ok() ? client.Call(argv) : entered;
+  BlockingClient client(kNodePatience);
+  const Result<std::string> reply = AskClusterCommand(config, node, "NODES", client);
   if (!reply.ok()) return {StatusCode::kIo, reply.status().message()};
   const resp::ReplyView nodes(reply.value());
   if (nodes.IsError()) {
