@@ -16,6 +16,7 @@
 
 #include "base/ids.h"
 #include "base/slots.h"
+#include "server/config/machine_memory.h"
 #include "server/tls/settings.h"
 #include "store/keyspace/feature.h"
 #include "store/keyspace/settings.h"
@@ -245,8 +246,7 @@ inline uint32_t ElectionTimeoutMostMs(const Config& config) {
 // maxmemory-clients in bytes, by default a quarter of the machine's memory. 0: no limit.
 inline uint64_t ClientMemoryLimit(const Config& config, uint64_t maxmemory) {
   if (!config.maxmemory_clients) return config.machine_memory / 4;
-  const int64_t set = *config.maxmemory_clients;
-  return set >= 0 ? static_cast<uint64_t>(set) : maxmemory / 100 * static_cast<uint64_t>(-set);
+  return BytesOrPercentOf(*config.maxmemory_clients, maxmemory);
 }
 
 }  // namespace kvorum::server

@@ -11,6 +11,11 @@ namespace kvorum::server {
 // and /sys.
 uint64_t MachineMemory(const std::string& root = "");
 
+// A directive's value in bytes. A negative one is minus a percentage of `whole`.
+inline uint64_t BytesOrPercentOf(int64_t value, uint64_t whole) {
+  return value >= 0 ? static_cast<uint64_t>(value) : whole / 100 * static_cast<uint64_t>(-value);
+}
+
 // How far the load of a snapshot has come.
 struct LoadProgress {
   uint64_t memory_bytes = 0;  // of the keys so far

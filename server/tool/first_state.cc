@@ -64,7 +64,9 @@ Result<std::optional<disk::MadeState>> FirstState::Make(const RestoreTarget& tar
                   path + " may grow: give each member the same --index or --before");
   Result<RestoreSource> source = RestoreSource();
   if (target.slots) {
-    source = Merge(target);
+    const Result<NodeId> highest_node = Merge(target);
+    if (!highest_node.ok()) return highest_node.status();
+    source.value().highest_node = highest_node.value();
   } else if (changes || folder.ok()) {
     auto state = LoadState(path, point);
     if (!state.ok()) return state.status();
@@ -113,8 +115,9 @@ Result<RestoreSource> FirstState::CopySlots(const SavedShard& shard, const SlotS
   return SourceOfBackup(files_, disk::JoinPath(folder, disk::SnapshotName(meta)));
 }
 
-// Loading the result checks each value, and tells its size.
-Result<RestoreSource> FirstState::Merge(const RestoreTarget& target) {
+// Loads the result into machine_, which checks each value and tells its size. Returns the highest
+// node id of the sources.
+Result<NodeId> FirstState::Merge(const RestoreTarget& target) {
   const bool is_archive = !recipe_.parts.front().history.empty();
   if (!is_archive && (recipe_.point.moment.IsGiven() || !recipe_.point.skips.empty()))
     return Status(StatusCode::kInvalid,
@@ -123,7 +126,7 @@ Result<RestoreSource> FirstState::Merge(const RestoreTarget& target) {
   std::vector<RestoreSource> sources;
   for (const SavedShard& shard : recipe_.parts) {
     auto source = is_archive ? CopySlots(shard, *target.slots) : SourceOfBackup(files_, shard.path);
-    if (!source.ok()) return source;
+    if (!source.ok()) return source.status();
     sources.push_back(std::move(source).value());
   }
   Result<RestoreSource> merged = MergeSlots(sources, *target.slots, recipe_.maxmemory);
@@ -132,13 +135,13 @@ Result<RestoreSource> FirstState::Merge(const RestoreTarget& target) {
   machine_ = std::move(state).value();
   // A lost shard takes the present settings of the others.
   const Status fits = target.place ? CheckMaxmemory() : Status::Ok();
-  return fits.ok() ? merged : fits;
+  if (!fits.ok()) return fits;
+  return merged.value().highest_node;
 }
 
 Status FirstState::CheckMaxmemory() const {
-  const int64_t set = machine_->settings().Get(store::Setting::kMaxmemory);
   const uint64_t most =
-      set >= 0 ? static_cast<uint64_t>(set) : MachineMemory() / 100 * static_cast<uint64_t>(-set);
+      BytesOrPercentOf(machine_->settings().Get(store::Setting::kMaxmemory), MachineMemory());
   const uint64_t data = machine_->MemoryBytes();
   if (most == 0 || data <= most) return Status::Ok();
   const std::string text = "this shard's data has " + std::to_string(data) +

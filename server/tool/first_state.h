@@ -41,7 +41,7 @@ class FirstState {
 
  private:
   [[nodiscard]] NodeId HighestNode() const;
-  Result<RestoreSource> Merge(const RestoreTarget& target);
+  Result<NodeId> Merge(const RestoreTarget& target);
   Result<RestoreSource> CopySlots(const SavedShard& shard, const SlotSet& slots);
   Status CheckMaxmemory() const;
   Result<RestoreSource> Change(bool holds, NodeId highest_node);

@@ -30,8 +30,7 @@ const char* Room::Refusal(const store::CommandRow& row, store::Argv argv) const 
 
 uint64_t Room::Limit() const {
   const int64_t set = around_.machine().settings().Get(store::Setting::kMaxmemory);
-  if (set >= 0) return static_cast<uint64_t>(set);
-  return uses_.SmallestMemory() / 100 * static_cast<uint64_t>(-set);
+  return BytesOrPercentOf(set, set < 0 ? uses_.SmallestMemory() : 0);
 }
 
 uint64_t Room::ClientsLimit(uint64_t free) const {
