@@ -50,7 +50,7 @@ struct Node::PeerHandlers {
     if (own_group) parts.uses.OnKeyUses(from, uses);
   }
   void operator()(const MemoryOverhead& overhead) {
-    if (own_group) parts.uses.OnOverhead(from, overhead);
+    if (own_group) parts.uses.OnOverhead(from, overhead, parts.room.guard().LogCacheBytes());
   }
   void operator()(SilentNodes& report) {
     if (own_group) parts.liveness.OnReport(from, std::move(report));

@@ -73,7 +73,7 @@ void MemoryGuard::NoteLasting(uint64_t overhead) {
   if (resident_ == 0) return lasting_overhead_.reset();
   least_lately_[1] =
       std::min(least_lately_[1], Without(overhead, around_.member().core().log().bytes()));
-  lasting_overhead_ = Without(std::ranges::min(least_lately_) + peers_.LogCacheBytes() + data_,
+  lasting_overhead_ = Without(std::ranges::min(least_lately_) + LogCacheBytes() + data_,
                               around_.machine().DataBytes());
 }
 
@@ -82,7 +82,7 @@ void MemoryGuard::FindTightest(uint64_t overhead) {
   tightest_ = {};
   cache_capacity_ = store::kNoLimit;
   if (resident_ == 0) return;
-  const uint64_t log_cache = peers_.LogCacheBytes();
+  const uint64_t log_cache = LogCacheBytes();
   Consider(
       around_.config().node_id, limit(),
       around_.member().core().IsLeader() ? overhead : std::ranges::min(least_lately_) + log_cache);
@@ -118,6 +118,11 @@ void MemoryGuard::FollowLimit() {
                                                  std::to_string(present >> 20) + " MiB");
   }
   around_.config().machine_memory = present;
+}
+
+uint64_t MemoryGuard::LogCacheBytes() const {
+  return std::min<uint64_t>(around_.member().core().log().bytes(),
+                            around_.config().log_memory_bytes);
 }
 
 uint64_t MemoryGuard::SafeGrowth(uint64_t data) const {

@@ -41,6 +41,8 @@ class MemoryGuard {
   [[nodiscard]] uint64_t cache_capacity() const { return cache_capacity_; }
   // How much this process may grow from its present size, whatever that consists of.
   [[nodiscard]] uint64_t SafeGrowth(uint64_t data) const;
+  // The Raft log in this node's memory, without a backlog. It grows alike on all members.
+  [[nodiscard]] uint64_t LogCacheBytes() const;
   // For MemoryOverhead.
   [[nodiscard]] std::optional<uint64_t> lasting_overhead() const { return lasting_overhead_; }
   // Memory that could be given back must not wait.

@@ -36,16 +36,11 @@ void UseExchange::OnKeyUses(NodeId from, const KeyUses& usage) {
   around_.machine().NoteUses(usage.keys);
 }
 
-void UseExchange::OnOverhead(NodeId from, const MemoryOverhead& overhead) {
+void UseExchange::OnOverhead(NodeId from, const MemoryOverhead& overhead, uint64_t own_log_cache) {
   PeerMemory& memory = memory_[from];
   memory.overhead = std::min(overhead.bytes, memory.limit);
-  memory.own_log_cache = LogCacheBytes();
+  memory.own_log_cache = own_log_cache;
   memory.overhead_holds_until = around_.now().boot_us + kReportHoldsUs;
-}
-
-uint64_t UseExchange::LogCacheBytes() const {
-  return std::min<uint64_t>(around_.member().core().log().bytes(),
-                            around_.config().log_memory_bytes);
 }
 
 bool UseExchange::Counts(const PeerMemory& voter) const {

@@ -21,7 +21,7 @@ namespace kvorum::server {
 struct PeerMemory {
   uint64_t limit = 0;          // 0: not known
   uint64_t overhead = 0;       // see MemoryOverhead
-  uint64_t own_log_cache = 0;  // UseExchange::LogCacheBytes when `overhead` came
+  uint64_t own_log_cache = 0;  // MemoryGuard::LogCacheBytes when `overhead` came
   Micros overhead_holds_until = 0;
   Micros limit_holds_until = 0;
 };
@@ -36,7 +36,7 @@ class UseExchange {
   // caught up tells nothing about its memory, because the data may not fit.
   void TellIfDue(bool caught_up, std::optional<uint64_t> overhead);
   void OnKeyUses(NodeId from, const KeyUses& usage);
-  void OnOverhead(NodeId from, const MemoryOverhead& overhead);
+  void OnOverhead(NodeId from, const MemoryOverhead& overhead, uint64_t own_log_cache);
 
   // Visits the other voters whose limit is known. A silent one counts too, so that it can return
   // after a restart, unless the data has outgrown its limit already.
@@ -51,8 +51,6 @@ class UseExchange {
   // The smallest memory of this machine and those of the voters, in bytes. 0: this machine's is
   // unknown.
   [[nodiscard]] uint64_t SmallestMemory() const;
-  // The Raft log in this node's memory, without a backlog. It grows alike on all members.
-  [[nodiscard]] uint64_t LogCacheBytes() const;
 
  private:
   [[nodiscard]] bool Counts(const PeerMemory& voter) const;
