@@ -54,6 +54,7 @@ class Edited {
   void Begin(Database& database, const Record* record) {
     database_ = &database;
     record_ = const_cast<Record*>(record);
+    database.NoteUse(*record);
     database.BeginEdit(record_);
   }
 

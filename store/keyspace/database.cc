@@ -309,9 +309,7 @@ Expired Database::RemoveFirstExpired(size_t limit) {
     Record* const record = element_deadlines_.front().record;
     KeyObserver* const observer = std::exchange(observer_, nullptr);
     if (observer != nullptr) observer->FieldsExpire(number_, record->key(), limit);
-    const Use use = record->use();
     BeginEdit(record);
-    record->set_use(use);  // no client has used it
     observer_ = observer;
     const size_t removed = record->collection()->RemoveFirstExpired(limit);
     shared_.recent->Happened(number_, record->key(), events::kHexpired);
@@ -328,7 +326,6 @@ Expired Database::RemoveFirstExpired(size_t limit) {
 
 void Database::BeginEdit(Record* record) {
   if (observer_ != nullptr) observer_->KeyChanges(number_, record->key());
-  shared_.uses->Used(*record);
   shared_.snapshot->BeforeChange(*this, record);
   Uncount(*record);
   ForgetElementDeadline(record);

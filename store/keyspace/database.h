@@ -123,6 +123,8 @@ class Database {
   // --- Collections. Edited (store/command/call.h) calls both.
   // Call it before the content of `record` changes.
   void BeginEdit(Record* record);
+  // A client's command changes the record in place.
+  void NoteUse(const Record& record) const { shared_.uses->Used(record); }
   // Call it after the change. Counts the memory, and removes the record if it is empty. Returns
   // whether it did.
   bool EndEdit(Record* record);
