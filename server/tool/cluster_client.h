@@ -66,7 +66,7 @@ class ClusterClient {
   Result<Connection> Connect(const NamedNode& node, std::chrono::seconds timeout = kReplyTimeout);
   // Any node at a given address.
   Result<Connection> ConnectToAny(std::chrono::seconds timeout = kReplyTimeout);
-  // One attempt, on a new connection.
+  // Sends the command once, on a new connection.
   Result<std::vector<std::string>> Ask(const NamedNode& node, const Command& command);
 
  private:

@@ -95,7 +95,7 @@ backup:
     # A Secret with restic's environment variables: RESTIC_REPOSITORY, RESTIC_PASSWORD and those of the
     # storage, such as AWS_ACCESS_KEY_ID. Empty: the backups stay in the claim.
     existingSecret: ""
-    # It needs restic and sh.
+    # The image must contain restic and sh.
     image: restic/restic:0.18.0
   # To verify the backup, the job needs memory for the largest value.
   resources:

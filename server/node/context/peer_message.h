@@ -109,7 +109,7 @@ struct KeyUses {
   std::vector<uint64_t> keys;  // recently used ones, as store::KeyPlace
 };
 
-// What the sender's process needs for good, beyond store::Machine::DataBytes
+// The lasting memory use of the sender's process, beyond store::Machine::DataBytes
 // (server/node/capacity/memory_guard.h).
 struct MemoryOverhead {
   uint64_t bytes = 0;
