@@ -34,11 +34,12 @@ uint64_t Room::Limit() const {
 }
 
 uint64_t Room::ClientsLimit(uint64_t free) const {
-  constexpr uint64_t kLeastByDefault = uint64_t{32} << 20;
+  // Data may leave only a tenth of the machine's memory.
+  const uint64_t least = std::min(uint64_t{32} << 20, around_.config().machine_memory / 16);
   uint64_t bytes = ClientMemoryLimit(around_.config(), Limit());
   // The default must leave room for the log and for copies when the data has filled the machine.
   if (!around_.config().maxmemory_clients) {
-    bytes = std::min(bytes, std::max(free / 3, kLeastByDefault));
+    bytes = std::min(bytes, std::max(free / 3, least));
   }
   return bytes == 0 ? 0 : std::max<uint64_t>(bytes, kLeastClientMemoryBytes);
 }
