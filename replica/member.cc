@@ -102,8 +102,9 @@ void Member::EndTurn() {
 bool Member::WantsTurn() const {
   const bool backlog =
       !restoring() && !halted_ && !machine_.ReclaimsFirst() && log_reads_.NextToApply() != nullptr;
-  return backlog || machine_.keeps_house() || taker().WantsTurn() || divider_.WantsTurn() ||
-         (cut_.WantsTurn() && !restoring());
+  const std::optional<Micros> housekeep_at = machine_.HousekeepAt();
+  return backlog || (housekeep_at && *housekeep_at <= now_.boot_us) || taker().WantsTurn() ||
+         divider_.WantsTurn() || (cut_.WantsTurn() && !restoring());
 }
 
 Micros Member::NextWakeup() const {
@@ -112,6 +113,7 @@ Micros Member::NextWakeup() const {
   if (const std::optional<Micros> end = proposals_.Expiry()) {
     next = std::min(next, answer_clock_.WakeFor(*end));
   }
+  next = std::min(next, machine_.HousekeepAt().value_or(next));
   if (const std::optional<Micros> again = reads_.AskAgainAt()) next = std::min(next, *again);
   if (const std::optional<Micros> pulse = time_.PulseDueAt()) {
     next = std::min(next, std::max(*pulse, now_.boot_us + 1'000));

@@ -29,8 +29,10 @@ size_t Compactor::WasteBytes() const {
 }
 
 bool Compactor::Step(Databases databases, Micros now, bool is_tight, bool may_begin) {
+  const Micros elapsed = now - std::exchange(stepped_at_, now);
   if (phase_ == Phase::kIdle) return Look(now, is_tight, may_begin);
-  CompactionBudget budget(Visits(is_tight));
+  was_tight_ = is_tight;
+  CompactionBudget budget(Visits(elapsed));
   if (phase_ == Phase::kChoosing) Choose(budget);
   if (phase_ == Phase::kWalking) WalkOn(databases, budget);
   if (phase_ == Phase::kReopening) Reopen(now, budget);
@@ -75,14 +77,17 @@ void Compactor::MoveEverything() {
   for (SlabPool::Number slab = 0; slab < heap_.pool().end(); ++slab) heap_.Drain(slab);
 }
 
-// A step is short, so that clients hardly notice it. But slabs become empty only near the end of a
-// pass. So while the heap grows, the pass must end before clients have freed another share of the
-// blocks, and each step is as long as their last turn demands.
-size_t Compactor::Visits(bool is_tight) {
-  const bool grows = ResidentSlabs() > slabs_at_begin_ + slabs_at_begin_ / kTightShare;
-  if (!grows && !is_tight) return kCalmVisits;
+// A calm pass makes one visit for each microsecond, which takes about a tenth of a core. But slabs
+// become empty only near the end of a pass. So while the heap grows, the pass must end before
+// clients have freed another share of the blocks, and each step is as long as their last turn
+// demands.
+size_t Compactor::Visits(Micros elapsed) const {
   // A block costs about two visits, with its share of the moves and of the indexes.
-  return kHurriedVisits + 2 * kUsualShare * (heap_.frees() - seen_frees_);
+  const size_t for_frees = 2 * kUsualShare * (heap_.frees() - seen_frees_);
+  if (was_tight_) return kMostVisits + for_frees;
+  const auto for_time = static_cast<size_t>(std::clamp<Micros>(elapsed, kLeastVisits, kMostVisits));
+  const bool grows = ResidentSlabs() > slabs_at_begin_ + slabs_at_begin_ / kTightShare;
+  return grows ? for_time + for_frees : for_time;
 }
 
 void Compactor::Choose(CompactionBudget& budget) {

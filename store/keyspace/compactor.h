@@ -31,9 +31,11 @@ namespace kvorum::store {
 class Compactor {
  public:
   using Databases = std::span<const std::unique_ptr<Database>>;
-  // The least and the usual most visits of a step. See Visits.
-  static constexpr size_t kCalmVisits = 128;
-  static constexpr size_t kHurriedVisits = 2048;
+  // The visits of a step, apart from those that frees demand. See Visits.
+  static constexpr size_t kLeastVisits = 128;
+  static constexpr size_t kMostVisits = 2048;
+  // The time between the steps of a calm pass, unless something else begins a turn.
+  static constexpr Micros kRestUs = 1000;
 
   explicit Compactor(RecordHeap& heap) : heap_(heap) {}
 
@@ -44,6 +46,8 @@ class Compactor {
   void MoveEverything();
 
   [[nodiscard]] bool is_running() const { return phase_ != Phase::kIdle; }
+  // The next step may wait for kRestUs.
+  [[nodiscard]] bool is_calm() const { return is_running() && !was_tight_; }
   [[nodiscard]] size_t WasteBytes() const;
   // Since the last call.
   [[nodiscard]] uint64_t TakeMovedBytes() { return std::exchange(moved_bytes_, 0); }
@@ -62,7 +66,7 @@ class Compactor {
   [[nodiscard]] size_t ResidentSlabs() const { return heap_.pool().in_use() + heap_.pool().warm(); }
   bool Look(Micros now, bool is_tight, bool may_begin);
   void Begin();
-  [[nodiscard]] size_t Visits(bool is_tight);
+  [[nodiscard]] size_t Visits(Micros elapsed) const;
   void Choose(CompactionBudget& budget);
   void WalkOn(Databases databases, CompactionBudget& budget);
   // True: it is done with this database.
@@ -80,6 +84,7 @@ class Compactor {
   uint64_t seen_frees_ = 0;
   bool was_tight_ = false;
   bool has_waste_ = false;  // too much, at the last look
+  Micros stepped_at_ = 0;
   Micros pause_ = 0;
   Micros paused_until_ = 0;
   uint64_t moved_bytes_ = 0;

@@ -285,11 +285,23 @@ TEST_F(SparseHeap, APassHasShortStepsAndNeedsNoMemory) {
   const RecordHeap& heap = HeapOf(machine());
   const size_t before = ResidentBytes(heap);
   for (uint64_t moved = 0; machine().Housekeep(100); moved = Moved()) {
-    ASSERT_LT(Moved() - moved, Compactor::kCalmVisits * 256 + 3 * 3100);
+    ASSERT_LT(Moved() - moved, Compactor::kLeastVisits * 256 + 3 * 3100);
     ASSERT_LE(ResidentBytes(heap), before);
   }
   EXPECT_LT(ResidentBytes(heap), before / 2);
   EXPECT_LT(Moved(), machine().MemoryBytes());
+}
+
+TEST_F(SparseHeap, APassRestsBetweenItsStepsUnlessMemoryIsTight) {
+  Delete();
+  machine().TellTime(5'000'000);
+  while (!machine().compacts()) ASSERT_TRUE(machine().Housekeep(100));
+  EXPECT_EQ(machine().HousekeepAt(), 5'000'000 + Compactor::kRestUs);
+  machine().SetLocalLimits({.is_tight = true});
+  machine().Housekeep(100);
+  EXPECT_EQ(machine().HousekeepAt(), 5'000'000);
+  FinishHousekeeping(machine());
+  EXPECT_EQ(machine().HousekeepAt(), std::nullopt);
 }
 
 TEST_F(SparseHeap, WhatASnapshotHoldsIsReclaimedAfterIt) {
