@@ -6,6 +6,7 @@
 #include <csignal>
 #include <functional>
 #include <iostream>
+#include <sstream>
 #include <thread>
 
 #include "resp/format.h"
@@ -44,6 +45,19 @@ bool IsInterrupted() {
   return std::ranges::any_of(kInterrupts, [&](int one) { return sigismember(&pending, one) == 1; });
 }
 
+// An unknown version passes.
+Status CheckVersion(const std::string& text) {
+  std::pair<int, int> version;
+  char dot = 0;
+  std::istringstream in(text);
+  if (!(in >> version.first >> dot >> version.second) || version >= std::pair(6, 2))
+    return Status::Ok();
+  return {StatusCode::kInvalid,
+          "Redis " + text +
+              " cannot pause only its writes, which needs 6.2: follow the "
+              "manual steps of docs/migration.md, and stop the writers yourself"};
+}
+
 class Migration {
  public:
   Migration(const ToolArguments& arguments, NodeAddress from, uint64_t keys_to_compare)
@@ -59,6 +73,7 @@ class Migration {
     auto info = InfoOf(source_.any());
     if (!info.ok()) return info.status();
     from_cluster_ = info.value()["cluster_enabled"] == "1";
+    if (Status status = CheckVersion(info.value()["redis_version"]); !status.ok()) return status;
     if (Status status = CheckBothEnds(); !status.ok()) return status;
     WarnOfMissingFeatures(source_.At(source_.servers().front()), target_.any());
 

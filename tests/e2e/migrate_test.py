@@ -4,9 +4,11 @@
 
 Usage: migrate_test.py <kvorum-server> [unittest arguments]"""
 import os
+import socketserver
 import subprocess
 import sys
 import tempfile
+import threading
 import unittest
 from pathlib import Path
 
@@ -93,6 +95,18 @@ class Migrate(unittest.TestCase):
         with Redis("--cluster-enabled", "yes", "--cluster-port", free_port()) as shard:
             self.source = f"127.0.0.1:{shard.port}"
             self.assertIn("no master for slot 0", self.migrate(code=1))
+        self.assertEqual(self.client("SET", "writable", 1), "OK")
+
+    def test_a_redis_that_cannot_pause_only_writes_is_refused_before_the_copy(self):
+        class OldRedis(socketserver.BaseRequestHandler):
+            def handle(self):
+                while request := self.request.recv(4096):
+                    self.request.sendall(b"$22\r\nredis_version:6.0.20\r\n\r\n" * request.count(b"*"))
+        self.start()
+        with socketserver.TCPServer(("127.0.0.1", free_port()), OldRedis) as old:
+            threading.Thread(target=old.handle_request, daemon=True).start()
+            self.source = f"127.0.0.1:{old.server_address[1]}"
+            self.assertIn("needs 6.2", self.migrate(code=1))
         self.assertEqual(self.client("SET", "writable", 1), "OK")
 
     def test_the_script_takes_options_of_redis_cli_and_a_user_with_few_rights(self):
