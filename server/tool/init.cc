@@ -158,7 +158,7 @@ class NewCluster {
     std::string& env = files_["env"];
     env = "export KVORUMTOOL_FILES=" + ShellQuoted(std::filesystem::absolute(dir_)) +
           "\nexport KVORUMTOOL_CLUSTER=" + ShellQuoted(addresses) +
-          "\nexport REDISCLI_AUTH=\"$(cat \"$KVORUMTOOL_FILES/password\")\"\n";
+          "\nexport REDISCLI_AUTH=\"$(tr -d '\\r' <\"$KVORUMTOOL_FILES/password\")\"\n";
     env += tls_ ? "export KVORUMTOOL_CACERT=\"$KVORUMTOOL_FILES/ca.crt\"\n"
                   "export KVORUMTOOL_CERT=\"$KVORUMTOOL_FILES/client.crt\"\n"
                   "export KVORUMTOOL_KEY=\"$KVORUMTOOL_FILES/client.key\"\n"

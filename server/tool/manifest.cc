@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "disk/posix_files.h"
+#include "server/tool/plain_text.h"
 
 namespace kvorum::server {
 namespace {
@@ -46,7 +47,8 @@ Result<std::optional<Manifest>> ReadManifest(const std::string& path) {
   std::error_code ignored;
   if (!std::filesystem::is_regular_file(name, ignored)) return std::optional<Manifest>();
   disk::PosixFiles files("");
-  const Result<std::string> text = disk::ReadWhole(files, name);
+  Result<std::string> text = disk::ReadWhole(files, name);
+  if (text.ok()) text = PlainText(text.value(), name);
   if (!text.ok()) return text.status();
   std::istringstream lines(text.value());
   std::string line;

@@ -9,6 +9,7 @@
 #include "server/config/cluster_nodes.h"
 #include "server/config/config_change.h"
 #include "server/tls/issuer.h"
+#include "server/tool/plain_text.h"
 
 namespace kvorum::server {
 namespace {
@@ -140,6 +141,12 @@ Result<FileSet> ReadClusterFiles(const std::filesystem::path& dir) {
     } else if (is_needed || content.status().code() != StatusCode::kNotFound) {
       return content.status();
     }
+  }
+  for (const char* const name : {"balancer", "extra.conf"}) {
+    if (!set.contains(name)) continue;
+    Result<std::string> text = PlainText(set.at(name), dir / name);
+    if (!text.ok()) return text.status();
+    set.at(name) = std::move(text).value();
   }
   return set;
 }
