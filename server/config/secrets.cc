@@ -1,14 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/config/secrets.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <cstring>
 #include <filesystem>
 #include <fstream>
+#include <optional>
 #include <sstream>
 #include <utility>
 #include <vector>
 
+#include "resp/format.h"
 #include "server/config/directives.h"
 #include "server/config/peer_trust.h"
 #include "server/config/user_files.h"
@@ -18,16 +22,40 @@ namespace {
 
 constexpr size_t kMostBytes = 64 * 1024;
 
+// Returns the number of bytes, or -1. A process that has given up root's rights may be unable to
+// open a file that it has inherited, so that is read through its descriptor.
+ssize_t ReadInto(std::string_view path, std::string& buffer) {
+  constexpr std::string_view kDescriptors = "/proc/self/fd/";
+  std::ifstream file(std::string(path), std::ios::binary);
+  if (!file && path.starts_with(kDescriptors)) {
+    const std::optional<uint64_t> number = resp::ParseUnsigned(path.substr(kDescriptors.size()));
+    if (!number || !std::in_range<int>(*number)) return -1;
+    return ::pread(static_cast<int>(*number), buffer.data(), buffer.size(), 0);
+  }
+  file.read(buffer.data(), static_cast<std::streamsize>(buffer.size()));
+  return file.bad() || (!file.eof() && file.fail()) ? -1 : file.gcount();
+}
+
 // Returns an error, or "". A final line end is no part of the secret: editors and `echo` add it.
 std::string Read(std::string_view path, std::string* secret) {
-  std::ifstream file(std::string(path), std::ios::binary);
   secret->resize(kMostBytes + 1);
-  file.read(secret->data(), static_cast<std::streamsize>(secret->size()));
-  secret->resize(static_cast<size_t>(std::max<std::streamsize>(file.gcount(), 0)));
-  if (file.bad() || (!file.eof() && file.fail())) return "cannot be read";
+  const ssize_t size = ReadInto(path, *secret);
+  if (size < 0) return "cannot be read";
+  secret->resize(static_cast<size_t>(size));
   if (secret->size() > kMostBytes) return "is too long for a secret";
   while (secret->ends_with('\n') || secret->ends_with('\r')) secret->pop_back();
   return secret->empty() ? "is empty" : "";
+}
+
+// Returns why a running node cannot learn the file's present content, or "".
+std::string FaultOfRereading(const std::string& path) {
+  std::error_code ignored;
+  // Reading a pipe would block the node.
+  if (!std::filesystem::is_regular_file(path, ignored)) return "cannot be read";
+  // A descriptor, and the mount of a single file, stay with the file that they began with.
+  if (std::filesystem::hard_link_count(path, ignored) > 0) return {};
+  return "has been replaced, but this node still sees the old file: restart it, and overwrite the "
+         "file in place next time";
 }
 
 }  // namespace
@@ -60,12 +88,10 @@ std::string SetClusterSecretFile(Config& config, std::span<const std::string_vie
 Result<std::vector<std::string>> ReloadSecretFiles(Config& config) {
   Config read;
   const auto reread = [&read](const std::string& name, const std::string& path) {
-    std::error_code ignored;
+    if (path.empty()) return Status::Ok();
     const std::string_view word = path;
-    // Reading a pipe would block the node.
-    const std::string fault = path.empty() || std::filesystem::is_regular_file(path, ignored)
-                                  ? FindDirective(name)->set(read, {&word, 1})
-                                  : "cannot be read";
+    std::string fault = FaultOfRereading(path);
+    if (fault.empty()) fault = FindDirective(name)->set(read, {&word, 1});
     return fault.empty() ? Status::Ok()
                          : Status(StatusCode::kInvalid, name + " " + path + ": " + fault);
   };
