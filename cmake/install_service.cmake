@@ -16,6 +16,13 @@ file(WRITE "${KVORUM_MADE}/kvorum.conf" "${text}")
 file(READ "${KVORUM_DEPLOY}/kvorum.service" text)
 string(REPLACE "/usr/local/" "${prefix}/" text "${text}")
 string(REPLACE "/etc/kvorum/" "${etc}/" text "${text}")
+# StateDirectory= covers only /var/lib.
+if(NOT data STREQUAL /var/lib/kvorum)
+  string(REPLACE "\nStateDirectory=" "
+ExecStartPre=+install -d -o kvorum -g kvorum -m 0700 \"${data}\"
+ReadWritePaths=\"-${data}\"
+StateDirectory=" text "${text}")
+endif()
 file(WRITE "${KVORUM_MADE}/kvorum.service" "${text}")
 
 if(EXISTS "$ENV{DESTDIR}${etc}/kvorum.conf")

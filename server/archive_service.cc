@@ -13,6 +13,7 @@
 
 #include "disk/posix_files.h"
 #include "server/config/cluster_id.h"
+#include "server/config/supervisor.h"
 #include "server/net/clocks.h"
 #include "server/net/thread_name.h"
 #include "server/node/cluster/feature_teller.h"
@@ -196,7 +197,7 @@ void ArchiveService::Report(const ArchiveWriter::Outcome& outcome) {
   const std::string& trouble = outcome.status.message();
   if (trouble != facts_.trouble) {
     node_->host().Log(trouble.empty() ? Host::Level::kNotice : Host::Level::kWarning,
-                      "archive: " + (trouble.empty() ? "works again" : trouble));
+                      "archive: " + (trouble.empty() ? "works again" : WithSandboxAdvice(trouble)));
   }
   for (const auto& [first, last] : outcome.gaps) {
     if (last <= named_gap_) continue;

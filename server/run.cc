@@ -27,6 +27,7 @@
 #include "server/config/machine_memory.h"
 #include "server/config/old_data.h"
 #include "server/config/secrets.h"
+#include "server/config/service_dir.h"
 #include "server/config/supervisor.h"
 #include "server/config/user_files.h"
 #include "server/config/version.h"
@@ -97,7 +98,7 @@ void MakeRoomForClients(Config& config) {
 // Prints the reason for the end, after the lines of the log.
 int Fail(const Status& status) {
   spdlog::default_logger()->flush();
-  std::fprintf(stderr, "kvorum-server: %s\n", status.message().c_str());
+  std::fprintf(stderr, "kvorum-server: %s\n", WithSandboxAdvice(status.message()).c_str());
   return 1;
 }
 
@@ -278,7 +279,7 @@ int RunOnce(const std::vector<std::string>& arguments, store::FeatureLevel level
   if (loaded.ok()) loaded = tls.Start();
   if (loaded.ok()) loaded = LoadUsers(config);
   if (line.check) {
-    std::fputs(Report(line, loaded).c_str(), stdout);
+    std::fputs(Report(line, config, loaded).c_str(), stdout);
     return loaded.ok() ? 0 : 1;
   }
   if (!loaded.ok()) return Fail(loaded);
@@ -295,6 +296,8 @@ int RunOnce(const std::vector<std::string>& arguments, store::FeatureLevel level
   StartLogging(config, *lines.value());
   if (const std::string text = WhatDiffers(line); !text.empty()) spdlog::warn("{}", text);
   for (const std::string& text : CredentialWarnings(config)) spdlog::warn("{}", text);
+  if (const std::string text = IgnoredDirWarning(config); !text.empty()) spdlog::warn("{}", text);
+  NoteDirOfService(config);
   MakeRoomForClients(config);
   config.machine_memory = MachineMemory();
   disk::PosixFiles files(config.dir);

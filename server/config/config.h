@@ -58,6 +58,8 @@ struct Config {
   std::vector<std::string> cluster_trust;    // networks whose peers need no secret
   std::string dir = "./kvorum-data";
   bool dir_given = false;
+  std::string service_dir;     // empty: none
+  std::string configured_dir;  // the directive, which service_dir may outrank (service_dir.h)
   std::string availability_zone;
 
   // node-id auto (server/startup/auto_id.h)

@@ -19,6 +19,7 @@
 #include "server/config/first_groups.h"
 #include "server/config/peer_trust.h"
 #include "server/config/secrets.h"
+#include "server/config/service_dir.h"
 
 namespace kvorum::server {
 namespace {
@@ -390,6 +391,11 @@ Status Loader::Finish() {
   const NodeAddress* self =
       config_.node_address ? &*config_.node_address : config_.Find(config_.node_id);
   if (self != nullptr && !Given("port")) config_.port = self->port;
+  if (!config_.service_dir.empty()) {
+    if (Status status = ChooseDirOfService(config_); !status.ok()) return status;
+  } else if (!given_here_.contains("dir")) {
+    FollowService(config_);
+  }
   if (config_.dir_given) LookForInputsInDir(config_);
   // Defaults that depend on given values.
   if (Given("lease-duration")) config_.lease_most_ms = 0;

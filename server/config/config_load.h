@@ -45,6 +45,6 @@ std::string Usage();
 // One line about the directives that mean something else than in Redis, or "".
 std::string WhatDiffers(const CommandLine& line);
 // The answer to --check-config. `status` is what LoadConfig returned.
-std::string Report(const CommandLine& line, const Status& status);
+std::string Report(const CommandLine& line, const Config& config, const Status& status);
 
 }  // namespace kvorum::server

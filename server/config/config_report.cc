@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "server/config/config_load.h"
+#include "server/config/service_dir.h"
 
 namespace kvorum::server {
 
@@ -84,7 +85,7 @@ std::string Lines(const std::vector<std::string_view>& names) {
 
 }  // namespace
 
-std::string Report(const CommandLine& line, const Status& status) {
+std::string Report(const CommandLine& line, const Config& config, const Status& status) {
   std::vector<std::string_view> taken;
   std::vector<std::string_view> ignored;
   std::string differs;
@@ -102,7 +103,12 @@ std::string Report(const CommandLine& line, const Status& status) {
   if (!taken.empty()) text += "taken:\n" + Lines(taken);
   if (!ignored.empty()) text += "without effect here:\n" + Lines(ignored);
   if (!differs.empty()) text += "not as in Redis:\n" + differs;
-  if (status.ok()) return text + "The server starts with this configuration.\n";
+  if (status.ok()) {
+    if (const std::string warning = IgnoredDirWarning(config); !warning.empty())
+      text += "warning: " + warning + "\n";
+    if (config.dir_given) text += "data directory: " + config.dir + "\n";
+    return text + "The server starts with this configuration.\n";
+  }
   return text + "wrong:\n" + status.message() +
          "\nThe server does not start with this configuration.\n";
 }

@@ -374,6 +374,9 @@ constexpr Directive kMembership[] = {
      SetClusterTrust, GetClusterTrust, false, true},
     {"dir", "Data directory, for the write-ahead log (WAL), snapshots and the node's identity.",
      SetDir, GetText<&C::dir>},
+    Text<&C::service_dir>("service-dir",
+                          "For a systemd unit: the default of dir. While it contains a node, the "
+                          "server does not start empty in another directory."),
 };
 
 constexpr Directive kListeners[] = {

@@ -5,11 +5,13 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include <cerrno>
 #include <cstddef>
 #include <cstdlib>
 #include <cstring>
 #include <fstream>
 #include <string_view>
+#include <system_error>
 #include <utility>
 
 namespace kvorum::server {
@@ -28,6 +30,12 @@ PidFile::~PidFile() {
 }
 
 bool IsSupervised() { return std::getenv("NOTIFY_SOCKET") != nullptr; }
+
+std::string WithSandboxAdvice(const std::string& error) {
+  if (!IsSupervised() || error.find(std::generic_category().message(EROFS)) == std::string::npos)
+    return error;
+  return error + " (add the directory to ReadWritePaths= with `systemctl edit`)";
+}
 
 void TellReady() {
   const char* const name = std::getenv("NOTIFY_SOCKET");

@@ -30,4 +30,7 @@ void TellReady();
 // Whether systemd has started this process, and waits for TellReady.
 [[nodiscard]] bool IsSupervised();
 
+// Adds the remedy to an error that the unit's sandbox may have caused.
+[[nodiscard]] std::string WithSandboxAdvice(const std::string& error);
+
 }  // namespace kvorum::server

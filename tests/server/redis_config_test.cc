@@ -240,7 +240,7 @@ TEST_F(RedisConfig, AReportForPeople) {
   EXPECT_EQ(Load({"--check-config", file}, {}), "ok");
   EXPECT_TRUE(line_.check);
   const auto report = [this](const Status& status) {
-    std::string text = Report(line_, status);
+    std::string text = Report(line_, config_, status);
     const std::string folder = folder_.string() + "/";
     while (text.find(folder) != std::string::npos) text.erase(text.find(folder), folder.size());
     return text;

@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The data directory of the systemd service (docs/deployment.md#the-data-directory).
+//
+// The unit of releases up to 0.5.0 overrides `dir`, so such a node may be in service-dir although
+// its file names another directory. To tell that from an edit, a node in service-dir notes its
+// configuration file and that file's `dir`. The note also leads kvorum-tool to the node.
+#pragma once
+
+#include <string>
+
+#include "base/status.h"
+#include "server/config/config.h"
+
+namespace kvorum::server {
+
+// Sets config.dir for a process with service-dir. An error: the node would leave its data behind.
+Status ChooseDirOfService(Config& config);
+
+// Sets config.dir for any other process, if the service runs with the same configuration.
+void FollowService(Config& config, const std::string& service_dir = "/var/lib/kvorum");
+
+// Call it when the server starts. Without the note, the node only stays where it is.
+void NoteDirOfService(const Config& config);
+
+// Returns "" if `dir` is in effect.
+[[nodiscard]] std::string IgnoredDirWarning(const Config& config);
+
+}  // namespace kvorum::server
