@@ -24,19 +24,28 @@ RUN cmake --preset release -DKVORUM_TESTS=OFF -DKVORUM_BENCHMARKS=OFF \
  && strip build/release/bin/kvorum-server build/release/bin/kvorum-tool
 
 FROM debian:12-slim
-# The libraries of both binaries, with their names in this Debian release.
-RUN apt-get update \
+# The libraries of both binaries, with their names in this Debian release. Compose files for Redis and
+# Valkey name their users and programs. /data is open to all users, so that any --user can start with a
+# new volume; the server's files are private.
+RUN for name in kvorum redis valkey; do \
+      groupadd --system --non-unique --gid 999 "$name" \
+      && useradd --system --non-unique --uid 999 --gid 999 --home-dir /data --no-create-home \
+           --shell /usr/sbin/nologin "$name" || exit; \
+    done \
+ && apt-get update \
  && apt-get install -y --no-install-recommends \
       libabsl20220623 libisal2 libjemalloc2 liblz4-1 libprometheus-cpp-core1.0 libspdlog1.10 libssl3 libxxhash0 \
+      redis-tools \
  && rm -rf /var/lib/apt/lists/* \
- && groupadd --system --gid 999 kvorum \
- && useradd --system --uid 999 --gid kvorum --home-dir /data --no-create-home \
-      --shell /usr/sbin/nologin kvorum \
- && install -d -o kvorum -g kvorum -m 0700 /data
+ && ln -s docker-entrypoint.sh /usr/local/bin/redis-server \
+ && ln -s docker-entrypoint.sh /usr/local/bin/valkey-server \
+ && ln -s /usr/bin/redis-cli /usr/local/bin/valkey-cli \
+ && install -d -o kvorum -g kvorum -m 1777 /data \
+ && install -d -o kvorum -g kvorum /etc/kvorum
 COPY --from=build /src/build/release/bin/kvorum-server /src/build/release/bin/kvorum-tool /usr/local/bin/
 COPY deploy/docker/entrypoint.sh /usr/local/bin/docker-entrypoint.sh
 COPY deploy/docker/healthcheck.sh /usr/local/bin/docker-healthcheck.sh
-COPY deploy/docker/kvorum.conf /etc/kvorum/kvorum.conf
+COPY --chown=kvorum:kvorum deploy/docker/kvorum.conf /etc/kvorum/kvorum.conf
 COPY LICENSE NOTICE /usr/share/doc/kvorum/
 
 VOLUME /data

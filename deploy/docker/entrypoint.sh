@@ -8,13 +8,42 @@
 #   docker run kvorum kvorum-tool wal verify /data/wal another program
 #   docker run -e KVORUM_PROXY_PORT=6479 kvorum    directives from the environment
 #   docker run kvorum redis-server --save 60 1     the command of a compose file for Redis or Valkey
-# As root, it chowns /data to the user kvorum and drops to that user. It respects `--user`.
+# redis-server and valkey-server are links to this script. As root, it chowns /data to the user kvorum
+# and drops to that user, if the container's capabilities allow that.
+#
+# Only the server reads and checks settings and secrets.
 set -eu
+
+# The words before a command that run it as the server's user.
+as_user=
+
+drop_root() {
+  as_user="setpriv --reuid=kvorum --regid=kvorum --clear-groups --"
+  if ! $as_user true 2>/dev/null; then
+    as_user=
+    return
+  fi
+  # A volume's files may belong to any user. Some may be read-only, and the server names those that it needs.
+  find /data \! -user kvorum -exec chown -h kvorum:kvorum '{}' + 2>/dev/null || true
+  # Docker and Kubernetes may mount secrets for root alone. The server then inherits the open file.
+  if is_for_root_alone "${KVORUM_CLUSTER_SECRET_FILE:-}"; then
+    exec 8<"$KVORUM_CLUSTER_SECRET_FILE"
+    export KVORUM_CLUSTER_SECRET_FILE=/proc/self/fd/8
+  fi
+  if is_for_root_alone "${KVORUM_REQUIREPASS_FILE:-}"; then
+    exec 9<"$KVORUM_REQUIREPASS_FILE"
+    export KVORUM_REQUIREPASS_FILE=/proc/self/fd/9
+  fi
+}
+
+is_for_root_alone() {
+  [ -r "$1" ] && ! $as_user test -r "$1"
+}
 
 # A file written for Redis may rely on its defaults: data in the working directory, and all addresses.
 # --check-config lists the directives that are set, also by includes, variables and options.
 add_defaults_of_redis() {
-  given=" $(kvorum-server --check-config "$@" | sed -n '/^taken:/,/^[^ ]/s/^ //p' | tr '\n' ' ')"
+  given=" $($as_user kvorum-server --check-config "$@" | sed -n '/^taken:/,/^[^ ]/s/^ //p' | tr '\n' ' ')"
   case "$given" in
     *" dir "*) ;;
     *) [ -e kvorum-data ] || export KVORUM_DIR="$PWD" ;; # an existing node keeps its directory
@@ -27,48 +56,32 @@ add_defaults_of_redis() {
   esac
 }
 
-# An option or a configuration file: run the server.
-case "${1:-}" in
-  -* | *.conf) set -- kvorum-server "$@" ;;
-  redis-server | valkey-server)
-    shift
-    set -- kvorum-server "$@"
-    ;;
+# Leaves only the server's arguments, or runs another program.
+case "${0##*/}:${1:-}" in
+  *-server:*) ;;
+  *:kvorum-server | *:redis-server | *:valkey-server) shift ;;
+  *:-* | *.conf | *:) ;;
+  *) [ -f "$1" ] && [ ! -x "$1" ] && ! command -v "$1" >/dev/null || exec "$@" ;;
 esac
 
-if [ "$1" = kvorum-server ]; then
-  if [ "$(id -u)" = 0 ]; then
-    # Docker and Kubernetes mount secrets as files. The user kvorum may not be allowed to read them.
-    if [ -n "${KVORUM_CLUSTER_SECRET_FILE:-}" ]; then
-      KVORUM_CLUSTER_SECRET="$(cat "$KVORUM_CLUSTER_SECRET_FILE")"
-      export KVORUM_CLUSTER_SECRET
-      unset KVORUM_CLUSTER_SECRET_FILE
-    fi
-    if [ -n "${KVORUM_REQUIREPASS_FILE:-}" ]; then
-      KVORUM_REQUIREPASS="$(cat "$KVORUM_REQUIREPASS_FILE")"
-      export KVORUM_REQUIREPASS
-      unset KVORUM_REQUIREPASS_FILE
-    fi
-    # A volume's files may belong to any user.
-    find /data \! -user kvorum -exec chown kvorum:kvorum '{}' +
-    exec setpriv --reuid=kvorum --regid=kvorum --clear-groups -- "$0" "$@"
-  fi
-  # Only this user may read the data, unless the operator has chosen another umask.
-  if [ "$(umask)" = 0022 ]; then
-    umask 0077
-  fi
-  # Without a file from the user, use the image's, which listens on the container's addresses.
-  case "${2:-}" in
-    *.conf)
-      shift
-      add_defaults_of_redis "$@"
-      set -- kvorum-server "$@"
-      ;;
-    - | --check-config | --help | --version) ;;
-    *)
-      shift
-      set -- kvorum-server /etc/kvorum/kvorum.conf "$@"
-      ;;
-  esac
+[ "$(id -u)" != 0 ] || drop_root
+# Only this user may read the data, unless the operator has chosen another umask.
+[ "$(umask)" != 0022 ] || umask 0077
+
+check=
+if [ "${1:-}" = --check-config ]; then
+  check=$1
+  shift
 fi
-exec "$@"
+# The Valkey image takes options from this variable, also the password.
+set -f
+# shellcheck disable=SC2086
+set -- "$@" ${VALKEY_EXTRA_FLAGS:-}
+case "${1:-}" in
+  - | --help | --version) ;;
+  # Without a file from the user, use the image's, which listens on the container's addresses.
+  "" | -*) set -- /etc/kvorum/kvorum.conf "$@" ;;
+  # A pipe can be read only once.
+  *) [ ! -f "$1" ] || add_defaults_of_redis "$@" ;;
+esac
+exec $as_user kvorum-server $check "$@"

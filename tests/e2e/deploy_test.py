@@ -95,8 +95,7 @@ class EntrypointTest(unittest.TestCase):
             for name, script in {
                 "id": f"echo {uid}",
                 "find": 'echo "find $*"',
-                "setpriv": 'echo "setpriv $*"; echo "$KVORUM_CLUSTER_SECRET|$KVORUM_REQUIREPASS|'
-                           '$KVORUM_CLUSTER_SECRET_FILE$KVORUM_REQUIREPASS_FILE"',
+                "setpriv": 'echo "setpriv $*"',
                 "kvorum-server": 'echo "kvorum-server $* umask $(umask)"',
                 "kvorum-tool": 'echo "kvorum-tool $*"',
             }.items():
@@ -129,14 +128,13 @@ class EntrypointTest(unittest.TestCase):
             self.assertEqual(self.entrypoint(name, "/my/redis.conf"),
                              ["kvorum-server /my/redis.conf umask 0077"])
 
-    def test_root_reads_secrets_that_the_server_may_not(self):
-        with tempfile.NamedTemporaryFile("w") as file:
-            file.write("from a file\n")
-            file.flush()
-            names = "KVORUM_CLUSTER_SECRET", "KVORUM_REQUIREPASS"
-            called = self.entrypoint("/my/kv.conf", uid=0,
-                                     **{name + "_FILE": file.name for name in names})
-            self.assertEqual(called[-1], "from a file|from a file|")
+    def test_check_config_reads_the_same_file(self):
+        self.assertEqual(self.entrypoint("--check-config", "--port", "7000"),
+                         ["kvorum-server --check-config /etc/kvorum/kvorum.conf --port 7000 umask 0077"])
+
+    def test_the_options_of_the_valkey_image(self):
+        self.assertEqual(self.entrypoint("/my/kv.conf", VALKEY_EXTRA_FLAGS="--requirepass *"),
+                         ["kvorum-server /my/kv.conf --requirepass * umask 0077"])
 
     def test_another_umask_is_kept(self):
         self.assertEqual(self.entrypoint("/my/kv.conf", umask=0o027),
@@ -149,9 +147,9 @@ class EntrypointTest(unittest.TestCase):
 
     def test_root_gives_its_rights_away(self):
         called = self.entrypoint("--port", "7000", uid=0)
-        self.assertTrue(called[0].startswith("find /data ! -user kvorum"), called)
-        self.assertRegex(called[1], r"^setpriv --reuid=kvorum --regid=kvorum --clear-groups -- "
-                                    r"\S+entrypoint.sh kvorum-server --port 7000$")
+        self.assertTrue(called[-2].startswith("find /data ! -user kvorum"), called)
+        self.assertEqual(called[-1], "setpriv --reuid=kvorum --regid=kvorum --clear-groups -- "
+                                     "kvorum-server /etc/kvorum/kvorum.conf --port 7000")
 
 
 class OwnFileTest(unittest.TestCase):
