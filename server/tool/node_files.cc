@@ -21,13 +21,25 @@ constexpr std::string_view kInstallScript = R"sh(#!/bin/sh
 set -eu
 cd "$(dirname "$0")"
 etc=${DESTDIR:-}/etc/kvorum
-data=${DESTDIR:-}/var/lib/kvorum
-if ! cmp -s kvorum.conf "$etc/kvorum.conf"; then
+files="cluster-secret password ca.crt node.crt node.key kvorum.conf"
+differing=
+for file in $files; do
+  [ ! -e "$file" ] || cmp -s "$file" "$etc/$file" || differing="$differing $file"
+done
+refuse() {
+  systemctl start kvorum
+  echo "Nothing is installed. These files differ from those in $etc:$differing" >&2
+  exit 1
+}
+if [ -n "$differing" ]; then
   systemctl stop kvorum
-  # This fails if the node has ever had a client's write or a peer.
-  [ ! -e "$data" ] || kvorum-tool reset "$data" --yes || { systemctl start kvorum; exit 1; }
-  for file in cluster-secret password ca.crt node.crt node.key kvorum.conf; do
-    [ ! -e $file ] || install --backup=numbered -m 640 -g "${GROUP:-kvorum}" $file "$etc/"
+  present=$(kvorum-server --check-config "$etc/kvorum.conf" | sed -n 's/^data directory: //p')
+  # A reset fails if the node has ever had a client's write or a peer.
+  for data in "$present" /var/lib/kvorum; do
+    [ -z "$data" ] || [ ! -e "${DESTDIR:-}$data" ] || kvorum-tool reset "${DESTDIR:-}$data" --yes || refuse
+  done
+  for file in $files; do
+    [ ! -e "$file" ] || install --backup=numbered -m 640 -g "${GROUP:-kvorum}" "$file" "$etc/"
   done
 fi
 systemctl enable --now kvorum

@@ -360,6 +360,26 @@ class Jobs(unittest.TestCase):
             self.assertEqual((site.folder / root / "var/lib/kvorum/identity").exists(), code == 1)
             self.assertEqual((site.folder / root / "etc/kvorum/node.key").exists(), code == 0)
 
+    def test_the_install_script_installs_new_secrets_beside_an_equal_configuration(self):
+        self.site.run("mkdir -p bin etc/kvorum && ln -s /bin/true bin/systemctl")
+        for folder in "forgotten", "prod":
+            self.site.run(f"kvorum-tool init {folder} a b c --tls && "
+                          f"PATH=$PWD/bin:$PATH DESTDIR=$PWD GROUP=$(id -g) sh {folder}/a/install.sh")
+            self.site.run(f"for name in password cluster-secret ca.crt node.key; do "
+                          f"cmp {folder}/a/$name etc/kvorum/$name || exit; done")
+
+    def test_files_that_were_saved_on_windows(self):
+        site = self.site
+        self.bootstrap(SECOND_SHARD)
+        site.login = None
+        site.run("kvorum-tool backup saved --all-shards && sed -i 's/$/\\r/' prod/password saved/manifest")
+        (site.files / "extra.conf").write_text("maxclients 777\r\n", encoding="utf-16")
+        self.assertIn("UTF-8", site.run("kvorum-tool member add kv7.example --shard 0-8191", code=1))
+        (site.files / "extra.conf").write_text("maxclients 777\r\n", encoding="utf-8-sig")
+        site.run("kvorum-tool verify saved && kvorum-tool member add kv7.example --shard 0-8191")
+        with site.connect(site.ports[7]) as client:
+            self.assertEqual(client("CONFIG", "GET", "maxclients")[1], b"777")
+
     def test_bash_completion(self):
         for typed, expected in ("und", "undo-flush"), ("member re", "remove replace"), ("init d --t", "--tls"):
             script = (f". '{DOCS.parent}/deploy/kvorum-tool.bash'; COMP_WORDS=(kvorum-tool {typed}); "
