@@ -86,7 +86,7 @@ def parse() -> argparse.Namespace:
         parser.error(f"the data must have at least {MIN_KEYS} keys")
     if not HAPROXY:
         parser.error("haproxy is missing: scripts/install-packages bench")
-    programs = [options.server, options.server.with_name("kvorum-tool")] if "kvorum" in options.only else []
+    programs = [options.server.with_name("kvorum-tool"), options.server if "kvorum" in options.only else None]
     for program in (*programs, options.valkey):
         if program and not shutil.which(program):
             parser.error(f"{program} is not a program")
@@ -100,7 +100,8 @@ def settings_of(options: argparse.Namespace) -> Settings:
         rate = min(rate, MAX_SMALL_WRITES_PER_S * data.write_bytes)
     return Settings(data=data, bytes_per_s=options.write_rate * 1e6 if options.write_rate else rate,
                     steady_s=options.steady, downtime_s=options.downtime, cycles=options.cycles, paced=options.paced,
-                    checked_keys=options.checked_keys, patience_s=options.patience)
+                    checked_keys=options.checked_keys, patience_s=options.patience,
+                    tool=options.server.with_name("kvorum-tool"))
 
 
 def starter(name: str, options: argparse.Namespace) -> Callable[[System], Contestant]:

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Protocol
 
-from haproxy import configure_haproxy
+from haproxy import Backend, configure_haproxy
 from peers import System, free_port
 
 from production.node import Node
@@ -18,8 +18,7 @@ class Contestant(Protocol):
     @property
     def nodes(self) -> Sequence[Node]: ...
 
-    def backend(self) -> list[str]:
-        """HAProxy's health check and servers."""
+    def backends(self) -> list[Backend]: ...
 
     def backup_command(self, follower: Node, file: Path) -> list[str]: ...
 
@@ -27,8 +26,8 @@ class Contestant(Protocol):
         """Makes the next start of `dead` that of a new member. False: try again."""
 
 
-def start_haproxy(system: System, contestant: Contestant) -> int:
+def start_haproxy(system: System, contestant: Contestant, tool: Path) -> int:
     """Returns the port for clients."""
     port: int = free_port()
-    system.start(configure_haproxy(system.folder, port, contestant.backend()))
+    system.start(configure_haproxy(system.folder, port, contestant.backends(), tool))
     return port

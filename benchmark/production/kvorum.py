@@ -5,7 +5,7 @@ from contextlib import closing
 from pathlib import Path
 
 from command_lines import kvorum_command
-from haproxy import readyz_backend
+from haproxy import Backend
 from peers import Client, SlowDisk, System, ask, free_port, raft_nodes
 
 from production.node import NODES, REPLY_S, Node, Status, fields
@@ -65,8 +65,8 @@ class Kvorum:
         return [*node.disk.prefix, *kvorum_command(self.server, node.id, members, "--proxy-port", node.proxy_port,
                                                    "--metrics-port", node.metrics_port, *more, *self.options)]
 
-    def backend(self) -> list[str]:
-        return readyz_backend((node.id, node.proxy_port, node.metrics_port) for node in self.nodes)
+    def backends(self) -> list[Backend]:
+        return [Backend(node.id, node.proxy_port, node.metrics_port) for node in self.nodes]
 
     def backup_command(self, follower: Node, file: Path) -> list[str]:
         return [str(self.server.with_name("kvorum-tool")), "backup", f"127.0.0.1:{follower.port}", str(file)]

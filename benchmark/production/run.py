@@ -32,6 +32,7 @@ class Settings:
     paced: bool
     checked_keys: int
     patience_s: float
+    tool: Path  # writes the configuration of HAProxy
 
 
 class Run:
@@ -40,7 +41,7 @@ class Run:
         self.settings = settings
         self.folder = Path(system.folder)
         self.nodes = contestant.nodes
-        self.port = start_haproxy(system, contestant)
+        self.port = start_haproxy(system, contestant, settings.tool)
         self.haproxy = system.processes[-1]
         self.clients = Clients(self.port, settings.data, settings.bytes_per_s)
         self.watches = {node: Watch(node, self.clients.written_bytes) for node in self.nodes}

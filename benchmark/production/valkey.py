@@ -3,6 +3,7 @@
 from pathlib import Path
 
 from command_lines import ALWAYS, redis_command
+from haproxy import Backend
 from peers import Client, System, ask
 
 from production.node import NODES, Node, Status, fields
@@ -36,8 +37,8 @@ class Valkey:
             node.first_start(*redis_command(command, node.port, "--bind", "127.0.0.1", *ALWAYS,
                                             "--client-output-buffer-limit", "replica 0 0 0", *role))
 
-    def backend(self) -> list[str]:
-        return [f"server primary 127.0.0.1:{self.nodes[0].port}"]
+    def backends(self) -> list[Backend]:
+        return [Backend(1, self.nodes[0].port)]
 
     def backup_command(self, follower: Node, file: Path) -> list[str]:
         return ["redis-cli", "-p", str(follower.port), "--rdb", str(file)]

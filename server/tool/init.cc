@@ -19,20 +19,33 @@
 namespace kvorum::server {
 namespace {
 
-// Blocked clients and subscribers are silent for long, so keepalives find dead ones instead of
-// timeouts.
+// After a reload, the old process keeps its connections, but no longer checks their nodes. Only the
+// servers' keepalives and tcp-ut find a dead machine then. tcp-ut also ends a connection whose node
+// does not read, so it must be longer than long-command-limit. HAProxy 2.6 ignores it in
+// default-server.
+constexpr std::string_view kHaproxyServerOptions = " tcp-ut 40s\n";
 constexpr std::string_view kHaproxyOptions = R"(  mode tcp
   balance leastconn
   retries 3
   option redispatch 1
-  option tcpka
   option httpchk GET /readyz
   timeout connect 1s
   timeout check 5s
+  # Subscribers and blocked clients are silent for long, so keepalives find the dead ones.
   timeout client 24d
   timeout server 24d
-  default-server check inter 500ms rise 1 fall 4 on-marked-down shutdown-sessions init-addr libc,none
+  option tcpka
+  clitcpka-idle 60s
+  clitcpka-intvl 10s
+  clitcpka-cnt 3
+  srvtcpka-idle 10s
+  srvtcpka-intvl 10s
+  srvtcpka-cnt 3
+  # Names are resolved only at the start. Reload HAProxy when a node's IP address changes.
+  default-server check inter 500ms rise 1 fall 4 on-marked-down shutdown-sessions init-addr libc
 )";
+
+bool IsIpv6(const NodeAddress& node) { return node.host.find(':') != std::string::npos; }
 
 std::string NewSecret() {
   std::array<uint64_t, 4> numbers{};
@@ -137,17 +150,21 @@ class NewCluster {
     return Status::Ok();
   }
 
+  [[nodiscard]] std::string HaproxyBind() const {
+    const NodeAddress& reached = balancer_ ? *balancer_ : nodes_[0];
+    const std::string port = balancer_ ? std::to_string(balancer_->port) : "6379";
+    if (IsLoopback(nodes_[0].host)) return (IsIpv6(reached) ? "[::1]:" : "127.0.0.1:") + port;
+    return IsIpv6(reached) ? "[::]:" + port + " v4v6" : ":" + port;
+  }
+
   void AddClientFiles() {
     std::string& haproxy = files_["haproxy.cfg"];
-    haproxy.append("listen kvorum\n  bind ")
-        .append(IsLoopback(nodes_[0].host) ? "127.0.0.1:" : ":")
-        .append(balancer_ ? std::to_string(balancer_->port) : "6379")
-        .append("\n")
-        .append(kHaproxyOptions);
+    haproxy = "listen kvorum\n  bind " + HaproxyBind() + "\n" + std::string(kHaproxyOptions);
     std::string addresses;
     for (const NodeAddress& node : nodes_) {
-      haproxy += "  server " + FolderNameOf(node) + " " + HostAndPort(node, ProxyPortOf(node)) +
-                 " port " + std::to_string(MetricsPortOf(node)) + "\n";
+      haproxy += "  server " + FolderNameOf(node) + " " +
+                 HostAndPort(BoundAddress(node), ProxyPortOf(node)) + " port " +
+                 std::to_string(MetricsPortOf(node)) + std::string(kHaproxyServerOptions);
       addresses += (addresses.empty() ? "" : ",") + HostAndPort(node, node.port);
     }
     const auto target = [](const NodeAddress& node) {

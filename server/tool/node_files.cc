@@ -67,9 +67,7 @@ std::string ConfigurationOf(const NodeAddress& node, bool tls,
   add_path("cluster-secret-file", etc / "cluster-secret");
   add("tls-cluster", "yes");
   add_path("dir", is_local ? folder / "data" : "/var/lib/kvorum");
-  const std::string bind = !is_local                  ? "* -::*"
-                           : node.host == "localhost" ? "127.0.0.1"
-                                                      : node.host;
+  const std::string bind = is_local ? BoundAddress(node).host : "* -::*";
   const std::string kind = tls ? "tls-" : "";
   add("\nbind", bind);
   if (tls) add("port", "0");
@@ -124,6 +122,11 @@ uint16_t ProxyPortOf(const NodeAddress& node) {
 
 uint16_t MetricsPortOf(const NodeAddress& node) {
   return static_cast<uint16_t>(node.port == kDefaultPort ? 9101 : node.port + 3);
+}
+
+NodeAddress BoundAddress(NodeAddress node) {
+  if (node.host == "localhost") node.host = "127.0.0.1";
+  return node;
 }
 
 std::string HostAndPort(const NodeAddress& node, uint16_t port) {

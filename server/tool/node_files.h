@@ -20,6 +20,8 @@ using FileSet = std::map<std::string, std::string>;
 Result<NodeAddress> ParseHost(const std::string& text);
 [[nodiscard]] uint16_t ProxyPortOf(const NodeAddress& node);
 [[nodiscard]] uint16_t MetricsPortOf(const NodeAddress& node);
+// The name localhost may resolve to ::1 first, but such a node listens on 127.0.0.1.
+[[nodiscard]] NodeAddress BoundAddress(NodeAddress node);
 [[nodiscard]] std::string HostAndPort(const NodeAddress& node, uint16_t port);
 // Without a colon, which scp would misread.
 [[nodiscard]] std::string FolderNameOf(const NodeAddress& node);

@@ -56,6 +56,7 @@ class ProductionTest(unittest.TestCase):
         system = System(self.folder)
         cleanup.callback(system.close)
         settings = Settings(Dataset(1000, small=False), bytes_per_s=1e5, steady_s=0, downtime_s=0, cycles=1,
+                            tool=SERVER.with_name("kvorum-tool"),
                             paced=False, checked_keys=1000, patience_s=60)
         run = Run(system, Kvorum(system, SERVER, []), settings, cleanup)
         measure(run, FILL)

@@ -3,8 +3,9 @@
 import contextlib
 import time
 from collections.abc import Iterator
+from pathlib import Path
 
-from balancer import Balancer, readyz_backend
+from balancer import Backend, Balancer
 from kvorum_cluster import Cluster, wait_until
 from redis_server import Redis
 
@@ -23,8 +24,8 @@ class BalancedKvorum:
     def running(self) -> Iterator[Balancer]:
         with Cluster(self.server, options=["--proxy-role", "standalone"]) as self.cluster:
             self.leader = self.cluster.wait_for_leader()
-            nodes = [(node.number, node.proxy_port, node.metrics_port) for node in self.cluster.nodes.values()]
-            with Balancer(self.cluster.folder, readyz_backend(nodes)) as self.balancer:
+            nodes = [Backend(node.number, node.proxy_port, node.metrics_port) for node in self.cluster.nodes.values()]
+            with Balancer(self.cluster.folder, nodes, Path(self.server).with_name("kvorum-tool")) as self.balancer:
                 self.wait_until_ready()
                 yield self.balancer
 
@@ -56,8 +57,7 @@ class BalancedValkey:
     @contextlib.contextmanager
     def running(self) -> Iterator[Balancer]:
         with Redis(command=[self.server]) as valkey:
-            backend = [f"server node{number} 127.0.0.1:{valkey.port}" for number in NODES]
-            with Balancer(valkey.folder, backend) as self.balancer:
+            with Balancer(valkey.folder, [Backend(number, valkey.port) for number in NODES]) as self.balancer:
                 self.balancer.wait_until_all_up()
                 yield self.balancer
 

@@ -10,15 +10,15 @@ from typing import Self
 from kvorum_cluster import PATIENCE_S, die_with_parent, free_port, wait_until
 
 sys.path.append(str(Path(__file__).resolve().parents[2] / "benchmark"))
-from haproxy import configure_haproxy, readyz_backend  # noqa: E402, F401
+from haproxy import BUILT_TOOL, Backend, configure_haproxy  # noqa: E402
 
 
 class Balancer:
-    def __init__(self, folder: str, backend: list[str]) -> None:
+    def __init__(self, folder: str, backends: list[Backend], tool: Path = BUILT_TOOL) -> None:
         self.port, self.api_port = free_port(), free_port()
         self.log = Path(folder, "haproxy.log")
-        api = ["global", f"stats socket ipv4@127.0.0.1:{self.api_port} level admin"]
-        self.command = configure_haproxy(folder, self.port, backend + api)
+        api = f"  stats socket ipv4@127.0.0.1:{self.api_port} level admin\n"
+        self.command = configure_haproxy(folder, self.port, backends, tool, api)
 
     def __enter__(self) -> Self:
         with self.log.open("w") as log:
@@ -35,7 +35,7 @@ class Balancer:
             return reply.read().strip()
 
     def change(self, command: str, number: int) -> None:
-        if refusal := self.ask(f"{command} server nodes/node{number}"):
+        if refusal := self.ask(f"{command} server kvorum/node{number}"):
             raise RuntimeError(f"HAProxy refuses {command}: {refusal}")
 
     def servers(self) -> list[dict[str, str]]:
