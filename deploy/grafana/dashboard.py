@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Prints the Grafana dashboard. scripts/dashboard writes it to dashboards/kvorum.json."""
+import json
+
 from grafana_foundation_sdk.builders import dashboard
 from grafana_foundation_sdk.cog.encoder import JSONEncoder
 from grafana_foundation_sdk.models import dashboard as models
@@ -24,7 +26,10 @@ def gauge(name: str, match: str = "") -> str:
 
 
 def rate(name: str, by: str = "", match: str = "") -> str:
-    rates = f"rate({series(name, match)}[$__rate_interval])"
+    """$__rate_interval is one minute unless Grafana was told the scrape interval. If that holds only one
+    sample, the last two are used, as long as the node is scraped."""
+    counter = series(name, match)
+    rates = f"(rate({counter}[$__rate_interval]) or irate({counter}[150s]) and {counter})"
     return f"sum by ({by}) ({rates} unless on (job, instance) {OTHER_SHARDS})"
 
 
@@ -60,6 +65,14 @@ REFUSES = (f'(kvorum_problem{{{JOB},problem="out_of_memory"}} == 1 or '
            f'kvorum_problem{{{JOB},problem="disk_full"}} == 1 and on (instance) kvorum_raft_is_leader{{{JOB}}} == 1) '
            f"unless on (job, instance) ({OTHER_SHARDS} or {HUNG})")
 SERVING = f"min({of_shards('shard_up')}) * (max({REFUSES}) or vector(2)) or vector(0)"
+PROBLEMS = {f"{{{{problem}}}} {NODE}": f"{gauge('problem')} == 1",
+            f"hung {NODE}": f"{series('gauges_age_seconds')} > bool 5 == 1",
+            f"down {NODE}": f'1 - up{{{JOB},instance=~"$node"}} == 1 and on (job) '
+                            f"last_over_time(kvorum_build_info{{{JOB}}}[1d])"}
+# Each step is compared with the one before, so no election falls between two windows. A restart resets the count.
+WON, STARTED = series("raft_elections_won_total"), series("process_start_time_seconds")
+HAS_WON = (f"{WON} > 0 and ({WON} != {WON} offset $__interval or "
+           f"{STARTED} > time() - $__interval_ms / 1000 or {STARTED} != {STARTED} offset $__interval)")
 
 ROWS: dict[str, list[Panel]] = {
     "Overview": [
@@ -77,19 +90,17 @@ ROWS: dict[str, list[Panel]] = {
               {"{{command}}": f"{rate('commands_total', 'command')} > 0"}),
         graph("Latency by command, p99", "s", "Includes waiting for a leader, but not for a blocked key.",
               {"{{command}}": f"{quantile(0.99, 'command', 'command')} > 0"}),
-        timeline("Problems", "What each node reports. Empty while all is well.",
-                 {f"{{{{problem}}}} {NODE}": f"{gauge('problem')} == 1",
-                  f"hung {NODE}": f"{series('gauges_age_seconds')} > bool 5 == 1",
-                  f"down {NODE}": f'1 - up{{{JOB},instance=~"$node"}} == 1 and on (job) '
-                                  f"last_over_time(kvorum_build_info{{{JOB}}}[1d])"},
-                 {1: ("problem", "red")}),
+        # Grafana shows an error in a timeline without series, so the first one always exists.
+        timeline("Problems", "What each node reports.",
+                 {"any": f"group({' or '.join(f'({problem})' for problem in PROBLEMS.values())}) or vector(0)",
+                  **PROBLEMS},
+                 {0: ("none", "green"), 1: ("problem", "red")}),
     ],
     "Elections and commits": [
         timeline("Role", "The Raft role of each node.", each_node("raft_role"),
                  {0: ("follower", "blue"), 1: ("candidate", "orange"), 2: ("leader", "green")}),
-        graph("Elections", "short", "Elections started within each step of the graph.",
-              {NODE: f"increase({series('raft_elections_started_total')}[$__rate_interval]) "
-                     f"unless on (job, instance) {OTHER_SHARDS}"}),
+        graph("Elections", "short", "Elections started per minute.",
+              {NODE: f"60 * {rate('raft_elections_started_total', 'instance')}"}),
         graph("Commit latency", "s", "From proposing a log entry until a majority has it on disk.",
               p50_p99("commit")),
         graph("Log entries committed per second", "ops", "One entry holds a batch of writes.",
@@ -217,12 +228,14 @@ def build() -> models.Dashboard:
         dashboard.Dashboard("Kvorum").uid("kvorum").tags(["kvorum"]).readonly().refresh("5s")
         .time("now-15m", "now").timezone("browser").tooltip(models.DashboardCursorSync.CROSSHAIR)
         .with_variable(dashboard.DatasourceVariable("datasource").label("Data source").type("prometheus"))
-        .with_variable(variable("cluster", "label_values(kvorum_build_info, job)"))
+        # Grafana would replace a cluster that is down with another one.
+        .with_variable(variable("cluster", "query_result(group by (job) (last_over_time(kvorum_build_info[1d])))")
+                       .regex('/job="([^"]+)"/'))
         .with_variable(with_all(variable("shard", f"label_values(kvorum_shard_up{{{JOB}}}, shard)")))
         .with_variable(with_all(variable(
             "node", f'label_values(kvorum_node_info{{{JOB},shard=~"$shard"}}, instance)')))
         .annotation(dashboard.AnnotationQuery().name("Elections won").datasource(SOURCE).enable(True)
-                    .icon_color("orange").expr(f"changes({series('raft_elections_won_total')}[1m]) > 0")))
+                    .icon_color("orange").expr(HAS_WON)))
     number = 0
     for title, row in ROWS.items():
         board.with_row(dashboard.Row(title).id(number := number + 1))
@@ -232,4 +245,7 @@ def build() -> models.Dashboard:
 
 
 if __name__ == "__main__":
-    print(JSONEncoder(sort_keys=True, indent=2).encode(build()))
+    document = json.loads(JSONEncoder().encode(build()))
+    # The SDK lacks this field of Prometheus's annotations.
+    document["annotations"]["list"][0]["titleFormat"] = f"{NODE} became the leader"
+    print(json.dumps(document, sort_keys=True, indent=2))

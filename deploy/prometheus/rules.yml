@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # Each cluster needs its own job. The rules that read `up` expect the job name kvorum.
+# The rules work with scrape intervals of up to one minute.
 # runbook_url is relative to the source tree: put the address of your copy of the manual before it.
 #
 # "unless ... kvorum_gauges_age_seconds > 5" leaves out hung nodes, whose gauges are stale.
@@ -109,10 +110,12 @@ groups:
           description: "Its proxy port cannot serve those slots. Check the firewall and DNS."
 
       - alert: KvorumRequestsFail
+        # irate serves slow scrapes. A longer window for rate would page after every failover.
         expr: >-
-          sum by (job, shard) (rate(kvorum_errors_total{code=~"CLUSTERDOWN|INDOUBT|LOADING|MISCONF|OOM"}[1m])
+          sum by (job, shard) ((rate(kvorum_errors_total{code=~"CLUSTERDOWN|INDOUBT|LOADING|MISCONF|OOM"}[1m])
+          or irate(kvorum_errors_total{code=~"CLUSTERDOWN|INDOUBT|LOADING|MISCONF|OOM"}[150s]))
           * on (job, instance) group_left (shard) kvorum_node_info)
-          / sum by (job, shard) (rate(kvorum_replies_total[1m])
+          / sum by (job, shard) ((rate(kvorum_replies_total[1m]) or irate(kvorum_replies_total[150s]))
           * on (job, instance) group_left (shard) kvorum_node_info) > 0.01
         for: 1m
         labels: {severity: critical}
@@ -241,7 +244,7 @@ groups:
         expr: >-
           max by (job, shard) ((kvorum_slot_migration_waiting == 1 and kvorum_raft_is_leader == 1)
           * on (job, instance) group_left (shard) kvorum_node_info)
-          unless on (job) rate(kvorum_slot_migration_sent_bytes_total[2m]) > 0
+          unless on (job) rate(kvorum_slot_migration_sent_bytes_total[150s]) > 0
         for: 5m
         labels: {severity: warning}
         annotations:

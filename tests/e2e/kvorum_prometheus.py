@@ -4,6 +4,7 @@ import json
 import math
 import pathlib
 import subprocess
+import tempfile
 import urllib.error
 import urllib.parse
 import urllib.request
@@ -71,6 +72,16 @@ class Prometheus:
         self.api("admin/tsdb/delete_series", "POST", **{"match[]": names})
 
 
+def evaluate_offline(tests):
+    """Runs groups of promtool's unit tests with the project's rules. Returns its complaints, or ""."""
+    with tempfile.NamedTemporaryFile("w") as file:
+        json.dump({"rule_files": [str(DEPLOY / "prometheus/rules.yml")], "evaluation_interval": "15s",
+                   "tests": tests}, file)
+        file.flush()
+        done = subprocess.run(["promtool", "test", "rules", file.name], capture_output=True, text=True, check=False)
+    return done.stdout + done.stderr if done.returncode else ""
+
+
 def dashboard():
     return json.loads((DEPLOY / "grafana/dashboards/kvorum.json").read_text())
 
@@ -83,7 +94,8 @@ def panel_queries(**variables):
 
 
 def filled_in(expression, window="30s", shard=".+"):
-    for name, value in (("$__rate_interval", window), ("$cluster", "kvorum"), ("$shard", shard), ("$node", ".+")):
+    for name, value in (("$__rate_interval", window), ("$__interval_ms", "60000"), ("$__interval", "1m"),
+                        ("$cluster", "kvorum"), ("$shard", shard), ("$node", ".+")):
         expression = expression.replace(name, value)
     assert "$" not in expression, f"a variable that this test does not know: {expression}"
     return expression

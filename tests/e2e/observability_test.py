@@ -15,7 +15,8 @@ import time
 import unittest
 
 from kvorum_cluster import Client, Cluster, ReplyError, wait_until
-from kvorum_prometheus import SAY_HOW_FAST_THE_MACHINE_IS, Prometheus, dashboard, filled_in, panel_queries
+from kvorum_prometheus import (SAY_HOW_FAST_THE_MACHINE_IS, Prometheus, dashboard, evaluate_offline, filled_in,
+                               panel_queries)
 
 BIN = None
 SCRAPES = 4  # of each node before the queries; a rate needs two
@@ -131,9 +132,22 @@ class ObservabilityTest(unittest.TestCase):
         self.assertGreater(asked, 30)
         self.assertEqual(empty, [])
 
-    def test_annotations_can_be_asked(self):
-        for annotation in dashboard()["annotations"]["list"]:
-            self.prometheus.query(filled_in(annotation["expr"]))
+    def test_the_timeline_of_problems_is_never_empty(self):
+        first = next(expression for title, expression in panel_queries() if title == "Problems")
+        self.assertEqual([sample["value"][1] for sample in self.prometheus.query(first)], ["0"])
+
+    # The same samples, a minute apart. Grafana's window is then one minute, too.
+    def test_every_panel_shows_something_with_one_scrape_a_minute(self):
+        queries = [expression for title, expression in panel_queries(window="60s") if title not in MAY_BE_EMPTY]
+        names = "|".join({"up", *NAME.findall(" ".join(queries))})
+        series = []
+        for found in self.prometheus.api("query", query=f'{{__name__=~"{names}"}}[5m]')["data"]["result"]:
+            labels = ",".join(f"{name}={json.dumps(value)}" for name, value in found["metric"].items())
+            values = [value for _, value in found["values"][-SCRAPES:]]
+            series.append({"series": f"{{{labels}}}", "values": " ".join(["_"] * (SCRAPES - len(values)) + values)})
+        checks = [{"expr": f"group(({expression}) > -Inf)", "eval_time": f"{60 * SCRAPES - 30}s",
+                   "exp_samples": [{"labels": "{}", "value": 1}]} for expression in queries]
+        self.assertEqual(evaluate_offline([{"interval": "1m", "input_series": series, "promql_expr_test": checks}]), "")
 
     def test_every_alert_can_be_asked_and_none_fires(self):
         rules = self.rules()
