@@ -2,7 +2,7 @@
 # Every target installs its missing Debian or Ubuntu packages (with sudo when not root) and prints what
 # it does. The logic is in scripts/.
 .DEFAULT_GOAL := help
-.PHONY: help help-tests help-bench build install package cluster cluster-stop check precheck test test-all released ci format lint asan asan-all tsan monitoring chaos-scenarios bench bench-check bench-turns bench-production bench-large bench-cache bench-full bench-soak bench-types bench-commands bench-members bench-groups bench-prices bench-frameworks bench-distance bench-page cross power-loss failover compat redis-suite campaign mutants fuzz chaos clean
+.PHONY: help help-tests help-bench build install package cluster cluster-stop check precheck test test-all released ci format lint asan asan-all tsan monitoring chaos-scenarios bench bench-check bench-turns bench-production bench-large bench-cache bench-full bench-soak bench-types bench-commands bench-members bench-groups bench-prices bench-frameworks bench-distance bench-page cross power-loss deploy-test failover compat redis-suite campaign mutants fuzz chaos clean
 # These variables are for the scripts: sizes of campaign, mutants, fuzz and chaos.
 export SEEDS FIRST SCENARIOS COURSE FUZZ CHAOS CHAOS_SEED
 .NOTPARALLEL:
@@ -152,6 +152,9 @@ compat:         ##tests test client, queue and lock libraries, and the Helm char
 	@python3 tests/compat/valkey_cli_test.py build/release/bin/kvorum-server
 	@python3 tests/compat/helm_test.py build/release/bin
 	@python3 tests/compat/offsite_backup_test.py build/release/bin
+
+deploy-test:    ##tests build the package and the image, and test them under systemd and Docker: ARGS="-k upgrade"
+	@scripts/deploy-test $(ARGS)
 
 redis-suite:    ##tests run Redis's test suite against Kvorum; downloads the distribution's source package
 	@scripts/install-packages build suite

@@ -1,0 +1,64 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Builds what the tests install: the newest release's package, and the image."""
+import shutil
+import subprocess
+import tempfile
+from pathlib import Path
+
+from debian_root import minimal_system, run
+from kvorum_releases import NEWEST
+from released_programs import released_program
+
+SOURCE = Path(__file__).resolve().parents[2]
+IMAGE = "kvorum-deploy-test"
+PROGRAMS = ("kvorum-server", "kvorum-tool")
+
+
+def released_package(target: Path) -> None:
+    """That release's own packaging, with its programs copied instead of compiled."""
+    with tempfile.TemporaryDirectory() as name:
+        tree = Path(name)
+        run("git", "-C", SOURCE, "archive", "--output", tree / "source.tar", NEWEST)
+        run("tar", "-xf", tree / "source.tar", "-C", tree)
+        run("cmake", "-S", tree, "--preset", "release", "-DKVORUM_TESTS=OFF", "-DKVORUM_BENCHMARKS=OFF")
+        build = tree / "build/release"
+        (build / "bin").mkdir(exist_ok=True)
+        programs = [shutil.copy(released_program(NEWEST, name, tree), build / "bin" / name) for name in PROGRAMS]
+        run(tree / "scripts/package-manual", *programs, tree / "deploy/kvorum.conf", build / "manual")
+        script = tree / "scripts/package"
+        lines = script.read_text().splitlines(keepends=True)
+        script.write_text("".join(line for line in lines if not line.startswith(("scripts/build ", "cmake --build "))))
+        # Without git, the package's version would have the present time, and be the newer one.
+        run("env", "SOURCE_DATE_EPOCH=0", script)
+        shutil.copy(next(tree.glob("build/kvorum_*.deb")), target)
+
+
+def dockerfile(folder: Path, compiles: bool) -> list[object]:
+    """The options of a build. Unless it `compiles`, the programs of build/release replace the build stage."""
+    if compiles:
+        return ["--file", SOURCE / "Dockerfile", SOURCE]
+    programs = folder / "programs/src/build/release/bin"
+    programs.mkdir(parents=True, exist_ok=True)
+    for name in PROGRAMS:
+        run("strip", "-o", programs / name, SOURCE / "build/release/bin" / name)
+    text = (SOURCE / "Dockerfile").read_text()
+    (folder / "Dockerfile").write_text(text[text.rindex("\nFROM "):])
+    return ["--build-context", f"build={folder}/programs", "--file", folder / "Dockerfile", SOURCE]
+
+
+def build_with_docker(folder: Path, compiles: bool) -> None:
+    run("docker", "build", "--tag", IMAGE, *dockerfile(folder, compiles))
+
+
+def build_without_engine(folder: Path, compiles: bool, target: Path) -> None:
+    """Writes an archive for `docker load`. Buildah runs each step in a chroot, at this machine's speed."""
+    with tempfile.TemporaryDirectory(dir=folder) as storage:
+        buildah = ["buildah", "--storage-driver", "vfs", "--root", f"{storage}/root", "--runroot", f"{storage}/run"]
+        base = subprocess.check_output([*buildah, "from", "scratch"], text=True).strip()
+        run(*buildah, "add", "--quiet", base, minimal_system(folder), "/")
+        run(*buildah, "config", "--env", "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", base)
+        run(*buildah, "commit", "--quiet", "--rm", "--format", "docker", base, "docker.io/library/debian:12-slim")
+        run(*buildah, "build", "--isolation", "chroot", "--pull-never", "--format", "docker", "--tag", IMAGE,
+            *dockerfile(folder, compiles))
+        target.unlink(missing_ok=True)
+        run(*buildah, "push", "--quiet", IMAGE, f"docker-archive:{target}:{IMAGE}:latest")
