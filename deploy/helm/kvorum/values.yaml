@@ -37,6 +37,7 @@ tls:
 
 # Directives, as in a configuration file. A change restarts the pods one by one.
 config: ""
+#  proxy-role standalone
 #  maxmemory-policy allkeys-lru
 #  rename-command FLUSHALL ""
 
