@@ -12,8 +12,12 @@ constexpr size_t kUsualShare = 16;
 constexpr size_t kTightShare = 64;
 constexpr size_t kUsualSpareSlabs = 16;
 constexpr size_t kTightSpareSlabs = 4;
-// Only frees make waste. So many empty at most 2.4 MB.
-constexpr uint64_t kFreesBetweenLooks = 64;
+// While the heap grows, a pass ends before this share of it is freed.
+constexpr size_t kFreedShare = 32;
+// Only frees make waste.
+constexpr uint64_t kFreedBetweenLooks = 64 << 10;
+// About ten milliseconds. What frees demand beyond that is left to the next steps.
+constexpr size_t kMostVisitsForFrees = 200'000;
 // Each takes about 30 microseconds.
 constexpr size_t kCooledPerStep = 2;
 constexpr size_t kCooledPerTightStep = 8;
@@ -37,14 +41,15 @@ bool Compactor::Step(Databases databases, Micros now, bool is_tight, bool may_be
   if (phase_ == Phase::kWalking) WalkOn(databases, budget);
   if (phase_ == Phase::kReopening) Reopen(now, budget);
   moved_bytes_ += budget.moved_bytes();
-  seen_frees_ = heap_.frees();
+  seen_freed_ = heap_.freed_bytes();
   return true;
 }
 
 bool Compactor::Look(Micros now, bool is_tight, bool may_begin) {
   const bool has_changed = std::exchange(was_tight_, is_tight) != is_tight;
-  if (!has_waste_ && !has_changed && heap_.frees() - seen_frees_ < kFreesBetweenLooks) return false;
-  seen_frees_ = heap_.frees();
+  if (!has_waste_ && !has_changed && heap_.freed_bytes() - seen_freed_ < kFreedBetweenLooks)
+    return false;
+  seen_freed_ = heap_.freed_bytes();
   SlabPool& pool = heap_.pool();
   const size_t surplus = heap_.SurplusSlabs();
   const size_t needed = pool.in_use() - surplus;
@@ -57,7 +62,7 @@ bool Compactor::Look(Micros now, bool is_tight, bool may_begin) {
     for (size_t i = 0; i < most && pool.warm() > 0; ++i) pool.CoolOne();
     return true;
   }
-  if (!may_begin || now < paused_until_) return false;
+  if (!may_begin || (now < paused_until_ && !HasGrown(kUsualShare))) return false;
   Begin();
   return true;
 }
@@ -67,8 +72,9 @@ void Compactor::Begin() {
   slab_ = 0;
   quarters_ = 1;
   walk_ = {};
+  owed_visits_ = 0;
   slabs_at_begin_ = ResidentSlabs();
-  seen_frees_ = heap_.frees();
+  seen_freed_ = heap_.freed_bytes();
 }
 
 void Compactor::MoveEverything() {
@@ -77,17 +83,26 @@ void Compactor::MoveEverything() {
   for (SlabPool::Number slab = 0; slab < heap_.pool().end(); ++slab) heap_.Drain(slab);
 }
 
+bool Compactor::HasGrown(size_t share) const {
+  return ResidentSlabs() > slabs_at_begin_ + slabs_at_begin_ / share;
+}
+
 // A calm pass makes one visit for each microsecond, which takes about a tenth of a core. But slabs
 // become empty only near the end of a pass. So while the heap grows, the pass must end before
-// clients have freed another share of the blocks, and each step is as long as their last turn
-// demands.
-size_t Compactor::Visits(Micros elapsed) const {
-  // A block costs about two visits, with its share of the moves and of the indexes.
-  const size_t for_frees = 2 * kUsualShare * (heap_.frees() - seen_frees_);
-  if (was_tight_) return kMostVisits + for_frees;
-  const auto for_time = static_cast<size_t>(std::clamp<Micros>(elapsed, kLeastVisits, kMostVisits));
-  const bool grows = ResidentSlabs() > slabs_at_begin_ + slabs_at_begin_ / kTightShare;
-  return grows ? for_time + for_frees : for_time;
+// clients have freed another share of its bytes, however few blocks that is.
+size_t Compactor::Visits(Micros elapsed) {
+  if (was_tight_ || HasGrown(kTightShare)) {
+    // A block costs about two visits, with the indexes. Less than a quarter of the bytes move.
+    const size_t bytes = std::max<size_t>(heap_.SlabBytes(), 1);
+    const size_t whole_pass = 2 * heap_.blocks() + bytes / 4 / CompactionBudget::kBytesPerVisit;
+    const double freed = static_cast<double>(heap_.freed_bytes() - seen_freed_);
+    const double share = std::min(1.0, kFreedShare * freed / static_cast<double>(bytes));
+    owed_visits_ += static_cast<size_t>(share * static_cast<double>(whole_pass));
+  }
+  const size_t for_frees = std::min(owed_visits_, kMostVisitsForFrees);
+  owed_visits_ -= for_frees;
+  if (was_tight_) return for_frees + kMostVisits;
+  return for_frees + static_cast<size_t>(std::clamp<Micros>(elapsed, kLeastVisits, kMostVisits));
 }
 
 void Compactor::Choose(CompactionBudget& budget) {

@@ -47,7 +47,7 @@ class Compactor {
 
   [[nodiscard]] bool is_running() const { return phase_ != Phase::kIdle; }
   // The next step may wait for kRestUs.
-  [[nodiscard]] bool is_calm() const { return is_running() && !was_tight_; }
+  [[nodiscard]] bool is_calm() const { return is_running() && !was_tight_ && owed_visits_ == 0; }
   [[nodiscard]] size_t WasteBytes() const;
   // Since the last call.
   [[nodiscard]] uint64_t TakeMovedBytes() { return std::exchange(moved_bytes_, 0); }
@@ -66,7 +66,9 @@ class Compactor {
   [[nodiscard]] size_t ResidentSlabs() const { return heap_.pool().in_use() + heap_.pool().warm(); }
   bool Look(Micros now, bool is_tight, bool may_begin);
   void Begin();
-  [[nodiscard]] size_t Visits(Micros elapsed) const;
+  // By more than one part in `share`, since the last pass began.
+  [[nodiscard]] bool HasGrown(size_t share) const;
+  [[nodiscard]] size_t Visits(Micros elapsed);
   void Choose(CompactionBudget& budget);
   void WalkOn(Databases databases, CompactionBudget& budget);
   // True: it is done with this database.
@@ -81,7 +83,8 @@ class Compactor {
   size_t slabs_at_begin_ = 0;  // resident ones
   size_t chosen_ = 0;          // slabs
   bool was_futile_ = false;
-  uint64_t seen_frees_ = 0;
+  uint64_t seen_freed_ = 0;  // RecordHeap::freed_bytes
+  size_t owed_visits_ = 0;
   bool was_tight_ = false;
   bool has_waste_ = false;  // too much, at the last look
   Micros stepped_at_ = 0;

@@ -11,6 +11,8 @@ namespace kvorum::store {
 // one block, which takes about one cache miss.
 class CompactionBudget {
  public:
+  static constexpr size_t kBytesPerVisit = 256;  // of a move
+
   explicit CompactionBudget(size_t visits) : left_(visits) {}
 
   [[nodiscard]] bool is_spent() const { return left_ == 0; }
@@ -19,7 +21,6 @@ class CompactionBudget {
 
   void Visited(size_t blocks = 1) { left_ -= std::min(left_, blocks); }
   void Moved(size_t bytes) {
-    constexpr size_t kBytesPerVisit = 256;
     Visited(2 + bytes / kBytesPerVisit);
     moved_bytes_ += bytes;
   }

@@ -141,7 +141,7 @@ void RecordHeap::Free(void* place, size_t bytes) {
   }
   const size_t size = block_sizes::ClassOf(bytes);
   --sizes_[size].blocks;
-  ++frees_;
+  freed_bytes_ += block_sizes::kBytes[size];
   Slab* const slab = Slab::Of(place);
   if (!slab->HasRoom(block_sizes::kBytes[size]) && !slab->drains) Link(slab);
   slab->GiveBack(place, block_sizes::kBytes[size]);

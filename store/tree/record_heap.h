@@ -66,8 +66,9 @@ class RecordHeap {
   // --- Compaction.
   [[nodiscard]] SlabPool& pool() { return pool_; }
   [[nodiscard]] const SlabPool& pool() const { return pool_; }
-  // So many blocks of slabs were freed since the start.
-  [[nodiscard]] uint64_t frees() const { return frees_; }
+  [[nodiscard]] size_t blocks() const { return blocks_; }
+  // So many bytes of slabs were freed since the start.
+  [[nodiscard]] uint64_t freed_bytes() const { return freed_bytes_; }
   // So many slabs would become unused if all blocks were packed.
   [[nodiscard]] size_t SurplusSlabs() const;
   // Lets the slab drain if it is in use, has room, is at most `quarters` full, and its size has
@@ -104,7 +105,7 @@ class RecordHeap {
   size_t blocks_ = 0;  // blocks in use, large ones included
   size_t bytes_ = 0;
   size_t rounding_bytes_ = 0;
-  uint64_t frees_ = 0;
+  uint64_t freed_bytes_ = 0;
   SlabPool pool_;
   absl::flat_hash_set<uintptr_t> draining_;  // addresses, in units of slabs
   std::vector<Waiting> waiting_;

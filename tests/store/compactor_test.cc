@@ -170,10 +170,10 @@ TEST(Compactor, SlotsMoveWhileBothShardsCompact) {
 // One machine that gets each command as an entry and one turn of housekeeping, as in a node.
 class Ageing {
  public:
-  void Run(const Words& words) {
+  void Run(const Words& words, UnixMs later = 1) {
     writer_.Add(StoreIndex().Find(words[0])->opcode, 0, nullptr,
                 std::vector<std::string_view>(words.begin(), words.end()));
-    Turn();
+    Turn(later);
   }
   void Turn(UnixMs later = 1) {
     now_ += later;
@@ -218,6 +218,29 @@ Words Element(uint64_t type, bool adds, const std::string& name, size_t bytes) {
       return adds ? Words{"RPUSH", key, value} : Words{"LREM", key, "1", value};
     default:
       return adds ? Words{"XADD", key, name, "field", value} : Words{"XDEL", key, name};
+  }
+}
+
+// A pass must walk over all small keys, but each write frees only one block.
+TEST(Compactor, APassKeepsUpWithLargeValuesAmongManySmallKeys) {
+  constexpr size_t kPhaseBytes = 16 * kOneMegabyte;
+  Rng rng(5);
+  Ageing cache;
+  cache.Run({"EVAL", "for i = 1, 200000 do redis.call('SET', i, '') end", "0"});
+  std::vector<std::string> keys;
+  for (const size_t bytes : {10'000, 14'000, 20'000, 28'000}) {
+    std::vector<std::string> old = std::exchange(keys, {});
+    const size_t count = kPhaseBytes / bytes;
+    for (size_t i = 0, kept = old.size() / 8, all = old.size(); i < count; ++i) {
+      while (old.size() > std::max(kept, all - all * (i + 1) / count)) {
+        std::swap(old[rng.Below(old.size())], old.back());
+        cache.Run({"DEL", old.back()}, /*later=*/0);
+        old.pop_back();
+      }
+      keys.push_back(std::to_string(bytes) + ":" + std::to_string(i));
+      cache.Run({"SET", keys.back(), std::string(bytes, 'v')}, /*later=*/0);
+      ASSERT_LT(cache.machine.ReclaimableBytes(), 10 * kOneMegabyte) << bytes;
+    }
   }
 }
 
