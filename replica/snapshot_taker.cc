@@ -9,6 +9,17 @@
 #include "replica/limits.h"
 
 namespace kvorum::replica {
+namespace {
+
+// A snapshot keeps removed keys until it has written them. A full cache can evict faster than a
+// snapshot that rests can write.
+bool KeepsMuchMemory(const store::Machine& machine) {
+  constexpr size_t kAlwaysAllowedBytes = size_t{16} << 20;
+  return machine.snapshot_running() &&
+         machine.ReclaimableBytes() > machine.MemoryBytes() / 8 + kAlwaysAllowedBytes;
+}
+
+}  // namespace
 
 SnapshotTaker::SnapshotTaker(store::Machine& machine, disk::SnapshotStore& snapshots,
                              Background& background,
@@ -49,6 +60,10 @@ Micros SnapshotTaker::NextWakeup() const {
 void SnapshotTaker::Step(Micros now, size_t parts) {
   if (run_ == nullptr) return;
   Rest(now);
+  if (KeepsMuchMemory(machine_)) {
+    run_->rests_until.reset();
+    parts = std::max(parts, kSnapshotPartsPerTurn / 4);
+  }
   if (!WantsTurn()) return;
   if (run_->phase == Phase::kPruning) return Prune(now);
   const size_t most_jobs = std::max(parts, kSnapshotJobsInFlight);

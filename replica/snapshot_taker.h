@@ -8,7 +8,8 @@
 // The log uses the same disk. When kSnapshotJobsInFlight parts wait to be written (or more, if the
 // turn may serialize more), the snapshot stops until all of them are. If the log has grown
 // meanwhile, it then rests for as long as that took. So writes keep half of a busy disk, however
-// fast it is. On a fast disk, or while nobody writes, the snapshot does not rest.
+// fast it is. On a fast disk, or while nobody writes, the snapshot does not rest. Neither does it
+// while it keeps much memory from being reused.
 #pragma once
 
 #include <functional>

@@ -268,6 +268,24 @@ TEST_F(MemberSnapshotRests, AsLongAsItWaitedForTheDiskWhileTheLogGrows) {
   EXPECT_EQ(node_.member().taker().stats().taken.Get(), 1U);
 }
 
+TEST_F(MemberSnapshotRests, NeverWhileItKeepsManyRemovedKeys) {
+  for (int i = 0; i < 100; ++i) Write(std::string(kValueBytes, 'v'));
+  node_.Settle();
+  node_.member().RequestSnapshot();
+  node_.Turn();
+  const std::string script =
+      "for _, k in ipairs(redis.call('KEYS', '*')) do redis.call('DEL', k) end";
+  node_.Turn([&] { ASSERT_FALSE(node_.Propose(1, {"EVAL", script, "0"})); });
+  node_.Persist();
+  while (node_.member().WantsTurn()) Write("small");
+  for (int turn = 0; turn < 2; ++turn) Write("small");
+  const size_t kept = node_.machine().ReclaimableBytes();
+  ASSERT_GT(kept, size_t{20} << 20);
+  node_.RunJobs();
+  EXPECT_FALSE(resting());
+  EXPECT_LT(node_.machine().ReclaimableBytes(), kept - (size_t{2} << 20));
+}
+
 TEST_F(MemberSnapshotRests, NeverWhenTheDiskKeepsUp) {
   while (node_.member().taker().stats().taken.Get() == 0) {
     Write("small");
