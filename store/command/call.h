@@ -182,6 +182,10 @@ class Call {
     return FindForWriteIn(scene_.database, key);
   }
   [[nodiscard]] const Record* FindForWriteIn(size_t number, std::string_view key);
+  // For a write that has read the value and leaves it as it is. A change counts by itself.
+  void NoteUse(const Record& record) {
+    if (context_.touches) context_.keyspace.uses().Used(record);
+  }
   Database& WritableDb() { return WritableDb(scene_.database); }
   Database& WritableDb(size_t number) {
     KV_CHECK(row_.route == Route::kWrite && context_.needs_log == nullptr);

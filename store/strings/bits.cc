@@ -67,6 +67,8 @@ void Setbit(Call& call) {
     char& byte = bytes[offset / 8];
     byte = static_cast<char>(bit ? byte | mask : byte & ~mask);
     call.Report(events::kSetbit, key);
+  } else {
+    call.NoteUse(*record);
   }
   call.reply.Integer(was ? 1 : 0);
 }

@@ -53,8 +53,10 @@ void Pfadd(Call& call) {
   // Most elements change no register of a large count. Then the string is not copied.
   const auto covered = [&](std::string_view one) { return HyperLogLog::DenseCovers(text, one); };
   if (record != nullptr && HyperLogLog::IsDense(text) &&
-      std::ranges::all_of(call.argv.subspan(2), covered))
+      std::ranges::all_of(call.argv.subspan(2), covered)) {
+    call.NoteUse(*record);
     return call.reply.Integer(0);
+  }
   // Each element searches a sparse value from its front.
   if (record != nullptr && !HyperLogLog::IsDense(text))
     call.Charge(SparsePrice(text) * (call.argc() - 2) / 2);
@@ -66,7 +68,7 @@ void Pfadd(Call& call) {
     if (outcome == HyperLogLog::Outcome::kMalformed) return call.reply.Error(kErrMalformed);
     changed = changed || outcome == HyperLogLog::Outcome::kChanged;
   }
-  if (changed) Store(call, record, value);
+  changed ? Store(call, record, value) : call.NoteUse(*record);
   call.reply.Integer(changed ? 1 : 0);
 }
 

@@ -134,6 +134,15 @@ TEST_F(EvictorTest, VolatileKeysThatAreReadStay) {
   EXPECT_EQ(evicted_["r"], 0U);
 }
 
+TEST_F(EvictorTest, AWriteThatFindsItsWorkDoneIsAUse) {
+  for (const Words& words : {Words{"PFADD", "visitors", "a"}, Words{"SETBIT", "bits", "1", "1"}}) {
+    store_.Run(words);
+    const int before = std::stoi(store_.Bytes({"OBJECT", "FREQ", words[1]}).substr(1));
+    for (int i = 0; i < 3; ++i) store_.Run(words);
+    EXPECT_EQ(std::stoi(store_.Bytes({"OBJECT", "FREQ", words[1]}).substr(1)), before + 3);
+  }
+}
+
 TEST_F(EvictorTest, TheCounterOfAKeyGrowsEverMoreSlowly) {
   const auto counter = [this] {
     return std::stoi(store_.Bytes({"OBJECT", "FREQ", "k"}).substr(1));
