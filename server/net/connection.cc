@@ -169,7 +169,7 @@ void Connection::TransmittedPart() {
   }
   // Written bytes count until they are dropped: they take memory, and they keep the session from
   // being served.
-  const bool slow = output.size() >= node_.config().output_soft_limit;
+  const bool slow = output.size() >= node_.sessions().OutputLimit();
   if (!slow) {
     slow_since_ = 0;
     node_.Touch(session_);

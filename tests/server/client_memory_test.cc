@@ -134,6 +134,19 @@ TEST_F(ClientBuffers, OnlyOneValueAtATimeMayExceedTheFreeMemory) {
   EXPECT_EQ(second("GET page").size(), 10'000'013U);
 }
 
+TEST_F(ClientBuffers, OnAFullNodeAPipelineWaitsSoonerForItsReader) {
+  const Client client = At(leader);
+  client("SETRANGE job " + std::to_string(kJobBytes - 1) + " x");
+  config().machine_memory = 16'000'000;
+  client.socket.reads = false;
+  client(Repeated("GET job", 30));
+  EXPECT_LE(client.socket.session->output.size(), 4 * kJobReplyBytes);
+  client.socket.reads = true;
+  group.at(leader).Resume(client.socket);
+  group.Settle();
+  EXPECT_EQ(client.Heard().size(), 30 * kJobReplyBytes);
+}
+
 TEST_F(ClientBuffers, RelayedCommandsWaitWhileTheirLinkIsFull) {
   constexpr uint64_t kClients = 30;
   At(leader)("SETRANGE job " + std::to_string(kJobBytes - 1) + " x");

@@ -34,8 +34,8 @@ uint64_t Room::Limit() const {
 }
 
 uint64_t Room::ClientsLimit(uint64_t free) const {
-  // Data may leave only a tenth of the machine's memory.
-  const uint64_t least = std::min(uint64_t{32} << 20, around_.config().machine_memory / 16);
+  // Data may leave only a tenth of the memory, and a buffer can take twice its content.
+  const uint64_t least = std::min(uint64_t{32} << 20, around_.config().machine_memory / 32);
   uint64_t bytes = ClientMemoryLimit(around_.config(), Limit());
   // The default must leave room for the log and for copies when the data has filled the machine.
   if (!around_.config().maxmemory_clients) {
@@ -126,7 +126,7 @@ void Room::BeginTurn(uint64_t buffers) {
   const uint64_t free = MemoryBesideData(facts);
   const uint64_t share = free / 4;
   around_.member().SetMemoryForLog(share);
-  clients_limit_ = ClientsLimit(free);
+  clients_limit_ = ClientsLimit(std::min(free, std::min(free, facts.safe_growth) + buffers));
   available_ = free - std::min<uint64_t>(free, around_.member().core().log().bytes());
   // The limits of an entry do not foresee the entries before it. If those could use up the
   // headroom, a bulk load would be refused where it should wait for evictions.

@@ -76,8 +76,7 @@ void Lanes::Read(Session& client, Lane& lane) {
   if (session.killed()) return sessions_.Close(client, Closing::kNow);
   // While the client does not read, replies wait in their lanes, which then execute nothing more.
   const bool is_next = !lane.open.empty() && lane.open.front().first->place == client.queue.head();
-  const bool has_room =
-      client.queue.bytes() + client.output.size() < around_.config().output_soft_limit;
+  const bool has_room = client.queue.bytes() + client.output.size() < sessions_.OutputLimit();
   if (session.output.empty() || !(is_next || has_room)) return;
   const std::string output = std::exchange(session.output, {});
   sessions_.memory().Count(session);

@@ -53,7 +53,7 @@ bool Replies::MayPassReads(Session& session) const {
 // asks for as many replies as should fit, judged by recent ones.
 size_t Replies::Allowed(const Session& session) const {
   if (session.largest_reply == 0) return kFirstForwards;
-  return std::clamp<size_t>(around_.config().output_soft_limit / session.largest_reply, 1,
+  return std::clamp<size_t>(sessions_.OutputLimit() / session.largest_reply, 1,
                             kForwardsPerSession);
 }
 
@@ -99,9 +99,8 @@ void Replies::Release(Session& session) {
 // their memory.
 bool Replies::IsNext(const Session& session, QueuePlace place) const {
   if (place == kNotQueued) return true;
-  return place == session.queue.head() &&
-         (session.output.size() < around_.config().output_soft_limit || session.closed() ||
-          session.blocked != nullptr);
+  return place == session.queue.head() && (session.output.size() < sessions_.OutputLimit() ||
+                                           session.closed() || session.blocked != nullptr);
 }
 
 resp::Reply* Replies::BeginReply(Session& session, const Request& request, QueuePlace place) {
@@ -327,7 +326,7 @@ bool Replies::ExpectsLongReply(const Request& request, const store::CommandRow& 
 }
 
 bool Replies::OutputHasRoom(const Session& session) const {
-  return !session.killed() && session.output.size() < around_.config().output_soft_limit;
+  return !session.killed() && session.output.size() < sessions_.OutputLimit();
 }
 
 }  // namespace kvorum::server

@@ -37,6 +37,10 @@ class ClientMemory {
   [[nodiscard]] size_t MostReplyBytes() const {
     return std::max<uint64_t>(FreeBytes() / 3, kAlwaysFitsBytes);
   }
+  // The unread output at which a client's commands wait. The buffer may double beyond it.
+  [[nodiscard]] size_t OutputLimit(uint64_t output_soft_limit) const {
+    return std::min(output_soft_limit, std::max<uint64_t>(available_ / 4, kAlwaysFitsBytes / 4));
+  }
   // One value may be larger, but only while the node holds no other large buffers. For a client of
   // another node, its copy in a frame must fit, too.
   [[nodiscard]] size_t MostValueBytes(const Session& session) const {

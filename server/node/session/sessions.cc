@@ -216,8 +216,11 @@ void Sessions::Evict() {
                                  " bytes of buffers: all clients exceed maxmemory-clients");
     count_.evicted_clients.Add();
     session->evicted = true;
+    evicted_bytes_ += session->counted_bytes;
     KillAndFree(*session);
   }
+  // One turn can evict many times the limit.
+  if (evicted_bytes_ > memory_.bytes() / 2) ReleaseEvicted();
 }
 
 // A push can come in the middle of a command, whose reply must stay where it is.
@@ -255,7 +258,12 @@ void Sessions::FreeClosed() {
     all_.erase(session->id);
     return true;
   });
-  if (evicted) around_.host().ReleaseFreedMemory();
+  if (evicted) ReleaseEvicted();
+}
+
+void Sessions::ReleaseEvicted() {
+  evicted_bytes_ = 0;
+  around_.host().ReleaseFreedMemory();
 }
 
 }  // namespace kvorum::server

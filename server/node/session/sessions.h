@@ -80,6 +80,9 @@ class Sessions {
   // Adds bytes between two replies: a message, an invalidation, a line of MONITOR.
   void Push(Session& session, std::string_view bytes);
   [[nodiscard]] ClientMemory& memory() { return memory_; }
+  [[nodiscard]] size_t OutputLimit() const {
+    return memory_.OutputLimit(around_.config().output_soft_limit);
+  }
   // Logs and counts a client that is being disconnected because it does not read its output.
   void NoteUnread(const Session& session);
   // Enforces maxmemory-clients.
@@ -104,6 +107,7 @@ class Sessions {
   [[nodiscard]] Micros ParkedUntil(const Session& session) const;
   void Evict();
   void KillAndFree(Session& session);
+  void ReleaseEvicted();
 
   Surroundings& around_;
   NodeCounters& count_;
@@ -113,6 +117,7 @@ class Sessions {
   Micros park_timeout_ = 0;
   ParkTimers park_timers_;
   ClientMemory memory_;
+  uint64_t evicted_bytes_ = 0;  // since ReleaseEvicted
   ReplyObserver observer_;
   uint64_t replying_ = 0;  // the id of the last session that TakesReply has accepted
   std::vector<Session*> dirty_;
