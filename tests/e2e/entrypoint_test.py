@@ -9,6 +9,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import time
 import unittest
 from pathlib import Path
 
@@ -73,6 +74,24 @@ class Entrypoint(unittest.TestCase):
         with Client(self.port) as client, self.assertRaisesRegex(ReplyError, "has been replaced"):
             client("AUTH", "new")
             client("RAFT", "RELOAD-SECRETS")
+
+    def test_the_upgrade_of_a_password_file_with_cr_lf_is_no_edit(self):
+        released = self.start(KVORUM_REQUIREPASS="retired\r")  # as the entry point of 0.5.0 passed it
+        wait_until(lambda: self.logs_in("retired\r"), "the password works")
+        with Client(self.port) as client:
+            client("AUTH", "retired\r")
+            client("ACL", "SETUSER", "shop", "on", ">word")
+            client("CONFIG", "SET", "requirepass", "present")
+        released.terminate()
+        released.wait()
+        self.write("password", "retired\r\n", 0o644)
+        self.start(KVORUM_REQUIREPASS_FILE="password")
+        wait_until(lambda: self.logs_in("present"), "the password works")
+        with Client(self.port) as client:
+            client("AUTH", "present")
+            client("SET", "key", "value")
+        time.sleep(1)  # an edit would be applied by now
+        self.assertEqual((self.logs_in("present"), self.logs_in("retired")), (True, False))
 
     def test_a_shell_finds_redis_server_and_the_tool_says_that_it_has_no_file(self):
         self.start(ENTRYPOINT, "sh", "-c", 'exec redis-server config --requirepass "$WORD"', WORD="word")

@@ -17,6 +17,14 @@ int64_t SettingValue(const store::SettingRow& row, const store::LineValue& text)
   return value;
 }
 
+// The image of release 0.5.0 kept the CR of a password file with CR LF. Its absence is no edit.
+void ForgetFinalCr(const Config& config, ReplicatedLines& lines) {
+  const std::string key(store::kRequirepass);
+  if (!config.requirepass_file.empty() &&
+      ValueIn(lines, key) == store::HashPassword(config.requirepass + "\r"))
+    SetLine(lines, key, store::HashPassword(config.requirepass));
+}
+
 std::string CommandsFor(const std::string& key) {
   return store::UserOfKey(key) ? "ACL SETUSER or ACL DELUSER" : "CONFIG SET";
 }
@@ -43,7 +51,7 @@ void EditTracker::LoadBaseline() {
   saved_ = bytes.value();
   if (std::optional<Baseline> baseline = Baseline::Decode(saved_)) {
     baseline_ = std::move(*baseline);
-    return;
+    return ForgetFinalCr(around_.config(), baseline_.lines);
   }
   const std::optional<ReplicatedLines> settings = Baseline::DecodeSettingsOnly(saved_);
   if (!settings) {
