@@ -106,6 +106,11 @@ std::string Report(const CommandLine& line, const Config& config, const Status& 
   if (status.ok()) {
     if (const std::string warning = IgnoredDirWarning(config); !warning.empty())
       text += "warning: " + warning + "\n";
+    if (const Result<std::string> other = OtherDirOfService(config); !other.ok()) {
+      text += "warning: the systemd service does not start: " + other.status().message() + "\n";
+    } else if (!other.value().empty()) {
+      text += "warning: the systemd service has its data in " + other.value() + "\n";
+    }
     if (config.dir_given) text += "data directory: " + config.dir + "\n";
     return text + "The server starts with this configuration.\n";
   }

@@ -11,6 +11,7 @@ namespace kvorum::server {
 namespace {
 
 constexpr const char* kNoteName = "configured-dir";
+constexpr const char* kServiceFile = "/etc/kvorum/kvorum.conf";
 
 bool HasNode(const std::filesystem::path& dir) {
   std::error_code ignored;
@@ -70,6 +71,17 @@ void FollowService(Config& config, const std::string& service_dir) {
   const std::optional<Note> note = ReadNote(service_dir);
   if (note && IsSame(note->config_file, config.config_file) && IsSame(note->dir, GivenDir(config)))
     Use(service_dir, config);
+}
+
+Result<std::string> OtherDirOfService(const Config& config, const std::string& service_dir) {
+  const std::optional<Note> note = ReadNote(service_dir);
+  if (!config.service_dir.empty() || config.config_file.empty() ||
+      !IsSame(note ? note->config_file : kServiceFile, config.config_file))
+    return std::string();
+  Config service = config;
+  service.service_dir = service_dir;
+  if (Status status = ChooseDirOfService(service); !status.ok()) return status;
+  return IsSame(service.dir, config.dir) ? "" : service.dir;
 }
 
 void NoteDirOfService(const Config& config) {

@@ -17,8 +17,15 @@ namespace kvorum::server {
 // Sets config.dir for a process with service-dir. An error: the node would leave its data behind.
 Status ChooseDirOfService(Config& config);
 
+inline constexpr const char* kServiceDir = "/var/lib/kvorum";
+
 // Sets config.dir for any other process, if the service runs with the same configuration.
-void FollowService(Config& config, const std::string& service_dir = "/var/lib/kvorum");
+void FollowService(Config& config, const std::string& service_dir = kServiceDir);
+
+// For any other process: the directory in which the service would start with this configuration, or
+// why it would not. Empty: it is config.dir, or the service has another file.
+[[nodiscard]] Result<std::string> OtherDirOfService(const Config& config,
+                                                    const std::string& service_dir = kServiceDir);
 
 // Call it when the server starts. Without the note, the node only stays where it is.
 void NoteDirOfService(const Config& config);

@@ -13,6 +13,7 @@
 #include "disk/posix_files.h"
 #include "resp/format.h"
 #include "server/config/config_load.h"
+#include "server/config/service_dir.h"
 #include "server/tool/commands.h"
 #include "server/tool/data_directory.h"
 #include "server/tool/first_state.h"
@@ -173,6 +174,12 @@ Result<Config> ReadNodeConfig(const ToolArguments& arguments) {
   }
   if (!config.dir_given)
     return Status(StatusCode::kInvalid, "the configuration has no dir: add --dir");
+  const Result<std::string> other = OtherDirOfService(config);
+  if (!arguments.Has("--dir") && other.ok() && !other.value().empty()) {
+    return Status(StatusCode::kInvalid, "dir is " + config.dir +
+                                            ", but the systemd service has its data in " +
+                                            other.value() + ": choose one with --dir");
+  }
   return config;
 }
 

@@ -54,6 +54,10 @@ class Package(MachineCase):
             systemctl restart kvorum
             soon prints OK redis-cli set key kept
             edited=$(md5sum $conf)
+            kvorum-tool backup 127.0.0.1:6379 /var/lib/kvorum/saved.snap
+            dpkg-deb --extract $share/new.deb /var/lib/kvorum/new
+            prints 'choose one with --dir' \\
+              /var/lib/kvorum/new/usr/bin/kvorum-tool restore /var/lib/kvorum/saved.snap --config $conf --yes
             install_package new
             prints "$edited" md5sum $conf
             has_key
@@ -61,7 +65,6 @@ class Package(MachineCase):
             soon prints "dir $moved is ignored" journal
             prints 'data directory: /var/lib/kvorum' kvorum-server --check-config $conf
 
-            kvorum-tool backup 127.0.0.1:6379 /var/lib/kvorum/saved.snap
             prints OK redis-cli set key later
             systemctl stop kvorum
             kvorum-tool restore /var/lib/kvorum/saved.snap --config $conf --yes
@@ -77,6 +80,7 @@ class Package(MachineCase):
             install_package new
             soon prints OK redis-cli set key kept
             sed -i "s|^dir .*|dir $moved|" $conf
+            prints 'service does not start' kvorum-server --check-config $conf
             fails systemctl restart kvorum
             soon prints "$moved contains no node" journal
             mv /var/lib/kvorum $moved

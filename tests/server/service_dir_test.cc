@@ -61,6 +61,8 @@ TEST_F(ServiceDir, AnEditOfDirTakesEffectOnceTheDataIsThere) {
   PutNode("state");
   EXPECT_EQ(Start("state"), "state");
   EXPECT_NE(Start("ssd").find("contains no node"), std::string::npos);
+  EXPECT_EQ(DirOfTool(file_), "ssd");
+  EXPECT_FALSE(OtherDirOfService(config_, Path("state")).ok());
   std::filesystem::copy(Path("state"), Path("ssd"));
   EXPECT_EQ(Start("ssd"), "ssd");
   EXPECT_EQ(DirOfTool(file_), "ssd");
