@@ -26,7 +26,8 @@ RUN cmake --preset release -DKVORUM_TESTS=OFF -DKVORUM_BENCHMARKS=OFF \
 FROM debian:12-slim
 # The libraries of both binaries, with their names in this Debian release. Compose files for Redis and
 # Valkey name their users and programs. /data is open to all users, so that any --user can start with a
-# new volume; the server's files are private.
+# new volume; the server's files are private. With /var/lib/redis of redis-tools, a file from Debian
+# would put the data outside of the volume.
 RUN for name in kvorum redis valkey; do \
       groupadd --system --non-unique --gid 999 "$name" \
       && useradd --system --non-unique --uid 999 --gid 999 --home-dir /data --no-create-home \
@@ -36,7 +37,7 @@ RUN for name in kvorum redis valkey; do \
  && apt-get install -y --no-install-recommends \
       libabsl20220623 libisal2 libjemalloc2 liblz4-1 libprometheus-cpp-core1.0 libspdlog1.10 libssl3 libxxhash0 \
       redis-tools \
- && rm -rf /var/lib/apt/lists/* \
+ && rm -rf /var/lib/apt/lists/* /var/lib/redis \
  && ln -s docker-entrypoint.sh /usr/local/bin/redis-server \
  && ln -s docker-entrypoint.sh /usr/local/bin/valkey-server \
  && ln -s /usr/bin/redis-cli /usr/local/bin/valkey-cli \

@@ -56,15 +56,27 @@ add_defaults_of_redis() {
   esac
 }
 
+# Files for the Alpine images rely on the shell to become the server, which then gets SIGTERM. bash does that.
+first=${1:-}
+case "${first##*/} ${2:-} ${3:-}" in
+  "sh -c redis-server"* | "sh -c valkey-server"*)
+    shift
+    exec bash --posix -O xpg_echo "$@"
+    ;;
+esac
+
 # Leaves only the server's arguments, or runs another program.
 case "${0##*/}:${1:-}" in
   *-server:*) ;;
   *:kvorum-server | *:redis-server | *:valkey-server) shift ;;
   *:-* | *.conf | *:) ;;
-  *) [ -f "$1" ] && [ ! -x "$1" ] && ! command -v "$1" >/dev/null || exec "$@" ;;
+  *) if [ ! -f "$1" ] || [ -x "$1" ] || command -v "$1" >/dev/null; then exec "$@"; fi ;;
 esac
 
 [ "$(id -u)" != 0 ] || drop_root
+if [ -e identity ] && ! $as_user test -r identity; then
+  echo "the data belongs to another user: start the container with --user $(stat -c %u identity)" >&2
+fi
 # Only this user may read the data, unless the operator has chosen another umask.
 [ "$(umask)" != 0022 ] || umask 0077
 
@@ -82,6 +94,6 @@ case "${1:-}" in
   # Without a file from the user, use the image's, which listens on the container's addresses.
   "" | -*) set -- /etc/kvorum/kvorum.conf "$@" ;;
   # A pipe can be read only once.
-  *) [ ! -f "$1" ] || add_defaults_of_redis "$@" ;;
+  *) [ ! -f "$1" ] || ! $as_user test -r "$1" || add_defaults_of_redis "$@" ;;
 esac
-exec $as_user kvorum-server $check "$@"
+exec $as_user kvorum-server ${check:+"$check"} "$@"

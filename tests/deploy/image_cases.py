@@ -53,7 +53,7 @@ class Image(MachineCase):
                     docker exec $name docker-healthcheck.sh
                     prints 999 server_uid
                     docker stop $name
-                    prints 0 docker wait $name
+                    [ $(docker wait $name) = 0 ]
                     docker rm $name""")
 
     def test_a_new_container_has_the_data_and_a_restarted_one_the_configuration(self) -> None:
@@ -94,7 +94,7 @@ class Image(MachineCase):
     def test_commands_and_health_checks_for_the_redis_image(self) -> None:
         for words in ("-v $PWD/conf:/data/redis.conf:ro $image redis-server /data/redis.conf",
                       "-v $PWD/conf:/run/secrets/config:ro $image redis-server /run/secrets/config",
-                      "-e PW=word $image sh -c " + shlex.quote('exec redis-server --requirepass "$PW"')):
+                      "-e PW=word $image sh -c " + shlex.quote('redis-server --requirepass "$PW"')):
             with self.subTest(words):
                 self.sh(f"""
                     echo 'requirepass word' >conf
@@ -102,7 +102,12 @@ class Image(MachineCase):
                     writes -a word
                     prints NOAUTH cli get key
                     prints 999 server_uid
-                    prints PONG docker exec $name redis-cli -a word ping""")
+                    prints PONG docker exec $name redis-cli -a word ping
+                    docker stop $name
+                    [ $(docker wait $name) = 0 ]""")
+
+    def test_the_data_cannot_land_outside_of_the_volume(self) -> None:
+        self.sh("prints 'Permission denied' timeout 200 docker run --rm --name $name $image --dir /var/lib/redis")
 
     def test_a_memory_limit(self) -> None:
         self.sh("""

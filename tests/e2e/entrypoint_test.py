@@ -94,12 +94,14 @@ class Entrypoint(unittest.TestCase):
         self.assertEqual((self.logs_in("present"), self.logs_in("retired")), (True, False))
 
     def test_a_shell_finds_redis_server_and_the_tool_says_that_it_has_no_file(self):
-        self.start(ENTRYPOINT, "sh", "-c", 'exec redis-server config --requirepass "$WORD"', WORD="word")
+        shell = self.start(ENTRYPOINT, "sh", "-c", 'redis-server config --requirepass "$WORD"', WORD="word")
         wait_until(lambda: self.logs_in("word"), "the password works")
         self.assertEqual((self.folder / "identity").stat().st_uid, 65534)
         reload = [SERVER.with_name("kvorum-tool"), "reload-secrets", f"127.0.0.1:{self.port}"]
         wait_until(lambda: "has neither requirepass-file" in subprocess.run(
             reload, env={"REDISCLI_AUTH": "word"}, capture_output=True, text=True, check=False).stderr, "a warning")
+        shell.terminate()
+        self.assertEqual(shell.wait(PATIENCE_S), 0)
 
 
 if __name__ == "__main__":
