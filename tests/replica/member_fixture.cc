@@ -13,6 +13,7 @@ namespace {
 
 store::Opcode OpcodeOf(std::string_view name) {
   if (name == "SET") return store::Opcode::kSet;
+  if (name == "DEL") return store::Opcode::kDel;
   KV_CHECK(name == "INCR");
   return store::Opcode::kIncr;
 }

@@ -273,10 +273,10 @@ TEST_F(MemberSnapshotRests, NeverWhileItKeepsManyRemovedKeys) {
   node_.Settle();
   node_.member().RequestSnapshot();
   node_.Turn();
-  const std::string script =
-      "for _, k in ipairs(redis.call('KEYS', '*')) do redis.call('DEL', k) end";
-  node_.Turn([&] { ASSERT_FALSE(node_.Propose(1, {"EVAL", script, "0"})); });
-  node_.Persist();
+  for (int key = written_; key > 0; --key) {
+    node_.Turn([&] { ASSERT_FALSE(node_.Propose(1, {"DEL", "key" + std::to_string(key)})); });
+    node_.Persist();
+  }
   while (node_.member().WantsTurn()) Write("small");
   for (int turn = 0; turn < 2; ++turn) Write("small");
   const size_t kept = node_.machine().ReclaimableBytes();
