@@ -134,7 +134,7 @@ struct Node::Parts {
             [&node](Session& session) { node.InputEnded(&session); },
             [&node](Session& session) { node.Closed(&session); }),
         fences(node, ownership, batches),
-        lanes(node, ownership, sessions, replies, inner_clients),
+        lanes(ownership, sessions, replies, inner_clients),
         broadcast(node, sessions, groups, gossip, waits, inner_clients),
         repair(node, ownership, groups, inner_clients),
         scripts(node, ownership, groups, inner_clients),

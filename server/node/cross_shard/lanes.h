@@ -42,13 +42,8 @@ struct LanePlan {
 // The node's thread.
 class Lanes {
  public:
-  Lanes(Surroundings& around, const SlotOwnership& ownership, Sessions& sessions, Replies& replies,
-        InnerClients& inner)
-      : around_(around),
-        ownership_(ownership),
-        sessions_(sessions),
-        replies_(replies),
-        inner_(inner) {}
+  Lanes(const SlotOwnership& ownership, Sessions& sessions, Replies& replies, InnerClients& inner)
+      : ownership_(ownership), sessions_(sessions), replies_(replies), inner_(inner) {}
 
   [[nodiscard]] static bool IsUsedBy(const Session& session) {
     return !session.queue.empty() && session.queue.destination().kind == Destination::Kind::kLanes;
@@ -84,7 +79,6 @@ class Lanes {
   void Read(Session& client, Lane& lane);
   void Finish(Session& client, Task& task);
 
-  Surroundings& around_;
   const SlotOwnership& ownership_;
   Sessions& sessions_;
   Replies& replies_;
