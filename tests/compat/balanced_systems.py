@@ -56,10 +56,10 @@ class BalancedValkey:
 
     @contextlib.contextmanager
     def running(self) -> Iterator[Balancer]:
-        with Redis(command=[self.server]) as valkey:
-            with Balancer(valkey.folder, [Backend(number, valkey.port) for number in NODES]) as self.balancer:
-                self.balancer.wait_until_all_up()
-                yield self.balancer
+        with (Redis(command=[self.server]) as valkey,
+              Balancer(valkey.folder, [Backend(number, valkey.port) for number in NODES]) as self.balancer):
+            self.balancer.wait_until_all_up()
+            yield self.balancer
 
     def kill_leader(self) -> None:
         self.balancer.disable(self.leader)

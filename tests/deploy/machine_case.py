@@ -12,7 +12,10 @@ export DEBIAN_FRONTEND=noninteractive LC_ALL=C
 prints() { local out; out=$("${@:2}" 2>&1) || true; [[ $out == *"$1"* ]] || { echo "no '$1' in: $out"; return 1; }; }
 fails() { ! "$@" || { echo "it has succeeded: $*"; return 1; }; }
 # soon COMMAND...: repeats the command until it succeeds.
-soon() { local end=$((SECONDS + 240)); until "$@" &>/dev/null; do ((SECONDS < end)) || { "$@"; return; }; sleep 1; done; }
+soon() {
+  local end=$((SECONDS + 240))
+  until "$@" &>/dev/null; do ((SECONDS < end)) || { "$@"; return; }; sleep 1; done
+}
 trap 'echo "failed: $BASH_COMMAND"' ERR
 """
 

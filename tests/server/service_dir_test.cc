@@ -21,7 +21,7 @@ class ServiceDir : public ConfigLoad {
   // Starts the service with `dir` in its file. Returns the data directory, or the error.
   std::string Start(const std::string& dir) {
     file_ = Write("kvorum.conf", dir.empty() ? "" : "dir " + Path(dir) + "\n");
-    const std::string result = Load({file_, "--service-dir", Path("state")});
+    std::string result = Load({file_, "--service-dir", Path("state")});
     if (result != "ok") return result;
     NoteDirOfService(config_);
     return std::filesystem::path(config_.dir).filename();
