@@ -69,7 +69,8 @@ PROBLEMS = {f"{{{{problem}}}} {NODE}": f"{gauge('problem')} == 1",
             f"hung {NODE}": f"{series('gauges_age_seconds')} > bool 5 == 1",
             f"down {NODE}": f'1 - up{{{JOB},instance=~"$node"}} == 1 and on (job) '
                             f"last_over_time(kvorum_build_info{{{JOB}}}[1d])"}
-# Each step is compared with the one before, so no election falls between two windows. A restart resets the count.
+# Each step is compared with the one before, so no election falls between two windows. A restart resets
+# the count.
 WON, STARTED = series("raft_elections_won_total"), series("process_start_time_seconds")
 HAS_WON = (f"{WON} > 0 and ({WON} != {WON} offset $__interval or "
            f"{STARTED} > time() - $__interval_ms / 1000 or {STARTED} != {STARTED} offset $__interval)")
