@@ -518,6 +518,14 @@ class Cluster:
         self.finish_starts()
         return wait_until(self.leader, "a leader that serves", patience)
 
+    def wait_for_health(self):
+        """A new follower reports a problem until it has caught up, although it knows the leader."""
+        def is_healthy(number):
+            with self.client(number) as client:
+                reply = client("RAFT", "INFO")
+            return reply[reply.index(b"problems") + 1] == b"none"
+        wait_until(lambda: all(map(is_healthy, self.running())), "health")
+
     def finish_starts(self):
         """Two nodes can elect a leader while the third still starts. Gives each new process some time to hear
         of the leader. In some tests a node never does."""

@@ -67,8 +67,7 @@ class Story:
 
     def settle(self, cluster):
         cluster.settle(len(cluster.running()))
-        for number in cluster.running():
-            wait_until(lambda number=number: cluster.info(number)["problems"] == "none", f"node {number} is healthy")
+        cluster.wait_for_health()
 
     def any_node(self):
         return self.rng.choice(self.cluster.running())

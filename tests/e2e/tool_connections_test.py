@@ -70,6 +70,7 @@ class ToolConnections(unittest.TestCase):
         cluster.settle(1)
         level = LEVEL if server == SERVER else 10
         wait_until(lambda: all(cluster.info(n)["feature_level"] == level for n in cluster.nodes), "the level")
+        cluster.wait_for_health()
         return cluster
 
     @staticmethod
@@ -179,7 +180,7 @@ class ToolConnections(unittest.TestCase):
             cluster.start(number, "--bind", node.host, "--cluster-announce-ip", "127.0.0.1",
                           "--cluster-announce-port", str(free_port()))
         cluster.settle(1)
-        wait_until(lambda: all(cluster.info(number)["problems"] == "none" for number in cluster.nodes), "health")
+        cluster.wait_for_health()
         self.tool("status", f"{first.host}:{first.port}")
         self.assertEqual(self.tool("reload-secrets", f"{first.host}:{first.port}").count("unchanged"), 3)
 
