@@ -21,6 +21,7 @@ constexpr std::string_view kInstallScript = R"sh(#!/bin/sh
 set -eu
 cd "$(dirname "$0")"
 etc=${DESTDIR:-}/etc/kvorum
+usual=/var/lib/kvorum
 files="cluster-secret password ca.crt node.crt node.key kvorum.conf"
 differing=
 for file in $files; do
@@ -34,8 +35,13 @@ refuse() {
 if [ -n "$differing" ]; then
   systemctl stop kvorum
   present=$(kvorum-server --check-config "$etc/kvorum.conf" | sed -n 's/^data directory: //p')
+  if [ -z "$present" ] && grep -aisE '^[^a-z#]*(dir|include)' "$etc/kvorum.conf" | grep -vqx "dir $usual"; then
+    echo "Correct $etc/kvorum.conf first: it does not tell where the node's data are." >&2
+    refuse
+  fi
+  [ "$present" != $usual ] || present=
   # A reset fails if the node has ever had a client's write or a peer.
-  for data in "$present" /var/lib/kvorum; do
+  for data in "$present" $usual; do
     [ -z "$data" ] || [ ! -e "${DESTDIR:-}$data" ] || kvorum-tool reset "${DESTDIR:-}$data" --yes || refuse
   done
   for file in $files; do

@@ -368,6 +368,14 @@ class Jobs(unittest.TestCase):
             self.site.run(f"for name in password cluster-secret ca.crt node.key; do "
                           f"cmp {folder}/a/$name etc/kvorum/$name || exit; done")
 
+    def test_the_install_script_keeps_a_faulty_file_that_names_another_directory(self):
+        self.site.run("kvorum-tool init prod a b c && mkdir -p bin etc/kvorum && ln -s /bin/true bin/systemctl")
+        installed = self.site.folder / "etc/kvorum/kvorum.conf"
+        installed.write_text("dir /srv/kvorum\nmistyped yes\n")
+        self.assertIn("Correct", self.site.run("PATH=$PWD/bin:$PATH DESTDIR=$PWD GROUP=$(id -g) sh prod/a/install.sh",
+                                               code=1))
+        self.assertIn("mistyped", installed.read_text())
+
     def test_files_that_were_saved_on_windows(self):
         site = self.site
         self.bootstrap(SECOND_SHARD)
