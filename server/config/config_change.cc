@@ -12,6 +12,7 @@
 #include "disk/posix_files.h"
 #include "resp/format.h"
 #include "resp/quoted.h"
+#include "server/config/byte_order_mark.h"
 #include "server/config/config_load.h"
 #include "server/config/replicated_lines.h"
 #include "server/config/user_files.h"
@@ -42,8 +43,7 @@ std::string LineOf(const Directive& directive, const std::string& value) {
 std::string NameIn(std::string_view line) {
   std::string text;
   std::vector<size_t> ends;
-  if (line.starts_with("\xEF\xBB\xBF")) line.remove_prefix(3);
-  (void)resp::SplitQuoted(line, text, ends);
+  (void)resp::SplitQuoted(WithoutUtf8Mark(line), text, ends);
   return ends.empty() || text.starts_with('#') ? "" : text.substr(0, ends[0]);
 }
 

@@ -15,6 +15,7 @@
 #include "replica/limits.h"
 #include "resp/format.h"
 #include "resp/quoted.h"
+#include "server/config/byte_order_mark.h"
 #include "server/config/cluster_nodes.h"
 #include "server/config/first_groups.h"
 #include "server/config/peer_trust.h"
@@ -27,7 +28,6 @@ namespace {
 constexpr int kMaxIncludeDepth = 8;
 constexpr size_t kMaxFileBytes = size_t{1} << 20;
 constexpr size_t kMaxFaults = 50;
-constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
 constexpr std::string_view kVariablePrefix = "KVORUM_";
 // Variables of build and test tools, which are no directives.
 constexpr std::string_view kOtherVariables[] = {"KVORUM_COMPILER_LAUNCHER", "KVORUM_REWRITE"};
@@ -191,8 +191,7 @@ void Loader::Stream(std::istream& in, const std::string& name, const std::filesy
   if (text.find('\0') != std::string::npos) {
     return Wrong(name, "this is not UTF-8 text: save the file as UTF-8");
   }
-  std::string_view rest = text;
-  if (rest.starts_with(kByteOrderMark)) rest.remove_prefix(kByteOrderMark.size());
+  std::string_view rest = WithoutUtf8Mark(text);
   // A line ends with \n, \r\n, or \r alone, as some old editors write. Otherwise such a file would
   // be one long comment.
   for (int number = 1; !rest.empty(); ++number) {

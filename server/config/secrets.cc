@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "resp/format.h"
+#include "server/config/byte_order_mark.h"
 #include "server/config/directives.h"
 #include "server/config/peer_trust.h"
 #include "server/config/user_files.h"
@@ -135,8 +136,7 @@ std::vector<std::string> CredentialWarnings(const Config& config) {
     warnings.push_back(file + " is ignored: a later requirepass overrides it");
     return warnings;
   }
-  if (password.starts_with("\xEF\xBB\xBF") || password.starts_with("\xFF\xFE") ||
-      password.starts_with("\xFE\xFF")) {
+  if (WithoutUtf8Mark(password) != password || HasUtf16Mark(password)) {
     warnings.push_back(file +
                        " begins with a byte order mark (BOM), which counts as part of the "
                        "password: save the file as UTF-8 without one");

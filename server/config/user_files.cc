@@ -6,6 +6,7 @@
 #include <fstream>
 #include <iterator>
 
+#include "server/config/byte_order_mark.h"
 #include "server/config/config_change.h"
 #include "store/users/user.h"
 
@@ -54,8 +55,7 @@ Result<store::UserFile> ReadUsers(const Config& config, const store::CommandInde
     for (std::string line; std::getline(file, line);)
       text += line + (line.ends_with('\r') ? "" : "\r");
     if (!file.eof()) note(path, "cannot be read");
-    std::string_view rest = text;
-    if (rest.starts_with("\xEF\xBB\xBF")) rest.remove_prefix(3);
+    std::string_view rest = WithoutUtf8Mark(text);
     for (int number = 1; !rest.empty(); ++number) {
       const std::vector<std::string_view> words = store::WordsOf(rest.substr(0, rest.find('\r')));
       rest.remove_prefix(rest.find('\r') + 1);

@@ -7,6 +7,7 @@
 
 #include "resp/format.h"
 #include "resp/quoted.h"
+#include "server/config/byte_order_mark.h"
 #include "server/config/config_change.h"
 #include "store/users/user.h"
 
@@ -42,8 +43,7 @@ std::string UserLine(const std::string& name, const std::string& rules) {
 
 std::string WithUserLines(std::string_view text, const store::UserFile& wanted,
                           store::UserFile& named) {
-  constexpr std::string_view kBom = "\xEF\xBB\xBF";
-  std::string out(text.starts_with(kBom) ? kBom : "");
+  std::string out(text.substr(0, text.size() - WithoutUtf8Mark(text).size()));
   text.remove_prefix(out.size());
   while (!text.empty()) {
     const std::string_view line = text.substr(0, text.find_first_of("\r\n"));

@@ -5,16 +5,16 @@
 #include <string_view>
 
 #include "base/status.h"
+#include "server/config/byte_order_mark.h"
 
 namespace kvorum::server {
 
 // The content of a file that an editor may have saved, without a byte order mark and with LF for
 // CR LF. UTF-16 is an error, which names `path`.
 inline Result<std::string> PlainText(std::string_view bytes, const std::string& path) {
-  constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
-  if (bytes.starts_with("\xFF\xFE") || bytes.starts_with("\xFE\xFF"))
+  if (HasUtf16Mark(bytes))
     return Status(StatusCode::kInvalid, path + " is UTF-16 text: save the file as UTF-8");
-  if (bytes.starts_with(kByteOrderMark)) bytes.remove_prefix(kByteOrderMark.size());
+  bytes = WithoutUtf8Mark(bytes);
   std::string text;
   for (; !bytes.empty(); bytes.remove_prefix(1)) {
     if (!bytes.starts_with("\r\n")) text += bytes.front();
