@@ -16,7 +16,8 @@ namespace {
 bool KeepsMuchMemory(const store::Machine& machine) {
   constexpr size_t kAlwaysAllowedBytes = size_t{16} << 20;
   return machine.snapshot_running() &&
-         machine.ReclaimableBytes() > machine.MemoryBytes() / 8 + kAlwaysAllowedBytes;
+         (machine.ReclaimsFirst() ||
+          machine.ReclaimableBytes() > machine.MemoryBytes() / 8 + kAlwaysAllowedBytes);
 }
 
 }  // namespace

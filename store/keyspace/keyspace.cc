@@ -235,6 +235,16 @@ size_t Keyspace::ReclaimableBytes() const {
   return compactor_.WasteBytes() + blocks - std::min(blocks, MemoryBytes());
 }
 
+// Only growth counts, so that neither a mass delete nor a lowered maxmemory waits for the disk.
+bool Keyspace::OutrunsSnapshot() const {
+  if (maxmemory_ == 0 || !snapshot_.holds_removed_data()) return false;
+  constexpr uint64_t kAlwaysAllowedBytes = uint64_t{16} << 20;
+  const uint64_t allowed = std::max(maxmemory_ / 8, kAlwaysAllowedBytes);
+  const uint64_t bytes = shared_.heap->bytes();
+  return bytes > std::max<uint64_t>(maxmemory_, heap_bytes_at_snapshot_) + allowed &&
+         bytes > MemoryBytes() + allowed;
+}
+
 std::optional<Stamp> Keyspace::NextStamp(SharedKind kind) const {
   if (!shared_changes_.exists()) return std::nullopt;
   return shared_changes_.of(kind).Next(log_time_, group_.own.branch);

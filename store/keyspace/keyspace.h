@@ -147,6 +147,7 @@ class Keyspace {
   SnapshotWriter& snapshot() { return snapshot_; }
   [[nodiscard]] const SnapshotWriter& snapshot() const { return snapshot_; }
   void BeginSnapshot() {
+    heap_bytes_at_snapshot_ = shared_.heap->bytes();
     snapshot_.Begin(migration_.arrival ? Databases(databases_) : visible(), log_time_,
                     feature_level_, settings_, recent_, scripts_, functions_);
     if (scripts_.loaded().size() > 0)
@@ -191,6 +192,8 @@ class Keyspace {
   [[nodiscard]] size_t RoundingBytes() const { return shared_.heap->rounding_bytes(); }
   // The heap's memory beyond MemoryBytes and RoundingBytes that it could give back.
   [[nodiscard]] size_t ReclaimableBytes() const;
+  // A full cache evicts faster than the running snapshot writes what is evicted, and so it grows.
+  [[nodiscard]] bool OutrunsSnapshot() const;
   [[nodiscard]] size_t HeapBytes() const { return shared_.heap->bytes() + compactor_.WasteBytes(); }
   // The sum of Record::DataBytes, without a collection that is being edited.
   [[nodiscard]] uint64_t DataBytes() const { return data_bytes_; }
@@ -219,6 +222,7 @@ class Keyspace {
   SnapshotWriter snapshot_;
   uint64_t data_bytes_ = 0;
   size_t heap_bytes_ = 0;  // at the last FreeForGrowth
+  size_t heap_bytes_at_snapshot_ = 0;
   LocatedKey current_key_;
   Database::Shared shared_;
   Compactor compactor_{*shared_.heap};

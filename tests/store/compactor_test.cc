@@ -352,6 +352,34 @@ TEST_F(SparseHeap, EntriesWaitOnlyWhileMemoryIsComingBack) {
   EXPECT_LT(machine().ReclaimableBytes(), 2 * kOneMegabyte);
 }
 
+// Values of 30 KB replace each other, as in a full cache, while the snapshot writes nothing.
+TEST_F(SparseHeap, EntriesWaitForASnapshotThatAFullCacheOutruns) {
+  const std::string value(30'000, 'v');
+  const auto key = [](int number) { return "key" + std::to_string(number); };
+  for (int i = 0; i < 1000; ++i) store_.Bytes({"SET", key(i), value});
+  machine().SetLocalLimits({.maxmemory = machine().MemoryBytes()});
+  machine().BeginSnapshot();
+  int replaced = 0;
+  for (; replaced < 1000 && !machine().ReclaimsFirst(); ++replaced) {
+    store_.Bytes({"DEL", key(replaced)});
+    store_.Bytes({"SET", key(1000 + replaced), value});
+  }
+  EXPECT_NEAR(replaced, 16 * kOneMegabyte / value.size(), 20);
+  std::string stream;
+  machine().SnapshotStep(kOneMegabyte, stream);
+  EXPECT_FALSE(machine().ReclaimsFirst());
+}
+
+TEST_F(SparseHeap, ALoweredMaxmemoryWaitsForNoSnapshot) {
+  for (int i = 0; i < 1000; ++i)
+    store_.Bytes({"SET", "key" + std::to_string(i), std::string(30'000, 'v')});
+  machine().BeginSnapshot();
+  machine().SetLocalLimits({.maxmemory = kOneMegabyte});
+  for (int i = 0; i < 1000; ++i) store_.Bytes({"DEL", "key" + std::to_string(i)});
+  EXPECT_GT(machine().ReclaimableBytes(), 25 * kOneMegabyte);
+  EXPECT_FALSE(machine().ReclaimsFirst());
+}
+
 TEST_F(SparseHeap, ATightProcessKeepsLessWaste) {
   Delete();
   FinishHousekeeping(machine());
