@@ -104,12 +104,25 @@ TEST(PeerWire, WithoutEncryptionALargePayloadIsSentFromWhereItLies) {
   EXPECT_TRUE(queue.Front().empty());
 }
 
-TEST(PeerWire, MessagesBetweenGroupsHaveTheseBytes) {
+TEST(PeerWire, MessagesHaveTheseBytes) {
   using namespace std::string_literals;
   const auto eight = [](char low) { return low + std::string(7, '\0'); };
   const store::GroupRecord record{Branch(9), 1, Index(5), {{{1, 2}}}, NodeId(), {{NodeId(2), "y"}}};
   const ForwardedCommand command{.sequence = 1, .client = 3, .argv = {"X"}, .login = "u"};
   const std::pair<PeerMessage, std::string> golden[] = {
+      {ForwardReply{7, {{1, true, {Index(5), 6}, "r"}}}, "\3" + eight(7) + "\1\1\1\5\6\1r"},
+      {ForwardClose{300}, "\4\xac\2"},
+      {StateDigest{Index(5), 9, true}, "\5\5" + eight(9) + "\1"},
+      {Published{Index(5), true, "x", "y"}, "\6\5\1\1x\1y"},
+      {Busy{}, "\7"},
+      {FeatureAbility{300}, "\x08\xac\2"},
+      {KeyUses{300, {7}}, "\x09\xac\2\1" + eight(7)},
+      {Busy{Term(3), Index(9)}, "\x0a" + eight(3) + eight(9)},
+      {TlsPorts{0x0201, 0x0403}, "\x0b\1\2\3\4"},
+      {Forward{Term(4), true, 7, {command}, true},
+       "\x0c" + eight(4) + '\1' + eight(7) + "\1\1\3\0\2\0\1\1X\1u"s},
+      {Forward{.start = 7, .commands = {{.argv = {"x"}, .token = Index(9)}}, .has_logins = true},
+       "\x16" + eight(0) + "\0"s + eight(7) + "\1\0\0\0\2\0\1\1x\0\x09"s},
       {OnBranch{Branch(9)}, "\x0d" + eight(9)},
       {GroupNews{Term(4), NodeId(2), true, {1, 2, 3}, {record}},
        "\x0e\4\2\1" + eight(1) + eight(2) + eight(3) + eight(9) + "\1\5\1\1\0\2\0\0\1\2\1y"s},

@@ -4,7 +4,9 @@
 #include <algorithm>
 #include <variant>
 
+#include "base/check.h"
 #include "server/config/limits.h"
+#include "server/net/peer_codec.h"
 #include "server/node/topology/shard_map_cache.h"
 #include "tests/sim/sim_node.h"
 #include "tests/sim/world.h"
@@ -42,6 +44,16 @@ size_t BulkBytes(const server::PeerMessage& message) {
     for (const server::ForwardedReply& reply : replies->replies) bytes += reply.bytes.size();
   }
   return std::holds_alternative<server::Busy>(message) ? 0 : bytes;
+}
+
+constexpr uint64_t kEncodedOneIn = 8;  // of the seeds
+
+server::PeerMessage EncodedAndDecoded(const server::PeerMessage& message) {
+  std::string bytes;
+  server::EncodeMessage(message, bytes);
+  server::PeerMessage decoded;
+  KV_CHECK(server::DecodeMessage(bytes, {}, &decoded));
+  return decoded;
 }
 
 }  // namespace
@@ -85,6 +97,7 @@ void Network::Send(NodeId from, NodeId to, server::PeerMessage message) {
   Link& link = links_[{from, to}];
   const size_t bytes = BulkBytes(message);
   link.sent += bytes;
+  if (world_.plan().seed % kEncodedOneIn == 1) message = EncodedAndDecoded(message);
   if (bytes == 0 && std::holds_alternative<server::ForwardReply>(message))
     return SendAhead(from, to, {branch, std::move(message)});
   if (bytes == 0 || (link.rate == 0 && std::holds_alternative<raft::Message>(message)))
