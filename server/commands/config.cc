@@ -185,7 +185,7 @@ void Rewrite(LocalCall& call) {
   const ConfigFiles before = edits.ReadFiles();
   const bool has_lines = node.access().table().exists() && config.aclfile.empty();
   // Lines from an outdated table could undo newer changes at the next start.
-  const bool current = call.session.users_fresh == call.sequence && !edits.IsReportDue();
+  const bool current = call.session.retries.HasFreshUsers(call.sequence) && !edits.IsReportDue();
   if (current && !call.in_transaction) ForgetRevokedPassword(node.config(), node.access().table());
   UserRewrite users{node.commands(), node.access().ShownUsers(), edits.UserLines()};
   if (has_lines && !current && !StaleUsers(users).empty()) {

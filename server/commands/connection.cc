@@ -27,7 +27,7 @@ bool Authenticate(LocalCall& call, std::string_view user, std::string_view passw
     return false;
   }
   if (access.LogIn(session, user, password)) {
-    if (session.users_fresh == call.sequence) session.Confirm();
+    if (session.retries.HasFreshUsers(call.sequence)) session.Confirm();
     return true;
   }
   // A joining node that does not know the user yet has tested no guess.

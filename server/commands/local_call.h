@@ -77,9 +77,8 @@ inline bool SeesItsWrites(LocalCall& call) {
 // not know, and then the command runs again.
 inline bool IsAtReadPoint(LocalCall& call) {
   Session& session = call.session;
-  if (session.asked_sequence == call.sequence && session.asked_for != 0) return true;
-  session.asked_sequence = call.sequence;
-  session.asked_for = 0;
+  if (session.retries.HasReadPoint(call.sequence)) return true;
+  session.retries.AskReadPoint(call.sequence);
   switch (call.node.reads().AskReadPoint(session)) {
     case Reads::Answer::kNow:
       return true;

@@ -24,15 +24,15 @@ bool Running(const LocalCall& call) {
 void Save(LocalCall& call) {
   Session& session = call.session;
   replica::Member& member = call.node.member();
-  if (session.asked_sequence != call.sequence) {
+  const std::optional<Index> goal = session.retries.SaveGoal(call.sequence);
+  if (!goal) {
     if (Running(call)) return call.reply.Error("ERR Background save already in progress");
     if (!LeavesNoStaleRdb(call.node)) return call.reply.Error(kErrStaleRdb);
-    session.asked_sequence = call.sequence;
-    session.asked_for = static_cast<int64_t>(member.applied().value());
+    session.retries.SetSaveGoal(call.sequence, member.applied());
   } else if (!Running(call) && member.taker().last_failed()) {
     return call.reply.Error("ERR the snapshot could not be written: see the log");
   }
-  if (member.core().snapshot().index.value() >= static_cast<uint64_t>(session.asked_for)) {
+  if (member.core().snapshot().index >= goal.value_or(member.applied())) {
     member.ConfirmSnapshot();
     return call.reply.Ok();
   }

@@ -283,7 +283,7 @@ void Watch(LocalCall& call) {
   };
   if (std::ranges::any_of(call.argv.subspan(1), is_overdue)) {
     call.node.reads().AwaitExpiry();
-    call.session.asked_for = 0;
+    call.session.retries.AskReadPoint(call.sequence);
     call.next = next::Again{Stall::kOverdue};
     return;
   }

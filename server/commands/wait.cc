@@ -65,8 +65,8 @@ void AskLeader(LocalCall& call, Micros deadline) {
 
 void WaitFor(LocalCall& call, size_t wanted, Micros deadline, bool array) {
   Session& session = call.session;
-  if (session.wait.sequence != call.sequence) session.wait = {call.sequence, deadline};
-  deadline = session.wait.deadline;
+  deadline = session.retries.Deadline(call.sequence).value_or(deadline);
+  session.retries.SetDeadline(call.sequence, deadline);
   const raft::Core& core = call.node.member().core();
   const size_t have = FollowersAt(core, session.last_write);
   const bool expired = deadline != 0 && call.node.now().boot_us >= deadline;

@@ -93,14 +93,15 @@ Verdict Relay::Take(Session& session, const Request& request, const store::Comma
 // A command that is sent again waits only for the rest of its time.
 void Relay::KeepDeadline(Session& session, const Request& request, Command& command) const {
   const Micros now = around_.now().boot_us;
-  if (session.wait.sequence != request.sequence) {
+  const std::optional<Micros> deadline = session.retries.Deadline(request.sequence);
+  if (!deadline) {
     resp::Reply ignored = resp::Reply::Discard();
     const int64_t ms =
         store::PatienceOf(*command.row, request.argv, ignored).value_or(store::Patience()).ms;
     const bool has_end = ms != 0 && ms < (INT64_MAX - now) / 1000;
-    session.wait = {request.sequence, has_end ? now + ms * 1000 : 0};
-  } else if (session.wait.deadline != 0) {
-    const int64_t left_ms = (session.wait.deadline - now + 999) / 1000;
+    session.retries.SetDeadline(request.sequence, has_end ? now + ms * 1000 : 0);
+  } else if (*deadline != 0) {
+    const int64_t left_ms = (*deadline - now + 999) / 1000;
     store::SetPatience(*command.row, command.argv, std::max<int64_t>(left_ms, 1));
   }
 }
@@ -305,7 +306,9 @@ void Relay::Watch(uint64_t id, Visit& visit) {
   if (std::ranges::none_of(visit.open, [](const Command& one) { return HasEffect(*one.row); }))
     return End(id);
   if (visit.open.front().row->timeout == store::Timeout::kNone) return;
-  const Micros deadline = visit.session->wait.deadline;
+  const Session& session = *visit.session;
+  const uint64_t sequence = session.queue[visit.open.front().place].request.sequence;
+  const Micros deadline = session.retries.Deadline(sequence).value_or(0);
   const bool is_over = deadline != 0 && around_.now().boot_us >= deadline;
   is_over&& visit.recalled ? End(id) : Recall(id, visit);
 }

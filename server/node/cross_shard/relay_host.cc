@@ -124,7 +124,7 @@ bool RelayHost::AdmitLong(Session& session) {
 
 void RelayHost::OutputMarked(Session& session) {
   NoteUnsent(session, session.output.size());
-  if (!std::exchange(session.has_output, true)) marked_.push_back(&session);
+  if (session.lists.relayed_output.Set()) marked_.push_back(&session);
 }
 
 void RelayHost::NoteUnsent(Session& session, size_t bytes) {
@@ -176,7 +176,7 @@ void RelayHost::SendReplies() {
   if (hand_back_at_ && around_.now().boot_us >= *hand_back_at_) HandBackWaiting();
   PeerWire& wire = around_.wire();
   for (Session* const session : std::exchange(marked_, {})) {
-    session->has_output = false;
+    session->lists.relayed_output.Clear();
     NoteUnsent(*session, 0);
     if (session->closed()) continue;
     const NodeId node = session->remote.node;

@@ -56,7 +56,7 @@ std::optional<Stall> ScriptSpread::PrepareScript(Session& session, const Request
   if (!row.name.starts_with("evalsha") || request.argv[1].size() != kSha1Digits)
     return std::nullopt;
   const std::string name = store::LowerCase(request.argv[1]);
-  if (session.asked_sequence == request.sequence)
+  if (session.retries.AwaitsScript(request.sequence))
     return copies_.contains(name) ? std::optional(Stall::kSoon) : std::nullopt;
   const auto known = checked_.find(name);
   const bool waits = known == checked_.end() || (known->second.is_doubted && MayCheckAgain());
@@ -67,7 +67,7 @@ std::optional<Stall> ScriptSpread::PrepareScript(Session& session, const Request
   if (waits && session.Owed()) return Stall::kOrder;
   if (!copies_.contains(name) && copies_.size() < kMostCopies) {
     Begin(name);
-    if (waits) session.asked_sequence = request.sequence;
+    if (waits) session.retries.AwaitScript(request.sequence);
     if (waits && known != checked_.end()) --checks_left_;
   }
   return waits ? std::optional(Stall::kSoon) : std::nullopt;

@@ -192,10 +192,10 @@ void Dispatcher::ShowToMonitors(Session& session, const Request& request,
 // not ask either: its answer would come only after the whole snapshot.
 bool Dispatcher::AskForNewestUsers(Session& session, uint64_t sequence) {
   if (session.Owed()) return true;
-  if (std::exchange(session.users_asked, sequence) == sequence) return false;
+  if (!session.retries.AskUsers(sequence)) return false;
   if (access_.IsLoadingUsers()) return false;
   const Reads::Answer answer = reads_.AskReadPoint(session);
-  if (answer == Reads::Answer::kNow) session.users_fresh = sequence;
+  if (answer == Reads::Answer::kNow) session.retries.UsersAreFresh();
   return answer == Reads::Answer::kLater;
 }
 
@@ -275,12 +275,12 @@ const char* Dispatcher::Gate(const Session& session, const store::CommandRow& ro
 
 // A client without authentication may only authenticate or leave. After wrong passwords it waits.
 bool Dispatcher::DelayGuesser(Session& session) const {
-  if (session.held_until == 0) {
+  if (session.retries.held_until() == 0) {
     const Micros delay = guesses_.Delay(session.peer_address, around_.now().boot_us);
-    session.held_until = delay == 0 ? 0 : around_.now().boot_us + delay;
+    session.retries.HoldUntil(delay == 0 ? 0 : around_.now().boot_us + delay);
   }
-  if (around_.now().boot_us < session.held_until) return true;
-  session.held_until = 0;
+  if (around_.now().boot_us < session.retries.held_until()) return true;
+  session.retries.HoldUntil(0);
   return false;
 }
 
@@ -319,7 +319,7 @@ Verdict Dispatcher::Queue(Session& session, const Request& request, const store:
       reply.Error("ERR Command not allowed inside a transaction");
     } else if (moved.has_value()) {
       reply.Error(*moved);
-    } else if (too_new && session.users_fresh == request.sequence) {
+    } else if (too_new && session.retries.HasFreshUsers(request.sequence)) {
       store::ReplyUnknownCommand(request.argv, reply);
     } else if (transaction.bytes + bytes > kMaxTransactionBytes) {
       reply.Error("ERR the transaction is too large");

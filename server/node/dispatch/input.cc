@@ -29,7 +29,7 @@ void Input::ProcessSessions() {
     }
     if (budget_.TurnIsOver())
       break;  // stop before a session is visited, because each visit executes something
-    sessions[done]->dirty = false;
+    Sessions::BeginProcessing(*sessions[done]);
     budget_.BeginShare();
     Process(*sessions[done]);
   }
@@ -89,10 +89,7 @@ bool Input::ProcessBacklog(Session& session) {
     const Verdict verdict = owned.argv.empty() ? router_.Deliver(session, request, owned.reply)
                                                : dispatcher_.Dispatch(session, request);
     if (verdict == Verdict::kDone) continue;
-    const bool dirty =
-        std::exchange(session.dirty, true);  // keeps PutBack from adding it to the list
-    sessions_.PutBack(session, std::move(owned));
-    session.dirty = dirty;
+    sessions_.KeepStalled(session, std::move(owned));
     return false;
   }
   return session.backlog.empty();

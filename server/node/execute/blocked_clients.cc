@@ -64,8 +64,8 @@ void BlockedClients::Begin(Session& session, const Request& request, const store
   by_ticket_[command.ticket] = &session;
   for (const store::WatchedKey& key : command.keys) by_key_[key][command.ticket] = &session;
   // The command may have waited in another shard, until its slot moved.
-  if (session.wait.sequence == request.sequence && session.wait.deadline != 0) {
-    SetDeadline(command, session.wait.deadline);
+  if (const Micros deadline = session.retries.Deadline(request.sequence).value_or(0)) {
+    SetDeadline(command, deadline);
   } else if (patience_ms != 0) {
     SetDeadline(command, around_.now().boot_us + patience_ms * 1000);
   }
@@ -421,7 +421,7 @@ void BlockedClients::Drop(Session& session) {
 }
 
 void BlockedClients::DecideAnew(Session& session) {
-  session.wait = {session.blocked->request.sequence, session.blocked->deadline};
+  session.retries.SetDeadline(session.blocked->request.sequence, session.blocked->deadline);
   sessions_.PutBack(session, session.blocked->request);
   End(session);
 }

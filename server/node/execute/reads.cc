@@ -27,7 +27,7 @@ void Reads::RunLater(Session& session, const Request& request, const store::Comm
       row.route == store::Route::kRead ? RequestQueue::Kind::kRead : RequestQueue::Kind::kTentative;
   replies_.Add(session, kind, request, &row, replies_.To(Destination::Kind::kThisShard));
   session.queue.NoteRead(ticket);
-  if (!std::exchange(session.in_readers, true)) readers_.push_back(&session);
+  if (session.lists.readers.Set()) readers_.push_back(&session);
 }
 
 Verdict Reads::RunHere(Session& session, const Request& request, const store::CommandRow& row) {
@@ -192,8 +192,8 @@ void Reads::Serve() {
   out_of_time_ |= done < readers_.size();
   std::rotate(readers_.begin(), readers_.begin() + static_cast<ptrdiff_t>(done), readers_.end());
   std::erase_if(readers_, [](Session* session) {
-    session->in_readers = session->queue.unanswered_reads() > 0;
-    return !session->in_readers;
+    if (session->queue.unanswered_reads() == 0) session->lists.readers.Clear();
+    return !session->lists.readers;
   });
 }
 
@@ -220,8 +220,7 @@ Reads::Answer Reads::AskReadPoint(Session& session) {
 // The session's command runs again, and sees that the point is there.
 void Reads::AtReadPoint(Session& session) {
   session.Confirm();
-  session.users_fresh = session.users_asked;
-  session.asked_for = 1;
+  session.retries.ReadPointReached();
 }
 
 }  // namespace kvorum::server

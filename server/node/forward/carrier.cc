@@ -88,28 +88,29 @@ Carrier::~Carrier() = default;
 
 ForwardedCommand Carrier::Encode(uint64_t sequence, const Pending& pending) const {
   const RequestQueue::Item& item = pending.session->queue[pending.place];
-  return {.sequence = sequence,
-          .client = pending.session->id,
-          .database = item.request.database,
-          .protocol = item.request.protocol,
-          .form = item.request.form,
-          .argv = pending.argv,
-          .login = pending.login,
-          .token = pending.session->remote.token,
-          .caller = around_.machine().feature_level() < store::kOneServerLevel
-                        ? std::nullopt
-                        : pending.session->Introduce(pending.session->to_leader, link_)};
+  return {
+      .sequence = sequence,
+      .client = pending.session->id,
+      .database = item.request.database,
+      .protocol = item.request.protocol,
+      .form = item.request.form,
+      .argv = pending.argv,
+      .login = pending.login,
+      .token = pending.session->remote.token,
+      .caller = around_.machine().feature_level() < store::kOneServerLevel
+                    ? std::nullopt
+                    : pending.session->Introduce(pending.session->forwarding.introduction_, link_)};
 }
 
 void Carrier::Carry(Session& session, const Request& request, const store::CommandRow& row,
                     const Destination& to) {
   const NodeId leader = around_.member().core().leader();
   // Nothing of this client is under way now, so the leader may forget that it refuses the client.
-  if (std::exchange(session.reopens_forward, false)) {
+  if (std::exchange(session.forwarding.reopens_, false)) {
     around_.wire().SendToPeer(leader, ForwardClose{session.id});
-    session.to_leader = {};
+    session.forwarding.introduction_ = {};
   }
-  session.has_forwarded = true;
+  session.forwarding.has_forwarded_ = true;
   const uint64_t sequence = ++last_sequence_;
   Pending& pending = pending_.try_emplace(pending_.end(), sequence)->second;
   pending.session = &session;
@@ -123,9 +124,8 @@ void Carrier::Carry(Session& session, const Request& request, const store::Comma
   pending.term = to.term;
   pending.at = around_.member().answer_clock().At(around_.now().boot_us);
   pending.share = window_.Take(request.bytes());
-  if (pending.blocking && session.wait.sequence == request.sequence && session.wait.deadline != 0) {
-    deadlines_[sequence] = session.wait.deadline + kBlockingGraceUs;
-  }
+  const Micros deadline = session.retries.Deadline(request.sequence).value_or(0);
+  if (pending.blocking && deadline != 0) deadlines_[sequence] = deadline + kBlockingGraceUs;
   outgoing_[leader].sequences.push_back(sequence);
 }
 
@@ -213,7 +213,7 @@ void Carrier::OnRefusal(Iterator it, Position position) {
   const Pending& pending = it->second;
   if (position.index != Index()) {
     slots_at_ = {pending.term, position.index};
-    pending.session->reopens_forward = true;
+    pending.session->forwarding.reopens_ = true;
     pending.session->remote.Recall();
   } else if (pending.term != kOtherGroup) {
     refused_term_ = std::max(refused_term_, pending.term);
@@ -300,7 +300,7 @@ void Carrier::ExpireWaits() {
     if (it == pending_.end()) return true;
     if (around_.now().boot_us < deadline.second) return false;
     // The leader may still be waiting, and the client's next command must not queue behind that.
-    it->second.session->reopens_forward = true;
+    it->second.session->forwarding.reopens_ = true;
     GiveBack(it);
     return true;
   });
@@ -390,7 +390,7 @@ Micros Carrier::NextExpiry(Micros timeout) const {
 // open commands by itself.
 void Carrier::Forget(const Session& session) {
   const bool linked = around_.wire().IsConnected(around_.member().core().leader());
-  if (session.has_forwarded && (linked || session.Owed())) gone_.push_back(session.id);
+  if (session.forwarding.has_forwarded_ && (linked || session.Owed())) gone_.push_back(session.id);
 }
 
 // ---- outcomes ---------------------------------------------------------------------------------

@@ -64,16 +64,16 @@ bool ClusterSubscribers::AreShownTo(const Session& session) const {
 
 ClusterSubscribers::Exact ClusterSubscribers::MakeExact(Session& session, uint64_t sequence) {
   const Micros now = around_.member().answer_clock().Now();
-  if (session.counts.sequence != sequence) {
-    session.counts = {sequence, asked_ + 1,
-                      now + Micros{around_.config().election_park_timeout_ms} * 1000};
+  std::optional<Retries::Poll> poll = session.retries.PollOf(sequence);
+  if (!poll) {
+    poll = {asked_ + 1, now + Micros{around_.config().election_park_timeout_ms} * 1000};
+    session.retries.SetPoll(sequence, *poll);
     is_relied_on_ = true;
     if (!std::exchange(wants_round_, true)) FollowMembers();
   }
-  if (Complete(session.counts.round)) return Exact::kYes;
+  if (Complete(poll->round)) return Exact::kYes;
   // Even with a short timeout, there is time for a round trip.
-  if (now >= session.counts.deadline + around_.member().core().election_timeout_us())
-    return Exact::kNo;
+  if (now >= poll->deadline + around_.member().core().election_timeout_us()) return Exact::kNo;
   has_waiters_ = true;
   return Exact::kSoon;
 }

@@ -197,8 +197,7 @@ void Notifications::TellMisses() {
 // A command that waits, or whose proposal was lost, runs several times, and is shown once.
 void Notifications::Show(Session& session, const Request& request, const store::CommandRow& row,
                          int64_t at_us) {
-  if (!IsOwnClient(session.source) || request.sequence <= session.last_shown) return;
-  session.last_shown = request.sequence;
+  if (!IsOwnClient(session.source) || !session.retries.Show(request.sequence)) return;
   const bool local = row.route == store::Route::kLocal;  // SELECT is shown with the new database
   Show(session, local ? session.database : request.database, row, request.argv, at_us);
 }

@@ -18,7 +18,7 @@ class OwnClient {
     session_.source = Source::kOwnCommands;
     session_.kind = PortKind::kProxy;
     session_.authenticated = true;
-    session_.has_output = true;  // it has no socket, so it never enters the list to be flushed
+    Sessions::NeverFlush(session_);
   }
 
   // A leader is known, and this node has applied the client's last command.

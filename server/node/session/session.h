@@ -35,6 +35,7 @@
 #include "server/node/session/reply_link.h"
 #include "server/node/session/request.h"
 #include "server/node/session/request_queue.h"
+#include "server/node/session/retries.h"
 #include "server/node/session/source.h"
 #include "store/command/command.h"
 #include "store/command/opcode_type.h"
@@ -118,6 +119,47 @@ struct Introduction {
   std::string name;
 };
 
+class Carrier;
+class Reads;
+class RelayHost;
+class Sessions;
+
+// What the leader has of a client whose commands are forwarded (server/node/forward/carrier.h).
+class Forwarding {
+  friend Carrier;
+
+  bool has_forwarded_ = false;  // the leader may have a session for this client
+  bool reopens_ = false;        // that session is closed before the next command is forwarded
+  Introduction introduction_;
+};
+
+// Whether a session is in a list. Only the list's owner can change that.
+template <class Owner>
+class ListMark {
+ public:
+  explicit operator bool() const { return is_set_; }
+
+ private:
+  friend Owner;
+
+  // False: it was set already.
+  bool Set() { return !std::exchange(is_set_, true); }
+  void Clear() { is_set_ = false; }
+
+  bool is_set_ = false;
+};
+
+// A session is not freed while it is in one of these lists.
+struct ListMarks {
+  ListMark<Sessions> dirty;
+  ListMark<Sessions> stalled;
+  ListMark<Sessions> output;
+  ListMark<RelayHost> relayed_output;
+  ListMark<Reads> readers;
+
+  [[nodiscard]] bool Any() const { return dirty || stalled || output || relayed_output || readers; }
+};
+
 // A session's dealings with other groups.
 struct AcrossGroups {
   std::map<NodeId, uint64_t> visits;  // by host (server/node/cross_shard/relay.h)
@@ -161,7 +203,6 @@ struct Session {
   int socket = -1;  // for CLIENT LIST
   Micros opened_at = 0;
   Micros stranger_since = 0;  // since when it is not authenticated
-  Micros held_until = 0;      // kHeld
   void* owner = nullptr;      // the reactor's connection
 
   // ---- bytes ----------------------------------------------------------------------------------
@@ -210,49 +251,25 @@ struct Session {
   Position position;           // the state that its newest reply shows
   Micros replied_at = 0;       // of its newest reply
   uint64_t last_sequence = 0;  // given to a request
-  uint64_t last_shown = 0;     // the last request that monitors have seen
 
   // ---- state ----------------------------------------------------------------------------------
   Stall stall = Stall::kNone;
-  // For a command that runs again until it can be answered: its sequence, and what it waits for.
-  uint64_t asked_sequence = 0;
-  int64_t asked_for = 0;
-  // The newest WAIT, WAITAOF or relayed blocking command. Its deadline stays while one node after
-  // the other is asked.
-  struct {
-    uint64_t sequence = 0;
-    Micros deadline = 0;  // 0: none
-  } wait;
-  // The newest request that needs exact subscriber counts.
-  struct {
-    uint64_t sequence = 0;
-    uint64_t round = 0;
-    Micros deadline = 0;  // as replica/answer_clock.h shows it
-  } counts;
-  // The last request that has asked for a read point before its rights were judged, and the last
-  // one that has got it.
-  uint64_t users_asked = 0;
-  uint64_t users_fresh = 0;
-  bool dirty = false;            // in the list to be processed
-  bool has_output = false;       // in the list to be flushed
-  bool in_stalled = false;       // in the list of stalled ones
-  bool in_readers = false;       // in the list of those with reads in their queue
-  bool has_forwarded = false;    // the leader may have a session for this client
-  bool reopens_forward = false;  // that session is closed before the next command is forwarded
-  bool hung_up = false;          // the client sends no more, but may read
-  bool input_ended = false;      // the same, and all that it has sent is in `input`
-  bool input_waits = false;      // for the session's next turn, and not for more bytes
-  bool throttled = false;        // client memory is short: it is not read ahead
-  bool delayed = false;          // its waiting requests (server/node/dispatch/abandoned.h)
-  bool abandoned = false;        // none of its requests runs any more
-  bool parse_failed = false;     // a protocol error waits in the backlog for earlier replies
-  bool evicted = false;          // for maxmemory-clients
+  Retries retries;
+  ListMarks lists;
+  bool hung_up = false;       // the client sends no more, but may read
+  bool input_ended = false;   // the same, and all that it has sent is in `input`
+  bool input_waits = false;   // for the session's next turn, and not for more bytes
+  bool throttled = false;     // client memory is short: it is not read ahead
+  bool delayed = false;       // its waiting requests (server/node/dispatch/abandoned.h)
+  bool abandoned = false;     // none of its requests runs any more
+  bool parse_failed = false;  // a protocol error waits in the backlog for earlier replies
+  bool evicted = false;       // for maxmemory-clients
   bool redirect_owed =
       false;  // this node led and stops, and has not told the client yet who leads now
   ReplyLink* link = nullptr;  // for a client of another node
   RemoteClient remote;
   AcrossGroups across;
-  Introduction to_leader;
+  Forwarding forwarding;
 
   // ---- for CLIENT LIST ------------------------------------------------------------------------
   Micros last_active = 0;

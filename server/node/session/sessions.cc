@@ -58,9 +58,7 @@ Session* Sessions::FindClient(uint64_t id) const {
 // ---- work ---------------------------------------------------------------------------------------
 
 void Sessions::MarkDirty(Session& session) {
-  if (session.dirty || session.closed()) return;
-  session.dirty = true;
-  dirty_.push_back(&session);
+  if (!session.closed() && session.lists.dirty.Set()) dirty_.push_back(&session);
 }
 
 std::span<Session* const> Sessions::TakeDirty() {
@@ -74,10 +72,14 @@ void Sessions::ReturnDirty(std::span<Session* const> sessions) {
 }
 
 void Sessions::PutBack(Session& session, OwnedRequest request) {
+  KeepStalled(session, std::move(request));
+  MarkDirty(session);
+}
+
+void Sessions::KeepStalled(Session& session, OwnedRequest request) {
   // A command that waited for its reply is decided again. One that is stalled stays so.
   if (session.blocked != nullptr && session.stall == Stall::kWait) SetStall(session, Stall::kNone);
   session.backlog.Insert(std::move(request));
-  MarkDirty(session);
 }
 
 // ---- stalls -------------------------------------------------------------------------------------
@@ -90,9 +92,7 @@ void Sessions::SetStall(Session& session, Stall why) {
 
 void Sessions::Suspend(Session& session, Stall why) {
   SetStall(session, why);
-  if (session.in_stalled) return;
-  session.in_stalled = true;
-  stalled_.push_back(&session);
+  if (session.lists.stalled.Set()) stalled_.push_back(&session);
 }
 
 Verdict Sessions::Stalled(Session& session, Stall why) {
@@ -107,7 +107,7 @@ Verdict Sessions::Stalled(Session& session, Stall why) {
 void Sessions::Resume(Stall why, const std::function<void(Session&)>& visit) {
   std::erase_if(stalled_, [&](Session* session) {
     if (session->stall != why && !session->closed()) return false;
-    session->in_stalled = false;
+    session->lists.stalled.Clear();
     SetStall(*session, Stall::kNone);
     visit(*session);
     MarkDirty(*session);
@@ -133,8 +133,8 @@ Micros Sessions::ParkedUntil(const Session& session) const {
 void Sessions::ResumeExpired() {
   const Micros now = around_.now().boot_us;
   std::erase_if(stalled_, [&](Session* session) {
-    if (session->stall != Stall::kHeld || now < session->held_until) return false;
-    session->in_stalled = false;
+    if (session->stall != Stall::kHeld || now < session->retries.held_until()) return false;
+    session->lists.stalled.Clear();
     SetStall(*session, Stall::kNone);
     MarkDirty(*session);
     return true;
@@ -147,7 +147,7 @@ void Sessions::ResumeExpired() {
 Micros Sessions::NextExpiry() const {
   Micros next = std::numeric_limits<Micros>::max();
   for (const Session* session : stalled_) {
-    if (session->stall == Stall::kHeld) next = std::min(next, session->held_until);
+    if (session->stall == Stall::kHeld) next = std::min(next, session->retries.held_until());
     if (session->stall != Stall::kParked || session->backlog.empty()) continue;
     next = std::min(next, ParkedUntil(*session));
   }
@@ -160,14 +160,14 @@ void Sessions::MarkOutput(Session& session) {
   memory_.Count(session);
   if (session.closed()) return;
   if (session.link != nullptr) return session.link->OutputMarked(session);
-  if (!std::exchange(session.has_output, true)) outputs_.push_back(&session);
+  if (session.lists.output.Set()) outputs_.push_back(&session);
 }
 
 void Sessions::Flush(const std::function<void(Session&)>& flush) {
   flushed_.clear();
   flushed_.swap(outputs_);
   for (Session* session : flushed_) {
-    session->has_output = false;
+    session->lists.output.Clear();
     flush(*session);
   }
 }
@@ -248,10 +248,7 @@ void Sessions::FreeClosed() {
   WithdrawKilled();
   bool evicted = false;
   std::erase_if(closed_, [&](Session* session) {
-    if (session->Owed() || session->dirty || session->has_output || session->in_stalled ||
-        session->in_readers) {
-      return false;
-    }
+    if (session->Owed() || session->lists.Any()) return false;
     memory_.Forget(*session);
     park_timers_.Forget(*session);
     evicted |= session->evicted;

@@ -44,10 +44,14 @@ class Sessions {
   [[nodiscard]] bool has_dirty() const { return !dirty_.empty(); }
   // The list is valid until the next call.
   [[nodiscard]] std::span<Session* const> TakeDirty();
+  // Call it before a session of that list is processed.
+  static void BeginProcessing(Session& session) { session.lists.dirty.Clear(); }
   // These sessions had no turn. They come first in the next one.
   void ReturnDirty(std::span<Session* const> sessions);
   // Puts the request back among the waiting ones, by its sequence. It is decided again.
   void PutBack(Session& session, OwnedRequest request);
+  // The same for a request that has stalled, and so needs no turn.
+  void KeepStalled(Session& session, OwnedRequest request);
 
   // ---- stalls -----------------------------------------------------------------------------------
   void SetStall(Session& session, Stall why);
@@ -67,6 +71,8 @@ class Sessions {
 
   // ---- output -----------------------------------------------------------------------------------
   void MarkOutput(Session& session);
+  // For a session whose owner takes its output.
+  static void NeverFlush(Session& session) { session.lists.output.Set(); }
   // Calls `flush` for each that was marked, and has no link.
   void Flush(const std::function<void(Session&)>& flush);
   // Call it before a reply is written. False: the client is being disconnected. A reply is never
