@@ -346,6 +346,24 @@ void Describe(auto& io, Is<MemoryOverhead> auto& m) {
   io.Varint(m.bytes);
 }
 
+void Describe(auto& io, Is<Waiters> auto& m) {
+  io.Kind(40);
+  io.Varint(m.term);
+  io.Enum(m.step, Waiters::Step::kEnds);
+  io.Rest(m.items, [&](auto& item) {
+    io.Varint(item.client);
+    io.Fixed(item.database);
+    io.Require(item.database < store::kDatabases);
+    io.Counted(item.argv, [&](auto& argument) { io.Bytes(argument); });
+  });
+}
+
+void Describe(auto& io, Is<WaiterCalls> auto& m) {
+  io.Kind(41);
+  io.Flag(m.wants_all);
+  io.Counted(m.clients, [&](auto& client) { io.Varint(client); });
+}
+
 // ---- from a kind to its message -----------------------------------------------------------------
 
 using MessageReader = void (*)(FieldReader&, PeerMessage&);

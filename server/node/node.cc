@@ -112,6 +112,7 @@ void Node::PeerRefuses(NodeId peer) {
 void Node::BeginTurn(Now time) {
   TellTime(time);
   parts_->batches.BeginTurn();
+  parts_->waiter_queues.BeginTurn();
   Tracking& tracking = parts_->notifications.tracking();
   parts_->room.BeginTurn(parts_->sessions.memory().bytes() + tracking.bytes());
   tracking.SetMostBytes(parts_->room.TrackingLimit());
@@ -134,12 +135,15 @@ void Node::EndTurn(Now time) {
   parts_->farewell.DismissIfStale();
   parts_->sessions.ResumeExpired();
   if (now().boot_us >= parts_->pause.until()) EndPause();
+  parts_->blocked.FollowLink();
   // After a pause within this turn, the sockets are read first: their clients may have closed.
   if (!paused) parts_->input.ProcessSessions();
   parts_->stats.FollowStore(/*counts=*/true);
   const bool has_shard_record = ownership().HasShardRecord();
-  machine().changes().Listen(parts_->notifications.listens() || !parts_->blocked.empty(),
-                             /*messages=*/has_shard_record);
+  parts_->waiter_queues.SendCalls();
+  machine().changes().Listen(
+      parts_->notifications.listens() || !parts_->blocked.empty() || !parts_->waiter_queues.empty(),
+      /*messages=*/has_shard_record);
   parts_->batches.ProposeOpen();
   parts_->settings.Found(parts_->file_edits.MayApplySoon());
   parts_->gossip.NoteInLog();
@@ -152,6 +156,7 @@ void Node::EndTurn(Now time) {
   parts_->room.EvictIfFull();
   parts_->room.TellShortOfMemory();
   if (draining()) parts_->save_points.SaveForStop();
+  parts_->waiter_link.Send();
   parts_->carrier.Send();
   if (parts_->pause.until() != Pause::kNever) parts_->relay.RecallPops();
   parts_->relay.Send();
@@ -179,6 +184,7 @@ void Node::EndTurn(Now time) {
   parts_->file_edits.Tend();
   parts_->replicas.Tend(parts_->neighbours.Retired());
   parts_->notifications.Deliver();
+  parts_->waiter_link.Send();
   parts_->guests.SendReplies();
   TendGroups();
   parts_->sessions.FreeClosed();
@@ -243,10 +249,11 @@ Micros Node::NextWakeup() const {
   return std::min(
       {member_.NextWakeup(), parts_->sessions.NextExpiry(), parts_->feature.NextTelling(),
        parts_->carrier.NextExpiry(Micros{config().indoubt_timeout_ms} * 1000),
-       parts_->blocked.NextDeadline(), parts_->waits.NextDeadline(), parts_->pause.until(),
-       parts_->leader.step_down_until(), parts_->gossip.NextTelling(),
-       parts_->auto_members.NextWakeup(), parts_->search.NextWakeup(), parts_->batches.HeldUntil(),
-       parts_->notifications.subscribers().NextWakeup(), parts_->slot_sender.NextWakeup()});
+       parts_->blocked.NextDeadline(), parts_->waiter_queues.NextDeadline(),
+       parts_->waits.NextDeadline(), parts_->pause.until(), parts_->leader.step_down_until(),
+       parts_->gossip.NextTelling(), parts_->auto_members.NextWakeup(), parts_->search.NextWakeup(),
+       parts_->batches.HeldUntil(), parts_->notifications.subscribers().NextWakeup(),
+       parts_->slot_sender.NextWakeup()});
 }
 
 // ---- sessions ---------------------------------------------------------------------------------
@@ -322,6 +329,7 @@ void Node::EntryApplied(const raft::Entry& entry) {
     parts_->notifications.OnChange(change, index);
     if (change.message) continue;
     parts_->blocked.OnChange(change);
+    parts_->waiter_queues.OnChange(change);
   }
 }
 
@@ -375,6 +383,7 @@ bool Node::Drained() const {
 bool Node::WantsTurn() const {
   return parts_->sessions.has_dirty() || parts_->reads.WantsTurn() || member_.WantsTurn() ||
          parts_->notifications.Due() || parts_->room.WantsTurn() || parts_->blocked.WantsTurn() ||
+         parts_->waiter_queues.WantsTurn() || parts_->waiter_link.WantsTurn() ||
          parts_->batches.WantsTurn() || parts_->importer.WantsTurn() ||
          parts_->replicas.WantsTurn() || parts_->slot_sender.WantsTurn();
 }

@@ -43,6 +43,8 @@
 #include "server/node/execute/reads.h"
 #include "server/node/execute/replies.h"
 #include "server/node/execute/wait_list.h"
+#include "server/node/execute/waiter_link.h"
+#include "server/node/execute/waiter_queues.h"
 #include "server/node/forward/carrier.h"
 #include "server/node/forward/guests.h"
 #include "server/node/migration/slot_receiver.h"
@@ -114,7 +116,12 @@ struct Node::Parts {
         moved_hint(node, stats.count()),
         replicas(node, sessions, snapshots, snapshot_readers, seams.background),
         watch(node),
-        blocked(node, sessions, notifications.watchers(), replies),
+        waiter_queues(
+            node, index, sessions, replies, batches,
+            [this](uint64_t client) { blocked.Call(client); },
+            [this](Session& session) { input.ProcessBacklog(session); }),
+        waiter_link(node, waiter_queues),
+        blocked(node, sessions, notifications.watchers(), replies, waiter_link, pause),
         replies(node, ownership, stats, sessions, notifications, blocked,
                 [this](Session& session, const Request& request, const store::CommandRow& row) {
                   return router.RunDeferred(session, request, row);
@@ -126,8 +133,7 @@ struct Node::Parts {
         inner(node, index, stats, notifications, access, risks),
         sink(node, stats, replies, reads, inner),
         router(node, node, ownership, stats, sessions, access, neighbours, leader, room, carrier,
-               blocked, replies, reads, batches, farewell, budget,
-               [this](Session& session) { input.ProcessBacklog(session); }),
+               blocked, replies, reads, batches, farewell, budget, waiter_queues),
         relay(node, stats, sessions, groups, replies, carrier),
         relay_host(
             node, sessions, access, blocked, gossip,
@@ -188,6 +194,8 @@ struct Node::Parts {
   MovedHint moved_hint;
   ReplicaLinks replicas;
   ConsistencyWatch watch;
+  WaiterQueues waiter_queues;
+  WaiterLink waiter_link;
   BlockedClients blocked;
   Replies replies;
   Carrier carrier;

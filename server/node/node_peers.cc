@@ -29,6 +29,13 @@ struct Node::PeerHandlers {
   void operator()(const ForwardClose& close) {
     if (own_group) parts.guests.OnClose(from, close.client);
   }
+  void operator()(const Waiters& news) {
+    if (own_group) parts.waiter_queues.OnWaiters(from, news);
+  }
+  void operator()(const WaiterCalls& calls) {
+    if (calls.wants_all) parts.waiter_link.Renew(from);
+    for (const uint64_t client : calls.clients) parts.blocked.Call(client);
+  }
   void operator()(const StateDigest& digest) {
     if (own_group) parts.watch.OnDigest(from, digest);
   }
@@ -140,6 +147,8 @@ void Node::OnLinkReset(NodeId peer) {
   member_.PeerLost(peer);
   parts_->carrier.OnLinkReset(peer);
   parts_->guests.OnLinkReset(peer);
+  parts_->waiter_queues.OnLinkReset(peer);
+  parts_->waiter_link.Renew(peer);
   parts_->gossip.OnLinkReset(peer);
   parts_->relay.OnLinkReset(peer);
   parts_->relay_host.OnLinkReset(peer);

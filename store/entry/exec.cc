@@ -145,13 +145,19 @@ const CommandRow* AdminStepRow(Argv argv) {
 void ForEachCommandIn(const CommandRow& row, Argv argv,
                       absl::FunctionRef<void(const CommandRow&, Argv)> visit) {
   if (&row != &ExecRow()) return visit(row, argv);
+  ForEachStep(row, argv, 0,
+              [visit](const CommandRow& step, Argv words, uint8_t) { visit(step, words); });
+}
+
+void ForEachStep(const CommandRow& row, Argv argv, uint8_t database,
+                 absl::FunctionRef<void(const CommandRow&, Argv, uint8_t database)> visit) {
+  if (&row != &ExecRow()) return visit(row, argv, database);
   std::vector<std::string_view> step;
   for (const std::string_view bytes : argv.subspan(kExecWatchesAt + 1)) {
-    uint8_t database = 0;
     if (!DecodeStep(bytes, database, step)) continue;
     const CommandRow* inner = StoreIndex().FindFor(step);
     if (inner == nullptr) inner = AdminStepRow(step);
-    if (inner != nullptr && CheckArity(*inner, step.size())) visit(*inner, step);
+    if (inner != nullptr && CheckArity(*inner, step.size())) visit(*inner, step, database);
   }
 }
 

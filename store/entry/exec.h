@@ -74,5 +74,8 @@ const CommandRow& ExecRow();
 // Visits the command, or each valid step of a transaction.
 void ForEachCommandIn(const CommandRow& row, Argv argv,
                       absl::FunctionRef<void(const CommandRow&, Argv)> visit);
+// The same, with the database of each. `database` is that of the request.
+void ForEachStep(const CommandRow& row, Argv argv, uint8_t database,
+                 absl::FunctionRef<void(const CommandRow&, Argv, uint8_t database)> visit);
 
 }  // namespace kvorum::store

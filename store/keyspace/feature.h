@@ -109,6 +109,8 @@ inline constexpr FeatureLevel kShardedImportLevel = 10;
 inline constexpr FeatureLevel kEvenDigestLevel = 10;
 // Members report what their process needs beside the data.
 inline constexpr FeatureLevel kOverheadLevel = 11;
+// Followers tell the leader which of their clients wait for elements.
+inline constexpr FeatureLevel kWaiterQueuesLevel = 11;
 // The highest level that this release supports.
 inline constexpr FeatureLevel kFeatureLevel = std::size(kFeatures);
 inline constexpr size_t kMaxReleaseBytes = 32;

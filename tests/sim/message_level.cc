@@ -73,6 +73,8 @@ struct MessageLevel {
   Level operator()(const server::FeatureAbility&) const { return kAny; }
   Level operator()(const server::KeyUses&) const { return kAny; }
   Level operator()(const server::MemoryOverhead&) const { return store::kOverheadLevel; }
+  Level operator()(const server::Waiters&) const { return store::kWaiterQueuesLevel; }
+  Level operator()(const server::WaiterCalls&) const { return store::kWaiterQueuesLevel; }
   Level operator()(const server::TlsPorts&) const { return store::kEncryptedLevel; }
   Level operator()(const server::OnBranch&) const { return store::kGroupsLevel; }
   Level operator()(const server::SilentNodes&) const { return store::kBoundsLevel; }

@@ -330,11 +330,39 @@ struct SlotAck {
   UnixMs log_time = 0;
 };
 
+// For the leader of that term: clients of the sender that wait to take elements
+// (server/node/execute/waiter_link.h).
+struct Waiters {
+  enum class Step : uint8_t {
+    kGoesOn,
+    kBegins,  // the earlier waiters are forgotten
+    kEnds,    // the same, and the sender takes no part until it begins again
+  };
+  struct Item {
+    uint64_t client = 0;
+    uint8_t database = 0;
+    std::vector<std::string> argv{};  // the command in which it waits; empty: it has left
+  };
+  Term term;
+  Step step = Step::kGoesOn;
+  std::vector<Item> items{};
+};
+
+// These waiters are next. `wants_all`: the leader has forgotten the receiver's waiters.
+struct WaiterCalls {
+  bool wants_all = false;
+  std::vector<uint64_t> clients{};
+};
+
+// The leader's reply to a blocking pop that it has not logged. The client goes on waiting.
+inline constexpr std::string_view kNotItsTurn = "-TRYAGAIN other clients wait longer\r\n";
+
 using PeerMessage =
     std::variant<raft::Message, Forward, ForwardReply, ForwardClose, StateDigest, FeatureAbility,
                  Published, KeyUses, Busy, TlsPorts, OnBranch, GroupNews, Relayed, RelayLeft,
                  RelayReplies, SilentNodes, VoteWish, ShardMap, NewAddress, Fence, SplitRiskReport,
                  RivalAddress, SnapshotNotice, LinkProbe, SubscriberQuery, SubscriberReport,
-                 EntryMessage, UpgradeHold, LastBackup, SlotPiece, SlotAck, MemoryOverhead>;
+                 EntryMessage, UpgradeHold, LastBackup, SlotPiece, SlotAck, MemoryOverhead, Waiters,
+                 WaiterCalls>;
 
 }  // namespace kvorum::server

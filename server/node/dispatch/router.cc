@@ -270,8 +270,13 @@ Verdict Router::RunWrite(Session& session, const Request& request, const store::
   if (!batches_.log_has_room() || room_.MustWait(row, request.argv)) {
     return sessions_.Stalled(session, Stall::kRoom);
   }
+  const WaiterQueues::Admission admission = waiters_.Admit(session, request, row);
+  if (admission == WaiterQueues::Admission::kLater)
+    return sessions_.Stalled(session, Stall::kWaiters);
+  if (admission == WaiterQueues::Admission::kSentBack)
+    return Deliver(session, request, kNotItsTurn);
   batches_.AddWrite(session, request, row, run_us);
-  blocked_.ServeBehind(request, row, run_backlog_);
+  waiters_.Added(session, request, row);
   return Verdict::kDone;
 }
 

@@ -11,7 +11,6 @@
 // A command that the session's queue does not admit stalls (server/node/execute/replies.h).
 #pragma once
 
-#include <functional>
 #include <optional>
 #include <string>
 #include <utility>
@@ -20,6 +19,7 @@
 #include "server/node/dispatch/farewell.h"
 #include "server/node/execute/batches.h"
 #include "server/node/execute/reads.h"
+#include "server/node/execute/waiter_queues.h"
 #include "server/node/forward/carrier.h"
 #include "server/node/session/local_call.h"
 #include "server/node/topology/slot_ownership.h"
@@ -39,7 +39,7 @@ class Router {
          Sessions& sessions, Access& access, const Neighbours& neighbours,
          const LeaderWatch& leader, Room& room, Carrier& carrier, BlockedClients& blocked,
          Replies& replies, Reads& reads, Batches& batches, Farewell& farewell, TurnBudget& budget,
-         std::function<void(Session&)> run_backlog)
+         WaiterQueues& waiters)
       : node_(node),
         around_(around),
         ownership_(ownership),
@@ -56,7 +56,7 @@ class Router {
         batches_(batches),
         farewell_(farewell),
         budget_(budget),
-        run_backlog_(std::move(run_backlog)) {}
+        waiters_(waiters) {}
 
   // The session's queue must admit a request (Admits).
   Verdict Run(Session& session, const Request& request, const store::CommandRow& row);
@@ -117,8 +117,8 @@ class Router {
   Batches& batches_;
   Farewell& farewell_;
   TurnBudget& budget_;
+  WaiterQueues& waiters_;
   bool entry_awaited_ = false;
-  std::function<void(Session&)> run_backlog_;  // for BlockedClients::ServeBehind
 };
 
 }  // namespace kvorum::server

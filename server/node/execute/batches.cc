@@ -60,6 +60,7 @@ void Batches::AddWrite(Session& session, const Request& request, const store::Co
   growth_ += growth;
   if (store::MayChangeUsers(row, request.argv)) open_.changes_users = true;
   open_.run_us += run_us;
+  ++writes_added_;
 }
 
 void Batches::ProposeOpen() {
@@ -83,6 +84,7 @@ void Batches::ProposeOpen() {
   Batch refused = std::move(batches_.back());
   batches_.pop_back();
   growth_ -= refused.growth;
+  writes_ended_ += refused.waiters.size();
   Requeue(refused);
 }
 
@@ -127,6 +129,7 @@ void Batches::Applied(replica::ProposalId id) {
   const Micros took = around_.stopwatch().Read() - applying_since_;
   if (took > kBatchUs) NoteRun(took);
   growth_ -= batches_.front().growth;
+  writes_ended_ += batches_.front().waiters.size();
   batches_.pop_front();
 }
 
@@ -146,6 +149,7 @@ void Batches::Lost(replica::ProposalId id, replica::Loss loss) {
   Batch batch = std::move(batches_.front());
   batches_.pop_front();
   growth_ -= batch.growth;
+  writes_ended_ += batch.waiters.size();
   if (loss == replica::Loss::kNever) {
     Requeue(batch);
     return;

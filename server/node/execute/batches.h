@@ -62,6 +62,9 @@ class Batches final : public OwnEntries {
   void AddWrite(Session& session, const Request& request, const store::CommandRow& row,
                 Micros run_us);
   void ProposeOpen();
+  // So many writes were added since the start, and so many of them are applied or lost.
+  [[nodiscard]] uint64_t writes_added() const { return writes_added_; }
+  [[nodiscard]] uint64_t writes_ended() const { return writes_ended_; }
 
   std::optional<replica::ProposalId> ProposeOwn(store::EnvelopeWriter& writer) override;
   [[nodiscard]] bool IsUnderWay(replica::ProposalId own) const override {
@@ -92,6 +95,8 @@ class Batches final : public OwnEntries {
   Micros applying_since_ = 0;  // since when the front of batches_ is being applied
   size_t turn_bytes_ = 0;      // proposed in this turn
   uint64_t growth_ = 0;        // of open_ and batches_
+  uint64_t writes_added_ = 0;
+  uint64_t writes_ended_ = 0;
   Hold hold_;
   bool was_held_ = false;  // in this turn
   bool log_has_room_ = true;

@@ -7,6 +7,7 @@
 #include <variant>
 
 #include "server/config/limits.h"
+#include "server/node/execute/key_effects.h"
 #include "server/node/execute/replies.h"
 #include "store/entry/exec.h"
 
@@ -15,12 +16,8 @@ namespace {
 
 using State = BlockedCommand::State;
 
-// More clients than this are served when the entry is applied.
-constexpr size_t kMostPassed = 16;
 // An EXEC that has still not learned whether a watched key has changed is refused.
 constexpr int kMostExecs = 16;
-// A chain of BLMOVEs in one entry is not longer, because each move calls the next one.
-constexpr int kMostMovesBehind = 16;
 // The time between two looks for idle entries. Other consumers' claims change them without notice.
 constexpr int64_t kLeastLookMs = 5;
 constexpr int64_t kMostLookMs = 200;
@@ -42,7 +39,7 @@ std::string Error(std::string_view text) {
 }
 
 bool IsTrying(const BlockedCommand& command) {
-  return command.state == State::kTrying || command.state == State::kTryingBehind;
+  return command.state == State::kTrying || command.state == State::kCalled;
 }
 
 }  // namespace
@@ -57,6 +54,10 @@ void BlockedClients::Begin(Session& session, const Request& request, const store
   command.request = Own(request);
   store::KeyList names;
   store::KeysOf(row, request.argv, names);
+  if (const std::optional<Demand> demand = DemandOf(row, request.argv)) {
+    names = demand->keys;  // without the destination of a move
+    if (demand->type == store::Type::kStream) command.group = demand->group;
+  }
   for (const std::string_view name : names) {
     command.keys.push_back({request.database, std::string(name)});
   }
@@ -72,9 +73,13 @@ void BlockedClients::Begin(Session& session, const Request& request, const store
   around_.machine().Pin(row, command.request.argv, request.database);
   if (FindsSomething(command) || redirected || around_.member().lag().delays_reads())
     return Try(session);
+  WaitAndCheckTypes(session);
+}
+
+void BlockedClients::WaitAndCheckTypes(Session& session) {
   Wait(session);
   if (session.blocked == nullptr) return;  // its client has left
-  command.checks_types = true;
+  session.blocked->checks_types = true;
   AskReadPoint(session);
 }
 
@@ -124,7 +129,9 @@ void BlockedClients::Wait(Session& session) {
   session.calls[session.blocked->request.sequence].since = OpenCall::kUntimed;
   session.blocked->waited = true;
   sessions_.SetStall(session, Stall::kWait);
-  session.hung_up ? Drop(session) : LookAgainLater(*session.blocked);
+  if (session.hung_up) return Drop(session);
+  JoinQueue(session);
+  LookAgainLater(*session.blocked);
 }
 
 std::optional<int64_t> BlockedClients::MsUntilReady(const BlockedCommand& command) const {
@@ -176,9 +183,13 @@ bool BlockedClients::GoesOnWaiting(Session& session, std::string& reply) {
     End(session, reply);
     return false;
   }
+  if (reply == kNotItsTurn && !session.closed()) {
+    SentBack(session);
+    return true;
+  }
   // If no key has the awaited type, the write before it was no push, or has failed. Otherwise the
   // error is about the destination of a move.
-  const bool in_vain = command.state == State::kTryingBehind && reply.starts_with("-WRONGTYPE") &&
+  const bool in_vain = command.state == State::kCalled && reply.starts_with("-WRONGTYPE") &&
                        !TypesOf(command).awaited;
   if ((IsNull(reply) || in_vain) && !session.closed()) {
     if (command.end.empty()) {
@@ -227,13 +238,20 @@ void BlockedClients::Offer(const store::WatchedKey& key) {
   const size_t elements = content ? content->size : 1;
   const store::Type type = content ? content->type : store::Type::kStream;
   size_t woken = 0;
+  const std::optional<std::string>* looked_at = nullptr;  // the group of `undelivered`
+  std::optional<size_t> undelivered;
   for (const auto& [ticket, session] : it->second) {
-    const store::CommandRow& row = *session->blocked->row;
+    const BlockedCommand& command = *session->blocked;
+    const store::CommandRow& row = *command.row;
     // Something else is there now, so the stream and its groups are gone.
     const bool gone = type != store::Type::kStream && row.waits_for == store::Type::kStream &&
                       row.route == store::Route::kWrite;
     if (row.waits_for != type && !gone) continue;
-    Wake(*session);
+    if (command.group && (looked_at == nullptr || *looked_at != command.group)) {
+      looked_at = &command.group;
+      undelivered = around_.machine().Undelivered(key.database, key.key, *command.group);
+    }
+    if (WakesItself(command, undelivered)) Wake(*session);
     // Every reader can have the entries of a stream.
     if (!gone && ++woken >= elements && type != store::Type::kStream) return;
   }
@@ -245,19 +263,30 @@ void BlockedClients::TryAll() {
   }
 }
 
-Session* BlockedClients::NextFor(const store::WatchedKey& key) const {
-  const auto it = by_key_.find(key);
-  if (it == by_key_.end()) return nullptr;
-  size_t looks = 0;
-  for (const auto& [ticket, session] : it->second) {
-    const BlockedCommand& command = *session->blocked;
-    // Earlier pushes of this entry serve them. Readers must see the entry applied.
-    const bool passed =
-        command.state == State::kTryingBehind || command.row->route != store::Route::kWrite;
-    if (!passed) return command.state == State::kWaiting ? session : nullptr;
-    if (++looks == kMostPassed) return nullptr;
-  }
-  return nullptr;
+// For a command whose key has changed. `undelivered`: for its group, if it has one.
+bool BlockedClients::WakesItself(const BlockedCommand& command,
+                                 std::optional<size_t> undelivered) const {
+  if (!command.group) return !IsConsumer(*command.row) || !link_.is_up();
+  if (!undelivered) return true;  // it gets an error
+  return (*undelivered > 0 && !link_.is_up()) ||
+         (command.look_at != 0 && MsUntilReady(command) == 0);
+}
+
+// To take. So never for XREAD.
+bool BlockedClients::HasElements(const BlockedCommand& command) const {
+  return std::ranges::any_of(command.keys, [&](const store::WatchedKey& key) {
+    if (command.group)
+      return around_.machine().Undelivered(key.database, key.key, *command.group) > 0U;
+    const auto content = around_.machine().Look(key.database, key.key);
+    return content && content->type == command.row->waits_for &&
+           content->type != store::Type::kStream;
+  });
+}
+
+bool BlockedClients::LacksGroup(const BlockedCommand& command) const {
+  return command.group && std::ranges::any_of(command.keys, [&](const store::WatchedKey& key) {
+           return !around_.machine().Undelivered(key.database, key.key, *command.group);
+         });
 }
 
 // Whether a key has what the command waits for. A missing key counts for a reader of a stream
@@ -269,25 +298,6 @@ bool BlockedClients::FindsSomething(const BlockedCommand& command) const {
   });
 }
 
-// The write has just joined the open entry. If clients of this node wait for its keys, the first of
-// them joins behind it. If that moves the element on, so does the first one who waits there.
-void BlockedClients::ServeBehind(const Request& request, const store::CommandRow& row,
-                                 const std::function<void(Session&)>& run) {
-  if (empty() || !row.Has(store::kFlagDenyOom)) return;  // it adds nothing
-  if (served_behind_ == kMostMovesBehind) return;        // the others are served when it is applied
-  ++served_behind_;
-  store::KeyList keys;
-  store::KeysOf(row, request.argv, keys);
-  for (const std::string_view key : keys) {
-    Session* const next = NextFor({request.database, std::string(key)});
-    if (next == nullptr) continue;
-    Try(*next);
-    next->blocked->state = BlockedCommand::State::kTryingBehind;
-    run(*next);
-  }
-  --served_behind_;
-}
-
 // Clients of the cluster port are told where the leader is.
 void BlockedClients::Redirect() {
   if (around_.member().core().leader() == NodeId() || around_.member().core().IsLeader()) return;
@@ -296,6 +306,53 @@ void BlockedClients::Redirect() {
         session->blocked->state == BlockedCommand::State::kWaiting) {
       Try(*session);
     }
+  }
+}
+
+// ---- the leader's queues ------------------------------------------------------------------------
+
+void BlockedClients::JoinQueue(Session& session) {
+  BlockedCommand& command = *session.blocked;
+  command.is_queued = IsConsumer(*command.row);
+  if (command.is_queued) link_.Waits(session.id, command.request);
+}
+
+void BlockedClients::LeaveQueue(Session& session) {
+  if (std::exchange(session.blocked->is_queued, false)) link_.Left(session.id);
+}
+
+void BlockedClients::Call(uint64_t client) {
+  const auto found = sessions_.all().find(client);
+  if (found == sessions_.all().end()) return;
+  Session& session = *found->second;
+  if (session.blocked == nullptr || !session.blocked->is_queued) return;
+  BlockedCommand& command = *session.blocked;
+  // Its pop could not be sent soon, and the key's other clients must not wait for it.
+  if (!replies_.TakesMore(session) ||
+      pause_.Holds(session, *command.row, command.request.arguments()))
+    LeaveQueue(session);
+  const bool was_trying = IsTrying(command);
+  Wake(session);
+  if (!was_trying) command.state = State::kCalled;
+}
+
+// A last try must find out whether an element is there. The leader logs it if it has a place.
+void BlockedClients::SentBack(Session& session) {
+  BlockedCommand& command = *session.blocked;
+  const bool tries_again =
+      std::exchange(command.again, false) || !command.end.empty() || !link_.is_up();
+  if (!tries_again) return WaitAndCheckTypes(session);
+  JoinQueue(session);
+  Try(session);
+}
+
+void BlockedClients::FollowLink() {
+  if (!link_.Look()) return;
+  for (const auto& [ticket, session] : by_ticket_) {
+    const BlockedCommand& command = *session->blocked;
+    if (command.is_queued) link_.Waits(session->id, command.request);
+    // Nobody calls it for the elements that this node has seen already.
+    if (!link_.is_up() && !command.exec && HasElements(command)) Wake(*session);
   }
 }
 
@@ -341,12 +398,13 @@ void BlockedClients::ReadsLost() {
 void BlockedClients::AtReadPoint(Session& session) {
   BlockedCommand& command = *session.blocked;
   if (!command.exec) {
-    const KeyTypes types = TypesOf(command);
-    if (std::exchange(command.checks_types, false) && types.other) return Try(session);
+    if (std::exchange(command.checks_types, false) &&
+        (TypesOf(command).other || LacksGroup(command)))
+      return Try(session);
     if (command.state == State::kWaiting) return;
-    // Another client may be about to take this element. Only the log knows who was first. Every
-    // reader of a stream was woken for each entry, so nothing has come for this one.
-    if (command.row->waits_for != store::Type::kStream && types.awaited) return Try(session);
+    // Another client may be about to take this element. Only the log knows who was first. XREAD
+    // was woken for each entry, so nothing has come for it.
+    if (HasElements(command)) return Try(session);
     return Finish(session, command.end, {around_.machine().applied()});
   }
   if (session.watch_broken) return Finish(session, NullArray(command.request.protocol));
@@ -452,6 +510,7 @@ void BlockedClients::Finish(Session& session, std::string reply, Position positi
 }
 
 void BlockedClients::End(Session& session, std::string_view reply) {
+  LeaveQueue(session);
   Remove(session);
   const std::unique_ptr<BlockedCommand> command = std::move(session.blocked);
   if (command->exec) watchers_.Unwatch(session);

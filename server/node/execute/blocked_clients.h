@@ -4,19 +4,19 @@
 // This class says what each of them waits for, who may end the wait, and what happens to the
 // requests behind it.
 //
-// A client waits at its own node, because every node applies every push. When one of its keys gets
-// something, the node sends an ordinary pop, as if the client had sent it just now. If another
-// client was faster, the pop finds nothing, and the client goes on waiting. So no entry of the log
-// ever waits, and on a proxy port a waiting client does not notice a change of leader.
+// A client waits at its own node. When one of its keys gets something, the node sends an ordinary
+// pop, as if the client had sent it just now. If that finds nothing, the client goes on waiting. So
+// no entry of the log ever waits, and on a proxy port a waiting client does not notice a change of
+// leader.
 //
 //   kWaiting -- a key got something, first come first served --> kTrying --> a reply: the end
 //    |  ^                                                          |
 //    |  '------------------------ nothing left -------------------'
 //    '-- its time is over --> kAsking -- at a read point, nothing has come --> null: the end
 //
-// The leader need not wait until a push is applied: it puts the pop of its own first waiting client
-// right behind the push, into the same entry of the log. So this client is served by one round of
-// the log, and nobody comes between (ServeBehind).
+// The leader says when a client that takes elements is next (server/node/execute/waiter_link.h).
+// XREAD takes nothing, so it tries when this node has applied a change of its keys. So do the
+// others while the link to the leader's queues is down.
 //
 // A key that gets another type wakes nobody. But this node may be behind when the wait begins, and
 // a write that was acknowledged earlier must cause WRONGTYPE. So the types are checked once more,
@@ -54,11 +54,12 @@
 #include <utility>
 #include <vector>
 
-#include <functional>
 #include "base/time.h"
 #include "server/node/context/surroundings.h"
+#include "server/node/execute/waiter_link.h"
 #include "server/node/push/key_watchers.h"
 #include "server/node/session/blocked_command.h"
+#include "server/node/session/pause.h"
 #include "server/node/session/session.h"
 #include "server/node/session/sessions.h"
 #include "store/keyspace/change_feed.h"
@@ -70,8 +71,14 @@ class Replies;
 // The node's thread.
 class BlockedClients {
  public:
-  BlockedClients(Surroundings& around, Sessions& sessions, KeyWatchers& watchers, Replies& replies)
-      : around_(around), sessions_(sessions), watchers_(watchers), replies_(replies) {}
+  BlockedClients(Surroundings& around, Sessions& sessions, KeyWatchers& watchers, Replies& replies,
+                 WaiterLink& link, const Pause& pause)
+      : around_(around),
+        sessions_(sessions),
+        watchers_(watchers),
+        replies_(replies),
+        link_(link),
+        pause_(pause) {}
 
   // ---- a command begins ------------------------------------------------------------------------
   // The session must be owed nothing. `patience_ms` 0: it waits for ever. A client that must be
@@ -85,9 +92,10 @@ class BlockedClients {
   // The router calls these two around each try. True: the client has left, so nothing is tried.
   bool DropIfLeft(Session& session);
   void Routed(Session& session, Verdict verdict);
-  // `run` dispatches the backlog of a session at once.
-  void ServeBehind(const Request& request, const store::CommandRow& row,
-                   const std::function<void(Session&)>& run);
+  // The leader says that this client is next.
+  void Call(uint64_t client);
+  // Call it once a turn, before the sessions run.
+  void FollowLink();
   void Redirect();
   // The command under way has a reply. True: it found nothing, and the client goes on waiting.
   // Otherwise the client gets `reply`, which may have changed.
@@ -130,8 +138,14 @@ class BlockedClients {
     bool other = false;
   };
 
-  // The client that the next push to this key serves. nullptr: none, or its pop is under way.
-  [[nodiscard]] Session* NextFor(const store::WatchedKey& key) const;
+  [[nodiscard]] bool HasElements(const BlockedCommand& command) const;
+  [[nodiscard]] bool LacksGroup(const BlockedCommand& command) const;
+  [[nodiscard]] bool WakesItself(const BlockedCommand& command,
+                                 std::optional<size_t> undelivered) const;
+  void JoinQueue(Session& session);
+  void LeaveQueue(Session& session);
+  void SentBack(Session& session);
+  void WaitAndCheckTypes(Session& session);
   [[nodiscard]] bool FindsSomething(const BlockedCommand& command) const;
   void Try(Session& session);
   void RestartLatency(Session& session) const;
@@ -159,7 +173,8 @@ class BlockedClients {
   Sessions& sessions_;
   KeyWatchers& watchers_;
   Replies& replies_;
-  int served_behind_ = 0;  // calls of ServeBehind that have not returned
+  WaiterLink& link_;
+  const Pause& pause_;
   uint64_t last_ticket_ = 0;
   std::map<uint64_t, Session*> by_ticket_;
   std::map<store::WatchedKey, std::map<uint64_t, Session*>> by_key_;

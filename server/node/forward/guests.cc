@@ -38,6 +38,11 @@ void Guests::OnForward(NodeId from, Forward forward) {
   for (ForwardedCommand& command : forward.commands) {
     if (progress.sent_back.contains(command.sequence))
       SendBack(SessionOf(from, forward, command.client), command.sequence);
+    if (const auto away = progress.turned_away.find(command.client);
+        away != progress.turned_away.end() && away->second == command.sequence) {
+      Reply(SessionOf(from, forward, command.client),
+            {.sequence = command.sequence, .bytes = std::string(kNotItsTurn)});
+    }
     if (command.sequence <= progress.sequence || command.argv.empty()) continue;
     progress.sequence = command.sequence;
     TakeOn(from, forward, command);
@@ -81,6 +86,7 @@ void Guests::TakeOn(NodeId from, const Forward& forward, ForwardedCommand& comma
 }
 
 void Guests::OnClose(NodeId from, uint64_t client) {
+  progress_[from].turned_away.erase(client);
   const auto it = sessions_of_.find({from, client});
   if (it != sessions_of_.end()) close_(*it->second);
 }
@@ -138,6 +144,8 @@ void Guests::Reply(const Session& session, ForwardedReply reply, bool logged) {
 }
 
 void Guests::ReplyEnded(Session& session, uint64_t sequence, bool logged) {
+  if (!logged && session.output == kNotItsTurn)
+    progress_[session.remote.node].turned_away[session.remote.client] = sequence;
   Reply(session,
         {sequence, false, std::exchange(session.position, {}), std::exchange(session.output, {})},
         logged);

@@ -76,6 +76,8 @@ class Guests final : public ReplyLink {
     // The log does not show these refusals, so they are repeated after a lost link. Only commands
     // that are under way during a division or a fence come here.
     std::set<uint64_t> sent_back{};
+    // Nor does it show kNotItsTurn. By client, the last command that has got it.
+    std::map<uint64_t, uint64_t> turned_away{};
   };
 
   template <class Visit>

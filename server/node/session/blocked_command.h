@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -16,14 +17,15 @@ namespace kvorum::server {
 struct BlockedCommand {
   enum class State : uint8_t {
     kWaiting,
-    kTrying,        // its command is under way
-    kTryingBehind,  // the same, right behind a push
-    kAsking,        // for a read point
+    kTrying,  // its command is under way
+    kCalled,  // the same, because the leader expects an element
+    kAsking,  // for a read point
   };
 
   const store::CommandRow* row = nullptr;
   OwnedRequest request;
   std::vector<store::WatchedKey> keys;
+  std::optional<std::string> group;  // of XREADGROUP
   // EXEC with these watched keys. Between the last entry that this node has applied and EXEC, there
   // may be more changes than the log's state remembers. Then EXEC does not know whether a watched
   // key is among them (store::kForgotten). This node sees all changes: it catches up, looks, and
@@ -40,6 +42,7 @@ struct BlockedCommand {
   bool checks_types = false;  // its first read point has not come yet
   bool again = false;         // one of its keys got something while it tried
   bool waited = false;        // at least once, for an element or for a leader
+  bool is_queued = false;     // it has a place at the leader, or gets one when the link is up
   bool given_up = false;      // it gets CLUSTERDOWN instead of another try
   std::string end;            // not empty: the reply if the command under way finds nothing
 };

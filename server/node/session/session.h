@@ -98,6 +98,7 @@ enum class Stall : uint8_t {
   kHeld,     // wrong passwords came from its address
   kOverdue,  // its read met an overdue key, and waits for an entry that removes it
   kPaused,   // CLIENT PAUSE, or a step-down (server/node/cluster/leader_watch.h)
+  kWaiters,  // clients that wait for its keys come first (server/node/execute/waiter_queues.h)
   kCounts,   // PUBSUB waits for the other nodes (server/node/push/cluster_subscribers.h)
 };
 

@@ -1,0 +1,304 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The queues and the calls. server/node/execute/waiter_admission.cc has the writes.
+#include "server/node/execute/waiter_queues.h"
+
+#include <algorithm>
+#include <limits>
+
+namespace kvorum::server {
+
+bool WaiterQueues::Key::IsBusy() const {
+  return std::ranges::any_of(queues, [](const auto& one) { return one.second.IsBusy(); });
+}
+
+// ---- waiters ------------------------------------------------------------------------------------
+
+void WaiterQueues::FollowTerm() {
+  const raft::Core& core = around_.member().core();
+  const Term term = core.IsLeader() ? core.term() : Term();
+  if (std::exchange(term_, term) == term) return;
+  to_ask_.clear();
+  while (!members_.empty()) Forget(members_.begin()->first);
+}
+
+void WaiterQueues::OnWaiters(NodeId from, const Waiters& news) {
+  FollowTerm();
+  if (term_ == Term() || news.term != term_) return;
+  if (news.step != Waiters::Step::kGoesOn) Forget(from);
+  if (news.step == Waiters::Step::kBegins) members_[from];
+  const auto found = members_.find(from);
+  if (found == members_.end()) return;
+  Member& member = found->second;
+  member.has_missed_call = false;
+  for (const Waiters::Item& item : news.items) {
+    const auto known = member.waiters.find(item.client);
+    if (known == member.waiters.end()) {
+      Enter(from, member, item);
+    } else if (item.argv.empty()) {
+      Detach(known->second);
+      member.waiters.erase(known);
+    } else if (known->second.state == Waiter::State::kAway) {
+      SetState(known->second, Waiter::State::kWaiting);
+    }
+  }
+}
+
+// The peer may have noticed the reset earlier, and have named its waiters again already.
+void WaiterQueues::OnLinkReset(NodeId peer) {
+  if (members_.contains(peer)) to_ask_.insert(peer);
+  Forget(peer);
+}
+
+void WaiterQueues::Enter(NodeId node, Member& member, const Waiters::Item& item) {
+  const BorrowedArgv argv(item.argv.begin(), item.argv.end());
+  const store::CommandRow* const row = argv.empty() ? nullptr : index_.FindFor(argv);
+  const std::optional<Demand> demand = row == nullptr ? std::nullopt : DemandOf(*row, argv);
+  if (!demand) return;
+  Waiter& waiter = member.waiters[item.client];
+  waiter = {node, item.client, ++last_number_, demand->most};
+  for (const std::string_view name : demand->keys) {
+    Queue& queue = QueueFor(item.database, name, *demand);
+    waiter.queues.push_back(&queue);
+    ++queue.members;
+  }
+  SetState(waiter, Waiter::State::kWaiting);
+}
+
+WaiterQueues::Queue& WaiterQueues::QueueFor(uint8_t database, std::string_view name,
+                                            const Demand& demand) {
+  auto& [key_name, key] = *keys_.try_emplace({database, std::string(name)}).first;
+  key.name = &key_name;
+  const auto [it, is_new] = key.queues.try_emplace({demand.type, std::string(demand.group)});
+  Queue& queue = it->second;
+  if (is_new) {
+    queue.key = &key;
+    queue.kind = &it->first;
+    // Nobody has looked at the writes that are under way.
+    queue.supply.Add(batches_.writes_added(), KeyEffect{});
+  }
+  return queue;
+}
+
+void WaiterQueues::Detach(Waiter& waiter) {
+  SetState(waiter, Waiter::State::kAway);
+  for (Queue* const queue : waiter.queues) {
+    std::map<Kind, Queue>& queues = queue->key->queues;
+    if (--queue->members == 0) queues.erase(queues.find(*queue->kind));
+  }
+}
+
+void WaiterQueues::Forget(NodeId node) {
+  const auto found = members_.find(node);
+  if (found == members_.end()) return;
+  for (auto& [client, waiter] : found->second.waiters) Detach(waiter);
+  members_.erase(found);
+}
+
+// Also with the same state, when its node has become callable or has ceased to be.
+void WaiterQueues::SetState(Waiter& waiter, Waiter::State state) {
+  using State = Waiter::State;
+  if (waiter.state == State::kCalled) {
+    waiter.called_for->demanded -= waiter.most;
+    deadlines_.erase({waiter.deadline, waiter.number});
+  }
+  waiter.state = state;
+  const bool waits = state == State::kWaiting && members_.at(waiter.node).is_callable;
+  for (Queue* const queue : waiter.queues) {
+    queue->waiting.erase(waiter.number);
+    queue->called.erase(waiter.number);
+    if (waits) queue->waiting.emplace(waiter.number, &waiter);
+    if (state == State::kCalled) queue->called.emplace(waiter.number, &waiter);
+    MarkStale(*queue->key);
+  }
+}
+
+void WaiterQueues::Activate(Key& key) {
+  if (!std::exchange(key.is_active, true)) active_.push_back(&key);
+}
+
+void WaiterQueues::MarkStale(Key& key) {
+  Activate(key);
+  if (!std::exchange(key.is_stale, true)) stale_.push_back(&key);
+}
+
+void WaiterQueues::OnChange(const store::Change& change) {
+  if (change.whole_database) {
+    for (auto& [name, key] : keys_) MarkStale(key);
+  } else if (Key* const key = Find(change.database, change.key)) {
+    MarkStale(*key);
+  }
+}
+
+// ---- calls --------------------------------------------------------------------------------------
+
+void WaiterQueues::Rebase(Key& key) const {
+  const auto& [database, name] = *key.name;
+  const store::Machine& machine = around_.machine();
+  const std::optional<store::Machine::Content> content = machine.Look(database, name);
+  for (auto& [kind, queue] : key.queues) {
+    std::optional<size_t> elements = content ? content->size : 0;
+    if (content && content->type != kind.first) elements.reset();
+    if (kind.first == store::Type::kStream)
+      elements = machine.Undelivered(database, name, kind.second);
+    queue.supply.Rebase(batches_.writes_ended(), elements.value_or(0), elements.has_value());
+  }
+}
+
+void WaiterQueues::SetDeadline(Waiter& waiter) {
+  waiter.deadline = around_.now().boot_us + around_.member().core().election_timeout_us();
+  deadlines_[{waiter.deadline, waiter.number}] = &waiter;
+}
+
+void WaiterQueues::Call(Waiter& waiter, Queue& queue) {
+  SetState(waiter, Waiter::State::kCalled);
+  waiter.called_for = &queue;
+  queue.demanded += waiter.most;
+  SetDeadline(waiter);
+  if (waiter.node == around_.config().node_id) {
+    to_wake_.emplace_back(waiter.node, waiter.client);
+  } else {
+    members_.at(waiter.node).calls.push_back(waiter.client);
+  }
+}
+
+void WaiterQueues::CallFor(Key& key) {
+  for (auto& [kind, queue] : key.queues) {
+    while (queue.demanded < queue.supply.least() && !queue.waiting.empty())
+      Call(*queue.waiting.begin()->second, queue);
+    if (queue.called.empty()) continue;
+    const Waiter& first = *queue.called.begin()->second;
+    if (first.stalled != 0) to_wake_.emplace_back(first.node, first.client);
+  }
+}
+
+// Must not be called while an entry is applied.
+void WaiterQueues::Refresh() {
+  if (std::exchange(seen_ended_, batches_.writes_ended()) != batches_.writes_ended()) {
+    for (Key* const key : active_) MarkStale(*key);
+  }
+  while (!stale_.empty()) {
+    may_release_ = true;
+    for (Key* const key : std::exchange(stale_, {})) {
+      Rebase(*key);
+      CallFor(*key);
+      key->is_stale = false;
+    }
+  }
+}
+
+// A pop that runs here may call further waiters. They join the list, so that no chain of moves
+// makes the stack deep.
+void WaiterQueues::WakeCalled(bool runs) {
+  if (std::exchange(is_waking_, true)) return;
+  for (; !to_wake_.empty(); to_wake_.pop_front()) {
+    const auto [node, client] = to_wake_.front();
+    const auto member = members_.find(node);
+    if (member == members_.end()) continue;
+    const auto found = member->second.waiters.find(client);
+    if (found == member->second.waiters.end() || found->second.state != Waiter::State::kCalled)
+      continue;
+    const uint64_t stalled = std::exchange(found->second.stalled, 0);
+    if (stalled == 0 && node != around_.config().node_id) continue;
+    if (stalled == 0) call_(client);
+    const auto session = sessions_.all().find(stalled == 0 ? client : stalled);
+    if (session == sessions_.all().end() || session->second->closed()) continue;
+    if (session->second->stall == Stall::kWaiters)
+      sessions_.SetStall(*session->second, Stall::kNone);
+    sessions_.MarkDirty(*session->second);
+    if (runs) run_(*session->second);
+  }
+  is_waking_ = false;
+}
+
+// ---- a turn -------------------------------------------------------------------------------------
+
+void WaiterQueues::Release(Key& key) const {
+  key.holds = false;
+  if (!std::exchange(key.holds_program, false)) return;
+  const Micros now = around_.now().boot_us;
+  if (now >= key.rounds_since + kProgramRoundsUs) {
+    key.rounds_since = now;
+    key.program_rounds = 0;
+  }
+  ++key.program_rounds;
+}
+
+void WaiterQueues::BeginTurn() {
+  FollowTerm();
+  Refresh();
+  WakeCalled(/*runs=*/false);
+  if (!std::exchange(may_release_, false)) return;
+  bool releases = false;
+  bool any_is_busy = false;
+  std::erase_if(active_, [&](Key* key) {
+    if (key->IsBusy()) return any_is_busy = true, false;
+    releases |= key->holds;
+    Release(*key);
+    const auto has_writes = [](const auto& one) { return one.second.supply.has_writes(); };
+    if (key->is_stale || std::ranges::any_of(key->queues, has_writes)) return false;
+    key->is_active = false;
+    if (key->queues.empty()) keys_.erase(keys_.find(*key->name));
+    return true;
+  });
+  if (!any_is_busy) releases |= std::exchange(holds_all_, false);
+  if (releases) replies_.Resume(Stall::kWaiters);
+}
+
+void WaiterQueues::FollowMembers() {
+  const raft::Core& core = around_.member().core();
+  const Micros now = around_.now().boot_us;
+  while (!deadlines_.empty() && deadlines_.begin()->first.first <= now) {
+    Waiter& waiter = *deadlines_.extract(deadlines_.begin()).mapped();
+    if (waiter.stalled != 0) {  // its pop is here
+      SetDeadline(waiter);
+      continue;
+    }
+    members_.at(waiter.node).has_missed_call = true;
+    SetState(waiter, Waiter::State::kAway);
+  }
+  for (auto next = members_.begin(); next != members_.end();) {
+    auto& [node, member] = *next++;
+    if (node == around_.config().node_id) continue;
+    const raft::Progress* const peer = core.ProgressOf(node);
+    if (peer == nullptr) {
+      Forget(node);
+      continue;
+    }
+    const bool is_callable = !member.has_missed_call && around_.wire().IsConnected(node) &&
+                             now - peer->last_heard() <= core.election_timeout_us();
+    if (std::exchange(member.is_callable, is_callable) == is_callable) continue;
+    for (auto& [client, waiter] : member.waiters) {
+      if (waiter.state == Waiter::State::kWaiting) SetState(waiter, waiter.state);
+    }
+  }
+}
+
+void WaiterQueues::SendCalls() {
+  std::erase_if(to_ask_, [this](NodeId node) {
+    const bool is_connected = around_.wire().IsConnected(node);
+    if (is_connected) around_.wire().SendToPeer(node, WaiterCalls{.wants_all = true});
+    return is_connected;
+  });
+  if (keys_.empty()) return;
+  FollowTerm();
+  FollowMembers();
+  Refresh();
+  WakeCalled(/*runs=*/false);
+  for (auto& [node, member] : members_) {
+    // A node's link to the leader may be up before the link back.
+    if (!member.calls.empty() && around_.wire().IsConnected(node))
+      around_.wire().SendToPeer(node, WaiterCalls{.clients = std::exchange(member.calls, {})});
+  }
+}
+
+bool WaiterQueues::WantsTurn() const {
+  return !stale_.empty() || may_release_ ||
+         (!active_.empty() && seen_ended_ != batches_.writes_ended());
+}
+
+Micros WaiterQueues::NextDeadline() const {
+  return deadlines_.empty() ? std::numeric_limits<Micros>::max() : deadlines_.begin()->first.first;
+}
+
+}  // namespace kvorum::server

@@ -1,0 +1,192 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The leader's queues of the clients that wait to take elements, at all nodes of its shard
+// (docs/decisions/0040-waiters.md). They decide only the order in which writes join the log.
+//
+//   kWaiting -- an element is certain to be there --> kCalled -- its pop joins the log --> kAway
+//      ^                                                 '------ no pop comes in time -----> |
+//      '------------------------- its node says that it waits again -------------------------'
+//
+// A waiter keeps its number, and so its place, until its node says that it has left.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/container/inlined_vector.h"
+#include "server/node/context/surroundings.h"
+#include "server/node/execute/batches.h"
+#include "server/node/execute/key_supply.h"
+#include "server/node/session/sessions.h"
+
+namespace kvorum::server {
+
+// The node's thread.
+class WaiterQueues {
+ public:
+  // `call` tells a client of this node that it is next. `run` dispatches a session's backlog.
+  WaiterQueues(Surroundings& around, const store::CommandIndex& index, Sessions& sessions,
+               Replies& replies, const Batches& batches, std::function<void(uint64_t client)> call,
+               std::function<void(Session&)> run)
+      : around_(around),
+        index_(index),
+        sessions_(sessions),
+        replies_(replies),
+        batches_(batches),
+        call_(std::move(call)),
+        run_(std::move(run)) {}
+
+  // ---- waiters. These only take notes, so they may be called while an entry is applied ----------
+  // From any member, also from this node.
+  void OnWaiters(NodeId from, const Waiters& news);
+  void OnLinkReset(NodeId peer);
+  void OnChange(const store::Change& change);
+
+  // ---- writes -----------------------------------------------------------------------------------
+  enum class Admission : uint8_t {
+    kNow,
+    kLater,     // it stalls with Stall::kWaiters
+    kSentBack,  // it gets kNotItsTurn
+  };
+  [[nodiscard]] Admission Admit(Session& session, const Request& request,
+                                const store::CommandRow& row) {
+    return keys_.empty() ? Admission::kNow : Decide(session, request, row);
+  }
+  // The write has joined the open entry. Called waiters of this node join right behind it.
+  void Added(const Session& session, const Request& request, const store::CommandRow& row) {
+    if (!keys_.empty()) Follow(session, request, row);
+  }
+
+  // ---- a turn -----------------------------------------------------------------------------------
+  // Before any input, so that writes that have waited come first.
+  void BeginTurn();
+  // After the sessions, and before their entry is sent.
+  void SendCalls();
+  [[nodiscard]] bool WantsTurn() const;
+  [[nodiscard]] Micros NextDeadline() const;  // the greatest Micros: none
+  [[nodiscard]] bool empty() const { return keys_.empty(); }
+
+ private:
+  struct Waiter;
+  struct Key;
+  using Ordered = std::map<uint64_t, Waiter*>;       // by number
+  using Kind = std::pair<store::Type, std::string>;  // the second is a stream's group
+  using KeyName = std::pair<uint8_t, std::string>;
+  struct NameOrder {
+    using is_transparent = void;  // NOLINT(readability-identifier-naming): the standard names it
+    using View = std::pair<uint8_t, std::string_view>;
+    bool operator()(const View& a, const View& b) const { return a < b; }
+  };
+
+  // The waiters of a key that compete for the same elements.
+  struct Queue {
+    Key* key = nullptr;
+    const Kind* kind = nullptr;
+    size_t members = 0;
+    Ordered waiting;      // only those of nodes that can be called
+    Ordered called;       // also those that were called for another of their keys
+    size_t demanded = 0;  // by those that were called for this one
+    KeySupply supply;
+
+    // An element may be due to a waiter whose pop is not in the log.
+    [[nodiscard]] bool IsBusy() const {
+      return !called.empty() || (supply.is_open() && !waiting.empty());
+    }
+  };
+  struct Key {
+    const KeyName* name = nullptr;
+    std::map<Kind, Queue> queues;
+    bool is_active = false;       // in active_
+    bool is_stale = false;        // in stale_
+    bool holds = false;           // a write waits for it
+    bool holds_program = false;   // a script or a transaction does
+    uint32_t program_rounds = 0;  // so often that has happened since rounds_since
+    Micros rounds_since = 0;
+
+    [[nodiscard]] bool IsBusy() const;
+  };
+  struct Waiter {
+    enum class State : uint8_t { kWaiting, kCalled, kAway };
+    NodeId node;
+    uint64_t client = 0;
+    uint64_t number = 0;
+    size_t most = 0;
+    absl::InlinedVector<Queue*, 2> queues{};  // in the order of its keys
+    State state = State::kAway;
+    Queue* called_for = nullptr;
+    Micros deadline = 0;   // of the call
+    uint64_t stalled = 0;  // the session in which its pop waits here; 0: none
+  };
+  // A node that takes part.
+  struct Member {
+    std::map<uint64_t, Waiter> waiters;  // by client
+    std::vector<uint64_t> calls;         // not sent yet
+    bool is_callable = true;
+    bool has_missed_call = false;  // and has not spoken since
+  };
+
+  // ---- waiter_queues.cc
+  void FollowTerm();
+  void Enter(NodeId node, Member& member, const Waiters::Item& item);
+  Queue& QueueFor(uint8_t database, std::string_view name, const Demand& demand);
+  void Detach(Waiter& waiter);
+  void Forget(NodeId node);
+  void SetState(Waiter& waiter, Waiter::State state);
+  void Activate(Key& key);
+  void MarkStale(Key& key);
+  void Refresh();
+  void Rebase(Key& key) const;
+  void CallFor(Key& key);
+  void Call(Waiter& waiter, Queue& queue);
+  void SetDeadline(Waiter& waiter);
+  void WakeCalled(bool runs);
+  void FollowMembers();
+  void Release(Key& key) const;
+
+  // ---- waiter_admission.cc
+  Admission Decide(Session& session, const Request& request, const store::CommandRow& row);
+  Admission DecideCalled(Waiter& waiter);
+  [[nodiscard]] bool HasSurplus(uint8_t database, const Demand& demand);
+  void Follow(const Session& session, const Request& request, const store::CommandRow& row);
+  void FollowCalled(Waiter& waiter, uint8_t database, const Demand& demand);
+  void AddEffect(Key& key, KeyEffect effect);
+  [[nodiscard]] bool IsCrowded(const Key& key) const;
+  [[nodiscard]] Key* Find(uint8_t database, std::string_view name);
+  [[nodiscard]] Member* MemberOf(const Session& session);
+  [[nodiscard]] Waiter* WaiterOf(const Session& session);
+
+  // Scripts and transactions wait for a key so often within this time, and then no more.
+  static constexpr uint32_t kMostProgramRounds = 8;
+  static constexpr Micros kProgramRoundsUs = 1'000'000;
+
+  Surroundings& around_;
+  const store::CommandIndex& index_;
+  Sessions& sessions_;
+  Replies& replies_;
+  const Batches& batches_;
+  std::function<void(uint64_t)> call_;
+  std::function<void(Session&)> run_;
+  Term term_;  // in which this node leads; 0: it does not
+  std::map<NodeId, Member> members_;
+  std::map<KeyName, Key, NameOrder> keys_;
+  // The keys with anything but idle waiters. The others cost no time.
+  std::vector<Key*> active_;
+  std::vector<Key*> stale_;  // those of them whose state or waiters have changed
+  std::set<NodeId> to_ask_;  // for all their waiters, after a lost link
+  std::map<std::pair<Micros, uint64_t>, Waiter*> deadlines_;  // of calls, with the waiter's number
+  std::deque<std::pair<NodeId, uint64_t>> to_wake_;  // called, and this node can start their pop
+  uint64_t last_number_ = 0;
+  uint64_t seen_ended_ = 0;  // Batches::writes_ended
+  bool may_release_ = false;
+  bool holds_all_ = false;  // a write waits for all keys
+  bool is_waking_ = false;
+};
+
+}  // namespace kvorum::server
