@@ -174,6 +174,7 @@ void Reset(LocalCall& call) {
   call.node.notifications().tracking().Stop(session);
   call.node.notifications().monitors().Remove(session);
   session.name.clear();
+  session.debugs_from = 0;
   session.no_evict = false;
   session.no_touch = false;
   call.node.access().Welcome(session);

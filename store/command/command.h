@@ -148,6 +148,8 @@ enum CommandFlag : uint64_t {
   // reply waits; it runs when the earlier replies are there.
   kFlagImmediate = uint64_t{1} << 34,
   kFlagDeferred = uint64_t{1} << 35,
+  // SCRIPT DEBUG. The client's own node notes it before the command goes anywhere.
+  kFlagAsksForDebugger = uint64_t{1} << 36,
 };
 
 // The things that a request touches beside its keys. A user needs the right for them, too.

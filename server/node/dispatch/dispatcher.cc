@@ -38,6 +38,27 @@ std::string ErrorWhileSubscribed(const store::CommandRow& row) {
          "context";
 }
 
+// redis-cli --ldb ignores the error of SCRIPT DEBUG, and tells its user that the script's writes
+// will be undone.
+constexpr std::string_view kErrNoDebugger =
+    "ERR the script was not run: this connection has sent SCRIPT DEBUG, and Kvorum has no debugger "
+    "that could undo its writes. Send SCRIPT DEBUG NO to run scripts for real";
+
+void NoteDebugMode(Session& session, const Request& request, const store::CommandRow* row) {
+  if (row == nullptr || !row->Has(store::kFlagAsksForDebugger) || !IsOwnClient(session.source))
+    return;
+  const auto is = [&](std::string_view mode) {
+    return resp::EqualsIgnoreCase(request.argv[2], mode);
+  };
+  if (is("yes") || is("sync")) session.debugs_from = request.sequence;
+  if (is("no")) session.debugs_from = 0;
+}
+
+bool ExpectsDebugger(const Session& session, const Request& request, const store::CommandRow& row) {
+  return session.debugs_from != 0 && request.sequence > session.debugs_from &&
+         (row.opcode == store::Opcode::kEval || row.opcode == store::Opcode::kEvalsha);
+}
+
 }  // namespace
 
 // nullptr: the error was written.
@@ -98,6 +119,7 @@ Verdict Dispatcher::Dispatch(Session& session, const Request& request) {
   if (row != nullptr && session.protocol == resp::Protocol::kResp2 &&
       session.SubscriptionCount() > 0 && !row->Has(store::kFlagWhileSubscribed))
     return router_.Refuse(session, request, ErrorWhileSubscribed(*row));
+  NoteDebugMode(session, request, row);
   if (const std::optional<Stall> why = scripts_.Prepare(session, request, row))
     return sessions_.Stalled(session, *why);
   if (IsQueued(session, request, row)) return Queue(session, request, row, std::move(error));
@@ -119,6 +141,8 @@ Verdict Dispatcher::Dispatch(Session& session, const Request& request) {
     return router_.RefuseWithoutLeader(session, request);
   }
   if (const std::optional<Verdict> refused = CheckUser(session, request, *row)) return *refused;
+  if (ExpectsDebugger(session, request, *row))
+    return router_.Refuse(session, request, kErrNoDebugger);
   if (IsPaused(session, request, *row)) return router_.Delay(session);
   if (IsTooLarge(request.bytes())) return Reject(session, request, *row, store::kErrMaxmemoryHard);
   if (const std::optional<Verdict> taken = slots_.Pass(session, request, *row)) {
@@ -311,6 +335,8 @@ Verdict Dispatcher::Queue(Session& session, const Request& request, const store:
       return sessions_.Stalled(session, Stall::kOrder);
     if (denial) {
       reply.Error(access_.Refuse(session, *denial, "multi"));
+    } else if (ExpectsDebugger(session, request, *row)) {
+      reply.Error(kErrNoDebugger);
     } else if (elsewhere && !elsewhere->empty()) {
       reply.Error(*elsewhere);
     } else if (refusal != nullptr && !elsewhere) {

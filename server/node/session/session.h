@@ -238,6 +238,7 @@ struct Session {
   std::string name;
   std::string library_name;
   std::string library_version;
+  uint64_t debugs_from = 0;  // the sequence of its SCRIPT DEBUG YES or SYNC; 0: none
   bool no_evict = false;
   bool no_touch = false;
   bool takes_redirects = false;  // CLIENT CAPA; only shown, because a proxy port never redirects
