@@ -5,6 +5,8 @@
 #include "server/commands/subcommands.h"
 #include "server/node/push/notifications.h"
 #include "server/node/redis_sync/replica_links.h"
+#include "server/node/session/split_risks.h"
+#include "server/node/topology/slot_ownership.h"
 #include "store/command/families.h"
 #include "store/entry/import.h"
 
@@ -17,6 +19,16 @@ void BecomeReplica(LocalCall& call, std::optional<ReplicaLinks::Place> place) {
       session.SubscriptionCount() > 0 || session.tracking != nullptr ||
       call.node.notifications().monitors().Has(session)) {
     return call.reply.Error("ERR a replica needs a connection of its own");
+  }
+  // Such a client takes the file for a backup of all that it sees on this port.
+  if (session.IsStandalone() && session.replica.rdb_only && !session.replica.functions_only) {
+    if (call.node.ownership().HasOtherShards()) {
+      return call.reply.Error(
+          "ERR this file would have the keys of only one shard: use kvorum-tool backup "
+          "--all-shards, "
+          "or redis-cli --cluster backup with a node's own port");
+    }
+    call.node.split_risks().Note(SplitRisks::Kind::kOneShardOnly, "redis-cli --rdb", &session);
   }
   // At a read point this node has every byte that another node may have sent to the replica.
   if (!IsAtReadPoint(call)) {
