@@ -62,12 +62,11 @@ void Spread(Node& node) {
 }
 
 // The settings of the group in this request, in a form that every release reads. Empty: none.
-// Once the group has users, the password of `default` is one of them.
-std::vector<std::string> GroupPart(const Config& changed, store::Argv argv, bool has_users) {
+std::vector<std::string> GroupPart(const Config& changed, store::Argv argv, bool shares_password) {
   std::vector<std::string> words;
   for (size_t i = 2; i < argv.size(); i += 2) {
     const Directive* const directive = FindDirective(argv[i]);
-    const bool password = has_users && directive->name == store::kRequirepass;
+    const bool password = shares_password && directive->name == store::kRequirepass;
     if (!directive->setting && !password) continue;
     if (words.empty()) words = {"config", "set"};
     words.emplace_back(directive->name);
@@ -75,6 +74,16 @@ std::vector<std::string> GroupPart(const Config& changed, store::Argv argv, bool
     words.push_back(password && !value.empty() ? store::HashPassword(value) : value);
   }
   return words;
+}
+
+// Whether the password of `default` is a setting of the group. Behind a load balancer, a client
+// cannot choose the node whose password it changes.
+bool SharesPassword(const LocalCall& call) {
+  const Node& node = call.node;
+  if (call.node.access().table().exists()) return true;
+  return node.neighbours().HidesMembersFrom(call.session.kind) &&
+         (node.machine().feature_level() >= store::kUsersLevel ||
+          node.feature().AwaitsFirstRaise());
 }
 
 // At the next start the old password would count again, or none.
@@ -127,8 +136,8 @@ void Set(LocalCall& call) {
         "is not able to handle the specified number of clients, try with " +
         std::to_string(room));
   }
-  const bool has_users = call.node.access().table().exists();
-  std::vector<std::string> words = GroupPart(changed, call.argv, has_users);
+  const bool shares_password = SharesPassword(call);
+  std::vector<std::string> words = GroupPart(changed, call.argv, shares_password);
   if (WaitsIf(call, !words.empty() && call.node.feature().AwaitsFirstRaise())) return;
   if (!FitsFeatureLevel(call, words)) return;
   if (const std::string fault = RenewTls(call.node, changed, call.argv); !fault.empty()) {
@@ -138,7 +147,7 @@ void Set(LocalCall& call) {
   const bool password = changed.requirepass != call.node.config().requirepass;
   call.node.config() = std::move(changed);
   Spread(call.node);
-  if (password && !has_users) TellOfPassword(call.node);
+  if (password && !shares_password) TellOfPassword(call.node);
   if (words.empty()) return call.reply.Ok();
   call.next = next::AtLeader{std::move(words), store::StoreIndex().Find(store::Opcode::kConfigSet)};
 }
