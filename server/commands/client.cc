@@ -4,13 +4,10 @@
 #include <algorithm>
 #include <vector>
 
-#include "server/commands/client_filter.h"
+#include "server/commands/client_list.h"
 #include "server/commands/families.h"
 #include "server/commands/local_call.h"
 #include "server/commands/tracking.h"
-#include "server/node/acl/access.h"
-#include "server/node/acl/client_line.h"
-#include "server/node/push/notifications.h"
 #include "server/node/session/pause.h"
 #include "server/node/session/sessions.h"
 #include "store/command/errors.h"
@@ -19,20 +16,6 @@ namespace kvorum::server {
 namespace {
 
 constexpr int64_t kMostPauseMs = int64_t{365} * 24 * 3600 * 1000;
-
-// All sessions but those that stand for clients of other nodes.
-std::vector<Session*> VisibleSessions(const Node& node) {
-  std::vector<Session*> sessions;
-  for (const auto& [id, session] : node.sessions().all()) {
-    if (IsListed(session->source) && !session->closed()) sessions.push_back(session.get());
-  }
-  return sessions;
-}
-
-std::string Describe(const Node& node, const Session& session) {
-  return ClientLine(session, node.notifications().monitors().Has(session), node.now().boot_us) +
-         "\n";
-}
 
 void Id(LocalCall& call) { call.reply.Integer(static_cast<int64_t>(call.session.id)); }
 
@@ -61,39 +44,11 @@ void SetInfo(LocalCall& call) {
   call.reply.Ok();
 }
 
-void Info(LocalCall& call) { call.reply.Verbatim("txt", Describe(call.node, call.session)); }
+void Info(LocalCall& call) { call.reply.Verbatim("txt", DescribeClient(call.node, call.session)); }
 
 void Capabilities(LocalCall& call) {
   for (const std::string_view word : call.argv.subspan(2))
     call.session.takes_redirects |= resp::EqualsIgnoreCase(word, "redirect");
-  call.reply.Ok();
-}
-
-void List(LocalCall& call) {
-  ClientFilter filter(call, /*kills=*/false);
-  if (!filter.Parse()) return;
-  std::string text;
-  for (const Session* session : VisibleSessions(call.node)) {
-    if (filter.Matches(*session)) text += Describe(call.node, *session);
-  }
-  call.reply.Verbatim("txt", text);
-}
-
-void Kill(LocalCall& call) {
-  const bool by_address = call.argv.size() == 3;
-  ClientFilter filter(call, /*kills=*/true);
-  if (!by_address && !filter.Parse()) return;
-  int64_t killed = 0;
-  for (Session* session : VisibleSessions(call.node)) {
-    const bool matches =
-        by_address ? session->peer_address == call.argv[2] : filter.Matches(*session);
-    if (!IsOwnClient(session->source) || !matches) continue;
-    call.node.sessions().Close(*session,
-                               session == &call.session ? Closing::kAfterReplies : Closing::kNow);
-    ++killed;
-  }
-  if (!by_address) return call.reply.Integer(killed);
-  if (killed == 0) return call.reply.Error("ERR No such client");
   call.reply.Ok();
 }
 
@@ -217,19 +172,19 @@ constexpr CommandRow kSubcommands[] = {
      .local = Info},
     {.name = "client|list",
      .arity = -2,
-     .flags = kFlagsAdmin,
-     .docs = {"Describes this node's connections, one per line.", "2.4.0", "connection",
+     .flags = kFlagsAdmin | store::kFlagSurveys,
+     .docs = {"Describes the connections, one per line.", "2.4.0", "connection",
               "O(C), for C connections."},
      .syntax = kFilterSyntax,
      .tips = "nondeterministic_output",
-     .local = List},
+     .local = ListClients},
     {.name = "client|kill",
      .arity = -3,
-     .flags = kFlagsAdmin,
-     .docs = {"Disconnects the clients of this node that match an address or all filters.", "2.4.0",
+     .flags = kFlagsAdmin | store::kFlagSurveys,
+     .docs = {"Disconnects the clients that match an address or all filters.", "2.4.0",
               "connection", "O(C), for C connections."},
      .syntax = kKillSyntax,
-     .local = Kill},
+     .local = KillClients},
     {.name = "client|unblock",
      .arity = -3,
      .flags = kFlagsAdmin,

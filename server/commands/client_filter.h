@@ -23,6 +23,8 @@ class ClientFilter {
   // Reads the words behind the subcommand. False: the error was written.
   [[nodiscard]] bool Parse();
   [[nodiscard]] bool Matches(const Session& session) const;
+  // `name` in lower case.
+  [[nodiscard]] bool Has(const std::string& name) const { return tests_.contains(name); }
 
  private:
   Test TakeTest(std::string_view name, store::Options& options);

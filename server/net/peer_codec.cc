@@ -364,6 +364,18 @@ void Describe(auto& io, Is<WaiterCalls> auto& m) {
   io.Counted(m.clients, [&](auto& client) { io.Varint(client); });
 }
 
+void Describe(auto& io, Is<ClientQuery> auto& m) {
+  io.Kind(42);
+  io.Fixed(m.id);
+  io.Counted(m.argv, [&](auto& argument) { io.Bytes(argument); });
+}
+
+void Describe(auto& io, Is<ClientAnswer> auto& m) {
+  io.Kind(43);
+  io.Fixed(m.id);
+  io.Bytes(m.reply);
+}
+
 // ---- from a kind to its message -----------------------------------------------------------------
 
 using MessageReader = void (*)(FieldReader&, PeerMessage&);

@@ -464,6 +464,7 @@ BackupTime& Node::backup_time() { return parts_->backup_time; }
 const BackupTime& Node::backup_time() const { return parts_->backup_time; }
 Reads& Node::reads() { return parts_->reads; }
 WaitList& Node::waits() { return parts_->waits; }
+ClientSurvey& Node::client_survey() { return parts_->client_survey; }
 Dispatcher& Node::dispatcher() { return parts_->dispatcher; }
 Pause& Node::pause() { return parts_->pause; }
 const SlotOwnership& Node::ownership() const { return parts_->ownership; }

@@ -38,6 +38,7 @@ class BackupTime;
 class Batches;
 class BlockedClients;
 class Carrier;
+class ClientSurvey;
 class ConsistencyWatch;
 class Dispatcher;
 class FeatureTeller;
@@ -157,6 +158,7 @@ class Node final : public Surroundings, private replica::Clients, private replic
   [[nodiscard]] UndoFiles* undo() const { return undo_; }  // may be null
   [[nodiscard]] Reads& reads();
   [[nodiscard]] WaitList& waits();
+  [[nodiscard]] ClientSurvey& client_survey();
   [[nodiscard]] Dispatcher& dispatcher();
   [[nodiscard]] Pause& pause();
   [[nodiscard]] const SlotOwnership& ownership() const;

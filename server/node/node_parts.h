@@ -12,6 +12,7 @@
 #include "server/node/capacity/use_exchange.h"
 #include "server/node/cluster/auto_members.h"
 #include "server/node/cluster/catch_up.h"
+#include "server/node/cluster/client_survey.h"
 #include "server/node/cluster/consistency_watch.h"
 #include "server/node/cluster/feature_teller.h"
 #include "server/node/cluster/group_settings.h"
@@ -93,6 +94,7 @@ struct Node::Parts {
         neighbours(node, groups, search, addresses, rivals),
         liveness(node, groups, neighbours),
         leader(node, liveness, now.boot_us),
+        client_survey(node, node, index, groups, liveness, start),
         link_check(node),
         catch_up(node),
         auto_members(node, neighbours, now.boot_us),
@@ -172,6 +174,7 @@ struct Node::Parts {
   Neighbours neighbours;
   Liveness liveness;
   LeaderWatch leader;
+  ClientSurvey client_survey;
   LinkCheck link_check;
   CatchUp catch_up;
   AutoMembers auto_members;

@@ -50,6 +50,8 @@ struct Node::PeerHandlers {
   void operator()(const UpgradeHold& hold) {
     if (own_group) (void)parts.feature.SetHold(hold);  // the sender repeats it
   }
+  void operator()(const ClientQuery& query) { parts.client_survey.OnQuery(from, query); }
+  void operator()(ClientAnswer& answer) { parts.client_survey.OnAnswer(from, std::move(answer)); }
   void operator()(const LastBackup& report) { parts.backup_time.OnReport(report); }
   void operator()(SlotPiece& piece) { parts.slot_receiver.OnPiece(from, std::move(piece)); }
   void operator()(const SlotAck& ack) { parts.slot_sender.OnAck(ack); }

@@ -150,6 +150,8 @@ enum CommandFlag : uint64_t {
   kFlagDeferred = uint64_t{1} << 35,
   // SCRIPT DEBUG. The client's own node notes it before the command goes anywhere.
   kFlagAsksForDebugger = uint64_t{1} << 36,
+  // A local command that another node may run here (server/node/cluster/client_survey.h).
+  kFlagSurveys = uint64_t{1} << 37,
 };
 
 // The things that a request touches beside its keys. A user needs the right for them, too.

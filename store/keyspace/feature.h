@@ -111,6 +111,8 @@ inline constexpr FeatureLevel kEvenDigestLevel = 10;
 inline constexpr FeatureLevel kOverheadLevel = 11;
 // Followers tell the leader which of their clients wait for elements.
 inline constexpr FeatureLevel kWaiterQueuesLevel = 11;
+// Nodes list and close their clients for each other.
+inline constexpr FeatureLevel kClientSurveyLevel = 11;
 // The highest level that this release supports.
 inline constexpr FeatureLevel kFeatureLevel = std::size(kFeatures);
 inline constexpr size_t kMaxReleaseBytes = 32;

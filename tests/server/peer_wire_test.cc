@@ -125,6 +125,8 @@ TEST(PeerWire, MessagesHaveTheseBytes) {
        "\x16" + eight(0) + "\0"s + eight(7) + "\1\0\0\0\2\0\1\1x\0\x09"s},
       {Waiters{Term(4), Waiters::Step::kBegins, {{7, 2, {"x"}}, {3}}}, "\x28\4\1\7\2\1\1x\3\0\0"s},
       {WaiterCalls{true, {7, 300}}, "\x29\1\2\7\xac\2"},
+      {ClientQuery{7, {"x", "y"}}, char{42} + eight(7) + "\2\1x\1y"},
+      {ClientAnswer{7, "r"}, char{43} + eight(7) + "\1r"},
       {OnBranch{Branch(9)}, "\x0d" + eight(9)},
       {GroupNews{Term(4), NodeId(2), true, {1, 2, 3}, {record}},
        "\x0e\4\2\1" + eight(1) + eight(2) + eight(3) + eight(9) + "\1\5\1\1\0\2\0\0\1\2\1y"s},

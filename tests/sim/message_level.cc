@@ -77,6 +77,8 @@ struct MessageLevel {
   Level operator()(const server::WaiterCalls&) const { return store::kWaiterQueuesLevel; }
   Level operator()(const server::TlsPorts&) const { return store::kEncryptedLevel; }
   Level operator()(const server::OnBranch&) const { return store::kGroupsLevel; }
+  Level operator()(const server::ClientQuery&) const { return store::kClientSurveyLevel; }
+  Level operator()(const server::ClientAnswer&) const { return store::kClientSurveyLevel; }
   Level operator()(const server::SilentNodes&) const { return store::kBoundsLevel; }
   Level operator()(const server::VoteWish&) const { return store::kVoteWishLevel; }
   Level operator()(const server::ShardMap&) const { return store::kRejoinLevel; }

@@ -357,12 +357,22 @@ struct WaiterCalls {
 // The leader's reply to a blocking pop that it has not logged. The client goes on waiting.
 inline constexpr std::string_view kNotItsTurn = "-TRYAGAIN other clients wait longer\r\n";
 
+// CLIENT LIST or KILL for the receiver's own clients (server/node/cluster/client_survey.h).
+struct ClientQuery {
+  uint64_t id = 0;
+  std::vector<std::string> argv;
+};
+struct ClientAnswer {
+  uint64_t id = 0;
+  std::string reply;  // in RESP2
+};
+
 using PeerMessage =
     std::variant<raft::Message, Forward, ForwardReply, ForwardClose, StateDigest, FeatureAbility,
                  Published, KeyUses, Busy, TlsPorts, OnBranch, GroupNews, Relayed, RelayLeft,
                  RelayReplies, SilentNodes, VoteWish, ShardMap, NewAddress, Fence, SplitRiskReport,
                  RivalAddress, SnapshotNotice, LinkProbe, SubscriberQuery, SubscriberReport,
                  EntryMessage, UpgradeHold, LastBackup, SlotPiece, SlotAck, MemoryOverhead, Waiters,
-                 WaiterCalls>;
+                 WaiterCalls, ClientQuery, ClientAnswer>;
 
 }  // namespace kvorum::server
