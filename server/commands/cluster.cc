@@ -10,6 +10,7 @@
 #include "server/commands/shards.h"
 #include "server/commands/subcommands.h"
 #include "server/config/cluster_id.h"
+#include "server/node/cluster/commit_notices.h"
 #include "server/node/cluster/leader_watch.h"
 #include "server/node/cluster/neighbours.h"
 #include "server/node/topology/shard_map_cache.h"
@@ -218,6 +219,7 @@ void GetKeysInSlot(LocalCall& call) {
 
 void Readonly(LocalCall& call) {
   call.session.readonly = true;
+  call.node.commit_notices().NoteStaleReader();
   call.reply.Ok();
 }
 

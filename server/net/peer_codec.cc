@@ -376,6 +376,13 @@ void Describe(auto& io, Is<ClientAnswer> auto& m) {
   io.Bytes(m.reply);
 }
 
+void Describe(auto& io, Is<CommitWish> auto& /*m*/) { io.Kind(44); }
+
+void Describe(auto& io, Is<CommitNotice> auto& m) {
+  io.Kind(45);
+  io.Varint(m.term, m.commit);
+}
+
 // ---- from a kind to its message -----------------------------------------------------------------
 
 using MessageReader = void (*)(FieldReader&, PeerMessage&);

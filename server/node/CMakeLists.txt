@@ -23,7 +23,7 @@ kvorum_library(node
     capacity/memory_guard.cc capacity/room.cc capacity/save_points.cc capacity/use_exchange.cc
     cluster/address_book.cc cluster/auto_members.cc cluster/consistency_watch.cc
     cluster/client_survey.cc cluster/feature_teller.cc cluster/group_settings.cc cluster/leader_watch.cc
-    cluster/link_check.cc cluster/liveness.cc cluster/move_check.cc cluster/neighbours.cc
+    cluster/commit_notices.cc cluster/link_check.cc cluster/liveness.cc cluster/move_check.cc cluster/neighbours.cc
     cluster/own_address.cc cluster/peer_survey.cc cluster/rival_watch.cc
     session/client_memory.cc session/hot_keys.cc session/login.cc session/profiler.cc
     session/request_queue.cc session/session.cc session/sessions.cc session/slow_log.cc

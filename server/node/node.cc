@@ -186,6 +186,9 @@ void Node::EndTurn(Now time) {
   parts_->notifications.Deliver();
   parts_->waiter_link.Send();
   parts_->guests.SendReplies();
+  parts_->commit_notices.Tend(parts_->blocked.has_readers() ||
+                              parts_->notifications.tracking().clients() > 0 ||
+                              parts_->notifications.pubsub().clients() > 0);
   TendGroups();
   parts_->sessions.FreeClosed();
   if (parts_->stats.has_replies())
@@ -465,6 +468,7 @@ const BackupTime& Node::backup_time() const { return parts_->backup_time; }
 Reads& Node::reads() { return parts_->reads; }
 WaitList& Node::waits() { return parts_->waits; }
 ClientSurvey& Node::client_survey() { return parts_->client_survey; }
+CommitNotices& Node::commit_notices() { return parts_->commit_notices; }
 Dispatcher& Node::dispatcher() { return parts_->dispatcher; }
 Pause& Node::pause() { return parts_->pause; }
 const SlotOwnership& Node::ownership() const { return parts_->ownership; }

@@ -39,6 +39,7 @@ class Batches;
 class BlockedClients;
 class Carrier;
 class ClientSurvey;
+class CommitNotices;
 class ConsistencyWatch;
 class Dispatcher;
 class FeatureTeller;
@@ -158,6 +159,7 @@ class Node final : public Surroundings, private replica::Clients, private replic
   [[nodiscard]] UndoFiles* undo() const { return undo_; }  // may be null
   [[nodiscard]] Reads& reads();
   [[nodiscard]] WaitList& waits();
+  [[nodiscard]] CommitNotices& commit_notices();
   [[nodiscard]] ClientSurvey& client_survey();
   [[nodiscard]] Dispatcher& dispatcher();
   [[nodiscard]] Pause& pause();

@@ -13,6 +13,7 @@
 #include "server/node/cluster/auto_members.h"
 #include "server/node/cluster/catch_up.h"
 #include "server/node/cluster/client_survey.h"
+#include "server/node/cluster/commit_notices.h"
 #include "server/node/cluster/consistency_watch.h"
 #include "server/node/cluster/feature_teller.h"
 #include "server/node/cluster/group_settings.h"
@@ -95,6 +96,7 @@ struct Node::Parts {
         liveness(node, groups, neighbours),
         leader(node, liveness, now.boot_us),
         client_survey(node, node, index, groups, liveness, start),
+        commit_notices(node, sessions),
         link_check(node),
         catch_up(node),
         auto_members(node, neighbours, now.boot_us),
@@ -175,6 +177,7 @@ struct Node::Parts {
   Liveness liveness;
   LeaderWatch leader;
   ClientSurvey client_survey;
+  CommitNotices commit_notices;
   LinkCheck link_check;
   CatchUp catch_up;
   AutoMembers auto_members;

@@ -52,6 +52,12 @@ struct Node::PeerHandlers {
   }
   void operator()(const ClientQuery& query) { parts.client_survey.OnQuery(from, query); }
   void operator()(ClientAnswer& answer) { parts.client_survey.OnAnswer(from, std::move(answer)); }
+  void operator()(const CommitWish& /*wish*/) {
+    if (own_group) parts.commit_notices.OnWish(from);
+  }
+  void operator()(const CommitNotice& notice) {
+    if (own_group) node.member_.LearnCommit(from, notice.term, notice.commit);
+  }
   void operator()(const LastBackup& report) { parts.backup_time.OnReport(report); }
   void operator()(SlotPiece& piece) { parts.slot_receiver.OnPiece(from, std::move(piece)); }
   void operator()(const SlotAck& ack) { parts.slot_sender.OnAck(ack); }

@@ -113,6 +113,8 @@ inline constexpr FeatureLevel kOverheadLevel = 11;
 inline constexpr FeatureLevel kWaiterQueuesLevel = 11;
 // Nodes list and close their clients for each other.
 inline constexpr FeatureLevel kClientSurveyLevel = 11;
+// A follower may ask to hear of each commit at once.
+inline constexpr FeatureLevel kCommitNoticeLevel = 11;
 // The highest level that this release supports.
 inline constexpr FeatureLevel kFeatureLevel = std::size(kFeatures);
 inline constexpr size_t kMaxReleaseBytes = 32;

@@ -127,6 +127,8 @@ TEST(PeerWire, MessagesHaveTheseBytes) {
       {WaiterCalls{true, {7, 300}}, "\x29\1\2\7\xac\2"},
       {ClientQuery{7, {"x", "y"}}, char{42} + eight(7) + "\2\1x\1y"},
       {ClientAnswer{7, "r"}, char{43} + eight(7) + "\1r"},
+      {CommitWish{}, std::string(1, char{44})},
+      {CommitNotice{Term(4), Index(5)}, "\x2d\4\5"},
       {OnBranch{Branch(9)}, "\x0d" + eight(9)},
       {GroupNews{Term(4), NodeId(2), true, {1, 2, 3}, {record}},
        "\x0e\4\2\1" + eight(1) + eight(2) + eight(3) + eight(9) + "\1\5\1\1\0\2\0\0\1\2\1y"s},

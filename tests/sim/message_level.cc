@@ -81,6 +81,8 @@ struct MessageLevel {
   Level operator()(const server::ClientAnswer&) const { return store::kClientSurveyLevel; }
   Level operator()(const server::SilentNodes&) const { return store::kBoundsLevel; }
   Level operator()(const server::VoteWish&) const { return store::kVoteWishLevel; }
+  Level operator()(const server::CommitWish&) const { return store::kCommitNoticeLevel; }
+  Level operator()(const server::CommitNotice&) const { return store::kCommitNoticeLevel; }
   Level operator()(const server::ShardMap&) const { return store::kRejoinLevel; }
   Level operator()(const server::NewAddress&) const { return store::kRejoinLevel; }
   Level operator()(const server::RivalAddress&) const { return store::kRivalsLevel; }

@@ -367,12 +367,20 @@ struct ClientAnswer {
   std::string reply;  // in RESP2
 };
 
+// A follower wants to hear of each commit at once, and the leader tells it
+// (server/node/cluster/commit_notices.h).
+struct CommitWish {};
+struct CommitNotice {
+  Term term;
+  Index commit;
+};
+
 using PeerMessage =
     std::variant<raft::Message, Forward, ForwardReply, ForwardClose, StateDigest, FeatureAbility,
                  Published, KeyUses, Busy, TlsPorts, OnBranch, GroupNews, Relayed, RelayLeft,
                  RelayReplies, SilentNodes, VoteWish, ShardMap, NewAddress, Fence, SplitRiskReport,
                  RivalAddress, SnapshotNotice, LinkProbe, SubscriberQuery, SubscriberReport,
                  EntryMessage, UpgradeHold, LastBackup, SlotPiece, SlotAck, MemoryOverhead, Waiters,
-                 WaiterCalls, ClientQuery, ClientAnswer>;
+                 WaiterCalls, ClientQuery, ClientAnswer, CommitWish, CommitNotice>;
 
 }  // namespace kvorum::server

@@ -51,6 +51,7 @@ void BlockedClients::Begin(Session& session, const Request& request, const store
   session.blocked = std::make_unique<BlockedCommand>();
   BlockedCommand& command = *session.blocked;
   command.row = &row;
+  if (!IsConsumer(row)) ++readers_;
   command.request = Own(request);
   store::KeyList names;
   store::KeysOf(row, request.argv, names);
@@ -531,6 +532,7 @@ void BlockedClients::End(Session& session, std::string_view reply) {
 void BlockedClients::Remove(Session& session) {
   const BlockedCommand& command = *session.blocked;
   by_ticket_.erase(command.ticket);
+  if (!command.exec && !IsConsumer(*command.row)) --readers_;
   CancelReadPoint(command);
   deadlines_.erase({command.deadline, command.ticket});
   looks_.erase({command.look_at, command.ticket});

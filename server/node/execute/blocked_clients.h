@@ -129,6 +129,8 @@ class BlockedClients {
   [[nodiscard]] bool WantsTurn() const { return asks_soon_; }
   [[nodiscard]] size_t size() const { return by_ticket_.size(); }
   [[nodiscard]] size_t keys() const { return by_key_.size(); }
+  // Clients in XREAD.
+  [[nodiscard]] bool has_readers() const { return readers_ > 0; }
   [[nodiscard]] bool empty() const { return by_ticket_.empty(); }
 
  private:
@@ -175,6 +177,7 @@ class BlockedClients {
   Replies& replies_;
   WaiterLink& link_;
   const Pause& pause_;
+  size_t readers_ = 0;
   uint64_t last_ticket_ = 0;
   std::map<uint64_t, Session*> by_ticket_;
   std::map<store::WatchedKey, std::map<uint64_t, Session*>> by_key_;
