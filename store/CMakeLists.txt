@@ -104,6 +104,7 @@ kvorum_library(store
     lua/pattern_matcher.cc
     lua/script.cc
     lua/scripts.cc
+    lua/server_calls.cc
     lua/shebang.cc
     lua/stamped_functions.cc
     machine.cc

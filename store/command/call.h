@@ -299,6 +299,7 @@ class Call {
   }
 
   // --- For scripts.
+  [[nodiscard]] const Keyspace& keyspace() const { return context_.keyspace; }
   // See CommandRow::changes_nothing. False if the row has no such hook.
   [[nodiscard]] bool InnerChangesNothing(const CommandRow& row, Argv arguments,
                                          uint8_t number) const;

@@ -46,7 +46,7 @@ inline constexpr Feature kFeatures[] = {
     {8, "0.3.0", "several groups"},
     {9, "0.4.0", "limits for memory growth and scripts; see also kNewCommandsLevel"},
     {10, "0.5.0", "an edit of the configuration files applies once for the cluster"},
-    {11, "0.6.0", "members report their memory overhead"},
+    {11, "0.6.0", "scripts call INFO; one queue of waiters; members report their overhead"},
 };
 
 inline constexpr FeatureLevel kFirstFeatureLevel = 1;
@@ -115,6 +115,8 @@ inline constexpr FeatureLevel kWaiterQueuesLevel = 11;
 inline constexpr FeatureLevel kClientSurveyLevel = 11;
 // A follower may ask to hear of each commit at once.
 inline constexpr FeatureLevel kCommitNoticeLevel = 11;
+// Scripts can call INFO, WAIT and CLUSTER KEYSLOT.
+inline constexpr FeatureLevel kScriptInfoLevel = 11;
 // The highest level that this release supports.
 inline constexpr FeatureLevel kFeatureLevel = std::size(kFeatures);
 inline constexpr size_t kMaxReleaseBytes = 32;

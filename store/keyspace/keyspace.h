@@ -53,6 +53,8 @@ class Keyspace {
   Database& Open(size_t number);
 
   [[nodiscard]] LocatedKey Locate(std::string_view key) const { return {key, shared_.key_hash}; }
+  // MachineOptions::hash_seed.
+  [[nodiscard]] uint64_t cluster_id() const { return shared_.key_hash.seed(); }
   [[nodiscard]] uint64_t HashOf(std::string_view key) const { return shared_.key_hash(key); }
   // Databases recognise this key by its address in memory, and do not hash it again. So its bytes
   // must not change or be freed before the next call.

@@ -45,6 +45,7 @@ class KeyHash {
  public:
   explicit KeyHash(uint64_t seed) : seed_(seed) {}
   uint64_t operator()(std::string_view key) const;
+  [[nodiscard]] uint64_t seed() const { return seed_; }
 
  private:
   uint64_t seed_;

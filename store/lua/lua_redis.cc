@@ -16,6 +16,7 @@
 #include "store/keyspace/script_cache.h"
 #include "store/lua/lua_meter.h"
 #include "store/lua/lua_replies.h"
+#include "store/lua/server_calls.h"
 #include "store/users/user.h"
 
 namespace kvorum::store {
@@ -26,6 +27,7 @@ constexpr std::string_view kErrNoArguments =
     "ERR Please specify at least one argument for this redis lib call";
 constexpr std::string_view kErrArgumentTypes =
     "ERR Lua redis lib command arguments must be strings or integers";
+constexpr std::string_view kErrArity = "ERR Wrong number of args calling Redis command from script";
 constexpr std::string_view kErrReadOnly =
     "ERR Write commands are not allowed from read-only scripts.";
 
@@ -144,6 +146,11 @@ bool RunOwn(Argv words, resp::Reply& reply) {
     if (steps != 0) LuaMeter::Charge(steps);
   } else if (KnownPubsubRow(words) != nullptr) {
     LuaMeter::AddWork(ReplyToPubsub(run.call.subscribers(), words, reply));
+  } else if (const CommandRow* const row = ServerCallRowOf(words, run.call.feature_level())) {
+    if (!CheckArity(*row, words.size())) return reply.Error(kErrArity), true;
+    constexpr uint64_t kNsPerServerCall = 1000;
+    LuaMeter::AddWork(kNsPerServerCall);
+    ReplyToServerCall(run.call, *row, words, reply);
   } else {
     return false;
   }
@@ -168,6 +175,8 @@ const CommandRow* RowForRights(const std::vector<std::string_view>& argv) {
   for (const CommandRow& row : kOwnRows) {
     if (resp::EqualsIgnoreCase(argv[0], row.name)) return &row;
   }
+  if (const CommandRow* const row = ServerCallRowOf(argv, ScriptRun::current->call.feature_level()))
+    return row;
   const CommandRow* const pubsub = KnownPubsubRow(argv);
   return pubsub != nullptr ? pubsub : RowOf(argv);
 }
@@ -226,9 +235,7 @@ void RunCommandOf(const std::vector<std::string_view>& argv, resp::Reply& reply)
   if (RunOwn(argv, reply)) return run.call.NoteInner({nullptr, argv, database, true});
   const CommandRow* const row = RowOf(argv);
   if (row == nullptr) return reply.Error(kErrUnknown);
-  if (!CheckArity(*row, argv.size())) {
-    return reply.Error("ERR Wrong number of args calling Redis command from script");
-  }
+  if (!CheckArity(*row, argv.size())) return reply.Error(kErrArity);
   if (row->Has(kFlagNoScript)) {
     return reply.Error("ERR This Redis command is not allowed from script");
   }

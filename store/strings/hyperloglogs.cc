@@ -104,12 +104,12 @@ bool FindCounts(Call& call, Counts& counts) {
 // Redis stores the estimate in the key, but a read must not change the state. So recent values are
 // remembered beside it. Comparing the bytes is much faster than reading the registers.
 void CountOneKey(Call& call, std::string_view text) {
-  struct Counted {
+  struct LastCount {
     std::string bytes;
     uint64_t estimate = 0;
   };
-  static std::array<Counted, 64> recent;
-  Counted& counted = recent[std::hash<std::string_view>()(call.Arg(1)) % recent.size()];
+  static std::array<LastCount, 64> recent;
+  LastCount& counted = recent[std::hash<std::string_view>()(call.Arg(1)) % recent.size()];
   if (counted.bytes != text) {
     HyperLogLog::Registers registers{};
     if (!HyperLogLog::Merge(text, registers)) return call.reply.Error(kErrMalformed);

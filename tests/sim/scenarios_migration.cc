@@ -54,7 +54,7 @@ class ThreeShards {
   std::string Line(size_t to, const std::string& range) {
     const uint64_t cluster = server::ClusterIdOf(lab_.node(NodeId(1)).config());
     return "CLUSTER MIGRATESLOTS SLOTSRANGE " + range + " NODE " +
-           server::ClusterNodeName(cluster, NodeId(1 + 3 * to));
+           ClusterNodeName(cluster, NodeId(1 + 3 * to));
   }
   void Start(size_t from, size_t to, const std::string& range) {
     const std::string reply = Tell(lab_, Leader(from), Line(to, range));
