@@ -94,7 +94,7 @@ void WriteMovableKeys(resp::Reply& reply, store::KeyFlags flags, const store::Mo
     BeginKeySpec(reply, flags, "index");
     reply.Map(1);
     WriteNumbers(reply, {{"index", keys.count_at}});
-    return FindKeys(reply, "keynum", {{"keynumidx", 0}, {"firstkey", 1}, {"keystep", 1}});
+    return FindKeys(reply, "keynum", {{"keynumidx", 0}, {"firstkey", 1}, {"keystep", keys.step}});
   }
   BeginKeySpec(reply, flags, "keyword");
   reply.Map(2);

@@ -82,6 +82,7 @@ struct MovableKeys {
   int count_at = 0;            // "numkeys key [key ...]": the position of numkeys
   std::string_view word = {};  // "STREAMS key [key ...] id [id ...]": half of what follows it
   int word_from = 1;           // the first position where the word may stand
+  int step = 1;                // from one counted key to the next
 };
 
 // Arguments that MONITOR and SLOWLOG hide: `count` of them behind a word, or all from a position

@@ -20,13 +20,12 @@ void FixedKeys(const KeySpec& keys, Argv argv, KeyList& out) {
 
 // A number that is missing, or greater than the arguments behind it, names no keys: the command
 // will refuse it.
-void CountedKeys(size_t count_at, Argv argv, KeyList& out) {
+void CountedKeys(size_t count_at, size_t step, Argv argv, KeyList& out) {
   if (count_at >= argv.size()) return;
   const Argv behind = argv.subspan(count_at + 1);
   const std::optional<int64_t> count = resp::ParseInteger(argv[count_at]);
-  if (!count || *count <= 0 || static_cast<uint64_t>(*count) > behind.size()) return;
-  const Argv keys = behind.first(static_cast<size_t>(*count));
-  out.insert(out.end(), keys.begin(), keys.end());
+  if (!count || *count <= 0 || static_cast<uint64_t>(*count) > behind.size() / step) return;
+  for (size_t i = 0; i < static_cast<size_t>(*count); ++i) out.push_back(behind[i * step]);
 }
 
 // The value of an option may equal the word. Rights would then be checked for the wrong keys.
@@ -60,7 +59,9 @@ void KeysOf(const CommandRow& row, Argv argv, KeyList& out) {
   FixedKeys(row.keys, argv, out);
   if (!row.MovesKeys()) return;
   const MovableKeys& movable = row.movable_keys;
-  if (movable.count_at != 0) CountedKeys(static_cast<size_t>(movable.count_at), argv, out);
+  if (movable.count_at != 0)
+    CountedKeys(static_cast<size_t>(movable.count_at), static_cast<size_t>(movable.step), argv,
+                out);
   if (!movable.word.empty()) KeysBehindWord(movable, argv, out);
   if (row.find_keys != nullptr) row.find_keys(argv, out);
 }

@@ -303,12 +303,6 @@ bool CheckMsetex(Argv argv, FeatureLevel /*level*/, resp::Reply& error) {
   return ParseMsetex(argv, 0, error, msetex, deadline);
 }
 
-void KeysOfMsetex(Argv argv, KeyList& keys) {
-  const auto count = static_cast<uint64_t>(resp::ParseInteger(argv[1]).value_or(0));
-  if (count > (argv.size() - 2) / 2) return;
-  for (size_t i = 0; i < count; ++i) keys.push_back(argv[2 * i + 2]);
-}
-
 void Msetex(Call& call) {
   MsetexOptions msetex;
   std::optional<UnixMs> deadline;
@@ -475,7 +469,7 @@ constexpr CommandRow kRows[] = {
      .effect = Effect::kValue,
      .flags = kFlagWrite | kFlagDenyOom,
      .key_use = {kKeyOw | kKeyUpdate},
-     .find_keys = KeysOfMsetex,
+     .movable_keys = {.count_at = 1, .step = 2},
      .docs = {"Writes several strings with one TTL, optionally only if all or none exist.", "8.4.0",
               "string", "O(1) per key."},
      .syntax = "numkeys key value [key value ...] [NX | XX] [EX seconds | PX milliseconds | "
