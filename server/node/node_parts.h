@@ -136,6 +136,7 @@ struct Node::Parts {
         abandoned(node, sessions),
         inner(node, index, stats, notifications, access, risks),
         sink(node, stats, replies, reads, inner),
+        pause(node.machine()),
         router(node, node, ownership, stats, sessions, access, neighbours, leader, room, carrier,
                blocked, replies, reads, batches, farewell, budget, waiter_queues),
         relay(node, stats, sessions, groups, replies, carrier),

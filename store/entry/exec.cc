@@ -176,12 +176,6 @@ bool MayAddData(const CommandRow& row, Argv argv) {
 
 bool RunsScript(const CommandRow& row, Argv argv) { return AnyOf(row, argv, IsScript); }
 
-bool MayChange(const CommandRow& row, Argv argv) {
-  return AnyOf(row, argv, [](const CommandRow& one) {
-    return one.route == Route::kWrite || one.Has(kFlagMayReplicate);
-  });
-}
-
 const CommandRow& ExecRow() { return kRows[0]; }
 
 bool IsForgotten(std::string_view reply) {

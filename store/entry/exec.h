@@ -61,8 +61,6 @@ bool MayAddData(const CommandRow& row, Argv argv);
 bool IsScript(const CommandRow& row);
 // Whether it runs a script that may write.
 bool RunsScript(const CommandRow& row, Argv argv);
-// Whether CLIENT PAUSE ... WRITE holds the command, or one within EXEC.
-bool MayChange(const CommandRow& row, Argv argv);
 bool MayChangeUsers(const CommandRow& row, Argv argv);
 
 // The row of a step that CONFIG SET or ACL has written. nullptr: it is another step.

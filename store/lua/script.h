@@ -35,6 +35,9 @@ void RunScript(Call& call, const Script& script);
 // Whether the code can be compiled; `name` is its name in errors. False: the error was written.
 bool CompileScript(std::string_view code, const std::string& name, resp::Reply& error);
 
+// Whether this call of EVAL, EVALSHA or FCALL runs something with the flag no-writes.
+[[nodiscard]] bool DeclaresNoWrites(const Call& call);
+
 struct FunctionCall {
   const FunctionLibrary& library;
   const LibraryFunction& function;

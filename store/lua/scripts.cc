@@ -316,6 +316,21 @@ static_assert(ValidRows(kRows));
 
 }  // namespace
 
+bool DeclaresNoWrites(const Call& call) {
+  if (call.row().opcode == Opcode::kFcall) {
+    const FunctionLibraries::Found found = call.functions().Find(call.Arg(1));
+    return found.library != nullptr && (found.function->flags & kScriptNoWrites) != 0;
+  }
+  std::string_view body = call.Arg(1);
+  if (call.row().opcode == Opcode::kEvalsha) {
+    const std::string* const known = call.FindScript(body);
+    if (known == nullptr) return false;
+    body = *known;
+  }
+  Parts parts;
+  return Take(body, call.reply, parts) && (parts.flags.value_or(0) & kScriptNoWrites) != 0;
+}
+
 std::span<const CommandRow> ScriptCommands() { return kRows; }
 
 }  // namespace kvorum::store

@@ -10,13 +10,15 @@
 
 #include "base/time.h"
 #include "server/node/session/session.h"
-#include "store/entry/exec.h"
+#include "store/machine.h"
 
 namespace kvorum::server {
 
 class Pause {
  public:
   static constexpr Micros kNever = std::numeric_limits<Micros>::max();
+
+  explicit Pause(store::Machine& machine) : machine_(machine) {}
 
   // A second pause extends the first. It ends at the later time, and stops all that either of them
   // stops.
@@ -33,11 +35,12 @@ class Pause {
   [[nodiscard]] bool Holds(const Session& session, const store::CommandRow& row,
                            store::Argv argv) const {
     if (until_ == kNever || !IsOwnClient(session.source)) return false;
-    if (store::MayChange(row, argv)) return true;
+    if (machine_.MayChange(row, argv)) return true;
     return !writes_only_ && !(row.route == store::Route::kLocal && row.Has(store::kFlagAdmin));
   }
 
  private:
+  store::Machine& machine_;
   Micros until_ = kNever;
   bool writes_only_ = false;
 };
