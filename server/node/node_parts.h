@@ -130,7 +130,7 @@ struct Node::Parts {
                 [this](Session& session, const Request& request, const store::CommandRow& row) {
                   return router.RunDeferred(session, request, row);
                 }),
-        carrier(node, stats, replies, reads, inner, start),
+        carrier(node, stats, sessions, replies, reads, inner, start),
         waits(node, sessions, replies),
         farewell(node, sessions, neighbours, leader, blocked),
         abandoned(node, sessions),

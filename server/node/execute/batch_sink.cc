@@ -4,7 +4,6 @@
 #include <algorithm>
 
 #include "base/check.h"
-#include "store/entry/as_user.h"
 
 namespace kvorum::server {
 
@@ -34,7 +33,10 @@ void BatchSink::End(uint32_t command) {
   Session& session = *waiter.session;
   const Micros now = around_.stopwatch().Read();
   const size_t bytes = std::max(batch_->envelope.size(), replies_.written().size());
-  if (stats_.profiler().Wants(now - last_end_, bytes)) Profile(waiter, now - last_end_);
+  if (stats_.profiler().Wants(now - last_end_, bytes)) {
+    stats_.profiler().NoteLogged(session, *waiter.row, around_.machine().executed(),
+                                 now - last_end_, replies_.written().size());
+  }
   last_end_ = now;
   session.last_write = index_;
   session.Confirm();
@@ -43,14 +45,6 @@ void BatchSink::End(uint32_t command) {
   // The client's node applies this entry too, and counts there.
   IsBoundToTerm(session.source) ? inner_.NoteRisks() : inner_.Count();
   replies_.Executed(session, waiter.place, {index_, command + 1}, /*logged=*/true);
-}
-
-void BatchSink::Profile(const Waiter& waiter, Micros took) {
-  store::EnvelopeCommand command = around_.machine().executed();
-  store::LookThroughAs(command);
-  command.args[0] = waiter.row->name.substr(0, waiter.row->name.find('|'));
-  stats_.profiler().Note(*waiter.session, *waiter.row, command.args, took,
-                         replies_.written().size());
 }
 
 }  // namespace kvorum::server

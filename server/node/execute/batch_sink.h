@@ -32,8 +32,6 @@ class BatchSink final : public store::ReplySink {
   }
 
  private:
-  void Profile(const Waiter& waiter, Micros took);
-
   Surroundings& around_;
   Statistics& stats_;
   Replies& replies_;

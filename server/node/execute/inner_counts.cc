@@ -16,7 +16,7 @@ bool IsUntimed(const store::CommandRow* row) {
 
 // EXEC has shown its commands already.
 int64_t InnerCounts::BeforeInner(const Inner& inner) {
-  if (inner.by_script && session_ != nullptr && !notifications_.monitors().empty()) {
+  if (inner.by_script && !notifications_.monitors().empty()) {
     const store::CommandRow* const row = RowOf(inner);
     if (row != nullptr) {
       notifications_.ShowCall(inner.database, *row, inner.argv, around_.WallMicros());

@@ -38,8 +38,8 @@ class InnerCounts final : public store::InnerCalls {
     return &notifications_.subscribers();
   }
 
-  // A command runs next for this client. nullptr: for one whose command the leader has executed,
-  // and has shown to its monitors and in its ACL log.
+  // A command runs next for this client. nullptr: for one that this node has forwarded, and that
+  // the leader has in its ACL log.
   void RunFor(const Session* session) {
     session_ = session;
     calls_.clear();

@@ -41,7 +41,9 @@ class Carrier::LogWatcher final : public store::ReplySink {
       carrier_.reads_.RunBefore(session, place, command);
       reply = carrier_.replies_.BeginReply(session, session.queue[place].request.With({}), place);
     }
+    sequence_ = origin->sequence;
     carrier_.inner_.RunFor(nullptr);
+    began_ = carrier_.around_.stopwatch().Read();
     return reply;
   }
   int64_t BeforeInner(const Inner& inner) override {
@@ -55,6 +57,7 @@ class Carrier::LogWatcher final : public store::ReplySink {
     carrier_.inner_.Count();
     store::Machine& machine = carrier_.around_.machine();
     machine.reads().ForgetMisses();  // the leader has reported them
+    Profile();
     std::string().swap(unread_bytes_);
     if (found_ == carrier_.pending_.end()) return;
     const Position position{machine.applied() + 1, command + 1};
@@ -67,17 +70,53 @@ class Carrier::LogWatcher final : public store::ReplySink {
   }
 
  private:
+  // The client's own node shows its writes in SLOWLOG, too.
+  void Profile() {
+    const Micros took = carrier_.around_.stopwatch().Read() - began_;
+    std::deque<Answered>& answered = carrier_.answered_;
+    Answered write{};
+    size_t reply_bytes = unread_bytes_.size();
+    if (found_ != carrier_.pending_.end()) {
+      const Session& session = *found_->second.session;
+      write = {Index(), sequence_, session.id, session.queue[found_->second.place].row};
+      reply_bytes = carrier_.replies_.written().size();
+    } else {
+      const Index index = carrier_.around_.machine().applied() + 1;
+      while (!answered.empty() && answered.front().index < index) answered.pop_front();
+      const auto same = std::ranges::find_if(answered, [&](const Answered& one) {
+        return one.index > index || one.sequence == sequence_;
+      });
+      if (same == answered.end() || same->sequence != sequence_) return;
+      write = *same;
+      answered.erase(same);
+    }
+    const store::EnvelopeCommand& executed = carrier_.around_.machine().executed();
+    size_t request_bytes = 0;
+    for (const std::string_view argument : executed.args)
+      request_bytes += argument.size() + kMostFramingBytes;
+    Profiler& profiler = carrier_.stats_.profiler();
+    if (!profiler.Wants(took, std::max(request_bytes, reply_bytes))) return;
+    const auto session = carrier_.sessions_.all().find(write.client);
+    if (session != carrier_.sessions_.all().end())
+      profiler.NoteLogged(*session->second, *write.row, executed, took, reply_bytes);
+  }
+
+  static constexpr size_t kMostFramingBytes = 32;  // of an argument in RESP
+
   Carrier& carrier_;
+  uint64_t sequence_ = 0;
+  Micros began_ = 0;
   bool own_ = false;  // the command that is being applied came from this node
   Iterator found_;
   std::string unread_bytes_;
   resp::Reply unread_ = resp::Reply::Discard();
 };
 
-Carrier::Carrier(Surroundings& around, Statistics& stats, Replies& replies, Reads& reads,
-                 InnerCounts& inner, uint64_t start)
+Carrier::Carrier(Surroundings& around, Statistics& stats, const Sessions& sessions,
+                 Replies& replies, Reads& reads, InnerCounts& inner, uint64_t start)
     : around_(around),
       stats_(stats),
+      sessions_(sessions),
       replies_(replies),
       reads_(reads),
       inner_(inner),
@@ -424,6 +463,13 @@ void Carrier::PassOnReply(Iterator it) {
   // Only the leader has executed it, so this node does not know which changes the client has seen.
   const bool untracked = has_position && (!pending.write || pending.position.index >
                                                                 around_.member().core().applied());
+  if (untracked && pending.write) {
+    // A node that lags far leaves some of them out of its SLOWLOG.
+    constexpr size_t kMostAnswered = 4096;
+    if (answered_.size() == kMostAnswered) answered_.pop_front();
+    answered_.push_back(
+        {pending.position.index, node.key(), session.id, session.queue[pending.place].row});
+  }
   replies_.ExecutedElsewhere(session, pending.place, std::move(pending.bytes), pending.position,
                              untracked);
 }

@@ -50,8 +50,8 @@ namespace kvorum::server {
 class Carrier {
  public:
   // The node's id and `start` make the origin ids.
-  Carrier(Surroundings& around, Statistics& stats, Replies& replies, Reads& reads,
-          InnerCounts& inner, uint64_t start);
+  Carrier(Surroundings& around, Statistics& stats, const Sessions& sessions, Replies& replies,
+          Reads& reads, InnerCounts& inner, uint64_t start);
   ~Carrier();
 
   // Adds the request to the session's queue, which must admit it, and carries it to the leader.
@@ -109,6 +109,13 @@ class Carrier {
     std::string bytes;
     Position position;
   };
+  // A write whose reply was faster than its entry.
+  struct Answered {
+    Index index;
+    uint64_t sequence;
+    uint64_t client;
+    const store::CommandRow* row;
+  };
   class LogWatcher;
   // The term of commands that went to the leader of a group that this node has left.
   static constexpr Term kOtherGroup = Term::Max();
@@ -142,6 +149,7 @@ class Carrier {
 
   Surroundings& around_;
   Statistics& stats_;
+  const Sessions& sessions_;
   Replies& replies_;
   Reads& reads_;
   InnerCounts& inner_;
@@ -158,6 +166,7 @@ class Carrier {
   SendWindow window_;
   std::map<uint64_t, Pending> pending_;   // by sequence
   std::map<uint64_t, Micros> deadlines_;  // of forwarded WAITs, by sequence
+  std::deque<Answered> answered_;         // in the order of the log
   std::map<NodeId, Outgoing> outgoing_;
   std::vector<uint64_t> gone_;    // clients; the leader hears of them after their commands
   std::set<NodeId> interrupted_;  // there, commands that may be lost must be repeated first

@@ -7,6 +7,7 @@
 #include "server/node/session/session.h"
 #include "store/command/description.h"
 #include "store/command/keys.h"
+#include "store/entry/as_user.h"
 #include "store/entry/exec.h"
 
 namespace kvorum::server {
@@ -53,7 +54,7 @@ void Profiler::FollowConfig() {
 }
 
 void Profiler::Note(const Session& session, const store::CommandRow& row, store::Argv argv,
-                    Micros took, size_t reply_bytes) {
+                    Micros took, size_t reply_bytes, bool is_logged) {
   const Config& config = around_.config();
   const int64_t at_s = around_.now().wall_ms / 1000;
   const auto threshold_ms = static_cast<int64_t>(config.latency_threshold_ms);
@@ -61,7 +62,9 @@ void Profiler::Note(const Session& session, const store::CommandRow& row, store:
     latency_.Add(row.Has(store::kFlagFast) ? "fast-command" : "command", at_s, took / 1000);
   }
   const SlotLoad load{static_cast<uint64_t>(took), BytesInResp(argv), reply_bytes};
-  if (config.slot_stats || tracks_hot_keys()) NoteKeys(row, argv, load);
+  // The load of keys is summed over nodes, so a write counts only at the leader.
+  const bool counts = !is_logged || around_.member().core().IsLeader();
+  if (counts && (config.slot_stats || tracks_hot_keys())) NoteKeys(row, argv, load);
   if (row.Has(store::kFlagSkipSlowlog)) return;
   const auto rules = LogRulesOf(config);
   const uint64_t amounts[] = {load.us, load.bytes_in, load.bytes_out};
@@ -76,6 +79,13 @@ void Profiler::Note(const Session& session, const store::CommandRow& row, store:
                      .client_name = session.caller().name},
                     rules[kind].most_entries);
   }
+}
+
+void Profiler::NoteLogged(const Session& session, const store::CommandRow& row,
+                          store::EnvelopeCommand command, Micros took, size_t reply_bytes) {
+  store::LookThroughAs(command);
+  command.args[0] = row.name.substr(0, row.name.find('|'));
+  Note(session, row, command.args, took, reply_bytes, /*is_logged=*/true);
 }
 
 void Profiler::NoteKeys(const store::CommandRow& row, store::Argv argv, const SlotLoad& load) {

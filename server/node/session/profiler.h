@@ -15,6 +15,7 @@
 #include "server/node/session/hot_keys.h"
 #include "server/node/session/slow_log.h"
 #include "store/command/command.h"
+#include "store/entry/envelope.h"
 
 namespace kvorum::server {
 
@@ -41,7 +42,10 @@ class Profiler {
     return WantsTime(took) || bytes >= least_bytes_;
   }
   void Note(const Session& session, const store::CommandRow& row, store::Argv argv, Micros took,
-            size_t reply_bytes);
+            size_t reply_bytes, bool is_logged = false);
+  // The same for a command of the entry that is being applied.
+  void NoteLogged(const Session& session, const store::CommandRow& row,
+                  store::EnvelopeCommand command, Micros took, size_t reply_bytes);
 
   [[nodiscard]] SlowLog& log(LogKind kind) { return logs_[static_cast<size_t>(kind)]; }
   [[nodiscard]] LatencyMonitor& latency() { return latency_; }
