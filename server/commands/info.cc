@@ -230,9 +230,9 @@ void Stats(const Scene& scene, Lines& lines) {
   lines.Add("rejected_connections", stats.connections_rejected.Get() - base.connections_rejected);
   lines.Add("sync_full", scene.node.replicas().stats().full_syncs.Get());
   lines.Add("sync_partial_ok", scene.node.replicas().stats().partial_syncs.Get());
-  lines.Add("expired_keys", stats.store.expired_keys.Get() - base.expired_keys);
+  lines.Add("expired_keys", stats.applied_expired_keys.Get() - base.expired_keys);
   for (const std::string_view name : {"expired_fields", "expired_subkeys"})  // Valkey's and Redis's
-    lines.Add(name, stats.store.expired_fields.Get() - base.expired_fields);
+    lines.Add(name, stats.applied_expired_fields.Get() - base.expired_fields);
   lines.Add("evicted_keys", stats.store.evicted_keys.Get() - base.evicted_keys);
   lines.Add("evicted_clients",
             scene.node.stats().count().evicted_clients.Get() - base.evicted_clients);

@@ -317,7 +317,7 @@ void Node::Warn(std::string_view text) { host().Log(Host::Level::kWarning, text)
 void Node::EntryApplied(const raft::Entry& entry) {
   const Index index = entry.index;
   // A leader has not replayed an entry of its own term.
-  parts_->stats.FollowStore(member_.core().IsLeader() && member_.KnowsFeatureLevel());
+  parts_->stats.FollowStore(member_.core().IsLeader() && member_.KnowsFeatureLevel(), caught_up());
   parts_->watch.EntryApplied(index);
   if (machine().stats().flushes_at == index) parts_->flushes.OnFlushes(caught_up());
   if (archive() != nullptr) archive()->Add(entry);

@@ -44,8 +44,8 @@ void Statistics::Reset() {
            .bytes_in = count_.bytes_in.Get(),
            .bytes_out = count_.bytes_out.Get(),
            .error_replies = count_.error_replies.Get(),
-           .expired_keys = count_.store.expired_keys.Get(),
-           .expired_fields = count_.store.expired_fields.Get(),
+           .expired_keys = count_.applied_expired_keys.Get(),
+           .expired_fields = count_.applied_expired_fields.Get(),
            .evicted_keys = count_.store.evicted_keys.Get(),
            .keyspace_hits = count_.keyspace_hits.Get(),
            .keyspace_misses = count_.keyspace_misses.Get()};
@@ -87,16 +87,17 @@ void Statistics::CountInner(const store::CommandRow& row, uint64_t calls, Micros
   }
 }
 
-void Statistics::FollowStore(bool counts) {
+void Statistics::FollowStore(bool counts, bool is_live) {
   const store::MachineStats& from = around_.machine().stats();
   StoreCounters& to = count_.store;
   size_t i = 0;
   const auto follow = [&](const Counter& source, Counter& target) {
     const uint64_t before = std::exchange(store_seen_[i++], source.Get());
     if (counts) target.Add(source.Get() - before);
+    return counts || is_live ? source.Get() - before : 0;
   };
-  follow(from.expired_keys, to.expired_keys);
-  follow(from.expired_fields, to.expired_fields);
+  count_.applied_expired_keys.Add(follow(from.expired_keys, to.expired_keys));
+  count_.applied_expired_fields.Add(follow(from.expired_fields, to.expired_fields));
   follow(from.evicted_keys, to.evicted_keys);
   follow(from.refused_for_memory, to.refused_for_memory);
   follow(from.replies_too_large, to.replies_too_large);

@@ -72,6 +72,9 @@ struct NodeCounters {
   Counter keyspace_hits;
   Counter keyspace_misses;
   StoreCounters store;
+  // For INFO: also on a follower, but not in a replay of the log.
+  Counter applied_expired_keys;
+  Counter applied_expired_fields;
   Counter replies;
   Counter error_replies;
   std::array<Counter, std::size(kErrorCodes)> errors;
@@ -145,7 +148,8 @@ class Statistics {
   // `reply` is empty if nobody wants it. `position`: see Session::position.
   void CountReply(const OpenCall& call, std::string_view reply, Position position);
   // Takes over what the store has counted since the last call, or else forgets it.
-  void FollowStore(bool counts);
+  // `is_live`: the entries since the last call were new, also if this node does not lead.
+  void FollowStore(bool counts, bool is_live = false);
   // Whether EndTurn has replies to time.
   [[nodiscard]] bool has_replies() const { return !answered_.empty(); }
   // The replies of this turn leave now.
