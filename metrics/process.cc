@@ -80,6 +80,20 @@ uint64_t AnonymousBytes() {
   return (pages[1] - std::min(pages[1], pages[2])) * static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
 }
 
+AllocatorWaste ReadAllocatorWaste() {
+  if (mallctl == nullptr) return {};
+  uint64_t epoch = 1;
+  mallctl("epoch", nullptr, nullptr, &epoch, sizeof(epoch));  // renews the statistics
+  const auto read = [](const char* name) {
+    size_t value = 0;
+    size_t size = sizeof(value);
+    return mallctl(name, &value, &size, nullptr, 0) == 0 ? value : 0;
+  };
+  const size_t active = read("stats.active");
+  return {"jemalloc", active - std::min(active, read("stats.allocated")),
+          read("stats.arenas.4096.pdirty") * read("arenas.page")};
+}
+
 // 4096 means all arenas (MALLCTL_ARENAS_ALL).
 bool ReleaseFreedMemory() {
   return mallctl == nullptr || mallctl("arena.4096.purge", nullptr, nullptr, nullptr, 0) == 0;

@@ -21,6 +21,14 @@ Process ReadProcess();
 // The resident memory that no file backs. It takes one system call. 0: not known.
 uint64_t AnonymousBytes();
 
+// What the allocator has beyond the blocks in use.
+struct AllocatorWaste {
+  const char* name = "libc";
+  uint64_t in_used_pages = 0;
+  uint64_t in_freed_pages = 0;  // that are still resident
+};
+AllocatorWaste ReadAllocatorWaste();
+
 // Returns freed memory to the kernel now. jemalloc otherwise keeps it for some seconds. Allocates
 // nothing. False: that has failed.
 bool ReleaseFreedMemory();

@@ -60,6 +60,7 @@ Micros SnapshotTaker::NextWakeup() const {
 
 void SnapshotTaker::Step(Micros now, size_t parts) {
   if (run_ == nullptr) return;
+  if (!run_->began_at) run_->began_at = now;
   Rest(now);
   if (KeepsMuchMemory(machine_)) {
     run_->rests_until.reset();
@@ -125,6 +126,7 @@ void SnapshotTaker::Finish(const std::shared_ptr<Run>& run, Micros now) {
         stats_.taken.Add();
         stats_.bytes.Set(static_cast<int64_t>(run->bytes));
         stats_.finished_at.Set(now);
+        stats_.took_us.Set(now - run->began_at.value_or(now));
         written_(run->meta);
       });
 }

@@ -31,6 +31,7 @@ struct TakerStats {
   Counter failed;     // writing the file or removing an older one has failed; tried again later
   Gauge bytes;        // content of the newest one
   Gauge finished_at;  // boot time in microseconds; 0 = never in this life
+  Gauge took_us;      // the newest one
 };
 
 class SnapshotTaker {
@@ -44,6 +45,10 @@ class SnapshotTaker {
   [[nodiscard]] const raft::SnapshotMeta* meta() const { return running() ? &run_->meta : nullptr; }
   // `meta` describes the machine as it is now. Do not call it while running.
   void Begin(const raft::SnapshotMeta& meta);
+  // Of the snapshot that runs. Nothing: none does, or it has not had its first step.
+  [[nodiscard]] std::optional<Micros> began_at() const {
+    return running() ? run_->began_at : std::nullopt;
+  }
   // Once a turn. Serializes at most so many parts of kSnapshotBytesPerTurn.
   void Step(Micros now, size_t parts = 1);
   // There is something to serialize, and room for it.
@@ -66,6 +71,7 @@ class SnapshotTaker {
     std::unique_ptr<disk::SnapshotWriter> writer;  // background jobs only
     Status status;                                 // background jobs, read in their `done`
     uint64_t bytes = 0;
+    std::optional<Micros> began_at;
     size_t jobs = 0;                                    // in flight
     std::vector<std::shared_ptr<std::string>> buffers;  // not in flight
     Phase phase = Phase::kSerializing;

@@ -7,11 +7,13 @@
 
 #include <algorithm>
 #include <charconv>
+#include <filesystem>
 #include <numeric>
 
 #include "metrics/process.h"
 #include "resp/format.h"
 #include "server/commands/diagnosis.h"
+#include "server/commands/memory_figures.h"
 #include "server/config/cluster_id.h"
 #include "server/config/version.h"
 #include "server/node/capacity/room.h"
@@ -119,17 +121,21 @@ void Server(const Scene& scene, Lines& lines) {
   lines.Add("server_time_usec", scene.node.now().wall_ms * 1000);
   lines.Add("uptime_in_seconds", scene.uptime_s());
   lines.Add("uptime_in_days", scene.uptime_s() / 86'400);
+  std::error_code ignored;
+  lines.Add("executable", std::filesystem::read_symlink("/proc/self/exe", ignored).string());
   lines.Add("config_file", config.config_file);
   lines.Add("availability_zone", config.availability_zone);
 }
 
 void Clients(const Scene& scene, Lines& lines) {
   size_t blocked = 0;
+  size_t watching = 0;
   size_t largest_input = 0;
   size_t largest_output = 0;
   for (const auto& [id, session] : scene.node.sessions().all()) {
     // As in Redis, CLIENT PAUSE blocks clients, too.
     if (session->CountsAsBlocked()) ++blocked;
+    if (!session->watched.empty() || !session->across.watched.empty()) ++watching;
     largest_input = std::max(largest_input, session->input.size());
     largest_output = std::max(largest_output, session->output.size());
   }
@@ -142,7 +148,21 @@ void Clients(const Scene& scene, Lines& lines) {
   lines.Add("blocked_clients", blocked);
   lines.Add("total_blocking_keys", scene.node.blocked().keys());
   lines.Add("tracking_clients", scene.node.notifications().tracking().clients());
+  lines.Add("pubsub_clients", scene.node.notifications().pubsub().clients());
+  lines.Add("watching_clients", watching);
   lines.Add("parked_clients", scene.node.stats().count().parked.Get());
+}
+
+void AddAllocator(const Scene& scene, Lines& lines) {
+  const AllocatorFigures figures = AllocatorFigures::Of(scene.node.machine());
+  lines.Add("mem_allocator", figures.name);
+  lines.Add("allocator_allocated", figures.allocated);
+  lines.Add("allocator_active", figures.active);
+  lines.Add("allocator_resident", figures.resident);
+  lines.Add("allocator_frag_ratio", Fixed(RatioOf(figures.active, figures.allocated)));
+  lines.Add("allocator_frag_bytes", figures.active - figures.allocated);
+  lines.Add("allocator_rss_ratio", Fixed(RatioOf(figures.resident, figures.active)));
+  lines.Add("allocator_rss_bytes", figures.resident - figures.active);
 }
 
 void Memory(const Scene& scene, Lines& lines) {
@@ -174,11 +194,17 @@ void Memory(const Scene& scene, Lines& lines) {
                                                    settings.Get(store::Setting::kMaxmemoryPolicy)));
   lines.Add("mem_fragmentation_ratio",
             Fixed(used == 0 ? 1.0 : static_cast<double>(resident) / static_cast<double>(used)));
+  lines.Add("mem_fragmentation_bytes", static_cast<int64_t>(resident - used));
+  AddAllocator(scene, lines);
+  lines.Add("lazyfree_pending_objects", scene.node.machine().PendingFrees());
   lines.Add("mem_reclaimable", scene.node.machine().ReclaimableBytes());
   lines.Add("active_defrag_running", scene.node.machine().compacts() ? 1 : 0);
   lines.Add("mem_clients_normal", ClientMemory::BytesOf(scene.node.sessions().all()));
   lines.Add("mem_raft_log", scene.core().log().bytes());
   const store::Machine::ScriptCounts scripts = scene.node.machine().scripts();
+  lines.Add("used_memory_lua", scripts.lua_bytes);
+  lines.Add("used_memory_lua_human", Human(scripts.lua_bytes));
+  lines.Add("used_memory_scripts_eval", scripts.cached_bytes);
   lines.Add("number_of_cached_scripts", scripts.cached_scripts);
   lines.Add("number_of_functions", scripts.functions);
   lines.Add("number_of_libraries", scripts.libraries);
@@ -195,10 +221,19 @@ void Persistence(const Scene& scene, Lines& lines) {
   lines.Add("rdb_bgsave_in_progress", taker.running() ? 1 : 0);
   lines.Add("rdb_last_save_time", LastSaveTime(scene.node));
   lines.Add("rdb_last_bgsave_status", taker.last_failed() ? "err" : "ok");
+  // A snapshot is also the rewrite of the log.
+  const int64_t last_s =
+      taker.stats().taken.Get() == 0 ? -1 : taker.stats().took_us.Get() / 1'000'000;
+  const Micros now = scene.node.now().boot_us;
+  lines.Add("rdb_last_bgsave_time_sec", last_s);
+  lines.Add("rdb_current_bgsave_time_sec",
+            taker.running() ? (now - taker.began_at().value_or(now)) / 1'000'000 : -1);
   lines.Add("rdb_saves", taker.stats().taken.Get());
   lines.Add("aof_enabled", 1);
   lines.Add("aof_rewrite_in_progress", 0);
   lines.Add("aof_rewrite_scheduled", 0);
+  lines.Add("aof_last_rewrite_time_sec", last_s);
+  lines.Add("aof_current_rewrite_time_sec", -1);
   lines.Add("aof_last_bgrewrite_status", taker.last_failed() ? "err" : "ok");
   lines.Add("aof_last_write_status", scene.node.room().disk_full() ? "err" : "ok");
   lines.Add("aof_current_size", scene.node.member().stored_log().bytes);
@@ -234,6 +269,7 @@ void Stats(const Scene& scene, Lines& lines) {
   for (const std::string_view name : {"expired_fields", "expired_subkeys"})  // Valkey's and Redis's
     lines.Add(name, stats.applied_expired_fields.Get() - base.expired_fields);
   lines.Add("evicted_keys", stats.store.evicted_keys.Get() - base.evicted_keys);
+  lines.Add("evicted_scripts", scene.node.machine().scripts().evicted_scripts);
   lines.Add("evicted_clients",
             scene.node.stats().count().evicted_clients.Get() - base.evicted_clients);
   lines.Add("client_query_buffer_limit_disconnections",
@@ -257,6 +293,7 @@ void Stats(const Scene& scene, Lines& lines) {
   lines.Add("tracking_total_prefixes", scene.node.notifications().tracking().prefixes());
   lines.Add("latest_fork_usec", 0);
   lines.Add("total_forks", 0);
+  lines.Add("migrate_cached_sockets", 0);
 }
 
 void AddFollowers(const Scene& scene, Lines& lines) {

@@ -7,6 +7,7 @@
 #include "metrics/process.h"
 #include "server/commands/families.h"
 #include "server/commands/local_call.h"
+#include "server/commands/memory_figures.h"
 #include "server/node/session/sessions.h"
 #include "server/node/session/statistics.h"
 #include "store/command/call.h"
@@ -34,6 +35,10 @@ void MemoryStats(LocalCall& call) {
   for (const auto& [id, session] : node.sessions().all()) {
     clients += static_cast<double>(session->input.capacity() + session->output.capacity());
   }
+  const AllocatorFigures allocator = AllocatorFigures::Of(node.machine());
+  const auto allocated = static_cast<double>(allocator.allocated);
+  const auto active = static_cast<double>(allocator.active);
+  const auto held = static_cast<double>(allocator.resident);
   const std::pair<std::string_view, double> counts[] = {
       {"peak.allocated", peak},
       {"total.allocated", used},
@@ -42,10 +47,23 @@ void MemoryStats(LocalCall& call) {
       {"keys.count", keys},
       {"keys.bytes-per-key", keys == 0 ? 0 : used / keys},
       {"dataset.bytes", used},
-      {"fragmentation.bytes", resident - used}};
+      {"fragmentation.bytes", resident - used},
+      {"lua.caches", static_cast<double>(node.machine().scripts().cached_bytes)},
+      {"overhead.total", std::max(allocated - used, 0.0)},
+      {"allocator.allocated", allocated},
+      {"allocator.active", active},
+      {"allocator.resident", held},
+      {"allocator-fragmentation.bytes", active - allocated},
+      {"allocator-rss.bytes", held - active},
+      {"rss-overhead.bytes", resident - held}};
   const std::pair<std::string_view, double> shares[] = {
       {"peak.percentage", peak == 0 ? 100 : 100 * used / peak},
-      {"fragmentation", used == 0 ? 1 : resident / used}};
+      {"fragmentation", used == 0 ? 1 : resident / used},
+      {"dataset.percentage",
+       100 * std::min(1.0, RatioOf(node.machine().MemoryBytes(), allocator.allocated))},
+      {"allocator-fragmentation.ratio", RatioOf(allocator.active, allocator.allocated)},
+      {"allocator-rss.ratio", RatioOf(allocator.resident, allocator.active)},
+      {"rss-overhead.ratio", held == 0 ? 1 : resident / held}};
   call.reply.Map(std::size(counts) + std::size(shares));
   for (const auto& [name, value] : counts) {
     call.reply.Bulk(name);

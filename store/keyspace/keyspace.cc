@@ -235,6 +235,12 @@ size_t Keyspace::ReclaimableBytes() const {
   return compactor_.WasteBytes() + blocks - std::min(blocks, MemoryBytes());
 }
 
+size_t Keyspace::PendingFrees() const {
+  size_t count = shared_.heap->waiting().size();
+  for (const auto& database : dropped_) count += database->size();
+  return count;
+}
+
 // Only growth counts, so that neither a mass delete nor a lowered maxmemory waits for the disk.
 bool Keyspace::OutrunsSnapshot() const {
   if (maxmemory_ == 0 || !snapshot_.holds_removed_data()) return false;

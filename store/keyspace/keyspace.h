@@ -194,6 +194,7 @@ class Keyspace {
   [[nodiscard]] size_t RoundingBytes() const { return shared_.heap->rounding_bytes(); }
   // The heap's memory beyond MemoryBytes and RoundingBytes that it could give back.
   [[nodiscard]] size_t ReclaimableBytes() const;
+  [[nodiscard]] size_t PendingFrees() const;
   // A full cache evicts faster than the running snapshot writes what is evicted, and so it grows.
   [[nodiscard]] bool OutrunsSnapshot() const;
   [[nodiscard]] size_t HeapBytes() const { return shared_.heap->bytes() + compactor_.WasteBytes(); }

@@ -39,7 +39,7 @@ void ScriptQueue::Add(const std::string& name, std::string_view body) {
   order_.push_back(name);
   bytes_ += body.size() + 2 * name.size();
   sum_ += XXH3_64bits(name.data(), name.size());
-  for (; bytes_ > kMaxBytes; order_.pop_front()) Forget(order_.front());
+  for (; bytes_ > kMaxBytes; order_.pop_front(), ++evicted_) Forget(order_.front());
 }
 
 void ScriptQueue::Remove(const std::string& name) {

@@ -31,6 +31,9 @@ class ScriptQueue {
   void Remove(const std::string& name);
 
   [[nodiscard]] size_t size() const { return order_.size(); }
+  [[nodiscard]] size_t bytes() const { return bytes_; }
+  // For its size limit. No part of the state.
+  [[nodiscard]] uint64_t evicted() const { return evicted_; }
   [[nodiscard]] uint64_t Fingerprint() const { return sum_; }
   void Save(std::string& out) const;
   // False: malformed.
@@ -42,6 +45,7 @@ class ScriptQueue {
   absl::flat_hash_map<std::string, std::string> bodies_;  // by name
   std::deque<std::string> order_;
   size_t bytes_ = 0;
+  uint64_t evicted_ = 0;
   uint64_t sum_ = 0;  // of the names' hashes
 };
 
@@ -68,6 +72,8 @@ class ScriptCache {
   void RaiseLastTime(int64_t time) { last_time_ = std::max(last_time_, time); }
 
   [[nodiscard]] size_t size() const { return evaluated_.size() + loaded_.size(); }
+  [[nodiscard]] size_t bytes() const { return evaluated_.bytes() + loaded_.bytes(); }
+  [[nodiscard]] uint64_t evicted() const { return evaluated_.evicted() + loaded_.evicted(); }
   [[nodiscard]] uint64_t Fingerprint() const;
   void Save(std::string& out) const;
   // False: malformed.

@@ -134,6 +134,7 @@ bool LuaRegion::CollectIfDue(lua_State* lua) {
 
 void LuaRegion::Release() {
   limit = 0;
+  last_used = std::min(used_bytes(), kKeptBytes);
   if (!has_overflowed_ && head().top <= kKeptBytes) return;
   (void)madvise(BlockAt(kKeptBytes), mapped_ - kKeptBytes, MADV_DONTNEED);
   // Writable addresses count for ulimit, even without pages.

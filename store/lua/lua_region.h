@@ -60,6 +60,8 @@ class LuaRegion {
   static void* Allocate(void* unused, void* block, size_t old_bytes, size_t bytes);
   // The bytes up to the last one that was ever used: the size of an image.
   [[nodiscard]] size_t used_bytes() const;
+  // Those of them that have stayed resident after the last script. 0: none has run.
+  [[nodiscard]] static size_t last_used_bytes() { return last_used; }
   // The bytes of all blocks in use.
   [[nodiscard]] size_t live_bytes() const;
   // The bytes of all blocks that were allocated since the image was restored.
@@ -76,6 +78,7 @@ class LuaRegion {
   void MapUpTo(size_t bytes);
 
   static inline size_t limit = 0;
+  static inline size_t last_used = 0;
   static inline size_t freed_since_merge = 0;
   static inline size_t collect_above = 0;
   FreeSpans spans_;
