@@ -4,6 +4,9 @@
 
     redis_suite.py --server build/release/bin/kvorum-server [unit ...]
 
+The units "follower/..." are Valkey's tests of commands, at a follower's proxy port of three nodes. Such a
+test counts as failed only if it passes at the leader's proxy port.
+
 The tests come from the distribution's source package. Each unit gets a new node. Tests in
 redis_suite_differences.txt are left out; the file has the reasons. So are tests that need DEBUG or a
 replica of Redis's own kind, most slow ones, and those of Redis that start a server. Exit code 1: a test
@@ -32,6 +35,9 @@ SOURCES = ("deb-src http://deb.debian.org/debian bookworm main\n"
            "deb-src http://deb.debian.org/debian-security bookworm-security main\n")
 # Units of Valkey that start their servers themselves, and their options.
 VALKEY_UNITS = {"tls": ["--tls"], "acl": ["--tags", "-repl"], "acl-v2": []}
+FOLLOWER = "follower/"
+FOLLOWER_UNITS = tuple(FOLLOWER + unit for unit in (*UNITS, "hashexpire", "commandlog", "info-command", "introspection",
+                                                    "protocol", "pubsubshard"))
 VALKEY_SOURCES = "deb-src [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] http://deb.debian.org/debian sid main\n"
 LEFT_OUT = "-needs:debug -needs:repl"
 # Tests with the tag "slow" run only in these units, which have no others.
@@ -96,6 +102,25 @@ def run_of_valkey(folder, server, unit, left_out):
     return run(suite, server, unit, left_out, ["--clients", "1", *VALKEY_UNITS[unit]])
 
 
+def run_at_proxy_port(folder, server, unit, left_out, of_leader):
+    suite = fetch(folder, "valkey", VALKEY_SOURCES)
+    memory = "/dev/shm" if os.path.isdir("/dev/shm") else None
+    with (tempfile.TemporaryDirectory(dir=memory) as data,
+          Cluster(server, nodes=3, folder=data, options=["--proxy-role", "standalone"]) as cluster):
+        leader = cluster.wait_for_leader()
+        cluster.wait_for_health()
+        node = cluster.nodes[leader if of_leader else leader % 3 + 1]
+        return run(suite, server, unit, left_out, ["--host", "127.0.0.1", "--port", str(node.proxy_port)],
+                   log_name=("leader/" if of_leader else FOLLOWER) + unit)
+
+
+def run_at_follower(folder, server, unit, left_out):
+    unit = unit.removeprefix(FOLLOWER)
+    passed, failed, ended = run_at_proxy_port(folder, server, unit, left_out, of_leader=False)
+    failed_at_leader = run_at_proxy_port(folder, server, unit, left_out, of_leader=True)[1] if failed else []
+    return passed, [test for test in failed if test not in failed_at_leader], ended
+
+
 @functools.cache
 def port_options():
     """Keeps the suite's coordinator and servers within one reserved block, which all units share."""
@@ -103,8 +128,9 @@ def port_options():
     return "--baseport", str(base), "--portcount", str(PORTS_PER_BLOCK - COORDINATOR_PORTS)
 
 
-def run(suite, server, unit, left_out, options):
+def run(suite, server, unit, left_out, options, log_name=None):
     """The number of passed tests, the names of the failed ones, and whether the unit came to its end."""
+    log_name = (log_name or unit).replace("/", "-") + ".log"
     tags = LEFT_OUT if unit in SLOW_UNITS else f"{LEFT_OUT} -slow"
     command = ["./runtest", *options, *port_options(), "--singledb", "--ignore-encoding", "--ignore-digest",
                "--no-latency", "--durable", "--tags", tags, "--single", f"unit/{unit}"]
@@ -119,7 +145,7 @@ def run(suite, server, unit, left_out, options):
         except subprocess.TimeoutExpired:
             os.killpg(tests.pid, 9)
             output = tests.communicate()[0]
-    with open(os.path.join(suite, "..", unit.replace("/", "-") + ".log"), "wb") as log:
+    with open(os.path.join(suite, "..", log_name), "wb") as log:
         log.write(output)
     text = re.sub(r"\x1b\[[0-9;]*m", "", output.decode(errors="replace"))
     return (len(re.findall(r"^\[ok\]", text, re.M)), re.findall(r"^\[err\]: (.*?)(?: in tests/.*)?$", text, re.M),
@@ -129,15 +155,16 @@ def run(suite, server, unit, left_out, options):
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--server", required=True)
-    parser.add_argument("units", nargs="*", help="; ".join([*UNITS, *VALKEY_UNITS]))
+    parser.add_argument("units", nargs="*", help="; ".join([*UNITS, *VALKEY_UNITS, *FOLLOWER_UNITS]))
     arguments = parser.parse_args()
     folder = os.path.join(ROOT, "build", "redis-suite")
     os.makedirs(folder, exist_ok=True)
     meant = differences()
     wrong = 0
-    for unit in arguments.units or [*UNITS, *VALKEY_UNITS]:
+    for unit in arguments.units or [*UNITS, *VALKEY_UNITS, *FOLLOWER_UNITS]:
         left_out = meant.get(unit, [])
-        run_unit = run_of_valkey if unit in VALKEY_UNITS else run_of_redis
+        run_unit = (run_at_follower if unit in FOLLOWER_UNITS else run_of_valkey if unit in VALKEY_UNITS
+                    else run_of_redis)
         passed, failed, ended = run_unit(folder, arguments.server, unit, left_out)
         failed = [test for test in failed if test not in left_out]
         wrong += len(failed) + (not ended) + (not passed)
