@@ -223,6 +223,15 @@ TEST_F(WaiterOrder, PushesDoNotWaitForEachOther) {
   EXPECT_LT(LastIndex() - before, 5U);
 }
 
+TEST_F(WaiterOrder, AFollowersMoveToAnotherTypeFailsAndLeavesTheElement) {
+  (void)At(leader).Patiently("SET other 1");
+  const Client mover = Waits(follower, "BLMOVE l other LEFT LEFT 0");
+  const Client next = Waits(third, "BLPOP l 0");
+  (void)At(leader).Patiently("RPUSH l a");
+  EXPECT_TRUE(mover.Heard().starts_with("-WRONGTYPE"));
+  EXPECT_EQ(next.Heard(), Popped("l", "a"));
+}
+
 class WaitersOfAnOlderRelease : public ThreeNodes {
  protected:
   WaitersOfAnOlderRelease() : ThreeNodes([](Config& config) { config.feature_level_known = 10; }) {}

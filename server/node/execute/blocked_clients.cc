@@ -38,9 +38,7 @@ std::string Error(std::string_view text) {
   return bytes;
 }
 
-bool IsTrying(const BlockedCommand& command) {
-  return command.state == State::kTrying || command.state == State::kCalled;
-}
+bool IsTrying(const BlockedCommand& command) { return command.state == State::kTrying; }
 
 }  // namespace
 
@@ -168,13 +166,11 @@ void BlockedClients::SetDeadline(BlockedCommand& command, Micros deadline) {
 
 // ---- what happens to it -------------------------------------------------------------------------
 
-BlockedClients::KeyTypes BlockedClients::TypesOf(const BlockedCommand& command) const {
-  KeyTypes types;
-  for (const store::WatchedKey& key : command.keys) {
+bool BlockedClients::HasOtherType(const BlockedCommand& command) const {
+  return std::ranges::any_of(command.keys, [&](const store::WatchedKey& key) {
     const auto content = around_.machine().Look(key.database, key.key);
-    if (content) (content->type == command.row->waits_for ? types.awaited : types.other) = true;
-  }
-  return types;
+    return content && content->type != command.row->waits_for;
+  });
 }
 
 bool BlockedClients::GoesOnWaiting(Session& session, std::string& reply) {
@@ -188,11 +184,7 @@ bool BlockedClients::GoesOnWaiting(Session& session, std::string& reply) {
     SentBack(session);
     return true;
   }
-  // If no key has the awaited type, the write before it was no push, or has failed. Otherwise the
-  // error is about the destination of a move.
-  const bool in_vain = command.state == State::kCalled && reply.starts_with("-WRONGTYPE") &&
-                       !TypesOf(command).awaited;
-  if ((IsNull(reply) || in_vain) && !session.closed()) {
+  if (IsNull(reply) && !session.closed()) {
     if (command.end.empty()) {
       std::exchange(command.again, false) ? Try(session) : Wait(session);
       return true;
@@ -332,9 +324,7 @@ void BlockedClients::Call(uint64_t client) {
   if (!replies_.TakesMore(session) ||
       pause_.Holds(session, *command.row, command.request.arguments()))
     LeaveQueue(session);
-  const bool was_trying = IsTrying(command);
   Wake(session);
-  if (!was_trying) command.state = State::kCalled;
 }
 
 // A last try must find out whether an element is there. The leader logs it if it has a place.
@@ -400,7 +390,7 @@ void BlockedClients::AtReadPoint(Session& session) {
   BlockedCommand& command = *session.blocked;
   if (!command.exec) {
     if (std::exchange(command.checks_types, false) &&
-        (TypesOf(command).other || LacksGroup(command)))
+        (HasOtherType(command) || LacksGroup(command)))
       return Try(session);
     if (command.state == State::kWaiting) return;
     // Another client may be about to take this element. Only the log knows who was first. XREAD

@@ -134,12 +134,6 @@ class BlockedClients {
   [[nodiscard]] bool empty() const { return by_ticket_.empty(); }
 
  private:
-  // Which types exist among a command's keys.
-  struct KeyTypes {
-    bool awaited = false;
-    bool other = false;
-  };
-
   [[nodiscard]] bool HasElements(const BlockedCommand& command) const;
   [[nodiscard]] bool LacksGroup(const BlockedCommand& command) const;
   [[nodiscard]] bool WakesItself(const BlockedCommand& command,
@@ -168,7 +162,7 @@ class BlockedClients {
   void End(Session& session, std::string_view reply = {});
   void Remove(Session& session);
   void SetDeadline(BlockedCommand& command, Micros deadline);
-  [[nodiscard]] KeyTypes TypesOf(const BlockedCommand& command) const;
+  [[nodiscard]] bool HasOtherType(const BlockedCommand& command) const;
   [[nodiscard]] bool ExecRunsAgain(Session& session, std::string& reply);
 
   Surroundings& around_;

@@ -18,7 +18,6 @@ struct BlockedCommand {
   enum class State : uint8_t {
     kWaiting,
     kTrying,  // its command is under way
-    kCalled,  // the same, because the leader expects an element
     kAsking,  // for a read point
   };
 
