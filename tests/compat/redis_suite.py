@@ -21,6 +21,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+from collections import Counter
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "..", "e2e"))
@@ -29,17 +30,20 @@ from kvorum_cluster import PORTS_PER_BLOCK, Cluster, free_port  # noqa: E402
 ROOT = os.path.join(HERE, "..", "..")
 UNITS = ("type/string", "type/incr", "type/list", "type/list-2", "type/list-3", "type/hash", "type/set", "type/zset",
          "type/stream", "type/stream-cgroups", "bitops", "bitfield", "hyperloglog", "geo", "sort", "scan", "expire",
-         "keyspace", "dump", "multi", "pubsub", "scripting", "functions", "slowlog", "introspection-2", "other", "pause",
-         "tracking")
+         "keyspace", "dump", "multi", "pubsub", "scripting", "functions", "slowlog", "introspection-2", "other",
+         "pause", "tracking")
 SOURCES = ("deb-src http://deb.debian.org/debian bookworm main\n"
            "deb-src http://deb.debian.org/debian-security bookworm-security main\n")
 # Units of Valkey that start their servers themselves, and their options.
 VALKEY_UNITS = {"tls": ["--tls"], "acl": ["--tags", "-repl"], "acl-v2": []}
 FOLLOWER = "follower/"
+# "pubsubshard" is missing, because Valkey skips all of it with an external server.
 FOLLOWER_UNITS = tuple(FOLLOWER + unit for unit in (*UNITS, "hashexpire", "commandlog", "info-command", "introspection",
-                                                    "protocol", "pubsubshard"))
-VALKEY_SOURCES = "deb-src [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] http://deb.debian.org/debian sid main\n"
-LEFT_OUT = "-needs:debug -needs:repl"
+                                                    "protocol"))
+VALKEY_SOURCES = ("deb-src [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] "
+                  "http://deb.debian.org/debian sid main\n")
+# Tests with the tag "ipv6" change "bind", which Kvorum sets at the start.
+LEFT_OUT = "-needs:debug -needs:repl -ipv6"
 # Tests with the tag "slow" run only in these units, which have no others.
 SLOW_UNITS = ("type/list-2",)
 # The suite's coordinator listens on one of this many ports below --baseport.
@@ -117,8 +121,11 @@ def run_at_proxy_port(folder, server, unit, left_out, of_leader):
 def run_at_follower(folder, server, unit, left_out):
     unit = unit.removeprefix(FOLLOWER)
     passed, failed, ended = run_at_proxy_port(folder, server, unit, left_out, of_leader=False)
-    failed_at_leader = run_at_proxy_port(folder, server, unit, left_out, of_leader=True)[1] if failed else []
-    return passed, [test for test in failed if test not in failed_at_leader], ended
+    if not failed or not ended:
+        return passed, failed, ended
+    _, failed_at_leader, ended = run_at_proxy_port(folder, server, unit, left_out, of_leader=True)
+    # Counted, because tests in a loop may share a name.
+    return passed, list((Counter(failed) - Counter(failed_at_leader)).elements()), ended
 
 
 @functools.cache
@@ -148,8 +155,10 @@ def run(suite, server, unit, left_out, options, log_name=None):
     with open(os.path.join(suite, "..", log_name), "wb") as log:
         log.write(output)
     text = re.sub(r"\x1b\[[0-9;]*m", "", output.decode(errors="replace"))
-    return (len(re.findall(r"^\[ok\]", text, re.M)), re.findall(r"^\[err\]: (.*?)(?: in tests/.*)?$", text, re.M),
-            "done]" in text)
+    errors = re.findall(r"^\[err\]: (.*?)( in tests/.*)?$", text, re.M)
+    # An error without a test's file is an exception between tests. It skips the rest of its server's tests.
+    ended = "done]" in text and "[exception]" not in text and all(file for _, file in errors)
+    return len(re.findall(r"^\[ok\]", text, re.M)), [test for test, _ in errors], ended
 
 
 def main():
