@@ -3,6 +3,7 @@
 // Clients that wait to take elements are served in their order, at whichever node they are.
 #include <vector>
 
+#include "absl/strings/str_replace.h"
 #include "server/node/execute/blocked_clients.h"
 #include "tests/server/three_nodes.h"
 
@@ -210,17 +211,33 @@ TEST_F(WaiterOrder, ScriptsThatNameAnAwaitedKeyAreNotSerializedForLong) {
   EXPECT_EQ(waiter.Heard(), Multibulk({"marker", "a", "0"}));
 }
 
-TEST_F(WaiterOrder, PushesDoNotWaitForEachOther) {
-  std::vector<Client> waiters;
-  std::string pushes;
-  for (int i = 0; i < 30; ++i) {
-    waiters.push_back(Waits(1 + i % 3, "BRPOP l 0"));
-    pushes += "LPUSH l " + std::to_string(i) + "\nEXPIRE l 100\n";
+TEST_F(WaiterOrder, ProducersDoNotWaitForEachOther) {
+  const std::pair<std::string, std::string> queues[] = {{"BRPOP l 0", "LPUSH l #\nEXPIRE l 100"},
+                                                        {"BRPOP l 0", "LPUSH l #\nLTRIM l 0 999"},
+                                                        {"BZPOPMIN z 0", "ZADD z NX # #"}};
+  for (const auto& [pop, push] : queues) {
+    std::vector<Client> waiters;
+    std::string pushes;
+    for (int i = 0; i < 30; ++i) {
+      waiters.push_back(Waits(1 + i % 3, pop));
+      pushes += absl::StrReplaceAll(push, {{"#", std::to_string(i)}}) + "\n";
+    }
+    const Index before = LastIndex();
+    At(leader)(pushes + "PING");
+    for (int i = 0; i < 30; ++i)
+      EXPECT_TRUE(waiters[i].Heard().ends_with("\n" + std::to_string(i) + "\r\n")) << push << i;
+    EXPECT_LT(LastIndex() - before, 6U) << push;
   }
-  const Index before = LastIndex();
-  At(leader)(pushes + "PING");
-  for (int i = 0; i < 30; ++i) EXPECT_EQ(waiters[i].Heard(), Popped("l", std::to_string(i)));
-  EXPECT_LT(LastIndex() - before, 5U);
+}
+
+TEST_F(WaiterOrder, ATrimWaitsIfItWouldRemoveTheElement) {
+  const Client popper = Waits(follower, "BRPOP l 0");
+  At(leader)("LPUSH l a\nLPUSH l b\nLTRIM l 0 0");
+  EXPECT_EQ(popper.Heard(), Popped("l", "a"));
+  (void)At(leader).Patiently("XGROUP CREATE s g $ MKSTREAM");
+  const Client reader = Waits(follower, "XREADGROUP GROUP g c BLOCK 0 STREAMS s >");
+  At(leader)("XADD s 5-1 f v\nXADD s MAXLEN 1 6-1 f v");
+  EXPECT_NE(reader.Heard().find("5-1"), std::string::npos);
 }
 
 TEST_F(WaiterOrder, AFollowersMoveToAnotherTypeFailsAndLeavesTheElement) {

@@ -39,11 +39,36 @@ bool ReadGroupOptions(store::Argv argv, Demand& demand) {
   return std::ranges::all_of(argv.last(streams), [](std::string_view id) { return id == ">"; });
 }
 
-KeyEffect EffectOfZadd(store::Argv argv) {
-  const char first = argv[2].empty() ? 'x' : argv[2].front();
-  const bool has_options = first > '9';
-  if (has_options) return {};
-  return {EffectKind::kFills, (argv.size() - 2) / 2, store::Type::kZset};
+std::optional<KeyEffect> EffectOfZadd(store::Argv argv) {
+  size_t pairs_at = 2;
+  for (; pairs_at < argv.size(); ++pairs_at) {
+    const auto is = [&](std::string_view word) {
+      return resp::EqualsIgnoreCase(argv[pairs_at], word);
+    };
+    if (is("xx")) return std::nullopt;
+    if (!is("nx") && !is("gt") && !is("lt") && !is("ch") && !is("incr")) break;
+  }
+  return KeyEffect{EffectKind::kFills, (argv.size() - pairs_at) / 2, store::Type::kZset};
+}
+
+// Only a range from one end says how many elements stay.
+KeyEffect EffectOfLtrim(store::Argv argv) {
+  const auto number = [](std::string_view text) {
+    return std::clamp(resp::ParseInteger(text).value_or(1), -kMostDemanded, kMostDemanded);
+  };
+  const int64_t first = number(argv[2]);
+  const int64_t last = number(argv[3]);
+  if (first == 0 && last >= 0) return {EffectKind::kTrims, static_cast<size_t>(last + 1)};
+  if (first < 0 && last == -1) return {EffectKind::kTrims, static_cast<size_t>(-first)};
+  return {EffectKind::kMayTake};
+}
+
+// Of XADD or XTRIM. Nothing: it has no such option.
+std::optional<size_t> MaxlenOf(store::Argv argv) {
+  size_t at = resp::EqualsIgnoreCase(argv[2], "nomkstream") ? 3 : 2;
+  if (!resp::EqualsIgnoreCase(argv[at], "maxlen") || ++at == argv.size()) return std::nullopt;
+  if (argv[at] == "~" || argv[at] == "=") ++at;
+  return at < argv.size() ? resp::ParseUnsigned(argv[at]) : std::nullopt;
 }
 
 KeyEffect EffectOfGroupRead(const store::CommandRow& row, store::Argv argv) {
@@ -66,6 +91,14 @@ std::optional<KeyEffect> EffectOf(const store::CommandRow& row, store::Argv argv
       return EffectOfZadd(argv);
     case Opcode::kZincrby:
       return KeyEffect{EffectKind::kFills, 1, store::Type::kZset};
+    case Opcode::kLpushx:
+    case Opcode::kRpushx:
+    case Opcode::kLinsert:
+      return KeyEffect{EffectKind::kMayAdd, 0, store::Type::kList};
+    case Opcode::kLtrim:
+      return EffectOfLtrim(argv);
+    case Opcode::kXtrim:
+      return KeyEffect{EffectKind::kTrims, MaxlenOf(argv).value_or(0)};
     case Opcode::kXreadgroup:
       return EffectOfGroupRead(row, argv);
     case Opcode::kExpire:
@@ -125,25 +158,26 @@ std::optional<Demand> DemandOf(const store::CommandRow& row, store::Argv argv) {
 void ForEachEffect(
     const store::CommandRow& row, store::Argv argv, uint8_t database,
     absl::FunctionRef<void(uint8_t database, std::string_view key, KeyEffect)> visit) {
-  store::ForEachStep(row, argv, database,
-                     [&](const store::CommandRow& step, store::Argv words, uint8_t number) {
-                       const std::optional<KeyEffect> effect = EffectOf(step, words);
-                       if (!effect) return;
-                       if (IsMove(step)) {
-                         visit(number, words[1], {EffectKind::kMayTake});
-                         return visit(number, words[2], {});
-                       }
-                       store::KeyList keys;
-                       store::KeysOf(step, words, keys);
-                       for (const std::string_view key : keys) {
-                         if (step.reach != store::Reach::kOtherDatabase) {
-                           visit(number, key, *effect);
-                           continue;
-                         }
-                         for (uint8_t any = 0; any < store::kDatabases; ++any)
-                           visit(any, key, *effect);
-                       }
-                     });
+  store::ForEachStep(
+      row, argv, database, [&](const store::CommandRow& step, store::Argv words, uint8_t number) {
+        const std::optional<KeyEffect> effect = EffectOf(step, words);
+        if (!effect) return;
+        if (IsMove(step)) {
+          visit(number, words[1], {EffectKind::kMayTake});
+          return visit(number, words[2], {EffectKind::kMayAdd, 0, store::Type::kList});
+        }
+        if (const auto most = step.opcode == Opcode::kXadd ? MaxlenOf(words) : std::nullopt)
+          visit(number, words[1], {EffectKind::kTrims, std::max<size_t>(*most, 1) - 1});
+        store::KeyList keys;
+        store::KeysOf(step, words, keys);
+        for (const std::string_view key : keys) {
+          if (step.reach != store::Reach::kOtherDatabase) {
+            visit(number, key, *effect);
+            continue;
+          }
+          for (uint8_t any = 0; any < store::kDatabases; ++any) visit(any, key, *effect);
+        }
+      });
 }
 
 bool ChangesAllKeys(const store::CommandRow& row, store::Argv argv) {

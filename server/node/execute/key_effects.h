@@ -35,6 +35,8 @@ struct KeyEffect {
   enum class Kind : uint8_t {
     kAdds,     // `count` elements
     kFills,    // `count` elements, of which some may be equal or there already
+    kMayAdd,   // any number, and it takes none
+    kTrims,    // to at most `count` elements
     kTakes,    // up to `count` elements
     kMayTake,  // any number
     kUnknown,  // it may add and take
@@ -44,7 +46,9 @@ struct KeyEffect {
   store::Type type = store::Type::kString;  // of added elements
   std::optional<std::string_view> group{};  // it takes only from this group of a stream
 
-  [[nodiscard]] bool IsPush() const { return kind == Kind::kAdds || kind == Kind::kFills; }
+  [[nodiscard]] bool IsPush() const {
+    return kind == Kind::kAdds || kind == Kind::kFills || kind == Kind::kMayAdd;
+  }
 };
 
 // Visits each key that the write names, unless its elements stay as they are.

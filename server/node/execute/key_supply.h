@@ -21,6 +21,11 @@ class KeySupply {
   [[nodiscard]] bool is_open() const { return is_open_; }
   [[nodiscard]] bool has_writes() const { return !steps_.empty(); }
 
+  [[nodiscard]] bool MayLoseTo(const KeyEffect& effect) const {
+    if (effect.kind == KeyEffect::Kind::kTrims) return is_open_ || least_ > effect.count;
+    return !effect.IsPush();
+  }
+
   // `write`: its number, as Batches counts them.
   void Add(uint64_t write, const KeyEffect& effect) {
     Follow(steps_.emplace_back(Step{write, {effect.kind, effect.count}}).effect);
@@ -43,7 +48,7 @@ class KeySupply {
 
   void Follow(const KeyEffect& effect) {
     using Kind = KeyEffect::Kind;
-    if (effect.IsPush() && (is_open_ || !takes_pushes_)) {
+    if (effect.IsPush() && (is_open_ || !takes_pushes_ || effect.kind == Kind::kMayAdd)) {
       is_open_ = true;
     } else if (effect.kind == Kind::kAdds) {
       least_ += effect.count;
@@ -52,6 +57,8 @@ class KeySupply {
       least_ = std::max<size_t>(least_, 1);
     } else if (effect.kind == Kind::kTakes) {
       least_ -= std::min(least_, effect.count);
+    } else if (effect.kind == Kind::kTrims) {
+      least_ = std::min(least_, effect.count);
     } else {
       is_open_ |= least_ > 0 || effect.kind == Kind::kUnknown;
       least_ = 0;

@@ -65,9 +65,10 @@ WaiterQueues::Admission WaiterQueues::Decide(Session& session, const Request& re
                   Key* const key = Find(database, name);
                   if (key == nullptr) return;
                   is_behind |= key->holds || holds_all_;
-                  if (effect.IsPush() || (IsProgram(row) && IsCrowded(*key))) return;
+                  if (IsProgram(row) && IsCrowded(*key)) return;
                   for (const auto& [kind, queue] : key->queues) {
-                    if (Concerns(effect, kind) && queue.IsBusy()) busy.push_back(key);
+                    if (Concerns(effect, kind) && queue.IsBusy() && queue.supply.MayLoseTo(effect))
+                      busy.push_back(key);
                   }
                 });
   if (ChangesAllKeys(row, request.argv) && std::ranges::any_of(active_, &Key::IsBusy)) {
