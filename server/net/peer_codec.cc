@@ -360,7 +360,7 @@ void Describe(auto& io, Is<Waiters> auto& m) {
 
 void Describe(auto& io, Is<WaiterCalls> auto& m) {
   io.Kind(41);
-  io.Flag(m.wants_all);
+  io.Enum(m.again, WaiterCalls::Again::kLater);
   io.Counted(m.clients, [&](auto& client) { io.Varint(client); });
 }
 

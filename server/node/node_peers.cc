@@ -33,7 +33,8 @@ struct Node::PeerHandlers {
     if (own_group) parts.waiter_queues.OnWaiters(from, news);
   }
   void operator()(const WaiterCalls& calls) {
-    if (calls.wants_all) parts.waiter_link.Renew(from);
+    if (calls.again != WaiterCalls::Again::kNo) parts.waiter_link.Renew(from);
+    if (calls.again == WaiterCalls::Again::kLater) parts.waiter_link.Rest();
     for (const uint64_t client : calls.clients) parts.blocked.Call(client);
   }
   void operator()(const StateDigest& digest) {

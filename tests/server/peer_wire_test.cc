@@ -124,7 +124,7 @@ TEST(PeerWire, MessagesHaveTheseBytes) {
       {Forward{.start = 7, .commands = {{.argv = {"x"}, .token = Index(9)}}, .has_logins = true},
        "\x16" + eight(0) + "\0"s + eight(7) + "\1\0\0\0\2\0\1\1x\0\x09"s},
       {Waiters{Term(4), Waiters::Step::kBegins, {{7, 2, {"x"}}, {3}}}, "\x28\4\1\7\2\1\1x\3\0\0"s},
-      {WaiterCalls{true, {7, 300}}, "\x29\1\2\7\xac\2"},
+      {WaiterCalls{WaiterCalls::Again::kNow, {7, 300}}, "\x29\1\2\7\xac\2"},
       {ClientQuery{7, {"x", "y"}}, char{42} + eight(7) + "\2\1x\1y"},
       {ClientAnswer{7, "r"}, char{43} + eight(7) + "\1r"},
       {CommitWish{}, std::string(1, char{44})},

@@ -249,6 +249,32 @@ TEST_F(WaiterOrder, AFollowersMoveToAnotherTypeFailsAndLeavesTheElement) {
   EXPECT_EQ(next.Heard(), Popped("l", "a"));
 }
 
+TEST_F(WaiterOrder, AFollowerThatKeepsDelayingWritesIsLeftOutForAWhile) {
+  std::vector<Client> waiters;
+  for (int i = 0; i < 4; ++i) waiters.push_back(Waits(follower, "BLPOP l 0"));
+  const Client producer = At(leader);
+  for (int i = 0; i < 3; ++i) {
+    group.Lose(NodeId(leader), NodeId(follower));
+    EXPECT_EQ(producer("RPUSH l a\nLREM l 0 a"), ":1\r\n");
+    group.Advance(100'000);
+    group.Heal();
+    group.Advance(100'000);
+    EXPECT_EQ(producer.Heard(), ":1\r\n");
+    // Any word of that node lets the leader call it again.
+    EXPECT_EQ(At(follower).Patiently("BLPOP other 0.01"), "*-1\r\n");
+  }
+  const Client later = Waits(leader, "BLPOP l 0");
+  producer("RPUSH l a");
+  EXPECT_EQ(later.Heard(), Popped("l", "a"));
+  (void)producer.Patiently("RPUSH l b");
+  EXPECT_EQ(waiters[0].Heard(), Popped("l", "b"));
+
+  group.Advance(5'000'000);
+  Waits(leader, "BLPOP l 0");
+  producer("RPUSH l c");
+  EXPECT_EQ(waiters[1].Heard(), Popped("l", "c"));
+}
+
 class WaitersOfAnOlderRelease : public ThreeNodes {
  protected:
   WaitersOfAnOlderRelease() : ThreeNodes([](Config& config) { config.feature_level_known = 10; }) {}

@@ -348,9 +348,11 @@ struct Waiters {
   std::vector<Item> items{};
 };
 
-// These waiters are next. `wants_all`: the leader has forgotten the receiver's waiters.
+// These waiters are next.
 struct WaiterCalls {
-  bool wants_all = false;
+  // Whether the leader has forgotten the receiver's waiters, and when it wants them again.
+  enum class Again : uint8_t { kNo, kNow, kLater };
+  Again again = Again::kNo;
   std::vector<uint64_t> clients{};
 };
 

@@ -56,7 +56,11 @@ WaiterQueues::Admission WaiterQueues::Decide(Session& session, const Request& re
   Waiter* const waiter = demand ? WaiterOf(session) : nullptr;
   if (member != nullptr) member->has_missed_call = false;
   if (waiter != nullptr) waiter->stalled = session.id;
-  if (waiter != nullptr && waiter->state == Waiter::State::kCalled) return DecideCalled(*waiter);
+  if (waiter != nullptr && waiter->state == Waiter::State::kCalled) {
+    NoteAnswer(*waiter);
+    waiter->called_at = kAnswered;
+    return DecideCalled(*waiter);
+  }
 
   absl::InlinedVector<Key*, 2> busy;
   bool is_behind = false;  // another write that waits

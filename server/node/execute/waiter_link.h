@@ -28,6 +28,8 @@ class WaiterLink {
   [[nodiscard]] bool Look();
   // That node has forgotten the waiters, or a message to it may be lost.
   void Renew(NodeId peer) { must_renew_ |= peer == leader_; }
+  // This node has held up the leader's writes. The link stays down for some time.
+  void Rest() { rests_until_ = around_.now().boot_us + kRestUs; }
 
   // These do nothing while the link is down.
   void Waits(uint64_t client, const OwnedRequest& request) {
@@ -39,6 +41,8 @@ class WaiterLink {
   [[nodiscard]] bool WantsTurn() const { return !news_.items.empty(); }
 
  private:
+  static constexpr Micros kRestUs = 5'000'000;
+
   [[nodiscard]] NodeId UsableLeader() const;
   void Tell(Waiters::Item item);
   void Deliver();
@@ -48,6 +52,7 @@ class WaiterLink {
   NodeId leader_;  // 0: the link is down
   Waiters news_;   // not sent yet
   size_t bytes_ = 0;
+  Micros rests_until_ = 0;
   bool must_renew_ = false;
 };
 

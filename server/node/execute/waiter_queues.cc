@@ -145,14 +145,37 @@ void WaiterQueues::Rebase(Key& key) const {
   }
 }
 
+// The election timeout alone can be seconds, after large writes.
+Micros WaiterQueues::PatienceWith(NodeId node) const {
+  constexpr Micros kHeartbeats = 4;
+  const raft::Core& core = around_.member().core();
+  const raft::Progress* const peer = core.ProgressOf(node);
+  return std::min(core.election_timeout_us(),
+                  kHeartbeats * around_.config().heartbeat_interval_ms * 1000 +
+                      (peer == nullptr ? 0 : 2 * peer->steady_round_trip()));
+}
+
+// Its pop has come, or its call has lapsed. Calls that were open together count once.
+void WaiterQueues::NoteAnswer(const Waiter& waiter) {
+  constexpr Micros kForgivenAfterUs = 1'000'000;
+  const Micros now = around_.now().boot_us;
+  Member& member = members_.at(waiter.node);
+  const bool is_slow =
+      now - waiter.called_at > Micros{around_.config().heartbeat_interval_ms} * 1000;
+  if (!is_slow || !waiter.called_for->key->holds || waiter.called_at < member.delayed_at) return;
+  if (now - std::exchange(member.delayed_at, now) > kForgivenAfterUs) member.delays = 0;
+  ++member.delays;
+}
+
 void WaiterQueues::SetDeadline(Waiter& waiter) {
-  waiter.deadline = around_.now().boot_us + around_.member().core().election_timeout_us();
+  waiter.deadline = around_.now().boot_us + PatienceWith(waiter.node);
   deadlines_[{waiter.deadline, waiter.number}] = &waiter;
 }
 
 void WaiterQueues::Call(Waiter& waiter, Queue& queue) {
   SetState(waiter, Waiter::State::kCalled);
   waiter.called_for = &queue;
+  waiter.called_at = around_.now().boot_us;
   queue.demanded += waiter.most;
   SetDeadline(waiter);
   if (waiter.node == around_.config().node_id) {
@@ -254,6 +277,7 @@ void WaiterQueues::FollowMembers() {
       SetDeadline(waiter);
       continue;
     }
+    NoteAnswer(waiter);
     members_.at(waiter.node).has_missed_call = true;
     SetState(waiter, Waiter::State::kAway);
   }
@@ -261,12 +285,15 @@ void WaiterQueues::FollowMembers() {
     auto& [node, member] = *next++;
     if (node == around_.config().node_id) continue;
     const raft::Progress* const peer = core.ProgressOf(node);
-    if (peer == nullptr) {
+    constexpr uint32_t kMostDelays = 3;
+    const bool rests = member.delays >= kMostDelays && around_.wire().IsConnected(node);
+    if (rests) around_.wire().SendToPeer(node, WaiterCalls{WaiterCalls::Again::kLater});
+    if (rests || peer == nullptr) {
       Forget(node);
       continue;
     }
     const bool is_callable = !member.has_missed_call && around_.wire().IsConnected(node) &&
-                             now - peer->last_heard() <= core.election_timeout_us();
+                             now - peer->last_heard() <= PatienceWith(node);
     if (std::exchange(member.is_callable, is_callable) == is_callable) continue;
     for (auto& [client, waiter] : member.waiters) {
       if (waiter.state == Waiter::State::kWaiting) SetState(waiter, waiter.state);
@@ -277,7 +304,7 @@ void WaiterQueues::FollowMembers() {
 void WaiterQueues::SendCalls() {
   std::erase_if(to_ask_, [this](NodeId node) {
     const bool is_connected = around_.wire().IsConnected(node);
-    if (is_connected) around_.wire().SendToPeer(node, WaiterCalls{.wants_all = true});
+    if (is_connected) around_.wire().SendToPeer(node, WaiterCalls{WaiterCalls::Again::kNow});
     return is_connected;
   });
   if (keys_.empty()) return;

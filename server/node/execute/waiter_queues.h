@@ -13,6 +13,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <limits>
 #include <map>
 #include <set>
 #include <string>
@@ -121,6 +122,7 @@ class WaiterQueues {
     absl::InlinedVector<Queue*, 2> queues{};  // in the order of its keys
     State state = State::kAway;
     Queue* called_for = nullptr;
+    Micros called_at = 0;
     Micros deadline = 0;   // of the call
     uint64_t stalled = 0;  // the session in which its pop waits here; 0: none
   };
@@ -130,6 +132,8 @@ class WaiterQueues {
     std::vector<uint64_t> calls;         // not sent yet
     bool is_callable = true;
     bool has_missed_call = false;  // and has not spoken since
+    uint32_t delays = 0;           // of writes by its slow answers, each soon after the one before
+    Micros delayed_at = 0;
   };
 
   // ---- waiter_queues.cc
@@ -145,6 +149,8 @@ class WaiterQueues {
   void Rebase(Key& key) const;
   void CallFor(Key& key);
   void Call(Waiter& waiter, Queue& queue);
+  [[nodiscard]] Micros PatienceWith(NodeId node) const;
+  void NoteAnswer(const Waiter& waiter);
   void SetDeadline(Waiter& waiter);
   void WakeCalled(bool runs);
   void FollowMembers();
@@ -162,6 +168,7 @@ class WaiterQueues {
   [[nodiscard]] Member* MemberOf(const Session& session);
   [[nodiscard]] Waiter* WaiterOf(const Session& session);
 
+  static constexpr Micros kAnswered = std::numeric_limits<Micros>::max();  // for Waiter::called_at
   // Scripts and transactions wait for a key so often within this time, and then no more.
   static constexpr uint32_t kMostProgramRounds = 8;
   static constexpr Micros kProgramRoundsUs = 1'000'000;
