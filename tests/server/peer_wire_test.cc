@@ -104,6 +104,24 @@ TEST(PeerWire, WithoutEncryptionALargePayloadIsSentFromWhereItLies) {
   EXPECT_TRUE(queue.Front().empty());
 }
 
+// Without its last byte, the body is no message.
+void ExpectBytes(const PeerMessage& message, const std::string& body) {
+  for (const size_t cut : {0, 1}) {
+    FrameSeal writer(kKey);
+    FrameSeal reader(kKey);
+    const std::string frame = SealedFrame(body.substr(0, body.size() - cut), writer);
+    std::string stream = frame;
+    PeerMessage read;
+    size_t size = 0;
+    std::string why;
+    EXPECT_EQ(DecodeFrame(stream, {}, reader, &read, &size, &why),
+              cut == 0 ? FrameState::kReady : FrameState::kBroken);
+    if (cut > 0) continue;
+    EXPECT_EQ(Frames({message}), frame);
+    EXPECT_EQ(Frames({read}), frame);
+  }
+}
+
 TEST(PeerWire, MessagesHaveTheseBytes) {
   using namespace std::string_literals;
   const auto eight = [](char low) { return low + std::string(7, '\0'); };
@@ -167,22 +185,7 @@ TEST(PeerWire, MessagesHaveTheseBytes) {
       {Published{.channel = "c", .text = "t", .far_event = true}, "\x1b\0\0\1c\1t"s},
       {RelayReplies{{{7, 3, 4, 1, VisitState::kEnded, {Index(5), 6}, "r"}}},
        "\x11" + eight(7) + "\3\4\1\1\5\6\0\0\0\1r"s}};
-  for (const auto& [message, body] : golden) {
-    for (const size_t cut : {0, 1}) {
-      FrameSeal writer(kKey);
-      FrameSeal reader(kKey);
-      const std::string frame = SealedFrame(body.substr(0, body.size() - cut), writer);
-      std::string stream = frame;
-      PeerMessage read;
-      size_t size = 0;
-      std::string why;
-      EXPECT_EQ(DecodeFrame(stream, {}, reader, &read, &size, &why),
-                cut == 0 ? FrameState::kReady : FrameState::kBroken);
-      if (cut > 0) continue;
-      EXPECT_EQ(Frames({message}), frame);
-      EXPECT_EQ(Frames({read}), frame);
-    }
-  }
+  for (const auto& [message, body] : golden) ExpectBytes(message, body);
 }
 
 struct Pipe {
