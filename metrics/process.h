@@ -21,7 +21,7 @@ Process ReadProcess();
 // The resident memory that no file backs. It takes one system call. 0: not known.
 uint64_t AnonymousBytes();
 
-// What the allocator has beyond the blocks in use.
+// The allocator's memory beyond the blocks in use.
 struct AllocatorWaste {
   const char* name = "libc";
   uint64_t in_used_pages = 0;

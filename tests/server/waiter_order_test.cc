@@ -20,7 +20,7 @@ class WaiterOrder : public ThreeNodes {
     group.Advance(10'000);
     return client;
   }
-  // One at each node, and the leader's last.
+  // A waiter at each node, and the leader's last.
   std::vector<Client> ThreeWait(const std::string& line) {
     return {Waits(follower, line), Waits(third, line), Waits(leader, line)};
   }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a write does to keys that clients may wait for, as far as its arguments tell
+// The effects of a write on keys that clients may wait for, as far as its arguments tell
 // (server/node/execute/waiter_queues.h). These are estimates for the leader, and decide no result.
 #pragma once
 
@@ -19,7 +19,7 @@ inline bool IsConsumer(const store::CommandRow& row) {
   return row.timeout != store::Timeout::kNone && row.route == store::Route::kWrite;
 }
 
-// What such a command asks for. The views point into its arguments.
+// The elements that such a command asks for. The views point into its arguments.
 struct Demand {
   store::Type type = store::Type::kList;
   store::KeyList keys{};

@@ -26,7 +26,7 @@ class WaiterLink {
   [[nodiscard]] bool is_up() const { return leader_ != NodeId(); }
   // Call it once a turn. True: it has gone down, or is up anew and knows no waiter.
   [[nodiscard]] bool Look();
-  // That node has forgotten the waiters, or a message to it may be lost.
+  // The peer has forgotten the waiters, or a message to it may be lost.
   void Renew(NodeId peer) { must_renew_ |= peer == leader_; }
   // This node has held up the leader's writes. The link stays down for some time.
   void Rest() { rests_until_ = around_.now().boot_us + kRestUs; }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a session remembers about a request that cannot be answered yet, and will run again.
+// A session's notes on a request that cannot be answered yet, and will run again.
 //
 // Each fact belongs to one request, named by its sequence, and is forgotten when another request
 // sets the same fact. One request may have several facts. And later requests of a pipeline leave

@@ -125,7 +125,7 @@ class Reads;
 class RelayHost;
 class Sessions;
 
-// What the leader has of a client whose commands are forwarded (server/node/forward/carrier.h).
+// The leader's session for a client whose commands are forwarded (server/node/forward/carrier.h).
 class Forwarding {
   friend Carrier;
 
