@@ -17,6 +17,7 @@ import signal
 import statistics
 import sys
 import time
+from collections import Counter
 from collections.abc import Iterator
 from concurrent.futures import ProcessPoolExecutor
 from pathlib import Path
@@ -83,16 +84,18 @@ def follower_stopped(system: Any) -> Iterator[None]:
         follower.send_signal(signal.SIGCONT)
 
 
-def age(ports: list[int], cache: AgeingCache, phase: Phase, seconds: float, rate: float) -> int:
-    """Sends each batch to all servers. Returns the number of errors."""
-    errors = 0
+def age(ports: list[int], cache: AgeingCache, phase: Phase, seconds: float, rate: float) -> Counter[str]:
+    """Sends each batch to Kvorum's port and to Valkey's. Counts the errors by server and code."""
+    errors: Counter[str] = Counter()
     with contextlib.ExitStack() as stack:
         clients = [stack.enter_context(Client(port, timeout=60.0)) for port in ports]
         due = time.monotonic()
         until = due + seconds
         while time.monotonic() < until:
             batch = cache.batch(phase)
-            errors += sum(isinstance(reply, ReplyError) for client in clients for reply in client.pipeline(batch))
+            for name, client in zip(("Kvorum", "Valkey"), clients, strict=False):
+                errors.update(f"{name} {reply.word}" for reply in client.pipeline(batch)
+                              if isinstance(reply, ReplyError))
             due += 1 / rate
             time.sleep(max(0.0, due - time.monotonic()))
     return errors
@@ -123,7 +126,8 @@ def latency_line(phases: list[Latencies]) -> str:
 def soak(arguments: argparse.Namespace, ours: Any, theirs: Any) -> bool:
     """Prints the report. Returns whether Kvorum has kept its guarantees."""
     cache = AgeingCache(arguments.maxmemory * MIB, arguments.seed)
-    peaks, latencies, errors = [], [], 0
+    peaks, latencies = [], []
+    errors: Counter[str] = Counter()
     print("| phase | values, bytes | written, x `maxmemory` | Kvorum: peak, MiB | Valkey: peak, MiB |\n"
           "|---|---|---|---|---|")
     with ProcessPoolExecutor(1, multiprocessing.get_context("spawn")) as prober:
@@ -145,8 +149,9 @@ def soak(arguments: argparse.Namespace, ours: Any, theirs: Any) -> bool:
     our_end, data = max(ours.rss_mib()), used(ours.serving()) / MIB
     print(f"\nPeak: Kvorum {our_peak:.0f} MiB, Valkey {their_peak:.0f} MiB ({our_peak / their_peak:.2f}). "
           f"After the deletes: Kvorum {our_end:.0f} MiB for {data:.0f} MiB of data, "
-          f"Valkey {max(theirs.rss_mib()):.0f} MiB. Failed requests: {errors}.\n{latency_line(latencies)}")
-    return bool(errors == 0 and our_peak <= 1.4 * arguments.maxmemory + CONSTANT_MIB
+          f"Valkey {max(theirs.rss_mib()):.0f} MiB. Failed requests: {dict(errors) or 0}.\n"
+          f"{latency_line(latencies)}")
+    return bool(not errors and our_peak <= 1.4 * arguments.maxmemory + CONSTANT_MIB
                 and our_end <= 1.25 * data + CONSTANT_MIB)
 
 
