@@ -189,6 +189,7 @@ TEST_F(FollowerClients, AWritePauseLetsScriptsWithoutWritesPass) {
   At(follower)("CLIENT PAUSE 100000 WRITE");
   EXPECT_EQ(client.Patiently("EVAL \"#!lua flags=no-writes\\nreturn 1\" 0\nFCALL f 0"),
             ":1\r\n:2\r\n");
+  EXPECT_TRUE(client.Patiently("SCRIPT LOAD \"return 3\"").starts_with("$40"));
   EXPECT_EQ(client.Patiently("EVAL \"return 3\" 0"), "");
 }
 
