@@ -419,9 +419,9 @@ void EncodeMessage(const PeerMessage& message, std::string& out,
 }
 
 bool DecodeMessage(std::string_view body, const raft::Whole& whole, PeerMessage* message) {
-  static const ReadersByKind kReaders =
+  static const ReadersByKind readers =
       FindReaders(std::make_index_sequence<std::variant_size_v<PeerMessage>>());
-  const MessageReader read = body.empty() ? nullptr : kReaders[static_cast<uint8_t>(body.front())];
+  const MessageReader read = body.empty() ? nullptr : readers[static_cast<uint8_t>(body.front())];
   if (read == nullptr) return false;
   FieldReader io(body, whole);
   read(io, *message);

@@ -4,6 +4,7 @@
 // leader.
 #include <algorithm>
 
+#include "absl/strings/str_cat.h"
 #include "tests/server/three_nodes.h"
 
 namespace kvorum::server {
@@ -50,7 +51,7 @@ TEST_F(FollowerClients, ADebuggingSessionRunsNoScript) {
   for (const uint64_t id : {leader, follower}) {
     const Client client = At(id);
     const std::string replies =
-        client.Patiently("DEL n\n" + script + "\nSCRIPT DEBUG YES\n" + script);
+        client.Patiently(absl::StrCat("DEL n\n", script, "\nSCRIPT DEBUG YES\n", script));
     EXPECT_NE(
         replies.find(":1\r\n-ERR SCRIPT DEBUG is not supported\r\n-ERR the script was not run"),
         std::string::npos)

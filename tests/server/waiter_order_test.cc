@@ -250,8 +250,8 @@ TEST_F(WaiterOrder, AFollowersMoveToAnotherTypeFailsAndLeavesTheElement) {
 }
 
 TEST_F(WaiterOrder, AFollowerThatKeepsDelayingWritesIsLeftOutForAWhile) {
-  std::vector<Client> waiters;
-  for (int i = 0; i < 4; ++i) waiters.push_back(Waits(follower, "BLPOP l 0"));
+  const Client waiters[] = {Waits(follower, "BLPOP l 0"), Waits(follower, "BLPOP l 0"),
+                            Waits(follower, "BLPOP l 0"), Waits(follower, "BLPOP l 0")};
   const Client producer = At(leader);
   for (int i = 0; i < 3; ++i) {
     group.Lose(NodeId(leader), NodeId(follower));

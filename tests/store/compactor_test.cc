@@ -364,7 +364,7 @@ TEST_F(SparseHeap, EntriesWaitForASnapshotThatAFullCacheOutruns) {
     store_.Bytes({"DEL", key(replaced)});
     store_.Bytes({"SET", key(1000 + replaced), value});
   }
-  EXPECT_NEAR(replaced, 16 * kOneMegabyte / value.size(), 20);
+  EXPECT_NEAR(replaced, 16.0 * kOneMegabyte / static_cast<double>(value.size()), 20);
   std::string stream;
   machine().SnapshotStep(kOneMegabyte, stream);
   EXPECT_FALSE(machine().ReclaimsFirst());

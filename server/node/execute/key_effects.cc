@@ -66,7 +66,8 @@ KeyEffect EffectOfLtrim(store::Argv argv) {
 // Of XADD or XTRIM. Nothing: it has no such option.
 std::optional<size_t> MaxlenOf(store::Argv argv) {
   size_t at = resp::EqualsIgnoreCase(argv[2], "nomkstream") ? 3 : 2;
-  if (!resp::EqualsIgnoreCase(argv[at], "maxlen") || ++at == argv.size()) return std::nullopt;
+  if (!resp::EqualsIgnoreCase(argv[at], "maxlen") || at + 1 == argv.size()) return std::nullopt;
+  ++at;
   if (argv[at] == "~" || argv[at] == "=") ++at;
   return at < argv.size() ? resp::ParseUnsigned(argv[at]) : std::nullopt;
 }

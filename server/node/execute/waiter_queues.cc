@@ -97,18 +97,17 @@ void WaiterQueues::Forget(NodeId node) {
 
 // Also with the same state, when its node has become callable or has ceased to be.
 void WaiterQueues::SetState(Waiter& waiter, Waiter::State state) {
-  using State = Waiter::State;
-  if (waiter.state == State::kCalled) {
+  if (waiter.state == Waiter::State::kCalled) {
     waiter.called_for->demanded -= waiter.most;
     deadlines_.erase({waiter.deadline, waiter.number});
   }
   waiter.state = state;
-  const bool waits = state == State::kWaiting && members_.at(waiter.node).is_callable;
+  const bool waits = state == Waiter::State::kWaiting && members_.at(waiter.node).is_callable;
   for (Queue* const queue : waiter.queues) {
     queue->waiting.erase(waiter.number);
     queue->called.erase(waiter.number);
     if (waits) queue->waiting.emplace(waiter.number, &waiter);
-    if (state == State::kCalled) queue->called.emplace(waiter.number, &waiter);
+    if (state == Waiter::State::kCalled) queue->called.emplace(waiter.number, &waiter);
     MarkStale(*queue->key);
   }
 }
