@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "resp/format.h"
+#include "store/command/index.h"
 #include "store/command/keys.h"
 #include "store/command/opcode.h"
 #include "store/command/timeout.h"
