@@ -97,7 +97,7 @@ class Carrier::LogWatcher final : public store::ReplySink {
     Profiler& profiler = carrier_.stats_.profiler();
     if (!profiler.Wants(took, std::max(request_bytes, reply_bytes))) return;
     const auto session = carrier_.sessions_.all().find(write.client);
-    if (session != carrier_.sessions_.all().end())
+    if (session != carrier_.sessions_.all().end() && IsOwnClient(session->second->source))
       profiler.NoteLogged(*session->second, *write.row, executed, took, reply_bytes);
   }
 
