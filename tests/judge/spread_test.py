@@ -63,17 +63,21 @@ class OneShard(unittest.TestCase):
                 delivered += self.compare(seed, redis)
         self.assertGreater(delivered, 10 * SEEDS, "too few messages were delivered")
 
-    def test_the_client_id_of_another_node_is_treated_as_unknown(self) -> None:
+    def test_only_client_kill_knows_the_id_of_another_node(self) -> None:
         redis = self.enterContext(Redis())
         clients = [self.enterContext(self.cluster.client(node, proxy=True, timeout=TIMEOUT_S))
                    for node in self.cluster.nodes]
         ids = [client("CLIENT", "ID") for client in clients]
         self.assertEqual(len(set(ids)), len(ids))
-        for words in (("KILL", "ID"), ("UNBLOCK",), ("TRACKING", "ON", "REDIRECT")):
+        for words in (("UNBLOCK",), ("TRACKING", "ON", "REDIRECT")):
             expected = repr(redis.client.pipeline([("CLIENT", *words, redis("CLIENT", "ID") + 1000)]))
             for client, own in zip(clients, ids, strict=True):
                 for other in set(ids) - {own}:
                     self.assertEqual(repr(client.pipeline([("CLIENT", *words, other)])), expected)
+        wait_until(lambda: clients[0]("CLIENT", "LIST", "ID", *ids).count(b"\n") == len(ids), "a list of all nodes")
+        for victim, other in zip(clients[1:], ids[1:], strict=True):
+            self.assertEqual(clients[0]("CLIENT", "KILL", "ID", other), 1)
+            self.assertRaises(OSError, victim, "PING")
 
 
 class TwoShards(OneShard):
