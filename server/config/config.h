@@ -162,6 +162,7 @@ struct Config {
   uint32_t election_timeout_max_ms = 0;  // 0: ten times election_timeout_ms
   uint32_t heartbeat_interval_ms = 50;
   uint32_t long_command_limit_ms = 30'000;  // so long it counts as alive in one long command
+  uint64_t busy_reply_threshold_ms = 0;     // 0: clients wait for a script, and never get BUSY
   uint32_t lease_duration_ms = 10;
   uint32_t lease_most_ms = 200;  // a slow network lengthens the lease up to this; 0: it is fixed
   uint32_t clock_drift_percent = 50;

@@ -425,6 +425,13 @@ constexpr Directive kConnections[] = {
     Number<&C::auth_timeout_s, 0, kMaxSeconds>(
         "auth-timeout",
         "Seconds until a client that has not authenticated is disconnected. 0: never.", kRuntime),
+    {.name = "busy-reply-threshold",
+     .doc = "Milliseconds after which other clients get BUSY while a read-only script blocks this "
+            "node. 0: they wait.",
+     .set = SetNumber<&C::busy_reply_threshold_ms, 0, INT64_MAX>,
+     .get = GetNumber<&C::busy_reply_threshold_ms>,
+     .runtime = kRuntime,
+     .old_name = "lua-time-limit"},
 };
 
 constexpr Directive kAuthentication[] = {

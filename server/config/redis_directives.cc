@@ -31,9 +31,6 @@ constexpr Reason kTables{Fate::kIgnored, "Kvorum's data structures and key expir
 constexpr Reason kNoSamples{
     Fate::kIgnored,
     "Kvorum chooses the keys to evict with its own algorithm, which needs no tuning."};
-constexpr Reason kScripts{
-    Fate::kIgnored,
-    "Scripts are limited by the operations they perform, not by a clock: see script-work-limit."};
 constexpr Reason kLog{Fate::kIgnored,
                       "The Raft log and snapshots replace AOF and RDB: see snapshot-log-size."};
 constexpr Reason kFollowers{
@@ -104,7 +101,6 @@ constexpr Row kRows[] = {
     {"jemalloc-bg-thread", "yes", kYesNo, kAllocator},
     {"disable-thp", "yes", kYesNo, kNothing},
 
-    {"busy-reply-threshold", "5000", kNumber, kScripts, "lua-time-limit"},
     {"lua-replicate-commands", "yes", kYesNo, kNothing},
 
     {"activerehashing", "yes", kYesNo, kTables},

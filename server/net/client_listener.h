@@ -21,6 +21,10 @@ class ClientListener final : private SocketWatcher {
   // False: the kernel has no memory for it.
   [[nodiscard]] bool Start();
   void Close();
+  // Accepts the clients that are waiting, without an event.
+  void AcceptNow() {
+    if (acceptor_.is_open()) OnReady({});
+  }
 
  private:
   void OnReady(Readiness readiness) override;

@@ -7,6 +7,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <poll.h>
 #include <algorithm>
 #include <csignal>
 #include <utility>
@@ -150,6 +151,36 @@ void Reactor::WriteReplies() {
                       [this](size_t item, size_t /*thread*/) { owed_[item]->Transmit(); });
   for (const std::shared_ptr<Connection>& connection : owed_) connection->Transmitted();
   owed_.clear();
+}
+
+// The event loop is not entered, because it would deliver the messages of peers, too.
+void Reactor::ServeMeanwhile(const std::function<bool(const Session&)>& may_serve,
+                             const std::function<void(Session&)>& serve) {
+  for (const std::unique_ptr<ClientListener>& listener : listeners_) listener->AcceptNow();
+  if (desk_) {
+    for (Arrival& arrival : greeter_.TakeGreeted()) Arrived(std::move(arrival));
+  }
+  std::vector<std::shared_ptr<Connection>> clients;
+  std::vector<pollfd> sockets;
+  for (const std::shared_ptr<Connection>& connection : connections_) {
+    const Session& session = *connection->session();
+    if (!may_serve(session)) continue;
+    clients.push_back(connection);
+    sockets.push_back({session.WantsInput(kStalledInputBytes) ? session.socket : -1, POLLIN, 0});
+  }
+  (void)::poll(sockets.data(), sockets.size(), 0);
+  for (size_t i = 0; i < clients.size(); ++i) {
+    Connection& client = *clients[i];
+    if (sockets[i].revents != 0) {
+      client.Receive(read_buffers_.front(), /*ended=*/false, /*urgent=*/false);
+      client.Received();
+    }
+    if (client.closed()) continue;
+    serve(*client.session());
+    if (client.session()->output.empty()) continue;
+    client.Transmit();
+    client.Transmitted();
+  }
 }
 
 int Reactor::Run() {

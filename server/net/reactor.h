@@ -68,6 +68,8 @@ class Reactor final : public Host {
   void Record(std::string_view line) override { record_(line); }
   Status UseTls(const TlsSettings& settings) override;
   [[nodiscard]] TlsFacts TlsInForce() const override;
+  void ServeMeanwhile(const std::function<bool(const Session&)>& may_serve,
+                      const std::function<void(Session&)>& serve) override;
 
   // Called a few times a second, on the reactor's thread.
   void OnCron(std::function<void()> cron) { cron_ = std::move(cron); }

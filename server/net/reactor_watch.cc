@@ -13,7 +13,7 @@
 #include "server/net/log_lines.h"
 #include "server/net/thread_name.h"
 #include "store/command/apply_position.h"
-#include "store/lua/script.h"
+#include "store/lua/script_limits.h"
 
 namespace kvorum::server {
 
@@ -61,9 +61,9 @@ void ReactorWatch::LookOnce() {
   if (busy >= options_.busy_most) ReportLongCommand(turned_at);
 }
 
-// A script in the log ends by its own limits. Another leader, or a restart, would run it too.
+// Such a script ends by its own limits. Another leader, or a restart, would run it too.
 bool ReactorWatch::MayBeBusyFor(Micros busy) const {
-  return busy < options_.busy_most || (options_.busy_most != 0 && store::IsInLoggedScript());
+  return busy < options_.busy_most || (options_.busy_most != 0 && store::IsInUntimedScript());
 }
 
 // The server log belongs to the watched thread, so this goes to standard error.

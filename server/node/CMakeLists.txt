@@ -3,7 +3,8 @@ set(KVORUM_HOT_SOURCES "^(session|dispatch|execute|push)/")
 kvorum_library(node
   SOURCES
     admission.cc node.cc node_peers.cc
-    dispatch/abandoned.cc dispatch/dispatcher.cc dispatch/farewell.cc dispatch/input.cc
+    dispatch/abandoned.cc dispatch/busy_clients.cc dispatch/dispatcher.cc dispatch/farewell.cc
+    dispatch/input.cc
     dispatch/ownership_changes.cc dispatch/route.cc dispatch/router.cc dispatch/slot_gate.cc
     edits/edit_tracker.cc edits/file_edits.cc
     cross_shard/fences.cc cross_shard/lane_plans.cc cross_shard/lanes.cc

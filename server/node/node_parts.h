@@ -31,6 +31,7 @@
 #include "server/node/cross_shard/script_spread.h"
 #include "server/node/cross_shard/shard_broadcast.h"
 #include "server/node/dispatch/abandoned.h"
+#include "server/node/dispatch/busy_clients.h"
 #include "server/node/dispatch/dispatcher.h"
 #include "server/node/dispatch/farewell.h"
 #include "server/node/dispatch/input.h"
@@ -134,11 +135,14 @@ struct Node::Parts {
         waits(node, sessions, replies),
         farewell(node, sessions, neighbours, leader, blocked),
         abandoned(node, sessions),
-        inner(node, index, stats, notifications, access, risks),
+        inner(node, index, stats, notifications, access, risks,
+              [this](const Session& caller, store::Argv argv, bool is_first_call) {
+                return busy.Interrupt(caller, argv, is_first_call);
+              }),
         sink(node, stats, replies, reads, inner),
         pause(node.machine()),
         router(node, node, ownership, stats, sessions, access, neighbours, leader, room, carrier,
-               blocked, replies, reads, batches, farewell, budget, waiter_queues),
+               blocked, replies, reads, batches, farewell, budget, waiter_queues, scripts),
         relay(node, stats, sessions, groups, replies, carrier),
         relay_host(
             node, sessions, access, blocked, gossip,
@@ -154,8 +158,9 @@ struct Node::Parts {
         ownership_changes(node, ownership, sessions, groups, guests, notifications, blocked,
                           replies, reads, carrier),
         dispatcher(node, index, sessions, neighbours, room, notifications, pause, access, reads,
-                   importer, abandoned, feature, file_edits, router, slots, scripts),
-        input(node, stats, sessions, replies, router, dispatcher, budget) {}
+                   importer, abandoned, feature, file_edits, router, slots, scripts, busy),
+        input(node, stats, sessions, replies, router, dispatcher, budget),
+        busy(node, sessions, access, notifications.watchers(), router, input, budget) {}
 
   store::CommandIndex index;
   Statistics stats;
@@ -225,6 +230,7 @@ struct Node::Parts {
   OwnershipChanges ownership_changes;
   Dispatcher dispatcher;
   Input input;
+  BusyClients busy;
 };
 
 }  // namespace kvorum::server

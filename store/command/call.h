@@ -311,6 +311,16 @@ class Call {
     if (context_.needs_log != nullptr) *context_.needs_log = true;
     return context_.needs_log != nullptr;
   }
+  // These three are for scripts that run as reads.
+  [[nodiscard]] bool has_met_overdue() const { return *context_.met_overdue; }
+  [[nodiscard]] bool IsKilled(bool is_first_call) const {
+    return context_.inner != nullptr && context_.inner->KillsScript(argv, is_first_call);
+  }
+  // The reply stands, so the script does not run again.
+  void MakeReplyFinal() const {
+    *context_.met_overdue = false;
+    if (context_.needs_log != nullptr) *context_.needs_log = false;
+  }
   [[nodiscard]] const std::string* FindScript(std::string_view name) const {
     return context_.keyspace.scripts().Find(name);
   }

@@ -153,6 +153,8 @@ enum CommandFlag : uint64_t {
   kFlagAsksForDebugger = uint64_t{1} << 36,
   // A local command that another node may run here (server/node/cluster/client_survey.h).
   kFlagSurveys = uint64_t{1} << 37,
+  // SCRIPT KILL and FUNCTION KILL. They concern one node, so they need no read index.
+  kFlagKillsScript = uint64_t{1} << 38,
 };
 
 // The things that a request touches beside its keys. A user needs the right for them, too.
@@ -281,7 +283,8 @@ constexpr const char* RowFault(const CommandRow& row) {
   if (static_cast<uint16_t>(row.opcode) >= kFirstOpcodeWithLevel && row.level <= kIfeqLevel) {
     return "level: older nodes do not know this opcode";
   }
-  if ((row.route == Route::kWrite) != row.Has(kFlagWrite)) return "write flag";
+  if (row.route != Route::kLocal && (row.route == Route::kWrite) != row.Has(kFlagWrite))
+    return "write flag";
   if ((row.route == Route::kWrite) != (row.effect != Effect::kUnset)) return "effect";
   if (row.keys.first != 0 && row.keys.step == 0) return "key step";
   int open = 0;

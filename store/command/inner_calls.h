@@ -30,6 +30,8 @@ class InnerCalls {
   virtual void InnerDenied(const Denial& /*denial*/, bool /*by_script*/) {}
   // For a script that runs as a read. nullptr: it sees the counts in the state.
   [[nodiscard]] virtual const SubscriberView* LiveSubscribers() const { return nullptr; }
+  // Called every few milliseconds by a script that runs as a read. True: the script must end.
+  virtual bool KillsScript(Argv /*argv*/, bool /*is_first_call*/) { return false; }
 };
 
 }  // namespace kvorum::store

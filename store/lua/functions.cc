@@ -328,22 +328,15 @@ void List(Call& call) {
   for (const FunctionLibrary* library : chosen) ReplyWithLibrary(*library, with_code, call.reply);
 }
 
-// While this command runs, no function does.
+// While a function can be killed, its node answers these two commands itself.
 void Stats(Call& call) {
   call.reply.Map(2);
   call.reply.Bulk("running_script");
   call.reply.Null();
   call.reply.Bulk("engines");
-  call.reply.Map(1);
-  call.reply.Bulk("LUA");
-  call.reply.Map(2);
-  call.reply.Bulk("libraries_count");
-  call.reply.Integer(static_cast<int64_t>(call.functions().all().size()));
-  call.reply.Bulk("functions_count");
-  call.reply.Integer(static_cast<int64_t>(call.functions().function_count()));
+  ReplyWithEngines(call.functions(), call.reply);
 }
 
-// As for SCRIPT KILL: all replicas end a function at the same instruction.
 void Kill(Call& call) { call.reply.Error("NOTBUSY No scripts in execution right now."); }
 
 constexpr uint32_t kFlagsChange = kFlagWrite | kFlagNoScript;
@@ -417,16 +410,15 @@ constexpr CommandRow kSubcommands[] = {
      .arity = 2,
      .route = Route::kRead,
      .flags = kFlagNoScript | kFlagAllowBusy,
-     .docs = {"Counts libraries and functions. It never sees a running function.", "7.0.0",
+     .docs = {"Counts libraries and functions, and shows one that can be killed.", "7.0.0",
               "scripting", "O(1)"},
      .tips = "nondeterministic_output request_policy:all_shards response_policy:special",
      .handler = Stats},
     {.name = "function|kill",
      .arity = 2,
      .route = Route::kRead,
-     .flags = kFlagNoScript | kFlagAllowBusy,
-     .docs = {"Always replies NOTBUSY: only its work limit stops a function.", "7.0.0", "scripting",
-              "O(1)"},
+     .flags = kFlagNoScript | kFlagAllowBusy | kFlagKillsScript,
+     .docs = {"Stops the read-only function that blocks this node.", "7.0.0", "scripting", "O(1)"},
      .tips = "request_policy:all_shards response_policy:one_succeeded",
      .handler = Kill},
     {.name = "function|help",
@@ -492,6 +484,16 @@ constexpr CommandRow kRows[] = {
 static_assert(ValidRows(kRows));
 
 }  // namespace
+
+void ReplyWithEngines(const FunctionLibraries& functions, resp::Reply& reply) {
+  reply.Map(1);
+  reply.Bulk("LUA");
+  reply.Map(2);
+  reply.Bulk("libraries_count");
+  reply.Integer(static_cast<int64_t>(functions.all().size()));
+  reply.Bulk("functions_count");
+  reply.Integer(static_cast<int64_t>(functions.function_count()));
+}
 
 std::span<const CommandRow> FunctionCommands() { return kRows; }
 

@@ -37,6 +37,16 @@ class LuaMeter {
     ceiling = most_effort;
     effort_limit = std::min(ceiling, kEffortWithoutCommand);
   }
+  static void SetCeiling(uint64_t most_effort) {
+    ceiling = most_effort;
+    CommandRan();
+  }
+  // Calls this function every few milliseconds of a script, at a point where it may throw. Null:
+  // none.
+  static void SetCheckpoint(void (*function)()) {
+    checkpoint = function;
+    next_checkpoint = function == nullptr ? kNoLimit : used + work + kCheckpointUnits;
+  }
   static void CommandRan() {
     effort_limit = std::min(ceiling, work + steps + kEffortWithoutCommand);
   }
@@ -50,6 +60,7 @@ class LuaMeter {
   static void ChargeBudget(uint64_t units) {
     used += units;
     if (WouldExhaust(0)) throw ScriptExhausted();
+    RunCheckpointIfDue();
   }
   static void LimitToBudget() { ceiling = effort_limit = 0; }
   static void Stop() {
@@ -83,6 +94,7 @@ class LuaMeter {
   static void ChargeWork(uint64_t ns) {
     work += ns;
     if (WorkExhausted()) throw ScriptExhausted();
+    RunCheckpointIfDue();
   }
   [[nodiscard]] static uint64_t worked() { return work; }
   [[nodiscard]] static bool limits_work() { return work_limit != kNoLimit; }
@@ -91,6 +103,17 @@ class LuaMeter {
   [[nodiscard]] static bool Exhausted() { return WouldExhaust(0) || WorkExhausted(); }
 
  private:
+  static constexpr uint64_t kCheckpointUnits = 2'000'000;
+
+  static void RunCheckpointIfDue() {
+    if (used + work < next_checkpoint) [[likely]]
+      return;
+    SetCheckpoint(checkpoint);
+    checkpoint();
+  }
+
+  static inline void (*checkpoint)() = nullptr;
+  static inline uint64_t next_checkpoint = kNoLimit;
   static inline uint64_t used = 0;
   static inline uint64_t steps = 0;
   static inline uint64_t ceiling = 0;

@@ -252,9 +252,6 @@ void RunCommandOf(const std::vector<std::string_view>& argv, resp::Reply& reply)
 // pcall cannot catch this for long, and no further command runs meanwhile.
 void StopIfOverLimit() {
   if (ScriptRun::current->out_of_memory) LuaMeter::Stop();
-  if (ScriptRun::is_overdue.load(std::memory_order_relaxed) &&
-      !ScriptRun::current->call.is_in_log())
-    LuaMeter::LimitToBudget();
   LuaMeter::ChargeWork(0);
 }
 

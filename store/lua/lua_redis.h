@@ -3,7 +3,6 @@
 // The library `redis` for scripts and functions: redis.call and similar functions.
 #pragma once
 
-#include <atomic>
 #include <cstdint>
 #include <string_view>
 
@@ -24,9 +23,13 @@ struct ScriptRun {
   bool has_written = false;
   bool out_of_memory = false;  // a call has grown the data beyond the hard limit
   bool needs_log = false;      // it was tried as a read, and stopped at its first write
+  // These are for store/lua/script_limits.h.
+  std::string_view code{};  // of the script, or of the function's library
+  uint64_t checkpoints = 0;
+  bool is_long_read = false;  // it is tried as a read, with the limits of a script in the log
+  bool is_killed = false;
 
   static inline ScriptRun* current = nullptr;
-  static inline std::atomic<bool> is_overdue = false;  // see HurryReadScript
 };
 
 void OpenRedis(lua_State* lua);

@@ -2,7 +2,6 @@
 #include "store/lua/script.h"
 
 #include <algorithm>
-#include <atomic>
 
 #include "base/check.h"
 #include "resp/format.h"
@@ -10,13 +9,14 @@
 #include "store/lua/lua_meter.h"
 #include "store/lua/lua_redis.h"
 #include "store/lua/lua_replies.h"
+#include "store/lua/script_limits.h"
 #include "store/lua/shebang.h"
 
 namespace kvorum::store {
 
 namespace {
 
-std::atomic<bool> in_logged_script = false;
+constexpr std::string_view kFunctionChunk = "user_function";
 
 // The light userdata on the stack of a Start function points to this.
 template <class What>
@@ -92,7 +92,10 @@ std::string ErrorOf(lua_State* lua, const ScriptRun& run, std::string_view name,
     });
     if (text.starts_with('-')) text.erase(0, 1);
   }
-  if (run.out_of_memory) {
+  if (run.is_killed) {
+    text = chunk == kFunctionChunk ? "ERR Script killed by user with FUNCTION KILL..."
+                                   : "ERR Script killed by user with SCRIPT KILL...";
+  } else if (run.out_of_memory) {
     text = std::string(kErrMaxmemoryHard) + ". The script was stopped. What it wrote before stays";
   } else if (LuaMeter::Exhausted()) {
     text = "ERR the script took too long and was stopped. What it wrote before stays";
@@ -127,22 +130,14 @@ bool MayStart(Call& call, std::string_view name) {
   return false;
 }
 
-// A script that is tried as a read leaves a long run to the log.
-uint64_t MostEffort(const Call& call) {
-  const EntryLimits& limits = call.bounds().limits;
-  if (limits.lua_bytes == 0 || call.is_tried_as_read()) return 0;
-  return limits.work == kNoLimit ? LuaMeter::kEffortWithoutLimit : limits.work;
-}
-
 void NoteWork(const ScriptRun& run, std::string_view name) {
   MachineStats& stats = run.call.stats();
   const auto worked = static_cast<int64_t>(LuaMeter::worked());
   if (worked > stats.script_work_peak_ns.Get()) stats.script_work_peak_ns.Set(worked);
   if (run.out_of_memory) stats.refused_for_memory.Add();
-  if (!LuaMeter::Exhausted() || run.out_of_memory || run.needs_log) return;
+  if (!LuaMeter::Exhausted() || run.out_of_memory || run.needs_log || run.is_killed) return;
   stats.scripts_stopped.Add();
-  if (LuaMeter::limits_work() || MostEffort(run.call) != 0)
-    run.call.bounds().stopped_scripts.emplace_back(name);
+  if (HasEffortLimit(run)) run.call.bounds().stopped_scripts.emplace_back(name);
 }
 
 // The stack has the error handler, and what `start` needs.
@@ -154,11 +149,9 @@ void Run(ScriptRun& run, const What& what, lua_CFunction start, std::string_view
   if (!MayStart(call, name)) return;
   const uint64_t lua_bytes = call.bounds().limits.lua_bytes;
   LuaRegion::Extend(lua_bytes);
-  LuaMeter::Begin(MostEffort(call));
-  in_logged_script.store(call.is_in_log(), std::memory_order_relaxed);
   const LuaMeter::WorkLimit work(call.bounds().limits.work);
-  ScriptRun::is_overdue.store(false, std::memory_order_relaxed);
   ScriptRun::current = &run;
+  BeginLimits(run);
   Starting<What> starting{what, call};
   lua_State* const lua = LuaInterpreter::Get().lua();
   int status = LUA_ERRMEM;
@@ -169,11 +162,16 @@ void Run(ScriptRun& run, const What& what, lua_CFunction start, std::string_view
     status = lua_pcall(lua, 2, 0, 1);
   });
   ScriptRun::current = nullptr;
+  LuaMeter::SetCheckpoint(nullptr);
   if (status != 0 || LuaMeter::Exhausted()) {
     if (starting.result_at) call.reply.Truncate(*starting.result_at);
     const std::string error = ErrorOf(lua, run, name, chunk);
     call.reply.Error(error);
-    if (lua_bytes != 0 && LuaMeter::WouldExhaust(0)) run.needs_log = call.GivesUpAsRead();
+    if (run.is_killed) {
+      call.MakeReplyFinal();
+    } else if (lua_bytes != 0 && LuaMeter::WouldExhaust(0) && !run.is_long_read) {
+      run.needs_log = call.GivesUpAsRead();
+    }
     const bool at_limit = LuaMeter::Exhausted() ||
                           error.starts_with("ERR not enough memory script") ||
                           error.find(": not enough memory script") != error.npos ||
@@ -183,20 +181,16 @@ void Run(ScriptRun& run, const What& what, lua_CFunction start, std::string_view
       call.stats().last_half_done = name;
     }
   }
-  in_logged_script.store(false, std::memory_order_relaxed);
+  EndLimits();
   LuaRegion::Get().Release();
   NoteWork(run, name);
 }
 
 }  // namespace
 
-bool IsInLoggedScript() { return in_logged_script.load(std::memory_order_relaxed); }
-
-void HurryReadScript() { ScriptRun::is_overdue.store(true, std::memory_order_relaxed); }
-
 void RunScript(Call& call, const Script& script) {
   SetLuaLevel(call.feature_level());
-  ScriptRun run{.call = call, .database = call.database()};
+  ScriptRun run{.call = call, .database = call.database(), .code = script.code};
   if (!Permit(call, script.flags, script.read_only, run)) return;
   if (!LuaInterpreter::Get().LoadScript(script.name, script.code, call.reply)) return;
   Run(run, script, StartScript, script.name, "user_script");
@@ -208,10 +202,10 @@ bool CompileScript(std::string_view code, const std::string& name, resp::Reply& 
 
 void RunFunction(Call& call, const FunctionCall& function) {
   SetLuaLevel(call.feature_level());
-  ScriptRun run{.call = call, .database = call.database()};
+  ScriptRun run{.call = call, .database = call.database(), .code = function.library.text};
   if (!Permit(call, function.function.flags, function.read_only, run)) return;
   if (!LuaInterpreter::Get().LoadLibrary(function.library, call.reply)) return;
-  Run(run, function, StartFunction, function.function.name, "user_function");
+  Run(run, function, StartFunction, function.function.name, kFunctionChunk);
 }
 
 }  // namespace kvorum::store

@@ -23,11 +23,8 @@ struct Script {
   bool read_only = false;  // a command that reads runs it
 };
 
-// Whether a script or function of a log entry is running. Any thread.
-[[nodiscard]] bool IsInLoggedScript();
-// A script that runs as a read stops at its next command, if it has used the fixed budget. It runs
-// on one node, so a clock may decide that. Any thread.
-void HurryReadScript();
+// For FUNCTION STATS. Writes the value of its field "engines".
+void ReplyWithEngines(const FunctionLibraries& functions, resp::Reply& reply);
 
 // Writes the script's reply or its error. As in Redis, the writes of a script that fails stay.
 void RunScript(Call& call, const Script& script);

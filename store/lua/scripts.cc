@@ -116,7 +116,9 @@ void Eval(Call& call) {
   // A script is remembered even when it fails, but not when it does not compile.
   if (kMayWrite) {
     if (!Compiles(call.Arg(1), name, call.reply)) return;
-    if (call.FindScript(name) == nullptr) {
+    if (ScriptProbe* const probe = call.bounds().probe) {
+      probe->is_uncached = call.FindScript(name) == nullptr;
+    } else if (call.FindScript(name) == nullptr) {
       if (call.GivesUpAsRead()) return;
       call.WritableKeyspace().scripts().Add(name, call.Arg(1));
     }
@@ -178,8 +180,7 @@ void Flush(Call& call) {
   call.reply.Ok();
 }
 
-// All replicas run a script and stop it at the same instruction, so a client cannot stop it
-// earlier.
+// While a script can be killed, its node answers this command itself.
 void Kill(Call& call) { call.reply.Error("NOTBUSY No scripts in execution right now."); }
 void Debug(Call& call) { call.reply.Error("ERR SCRIPT DEBUG is not supported"); }
 
@@ -233,9 +234,8 @@ constexpr CommandRow kSubcommands[] = {
     {.name = "script|kill",
      .arity = 2,
      .route = Route::kRead,
-     .flags = kFlagReadonly | kFlagNoScript | kAclNoData,
-     .docs = {"Always replies NOTBUSY: only its work limit stops a script.", "2.6.0", "scripting",
-              "O(1)"},
+     .flags = kFlagReadonly | kFlagNoScript | kFlagAllowBusy | kFlagKillsScript | kAclNoData,
+     .docs = {"Stops the read-only script that blocks this node.", "2.6.0", "scripting", "O(1)"},
      .tips = "request_policy:all_shards response_policy:one_succeeded",
      .handler = Kill},
     {.name = "script|debug",

@@ -24,6 +24,8 @@
 
 namespace kvorum::server {
 
+struct Session;
+
 // The way to other nodes. It may lose Raft messages. All others arrive in order: if a link loses
 // one, it is reset, and both ends are told (Node::OnLinkReset).
 class PeerWire {
@@ -69,6 +71,7 @@ class Host {
     kClientMemory,
     kDroppedMessages,
     kHalfDoneScript,
+    kLongScript,
     kPartialResult
   };
   virtual void LogRarely(Nuisance /*kind*/, std::string_view line) { Log(Level::kWarning, line); }
@@ -80,6 +83,10 @@ class Host {
   // stay. A host without ports for TLS has nothing to do.
   virtual Status UseTls(const TlsSettings& /*settings*/) { return Status::Ok(); }
   [[nodiscard]] virtual TlsFacts TlsInForce() const { return {}; }
+  // For the middle of a long script (server/node/dispatch/busy_clients.h). Accepts new clients. For
+  // each session that `may_serve` admits, it reads the socket, calls `serve`, and sends the output.
+  virtual void ServeMeanwhile(const std::function<bool(const Session&)>& /*may_serve*/,
+                              const std::function<void(Session&)>& /*serve*/) {}
 };
 
 // Reads files or a server for the importer. No call waits.

@@ -86,6 +86,14 @@ void ScriptSpread::Begin(const std::string& name) {
   }
 }
 
+void ScriptSpread::Load(Session& session, const Request& eval) {
+  Copy& copy = copies_[store::ScriptName(eval.argv[1])];
+  copy = {.ends_at = around_.now().boot_us + kCopyTimeoutUs, .loads = true};
+  copy.requests[groups_.branch()] =
+      inner_.Ask({}, groups_.branch(), {.argv = {"script", "load", std::string(eval.argv[1])}});
+  session.retries.AwaitScript(eval.sequence);
+}
+
 bool ScriptSpread::Advance(Copy& copy) {
   const Micros now = around_.now().boot_us;
   const auto is_open = [](const auto& one) { return one.second->output.empty(); };

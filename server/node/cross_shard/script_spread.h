@@ -17,6 +17,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "server/node/session/inner_clients.h"
 #include "server/node/topology/slot_ownership.h"
+#include "store/keyspace/script_cache.h"
 
 namespace kvorum::server {
 
@@ -34,13 +35,19 @@ class ScriptSpread {
       return std::nullopt;
     return PrepareScript(session, request, *row);
   }
+  // Adds the script of this EVAL to the cache of this node's shard.
+  void Load(Session& session, const Request& eval);
+  [[nodiscard]] bool IsLoading(const Session& session, const Request& eval) const {
+    return session.retries.AwaitsScript(eval.sequence) &&
+           copies_.contains(store::ScriptName(eval.argv[1]));
+  }
   // Call it once a turn. True: waiting requests may go on.
   bool Tend();
 
  private:
   // First SCRIPT SHOW to all shards, and then SCRIPT LOAD to those that lack the script.
   struct Copy {
-    std::map<Branch, InnerClients::Handle> requests;
+    std::map<Branch, InnerClients::Handle> requests{};
     Micros ends_at = 0;
     bool loads = false;
     bool is_complete = true;

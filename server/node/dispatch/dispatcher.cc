@@ -12,6 +12,7 @@
 #include "server/node/cluster/neighbours.h"
 #include "server/node/cross_shard/script_spread.h"
 #include "server/node/dispatch/abandoned.h"
+#include "server/node/dispatch/busy_clients.h"
 #include "server/node/dispatch/router.h"
 #include "server/node/dispatch/slot_gate.h"
 #include "server/node/edits/file_edits.h"
@@ -119,6 +120,9 @@ Verdict Dispatcher::Dispatch(Session& session, const Request& request) {
   if (row != nullptr && session.protocol == resp::Protocol::kResp2 &&
       session.SubscriptionCount() > 0 && !row->Has(store::kFlagWhileSubscribed))
     return router_.Refuse(session, request, ErrorWhileSubscribed(*row));
+  if (row != nullptr && busy_.is_serving()) {
+    if (const std::optional<Verdict> taken = busy_.Pass(session, request, *row)) return *taken;
+  }
   NoteDebugMode(session, request, row);
   if (const std::optional<Stall> why = scripts_.Prepare(session, request, row))
     return sessions_.Stalled(session, *why);
@@ -127,52 +131,59 @@ Verdict Dispatcher::Dispatch(Session& session, const Request& request) {
     NoteRefused(session, request);
     return router_.Deliver(session, request, error);
   }
+  return DispatchKnown(session, request, *row);
+}
+
+Verdict Dispatcher::DispatchKnown(Session& session, const Request& request,
+                                  const store::CommandRow& row) {
   // A command keeps its name when the node rewrites it.
   OpenCall& call = session.calls[request.sequence];
-  if (call.row == nullptr) call.row = row;
-  if (row->route == store::Route::kLocal && row->Has(store::kFlagBlocking))
+  if (call.row == nullptr) call.row = &row;
+  if (row.route == store::Route::kLocal && row.Has(store::kFlagBlocking))
     call.since = OpenCall::kUntimed;
-  session.last_command = row;
-  if (abandoned_.Includes(session, *row)) {
+  session.last_command = &row;
+  if (abandoned_.Includes(session, row)) {
     call.fate = OpenCall::Fate::kAbandoned;
     return router_.Refuse(session, request, kAbandoned);
   }
   if (session.blocked != nullptr && session.blocked->given_up) {
     return router_.RefuseWithoutLeader(session, request);
   }
-  if (const std::optional<Verdict> refused = CheckUser(session, request, *row)) return *refused;
-  if (ExpectsDebugger(session, request, *row))
+  if (const std::optional<Verdict> refused = CheckUser(session, request, row)) return *refused;
+  if (ExpectsDebugger(session, request, row))
     return router_.Refuse(session, request, kErrNoDebugger);
-  if (IsPaused(session, request, *row)) return router_.Delay(session);
-  if (IsTooLarge(request.bytes())) return Reject(session, request, *row, store::kErrMaxmemoryHard);
-  if (const std::optional<Verdict> taken = slots_.Pass(session, request, *row)) {
-    if (taken == Verdict::kDone) ShowToMonitors(session, request, *row);
+  if (IsPaused(session, request, row)) return router_.Delay(session);
+  if (IsTooLarge(request.bytes())) return Reject(session, request, row, store::kErrMaxmemoryHard);
+  if (const std::optional<Verdict> taken = slots_.Pass(session, request, row)) {
+    if (taken == Verdict::kDone) ShowToMonitors(session, request, row);
     return *taken;
   }
-  if (importer_.AwaitsLog() && row->route != store::Route::kLocal && !row->Has(store::kFlagAdmin))
+  if (importer_.AwaitsLog() && row.route != store::Route::kLocal && !row.Has(store::kFlagAdmin))
     return router_.AwaitEntry(session, request);
-  if (const char* refusal = Gate(session, *row, request.argv)) {
+  if (const char* refusal = Gate(session, row, request.argv)) {
     // Behind a load balancer, the client's next connection leads to a node that serves.
     if ((refusal == Access::kErrLoadingUsers && SetsUpConnection(request.argv)) ||
         (refusal == neighbours_.Outcast() && IsOwnClient(session.source))) {
       sessions_.Close(session, Closing::kWhenIdle);
     }
-    return Reject(session, request, *row, refusal);
+    return Reject(session, request, row, refusal);
   }
+  std::string error;
+  resp::Reply reply(&error, request.protocol);
   // The leader decides by the level in force. So check with the highest level that this release
   // knows.
-  if (row->check != nullptr &&
-      !row->check(request.argv, around_.machine().options().level_known, reply)) {
+  if (row.check != nullptr &&
+      !row.check(request.argv, around_.machine().options().level_known, reply)) {
     return router_.Deliver(session, request, error);
   }
-  const bool may_guess = !session.authenticated || row->Has(store::kFlagNoAuth);
+  const bool may_guess = !session.authenticated || row.Has(store::kFlagNoAuth);
   if (may_guess && DelayGuesser(session)) return sessions_.Stalled(session, Stall::kHeld);
   // Commands from other nodes wait at the client's own node.
   const bool waits = session.blocked != nullptr ||
-                     (row->timeout != store::Timeout::kNone && WaitsHere(session.source));
+                     (row.timeout != store::Timeout::kNone && WaitsHere(session.source));
   const Verdict verdict =
-      waits ? router_.RunWaiting(session, request, *row) : router_.Run(session, request, *row);
-  if (verdict == Verdict::kDone) ShowToMonitors(session, request, *row);
+      waits ? router_.RunWaiting(session, request, row) : router_.Run(session, request, row);
+  if (verdict == Verdict::kDone) ShowToMonitors(session, request, row);
   return verdict;
 }
 

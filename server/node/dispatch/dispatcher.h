@@ -14,6 +14,7 @@ namespace kvorum::server {
 
 class AbandonedRequests;
 class Access;
+class BusyClients;
 class FileEdits;
 class FeatureTeller;
 class Importer;
@@ -33,7 +34,8 @@ class Dispatcher {
              const Neighbours& neighbours, Room& room, Notifications& notifications,
              const Pause& pause, Access& access, Reads& reads, const Importer& importer,
              const AbandonedRequests& abandoned, const FeatureTeller& feature,
-             const FileEdits& file_edits, Router& router, SlotGate& slots, ScriptSpread& scripts)
+             const FileEdits& file_edits, Router& router, SlotGate& slots, ScriptSpread& scripts,
+             BusyClients& busy)
       : around_(around),
         index_(index),
         sessions_(sessions),
@@ -49,7 +51,8 @@ class Dispatcher {
         file_edits_(file_edits),
         router_(router),
         slots_(slots),
-        scripts_(scripts) {}
+        scripts_(scripts),
+        busy_(busy) {}
 
   Verdict Dispatch(Session& session, const Request& request);
   void WrongPassword(const Session& session) {
@@ -61,6 +64,7 @@ class Dispatcher {
   bool AskForNewestUsers(Session& session, uint64_t sequence);
 
  private:
+  Verdict DispatchKnown(Session& session, const Request& request, const store::CommandRow& row);
   const store::CommandRow* RowOf(const Session& session, const Request& request,
                                  resp::Reply& error) const;
   [[nodiscard]] bool AwaitsStart(const Session& session, const Request& request,
@@ -98,6 +102,7 @@ class Dispatcher {
   Router& router_;
   SlotGate& slots_;
   ScriptSpread& scripts_;
+  BusyClients& busy_;
   GuessGuard guesses_;
 };
 

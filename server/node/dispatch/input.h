@@ -26,12 +26,12 @@ class Input {
   // Once a turn.
   void ProcessSessions();
   bool ProcessBacklog(Session& session);
+  bool ProcessInput(Session& session);
 
  private:
   void Process(Session& session);
   void WaitForLink(Session& session);
   bool MayDispatch(const Session& session);
-  bool ProcessInput(Session& session);
   void FetchAhead(std::span<Session* const> sessions) const;
   void FetchAhead(const Session& session) const;
   void ProtocolError(Session& session, const resp::ParseResult& result);

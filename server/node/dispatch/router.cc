@@ -23,22 +23,28 @@ Verdict Router::Run(Session& session, const Request& request, const store::Comma
       break;
   }
   const bool may_only_read = row.changes_nothing != nullptr || store::IsScript(row);
-  if (may_only_read && RanAsRead(session, request, row)) return Verdict::kDone;
-  return RunWrite(session, request, row);
+  if (!may_only_read || !MayTryAsRead(session, request)) return RunWrite(session, request, row);
+  if (store::IsScript(row) && reads_.ProbeIfNew(session, request, row))
+    scripts_.Load(session, request);
+  if (row.opcode == store::Opcode::kEval && scripts_.IsLoading(session, request))
+    return sessions_.Stalled(session, Stall::kSoon);
+  return RanAsRead(session, request, row) ? Verdict::kDone : RunWrite(session, request, row);
 }
 
 // A write is tried as a read only at its client's node: a reply of the leader could not be found in
 // the log after a failover. And only if the queue has no write: behind one it costs no commit.
-bool Router::RanAsRead(Session& session, const Request& request, const store::CommandRow& row) {
+bool Router::MayTryAsRead(const Session& session, const Request& request) const {
   const bool here = session.kind == PortKind::kProxy ||
                     (session.kind == PortKind::kCluster && around_.member().core().IsLeader());
   // Later tries of a blocking command follow a push, which may not be applied yet.
   const BlockedCommand* const blocked = session.blocked.get();
   const bool follows_push = blocked != nullptr && (blocked->exec || blocked->waited);
-  if (request.tried || session.queue.had_write() || !here || !WaitsHere(session.source) ||
-      session.readonly || follows_push || !reads_.IsWorthTrying(request, row)) {
-    return false;
-  }
+  return !request.tried && !session.queue.had_write() && here && WaitsHere(session.source) &&
+         !session.readonly && !follows_push;
+}
+
+bool Router::RanAsRead(Session& session, const Request& request, const store::CommandRow& row) {
+  if (!reads_.IsWorthTrying(request, row)) return false;
   if (!neighbours_.Retired().empty() || around_.member().lag().delays_reads() ||
       (store::IsScript(row) && room_.MustWait(row, request.argv)) ||
       !replies_.Admits(session, replies_.To(Destination::Kind::kThisShard))) {
@@ -211,6 +217,10 @@ bool Router::AcceptsStale(const Session& session, const store::CommandRow& row) 
 }
 
 Verdict Router::RunRead(Session& session, const Request& request, const store::CommandRow& row) {
+  if (row.Has(store::kFlagKillsScript) && WaitsHere(session.source)) {
+    return session.Owed() ? sessions_.Stalled(session, Stall::kOrder)
+                          : reads_.RunHere(session, request, row);
+  }
   if (!around_.member().core().IsLeader()) {
     if (AcceptsStale(session, row)) {
       if (around_.member().restoring() || around_.member().replays())

@@ -16,6 +16,7 @@
 #include <utility>
 
 #include "server/node/capacity/room.h"
+#include "server/node/cross_shard/script_spread.h"
 #include "server/node/dispatch/farewell.h"
 #include "server/node/execute/batches.h"
 #include "server/node/execute/reads.h"
@@ -39,7 +40,7 @@ class Router {
          Sessions& sessions, Access& access, const Neighbours& neighbours,
          const LeaderWatch& leader, Room& room, Carrier& carrier, BlockedClients& blocked,
          Replies& replies, Reads& reads, Batches& batches, Farewell& farewell, TurnBudget& budget,
-         WaiterQueues& waiters)
+         WaiterQueues& waiters, ScriptSpread& scripts)
       : node_(node),
         around_(around),
         ownership_(ownership),
@@ -56,7 +57,8 @@ class Router {
         batches_(batches),
         farewell_(farewell),
         budget_(budget),
-        waiters_(waiters) {}
+        waiters_(waiters),
+        scripts_(scripts) {}
 
   // The session's queue must admit a request (Admits).
   Verdict Run(Session& session, const Request& request, const store::CommandRow& row);
@@ -90,6 +92,7 @@ class Router {
   Verdict RunAtLeader(Session& session, const Request& request, const store::CommandRow& row,
                       const next::AtLeader& instead);
   Verdict RunRead(Session& session, const Request& request, const store::CommandRow& row);
+  [[nodiscard]] bool MayTryAsRead(const Session& session, const Request& request) const;
   bool RanAsRead(Session& session, const Request& request, const store::CommandRow& row);
   Verdict RunAtReadPoint(Session& session, const Request& request, const store::CommandRow& row,
                          const replica::ReadStart& start);
@@ -118,6 +121,7 @@ class Router {
   Farewell& farewell_;
   TurnBudget& budget_;
   WaiterQueues& waiters_;
+  ScriptSpread& scripts_;
   bool entry_awaited_ = false;
 };
 

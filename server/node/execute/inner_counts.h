@@ -5,6 +5,8 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <utility>
 #include <vector>
 
 #include "server/node/acl/access.h"
@@ -20,14 +22,18 @@ namespace kvorum::server {
 // The node's thread.
 class InnerCounts final : public store::InnerCalls {
  public:
+  // See BusyClients::Interrupt.
+  using Interrupt = std::function<bool(const Session&, store::Argv, bool is_first_call)>;
+
   InnerCounts(Surroundings& around, const store::CommandIndex& index, Statistics& stats,
-              Notifications& notifications, Access& access, SplitRisks& risks)
+              Notifications& notifications, Access& access, SplitRisks& risks, Interrupt interrupt)
       : around_(around),
         index_(index),
         stats_(stats),
         notifications_(notifications),
         access_(access),
-        risks_(risks) {}
+        risks_(risks),
+        interrupt_(std::move(interrupt)) {}
 
   int64_t BeforeInner(const Inner& inner) override;
   void AfterInner(const Inner& inner, int64_t before, bool failed) override;
@@ -36,6 +42,9 @@ class InnerCounts final : public store::InnerCalls {
   }
   [[nodiscard]] const store::SubscriberView* LiveSubscribers() const override {
     return &notifications_.subscribers();
+  }
+  bool KillsScript(store::Argv argv, bool is_first_call) override {
+    return session_ != nullptr && interrupt_(*session_, argv, is_first_call);
   }
 
   // A command runs next for this client. nullptr: for one that this node has forwarded, and that
@@ -86,6 +95,7 @@ class InnerCounts final : public store::InnerCalls {
   Notifications& notifications_;
   Access& access_;
   SplitRisks& risks_;
+  Interrupt interrupt_;
   const Session* session_ = nullptr;
   std::vector<Calls> calls_;                  // one for each command name
   const store::CommandRow* whole_ = nullptr;  // a script has called it for a whole database

@@ -21,6 +21,16 @@ bool Reads::IsWorthTrying(const Request& request, const store::CommandRow& row) 
          machine.feature_level() >= row.level;
 }
 
+bool Reads::ProbeIfNew(const Session& session, const Request& request,
+                       const store::CommandRow& row) {
+  if (!notifications_.monitors().empty() || !scripts_.IsNew(request.argv[1])) return false;
+  const store::ScriptProbe probe = around_.machine().ProbeScript(
+      row, request.argv, request.database, around_.member().log_time(), session.login.limits.get());
+  budget_.Worked(around_.stopwatch().Read());
+  if (probe.reads_long) scripts_.ReadsLong(request.argv[1]);
+  return probe.reads_long && probe.is_uncached;
+}
+
 void Reads::RunLater(Session& session, const Request& request, const store::CommandRow& row,
                      replica::ReadTicket ticket) {
   const auto kind =
@@ -93,7 +103,7 @@ bool Reads::Execute(const Moment& moment, Session& session, const Request& reque
   inner_.Count();
   stats_.Of(row).run_us = took;
   timer.Report(session, took, replies_.written().size());
-  if (!session.readonly) session.Confirm();
+  if (!session.readonly && !row.Has(store::kFlagKillsScript)) session.Confirm();
   // WAIT then covers the writes that made this one a no-op.
   if (row.route == store::Route::kWrite) {
     session.last_write = std::max(session.last_write, moment.position.index);

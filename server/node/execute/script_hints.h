@@ -29,6 +29,11 @@ class ScriptHints {
     hint.pause /= 2;
     return true;
   }
+  [[nodiscard]] bool IsNew(std::string_view script) const {
+    return !hints_.contains(KeyOf(script));
+  }
+  // Its first call is tried as a read, too, because only a read can be killed.
+  void ReadsLong(std::string_view script) { hints_[KeyOf(script)].logged_calls = 0; }
   void NeededLog(std::string_view script) {
     Hint& hint = hints_[KeyOf(script)];
     hint.pause = std::clamp<uint32_t>(4 * hint.pause, kLeastPause, kMostPause);

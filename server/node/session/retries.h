@@ -37,7 +37,7 @@ class Retries {
     read_point_.value = true;
   }
 
-  // ---- EVALSHA waits for a copy of its script from another shard --------------------------------
+  // ---- a request waits until its script is in the cache -----------------------------------------
   void AwaitScript(uint64_t sequence) { script_awaited_ = sequence; }
   [[nodiscard]] bool AwaitsScript(uint64_t sequence) const { return script_awaited_ == sequence; }
 
@@ -62,15 +62,14 @@ class Retries {
   void SetPoll(uint64_t sequence, Poll poll) { poll_.Set(sequence, poll); }
   [[nodiscard]] std::optional<Poll> PollOf(uint64_t sequence) const { return poll_.Of(sequence); }
 
-  // ---- monitors see only its first run
-  // ----------------------------------------------------------- False: they have seen this request
-  // or a later one.
+  // ---- monitors see only its first run ----------------------------------------------------------
+  // False: they have seen this request or a later one.
   bool Show(uint64_t sequence) {
     return std::exchange(shown_, std::max(shown_, sequence)) < sequence;
   }
 
-  // ---- a login waits after wrong passwords (Stall::kHeld). 0: it does not
-  // -------------------------
+  // ---- a login waits after wrong passwords (Stall::kHeld) ---------------------------------------
+  // 0: it does not.
   void HoldUntil(Micros time) { held_until_ = time; }
   [[nodiscard]] Micros held_until() const { return held_until_; }
 

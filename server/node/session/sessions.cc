@@ -226,7 +226,7 @@ void Sessions::Evict() {
 // A push can come in the middle of a command, whose reply must stay where it is.
 void Sessions::KillAndFree(Session& session) {
   Close(session, Closing::kNow);
-  if (session.id != replying_) std::string().swap(session.output);
+  if (session.id != replying_ && session.id != interrupted_) std::string().swap(session.output);
   session.queue.TruncateAnswers();
   for (auto& [sequence, epilogue] : session.epilogues) epilogue.withheld.clear();
 }

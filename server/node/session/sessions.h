@@ -92,6 +92,8 @@ class Sessions {
   // Logs and counts a client that is being disconnected because it does not read its output.
   void NoteUnread(const Session& session);
   // Enforces maxmemory-clients.
+  // Other sessions get replies in the middle of this one's command.
+  void NoteInterrupted(const Session& session) { interrupted_ = session.id; }
   void EvictIfOverLimit() {
     if (memory_.MayBeOverLimit()) Evict();
   }
@@ -126,6 +128,7 @@ class Sessions {
   uint64_t evicted_bytes_ = 0;  // since ReleaseEvicted
   ReplyObserver observer_;
   uint64_t replying_ = 0;  // the id of the last session that TakesReply has accepted
+  uint64_t interrupted_ = 0;
   std::vector<Session*> dirty_;
   std::vector<Session*> stalled_;
   std::vector<Session*> outputs_;
