@@ -11,10 +11,16 @@
 
 namespace kvorum::server {
 
+ScriptHints::Key Reads::HintKey(const Request& request, const store::CommandRow& row) const {
+  const bool is_function = row.name.starts_with("fcall");
+  return ScriptHints::KeyOf(request.argv[1],
+                            is_function ? around_.machine().functions().Fingerprint() : 0);
+}
+
 // Monitors would see the calls of a script's failed try twice.
 bool Reads::IsWorthTrying(const Request& request, const store::CommandRow& row) {
   if (row.changes_nothing == nullptr) {
-    return notifications_.monitors().empty() && scripts_.TryAsRead(request.argv[1]);
+    return notifications_.monitors().empty() && scripts_.TryAsRead(HintKey(request, row));
   }
   store::Machine& machine = around_.machine();
   return machine.ChangesNothing(row, request.argv, request.database, around_.member().log_time()) &&
@@ -23,11 +29,11 @@ bool Reads::IsWorthTrying(const Request& request, const store::CommandRow& row) 
 
 bool Reads::ProbeIfNew(const Session& session, const Request& request,
                        const store::CommandRow& row) {
-  if (!notifications_.monitors().empty() || !scripts_.IsNew(request.argv[1])) return false;
+  if (!notifications_.monitors().empty() || !scripts_.IsNew(HintKey(request, row))) return false;
   const store::ScriptProbe probe = around_.machine().ProbeScript(
       row, request.argv, request.database, around_.member().log_time(), session.login.limits.get());
   budget_.Worked(around_.stopwatch().Read());
-  if (probe.reads_long) scripts_.ReadsLong(request.argv[1]);
+  if (probe.reads_long) scripts_.ReadsLong(HintKey(request, row));
   return probe.reads_long && probe.is_uncached;
 }
 
@@ -97,7 +103,7 @@ bool Reads::Execute(const Moment& moment, Session& session, const Request& reque
     replies_.DropReply();
     around_.machine().reads().Forget();
     if (row.route == store::Route::kRead) around_.member().MetOverdue();
-    if (store::IsScript(row)) scripts_.NeededLog(request.argv[1]);
+    if (store::IsScript(row)) scripts_.NeededLog(HintKey(request, row));
     return false;
   }
   inner_.Count();

@@ -98,6 +98,8 @@ class Reads {
     bool exact;  // the reply stands even if the read meets an overdue key
   };
 
+  [[nodiscard]] ScriptHints::Key HintKey(const Request& request,
+                                         const store::CommandRow& row) const;
   [[nodiscard]] Moment Present(const Session& session) const;
   // False: the read met an overdue key, or is a write that needs the log. It has left no trace.
   [[nodiscard]] bool Execute(const Moment& moment, Session& session, const Request& request,

@@ -17,11 +17,18 @@ namespace kvorum::server {
 
 class ScriptHints {
  public:
-  // `script`: its text, its SHA-1, or the name of a function. Counts the call. The first one goes
-  // through the log, because EVAL must leave its script in the cache.
-  bool TryAsRead(std::string_view script) {
+  using Key = uint64_t;
+  // `script`: its text, its SHA-1, or the name of a function. `version` tells apart the functions
+  // that have had this name.
+  static Key KeyOf(std::string_view script, uint64_t version) {
+    return XXH3_64bits_withSeed(script.data(), script.size(), version);
+  }
+
+  // Counts the call. The first one goes through the log, because EVAL must leave its script in the
+  // cache.
+  bool TryAsRead(Key script) {
     if (hints_.size() >= kMostScripts) hints_.clear();
-    Hint& hint = hints_[KeyOf(script)];
+    Hint& hint = hints_[script];
     if (hint.logged_calls > 0) {
       --hint.logged_calls;
       return false;
@@ -29,13 +36,11 @@ class ScriptHints {
     hint.pause /= 2;
     return true;
   }
-  [[nodiscard]] bool IsNew(std::string_view script) const {
-    return !hints_.contains(KeyOf(script));
-  }
+  [[nodiscard]] bool IsNew(Key script) const { return !hints_.contains(script); }
   // Its first call is tried as a read, too, because only a read can be killed.
-  void ReadsLong(std::string_view script) { hints_[KeyOf(script)].logged_calls = 0; }
-  void NeededLog(std::string_view script) {
-    Hint& hint = hints_[KeyOf(script)];
+  void ReadsLong(Key script) { hints_[script].logged_calls = 0; }
+  void NeededLog(Key script) {
+    Hint& hint = hints_[script];
     hint.pause = std::clamp<uint32_t>(4 * hint.pause, kLeastPause, kMostPause);
     hint.logged_calls = hint.pause;
   }
@@ -48,11 +53,8 @@ class ScriptHints {
   static constexpr size_t kMostScripts = 4096;
   static constexpr uint32_t kLeastPause = 2;
   static constexpr uint32_t kMostPause = 256;
-  static uint64_t KeyOf(std::string_view script) {
-    return XXH3_64bits(script.data(), script.size());
-  }
 
-  absl::flat_hash_map<uint64_t, Hint> hints_;
+  absl::flat_hash_map<Key, Hint> hints_;
 };
 
 }  // namespace kvorum::server
