@@ -140,13 +140,13 @@ TEST_F(WaiterOrder, AFollowersReaderHearsThatItsGroupIsGone) {
 }
 
 TEST_F(WaiterOrder, IdleWaitersWriteNothingAlsoThroughAFailover) {
-  for (int i = 0; i < 1000; ++i) {
+  for (int i = 0; i < 10000; ++i) {
     const Client client = At(i % 2 == 0 ? follower : third);
     client.node.Push(client.socket, "BLPOP l" + std::to_string(i % 100) + " 0\n");
   }
   const Index before = LastIndex();
   group.Advance(2'000'000);
-  EXPECT_EQ(group.at(follower).node().blocked().size(), 500U);
+  EXPECT_EQ(group.at(follower).node().blocked().size(), 5000U);
   EXPECT_EQ(LastIndex(), before);
   group.Cut({NodeId(leader)});
   group.Advance(2'000'000);
