@@ -42,6 +42,18 @@ TEST_F(ReadingScripts, AreRememberedAgainAfterAFlush) {
   EXPECT_EQ(At(leader)("EVALSHA e0e1f9fabfc9d4800c877a703b823ac0578ff8db 0"), ":1\r\n");
 }
 
+TEST_F(ReadingScripts, ALongFirstCallOnlyCachesItsScript) {
+  const std::string loop = "for i = 1, 2e7 do end ";
+  const Counter& leader_reads = group.at(leader).node().machine().stats().keyspace_misses;
+  EXPECT_EQ(At(follower).Patiently("EVAL \"" + loop + "return redis.call('get', 'k')\" 0"),
+            "$-1\r\n");
+  EXPECT_EQ(leader_reads.Get(), 0U);
+  EXPECT_EQ(group.at(leader).node().machine().scripts().cached_scripts, 1U);
+  EXPECT_EQ(At(follower).Patiently("EVAL \"" + loop + "return redis.call('in' .. 'cr', 'n')\" 0"),
+            ":1\r\n");
+  EXPECT_EQ(At(leader)("GET n"), "$1\r\n1\r\n");
+}
+
 TEST_F(ReadingScripts, SeeTimeGoOn) {
   const Client client = At(leader);
   const std::string time = "EVAL \"return redis.call('time')\" 0";
