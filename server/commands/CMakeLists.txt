@@ -6,5 +6,5 @@ kvorum_library(commands
     digest.cc divide.cc events.cc families.cc hotkeys.cc info.cc introspection.cc join.cc
     leadership.cc membership.cc memory.cc monitor.cc pubsub.cc raft.cc replication.cc sentinel.cc server.cc
     shards.cc slot_stats.cc slowness.cc snapshots.cc tracking.cc transactions.cc wait.cc
-    maintenance.cc undo.cc retire.cc slot_migration.cc identity.cc client_list.cc
+    maintenance.cc undo.cc retire.cc slot_migration.cc identity.cc client_list.cc migrate.cc
   LINK kvorum_node kvorum_metrics)

@@ -6,12 +6,12 @@
 namespace kvorum::server {
 
 CommandFamilies LocalFamilies() {
-  static const std::array<std::span<const store::CommandRow>, 18> families = {
+  static const std::array<std::span<const store::CommandRow>, 19> families = {
       ConnectionCommands(), ClientCommands(),  IntrospectionCommands(), ServerCommands(),
       ClusterCommands(),    RaftCommands(),    WaitCommands(),          TransactionCommands(),
       PubsubCommands(),     ConfigCommands(),  SlownessCommands(),      MemoryCommands(),
       SnapshotCommands(),   MonitorCommands(), SentinelCommands(),      AclCommands(),
-      ReplicaCommands(),    HotKeyCommands()};
+      ReplicaCommands(),    HotKeyCommands(),  MigrateCommands()};
   return families;
 }
 

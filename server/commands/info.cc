@@ -293,7 +293,7 @@ void Stats(const Scene& scene, Lines& lines) {
   lines.Add("tracking_total_prefixes", scene.node.notifications().tracking().prefixes());
   lines.Add("latest_fork_usec", 0);
   lines.Add("total_forks", 0);
-  lines.Add("migrate_cached_sockets", 0);
+  lines.Add("migrate_cached_sockets", scene.node.host().IdleOutsideConnections());
 }
 
 void AddFollowers(const Scene& scene, Lines& lines) {

@@ -109,7 +109,7 @@ constexpr Directive kDirectives[] = {
     YesNo<&Config::tls_cluster>(
         "tls-cluster",
         "Refuse unencrypted connections from other nodes, even from older releases that cannot "
-        "encrypt. The encryption between nodes needs no certificate."),
+        "encrypt. The encryption between nodes needs no certificate. MIGRATE then uses TLS."),
     YesNo<&Config::tls_replication>(
         "tls-replication",
         "Connect to the source server of REPLICAOF with TLS. Implies tls-cluster."),

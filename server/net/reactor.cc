@@ -90,6 +90,7 @@ Reactor::Reactor(Config& config, uint64_t cluster_id, TlsGreeter& greeter)
       io_threads_(config.io_threads),
       read_buffers_(io_threads_.size()),
       links_(loop_, read_buffers_.front(), config, cluster_id, *this),
+      outside_(loop_, config),
       greeter_(greeter) {}
 
 Reactor::~Reactor() = default;
@@ -206,6 +207,7 @@ int Reactor::Run() {
 void Reactor::Cron() {
   next_cron_ = BootMicros() + kCronUs;
   CloseOverdue();
+  outside_.CloseUnused();
   links_.CloseStuck(node_->now().boot_us);
   if (cron_) cron_();
 }

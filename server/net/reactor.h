@@ -22,6 +22,7 @@
 #include "server/net/io_threads.h"
 #include "server/net/listen.h"
 #include "server/net/log_lines.h"
+#include "server/net/outside_calls.h"
 #include "server/net/peer_links.h"
 #include "server/net/reactor_watch.h"
 #include "server/net/tls_desk.h"
@@ -68,6 +69,13 @@ class Reactor final : public Host {
   void Record(std::string_view line) override { record_(line); }
   Status UseTls(const TlsSettings& settings) override;
   [[nodiscard]] TlsFacts TlsInForce() const override;
+  void CallOutside(OutsideCall&& call,
+                   const std::function<void(OutsideCall::Replies)>& done) override {
+    outside_.Start(std::move(call), done);
+  }
+  [[nodiscard]] size_t IdleOutsideConnections() const override {
+    return outside_.idle_connections();
+  }
   void ServeMeanwhile(const std::function<bool(const Session&)>& may_serve,
                       const std::function<void(Session&)>& serve) override;
 
@@ -99,6 +107,7 @@ class Reactor final : public Host {
   IoThreads io_threads_;
   std::vector<ReadBuffer> read_buffers_;  // one for each thread
   PeerLinks links_;
+  OutsideCalls outside_;
   Node* node_ = nullptr;
   std::vector<std::unique_ptr<ClientListener>> listeners_;
   TlsGreeter& greeter_;

@@ -22,15 +22,6 @@ constexpr std::chrono::milliseconds kLookEvery{10};
 constexpr Micros kAcknowledgeUs = 250'000;
 constexpr Micros kSilenceUs = 60'000'000;  // a master sends a PING every ten seconds
 
-TlsSettings TlsAsClient(const Config& config) {
-  TlsSettings settings = config.tls;
-  if (config.tls_client_cert_file.empty()) return settings;
-  settings.cert_file = config.tls_client_cert_file;
-  settings.key_file = config.tls_client_key_file;
-  settings.key_file_pass = config.tls_client_key_file_pass;
-  return settings;
-}
-
 class SourceLink {
  public:
   SourceLink(const Config& config, const store::ImportState& from, PieceSink& sink)
@@ -181,6 +172,15 @@ class SourceLink {
 };
 
 }  // namespace
+
+TlsSettings TlsAsClient(const Config& config) {
+  TlsSettings settings = config.tls;
+  if (config.tls_client_cert_file.empty()) return settings;
+  settings.cert_file = config.tls_client_cert_file;
+  settings.key_file = config.tls_client_key_file;
+  settings.key_file_pass = config.tls_client_key_file_pass;
+  return settings;
+}
 
 Status EnterSource(const Config& config, const std::string& host, uint16_t port,
                    BlockingClient& client) {

@@ -14,7 +14,7 @@ kvorum_library(node
     execute/batch_sink.cc execute/batches.cc execute/blocked_clients.cc execute/inner_counts.cc
     execute/key_effects.cc execute/reads.cc execute/replies.cc execute/wait_list.cc
     execute/waiter_admission.cc execute/waiter_link.cc execute/waiter_queues.cc
-    migration/slot_receiver.cc migration/slot_sender.cc
+    migration/key_transfers.cc migration/slot_receiver.cc migration/slot_sender.cc
     redis_sync/importer.cc redis_sync/rdb_copy.cc redis_sync/replica_links.cc
     backup/backup_time.cc backup/flush_records.cc backup/snapshot_readers.cc
     acl/access.cc acl/client_line.cc

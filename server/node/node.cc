@@ -237,6 +237,7 @@ void Node::TendGroups() {
   parts_->fences.Confirm();
   parts_->lanes.Collect();
   parts_->repair.Tend();
+  parts_->key_transfers.Tend();
   if (parts_->scripts.Tend()) parts_->replies.Resume(Stall::kSoon);
   parts_->inner_clients.CloseReleased();
   if (draining()) parts_->relay_host.Drain();
@@ -379,7 +380,7 @@ void Node::LeadershipChanged() {
 bool Node::Drained() const {
   return parts_->farewell.IsOver() && !parts_->auto_members.HoldsShutdown() &&
          parts_->relay_host.Drained() && parts_->save_points.SavedForStop() &&
-         parts_->batches.empty() && parts_->reads.empty() &&
+         parts_->batches.empty() && parts_->reads.empty() && parts_->key_transfers.empty() &&
          parts_->carrier.pending() + parts_->relay.pending() == 0 && !parts_->sessions.has_dirty();
 }
 
@@ -467,6 +468,7 @@ BackupTime& Node::backup_time() { return parts_->backup_time; }
 const BackupTime& Node::backup_time() const { return parts_->backup_time; }
 Reads& Node::reads() { return parts_->reads; }
 WaitList& Node::waits() { return parts_->waits; }
+KeyTransfers& Node::key_transfers() { return parts_->key_transfers; }
 ClientSurvey& Node::client_survey() { return parts_->client_survey; }
 CommitNotices& Node::commit_notices() { return parts_->commit_notices; }
 Dispatcher& Node::dispatcher() { return parts_->dispatcher; }

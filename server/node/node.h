@@ -46,6 +46,7 @@ class FeatureTeller;
 class FileEdits;
 class FlushRecords;
 class Importer;
+class KeyTransfers;
 class LeaderWatch;
 class Liveness;
 class Neighbours;
@@ -159,6 +160,7 @@ class Node final : public Surroundings, private replica::Clients, private replic
   [[nodiscard]] UndoFiles* undo() const { return undo_; }  // may be null
   [[nodiscard]] Reads& reads();
   [[nodiscard]] WaitList& waits();
+  [[nodiscard]] KeyTransfers& key_transfers();
   [[nodiscard]] CommitNotices& commit_notices();
   [[nodiscard]] ClientSurvey& client_survey();
   [[nodiscard]] Dispatcher& dispatcher();

@@ -50,6 +50,7 @@
 #include "server/node/execute/waiter_queues.h"
 #include "server/node/forward/carrier.h"
 #include "server/node/forward/guests.h"
+#include "server/node/migration/key_transfers.h"
 #include "server/node/migration/slot_receiver.h"
 #include "server/node/migration/slot_sender.h"
 #include "server/node/node.h"
@@ -133,6 +134,7 @@ struct Node::Parts {
                 }),
         carrier(node, stats, sessions, replies, reads, inner, start),
         waits(node, sessions, replies),
+        key_transfers(node, sessions, replies, inner_clients, room),
         farewell(node, sessions, neighbours, leader, blocked),
         abandoned(node, sessions),
         inner(node, index, stats, notifications, access, risks,
@@ -212,6 +214,7 @@ struct Node::Parts {
   Replies replies;
   Carrier carrier;
   WaitList waits;
+  KeyTransfers key_transfers;
   Farewell farewell;
   AbandonedRequests abandoned;
   InnerCounts inner;

@@ -91,6 +91,7 @@ struct SecretArguments {
   int from = 0;                // 0: none
   std::string_view word = {};  // or several, with blanks between them
   int count = 0;
+  std::string_view pair_word = {};  // another word, with two secrets behind it
 };
 
 struct CommandDocs {

@@ -126,6 +126,9 @@ std::vector<std::string_view> WithoutSecrets(const CommandRow& row, Argv argv) {
     for (size_t i = from; i < std::min(from + count, shown.size()); ++i) shown[i] = "(redacted)";
   };
   if (secrets.from != 0) hide(secrets.from, shown.size());
+  for (size_t i = 1; i < argv.size() && !secrets.pair_word.empty(); ++i) {
+    if (resp::EqualsIgnoreCase(argv[i], secrets.pair_word)) hide(i + 1, 2);
+  }
   for (std::string_view words = secrets.word; !words.empty();) {
     const std::string_view word = words.substr(0, words.find(' '));
     words.remove_prefix(std::min(word.size() + 1, words.size()));

@@ -28,7 +28,7 @@ constexpr std::string_view kForeignCommands =
     "cluster|count-failure-reports cluster|delslots cluster|delslotsrange cluster|flushslot "
     "cluster|flushslots cluster|forget cluster|getslotmigrations cluster|meet cluster|migrateslots "
     "cluster|migration cluster|replicate cluster|reset cluster|saveconfig cluster|set-config-epoch "
-    "cluster|setslot cluster|syncslots clusterscan debug failover migrate module|load "
+    "cluster|setslot cluster|syncslots clusterscan debug failover module|load "
     "module|loadex module|unload pfdebug pfselftest trimslots vadd vcard vdim vemb vgetattr vinfo "
     "vismember vlinks vrandmember vrange vrem vsetattr vsim ";
 

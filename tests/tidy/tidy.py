@@ -71,7 +71,7 @@ ARROWS = {
     "server/node/cross_shard": of_node("forward", "execute", "acl", "push", "session", "topology", "context"),
     "server/node/forward": of_node("execute", "acl", "push", "cluster", "session", "topology", "context"),
     "server/node/execute": of_node("acl", "push", "capacity", "session", "topology", "context"),
-    "server/node/migration": of_node("execute", "capacity", "topology", "context"),
+    "server/node/migration": of_node("execute", "capacity", "session", "topology", "context"),
     "server/node/redis_sync": of_node("backup", "capacity", "session", "context"),
     "server/node/backup": of_node("context"),
     "server/node/acl": of_node("push", "session", "topology", "context"),

@@ -10,7 +10,10 @@
 #include <span>
 #include <string_view>
 
+#include <algorithm>
 #include <optional>
+#include <string>
+#include <vector>
 #include "base/ids.h"
 #include "base/slots.h"
 #include "base/status.h"
@@ -42,6 +45,27 @@ class PeerWire {
   // in a later turn. A wire that knows nodes only by their ids never answers.
   virtual void Ask(const Question& /*question*/,
                    const std::function<void(const Answer&)>& /*answered*/) {}
+};
+
+// Commands for a Redis server outside of the cluster.
+struct OutsideCall {
+  using Commands = std::vector<std::vector<std::string>>;
+  // One reply for each command, in RESP2. Or an error for the client, with its code.
+  using Replies = Result<std::vector<std::string>>;
+
+  // The client's error for a reply that was not expected.
+  [[nodiscard]] static std::string ErrorFor(std::string_view reply) {
+    constexpr size_t kMostBytes = 512;
+    const std::string_view line = reply.substr(0, std::min(reply.find('\r'), kMostBytes));
+    return "ERR Target instance replied with error: " +
+           std::string(line.starts_with('-') ? line.substr(1) : "unexpected reply");
+  }
+
+  std::string host{};
+  uint16_t port = 0;
+  int timeout_ms = 0;  // for each step
+  Commands setup{};    // sent once for a connection, and must be answered with OK
+  Commands commands{};
 };
 
 class Host {
@@ -83,6 +107,11 @@ class Host {
   // stay. A host without ports for TLS has nothing to do.
   virtual Status UseTls(const TlsSettings& /*settings*/) { return Status::Ok(); }
   [[nodiscard]] virtual TlsFacts TlsInForce() const { return {}; }
+  // `done` runs once, in a later turn. A host without a network never answers.
+  virtual void CallOutside(OutsideCall&& /*call*/,
+                           const std::function<void(OutsideCall::Replies)>& /*done*/) {}
+  // The connections that CallOutside keeps for later calls.
+  [[nodiscard]] virtual size_t IdleOutsideConnections() const { return 0; }
   // For the middle of a long script (server/node/dispatch/busy_clients.h). Accepts new clients. For
   // each session that `may_serve` admits, it reads the socket, calls `serve`, and sends the output.
   virtual void ServeMeanwhile(const std::function<bool(const Session&)>& /*may_serve*/,
