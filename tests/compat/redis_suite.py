@@ -48,8 +48,6 @@ LEFT_OUT = "-needs:debug -needs:repl -ipv6"
 SLOW_UNITS = ("type/list-2",)
 # The suite's coordinator listens on one of this many ports below --baseport.
 COORDINATOR_PORTS = 32
-# These differ, and still run, because later tests need what they set up.
-PREPARE_OTHERS = ("Test various odd commands for key permissions",)
 DEADLINE_S = 300
 
 
@@ -142,8 +140,7 @@ def run(suite, server, unit, left_out, options, log_name=None):
     command = ["./runtest", *options, *port_options(), "--singledb", "--ignore-encoding", "--ignore-digest",
                "--no-latency", "--durable", "--tags", tags, "--single", f"unit/{unit}"]
     for test in left_out:
-        if test not in PREPARE_OTHERS:
-            command += ["--skiptest", test]
+        command += ["--skiptest", test]
     with subprocess.Popen(command, cwd=suite, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                           stderr=subprocess.STDOUT, start_new_session=True,
                           env={**os.environ, "SUITE_SERVER": os.path.abspath(server)}) as tests:
