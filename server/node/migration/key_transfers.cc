@@ -111,19 +111,17 @@ void KeyTransfers::SendToTarget(Job& job) {
     const std::string dump = std::move(job.replies[1 + 2 * i]);
     const std::string_view payload = resp::ReplyView(dump).Text();
     const int64_t ttl = resp::ReplyView(job.replies[2 + 2 * i]).Number();
-    if (!payload.empty() && ttl >= kNoTtl) {
-      std::vector<std::string>& restore = call.commands.emplace_back();
-      restore = {"RESTORE", key, std::to_string(ttl == kNoTtl ? 0 : std::max<int64_t>(ttl, 1))};
-      restore.emplace_back(payload);
-      if (job.transfer.replaces || job.is_at_target[i]) restore.emplace_back("REPLACE");
-    } else if (job.is_at_target[i]) {
-      call.commands.push_back({"DEL", key});
-    } else {
-      continue;
-    }
+    // A key that has gone since the last attempt stays at the target: another MIGRATE may have
+    // moved it there.
+    if (payload.empty() || ttl < kNoTtl) continue;
+    std::vector<std::string>& restore = call.commands.emplace_back();
+    restore = {"RESTORE", key, std::to_string(ttl == kNoTtl ? 0 : std::max<int64_t>(ttl, 1))};
+    restore.emplace_back(payload);
+    if (job.transfer.replaces || job.is_at_target[i]) restore.emplace_back("REPLACE");
     job.sent.push_back(i);
   }
-  if (job.sent.empty()) return Finish(job, "+NOKEY\r\n");
+  if (job.sent.empty() && job.attempts == 1) return Finish(job, "+NOKEY\r\n");
+  if (job.sent.empty()) return Finish(job, "+OK\r\n");
   job.step = Step::kSending;
   job.answer = std::make_shared<std::optional<OutsideCall::Replies>>();
   around_.host().CallOutside(std::move(call), [answer = job.answer](OutsideCall::Replies replies) {
@@ -131,7 +129,6 @@ void KeyTransfers::SendToTarget(Job& job) {
   });
 }
 
-// Each reply is that of a RESTORE, or of the DEL of a key that has gone since the last attempt.
 void KeyTransfers::Delete(Job& job, const std::vector<std::string>& acknowledgements) {
   std::vector<std::string> del{"del"};
   for (size_t i = 0; i < job.sent.size(); ++i) {
@@ -140,8 +137,6 @@ void KeyTransfers::Delete(Job& job, const std::vector<std::string>& acknowledgem
     if (reply == "+OK\r\n") {
       job.is_at_target[key] = true;
       del.push_back(job.transfer.keys[key]);
-    } else if (reply.starts_with(':') && job.is_at_target[key]) {
-      job.is_at_target[key] = false;
     } else if (job.first_error.empty()) {
       job.first_error = OutsideCall::ErrorFor(reply);
     }
@@ -149,7 +144,6 @@ void KeyTransfers::Delete(Job& job, const std::vector<std::string>& acknowledgem
   job.bytes = 0;
   job.replies.clear();
   job.expected_replies = 0;
-  if (del.size() == 1 && job.first_error.empty()) return Finish(job, "+NOKEY\r\n");
   if (del.size() == 1 || job.transfer.copies) return FinishOrRepeat(job);
   job.step = Step::kDeleting;
   Send(job, {"multi"});
@@ -158,8 +152,11 @@ void KeyTransfers::Delete(Job& job, const std::vector<std::string>& acknowledgem
 }
 
 void KeyTransfers::FinishOrRepeat(Job& job) {
-  const bool has_changed = !job.replies.empty() && job.replies.back() == "*-1\r\n";
-  if (has_changed)
+  constexpr std::string_view kOneReply = "*1\r\n";
+  const std::string of_exec = job.replies.empty() ? "" : job.replies.back();
+  if (of_exec.starts_with(kOneReply) && of_exec[kOneReply.size()] == '-')
+    return Finish(job, of_exec.substr(kOneReply.size()));
+  if (of_exec == "*-1\r\n")
     return job.attempts < kMostTransferAttempts ? Read(job) : Fail(job, kErrKeepsChanging);
   job.first_error.empty() ? Finish(job, "+OK\r\n") : Fail(job, job.first_error);
 }
