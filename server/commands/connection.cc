@@ -30,6 +30,11 @@ bool Authenticate(LocalCall& call, std::string_view user, std::string_view passw
     if (session.retries.HasFreshUsers(call.sequence)) session.Confirm();
     return true;
   }
+  // This follower may not have applied a new password yet.
+  if (call.node.dispatcher().IsInsideScript() && !call.node.member().core().IsLeader()) {
+    call.next = next::Again{Stall::kSoon};
+    return false;
+  }
   // A joining node that does not know the user yet has tested no guess.
   if (!access.IsLoadingUsers() || store::FindUser(access.table(), user) != nullptr) {
     call.node.dispatcher().WrongPassword(session);

@@ -75,6 +75,18 @@ class AtAFollower(WithCluster):
         self.assert_killed(victim)
         self.assertEqual(waiting.read(), 1)
 
+    def test_a_password_that_is_newer_than_the_script_is_not_refused(self) -> None:
+        admin, leader = self.connect(), self.connect(self.cluster.leader())
+        admin("CONFIG", "SET", "busy-reply-threshold", 10)
+        victim = self.begin("EVAL_RO", ENDLESS, 0)
+        client = self.await_busy()
+        leader("ACL", "SETUSER", "new", "on", ">word", "+@all")
+        client.send(("AUTH", "new", "word"))
+        self.await_busy()
+        self.kill(admin)
+        self.assert_killed(victim)
+        self.assertEqual(client.read(), "OK")
+
     def test_a_killed_script_does_not_reach_its_write(self) -> None:
         script = "pcall(function() while true do end end) redis.call('S' .. 'ET', 'late', 1)"
         victim = self.begin("EVAL", script, 0)

@@ -92,10 +92,7 @@ std::optional<Verdict> BusyClients::Pass(Session& session, const Request& reques
                                          const store::CommandRow& row) {
   if (script_.is_killed || request.form != store::kNoOpcode)
     return sessions_.Stalled(session, Stall::kSoon);
-  if (RunsMeanwhile(session, row)) {
-    session.retries.AskUsers(request.sequence);  // no other node can be asked now
-    return std::nullopt;
-  }
+  if (RunsMeanwhile(session, row)) return std::nullopt;
   const bool is_stats = row.name == "function|stats";
   const bool is_about_script =
       session.transaction == nullptr &&

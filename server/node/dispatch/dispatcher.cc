@@ -223,11 +223,13 @@ void Dispatcher::ShowToMonitors(Session& session, const Request& request,
   notifications_.Show(session, request, row, around_.WallMicros());
 }
 
+bool Dispatcher::IsInsideScript() const { return busy_.is_serving(); }
+
 // Without a leader this node's table decides, because operators must get in then. A new member does
 // not ask either: its answer would come only after the whole snapshot.
 bool Dispatcher::AskForNewestUsers(Session& session, uint64_t sequence) {
   if (session.Owed()) return true;
-  if (!session.retries.AskUsers(sequence)) return false;
+  if (IsInsideScript() || !session.retries.AskUsers(sequence)) return false;
   if (access_.IsLoadingUsers()) return false;
   const Reads::Answer answer = reads_.AskReadPoint(session);
   if (answer == Reads::Answer::kNow) session.retries.UsersAreFresh();

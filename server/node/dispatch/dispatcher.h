@@ -62,6 +62,8 @@ class Dispatcher {
   [[nodiscard]] bool IsTooLarge(size_t bytes) const;
   // Asks for a read point, once for each request. True: the request must wait for it.
   bool AskForNewestUsers(Session& session, uint64_t sequence);
+  // The request runs in the middle of a long script, when no other node can be asked.
+  [[nodiscard]] bool IsInsideScript() const;
 
  private:
   Verdict DispatchKnown(Session& session, const Request& request, const store::CommandRow& row);
