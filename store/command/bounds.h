@@ -42,7 +42,6 @@ inline constexpr std::string_view kErrMaxmemoryHard = "OOM command would exceed 
 // See Machine::ProbeScript.
 struct ScriptProbe {
   bool reads_long = false;
-  bool is_uncached = false;  // EVAL has yet to add it to the script cache
 };
 
 // The limits of the running entry or read, and what its commands have used.

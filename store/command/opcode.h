@@ -171,8 +171,9 @@ enum class Opcode : uint16_t {
   kNoteMigration = 157,
   kMigrationPiece = 158,
   kRetire = 159,
+  kScriptCache = 160,
 };
 
-inline constexpr uint16_t kOpcodeEnd = 160;  // one past the last
+inline constexpr uint16_t kOpcodeEnd = 161;  // one past the last
 
 }  // namespace kvorum::store

@@ -117,6 +117,8 @@ inline constexpr FeatureLevel kClientSurveyLevel = 11;
 inline constexpr FeatureLevel kCommitNoticeLevel = 11;
 // Scripts can call INFO, WAIT and CLUSTER KEYSLOT.
 inline constexpr FeatureLevel kScriptInfoLevel = 11;
+// SCRIPT CACHE.
+inline constexpr FeatureLevel kScriptCacheLevel = 11;
 // The highest level that this release supports.
 inline constexpr FeatureLevel kFeatureLevel = std::size(kFeatures);
 inline constexpr size_t kMaxReleaseBytes = 32;

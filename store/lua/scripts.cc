@@ -116,9 +116,7 @@ void Eval(Call& call) {
   // A script is remembered even when it fails, but not when it does not compile.
   if (kMayWrite) {
     if (!Compiles(call.Arg(1), name, call.reply)) return;
-    if (ScriptProbe* const probe = call.bounds().probe) {
-      probe->is_uncached = call.FindScript(name) == nullptr;
-    } else if (call.FindScript(name) == nullptr) {
+    if (call.bounds().probe == nullptr && call.FindScript(name) == nullptr) {
       if (call.GivesUpAsRead()) return;
       call.WritableKeyspace().scripts().Add(name, call.Arg(1));
     }
@@ -147,8 +145,11 @@ void Load(Call& call) {
   const std::string name = ScriptName(body);
   if (!Compiles(body, name, call.reply)) return;
   ScriptCache& scripts = call.WritableKeyspace().scripts();
-  call.feature_level() >= kNewCommandsLevel ? scripts.AddLoaded(name, body)
-                                            : scripts.Add(name, body);
+  if (call.feature_level() >= kNewCommandsLevel && call.row().opcode == Opcode::kScriptLoad) {
+    scripts.AddLoaded(name, body);
+  } else if (scripts.Find(name) == nullptr) {
+    scripts.Add(name, body);
+  }
   call.reply.Bulk(name);
 }
 
@@ -200,6 +201,17 @@ constexpr CommandRow kSubcommands[] = {
               "scripting", "O(N), for N bytes of code."},
      .syntax = "script",
      .tips = "request_policy:all_nodes response_policy:all_succeeded",
+     .handler = Load},
+    {.name = "script|cache",
+     .opcode = Opcode::kScriptCache,
+     .level = kScriptCacheLevel,
+     .arity = 3,
+     .route = Route::kWrite,
+     .effect = Effect::kNone,
+     .flags = kFlagWrite | kFlagNoScript | kAclNoData,
+     .docs = {"Caches a Lua script as EVAL does, without running it.", "7.2.0", "scripting",
+              "O(N), for N bytes of code."},
+     .syntax = "script",
      .handler = Load},
     {.name = "script|exists",
      .arity = -3,

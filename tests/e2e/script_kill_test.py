@@ -64,6 +64,16 @@ class AtAFollower(WithCluster):
                 self.assertEqual(victim("GET", "key"), b"1")
         self.assertRaisesRegex(ReplyError, "^NOTBUSY", admin, "SCRIPT", "KILL")
 
+    def test_a_script_is_killed_again_after_a_flush(self) -> None:
+        admin = self.connect()
+        admin("CONFIG", "SET", "busy-reply-threshold", 10)
+        for _ in range(2):
+            victim = self.begin("EVAL", ENDLESS, 0)
+            self.await_busy()
+            self.assertEqual(admin("SCRIPT", "KILL"), "OK")
+            self.assert_killed(victim)
+            admin("SCRIPT", "FLUSH")
+
     def test_by_default_other_clients_wait(self) -> None:
         waiting, victim = self.connect(), self.begin("EVAL_RO", ENDLESS, 0)
         newcomer = self.connect()

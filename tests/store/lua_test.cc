@@ -127,7 +127,6 @@ TEST(Lua, AScriptDoesNotSeeWhatRanBeforeIt) {
   }
 }
 
-// A size beyond the last class once read past the table of free blocks, and Lua wrote there.
 TEST(Lua, GeneratedScriptsDoNotPushOutLoadedOnes) {
   Store store;
   const std::string loaded = ScriptName("return 1");
@@ -144,6 +143,19 @@ TEST(Lua, GeneratedScriptsDoNotPushOutLoadedOnes) {
   EXPECT_EQ(store.machine().scripts().cached_scripts, 0U);
 }
 
+TEST(Lua, ScriptCacheUsesTheCacheOfEval) {
+  Store store;
+  store.Run({"SCRIPT", "LOAD", "return 1"});
+  store.Run({"SCRIPT", "CACHE", "return 1"});
+  store.Run({"SCRIPT", "CACHE", "return 2"});
+  EXPECT_EQ(store.Run({"EVALSHA", ScriptName("return 2"), "0"}), "(integer) 2");
+  for (int i = 0; i < 20; ++i)
+    store.Run({"SCRIPT", "CACHE", "--" + std::to_string(i) + std::string(1'000'000, 'x')});
+  EXPECT_EQ(store.Run({"EVALSHA", ScriptName("return 1"), "0"}), "(integer) 1");
+  EXPECT_TRUE(store.Run({"EVALSHA", ScriptName("return 2"), "0"}).starts_with("(error) NOSCRIPT"));
+}
+
+// A size beyond the last class once read past the table of free blocks, and Lua wrote there.
 TEST(Lua, NoBlockIsLargerThanTheRegion) {
   LuaRegion& region = LuaRegion::Get();
   const std::string image = region.Image();

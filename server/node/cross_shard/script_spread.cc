@@ -28,7 +28,7 @@ constexpr int kRepeatedChecksPerSecond = 20;
 
 std::optional<std::string_view> BodyIn(const Request& request, const store::CommandRow& row) {
   if (row.opcode == store::Opcode::kEval) return request.argv[1];
-  if (row.name == "script|load") return request.argv[2];
+  if (row.name == "script|load" || row.name == "script|cache") return request.argv[2];
   return std::nullopt;
 }
 
@@ -90,7 +90,7 @@ void ScriptSpread::Load(Session& session, const Request& eval) {
   Copy& copy = copies_[store::ScriptName(eval.argv[1])];
   copy = {.ends_at = around_.now().boot_us + kCopyTimeoutUs, .loads = true};
   copy.requests[groups_.branch()] =
-      inner_.Ask({}, groups_.branch(), {.argv = {"script", "load", std::string(eval.argv[1])}});
+      inner_.Ask({}, groups_.branch(), {.argv = {"script", "cache", std::string(eval.argv[1])}});
   session.retries.AwaitScript(eval.sequence);
 }
 

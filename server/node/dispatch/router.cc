@@ -24,7 +24,8 @@ Verdict Router::Run(Session& session, const Request& request, const store::Comma
   }
   const bool may_only_read = row.changes_nothing != nullptr || store::IsScript(row);
   if (!may_only_read || !MayTryAsRead(session, request)) return RunWrite(session, request, row);
-  if (store::IsScript(row) && reads_.ProbeIfNew(session, request, row))
+  if (store::IsScript(row) && !session.retries.AwaitsScript(request.sequence) &&
+      reads_.NeedsCaching(session, request, row))
     scripts_.Load(session, request);
   if (row.opcode == store::Opcode::kEval && scripts_.IsLoading(session, request))
     return sessions_.Stalled(session, Stall::kSoon);

@@ -27,14 +27,20 @@ bool Reads::IsWorthTrying(const Request& request, const store::CommandRow& row) 
          machine.feature_level() >= row.level;
 }
 
-bool Reads::ProbeIfNew(const Session& session, const Request& request,
-                       const store::CommandRow& row) {
-  if (!notifications_.monitors().empty() || !scripts_.IsNew(HintKey(request, row))) return false;
-  const store::ScriptProbe probe = around_.machine().ProbeScript(
-      row, request.argv, request.database, around_.member().log_time(), session.login.limits.get());
-  budget_.Worked(around_.stopwatch().Read());
-  if (probe.reads_long) scripts_.ReadsLong(HintKey(request, row));
-  return probe.reads_long && probe.is_uncached;
+bool Reads::NeedsCaching(const Session& session, const Request& request,
+                         const store::CommandRow& row) {
+  if (!notifications_.monitors().empty()) return false;
+  store::Machine& machine = around_.machine();
+  const ScriptHints::Key script = HintKey(request, row);
+  if (scripts_.IsNew(script)) {
+    const bool reads_long =
+        machine.ReadsLong(row, request.argv, request.database, around_.member().log_time(),
+                          session.login.limits.get());
+    budget_.Worked(around_.stopwatch().Read());
+    if (reads_long) scripts_.NoteLongRead(script);
+  }
+  return row.opcode == store::Opcode::kEval && scripts_.IsLongRead(script) &&
+         machine.feature_level() >= store::kScriptCacheLevel && !machine.HasScript(request.argv[1]);
 }
 
 void Reads::RunLater(Session& session, const Request& request, const store::CommandRow& row,

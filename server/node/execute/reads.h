@@ -59,10 +59,10 @@ class Reads {
   void RunBefore(Session& session, QueuePlace write, uint32_t command);
   // Whether this write will probably change nothing.
   [[nodiscard]] bool IsWorthTrying(const Request& request, const store::CommandRow& row);
-  // Call it before IsWorthTrying, for a script. True: this is the first EVAL of a long script that
-  // only reads. It can run as a read once the script is in the cache.
-  [[nodiscard]] bool ProbeIfNew(const Session& session, const Request& request,
-                                const store::CommandRow& row);
+  // Call it before IsWorthTrying, for a script. It probes a new one. True: this is the EVAL of a
+  // long script that only reads. It can run as a read once the script is in the cache.
+  [[nodiscard]] bool NeedsCaching(const Session& session, const Request& request,
+                                  const store::CommandRow& row);
   // Asks for a read point: a moment when this node has applied everything that was acknowledged
   // before the question.
   Answer AskReadPoint(Session& session);

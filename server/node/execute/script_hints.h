@@ -38,7 +38,11 @@ class ScriptHints {
   }
   [[nodiscard]] bool IsNew(Key script) const { return !hints_.contains(script); }
   // Its first call is tried as a read, too, because only a read can be killed.
-  void ReadsLong(Key script) { hints_[script].logged_calls = 0; }
+  void NoteLongRead(Key script) { hints_[script] = {.logged_calls = 0, .reads_long = true}; }
+  [[nodiscard]] bool IsLongRead(Key script) const {
+    const auto hint = hints_.find(script);
+    return hint != hints_.end() && hint->second.reads_long && hint->second.logged_calls == 0;
+  }
   void NeededLog(Key script) {
     Hint& hint = hints_[script];
     hint.pause = std::clamp<uint32_t>(4 * hint.pause, kLeastPause, kMostPause);
@@ -49,6 +53,7 @@ class ScriptHints {
   struct Hint {
     uint32_t logged_calls = 1;  // so many calls still go through the log
     uint32_t pause = 0;         // it doubles with each try that fails, and halves with each other
+    bool reads_long = false;
   };
   static constexpr size_t kMostScripts = 4096;
   static constexpr uint32_t kLeastPause = 2;
