@@ -9,6 +9,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <span>
 #include <string>
@@ -95,6 +96,12 @@ class Files {
   virtual Result<uint64_t> FreeBytes(const std::string& dir) = 0;
   // How many bytes around an unsynced write a power loss may damage. It divides kBlockBytes.
   [[nodiscard]] virtual uint64_t SectorBytes() const = 0;
+  // Runs two jobs that share nothing but these files, and returns when both have ended. If threads
+  // may share the files, `beside` gets one of its own.
+  virtual void RunBoth(const std::function<void()>& beside, const std::function<void()>& here) {
+    beside();
+    here();
+  }
   // kBusy when another process holds it. Creates the file.
   virtual Result<std::unique_ptr<Lock>> LockFile(const std::string& path) = 0;
 };

@@ -16,6 +16,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
+#include <future>
 #include <system_error>
 #include <utility>
 
@@ -343,6 +344,13 @@ Result<uint64_t> PosixFiles::FreeBytes(const std::string& dir) {
     return Failed("statvfs", dir, errno);
   }
   return static_cast<uint64_t>(info.f_bavail) * static_cast<uint64_t>(info.f_frsize);
+}
+
+// The job is deferred only if the process can start no more threads.
+void PosixFiles::RunBoth(const std::function<void()>& beside, const std::function<void()>& here) {
+  std::future<void> done = std::async(std::launch::async | std::launch::deferred, beside);
+  here();
+  done.get();
 }
 
 Result<std::unique_ptr<Lock>> PosixFiles::LockFile(const std::string& path) {

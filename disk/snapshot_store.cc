@@ -2,6 +2,7 @@
 #include "disk/snapshot_store.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "disk/limits.h"
@@ -16,21 +17,50 @@ bool Newer(const raft::SnapshotMeta& a, const raft::SnapshotMeta& b) {
   return a.index != b.index ? a.index > b.index : a.term > b.term;
 }
 
-// Returns the reader's error or the sink's; `refused` says whether it is the sink's.
-Status ReadThrough(SnapshotReader& reader, const SnapshotSink& sink, bool* refused) {
-  *refused = false;
-  if (sink.begin) sink.begin();
-  std::string chunk;
-  while (true) {
-    Result<bool> more = reader.Next(chunk);
-    if (!more.ok()) return more.status();
-    if (!more.value()) return Status::Ok();
-    if (!sink.chunk) continue;
-    if (Status s = sink.chunk(chunk); !s.ok()) {
-      *refused = true;
-      return s;
+// Consecutive chunks, checked and decompressed.
+struct ChunkBatch {
+  void Fill(SnapshotReader& reader) {
+    for (count = 0; count < chunks.size(); ++count) {
+      const Result<bool> more = reader.Next(chunks[count]);
+      status = more.status();
+      if (!more.ok() || !more.value()) break;
     }
-    if (sink.progress) sink.progress(reader.share_read());
+    share = reader.share_read();
+  }
+  [[nodiscard]] bool is_last() const { return count < chunks.size(); }
+
+  std::array<std::string, 8> chunks{};
+  size_t count = 0;
+  double share = 0;
+  Status status{};  // of the read behind the chunks
+};
+
+Status GiveTo(const SnapshotSink& sink, const ChunkBatch& batch) {
+  for (size_t i = 0; sink.chunk && i < batch.count; ++i) {
+    if (Status s = sink.chunk(batch.chunks[i]); !s.ok()) return s;
+  }
+  if (sink.progress && batch.count > 0) sink.progress(batch.share);
+  return Status::Ok();
+}
+
+// Reads the next batch while the sink takes this one. Returns the reader's error or the sink's;
+// `refused` says whether it is the sink's.
+Status ReadInto(Files& files, SnapshotReader& reader, const SnapshotSink& sink, bool* refused) {
+  if (sink.begin) sink.begin();
+  ChunkBatch batch;
+  ChunkBatch next;
+  Status taken;
+  for (batch.Fill(reader); taken.ok() && !batch.is_last(); std::swap(batch, next))
+    files.RunBoth([&] { next.Fill(reader); }, [&] { taken = GiveTo(sink, batch); });
+  if (taken.ok()) taken = GiveTo(sink, batch);
+  *refused = !taken.ok();
+  return *refused ? taken : batch.status;
+}
+
+Status ReadThrough(SnapshotReader& reader) {
+  for (std::string chunk;;) {
+    const Result<bool> more = reader.Next(chunk);
+    if (!more.ok() || !more.value()) return more.status();
   }
 }
 
@@ -92,28 +122,32 @@ std::optional<raft::SnapshotMeta> SnapshotStore::Latest() const {
 }
 
 Result<std::optional<raft::SnapshotMeta>> SnapshotStore::ChooseForRecovery(
-    const raft::SnapshotMeta& log_base, std::string* note, const SnapshotSink& sink) {
+    std::string* note, const SnapshotSink& sink) {
   *note = note_;
   for (const raft::SnapshotMeta& meta : snapshots_) {
-    if (meta.index < log_base.index) break;
     Result<std::unique_ptr<SnapshotReader>> reader = Read(meta);
     bool refused = false;
-    const Status s = reader.ok() ? ReadThrough(*reader.value(), sink, &refused) : reader.status();
+    const Status s =
+        reader.ok() ? ReadInto(files_, *reader.value(), sink, &refused) : reader.status();
     if (s.ok()) return std::optional<raft::SnapshotMeta>(meta);
     if (refused || s.code() != StatusCode::kCorrupt) return s;
     *note += (note->empty() ? "" : "; ") + s.message();
   }
-  if (log_base.index.value() == 0) return std::optional<raft::SnapshotMeta>();
-  return Status(StatusCode::kCorrupt,
-                dir_ + ": the log starts after index " + std::to_string(log_base.index.value()) +
-                    " and no intact snapshot reaches it" + (note->empty() ? "" : ": " + *note));
+  return std::optional<raft::SnapshotMeta>();
+}
+
+Status SnapshotStore::CheckChoice(const std::optional<raft::SnapshotMeta>& chosen, Index log_base,
+                                  const std::string& note) const {
+  if ((chosen ? chosen->index : Index()) >= log_base) return Status::Ok();
+  return {StatusCode::kCorrupt,
+          dir_ + ": the log starts after index " + std::to_string(log_base.value()) +
+              " and no intact snapshot reaches it" + (note.empty() ? "" : ": " + note)};
 }
 
 Status SnapshotStore::Verify(const raft::SnapshotMeta& meta) {
   Result<std::unique_ptr<SnapshotReader>> reader = Read(meta);
   if (!reader.ok()) return reader.status();
-  bool refused = false;
-  return ReadThrough(*reader.value(), {}, &refused);
+  return ReadThrough(*reader.value());
 }
 
 Result<std::unique_ptr<SnapshotWriter>> SnapshotStore::Create(const raft::SnapshotMeta& meta) {
@@ -291,10 +325,8 @@ std::optional<raft::SnapshotMeta> NewestIntactSnapshot(Files& files, const std::
     raft::SnapshotMeta named;
     if (!ParseSnapshotName(name, &named)) continue;
     const auto reader = SnapshotReader::OpenFile(files, JoinPath(dir, name));
-    bool refused = false;
     if (reader.ok() && reader.value()->cluster_id() == cluster_id &&
-        SnapshotName(reader.value()->meta()) == name &&
-        ReadThrough(*reader.value(), {}, &refused).ok())
+        SnapshotName(reader.value()->meta()) == name && ReadThrough(*reader.value()).ok())
       return reader.value()->meta();
   }
   return std::nullopt;

@@ -142,7 +142,7 @@ class SnapshotReceiver {
 struct SnapshotSink {
   std::function<void()> begin;  // start anew: the chunks before came from a damaged file
   std::function<Status(std::string_view chunk)> chunk;
-  std::function<void(double share)> progress{};  // of the file, after each chunk
+  std::function<void(double share)> progress{};  // of the file, every few chunks
 };
 
 class SnapshotStore {
@@ -159,14 +159,14 @@ class SnapshotStore {
   // Newest first.
   [[nodiscard]] const std::vector<raft::SnapshotMeta>& List() const { return snapshots_; }
 
-  // Chooses the snapshot that a restart begins from: the newest that verifies as a whole and that
-  // the log still reaches back to. nullopt: none is needed, because the log starts at 1. kCorrupt:
-  // the snapshot that the log needs is damaged or missing, and the node must halt. `note` names
-  // damaged files that were passed over. `sink` gets the content while it is verified, so that a
-  // large file is read only once. The content counts only if a snapshot is returned.
-  Result<std::optional<raft::SnapshotMeta>> ChooseForRecovery(const raft::SnapshotMeta& log_base,
-                                                              std::string* note,
+  // Chooses the snapshot that a restart begins from: the newest that verifies as a whole, if any.
+  // `note` names damaged files that were passed over. `sink` gets the content while it is verified,
+  // so that a large file is read only once. The content counts only if a snapshot is returned.
+  Result<std::optional<raft::SnapshotMeta>> ChooseForRecovery(std::string* note,
                                                               const SnapshotSink& sink = {});
+  // kCorrupt: the log does not reach back to that choice, and the node must halt.
+  [[nodiscard]] Status CheckChoice(const std::optional<raft::SnapshotMeta>& chosen, Index log_base,
+                                   const std::string& note) const;
 
   Status Verify(const raft::SnapshotMeta& meta);
   Result<std::unique_ptr<SnapshotWriter>> Create(const raft::SnapshotMeta& meta);

@@ -14,25 +14,37 @@
 namespace kvorum::server {
 namespace {
 
-// Loads the newest usable snapshot into `machine`. Appends its findings to `note`.
-Result<std::optional<raft::SnapshotMeta>> LoadNewest(disk::SnapshotStore& snapshots,
-                                                     const raft::SnapshotMeta& log_base,
-                                                     store::Machine& machine, std::string* note,
-                                                     const OnLoadProgress& loaded) {
-  std::string passed_over;
-  auto chosen = snapshots.ChooseForRecovery(
-      log_base, &passed_over,
-      {.begin = [&] { machine.BeginLoad(); },
-       .chunk = [&](std::string_view chunk) { return machine.LoadChunk(chunk); },
-       .progress = [&](double share) { loaded({machine.MemoryBytes(), share}); }});
-  if (!passed_over.empty()) *note += (note->empty() ? "" : "; ") + passed_over;
-  if (!chosen.ok()) return chosen;
-  if (!chosen.value()) {
+// The newest usable snapshot. `note` has the findings.
+struct LoadedSnapshot {
+  Result<std::optional<raft::SnapshotMeta>> meta = std::optional<raft::SnapshotMeta>();
+  std::string note{};
+};
+
+LoadedSnapshot LoadNewest(disk::SnapshotStore& snapshots, store::Machine& machine,
+                          const OnLoadProgress& loaded) {
+  LoadedSnapshot newest;
+  newest.meta = snapshots.ChooseForRecovery(
+      &newest.note, {.begin = [&] { machine.BeginLoad(); },
+                     .chunk = [&](std::string_view chunk) { return machine.LoadChunk(chunk); },
+                     .progress = [&](double share) { loaded({machine.MemoryBytes(), share}); }});
+  return newest;
+}
+
+// `newest` was loaded before the log's base was known. Returns the snapshot that `machine` has.
+Result<raft::SnapshotMeta> FinishLoad(LoadedSnapshot newest, const raft::SnapshotMeta& log_base,
+                                      Booted& booted) {
+  store::Machine& machine = *booted.machine;
+  if (!newest.note.empty()) booted.note += (booted.note.empty() ? "" : "; ") + newest.note;
+  if (!newest.meta.ok()) return newest.meta.status();
+  const std::optional<raft::SnapshotMeta>& meta = newest.meta.value();
+  if (Status s = booted.snapshots->CheckChoice(meta, log_base.index, newest.note); !s.ok())
+    return s;
+  if (!meta) {
     machine.AbortLoad();
-  } else if (Status status = machine.FinishLoad(chosen.value()->index); !status.ok()) {
-    return status;
+    return raft::SnapshotMeta{};
   }
-  return chosen;
+  if (Status status = machine.FinishLoad(meta->index); !status.ok()) return status;
+  return *meta;
 }
 
 // The entries up to this index can never be truncated.
@@ -92,15 +104,21 @@ bool IsAlone(const Config& config, const disk::Recovered& recovered) {
          recovered.base.configuration.Members().size() <= 1;
 }
 
-// The log goes on in a new file. If there is no room for it, remove what the node can do without.
-Result<std::unique_ptr<disk::Wal>> OpenLog(disk::Files& files, const disk::WalOptions& options,
-                                           disk::SnapshotStore& snapshots,
-                                           disk::Recovered* recovered) {
-  Result<std::unique_ptr<disk::Wal>> wal = disk::Wal::Open(files, "wal", options, recovered);
-  if (wal.ok() || wal.status().code() != StatusCode::kNoSpace) return wal;
+Status LostForGood(const disk::Recovered& recovered) {
+  return {StatusCode::kCorrupt, "the log has lost acknowledged entries (it once reached index " +
+                                    std::to_string(recovered.witness_index.value()) +
+                                    ", now it ends at " +
+                                    std::to_string(recovered.last_index.value()) +
+                                    ") and there is no other node to get them from"};
+}
+
+// The log goes on in a new file. If there was no room for it, remove what the node can do without.
+Result<std::unique_ptr<disk::Wal>> ReopenLog(disk::Files& files, const disk::WalOptions& options,
+                                             disk::SnapshotStore& snapshots,
+                                             disk::Recovered* recovered) {
   const auto room = snapshots.TendRoom(std::numeric_limits<uint64_t>::max());
   if (!room.ok()) return room.status();
-  wal = disk::Wal::Open(files, "wal", options, recovered);
+  Result<std::unique_ptr<disk::Wal>> wal = disk::Wal::Open(files, "wal", options, recovered);
   if (wal.ok() || wal.status().code() != StatusCode::kNoSpace) return wal;
   return Status(StatusCode::kNoSpace,
                 "the disk is full: a start needs " + std::to_string(options.segment_bytes >> 20) +
@@ -136,18 +154,24 @@ Result<Booted> Boot(disk::Files& files, const Config& config, uint64_t random,
     if (record.entry_type == raft::EntryType::kBatch && store::ChangesUsers(record.payload))
       booted.users_changed_at = std::max(booted.users_changed_at, record.index);
   };
+  const disk::WalOptions options{.segment_bytes = config.wal_segment_bytes,
+                                 .direct_io = config.wal_direct_io,
+                                 .node = config.node_id,
+                                 .cluster_id = cluster_id,
+                                 .group = GroupId(1),
+                                 .seal = identity.value().incarnation,
+                                 .has_begun = booted.acquaintances->MetAnybody(),
+                                 .visitor = note_users,
+                                 .snapshots = "snapshots"};
   disk::Recovered recovered;
-  auto wal = OpenLog(files,
-                     {.segment_bytes = config.wal_segment_bytes,
-                      .direct_io = config.wal_direct_io,
-                      .node = config.node_id,
-                      .cluster_id = cluster_id,
-                      .group = GroupId(1),
-                      .seal = identity.value().incarnation,
-                      .has_begun = booted.acquaintances->MetAnybody(),
-                      .visitor = note_users,
-                      .snapshots = "snapshots"},
-                     *booted.snapshots, &recovered);
+  booted.machine = std::make_unique<store::Machine>(
+      store::MachineOptions{.hash_seed = cluster_id, .level_known = config.feature_level_known});
+  Result<std::unique_ptr<disk::Wal>> wal = std::unique_ptr<disk::Wal>();
+  LoadedSnapshot newest;
+  files.RunBoth([&] { wal = disk::Wal::Open(files, "wal", options, &recovered); },
+                [&] { newest = LoadNewest(*booted.snapshots, *booted.machine, loaded); });
+  if (wal.status().code() == StatusCode::kNoSpace)
+    wal = ReopenLog(files, options, *booted.snapshots, &recovered);
   if (!wal.ok()) return wal.status();
   // From now on there is a log, so the node meets itself (disk/acquaintances.h).
   const auto self = booted.acquaintances->Meet(config.node_id, identity.value().incarnation, 0);
@@ -156,25 +180,16 @@ Result<Booted> Boot(disk::Files& files, const Config& config, uint64_t random,
   booted.note = recovered.note;
   booted.fresh = recovered.fresh;
   if (recovered.shorter_than_witness) {
-    if (IsAlone(config, recovered)) {
-      return Status(StatusCode::kCorrupt,
-                    "the log has lost acknowledged entries (it once reached index " +
-                        std::to_string(recovered.witness_index.value()) + ", now it ends at " +
-                        std::to_string(recovered.last_index.value()) +
-                        ") and there is no other node to get them from");
-    }
+    if (IsAlone(config, recovered)) return LostForGood(recovered);
     // It votes again when it has all that it once had, and more than now: then the leader has
     // filled the gap.
     booted.restart.vote_barrier = std::max(recovered.witness_index, recovered.last_index + 1);
   }
 
-  booted.machine = std::make_unique<store::Machine>(
-      store::MachineOptions{.hash_seed = cluster_id, .level_known = config.feature_level_known});
-  auto newest =
-      LoadNewest(*booted.snapshots, recovered.base, *booted.machine, &booted.note, loaded);
-  if (!newest.ok()) return newest.status();
-  Status placed = Place(std::move(recovered), newest.value().value_or(raft::SnapshotMeta{}),
-                        config.log_memory_bytes, *booted.wal, &booted.restart);
+  const auto snapshot = FinishLoad(std::move(newest), recovered.base, booted);
+  if (!snapshot.ok()) return snapshot.status();
+  Status placed = Place(std::move(recovered), snapshot.value(), config.log_memory_bytes,
+                        *booted.wal, &booted.restart);
   if (!placed.ok()) return placed;
   return booted;
 }

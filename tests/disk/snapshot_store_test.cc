@@ -253,15 +253,21 @@ TEST(SnapshotStore, Scenario71AnOlderOneServesOnlyWhileTheLogReachesBackToIt) {
   ASSERT_TRUE(WriteSnapshot(*store, MetaAt(10, 1), ContentOf(1, 1000)).ok());
   ASSERT_TRUE(WriteSnapshot(*store, MetaAt(20, 1), ContentOf(2, 1000)).ok());
   std::string note;
-  EXPECT_EQ(store->ChooseForRecovery(MetaAt(20, 1), &note).value(), MetaAt(20, 1));
+  const auto verdict = [&](uint64_t log_base) {
+    const auto chosen = store->ChooseForRecovery(&note).value();
+    return store->CheckChoice(chosen, Index(log_base), note).code();
+  };
+  EXPECT_EQ(store->ChooseForRecovery(&note).value(), MetaAt(20, 1));
+  EXPECT_EQ(verdict(20), StatusCode::kOk);
   files.Corrupt(PathOf(MetaAt(20, 1)), 500);
-  EXPECT_EQ(store->ChooseForRecovery(MetaAt(10, 1), &note).value(), MetaAt(10, 1));
+  EXPECT_EQ(store->ChooseForRecovery(&note).value(), MetaAt(10, 1));
   EXPECT_NE(note.find("offset"), std::string::npos);
-  const auto halted = store->ChooseForRecovery(MetaAt(20, 1), &note);
-  EXPECT_EQ(halted.status().code(), StatusCode::kCorrupt);
+  EXPECT_EQ(verdict(10), StatusCode::kOk);
+  EXPECT_EQ(verdict(20), StatusCode::kCorrupt);
   files.Corrupt(PathOf(MetaAt(10, 1)), 500);
-  EXPECT_EQ(store->ChooseForRecovery(MetaAt(10, 1), &note).status().code(), StatusCode::kCorrupt);
-  EXPECT_EQ(store->ChooseForRecovery({}, &note).value(), std::nullopt) << "the log has everything";
+  EXPECT_EQ(store->ChooseForRecovery(&note).value(), std::nullopt);
+  EXPECT_EQ(verdict(10), StatusCode::kCorrupt);
+  EXPECT_EQ(verdict(0), StatusCode::kOk) << "the log has everything";
 }
 
 // A snapshot is loaded while it is verified. After a damaged one, the sink starts anew with the
@@ -285,13 +291,30 @@ TEST(SnapshotStore, Scenario71WhatIsChosenWasGivenToTheSink) {
   };
   files.Corrupt(PathOf(MetaAt(20, 1)), 2 * kSnapshotChunkBytes + 500);
   std::string note;
-  EXPECT_EQ(store->ChooseForRecovery(MetaAt(10, 1), &note, sink).value(), MetaAt(10, 1));
+  EXPECT_EQ(store->ChooseForRecovery(&note, sink).value(), MetaAt(10, 1));
   EXPECT_EQ(begun, 2);
   EXPECT_EQ(loaded, older);
   // An error of the sink is no damage of the file, so an older file would not help.
   sink.chunk = [](std::string_view) { return Status(StatusCode::kCorrupt, "not for me"); };
-  const auto refused = store->ChooseForRecovery({}, &note, sink);
+  const auto refused = store->ChooseForRecovery(&note, sink);
   EXPECT_EQ(refused.status().message(), "not for me");
+}
+
+TEST(SnapshotStore, TheSinkGetsAllChunksInOrderAcrossBatches) {
+  for (const size_t chunks : {7, 8, 9, 16, 17}) {
+    MemoryFiles files;
+    auto store = MustOpen(files);
+    const std::string content = ContentOf(chunks, chunks * kSnapshotChunkBytes);
+    ASSERT_TRUE(WriteSnapshot(*store, MetaAt(10, 1), content).ok());
+    std::string loaded;
+    std::string note;
+    const auto add = [&](std::string_view chunk) {
+      loaded += chunk;
+      return Status::Ok();
+    };
+    EXPECT_EQ(store->ChooseForRecovery(&note, {.begin = {}, .chunk = add}).value(), MetaAt(10, 1));
+    EXPECT_TRUE(loaded == content) << chunks;
+  }
 }
 
 TEST(SnapshotStore, Scenario61FailedWritesLeaveNothingVisible) {

@@ -119,8 +119,9 @@ void DamagedFile(ByteChoices& in) {
   std::string read;
   if (ReadBack(*store, read).ok()) KV_CHECK(read == contents);
   std::string note;
-  const auto chosen = store->ChooseForRecovery(kMeta, &note);
-  KV_CHECK(chosen.ok() == verified.ok());
+  const auto chosen = store->ChooseForRecovery(&note);
+  KV_CHECK((chosen.ok() && store->CheckChoice(chosen.value(), kMeta.index, note).ok()) ==
+           verified.ok());
 }
 
 Status Load(store::Machine& machine, std::string_view stream, size_t piece) {
