@@ -56,6 +56,9 @@ SlabPool::Number SlabPool::TakeCold() {
   }
   // Before the first byte is touched, the page comes at once.
   if (is_new || chunk.cold == 0) AskForHugePage(chunk);
+  // A snapshot is being loaded. One call for all pages costs less than a fault for each.
+  if (!wants_huge_pages_ && in_use_ * block_sizes::kSlabBytes >= kHugePagesFromBytes)
+    Advise(PlaceOf(slab), block_sizes::kSlabBytes, MADV_POPULATE_WRITE);
   return slab;
 }
 
