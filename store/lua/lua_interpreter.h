@@ -28,6 +28,8 @@ class LuaInterpreter {
   // Leaves the error handler and the compiled script on the stack. `name` is ScriptName of the
   // whole script; `code` is the part behind its first line. False: the error was written.
   bool LoadScript(const std::string& name, std::string_view code, resp::Reply& error);
+  // Whether this script is known to compile.
+  [[nodiscard]] bool HasImage(const std::string& name) { return images().by_name.contains(name); }
 
   // Runs the code of a library and notes what it registers. Returns an error, or an empty string.
   // It runs the code even if there is an image, because the meter must show the same on every

@@ -197,7 +197,8 @@ void RunScript(Call& call, const Script& script) {
 }
 
 bool CompileScript(std::string_view code, const std::string& name, resp::Reply& error) {
-  return LuaInterpreter::Get().LoadScript(name, code, error);
+  LuaInterpreter& interpreter = LuaInterpreter::Get();
+  return interpreter.HasImage(name) || interpreter.LoadScript(name, code, error);
 }
 
 void RunFunction(Call& call, const FunctionCall& function) {
