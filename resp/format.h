@@ -11,6 +11,8 @@
 
 namespace kvorum::resp {
 
+inline constexpr std::string_view kLineEnd = "\r\n";
+
 // As strict as Redis's string2ll: an optional '-', no '+', no blanks, no leading zeroes, no "-0",
 // nothing behind the number, and in the range of int64_t. So a text that parses is exactly the text
 // that FormatInteger writes.

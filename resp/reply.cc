@@ -7,9 +7,10 @@
 namespace kvorum::resp {
 
 namespace {
-constexpr std::string_view kEnd = "\r\n";
 // Space for a longer string is reserved with its end, which would otherwise double the buffer.
 constexpr size_t kLongBulkBytes = size_t{1} << 20;
+// A lent string gets a system call of its own, which costs about as much as a copy of this size.
+constexpr size_t kLeastLentBytes = size_t{32} << 10;
 }  // namespace
 
 void Reply::ReplaceByError(bool executed) {
@@ -39,7 +40,7 @@ void Reply::Simple(std::string_view text) {
   if (!Accepts()) return;
   out_->push_back('+');
   out_->append(text);
-  out_->append(kEnd);
+  out_->append(kLineEnd);
 }
 
 void Reply::Error(std::string_view text) {
@@ -51,7 +52,7 @@ void Reply::Error(std::string_view text) {
     char& c = (*out_)[i];
     if (c == '\r' || c == '\n') c = ' ';
   }
-  out_->append(kEnd);
+  out_->append(kLineEnd);
 }
 
 void Reply::Integer(int64_t value) {
@@ -70,6 +71,14 @@ void Reply::Bulk(std::string_view bytes) {
   // Unlike append, these two are inlined.
   out_->push_back('\r');
   out_->push_back('\n');
+}
+
+void Reply::StoredBulk(std::string_view bytes) {
+  if (lent_ == nullptr || bytes.size() < kLeastLentBytes || bytes.size() >= kLongBulkBytes)
+    return Bulk(bytes);
+  if (!Accepts()) return;
+  Header('$', static_cast<int64_t>(bytes.size()));
+  *lent_ = bytes;
 }
 
 void Reply::BulkInteger(int64_t value) {
@@ -100,7 +109,7 @@ void Reply::Double(double value) {
   }
   out_->push_back(',');
   out_->append(text);
-  out_->append(kEnd);
+  out_->append(kLineEnd);
 }
 
 void Reply::Verbatim(std::string_view format, std::string_view text) {
@@ -114,7 +123,7 @@ void Reply::Verbatim(std::string_view format, std::string_view text) {
   out_->append(format);
   out_->push_back(':');
   out_->append(text);
-  out_->append(kEnd);
+  out_->append(kLineEnd);
 }
 
 void Reply::Array(size_t elements) {

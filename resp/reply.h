@@ -70,6 +70,9 @@ class Reply {
     ReplaceByError(executed);
     return true;
   }
+  // StoredBulk may then write only the header, and set `lent` to the string. The owner must add it
+  // and its CRLF before the keyspace changes.
+  void LendTo(std::string_view* lent) { lent_ = lent; }
   // Drops what was written since size() returned `size`.
   void Truncate(size_t size) {
     if (out_ != nullptr) out_->resize(size);
@@ -95,6 +98,8 @@ class Reply {
   void Error(std::string_view text);
   void Integer(int64_t value);
   void Bulk(std::string_view bytes);
+  // The same for a string that is a command's whole reply. After LendTo, a long one is not copied.
+  void StoredBulk(std::string_view bytes);
   void BulkInteger(int64_t value);  // the integer as a bulk string
   void Null();                      // $-1 or _
   void NullArray();                 // *-1 or _
@@ -126,6 +131,7 @@ class Reply {
   void Header(char type, int64_t value);
 
   std::string* out_;
+  std::string_view* lent_ = nullptr;
   size_t begin_ = 0;
   size_t end_ = SIZE_MAX;
   size_t value_room_ = SIZE_MAX;

@@ -9,7 +9,6 @@
 namespace kvorum::resp {
 namespace {
 
-constexpr std::string_view kLineEnd = "\r\n";
 constexpr std::string_view kBulkTypes = "$=!";
 constexpr std::string_view kAggregateTypes = "*~>%";
 constexpr std::string_view kLineTypes = "+-:_,#(";

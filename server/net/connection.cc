@@ -3,7 +3,9 @@
 
 #include <unistd.h>
 
+#include <sys/socket.h>
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <utility>
 
@@ -109,6 +111,29 @@ void Connection::Transmit() {
   sent_ = SendSome(socket_, tls_.get(), std::string_view(output).substr(written_));
 }
 
+// After an error, Transmit meets it again.
+size_t Connection::SendAhead(std::string_view value) {
+  if (tls_ != nullptr || session_->killed() || broken_ || writing_) return 0;
+  const auto piece = [](std::string_view bytes) {
+    return iovec{const_cast<char*>(bytes.data()), bytes.size()};
+  };
+  const std::string_view before = std::string_view(session_->output).substr(written_);
+  std::array pieces{piece(before), piece(value), piece(resp::kLineEnd)};
+  const msghdr message{.msg_iov = pieces.data(), .msg_iovlen = pieces.size()};
+  const size_t sent =
+      std::max<ssize_t>(::sendmsg(socket_, &message, MSG_DONTWAIT | MSG_NOSIGNAL), 0);
+  CountSent(sent);
+  const size_t of_output = std::min(sent, before.size());
+  written_ += of_output;
+  return sent - of_output;
+}
+
+void Connection::CountSent(size_t bytes) {
+  session_->bytes_out += bytes;
+  if (bytes > 0) session_->last_active = node_.now().boot_us;
+  node_.stats().count().bytes_out.Add(bytes);
+}
+
 void Connection::Writable() {
   if (closed_) return;
   writing_ = false;
@@ -129,9 +154,7 @@ void Connection::Transmitted() {
   }
   const size_t sent = sent_ > 0 ? static_cast<size_t>(sent_) : 0;
   written_ += sent;
-  session_->bytes_out += sent;
-  if (sent > 0) session_->last_active = node_.now().boot_us;
-  node_.stats().count().bytes_out.Add(sent);
+  CountSent(sent);
   std::string& output = session_->output;
   writing_ = !broken_ && written_ < output.size();
   if (!writing_ || sent > 0 || session_->unread_since == 0) {

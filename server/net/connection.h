@@ -37,6 +37,8 @@ class Connection final : public std::enable_shared_from_this<Connection>, privat
   void Received();
   // Writes the session's output, as far as the socket accepts it.
   void Transmit();
+  // As Host::SendAhead. Transmit and Transmitted must still follow.
+  size_t SendAhead(std::string_view value);
   // Afterwards: waits for the socket if it did not accept all, closes if the session wants to end,
   // and reads again if the session wants input.
   void Transmitted();
@@ -61,6 +63,7 @@ class Connection final : public std::enable_shared_from_this<Connection>, privat
   void OnReady(Readiness readiness) override { events_.ready(shared_from_this(), readiness); }
   [[nodiscard]] Readiness Wanted() const;
   void TellPoll();  // if the wishes have changed
+  void CountSent(size_t bytes);
   void TransmittedPart();
 
   const int socket_;

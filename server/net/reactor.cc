@@ -154,6 +154,12 @@ void Reactor::WriteReplies() {
   owed_.clear();
 }
 
+// With I/O threads, a copy takes less of this thread's time than the system call.
+size_t Reactor::SendAhead(Session& session, std::string_view value) {
+  if (session.owner == nullptr || io_threads_.size() > 1) return 0;
+  return static_cast<Connection*>(session.owner)->SendAhead(value);
+}
+
 // The event loop is not entered, because it would deliver the messages of peers, too.
 void Reactor::ServeMeanwhile(const std::function<bool(const Session&)>& may_serve,
                              const std::function<void(Session&)>& serve) {

@@ -76,6 +76,7 @@ class Reactor final : public Host {
   [[nodiscard]] size_t IdleOutsideConnections() const override {
     return outside_.idle_connections();
   }
+  size_t SendAhead(Session& session, std::string_view value) override;
   void ServeMeanwhile(const std::function<bool(const Session&)>& may_serve,
                       const std::function<void(Session&)>& serve) override;
 

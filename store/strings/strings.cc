@@ -162,7 +162,10 @@ void Setex(Call& call) {
 
 void Get(Call& call) {
   const Record* const record = call.Lookup(call.Arg(1));
-  if (call.WantString(record)) ReplyText(call, record);
+  if (!call.WantString(record)) return;
+  if (record == nullptr) return call.reply.Null();
+  Digits digits;
+  call.reply.StoredBulk(record->Text(digits));
 }
 
 void Getset(Call& call) {

@@ -71,6 +71,22 @@ TEST(Reply, OnlyTheFirstValueMayExceedTheLimitForValues) {
   EXPECT_EQ(written(2 * value.size(), SIZE_MAX), 2U);
 }
 
+TEST(Reply, OnlyALongStoredStringIsLent) {
+  for (const size_t size : {size_t{100}, size_t{100'000}, size_t{2} << 20}) {
+    const std::string value(size, 'v');
+    std::string copied;
+    Reply(&copied).StoredBulk(value);
+    std::string bytes;
+    std::string_view lent;
+    Reply reply(&bytes);
+    reply.LendTo(&lent);
+    reply.StoredBulk(value);
+    EXPECT_EQ(lent.data() == value.data(), size == 100'000);
+    if (!lent.empty()) bytes.append(lent).append(kLineEnd);
+    EXPECT_TRUE(bytes == copied) << size;
+  }
+}
+
 TEST(Reply, BadInput22ErrorsAreOneLine) {
   Expect([](Reply& r) { r.Error("ERR a\r\n+OK\r\nb"); }, "-ERR a  +OK  b\r\n",
          "-ERR a  +OK  b\r\n");

@@ -112,6 +112,9 @@ class Host {
                            const std::function<void(OutsideCall::Replies)>& /*done*/) {}
   // The connections that CallOutside keeps for later calls.
   [[nodiscard]] virtual size_t IdleOutsideConnections() const { return 0; }
+  // Sends the session's output and then `value`, as far as its socket accepts them at once. Returns
+  // how many bytes of value and CRLF have left. The caller adds the others to the output.
+  virtual size_t SendAhead(Session& /*session*/, std::string_view /*value*/) { return 0; }
   // For the middle of a long script (server/node/dispatch/busy_clients.h). Accepts new clients. For
   // each session that `may_serve` admits, it reads the socket, calls `serve`, and sends the output.
   virtual void ServeMeanwhile(const std::function<bool(const Session&)>& /*may_serve*/,

@@ -101,10 +101,12 @@ bool Reads::Execute(const Moment& moment, Session& session, const Request& reque
   CommandTimer timer(around_.stopwatch(), budget_, stats_.profiler(), row, request);
   resp::Reply* const wanted = replies_.BeginReply(session, request, place);
   resp::Reply& reply = wanted == nullptr ? (discarded_ = resp::Reply::Discard()) : *wanted;
+  if (wanted != nullptr && row.route == store::Route::kRead && row.topic() == store::Topic::kString)
+    replies_.AllowLending(session);
   inner_.RunFor(&session);
   const bool exact = around_.machine().Read(row, request.argv, request.database, moment.time, reply,
                                             &inner_, session.login.limits.get(), !session.no_touch);
-  const Micros took = timer.Stop(replies_.written().size());
+  const Micros took = timer.Stop(replies_.reply_bytes());
   if (!exact && !moment.exact) {
     replies_.DropReply();
     around_.machine().reads().Forget();
@@ -114,7 +116,7 @@ bool Reads::Execute(const Moment& moment, Session& session, const Request& reque
   }
   inner_.Count();
   stats_.Of(row).run_us = took;
-  timer.Report(session, took, replies_.written().size());
+  timer.Report(session, took, replies_.reply_bytes());
   if (!session.readonly && !row.Has(store::kFlagKillsScript)) session.Confirm();
   // WAIT then covers the writes that made this one a no-op.
   if (row.route == store::Route::kWrite) {

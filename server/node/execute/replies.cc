@@ -121,16 +121,26 @@ resp::Reply* Replies::BeginReply(Session& session, const Request& request, Queue
 }
 
 void Replies::Executed(Session& session, QueuePlace place, Position position, bool logged) {
-  session.NoteReply(written().size());
+  session.NoteReply(reply_bytes());
   if (buffer_ == &spare_) {
     TakeBuffered(session, place, {std::exchange(spare_, {}), position, /*ran=*/true, logged});
   } else {
     if (place != kNotQueued) session.queue.PopExecuted(position);
     NoteEnd(session, request_.sequence, written(), position);
+    if (!lent_.empty()) SendLent(session);
     sessions_.EndReply(session, request_.sequence, position, logged);
   }
   notifications_.AfterCommand(session);
   if (place != kNotQueued) Advance(session);
+}
+
+void Replies::SendLent(Session& session) {
+  const std::string_view value = std::exchange(lent_, {});
+  const size_t sent = around_.host().SendAhead(session, value);
+  const size_t of_value = std::min(sent, value.size());
+  std::string& output = session.output;
+  output.reserve(output.size() + value.size() + resp::kLineEnd.size() - sent);
+  output.append(value.substr(of_value)).append(resp::kLineEnd.substr(sent - of_value));
 }
 
 void Replies::TakeBuffered(Session& session, QueuePlace place, RequestQueue::Answer answer) {

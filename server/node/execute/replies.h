@@ -82,7 +82,18 @@ class Replies {
   [[nodiscard]] std::string_view written() const {
     return std::string_view(*buffer_).substr(begin_);
   }
-  void DropReply() { buffer_->resize(begin_); }
+  // For a read that runs no other commands: a long value may go from its record straight to the
+  // socket. Executed must follow before the keyspace changes.
+  void AllowLending(const Session& session) {
+    if (buffer_ == &session.output) reply_.LendTo(&lent_);
+  }
+  [[nodiscard]] size_t reply_bytes() const {
+    return written().size() + (lent_.empty() ? 0 : lent_.size() + resp::kLineEnd.size());
+  }
+  void DropReply() {
+    buffer_->resize(begin_);
+    lent_ = {};
+  }
   void Executed(Session& session, QueuePlace place, Position position, bool logged);
 
   // ---- other outcomes ---------------------------------------------------------------------------
@@ -120,6 +131,7 @@ class Replies {
   [[nodiscard]] bool IsNext(const Session& session, QueuePlace place) const;
   QueuePlace Push(Session& session, RequestQueue::Kind kind, const Request& request,
                   const store::CommandRow* row, size_t bytes);
+  void SendLent(Session& session);
   void TakeBuffered(Session& session, QueuePlace place, RequestQueue::Answer answer);
   void SetAnswer(Session& session, QueuePlace place, RequestQueue::Answer answer);
   void SetError(Session& session, QueuePlace place, std::string_view error);
@@ -141,6 +153,7 @@ class Replies {
   std::string spare_;
   std::string* buffer_ = &spare_;
   size_t begin_ = 0;
+  std::string_view lent_;  // follows the bytes in buffer_
   Request request_;
   resp::Reply reply_ = resp::Reply::Discard();
 };
