@@ -389,7 +389,8 @@ bool Node::WantsTurn() const {
          parts_->notifications.Due() || parts_->room.WantsTurn() || parts_->blocked.WantsTurn() ||
          parts_->waiter_queues.WantsTurn() || parts_->waiter_link.WantsTurn() ||
          parts_->batches.WantsTurn() || parts_->importer.WantsTurn() ||
-         parts_->replicas.WantsTurn() || parts_->slot_sender.WantsTurn();
+         parts_->replicas.WantsTurn() || parts_->slot_sender.WantsTurn() ||
+         parts_->slot_receiver.WantsTurn();
 }
 
 void Node::BeginDrain() { parts_->farewell.BeginDrain(); }

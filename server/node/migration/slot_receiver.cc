@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/node/migration/slot_receiver.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -96,15 +97,25 @@ void SlotReceiver::NoticeFlush() {
 
 void SlotReceiver::Propose() {
   NoticeFlush();
+  if (intake_) intake_->may_go_on = false;
   if (!arrival() || !FollowState()) return;
+  apply_us_ = around_.member().stats().apply_us.SumUs();
   if (arrival()->IsReady()) return AwaitDecision();
   if (intake_->run == aborted_ || around_.now().boot_us - intake_->heard_at >= kSourceSilenceUs)
     return End(PieceKind::kAbort);
   ProposeInbox();
 }
 
+// The source cannot know the time of a piece. An element of a large sorted set, for example, takes
+// many times as long as one of a list.
+bool SlotReceiver::LogTakesPiece() const {
+  const uint64_t proposed = intake_->next - intake_->inbox.size();
+  const auto in_log = static_cast<Micros>(proposed - std::min(proposed, arrival()->pieces));
+  return in_log < 2 || in_log * intake_->piece_us < kMostQueuedUs;
+}
+
 void SlotReceiver::ProposeInbox() {
-  for (auto& inbox = intake_->inbox; !inbox.empty(); inbox.pop_front()) {
+  for (auto& inbox = intake_->inbox; !inbox.empty() && LogTakesPiece(); inbox.pop_front()) {
     if (inbox.front().kind == PieceKind::kLast && WasJustFlushed()) return End(PieceKind::kAbort);
     const std::string_view why = room_.ArrivalRefusal(inbox.front().body.size() +
                                                       around_.member().core().uncommitted_bytes());
@@ -128,7 +139,14 @@ void SlotReceiver::AwaitDecision() {
 
 void SlotReceiver::Acknowledge() {
   if ((!arrival() && !intake_) || !FollowState() || !intake_) return;
-  const bool is_news = std::exchange(intake_->acknowledged, arrival()->pieces) != arrival()->pieces;
+  const uint64_t before = std::exchange(intake_->acknowledged, arrival()->pieces);
+  const bool is_news = before != arrival()->pieces;
+  if (before != 0 && before < arrival()->pieces) {
+    const uint64_t took_us = around_.member().stats().apply_us.SumUs() - apply_us_;
+    intake_->piece_us = std::max(static_cast<Micros>(took_us / (arrival()->pieces - before)),
+                                 intake_->piece_us * 3 / 4);
+    intake_->may_go_on = !intake_->inbox.empty();
+  }
   if (!std::exchange(intake_->is_asked, false) && !is_news) return;
   Answer(sender_,
          {.run = intake_->run,

@@ -32,8 +32,12 @@ class SlotReceiver {
   // Call them once a turn: before and after entries are applied.
   void Propose();
   void Acknowledge();
+  [[nodiscard]] bool WantsTurn() const { return intake_ && intake_->may_go_on; }
 
  private:
+  // This shard's own writes wait in the log behind the pieces.
+  static constexpr Micros kMostQueuedUs = 10'000;
+
   struct Intake {
     uint64_t run = 0;
     uint64_t next = 0;  // the number after those that are proposed or in `inbox`
@@ -42,6 +46,8 @@ class SlotReceiver {
     uint64_t broken_round = 0;
     uint64_t acknowledged = 0;
     bool is_asked = false;
+    bool may_go_on = false;           // applied pieces have made room for those in `inbox`
+    Micros piece_us = kMostQueuedUs;  // how long a recent piece took to apply
   };
 
   // False: this node does not lead, or may lack entries of earlier leaders.
@@ -52,6 +58,7 @@ class SlotReceiver {
   void OnBegin(NodeId from, store::MigrationPiece piece);
   void NoticeFlush();
   [[nodiscard]] bool WasJustFlushed() const { return around_.now().boot_us < flush_lasts_until_; }
+  [[nodiscard]] bool LogTakesPiece() const;
   void ProposeInbox();
   void AwaitDecision();
   // Ends the present run.
@@ -70,6 +77,7 @@ class SlotReceiver {
   NodeId sender_;
   uint64_t aborted_ = 0;  // a run that its source has given up, perhaps before it began here
   replica::ProposalId alone_ = 0;
+  uint64_t apply_us_ = 0;  // the sum of the member, before this turn's entries
   Index flushed_at_;
   Micros flush_lasts_until_ = 0;
 };
