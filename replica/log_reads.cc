@@ -2,6 +2,7 @@
 #include "replica/log_reads.h"
 
 #include <algorithm>
+#include <limits>
 #include <memory>
 #include <string>
 #include <utility>
@@ -34,7 +35,34 @@ void LogReads::Read(NodeId reader, Index first, Index last, std::function<void(E
       });
 }
 
+bool LogReads::LimitsCopies() const {
+  return member_.options.snapshot_rate != 0 && member_.core.snapshot().index == Index();
+}
+
 void LogReads::Fetch(const raft::Fetch& fetch) {
+  const bool is_copy = LimitsCopies() && member_.core.configuration().IsLearner(fetch.peer);
+  is_copy ? copies_.push_back(fetch) : StartFetch(fetch);
+}
+
+Micros LogReads::NextCopyAt() const {
+  if (copies_.empty()) return std::numeric_limits<Micros>::max();
+  if (!LimitsCopies()) return member_.now.boot_us;
+  return copied_at_ +
+         static_cast<Micros>(copied_bytes_ * 1'000'000 / member_.options.snapshot_rate);
+}
+
+void LogReads::StartCopy() {
+  if (!member_.core.IsLeader()) copies_.clear();
+  if (member_.now.boot_us < NextCopyAt()) return;
+  const raft::Fetch fetch = copies_.front();
+  copies_.pop_front();
+  copied_at_ = member_.now.boot_us;
+  copied_bytes_ = std::min<uint64_t>(
+      member_.seams.disk.stored().Size(fetch.first - 1, fetch.last).payload, raft::kMaxAppendBytes);
+  StartFetch(fetch);
+}
+
+void LogReads::StartFetch(const raft::Fetch& fetch) {
   Read(
       fetch.peer, fetch.first, fetch.last,
       [this, fetch](Entries entries) { member_.core.Fetched(fetch, std::move(entries)); },

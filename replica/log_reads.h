@@ -18,7 +18,12 @@ class LogReads {
  public:
   explicit LogReads(const Context& member) : member_(member) {}
 
+  // While the shard has no snapshot, a learner gets its copy of the data from the log. These reads
+  // keep to the snapshot rate, like the transfer that they replace.
   void Fetch(const raft::Fetch& fetch);
+  // Call it once a turn, and at NextCopyAt.
+  void StartCopy();
+  [[nodiscard]] Micros NextCopyAt() const;
   // The log cannot be read up to here, so followers need a snapshot that covers it. 0: it can.
   [[nodiscard]] Index damaged() const { return damaged_; }
 
@@ -33,11 +38,16 @@ class LogReads {
   // `done` gets no entries after an error. `give_up` is called too if the error will not pass.
   void Read(NodeId reader, Index first, Index last, std::function<void(Entries)> done,
             std::function<void(const Status&)> give_up);
+  void StartFetch(const raft::Fetch& fetch);
+  [[nodiscard]] bool LimitsCopies() const;
   void ReportDamage(Index index, const Status& status);
 
   Context member_;
   std::map<NodeId, int> errors_;  // in a row, by the member that the entries are for
   Index damaged_;
+  std::deque<raft::Fetch> copies_;  // they wait for the rate
+  Micros copied_at_ = 0;            // of the last one
+  uint64_t copied_bytes_ = 0;
   std::deque<raft::Entry> ahead_;  // consecutive
   size_t ahead_bytes_ = 0;
   bool reads_ahead_ = false;

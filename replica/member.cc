@@ -87,6 +87,7 @@ void Member::EndTurn() {
   seams_.transport.SendNow();
   const Micros applied_us = ApplyCommitted();
   log_reads_.ReadAhead();
+  log_reads_.StartCopy();
   if (std::exchange(seen_commit_, core_.commit()) != core_.commit()) answer_clock_.Progressed();
   proposals_.LoseExpired();
   time_.KeepTime(applied_term_ == core_.term());
@@ -108,8 +109,8 @@ bool Member::WantsTurn() const {
 }
 
 Micros Member::NextWakeup() const {
-  Micros next = std::min(
-      {core_.NextWakeup(), streams_.NextWakeup(), cut_.NextWakeup(), hand_over_.NextWakeup()});
+  Micros next = std::min({core_.NextWakeup(), streams_.NextWakeup(), cut_.NextWakeup(),
+                          hand_over_.NextWakeup(), log_reads_.NextCopyAt()});
   if (const std::optional<Micros> end = proposals_.Expiry()) {
     next = std::min(next, answer_clock_.WakeFor(*end));
   }

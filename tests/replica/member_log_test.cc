@@ -104,6 +104,24 @@ TEST_F(LaggingFollower, NeedsNoSnapshotAfterOneReadError) {
   EXPECT_EQ(node_.wal().stored().errors().Get(), 1U);
 }
 
+TEST_F(LaggingFollower, IsNotSlowedByTheSnapshotRate) {
+  node_.member().SetSnapshotRate(1);
+  EXPECT_EQ(CatchUp(), log_.last_index());
+}
+
+TEST_F(LaggingFollower, GetsTheLogAtTheSnapshotRateIfItIsALearner) {
+  node_.Turn([&] {
+    (void)node_.member().ProposeChange(
+        {.kind = raft::Change::Kind::kDemote, .id = kOther, .force = true});
+  });
+  for (int step = 0; step < 3; ++step) Write(1);
+  ASSERT_TRUE(core_.configuration().IsLearner(kOther));
+  node_.member().SetSnapshotRate(1);
+  EXPECT_EQ(CatchUp(), kHas);
+  node_.member().SetSnapshotRate(1 << 20);
+  EXPECT_EQ(CatchUp(), log_.last_index());
+}
+
 TEST(HugeEntry, StaysInMemoryForAWhile) {
   TestMember node({.voters = 1, .log_memory_bytes = kLogMemory});
   node.Settle();
