@@ -36,6 +36,8 @@ def parse(argv):
     parser.add_argument("--base", help="a load that runs right before each of the others. Each system's "
                         "rate is then also given relative to its own rate with this load")
     parser.add_argument("--table", action="store_true", help="print one Markdown table")
+    parser.add_argument("--cpu", action="store_true",
+                        help="with --table: the CPU time of the busiest process, relative to the first system's")
     parser.add_argument("--rounds", type=int, default=10)
     parser.add_argument("--duration", type=float, default=0.5, help="seconds of each load")
     parser.add_argument("--keys", type=int, default=100000)
@@ -91,10 +93,21 @@ def cell(rounds: list[dict[str, float]], first: list[dict[str, float]]) -> str:
     return f"{rate}<br>{' + '.join(f'{us:.1f}' if us < 10 else f'{us:.0f}' for us in parts)} µs"
 
 
+def cpu_cell(rounds: list[dict[str, float]], first: list[dict[str, float]]) -> str:
+    """The CPU time of the busiest process for a request, and below it the rate."""
+    if rounds is first:
+        cpu, rate = (statistics.median(figure[what] for figure in rounds) for what in ("cpu_most", "per_s"))
+        return f"{cpu:.1f} µs<br>{rate:,.0f}/s"
+    cpus, rates = ([ours[what] / max(theirs[what], 1e-9) for ours, theirs in zip(rounds, first, strict=True)]
+                   for what in ("cpu_most", "per_s"))
+    return f"**{statistics.median(cpus):.2f}** ({middle(cpus)})<br>rate {statistics.median(rates):.2f}"
+
+
 def report(arguments: argparse.Namespace, title: str, rounds: list[list[dict[str, float]]],
            bases: list[list[dict[str, float]]]) -> None:
     if arguments.table:
-        print(f"| {title} | {' | '.join(cell(figures, rounds[0]) for figures in rounds)} |", flush=True)
+        shown = cpu_cell if arguments.cpu else cell
+        print(f"| {title} | {' | '.join(shown(figures, rounds[0]) for figures in rounds)} |", flush=True)
         return
     print(f"{title}, relative to {arguments.systems[0].title}:")
     for peer, figures in zip(arguments.systems, rounds, strict=True):

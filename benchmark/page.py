@@ -4,6 +4,7 @@
 
 The page is written after each command, so an interrupted run can go on with --resume."""
 import argparse
+import os
 import re
 import shlex
 import subprocess
@@ -14,7 +15,7 @@ from side_by_side import ROOT, commit
 
 PAGE = Path(ROOT, "benchmark/README.md")
 MEASUREMENT = re.compile(r"```\nbenchmark/run (?P<command>[^`]+?)\n```\n"
-                         r"Output at commit (?P<commit>\w+):\n(?P<output>.*?)<!-- end -->", re.DOTALL)
+                         r"Output at commit (?P<commit>[\w, ]+):\n(?P<output>.*?)<!-- end -->", re.DOTALL)
 # Some programs begin with a paragraph that the page has in its own words.
 PREAMBLE = re.compile(r"\A(Kvorum at commit|\d+ trials each).*?\n\n", re.DOTALL)
 
@@ -31,11 +32,12 @@ def run(command: str) -> str:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--resume", action="store_true", help="keep the outputs of this commit")
+    parser.add_argument("--only", default="", help="run only the commands that match this regular expression")
     options = parser.parse_args()
-    now = commit()
+    now = commit() + (", optimized build" if os.environ.get("OPTIMIZED") == "yes" else "")
     for number in range(len(MEASUREMENT.findall(PAGE.read_text("utf-8")))):
         found = list(MEASUREMENT.finditer(PAGE.read_text("utf-8")))[number]
-        if options.resume and found["commit"] == now:
+        if (options.resume and found["commit"] == now) or not re.search(options.only, found["command"]):
             continue
         print(f"== {found['command']}", flush=True)
         output = run(found["command"])
