@@ -16,6 +16,7 @@ set(KVORUM_SANITIZE "" CACHE STRING "Sanitizers, for example address,undefined o
 include(cmake/ccache.cmake)
 include(cmake/units.cmake)
 include(cmake/compile.cmake)
+include(cmake/profile.cmake)
 include(cmake/dependencies.cmake)
 include(cmake/precompiled.cmake)
 include(cmake/commit.cmake)

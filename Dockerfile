@@ -5,9 +5,9 @@
 FROM debian:12-slim AS build
 WORKDIR /src
 COPY scripts/install-packages scripts/lua-source scripts/
-RUN scripts/install-packages build && rm -rf /var/lib/apt/lists/*
+RUN scripts/install-packages build optimized && rm -rf /var/lib/apt/lists/*
 COPY CMakeLists.txt CMakePresets.json ./
-COPY scripts/jobs scripts/
+COPY scripts/build-optimized scripts/jobs scripts/say.sh scripts/
 COPY cmake cmake
 COPY base base
 COPY resp resp
@@ -17,11 +17,17 @@ COPY store store
 COPY replica replica
 COPY metrics metrics
 COPY server server
+COPY benchmark/command_rows.py benchmark/training.py benchmark/
+COPY tests/e2e/kvorum_cluster.py tests/e2e/
 # Parallel compilers. Empty: as many as the cores and the free memory allow.
 ARG JOBS
-RUN cmake --preset release -DKVORUM_TESTS=OFF -DKVORUM_BENCHMARKS=OFF \
- && cmake --build build/release -j "${JOBS:-$(scripts/jobs)}" --target kvorum-server kvorum-tool \
- && strip build/release/bin/kvorum-server build/release/bin/kvorum-tool
+# "no" builds without a profile, in a third of the time.
+ARG OPTIMIZED=yes
+RUN if [ "$OPTIMIZED" = no ]; then \
+      cmake --preset optimized \
+      && cmake --build build/optimized -j "${JOBS:-$(scripts/jobs)}" --target kvorum-server kvorum-tool; \
+    else scripts/build-optimized; fi \
+ && install -D -s -t /out build/optimized/bin/kvorum-server build/optimized/bin/kvorum-tool
 
 FROM debian:12-slim
 # The libraries of both binaries, with their names in this Debian release. Compose files for Redis and
@@ -43,7 +49,7 @@ RUN for name in kvorum redis valkey; do \
  && ln -s /usr/bin/redis-cli /usr/local/bin/valkey-cli \
  && install -d -o kvorum -g kvorum -m 1777 /data \
  && install -d -o kvorum -g kvorum /etc/kvorum
-COPY --from=build /src/build/release/bin/kvorum-server /src/build/release/bin/kvorum-tool /usr/local/bin/
+COPY --from=build /out/kvorum-server /out/kvorum-tool /usr/local/bin/
 COPY deploy/docker/entrypoint.sh /usr/local/bin/docker-entrypoint.sh
 COPY deploy/docker/healthcheck.sh /usr/local/bin/docker-healthcheck.sh
 COPY --chown=kvorum:kvorum deploy/docker/kvorum.conf /etc/kvorum/kvorum.conf

@@ -2,7 +2,7 @@
 # Every target installs its missing Debian or Ubuntu packages (with sudo when not root) and prints what
 # it does. The logic is in scripts/.
 .DEFAULT_GOAL := help
-.PHONY: help help-tests help-bench build install package cluster cluster-stop check precheck test test-all released ci format lint asan asan-all tsan monitoring chaos-scenarios bench bench-check bench-turns bench-production bench-large bench-cache bench-full bench-soak bench-types bench-commands bench-members bench-groups bench-prices bench-frameworks bench-distance bench-page cross power-loss deploy-test failover compat redis-suite campaign mutants fuzz chaos clean
+.PHONY: help help-tests help-bench build optimized install package cluster cluster-stop check precheck test test-all released ci format lint asan asan-all tsan monitoring chaos-scenarios bench bench-check bench-turns bench-production bench-large bench-cache bench-full bench-soak bench-types bench-commands bench-members bench-groups bench-prices bench-frameworks bench-distance bench-page cross power-loss deploy-test failover compat redis-suite campaign mutants fuzz chaos clean
 # These variables are for the scripts: sizes of campaign, mutants, fuzz and chaos.
 export SEEDS FIRST SCENARIOS COURSE FUZZ CHAOS CHAOS_SEED
 .NOTPARALLEL:
@@ -22,12 +22,15 @@ help-bench:     ## list the benchmarks
 build:          ## build the server, kvorum-tool and the tests in build/release/bin/
 	@scripts/build release
 
+optimized:      ## build the programs of the package; then OPTIMIZED=yes tests or benchmarks them
+	@scripts/build-optimized
+
 install:        ## install programs, configuration, systemd unit and manual: PREFIX= DESTDIR=
 	@scripts/build release server
 	@cmake --build build/release --target manual
 	@cmake --install build/release --prefix "$(or $(PREFIX),/usr/local)"
 
-package:        ## build a Debian package: build/kvorum_*.deb
+package:        ## build a Debian package: build/kvorum_*.deb; OPTIMIZED=no is quicker
 	@scripts/package
 
 cluster:        ## start three local nodes with data in ./kvorum-data; TLS=1 enables TLS

@@ -38,7 +38,6 @@ if(KVORUM_SANITIZE)
     target_link_options(kvorum_options INTERFACE -static-libasan -static-libubsan)
   endif()
 elseif(CMAKE_BUILD_TYPE STREQUAL "Release")
-  # No link-time optimization: it saves a twentieth of the processor time, and doubles a build's.
   target_compile_options(kvorum_options INTERFACE -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2)
 endif()
 if(KVORUM_FUZZ)

@@ -34,3 +34,5 @@ endif()
 
 kvorum_program(kvorum-tool SOURCES crash_report.cc health.cc tool_main.cc
   LINK kvorum_tool kvorum_metrics)
+kvorum_replaceable(kvorum-server)
+kvorum_replaceable(kvorum-tool)

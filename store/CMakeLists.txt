@@ -203,4 +203,5 @@ set(wrapped _Z12luaS_newlstrP9lua_StatePKcm _Z10luaO_str2dPKcPd _Z10luaD_throwP9
 list(TRANSFORM wrapped PREPEND "LINKER:--wrap=")
 target_link_options(kvorum_store INTERFACE ${wrapped}
   LINKER:--undefined=__wrap_strcoll LINKER:--undefined=__wrap_luaL_register)
+kvorum_without_lto(lua/lua_math.cc lua/lua_numbers.cc lua/lua_work.cc)
 kvorum_inline_more(kvorum_store)

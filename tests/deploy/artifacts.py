@@ -37,7 +37,7 @@ def dockerfile(folder: Path, compiles: bool) -> list[object]:
     """The options of a build. Unless it `compiles`, the programs of build/release replace the build stage."""
     if compiles:
         return ["--file", SOURCE / "Dockerfile", SOURCE]
-    programs = folder / "programs/src/build/release/bin"
+    programs = folder / "programs/out"
     programs.mkdir(parents=True, exist_ok=True)
     for name in PROGRAMS:
         run("strip", "-o", programs / name, SOURCE / "build/release/bin" / name)

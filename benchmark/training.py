@@ -1,0 +1,135 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""training.py <kvorum-server>
+
+The load from which scripts/build-optimized takes its profile. The compiler optimizes for what runs here, so
+a common command belongs in ROWS. Each row gets the same time, and so about the same weight.
+
+It needs only Python's standard library, because it runs while the image is built. An error reply ends it.
+"""
+import argparse
+import contextlib
+import hashlib
+import itertools
+import os
+import random
+import sys
+import time
+from collections.abc import Iterable, Sequence
+
+from command_rows import FAMILIES, MANY, VALUE, Command, name
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests", "e2e"))
+from kvorum_cluster import Client, Cluster, ReplyError  # noqa: E402
+
+KEYS = 20_000
+SCRIPTS = {
+    "read": "return redis.call('GET', KEYS[1])",
+    "swap": "local old = redis.call('GET', KEYS[1]) redis.call('SET', KEYS[1], ARGV[1]) return old",
+    "unlock": "if redis.call('GET', KEYS[1]) == ARGV[1] then return redis.call('DEL', KEYS[1]) end return 0",
+    "limit": """local now = redis.call('TIME')[1] + 0
+        redis.call('ZREMRANGEBYSCORE', KEYS[1], 0, now - 10)
+        if redis.call('ZCARD', KEYS[1]) < 5 then redis.call('ZADD', KEYS[1], now, ARGV[1]) end
+        return {redis.call('EXPIRE', KEYS[1], 10), cjson.encode(cjson.decode('{"a": [1, "b"]}'))}""",
+}
+WORDS = {"v": VALUE * 2, "fragment": "f" * 1000, "page": "p" * 30_000, "many": " ".join(MANY),
+         **{script: hashlib.sha1(text.encode()).hexdigest() for script, text in SCRIPTS.items()}}
+# In the notation of command_rows.py, with WORDS.
+ROWS = (
+    "SET {m} {v}", "GET {m}", "GET {m}; SET {m} {v}", "GET missing:{i}", "SET ttl:{i} {v} EX 100; GET ttl:{i}",
+    "SETEX ttl:{i} 100 {fragment}", "PSETEX brief:{i} 20 {v}", "SET lock:{i} {i} NX PX 1000; SETNX lock:{i} 1",
+    "SET page:{few} {page}", "GET page:{few}", "MSET {m} {v} other:{i} {v}; MGET {m} other:{i} missing",
+    "INCR count:{i}; INCRBY count:{i} 5; DECR count:{i}", "EXISTS {m}; TYPE {m}; STRLEN {m}; PING",
+    "EXPIRE ttl:{i} 200; TTL ttl:{i}; PEXPIRE ttl:{i} 100000; PTTL ttl:{i}; GETEX ttl:{i} EX 100",
+    "SET gone:{i} {v}; DEL gone:{i}; APPEND gone:{i} x; UNLINK gone:{i}",
+    "HSET user:{i} name {m} text {v}; HGET user:{i} name; HINCRBY user:{i} visits 1",
+    "HGETALL user:{i}; HMGET user:{i} name text; HEXISTS user:{i} name; HDEL user:{i} visits",
+    "LPUSH jobs {v}; RPUSH jobs {v}; LLEN jobs; RPOP jobs; LPOP jobs", "LPUSH jobs {v}; BRPOP jobs 10",
+    "LPUSH jobs {m}; LMOVE jobs active RIGHT LEFT; LREM active 1 {m}; LTRIM active 0 99",
+    "SADD tags:{few} {m}; SISMEMBER tags:{few} {m}; SCARD tags:{few}; SMEMBERS tags:{few}; SREM tags:{few} {m}",
+    "ZADD due {i} {m}; ZRANGEBYSCORE due {i} +inf LIMIT 0 5; ZREVRANGE due 0 9; ZCARD due",
+    "ZADD soon {i} {m}; ZREM soon {m}; ZADD soon {i} {m}; ZPOPMIN soon",
+    "XADD events MAXLEN ~ 1000 * name {m}; XREADGROUP GROUP workers one STREAMS events >; XACK events workers 1-1",
+    "SETBIT seen {i} 1; GETBIT seen {i}", "PUBLISH news {v}",
+    "MULTI; INCR count:{i}; EXPIRE count:{i} 100; SET {m} {v}; EXEC", "WATCH {m}; GET {m}; MULTI; SET {m} {v}; EXEC",
+    "EVALSHA {read} 1 {m}", "EVALSHA {swap} 1 {m} {v}", "EVALSHA {unlock} 1 lock:{i} {i}",
+    "EVALSHA {limit} 1 limit:{i} {m}",
+)
+# These commands are most of the traffic of a cache.
+HEAVY_ROWS = ROWS[:5]
+
+
+def commands(row: str, size: int) -> list[Command]:
+    i = random.randrange(size)
+    return [tuple(command.split()) for command in row.format(i=i, m=name(i), few=i % 100, **WORDS).split(";")]
+
+
+def check(replies: Iterable[object], about: str) -> None:
+    for reply in replies:
+        if isinstance(reply, ReplyError):
+            raise RuntimeError(f"{about}: {reply}")
+
+
+def drive(clients: Sequence[Client], row: str, size: int, depth: int, seconds: float) -> None:
+    """Each client sends `depth` calls of the row at once, and then all read their replies."""
+    count = depth * (row.count(";") + 1)
+    pipelines = itertools.cycle([b"".join(Client.encode(one) for _ in range(depth) for one in commands(row, size))
+                                 for _ in range(min(size, 2000) // depth + 1)])
+    end = time.monotonic() + seconds
+    while time.monotonic() < end:
+        for client in clients:
+            client.socket.sendall(next(pipelines))
+        for client in clients:
+            check((client.read() for _ in range(count)), row)
+
+
+def train_families(client: Client, seconds: float) -> None:
+    for family, size in itertools.product(FAMILIES.values(), (20, 2000)):
+        client("FLUSHALL")
+        check(client.pipeline(list(family.fill(size))), "the data")
+        for row in family.rows:
+            drive([client], row, size, 4, seconds / 4)
+    client("FLUSHALL")
+
+
+def train_rows(cluster: Cluster, seconds: float) -> None:
+    leader, follower = cluster.wait_for_leader(), cluster.wait_for_follower()
+    with contextlib.ExitStack() as stack:
+        at_leader, at_follower = ([stack.enter_context(cluster.client(node, proxy=True, timeout=120))
+                                   for _ in range(16)] for node in (leader, follower))
+        admin = at_leader[0]
+        train_families(admin, seconds)
+        check(admin.pipeline([*FAMILIES["keys"].fill(KEYS), *(("SCRIPT", "LOAD", text) for text in SCRIPTS.values()),
+                              ("XGROUP", "CREATE", "events", "workers", "$", "MKSTREAM")]), "the data")
+        stack.enter_context(cluster.client(leader))("SUBSCRIBE", "news")
+        for row in (*HEAVY_ROWS, *ROWS, *HEAVY_ROWS):
+            drive(at_leader[:1], row, KEYS, 1, seconds / 2)
+            drive(at_leader, row, KEYS, 1, seconds)
+            drive(at_leader[:8], row, KEYS, 16, seconds)
+            drive(at_follower[:8], row, KEYS, 2, seconds / 2)
+        admin("CONFIG", "SET", "maxmemory", "4mb", "maxmemory-policy", "allkeys-lru")
+        drive(at_leader[:8], "SET full:{i} {fragment}{fragment}{fragment}; GET {m}", KEYS, 16, 10 * seconds)
+        admin("CONFIG", "SET", "maxmemory", 0)
+        for row in ("SET {m} {fragment}", "HSET user:{i} name {m} text {v}", "ZADD due {i} {m}"):
+            drive(at_leader[:8], row, KEYS, 16, seconds)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("server")
+    parser.add_argument("--seconds", type=float, default=0.2, help="of each row, in each form")
+    arguments = parser.parse_args()
+    random.seed(1)
+    # A builder may stall for long. The log is short, so that the nodes take snapshots.
+    options = ("--election-timeout", 2000, "--snapshot-log-size", "8mb", "--min-free-disk", 0)
+    with Cluster(arguments.server, options=options) as cluster:
+        train_rows(cluster, arguments.seconds)
+        # A process writes its profile when it exits. The second start loads a snapshot and replays a log.
+        cluster.terminate_all()
+        cluster.start_all()
+        cluster.wait_for_leader(120)
+        cluster.terminate_all()
+
+
+if __name__ == "__main__":
+    main()
