@@ -8,7 +8,7 @@ import socket
 import sys
 import unittest
 
-from kvorum_cluster import Client, ReplyError, wait_until
+from kvorum_cluster import Client, Cluster, ReplyError, wait_until
 from kvorum_groups import Groups, key_in
 from redis_server import Redis, content, fill, info
 
@@ -131,6 +131,15 @@ class Migrate(unittest.TestCase):
         own = ("MIGRATE", "127.0.0.1", self.cluster.nodes[4].proxy_port, NEAR, 0, 5000)
         self.assertRaisesRegex(ReplyError, "^TRYAGAIN", self.client, *own, "REPLACE")
         self.assertEqual(self.other("GET", NEAR), b"1")
+
+    def test_an_importing_cluster_says_that_it_keeps_the_key(self) -> None:
+        with Redis() as source, Redis() as target, Cluster(SERVER, nodes=1) as importer:
+            source("SET", "key", 1)
+            client = self.enterContext(importer.client(importer.wait_for_leader(), proxy=True))
+            client("REPLICAOF", "127.0.0.1", source.port)
+            wait_until(lambda: client("GET", "key") == b"1", "the import")
+            self.assertRaisesRegex(ReplyError, "^READONLY", client, "MIGRATE", "127.0.0.1", target.port, "key", 0, 5000)
+            self.assertEqual(client("GET", "key"), b"1")
 
     def test_the_transfer_ends_without_its_client(self) -> None:
         self.other("SET", NEAR, 1)
