@@ -35,30 +35,37 @@ void LogReads::Read(NodeId reader, Index first, Index last, std::function<void(E
       });
 }
 
-bool LogReads::LimitsCopies() const {
-  return member_.options.snapshot_rate != 0 && member_.core.snapshot().index == Index();
-}
-
 void LogReads::Fetch(const raft::Fetch& fetch) {
-  const bool is_copy = LimitsCopies() && member_.core.configuration().IsLearner(fetch.peer);
+  const raft::Core& core = member_.core;
+  if (fetch.first == Index(1)) copy_ends_.try_emplace(fetch.peer, core.log().last_index());
+  const auto end = copy_ends_.find(fetch.peer);
+  const bool is_copy = end != copy_ends_.end() && fetch.first <= end->second &&
+                       core.configuration().IsLearner(fetch.peer);
   is_copy ? copies_.push_back(fetch) : StartFetch(fetch);
 }
 
 Micros LogReads::NextCopyAt() const {
+  const uint64_t rate = member_.options.snapshot_rate;
   if (copies_.empty()) return std::numeric_limits<Micros>::max();
-  if (!LimitsCopies()) return member_.now.boot_us;
-  return copied_at_ +
-         static_cast<Micros>(copied_bytes_ * 1'000'000 / member_.options.snapshot_rate);
+  if (rate == 0) return member_.now.boot_us;
+  return copied_at_ + static_cast<Micros>(copied_bytes_ * 1'000'000 / rate);
 }
 
 void LogReads::StartCopy() {
-  if (!member_.core.IsLeader()) copies_.clear();
+  if (!member_.core.IsLeader()) {
+    copy_ends_.clear();
+    copies_.clear();
+  }
   if (member_.now.boot_us < NextCopyAt()) return;
   const raft::Fetch fetch = copies_.front();
   copies_.pop_front();
+  const auto bytes_up_to = [&](Index last) {
+    return member_.seams.disk.stored().Size(fetch.first - 1, last).payload;
+  };
   copied_at_ = member_.now.boot_us;
-  copied_bytes_ = std::min<uint64_t>(
-      member_.seams.disk.stored().Size(fetch.first - 1, fetch.last).payload, raft::kMaxAppendBytes);
+  // A read ends after kMaxAppendBytes, but has at least one entry.
+  copied_bytes_ = std::max(std::min<uint64_t>(bytes_up_to(fetch.last), raft::kMaxAppendBytes),
+                           bytes_up_to(fetch.first));
   StartFetch(fetch);
 }
 

@@ -18,8 +18,8 @@ class LogReads {
  public:
   explicit LogReads(const Context& member) : member_(member) {}
 
-  // While the shard has no snapshot, a learner gets its copy of the data from the log. These reads
-  // keep to the snapshot rate, like the transfer that they replace.
+  // A new learner of a shard without a snapshot gets its copy of the data from the log. That keeps
+  // to the snapshot rate. Later entries do not, or the learner might never catch up.
   void Fetch(const raft::Fetch& fetch);
   // Call it once a turn, and at NextCopyAt.
   void StartCopy();
@@ -39,14 +39,14 @@ class LogReads {
   void Read(NodeId reader, Index first, Index last, std::function<void(Entries)> done,
             std::function<void(const Status&)> give_up);
   void StartFetch(const raft::Fetch& fetch);
-  [[nodiscard]] bool LimitsCopies() const;
   void ReportDamage(Index index, const Status& status);
 
   Context member_;
   std::map<NodeId, int> errors_;  // in a row, by the member that the entries are for
   Index damaged_;
-  std::deque<raft::Fetch> copies_;  // they wait for the rate
-  Micros copied_at_ = 0;            // of the last one
+  std::map<NodeId, Index> copy_ends_;  // by learner: the last index when its copy began
+  std::deque<raft::Fetch> copies_;     // they wait for the rate
+  Micros copied_at_ = 0;               // of the last one
   uint64_t copied_bytes_ = 0;
   std::deque<raft::Entry> ahead_;  // consecutive
   size_t ahead_bytes_ = 0;

@@ -627,7 +627,8 @@ constexpr Directive kStorage[] = {
         "with the data."),
     Bytes<&C::snapshot_rate, 0, kMaxBytes>("snapshot-rate",
                                            "Bytes per second for all snapshot transfers together, "
-                                           "and for a slot migration. 0: no limit.",
+                                           "for the log that replaces one, and for a slot "
+                                           "migration. 0: no limit.",
                                            kRuntime),
     Bytes<&C::keep_log_bytes, 0, kMaxBytes>(
         "keep-log-size",

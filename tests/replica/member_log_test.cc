@@ -109,17 +109,70 @@ TEST_F(LaggingFollower, IsNotSlowedByTheSnapshotRate) {
   EXPECT_EQ(CatchUp(), log_.last_index());
 }
 
-TEST_F(LaggingFollower, GetsTheLogAtTheSnapshotRateIfItIsALearner) {
-  node_.Turn([&] {
-    (void)node_.member().ProposeChange(
-        {.kind = raft::Change::Kind::kDemote, .id = kOther, .force = true});
-  });
-  for (int step = 0; step < 3; ++step) Write(1);
-  ASSERT_TRUE(core_.configuration().IsLearner(kOther));
+class NewLearner : public ::testing::Test {
+ protected:
+  static constexpr NodeId kNew{4};
+
+  NewLearner() {
+    node_.BecomeLeader();
+    node_.member().SetSnapshotRate(1);
+  }
+  void Write(int megabytes) {
+    for (int i = 0; i < 4 * megabytes; ++i) {
+      node_.Turn([&] { ASSERT_FALSE(node_.Propose(1, {"SET", "k", std::string(250'000, 'v')})); });
+      node_.Persist();
+      node_.Receive(kPeer, node_.Acknowledge(log_.last_index()));
+    }
+  }
+  void Join() {
+    node_.Turn([&] {
+      (void)node_.member().ProposeChange(
+          {.id = kNew, .address = "new:1@2", .force = true, .stays_learner = true});
+    });
+    node_.Persist();
+  }
+  // The learner answers for a while.
+  void Copy() {
+    for (int round = 0; round < 400; ++round) {
+      node_.Receive(kPeer, node_.Acknowledge(log_.last_index()));
+      node_.RunJobs();
+      for (const raft::Append& append : node_.Sent<raft::Append>(kNew)) {
+        const bool fits = append.prev_index <= match_;
+        if (fits) match_ = append.prev_index + append.entries.size();
+        raft::AppendReply reply = node_.Acknowledge(fits ? match_ : Index());
+        reply.ok = fits;
+        reply.prev_index = append.prev_index;
+        node_.Receive(kNew, reply);
+      }
+    }
+  }
+
+  TestMember node_{{.log_memory_bytes = kLogMemory}};
+  const raft::Log& log_ = node_.member().core().log();
+  Index match_;
+};
+
+TEST_F(NewLearner, GetsTheExistingLogAtTheSnapshotRate) {
+  Write(3);
+  Join();
+  Copy();
+  EXPECT_LT(match_.value(), log_.last_index().value() / 2);
+  node_.member().SetSnapshotRate(16 << 20);
+  Copy();
+  EXPECT_EQ(match_, log_.last_index());
+}
+
+TEST_F(NewLearner, GetsLaterEntriesAtFullSpeed) {
+  Write(1);
+  Join();
+  node_.member().SetSnapshotRate(16 << 20);
+  Copy();
   node_.member().SetSnapshotRate(1);
-  EXPECT_EQ(CatchUp(), kHas);
-  node_.member().SetSnapshotRate(1 << 20);
-  EXPECT_EQ(CatchUp(), log_.last_index());
+  const uint64_t read_before = node_.member().stats().log_read_bytes.Get();
+  Write(8);
+  Copy();
+  EXPECT_EQ(match_, log_.last_index());
+  EXPECT_GT(node_.member().stats().log_read_bytes.Get(), read_before + (2 << 20));
 }
 
 TEST(HugeEntry, StaysInMemoryForAWhile) {
