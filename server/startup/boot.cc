@@ -2,6 +2,7 @@
 #include "server/startup/boot.h"
 
 #include <algorithm>
+#include <atomic>
 #include <limits>
 #include <utility>
 
@@ -20,12 +21,17 @@ struct LoadedSnapshot {
   std::string note{};
 };
 
+// Another thread may set `is_pointless`, which ends the load with an error.
 LoadedSnapshot LoadNewest(disk::SnapshotStore& snapshots, store::Machine& machine,
-                          const OnLoadProgress& loaded) {
+                          const std::atomic<bool>& is_pointless, const OnLoadProgress& loaded) {
+  const auto load = [&](std::string_view chunk) {
+    return is_pointless ? Status(StatusCode::kIo, "the start has failed")
+                        : machine.LoadChunk(chunk);
+  };
   LoadedSnapshot newest;
   newest.meta = snapshots.ChooseForRecovery(
       &newest.note, {.begin = [&] { machine.BeginLoad(); },
-                     .chunk = [&](std::string_view chunk) { return machine.LoadChunk(chunk); },
+                     .chunk = load,
                      .progress = [&](double share) { loaded({machine.MemoryBytes(), share}); }});
   return newest;
 }
@@ -168,8 +174,13 @@ Result<Booted> Boot(disk::Files& files, const Config& config, uint64_t random,
       store::MachineOptions{.hash_seed = cluster_id, .level_known = config.feature_level_known});
   Result<std::unique_ptr<disk::Wal>> wal = std::unique_ptr<disk::Wal>();
   LoadedSnapshot newest;
-  files.RunBoth([&] { wal = disk::Wal::Open(files, "wal", options, &recovered); },
-                [&] { newest = LoadNewest(*booted.snapshots, *booted.machine, loaded); });
+  std::atomic<bool> has_failed = false;
+  files.RunBoth(
+      [&] {
+        wal = disk::Wal::Open(files, "wal", options, &recovered);
+        has_failed = !wal.ok() && wal.status().code() != StatusCode::kNoSpace;
+      },
+      [&] { newest = LoadNewest(*booted.snapshots, *booted.machine, has_failed, loaded); });
   if (wal.status().code() == StatusCode::kNoSpace)
     wal = ReopenLog(files, options, *booted.snapshots, &recovered);
   if (!wal.ok()) return wal.status();
