@@ -24,7 +24,7 @@ class WaiterLink {
   WaiterLink(Surroundings& around, WaiterQueues& queues) : around_(around), queues_(queues) {}
 
   [[nodiscard]] bool is_up() const { return leader_ != NodeId(); }
-  // Call it once a turn. True: it has gone down, or is up anew and knows no waiter.
+  // Call it once a turn. True: it has gone down, or is up again and knows no waiter.
   [[nodiscard]] bool Look();
   // The peer has forgotten the waiters, or a message to it may be lost.
   void Renew(NodeId peer) { must_renew_ |= peer == leader_; }
