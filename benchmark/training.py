@@ -5,7 +5,7 @@
 The load from which scripts/build-optimized takes its profile. The compiler optimizes for what runs here, so
 a common command belongs in ROWS. Each row gets the same time, and so about the same weight.
 
-It needs only Python's standard library, because it runs while the image is built. An error reply ends it.
+It needs only Python's standard library, because it runs while the image is built. A wrong command ends it.
 """
 import argparse
 import contextlib
@@ -55,6 +55,8 @@ ROWS = (
     "EVALSHA {read} 1 {m}", "EVALSHA {swap} 1 {m} {v}", "EVALSHA {unlock} 1 lock:{i} {i}",
     "EVALSHA {limit} 1 limit:{i} {m}",
 )
+# A builder that stalls causes an election, which must not end the build.
+AFTER_FAILOVER = ("CLUSTERDOWN", "EXECABORT", "INDOUBT", "TRYAGAIN")
 # These commands are most of the traffic of a cache.
 HEAVY_ROWS = ROWS[:5]
 
@@ -66,7 +68,7 @@ def commands(row: str, size: int) -> list[Command]:
 
 def check(replies: Iterable[object], about: str) -> None:
     for reply in replies:
-        if isinstance(reply, ReplyError):
+        if isinstance(reply, ReplyError) and reply.word not in AFTER_FAILOVER:
             raise RuntimeError(f"{about}: {reply}")
 
 

@@ -4,7 +4,7 @@ set(KVORUM_PROFILE "" CACHE STRING "generate: record a profile; use: optimize wi
 set(KVORUM_LINK_JOBS auto CACHE STRING "Compilers that a link-time optimization runs at once")
 
 if(KVORUM_PROFILE AND NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  message(FATAL_ERROR "KVORUM_PROFILE needs g++")
+  message(FATAL_ERROR "The optimized build needs g++. With another compiler, use OPTIMIZED=no.")
 elseif(KVORUM_PROFILE STREQUAL "generate")
   target_compile_options(kvorum_options INTERFACE -fprofile-generate)
   target_link_options(kvorum_options INTERFACE -fprofile-generate)
