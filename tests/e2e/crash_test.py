@@ -25,7 +25,8 @@ DATA_LIMIT = 450 << 20
 TOO_LARGE = ("SETBIT", "huge", 4_000_000_000, 1)  # a string of 500 MB
 # Directives for the nodes that TOO_LARGE must crash: those that lift a bound which would refuse it.
 UNBOUNDED = ("--maxmemory-hard", "64gb")
-SLOW = ("EVAL", "for i = 1, 3e8 do end", 0)  # about a second
+# About a second. It names a write, so it runs in the log.
+SLOW = ("EVAL", "for i = 1, 3e8 do end if ARGV[1] then redis.call('DEL', ARGV[1]) end", 0)
 
 
 def files_in(folder):

@@ -50,7 +50,7 @@ def raft(cluster, number, field):
 def script_without_end(client):
     """Every node executes it for about a second, and stops it. Returns the first word of the reply."""
     try:
-        return client("EVAL", "while true do end", 0)
+        return client("EVAL", "redis.call('INCR', 'scripts') while true do end", 0)
     except ReplyError as error:
         return error.word
 
