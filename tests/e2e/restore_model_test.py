@@ -230,6 +230,14 @@ class Restores(unittest.TestCase):
                 story.restore_elsewhere()
 
 
+def await_all_keys(cluster):
+    """Node 1 may not listen yet."""
+    def has_all():
+        with cluster.client(1, proxy=True) as client:
+            return client.pipeline([("DBSIZE",)]) == [1000]
+    wait_until(has_all, "all keys")
+
+
 class Layouts(unittest.TestCase):
     def setUp(self):
         self.source = self.enterContext(Groups(SERVER, first=2, size=1))
@@ -269,8 +277,7 @@ class Layouts(unittest.TestCase):
         other.kill(2)
         tool(*line, config_of(other, 2), "--layout", "config")
         other.start(2)
-        with other.client(1, proxy=True) as client:
-            wait_until(lambda: client.pipeline([("DBSIZE",)]) == [1000], "all keys")
+        await_all_keys(other)
         other.ask(1, "ACL", "SETUSER", "later", "on", "nopass")
         self.assertEqual(other.ask(2, "AUTH", "later", ""), "OK")
 
@@ -286,8 +293,7 @@ class Layouts(unittest.TestCase):
         self.assertNotEqual(first, second)
         self.assertEqual(restore(1, "--maxmemory", "1gb"), second)
         cluster.start_all()
-        with cluster.client(1, proxy=True) as client:
-            wait_until(lambda: client.pipeline([("DBSIZE",)]) == [1000], "all keys")
+        await_all_keys(cluster)
 
     def test_only_one_shard_may_become_the_whole_cluster(self):
         cluster = self.source
