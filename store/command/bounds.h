@@ -39,7 +39,7 @@ inline constexpr std::string_view kErrMaxmemory =
     "OOM command not allowed when used memory > 'maxmemory'.";
 inline constexpr std::string_view kErrMaxmemoryHard = "OOM command would exceed 'maxmemory-hard'";
 
-// See Machine::ProbeScript.
+// See Machine::ReadsLong.
 struct ScriptProbe {
   bool reads_long = false;
 };

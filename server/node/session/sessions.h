@@ -91,9 +91,9 @@ class Sessions {
   }
   // Logs and counts a client that is being disconnected because it does not read its output.
   void NoteUnread(const Session& session);
-  // Enforces maxmemory-clients.
   // Other sessions get replies in the middle of this one's command.
   void NoteInterrupted(const Session& session) { interrupted_ = session.id; }
+  // Enforces maxmemory-clients.
   void EvictIfOverLimit() {
     if (memory_.MayBeOverLimit()) Evict();
   }
