@@ -51,6 +51,8 @@ def parse(argv):
     arguments.base = known.get(arguments.base)
     if unknown:
         parser.error(f"--loads: no such load: {', '.join(unknown)}")
+    if arguments.cpu and not arguments.table:
+        parser.error("--cpu needs --table")
     if arguments.rounds < 1:
         parser.error("--rounds: at least 1")
     arguments.loads = [known[name] for name in arguments.loads.split(",")]
