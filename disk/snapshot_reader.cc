@@ -81,6 +81,13 @@ Result<bool> SnapshotReader::Next(std::string& chunk) {
   return true;
 }
 
+Status SnapshotReader::CheckRest() {
+  for (std::string chunk;;) {
+    const Result<bool> more = Next(chunk);
+    if (!more.ok() || !more.value()) return more.status();
+  }
+}
+
 Status SnapshotReader::ReadFooter() {
   if (size_ - offset_ != kFooterBytes) return Corrupt("no footer where the file ends");
   std::string bytes;

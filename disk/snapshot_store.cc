@@ -57,13 +57,6 @@ Status ReadInto(Files& files, SnapshotReader& reader, const SnapshotSink& sink, 
   return *refused ? taken : batch.status;
 }
 
-Status ReadThrough(SnapshotReader& reader) {
-  for (std::string chunk;;) {
-    const Result<bool> more = reader.Next(chunk);
-    if (!more.ok() || !more.value()) return more.status();
-  }
-}
-
 }  // namespace
 
 Result<std::unique_ptr<SnapshotStore>> SnapshotStore::Open(Files& files, std::string dir,
@@ -147,7 +140,7 @@ Status SnapshotStore::CheckChoice(const std::optional<raft::SnapshotMeta>& chose
 Status SnapshotStore::Verify(const raft::SnapshotMeta& meta) {
   Result<std::unique_ptr<SnapshotReader>> reader = Read(meta);
   if (!reader.ok()) return reader.status();
-  return ReadThrough(*reader.value());
+  return reader.value()->CheckRest();
 }
 
 Result<std::unique_ptr<SnapshotWriter>> SnapshotStore::Create(const raft::SnapshotMeta& meta) {
@@ -326,7 +319,7 @@ std::optional<raft::SnapshotMeta> NewestIntactSnapshot(Files& files, const std::
     if (!ParseSnapshotName(name, &named)) continue;
     const auto reader = SnapshotReader::OpenFile(files, JoinPath(dir, name));
     if (reader.ok() && reader.value()->cluster_id() == cluster_id &&
-        SnapshotName(reader.value()->meta()) == name && ReadThrough(*reader.value()).ok())
+        SnapshotName(reader.value()->meta()) == name && reader.value()->CheckRest().ok())
       return reader.value()->meta();
   }
   return std::nullopt;

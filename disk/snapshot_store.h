@@ -74,6 +74,8 @@ class SnapshotReader {
   // was right. kCorrupt names file and offset. Each returned chunk is good by itself; the whole is
   // good only after false.
   Result<bool> Next(std::string& chunk);
+  // Reads to the end, and drops the chunks.
+  Status CheckRest();
   [[nodiscard]] const raft::SnapshotMeta& meta() const { return meta_; }
   [[nodiscard]] uint64_t cluster_id() const { return cluster_id_; }
   [[nodiscard]] uint64_t file_bytes() const { return size_; }

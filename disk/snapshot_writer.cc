@@ -132,12 +132,7 @@ Status SnapshotReceiver::FinishInner() {
   if (!(reader.value()->meta() == meta_) || reader.value()->cluster_id() != store_.cluster_id_) {
     return {StatusCode::kCorrupt, temporary_ + " at offset 0: not the snapshot that was announced"};
   }
-  std::string chunk;
-  while (true) {
-    Result<bool> more = reader.value()->Next(chunk);
-    if (!more.ok()) return more.status();
-    if (!more.value()) break;
-  }
+  if (Status s = reader.value()->CheckRest(); !s.ok()) return s;
   if (Status s = file_->SyncData(); !s.ok()) return s;
   return store_.Publish(temporary_, meta_, received_);
 }
