@@ -39,11 +39,6 @@ inline constexpr std::string_view kErrMaxmemory =
     "OOM command not allowed when used memory > 'maxmemory'.";
 inline constexpr std::string_view kErrMaxmemoryHard = "OOM command would exceed 'maxmemory-hard'";
 
-// See Machine::ReadsLong.
-struct ScriptProbe {
-  bool reads_long = false;
-};
-
 // The limits of the running entry or read, and what its commands have used.
 struct Bounds {
   EntryLimits limits;
@@ -51,7 +46,7 @@ struct Bounds {
   bool above_soft = false;                     // when the client's command began
   uint64_t charged = 0;                        // by Call::Charge
   std::vector<std::string> stopped_scripts{};  // they do not start again in this entry
-  ScriptProbe* probe = nullptr;                // not null: the script's result is not wanted
+  bool* reads_long = nullptr;  // not null: only this is wanted of a script (Machine::ReadsLong)
 };
 
 }  // namespace kvorum::store

@@ -63,9 +63,9 @@ void AtCheckpoint() {
     run.needs_log = run.call.GivesUpAsRead();
     return EndRun();
   }
-  if (ScriptProbe* const probe = run.call.bounds().probe) {
+  if (bool* const reads_long = run.call.bounds().reads_long) {
     if (run.is_long_read && run.checkpoints < kCheckpointsOfProbe) return;
-    probe->reads_long = run.is_long_read;
+    *reads_long = run.is_long_read;
     return EndRun();
   }
   if (!is_tried && read_is_overdue.load(std::memory_order_relaxed)) LuaMeter::LimitToBudget();
