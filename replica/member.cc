@@ -27,7 +27,7 @@ Member::Member(const Options& options, raft::Restart restart, store::Machine& ma
                  NoticeFeature();
                }),
       streams_(
-          snapshots, seams.background, seams.transport,
+          snapshots, seams.background, seams.transport, options_.snapshot_rate,
           [this](NodeId peer, Index index, bool installed) {
             core_.SnapshotDelivered(peer, index, installed);
             context_.Tell("snapshot-sent", {{"to", peer.value()},
@@ -53,7 +53,6 @@ Member::Member(const Options& options, raft::Restart restart, store::Machine& ma
       saved_to_(core_.log().last_index()),
       seen_feature_(machine.feature_level()) {
   KV_CHECK(machine_.applied() == core_.applied());
-  streams_.SetRate(options.snapshot_rate);
 }
 
 Member::~Member() = default;

@@ -144,10 +144,7 @@ class Member {
   // ---- settings, at any time ------------------------------------------------------------------
   // As in Options; for reads and proposals from now on.
   void SetLeaseReads(bool lease_reads) { options_.lease_reads = lease_reads; }
-  void SetSnapshotRate(uint64_t rate) {
-    options_.snapshot_rate = rate;
-    streams_.SetRate(rate);
-  }
+  void SetSnapshotRate(uint64_t rate) { options_.snapshot_rate = rate; }
   void SetPriority(uint8_t priority) { options_.raft.priority = priority; }
   void SetIndoubtTimeout(Micros timeout_us) { options_.indoubt_timeout_us = timeout_us; }
 

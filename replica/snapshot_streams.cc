@@ -11,12 +11,13 @@
 namespace kvorum::replica {
 
 SnapshotStreams::SnapshotStreams(disk::SnapshotStore& snapshots, Background& background,
-                                 Transport& transport,
+                                 Transport& transport, const uint64_t& rate,
                                  std::function<void(NodeId, Index, bool)> ended,
                                  std::function<void(Index)> suspect)
     : snapshots_(snapshots),
       background_(background),
       transport_(transport),
+      rate_(rate),
       ended_(std::move(ended)),
       suspect_(std::move(suspect)) {}
 

@@ -26,12 +26,12 @@ class SnapshotStreams {
  public:
   // `ended` is called once for each stream that Start began, unless Clear ended it. `suspect`: the
   // file cannot be read, or followers refuse it again and again.
+  // `rate` is in bytes a second, and 0 means no limit. Its owner may change it at any time.
   SnapshotStreams(disk::SnapshotStore& snapshots, Background& background, Transport& transport,
+                  const uint64_t& rate,
                   std::function<void(NodeId peer, Index index, bool installed)> ended,
                   std::function<void(Index index)> suspect);
 
-  // Bytes a second; 0: no limit.
-  void SetRate(uint64_t rate) { rate_ = rate; }
   // All members queue kSnapshotPiecesQueued pieces.
   void AllowLargeWindows() { most_pieces_ = kSnapshotPiecesQueued; }
   void Start(NodeId peer, Term term, const raft::SnapshotMeta& meta, Micros now);
@@ -81,12 +81,12 @@ class SnapshotStreams {
   disk::SnapshotStore& snapshots_;
   Background& background_;
   Transport& transport_;
+  const uint64_t& rate_;
   std::function<void(NodeId, Index, bool)> ended_;
   std::function<void(Index)> suspect_;
   std::map<NodeId, std::shared_ptr<Stream>> streams_;
   Counter bytes_sent_;
   size_t most_pieces_ = kFewSnapshotPiecesQueued;
-  uint64_t rate_ = 0;
   Micros now_ = 0;
   Micros next_at_ = 0;  // the rate limit allows the next piece then
 };

@@ -39,7 +39,7 @@ class Transfer : public ::testing::Test, protected Transport {
       : source_(Open(source_files_)),
         target_(Open(target_files_)),
         streams_(
-            *source_, source_background_, *this,
+            *source_, source_background_, *this, rate_,
             [this](NodeId peer, Index index, bool installed) {
               EXPECT_EQ(peer, kPeer);
               ended_.emplace_back(index, installed);
@@ -145,6 +145,7 @@ class Transfer : public ::testing::Test, protected Transport {
   std::unique_ptr<disk::SnapshotStore> source_;
   std::unique_ptr<disk::SnapshotStore> target_;
   std::vector<Index> suspected_;
+  uint64_t rate_ = 0;
   SnapshotStreams streams_;
   SnapshotInbox inbox_;
 };
@@ -174,7 +175,7 @@ constexpr uint64_t RateOf(uint64_t steps) {
 }
 
 TEST_F(Transfer, NoFasterThanAllowed) {
-  streams_.SetRate(RateOf(50));
+  rate_ = RateOf(50);
   Make(100, kContent);
   Start(100);
   EXPECT_EQ(streams_.NextWakeup(), std::numeric_limits<Micros>::max()) << "the first piece is read";
@@ -186,7 +187,7 @@ TEST_F(Transfer, NoFasterThanAllowed) {
 }
 
 TEST_F(Transfer, AllowedLessThanAPieceInAnElectionTimeoutIsNoStall) {
-  streams_.SetRate(RateOf(3 * kPatienceUs / kStepUs));
+  rate_ = RateOf(3 * kPatienceUs / kStepUs);
   Make(100, kContent);
   Start(100);
   Finish();
