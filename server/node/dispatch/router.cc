@@ -24,12 +24,20 @@ Verdict Router::Run(Session& session, const Request& request, const store::Comma
   }
   const bool may_only_read = row.changes_nothing != nullptr || store::IsScript(row);
   if (!may_only_read || !MayTryAsRead(session, request)) return RunWrite(session, request, row);
-  if (store::IsScript(row) && !session.retries.AwaitsScript(request.sequence) &&
-      reads_.NeedsCaching(session, request, row))
+  if (store::IsScript(row)) return RunScript(session, request, row);
+  const bool ran = reads_.IsWorthTrying(request, row) && RanAsRead(session, request, row);
+  return ran ? Verdict::kDone : RunWrite(session, request, row);
+}
+
+Verdict Router::RunScript(Session& session, const Request& request, const store::CommandRow& row) {
+  const ScriptHints::Key script = reads_.HintKey(request, row);
+  if (!session.retries.AwaitsScript(request.sequence) &&
+      reads_.NeedsCaching(session, request, row, script))
     scripts_.Load(session, request);
   if (row.opcode == store::Opcode::kEval && scripts_.IsLoading(session, request))
     return sessions_.Stalled(session, Stall::kSoon);
-  return RanAsRead(session, request, row) ? Verdict::kDone : RunWrite(session, request, row);
+  const bool ran = reads_.IsWorthTrying(script) && RanAsRead(session, request, row);
+  return ran ? Verdict::kDone : RunWrite(session, request, row);
 }
 
 // A write is tried as a read only at its client's node: a reply of the leader could not be found in
@@ -45,7 +53,6 @@ bool Router::MayTryAsRead(const Session& session, const Request& request) const 
 }
 
 bool Router::RanAsRead(Session& session, const Request& request, const store::CommandRow& row) {
-  if (!reads_.IsWorthTrying(request, row)) return false;
   if (!neighbours_.Retired().empty() || around_.member().lag().delays_reads() ||
       (store::IsScript(row) && room_.MustWait(row, request.argv)) ||
       !replies_.Admits(session, replies_.To(Destination::Kind::kThisShard))) {

@@ -93,6 +93,7 @@ class Router {
                       const next::AtLeader& instead);
   Verdict RunRead(Session& session, const Request& request, const store::CommandRow& row);
   [[nodiscard]] bool MayTryAsRead(const Session& session, const Request& request) const;
+  Verdict RunScript(Session& session, const Request& request, const store::CommandRow& row);
   bool RanAsRead(Session& session, const Request& request, const store::CommandRow& row);
   Verdict RunAtReadPoint(Session& session, const Request& request, const store::CommandRow& row,
                          const replica::ReadStart& start);

@@ -18,20 +18,20 @@ ScriptHints::Key Reads::HintKey(const Request& request, const store::CommandRow&
 }
 
 // Monitors would see the calls of a script's failed try twice.
+bool Reads::IsWorthTrying(ScriptHints::Key script) {
+  return notifications_.monitors().empty() && scripts_.TryAsRead(script);
+}
+
 bool Reads::IsWorthTrying(const Request& request, const store::CommandRow& row) {
-  if (row.changes_nothing == nullptr) {
-    return notifications_.monitors().empty() && scripts_.TryAsRead(HintKey(request, row));
-  }
   store::Machine& machine = around_.machine();
   return machine.ChangesNothing(row, request.argv, request.database, around_.member().log_time()) &&
          machine.feature_level() >= row.level;
 }
 
 bool Reads::NeedsCaching(const Session& session, const Request& request,
-                         const store::CommandRow& row) {
+                         const store::CommandRow& row, ScriptHints::Key script) {
   if (!notifications_.monitors().empty()) return false;
   store::Machine& machine = around_.machine();
-  const ScriptHints::Key script = HintKey(request, row);
   if (scripts_.IsNew(script)) {
     const bool reads_long =
         machine.ReadsLong(row, request.argv, request.database, around_.member().log_time(),

@@ -59,10 +59,13 @@ class Reads {
   void RunBefore(Session& session, QueuePlace write, uint32_t command);
   // Whether this write will probably change nothing.
   [[nodiscard]] bool IsWorthTrying(const Request& request, const store::CommandRow& row);
+  [[nodiscard]] bool IsWorthTrying(ScriptHints::Key script);
+  [[nodiscard]] ScriptHints::Key HintKey(const Request& request,
+                                         const store::CommandRow& row) const;
   // Call it before IsWorthTrying, for a script. It probes a new one. True: this is the EVAL of a
   // long script that only reads. It can run as a read once the script is in the cache.
   [[nodiscard]] bool NeedsCaching(const Session& session, const Request& request,
-                                  const store::CommandRow& row);
+                                  const store::CommandRow& row, ScriptHints::Key script);
   // Asks for a read point: a moment when this node has applied everything that was acknowledged
   // before the question.
   Answer AskReadPoint(Session& session);
@@ -98,8 +101,6 @@ class Reads {
     bool exact;  // the reply stands even if the read meets an overdue key
   };
 
-  [[nodiscard]] ScriptHints::Key HintKey(const Request& request,
-                                         const store::CommandRow& row) const;
   [[nodiscard]] Moment Present(const Session& session) const;
   // False: the read met an overdue key, or is a write that needs the log. It has left no trace.
   [[nodiscard]] bool Execute(const Moment& moment, Session& session, const Request& request,
