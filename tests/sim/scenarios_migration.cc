@@ -382,6 +382,32 @@ void ClockAheadFailsTheJob(Lab& lab) {
   shards.Await(ThreeShards::kLow, JobState::kFailed);
 }
 
+// The target has not timed a piece yet, and cannot commit. Its own writes would wait for all
+// pieces in its log.
+void TargetKeepsFewPiecesInItsLog(Lab& lab) {
+  ThreeShards shards(lab);
+  Talker writer(lab, shards.Leader(ThreeShards::kLow));
+  Talker::Words words{"MSET"};
+  for (int i = 0; i < 20'000; ++i) words.insert(words.end(), {"{b}" + std::to_string(i), "1"});
+  shards.Expect(writer, words, "+OK");
+  const NodeId target = shards.Leader(ThreeShards::kHigh);
+  size_t pieces = 0;
+  lab.Tap([&pieces, target](NodeId, NodeId to, const server::PeerMessage& message) {
+    const auto* const sent = std::get_if<server::SlotPiece>(&message);
+    if (sent != nullptr && sent->piece.kind == store::MigrationPiece::Kind::kSteps) ++pieces;
+    const auto* const raft = std::get_if<raft::Message>(&message);
+    return pieces == 0 || to != target || std::get_if<raft::AppendReply>(raft) == nullptr;
+  });
+  shards.Start(ThreeShards::kLow, ThreeShards::kHigh, kSlotOfB);
+  lab.Expect(lab.Until([&] { return pieces > 3; }, kAnswerUs), "the source sends pieces ahead");
+  lab.Run(20'000);
+  const raft::Core& core = lab.node(target).node().member().core();
+  const uint64_t in_log = core.log().last_index().value() - core.commit().value();
+  lab.Expect(in_log == 2, "two pieces in the log, not " + std::to_string(in_log));
+  lab.Untap();
+  shards.Await(ThreeShards::kLow);
+}
+
 constexpr Scenario kScenarios[] = {
     {260, "WATCH breaks when its slot moves, and when it moves back", WatchBreaksWhenItsSlotMoves},
     {261, "DBSIZE and SCAN see each key once while slots move", WholeDatabaseCrossesMigrations},
@@ -401,6 +427,7 @@ constexpr Scenario kScenarios[] = {
      FlushOfEachShardCoversMovingSlots},
     {274, "a key that expires during a handover is announced once",
      ExpiryDuringAHandoverIsAnnouncedOnce},
+    {292, "a target keeps few pieces in its log", TargetKeepsFewPiecesInItsLog},
 };
 
 }  // namespace
