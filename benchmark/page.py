@@ -11,6 +11,7 @@ import subprocess
 import sys
 from pathlib import Path
 
+import newer_servers
 from side_by_side import ROOT, commit
 
 PAGE = Path(ROOT, "benchmark/README.md")
@@ -34,6 +35,7 @@ def main() -> None:
     parser.add_argument("--resume", action="store_true", help="keep the outputs of this commit")
     parser.add_argument("--only", default="", help="run only the commands that match this regular expression")
     options = parser.parse_args()
+    newer_servers.valkey_or_exit(Path(ROOT, "build/bench"))  # in_turn.py does not fetch them
     now = commit() + (", optimized build" if os.environ.get("OPTIMIZED") == "yes" else "")
     for number in range(len(MEASUREMENT.findall(PAGE.read_text("utf-8")))):
         found = list(MEASUREMENT.finditer(PAGE.read_text("utf-8")))[number]
