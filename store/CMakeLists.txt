@@ -19,6 +19,7 @@ kvorum_library(store
     entry/envelope.cc
     entry/evict.cc
     entry/exec.cc
+    entry/exec_conditions.cc
     entry/feature.cc
     entry/file_edits.cc
     entry/replication.cc

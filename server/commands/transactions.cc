@@ -7,6 +7,7 @@
 #include <optional>
 #include <utility>
 
+#include "server/commands/exec_conditions.h"
 #include "server/commands/families.h"
 #include "server/commands/local_call.h"
 #include "server/config/limits.h"
@@ -20,6 +21,7 @@
 #include "server/node/topology/slot_ownership.h"
 #include "store/command/families.h"
 #include "store/entry/exec.h"
+#include "store/entry/exec_conditions.h"
 
 namespace kvorum::server {
 namespace {
@@ -116,14 +118,18 @@ bool IsPaused(const LocalCall& call, const OpenTransaction& transaction) {
                      });
 }
 
-// As far as the session is concerned. The slot gate looks at the commands.
-bool MaySplit(const Session& session) {
-  return session.IsStandalone() && session.watched.empty() && session.across.watched.empty();
+bool IsConditional(const LocalCall& call) { return call.argv.size() > 1; }
+
+// The slot gate looks at the queued commands.
+bool MaySplit(const LocalCall& call) {
+  const Session& session = call.session;
+  return session.IsStandalone() && session.watched.empty() && session.across.watched.empty() &&
+         !IsConditional(call);
 }
 
 // Asked before any command of the transaction runs.
 bool CrossesSlots(LocalCall& call, const OpenTransaction& transaction) {
-  if (call.node.config().proxy_split_transactions && MaySplit(call.session)) return false;
+  if (call.node.config().proxy_split_transactions && MaySplit(call)) return false;
   if (!call.node.ownership().IsSharded() && !call.node.config().strict_slots) return false;
   store::SlotUse use;
   for (const std::vector<std::string>& queued : transaction.queued) {
@@ -132,6 +138,7 @@ bool CrossesSlots(LocalCall& call, const OpenTransaction& transaction) {
   }
   for (const store::WatchedKey& watched : call.session.watched) use.Add(watched.key);
   for (const auto& [watched, since] : call.session.across.watched) use.Add(watched.key);
+  use.Add(call.row, call.argv);
   return use.several && call.node.slots().RefusesSeveral(call.session, call.sequence);
 }
 
@@ -157,10 +164,12 @@ void Propose(LocalCall& call, const OpenTransaction& transaction, uint8_t databa
                        .mute = call.mute,
                        .sequence = call.sequence,
                        .form = store::ExecRow().opcode};
-  request.argv.reserve(store::kExecWatchesAt + 1 + steps.encoded.size());
+  if (IsConditional(call) && steps.first_key.empty()) steps.first_key = call.argv[2];
+  request.argv.reserve(store::kExecWatchesAt + 2 + steps.encoded.size());
   request.argv.emplace_back(store::ExecRow().name);
   request.argv.push_back(std::move(steps.first_key));
   request.argv.push_back(TakeWatches(call));
+  if (IsConditional(call)) request.argv.push_back(store::EncodeConditions(database, call.argv));
   std::ranges::move(steps.encoded, std::back_inserter(request.argv));
   if (call.session.watched.empty()) {
     call.next = next::Instead{std::move(request)};
@@ -210,9 +219,22 @@ bool MayExecute(LocalCall& call) {
   return exact == ClusterSubscribers::Exact::kYes;
 }
 
+// The same for a transaction with conditions.
+bool MayEvaluate(LocalCall& call) {
+  Session& session = call.session;
+  if (session.transaction == nullptr || session.transaction->refused) return true;
+  if (AwaitsLevelOfConditions(call)) return false;
+  const std::string refusal = RefusalOfConditions(call, *session.transaction);
+  if (refusal.empty()) return true;
+  session.transaction = nullptr;
+  call.node.notifications().watchers().Unwatch(session);
+  call.reply.Error(refusal);
+  return false;
+}
+
 void Exec(LocalCall& call) {
   Session& session = call.session;
-  if (!MayExecute(call)) return;
+  if (!MayExecute(call) || (IsConditional(call) && !MayEvaluate(call))) return;
   const std::unique_ptr<OpenTransaction> transaction = std::move(session.transaction);
   if (transaction == nullptr) return call.reply.Error("ERR EXEC without MULTI");
   // CLIENT CACHING right before MULTI is about the whole transaction.
@@ -223,7 +245,7 @@ void Exec(LocalCall& call) {
   KeyWatchers& watchers = call.node.notifications().watchers();
   const bool broken = session.watch_broken;
   const bool crosses = !transaction->refused && CrossesSlots(call, *transaction);
-  const bool may_split = MaySplit(session);
+  const bool may_split = MaySplit(call);
   const bool too_large = call.node.dispatcher().IsTooLarge(transaction->bytes);
   if (transaction->refused || broken || crosses || too_large) watchers.Unwatch(session);
   if (transaction->refused) {
@@ -252,7 +274,8 @@ void Exec(LocalCall& call) {
   // would reach no subscriber.
   const bool unheard =
       call.node.leader_watch().cut_off() && session.epilogues.contains(call.sequence);
-  if (steps->needs_log || watches || unheard) return Propose(call, *transaction, database, *steps);
+  if (steps->needs_log || watches || unheard || IsConditional(call))
+    return Propose(call, *transaction, database, *steps);
   watchers.Unwatch(session);
   call.reply.Array(steps->encoded.size());
   for (const std::string& step : steps->encoded) call.reply.Raw(std::string_view(step).substr(1));
@@ -316,10 +339,15 @@ constexpr CommandRow kRows[] = {
               "O(1)"},
      .local = Multi},
     {.name = "exec",
-     .arity = 1,
-     .flags = kFlagsEnding | store::kFlagWhileJoining | store::kFlagImmediate,
-     .docs = {"Runs the queued commands atomically, unless a watched key has changed.", "1.2.0",
-              "transactions", "That of the queued commands."},
+     .arity = -1,
+     .flags = kFlagsEnding | store::kFlagWhileJoining | store::kFlagImmediate |
+              store::kFlagAnySlot | store::kFlagNoMandatoryKeys,
+     .key_use = {store::kKeyRo | store::kKeyAccess},
+     .find_keys = store::FindConditionKeys,
+     .docs = {"Runs the queued commands atomically, unless a watched key has changed or a "
+              "condition fails.",
+              "1.2.0", "transactions", "That of the queued commands, and O(1) per condition."},
+     .syntax = "[<IFEQ key value | IFNE key value | NX key | XX key> ...]",
      .local = Exec},
     {.name = "discard",
      .arity = 1,

@@ -163,6 +163,9 @@ std::vector<std::string> LinesOf(store::EnvelopeCommand& command) {
     return lines;
   }
   std::vector<std::string_view> step;
+  if (uint8_t database = 0;
+      store::HasConditions(command.args) && store::DecodeConditions(command.args, database, step))
+    add(&store::ExecRow(), database, step);
   for (const std::string_view bytes :
        store::Argv(command.args).subspan(store::kExecWatchesAt + 1)) {
     uint8_t database = 0;

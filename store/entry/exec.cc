@@ -7,6 +7,7 @@
 #include "resp/format.h"
 #include "store/command/call.h"
 #include "store/command/families.h"
+#include "store/entry/exec_conditions.h"
 #include "store/users/user.h"
 
 namespace kvorum::store {
@@ -14,7 +15,9 @@ namespace kvorum::store {
 namespace {
 
 constexpr uint8_t kReplyStep = 255;
-static_assert(kDatabases < kReplyStep);
+constexpr uint8_t kConditionsStep = 254;
+constexpr size_t kConditionsAt = kExecWatchesAt + 1;
+static_assert(kDatabases < kConditionsStep);
 constexpr std::string_view kErrStep = "ERR malformed command in a transaction";
 
 constexpr std::string_view kErrForgotten =
@@ -56,18 +59,30 @@ void RunStep(Call& call, std::string_view bytes, uint64_t number,
 
 void Exec(Call& call) {
   if (call.bounds().above_soft && NeedsMemory(call.row(), call.argv)) {
-    return call.reply.Error("EXECABORT Transaction discarded because of: " +
-                            std::string(kErrMaxmemory));
+    return call.reply.Error(std::string(kExecAborted) + std::string(kErrMaxmemory));
   }
   const Changed changed = WatchedKeysChanged(call, call.Arg(kExecWatchesAt));
   if (changed == Changed::kForgotten && call.feature_level() >= kCorrectedLevel) {
     return call.reply.Error(kErrForgotten);
   }
   if (changed != Changed::kNo) return call.reply.NullArray();
-  const Argv steps = call.argv.subspan(3);
-  call.reply.Array(steps.size());
+  Argv steps = call.argv.subspan(3);
   std::vector<std::string_view> argv;
+  if (HasConditions(call.argv) && call.feature_level() >= kConditionalExecLevel) {
+    uint8_t database = 0;
+    if (!DecodeConditions(call.argv, database, argv)) return call.reply.Error(kErrStep);
+    if (!ConditionsHold(call, argv, database)) return;
+    steps = steps.subspan(1);
+  }
+  call.reply.Array(steps.size());
   for (size_t i = 0; i < steps.size(); ++i) RunStep(call, steps[i], i, argv);
+}
+
+// At a lower level, the steps would run whatever the conditions say.
+bool CheckExecLevel(Argv argv, FeatureLevel level, resp::Reply& error) {
+  if (level >= kConditionalExecLevel || !HasConditions(argv)) return true;
+  error.Error(std::string(kExecAborted) + "ERR this shard's feature level has no conditions");
+  return false;
 }
 
 // The log decides whether a watched key has changed.
@@ -95,6 +110,7 @@ constexpr CommandRow kRows[] = {
      .docs = {"Runs the queued commands atomically, unless a watched key has changed.", "1.2.0",
               "transactions", "That of the queued commands."},
      .handler = Exec,
+     .check = CheckExecLevel,
      .reach = Reach::kKnownWhenRun,
      .changes_nothing = OnlyReads},
 };
@@ -227,6 +243,19 @@ bool DecodeStep(std::string_view bytes, uint8_t& database, std::vector<std::stri
   argv.reserve(std::min<uint64_t>(count, reader.remaining()));
   for (uint64_t i = 0; i < count && reader.ok(); ++i) argv.push_back(reader.String());
   return reader.Done() && !argv.empty() && database < kDatabases;
+}
+
+std::string EncodeConditions(uint8_t database, Argv client_exec) {
+  return static_cast<char>(kConditionsStep) + EncodeStep(database, client_exec);
+}
+
+bool HasConditions(Argv exec) {
+  return exec.size() > kConditionsAt &&
+         exec[kConditionsAt].starts_with(static_cast<char>(kConditionsStep));
+}
+
+bool DecodeConditions(Argv exec, uint8_t& database, std::vector<std::string_view>& client_exec) {
+  return DecodeStep(exec[kConditionsAt].substr(1), database, client_exec);
 }
 
 std::string EncodeReplyStep(std::string_view reply) {

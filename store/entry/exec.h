@@ -3,20 +3,22 @@
 // A transaction is one command of the log, whose arguments are the queued commands. So atomicity,
 // failover and true outcomes work for it as for SET.
 //
-//   exec  first key | watches | step | step | ...
+//   exec  first key | watches | [conditions] | step | step | ...
 //
 //   first key  of all queued commands: the slot of a redirection
 //   watches    looked_at varint: the newest entry whose changes the client's node had looked at,
 //              then (database u8, key bytes)*. From kFencedRelayLevel on, a database with bit 7
 //              is followed by a looked_at of its own
+//   conditions 254, then the client's EXEC command in the form of a step (exec_conditions.h). From
+//              kConditionalExecLevel on
 //   step       database u8, count varint, (argument bytes)*: a command of store/
 //              or 255, reply bytes: a command that needs no log (PING, CLIENT ...), executed
 //              already
 //
-// The reply is an array with a reply for each step, or null when a watched key has changed. If
-// there were more changes since `looked_at` than the state remembers, it may be an error that says
-// so (IsForgotten). Then nothing was executed. The client's node looks at the later changes and
-// sends the command again.
+// The reply is an array with a reply for each step, or null when a watched key has changed or a
+// condition fails. If there were more changes since `looked_at` than the state remembers, it may be
+// an error that says so (IsForgotten). Then nothing was executed. The client's node looks at the
+// later changes and sends the command again.
 #pragma once
 
 #include <cstdint>
@@ -49,6 +51,10 @@ std::string EncodeStep(uint8_t database, Argv argv);
 // False: the text is malformed, or is a reply.
 bool DecodeStep(std::string_view bytes, uint8_t& database, std::vector<std::string_view>& argv);
 std::string EncodeReplyStep(std::string_view reply);
+std::string EncodeConditions(uint8_t database, Argv client_exec);
+[[nodiscard]] bool HasConditions(Argv exec);
+// The transaction must have conditions. False: they are malformed.
+bool DecodeConditions(Argv exec, uint8_t& database, std::vector<std::string_view>& client_exec);
 
 [[nodiscard]] bool IsForgotten(std::string_view reply);
 

@@ -3,6 +3,7 @@
 
 #include "store/command/keys.h"
 #include "store/entry/exec.h"
+#include "store/entry/exec_conditions.h"
 #include "store/keyspace/slot.h"
 
 namespace kvorum::store {
@@ -31,6 +32,12 @@ void SlotUse::Add(const CommandRow& row, Argv argv) {
   if (&row != &ExecRow()) return;
   ForEachWatch(argv[kExecWatchesAt],
                [this](Index /*since*/, uint8_t /*database*/, std::string_view key) { Add(key); });
+  uint8_t database = 0;
+  std::vector<std::string_view> conditions;
+  if (!HasConditions(argv) || !DecodeConditions(argv, database, conditions)) return;
+  KeyList keys;
+  FindConditionKeys(conditions, keys);
+  for (const std::string_view key : keys) Add(key);
 }
 
 }  // namespace kvorum::store

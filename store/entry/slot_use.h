@@ -19,7 +19,7 @@ struct SlotUse {
   bool whole_database = false;  // FLUSHALL, DBSIZE, SCAN ...
 
   void Add(std::string_view key);
-  // A transaction counts with all its steps and its watched keys.
+  // A transaction counts with all its steps, its watched keys and its conditions.
   void Add(const CommandRow& row, Argv argv);
 };
 

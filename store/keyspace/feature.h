@@ -119,6 +119,8 @@ inline constexpr FeatureLevel kCommitNoticeLevel = 11;
 inline constexpr FeatureLevel kScriptInfoLevel = 11;
 // SCRIPT CACHE.
 inline constexpr FeatureLevel kScriptCacheLevel = 11;
+// EXEC takes conditions.
+inline constexpr FeatureLevel kConditionalExecLevel = 11;
 // The highest level that this release supports.
 inline constexpr FeatureLevel kFeatureLevel = std::size(kFeatures);
 inline constexpr size_t kMaxReleaseBytes = 32;

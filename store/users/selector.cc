@@ -68,7 +68,7 @@ std::optional<Denial> Selector::CheckDatabases(const CommandRow& row, Argv argv,
     return Denial{Denial::Reason::kDatabase, std::string(row.name)};
   if (row.reach == Reach::kNamedDatabases) {
     std::ranges::for_each(argv.subspan(1), use);
-  } else if (row.TakesKeys()
+  } else if (row.TakesKeys() && argv.size() > 1  // EXEC has keys only with conditions
                  ? !row.Has(kFlagPubsub)
                  : row.route != Route::kLocal && !row.Has(kFlagAdmin) && !row.Has(kAclNoData)) {
     used = 1U << database;

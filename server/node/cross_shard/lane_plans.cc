@@ -218,7 +218,7 @@ LanePlan PlanTransaction(const ShardMapCache& groups, store::Argv exec) {
 }  // namespace
 
 bool IsSplittableTransaction(store::Argv argv) {
-  bool splits = true;
+  bool splits = !store::HasConditions(argv);
   store::ForEachWatch(argv[store::kExecWatchesAt],
                       [&](Index, uint8_t, std::string_view) { splits = false; });
   std::vector<std::string_view> step;

@@ -265,6 +265,12 @@ std::optional<Verdict> Dispatcher::CheckUser(Session& session, const Request& re
   const std::string error = access_.Refuse(session, *denial, "toplevel");
   if (session.transaction != nullptr && request.sequence > session.transaction->from) {
     session.transaction->refused = true;
+    // Only EXEC ends a transaction and has optional keys.
+    if (row.Has(store::kFlagEndsMulti) && row.MovesKeys() && request.argv.size() > 1) {
+      session.transaction = nullptr;
+      notifications_.watchers().Unwatch(session);
+      return router_.Refuse(session, request, std::string(kExecAborted) + error);
+    }
   }
   return router_.Refuse(session, request, error);
 }

@@ -38,6 +38,7 @@
 #include "server/node/session/retries.h"
 #include "server/node/session/source.h"
 #include "store/command/command.h"
+#include "store/command/errors.h"
 #include "store/command/opcode_type.h"
 #include "store/entry/exec.h"
 #include "store/keyspace/subscriber_view.h"
@@ -69,7 +70,7 @@ inline constexpr std::string_view kLostByOthers =
     "serves nobody";
 
 // Comes before the reason why a whole transaction is refused.
-inline constexpr std::string_view kExecAborted = "EXECABORT Transaction discarded because of: ";
+using store::kExecAborted;
 
 enum class ReplyMode : uint8_t { kOn, kOff, kSkip };
 

@@ -228,13 +228,15 @@ bool ShardMapCache::IsOfRetiredShard(NodeId id) const {
   });
 }
 
-std::string ShardMapCache::LevelRefusal(store::FeatureLevel needed) const {
+std::string ShardMapCache::LevelRefusal(store::FeatureLevel needed,
+                                        std::optional<uint16_t> slot) const {
   const std::string need = "this needs feature level " + std::to_string(needed) + " (release " +
                            std::string(store::ReleaseOf(needed)) + ") in every shard, and ";
   if (around_.machine().feature_level() < needed) return "ERR " + need + "this one lacks it";
   for (const auto& [name, record] : records_) {
     const std::optional<store::FeatureLevel> level = LevelAt(record.members.begin()->first);
     if (name == branch() || record.slots.empty() || level >= needed) continue;
+    if (!level && slot && !record.slots.Has(*slot)) continue;
     const std::string shard = need + "the one with slots " + record.slots.Text();
     return level ? "ERR " + shard + " lacks it" : "TRYAGAIN " + shard + " has not answered";
   }

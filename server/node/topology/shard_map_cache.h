@@ -96,7 +96,9 @@ class ShardMapCache {
   // The feature level in force at another node, as far as it is known.
   [[nodiscard]] std::optional<store::FeatureLevel> LevelAt(NodeId id) const;
   // Why the feature level `needed` may not be in force in every shard, as an error reply. Or "".
-  [[nodiscard]] std::string LevelRefusal(store::FeatureLevel needed) const;
+  // With `slot`, only the owner of that slot must have answered.
+  [[nodiscard]] std::string LevelRefusal(store::FeatureLevel needed,
+                                         std::optional<uint16_t> slot = std::nullopt) const;
   [[nodiscard]] bool Reaches(NodeId far) const;
   // Whether a node of that other group is reached, and has a leader.
   [[nodiscard]] bool IsUp(const store::GroupRecord& group) const;

@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What the client's node checks before a transaction with conditions goes into the log. The state
+// machine evaluates them (store/entry/exec_conditions.h).
+#pragma once
+
+#include <string>
+
+#include "server/commands/local_call.h"
+
+namespace kvorum::server {
+
+// True: EXEC runs again later, when this node may have the feature level.
+[[nodiscard]] bool AwaitsLevelOfConditions(LocalCall& call);
+
+// The error reply if this conditional EXEC cannot run, or "".
+[[nodiscard]] std::string RefusalOfConditions(const LocalCall& call,
+                                              const OpenTransaction& transaction);
+
+}  // namespace kvorum::server
