@@ -245,6 +245,12 @@ void Exporter::AddData() {
   catalog_.Add("kvorum_replies_too_large_total",
                "Replies that were too large, and were replaced by an error.",
                stats.store.replies_too_large);
+  catalog_.Add("kvorum_capture_events_total", "Events that capture rules appended to streams.",
+               stats.store.capture_events);
+  catalog_.Add("kvorum_capture_lost_total",
+               "Captured events that were dropped, or trimmed before a consumer group had "
+               "acknowledged them.",
+               stats.store.capture_lost);
   catalog_.Add("kvorum_scripts_stopped_total", "Scripts stopped at a work limit.",
                stats.store.scripts_stopped);
   catalog_.Add("kvorum_scripts_half_done_total",

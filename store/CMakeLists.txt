@@ -2,7 +2,10 @@ list(APPEND KVORUM_COMMON_NAMES AddPacked CheckFlush Unpack kSubcommands)
 set(KVORUM_HOT_SOURCES "^(keyspace/|command/call|entry/envelope|machine|strings/strings)")
 kvorum_library(store
   SOURCES
+    capture.cc
+    capture_commands.cc
     command/call.cc
+    command/capture_syntax.cc
     command/decimal.cc
     command/description.cc
     command/element_scan.cc
@@ -52,6 +55,7 @@ kvorum_library(store
     keys/rdb_writer.cc
     keys/sort.cc
     keys/waiting_pops.cc
+    keyspace/capture_rules.cc
     keyspace/change_feed.cc
     keyspace/compactor.cc
     keyspace/database.cc

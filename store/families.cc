@@ -49,7 +49,8 @@ std::span<const std::span<const CommandRow>> StoreFamilies() {
                                       BoundedCounterCommands(),
                                       StreamDeletionCommands(),
                                       StreamReleaseCommands(),
-                                      StreamIdempotenceCommands()};
+                                      StreamIdempotenceCommands(),
+                                      CaptureCommands()};
   return families;
 }
 

@@ -15,6 +15,8 @@
 #include "server/node/session/statistics.h"
 #include "server/node/topology/shard_map_cache.h"
 #include "store/command/options.h"
+#include "store/entry/import.h"
+#include "store/keyspace/capture_rules.h"
 #include "store/keyspace/migration_state.h"
 
 namespace kvorum::server {
@@ -114,6 +116,13 @@ std::string ObstacleOf(const Node& node, const DivisionPlan& plan) {
   if (node.machine().migration().active())
     return "ERR a shard cannot split during a slot migration";
   if (node.groups().IsRetired()) return "ERR this shard is retired";
+  for (const store::CaptureRule& rule : node.machine().captures().all()) {
+    if (!rule.IsInOneSlot()) {
+      return "ERR the capture rule '" + store::PlainLine(rule.stream) + "' of database " +
+             std::to_string(rule.database) +
+             " covers several slots: give its prefix and its stream one hash tag, or remove it";
+    }
+  }
   if (plan.range == kNoSlots) return node.groups().LevelRefusal(store::kMigrationLevel);
   return node.member().core().configuration().group.slots.empty() ? "ERR this shard has no slots"
                                                                   : "";

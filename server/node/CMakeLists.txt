@@ -32,5 +32,6 @@ kvorum_library(node
     topology/rejoin.cc topology/shard_gossip.cc topology/shard_map_cache.cc topology/shard_search.cc
     topology/slot_ownership.cc
     context/event_log.cc
+    capacity/capture_budget.cc
   LINK kvorum_startup kvorum_config kvorum_replica kvorum_store kvorum_disk kvorum_raft kvorum_resp kvorum_base)
 kvorum_inline_more(kvorum_node)

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "server/config/first_groups.h"
+#include "store/keyspace/capture_rules.h"
 #include "store/keyspace/expiry_hold.h"
 #include "store/keyspace/function_libraries.h"
 #include "store/keyspace/limits.h"
@@ -85,8 +86,17 @@ class KeyStream {
 struct Shared {
   store::FunctionLibraries functions;
   store::ExpiryHold hold;
+  store::CaptureRules captures;
 
-  Status Take(SnapshotHead& head) {
+  // `slots`: those that are taken from this source.
+  Status Take(SnapshotHead& head, const SlotSet& slots) {
+    for (const std::string& body : head.Extract(SnapshotKind::kCaptures)) {
+      store::CaptureRules other;
+      if (!other.Load(body)) return MalformedFrame();
+      for (const store::CaptureRule& rule : other.all()) {
+        if (slots.Has(rule.slot())) captures.Put(rule);
+      }
+    }
     for (const std::string& body : head.Extract(SnapshotKind::kExpiryHold)) {
       store::ExpiryHold other;
       if (!other.Load(body)) return MalformedFrame();
@@ -112,6 +122,7 @@ struct Shared {
     if (!functions.all().empty())
       store::AppendSnapshotState(out, SnapshotKind::kFunctions, functions);
     if (hold.active()) store::AppendSnapshotState(out, SnapshotKind::kExpiryHold, hold);
+    if (captures.exists()) store::AppendSnapshotState(out, SnapshotKind::kCaptures, captures);
   }
 };
 
@@ -164,8 +175,9 @@ Result<RestoreSource> MergeSlots(const std::vector<RestoreSource>& sources, cons
     if (!head.ok()) return head.status();
     if (head.value().import.hides_data())
       return Status(StatusCode::kInvalid, "this state contains an unfinished import");
-    if (Status status = shared.Take(head.value()); !status.ok()) return status;
-    keys->Add(std::move(reader), slots.Minus(SlotSet().Minus(head.value().group.own.slots)));
+    const SlotSet taken = slots.Minus(SlotSet().Minus(head.value().group.own.slots));
+    if (Status status = shared.Take(head.value(), taken); !status.ok()) return status;
+    keys->Add(std::move(reader), taken);
     const store::SnapshotHeader header = head.value().header;
     if (!first) first = std::move(head).value();
     first->header = {std::max(first->header.log_time, header.log_time),

@@ -16,9 +16,9 @@ namespace kvorum::server {
 // Ranges such as "0-99 200" or "0-99,200".
 Result<SlotSet> SlotsIn(std::string_view text);
 
-// The result has the keys of `slots`, each from the source that owned its slot, and the function
-// libraries of all sources. All else is from the first source, except a given `maxmemory`. No slot
-// may have two owners.
+// The result has the keys and capture rules of `slots`, each from the source that owned its slot,
+// and the function libraries of all sources. All else is from the first source, except a given
+// `maxmemory`. No slot may have two owners.
 Result<RestoreSource> MergeSlots(const std::vector<RestoreSource>& sources, const SlotSet& slots,
                                  std::optional<int64_t> maxmemory = std::nullopt);
 

@@ -41,6 +41,18 @@ bool HasMemory(Call& call, const Call::Scene& scene) {
   return call.Reserve(bytes);
 }
 
+// Some handlers overwrite a key without looking at it. If it has expired, capture rules must get
+// that event first.
+void ExpireKeysOf(Call& call) {
+  const std::optional<UnixMs> deadline = call.keyspace().next_deadline();
+  if (!deadline || *deadline > call.now() || !call.is_in_log() ||
+      call.row().effect == Effect::kNone)
+    return;
+  KeyList keys;
+  KeysOf(call.row(), call.argv, keys);
+  for (const std::string_view key : keys) (void)call.FindForWrite(key);
+}
+
 }  // namespace
 
 bool IsReplicaOf(const CommandRow& row) {
@@ -78,12 +90,14 @@ void RunCommand(const Call::Context& context, const CommandRow& row, Argv argv,
   if (row.Has(kFlagDenyOom) && !HasMemory(call, scene)) return;
   KeyObserver* const observer = context.keyspace.observer();
   if (observer != nullptr) observer->BeforeWrite(call);
+  if (context.keyspace.captures().exists()) ExpireKeysOf(call);
   if (row.effect > Effect::kOwn && call.replicates()) {
     call.RunWithEffect();
   } else {
     row.handler(call);
   }
   if (observer != nullptr) observer->AfterWrite(call, scene.seed);
+  if (context.keyspace.captures().has_pending()) AppendCaptured(context);
   context.keyspace.FreeForGrowth();
 }
 
@@ -181,9 +195,10 @@ const Record* Call::FindForWriteIn(size_t number, std::string_view key) {
   } else {
     context_.stats.expired_keys.Add();
   }
+  const auto in = static_cast<uint8_t>(number);
+  context_.keyspace.recent().Expires(in, *record);
   WritableDb(number).Remove(key);
   // The expiry is no change by the command itself, so it does not pass Report.
-  const auto in = static_cast<uint8_t>(number);
   if (fields) context_.keyspace.recent().Happened(in, key, events::kHexpired);
   context_.keyspace.recent().Happened(in, key, fields ? events::kDel : events::kExpired);
   context_.keyspace.replication().Add(in, {"DEL", key});

@@ -102,6 +102,7 @@ class Call {
   [[nodiscard]] size_t argc() const { return argv.size(); }
   [[nodiscard]] std::string_view Arg(size_t i) const { return argv[i]; }
   [[nodiscard]] const CommandRow& row() const { return row_; }
+  [[nodiscard]] const Context& context() const { return context_; }
   [[nodiscard]] uint8_t database() const { return scene_.database; }
   [[nodiscard]] int databases() const { return context_.keyspace.databases(); }
   [[nodiscard]] size_t max_string_bytes() const { return context_.max_string_bytes; }
@@ -410,6 +411,9 @@ class Call {
 // The only way to run a command on the machine: from an entry, for a read, and inside EXEC.
 void RunCommand(const Call::Context& context, const CommandRow& row, Argv argv,
                 const Call::Scene& scene, resp::Reply& reply);
+
+// Appends the pending events of capture rules to their streams (store/capture.cc).
+void AppendCaptured(const Call::Context& context);
 
 template <class T>
 bool Edited<T>::End() {

@@ -61,6 +61,7 @@ std::span<const CommandRow> BoundedCounterCommands();     // bounded_counter.cc:
 std::span<const CommandRow> StreamDeletionCommands();     // stream_deletions.cc: XDELEX, XACKDEL
 std::span<const CommandRow> StreamReleaseCommands();      // stream_release.cc: XNACK
 std::span<const CommandRow> StreamIdempotenceCommands();  // stream_idempotence.cc: XCFGSET ...
+std::span<const CommandRow> CaptureCommands();            // capture_commands.cc: XCAPTURE ...
 
 // Commands that only entries hold. Clients cannot name them: they are found by opcode alone.
 std::span<const std::span<const CommandRow>> LogOnlyFamilies();

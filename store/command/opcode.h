@@ -172,8 +172,10 @@ enum class Opcode : uint16_t {
   kMigrationPiece = 158,
   kRetire = 159,
   kScriptCache = 160,
+  kXcapture = 161,
+  kXuncapture = 162,
 };
 
-inline constexpr uint16_t kOpcodeEnd = 161;  // one past the last
+inline constexpr uint16_t kOpcodeEnd = 163;  // one past the last
 
 }  // namespace kvorum::store

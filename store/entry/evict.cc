@@ -31,7 +31,9 @@ void Evict(Call& call) {
       victims.push_back(key);
   }
   for (const std::string_view key : victims) {
-    if (call.FindForWrite(key) != nullptr) call.Evict(key);
+    const Record* const record = call.FindForWrite(key);
+    if (record != nullptr && !call.keyspace().captures().IsStreamOfRule(call.database(), *record))
+      call.Evict(key);
   }
   call.reply.Ok();
 }

@@ -22,7 +22,7 @@ constexpr size_t kMostTroubleBytes = 600;
 constexpr size_t kMostHostBytes = 255;
 constexpr std::string_view kErrHasData =
     "ERR this cluster has keys or functions, and an import would delete them: send FLUSHALL and "
-    "FUNCTION FLUSH first";
+    "FUNCTION FLUSH first, after XUNCAPTURE for each capture rule";
 constexpr std::string_view kErrSlotsMove =
     "ERR an import cannot start during a split or slot migration";
 constexpr std::string_view kErrPartial =
@@ -33,7 +33,7 @@ bool HasData(Keyspace& keyspace) {
     const Database* const database = keyspace.Get(number);
     if (database != nullptr && database->size() > 0) return true;
   }
-  return !keyspace.functions().all().empty();
+  return !keyspace.functions().all().empty() || !keyspace.captures().all().empty();
 }
 
 void RemoveData(Call& call) {

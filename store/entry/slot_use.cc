@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "store/entry/slot_use.h"
 
+#include "store/command/capture_syntax.h"
 #include "store/command/keys.h"
 #include "store/entry/exec.h"
 #include "store/entry/exec_conditions.h"
@@ -13,6 +14,8 @@ void AddCommand(SlotUse& use, const CommandRow& row, Argv argv) {
   KeyList keys;
   KeysOf(row, argv, keys);
   for (const std::string_view key : keys) use.Add(key);
+  if (const std::optional<CaptureRule> rule = RuleIn(row, argv, 0))
+    use.several |= !rule->IsInOneSlot();
   use.keyless_write |= keys.empty() && row.route == Route::kWrite;
   use.whole_database |= row.Has(kFlagWholeDatabase);
 }

@@ -40,6 +40,7 @@ void DropDatabase(Call& call, size_t number) {
   if (keys > 0) call.Charge(price::Walks(kSlots));
   NoteFlush(call.stats(), number, keys);
   call.WritableKeyspace().Drop(number);
+  call.WritableKeyspace().captures().HappenedToAll(static_cast<uint8_t>(number), events::kFlush);
 }
 
 void Flushdb(Call& call) {
@@ -79,6 +80,11 @@ void Swapdb(Call& call) {
   int64_t b = 0;
   if (!ParseSwapdb(call.argv, call.databases(), call.reply, a, b)) return;
   call.WritableKeyspace().Swap(static_cast<size_t>(a), static_cast<size_t>(b));
+  for (const int64_t number : {a, b}) {
+    if (a != b)
+      call.WritableKeyspace().captures().HappenedToAll(static_cast<uint8_t>(number),
+                                                       events::kSwapdb);
+  }
   call.ReplicateRequest();
   call.reply.Ok();
 }

@@ -318,6 +318,7 @@ Expired Database::RemoveFirstExpired(size_t limit) {
   }
   KV_CHECK(!deadlines_.empty());
   const std::string key(deadlines_.front().record->key());
+  shared_.recent->Expires(number_, *deadlines_.front().record);
   const bool removed = Remove(key);
   KV_CHECK(removed);
   shared_.recent->Happened(number_, key, events::kExpired);

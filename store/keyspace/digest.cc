@@ -93,6 +93,7 @@ uint64_t Keyspace::DigestWithoutKeys() const {
   if (edit_history_.exists()) edit_history_.Save(bytes);
   if (subscribers_.exists()) PutFixed(bytes, subscribers_.Fingerprint());
   if (migration_.exists()) migration_.Save(bytes);
+  if (captures_.exists()) captures_.Save(bytes);
   if (feature_level_ >= kBoundsLevel) PutFixed(bytes, data_bytes_);
   return XXH3_64bits(bytes.data(), bytes.size());
 }

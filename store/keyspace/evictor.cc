@@ -23,6 +23,17 @@ Evictable EvictableIn(const Database* database, EvictionPolicy policy) {
   return {database->size(), database->record_bytes()};
 }
 
+// The streams of capture rules are never evicted. This many of them count in EvictableIn.
+size_t CountSparedStreams(const Keyspace& keyspace, EvictionPolicy policy) {
+  return static_cast<size_t>(
+      std::ranges::count_if(keyspace.captures().all(), [&](const CaptureRule& rule) {
+        const Database* const database = keyspace.Get(rule.database);
+        const Record* const record = database == nullptr ? nullptr : database->Find(rule.stream);
+        return record != nullptr && record->type() == Type::kStream &&
+               (!NeedsDeadline(policy) || record->has_deadline());
+      }));
+}
+
 // Each database offers as much as is wanted, and the earliest of all those go.
 void ChooseByDeadline(const Keyspace& keyspace, size_t bytes, size_t most,
                       std::vector<Victim>& victims) {
@@ -38,6 +49,7 @@ void ChooseByDeadline(const Keyspace& keyspace, size_t bytes, size_t most,
     Evictable offered;
     Database::DeadlinePosition first;
     keyspace.Get(number)->VisitByDeadline(first, [&](const Record* record) {
+      if (keyspace.captures().IsStreamOfRule(number, *record)) return true;
       offers.push_back({record->deadline().value_or(0), number, record});
       offered = {offered.keys + 1, offered.bytes + record->AllocatedBytes()};
       return offered.keys < most && offered.bytes < bytes;
@@ -68,8 +80,12 @@ bool Evictor::Settle(const Search& search) {
 }
 
 template <class Look>
-void Evictor::MoveHand(Search& search, Look look) {
+void Evictor::MoveHand(Search& search, Look look_at_evictable) {
   const Database& database = *search.keyspace.Get(database_);
+  const auto look = [&](const Record* record) {
+    return search.keyspace.captures().IsStreamOfRule(database_, *record) ||
+           look_at_evictable(record);
+  };
   if (!NeedsDeadline(search.policy)) {
     --search.budget;  // an empty page is work, too
     database.VisitPage(hand_, look);
@@ -149,7 +165,9 @@ Evictor::Candidate Evictor::FromNewcomers(Search& search) {
     if (record == nullptr || !record->use().frequency().newcomer) continue;
     const uint8_t hits = record->use().frequency().hits;
     search.keyspace.uses().SetHits(*record, hits > 0 ? 1 : 0, /*newcomer=*/false);
-    if (hits > 0 || (NeedsDeadline(search.policy) && !record->has_deadline())) continue;
+    if (hits > 0 || (NeedsDeadline(search.policy) && !record->has_deadline()) ||
+        search.keyspace.captures().IsStreamOfRule(place->database(), *record))
+      continue;
     newcomers.Left(*place);
     return {place->database(), record, 0};
   }
@@ -166,7 +184,7 @@ bool Evictor::Choose(Keyspace& keyspace, EvictionPolicy policy, size_t bytes, si
     bytes_of_all += evictable.bytes;
   }
   is_searching_ = false;
-  if (keys == 0) return false;
+  if (keys == CountSparedStreams(keyspace, policy)) return false;
   // The sample must come from a whole round over the keys of this policy.
   if (std::exchange(cutoff_for_, policy) != policy && IsLru(policy)) {
     cutoff_ = {};

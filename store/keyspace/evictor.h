@@ -75,7 +75,7 @@ class Evictor {
   uint64_t WorthOf(const Record& record, const Search& search);
   // Moves the hand over a page, or along the deadlines until look(record) is false.
   template <class Look>
-  void MoveHand(Search& search, Look look);
+  void MoveHand(Search& search, Look look_at_evictable);
   // Moves the hand to a place that has keys. False: there is none.
   bool Settle(const Search& search);
 

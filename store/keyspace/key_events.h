@@ -84,4 +84,8 @@ inline constexpr KeyEvent kXgroupDelconsumer{"xgroup-delconsumer", 't'};
 inline constexpr KeyEvent kXgroupDestroy{"xgroup-destroy", 't'};
 inline constexpr KeyEvent kXgroupSetid{"xgroup-setid", 't'};
 
+// For capture rules only, whatever their classes.
+inline constexpr KeyEvent kFlush{"flush", 'g'};
+inline constexpr KeyEvent kSwapdb{"swapdb", 'g'};
+
 }  // namespace kvorum::store::events

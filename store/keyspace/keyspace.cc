@@ -14,7 +14,7 @@ constexpr size_t kFreeAtOnceKeys = 1000;
 }  // namespace
 
 Keyspace::Keyspace(const KeyHash& key_hash, ChangeFeed& feed)
-    : recent_(feed),
+    : recent_(feed, captures_),
       shared_{key_hash,
               &snapshot_,
               &recent_,
@@ -170,11 +170,13 @@ void Keyspace::AdoptStaged() {
     dropped_.push_back(std::move(staged));
   }
   merges_deadlines_ = true;
+  captures_.AdoptStaged();
   DropStaged();
 }
 
 void Keyspace::DropStaged() {
   for (size_t number = kFirstStagedDatabase; number < kDatabasesWithHidden; ++number) Drop(number);
+  captures_.DropStaged();
   migration_.arrival.reset();
 }
 

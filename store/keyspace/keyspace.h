@@ -92,6 +92,8 @@ class Keyspace {
   void Sweep(size_t limit);
 
   [[nodiscard]] RecentChanges& recent() { return recent_; }
+  [[nodiscard]] CaptureRules& captures() { return captures_; }
+  [[nodiscard]] const CaptureRules& captures() const { return captures_; }
   [[nodiscard]] Uses& uses() { return uses_; }
   // A client of this node has read the key.
   void NoteRead(uint8_t database, const Record& record) {
@@ -165,6 +167,7 @@ class Keyspace {
     if (edit_history_.exists()) snapshot_.Add(SnapshotKind::kEditHistory, edit_history_);
     if (subscribers_.exists()) snapshot_.Add(SnapshotKind::kSubscribers, subscribers_);
     if (migration_.exists()) snapshot_.Add(SnapshotKind::kMigration, migration_);
+    if (captures_.exists()) snapshot_.Add(SnapshotKind::kCaptures, captures_);
   }
 
   // Takes over all databases of `old`, to free them in slices.
@@ -217,6 +220,7 @@ class Keyspace {
   [[nodiscard]] PartDigest DigestOfRanks(size_t keys, uint64_t turn) const;
 
   // These members stand before the databases, which refer to them.
+  CaptureRules captures_;
   RecentChanges recent_;
   Settings settings_;
   Uses uses_{settings_};

@@ -26,6 +26,8 @@ struct MachineStats {
   Counter expired_keys;
   Counter expired_fields;  // of hashes
   Counter evicted_keys;
+  Counter capture_events;  // appended to streams
+  Counter capture_lost;    // dropped, or trimmed before a consumer group had acknowledged them
   Counter flushed_keys;
   Index flushes_at;            // the newest entry with a flush. Only for the machine's thread
   std::vector<Flush> flushes;  // those of that entry

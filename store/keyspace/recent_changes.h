@@ -8,7 +8,8 @@
 // It keeps only hashes of keys. If two keys have equal hashes, a transaction may be aborted without
 // need. Its client tries again.
 //
-// Every change passes through here on its way to the listeners (store/keyspace/change_feed.h).
+// Every change passes through here on its way to the listeners (store/keyspace/change_feed.h),
+// and to the capture rules.
 #pragma once
 
 #include <cstddef>
@@ -18,6 +19,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "store/keyspace/capture_rules.h"
 #include "store/keyspace/key_events.h"
 
 namespace kvorum::store {
@@ -28,7 +30,7 @@ class RecentChanges {
   // EXEC, the node must look again.
   static constexpr size_t kRemembered = 8192;
 
-  explicit RecentChanges(ChangeFeed& feed) : feed_(feed) {}
+  RecentChanges(ChangeFeed& feed, CaptureRules& captures) : feed_(feed), captures_(captures) {}
 
   void BeginEntry(Index index) { index_ = index; }
   // Nobody hears of the changes of staged keys.
@@ -47,6 +49,11 @@ class RecentChanges {
     if (muted_) return;
     Note(HashOf(database, key));
     feed_.Happened(database, key, event);
+    captures_.Happened(database, key, event);
+  }
+  // See CaptureRules::Expires.
+  void Expires(uint8_t database, const Record& record) {
+    if (!muted_) captures_.Expires(database, record);
   }
   void DatabaseChanged(uint8_t database) {
     if (muted_) return;
@@ -83,6 +90,7 @@ class RecentChanges {
   void Note(uint64_t hash);
 
   ChangeFeed& feed_;
+  CaptureRules& captures_;
   bool muted_ = false;
   Index index_;
   std::vector<Change> changes_;  // a ring once it is full

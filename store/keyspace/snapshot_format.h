@@ -3,8 +3,8 @@
 // The bytes of a snapshot's records (docs/formats/snapshot-records.md):
 //
 //   stream  = header setting* recent scripts functions? loaded? short? users? group? import?
-//             replication? hold? timeline? shared? edits? subscribers? migration? (record | part)*
-//             end
+//             replication? hold? timeline? shared? edits? subscribers? migration? captures?
+//             (record | part)* end
 //   each    = kind u8, body length varint, body
 //
 // A string is one record. A collection is a record without a value, and one or more parts behind
@@ -50,6 +50,7 @@ enum class SnapshotKind : uint8_t {
   kEditHistory = 19,
   kSubscribers = 20,
   kMigration = 21,
+  kCaptures = 22,
 };
 
 struct SnapshotHeader {

@@ -120,6 +120,8 @@ Status SnapshotReader::TakeFrame(uint8_t kind, std::string_view body) {
       return TakeState(keyspace_->subscribers(), body, "bad subscriber counts");
     case SnapshotKind::kMigration:
       return TakeState(keyspace_->migration(), body, "bad slot migration");
+    case SnapshotKind::kCaptures:
+      return TakeState(keyspace_->captures(), body, "bad capture rules");
     case SnapshotKind::kGroup:
       if (state_ != State::kRecords || !keyspace_->group().Load(body)) return Corrupt("bad group");
       return Status::Ok();

@@ -141,6 +141,7 @@ std::string SlotExport::Last() const {
   PutVarint(body, keyspace_.group().own.version.value());
   PutVarint(body, keyspace_.CountIn(range_));
   PutFixed(body, keyspace_.scripts().last_time());
+  keyspace_.captures().SaveThoseIn(range_, body);
   return body;
 }
 
@@ -148,6 +149,10 @@ std::string SlotExport::Last() const {
 
 void SlotExport::Walk(size_t slice_bytes) {
   slice_bytes_ = std::clamp<size_t>(slice_bytes, 1, kPieceWeight);
+  // A target that cannot read capture rules refuses this shard's level.
+  const auto moves = [&](const CaptureRule& rule) { return range_.Has(rule.slot()); };
+  if (level_ < kCaptureLevel && std::ranges::any_of(keyspace_.captures().all(), moves))
+    QueueSettings();
   if (walked_bytes_ > 0 || overflowed_) return;
   walks_ = true;
   while (!walked() && walked_bytes_ < slice_bytes_) {

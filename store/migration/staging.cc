@@ -217,6 +217,8 @@ std::string FinishArrival(Keyspace& keyspace, std::string_view body) {
   arrival.cut_version = Index(in.Varint());
   const uint64_t keys = in.Varint();
   const auto script_time = in.Fixed<int64_t>();
+  if (keyspace.feature_level() >= kCaptureLevel && !keyspace.captures().Stage(in, arrival.range()))
+    return "got malformed capture rules";
   if (!in.Done() || keys != CountStagedKeys(keyspace))
     return "has another number of keys than the source";
   keyspace.scripts().RaiseLastTime(script_time);

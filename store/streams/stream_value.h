@@ -79,6 +79,8 @@ class StreamValue final : public CollectionOf<StreamValue> {
   [[nodiscard]] StreamId last_id() const { return last_id_; }
   [[nodiscard]] StreamId max_deleted_id() const { return max_deleted_id_; }
   [[nodiscard]] uint64_t entries_added() const { return entries_added_; }
+  // The same on all nodes, unlike MemoryBytes.
+  [[nodiscard]] uint64_t entry_bytes() const { return entry_bytes_; }
   // The id of the first entry; 0-0 if there is none.
   [[nodiscard]] StreamId first_id() const;
   // `id` > last_id(). `fields`: names and values in turn.

@@ -9,13 +9,17 @@
 
 #include "server/config/limits.h"
 #include "server/config/machine_memory.h"
+#include "server/node/capacity/capture_budget.h"
 #include "store/command/opcode.h"
 #include "store/entry/exec.h"
 #include "store/keyspace/evictor.h"
 
 namespace kvorum::server {
 
-const char* Room::Refusal(const store::CommandRow& row, store::Argv argv) const {
+const char* Room::Refusal(const store::CommandRow& row, store::Argv argv, uint8_t database) const {
+  const uint64_t captured = RaisedCaptureBytes(around_.machine(), row, argv, database);
+  if (captured != 0 && Limit() != 0 && captured > Limit() / 2)
+    return "ERR the MAXBYTES of all capture rules would exceed half of maxmemory";
   if (OutOfMemory() && store::NeedsMemory(row, argv)) {
     return store::kErrMaxmemory.data();
   }

@@ -80,7 +80,8 @@ class Room {
   [[nodiscard]] bool OutOfMemory() const;
 
   // Why the leader refuses this write. nullptr: there is room.
-  [[nodiscard]] const char* Refusal(const store::CommandRow& row, store::Argv argv) const;
+  [[nodiscard]] const char* Refusal(const store::CommandRow& row, store::Argv argv,
+                                    uint8_t database) const;
   // Whether this node lacks the memory for the copies of a request of so many bytes, while its
   // clients hold `buffered` bytes.
   [[nodiscard]] bool IsTooLarge(uint64_t bytes, uint64_t buffered) const;

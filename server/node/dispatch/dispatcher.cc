@@ -160,7 +160,7 @@ Verdict Dispatcher::DispatchKnown(Session& session, const Request& request,
   }
   if (importer_.AwaitsLog() && row.route != store::Route::kLocal && !row.Has(store::kFlagAdmin))
     return router_.AwaitEntry(session, request);
-  if (const char* refusal = Gate(session, row, request.argv)) {
+  if (const char* refusal = Gate(session, row, request.argv, request.database)) {
     // Behind a load balancer, the client's next connection leads to a node that serves.
     if ((refusal == Access::kErrLoadingUsers && SetsUpConnection(request.argv)) ||
         (refusal == neighbours_.Outcast() && IsOwnClient(session.source))) {
@@ -276,8 +276,8 @@ std::optional<Verdict> Dispatcher::CheckUser(Session& session, const Request& re
 }
 
 // All reasons to refuse a command before its arguments are looked at. Returns the error text.
-const char* Dispatcher::Gate(const Session& session, const store::CommandRow& row,
-                             store::Argv argv) const {
+const char* Dispatcher::Gate(const Session& session, const store::CommandRow& row, store::Argv argv,
+                             uint8_t database) const {
   if (!session.authenticated && !row.Has(store::kFlagNoAuth)) {
     return kNoAuth.data();
   }
@@ -313,7 +313,7 @@ const char* Dispatcher::Gate(const Session& session, const store::CommandRow& ro
   }
   if (!around_.member().core().IsLeader()) return nullptr;  // the leader decides the rest
   if (row.route != store::Route::kWrite) return nullptr;
-  return room_.Refusal(row, argv);
+  return room_.Refusal(row, argv, database);
 }
 
 // A client without authentication may only authenticate or leave. After wrong passwords it waits.
@@ -344,7 +344,7 @@ Verdict Dispatcher::Queue(Session& session, const Request& request, const store:
   const size_t bytes = request.bytes();
   if (row != nullptr) {
     const std::optional<std::string> elsewhere = slots_.Queue(session, request, *row);
-    const char* const refusal = Gate(session, *row, request.argv);
+    const char* const refusal = Gate(session, *row, request.argv, transaction.database);
     const std::optional<std::string> moved = router_.Redirection(session, *row, request.argv);
     const std::optional<store::Denial> denial =
         Access::Check(session, *row, {request.argv, transaction.database});

@@ -71,7 +71,8 @@ class Dispatcher {
                                  resp::Reply& error) const;
   [[nodiscard]] bool AwaitsStart(const Session& session, const Request& request,
                                  const store::CommandRow& row) const;
-  const char* Gate(const Session& session, const store::CommandRow& row, store::Argv argv) const;
+  const char* Gate(const Session& session, const store::CommandRow& row, store::Argv argv,
+                   uint8_t database) const;
   // Nothing: the request may run, as far as its user is concerned.
   std::optional<Verdict> CheckUser(Session& session, const Request& request,
                                    const store::CommandRow& row);

@@ -84,6 +84,7 @@ class SlotGate {
   [[nodiscard]] bool IsPlainlyHere(const Request& request, const store::CommandRow& row) const {
     if (row.keys.first != row.keys.last || row.MovesKeys() || request.form != store::kNoOpcode)
       return false;
+    if (row.reach == store::Reach::kAllKeys) return false;  // XCAPTURE's prefix has a slot, too
     if (!ownership_.IsSharded())
       return !row.Has(store::kFlagWholeDatabase) && !row.Has(store::kFlagOneGroup);
     return row.keys.first == 1 && !around_.config().proxy_parallel_pipelines &&

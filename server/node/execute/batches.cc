@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "raft/limits.h"
 #include "server/config/limits.h"
+#include "server/node/capacity/capture_budget.h"
 #include "store/entry/as_user.h"
 
 namespace kvorum::server {
@@ -58,7 +59,11 @@ void Batches::AddWrite(Session& session, const Request& request, const store::Co
   }
   open_.growth += growth;
   growth_ += growth;
-  if (store::MayChangeUsers(row, request.argv)) open_.changes_users = true;
+  // Later requests wait for a larger capture rule as for a change of users, because the check of
+  // the next rule must include it.
+  if (store::MayChangeUsers(row, request.argv) ||
+      RaisedCaptureBytes(around_.machine(), row, request.argv, request.database) != 0)
+    open_.changes_users = true;
   open_.run_us += run_us;
   ++writes_added_;
 }

@@ -99,6 +99,8 @@ void Statistics::FollowStore(bool counts, bool is_live) {
   count_.applied_expired_keys.Add(follow(from.expired_keys, to.expired_keys));
   count_.applied_expired_fields.Add(follow(from.expired_fields, to.expired_fields));
   follow(from.evicted_keys, to.evicted_keys);
+  follow(from.capture_events, to.capture_events);
+  follow(from.capture_lost, to.capture_lost);
   follow(from.refused_for_memory, to.refused_for_memory);
   follow(from.replies_too_large, to.replies_too_large);
   follow(from.scripts_stopped, to.scripts_stopped);

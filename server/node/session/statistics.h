@@ -42,6 +42,8 @@ struct StoreCounters {
   Counter replies_too_large;
   Counter scripts_stopped;
   Counter scripts_half_done;
+  Counter capture_events;
+  Counter capture_lost;
 };
 
 struct NodeCounters {
