@@ -1,6 +1,6 @@
 # A program of its own, because it replaces the allocation functions.
 kvorum_test(bounds_test
-  SOURCES allocations.cc bounded_pair.cc calls.cc generated_test.cc
+  SOURCES allocations.cc bounded_pair.cc calls.cc events_test.cc generated_test.cc
   LINK kvorum_store_fixture)
 kvorum_knows_source_dir(generated_test.cc)
 target_link_options(bounds_test PRIVATE

@@ -59,6 +59,30 @@ TEST(Exec, RunsAllStepsInOrderAndRepliesToEach) {
             "10) (error) ERR malformed command in a transaction\n11) \"3\"");
 }
 
+TEST(Exec, RunsOnlyIfAllConditionsHold) {
+  Machine machine;
+  const auto exec = [&](Views conditions, uint8_t database = 0) {
+    conditions.insert(conditions.begin(), "EXEC");
+    return Exec(machine, Index(0), {},
+                {EncodeConditions(database, conditions), Step({"INCR", "n"})});
+  };
+  machine.Apply(Index(1), EncodeFeatureRaise(kConditionalExecLevel, 1000), nullptr);
+  Apply(machine, "SET k 7");
+  Apply(machine, "SADD set m");
+  for (const Views& fails :
+       {Views{"IFEQ", "k", "07"}, Views{"IFEQ", "none", ""}, Views{"ifne", "k", "7"},
+        Views{"NX", "set"}, Views{"XX", "k", "XX", "none"}, Views{"NX", "k", "IFEQ", "set", "m"}})
+    EXPECT_EQ(exec(fails), "(nil array)") << fails[0] << " " << fails[1];
+  EXPECT_EQ(exec({"XX", "k"}, 1), "(nil array)");
+  const std::string aborted = "(error) EXECABORT Transaction discarded because of: ";
+  EXPECT_TRUE(exec({"IFNE", "set", "m"}).starts_with(aborted + "WRONGTYPE"));
+  for (const Views& bad : {Views{"NX", "k", "IFEQ", "k"}, Views{"NX"}, Views{"IF", "k"}})
+    EXPECT_EQ(exec(bad), aborted + "invalid check condition syntax");
+  EXPECT_EQ(exec({"IFEQ", "k", "7", "IFNE", "k", "8", "IFNE", "none", "", "NX", "n", "XX", "set"}),
+            "1) (integer) 1");
+  EXPECT_EQ(exec({"NX", "n"}), "(nil array)");
+}
+
 TEST(Exec, AWatchedKeyThatHasChangedMeansThatNothingIsDone) {
   Machine machine;
   Apply(machine, "SET k 1");
