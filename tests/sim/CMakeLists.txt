@@ -38,6 +38,7 @@ if(KVORUM_SCENARIOS)
     SOURCES
       scenario.cc scenarios_clients.cc scenarios_distance.cc scenarios_elections.cc
       scenarios_groups.cc scenarios_leases.cc scenarios_log.cc scenarios_membership.cc
+      scenarios_capture.cc
       scenarios_migration.cc scenarios_pipelines.cc scenarios_reads.cc scenarios_replicas.cc
       scenarios_replication.cc scenarios_shards.cc scenarios_slow.cc scenarios_snapshots.cc
       scenarios_storage.cc scenarios_time.cc scenarios_timeouts.cc scenarios_upgrades.cc

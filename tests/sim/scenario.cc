@@ -13,7 +13,7 @@ std::vector<Scenario> AllScenarios() {
         MembershipScenarios(), ReadScenarios(),      UpgradeScenarios(),     TimeScenarios(),
         WaitingScenarios(),    WorkScenarios(),      UserScenarios(),        ReplicaScenarios(),
         PipelineScenarios(),   TimeoutScenarios(),   ShardScenarios(),       LogScenarios(),
-        SlowScenarios(),       MigrationScenarios(), MemoryScenarios()}) {
+        SlowScenarios(),       MigrationScenarios(), MemoryScenarios(),      CaptureScenarios()}) {
     all.insert(all.end(), group.begin(), group.end());
   }
   std::sort(all.begin(), all.end(),
