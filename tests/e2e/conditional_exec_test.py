@@ -1,0 +1,99 @@
+# SPDX-License-Identifier: Apache-2.0
+"""conditional_exec_test.py <kvorum-server>
+
+EXEC with conditions at a leader, at a follower and for another shard, with ACLs, and beside a release.
+"""
+import sys
+import tempfile
+import unittest
+
+from kvorum_cluster import Client, Cluster, ReplyError
+from kvorum_groups import Groups, key_in
+from released_programs import released_program
+
+SERVER = sys.argv.pop(1)
+NEAR, FAR = (f"{{{key_in(*slots)}}}" for slots in ((0, 8191), (8192, 16383)))
+
+
+def run(client, *commands, conditions):
+    """Returns the reply to EXEC, or its error as text."""
+    reply = client.pipeline([("MULTI",), *commands, ("EXEC", *conditions)])[-1]
+    return str(reply) if isinstance(reply, ReplyError) else reply
+
+
+class ConditionalExec(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        options = ["--election-timeout", 1000, "--proxy-split-transactions", "yes"]
+        cls.cluster = cls.enterClassContext(Groups(SERVER, first=2, options=options))
+        cls.cluster.finish_starts()
+        cls.cluster.settle(2)
+        cls.leader = cls.cluster.leader_of(1)
+        cls.follower = min({1, 2, 3} - {cls.leader})
+
+    def connect(self, node=None, proxy=True):
+        return self.enterContext(self.cluster.client(node or self.follower, proxy=proxy))
+
+    def test_a_repeated_transaction_runs_once_on_each_route(self):
+        for node, tag in ((self.leader, NEAR), (self.follower, NEAR), (self.follower, FAR)):
+            client, token, count = self.connect(node), f"{tag}token{node}", f"{tag}count{node}"
+            replies = [run(client, ("SET", token, 1), ("PING",), ("INCR", count), conditions=("NX", token))
+                       for _ in range(2)]
+            self.assertEqual(replies, [["OK", "PONG", 1], None])
+            self.assertEqual(run(client, ("GET", count), conditions=("IFEQ", token, 1)), [b"1"])
+            self.assertIsNone(run(client, ("GET", count), conditions=("IFNE", token, 1)))
+            self.assertEqual(run(client, conditions=("XX", token)), [])
+            client("WATCH", count)
+            self.assertIsNone(run(client, ("INCR", count), conditions=("NX", token)))
+            client("WATCH", count)
+            self.assertEqual(run(client, ("INCR", count), conditions=("XX", token)), [2])
+
+    def test_conditions_count_for_slots_and_forbid_a_split(self):
+        client = self.connect()
+        self.assertRegex(run(client, ("SET", NEAR, 1), conditions=("NX", FAR)), "^CROSSSLOT")
+        self.assertRegex(run(client, ("SET", NEAR, 1), ("SET", FAR, 1), conditions=("NX", NEAR)), "^CROSSSLOT")
+        self.assertEqual([client("EXISTS", key) for key in (NEAR, FAR)], [0, 0])
+        for node, key in ((self.follower, NEAR), (self.leader, FAR)):
+            self.assertRegex(run(self.connect(node, proxy=False), conditions=("NX", key)), "^MOVED")
+        self.assertEqual(client("COMMAND", "GETKEYS", "EXEC", "IFEQ", "a", "NX", "XX", "b"), [b"a", b"b"])
+
+    def test_a_failed_condition_has_no_effect(self):
+        client, subscriber = self.connect(), self.connect()
+        subscriber("SUBSCRIBE", "news")
+        self.assertIsNone(run(client, ("PUBLISH", "news", "no"), conditions=("XX", f"{NEAR}none")))
+        run(client, ("PUBLISH", "news", "yes"), conditions=("NX", f"{NEAR}none"))
+        self.assertEqual(subscriber.read(), [b"message", b"news", b"yes"])
+        for command in (("CLIENT", "SETNAME", "changed"), ("SELECT", 0), ("CONFIG", "SET", "maxclients", 1)):
+            self.assertRegex(run(client, command, conditions=("XX", NEAR)), "^EXECABORT .* cannot contain")
+        self.assertIsNone(client("CLIENT", "GETNAME"))
+        self.assertRegex(run(client, ("SET", NEAR, 1), conditions=("IFEQ", NEAR)), "^EXECABORT .* syntax")
+        self.assertRaisesRegex(ReplyError, "EXEC without MULTI", client, "EXEC", "NX", NEAR)
+
+    def test_a_condition_needs_the_right_to_read_its_key(self):
+        self.connect()("ACL", "SETUSER", "app", "on", ">pw", "+@transaction", "+set", "~*open", "%W~*secret")
+        client = self.connect()
+        client("AUTH", "app", "pw")
+        for tag in (NEAR, FAR):
+            write = ("SET", f"{tag}open", 1)
+            self.assertRegex(run(client, write, conditions=("XX", f"{tag}secret")), "^EXECABORT .*NOPERM")
+            self.assertEqual(run(client, write, conditions=("NX", f"{tag}open")), ["OK"])
+
+
+class BesideARelease(unittest.TestCase):
+    def test_an_older_leader_never_gets_conditions_or_rules(self):
+        old = released_program("e113c4f", "kvorum-server", self.enterContext(tempfile.TemporaryDirectory()))
+        with Cluster(old) as cluster:
+            follower = min({1, 2, 3} - {cluster.wait_for_leader()})
+            cluster.terminate(follower)
+            cluster.server = SERVER
+            cluster.start(follower)
+            cluster.finish_starts()
+            with Client(cluster.nodes[follower].proxy_port) as client:
+                self.assertRegex(run(client, ("SET", "k", 1), conditions=("XX", "k")), "^EXECABORT .* level 11")
+                self.assertEqual(client("EXISTS", "k"), 0)
+                for command in (("XCAPTURE", "s"), ("XCAPTURES",)):
+                    self.assertRaisesRegex(ReplyError, "unknown command", client, *command)
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
