@@ -155,6 +155,8 @@ ROWS: dict[str, list[Panel]] = {
               {"hits": HITS, "misses": rate("keyspace_misses_total")}),
         graph("Evictions and expiries", "ops", "Keys removed per second.",
               {"evicted": rate("evicted_keys_total"), "expired": rate("expired_keys_total")}),
+        graph("Captured events", "ops", "Events of XCAPTURE rules. Lost ones were dropped, or trimmed unacknowledged.",
+              {"captured": rate("capture_events_total"), "lost": rate("capture_lost_total")}),
         graph("Keys", "short", "Summed over the leaders of the selected shards.",
               {name: f"sum({gauge(metric)} and {gauge('raft_is_leader')} == 1)"
                for name, metric in (("all", "keys"), ("with a TTL", "expiring_keys"))}),

@@ -203,6 +203,14 @@ groups:
           summary: "A limit has stopped a script on {{ $labels.instance }} after it had written"
           description: "Its writes stay, so its keys may be inconsistent. The log of this node names the script."
 
+      - alert: KvorumCaptureLoses
+        expr: increase(kvorum_capture_lost_total[15m]) > 0
+        labels: {severity: warning}
+        annotations:
+          runbook_url: docs/troubleshooting.md#capacity-alerts
+          summary: "A capture rule on {{ $labels.instance }} has lost events"
+          description: "A consumer group is too slow for MAXBYTES, or an event could not be appended. XCAPTURES shows the rule."
+
       - alert: KvorumClientsEvicted
         expr: increase(kvorum_evicted_clients_total[5m]) > 0
         labels: {severity: warning}
