@@ -5,7 +5,7 @@ A retry can execute a command twice. So send only commands that are safe to repe
 """
 import os
 import time
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import Any
 
 import redis
@@ -48,10 +48,26 @@ class RetryingClient:
 
     def __call__(self, *command: str | int) -> Any:
         """Returns the reply. After a transient error is raised, the outcome of the command is unknown."""
+        return self.retry(lambda node: node.execute_command(*command))
+
+    def transaction(self, *commands: Sequence[str | int], only_if: Sequence[str]) -> Any:
+        """Returns the replies, or None if a condition of `only_if` has failed."""
+        def send(node: redis.Redis) -> Any:
+            # The library's own transactions end with a plain EXEC.
+            pipeline = node.pipeline(transaction=False)
+            for command in (("MULTI",), *commands, ("EXEC", *only_if)):
+                pipeline.execute_command(*command)
+            replies = pipeline.execute(raise_on_error=False)
+            if error := next((reply for reply in replies if isinstance(reply, Exception)), None):
+                raise error
+            return replies[-1]
+        return self.retry(send)
+
+    def retry(self, send: Callable[[redis.Redis], Any]) -> Any:
         deadline = time.monotonic() + self.give_up_after_s
         while True:
             try:
-                return self.nodes[0].execute_command(*command)
+                return send(self.nodes[0])
             except redis.RedisError as error:
                 if not is_transient(error) or time.monotonic() > deadline:
                     raise

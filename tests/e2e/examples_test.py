@@ -19,6 +19,9 @@ from kvorum_cluster import PATIENCE_S, Cluster, wait_until
 EXAMPLES = pathlib.Path(__file__).resolve().parents[2] / "docs/examples"
 sys.path.insert(0, str(EXAMPLES))
 sys.dont_write_bytecode = True  # docs/ is installed as a whole
+import conditional_write  # noqa: E402
+import config_watch  # noqa: E402
+import expiry_worker  # noqa: E402
 import fenced_lock  # noqa: E402
 import idempotent_write  # noqa: E402
 import redis  # noqa: E402
@@ -119,6 +122,55 @@ class Examples(unittest.TestCase):
         self.assertEqual(sorted(balances), list(range(1, len(balances) + 1)))
         self.assertEqual(self.client()("GET", "{alice}:balance"), str(len(balances)))
 
+    def test_a_conditional_deposit_counts_once_and_only_the_holder_writes(self):
+        names = []
+        self.client()("SET", "{draft}:owner", "ada")
+
+        def step(client, name):
+            for _ in range(2):
+                conditional_write.deposit(client, "bob", 1, name)
+            names.append(name)
+            self.assertTrue(conditional_write.write_as_holder(client, "draft", "ada", "new"))
+            self.assertFalse(conditional_write.write_as_holder(client, "draft", "bob", "old"))
+            self.assertEqual(client("GET", "{draft}:text"), "new")
+        self.during_failovers(step)
+        self.assertEqual(self.client()("GET", "{bob}:balance"), str(len(names)))
+
+    def test_a_watch_follows_changes_and_reloads_after_a_gap(self):
+        client = self.client()
+        watch, written = config_watch.Watch(client, "config"), {}
+
+        def step(client, name):
+            key = f"{{config}}:{name}"
+            client("SET", key, name)
+            written[key] = name
+            client("SET", "{config}:brief", name, "PX", 1)
+            if name.startswith("0"):
+                watch.follow(wait_ms=1)
+        self.during_failovers(step)
+        wait_until(lambda: watch.follow(wait_ms=100) or watch.values == written, "an equal copy")
+        for command in (("SET", "{config}:missed", "v"), ("DEL", watch.stream), ("SET", "{config}:seen", "v")):
+            client(*command)
+        watch.follow()
+        self.assertEqual(watch.values, {**written, "{config}:missed": "v", "{config}:seen": "v"})
+
+    def test_the_worker_gets_each_expired_value(self):
+        expiry_worker.prepare(self.client())
+        written, expired = {}, {}
+
+        def step(client, name):
+            client("SET", expiry_worker.PREFIX + name, name, "PX", 20)
+            written[expiry_worker.PREFIX + name] = name
+            expiry_worker.work(client, name[0], expired.__setitem__, wait_ms=1)
+        self.during_failovers(step)
+        client = self.client()
+
+        def drained():
+            for worker in "012":
+                expiry_worker.work(client, worker, expired.__setitem__, wait_ms=10)
+            return expired == written
+        wait_until(drained, "all expiries")
+
     def test_the_same_retries_double_a_bare_incr(self):
         client = self.client()
         self.assertGreater([client("INCR", "n") for _ in range(10)][-1], 10)
@@ -160,7 +212,8 @@ class Examples(unittest.TestCase):
         rights = re.search(r"The user needs `(.*?)`", guide)[1].split()
         self.client()("ACL", "SETUSER", "app", "on", ">secret", "~*", *rights)
         login = {**os.environ, "REDIS_USER": "app", "REDISCLI_AUTH": "secret"}
-        for program in ("fenced_lock.py", "idempotent_write.py", "reliable_queue.py"):
+        for program in ("fenced_lock.py", "idempotent_write.py", "reliable_queue.py", "conditional_write.py",
+                        "config_watch.py", "expiry_worker.py"):
             done = subprocess.run([sys.executable, "-B", EXAMPLES / program, *self.addresses], env=login,
                                   capture_output=True, text=True, timeout=120, check=False)
             self.assertEqual(done.returncode, 0, done.stderr)
