@@ -104,6 +104,9 @@ LIBRARIES = {
 BALANCED_ONLY = {
     "bullmq-drain": node("libraries/node", "bullmq_drain.js"),
     "nchan": debian("libraries/python", "/usr/bin/python3", "nchan.py", "nginx", "libnginx-mod-nchan"),
+    "patterns-go-redis": ("go-patterns", go_redis),
+    "patterns-ioredis": node("ioredis", "patterns.js"),
+    "patterns-redis-py": python("patterns.py"),
     "portalocker": python("portalocker_lock.py"),
     "redisson": ("libraries/redisson", jedis),
     "socket.io": node("libraries/node", "socket_io.js"),
