@@ -125,7 +125,7 @@ void AppendEvent(const Call::Context& context, CaptureRule& rule, std::string_vi
   }
 }
 
-// It is copied, because an append may move records.
+// The value is copied, because an append may move records.
 std::optional<std::string> ValueAfter(const Keyspace& keyspace, const CaptureRules::Pending& one) {
   const KeyEvent* const event = one.event;
   if (event == &events::kExpired) return one.last_value;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the client's node checks before a transaction with conditions goes into the log. The state
-// machine evaluates them (store/entry/exec_conditions.h).
+// The checks of the client's node before a transaction with conditions goes into the log. The state
+// machine evaluates the conditions (store/entry/exec_conditions.h).
 #pragma once
 
 #include <string>

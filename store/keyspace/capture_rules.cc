@@ -92,7 +92,7 @@ void CaptureRules::Note(uint8_t database, std::string_view key, const KeyEvent& 
     return rule.Covers(database, key) && rule.Wants(event);
   };
   if (!std::ranges::any_of(rules_, wants) || Find(database, key) != nullptr) return;
-  // One more byte shows that the key is too long.
+  // A key that is too long keeps one byte more than the limit.
   pending_.push_back(
       {database, &event, std::string(key.substr(0, kMostFieldBytes + 1)), std::move(last_value)});
 }
