@@ -118,7 +118,7 @@ constexpr CommandRow kRows[] = {
      .reach = store::Reach::kAllKeys},
     {.name = "replconf",
      .arity = -1,
-     .flags = kFlagsLocal | store::kFlagAdmin | store::kFlagNoMulti,
+     .flags = kFlagsLocal | store::kFlagAdmin | store::kFlagNoMulti | store::kFlagPolled,
      .docs = {"Lets a Redis replica report its port, capabilities and offset.", "3.0.0", "server",
               "O(1)"},
      .syntax = "[option value [option value ...]]",

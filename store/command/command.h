@@ -156,6 +156,10 @@ enum CommandFlag : uint64_t {
   kFlagSurveys = uint64_t{1} << 37,
   // SCRIPT KILL and FUNCTION KILL. They concern one node, so they need no read index.
   kFlagKillsScript = uint64_t{1} << 38,
+  // The audit log takes kFlagAdmin for administration. The first of these flags adds a command, and
+  // the second removes one that clients and monitoring send regularly.
+  kFlagAudited = uint64_t{1} << 39,
+  kFlagPolled = uint64_t{1} << 40,
 };
 
 // The things that a request touches beside its keys. A user needs the right for them, too.

@@ -339,7 +339,7 @@ void Stats(Call& call) {
 
 void Kill(Call& call) { call.reply.Error("NOTBUSY No scripts in execution right now."); }
 
-constexpr uint32_t kFlagsChange = kFlagWrite | kFlagNoScript;
+constexpr uint64_t kFlagsChange = kFlagWrite | kFlagNoScript | kFlagAudited;
 constexpr std::string_view kAllShards = "request_policy:all_shards response_policy:all_succeeded";
 
 constexpr CommandRow kSubcommands[] = {

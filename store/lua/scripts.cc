@@ -236,7 +236,7 @@ constexpr CommandRow kSubcommands[] = {
      .arity = -2,
      .route = Route::kWrite,
      .effect = Effect::kNone,
-     .flags = kFlagWrite | kFlagNoScript | kAclNoData,
+     .flags = kFlagWrite | kFlagNoScript | kAclNoData | kFlagAudited,
      .docs = {"Empties the script cache on all nodes.", "2.6.0", "scripting",
               "O(N), for N scripts."},
      .syntax = "[ASYNC | SYNC]",
