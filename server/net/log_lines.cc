@@ -5,7 +5,6 @@
 
 #include <fcntl.h>
 #include <poll.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -16,6 +15,7 @@
 #include <utility>
 
 #include "server/config/limits.h"
+#include "server/net/log_output.h"
 #include "server/net/thread_name.h"
 
 namespace kvorum::server {
@@ -26,21 +26,6 @@ constexpr int kLastWordsMs = 100;
 
 int OpenFile(const std::string& path) {
   return ::open(path.c_str(), O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0644);
-}
-
-// A line that cannot be written is lost: there is no place left to report it.
-void WriteAll(int file, std::string_view bytes) {
-  while (!bytes.empty()) {
-    const ssize_t written = ::write(file, bytes.data(), bytes.size());
-    if (written < 0 && errno == EAGAIN) {  // the other owner of this pipe has made it non-blocking
-      pollfd room{file, POLLOUT, 0};
-      (void)::poll(&room, 1, -1);
-    } else if (written < 0 && errno != EINTR) {
-      return;
-    } else if (written > 0) {
-      bytes.remove_prefix(static_cast<size_t>(written));
-    }
-  }
 }
 
 }  // namespace
@@ -108,7 +93,8 @@ void LogLines::Run(Shared& shared) {
       lines += "(" + std::to_string(dropped) + " lines were dropped: the log output was blocked)\n";
     }
     FollowName(shared);
-    WriteAll(shared.file, lines);
+    // A line that cannot be written is lost: there is no place left to report it.
+    (void)WriteToLog(shared.file, lines);
     lock.lock();
     shared.writing = false;
     shared.changed.notify_all();
@@ -118,12 +104,7 @@ void LogLines::Run(Shared& shared) {
 }
 
 void LogLines::FollowName(Shared& shared) {
-  if (shared.path.empty()) return;
-  struct stat named = {};
-  struct stat open = {};
-  const bool same = ::stat(shared.path.c_str(), &named) == 0 && ::fstat(shared.file, &open) == 0 &&
-                    named.st_ino == open.st_ino && named.st_dev == open.st_dev;
-  if (same) return;
+  if (shared.path.empty() || IsFileAt(shared.file, shared.path)) return;
   const int file = OpenFile(shared.path);
   if (file < 0) return;  // keep the old file: it is better than none
   ::close(std::exchange(shared.file, file));
