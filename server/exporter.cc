@@ -47,7 +47,12 @@ Exporter::Exporter(const Config& config, const Node& node, const WalThread& wal_
   AddPages();
 }
 
-Status Exporter::Start(const TlsService& tls, const ArchiveService& archive) {
+Status Exporter::Start(const TlsService& tls, const ArchiveService& archive,
+                       const AuditFile& audit) {
+  catalog_.Add("kvorum_audit_lines_total", "Lines written to the audit log.", audit.written());
+  catalog_.Add("kvorum_audit_dropped_total",
+               "Audit log lines dropped because the output failed or was blocked.",
+               audit.dropped());
   archive.AddSeries(catalog_);
   tls.AddSeries(catalog_);
   tls.Protect(http_);

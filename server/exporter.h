@@ -20,6 +20,7 @@
 #include "server/group_metrics.h"
 #include "server/health_metrics.h"
 #include "server/log_metrics.h"
+#include "server/net/audit_file.h"
 #include "server/net/log_lines.h"
 #include "server/net/peer_links.h"
 #include "server/net/reactor_watch.h"
@@ -37,7 +38,7 @@ class Exporter {
            const disk::Wal& wal, const PeerLinks& links, const ReactorWatch& watch,
            const LogLines& lines);
   // Does nothing when metrics-port is 0.
-  Status Start(const TlsService& tls, const ArchiveService& archive);
+  Status Start(const TlsService& tls, const ArchiveService& archive, const AuditFile& audit);
   void Stop() { http_.Stop(); }
   // Reactor's thread, a few times a second.
   void Publish();

@@ -35,6 +35,7 @@
 #include "server/crash_report.h"
 #include "server/exporter.h"
 #include "server/health.h"
+#include "server/net/audit_file.h"
 #include "server/net/clocks.h"
 #include "server/net/event_file.h"
 #include "server/net/log_lines.h"
@@ -42,6 +43,7 @@
 #include "server/net/source_thread.h"
 #include "server/net/wal_thread.h"
 #include "server/net/worker_thread.h"
+#include "server/node/audit/audit_log.h"
 #include "server/node/capacity/room.h"
 #include "server/start.h"
 #include "server/startup/auto_id.h"
@@ -175,8 +177,19 @@ class Health {
   metrics::HttpEndpoint endpoint_;
 };
 
-int Serve(Config& config, const LogLines& lines, Started& started, LoadingDoor& door,
-          Health& health, TlsService& tls) {
+void RecordStart(Node& node, const Booted& booted) {
+  const raft::Core& core = node.member().core();
+  replica::Event starts{"starts",
+                        core.term(),
+                        {{"version", std::string(VersionWithCommit())},
+                         {"last_index", core.log().last_index().value()}}};
+  if (!booted.note.empty()) starts.details.emplace_back("recovery", booted.note);
+  node.Happened(std::move(starts));
+  node.audit().RecordProcess("start");
+}
+
+int Serve(Config& config, const LogLines& lines, AuditFile& audit, Started& started,
+          LoadingDoor& door, Health& health, TlsService& tls) {
   Booted& booted = started.booted;
   CrashLoopGuard guard(config.dir, booted.restart.last_index());
   if (Status status = guard.Arm(); !status.ok()) return Fail(status);
@@ -201,7 +214,7 @@ int Serve(Config& config, const LogLines& lines, Started& started, LoadingDoor& 
   const uint64_t start = static_cast<uint64_t>(ReadClocks().wall_ms) << 20 | (Entropy() & 0xFFFFF);
   Node node(config, std::move(booted.restart), *booted.machine, *booted.snapshots,
             {wal, worker, stopwatch, reactor.links(), reactor, LocalFamilies(), &source,
-             archive.IfWanted(), &directory, &*booted.acquaintances, &undo},
+             archive.IfWanted(), &directory, &*booted.acquaintances, &undo, audit.Start()},
             start, seed, ReadClocks(), std::move(started.result));
   reactor.SetNode(&node, &*booted.acquaintances);
   archive.Start(node);
@@ -210,16 +223,10 @@ int Serve(Config& config, const LogLines& lines, Started& started, LoadingDoor& 
     event_file.Add(line);
     worker.Run([&event_file] { (void)event_file.Write(); }, [] {});
   });
-  const raft::Core& core = node.member().core();
-  replica::Event starts{"starts",
-                        core.term(),
-                        {{"version", std::string(VersionWithCommit())},
-                         {"last_index", core.log().last_index().value()}}};
-  if (!booted.note.empty()) starts.details.emplace_back("recovery", booted.note);
-  node.Happened(std::move(starts));
+  RecordStart(node, booted);
   if (Status status = reactor.Listen(door.HandOver()); !status.ok()) return Fail(status);
   Exporter exporter(config, node, wal, *booted.wal, reactor.links(), reactor.watch(), lines);
-  if (Status status = exporter.Start(tls, archive); !status.ok()) return Fail(status);
+  if (Status status = exporter.Start(tls, archive, audit); !status.ok()) return Fail(status);
   reactor.OnCron([&] {
     guard.DisarmIfCaughtUp(node.member());
     exporter.Publish();
@@ -227,12 +234,14 @@ int Serve(Config& config, const LogLines& lines, Started& started, LoadingDoor& 
     tls.Tend(worker);
     archive.Tend();
     undo.Tend();
+    audit.ReportErrors();
   });
   reactor.OnHangup([&tls] { tls.RenewSoon(); });
   InviteClients(config);
   TellReady();
   health.Follow(reactor.watch());
   const int code = reactor.Run();
+  node.audit().RecordProcess("stop");
   health.Stop();
   worker.Stop();
   log_reader.Stop();
@@ -241,7 +250,7 @@ int Serve(Config& config, const LogLines& lines, Started& started, LoadingDoor& 
   exporter.Stop();
   spdlog::info("shutdown complete");
   if (code != 0 || !reactor.restarts()) return code;
-  const Status noted = NoteRemoval(directory, core, Entropy());
+  const Status noted = NoteRemoval(directory, node.member().core(), Entropy());
   return noted.ok() ? kRestart : Fail(noted);
 }
 
@@ -297,6 +306,8 @@ int RunOnce(const std::vector<std::string>& arguments, store::FeatureLevel level
   if (const std::string text = WhatDiffers(line); !text.empty()) spdlog::warn("{}", text);
   for (const std::string& text : CredentialWarnings(config)) spdlog::warn("{}", text);
   if (const std::string text = IgnoredDirWarning(config); !text.empty()) spdlog::warn("{}", text);
+  AuditFile audit(config);
+  if (Status status = audit.Open(); !status.ok()) return Fail(status);
   NoteDirOfService(config);
   MakeRoomForClients(config);
   config.machine_memory = MachineMemory();
@@ -309,7 +320,7 @@ int RunOnce(const std::vector<std::string>& arguments, store::FeatureLevel level
   Result<Started> started = StartNode(files, config, door, tls);
   if (!started.ok()) return Fail(started.status());
   Welcome(config, started.value().booted);
-  return Serve(config, *lines.value(), started.value(), door, health, tls);
+  return Serve(config, *lines.value(), audit, started.value(), door, health, tls);
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include "server/commands/local_call.h"
 #include "server/config/version.h"
 #include "server/node/acl/access.h"
+#include "server/node/audit/audit_log.h"
 #include "server/node/cluster/neighbours.h"
 #include "server/node/dispatch/dispatcher.h"
 #include "server/node/push/notifications.h"
@@ -16,17 +17,23 @@ namespace {
 constexpr std::string_view kErrWrongPassword =
     "WRONGPASS invalid username-password pair or user is disabled.";
 
+bool LogIn(LocalCall& call, std::string_view user, std::string_view password) {
+  if (!call.node.access().LogIn(call.session, user, password)) return false;
+  call.node.audit().RecordLogin(call.session, "password", user, "OK");
+  return true;
+}
+
 // False: the error was written, or the command runs again.
 bool Authenticate(LocalCall& call, std::string_view user, std::string_view password) {
   Session& session = call.session;
   Access& access = call.node.access();
   // Without users the password is this node's own, and no other node is asked.
-  if (!access.table().exists() && access.LogIn(session, user, password)) return true;
+  if (!access.table().exists() && LogIn(call, user, password)) return true;
   if (!call.in_transaction && call.node.dispatcher().AskForNewestUsers(session, call.sequence)) {
     call.next = next::Again{Stall::kOrder};
     return false;
   }
-  if (access.LogIn(session, user, password)) {
+  if (LogIn(call, user, password)) {
     if (session.retries.HasFreshUsers(call.sequence)) session.Confirm();
     return true;
   }
@@ -35,8 +42,12 @@ bool Authenticate(LocalCall& call, std::string_view user, std::string_view passw
     call.next = next::Again{Stall::kSoon};
     return false;
   }
+  // An unknown name is not recorded, because it may be a password in the wrong place.
+  const bool exists = store::FindUser(access.table(), user) != nullptr;
+  call.node.audit().RecordLogin(session, "password", exists ? user : "",
+                                access.IsLoadingUsers() ? "LOADING" : "WRONGPASS");
   // A joining node that does not know the user yet has tested no guess.
-  if (!access.IsLoadingUsers() || store::FindUser(access.table(), user) != nullptr) {
+  if (!access.IsLoadingUsers() || exists) {
     call.node.dispatcher().WrongPassword(session);
   }
   // The password may be right. Clients retry after LOADING, but not after WRONGPASS.
@@ -183,6 +194,8 @@ void Reset(LocalCall& call) {
   session.no_evict = false;
   session.no_touch = false;
   call.node.access().Welcome(session);
+  call.node.audit().RecordLogin(session, "reset", session.authenticated ? session.login.name : "",
+                                "OK");
   call.reply.SetProtocol(resp::Protocol::kResp2);
   call.reply.Simple("RESET");
 }

@@ -48,6 +48,9 @@ struct SavePoint {
 
 enum class ProxyRole : uint8_t { kAny, kLeader, kStandalone };
 
+enum class AuditLevel : uint8_t { kAdmin, kWrite, kAll };
+inline constexpr std::string_view kAuditLevelNames[] = {"admin", "write", "all"};
+
 struct Config {
   // identity and place
   NodeId node_id{1};
@@ -207,6 +210,11 @@ struct Config {
   // logging
   std::string loglevel = "notice";  // debug, verbose, notice, warning
   std::string logfile;              // empty: standard output
+
+  // audit log
+  std::string audit_file;  // a path or "stderr"; empty: off
+  AuditLevel audit_level = AuditLevel::kAdmin;
+  std::vector<std::string> audit_exempt_users;
 
   // The highest feature level of this release. It is no directive. Tests lower it to get an older
   // release.

@@ -720,6 +720,7 @@ std::span<const Directive> Directives() {
     add("Elections, failover and reads", kRaft);
     add("Storage", kStorage);
     add("Logging and diagnostics", kDiagnostics);
+    add("Audit log", AuditDirectives());
     add("TLS", TlsDirectives());
     add("Archive and Redis replicas", BackupDirectives());
     add("Settings shared by all nodes of a shard", GroupDirectives());

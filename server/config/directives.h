@@ -56,6 +56,8 @@ std::vector<Directive> TlsDirectives();
 std::string TlsFaultOf(const Config& config);
 // Those about the archive and about replicas (backup_directives.cc).
 std::vector<Directive> BackupDirectives();
+// Those about the audit log (audit_directives.cc).
+std::vector<Directive> AuditDirectives();
 // Settings of the group (group_directives.cc).
 std::vector<Directive> GroupDirectives();
 // Directives of Redis that Kvorum has no use for, or solves differently (redis_directives.cc).

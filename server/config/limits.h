@@ -176,6 +176,17 @@ inline constexpr size_t kRaftLogArgumentBytes = 128;
 // Lines of the log that wait to be written. Above this they are dropped (server/net/log_lines.h).
 inline constexpr size_t kLogLinesBytes = size_t{1} << 20;
 
+// Audit events that wait to be written. Requests stall at half of this size, and events are dropped
+// above it (server/net/audit_file.h).
+inline constexpr size_t kAuditQueueBytes = size_t{8} << 20;
+// Requests no longer stall when the oldest of those events has waited this long.
+inline constexpr int64_t kAuditStallUs = 1'000'000;
+// One line of the audit log. A pipe takes this much in one atomic write.
+inline constexpr size_t kAuditLineBytes = 4096;
+// One text in such a line before escaping, and the list items of one event.
+inline constexpr size_t kAuditTextBytes = 256;
+inline constexpr size_t kAuditItems = 1024;
+
 // A node recognizes so many former versions of a rewritten file (server/config/baseline.h).
 inline constexpr size_t kMaxRewritesPerFile = 64;
 // Its report of user lines keeps the names of removed lines up to this count.

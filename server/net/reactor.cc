@@ -17,6 +17,7 @@
 #include "server/config/machine_memory.h"
 #include "server/net/clocks.h"
 #include "server/node/acl/access.h"
+#include "server/node/audit/audit_log.h"
 #include "server/node/cluster/neighbours.h"
 #include "server/node/push/notifications.h"
 #include "server/node/session/sessions.h"
@@ -78,8 +79,10 @@ void LogInByCertificate(Node& node, Session& session, const TlsChannel& channel)
   const std::optional<CertificateNames> names = channel.PeerNames();
   if (!names) return;
   for (const std::string& name : field == "CN" ? std::vector{names->common_name} : names->uris) {
-    if (node.access().LogInByCertificate(session, name)) return;
+    if (node.access().LogInByCertificate(session, name))
+      return node.audit().RecordLogin(session, "certificate", name, "OK");
   }
+  node.audit().RecordLogin(session, "certificate", "", "WRONGPASS");
 }
 
 }  // namespace
@@ -300,6 +303,7 @@ void Reactor::Arrived(Arrival arrival) {
   session->local_address = place->local;
   session->from_loopback = place->on_this_machine;
   session->socket = descriptor;
+  node_->audit().RecordConnect(*session);
   if (session->tls) LogInByCertificate(*node_, *session, *arrival.tls);
   auto connection = std::make_shared<Connection>(
       std::move(arrival), loop_, *node_, session,

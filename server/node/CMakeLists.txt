@@ -1,5 +1,5 @@
 # The path of every request.
-set(KVORUM_HOT_SOURCES "^(session|dispatch|execute|push)/")
+set(KVORUM_HOT_SOURCES "^(session|dispatch|execute|push|audit)/")
 kvorum_library(node
   SOURCES
     admission.cc node.cc node_peers.cc
@@ -18,6 +18,7 @@ kvorum_library(node
     redis_sync/importer.cc redis_sync/rdb_copy.cc redis_sync/replica_links.cc
     backup/backup_time.cc backup/flush_records.cc backup/snapshot_readers.cc
     acl/access.cc acl/client_line.cc
+    audit/audit_arguments.cc audit/audit_event.cc audit/audit_log.cc
     push/cluster_subscribers.cc push/far_messages.cc push/key_watchers.cc push/monitors.cc
     push/notifications.cc push/pubsub.cc push/subscriber_feed.cc push/subscriber_log.cc
     push/tracking.cc

@@ -257,7 +257,7 @@ Micros Node::NextWakeup() const {
        parts_->waits.NextDeadline(), parts_->pause.until(), parts_->leader.step_down_until(),
        parts_->gossip.NextTelling(), parts_->auto_members.NextWakeup(), parts_->search.NextWakeup(),
        parts_->batches.HeldUntil(), parts_->notifications.subscribers().NextWakeup(),
-       parts_->slot_sender.NextWakeup()});
+       parts_->slot_sender.NextWakeup(), parts_->audit.NextWakeup()});
 }
 
 // ---- sessions ---------------------------------------------------------------------------------
@@ -295,6 +295,7 @@ bool Node::AwaitsDrainedSockets() const { return parts_->abandoned.AwaitsDrain()
 void Node::Closed(Session* session) {
   if (session->closed()) return;
   parts_->sessions.Close(*session, Closing::kDone);
+  parts_->audit.RecordDisconnect(*session);
   parts_->notifications.Forget(*session);
   if (session->blocked != nullptr) parts_->blocked.Forget(*session);
   if (session->queue.holds_reply()) parts_->replies.Advance(*session);
@@ -459,6 +460,7 @@ const ConsistencyWatch& Node::watch() const { return parts_->watch; }
 BlockedClients& Node::blocked() { return parts_->blocked; }
 const BlockedClients& Node::blocked() const { return parts_->blocked; }
 Access& Node::access() { return parts_->access; }
+AuditLog& Node::audit() { return parts_->audit; }
 const Importer& Node::importer() const { return parts_->importer; }
 const SlotSender& Node::slot_sender() const { return parts_->slot_sender; }
 SnapshotReaders& Node::snapshot_readers() { return parts_->snapshot_readers; }

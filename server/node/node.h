@@ -33,6 +33,7 @@ namespace kvorum::server {
 // Callers include the headers of the parts that they use.
 class Access;
 class AddressBook;
+class AuditLog;
 class AutoMembers;
 class BackupTime;
 class Batches;
@@ -149,6 +150,7 @@ class Node final : public Surroundings, private replica::Clients, private replic
   [[nodiscard]] BlockedClients& blocked();
   [[nodiscard]] const BlockedClients& blocked() const;
   [[nodiscard]] Access& access();
+  [[nodiscard]] AuditLog& audit();
   [[nodiscard]] const Importer& importer() const;
   [[nodiscard]] const SlotSender& slot_sender() const;
   [[nodiscard]] ReplicaLinks& replicas();

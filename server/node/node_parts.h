@@ -4,6 +4,7 @@
 #pragma once
 
 #include "server/node/acl/access.h"
+#include "server/node/audit/audit_log.h"
 #include "server/node/backup/backup_time.h"
 #include "server/node/backup/flush_records.h"
 #include "server/node/backup/snapshot_readers.h"
@@ -78,6 +79,7 @@ struct Node::Parts {
         const NodeSeams& seams, uint64_t start, uint64_t seed, Now now)
       : index(AllCommands(seams.commands)),
         stats(node, now.boot_us),
+        audit(node, index, seams.audit),
         groups(node),
         ownership(node, groups),
         sessions(node, stats.count(), [&node](Session& session) { node.HungUp(&session); }),
@@ -104,14 +106,14 @@ struct Node::Parts {
         auto_members(node, neighbours, now.boot_us),
         feature(node, now.boot_us),
         settings(node, batches),
-        file_edits(node, index, sessions, inner_clients, groups, catch_up),
+        file_edits(node, index, sessions, inner_clients, groups, catch_up, audit),
         save_points(node, now.boot_us),
         uses(node, neighbours),
         room(node, batches, uses),
         guests(node, sessions, access, [&node](Session& session) { node.Closed(&session); }),
         notifications(node, ownership, neighbours, groups, liveness, sessions, start),
         subscriber_log(node, notifications.subscribers()),
-        access(node, index, stats, sessions, notifications.monitors(), restart,
+        access(node, index, stats, sessions, notifications.monitors(), audit, restart,
                seams.disk.stored()),
         importer(node, sessions, batches, room, seams.source),
         slot_sender(node, groups, batches, room, ~seed),
@@ -128,7 +130,7 @@ struct Node::Parts {
             [this](Session& session) { input.ProcessBacklog(session); }),
         waiter_link(node, waiter_queues),
         blocked(node, sessions, notifications.watchers(), replies, waiter_link, pause),
-        replies(node, ownership, stats, sessions, notifications, blocked,
+        replies(node, ownership, stats, sessions, notifications, blocked, audit,
                 [this](Session& session, const Request& request, const store::CommandRow& row) {
                   return router.RunDeferred(session, request, row);
                 }),
@@ -137,7 +139,7 @@ struct Node::Parts {
         key_transfers(node, sessions, replies, inner_clients, room),
         farewell(node, sessions, neighbours, leader, blocked),
         abandoned(node, sessions),
-        inner(node, index, stats, notifications, access, risks,
+        inner(node, index, stats, notifications, access, audit, risks,
               [this](const Session& caller, store::Argv argv, bool is_first_call) {
                 return busy.Interrupt(caller, argv, is_first_call);
               }),
@@ -160,12 +162,13 @@ struct Node::Parts {
         ownership_changes(node, ownership, sessions, groups, guests, notifications, blocked,
                           replies, reads, carrier),
         dispatcher(node, index, sessions, neighbours, room, notifications, pause, access, reads,
-                   importer, abandoned, feature, file_edits, router, slots, scripts, busy),
+                   importer, abandoned, feature, file_edits, router, slots, scripts, busy, audit),
         input(node, stats, sessions, replies, router, dispatcher, budget),
         busy(node, sessions, access, notifications.watchers(), router, input, budget) {}
 
   store::CommandIndex index;
   Statistics stats;
+  AuditLog audit;
   ShardMapCache groups;
   SlotOwnership ownership;
   Sessions sessions;

@@ -66,16 +66,17 @@ Standard error gets the failures that each shard tolerates, and its last backup.
     {.command = "init",
      .forms = {{{.run = InitCluster,
                  .words = 2,
-                 .options = "--tls --shards= --balancer= ",
+                 .options = "--tls --shards= --balancer= --audit= ",
                  .takes_more = true}}},
      .summary = "Write the configurations, secrets and certificates of a new cluster.",
      .synopsis = "       kvorum-tool init <new directory> <host>... [--tls] [--shards NUMBER]\n"
-                 "                   [--balancer HOST]\n",
+                 "                   [--balancer HOST] [--audit LEVEL]\n",
      .details = R"(A host uses the ports 6379, 6479 (proxy), 16379 (peers) and 9101 (metrics).
 With host:port, it uses that port and the next three. Nothing is overwritten.
     --tls            require TLS and a client certificate
     --shards NUMBER  divide the hosts, in their order, among so many shards
     --balancer HOST  the load balancer, for the certificates and the clients' URL
+    --audit LEVEL    turn the audit log on: admin, write or all
 )"},
     {.command = "reset",
      .forms = {{{ResetNode, kFiles, 1, "--yes "}}},

@@ -2,6 +2,7 @@
 //
 // kvorum-tool init: writes all files of a new cluster.
 #include <unistd.h>
+#include <algorithm>
 #include <array>
 #include <iostream>
 
@@ -66,6 +67,7 @@ class NewCluster {
     if (dir_.empty() || dir_.filename() == ".") return Refusal("name a new directory");
     Status status = ReadHosts();
     if (status.ok()) status = ChooseShards();
+    if (status.ok()) status = ChooseAuditLevel();
     if (status.ok()) status = AddSecrets();
     for (const NodeAddress& node : nodes_) {
       if (status.ok()) status = AddNode(node);
@@ -124,6 +126,16 @@ class NewCluster {
         members_ += " " + MemberEntry(node);
       members_ += "\n";
     }
+    return Status::Ok();
+  }
+
+  // The level is kept in a file, so that nodes that are added later get it too.
+  Status ChooseAuditLevel() {
+    if (!arguments_.Has("--audit")) return Status::Ok();
+    const std::string level = arguments_.Option("--audit");
+    if (std::ranges::count(kAuditLevelNames, level) == 0)
+      return Refusal("--audit takes admin, write or all");
+    files_["audit-level"] = level + "\n";
     return Status::Ok();
   }
 

@@ -59,7 +59,7 @@ bool HasOnly(std::string_view text, std::string_view punctuation) {
   });
 }
 
-std::string ConfigurationOf(const NodeAddress& node, bool tls,
+std::string ConfigurationOf(const NodeAddress& node, bool tls, const std::string& audit_level,
                             const std::filesystem::path& folder) {
   const bool is_local = IsLoopback(node.host);
   const std::filesystem::path etc = is_local ? folder : "/etc/kvorum";
@@ -88,6 +88,10 @@ std::string ConfigurationOf(const NodeAddress& node, bool tls,
   }
   add("\nmetrics-bind", bind);
   add("metrics-port", std::to_string(MetricsPortOf(node)));
+  if (!audit_level.empty()) {
+    add_path("\naudit-file", (is_local ? folder : "/var/log/kvorum") / "audit.jsonl");
+    add("audit-level", audit_level.substr(0, audit_level.find('\n')));
+  }
   return text +
          "\n# For point-in-time recovery, name a volume that all nodes share.\n# archive-dir "
          "/archive\n";
@@ -152,8 +156,8 @@ std::string MemberEntry(const NodeAddress& node) {
 Result<FileSet> ReadClusterFiles(const std::filesystem::path& dir) {
   disk::PosixFiles files("");
   FileSet set;
-  for (const std::string_view name :
-       {"cluster-secret", "password", "ca.crt", "ca.key", "balancer", "extra.conf"}) {
+  for (const std::string_view name : {"cluster-secret", "password", "ca.crt", "ca.key", "balancer",
+                                      "audit-level", "extra.conf"}) {
     const Result<std::string> content = disk::ReadWhole(files, dir / name);
     const bool is_needed = name == "cluster-secret" || name == "password" ||
                            (name == "ca.key" && set.contains("ca.crt"));
@@ -163,7 +167,7 @@ Result<FileSet> ReadClusterFiles(const std::filesystem::path& dir) {
       return content.status();
     }
   }
-  for (const char* const name : {"balancer", "extra.conf"}) {
+  for (const char* const name : {"balancer", "audit-level", "extra.conf"}) {
     if (!set.contains(name)) continue;
     Result<std::string> text = PlainText(set.at(name), dir / name);
     if (!text.ok()) return text.status();
@@ -178,11 +182,12 @@ Result<FileSet> MakeNodeFiles(const FileSet& cluster, const NodeAddress& node,
     return cluster.contains(name) ? cluster.at(name) : "";
   };
   const bool tls = cluster.contains("ca.crt");
-  FileSet files{
-      {"kvorum.conf", membership + ConfigurationOf(node, tls, std::filesystem::absolute(folder)) +
-                          optional("extra.conf")},
-      {"cluster-secret", cluster.at("cluster-secret")},
-      {"password", cluster.at("password")}};
+  FileSet files{{"kvorum.conf", membership +
+                                    ConfigurationOf(node, tls, optional("audit-level"),
+                                                    std::filesystem::absolute(folder)) +
+                                    optional("extra.conf")},
+                {"cluster-secret", cluster.at("cluster-secret")},
+                {"password", cluster.at("password")}};
   if (!IsLoopback(node.host)) files["install.sh"] = kInstallScript;
   if (!tls) return files;
   std::vector<std::string> hosts{node.host};

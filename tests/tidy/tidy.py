@@ -32,7 +32,7 @@ def of_node(*layers: str) -> tuple[tuple[str, ...], tuple[str, ...]]:
 
 
 NODE_LAYERS = ("dispatch", "edits", "cross_shard", "forward", "execute", "redis_sync", "backup", "acl", "push",
-               "migration", "capacity", "cluster", "session", "topology", "context")
+               "audit", "migration", "capacity", "cluster", "session", "topology", "context")
 ARROWS = {
     "base": ((), ()),
     "resp": (("base",), ()),
@@ -67,14 +67,15 @@ ARROWS = {
     "server/import": (("base", "resp", "store"), ()),
     "server/node": of_node(*NODE_LAYERS),
     "server/node/dispatch": of_node(*NODE_LAYERS),
-    "server/node/edits": of_node("cross_shard", "cluster", "session", "topology", "context"),
+    "server/node/edits": of_node("cross_shard", "audit", "cluster", "session", "topology", "context"),
     "server/node/cross_shard": of_node("forward", "execute", "acl", "push", "session", "topology", "context"),
     "server/node/forward": of_node("execute", "acl", "push", "cluster", "session", "topology", "context"),
-    "server/node/execute": of_node("acl", "push", "capacity", "session", "topology", "context"),
+    "server/node/execute": of_node("acl", "audit", "push", "capacity", "session", "topology", "context"),
     "server/node/migration": of_node("execute", "capacity", "session", "topology", "context"),
     "server/node/redis_sync": of_node("backup", "capacity", "session", "context"),
     "server/node/backup": of_node("context"),
-    "server/node/acl": of_node("push", "session", "topology", "context"),
+    "server/node/acl": of_node("audit", "push", "session", "topology", "context"),
+    "server/node/audit": of_node("session", "context"),
     "server/node/push": of_node("cluster", "session", "topology", "context"),
     "server/node/capacity": of_node("cluster", "topology", "context"),
     "server/node/cluster": of_node("session", "topology", "context"),

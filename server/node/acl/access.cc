@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "server/node/acl/client_line.h"
+#include "server/node/audit/audit_log.h"
 #include "store/command/index.h"
 #include "store/entry/as_user.h"
 #include "store/entry/exec.h"
@@ -39,13 +40,14 @@ bool Accepts(const store::User& user, const store::UserPast* past, const Login& 
 }  // namespace
 
 Access::Access(Surroundings& around, const store::CommandIndex& index, Statistics& stats,
-               Sessions& sessions, const Monitors& monitors, const raft::Restart& restart,
-               const disk::StoredLog& stored)
+               Sessions& sessions, const Monitors& monitors, AuditLog& audit,
+               const raft::Restart& restart, const disk::StoredLog& stored)
     : around_(around),
       index_(index),
       stats_(stats),
       sessions_(sessions),
       monitors_(monitors),
+      audit_(audit),
       names_users_(!around.config().users.empty()) {
   store::ReplaceUsers(configured_, around.config().users);
   store::UserTable ahead = around.machine().users();
@@ -240,6 +242,7 @@ void Access::Note(const Session& session, AccessLog::Entry entry) {
 std::string Access::Refuse(const Session& session, const store::Denial& denial,
                            std::string_view context) {
   Note(session, {denial, context, session.login.name});
+  audit_.RecordDenial(session, denial, context);
   return "NOPERM " + denial.Text(session.login.name);
 }
 

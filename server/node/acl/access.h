@@ -30,6 +30,8 @@
 
 namespace kvorum::server {
 
+class AuditLog;
+
 inline constexpr std::string_view kNoAuth = "NOAUTH Authentication required.";
 
 // The node's thread.
@@ -37,8 +39,8 @@ class Access {
  public:
   // `restart`: the log with which the node starts.
   Access(Surroundings& around, const store::CommandIndex& index, Statistics& stats,
-         Sessions& sessions, const Monitors& monitors, const raft::Restart& restart,
-         const disk::StoredLog& stored);
+         Sessions& sessions, const Monitors& monitors, AuditLog& audit,
+         const raft::Restart& restart, const disk::StoredLog& stored);
 
   // The group's users. While it has none, those of this node's configuration.
   [[nodiscard]] const store::UserTable& table() const;
@@ -108,6 +110,7 @@ class Access {
   Statistics& stats_;
   Sessions& sessions_;
   const Monitors& monitors_;
+  AuditLog& audit_;
   store::UserTable configured_;
   bool names_users_ = false;
   // A node applies its log only when a leader has spoken. Until then the users of the snapshot

@@ -161,6 +161,16 @@ class UndoFiles {
   [[nodiscard]] virtual std::string FolderWith(Index entry) const = 0;
 };
 
+// Takes the events of the audit log (server/node/audit/audit_log.h). No call waits.
+class AuditSink {
+ public:
+  virtual ~AuditSink() = default;
+  // `fields` are the members of a JSON object. The sink adds the time, node id and line number.
+  virtual void Append(UnixMs at, std::string_view fields) = 0;
+  // Whether requests should wait before they cause more events.
+  [[nodiscard]] virtual bool IsCongested() const = 0;
+};
+
 // The families of commands that the node answers without the log (server/commands/families.h).
 using CommandFamilies = std::span<const std::span<const store::CommandRow>>;
 
@@ -177,6 +187,7 @@ struct NodeSeams {
   disk::Files* directory = nullptr;  // begins at the data directory
   const disk::Acquaintances* acquaintances = nullptr;
   UndoFiles* undo = nullptr;
+  AuditSink* audit = nullptr;
 };
 
 }  // namespace kvorum::server

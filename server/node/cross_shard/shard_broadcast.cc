@@ -117,6 +117,7 @@ class ShardBroadcast::Change {
     const store::CommandRow* const shared = SharedFormOf(row_);
     if (pull_ && shared != nullptr) request.form = shared->opcode;
     own_ = owner_.inner_.Ask(client_.login, std::nullopt, std::move(request));
+    own_->remote.caller = client_.caller();  // A transaction's scripts are audited with it.
     if (client_.across.watching_exec != request_.sequence) return;
     own_->across.watched_in = client_.across.watched_in;
     own_->across.watching_exec = own_->last_sequence;

@@ -7,6 +7,7 @@
 #include "resp/format.h"
 #include "server/config/limits.h"
 #include "server/node/acl/access.h"
+#include "server/node/audit/audit_log.h"
 #include "server/node/capacity/room.h"
 #include "server/node/cluster/feature_teller.h"
 #include "server/node/cluster/neighbours.h"
@@ -116,6 +117,9 @@ Verdict Dispatcher::Dispatch(Session& session, const Request& request) {
   resp::Reply reply(&error, request.protocol);
   const store::CommandRow* const row = RowOf(session, request, reply);
   if (row != nullptr && AwaitsStart(session, request, *row))
+    return sessions_.Stalled(session, Stall::kSoon);
+  if (row != nullptr && audit_.enabled() &&
+      !audit_.TryRecordCommand(session, request, *row, IsQueued(session, request, row)))
     return sessions_.Stalled(session, Stall::kSoon);
   if (row != nullptr && session.protocol == resp::Protocol::kResp2 &&
       session.SubscriptionCount() > 0 && !row->Has(store::kFlagWhileSubscribed))

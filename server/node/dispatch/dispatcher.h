@@ -14,6 +14,7 @@ namespace kvorum::server {
 
 class AbandonedRequests;
 class Access;
+class AuditLog;
 class BusyClients;
 class FileEdits;
 class FeatureTeller;
@@ -35,7 +36,7 @@ class Dispatcher {
              const Pause& pause, Access& access, Reads& reads, const Importer& importer,
              const AbandonedRequests& abandoned, const FeatureTeller& feature,
              const FileEdits& file_edits, Router& router, SlotGate& slots, ScriptSpread& scripts,
-             BusyClients& busy)
+             BusyClients& busy, AuditLog& audit)
       : around_(around),
         index_(index),
         sessions_(sessions),
@@ -52,7 +53,8 @@ class Dispatcher {
         router_(router),
         slots_(slots),
         scripts_(scripts),
-        busy_(busy) {}
+        busy_(busy),
+        audit_(audit) {}
 
   Verdict Dispatch(Session& session, const Request& request);
   void WrongPassword(const Session& session) {
@@ -106,6 +108,7 @@ class Dispatcher {
   SlotGate& slots_;
   ScriptSpread& scripts_;
   BusyClients& busy_;
+  AuditLog& audit_;
   GuessGuard guesses_;
 };
 

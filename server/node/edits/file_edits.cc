@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "server/config/limits.h"
+#include "server/node/audit/audit_log.h"
 #include "store/command/opcode.h"
 
 namespace kvorum::server {
@@ -22,11 +23,13 @@ bool HasReportedValue(const store::UserTable::FileHashes& reported, const store:
 }  // namespace
 
 FileEdits::FileEdits(Surroundings& around, const store::CommandIndex& commands, Sessions& sessions,
-                     InnerClients& inner, const ShardMapCache& groups, const CatchUp& catch_up)
+                     InnerClients& inner, const ShardMapCache& groups, const CatchUp& catch_up,
+                     AuditLog& audit)
     : around_(around),
       inner_(inner),
       groups_(groups),
       catch_up_(catch_up),
+      audit_(audit),
       tracker_(around, commands),
       client_(around, sessions) {}
 
@@ -56,10 +59,11 @@ void FileEdits::Tend() {
   TakeResults();
   const store::FeatureLevel level = around_.machine().feature_level();
   const bool lacks_users = !around_.machine().users().exists() && !around_.config().users.empty();
-  if (lacks_users && level >= store::kUsersLevel)
-    return SendUsers(store::Opcode::kAclStart, UserFileOf(tracker_.WithEdits()));
-  if (const std::vector<store::FileEdit> edits = tracker_.DueEdits(); !edits.empty())
-    return level >= store::kFileEditsLevel ? SendEdits(edits) : SendOldCommands(edits);
+  if (lacks_users && level >= store::kUsersLevel) return SendFirstUsers();
+  if (const std::vector<store::FileEdit> edits = tracker_.DueEdits(); !edits.empty()) {
+    level >= store::kFileEditsLevel ? SendEdits(edits) : SendOldCommands(edits);
+    return AuditIfSent(edits);
+  }
   pull_.reset();
   if (IsReportDue()) Report();
   if (!lacks_users && !IsReportDue() && !std::exchange(has_started_, true))
@@ -98,6 +102,28 @@ bool FileEdits::PullHistory() {
   pull_.reset();
   pull_at_ = around_.now().boot_us + kPullHistoryEveryUs;
   return is_merged;
+}
+
+void FileEdits::SendFirstUsers() {
+  const store::UserFile file = UserFileOf(tracker_.WithEdits());
+  SendUsers(store::Opcode::kAclStart, file);
+  if (client_.IsReady()) return;  // The command was not due yet.
+  std::vector<std::string> users;
+  for (const auto& [name, rules] : file) {
+    if (!name.empty()) users.push_back(name);
+  }
+  audit_.RecordFileEdit(users, {});
+}
+
+void FileEdits::AuditIfSent(const std::vector<store::FileEdit>& edits) {
+  if (client_.IsReady()) return;
+  std::vector<std::string> users;
+  std::vector<std::string> settings;
+  for (const store::FileEdit& edit : edits) {
+    const std::optional<std::string> user = store::UserOfKey(edit.key);
+    (user ? users : settings).push_back(user.value_or(edit.key));
+  }
+  audit_.RecordFileEdit(users, settings);
 }
 
 void FileEdits::SendEdits(const std::vector<store::FileEdit>& edits) {

@@ -21,11 +21,14 @@
 
 namespace kvorum::server {
 
+class AuditLog;
+
 // The node's thread.
 class FileEdits {
  public:
   FileEdits(Surroundings& around, const store::CommandIndex& commands, Sessions& sessions,
-            InnerClients& inner, const ShardMapCache& groups, const CatchUp& catch_up);
+            InnerClients& inner, const ShardMapCache& groups, const CatchUp& catch_up,
+            AuditLog& audit);
 
   // Call it once a turn.
   void Tend();
@@ -56,10 +59,12 @@ class FileEdits {
   [[nodiscard]] bool IsReported(const store::UserFile& file) const;
   [[nodiscard]] uint64_t HistoryFingerprint() const;
   void TakeResults();
+  void SendFirstUsers();
   void SendEdits(const std::vector<store::FileEdit>& edits);
   [[nodiscard]] bool PullHistory();
   void SendOldCommands(const std::vector<store::FileEdit>& edits);
   void SendUsers(store::Opcode opcode, const store::UserFile& file);
+  void AuditIfSent(const std::vector<store::FileEdit>& edits);
   void Report();
   void RememberReportedNames();
 
@@ -67,6 +72,7 @@ class FileEdits {
   InnerClients& inner_;
   const ShardMapCache& groups_;
   const CatchUp& catch_up_;
+  AuditLog& audit_;
   EditTracker tracker_;
   OwnClient client_;
   std::optional<uint64_t> followed_;            // the fingerprint of the history

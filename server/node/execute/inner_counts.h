@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Counts what happens inside of a command: its key lookups, and the commands that a transaction or
-// script calls. Also shows those of scripts to monitors.
+// script calls. Also shows those of scripts to monitors and to the audit log.
 #pragma once
 
 #include <cstdint>
@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "server/node/acl/access.h"
+#include "server/node/audit/audit_log.h"
 #include "server/node/push/notifications.h"
 #include "server/node/session/split_risks.h"
 #include "server/node/session/statistics.h"
@@ -26,12 +27,14 @@ class InnerCounts final : public store::InnerCalls {
   using Interrupt = std::function<bool(const Session&, store::Argv, bool is_first_call)>;
 
   InnerCounts(Surroundings& around, const store::CommandIndex& index, Statistics& stats,
-              Notifications& notifications, Access& access, SplitRisks& risks, Interrupt interrupt)
+              Notifications& notifications, Access& access, AuditLog& audit, SplitRisks& risks,
+              Interrupt interrupt)
       : around_(around),
         index_(index),
         stats_(stats),
         notifications_(notifications),
         access_(access),
+        audit_(audit),
         risks_(risks),
         interrupt_(std::move(interrupt)) {}
 
@@ -51,6 +54,7 @@ class InnerCounts final : public store::InnerCalls {
   // the leader has in its ACL log.
   void RunFor(const Session* session) {
     session_ = session;
+    audit_.BeginRun();
     calls_.clear();
     whole_ = nullptr;
     undeclared_ = around_.machine().stats().undeclared_slots.Get();
@@ -94,6 +98,7 @@ class InnerCounts final : public store::InnerCalls {
   Statistics& stats_;
   Notifications& notifications_;
   Access& access_;
+  AuditLog& audit_;
   SplitRisks& risks_;
   Interrupt interrupt_;
   const Session* session_ = nullptr;

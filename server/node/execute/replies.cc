@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "server/config/limits.h"
+#include "server/node/audit/audit_log.h"
 #include "server/node/execute/blocked_clients.h"
 #include "store/entry/exec.h"
 
@@ -277,6 +278,8 @@ void Replies::End(Session& session, const Request& request, RequestQueue::Answer
 void Replies::NoteEnd(Session& session, uint64_t sequence, std::string_view reply,
                       Position position) {
   const OpenCall call = session.calls.End(sequence);
+  if (call.audit > AuditScope::kNothing)
+    audit_.RecordResult(session, sequence, call, reply, position);
   if (!CanGiveUp(session.source)) return;
   if (IsOwnClient(session.source)) stats_.CountReply(call, reply, position);
   const Micros now = around_.now().boot_us;

@@ -30,6 +30,7 @@
 
 namespace kvorum::server {
 
+class AuditLog;
 class BlockedClients;
 
 // The node's thread.
@@ -41,13 +42,14 @@ class Replies {
 
   Replies(Surroundings& around, const SlotOwnership& ownership, Statistics& stats,
           Sessions& sessions, Notifications& notifications, BlockedClients& blocked,
-          RunDeferred run_deferred)
+          AuditLog& audit, RunDeferred run_deferred)
       : around_(around),
         ownership_(ownership),
         stats_(stats),
         sessions_(sessions),
         notifications_(notifications),
         blocked_(blocked),
+        audit_(audit),
         run_deferred_(std::move(run_deferred)) {}
 
   // ---- admission --------------------------------------------------------------------------------
@@ -148,6 +150,7 @@ class Replies {
   Sessions& sessions_;
   Notifications& notifications_;
   BlockedClients& blocked_;
+  AuditLog& audit_;
   RunDeferred run_deferred_;
   // The reply that is being written: in a session's output, or in spare_.
   std::string spare_;

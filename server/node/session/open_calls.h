@@ -15,6 +15,9 @@
 
 namespace kvorum::server {
 
+// What the audit log records of a request. Each value includes more than the one before.
+enum class AuditScope : uint8_t { kUndecided, kNothing, kCommandAndError, kCommandAndResult };
+
 struct OpenCall {
   enum class Fate : uint8_t {
     kRuns,
@@ -26,6 +29,7 @@ struct OpenCall {
   const store::CommandRow* row = nullptr;  // nullptr: unknown, or only queued for EXEC
   Micros since = 0;  // kUntimed: it waits on purpose, and this node does not know for how long
   Fate fate = Fate::kRuns;
+  AuditScope audit = AuditScope::kUndecided;
 };
 
 class OpenCalls {

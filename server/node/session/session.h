@@ -85,6 +85,7 @@ struct OpenTransaction {
   bool confidential = false;  // a local command is queued whose reply may hold a secret
   size_t bytes = 0;           // of the arguments
   std::vector<std::vector<std::string>> queued;
+  AuditScope audit = AuditScope::kNothing;  // the widest among the queued commands
 };
 
 // Why a session with something to execute must wait.

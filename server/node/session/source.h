@@ -123,4 +123,19 @@ constexpr bool ServesClient(Source source) {
   return false;
 }
 
+// Its requests enter the cluster here, so this node's audit log records them.
+constexpr bool IsAudited(Source source) {
+  switch (source) {
+    case Source::kSocket:
+    case Source::kJoiningNode:
+      return true;
+    case Source::kForwarded:
+    case Source::kRelayed:
+    case Source::kFanOut:
+    case Source::kOwnCommands:
+      break;
+  }
+  return false;
+}
+
 }  // namespace kvorum::server
