@@ -149,6 +149,8 @@ ROWS: dict[str, list[Panel]] = {
               {"accepted": rate("connections_received_total"), "refused": rate("connections_rejected_total"),
                "failed TLS handshakes": rate("tls_handshake_failures_total")}),
         graph("CPU", "percentunit", "100% is one core.", each_node("process_cpu_seconds_total")),
+        graph("Audit log", "ops", "Lines per second. Lines are dropped while the output fails or is blocked.",
+              {"written": rate("audit_lines_total"), "dropped": rate("audit_dropped_total")}),
     ],
     "Cache": [
         graph("Hits and misses", "ops", "Key lookups.",

@@ -422,6 +422,19 @@ tests:
         exp_samples:
           - {labels: '{alertname="KvorumCaptureLoses"}', value: 1}
 
+  - name: the audit log loses lines
+    interval: 15s
+    input_series:
+      - {series: 'up{job="kvorum",instance="a"}', values: '1x20'}
+      - {series: 'kvorum_audit_dropped_total{job="kvorum",instance="a"}', values: '0x8 300x11'}
+    promql_expr_test:
+      - expr: 'group by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 1m
+      - expr: 'group by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 3m
+        exp_samples:
+          - {labels: '{alertname="KvorumAuditLoses"}', value: 1}
+
   - name: a node has the data of another cluster
     interval: 15s
     input_series:

@@ -211,6 +211,14 @@ groups:
           summary: "A capture rule on {{ $labels.instance }} has lost events"
           description: "A consumer group is too slow for MAXBYTES, or an event could not be appended. XCAPTURES shows the rule."
 
+      - alert: KvorumAuditLoses
+        expr: increase(kvorum_audit_dropped_total[15m]) > 0
+        labels: {severity: warning}
+        annotations:
+          runbook_url: docs/troubleshooting.md#capacity-alerts
+          summary: "The audit log of {{ $labels.instance }} has lost lines"
+          description: "Its disk is full or has failed, or its output is blocked. The node serves clients without recording them."
+
       - alert: KvorumClientsEvicted
         expr: increase(kvorum_evicted_clients_total[5m]) > 0
         labels: {severity: warning}
