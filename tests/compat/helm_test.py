@@ -70,6 +70,11 @@ class Rendering(unittest.TestCase):
         for value in ("tls.authClients", "backup.enabled"):
             self.assertRaises(subprocess.CalledProcessError, output_of, *render, f"--set=tls.caKey=,{value}=true")
 
+    def test_one_value_turns_the_audit_log_on(self):
+        self.assertRegex(output_of("helm", "template", CHART, "--set=auditLevel=write"),
+                         r"KVORUM_AUDIT_FILE, value: stderr}\s+- {name: KVORUM_AUDIT_LEVEL, value: write}")
+        self.assertRaises(subprocess.CalledProcessError, output_of, "helm", "template", CHART, "--set=auditLevel=on")
+
     def test_alerts_see_only_their_release(self):
         rendered = output_of("helm", "template", "cache", CHART, "-n", "shop", "--set", "prometheusRule.enabled=true",
                              "--show-only", "templates/monitoring.yaml")

@@ -35,6 +35,9 @@ tls:
   # Whether clients need a certificate.
   authClients: false
 
+# admin, write or all: each pod writes an audit log of this level to standard error. Empty: off.
+auditLevel: ""
+
 # Directives, as in a configuration file. A change restarts the pods one by one.
 config: ""
 #  proxy-role standalone

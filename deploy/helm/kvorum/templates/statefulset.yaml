@@ -102,6 +102,10 @@ spec:
             {{- else }}
             - {name: KVORUM_PROXY_PORT, value: "6479"}
             {{- end }}
+            {{- with .Values.auditLevel }}
+            - {name: KVORUM_AUDIT_FILE, value: stderr}
+            - {name: KVORUM_AUDIT_LEVEL, value: {{ . }}}
+            {{- end }}
             - {name: KVORUM_METRICS_PORT, value: "9101"}
             # Of the memory limit below.
             - {name: KVORUM_MAXMEMORY, value: "33%"}
