@@ -32,6 +32,8 @@ kvorum_e2e(
   WITH ${SERVER})
 # This keeps the cores busy, and needs one leader throughout.
 kvorum_e2e(long_commands_test ALONE WITH ${SERVER})
+# This floods a node, and checks how long requests wait.
+kvorum_e2e(audit_test ALONE WITH ${SERVER})
 # These write so much that the syncs of other nodes would take long enough for an election.
 kvorum_e2e(large_string_test limits_test ALONE WITH ${SERVER})
 set_tests_properties(limits_test PROPERTIES TIMEOUT 600)

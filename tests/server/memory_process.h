@@ -30,10 +30,11 @@ class MemoryProcess : replica::LogDisk,
   };
 
   void StartNode(Config& config, disk::Files& files, Started started, CommandFamilies commands,
-                 Seeds seeds, Now now) {
+                 Seeds seeds, Now now, AuditSink* audit = nullptr) {
     booted_ = std::move(started.booted);
     const NodeSeams seams{*this,    *this,   *this,   *this,  *this,
-                          commands, nullptr, nullptr, &files, &*booted_.acquaintances};
+                          commands, nullptr, nullptr, &files, &*booted_.acquaintances,
+                          nullptr,  audit};
     node_ = std::make_unique<Node>(config, std::move(booted_.restart), *booted_.machine,
                                    *booted_.snapshots, seams, seeds.start, seeds.random, now,
                                    std::move(started.result));

@@ -32,7 +32,8 @@ TestNode::TestNode(TestGroup& group, Config config, CommandFamilies commands,
   Result<Booted> booted = Boot(files_, config_, config_.node_id.value());
   KV_CHECK(booted.ok());
   StartNode(config_, files_, {std::move(booted).value(), startup}, commands,
-            {group.NextStart(config_.node_id), 7 + config_.node_id.value()}, group.now());
+            {group.NextStart(config_.node_id), 7 + config_.node_id.value()}, group.now(),
+            config_.audit_file.empty() ? nullptr : &audit_);
 }
 
 // ---- clients ----------------------------------------------------------------------------------

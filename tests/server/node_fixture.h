@@ -33,6 +33,14 @@ struct TestClient {
   bool reads = true;  // false: the client does not read from its socket
 };
 
+struct TestAuditSink final : AuditSink {
+  void Append(UnixMs /*at*/, std::string_view fields) override { events.emplace_back(fields); }
+  [[nodiscard]] bool IsCongested() const override { return is_congested; }
+
+  std::vector<std::string> events;
+  bool is_congested = false;
+};
+
 class TestNode final : public MemoryProcess {
  public:
   // Fills the data directory before the start.
@@ -48,6 +56,8 @@ class TestNode final : public MemoryProcess {
   [[nodiscard]] const std::vector<std::string>& logged() const { return logged_; }
   // The lines of the event file.
   [[nodiscard]] const std::vector<std::string>& recorded() const { return recorded_; }
+  // Gets events if the configuration has an audit-file.
+  [[nodiscard]] TestAuditSink& audit() { return audit_; }
   [[nodiscard]] bool shutdown_requested() const { return shutdown_requested_; }
 
   TestClient& Connect(PortKind kind = PortKind::kCluster);
@@ -110,6 +120,7 @@ class TestNode final : public MemoryProcess {
   std::vector<std::unique_ptr<TestClient>> gone_;
   std::vector<std::string> logged_;
   std::vector<std::string> recorded_;
+  TestAuditSink audit_;
   bool may_halt_ = false;
   std::string halted_;
   UnixMs wall_off_ms_ = 0;
