@@ -1,5 +1,6 @@
 kvorum_library(simulator
   SOURCES
+    audit_checker.cc
     campaign.cc
     course.cc
     growth.cc

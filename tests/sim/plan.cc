@@ -150,6 +150,7 @@ Plan Plan::Swarm(uint64_t seed) {
   plan.full_cache = !plan.duel && rng.OneIn(1, 8);
   if (plan.full_cache) plan.keys = 120;
   plan.defragments = seed % 4 == 1;
+  plan.audits = seed % 3 == 1;
   plan.faults = MakeSchedule(plan);
   plan.upgrades = rng.OneIn(1, 3);
   if (plan.upgrades) plan.release = Release::kOld;

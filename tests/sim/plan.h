@@ -104,6 +104,8 @@ struct Plan {
   bool full_cache = false;
   // Now and then, each node moves all its blocks. So little data would never be defragmented.
   bool defragments = false;
+  // Each node has an audit log of the level `all`, which tests/sim/audit_checker.h checks.
+  bool audits = false;
 
   // The release of all nodes at first. With `upgrades` each start of a process may bring another
   // one: a newer one, or an older one in place of one that is held back. Healed nodes are new.

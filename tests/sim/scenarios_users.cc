@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Scenarios 140 and 141: rights and passwords are taken away while clients work and nodes fail.
+// Scenarios 140 to 142: users are changed and audited while clients work and nodes fail.
 #include <memory>
 #include <string>
 #include <vector>
@@ -131,10 +131,60 @@ void LoginAtAnOutdatedNode(Lab& lab) {  // 141
   app.Leave();
 }
 
+void ExpectScriptsAudited(Lab& lab, std::vector<Caller>& apps) {
+  for (size_t i = 0; i < apps.size(); ++i) {
+    apps[i].Ask("EVAL \"redis.call('flushdb'); redis.call('flushdb')\" 0");
+    std::string users;
+    for (const NodeId id : lab.world().Ids()) {
+      for (const std::string& user : lab.node(id).audit().TakeScriptUsers()) users += user;
+    }
+    lab.Expect(users == "app" + std::to_string(i),
+               "a script's flush is recorded once, not for '" + users + "'");
+  }
+}
+
+// AuditChecker judges the events.
+void RequestsAreAudited(Lab& lab) {  // 142
+  constexpr const char* kWithSecrets[] = {
+      "AUTH app0 pw;",          "AUTH app1 pw;",
+      "ACL SETUSER other >pw;", "CONFIG SET masterauth pw; maxmemory 0",
+      "SET denied value;",      "MULTI\nACL SETUSER other >pw;\nSET n value;\nEXEC"};
+  lab.plan.audits = true;
+  BeginWithUsers(lab);
+  std::vector<Caller> apps;
+  for (uint64_t i = 0; i < 6; ++i) {
+    const std::string user = "app" + std::to_string(i);
+    AskOnce(lab, "ACL SETUSER " + user + " on >pw; ~n ~q +@all");
+    apps.emplace_back(lab, NodeId(1 + i % 3)).Ask("AUTH " + user + " pw;");
+  }
+  ExpectScriptsAudited(lab, apps);
+  for (int step = 0; step < 100; ++step) {
+    const NodeId id(1 + lab.rng.Below(3));
+    lab.node(id).audit().SetCongested(lab.rng.OneIn(1, 4));
+    if (step % 40 == 10)
+      lab.Fault(lab.rng.OneIn(1, 2) ? FaultKind::kIsolate : FaultKind::kPause, id,
+                lab.Random(5'000, 800'000));
+    for (Caller& app : apps) {
+      app.Send(lab.rng.OneIn(1, 3) ? kWithSecrets[lab.rng.Below(std::size(kWithSecrets))]
+                                   : kRequests[lab.rng.Below(std::size(kRequests))]);
+    }
+    lab.Run(lab.Random(100, 40'000));
+  }
+  for (const NodeId id : lab.world().Ids()) lab.node(id).audit().SetCongested(false);
+  lab.Run(3'000'000);
+  for (Caller& app : apps) {
+    app.Ask("GET n");
+    app.Leave();
+  }
+  AskOnce(lab, "DEL n q");
+}
+
 constexpr Scenario kScenarios[] = {
     {140, "a user that loses a right reads and writes nothing behind that", RightsAreTakenAway},
     {141, "a revoked password reaches no data through a node that was cut off",
      LoginAtAnOutdatedNode},
+    {142, "the audit log has each request once, with its user and without secrets",
+     RequestsAreAudited},
 };
 
 }  // namespace

@@ -56,6 +56,7 @@ SimNode::SimNode(World& world, NodeId id, uint64_t seed)
     config_.cluster_nodes = {place(static_cast<int>(id.value()))};
     config_.join = "node1:7001";
   }
+  config_.audit_level = server::AuditLevel::kAll;
   config_.lease_reads = plan.lease_reads;
   if (plan.full_cache) {
     config_.settings[static_cast<size_t>(store::Setting::kMaxmemory)] = kFullCacheBytes;
@@ -186,11 +187,12 @@ void SimNode::Start() {
   process_ = std::make_unique<SimProcess>(*this, std::move(booted).value());
   SimProcess& process = *process_;
   const raft::Restart restart = process.booted.restart;
+  server::NodeSeams seams{process, process, process, process, process, server::LocalFamilies()};
+  if (world_.plan().audits) seams.audit = &process.audit;
   process.node = std::make_unique<server::Node>(
       config_, std::move(process.booted.restart), *process.booted.machine,
-      *process.booted.snapshots,
-      server::NodeSeams{process, process, process, process, process, server::LocalFamilies()},
-      life_, world_.plan().equal_timeouts ? 1 : disk_rng_.Next(), Clocks());
+      *process.booted.snapshots, seams, life_, world_.plan().equal_timeouts ? 1 : disk_rng_.Next(),
+      Clocks());
   process.node->sessions().ObserveReplies(
       [this](const server::Session& session, uint64_t sequence) { Replied(session, sequence); });
   world_.WatcherOf(id_).Booted(*this, restart);
@@ -534,6 +536,7 @@ void SimNode::Flush() {
       HangUp(it->first);
     }
     if (session.output.empty()) return;
+    if (world_.plan().audits) process.audit.OnReplies(session.id, session.output);
     // A connection keeps the order of its bytes.
     Micros& due = it->second.reply_due;
     due = std::max(due, world_.events().now() + world_.network().ClientDelay());
@@ -656,6 +659,7 @@ void SimNode::SendBytes(uint64_t connection, std::string bytes) {
     Input([this, connection, bytes] {
       const auto it = process_->clients.find(connection);
       if (it == process_->clients.end() || it->second.session == nullptr) return;
+      if (world_.plan().audits) process_->audit.OnRequests(it->second.session->id, bytes);
       it->second.session->input += bytes;
       it->second.session->input_at = process_->node->now().boot_us;
       process_->node->Touch(it->second.session);

@@ -93,6 +93,7 @@ class SimNode {
   [[nodiscard]] SimProcess& process() { return *process_; }
   [[nodiscard]] const server::Node& node() const { return *process_->node; }
   [[nodiscard]] server::Node& node() { return *process_->node; }
+  [[nodiscard]] AuditChecker& audit() { return process_->audit; }
   [[nodiscard]] disk::MemoryFiles& files() { return files_; }
   [[nodiscard]] server::Config& config() { return config_; }
   [[nodiscard]] uint64_t Digest() const { return process_->node->machine().Digest(); }

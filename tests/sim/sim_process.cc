@@ -17,6 +17,9 @@ constexpr std::string_view kUnreadable = "cannot read the Raft log";
 
 SimProcess::SimProcess(SimNode& owner, server::Booted found)
     : booted(std::move(found)),
+      audit([&owner](const std::string& why) {
+        owner.world().Fail("the audit log of " + owner.Name() + " " + why);
+      }),
       owner_(owner),
       life_(owner.life()),
       seen_(booted.machine->applied()) {}

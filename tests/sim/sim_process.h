@@ -16,6 +16,7 @@
 #include "raft/invariants.h"
 #include "server/node/node.h"
 #include "server/startup/boot.h"
+#include "tests/sim/audit_checker.h"
 
 namespace kvorum::sim {
 
@@ -80,6 +81,7 @@ class SimProcess final : public replica::LogDisk,
   void Later(Micros delay, std::function<void()> run);
 
   server::Booted booted;
+  AuditChecker audit;
   std::unique_ptr<server::Node> node;
   raft::InvariantChecker invariants;
   std::vector<std::function<void()>> inputs;  // for the next turn
