@@ -149,6 +149,16 @@ Inputs Peer() {
   return inputs;
 }
 
+Inputs Audit() {
+  return {
+      "ACL SETUSER app on >pw ~app:* \"(+get ~other)\"\nACL DELUSER app\nACL DRYRUN app GET k\n",
+      "CONFIG SET maxmemory 1gb requirepass pw unknown x\nCLIENT KILL USER app\nSWAPDB 0 1\n",
+      "EVAL \"return 1\" 1 k v\nFUNCTION DELETE library\nFCALL f 0\n-NOSCRIPT none\r\n",
+      "*2\r\n$3\r\nGET\r\n$5\r\n\"}\n\\{\r\nEXEC\n*-1\r\n",
+      "key",
+      std::string(300, '\xff')};
+}
+
 Inputs Choices(uint64_t kinds, size_t each, size_t size) {
   Inputs inputs;
   AddRandom(inputs, kinds, each, size);
@@ -179,5 +189,6 @@ int main(int argc, char** argv) {
   kvorum::fuzz::Write(root / "tls", kvorum::fuzz::Choices(2, 12, 300));
   kvorum::fuzz::Write(root / "entry", kvorum::fuzz::Entry());
   kvorum::fuzz::Write(root / "commands", kvorum::fuzz::Choices(1, 16, 400));
+  kvorum::fuzz::Write(root / "audit", kvorum::fuzz::Audit());
   return 0;
 }
