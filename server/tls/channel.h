@@ -13,7 +13,6 @@
 // wakes the caller. So an edge-triggered set needs no special case. Decision: 0017.
 #pragma once
 
-#include <openssl/types.h>
 #include <sys/types.h>
 
 #include <memory>
@@ -23,6 +22,7 @@
 #include <vector>
 
 #include "server/tls/context.h"
+#include "server/tls/session.h"
 
 namespace kvorum::server {
 
@@ -41,9 +41,6 @@ class TlsChannel {
   // The server's certificate must be for `name`, a host name or an address.
   static std::unique_ptr<TlsChannel> ToServer(const TlsContext& context, int socket,
                                               const std::string& name);
-  ~TlsChannel();
-  TlsChannel(const TlsChannel&) = delete;
-  TlsChannel& operator=(const TlsChannel&) = delete;
 
   // Reads once, at most `most` bytes, goes on with the handshake, and appends the data to `to`.
   // Returns how many bytes it has appended; 0 at the end of the stream; or -errno. -EAGAIN also
@@ -59,33 +56,27 @@ class TlsChannel {
   // What the last Receive has read from the socket: bytes, 0 or -errno.
   [[nodiscard]] ssize_t last_read() const { return last_read_; }
   // The other end has said goodbye, maybe right behind data. The socket need not report anything.
-  [[nodiscard]] bool ended() const { return ended_; }
+  [[nodiscard]] bool ended() const { return session_.ended(); }
   // The socket was full. The next Receive or Send goes on.
   [[nodiscard]] bool has_unsent() const { return !unsent_.empty(); }
   // Why the channel has failed, for people. No byte of the other end is in it.
-  [[nodiscard]] const std::string& fault() const { return fault_; }
+  [[nodiscard]] const std::string& fault() const { return session_.fault(); }
   // Nothing: the other end has shown no certificate.
   [[nodiscard]] std::optional<CertificateNames> PeerNames() const;
 
  private:
-  TlsChannel(const TlsContext& context, int socket);
-  static BIO* NewBio(TlsChannel* channel);
+  TlsChannel(const TlsContext& context, int socket) : session_(context), socket_(socket) {}
 
-  void Handshake();
-  void Decrypt(std::string& to);
-  void Stopped(int result);
+  void Handshake(std::string_view& incoming);
+  void Decrypt(std::string_view incoming, std::string& to);
   int Flush();
 
-  SSL* const ssl_;
+  TlsSession session_;
   const int socket_;
-  std::string_view incoming_;  // during Receive: what OpenSSL has not taken yet
   std::string unsent_;
   size_t owed_ = 0;  // bytes of the caller that are encrypted, and not reported as sent
   ssize_t last_read_ = 0;
-  std::string fault_;
-  bool heard_ = false;  // any byte
   bool established_ = false;
-  bool ended_ = false;
 };
 
 // Sends through `tls`, or without it if it is null. Returns the same as TlsChannel::Send.
