@@ -31,15 +31,13 @@
 #include <optional>
 #include "base/ids.h"
 #include "server/net/key_share.h"
+#include "server/net/peer_greeting.h"
 #include "server/net/peer_seal.h"
 #include "server/node/context/hello.h"
 
 namespace kvorum::server {
 
 inline constexpr uint16_t kPeerProtocolVersion = 4;
-
-// The state of the first frame in a stream.
-enum class FrameState : uint8_t { kNeedMore, kReady, kBroken };
 
 enum class Encryption : uint8_t { kOffered, kDemanded };
 

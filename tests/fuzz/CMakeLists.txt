@@ -23,7 +23,7 @@ kvorum_fuzz(wal SOURCES wal.cc LINK kvorum_memory_files kvorum_disk)
 kvorum_fuzz(snapshot SOURCES snapshot.cc LINK kvorum_memory_files kvorum_replica)
 # Messages from peers: the only input of server/ that needs no socket.
 add_library(kvorum_peer_bytes STATIC
-  ${PROJECT_SOURCE_DIR}/server/net/peer_codec.cc
+  ${PROJECT_SOURCE_DIR}/server/net/peer_codec.cc ${PROJECT_SOURCE_DIR}/server/net/peer_greeting.cc
   ${PROJECT_SOURCE_DIR}/server/net/peer_frame.cc ${PROJECT_SOURCE_DIR}/server/net/peer_handshake.cc
   ${PROJECT_SOURCE_DIR}/server/net/peer_seal.cc ${PROJECT_SOURCE_DIR}/server/net/key_share.cc)
 target_link_libraries(kvorum_peer_bytes PUBLIC kvorum_raft kvorum_store OpenSSL::Crypto kvorum_options)
