@@ -75,6 +75,12 @@ Result<PemPair> CreateCa() {
                                     {NID_subject_key_identifier, "hash"}}});
 }
 
+Result<PemPair> CreateSelfSigned(const std::string& common_name) {
+  return CreatePair({.common_name = common_name,
+                     .days = 10 * 365,
+                     .extensions = {{NID_basic_constraints, "critical,CA:FALSE"}}});
+}
+
 Result<PemPair> IssueCertificate(const PemPair& ca, const std::string& common_name,
                                  std::span<const std::string> hosts) {
   const auto reader = [](const std::string& pem) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Creates a CA, and certificates that it signs, for kvorum-tool init. All keys are P-256.
+// Creates a CA, and certificates that it signs, for kvorum-tool init, and the certificate of a
+// node that has none. All keys are P-256.
 #pragma once
 
 #include <span>
@@ -16,6 +17,7 @@ struct PemPair {
 };
 
 Result<PemPair> CreateCa();
+Result<PemPair> CreateSelfSigned(const std::string& common_name);
 // `hosts` are names or IP addresses. Without any, the certificate is only for a client.
 Result<PemPair> IssueCertificate(const PemPair& ca, const std::string& common_name,
                                  std::span<const std::string> hosts);

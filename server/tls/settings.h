@@ -5,11 +5,16 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 namespace kvorum::server {
 
 // Whether a client must show a certificate.
 enum class ClientAuth : uint8_t { kNo, kOptional, kYes };
+
+// The values of peer-tls, the weakest first.
+enum class PeerTls : uint8_t { kPrefer, kRequire, kVerify };
+inline constexpr std::string_view kPeerTlsNames[] = {"prefer", "require", "verify"};
 
 // The directives of the same names, with tls- before them.
 struct TlsSettings {
@@ -28,6 +33,13 @@ struct TlsSettings {
   uint32_t session_cache_timeout_s = 300;
 };
 
+// The certificates of a node.
+struct NodeTls {
+  TlsSettings server;
+  TlsSettings client;  // for the connections that the node opens
+  bool has_tls_port = false;
+};
+
 struct CertificateFacts {
   std::string serial;     // hexadecimal; empty: there is no such certificate
   int64_t expires_s = 0;  // since 1970
@@ -35,8 +47,10 @@ struct CertificateFacts {
 
 struct TlsFacts {
   CertificateFacts own;        // it expires with the first certificate of its chain
+  CertificateFacts client;     // tls-client-cert-file
   CertificateFacts authority;  // the one that expires first
   std::string trusted;         // the CAs and their files, for the server log
+  std::string peer_fault;      // why peer links cannot use the files
   bool reload_failed = false;  // the files have changed, and cannot be used
 };
 
