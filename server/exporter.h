@@ -54,6 +54,7 @@ class Exporter {
     Gauge gets_snapshot;
     Gauge connected;
     Gauge encrypted;
+    Gauge tls;
   };
 
   void AddConsensus();

@@ -111,6 +111,8 @@ void Welcome(const Config& config, const Booted& booted) {
                std::filesystem::absolute(config.dir).lexically_normal().string(),
                booted.fresh ? " (new)" : "");
   if (!booted.note.empty()) spdlog::warn("recovery: {}", booted.note);
+  if (config.tls_cluster && config.peer_tls == PeerTls::kPrefer)
+    spdlog::info("tls-cluster still accepts older releases without TLS; peer-tls require does not");
   spdlog::info("state at index {}, log to index {}, term {}", booted.machine->applied().value(),
                booted.restart.last_index().value(), booted.restart.hard_state.term.value());
 }

@@ -56,7 +56,8 @@ Result<Started> StartNode(disk::Files& files, Config& config, LoadingDoor& door,
     told_at = BootMicros();
     spdlog::info("loading the data: {} MiB so far", progress.memory_bytes >> 20);
   });
-  if (Status status = RunStartup(startup, config, door); !status.ok()) return status;
+  if (Status status = RunStartup(startup, {config, tls.certificates()}, door); !status.ok())
+    return status;
   return startup.Take();
 }
 

@@ -3,6 +3,7 @@
 
 #include <spdlog/spdlog.h>
 
+#include <algorithm>
 #include <ctime>
 #include <memory>
 #include <utility>
@@ -38,10 +39,10 @@ double SecondsLeft(const CertificateFacts& certificate) {
 }  // namespace
 
 Status TlsService::Start() {
-  if (!config_.UsesTls()) return Status::Ok();
   looked_at_ = BootMicros();
-  const Status status = certificates_.Use(config_.tls);
-  return status.ok() ? greeter_.Start() : Status(status.code(), "TLS: " + status.message());
+  const Status status = certificates_.Use(NodeTlsOf(config_), config_.peer_tls);
+  if (!status.ok()) return {status.code(), "TLS: " + status.message()};
+  return config_.UsesTls() ? greeter_.Start() : Status::Ok();
 }
 
 void TlsService::Protect(metrics::HttpEndpoint& endpoint) const {
@@ -55,7 +56,10 @@ void TlsService::AddSeries(metrics::Catalog& catalog) const {
   catalog.AddGauge(
       "kvorum_tls_certificate_expiry_seconds",
       "Seconds until this node's certificate, or one in its chain, expires. +Inf if there is none.",
-      [this] { return SecondsLeft(certificates_.facts().own); });
+      [this] {
+        const TlsFacts facts = certificates_.facts();
+        return std::min(SecondsLeft(facts.own), SecondsLeft(facts.client));
+      });
   catalog.AddGauge("kvorum_tls_authority_expiry_seconds",
                    "Seconds until the first CA certificate for client authentication expires. +Inf "
                    "if there is none.",
@@ -73,9 +77,12 @@ void TlsService::AddSeries(metrics::Catalog& catalog) const {
 }
 
 void TlsService::Tend(WorkerThread& worker) {
-  if (!config_.UsesTls()) return;
+  if (config_.tls.cert_file.empty()) return;
   for (const std::string& line : greeter_.TakeComplaints()) spdlog::warn("{}", line);
-  if (TlsFacts facts = certificates_.facts(); facts.trusted != trusted_) {
+  TlsFacts facts = certificates_.facts();
+  if (std::exchange(peer_fault_, facts.peer_fault) != facts.peer_fault && !peer_fault_.empty())
+    spdlog::warn("peer links keep their previous or a generated certificate: {}", peer_fault_);
+  if (facts.trusted != trusted_) {
     trusted_ = std::move(facts.trusted);
     spdlog::info("TLS trusts these CAs: {}", trusted_.empty() ? "none" : trusted_);
   }
@@ -87,7 +94,7 @@ void TlsService::Tend(WorkerThread& worker) {
   told_to_renew_ = false;
   renewing_ = true;
   const auto renewal = std::make_shared<Certificates::Renewal>();
-  worker.Run([this, renewal] { *renewal = certificates_.Renew(); },
+  worker.Run([this, renewal, mode = config_.peer_tls] { *renewal = certificates_.Renew(mode); },
              [this, renewal] {
                renewing_ = false;
                Report(*renewal);

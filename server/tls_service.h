@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // TLS in a server's process: the certificates and when they are read again, the greeter, and what
-// people learn of both. Without a port for TLS it does nothing.
+// people learn of both.
 #pragma once
 
 #include "base/status.h"
@@ -23,6 +23,7 @@ class TlsService {
   // Reads the certificates, and starts the greeter.
   Status Start();
   [[nodiscard]] TlsGreeter& greeter() { return greeter_; }
+  [[nodiscard]] const Certificates& certificates() const { return certificates_; }
   // Makes the endpoint speak HTTPS, if metrics-tls says so.
   void Protect(metrics::HttpEndpoint& endpoint) const;
   void AddSeries(metrics::Catalog& catalog) const;
@@ -37,7 +38,8 @@ class TlsService {
   const Config& config_;
   Certificates certificates_;
   TlsGreeter greeter_{certificates_};
-  std::string trusted_;  // the CAs that were last logged
+  std::string trusted_;     // the CAs that were last logged
+  std::string peer_fault_;  // the one that was last logged
   Micros looked_at_ = 0;
   bool told_to_renew_ = false;
   bool renewing_ = false;

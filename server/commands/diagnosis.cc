@@ -110,7 +110,7 @@ void CheckServices(const Node& node, Findings& found) {
   const auto expires = [&node](const CertificateFacts& one) {
     return !one.serial.empty() && one.expires_s - node.now().wall_ms / 1000 < kCertificateWarningS;
   };
-  if (expires(tls.own) || expires(tls.authority)) {
+  if (expires(tls.own) || expires(tls.client) || expires(tls.authority)) {
     found.push_back({Problem::kCertificateExpires, ""});
   }
   if (node.machine().holds_expiry()) found.push_back({Problem::kExpiryHeld, ""});

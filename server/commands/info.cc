@@ -509,7 +509,7 @@ void Tls(const Scene& scene, Lines& lines) {
   };
   const TlsFacts facts = scene.node.host().TlsInForce();
   add("tls_server_cert", facts.own);
-  add("tls_client_cert", {});  // nodes show each other no certificate
+  add("tls_client_cert", facts.client);
   add("tls_ca_cert", facts.authority);
 }
 

@@ -107,6 +107,7 @@ void AddMaintenance(Fields& fields, const Node& node) {
   fields.Add("slot_migration", migration.text.empty() ? "none" : migration.text);
   const store::ImportState& import = node.machine().import();
   fields.Add("import", import.active() ? import.Description() : "none");
+  fields.Add("peer_tls", std::string(kPeerTlsNames[static_cast<size_t>(config.peer_tls)]));
 }
 
 void Info(LocalCall& call) {

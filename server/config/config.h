@@ -126,6 +126,7 @@ struct Config {
   bool metrics_tls = false;
   TlsSettings tls;
   uint32_t tls_reload_s = 60;  // 0: only when told
+  PeerTls peer_tls = PeerTls::kPrefer;
   bool tls_cluster = false;
   bool tls_replication = false;
 
@@ -248,6 +249,10 @@ struct Config {
     return node_address ? *node_address : *Find(node_id);
   }
 };
+
+// For the connections that this node opens.
+TlsSettings TlsAsClient(const Config& config);
+NodeTls NodeTlsOf(const Config& config);
 
 inline uint32_t ElectionTimeoutMostMs(const Config& config) {
   if (config.election_timeout_max_ms != 0) return config.election_timeout_max_ms;

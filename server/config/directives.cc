@@ -545,8 +545,7 @@ constexpr Directive kMigration[] = {
      .old_name = "primaryauth"},
     Text<&C::tls_client_cert_file>(
         "tls-client-cert-file",
-        "Client certificate for the source server of REPLICAOF. Empty: use tls-cert-file.",
-        kRuntime),
+        "Client certificate for peers, REPLICAOF and MIGRATE. Empty: use tls-cert-file.", kRuntime),
     Text<&C::tls_client_key_file>("tls-client-key-file", "Private key of tls-client-cert-file.",
                                   kRuntime),
     {.name = "tls-client-key-file-pass",

@@ -24,6 +24,18 @@ std::string GetClientAuth(const Config& config) {
   return std::string(kClientAuthNames[static_cast<size_t>(config.tls.auth_clients)]);
 }
 
+std::string SetPeerTls(Config& config, Words words) {
+  for (size_t i = 0; i < std::size(kPeerTlsNames); ++i) {
+    if (!resp::EqualsIgnoreCase(words[0], kPeerTlsNames[i])) continue;
+    config.peer_tls = static_cast<PeerTls>(i);
+    return {};
+  }
+  return "argument(s) must be one of the following: prefer, require, verify";
+}
+std::string GetPeerTls(const Config& config) {
+  return std::string(kPeerTlsNames[static_cast<size_t>(config.peer_tls)]);
+}
+
 std::string SetProtocols(Config& config, Words words) {
   constexpr std::string_view kFault = "argument(s) must be one of the following: TLSv1.2, TLSv1.3";
   bool obsolete = false;
@@ -67,8 +79,10 @@ constexpr Directive kDirectives[] = {
      .runtime = true,
      .secret = true},
     Text<&T::ca_cert_file>("tls-ca-cert-file",
-                           "CA certificates for verifying clients, in PEM format.", kRuntime),
-    Text<&T::ca_cert_dir>("tls-ca-cert-dir", "Directory of CA certificates for verifying clients.",
+                           "CA certificates for verifying clients and peers, in PEM format.",
+                           kRuntime),
+    Text<&T::ca_cert_dir>("tls-ca-cert-dir",
+                          "Directory of CA certificates for verifying clients and peers.",
                           kRuntime),
     {"tls-auth-clients", "Whether clients need a certificate (mutual TLS): yes, no or optional.",
      SetClientAuth, GetClientAuth, kRuntime},
@@ -106,10 +120,14 @@ constexpr Directive kDirectives[] = {
         "cluster-announce-tls-proxy-port",
         "TLS proxy port of this node in SENTINEL and ROLE replies. 0: use the value of "
         "tls-proxy-port."),
+    {"peer-tls",
+     "TLS between nodes. prefer: with every node whose release has it. require: refuse the others. "
+     "verify: also require a certificate from a trusted CA.",
+     SetPeerTls, GetPeerTls, kRuntime},
     YesNo<&Config::tls_cluster>(
         "tls-cluster",
         "Refuse unencrypted connections from other nodes, even from older releases that cannot "
-        "encrypt. The encryption between nodes needs no certificate. MIGRATE then uses TLS."),
+        "encrypt. MIGRATE then uses TLS. For TLS between nodes, see peer-tls."),
     YesNo<&Config::tls_replication>(
         "tls-replication",
         "Connect to the source server of REPLICAOF with TLS. Implies tls-cluster."),
@@ -119,14 +137,30 @@ constexpr Directive kDirectives[] = {
 
 std::vector<Directive> TlsDirectives() { return {std::begin(kDirectives), std::end(kDirectives)}; }
 
+TlsSettings TlsAsClient(const Config& config) {
+  TlsSettings settings = config.tls;
+  if (config.tls_client_cert_file.empty()) return settings;
+  settings.cert_file = config.tls_client_cert_file;
+  settings.key_file = config.tls_client_key_file;
+  settings.key_file_pass = config.tls_client_key_file_pass;
+  return settings;
+}
+
+NodeTls NodeTlsOf(const Config& config) {
+  return {config.tls, TlsAsClient(config), config.UsesTls()};
+}
+
 std::string TlsFaultOf(const Config& config) {
-  if (!config.UsesTls()) return {};
   const TlsSettings& tls = config.tls;
-  if (tls.cert_file.empty() || tls.key_file.empty())
-    return "TLS needs tls-cert-file and tls-key-file";
+  const bool has_ca = !tls.ca_cert_file.empty() || !tls.ca_cert_dir.empty();
+  const bool has_certificate = !tls.cert_file.empty() && !tls.key_file.empty();
+  if (config.peer_tls == PeerTls::kVerify && (!has_certificate || !has_ca))
+    return "peer-tls verify needs tls-cert-file, tls-key-file, and tls-ca-cert-file or "
+           "tls-ca-cert-dir";
+  if (!config.UsesTls()) return {};
+  if (!has_certificate) return "TLS needs tls-cert-file and tls-key-file";
   const bool clients = config.tls_port != 0 || config.tls_proxy_port != 0;
-  if (clients && tls.auth_clients != ClientAuth::kNo && tls.ca_cert_file.empty() &&
-      tls.ca_cert_dir.empty()) {
+  if (clients && tls.auth_clients != ClientAuth::kNo && !has_ca) {
     return "certificates of clients cannot be checked: give tls-ca-cert-file or tls-ca-cert-dir, "
            "or write 'tls-auth-clients no'";
   }

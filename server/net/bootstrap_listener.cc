@@ -2,14 +2,14 @@
 #include "server/net/bootstrap_listener.h"
 
 #include <array>
+#include <boost/asio/steady_timer.hpp>
+#include <boost/asio/write.hpp>
 #include <chrono>
 #include <string>
 #include <utility>
 
 #include "server/config/limits.h"
-#include "server/config/peer_trust.h"
 #include "server/net/listen.h"
-#include "server/net/peer_frame.h"
 
 namespace kvorum::server {
 
@@ -17,12 +17,16 @@ using boost::asio::ip::tcp;
 using boost::system::error_code;
 
 struct BootstrapListener::Link {
-  explicit Link(tcp::socket from) : socket(std::move(from)) {}
+  Link(tcp::socket from, PeerChannel::Options options)
+      : socket(std::move(from)),
+        silence(socket.get_executor(), PeerChannel::kSilence),
+        channel(std::move(options)) {}
 
   tcp::socket socket;
-  ListenerHandshake handshake;
-  std::array<char, 512> room{};
-  std::string greeting;
+  boost::asio::steady_timer silence;
+  PeerChannel channel;
+  std::array<char, 4096> room{};
+  std::string output;  // of the write under way
 };
 
 BootstrapListener::~BootstrapListener() {
@@ -32,7 +36,8 @@ BootstrapListener::~BootstrapListener() {
 
 Status BootstrapListener::Open() {
   std::string note;  // the reactor tells it later
-  if (Status status = ListenForPeers(config_, acceptor_, &note); !status.ok()) return status;
+  if (Status status = ListenForPeers(credentials_.config, acceptor_, &note); !status.ok())
+    return status;
   Accept();
   thread_ = std::thread([this] { context_.run(); });
   return Status::Ok();
@@ -55,50 +60,60 @@ void BootstrapListener::Accept() {
       return Accept();
     }
     error_code ignored;
+    std::erase_if(links_, [](const std::weak_ptr<Link>& link) { return link.expired(); });
     if (links_.size() == kStrangersHeard) {
       if (const auto oldest = links_.front().lock()) oldest->socket.close(ignored);
       links_.pop_front();
     }
-    const auto link = std::make_shared<Link>(std::move(socket));
+    socket.set_option(tcp::no_delay(true), ignored);
+    PeerChannel::Options options = credentials_.For(socket.remote_endpoint(ignored).address());
+    const auto link = std::make_shared<Link>(std::move(socket), std::move(options));
     links_.push_back(link);
-    // The first bytes of a connection always fit.
-    link->socket.write_some(boost::asio::buffer(link->handshake.challenge()), ignored);
+    link->silence.async_wait([weak = links_.back()](const error_code&) {
+      const std::shared_ptr<Link> silent = weak.lock();
+      if (silent == nullptr) return;
+      silent->channel.AnnounceTls();
+      Write(silent);
+    });
+    Write(link);
     Read(link);
     Accept();
   });
+}
+
+void BootstrapListener::Write(const std::shared_ptr<Link>& link) {
+  if (!link->output.empty() || link->channel.queued() == 0) return;
+  link->output = link->channel.TakeOutput();
+  boost::asio::async_write(link->socket, boost::asio::buffer(link->output),
+                           [link](const error_code& error, size_t) {
+                             link->output.clear();
+                             if (!error) Write(link);
+                           });
 }
 
 void BootstrapListener::Read(const std::shared_ptr<Link>& link) {
   link->socket.async_read_some(boost::asio::buffer(link->room),
                                [this, link](const error_code& error, size_t got) {
                                  if (!error && Hear(*link, {link->room.data(), got})) Read(link);
+                                 Write(link);
                                });
 }
 
 // False: the link ends. The reply does not wait for the question, which is read and dropped.
 bool BootstrapListener::Hear(Link& link, std::string_view bytes) {
-  ListenerHandshake& handshake = link.handshake;
-  if (handshake.proved()) return true;
-  link.greeting += bytes;
-  error_code error;
-  const auto secrets = SecretsFor(config_, link.socket.remote_endpoint(error).address());
-  Hello hello;
-  size_t size = 0;
-  std::string why;
-  const FrameState state = handshake.Read(link.greeting, secrets, &hello, &size, &why);
-  if (state != FrameState::kReady) return state == FrameState::kNeedMore;
+  PeerChannel& channel = link.channel;
+  if (channel.is_open()) return true;
+  const PeerChannel::Event event = channel.Next(bytes);
+  if (event != PeerChannel::Event::kHello) return event == PeerChannel::Event::kNone;
+  const Hello& hello = channel.hello();
   const std::scoped_lock lock(mutex_);
-  if (handshake.proved() && hello.kind == LinkKind::kControl)
+  if (channel.proved_secret() && hello.kind == LinkKind::kControl)
     call_ = {hello.cluster_id, hello.to, hello.Announced()};
-  if (error || hello.kind != LinkKind::kQuestion) return false;
-  const bool welcome = handshake.proved() && handshake.keys().back.encrypts;
-  std::string answer = handshake.Answer(welcome ? LinkVerdict::kWelcome : LinkVerdict::kRefused);
-  if (welcome) {
-    FrameSeal back(handshake.keys().back);
-    answer += SealedFrame(reply_, back);
-  }
-  link.socket.write_some(boost::asio::buffer(answer), error);
-  return welcome;
+  if (hello.kind != LinkKind::kQuestion) return false;
+  channel.Answer(channel.protection().cipher != LinkCipher::kNone ? LinkVerdict::kWelcome
+                                                                  : LinkVerdict::kRefused);
+  if (channel.is_open()) channel.SendBody(reply_);
+  return channel.is_open();
 }
 
 }  // namespace kvorum::server

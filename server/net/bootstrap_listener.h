@@ -15,15 +15,15 @@
 #include <thread>
 
 #include "base/status.h"
-#include "server/config/config.h"
+#include "server/net/peer_credentials.h"
 #include "server/startup/phase.h"
 
 namespace kvorum::server {
 
 class BootstrapListener {
  public:
-  BootstrapListener(const Config& config, std::string_view reply)
-      : config_(config), reply_(reply) {}
+  BootstrapListener(PeerCredentials credentials, std::string_view reply)
+      : credentials_(credentials), reply_(reply) {}
   ~BootstrapListener();
   BootstrapListener(const BootstrapListener&) = delete;
   BootstrapListener& operator=(const BootstrapListener&) = delete;
@@ -37,10 +37,11 @@ class BootstrapListener {
   struct Link;
 
   void Accept();
+  static void Write(const std::shared_ptr<Link>& link);
   void Read(const std::shared_ptr<Link>& link);
   [[nodiscard]] bool Hear(Link& link, std::string_view bytes);
 
-  const Config& config_;
+  PeerCredentials credentials_;
   std::mutex mutex_;  // for the next two
   std::string reply_;
   MemberCall call_;

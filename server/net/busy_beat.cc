@@ -5,8 +5,7 @@
 #include <unistd.h>
 
 #include <string>
-
-#include "server/net/peer_frame.h"
+#include <utility>
 
 namespace kvorum::server {
 
@@ -14,12 +13,12 @@ BusyBeat::~BusyBeat() {
   for (const auto& [peer, link] : links_) ::close(link.socket);
 }
 
-void BusyBeat::LinkUp(NodeId peer, int socket, const LinkKey& key) {
+void BusyBeat::LinkUp(NodeId peer, int socket, std::unique_ptr<PeerChannel> channel) {
   LinkDown(peer);
   const int own = ::dup(socket);
   if (own < 0) return;  // no descriptors: then there is no beat
   const std::lock_guard lock(mutex_);
-  links_.try_emplace(peer, Link{own, FrameSeal(key)});
+  links_.try_emplace(peer, Link{own, std::move(channel)});
 }
 
 void BusyBeat::LinkDown(NodeId peer) {
@@ -33,12 +32,13 @@ void BusyBeat::LinkDown(NodeId peer) {
 void BusyBeat::Send() {
   const std::lock_guard lock(mutex_);
   for (auto& [peer, link] : links_) {
-    std::string frame;
-    EncodeFrame(busy_, link.seal, frame);
+    link.channel->Send(busy_);
+    const std::string frame = link.channel->TakeOutput();
     const ssize_t sent =
         ::send(link.socket, frame.data(), frame.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
     // A frame that was sent in part will never be completed.
-    if (sent != static_cast<ssize_t>(frame.size())) ::shutdown(link.socket, SHUT_RDWR);
+    if (!link.channel->is_open() || sent != static_cast<ssize_t>(frame.size()))
+      ::shutdown(link.socket, SHUT_RDWR);
   }
 }
 

@@ -10,10 +10,11 @@
 #pragma once
 
 #include <map>
+#include <memory>
 #include <mutex>
 
 #include "base/ids.h"
-#include "server/net/peer_seal.h"
+#include "server/net/peer_channel.h"
 #include "server/node/context/peer_message.h"
 
 namespace kvorum::server {
@@ -26,9 +27,8 @@ class BusyBeat {
   BusyBeat(const BusyBeat&) = delete;
   BusyBeat& operator=(const BusyBeat&) = delete;
 
-  // The link to `peer` is ready, and its frames are sealed with `key`. `socket` must not block, and
-  // is duplicated.
-  void LinkUp(NodeId peer, int socket, const LinkKey& key);
+  // The link to `peer` is ready. `socket` must not block, and is duplicated.
+  void LinkUp(NodeId peer, int socket, std::unique_ptr<PeerChannel> channel);
   void LinkDown(NodeId peer);
   // What the next beats say.
   void Say(const Busy& busy) {
@@ -42,7 +42,7 @@ class BusyBeat {
  private:
   struct Link {
     int socket;
-    FrameSeal seal;
+    std::unique_ptr<PeerChannel> channel;
   };
 
   std::mutex mutex_;  // guards all below

@@ -15,7 +15,6 @@
 
 #include "server/net/blocking_client.h"
 #include "server/net/clocks.h"
-#include "server/net/source_link.h"
 #include "server/net/thread_name.h"
 
 namespace kvorum::server {

@@ -8,7 +8,6 @@
 #include <utility>
 
 #include "server/config/limits.h"
-#include "server/config/peer_trust.h"
 #include "server/net/clocks.h"
 #include "server/node/cluster/neighbours.h"
 #include "server/node/topology/shard_search.h"
@@ -112,7 +111,6 @@ void PeerLinks::Dialled::LimitConnect() {
   });
 }
 
-// The listener speaks first.
 void PeerLinks::Dialled::Greet() {
   if (!stream_.Open(std::move(socket_))) {
     Complain("the connection was reset");
@@ -126,58 +124,57 @@ void PeerLinks::Dialled::Greet() {
       (kind_ == LinkKind::kBulk ? static_cast<int>(links_.config_.long_command_limit_ms) : 0);
   stream_.SetTcpOption(TCP_USER_TIMEOUT, unheard_ms);
   connected_at_ = BootMicros();
-  const std::vector<std::string> secrets = SecretsFor(links_.config_, stream_.remote().address());
-  if (secrets.empty()) {
+  PeerChannel::Options options = links_.credentials_.For(stream_.remote().address());
+  if (options.secrets.empty()) {
     Complain("there is no cluster-secret for peers on other machines");
     return Reset();
   }
   // An offer has no room to prove all of several secrets for encryption. So a listener that demands
   // encryption may refuse it, before this node knows the feature level.
-  const bool demands = links_.DemandsEncryption() || (offer_refused_ && secrets.size() > 1);
-  handshake_.emplace(secrets, demands ? Encryption::kDemanded : Encryption::kOffered);
-  greeted_ = false;
+  options.demands_encryption =
+      links_.DemandsEncryption() || (offer_refused_ && options.secrets.size() > 1);
+  stream_.BeginHandshake(std::make_unique<PeerChannel>(std::move(options), OwnHello()),
+                         kind_ == LinkKind::kControl);
   timer_.expires_after(kHandshakePatience);
   timer_.async_wait([self = shared_from_this(), life = life_](const error_code& failed) {
-    if (failed || life != self->life_ || !self->handshake_) return;
+    if (failed || life != self->life_ || self->connected_) return;
     self->Complain("peer handshake timed out");
     self->Reset();
   });
 }
 
-size_t PeerLinks::Dialled::TakeOne(std::span<char> bytes, const raft::Whole& whole) {
-  if (!handshake_) return TakeReply(bytes, whole);
-  const size_t awaited =
-      greeted_ ? DiallerHandshake::kAnswerBytes : DiallerHandshake::kChallengeBytes;
-  if (bytes.size() < awaited) return 0;
-  const std::string_view part(bytes.data(), awaited);
-  if (greeted_ ? TakeAnswer(part) : TakeChallenge(part)) return awaited;
-  Reset();
-  return 0;
-}
-
-size_t PeerLinks::Dialled::TakeReply(std::span<char> bytes, const raft::Whole& whole) {
-  if (encrypted_ && kind_ != LinkKind::kBeat) {
-    const Result<size_t> size = stream_.TakeMessage(bytes, whole);
-    if (size.ok()) return size.value();
-    links_.NoteRejection(size.status().message());
+void PeerLinks::Dialled::OnEvent(PeerChannel::Event event) {
+  if (event == PeerChannel::Event::kVerdict) return TakeVerdict();
+  const Status status = event == PeerChannel::Event::kFrame
+                            ? stream_.TakeMessage()
+                            : Status(StatusCode::kCorrupt, stream_.channel().fault());
+  if (status.ok()) return;
+  if (connected_) {
+    links_.NoteRejection(status.message());
+  } else {
+    place_->Failed();
+    Complain(status.message());
   }
   Reset();
-  return 0;
 }
 
-// False: this link is of no use.
-bool PeerLinks::Dialled::TakeAnswer(std::string_view answer) {
-  const LinkVerdict verdict = handshake_->Read(answer);
+void PeerLinks::Dialled::OnEnded() {
+  if (!connected_) Complain("it closed the connection during the handshake");
+  Reset();
+}
+
+void PeerLinks::Dialled::TakeVerdict() {
+  const LinkVerdict verdict = stream_.channel().verdict();
+  protection_ = stream_.channel().protection();
   if (verdict == LinkVerdict::kWelcome) {
-    const LinkKey& key = handshake_->keys().forth;
-    if (!key.encrypts && links_.DemandsEncryption()) return false;  // the level has just risen
-    Welcomed(handshake_->keys());
+    if (!links_.Allows(protection_)) return Reset();  // the rules have just changed
+    Welcomed();
   }
   Answered(verdict);
-  return verdict == LinkVerdict::kWelcome;
+  if (!connected_) Reset();
 }
 
-bool PeerLinks::Dialled::TakeChallenge(std::string_view challenge) {
+Hello PeerLinks::Dialled::OwnHello() const {
   Hello hello{kind_,
               links_.cluster_id_,
               links_.config_.node_id,
@@ -188,27 +185,20 @@ bool PeerLinks::Dialled::TakeChallenge(std::string_view challenge) {
               links_.self_.proxy_port};
   hello.incarnation = links_.acquaintances_->self();
   hello.knows_addressee_as = links_.acquaintances_->KnownAs(hello.to);
-  std::string why;
-  const std::string greeting = handshake_->Greet(challenge, hello, &why);
-  greeted_ = true;
-  stream_.WriteHandshake(greeting);
-  if (greeting.empty()) Complain(why);
-  return !greeting.empty();
+  return hello;
 }
 
-void PeerLinks::Dialled::Welcomed(const LinkKeys& keys) {
-  encrypted_ = keys.forth.encrypts;
+void PeerLinks::Dialled::Welcomed() {
   if (kind_ == LinkKind::kBeat)
-    return links_.busy_beat_.LinkUp(peer_, stream_.socket().native_handle(), keys.forth);
-  stream_.BeginFrames(peer_, keys.forth, keys.back);
+    return links_.busy_beat_.LinkUp(peer_, stream_.socket().native_handle(), stream_.TakeChannel());
+  stream_.BeginMessages(peer_);
   // Every release that encrypts knows this message.
-  if (encrypted_)
+  if (protection_.cipher != LinkCipher::kNone)
     stream_.SendWithoutBranch(links_.node_->neighbours().TlsPortsOf(links_.config_.node_id));
 }
 
 void PeerLinks::Dialled::Answered(LinkVerdict verdict) {
   offer_refused_ = verdict == LinkVerdict::kRefused;
-  handshake_.reset();
   timer_.cancel();
   switch (verdict) {
     case LinkVerdict::kWelcome: {
@@ -228,14 +218,15 @@ void PeerLinks::Dialled::Answered(LinkVerdict verdict) {
     case LinkVerdict::kStranger:
       place_->Failed();
       return Complain(std::string("it does not have this node's cluster-secret") +
-                      (links_.DemandsEncryption() ? ", or its release cannot encrypt" : ""));
+                      (links_.DemandsEncryption() && protection_.cipher != LinkCipher::kTls
+                           ? ", or its release cannot encrypt"
+                           : ""));
   }
 }
 
 void PeerLinks::Dialled::Reset() {
   ++life_;
   const bool was_connected = std::exchange(connected_, false);
-  handshake_.reset();
   timer_.cancel();
   stream_.Close();
   if (kind_ == LinkKind::kBeat) {
@@ -251,6 +242,12 @@ void PeerLinks::Dialled::Reset() {
   }
   redial_ = kRedialFirst;
   Dial();  // at once: whether the port refuses says what has happened
+}
+
+void PeerLinks::Dialled::ResetIfStuck(Micros now) {
+  if (!connected_ || !stream_.IsStuck(kind_, now)) return;
+  links_.NoteStuck(peer_);
+  Reset();
 }
 
 // A slow disk or network never resets a link here: only replies that arrive the other way do.

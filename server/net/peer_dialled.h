@@ -9,11 +9,9 @@
 #include <boost/asio/steady_timer.hpp>
 #include <chrono>
 #include <memory>
-#include <optional>
 #include <string>
 
 #include "server/net/peer_candidates.h"
-#include "server/net/peer_handshake.h"
 #include "server/net/peer_links.h"
 #include "server/net/peer_place.h"
 #include "server/net/peer_stream.h"
@@ -32,8 +30,9 @@ class PeerLinks::Dialled final : public std::enable_shared_from_this<Dialled>,
   void Stop();
 
   [[nodiscard]] bool connected() const { return connected_; }
-  [[nodiscard]] bool in_clear() const { return connected_ && !encrypted_; }
+  [[nodiscard]] const LinkProtection& protection() const { return protection_; }  // if connected
   void Reset();  // ends the connection, and dials again
+  void ResetIfStuck(Micros now);
   // Call it four times a second, with the time of the previous call. `copies` is the peer's own
   // control link, which carries a copy of a few replies.
   void ResetIfRepliesAreLost(const Stream& copies, Micros since);
@@ -44,12 +43,11 @@ class PeerLinks::Dialled final : public std::enable_shared_from_this<Dialled>,
   void Connect(const PeerPlace::Endpoints& found);
   void LimitConnect();
   void Greet();
-  size_t TakeOne(std::span<char> bytes, const raft::Whole& whole) override;
-  void OnEnded() override { Reset(); }
-  size_t TakeReply(std::span<char> bytes, const raft::Whole& whole);
-  bool TakeChallenge(std::string_view challenge);
-  bool TakeAnswer(std::string_view answer);
-  void Welcomed(const LinkKeys& keys);
+  [[nodiscard]] Hello OwnHello() const;
+  void OnEvent(PeerChannel::Event event) override;
+  void OnEnded() override;
+  void TakeVerdict();
+  void Welcomed();
   void Answered(LinkVerdict verdict);
   void Complain(const std::string& why);
   void TryNextAddress();
@@ -67,15 +65,13 @@ class PeerLinks::Dialled final : public std::enable_shared_from_this<Dialled>,
   Stream stream_;
   boost::asio::steady_timer timer_;
   std::chrono::milliseconds redial_;
-  std::optional<DiallerHandshake> handshake_;  // during the handshake
-  bool greeted_ = false;  // waiting for the answer, no longer for the challenge
-  uint64_t life_ = 0;     // operations of an earlier socket are ignored
+  LinkProtection protection_;
+  uint64_t life_ = 0;  // operations of an earlier socket are ignored
   Micros connected_at_ = 0;
   Micros complain_at_ =
       0;  // no complaint before this time; 0: nothing has failed since it was connected
   bool connecting_ = false;
   bool connected_ = false;
-  bool encrypted_ = false;
   bool offer_refused_ = false;  // the next handshake demands encryption
   bool stopped_ = false;
 };

@@ -10,27 +10,20 @@
 #include "raft/codec.h"
 #include "server/config/limits.h"
 #include "server/net/peer_codec.h"
+#include "server/net/peer_seal.h"
 
 namespace kvorum::server {
 namespace {
 
+constexpr size_t kLengthBytes = 4;
 constexpr size_t kHeaderBytes = 8;  // length and its CRC
 
-// Fills in the header of the bytes behind `at` and adds the tag. The tag also covers payloads that
-// were left out.
-void Seal(std::string& out, size_t at, std::span<const raft::LeftOut> left_out, FrameSeal& seal) {
-  size_t length = out.size() - at - kHeaderBytes;
-  for (const raft::LeftOut& part : left_out) length += part.payload.size();
-  PatchU32(out, at, static_cast<uint32_t>(length));
+// Fills in the header of the bytes behind `at` and adds the tag.
+void Seal(std::string& out, size_t at, FrameSeal& seal) {
+  PatchU32(out, at, static_cast<uint32_t>(out.size() - at - kHeaderBytes));
   PatchU32(out, at + 4, Crc32c(0, std::string_view(out).substr(at, 4)));
   seal.Add(std::string_view(out).substr(at, kHeaderBytes));
-  at += kHeaderBytes;
-  for (const raft::LeftOut& part : left_out) {
-    seal.Add(std::string_view(out).substr(at, part.at - at));
-    seal.Add(part.payload.view());
-    at = part.at;
-  }
-  const FrameSeal::Tag tag = seal.Finish(std::span(out).subspan(at));
+  const FrameSeal::Tag tag = seal.Finish(std::span(out).subspan(at + kHeaderBytes));
   out.append(tag.data(), tag.size());
 }
 
@@ -69,6 +62,12 @@ struct ExpectedBytes {
   bool copies_entries;
 };
 
+bool IsFrameLength(size_t length, std::string* why) {
+  if (length != 0 && length <= kMaxFrameBytes) return true;
+  *why = "a frame of " + std::to_string(length) + " bytes";
+  return false;
+}
+
 // Reads the header of the body that begins here.
 FrameState ReadHeader(std::string_view stream, size_t* length, std::string* why) {
   if (stream.size() < kHeaderBytes) return FrameState::kNeedMore;
@@ -78,26 +77,46 @@ FrameState ReadHeader(std::string_view stream, size_t* length, std::string* why)
     *why = "a frame whose length is corrupt";
     return FrameState::kBroken;
   }
-  if (*length == 0 || *length > kMaxFrameBytes) {
-    *why = "a frame of " + std::to_string(*length) + " bytes";
-    return FrameState::kBroken;
-  }
-  return FrameState::kReady;
+  return IsFrameLength(*length, why) ? FrameState::kReady : FrameState::kBroken;
 }
 
 }  // namespace
 
-void EncodeFrame(const PeerMessage& message, FrameSeal& seal, std::string& out,
-                 std::vector<raft::LeftOut>* left_out) {
-  if (seal.encrypts()) left_out = nullptr;
-  out.reserve(out.size() + std::visit(ExpectedBytes{left_out == nullptr}, message));
+size_t EncodePlainFrame(const PeerMessage& message, std::string& out,
+                        std::vector<raft::LeftOut>& left_out) {
+  out.reserve(out.size() + std::visit(ExpectedBytes{.copies_entries = false}, message));
   const size_t at = out.size();
-  const size_t before = left_out == nullptr ? 0 : left_out->size();
+  const size_t before = left_out.size();
+  out.append(kLengthBytes, '\0');
+  EncodeMessage(message, out, &left_out);
+  size_t size = out.size() - at;
+  for (const raft::LeftOut& part : std::span(left_out).subspan(before)) size += part.payload.size();
+  PatchU32(out, at, static_cast<uint32_t>(size - kLengthBytes));
+  return size;
+}
+
+std::string PlainFrame(std::string_view body) {
+  std::string frame;
+  PutU32(frame, static_cast<uint32_t>(body.size()));
+  return frame.append(body);
+}
+
+FrameState ReadPlainFrame(std::string_view stream, std::string_view* body, size_t* size,
+                          std::string* why) {
+  if (stream.size() < kLengthBytes) return FrameState::kNeedMore;
+  const size_t length = Reader(stream).U32();
+  if (!IsFrameLength(length, why)) return FrameState::kBroken;
+  *size = kLengthBytes + length;
+  *body = stream.substr(kLengthBytes, length);
+  return stream.size() < *size ? FrameState::kNeedMore : FrameState::kReady;
+}
+
+void EncodeFrame(const PeerMessage& message, FrameSeal& seal, std::string& out) {
+  out.reserve(out.size() + std::visit(ExpectedBytes{.copies_entries = true}, message));
+  const size_t at = out.size();
   out.append(kHeaderBytes, '\0');
-  EncodeMessage(message, out, left_out);
-  Seal(out, at,
-       left_out == nullptr ? std::span<raft::LeftOut>() : std::span(*left_out).subspan(before),
-       seal);
+  EncodeMessage(message, out);
+  Seal(out, at, seal);
 }
 
 LinkKind LinkFor(const PeerMessage& message) {
@@ -120,17 +139,10 @@ std::optional<LinkKind> ReturnLinkFor(const PeerMessage& message) {
   return std::nullopt;
 }
 
-size_t FrameBytes(std::string_view stream) {
-  size_t length = 0;
-  std::string ignored;
-  if (ReadHeader(stream, &length, &ignored) != FrameState::kReady) return 0;
-  return kHeaderBytes + length + FrameSeal::kTagBytes;
-}
-
 std::string SealedFrame(std::string_view body, FrameSeal& seal) {
   std::string frame(kHeaderBytes, '\0');
   frame += body;
-  Seal(frame, 0, {}, seal);
+  Seal(frame, 0, seal);
   return frame;
 }
 
@@ -148,18 +160,6 @@ FrameState OpenFrame(std::span<char> stream, FrameSeal& seal, std::string_view* 
     return FrameState::kBroken;
   }
   *body = bytes.substr(kHeaderBytes, length);
-  return FrameState::kReady;
-}
-
-FrameState DecodeFrame(std::span<char> stream, const raft::Whole& whole, FrameSeal& seal,
-                       PeerMessage* message, size_t* size, std::string* why) {
-  std::string_view body;
-  const FrameState state = OpenFrame(stream, seal, &body, size, why);
-  if (state != FrameState::kReady) return state;
-  if (!DecodeMessage(body, whole, message)) {
-    *why = "a malformed message of kind " + std::to_string(static_cast<uint8_t>(body.front()));
-    return FrameState::kBroken;
-  }
   return FrameState::kReady;
 }
 

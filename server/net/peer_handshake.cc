@@ -85,8 +85,9 @@ LinkVerdict DiallerHandshake::Read(std::string_view answer) {
 
 // ---- who listens --------------------------------------------------------------------------------
 
-ListenerHandshake::ListenerHandshake() : said_(PeerHead(kPeerProtocolVersion)) {
+ListenerHandshake::ListenerHandshake(bool offers_tls) : said_(PeerHead(kPeerProtocolVersion)) {
   said_ += share_.public_key();
+  if (offers_tls) said_.back() |= kTlsMark;
 }
 
 FrameState ListenerHandshake::Read(std::string_view stream, std::span<const std::string> secrets,

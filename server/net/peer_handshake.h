@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Two nodes prove to each other that they belong together before they believe anything else (bytes:
-// docs/formats/peer.md).
+// Protocol version 4, for releases without TLS (bytes: docs/formats/peer.md). Only PeerChannel uses
+// it. Two nodes prove to each other that they belong together before they believe anything else.
 //
 //   listener  ->  challenge   a new public key (server/net/key_share.h)
 //   dialler   ->  hello       who it is, whom it means, a new public key; a proof
@@ -50,7 +50,6 @@ struct LinkKeys {
 class DiallerHandshake {
  public:
   static constexpr size_t kChallengeBytes = 4 + 2 + sizeof(KeyShare::Bytes);
-  static constexpr size_t kAnswerBytes = 1 + 32;
 
   // `secrets` has at least one.
   DiallerHandshake(std::span<const std::string> secrets, Encryption encryption)
@@ -58,7 +57,7 @@ class DiallerHandshake {
 
   // `challenge` has kChallengeBytes. Returns the bytes to send, or "" and why not.
   std::string Greet(std::string_view challenge, const Hello& hello, std::string* why);
-  // `answer` has kAnswerBytes. Without a valid proof the verdict is kStranger.
+  // `answer` has kPeerAnswerBytes. Without a valid proof the verdict is kStranger.
   LinkVerdict Read(std::string_view answer);
   // Valid after kWelcome.
   [[nodiscard]] const LinkKeys& keys() const { return keys_; }
@@ -73,7 +72,11 @@ class DiallerHandshake {
 
 class ListenerHandshake {
  public:
-  ListenerHandshake();
+  // In the challenge's last byte, it offers TLS. X25519 ignores this bit of a key (RFC 7748), but
+  // the proofs cover it. So clearing it on the way makes the handshake fail.
+  static constexpr char kTlsMark = '\x80';
+
+  explicit ListenerHandshake(bool offers_tls = true);
 
   [[nodiscard]] const std::string& challenge() const { return said_; }
   // `size`: the bytes used when ready. `why` says what is wrong with a broken stream. Believe
@@ -81,8 +84,6 @@ class ListenerHandshake {
   FrameState Read(std::string_view stream, std::span<const std::string> secrets, Hello* hello,
                   size_t* size, std::string* why);
   [[nodiscard]] bool proved() const { return keys_.has_value(); }
-  // Proved with a secret other than "".
-  [[nodiscard]] bool secret() const { return !secret_.empty(); }
   [[nodiscard]] const std::string& proved_secret() const { return secret_; }
   [[nodiscard]] std::string Answer(LinkVerdict verdict) const;
   // Valid when proved.

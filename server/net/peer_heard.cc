@@ -11,7 +11,6 @@
 #include "server/config/peer_trust.h"
 #include "server/net/clocks.h"
 #include "server/net/peer_candidates.h"
-#include "server/net/peer_frame.h"
 #include "server/net/peer_question.h"
 
 namespace kvorum::server {
@@ -22,8 +21,6 @@ using boost::system::error_code;
 namespace {
 
 constexpr std::chrono::seconds kHelloPatience{5};
-// A dialler that has begun a frame must send the rest within this time.
-constexpr Micros kFramePatienceUs = 10'000'000;
 // This end may have nothing to send. So TCP has to ask whether the other end is still alive.
 constexpr int kAskAfterS = 10;
 constexpr int kAskEveryS = 5;
@@ -43,12 +40,21 @@ void PeerLinks::Heard::Start(tcp::socket socket) {
   stream_.SetTcpOption(TCP_KEEPCNT, kAskTimes);
   const tcp::endpoint& there = stream_.remote();
   source_ip_ = Unmapped(there.address()).to_string();
-  secrets_ = SecretsFor(links_.config_, there.address());
-  if (secrets_.empty()) {
+  PeerChannel::Options options = links_.credentials_.For(there.address());
+  if (options.secrets.empty()) {
     return Reject("there is no cluster-secret, and " + source_ip_ + " is another machine");
   }
-  handshake_.emplace();
-  stream_.WriteHandshake(handshake_->challenge());
+  stream_.BeginHandshake(std::make_unique<PeerChannel>(std::move(options)), /*is_urgent=*/false);
+  timer_.expires_after(PeerChannel::kSilence);
+  timer_.async_wait([self = shared_from_this()](const error_code& failed) {
+    if (!failed && !self->closed_ && !self->greeted_) self->LimitHandshake();
+  });
+}
+
+void PeerLinks::Heard::LimitHandshake() {
+  // A ClientHello may be waiting for its step. Ordinary TLS clients would fail on the notice.
+  if (error_code ignored; stream_.socket().available(ignored) == 0) stream_.channel().AnnounceTls();
+  stream_.Write();
   timer_.expires_after(kHelloPatience);
   timer_.async_wait([self = shared_from_this()](const error_code& failed) {
     if (!failed && !self->greeted() && self->question_ == nullptr)
@@ -78,32 +84,22 @@ void PeerLinks::Heard::CloseIfSecretIsRevoked() {
 
 void PeerLinks::Heard::CloseIfStuck(Micros now) {
   is_copy_due_ = true;
-  if (greeted() && stream_.inbox().Begun() && now - stream_.read_at().boot_us > kFramePatienceUs) {
-    Reject("node " + std::to_string(hello_.from.value()) + " timed out in the middle of a message");
-  }
+  if (!greeted() || !stream_.IsStuck(hello_.kind, now)) return;
+  links_.NoteStuck(hello_.from);
+  Close();
 }
 
-size_t PeerLinks::Heard::TakeOne(std::span<char> bytes, const raft::Whole& whole) {
-  if (greeted_) {
-    const Result<size_t> taken = stream_.TakeMessage(bytes, whole);
-    if (!taken.ok()) Reject(taken.status().message());
-    return taken.ok() ? taken.value() : 0;
-  }
-  size_t size = 0;
-  const bool took =
-      back_ ? TookQuestion(bytes, &size) : Greeted({bytes.data(), bytes.size()}, &size);
-  return took ? size : 0;
+void PeerLinks::Heard::OnEvent(PeerChannel::Event event) {
+  if (event == PeerChannel::Event::kHello) return TakeHello();
+  if (event == PeerChannel::Event::kFailed)
+    return Reject(stream_.channel().fault() + ", from " + source_ip_);
+  if (!greeted_) return TakeQuestion(stream_.channel().body());
+  if (const Status status = stream_.TakeMessage(); !status.ok()) Reject(status.message());
 }
 
-bool PeerLinks::Heard::TookQuestion(std::span<char> stream, size_t* size) {
-  std::string_view request;
-  std::string why = "a request that is not allowed on the peer port";
-  const FrameState state = OpenFrame(stream, *seal_, &request, size, &why);
-  if (state == FrameState::kNeedMore) return false;
-  if (state == FrameState::kBroken || question_ != nullptr || !IsPeerQuestion(request)) {
-    Reject(why);
-    return false;
-  }
+void PeerLinks::Heard::TakeQuestion(std::string_view request) {
+  if (question_ != nullptr || !IsPeerQuestion(request))
+    return Reject("a request that is not allowed on the peer port");
   // The cluster's secret takes the place of a password.
   Node& node = *links_.node_;
   question_ = node.Open(PortKind::kCluster, Source::kJoiningNode);
@@ -113,63 +109,41 @@ bool PeerLinks::Heard::TookQuestion(std::span<char> stream, size_t* size) {
   question_->input = request;
   node.Touch(question_);
   links_.questions_.push_back(shared_from_this());
-  return true;
 }
 
 void PeerLinks::Heard::ReplyIfReady() {
   if (closed_) return;
   if (question_->killed()) return Close();
   if (question_->output.empty()) return;
-  stream_.WriteHandshake(SealedFrame(question_->output, *back_));
-  Close();
+  if (!std::exchange(has_replied_, true)) stream_.channel().SendBody(question_->output);
+  stream_.Write();
+  if (stream_.queued() == 0) Close();
 }
 
-// Whether a valid hello has come. Any other dialler has been sent away.
-bool PeerLinks::Heard::Greeted(std::string_view stream, size_t* size) {
-  std::string why;
-  const FrameState state = handshake_->Read(stream, secrets_, &hello_, size, &why);
-  if (state == FrameState::kNeedMore) return false;
-  if (state == FrameState::kBroken) {
-    Reject(why);
-    return false;
-  }
+void PeerLinks::Heard::TakeHello() {
+  PeerChannel& channel = stream_.channel();
+  hello_ = channel.hello();
+  protection_ = channel.protection();
+  proved_secret_ = channel.proved_secret().value_or("");
+  if (!links_.credentials_.Allows(protection_)) return Close();  // the rules have just changed
   const Admission admission = Judge();
-  Answer(admission.verdict);
-  if (admission.verdict != LinkVerdict::kWelcome) {
-    Reject(admission.refused);
-    return false;
-  }
-  if (hello_.kind == LinkKind::kKnock) {
-    Close();
-    return false;
-  }
-  proved_secret_ = handshake_->proved_secret();
-  const LinkKeys keys = handshake_->keys();
-  handshake_.reset();
-  if (hello_.kind == LinkKind::kQuestion) {
-    seal_.emplace(keys.forth);
-    back_.emplace(keys.back);
-    stream_.inbox().BeginFrames();
-    return true;
-  }
-  stream_.BeginFrames(hello_.from, keys.back, keys.forth);
+  channel.Answer(admission.verdict);
+  stream_.Write();
+  if (admission.verdict != LinkVerdict::kWelcome) return Reject(admission.refused);
+  if (hello_.kind == LinkKind::kKnock) return Close();
+  if (hello_.kind == LinkKind::kQuestion) return;
+  stream_.BeginMessages(hello_.from);
   greeted_ = true;
-  encrypted_ = keys.forth.encrypts;
   timer_.cancel();
   if (hello_.kind != LinkKind::kBeat) links_.Visited(hello_.from, shared_from_this());
-  return true;
 }
 
 Admission PeerLinks::Heard::Judge() {
-  if (!handshake_->proved())
+  if (!stream_.channel().proved_secret())
     return {LinkVerdict::kStranger, "a peer that does not have the cluster-secret"};
   return Admit(*links_.node_, *links_.acquaintances_,
                {hello_, CandidatesOfCaller(hello_.Announced(), source_ip_),
-                handshake_->keys().forth.encrypts, handshake_->secret()});
-}
-
-void PeerLinks::Heard::Answer(LinkVerdict verdict) {
-  stream_.WriteHandshake(handshake_->Answer(verdict));
+                protection_.cipher != LinkCipher::kNone, !proved_secret_.empty()});
 }
 
 void PeerLinks::Heard::Reject(std::string_view why) {

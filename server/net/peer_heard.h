@@ -1,20 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A link that another node has dialled. Nothing on it is believed before the dialler has proved
-// that it belongs here. Until then the link costs little: a kilobyte, a few seconds, and a place
-// that the next stranger may take.
+// that it belongs here. Until then the link costs little: a TLS handshake, a few seconds, and a
+// place that the next stranger may take.
 #pragma once
 
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <memory>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 
-#include <span>
-#include "server/net/peer_handshake.h"
 #include "server/net/peer_links.h"
 #include "server/net/peer_stream.h"
 #include "server/node/admission.h"
@@ -41,7 +38,7 @@ class PeerLinks::Heard final : public std::enable_shared_from_this<Heard>, priva
 
   // The dialler has proved to be a member, and said which one.
   [[nodiscard]] bool greeted() const { return greeted_; }
-  [[nodiscard]] bool in_clear() const { return greeted() && !encrypted_; }
+  [[nodiscard]] const LinkProtection& protection() const { return protection_; }  // if greeted
   [[nodiscard]] bool closed() const { return closed_; }
   [[nodiscard]] NodeId from() const { return hello_.from; }
   [[nodiscard]] Micros read_at() const { return stream_.read_at().boot_us; }
@@ -49,27 +46,24 @@ class PeerLinks::Heard final : public std::enable_shared_from_this<Heard>, priva
   [[nodiscard]] const std::string& source_ip() const { return source_ip_; }
 
  private:
-  size_t TakeOne(std::span<char> bytes, const raft::Whole& whole) override;
+  void OnEvent(PeerChannel::Event event) override;
   void OnEnded() override { Close(); }
-  bool TookQuestion(std::span<char> stream, size_t* size);
-  bool Greeted(std::string_view stream, size_t* size);
+  void LimitHandshake();
+  void TakeQuestion(std::string_view request);
+  void TakeHello();
   Admission Judge();
-  void Answer(LinkVerdict verdict);
   void Reject(std::string_view why);
 
   PeerLinks& links_;
   Stream stream_;
   boost::asio::steady_timer timer_;
-  std::optional<ListenerHandshake> handshake_;  // until the dialler is welcome
-  std::vector<std::string> secrets_;
   std::string proved_secret_;
-  std::optional<FrameSeal> seal_;  // both only on a link for a question
-  std::optional<FrameSeal> back_;
-  Session* question_ = nullptr;  // executes it
+  LinkProtection protection_;
+  Session* question_ = nullptr;  // executes the request on a link for a question
   Hello hello_;
   std::string source_ip_;
   bool greeted_ = false;
-  bool encrypted_ = false;
+  bool has_replied_ = false;  // to the question
   bool closed_ = false;
   bool is_copy_due_ = false;
 };

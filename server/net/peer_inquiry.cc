@@ -3,6 +3,7 @@
 
 #include <boost/asio/connect.hpp>
 #include <boost/asio/read.hpp>
+#include <boost/asio/write.hpp>
 #include <chrono>
 #include <utility>
 
@@ -49,14 +50,14 @@ void PeerLinks::Inquiry::Connect(const error_code& error, const PeerPlace::Endpo
 
 void PeerLinks::Inquiry::OnConnected() {
   error_code error;
-  socket_.non_blocking(true, error);
   const tcp::endpoint peer = socket_.remote_endpoint(error);
   if (error) return Fail(error.message());
-  const Status status = exchange_.Start(links_.config_, peer.address().to_string());
-  status.ok() ? Receive() : Fail(status.message());
+  const Status status = exchange_.Start(links_.credentials_, peer.address().to_string());
+  status.ok() ? OnReceived() : Fail(status.message());
 }
 
 void PeerLinks::Inquiry::Receive() {
+  input_.reserve(TlsSession::kRecordBytes);  // or Asio would read 512 bytes in each turn
   boost::asio::async_read(socket_, boost::asio::dynamic_buffer(input_),
                           boost::asio::transfer_at_least(1),
                           [self = shared_from_this()](const error_code& error, size_t) {
@@ -65,14 +66,18 @@ void PeerLinks::Inquiry::Receive() {
 }
 
 void PeerLinks::Inquiry::OnReceived() {
-  const Result<std::string> output = exchange_.Read(input_);
+  received_ += input_.size();
+  Result<std::string> output = exchange_.Read(std::exchange(input_, {}));
   if (!output.ok()) return Fail(output.status().message());
-  // The first bytes of a connection always fit. After an error, the next read fails.
-  error_code ignored;
-  socket_.write_some(boost::asio::buffer(output.value()), ignored);
-  if (exchange_.awaits() == PeerExchange::Awaits::kNothing)
-    return Finish({.from = question_.to, .reply = exchange_.reply()});
-  input_.size() < kMostAnswerBytes ? Receive() : Fail("the reply is too long");
+  if (exchange_.is_done()) return Finish({.from = question_.to, .reply = exchange_.reply()});
+  if (received_ >= kMostAnswerBytes) return Fail("the reply is too long");
+  output_ = std::move(output).value();
+  if (output_.empty()) return Receive();
+  Limit(question_.timeout_us);  // for each round trip, so that distant nodes can be asked
+  // After an error, the read fails too.
+  boost::asio::async_write(
+      socket_, boost::asio::buffer(output_),
+      [self = shared_from_this()](const error_code&, size_t) { self->Receive(); });
 }
 
 void PeerLinks::Inquiry::Limit(Micros timeout_us) {

@@ -41,6 +41,8 @@ class PeerLinks::Inquiry : public std::enable_shared_from_this<Inquiry> {
   boost::asio::steady_timer timer_;
   PeerExchange exchange_;
   std::string input_;
+  std::string output_;
+  size_t received_ = 0;
 };
 
 }  // namespace kvorum::server

@@ -20,11 +20,12 @@ namespace kvorum::server {
 using boost::asio::ip::tcp;
 using boost::system::error_code;
 
-PeerLinks::PeerLinks(EventLoop& loop, ReadBuffer& read_buffer, const Config& config,
+PeerLinks::PeerLinks(EventLoop& loop, ReadBuffer& read_buffer, PeerCredentials credentials,
                      uint64_t cluster_id, Host& host)
     : loop_(loop),
       read_buffer_(read_buffer),
-      config_(config),
+      credentials_(credentials),
+      config_(credentials.config),
       cluster_id_(cluster_id),
       host_(host),
       lookups_(std::make_shared<LookupReturn>(loop.executor())),
@@ -136,7 +137,9 @@ void PeerLinks::Accept() {
 void PeerLinks::MakeRoomForStranger() {
   std::erase_if(heard_, std::mem_fn(&Heard::closed));
   const auto stranger = std::not_fn(&Heard::greeted);
-  if (std::ranges::count_if(heard_, stranger) < static_cast<ptrdiff_t>(kStrangersHeard)) return;
+  // After a restart of this node, all its peers are strangers at once.
+  const size_t most = kStrangersHeard + kLinksPerPeer * peers_.size();
+  if (std::ranges::count_if(heard_, stranger) < static_cast<ptrdiff_t>(most)) return;
   const auto oldest = std::ranges::find_if(heard_, stranger);
   (*oldest)->Close();
   heard_.erase(oldest);
@@ -148,9 +151,11 @@ void PeerLinks::CloseStuck(Micros now) {
     heard->CloseIfStuck(now);
     heard->CloseIfSecretIsRevoked();
   }
+  EndWeakLinks();
   const Micros since = std::exchange(checked_at_, now);
   MuteOneSidedPeers(since);
   for (auto& [id, speaking] : dialled_) {
+    for (const std::shared_ptr<Dialled>& link : speaking.links) link->ResetIfStuck(now);
     const std::shared_ptr<Heard> control = LinkFrom(id, LinkKind::kControl);
     if (control == nullptr) continue;
     speaking.links[0]->ResetIfRepliesAreLost(control->stream(), since);
@@ -191,6 +196,10 @@ void PeerLinks::NoteRejection(std::string_view why) {
   host_.LogRarely(Host::Nuisance::kRefusedLink, "peer link refused: " + std::string(why));
 }
 
+void PeerLinks::NoteStuck(NodeId peer) {
+  NoteRejection("node " + std::to_string(peer.value()) + " timed out in the middle of a message");
+}
+
 void PeerLinks::SendToPeer(NodeId to, PeerMessage message) {
   const auto it = dialled_.find(to);
   if (it == dialled_.end()) return;
@@ -208,7 +217,7 @@ bool PeerLinks::SendBack(NodeId to, const PeerMessage& message) {
   const std::optional<LinkKind> kind = ReturnLinkFor(message);
   if (!kind || node_->machine().feature_level() < store::kReplyLinksLevel) return false;
   const std::shared_ptr<Heard> heard = LinkFrom(to, *kind);
-  if (heard == nullptr || heard->in_clear()) return false;
+  if (heard == nullptr || heard->protection().cipher == LinkCipher::kNone) return false;
   heard->stream().Send(message);
   return !heard->TakeCopyTurn();
 }
@@ -240,25 +249,58 @@ void PeerLinks::Ask(const Question& question, const std::function<void(const Ans
 
 bool PeerLinks::DemandsEncryption() const { return server::DemandsEncryption(*node_); }
 
-bool PeerLinks::IsEncrypted(NodeId to) const {
-  return IsConnected(to) && std::ranges::none_of(dialled_.at(to).links, &Dialled::in_clear);
-}
-
-void PeerLinks::EndLinksInClear() {
-  for (auto& [id, speaking] : dialled_) {
-    for (const std::shared_ptr<Dialled>& link : speaking.links) {
-      if (link->in_clear()) link->Reset();
+LinkCipher PeerLinks::WeakestCipher(NodeId peer) const {
+  LinkCipher weakest = LinkCipher::kTls;
+  if (const auto it = dialled_.find(peer); it != dialled_.end()) {
+    for (const std::shared_ptr<Dialled>& link : it->second.links) {
+      if (link->connected()) weakest = std::min(weakest, link->protection().cipher);
     }
   }
   for (const std::shared_ptr<Heard>& heard : heard_) {
-    if (heard->in_clear()) heard->Close();
+    if (heard->greeted() && !heard->closed() && heard->from() == peer)
+      weakest = std::min(weakest, heard->protection().cipher);
+  }
+  return weakest;
+}
+
+NodeId PeerLinks::PeerWithoutTls() const {
+  for (const auto& [id, speaking] : dialled_) {
+    if (WeakestCipher(id) != LinkCipher::kTls) return id;
+  }
+  return {};
+}
+
+bool PeerLinks::Allows(const LinkProtection& link) const {
+  return credentials_.Allows(link) && (link.cipher != LinkCipher::kNone || !DemandsEncryption());
+}
+
+void PeerLinks::EndWeakLinks() {
+  for (auto& [id, speaking] : dialled_) {
+    for (const std::shared_ptr<Dialled>& link : speaking.links) {
+      if (link->connected() && !Allows(link->protection())) link->Reset();
+    }
+  }
+  for (const std::shared_ptr<Heard>& heard : heard_) {
+    if (heard->greeted() && !Allows(heard->protection())) heard->Close();
+  }
+}
+
+// With a fixed time, a node whose turns are long would let all its handshakes time out.
+void PeerLinks::StepHandshakes() {
+  constexpr Micros kLeastHandshakesUs = 1'000;
+  stepped_at_ = BootMicros();
+  const Micros until = stepped_at_ + std::max(kLeastHandshakesUs, worked_us_ / 4);
+  for (; !handshakes_.empty() && stepped_at_ < until; stepped_at_ = BootMicros()) {
+    Stream* const next = handshakes_.front();
+    handshakes_.pop_front();
+    next->StepHandshake();
   }
 }
 
 void PeerLinks::EndTurn() {
   if (!demanded_ && DemandsEncryption()) {
     demanded_ = true;
-    EndLinksInClear();
+    EndWeakLinks();
   }
   std::erase_if(questions_, [](const std::shared_ptr<Heard>& heard) {
     heard->ReplyIfReady();
@@ -266,6 +308,7 @@ void PeerLinks::EndTurn() {
   });
   if (reconcile_ && !stopped_) Reconcile();
   WriteAll();
+  worked_us_ = BootMicros() - stepped_at_;
 }
 
 }  // namespace kvorum::server

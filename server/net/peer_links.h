@@ -14,7 +14,7 @@
 // acknowledgement (docs/decisions/0004-single-direction-peer-links.md).
 //
 // The peers of a node follow the membership of the group. Nothing is said or believed on a link
-// before both ends have proved that they belong together (server/net/peer_handshake.h).
+// before both ends have proved that they belong together (server/net/peer_channel.h).
 //
 // The queue for a peer is limited. Above the limit, Raft messages are dropped (the core sends them
 // again), and carried commands wait at their node. They are lost only with their link, and the node
@@ -23,6 +23,7 @@
 
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/steady_timer.hpp>
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -32,7 +33,7 @@
 #include "base/stats.h"
 #include "server/net/busy_beat.h"
 #include "server/net/event_loop.h"
-#include "server/net/peer_handshake.h"
+#include "server/net/peer_credentials.h"
 #include "server/net/read_buffer.h"
 #include "server/node/cluster/neighbours.h"
 #include "server/node/node.h"
@@ -52,8 +53,8 @@ class PeerLinks final : public PeerWire {
     Counter rejected;  // inbound links and frames that were refused
   };
 
-  PeerLinks(EventLoop& loop, ReadBuffer& read_buffer, const Config& config, uint64_t cluster_id,
-            Host& host);
+  PeerLinks(EventLoop& loop, ReadBuffer& read_buffer, PeerCredentials credentials,
+            uint64_t cluster_id, Host& host);
   ~PeerLinks() override;
 
   // The node hears what peers say. Call it before Start.
@@ -75,12 +76,17 @@ class PeerLinks final : public PeerWire {
   void Ask(const Question& question, const std::function<void(const Answer&)>& answered) override;
   // Hangs up on peers that have begun something and do not go on. Call it four times a second.
   void CloseStuck(Micros now);
+  // Call it once a turn, with its inputs. Handshakes get only a part of the turn, so that hundreds
+  // of them cannot delay heartbeats.
+  void StepHandshakes();
+  [[nodiscard]] bool WantsTurn() const { return !handshakes_.empty(); }
   // Call it once a turn: writes the messages of the turn.
   void EndTurn();
   // Writes the messages so far.
   void WriteAll();
-  // Whether this node speaks to that peer, and only over encrypted links.
-  [[nodiscard]] bool IsEncrypted(NodeId to) const;
+  // Among the open links to and from that peer. Without any, it is kTls.
+  [[nodiscard]] LinkCipher WeakestCipher(NodeId peer) const;
+  [[nodiscard]] NodeId PeerWithoutTls() const;  // 0: there is none
   [[nodiscard]] const Stats& stats() const { return stats_; }
   [[nodiscard]] BusyBeat& busy_beat() { return busy_beat_; }
 
@@ -93,7 +99,8 @@ class PeerLinks final : public PeerWire {
   friend class Heard;
 
   [[nodiscard]] bool DemandsEncryption() const;
-  void EndLinksInClear();
+  [[nodiscard]] bool Allows(const LinkProtection& link) const;
+  void EndWeakLinks();
   void Accept();
   void MakeRoomForStranger();
   void OnReset(NodeId peer);
@@ -103,10 +110,12 @@ class PeerLinks final : public PeerWire {
   void Reconcile();
   void MuteOneSidedPeers(Micros since);
   void NoteRejection(std::string_view why);
+  void NoteStuck(NodeId peer);
   [[nodiscard]] bool SendBack(NodeId to, const PeerMessage& message);
 
   EventLoop& loop_;
   ReadBuffer& read_buffer_;
+  PeerCredentials credentials_;
   const Config& config_;
   uint64_t cluster_id_;
   Host& host_;
@@ -143,6 +152,9 @@ class PeerLinks final : public PeerWire {
   std::vector<std::shared_ptr<Heard>> questions_;  // those that wait for their reply
   bool demanded_ = false;                          // encryption, at the end of the last turn
   std::vector<Stream*> unwritten_;                 // they have got messages since their last write
+  std::deque<Stream*> handshakes_;                 // they wait for their next step
+  Micros stepped_at_ = 0;
+  Micros worked_us_ = 0;  // in the last turn, after the handshakes
   Micros checked_at_ = 0;
   Stats stats_;
   bool stopped_ = false;

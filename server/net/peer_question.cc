@@ -7,37 +7,37 @@
 #include "server/config/cluster_id.h"
 #include "server/config/peer_trust.h"
 #include "server/net/blocking_client.h"
-#include "server/net/peer_frame.h"
 
 namespace kvorum::server {
 namespace {
 
 using std::chrono::milliseconds;
 
-// A peer port speaks first. A slower one is recognized, too, but it logs a refused link.
+// A peer port speaks first, at the latest after PeerChannel::kSilence. A slower one is recognized,
+// too, but it logs a refused link.
 constexpr milliseconds kChallengePatience{100};
 
-Status RunExchange(const Config& config, const NodeAddress& node, PeerExchange& exchange,
-                   milliseconds patience) {
-  using enum PeerExchange::Awaits;
+Status RunExchange(const PeerCredentials& credentials, const NodeAddress& node,
+                   PeerExchange& exchange, milliseconds patience) {
   const auto unreached = [](const Status& status) {
     return Status(StatusCode::kIo, status.message());
   };
   BlockingClient link(patience);
   if (Status status = link.Connect(node.host, node.peer_port); !status.ok())
     return unreached(status);
-  if (Status status = exchange.Start(config, link.there()); !status.ok()) return status;
-  while (exchange.awaits() != kNothing) {
-    const bool has_greeted = exchange.awaits() != kChallenge;
-    Status status = link.Receive();
-    if (status.ok()) {
-      const Result<std::string> output = exchange.Read(link.input());
-      if (!output.ok()) return output.status();
-      status = link.Send(output.value());
-    }
-    if (!status.ok()) return has_greeted ? status : unreached(status);
+  if (Status status = exchange.Start(credentials, link.there()); !status.ok()) return status;
+  for (;;) {
+    const Result<std::string> output = exchange.Read(std::exchange(link.input(), {}));
+    if (!output.ok() || exchange.is_done()) return output.status();
+    Status status = link.Send(output.value());
+    if (status.ok()) status = link.Receive();
+    if (!status.ok()) return exchange.channel().is_negotiating() ? unreached(status) : status;
   }
-  return Status::Ok();
+}
+
+// For a link that the listener has closed.
+bool MayBeFirstRelease(const Config& config, const PeerChannel& channel) {
+  return config.peer_tls == PeerTls::kPrefer && channel.protection().cipher == LinkCipher::kNone;
 }
 
 // Anybody between the nodes can cause this way by cutting a link. So a node that is meant to say
@@ -48,7 +48,9 @@ Result<std::string> AskAsClient(const Config& config, const NodeAddress& node,
   if (Status status = client.Connect(node.host, node.port); !status.ok()) return status;
   Result<std::string> reply = client.Call(argv);
   if (!reply.ok() || !reply.value().starts_with("-NOAUTH")) return reply;
-  if (config.requirepass.empty() || config.PeersMustEncrypt() || config.port == 0) return reply;
+  if (config.requirepass.empty() || config.PeersMustEncrypt() || config.port == 0 ||
+      config.peer_tls != PeerTls::kPrefer)
+    return reply;
   reply = client.Call(std::vector<std::string>{"AUTH", config.requirepass});
   return reply.ok() && reply.value().starts_with("+OK") ? client.Call(argv) : reply;
 }
@@ -58,46 +60,32 @@ Result<std::string> AskAsClient(const Config& config, const NodeAddress& node,
 PeerExchange::PeerExchange(const Hello& hello, const std::vector<std::string>& argv)
     : hello_(hello), request_(RequestOf(argv)) {}
 
-Status PeerExchange::Start(const Config& config, const std::string& peer) {
+Status PeerExchange::Start(const PeerCredentials& credentials, const std::string& peer) {
   boost::system::error_code ignored;
-  const auto secrets = SecretsFor(config, boost::asio::ip::make_address(peer, ignored));
-  if (secrets.empty()) return {StatusCode::kInvalid, TrustFaultOf(config, peer)};
-  handshake_.emplace(
-      secrets, hello_.kind == LinkKind::kKnock ? Encryption::kOffered : Encryption::kDemanded);
+  PeerChannel::Options options = credentials.For(boost::asio::ip::make_address(peer, ignored));
+  if (options.secrets.empty())
+    return {StatusCode::kInvalid, TrustFaultOf(credentials.config, peer)};
+  options.demands_encryption = hello_.kind != LinkKind::kKnock;
+  channel_.emplace(std::move(options), hello_);
   return Status::Ok();
 }
 
-Result<std::string> PeerExchange::Read(std::string& input) {
-  std::string output;
-  std::string why;
-  if (awaits_ == Awaits::kChallenge && input.size() >= DiallerHandshake::kChallengeBytes) {
-    output = handshake_->Greet(input.substr(0, DiallerHandshake::kChallengeBytes), hello_, &why);
-    if (output.empty()) return Status(StatusCode::kInvalid, why);
-    input.erase(0, DiallerHandshake::kChallengeBytes);
-    awaits_ = Awaits::kVerdict;
-  }
-  if (awaits_ == Awaits::kVerdict && input.size() >= DiallerHandshake::kAnswerBytes) {
-    const LinkVerdict verdict = handshake_->Read(input.substr(0, DiallerHandshake::kAnswerBytes));
-    if (verdict == LinkVerdict::kStranger)
+Result<std::string> PeerExchange::Read(std::string_view input) {
+  while (!is_done_) {
+    const bool has_asked = channel_->is_open();
+    const PeerChannel::Event event = channel_->Next(input);
+    if (event == PeerChannel::Event::kNone) break;
+    if (event == PeerChannel::Event::kFailed)
+      return Status(has_asked ? StatusCode::kCorrupt : StatusCode::kInvalid, channel_->fault());
+    if (channel_->verdict() == LinkVerdict::kStranger)
       return Status(StatusCode::kInvalid, "it has another cluster-secret than this node");
-    if (verdict != LinkVerdict::kWelcome)
+    if (channel_->verdict() != LinkVerdict::kWelcome)
       return Status(StatusCode::kInvalid, "it refuses this node; its log says why");
-    input.erase(0, DiallerHandshake::kAnswerBytes);
-    awaits_ = hello_.kind == LinkKind::kKnock ? Awaits::kNothing : Awaits::kReply;
-    FrameSeal seal(handshake_->keys().forth);
-    if (awaits_ == Awaits::kReply) output += SealedFrame(request_, seal);
+    if (has_asked) reply_ = channel_->body();
+    is_done_ = has_asked || hello_.kind == LinkKind::kKnock;
+    if (!is_done_) channel_->SendBody(request_);
   }
-  if (awaits_ == Awaits::kReply) {  // a starting node does not wait for the question
-    FrameSeal seal(handshake_->keys().back);
-    std::string_view reply;
-    size_t size = 0;
-    const FrameState state = OpenFrame(input, seal, &reply, &size, &why);
-    if (state == FrameState::kBroken) return Status(StatusCode::kCorrupt, why);
-    if (state == FrameState::kNeedMore) return output;
-    reply_ = reply;
-    awaits_ = Awaits::kNothing;
-  }
-  return output;
+  return channel_->TakeOutput();
 }
 
 bool IsPeerQuestion(std::string_view request) {
@@ -112,14 +100,15 @@ bool IsPeerQuestion(std::string_view request) {
          (argv[1] == "NODES" || argv[1] == "INFO" || argv[1] == "ADD" || argv[1] == "JOIN");
 }
 
-Result<std::string> AskNode(const Config& config, const NodeAddress& node,
+Result<std::string> AskNode(const PeerCredentials& credentials, const NodeAddress& node,
                             const std::vector<std::string>& argv, milliseconds patience) {
+  const Config& config = credentials.config;
   if (node.peer_port == 0) return AskAsClient(config, node, argv, patience);
   PeerExchange exchange({LinkKind::kQuestion, ClusterIdOf(config), config.node_id}, argv);
-  Status status = RunExchange(config, node, exchange, patience);
+  Status status = RunExchange(credentials, node, exchange, patience);
   if (status.ok()) return exchange.reply();
   // A listener that hangs up on the hello does not know this kind of link.
-  if (status.code() != StatusCode::kNotFound || exchange.awaits() != PeerExchange::Awaits::kVerdict)
+  if (status.code() != StatusCode::kNotFound || !MayBeFirstRelease(config, exchange.channel()))
     return status;
   if (config.PeersMustEncrypt())
     return Status(StatusCode::kIo,
@@ -130,9 +119,17 @@ Result<std::string> AskNode(const Config& config, const NodeAddress& node,
   return AskAsClient(config, node, argv, patience);
 }
 
-Status KnockAt(const Config& config, const NodeAddress& node, milliseconds patience) {
-  PeerExchange exchange({LinkKind::kKnock, ClusterIdOf(config), config.node_id}, {});
-  return RunExchange(config, node, exchange, patience);
+// Half of the challenges of release 0.2.0 seem to offer TLS, and then it closes the link.
+Status KnockAt(const PeerCredentials& credentials, const NodeAddress& node, milliseconds patience) {
+  constexpr int kMostKnocks = 20;
+  const Config& config = credentials.config;
+  for (int knocks = 1;; ++knocks) {
+    PeerExchange exchange({LinkKind::kKnock, ClusterIdOf(config), config.node_id}, {});
+    Status status = RunExchange(credentials, node, exchange, patience);
+    if (status.code() != StatusCode::kNotFound || !exchange.channel().is_in_tls_handshake() ||
+        knocks == kMostKnocks)
+      return status;
+  }
 }
 
 Result<NodeAddress> SortPort(NodeAddress node, milliseconds patience) {

@@ -2,7 +2,7 @@
 //
 // What a node asks others before it is a member: RAFT NODES, INFO, ADD and JOIN. A question
 // goes to the peer port, over an encrypted link of its own. So it needs the cluster's secret, and
-// neither a password nor a certificate. The functions block, and run before the loop.
+// no password. The functions block, and run before the loop.
 //
 // Release 0.2.0 hangs up on such a link. It is asked at its client port, with requirepass.
 #pragma once
@@ -15,7 +15,7 @@
 
 #include "base/status.h"
 #include "server/config/config.h"
-#include "server/net/peer_handshake.h"
+#include "server/net/peer_credentials.h"
 
 namespace kvorum::server {
 
@@ -23,23 +23,22 @@ namespace kvorum::server {
 // A link of the kind kKnock ends after the handshake.
 class PeerExchange {
  public:
-  enum class Awaits : uint8_t { kChallenge, kVerdict, kReply, kNothing };
-
   PeerExchange(const Hello& hello, const std::vector<std::string>& argv);
 
   // Call it once, when connected to the IP address `peer`.
-  Status Start(const Config& config, const std::string& peer);
-  // Consumes what it can of `input`. Returns the bytes to send, which may be none.
-  Result<std::string> Read(std::string& input);
+  Status Start(const PeerCredentials& credentials, const std::string& peer);
+  // Returns the bytes to send, which may be none. The first call has no input.
+  Result<std::string> Read(std::string_view input);
 
-  [[nodiscard]] Awaits awaits() const { return awaits_; }
+  [[nodiscard]] bool is_done() const { return is_done_; }
+  [[nodiscard]] const PeerChannel& channel() const { return *channel_; }  // after Start
   [[nodiscard]] const std::string& reply() const { return reply_; }
 
  private:
   Hello hello_;
   std::string request_;
-  std::optional<DiallerHandshake> handshake_;
-  Awaits awaits_ = Awaits::kChallenge;
+  std::optional<PeerChannel> channel_;
+  bool is_done_ = false;
   std::string reply_;
 };
 
@@ -48,12 +47,13 @@ class PeerExchange {
 
 // Returns the reply in RESP2. A port of `node` is 0 if it is not known. After an error kInvalid it
 // is of no use to ask again. After kIo the question has not arrived.
-Result<std::string> AskNode(const Config& config, const NodeAddress& node,
+Result<std::string> AskNode(const PeerCredentials& credentials, const NodeAddress& node,
                             const std::vector<std::string>& argv,
                             std::chrono::milliseconds patience);
 
 // Whether that node and this one believe each other, and have the same cluster id.
-Status KnockAt(const Config& config, const NodeAddress& node, std::chrono::milliseconds patience);
+Status KnockAt(const PeerCredentials& credentials, const NodeAddress& node,
+               std::chrono::milliseconds patience);
 
 // Finds out whether the only port of `node` is for clients or for peers, and puts it in its place.
 Result<NodeAddress> SortPort(NodeAddress node, std::chrono::milliseconds patience);

@@ -6,7 +6,7 @@
 // (server/net/peer_handshake.h).
 //
 // On a link to a release that cannot encrypt, all bytes stay readable and only the tag is computed
-// (GMAC). Decision 0013 has the reasons.
+// (GMAC). Links with TLS do not use this class.
 #pragma once
 
 #include <openssl/types.h>

@@ -8,6 +8,7 @@
 
 #include "server/config/limits.h"
 #include "server/net/clocks.h"
+#include "server/net/peer_codec.h"
 #include "server/net/peer_frame.h"
 #include "server/node/topology/shard_map_cache.h"
 
@@ -15,6 +16,19 @@ namespace kvorum::server {
 
 using boost::asio::ip::tcp;
 using boost::system::error_code;
+
+namespace {
+
+// A sender that has begun a frame must go on within this time.
+constexpr Micros kFramePatienceUs = 10'000'000;
+// TLS has no checksum for the length of a record. If the length is corrupt, heartbeats would fill
+// the record only slowly. So on a link for small messages, it must be complete within this time.
+constexpr Micros kRecordPatienceUs = 2'000'000;
+// One read takes so much. In a large frame, further reads follow at once.
+constexpr size_t kPeerReadBytes = size_t{128} << 10;
+constexpr int kMostReadsOfFrame = 32;
+
+}  // namespace
 
 PeerLinks::Stream::Stream(PeerLinks& links, Owner& owner)
     : links_(links), owner_(owner), socket_(links.loop_.watched_sockets()) {}
@@ -31,16 +45,16 @@ bool PeerLinks::Stream::Open(tcp::socket connected) {
   }
   socket_.set_option(tcp::no_delay(true), error);
   socket_.non_blocking(true, error);
-  inbox_ = {};
   return !error && links_.loop_.Watch(descriptor, *this, {.read = true});
 }
 
-// The inbox stays, because the owner may be reading from it.
 void PeerLinks::Stream::Close() {
   error_code ignored;
   socket_.close(ignored);
   links_.loop_.Forget(*this);
-  queue_.Clear();
+  channel_ = nullptr;
+  if (std::exchange(awaits_step_, false)) std::erase(links_.handshakes_, this);
+  partial_record_ = 0;
   std::erase(links_.unwritten_, this);
   is_full_ = is_listed_ = false;
   control_reply_at_ = bulk_reply_at_ = 0;
@@ -50,16 +64,25 @@ void PeerLinks::Stream::SetTcpOption(int option, int value) {
   (void)::setsockopt(socket_.native_handle(), IPPROTO_TCP, option, &value, sizeof(value));
 }
 
-// After an error, the next read fails.
-void PeerLinks::Stream::WriteHandshake(std::string_view bytes) {
-  error_code ignored;
-  socket_.write_some(boost::asio::buffer(bytes), ignored);
+void PeerLinks::Stream::BeginHandshake(std::unique_ptr<PeerChannel> channel, bool is_urgent) {
+  channel_ = std::move(channel);
+  is_urgent_ = is_urgent;
+  Write();
+  AwaitStep();
 }
 
-void PeerLinks::Stream::BeginFrames(NodeId peer, const LinkKey& out, const LinkKey& in) {
-  queue_.Begin(out);
-  inbox_.BeginFrames();
-  seal_.emplace(in);
+void PeerLinks::Stream::AwaitStep() {
+  if (std::exchange(awaits_step_, true)) return;
+  is_urgent_ ? links_.handshakes_.push_front(this) : links_.handshakes_.push_back(this);
+}
+
+void PeerLinks::Stream::StepHandshake() {
+  awaits_step_ = false;
+  Read(/*has_more=*/true);  // the end of the stream may have been reported meanwhile
+  Write();
+}
+
+void PeerLinks::Stream::BeginMessages(NodeId peer) {
   peer_ = peer;
   peer_branch_ = told_branch_ = Branch();
 }
@@ -71,51 +94,60 @@ void PeerLinks::Stream::Send(const PeerMessage& message) {
     return;
   }
   const Branch branch = links_.node_->groups().branch();
-  if (std::exchange(told_branch_, branch) != branch) queue_.Push(OnBranch{branch});
+  if (std::exchange(told_branch_, branch) != branch) channel_->Send(OnBranch{branch});
   SendWithoutBranch(message);
 }
 
 void PeerLinks::Stream::SendWithoutBranch(const PeerMessage& message) {
-  queue_.Push(message);
+  channel_->Send(message);
   if (!std::exchange(is_listed_, true)) links_.unwritten_.push_back(this);
 }
 
-Result<size_t> PeerLinks::Stream::TakeMessage(std::span<char> bytes, const raft::Whole& whole) {
+Status PeerLinks::Stream::TakeMessage() {
   PeerMessage message;
-  std::string why;
-  size_t size = 0;
-  const FrameState state = DecodeFrame(bytes, whole, *seal_, &message, &size, &why);
-  if (state == FrameState::kBroken) return Status(StatusCode::kCorrupt, why);
-  if (state != FrameState::kReady) return size_t{0};
+  if (const std::string_view body = channel_->body();
+      !DecodeMessage(body, channel_->whole(), &message)) {
+    return {StatusCode::kCorrupt,
+            "a malformed message of kind " + std::to_string(static_cast<uint8_t>(body.front()))};
+  }
   if (const auto* on = std::get_if<OnBranch>(&message)) peer_branch_ = on->branch;
   if (const std::optional<LinkKind> kind = ReturnLinkFor(message))
     (kind == LinkKind::kControl ? control_reply_at_ : bulk_reply_at_) = read_at_.boot_us;
   if (is_muted_ || links_.node_->OnPeer(peer_, std::move(message), read_at_, peer_branch_))
-    return size;
-  return Status(StatusCode::kInvalid,
-                "node " + std::to_string(peer_.value()) + " sent an impossible term or index");
+    return Status::Ok();
+  return {StatusCode::kInvalid,
+          "node " + std::to_string(peer_.value()) + " sent an impossible term or index"};
 }
 
 void PeerLinks::Stream::Write() {
   is_listed_ = false;
   if (is_full_) return;
-  while (!is_full_ && queue_.bytes() > 0) {
-    const auto& front = queue_.Front();
-    const size_t wanted = boost::asio::buffer_size(front);
+  while (!is_full_ && queued() > 0) {
+    const std::string_view bytes = channel_->Output();
     error_code error;
-    // send is cheaper than sendmsg.
-    const size_t sent =
-        front.size() == 1 ? socket_.write_some(front[0], error) : socket_.write_some(front, error);
-    if (error && error != boost::asio::error::would_block) {
+    const size_t sent = socket_.write_some(boost::asio::buffer(bytes), error);
+    if (!channel_->fault().empty() || (error && error != boost::asio::error::would_block)) {
       // The node may be the caller, so it must learn of the end from the next read.
       socket_.shutdown(tcp::socket::shutdown_both, error);
       return Rearm();
     }
-    queue_.Sent(sent);
+    channel_->Sent(sent);
     links_.stats_.bytes_sent.Add(sent);
-    is_full_ = sent < wanted;
+    is_full_ = sent < bytes.size();
   }
   if (is_full_) Rearm();
+}
+
+bool PeerLinks::Stream::IsStuck(LinkKind kind, Micros now) {
+  if (channel_ == nullptr) return false;
+  const uint64_t record = channel_->partial_record();
+  if (std::exchange(partial_record_, record) != record || record == 0) partial_since_ = now;
+  const bool is_overdue =
+      now - partial_since_ > (kind == LinkKind::kBulk ? kFramePatienceUs : kRecordPatienceUs) ||
+      (channel_->has_partial_frame() && now - read_at_.boot_us > kFramePatienceUs);
+  // After a long command of this node, the rest may be unread.
+  error_code ignored;
+  return is_overdue && socket_.available(ignored) == 0;
 }
 
 void PeerLinks::Stream::Rearm() {
@@ -123,29 +155,36 @@ void PeerLinks::Stream::Rearm() {
 }
 
 void PeerLinks::Stream::OnReady(Readiness readiness) {
-  if (readiness.read || readiness.broken) Read(readiness.ended || readiness.broken);
+  if (readiness.read || readiness.broken) {
+    const bool is_in_handshake = channel_ != nullptr && !channel_->is_open();
+    is_in_handshake ? AwaitStep() : Read(readiness.ended || readiness.broken);
+  }
   if (!readiness.write || !std::exchange(is_full_, false)) return;
   Write();
   if (!is_full_) Rearm();
 }
 
-// Reads once, so that a flood on one link does not starve the others.
+// The reads are limited, so that a flood on one link does not starve the others.
 void PeerLinks::Stream::Read(bool has_more) {
-  const ssize_t got = inbox_.Read(socket_.native_handle(), links_.read_buffer_);
-  if (got == 0 || ReadBuffer::Failed(got)) return owner_.OnEnded();
-  if (got < 0) return;
-  if (has_more || inbox_.WasFilled()) Rearm();
-  links_.stats_.bytes_received.Add(static_cast<uint64_t>(got));
-  read_at_ = ReadClocks();
-  inbox_.Deliver([this](std::span<char> bytes, const raft::Whole& whole) {
-    size_t used = 0;
-    while (socket_.is_open() && used < bytes.size()) {
-      const size_t size = owner_.TakeOne(bytes.subspan(used), whole);
-      if (size == 0) break;
-      used += size;
+  bool is_filled = true;
+  bool has_event = false;
+  for (int reads = 0; is_filled && !has_event && reads < kMostReadsOfFrame; ++reads) {
+    std::span<char> bytes;
+    const ssize_t got = links_.read_buffer_.Read(socket_.native_handle(), kPeerReadBytes, bytes);
+    if (got == 0 || ReadBuffer::Failed(got) || (got > 0 && channel_ == nullptr))
+      return owner_.OnEnded();
+    is_filled = bytes.size() == kPeerReadBytes;
+    links_.stats_.bytes_received.Add(bytes.size());
+    if (got > 0) read_at_ = ReadClocks();
+    for (std::string_view input(bytes.data(), bytes.size()); channel_ != nullptr;) {
+      const PeerChannel::Event event = channel_->Next(input);
+      if (event == PeerChannel::Event::kNone) break;
+      if (event == PeerChannel::Event::kFailed) Write();  // the alert tells the other end why
+      has_event = true;
+      owner_.OnEvent(event);
     }
-    return used;
-  });
+  }
+  if (socket_.is_open() && (has_more || is_filled)) Rearm();
 }
 
 }  // namespace kvorum::server

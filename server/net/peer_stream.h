@@ -1,19 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The connected socket of a peer link, with its input and output buffers. Both ends of a link use
+// The connected socket of a peer link, with its channel. Both ends of a link use
 // it: the one that has dialled, and the one that has accepted.
 #pragma once
 
 #include <boost/asio/ip/tcp.hpp>
-#include <optional>
-#include <span>
+#include <memory>
 #include <string_view>
 
 #include "base/status.h"
 #include "server/net/event_loop.h"
-#include "server/net/peer_inbox.h"
+#include "server/net/peer_channel.h"
 #include "server/net/peer_links.h"
-#include "server/net/peer_queue.h"
 
 namespace kvorum::server {
 
@@ -23,9 +21,8 @@ class PeerLinks::Stream final : private SocketWatcher {
   class Owner {
    public:
     virtual ~Owner() = default;
-    // Takes one frame or part of the handshake. Returns its size, or 0 if it is incomplete. It may
-    // close the stream.
-    virtual size_t TakeOne(std::span<char> bytes, const raft::Whole& whole) = 0;
+    // It may close the stream, and must do so after kFailed.
+    virtual void OnEvent(PeerChannel::Event event) = 0;
     // The other end has closed the connection, or it has failed. This must close the stream.
     virtual void OnEnded() = 0;
   };
@@ -37,25 +34,31 @@ class PeerLinks::Stream final : private SocketWatcher {
   void Close();
   void SetTcpOption(int option, int value);
 
-  // For the first bytes of a connection, which always fit into the socket.
-  void WriteHandshake(std::string_view bytes);
-  // After the handshake: the keys of the frames that this end sends, and of those that it receives.
-  void BeginFrames(NodeId peer, const LinkKey& out, const LinkKey& in);
+  // Call it after Open. The handshake of an urgent link runs before the others.
+  void BeginHandshake(std::unique_ptr<PeerChannel> channel, bool is_urgent);
+  // Reads and answers once. PeerLinks calls it when the stream is next.
+  void StepHandshake();
+  // After the handshake: the sender of the received messages.
+  void BeginMessages(NodeId peer);
+  // After this, any input ends the link.
+  std::unique_ptr<PeerChannel> TakeChannel() { return std::move(channel_); }
   // Queues a message. Above the queue's limit, Raft messages are dropped.
   void Send(const PeerMessage& message);
   // For a message that means the same in every shard, and is never dropped.
   void SendWithoutBranch(const PeerMessage& message);
-  // Passes the first frame's message to the node. Returns its size, or 0 if it is incomplete.
-  Result<size_t> TakeMessage(std::span<char> bytes, const raft::Whole& whole);
+  // Passes the message in the channel's frame to the node.
+  Status TakeMessage();
   // While it is muted, received messages are dropped.
   void SetMuted(bool is_muted) { is_muted_ = is_muted; }
   // Writes the queue as far as the socket accepts it now, and the rest later.
   void Write();
+  // Whether a message has begun to arrive, and its rest is overdue. Call it a few times a second.
+  [[nodiscard]] bool IsStuck(LinkKind kind, Micros now);
 
   [[nodiscard]] boost::asio::ip::tcp::socket& socket() { return socket_; }
   [[nodiscard]] const boost::asio::ip::tcp::endpoint& remote() const { return remote_; }
-  [[nodiscard]] PeerInbox& inbox() { return inbox_; }
-  [[nodiscard]] size_t queued() const { return queue_.bytes(); }
+  [[nodiscard]] PeerChannel& channel() { return *channel_; }
+  [[nodiscard]] size_t queued() const { return channel_ == nullptr ? 0 : channel_->queued(); }
   [[nodiscard]] Now read_at() const { return read_at_; }
   // When this connection last delivered a reply to a request on a link of that kind. 0: never.
   [[nodiscard]] Micros replied_at(LinkKind kind) const {
@@ -64,6 +67,7 @@ class PeerLinks::Stream final : private SocketWatcher {
 
  private:
   void OnReady(Readiness readiness) override;
+  void AwaitStep();
   void Read(bool has_more);
   void Rearm();
 
@@ -71,15 +75,17 @@ class PeerLinks::Stream final : private SocketWatcher {
   Owner& owner_;
   boost::asio::ip::tcp::socket socket_;
   boost::asio::ip::tcp::endpoint remote_;
-  PeerInbox inbox_;
-  PeerQueue queue_;
-  std::optional<FrameSeal> seal_;  // of received frames
+  std::unique_ptr<PeerChannel> channel_;  // null when closed
   NodeId peer_;
   Branch peer_branch_;
   Branch told_branch_;  // this node's, as the other end knows it
   Now read_at_;
   Micros control_reply_at_ = 0;
   Micros bulk_reply_at_ = 0;
+  uint64_t partial_record_ = 0;  // IsStuck has seen it since this time
+  Micros partial_since_ = 0;
+  bool is_urgent_ = false;
+  bool awaits_step_ = false;  // in PeerLinks::handshakes_
   bool is_full_ = false;
   bool is_muted_ = false;
   bool is_listed_ = false;  // in PeerLinks::unwritten_

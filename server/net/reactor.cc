@@ -92,7 +92,7 @@ Reactor::Reactor(Config& config, uint64_t cluster_id, TlsGreeter& greeter)
       signals_(loop_.executor()),
       io_threads_(config.io_threads),
       read_buffers_(io_threads_.size()),
-      links_(loop_, read_buffers_.front(), config, cluster_id, *this),
+      links_(loop_, read_buffers_.front(), {config, greeter.certificates()}, cluster_id, *this),
       outside_(loop_, config),
       greeter_(greeter) {}
 
@@ -101,11 +101,13 @@ Reactor::~Reactor() = default;
 // ---- the loop ---------------------------------------------------------------------------------
 
 void Reactor::RunTurn() {
-  loop_.Wait(node_->WantsTurn() ? 0 : std::min(node_->NextWakeup(), next_cron_) - BootMicros());
+  const bool has_work = node_->WantsTurn() || links_.WantsTurn();
+  loop_.Wait(has_work ? 0 : std::min(node_->NextWakeup(), next_cron_) - BootMicros());
   const Now now = ReadClocks();
   watch_.TurnBegins(now.boot_us);
   node_->BeginTurn(now);
   ReadInputs(now.boot_us + kInputsUs);
+  links_.StepHandshakes();
   node_->EndTurn(ReadClocks());
   links_.EndTurn();
   if (node_->neighbours().PeersChanged()) links_.SetPeers(node_->neighbours().PeersOfAllGroups());
@@ -362,8 +364,8 @@ bool Reactor::DrainFinished() const {
                      });
 }
 
-Status Reactor::UseTls(const TlsSettings& settings) {
-  return config_.UsesTls() ? greeter_.certificates().Use(settings) : Status::Ok();
+Status Reactor::UseTls(const NodeTls& settings, PeerTls mode) {
+  return greeter_.certificates().Use(settings, mode);
 }
 
 TlsFacts Reactor::TlsInForce() const { return greeter_.certificates().facts(); }

@@ -67,7 +67,8 @@ class Reactor final : public Host {
   void Log(Level level, std::string_view line) override;
   void SetLogLevel(std::string_view loglevel) override { server::SetLogLevel(loglevel); }
   void Record(std::string_view line) override { record_(line); }
-  Status UseTls(const TlsSettings& settings) override;
+  Status UseTls(const NodeTls& settings, PeerTls mode) override;
+  [[nodiscard]] NodeId PeerWithoutTls() const override { return links_.PeerWithoutTls(); }
   [[nodiscard]] TlsFacts TlsInForce() const override;
   void CallOutside(OutsideCall&& call,
                    const std::function<void(OutsideCall::Replies)>& done) override {

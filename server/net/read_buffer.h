@@ -5,12 +5,10 @@
 #pragma once
 
 #include <sys/socket.h>
-#include <sys/uio.h>
 
 #include <algorithm>
 #include <cerrno>
 #include <cstddef>
-#include <iterator>
 #include <memory>
 #include <span>
 #include <string>
@@ -27,18 +25,6 @@ class ReadBuffer {
   ssize_t Read(int socket, size_t most, std::span<char>& bytes) {
     const ssize_t got = ::recv(socket, bytes_.get(), std::min(most, kBytes), MSG_DONTWAIT);
     bytes = {bytes_.get(), static_cast<size_t>(std::max<ssize_t>(got, 0))};
-    return got < 0 ? -errno : got;
-  }
-  // The same, but fills `room` first. `bytes` has what came after that.
-  ssize_t Read(int socket, std::span<char> room, size_t most, std::span<char>& bytes) {
-    if (room.empty()) return Read(socket, most, bytes);  // recv is cheaper than recvmsg
-    iovec pieces[] = {{room.data(), room.size()}, {bytes_.get(), std::min(most, kBytes)}};
-    msghdr message = {};
-    message.msg_iov = pieces;
-    message.msg_iovlen = std::size(pieces);
-    const ssize_t got = ::recvmsg(socket, &message, MSG_DONTWAIT);
-    const auto behind = std::max<ssize_t>(got - static_cast<ssize_t>(room.size()), 0);
-    bytes = {bytes_.get(), static_cast<size_t>(behind)};
     return got < 0 ? -errno : got;
   }
   // The same, and appends the bytes to `to`.

@@ -173,15 +173,6 @@ class SourceLink {
 
 }  // namespace
 
-TlsSettings TlsAsClient(const Config& config) {
-  TlsSettings settings = config.tls;
-  if (config.tls_client_cert_file.empty()) return settings;
-  settings.cert_file = config.tls_client_cert_file;
-  settings.key_file = config.tls_client_key_file;
-  settings.key_file_pass = config.tls_client_key_file_pass;
-  return settings;
-}
-
 Status EnterSource(const Config& config, const std::string& host, uint16_t port,
                    BlockingClient& client) {
   Status status = client.Connect(host, port);

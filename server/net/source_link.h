@@ -11,9 +11,6 @@
 
 namespace kvorum::server {
 
-// For connections that this node opens to a Redis server.
-TlsSettings TlsAsClient(const Config& config);
-
 // Connects and logs in, as tls-replication and masterauth say.
 Status EnterSource(const Config& config, const std::string& host, uint16_t port,
                    BlockingClient& client);

@@ -29,17 +29,17 @@ bool Resolves(const std::string& host) {
   return error != EAI_NONAME && error != EAI_NODATA;
 }
 
-Answer Ask(const Config& config, const Question& question) {
+Answer Ask(const PeerCredentials& credentials, const Question& question) {
   const std::chrono::milliseconds timeout(question.timeout_us / 1000);
   NodeAddress node = question.to;
-  if (question.kind == Question::Kind::kKnock) return {node, KnockAt(config, node, timeout)};
+  if (question.kind == Question::Kind::kKnock) return {node, KnockAt(credentials, node, timeout)};
   if (question.kind == Question::Kind::kSortPort) {
     const Result<NodeAddress> sorted = SortPort(node, timeout);
     return {sorted.ok() ? sorted.value() : node, sorted.status()};
   }
   const bool peer_port_only = question.kind == Question::Kind::kPeerCommand;
   if (peer_port_only) node.port = 0;
-  const Result<std::string> reply = AskNode(config, node, question.argv, timeout);
+  const Result<std::string> reply = AskNode(credentials, node, question.argv, timeout);
   if (reply.ok()) return {.from = question.to, .reply = reply.value()};
   return {.from = question.to,
           .status = reply.status(),
@@ -49,7 +49,8 @@ Answer Ask(const Config& config, const Question& question) {
 // Shows a waiting node's state to its peers, its clients and its operator.
 class WaitNotice {
  public:
-  WaitNotice(const Config& config, LoadingDoor& door) : config_(config), door_(door) {}
+  WaitNotice(const PeerCredentials& credentials, LoadingDoor& door)
+      : credentials_(credentials), door_(door) {}
 
   Status Show(const QuestionRound& round) {
     if (round.own_reply.empty()) {
@@ -59,7 +60,7 @@ class WaitNotice {
     }
     door_.WaitFor(round.waits_for);
     if (!listener_) {
-      if (Status status = listener_.emplace(config_, round.own_reply).Open(); !status.ok())
+      if (Status status = listener_.emplace(credentials_, round.own_reply).Open(); !status.ok())
         return status;
       TellReady();  // or `systemctl start` would wait for machines that are started after this one
       warned_at_ = BootMicros();
@@ -77,7 +78,7 @@ class WaitNotice {
   MemberCall TakeCall() { return listener_ ? listener_->TakeCall() : MemberCall(); }
 
  private:
-  const Config& config_;
+  const PeerCredentials& credentials_;
   LoadingDoor& door_;
   std::optional<BootstrapListener> listener_;
   std::string warning_;
@@ -86,15 +87,15 @@ class WaitNotice {
 
 }  // namespace
 
-Status RunStartup(Startup& startup, const Config& config, LoadingDoor& door) {
-  WaitNotice notice(config, door);
+Status RunStartup(Startup& startup, const PeerCredentials& credentials, LoadingDoor& door) {
+  WaitNotice notice(credentials, door);
   while (!startup.done()) {
     const QuestionRound round = startup.Next();
     if (Status status = notice.Show(round); !status.ok()) return status;
     std::this_thread::sleep_for(std::chrono::microseconds(round.delay_us));
     RoundResult result;
     for (const Question& question : round.questions)
-      result.answers.push_back(Ask(config, question));
+      result.answers.push_back(Ask(credentials, question));
     result.call = notice.TakeCall();
     result.told_to_begin = door.told_to_begin();
     result.now = BootMicros();

@@ -7,45 +7,92 @@ namespace kvorum::server {
 
 std::shared_ptr<const Certificates::Loaded> Certificates::InForce() const {
   const std::lock_guard lock(mutex_);
-  KV_CHECK(loaded_ != nullptr);
   return loaded_;
 }
 
+PeerContexts::Shared Certificates::peer_contexts() const {
+  const PeerContexts::Shared peers = InForce()->peers;
+  return peers != nullptr ? peers : PeerContexts::SelfSigned();
+}
+
 TlsFacts Certificates::facts() const {
-  const std::lock_guard lock(mutex_);
-  TlsFacts facts = loaded_ == nullptr ? TlsFacts() : loaded_->context.facts();
+  const std::shared_ptr<const Loaded> loaded = InForce();
+  const PeerContexts* const peers = loaded->peers.get();
+  TlsFacts facts;
+  if (loaded->context) {
+    facts = loaded->context->facts();
+  } else if (peers != nullptr) {
+    facts = peers->listener.facts();
+  }
+  if (peers != nullptr && peers->dialler.get() != peers->listener.get())
+    facts.client = peers->dialler.facts().own;
+  facts.peer_fault = loaded->peer_fault;
   facts.reload_failed = reload_failed_;
   return facts;
 }
 
-Status Certificates::Use(const TlsSettings& settings) {
-  const Result<TlsFiles> files = ReadTlsFiles(settings);
+Result<Certificates::Files> Certificates::Read(const NodeTls& settings) {
+  const Result<TlsFiles> server = ReadTlsFiles(settings.server);
+  if (!server.ok() && settings.has_tls_port) return server.status();
+  if (!server.ok()) return Files{.fault = server.status().message()};
+  const Result<TlsFiles> client = settings.client.cert_file == settings.server.cert_file
+                                      ? server
+                                      : ReadTlsFiles(settings.client);
+  return Files{server.value(), client.ok() ? client.value() : TlsFiles(),
+               client.status().message()};
+}
+
+Result<std::shared_ptr<const Certificates::Loaded>> Certificates::Load(const NodeTls& settings,
+                                                                       const Files& files,
+                                                                       PeerTls mode) const {
+  Loaded next{settings, files};
+  if (settings.has_tls_port) {
+    const Result<TlsContext> context = TlsContext::ForServer(settings.server, files.server);
+    if (!context.ok()) return context.status();
+    next.context = context.value();
+  }
+  if (!settings.server.cert_file.empty()) {
+    const bool verifies = mode == PeerTls::kVerify;
+    const Result<PeerContexts::Shared> peers =
+        files.fault.empty() ? PeerContexts::From(settings, files.server, files.client, verifies)
+                            : Status(StatusCode::kIo, files.fault);
+    next.peer_fault = peers.status().message();
+    if (!peers.ok() && verifies)
+      return Status(peers.status().code(), next.peer_fault + " (needed for peer-tls verify)");
+    next.peers = peers.ok() ? peers.value() : InForce()->peers;
+  }
+  return std::make_shared<const Loaded>(std::move(next));
+}
+
+Status Certificates::Use(const NodeTls& settings, PeerTls mode) {
+  const Result<Files> files = Read(settings);
   if (!files.ok()) return files.status();
-  const Result<TlsContext> context = TlsContext::ForServer(settings, files.value());
-  if (!context.ok()) return context.status();
-  auto next = std::make_shared<const Loaded>(Loaded{settings, files.value(), context.value()});
+  auto next = Load(settings, files.value(), mode);
+  if (!next.ok()) return next.status();
   const std::lock_guard lock(mutex_);
-  loaded_.swap(next);
+  loaded_.swap(next.value());
   reload_failed_ = false;
   return Status::Ok();
 }
 
-Result<bool> Certificates::TryRenewal() {
+Result<bool> Certificates::TryRenewal(PeerTls mode) {
   const std::shared_ptr<const Loaded> old = InForce();
-  const Result<TlsFiles> files = ReadTlsFiles(old->settings);
+  const Result<Files> files = Read(old->settings);
   if (!files.ok()) return files.status();
   if (files.value() == old->files) return false;
-  const Result<TlsContext> context = TlsContext::ForServer(old->settings, files.value());
-  if (!context.ok()) return context.status();
-  auto next = std::make_shared<const Loaded>(Loaded{old->settings, files.value(), context.value()});
+  auto next = Load(old->settings, files.value(), mode);
+  if (!next.ok()) return next.status();
+  // Without a TLS port, nothing would be renewed.
+  if (const std::string& fault = next.value()->peer_fault; !fault.empty() && !old->context)
+    return Status(StatusCode::kInvalid, fault);
   const std::lock_guard lock(mutex_);
   if (loaded_ != old) return false;  // Use has brought newer settings meanwhile
-  loaded_.swap(next);
+  loaded_.swap(next.value());
   return true;
 }
 
-Certificates::Renewal Certificates::Renew() {
-  const Result<bool> renewed = TryRenewal();
+Certificates::Renewal Certificates::Renew(PeerTls mode) {
+  const Result<bool> renewed = TryRenewal(mode);
   reload_failed_ = !renewed.ok();
   const std::string before = std::exchange(last_fault_, renewed.status().message());
   if (!renewed.ok()) {

@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """peer_link_faults_test.py <kvorum-server>
 
-Faults of single peer connections, as a proxy between the nodes causes them.
+Faults of single peer connections, as a proxy between the nodes causes them. The proxy has the cluster secret,
+because it must read the hello to tell the connections apart.
 """
 import re
 import select
-import socket
 import socketserver
 import struct
 import sys
@@ -16,10 +16,12 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 
 from kvorum_cluster import Cluster, ReplyError, free_port, wait_until
+from kvorum_peer_tls import TlsLink
+from kvorum_tls import Authority
 
 SERVER = sys.argv.pop(1)
 CONTROL, BULK = 1, 2
-HELLO = struct.Struct("<40xB8xQ")  # link kind and sender: docs/formats/peer.md
+HELLO = struct.Struct("<B8xQ")  # link kind and sender: docs/formats/peer.md
 
 
 class Link(socketserver.BaseRequestHandler):
@@ -28,31 +30,36 @@ class Link(socketserver.BaseRequestHandler):
     drops_replies = False
 
     def handle(self):
-        with suppress(OSError), socket.create_connection(("127.0.0.1", self.server.target)) as listener:
-            while not self.is_closed:
-                for source in select.select([self.request, listener], [], [], 0.1)[0]:
-                    data = source.recv(1 << 16)
-                    if not data:
-                        return
-                    if source is self.request:
-                        self.register(data)
-                        if self.name == self.server.refused:
-                            return
-                        listener.sendall(data)
-                    elif not self.drops_replies:
-                        self.request.sendall(data)
-
-    def register(self, data):
-        if self.name is None:
-            self.name = HELLO.unpack_from(data)
+        with (suppress(OSError), TlsLink(TlsLink.connect(self.server.target)) as listener,
+              TlsLink(self.request, self.server.certificate) as dialler):
+            hello = dialler.read_hello()
+            self.name = HELLO.unpack_from(hello)
             self.server.links[self.name] = self
+            if self.name != self.server.refused:
+                dialler.answer(listener.send_hello(hello))
+                self.relay(dialler.socket, listener.socket)
+
+    def relay(self, dialler, listener):
+        while not self.is_closed:
+            # The record with the verdict may also have a frame.
+            for source in [listener] if listener.pending() else select.select([dialler, listener], [], [], 0.1)[0]:
+                data = source.recv(1 << 16)
+                if not data:
+                    return
+                if source is dialler:
+                    if self.name == self.server.refused:
+                        return
+                    listener.sendall(data)
+                elif not self.drops_replies:
+                    dialler.sendall(data)
 
 
 class Proxy(socketserver.ThreadingTCPServer):
     allow_reuse_address = True
 
-    def __init__(self, port):
+    def __init__(self, port, certificate):
         super().__init__(("127.0.0.1", port), Link)
+        self.certificate = certificate
         self.target = free_port()
         self.links = {}  # the newest, by kind and sender
         self.refused = None  # a kind and sender
@@ -61,7 +68,8 @@ class Proxy(socketserver.ThreadingTCPServer):
 class Proxied(Cluster):
     def __init__(self):
         super().__init__(SERVER, options=["--election-timeout", 2000])
-        self.proxies = {number: Proxy(node.peer_port) for number, node in self.nodes.items()}
+        certificate = Authority(self.folder).issue("proxy")
+        self.proxies = {number: Proxy(node.peer_port, certificate) for number, node in self.nodes.items()}
 
     def arguments(self, number):
         return [*super().arguments(number), "--raft-port", str(self.proxies[number].target)]

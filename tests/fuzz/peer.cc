@@ -9,10 +9,11 @@
 #include <string>
 
 #include "base/check.h"
-#include "server/net/peer_frame.h"
+#include "server/net/peer_handshake.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/fuzz/peer_core.h"
 #include "tests/model/choices.h"
+#include "tests/server/sealed_frames.h"
 
 namespace kvorum::fuzz {
 namespace {

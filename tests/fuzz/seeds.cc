@@ -12,6 +12,7 @@
 #include "base/rng.h"
 #include "raft/codec.h"
 #include "server/net/peer_frame.h"
+#include "server/net/peer_handshake.h"
 #include "store/command/opcode.h"
 #include "store/entry/envelope.h"
 

@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "server/commands/families.h"
-#include "server/net/peer_frame.h"
 #include "store/command/opcode.h"
 #include "tests/server/node_fixture.h"
+#include "tests/server/sealed_frames.h"
 #include "tests/server/three_nodes.h"
 
 namespace kvorum::server {

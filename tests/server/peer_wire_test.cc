@@ -2,8 +2,6 @@
 //
 // Messages between two nodes, cut into pieces of any size.
 #include <gtest/gtest.h>
-#include <sys/socket.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <memory>
@@ -14,10 +12,11 @@
 #include "base/rng.h"
 #include "raft/limits.h"
 #include "server/net/peer_frame.h"
-#include "server/net/peer_inbox.h"
 #include "server/net/peer_queue.h"
 #include "store/command/opcode.h"
 #include "store/entry/envelope.h"
+#include "tests/server/channel_pair.h"
+#include "tests/server/sealed_frames.h"
 
 namespace kvorum::server {
 namespace {
@@ -65,41 +64,39 @@ TEST(PeerWire, AQueueGivesTheBytesOfItsMessagesInOrder) {
   for (int round = 0; round < 20; ++round) {
     const std::vector<PeerMessage> messages = Messages(rng);
     PeerQueue queue;
-    const LinkKey& key = round % 2 == 0 ? kKey : kClearKey;
-    queue.Begin(key);
+    std::string frames;
     std::string sent;
     size_t next = 0;
     while (next < messages.size() || queue.bytes() > 0) {
       if (next < messages.size() && (queue.bytes() == 0 || rng.Below(2) == 0)) {
+        std::string body;
+        EncodeMessage(messages[next], body);
+        frames += PlainFrame(body);
         queue.Push(messages[next++]);
         continue;
       }
-      // A socket accepts any part of the offered bytes.
-      std::string offered;
-      for (const auto& piece : queue.Front()) {
-        offered.append(static_cast<const char*>(piece.data()), piece.size());
-      }
+      const std::string_view offered = queue.Front();
       ASSERT_FALSE(offered.empty());
       ASSERT_LE(offered.size(), queue.bytes());
       const size_t taken = rng.Below(offered.size() + 1);
       sent.append(offered, 0, taken);
-      queue.Sent(taken);
+      queue.Pop(taken);
+      ASSERT_EQ(queue.bytes(), frames.size() - sent.size());
     }
-    ASSERT_TRUE(sent == Frames(messages, key)) << "round " << round;
+    ASSERT_TRUE(sent == frames) << "round " << round;
   }
 }
 
-TEST(PeerWire, WithoutEncryptionALargePayloadIsSentFromWhereItLies) {
+TEST(PeerWire, ALargePayloadIsEncryptedFromWhereItLies) {
   raft::Append append{.term = Term(3), .prev_term = Term(3)};
   append.entries = {BatchOf(1, 100'000), BatchOf(2, 10)};
   PeerQueue queue;
-  queue.Begin(kClearKey);
   queue.Push(raft::Message(append));
   const std::string_view large = append.entries[0].payload.view();
-  EXPECT_TRUE(std::ranges::any_of(queue.Front(), [&](const auto& piece) {
-    return piece.data() == large.data() && piece.size() == large.size();
-  }));
-  queue.Clear();
+  queue.Pop(queue.Front().size());
+  EXPECT_TRUE(queue.Front().data() == large.data() && queue.Front().size() == large.size());
+  std::string room(200'000, '\0');
+  EXPECT_TRUE(queue.Gather(room).starts_with(large));
   EXPECT_EQ(queue.bytes(), 0U);
   EXPECT_TRUE(queue.Front().empty());
 }
@@ -188,57 +185,29 @@ TEST(PeerWire, MessagesHaveTheseBytes) {
   for (const auto& [message, body] : golden) ExpectBytes(message, body);
 }
 
-struct Pipe {
-  Pipe() { EXPECT_EQ(::socketpair(AF_UNIX, SOCK_STREAM, 0, ends), 0); }
-  ~Pipe() {
-    ::close(ends[0]);
-    ::close(ends[1]);
-  }
-  int ends[2] = {};
-};
-
-TEST(PeerWire, AnInboxTakesMessagesHoweverTheyArrive) {
+TEST(PeerWire, AChannelTakesMessagesHoweverTheyArrive) {
   Rng rng(21);
-  ReadBuffer buffer;
   for (int round = 0; round < 20; ++round) {
     const std::vector<PeerMessage> messages = Messages(rng);
-    constexpr std::string_view kGreeting = "something before the frames";
-    const std::string stream = std::string(kGreeting) + Frames(messages);
-    FrameSeal seal(kKey);
-
-    Pipe pipe;
-    PeerInbox inbox;
+    ChannelPair link(round % 2 == 0 ? OldRelease() : NewRelease(), NewRelease());
+    ASSERT_TRUE(link.Connect());
+    PeerChannel& sender = link.dialler.channel;
+    PeerChannel& receiver = link.listener.channel;
     std::vector<PeerMessage> arrived;
-    bool greeted = false;
     size_t shared = 0;
-    const auto consume = [&](std::span<char> bytes, const raft::Whole& whole) {
-      size_t used = 0;
-      std::string why;
-      for (;;) {
-        size_t size = kGreeting.size();
-        PeerMessage message;
-        const std::span<char> rest = bytes.subspan(used);
-        const FrameState greeting = rest.size() < size ? FrameState::kNeedMore : FrameState::kReady;
-        const FrameState state =
-            greeted ? DecodeFrame(rest, whole, seal, &message, &size, &why) : greeting;
-        EXPECT_NE(state, FrameState::kBroken) << why;
-        if (state != FrameState::kReady) return used;
-        if (greeted) {
-          arrived.push_back(std::move(message));
-          shared += whole.bytes != nullptr && whole.bytes.use_count() > 1 ? 1 : 0;
-        } else {
-          greeted = true;
-          inbox.BeginFrames();
-        }
-        used += size;
-      }
-    };
-    for (size_t at = 0; at < stream.size();) {
+    for (size_t next = 0; next < messages.size() || sender.queued() > 0;) {
+      if (next < messages.size() && rng.OneIn(1, 3)) sender.Send(messages[next++]);
       const size_t most = rng.Below(3) == 0 ? 20 : 100'000;
-      const size_t n = std::min(stream.size() - at, 1 + rng.Below(most));
-      ASSERT_EQ(::send(pipe.ends[0], stream.data() + at, n, 0), static_cast<ssize_t>(n));
-      at += n;
-      while (inbox.Read(pipe.ends[1], buffer) > 0) inbox.Deliver(consume);
+      std::string_view input = sender.Output().substr(0, 1 + rng.Below(most));
+      const size_t sent = input.size();
+      while (receiver.Next(input) == PeerChannel::Event::kFrame) {
+        const raft::Whole whole = receiver.whole();
+        const auto owners = whole.bytes.use_count();
+        ASSERT_TRUE(DecodeMessage(receiver.body(), whole, &arrived.emplace_back()));
+        shared += whole.bytes.use_count() > owners ? 1 : 0;
+      }
+      ASSERT_TRUE(input.empty()) << receiver.fault();
+      sender.Sent(sent);
     }
     ASSERT_TRUE(Frames(arrived) == Frames(messages)) << "round " << round;
     EXPECT_GT(shared, 0U);
@@ -246,6 +215,16 @@ TEST(PeerWire, AnInboxTakesMessagesHoweverTheyArrive) {
 }
 
 std::string OneFrame() { return Frames({raft::Message(raft::Heartbeat{.term = Term(3)})}); }
+
+size_t FrameBytes(std::string_view stream) {
+  std::string bytes(stream);
+  FrameSeal seal(kKey);
+  std::string_view body;
+  size_t size = 0;
+  std::string why;
+  OpenFrame(bytes, seal, &body, &size, &why);
+  return size;
+}
 
 TEST(PeerWire, AFrameThatIsTooLargeHasNoSize) {
   const std::string frame = OneFrame();

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The greeting that opens a peer link, and the verdict on it (server/net/peer_handshake.h).
+// The greeting that opens a peer link, and the verdict on it (server/net/peer_channel.h).
 #pragma once
 
 #include <cstdint>
@@ -37,7 +37,7 @@ struct Hello {
 };
 
 enum class LinkVerdict : uint8_t {
-  kWelcome = 'W',         // travels as 'E' if the link is encrypted
+  kWelcome = 'W',         // travels as 'E' on an encrypted link of version 4
   kYouWereRemoved = 'R',  // the dialler was removed from the cluster
   kRefused = 'N',         // the listener's log says why
   kStranger =

@@ -104,8 +104,10 @@ class Host {
   // Writes a line to the file of events (server/node/context/event_log.h). The line has no end.
   virtual void Record(std::string_view line) = 0;
   // Reads the certificates of these settings, and puts both in force. After an error the old ones
-  // stay. A host without ports for TLS has nothing to do.
-  virtual Status UseTls(const TlsSettings& /*settings*/) { return Status::Ok(); }
+  // stay.
+  virtual Status UseTls(const NodeTls& /*settings*/, PeerTls /*mode*/) { return Status::Ok(); }
+  // A peer that has a link without TLS with this node, or 0.
+  [[nodiscard]] virtual NodeId PeerWithoutTls() const { return {}; }
   [[nodiscard]] virtual TlsFacts TlsInForce() const { return {}; }
   // `done` runs once, in a later turn. A host without a network never answers.
   virtual void CallOutside(OutsideCall&& /*call*/,

@@ -1,0 +1,292 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/net/peer_channel.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "base/check.h"
+#include "server/net/peer_frame.h"
+#include "server/net/peer_handshake.h"
+
+namespace kvorum::server {
+namespace {
+
+constexpr char kTlsHandshakeRecord = 0x16;
+// Ciphertext for one system call. It stays in the CPU's cache.
+constexpr size_t kEncryptStepBytes = size_t{256} << 10;
+
+static_assert(kMaxGreetingBytes <= PeerInbox::kBufferBytes);
+
+}  // namespace
+
+struct PeerChannel::Version4 {
+  std::optional<DiallerHandshake> dialler;
+  std::optional<ListenerHandshake> listener;
+  std::optional<FrameSeal> out;
+  std::optional<FrameSeal> in;
+};
+
+PeerChannel::PeerChannel(Options options)
+    : options_(std::move(options)), role_(PeerSession::Role::kListener) {
+  if (options_.mode != PeerTls::kPrefer) return;
+  version4_ = std::make_unique<Version4>();
+  challenge_ = version4_->listener.emplace(options_.contexts != nullptr).challenge();
+  wire_.tail() += challenge_;
+}
+
+PeerChannel::PeerChannel(Options options, Hello hello)
+    : options_(std::move(options)), role_(PeerSession::Role::kDialler), hello_(std::move(hello)) {}
+
+PeerChannel::~PeerChannel() = default;
+
+PeerChannel::Event PeerChannel::Next(std::string_view& input) {
+  KV_CHECK(stage_ != Stage::kJudging);
+  const Event event = is_open() ? ReadFrame(input) : Handshake(input);
+  return event == Event::kNone && stage_ == Stage::kEnded ? Event::kFailed : event;
+}
+
+void PeerChannel::Fail(std::string why) {
+  stage_ = Stage::kEnded;
+  fault_ = std::move(why);
+}
+
+void PeerChannel::CheckTls() {
+  const std::string& fault = tls_->fault();
+  if (fault.empty()) return;
+  plaintext_ = {};
+  const bool is_about_certificate =
+      fault.find("certificate") != std::string::npos || fault.ends_with("unknown ca");
+  Fail("TLS: " + fault +
+       (is_about_certificate
+            ? " (to link without valid certificates, run CONFIG SET peer-tls require on all nodes)"
+            : ""));
+}
+
+// ---- the choice of the protocol -----------------------------------------------------------------
+
+PeerChannel::Event PeerChannel::Handshake(std::string_view& input) {
+  const bool dials = role_ == PeerSession::Role::kDialler;
+  std::string_view allowed = input.substr(0, kUnprovedPeerBytes - unproved_bytes_);
+  const size_t offered = allowed.size();
+  if (is_negotiating()) dials ? ChooseAsDialler(allowed) : ChooseAsListener(allowed);
+  if (is_in_tls_handshake()) ContinueTls(allowed);
+  Event event = Event::kNone;
+  while (stage_ == Stage::kProving && Fill(allowed, 0)) event = dials ? ReadVerdict() : ReadHello();
+  unproved_bytes_ += offered - allowed.size();
+  input.remove_prefix(offered - allowed.size());
+  if (stage_ <= Stage::kProving && !input.empty()) Fail("too many bytes before the proof");
+  return event;
+}
+
+void PeerChannel::AnnounceTls() {
+  if (!is_negotiating() || !challenge_.empty()) return;
+  challenge_ = PeerHead(kTlsPeerVersion);
+  challenge_.resize(DiallerHandshake::kChallengeBytes);
+  wire_.tail() += challenge_;
+}
+
+void PeerChannel::ChooseAsListener(std::string_view input) {
+  if (input.empty()) return;
+  if (input[0] == kTlsHandshakeRecord && options_.contexts != nullptr) {
+    version4_ = nullptr;
+    BeginTls();
+    stage_ = Stage::kTlsHandshake;
+  } else if (version4_ != nullptr) {
+    stage_ = Stage::kProving;
+  } else {
+    AnnounceTls();
+    Fail("it does not speak TLS, which peer-tls requires");
+  }
+}
+
+// A mark is never ignored, not even after a failure. That would let an attacker force version 4.
+void PeerChannel::ChooseAsDialler(std::string_view& input) {
+  const bool requires_tls = options_.mode != PeerTls::kPrefer;
+  if (requires_tls) BeginTls();
+  if (input.empty()) return;
+  if (requires_tls && challenge_.empty() && input[0] != 'K') {
+    stage_ = Stage::kTlsHandshake;
+    return;
+  }
+  const std::string_view part =
+      input.substr(0, DiallerHandshake::kChallengeBytes - challenge_.size());
+  challenge_ += part;
+  input.remove_prefix(part.size());
+  if (challenge_.size() < DiallerHandshake::kChallengeBytes) return;
+  std::string why = FaultOfPeerHead(challenge_, kPeerProtocolVersion);
+  const bool offers_tls = challenge_.starts_with(PeerHead(kTlsPeerVersion)) ||
+                          (why.empty() && (challenge_.back() & ListenerHandshake::kTlsMark) != 0);
+  if (offers_tls && options_.contexts != nullptr) {
+    BeginTls();
+    stage_ = Stage::kTlsHandshake;
+    return;
+  }
+  if (!why.empty()) return Fail(why);
+  if (requires_tls) return Fail("its release has no TLS between nodes, which peer-tls requires");
+  version4_ = std::make_unique<Version4>();
+  version4_->dialler.emplace(
+      options_.secrets, options_.demands_encryption ? Encryption::kDemanded : Encryption::kOffered);
+  wire_.tail() += version4_->dialler->Greet(challenge_, hello_, &why);
+  stage_ = Stage::kProving;
+}
+
+void PeerChannel::BeginTls() {
+  if (tls_) return;
+  tls_.emplace(*options_.contexts, role_, options_.mode == PeerTls::kVerify,
+               options_.records_per_key);
+  std::string_view nothing;
+  ContinueTls(nothing);
+}
+
+void PeerChannel::ContinueTls(std::string_view& input) {
+  if (!tls_->Handshake(input, wire_.tail())) return CheckTls();
+  stage_ = Stage::kProving;
+  protection_ = {LinkCipher::kTls, tls_->PeerCa()};
+  proofs_.emplace(tls_->Binding());
+  if (role_ == PeerSession::Role::kDialler)
+    plaintext_.tail() += proofs_->Greet(hello_, options_.secrets);
+}
+
+// ---- the proofs ---------------------------------------------------------------------------------
+
+PeerChannel::Event PeerChannel::ReadHello() {
+  PeerGreeting greeting;
+  size_t size = 0;
+  std::string why;
+  const FrameState state =
+      tls_ ? ReadGreeting(Arrived(), kTlsPeerVersion, 0, &greeting, &why)
+           : version4_->listener->Read(Arrived(), options_.secrets, &greeting.hello, &size, &why);
+  if (state == FrameState::kBroken) Fail(why);
+  if (state != FrameState::kReady) return Event::kNone;
+  hello_ = greeting.hello;
+  if (tls_) {
+    size = greeting.size();
+    proved_secret_ = proofs_->Check(greeting, options_.secrets);
+  } else if (const ListenerHandshake& listener = *version4_->listener; listener.proved()) {
+    proved_secret_ = listener.proved_secret();
+    version4_->in.emplace(listener.keys().forth);
+    version4_->out.emplace(listener.keys().back);
+    if (listener.keys().forth.encrypts) protection_.cipher = LinkCipher::kVersion4;
+  }
+  inbox_.Consume(size);
+  stage_ = Stage::kJudging;
+  return Event::kHello;
+}
+
+void PeerChannel::Answer(LinkVerdict verdict) {
+  KV_CHECK(stage_ == Stage::kJudging);
+  if (tls_) {
+    plaintext_.tail() +=
+        proved_secret_ ? proofs_->Answer(verdict, *proved_secret_) : AnswerToStranger();
+  } else {
+    wire_.tail() += version4_->listener->Answer(verdict);
+    version4_->listener.reset();  // with its private key
+  }
+  Conclude(proved_secret_ ? verdict : LinkVerdict::kStranger);
+}
+
+PeerChannel::Event PeerChannel::ReadVerdict() {
+  const std::string_view answer = Arrived().substr(0, kPeerAnswerBytes);
+  if (answer.size() < kPeerAnswerBytes) return Event::kNone;
+  inbox_.Consume(answer.size());
+  Conclude(tls_ ? proofs_->ReadAnswer(answer, options_.secrets) : version4_->dialler->Read(answer));
+  if (is_open() && !tls_) {
+    const LinkKeys keys = std::exchange(version4_->dialler, std::nullopt)->keys();
+    version4_->out.emplace(keys.forth);
+    if (keys.forth.encrypts) {
+      version4_->in.emplace(keys.back);
+      protection_.cipher = LinkCipher::kVersion4;
+    }
+  }
+  return Event::kVerdict;
+}
+
+void PeerChannel::Conclude(LinkVerdict verdict) {
+  verdict_ = verdict;
+  stage_ = Stage::kOpen;
+  if (verdict != LinkVerdict::kWelcome) Fail("the link was refused");
+}
+
+// ---- frames -------------------------------------------------------------------------------------
+
+std::string_view PeerChannel::Arrived() {
+  const std::span<char> bytes = inbox_.bytes();
+  return {bytes.data(), bytes.size()};
+}
+
+// Moves bytes from `input` to the inbox. False: there were none.
+bool PeerChannel::Fill(std::string_view& input, size_t wanted) {
+  const std::span<char> room = inbox_.Room(wanted);
+  size_t got = 0;
+  if (tls_) {
+    got = tls_->Decrypt(input, room, wire_.tail());
+    CheckTls();
+  } else {
+    got = input.copy(room.data(), room.size());
+    input.remove_prefix(got);
+  }
+  inbox_.Filled(got);
+  return got > 0;
+}
+
+PeerChannel::Event PeerChannel::ReadFrame(std::string_view& input) {
+  size_t size = 0;
+  std::string why;
+  FrameState state = FrameState::kNeedMore;
+  do {
+    if (tls_) {
+      state = ReadPlainFrame(Arrived(), &body_, &size, &why);
+    } else if (version4_->in) {
+      state = OpenFrame(inbox_.bytes(), *version4_->in, &body_, &size, &why);
+    } else if (!inbox_.empty()) {
+      state = FrameState::kBroken;
+      why = "a reply on a link without encryption";
+    }
+  } while (state == FrameState::kNeedMore && Fill(input, size));
+  if (state == FrameState::kBroken) Fail(why);
+  if (state != FrameState::kReady) return Event::kNone;
+  inbox_.Consume(size);
+  return Event::kFrame;
+}
+
+void PeerChannel::Send(const PeerMessage& message) {
+  KV_CHECK(verdict_ == LinkVerdict::kWelcome);
+  if (!is_open()) return;
+  tls_ ? plaintext_.Push(message) : EncodeFrame(message, *version4_->out, wire_.tail());
+}
+
+void PeerChannel::SendBody(std::string_view body) {
+  KV_CHECK(verdict_ == LinkVerdict::kWelcome);
+  if (!is_open()) return;
+  tls_ ? plaintext_.tail() += PlainFrame(body) : wire_.tail() += SealedFrame(body, *version4_->out);
+}
+
+std::string_view PeerChannel::Output() {
+  // The dialler's proof leaves together with the end of its TLS handshake.
+  if (wire_.bytes() == 0 || !is_open()) {
+    while (plaintext_.bytes() > 0 && wire_.bytes() < kEncryptStepBytes) EncryptRecord();
+  }
+  return wire_.Front();
+}
+
+std::string PeerChannel::TakeOutput() {
+  std::string all;
+  for (std::string_view bytes; !(bytes = Output()).empty(); Sent(bytes.size())) all += bytes;
+  return all;
+}
+
+// Each record has a fixed cost, so a short piece shares its record with the next ones.
+void PeerChannel::EncryptRecord() {
+  std::array<char, TlsSession::kRecordBytes> record;
+  const std::string_view front = plaintext_.Front().substr(0, record.size());
+  if (front.size() < std::min(record.size(), plaintext_.bytes())) {
+    tls_->Encrypt(plaintext_.Gather(record), wire_.tail());
+  } else {
+    tls_->Encrypt(front, wire_.tail());
+    plaintext_.Pop(front.size());
+  }
+  CheckTls();
+}
+
+}  // namespace kvorum::server

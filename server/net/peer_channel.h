@@ -1,0 +1,137 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// One end of a peer link, without socket or clock: bytes in, bytes out. It chooses the protocol,
+// proves the cluster secret, and frames messages (docs/formats/peer.md). No frame is sent or
+// delivered before the other end's proof is checked.
+//
+//                .--> kTlsHandshake --.  version 5
+//   kNegotiating-|                    |--> kProving --> kJudging (listener) --> kOpen
+//                '--------------------'  version 4, for releases without TLS
+//
+// A driver calls Next until it returns kNone, and then sends Output. It does that once for a new
+// channel, with no input, and then whenever bytes arrive.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "server/net/peer_inbox.h"
+#include "server/net/peer_proofs.h"
+#include "server/net/peer_queue.h"
+#include "server/tls/peer_session.h"
+
+namespace kvorum::server {
+
+// The weakest first. Only release 0.2.0 cannot encrypt.
+enum class LinkCipher : uint8_t { kNone, kVersion4, kTls };
+
+struct LinkProtection {
+  LinkCipher cipher = LinkCipher::kNone;
+  std::string ca;  // see PeerSession::PeerCa
+};
+
+// One thread at a time.
+class PeerChannel {
+ public:
+  struct Options {
+    std::vector<std::string> secrets;  // a dialler has at least one
+    PeerTls mode = PeerTls::kPrefer;
+    PeerContexts::Shared contexts;   // null, in tests: the channel is like that of an old release
+    bool demands_encryption = true;  // for a dialler in version 4
+    uint64_t records_per_key = PeerSession::kRecordsPerKey;
+  };
+  enum class Event : uint8_t {
+    kNone,     // all input is used
+    kHello,    // the listener must call Answer
+    kVerdict,  // the dialler has got the answer
+    kFrame,
+    kFailed,  // Output may have an alert for the other end
+  };
+  // A listener calls AnnounceTls after this time.
+  static constexpr std::chrono::milliseconds kSilence{50};
+
+  explicit PeerChannel(Options options);      // a listener
+  PeerChannel(Options options, Hello hello);  // a dialler
+  ~PeerChannel();
+  PeerChannel(const PeerChannel&) = delete;
+  PeerChannel& operator=(const PeerChannel&) = delete;
+
+  // Removes the bytes that it has used from `input`.
+  Event Next(std::string_view& input);
+  // A dialler with `prefer`, or of an old release, waits until the listener speaks. This tells it
+  // that TLS is required, unless either end has spoken.
+  void AnnounceTls();
+  // A dialler that has proved no secret gets kStranger instead.
+  void Answer(LinkVerdict verdict);
+
+  // These two need the verdict kWelcome.
+  void Send(const PeerMessage& message);
+  void SendBody(std::string_view body);
+  // The next bytes for the socket, or none. Any other call may invalidate them.
+  std::string_view Output();
+  void Sent(size_t count) { wire_.Pop(count); }
+  std::string TakeOutput();  // all of it
+  [[nodiscard]] size_t queued() const { return plaintext_.bytes() + wire_.bytes(); }
+
+  // After kHello. Trust the hello only if a secret was proved.
+  [[nodiscard]] const Hello& hello() const { return hello_; }
+  [[nodiscard]] const std::optional<std::string>& proved_secret() const { return proved_secret_; }
+  [[nodiscard]] LinkVerdict verdict() const { return verdict_; }
+  // After kFrame, until the next call of Next.
+  [[nodiscard]] std::string_view body() const { return body_; }
+  [[nodiscard]] raft::Whole whole() const { return inbox_.whole(); }
+  [[nodiscard]] const std::string& fault() const { return fault_; }
+
+  // The cipher is kTls from the end of the TLS handshake on.
+  [[nodiscard]] const LinkProtection& protection() const { return protection_; }
+  [[nodiscard]] bool is_open() const { return stage_ == Stage::kOpen; }
+  [[nodiscard]] bool is_negotiating() const { return stage_ == Stage::kNegotiating; }
+  [[nodiscard]] bool is_in_tls_handshake() const { return stage_ == Stage::kTlsHandshake; }
+  [[nodiscard]] bool has_partial_frame() const { return !inbox_.empty(); }
+  // See PeerSession::partial_record.
+  [[nodiscard]] uint64_t partial_record() const { return tls_ ? tls_->partial_record() : 0; }
+
+ private:
+  enum class Stage : uint8_t { kNegotiating, kTlsHandshake, kProving, kJudging, kOpen, kEnded };
+  struct Version4;
+
+  Event Handshake(std::string_view& input);
+  void ChooseAsListener(std::string_view input);
+  void ChooseAsDialler(std::string_view& input);
+  void BeginTls();
+  void ContinueTls(std::string_view& input);
+  Event ReadHello();
+  Event ReadVerdict();
+  void Conclude(LinkVerdict verdict);
+  Event ReadFrame(std::string_view& input);
+  bool Fill(std::string_view& input, size_t wanted);
+  std::string_view Arrived();
+  void EncryptRecord();
+  void CheckTls();
+  void Fail(std::string why);
+
+  Options options_;
+  PeerSession::Role role_;
+  Stage stage_ = Stage::kNegotiating;
+  Hello hello_;
+  std::string challenge_;  // as far as it was sent or has arrived
+  size_t unproved_bytes_ = 0;
+  std::unique_ptr<Version4> version4_;
+  std::optional<PeerSession> tls_;
+  std::optional<BoundProofs> proofs_;
+  std::optional<std::string> proved_secret_;
+  LinkVerdict verdict_ = LinkVerdict::kStranger;
+  LinkProtection protection_;
+  std::string fault_;
+  PeerQueue plaintext_;  // TLS encrypts it when the socket has taken the bytes before it
+  PeerQueue wire_;
+  std::string_view body_;
+  PeerInbox inbox_;
+};
+
+}  // namespace kvorum::server

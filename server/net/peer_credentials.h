@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The secrets, certificates and rules with which this node makes peer links.
+#pragma once
+
+#include <boost/asio/ip/address.hpp>
+
+#include "server/config/peer_trust.h"
+#include "server/net/peer_channel.h"
+#include "server/tls/certificates.h"
+
+namespace kvorum::server {
+
+struct PeerCredentials {
+  const Config& config;
+  const Certificates& certificates;
+
+  // The result has no secrets if no peer can be at that address.
+  [[nodiscard]] PeerChannel::Options For(const boost::asio::ip::address& peer) const {
+    return {SecretsFor(config, peer), config.peer_tls, certificates.peer_contexts()};
+  }
+  // Whether such a link satisfies peer-tls now.
+  [[nodiscard]] bool Allows(const LinkProtection& link) const {
+    if (config.peer_tls == PeerTls::kVerify)
+      return certificates.peer_contexts()->cas.contains(link.ca);
+    return config.peer_tls == PeerTls::kPrefer || link.cipher == LinkCipher::kTls;
+  }
+};
+
+}  // namespace kvorum::server

@@ -1,0 +1,96 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Peer protocol version 5, from docs/formats/peer.md alone and without the server's code."""
+import hashlib
+import hmac
+import re
+import socket
+import ssl
+import struct
+import tempfile
+
+from kvorum_cluster import PATIENCE_S, SECRET
+from kvorum_peer import ANSWER_BYTES, CHALLENGE_BYTES, PUBLIC, hello
+
+HEAD = b"KVRM\5\0"
+ANNOUNCEMENT = HEAD + bytes(32)
+
+
+def expand_label(secret, label, size):
+    """RFC 8446, section 7.1, for one block and the hash of an empty context."""
+    digest = {32: "sha256", 48: "sha384"}[len(secret)]
+    parts = (b"tls13 " + label, hashlib.new(digest).digest())
+    info = struct.pack(">H", size) + b"".join(bytes([len(part)]) + part for part in parts)
+    return hmac.digest(secret, info + b"\1", digest)[:size]
+
+
+class TlsLink:
+    """One end of a link. With a certificate, it is the listener. Python has no TLS exporter, so the channel
+    binding comes from the key log."""
+
+    def __init__(self, connection, certificate=None, secret=SECRET):
+        self.secret = secret.encode()
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER if certificate else ssl.PROTOCOL_TLS_CLIENT)
+        context.check_hostname = False
+        context.verify_mode = ssl.CERT_NONE
+        context.set_alpn_protocols(["kvorum-peer/5"])
+        if certificate:
+            context.load_cert_chain(*certificate)
+            context.num_tickets = 0
+            connection.sendall(ANNOUNCEMENT)
+        connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        with tempfile.NamedTemporaryFile("r") as keys:
+            context.keylog_filename = keys.name
+            self.socket = context.wrap_socket(connection, server_side=bool(certificate))
+            context.keylog_filename = None
+            exporter = bytes.fromhex(re.search(r"^EXPORTER_SECRET \w+ (\w+)", keys.read(), re.M)[1])
+        derived = expand_label(exporter, b"EXPORTER-Channel-Binding", len(exporter))
+        self.transcript = expand_label(derived, b"exporter", 32)
+
+    @staticmethod
+    def connect(port):
+        """A socket on which the listener has offered TLS."""
+        connection = socket.create_connection(("127.0.0.1", port), PATIENCE_S)
+        challenge = connection.recv(CHALLENGE_BYTES)
+        if not challenge:
+            connection.close()
+            raise ConnectionError("closed")
+        assert challenge == ANNOUNCEMENT or challenge[-1] & 0x80, challenge
+        return connection
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.socket.close()
+
+    def exactly(self, count):
+        """Each part of the handshake comes in one record."""
+        data = self.socket.recv(count)
+        if len(data) < count:
+            raise ConnectionError("closed")
+        return data
+
+    def proof(self, purpose, verdict=b""):
+        return hmac.digest(self.secret, purpose + self.transcript + verdict, "sha256")
+
+    def send_hello(self, body):
+        """Returns the verdict."""
+        greeting = HEAD + struct.pack("<H", len(body)) + body
+        self.transcript += greeting
+        self.socket.sendall(greeting + b"\1" + self.proof(b"C"))
+        answer = self.exactly(ANSWER_BYTES)
+        assert answer[1:] == (bytes(32) if answer[:1] == b"S" else self.proof(b"A", answer[:1]))
+        return answer[:1]
+
+    def greet(self, *fields, **more):
+        return self.send_hello(hello(*fields, **more).removeprefix(PUBLIC))
+
+    def read_hello(self):
+        head = self.exactly(len(HEAD) + 2)
+        body = self.exactly(int.from_bytes(head[-2:], "little"))
+        self.transcript += head + body
+        assert self.proof(b"C") in self.exactly(32 * self.exactly(1)[0])
+        return body
+
+    def answer(self, verdict):
+        self.socket.sendall(verdict + self.proof(b"A", verdict))

@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Both ends of a peer link in memory.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/check.h"
+#include "server/net/peer_channel.h"
+#include "server/tls/issuer.h"
+
+namespace kvorum::server {
+
+inline constexpr const char* kPairSecret = "the secret of this cluster";
+
+inline const PemPair& ClusterCa() {
+  static const PemPair ca = CreateCa().value();
+  return ca;
+}
+
+// A node that trusts ClusterCa, with a certificate from `issuer`. Without hosts, the certificate is
+// only for a client.
+inline Result<PeerContexts::Shared> ContextsFrom(const PemPair& issuer, bool verifies = false,
+                                                 const std::vector<std::string>& hosts = {"host"}) {
+  const PemPair own = IssueCertificate(issuer, "node", hosts).value();
+  const TlsFiles files{own.certificate, own.key, {{"ca.crt", ClusterCa().certificate}}};
+  const TlsSettings settings{.cert_file = "node.crt"};
+  return PeerContexts::From({settings, settings}, files, files, verifies);
+}
+
+inline PeerChannel::Options NewRelease(PeerTls mode = PeerTls::kPrefer) {
+  static const PeerContexts::Shared contexts = ContextsFrom(ClusterCa()).value();
+  return {{kPairSecret}, mode, contexts};
+}
+
+inline PeerChannel::Options OldRelease() { return {{kPairSecret}, PeerTls::kPrefer, nullptr}; }
+
+inline Hello PairHello(LinkKind kind = LinkKind::kBulk) {
+  const bool stays = kind != LinkKind::kKnock && kind != LinkKind::kQuestion;
+  return {.kind = kind, .cluster_id = 7, .from = NodeId(1), .incarnation = stays ? 5U : 0U};
+}
+
+struct ChannelEnd {
+  void Receive(std::string_view input) {
+    using enum PeerChannel::Event;
+    for (PeerChannel::Event event{}; (event = channel.Next(input)) != kNone;) {
+      if (event == kFailed) return;
+      if (event == kHello) channel.Answer(verdict);
+      if (event == kFrame) bodies.emplace_back(channel.body());
+    }
+    KV_CHECK(input.empty());
+  }
+  void ReceiveInPieces(std::string_view input, size_t piece) {
+    for (size_t at = 0; at < input.size(); at += piece) Receive(input.substr(at, piece));
+  }
+
+  PeerChannel channel;
+  LinkVerdict verdict = LinkVerdict::kWelcome;  // that a listener gives
+  std::vector<std::string> bodies{};
+};
+
+struct ChannelPair {
+  ChannelPair(PeerChannel::Options dials, PeerChannel::Options listens,
+              LinkKind kind = LinkKind::kBulk)
+      : dialler{PeerChannel(std::move(dials), PairHello(kind))},
+        listener{PeerChannel(std::move(listens))} {
+    dialler.Receive("");
+  }
+
+  // Delivers all output, in pieces of this size.
+  void Settle(size_t piece = SIZE_MAX) {
+    while (dialler.channel.queued() + listener.channel.queued() > 0) {
+      listener.ReceiveInPieces(dialler.channel.TakeOutput(), piece);
+      dialler.ReceiveInPieces(listener.channel.TakeOutput(), piece);
+    }
+  }
+  // Whether the link opens. Both ends must agree on that.
+  bool Connect(size_t piece = SIZE_MAX) {
+    Settle(piece);
+    listener.channel.AnnounceTls();
+    Settle(piece);
+    KV_CHECK(dialler.channel.is_open() == listener.channel.is_open());
+    return dialler.channel.is_open();
+  }
+
+  ChannelEnd dialler;
+  ChannelEnd listener;
+};
+
+}  // namespace kvorum::server

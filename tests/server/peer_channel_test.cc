@@ -1,0 +1,337 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Peer links in memory: the choice of the protocol, certificates, and attacks on the handshake.
+#include "server/net/peer_channel.h"
+
+#include <gtest/gtest.h>
+#include <openssl/ssl.h>
+
+#include <array>
+#include <string>
+#include <vector>
+
+#include "base/coding.h"
+#include "server/config/limits.h"
+#include "server/net/peer_frame.h"
+#include "tests/server/channel_pair.h"
+
+namespace kvorum::server {
+namespace {
+
+using Bodies = std::vector<std::string>;
+
+// Nothing: a release without TLS.
+constexpr std::optional<PeerTls> kAllModes[] = {std::nullopt, PeerTls::kPrefer, PeerTls::kRequire,
+                                                PeerTls::kVerify};
+
+PeerChannel::Options InMode(std::optional<PeerTls> mode, Bodies secrets = {kPairSecret}) {
+  PeerChannel::Options options = mode ? NewRelease(*mode) : OldRelease();
+  options.secrets = std::move(secrets);
+  return options;
+}
+
+bool AreCompatible(std::optional<PeerTls> a, std::optional<PeerTls> b) {
+  return (a && b) || std::max(a, b) <= PeerTls::kPrefer;
+}
+
+void ExpectFault(const ChannelEnd& end, std::string_view part) {
+  EXPECT_FALSE(end.channel.is_open());
+  EXPECT_NE(end.channel.fault().find(part), std::string::npos) << end.channel.fault();
+}
+
+void ExpectFramesPass(ChannelPair& link, size_t piece = SIZE_MAX) {
+  link.dialler.channel.SendBody("request");
+  link.listener.channel.SendBody("reply");
+  link.Settle(piece);
+  EXPECT_EQ(std::exchange(link.listener.bodies, {}), Bodies{"request"});
+  EXPECT_EQ(std::exchange(link.dialler.bodies, {}), Bodies{"reply"});
+}
+
+TEST(PeerChannel, EachPairOfModesGetsTheBestProtocolByteByByte) {
+  for (const auto dials : kAllModes) {
+    for (const auto listens : kAllModes) {
+      for (uint8_t kind = 1; kind <= 5; ++kind) {
+        ChannelPair link(InMode(dials), InMode(listens), LinkKind{kind});
+        ASSERT_EQ(link.Connect(1), AreCompatible(dials, listens));
+        if (!AreCompatible(dials, listens)) {
+          ExpectFault(link.dialler, dials ? "its release has no TLS" : "protocol version 5");
+          continue;
+        }
+        const LinkCipher best = dials && listens ? LinkCipher::kTls : LinkCipher::kVersion4;
+        EXPECT_EQ(link.dialler.channel.protection().cipher, best);
+        EXPECT_EQ(link.listener.channel.protection().cipher, best);
+        EXPECT_EQ(link.listener.channel.hello().kind, LinkKind{kind});
+        ExpectFramesPass(link, 1);
+      }
+    }
+  }
+}
+
+TEST(PeerChannel, ALinkNeedsACommonSecret) {
+  const std::tuple<Bodies, Bodies, std::optional<std::string>> cases[] = {
+      {{""}, {""}, ""},
+      {{"new", "old"}, {"old"}, "old"},
+      {{"old"}, {"new", "old"}, "old"},
+      {{"old", "new", ""}, {"new", "old", ""}, "new"},
+      {{"new"}, {"old"}, std::nullopt},
+      {{""}, {"old"}, std::nullopt},
+      {{"old"}, {""}, std::nullopt}};
+  for (const auto dials : kAllModes) {
+    for (const auto listens : kAllModes) {
+      if (!AreCompatible(dials, listens)) continue;
+      for (const auto& [offered, known, proved] : cases) {
+        ChannelPair link(InMode(dials, offered), InMode(listens, known));
+        EXPECT_EQ(link.Connect(), proved.has_value());
+        EXPECT_EQ(link.listener.channel.proved_secret(), proved);
+        EXPECT_EQ(link.dialler.channel.verdict(),
+                  proved ? LinkVerdict::kWelcome : LinkVerdict::kStranger);
+      }
+    }
+  }
+}
+
+TEST(PeerChannel, TheDiallerLearnsWhyItIsRefused) {
+  for (const LinkVerdict verdict : {LinkVerdict::kRefused, LinkVerdict::kYouWereRemoved}) {
+    ChannelPair link(NewRelease(), NewRelease());
+    link.listener.verdict = verdict;
+    EXPECT_FALSE(link.Connect());
+    EXPECT_EQ(link.dialler.channel.verdict(), verdict);
+  }
+}
+
+TEST(PeerChannel, TheAnnouncementMayCrossASlowClientHello) {
+  ChannelPair link(NewRelease(PeerTls::kRequire), NewRelease(PeerTls::kRequire));
+  EXPECT_EQ(link.listener.channel.Output(), "");
+  link.listener.channel.AnnounceTls();
+  EXPECT_EQ(link.listener.channel.Output(), "KVRM\5" + std::string(33, '\0'));
+  EXPECT_TRUE(link.Connect());
+}
+
+TEST(PeerChannel, AClearedMarkDoesNotDowngradeTheLink) {
+  ChannelPair link(NewRelease(), NewRelease());
+  std::string challenge = link.listener.channel.TakeOutput();
+  challenge.back() &= 0x7f;
+  link.dialler.Receive(challenge);
+  EXPECT_FALSE(link.Connect());
+  EXPECT_FALSE(link.listener.channel.proved_secret());
+}
+
+TEST(PeerChannel, OnlyVerifyRefusesACertificateAndAtBothEnds) {
+  for (const PeerContexts::Shared& untrusted :
+       {PeerContexts::SelfSigned(), ContextsFrom(CreateCa().value()).value()}) {
+    const PeerChannel::Options other{{kPairSecret}, PeerTls::kRequire, untrusted};
+    for (const bool dials : {false, true}) {
+      for (const PeerTls mode : {PeerTls::kRequire, PeerTls::kVerify}) {
+        ChannelPair link(dials ? NewRelease(mode) : other, dials ? other : NewRelease(mode));
+        EXPECT_EQ(link.Connect(), mode == PeerTls::kRequire);
+        const ChannelEnd& checker = dials ? link.dialler : link.listener;
+        EXPECT_EQ(checker.channel.protection().ca, "");
+        if (mode == PeerTls::kRequire) continue;
+        ExpectFault(checker, "certificate verify failed");
+        ExpectFault(dials ? link.listener : link.dialler, "CONFIG SET peer-tls require");
+      }
+    }
+  }
+}
+
+TEST(PeerChannel, ValidCertificatesAreNotedWithoutVerify) {
+  ChannelPair link(NewRelease(), NewRelease());
+  ASSERT_TRUE(link.Connect());
+  EXPECT_TRUE(NewRelease().contexts->cas.contains(link.dialler.channel.protection().ca));
+  EXPECT_TRUE(NewRelease().contexts->cas.contains(link.listener.channel.protection().ca));
+}
+
+TEST(PeerChannel, VerifyNeedsAnOwnCertificateThatPeersWouldAccept) {
+  EXPECT_TRUE(ContextsFrom(ClusterCa(), true).ok());
+  EXPECT_FALSE(ContextsFrom(CreateCa().value(), true).ok());
+  EXPECT_FALSE(ContextsFrom(ClusterCa(), true, {}).ok());
+  EXPECT_TRUE(ContextsFrom(ClusterCa(), false, {}).ok());
+}
+
+// A channel, and opposite it a TLS session with a valid certificate that sends any bytes.
+struct Impostor {
+  explicit Impostor(PeerSession::Role role)
+      : victim{role == PeerSession::Role::kDialler
+                   ? PeerChannel(NewRelease(PeerTls::kVerify))
+                   : PeerChannel(NewRelease(PeerTls::kVerify), PairHello())},
+        tls(*NewRelease().contexts, role, /*verifies=*/false) {
+    for (bool is_finished = false; !is_finished;) {
+      unread += victim.channel.TakeOutput();
+      std::string_view in = unread;
+      std::string out;
+      is_finished = tls.Handshake(in, out);
+      KV_CHECK(tls.fault().empty());
+      unread.erase(0, unread.size() - in.size());
+      victim.Receive(out);
+    }
+  }
+  void Say(std::string_view data) {
+    std::string out;
+    tls.Encrypt(data, out);
+    victim.Receive(out);
+  }
+  std::string Hear() {
+    const std::string bytes = std::exchange(unread, {}) + victim.channel.TakeOutput();
+    std::string_view in = bytes;
+    std::string out;
+    std::array<char, TlsSession::kRecordBytes> data{};
+    return {data.data(), tls.Decrypt(in, data, out)};
+  }
+  [[nodiscard]] std::string Greeting(const std::string& secret = kPairSecret) const {
+    return BoundProofs(tls.Binding()).Greet(PairHello(), {&secret, 1});
+  }
+
+  ChannelEnd victim;
+  PeerSession tls;
+  std::string unread;
+};
+
+TEST(PeerChannel, ARelayWithTwoTlsConnectionsFails) {
+  Impostor front(PeerSession::Role::kListener);
+  Impostor back(PeerSession::Role::kDialler);
+  back.Say(front.Hear());
+  const std::string answer = back.Hear();
+  EXPECT_EQ(answer, "S" + std::string(32, '\0'));
+  front.Say(answer);
+  ExpectFault(front.victim, "refused");
+  ExpectFault(back.victim, "refused");
+}
+
+TEST(PeerChannel, ProofsAreValidOnlyOnTheirConnectionAndInTheirDirection) {
+  Impostor member(PeerSession::Role::kDialler);
+  member.Say(member.Greeting());
+  ASSERT_TRUE(member.victim.channel.is_open());
+  const std::string welcome = member.Hear();
+
+  Impostor replay(PeerSession::Role::kDialler);
+  replay.Say(member.Greeting());
+  ExpectFault(replay.victim, "refused");
+  for (const bool reflects : {false, true}) {
+    Impostor listener(PeerSession::Role::kListener);
+    const std::string greeting = listener.Hear();
+    listener.Say(reflects ? "W" + greeting.substr(greeting.size() - 32) : welcome);
+    ExpectFault(listener.victim, "refused");
+    EXPECT_EQ(listener.victim.channel.verdict(), LinkVerdict::kStranger);
+  }
+}
+
+TEST(PeerChannel, AValidCertificateWithoutTheSecretDeliversNoFrame) {
+  const std::string frame = PlainFrame(std::string(100, 'x'));
+  for (const auto role : {PeerSession::Role::kDialler, PeerSession::Role::kListener}) {
+    for (const bool greets : {false, true}) {
+      Impostor impostor(role);
+      impostor.Say((greets ? impostor.Greeting("a guess") : "") + frame);
+      impostor.Say(frame);
+      EXPECT_NE(impostor.victim.channel.fault(), "");
+      EXPECT_EQ(impostor.victim.bodies, Bodies());
+    }
+  }
+}
+
+TEST(PeerChannel, TheLengthOfAFrameIsCheckedAtOnce) {
+  for (const size_t length : {size_t{0}, kMaxFrameBytes + 1}) {
+    Impostor member(PeerSession::Role::kDialler);
+    std::string bytes = member.Greeting();
+    PutU32(bytes, static_cast<uint32_t>(length));
+    member.Say(bytes);
+    ExpectFault(member.victim, "a frame of " + std::to_string(length));
+  }
+}
+
+TEST(PeerChannel, OtherTlsClientsAreRefused) {
+  const std::tuple<std::string, std::string, std::string> cases[] = {
+      {"TLSv1.2", "\15kvorum-peer/5", "unsupported protocol"},
+      {"TLSv1.3", "\2h2", "no application protocol"},
+      {"TLSv1.3", "", "wrong ALPN"}};
+  for (const auto& [version, alpn, fault] : cases) {
+    TlsSession client(
+        TlsContext::ForServer({.auth_clients = ClientAuth::kNo, .protocols = version}, {}).value());
+    SSL_set_connect_state(client.ssl());
+    SSL_set_alpn_protos(client.ssl(), reinterpret_cast<const unsigned char*>(alpn.data()),
+                        static_cast<unsigned>(alpn.size()));
+    ChannelEnd listener{PeerChannel(NewRelease(PeerTls::kRequire))};
+    for (int flight = 0; flight < 2; ++flight) {
+      const std::string received = listener.channel.TakeOutput();
+      std::string_view in = received;
+      std::string out;
+      client.Handshake(in, out);
+      listener.Receive(out);
+    }
+    ExpectFault(listener, fault);
+  }
+}
+
+TEST(PeerChannel, OtherProtocolsGetTheMagicNumberAndNothingElse) {
+  for (const auto mode : kAllModes) {
+    ChannelEnd listener{PeerChannel(InMode(mode))};
+    listener.Receive("GET / HTTP/1.1\r\n\r\n");
+    ExpectFault(listener, mode > PeerTls::kPrefer ? "does not speak TLS" : "wrong magic number");
+    EXPECT_TRUE(listener.channel.Output().starts_with("KVRM"));
+    EXPECT_EQ(listener.channel.Output().size(), 38U);
+  }
+}
+
+TEST(PeerChannel, AStrangerCannotSendMoreThan64KiB) {
+  using namespace std::string_literals;
+  ChannelEnd listener{PeerChannel(NewRelease())};
+  // The beginning of a ClientHello of 128 KiB, and then records of 16 KiB.
+  listener.Receive("\x16\3\1\0\4\1\2\0\0"s);
+  for (int records = 0; records < 4; ++records) {
+    EXPECT_EQ(listener.channel.fault(), "");
+    listener.Receive("\x16\3\1\x40\0"s + std::string(16 << 10, 'x'));
+  }
+  ExpectFault(listener, "too many bytes");
+}
+
+// The heartbeat thread never reads, so its link must get nothing after the verdict.
+TEST(PeerChannel, KeysAreUpdatedWithoutAnAnswer) {
+  constexpr size_t kRecordBytes = 22 + 4 + 1;
+  PeerChannel::Options options = NewRelease();
+  options.records_per_key = 3;
+  ChannelPair link(options, NewRelease());
+  ASSERT_TRUE(link.Connect());
+  int updates = 0;
+  for (int i = 0; i < 300; ++i) {
+    link.dialler.channel.SendBody("x");
+    const std::string bytes = link.dialler.channel.TakeOutput();
+    updates += bytes.size() > kRecordBytes ? 1 : 0;
+    link.listener.Receive(bytes);
+  }
+  EXPECT_EQ(updates, 100);
+  EXPECT_EQ(link.listener.bodies, Bodies(300, "x"));
+  link.listener.channel.SendBody("y");
+  EXPECT_EQ(link.listener.channel.TakeOutput().size(), kRecordBytes);
+}
+
+TEST(PeerChannel, SmallFramesShareARecordAndLargeOnesAreEncryptedInSteps) {
+  ChannelPair link(NewRelease(), NewRelease());
+  ASSERT_TRUE(link.Connect());
+  PeerChannel& channel = link.dialler.channel;
+  for (int i = 0; i < 100; ++i) channel.SendBody("x");
+  EXPECT_EQ(channel.TakeOutput().size(), 22 + 100 * 5U);
+  channel.SendBody(std::string(1 << 20, 'x'));
+  EXPECT_EQ(channel.Output().size(), 16 * (TlsSession::kRecordBytes + 22));
+  EXPECT_EQ(channel.queued(), 4 + (1U << 20) + 16 * 22);
+}
+
+TEST(PeerChannel, AFlippedBitEndsTheLinkOrLeavesItsRecordIncomplete) {
+  for (size_t at = 0; at < 27; ++at) {
+    ChannelPair link(NewRelease(), NewRelease());
+    ASSERT_TRUE(link.Connect());
+    const PeerChannel& listener = link.listener.channel;
+    EXPECT_EQ(listener.partial_record(), 0U);
+    link.dialler.channel.SendBody("x");
+    std::string record = link.dialler.channel.TakeOutput();
+    record.at(at) ^= 0x20;
+    link.listener.Receive(record);
+    const uint64_t partial = listener.partial_record();
+    link.dialler.channel.SendBody("y");
+    link.Settle();
+    EXPECT_EQ(link.listener.bodies, Bodies());
+    EXPECT_TRUE(!listener.is_open() || (partial != 0 && listener.partial_record() == partial))
+        << at;
+  }
+}
+
+}  // namespace
+}  // namespace kvorum::server
