@@ -154,9 +154,10 @@ class NewCluster {
 
   Status AddNode(const NodeAddress& node) {
     const std::filesystem::path folder = FolderNameOf(node);
-    const Result<FileSet> own =
-        MakeNodeFiles(files_, node, "node-id " + std::to_string(node.id.value()) + "\n" + members_,
-                      dir_ / folder);
+    const Result<FileSet> own = MakeNodeFiles(
+        files_, node,
+        "node-id " + std::to_string(node.id.value()) + "\n" + members_ + "peer-tls require\n",
+        dir_ / folder);
     if (!own.ok()) return own.status();
     for (const auto& [name, content] : own.value()) files_[folder / name] = content;
     return Status::Ok();

@@ -8,6 +8,21 @@
 #include "server/config/cluster_nodes.h"
 
 namespace kvorum::server {
+namespace {
+
+// A new node gets the weakest mode of the members that answer. The default needs no line, which an
+// older release would refuse.
+std::string PeerTlsLine(const ShardStatus& shard) {
+  std::string mode;
+  for (const NodeStatus& node : shard.nodes) {
+    if (!node.Answers()) continue;
+    if (!node.raft.contains("peer_tls") || node.raft.at("peer_tls") == "prefer") return {};
+    mode = mode != "require" && node.raft.at("peer_tls") == "verify" ? "verify" : "require";
+  }
+  return mode.empty() ? "" : "peer-tls " + mode + "\n";
+}
+
+}  // namespace
 
 Status NewNodes::Check(const ShardStatus& shard) {
   const NodeStatus* const leader = shard.Leader();
@@ -83,7 +98,8 @@ Status NewNodes::Offer(const ShardStatus& shard, const std::string& host) {
     return Status::Ok();
   }
   if (std::error_code ignored; !std::filesystem::exists(folder, ignored)) {
-    const Result<FileSet> files = MakeNodeFiles(cluster_files_, node, lines, folder);
+    const Result<FileSet> files =
+        MakeNodeFiles(cluster_files_, node, lines + PeerTlsLine(shard), folder);
     if (Status status = files.ok() ? CreateFolder(folder, files.value()) : files.status();
         !status.ok())
       return status;

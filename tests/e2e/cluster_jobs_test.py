@@ -191,7 +191,7 @@ class Jobs(unittest.TestCase):
         site = self.site
         old = released_program("e50644e", "kvorum-server", site.folder)
         site.run(INIT + SECOND_SHARD)
-        site.run("sed -i 's/cluster-shard/cluster-group/; /proxy-role/d' prod/*/kvorum.conf")
+        site.run("sed -i 's/cluster-shard/cluster-group/; /proxy-role/d; /peer-tls/d' prod/*/kvorum.conf")
         site.start(*site.configs, server=old)
         self.fill(level=9)
         self.restart([1])
