@@ -22,11 +22,11 @@ kvorum_fuzz(resp SOURCES resp.cc LINK kvorum_resp)
 kvorum_fuzz(wal SOURCES wal.cc LINK kvorum_memory_files kvorum_disk)
 kvorum_fuzz(snapshot SOURCES snapshot.cc LINK kvorum_memory_files kvorum_replica)
 # Messages from peers: the only input of server/ that needs no socket.
-add_library(kvorum_peer_bytes STATIC
-  ${PROJECT_SOURCE_DIR}/server/net/peer_codec.cc ${PROJECT_SOURCE_DIR}/server/net/peer_greeting.cc
-  ${PROJECT_SOURCE_DIR}/server/net/peer_frame.cc ${PROJECT_SOURCE_DIR}/server/net/peer_handshake.cc
-  ${PROJECT_SOURCE_DIR}/server/net/peer_seal.cc ${PROJECT_SOURCE_DIR}/server/net/key_share.cc)
-target_link_libraries(kvorum_peer_bytes PUBLIC kvorum_raft kvorum_store OpenSSL::Crypto kvorum_options)
+set(peer_sources key_share.cc peer_channel.cc peer_codec.cc peer_frame.cc peer_greeting.cc peer_handshake.cc
+  peer_inbox.cc peer_proofs.cc peer_queue.cc peer_seal.cc)
+list(TRANSFORM peer_sources PREPEND ../../server/net/)
+kvorum_library(peer_bytes COLD SOURCES ${peer_sources} LINK kvorum_raft kvorum_store kvorum_tls)
+kvorum_fuzz(channel SOURCES channel.cc LINK kvorum_peer_bytes)
 kvorum_fuzz(peer SOURCES peer_core.cc peer.cc LINK kvorum_peer_bytes)
 kvorum_fuzz(tls SOURCES tls.cc LINK kvorum_tls)
 kvorum_fuzz(import SOURCES import.cc LINK kvorum_import)

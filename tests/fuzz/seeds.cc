@@ -187,6 +187,7 @@ int main(int argc, char** argv) {
   kvorum::fuzz::Write(root / "wal", kvorum::fuzz::Choices(8, 4, 120));
   kvorum::fuzz::Write(root / "snapshot", kvorum::fuzz::Choices(4, 6, 150));
   kvorum::fuzz::Write(root / "peer", kvorum::fuzz::Peer());
+  kvorum::fuzz::Write(root / "channel", kvorum::fuzz::Choices(3, 10, 200));
   kvorum::fuzz::Write(root / "tls", kvorum::fuzz::Choices(2, 12, 300));
   kvorum::fuzz::Write(root / "entry", kvorum::fuzz::Entry());
   kvorum::fuzz::Write(root / "commands", kvorum::fuzz::Choices(1, 16, 400));

@@ -3,6 +3,7 @@
 // Both ends of a peer link in memory.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <string>
 #include <utility>
@@ -88,6 +89,44 @@ struct ChannelPair {
 
   ChannelEnd dialler;
   ChannelEnd listener;
+};
+
+// A channel, and opposite it a TLS session with a valid certificate that sends any bytes.
+struct Impostor {
+  explicit Impostor(PeerSession::Role role)
+      : victim{role == PeerSession::Role::kDialler
+                   ? PeerChannel(NewRelease(PeerTls::kVerify))
+                   : PeerChannel(NewRelease(PeerTls::kVerify), PairHello())},
+        tls(*NewRelease().contexts, role, /*verifies=*/false) {
+    for (bool is_finished = false; !is_finished;) {
+      unread += victim.channel.TakeOutput();
+      std::string_view in = unread;
+      std::string out;
+      is_finished = tls.Handshake(in, out);
+      KV_CHECK(tls.fault().empty());
+      unread.erase(0, unread.size() - in.size());
+      victim.Receive(out);
+    }
+  }
+  void Say(std::string_view data) {
+    std::string out;
+    tls.Encrypt(data, out);
+    victim.Receive(out);
+  }
+  std::string Hear() {
+    const std::string bytes = std::exchange(unread, {}) + victim.channel.TakeOutput();
+    std::string_view in = bytes;
+    std::string out;
+    std::array<char, TlsSession::kRecordBytes> data{};
+    return {data.data(), tls.Decrypt(in, data, out)};
+  }
+  [[nodiscard]] std::string Greeting(const std::string& secret = kPairSecret) const {
+    return BoundProofs(tls.Binding()).Greet(PairHello(), {&secret, 1});
+  }
+
+  ChannelEnd victim;
+  PeerSession tls;
+  std::string unread;
 };
 
 }  // namespace kvorum::server
