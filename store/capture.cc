@@ -159,7 +159,7 @@ void AppendPending(const Call::Context& context, CaptureRule& rule,
 void AppendCaptured(const Call::Context& context) {
   CaptureRules& captures = context.keyspace.captures();
   for (const CaptureRules::Pending& one : captures.TakePending()) {
-    for (CaptureRule& rule : captures.all()) AppendPending(context, rule, one);
+    for (CaptureRule& rule : captures.writable()) AppendPending(context, rule, one);
   }
 }
 
@@ -170,11 +170,11 @@ void AppendMark(const Call::Context& context, CaptureRule& rule, std::string_vie
 void FitCapturesToShard(const Call::Context& context) {
   const GroupState& group = context.keyspace.group();
   if (!group.IsSharded()) return;
-  std::vector<CaptureRule>& rules = context.keyspace.captures().all();
-  for (CaptureRule& rule : rules) {
+  CaptureRules& rules = context.keyspace.captures();
+  for (CaptureRule& rule : rules.writable()) {
     if (group.own.slots.Has(rule.slot()) && !rule.IsInOneSlot()) AppendMark(context, rule, "stop");
   }
-  std::erase_if(rules, [&](const CaptureRule& rule) {
+  rules.RemoveIf([&](const CaptureRule& rule) {
     return !group.own.slots.Has(rule.slot()) || !rule.IsInOneSlot();
   });
 }

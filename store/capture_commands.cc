@@ -69,9 +69,9 @@ void Xuncapture(Call& call) {
   CaptureRules& rules = call.WritableKeyspace().captures();
   const CaptureRule* const found = rules.Find(call.database(), call.Arg(1));
   if (found == nullptr) return call.reply.Integer(0);
-  const auto rule = rules.all().begin() + (found - rules.all().data());
-  AppendMark(call.context(), *rule, "stop");
-  rules.all().erase(rule);
+  AppendMark(call.context(), rules.writable()[static_cast<size_t>(found - rules.all().data())],
+             "stop");
+  rules.RemoveIf([found](const CaptureRule& rule) { return &rule == found; });
   call.reply.Integer(1);
 }
 

@@ -44,7 +44,9 @@ bool HasMemory(Call& call, const Call::Scene& scene) {
 // Some handlers overwrite a key without looking at it. If it has expired, capture rules must get
 // that event first.
 void ExpireKeysOf(Call& call) {
-  const std::optional<UnixMs> deadline = call.keyspace().next_deadline();
+  const Database* const database = call.keyspace().Get(call.database());
+  if (database == nullptr) return;
+  const std::optional<UnixMs> deadline = database->next_deadline();
   if (!deadline || *deadline > call.now() || !call.is_in_log() ||
       call.row().effect == Effect::kNone)
     return;

@@ -77,18 +77,23 @@ bool CaptureRules::IsStreamOfRule(uint8_t database, const Record& record) const 
 }
 
 CaptureRule& CaptureRules::Put(CaptureRule rule) {
-  const auto place = std::ranges::lower_bound(rules_, NameOfRule(rule), {}, NameOfRule);
+  auto place = std::ranges::lower_bound(rules_, NameOfRule(rule), {}, NameOfRule);
   if (place == rules_.end() || NameOfRule(*place) != NameOfRule(rule))
-    return *rules_.insert(place, std::move(rule));
-  return *place = std::move(rule);
+    place = rules_.emplace(place);
+  *place = std::move(rule);
+  RebuildFilter();
+  return *place;
+}
+
+void CaptureRules::RebuildFilter() {
+  filter_ = {};
+  for (const CaptureRule& rule : rules_) filter_.Add(rule.prefix);
 }
 
 void CaptureRules::Note(uint8_t database, std::string_view key, const KeyEvent& event) {
+  if (!filter_.MayMatch(key)) return;
   std::optional<std::string> last_value = std::exchange(expiring_value_, std::nullopt);
   const auto wants = [&](const CaptureRule& rule) {
-    // Prefixes often begin alike, so their last byte decides sooner.
-    const size_t size = rule.prefix.size();
-    if (size > key.size() || (size > 0 && key[size - 1] != rule.prefix.back())) return false;
     return rule.Covers(database, key) && rule.Wants(event);
   };
   if (!std::ranges::any_of(rules_, wants) || Find(database, key) != nullptr) return;
@@ -101,7 +106,8 @@ void CaptureRules::KeepValue(uint8_t database, const Record& record) {
   const auto wants = [&](const CaptureRule& rule) {
     return rule.has_values && rule.Covers(database, record.key()) && rule.Wants(events::kExpired);
   };
-  if (!record.is_string() || !std::ranges::any_of(rules_, wants)) return;
+  if (!record.is_string() || !filter_.MayMatch(record.key()) || !std::ranges::any_of(rules_, wants))
+    return;
   Digits digits;
   const std::string_view value = record.Text(digits);
   if (value.size() <= kMostFieldBytes) expiring_value_ = value;
@@ -136,8 +142,9 @@ bool CaptureRules::Load(std::string_view bytes) {
   if (exists()) return false;
   Reader in(bytes);
   const uint64_t active = in.Varint();
-  return LoadRules(in, active, rules_) && rules_.size() == active &&
-         LoadRules(in, UINT64_MAX, staged_) && exists();
+  if (!LoadRules(in, active, rules_) || rules_.size() != active) return false;
+  RebuildFilter();
+  return LoadRules(in, UINT64_MAX, staged_) && exists();
 }
 
 }  // namespace kvorum::store

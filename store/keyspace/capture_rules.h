@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -16,6 +17,7 @@
 #include "base/coding.h"
 #include "base/slots.h"
 #include "store/keyspace/change_feed.h"
+#include "store/keyspace/prefix_filter.h"
 
 namespace kvorum::store {
 
@@ -64,11 +66,16 @@ class CaptureRules {
 
   // Ordered by database and name.
   [[nodiscard]] const std::vector<CaptureRule>& all() const { return rules_; }
-  [[nodiscard]] std::vector<CaptureRule>& all() { return rules_; }
+  // Only their ids and counts may be changed.
+  [[nodiscard]] std::span<CaptureRule> writable() { return rules_; }
   [[nodiscard]] const CaptureRule* Find(uint8_t database, std::string_view stream) const;
   [[nodiscard]] bool IsStreamOfRule(uint8_t database, const Record& record) const;
   // Adds the rule, or replaces the one with its name.
   CaptureRule& Put(CaptureRule rule);
+  template <class Is>
+  void RemoveIf(Is is) {
+    if (std::erase_if(rules_, is) > 0) RebuildFilter();
+  }
 
   // --- Events.
   void Happened(uint8_t database, std::string_view key, const KeyEvent& event) {
@@ -97,10 +104,12 @@ class CaptureRules {
   [[nodiscard]] bool Load(std::string_view bytes);
 
  private:
+  void RebuildFilter();
   void Note(uint8_t database, std::string_view key, const KeyEvent& event);
   void KeepValue(uint8_t database, const Record& record);
 
   std::vector<CaptureRule> rules_;
+  PrefixFilter filter_;  // of rules_
   std::vector<CaptureRule> staged_;
   // These two are empty between commands.
   std::vector<Pending> pending_;

@@ -224,7 +224,8 @@ TEST_F(Capture, ShardingEndsRulesThatSpanSlots) {
 TEST(CaptureRules, LoadingRejectsMalformedRules) {
   const auto saved = [](const std::vector<CaptureRule>& list) {
     CaptureRules rules;
-    rules.all() = list;
+    for (size_t i = 0; i < list.size(); ++i) rules.Put({.stream = std::to_string(i)});
+    std::ranges::copy(list, rules.writable().begin());
     std::string bytes;
     rules.Save(bytes);
     return bytes;
@@ -264,6 +265,30 @@ TEST(CaptureMigration, AnExpiryAfterTheLastPieceHasOneEventInEachCopy) {
   move.target.Pulse();
   EXPECT_EQ(CapturedIn(move.target, "{b}s"), expected);
   EXPECT_FALSE(move.source.machine().captures().exists());
+}
+
+TEST(PrefixFilter, MissesNoKeyAndIsExactWithinItsLimits) {
+  Rng rng(7);
+  for (int round = 0; round < 300; ++round) {
+    const std::string common(round % 3 == 0 ? 45 : 0, 'c');
+    const auto draw = [&](uint64_t length) {
+      std::string text = common;
+      for (; length > 0; --length) text += "a\0\xff"[rng.Below(3)];
+      return text;
+    };
+    PrefixFilter filter;
+    std::vector<std::string> prefixes(rng.Below(100));
+    for (std::string& prefix : prefixes) filter.Add(prefix = draw(round % 6 + rng.Below(4)));
+    const bool is_exact = common.empty() && prefixes.size() <= 64;
+    for (int i = 0; i < 50; ++i) {
+      const std::string key = draw(rng.Below(10));
+      const bool matches = std::ranges::any_of(
+          prefixes, [&](const std::string& prefix) { return key.starts_with(prefix); });
+      if (matches || is_exact) {
+        ASSERT_EQ(filter.MayMatch(key), matches) << round;
+      }
+    }
+  }
 }
 
 }  // namespace
