@@ -33,12 +33,6 @@ void RunForCapture(Call::Context context, Opcode opcode, uint8_t database, Argv 
   if (observer != nullptr) observer->AfterWrite(call, kUnusedSeed);
 }
 
-const Record* FindUnexpired(const Keyspace& keyspace, uint8_t database, std::string_view key) {
-  const Database* const keys = keyspace.Get(database);
-  const Record* const record = keys == nullptr ? nullptr : keys->Find(key);
-  return record == nullptr || record->ExpiredAt(keyspace.expiry_time()) ? nullptr : record;
-}
-
 const StreamValue& StreamIn(const Record& record) {
   return *static_cast<const StreamValue*>(record.collection());
 }
@@ -92,7 +86,7 @@ void TrimCaptured(const Call::Context& context, CaptureRule& rule, const StreamV
 bool NumberEvent(const Keyspace& keyspace, CaptureRule& rule) {
   ++rule.last_number;
   rule.last_ms = std::max(rule.last_ms, static_cast<uint64_t>(keyspace.log_time()));
-  const Record* const record = FindUnexpired(keyspace, rule.database, rule.stream);
+  const Record* const record = keyspace.FindUnexpired(rule.database, rule.stream);
   if (record == nullptr) return true;
   if (record->type() != Type::kStream) return false;
   const StreamId last = StreamIn(*record).last_id();
@@ -117,7 +111,7 @@ void AppendEvent(const Call::Context& context, CaptureRule& rule, std::string_vi
   RunForCapture(context, Opcode::kXadd, rule.database, argv);
   context.stats.capture_events.Add();
 
-  const StreamValue& stream = StreamIn(*FindUnexpired(keyspace, rule.database, rule.stream));
+  const StreamValue& stream = StreamIn(*keyspace.FindUnexpired(rule.database, rule.stream));
   if (stream.entry_bytes() > rule.max_bytes) {
     TrimCaptured(context, rule, stream, bytes + kCaptureTrimBytes);
   } else if (keyspace.DataBytes() > context.bounds.limits.hard) {
@@ -131,7 +125,7 @@ std::optional<std::string> ValueAfter(const Keyspace& keyspace, const CaptureRul
   if (event == &events::kExpired) return one.last_value;
   // The same command may have stored another value at this key.
   if (event == &events::kDel || (event->letter != '$' && event->letter != 'g')) return std::nullopt;
-  const Record* const record = FindUnexpired(keyspace, one.database, *one.key);
+  const Record* const record = keyspace.FindUnexpired(one.database, *one.key);
   if (record == nullptr || !record->is_string()) return std::nullopt;
   Digits digits;
   const std::string_view value = record->Text(digits);

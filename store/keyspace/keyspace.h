@@ -49,6 +49,11 @@ class Keyspace {
   [[nodiscard]] int databases() const { return static_cast<int>(visible().size()); }
   // Null: the database never had a key, or was dropped.
   [[nodiscard]] const Database* Get(size_t number) const { return databases_[number].get(); }
+  // By the log's time.
+  [[nodiscard]] const Record* FindUnexpired(size_t number, std::string_view key) const {
+    const Record* const record = Get(number) == nullptr ? nullptr : Get(number)->Find(key);
+    return record == nullptr || record->ExpiredAt(expiry_time()) ? nullptr : record;
+  }
   // Creates the database if necessary.
   Database& Open(size_t number);
 
