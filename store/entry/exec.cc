@@ -177,6 +177,15 @@ void ForEachStep(const CommandRow& row, Argv argv, uint8_t database,
   }
 }
 
+bool HasCommandNamed(const CommandRow& row, Argv argv, std::string_view name) {
+  if (&row != &ExecRow()) return row.name == name;
+  return std::ranges::any_of(argv.subspan(kExecWatchesAt + 1), [name](std::string_view bytes) {
+    Reader step(bytes);
+    return step.U8() < kDatabases && step.Varint() > 0 &&
+           resp::EqualsIgnoreCase(step.String(), name);
+  });
+}
+
 bool MayChangeUsers(const CommandRow& row, Argv argv) {
   return AnyOf(row, argv, [](const CommandRow& one) { return one.Has(kFlagChangesUsers); });
 }

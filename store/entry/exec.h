@@ -81,5 +81,7 @@ void ForEachCommandIn(const CommandRow& row, Argv argv,
 // The same, with the database of each. `database` is that of the request.
 void ForEachStep(const CommandRow& row, Argv argv, uint8_t database,
                  absl::FunctionRef<void(const CommandRow&, Argv, uint8_t database)> visit);
+// Whether this command, or a step of this EXEC, has that name. It decodes no arguments.
+[[nodiscard]] bool HasCommandNamed(const CommandRow& row, Argv argv, std::string_view name);
 
 }  // namespace kvorum::store

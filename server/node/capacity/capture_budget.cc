@@ -14,7 +14,8 @@ namespace kvorum::server {
 uint64_t RaisedCaptureBytes(const store::Machine& machine, const store::CommandRow& row,
                             store::Argv argv, uint8_t database) {
   if ((row.opcode != store::Opcode::kXcapture && row.opcode != store::Opcode::kExec) ||
-      machine.settings().Get(store::Setting::kMaxmemory) == 0)
+      machine.settings().Get(store::Setting::kMaxmemory) == 0 ||
+      !store::HasCommandNamed(row, argv, "xcapture"))
     return 0;
   uint64_t bytes = 0;
   store::ForEachStep(
