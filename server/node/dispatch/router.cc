@@ -273,7 +273,7 @@ Verdict Router::RunWrite(Session& session, const Request& request, const store::
                             request.argv)) {
     return sessions_.Stalled(session, Stall::kOrder);
   }
-  if (batches_.UsersMayChange()) return AwaitEntry(session, request);
+  if (batches_.AdmissionMayChange()) return AwaitEntry(session, request);
   if (around_.machine().feature_level() < around_.machine().options().level_known) {
     std::string error;
     resp::Reply reply(&error, request.protocol);

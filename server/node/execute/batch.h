@@ -25,7 +25,7 @@ struct Batch {
   std::vector<Waiter> waiters;
   Micros at = 0;
   Term term;
-  bool changes_users = false;
+  bool changes_admission = false;
   Micros run_us = 0;    // expected time of all its commands
   uint64_t growth = 0;  // expected bytes that they add
 };

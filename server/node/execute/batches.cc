@@ -59,11 +59,9 @@ void Batches::AddWrite(Session& session, const Request& request, const store::Co
   }
   open_.growth += growth;
   growth_ += growth;
-  // Later requests wait for a larger capture rule as for a change of users, because the check of
-  // the next rule must include it.
   if (store::MayChangeUsers(row, request.argv) ||
       RaisedCaptureBytes(around_.machine(), row, request.argv, request.database) != 0)
-    open_.changes_users = true;
+    open_.changes_admission = true;
   open_.run_us += run_us;
   ++writes_added_;
 }
@@ -81,8 +79,8 @@ void Batches::ProposeOpen() {
   open_ = Batch{.id = id + 1};
   open_.waiters.reserve(std::min(batches_.back().waiters.size(), kExpectedWaiters));
   if (!around_.member().Propose(batches_.back().envelope, id)) {
-    if (batches_.back().changes_users)
-      users_change_ = {batches_.back().term, around_.member().core().log().last_index()};
+    if (batches_.back().changes_admission)
+      admission_change_ = {batches_.back().term, around_.member().core().log().last_index()};
     return;
   }
   log_has_room_ = false;

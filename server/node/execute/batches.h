@@ -50,12 +50,13 @@ class Batches final : public OwnEntries {
     return IsHeld() ? hold_.until : std::numeric_limits<Micros>::max();
   }
 
-  // Leader only. Whether the log may hold a change of users that is not applied. No write is
-  // admitted meanwhile, because its user may have lost the right by then.
-  [[nodiscard]] bool UsersMayChange() const {
-    return open_.changes_users || !around_.member().KnowsFeatureLevel() ||
-           (users_change_.term == around_.member().core().term() &&
-            users_change_.index > around_.machine().applied());
+  // Leader only. Whether the log may hold a change of users, or a larger capture rule, that is not
+  // applied. No write is admitted meanwhile: its user may have lost the right by then, and the
+  // check of another rule must include this one.
+  [[nodiscard]] bool AdmissionMayChange() const {
+    return open_.changes_admission || !around_.member().KnowsFeatureLevel() ||
+           (admission_change_.term == around_.member().core().term() &&
+            admission_change_.index > around_.machine().applied());
   }
   // Proposes the open batch if a command that takes `run_us` does not fit into it.
   void MakeRoom(Micros run_us);
@@ -88,7 +89,7 @@ class Batches final : public OwnEntries {
   BatchSink& sink_;
   SubscriberLog& subscribers_;
   Rng rng_;
-  raft::Proposed users_change_;  // the newest entry that may change users
+  raft::Proposed admission_change_;  // the newest entry with such a change
   store::EnvelopeWriter writer_;
   Batch open_{.id = 1};        // its id is that of the next proposal
   std::deque<Batch> batches_;  // proposed; id ascends
