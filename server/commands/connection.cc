@@ -184,8 +184,7 @@ void Reset(LocalCall& call) {
   session.readonly = false;
   session.reply_mode = ReplyMode::kOn;
   call.next = next::Reply{.unmute = true};
-  session.transaction = nullptr;
-  call.node.notifications().watchers().Unwatch(session);
+  call.node.notifications().watchers().DiscardTransaction(session);
   call.node.notifications().pubsub().UnsubscribeAll(session);
   call.node.notifications().tracking().Stop(session);
   call.node.notifications().monitors().Remove(session);

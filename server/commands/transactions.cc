@@ -212,8 +212,7 @@ bool MayExecute(LocalCall& call) {
   if (exact == ClusterSubscribers::Exact::kSoon) call.next = next::Again{Stall::kCounts};
   // Clients retry after this error, so nothing may run.
   if (exact == ClusterSubscribers::Exact::kNo) {
-    session.transaction = nullptr;
-    call.node.notifications().watchers().Unwatch(session);
+    call.node.notifications().watchers().DiscardTransaction(session);
     call.reply.Error(ClusterSubscribers::kErrNotExact);
   }
   return exact == ClusterSubscribers::Exact::kYes;
@@ -226,8 +225,7 @@ bool MayEvaluate(LocalCall& call) {
   if (AwaitsLevelOfConditions(call)) return false;
   const std::string refusal = RefusalOfConditions(call, *session.transaction);
   if (refusal.empty()) return true;
-  session.transaction = nullptr;
-  call.node.notifications().watchers().Unwatch(session);
+  call.node.notifications().watchers().DiscardTransaction(session);
   call.reply.Error(refusal);
   return false;
 }

@@ -114,8 +114,7 @@ Verdict BusyClients::Refuse(Session& session, const Request& request, const stor
     return router_.Refuse(session, request, error);
   session.transaction->refused = true;
   if (row.name != "exec") return router_.Refuse(session, request, error);
-  session.transaction = nullptr;
-  watchers_.Unwatch(session);
+  watchers_.DiscardTransaction(session);
   return router_.Refuse(session, request, std::string(kExecAborted) + error);
 }
 

@@ -271,8 +271,7 @@ std::optional<Verdict> Dispatcher::CheckUser(Session& session, const Request& re
     session.transaction->refused = true;
     // Only EXEC ends a transaction and has optional keys.
     if (row.Has(store::kFlagEndsMulti) && row.MovesKeys() && request.argv.size() > 1) {
-      session.transaction = nullptr;
-      notifications_.watchers().Unwatch(session);
+      notifications_.watchers().DiscardTransaction(session);
       return router_.Refuse(session, request, std::string(kExecAborted) + error);
     }
   }

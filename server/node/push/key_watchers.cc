@@ -27,6 +27,11 @@ void KeyWatchers::Unwatch(Session& session) {
   session.watch_broken = false;
 }
 
+void KeyWatchers::DiscardTransaction(Session& session) {
+  session.transaction = nullptr;
+  Unwatch(session);
+}
+
 void KeyWatchers::OnChange(const store::Change& change) {
   const auto tell = [](const std::vector<Session*>& sessions) {
     for (Session* session : sessions) session->watch_broken = true;

@@ -22,6 +22,8 @@ class KeyWatchers {
   void Watch(Session& session, uint8_t database, std::string_view key);
   // For UNWATCH, EXEC, DISCARD, and when the client is gone.
   void Unwatch(Session& session);
+  // Ends the session's transaction, if it has one, together with its watches.
+  void DiscardTransaction(Session& session);
   void OnChange(const store::Change& change);
   // A snapshot has replaced the state, so any key may have changed.
   void BreakAll();
