@@ -15,6 +15,7 @@ sys.path.insert(0, str(ROOT / "tests/e2e"))
 
 from command_rows import Command  # noqa: E402
 from kvorum_cluster import Client, Cluster  # noqa: E402
+from raw_pipeline import send_writes  # noqa: E402
 
 BATCH = 1000
 SETS: list[Command] = [("SET", f"key:{i:012}", "v" * 64) for i in range(BATCH)]
@@ -30,15 +31,6 @@ CASES: dict[str, tuple[list[str], list[Command], int]] = {
 }
 
 
-def send(client: Client, requests: bytes, lines: int) -> None:
-    client.socket.sendall(requests)
-    while lines > 0:
-        replies = client.socket.recv(2**20)
-        if not replies or replies.startswith(b"-"):
-            raise RuntimeError(f"a write has failed: {replies[:200]!r}")
-        lines -= replies.count(b"\n")
-
-
 def rate(client: Client, case: str, seconds: float) -> float:
     prefixes, commands, lines = CASES[case]
     for prefix in prefixes:
@@ -46,7 +38,7 @@ def rate(client: Client, case: str, seconds: float) -> float:
     requests = b"".join(map(Client.encode, commands))
     began, writes = time.monotonic(), 0
     while (took := time.monotonic() - began) < seconds:
-        send(client, requests, lines)
+        send_writes(client.socket, requests, lines)
         writes += BATCH
     for prefix in prefixes:
         client("XUNCAPTURE", f"events:{prefix}")
@@ -58,7 +50,7 @@ def size_of_stream(client: Client, events: int) -> float:
     client("XCAPTURE", "unread")
     requests = b"".join(map(Client.encode, SETS))
     for _ in range(events // BATCH):
-        send(client, requests, BATCH)
+        send_writes(client.socket, requests, BATCH)
     return int(client("MEMORY", "USAGE", "unread")) / 2**26
 
 

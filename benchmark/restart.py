@@ -17,6 +17,7 @@ sys.path.insert(0, str(ROOT / "tests/e2e"))
 
 from kvorum_cluster import Client, Cluster, wait_until  # noqa: E402
 from production.dataset import Dataset  # noqa: E402
+from raw_pipeline import send_writes  # noqa: E402
 from released_programs import released_program  # noqa: E402
 
 BATCH = 1000
@@ -26,13 +27,7 @@ PATIENCE_S = 900
 def write_all(client: Client, data: Dataset, version: int) -> None:
     for first in range(0, data.keys, BATCH):
         writes = [data.write(key, version) for key in range(first, min(first + BATCH, data.keys))]
-        client.socket.sendall(b"".join(request for request, _ in writes))
-        lines = sum(count for _, count in writes)
-        while lines > 0:
-            replies = client.socket.recv(2**20)
-            if not replies or b"-" in replies:
-                raise RuntimeError(f"a write has failed: {replies[:200]!r}")
-            lines -= replies.count(b"\n")
+        send_writes(client.socket, b"".join(request for request, _ in writes), sum(count for _, count in writes))
 
 
 def start(cluster: Cluster, server: str) -> float:
