@@ -62,6 +62,7 @@ if(KVORUM_SCENARIOS)
   kvorum_seeded_test(sim_two_shards SEEDS 300 ${sim} --scenario 220)
   # Few seeds have a reply in flight just when the client's node leaves the shard.
   kvorum_seeded_test(sim_split_pipelines SEEDS 600 ${sim} --scenario 222)
+  kvorum_seeded_test(sim_capture SEEDS 100 ${sim} --scenario 295)
 endif()
 
 kvorum_test(sim_test SOURCES message_level_test.cc sim_test.cc LINK kvorum_simulator)

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Capture rules through faults and slot migrations (docs/decisions/0042-capture.md).
+// Capture rules through faults, splits and slot migrations (docs/decisions/0042-capture.md).
 #include <deque>
 #include <map>
 #include <set>
 
+#include "store/keyspace/evictor.h"
+#include "tests/model/text.h"
 #include "tests/sim/scenario.h"
 #include "tests/sim/three_shards.h"
 
@@ -66,6 +68,8 @@ void ExpectMirror(Lab& lab, Talker& talker, const CapturedEvents& events, int ke
   std::map<std::string, std::string> mirror;
   for (const CapturedEvent& event : events) {
     if (event.name == "set") mirror[event.key] = event.value;
+    if (event.name == "del" || event.name == "evicted")
+      lab.Expect(!std::exchange(mirror[event.key], "").empty(), "a key for " + event.id);
     if (event.name == "expired")
       lab.Expect(std::exchange(mirror[event.key], "") == event.value, "the value of " + event.id);
   }
@@ -73,6 +77,19 @@ void ExpectMirror(Lab& lab, Talker& talker, const CapturedEvents& events, int ke
     const std::string key = "{b}k" + std::to_string(i);
     const std::vector<std::string> value = BulksIn(talker.Ask({"GET", key}));
     lab.Expect(mirror[key] == (value.empty() ? "" : value[0]), "the mirror has " + key);
+  }
+}
+
+// `replies` are by the written value.
+void ExpectOneEventForEachWrite(Lab& lab, const CapturedEvents& all,
+                                const std::map<std::string, std::string>& replies) {
+  for (const auto& [value, reply] : replies) {
+    const auto times = std::ranges::count_if(all, [&written = value](const CapturedEvent& event) {
+      return event.name == "set" && event.value == written;
+    });
+    const bool is_in_doubt = reply.empty() || reply.starts_with("-INDOUBT");
+    lab.Expect(is_in_doubt ? times <= 1 : times == (reply == "+OK\r\n" ? 1 : 0),
+               std::to_string(times) + " events of a write that got " + reply);
   }
 }
 
@@ -109,14 +126,7 @@ void EventsMirrorTheData(Lab& lab) {
   ExpectConsecutive(lab, all, 1);
   ExpectConsecutive(lab, few, all.size() - few.size() + 1);
   ExpectMirror(lab, admin, all, kKeys);
-  for (const auto& [value, reply] : replies) {
-    const auto times = std::ranges::count_if(all, [&written = value](const CapturedEvent& event) {
-      return event.name == "set" && event.value == written;
-    });
-    const bool is_in_doubt = reply.empty() || reply.starts_with("-INDOUBT");
-    lab.Expect(is_in_doubt ? times <= 1 : times == (reply == "+OK\r\n" ? 1 : 0),
-               std::to_string(times) + " events of a write that got " + reply);
-  }
+  ExpectOneEventForEachWrite(lab, all, replies);
 }
 
 // The last piece is late, and so is the answer to it. It may be so late that the source keeps the
@@ -156,10 +166,120 @@ void ExpiryDuringAHandoverIsCapturedOnce(Lab& lab) {
              "one event for each key, not " + std::to_string(events.size() - 1));
 }
 
+// A client that repeats requests at changing nodes until it is destroyed. It gives up a connection
+// that stays silent.
+class RoamingClient {
+ public:
+  struct Request {
+    Talker::Words words;
+    Talker::Hear done = [](const std::string&) {};
+  };
+
+  RoamingClient(Lab& lab, std::function<Request()> next) : lab_(lab), next_(std::move(next)) {
+    Tick();
+  }
+
+ private:
+  void Tick() {
+    EventQueue& events = lab_.world().events();
+    events.After(lab_.Random(2'000, 30'000), [this, alive = std::weak_ptr(alive_)] {
+      if (!alive.expired()) Tick();
+    });
+    const bool is_answered = model::ReadReply(reply_).type != 0;
+    if (!is_answered && talker_ && !talker_->closed() && events.now() < sent_at_ + 400'000) return;
+    if (is_answered) request_.done(reply_);
+    const std::vector<NodeId>& nodes = lab_.world().Ids();
+    if (!is_answered || lab_.rng.OneIn(1, 10))
+      talker_.emplace(lab_, nodes[lab_.rng.Below(nodes.size())]);
+    reply_.clear();
+    request_ = next_();
+    sent_at_ = events.now();
+    talker_->Say(request_.words, [this](const std::string& bytes) { reply_ += bytes; });
+  }
+
+  Lab& lab_;
+  std::function<Request()> next_;
+  std::shared_ptr<bool> alive_ = std::make_shared<bool>();
+  std::optional<Talker> talker_;
+  Request request_;
+  std::string reply_;
+  Micros sent_at_ = 0;
+};
+
+RoamingClient::Request DrawWrite(Lab& lab, int keys, std::map<std::string, std::string>& replies) {
+  const std::string number = std::to_string(lab.rng.Below(keys));
+  const std::string key = "{b}k" + number;
+  const uint64_t kind = lab.rng.Below(8);
+  if (kind == 0) return {{"DEL", key}};
+  if (kind <= 2 && lab.plan.seed % 2 == 0) return {{"SETRANGE", "{b}fill" + number, "40000", "x"}};
+  const std::string value = "v" + std::to_string(replies.size());
+  Talker::Words words{"SET", key, value};
+  if (kind >= 5) words = {"PSETEX", key, std::to_string(lab.Random(1, 200)), value};
+  return {words, [&reply = replies[value]](const std::string& bytes) { reply = bytes; }};
+}
+
+RoamingClient::Request NextWatch(CapturedEvents& events) {
+  return {{"XREAD", "BLOCK", "100", "STREAMS", "{b}all", events.empty() ? "0" : events.back().id},
+          [&events](const std::string& bytes) {
+            for (const model::Reply& stream : model::ReadReply(bytes).elements) {
+              for (const model::Reply& entry : stream.elements.at(1).elements) {
+                const std::vector<model::Reply>& fields = entry.elements.at(1).elements;
+                events.push_back({entry.elements[0].text, fields.at(1).text, fields.at(3).text,
+                                  fields.size() > 5 ? fields[5].text : ""});
+              }
+            }
+          }};
+}
+
+// The faults, splits and migrations are those of `kvorum-sim --migrations`. With an even seed, the
+// cache is full.
+void EventsMirrorTheDataInRandomRuns(Lab& lab) {
+  constexpr int kKeys = 12;
+  const bool traces = lab.plan.trace;
+  lab.plan = Plan::Migrating(lab.plan.seed);
+  lab.plan.trace = traces;
+  lab.plan.release = Release::kNew;
+  lab.plan.upgrades = lab.plan.full_cache = false;
+  lab.plan.settings = {{store::Setting::kMaxmemory, 320 << 10},
+                       {store::Setting::kMaxmemoryPolicy,
+                        static_cast<int64_t>(store::EvictionPolicy::kAllkeysRandom)}};
+  lab.Begin(lab.plan.nodes, 10 * kLeaderPatienceUs);
+  const Talker::Words rule{"XCAPTURE", "{b}all", "PREFIX", "{b}k", "VALUES", "MAXBYTES", "128kb"};
+  lab.Expect(lab.Until([&] { return Talker(lab, NodeId(1)).Ask(rule).starts_with('$'); },
+                       10 * kLeaderPatienceUs),
+             "a rule");
+  std::map<std::string, std::string> replies;
+  std::array<CapturedEvents, 2> watches;
+  std::deque<RoamingClient> clients;
+  for (int i = 0; i < 4; ++i)
+    clients.emplace_back(lab, [&] { return DrawWrite(lab, kKeys, replies); });
+  for (CapturedEvents& events : watches)
+    clients.emplace_back(lab, [&events] { return NextWatch(events); });
+  lab.world().Chaos();
+  lab.world().HealAll();
+  lab.Run(300'000);
+  clients.clear();
+  lab.world().Converge(6 * kLeaderPatienceUs);
+  lab.Run(3'000'000);  // for abandoned writes, and their TTLs
+  const NodeId owner = lab.world().Leader(lab.world().OwnerOf({"GET", "{b}"}));
+  lab.Expect(owner != NodeId(), "a leader of the rule's shard");
+  if (lab.failed()) return;
+  CapturedEvents all;
+  lab.Expect(ReadCaptured(lab, owner, "{b}all", all) && !all.empty(), "the stream can be read");
+  for (const CapturedEvents& events : watches)
+    lab.Expect(std::ranges::mismatch(events, all).in1 == events.end(), "a watch misses nothing");
+  ExpectConsecutive(lab, all, 1);
+  Talker reader(lab, owner);
+  ExpectMirror(lab, reader, all, kKeys);
+  ExpectOneEventForEachWrite(lab, all, replies);
+}
+
 constexpr Scenario kScenarios[] = {
     {293, "captured events mirror the data through faults and migrations", EventsMirrorTheData},
     {294, "a key that expires during a handover is captured once",
      ExpiryDuringAHandoverIsCapturedOnce},
+    {295, "captured events mirror the data in random runs with splits and eviction",
+     EventsMirrorTheDataInRandomRuns},
 };
 
 }  // namespace

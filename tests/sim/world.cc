@@ -434,9 +434,9 @@ Report World::Finish() {
 
 void World::Chaos() {
   for (const Fault& fault : plan_.faults) {
-    events_.At(fault.at, [this, fault] { nemesis_.Do(fault); });
+    events_.After(fault.at, [this, fault] { nemesis_.Do(fault); });
   }
-  for (const Micros at : plan_.divisions) events_.At(at, [this] { growth_.Begin(); });
+  for (const Micros at : plan_.divisions) events_.After(at, [this] { growth_.Begin(); });
   if (plan_.migrates) growth_.KeepMigrating();
   RunFor(plan_.chaos_us);
   growth_.Stop();

@@ -64,6 +64,8 @@ class World {
   void RunFor(Micros length);
   // Runs until the condition is true. False: it was not true in time.
   bool RunUntil(const std::function<bool()>& condition, Micros patience);
+  // Runs with the plan's faults, splits and migrations, whose times count from now.
+  void Chaos();
   // Mends everything and starts all nodes, with the newest release.
   void HealAll();
   // False once a majority is mended: from then on the nodes must answer soon.
@@ -131,7 +133,6 @@ class World {
   [[nodiscard]] bool Converged(Branch branch) const;
   [[nodiscard]] bool KnowsAllGroups(const SimNode& one) const;
   void CheckStates(Branch branch);
-  void Chaos();
   void FinishUpgrade();
   void HearLastMessages(Micros patience);
   void MajorityServes();
