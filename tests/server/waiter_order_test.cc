@@ -84,6 +84,21 @@ TEST_F(WaiterOrder, AWorkerThatComesBackJoinsAtTheEnd) {
   }
 }
 
+TEST_F(WaiterOrder, AReturningWorkersPopSharesThePushsEntryOnABusyLeader) {
+  const Client worker = At(leader);
+  const Client producer = At(leader);
+  const Client other = At(leader);
+  Index before;
+  for (int job = 0; job < 3; ++job) {
+    before = LastIndex();
+    other.node.Push(other.socket, "INCR n\n");
+    worker.node.Push(worker.socket, "BRPOP l 0\n");
+    ASSERT_EQ(producer("LPUSH l a"), ":1\r\n");
+    ASSERT_EQ(worker.Heard(), Popped("l", "a"));
+  }
+  EXPECT_EQ(LastIndex(), before + 1);
+}
+
 TEST_F(WaiterOrder, CountsAndSeveralKeys) {
   const Client two = Waits(follower, "BLMPOP 0 2 m l LEFT COUNT 2");
   const Client one = Waits(leader, "BLPOP l 0");

@@ -20,6 +20,7 @@ void WaiterQueues::FollowTerm() {
   if (std::exchange(term_, term) == term) return;
   to_ask_.clear();
   while (!members_.empty()) Forget(members_.begin()->first);
+  DropVacated();
 }
 
 void WaiterQueues::OnWaiters(NodeId from, const Waiters& news) {
@@ -83,8 +84,20 @@ WaiterQueues::Queue& WaiterQueues::QueueFor(uint8_t database, std::string_view n
 void WaiterQueues::Detach(Waiter& waiter) {
   SetState(waiter, Waiter::State::kAway);
   for (Queue* const queue : waiter.queues) {
-    std::map<Kind, Queue>& queues = queue->key->queues;
-    if (--queue->members == 0) queues.erase(queues.find(*queue->kind));
+    if (--queue->members == 0 && !std::exchange(queue->was_vacated, true))
+      vacated_.push_back(queue);
+  }
+}
+
+void WaiterQueues::DropVacated() {
+  constexpr Micros kVacatedUs = 100'000;
+  drop_vacated_at_ = around_.now().boot_us + kVacatedUs;
+  for (Queue* const queue : std::exchange(vacated_, {})) {
+    queue->was_vacated = false;
+    if (queue->members > 0) continue;
+    Key& key = *queue->key;
+    key.queues.erase(key.queues.find(*queue->kind));
+    MarkStale(key);
   }
 }
 
@@ -248,6 +261,7 @@ void WaiterQueues::Release(Key& key) const {
 
 void WaiterQueues::BeginTurn() {
   FollowTerm();
+  if (!vacated_.empty() && around_.now().boot_us >= drop_vacated_at_) DropVacated();
   Refresh();
   WakeCalled(/*runs=*/false);
   if (!std::exchange(may_release_, false)) return;

@@ -91,9 +91,10 @@ class WaiterQueues {
     Key* key = nullptr;
     const Kind* kind = nullptr;
     size_t members = 0;
-    Ordered waiting;      // only those of nodes that can be called
-    Ordered called;       // also those that were called for another of their keys
-    size_t demanded = 0;  // by those that were called for this one
+    bool was_vacated = false;  // in vacated_
+    Ordered waiting;           // only those of nodes that can be called
+    Ordered called;            // also those that were called for another of their keys
+    size_t demanded = 0;       // by those that were called for this one
     KeySupply supply;
 
     // An element may be due to a waiter whose pop is not in the log.
@@ -141,6 +142,7 @@ class WaiterQueues {
   void Enter(NodeId node, Member& member, const Waiters::Item& item);
   Queue& QueueFor(uint8_t database, std::string_view name, const Demand& demand);
   void Detach(Waiter& waiter);
+  void DropVacated();
   void Forget(NodeId node);
   void SetState(Waiter& waiter, Waiter::State state);
   void Activate(Key& key);
@@ -186,6 +188,10 @@ class WaiterQueues {
   // The keys with anything but idle waiters. The others cost no time.
   std::vector<Key*> active_;
   std::vector<Key*> stale_;  // those of them whose state or waiters have changed
+  // Queues that have lost their last waiter. They stay for a moment, because a worker usually comes
+  // back, and a new queue calls nobody before all writes under way are applied.
+  std::vector<Queue*> vacated_;
+  Micros drop_vacated_at_ = 0;
   std::set<NodeId> to_ask_;  // for all their waiters, after a lost link
   std::map<std::pair<Micros, uint64_t>, Waiter*> deadlines_;  // of calls, with the waiter's number
   std::deque<std::pair<NodeId, uint64_t>> to_wake_;  // called, and this node can start their pop
