@@ -46,11 +46,13 @@ class Authority:
         done = subprocess.run(["openssl", *words], cwd=self.folder, capture_output=True, text=True)
         assert done.returncode == 0, done.stderr
 
-    def issue(self, name: str, others: str = "IP:127.0.0.1", years: tuple[int, int] = (2020, 2120)) -> Pair:
-        """`name`: the common name. `others`: the alternative names."""
+    def issue(self, name: str, others: str = "IP:127.0.0.1", years: tuple[int, int] = (2020, 2120),
+              usage: str = "") -> Pair:
+        """`name`: the common name. `others`: the alternative names. `usage`: the extended key usage."""
         base = self.folder / uuid.uuid4().hex
         pair = Pair(f"{base}.crt", f"{base}.key")
         self.openssl("req", *NEW_KEY, "-subj", f"/CN={name}", "-addext", f"subjectAltName={others}",
+                     *(("-addext", f"extendedKeyUsage={usage}") if usage else ()),
                      "-keyout", pair.key, "-out", "request")
         self.openssl("ca", "-batch", "-notext", "-config", "signing.cnf", "-name", "signing",
                      "-cert", self.cert, "-keyfile", "ca.key", "-startdate", f"{years[0]}0101000000Z",

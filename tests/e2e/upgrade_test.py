@@ -15,7 +15,7 @@ import time
 import unittest
 
 from crash_test import DATA_LIMIT, TOO_LARGE, UNBOUNDED
-from kvorum_cluster import LEVEL, PATIENCE_S, RELEASE, SECRET, Cluster, Node, Writer, wait_until
+from kvorum_cluster import LEVEL, PATIENCE_S, RELEASE, SECRET, Cluster, Node, ReplyError, Writer, wait_until
 from kvorum_releases import COMMITS
 from released_programs import released_program
 
@@ -84,12 +84,12 @@ class Mixed(Cluster):
         except OSError:
             return False
 
-    def all_encrypt(self):
+    def all_encrypt(self, metric="kvorum_peer_encrypted"):
         try:
             pages = "".join(self.page(number)[1] for number in self.nodes)
         except OSError:
             return False
-        return len(re.findall(r"^kvorum_peer_encrypted\S+ 1$", pages, re.M)) == 6
+        return len(re.findall(rf"^{metric}\S+ 1$", pages, re.M)) == 6
 
     def levels(self):
         """The levels that nodes report. A release without levels reports none."""
@@ -196,6 +196,7 @@ class Upgrade:
             cluster.wait_for_level(LEVEL)
             self.assertEqual(cluster.trimmed(), {1})
             cluster.runs_corrected()
+            wait_until(lambda: cluster.all_encrypt("kvorum_peer_tls"), "all links use TLS")
             # Once more, after a restart from the disks.
             for number in order:
                 cluster.run(number, NEW)
@@ -274,19 +275,41 @@ class Upgrade:
         return done.stdout + done.stderr
 
     def test_a_newer_node_joins_an_older_cluster(self):
-        with Mixed(self.old) as cluster:
+        self.joins(NEW, Mixed(self.old))
+
+    def test_an_older_node_joins_a_newer_cluster_that_is_held_back(self):
+        self.joins(self.old, Mixed(NEW, "--feature-level-max", str(self.old_level)))
+
+    def joins(self, release, cluster):
+        with cluster:
             cluster.start_all()
             member = cluster.nodes[cluster.wait_for_leader()]
             cluster.nodes[4] = node = Node(4, cluster.folder)
-            cluster.runs[4] = (NEW, ())
+            cluster.runs[4] = (release, ())
             os.makedirs(node.dir)
             with open(node.log, "ab") as log:
                 node.process = subprocess.Popen(
-                    [NEW, "--node-id", "4", "--dir", node.dir, "--port", str(node.port), "--proxy-port",
+                    [release, "--node-id", "4", "--dir", node.dir, "--port", str(node.port), "--proxy-port",
                      str(node.proxy_port), "--raft-port", str(node.peer_port), "--join",
                      f"127.0.0.1:{member.port}", "--cluster-secret", SECRET], stdout=log, stderr=log)
             wait_until(lambda: node.running and self.is_voter(cluster, 4), "node 4 becomes a voter")
             self.assertEqual(cluster.info(4)[b"feature_level"], self.old_level)
+
+    def test_tls_can_be_required_only_without_older_nodes(self):
+        with Mixed(NEW) as cluster:
+            cluster.runs[3] = (self.old, ())
+            cluster.start_all()
+            cluster.wait_for_leader()
+            wait_until(lambda: all(line in cluster.page(1)[1] for line in (
+                'peer_connected{peer="3"} 1', 'peer_tls{peer="3"} 0', 'peer_tls{peer="2"} 1')), "both protocols")
+            require = ("CONFIG", "SET", "peer-tls", "require")
+            with cluster.client(1) as client:
+                self.assertRaisesRegex(ReplyError, "node 3 is connected without TLS", client, *require)
+                cluster.kill(3)
+                wait_until(lambda: client.pipeline([require]) == ["OK"], "TLS is required")
+            cluster.start(3)
+            wait_until(lambda: "peer protocol version 5" in cluster.log_tail(3), "the older node says why")
+            self.assertIn('peer_connected{peer="3"} 0', cluster.page(1)[1])
 
     def is_voter(self, cluster, number):
         try:
