@@ -33,15 +33,16 @@ CASES: dict[str, tuple[list[str], list[Command], int]] = {
 
 def rate(client: Client, case: str, seconds: float) -> float:
     prefixes, commands, lines = CASES[case]
-    for prefix in prefixes:
-        client("XCAPTURE", f"events:{prefix}", "PREFIX", prefix)
+    rules = [Client.encode(("XCAPTURE", f"events:{prefix}", "PREFIX", prefix)) for prefix in prefixes]
+    send_writes(client.socket, b"".join(rules), 2 * len(rules))
     requests = b"".join(map(Client.encode, commands))
+    send_writes(client.socket, requests, lines)  # meanwhile the followers finish the previous case
     began, writes = time.monotonic(), 0
     while (took := time.monotonic() - began) < seconds:
         send_writes(client.socket, requests, lines)
         writes += BATCH
-    for prefix in prefixes:
-        client("XUNCAPTURE", f"events:{prefix}")
+    removals = [Client.encode(("XUNCAPTURE", f"events:{prefix}")) for prefix in prefixes]
+    send_writes(client.socket, b"".join(removals), len(removals))
     return writes / took
 
 
@@ -57,8 +58,8 @@ def size_of_stream(client: Client, events: int) -> float:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--server", default=str(ROOT / "build/release/bin/kvorum-server"))
-    parser.add_argument("--rounds", type=int, default=11)
-    parser.add_argument("--duration", type=float, default=0.4, help="seconds of each case")
+    parser.add_argument("--rounds", type=int, default=150)
+    parser.add_argument("--duration", type=float, default=0.05, help="seconds of each case")
     parser.add_argument("--events", type=int, default=10_000_000, help="for the stream without a reader")
     options = parser.parse_args()
     with (Cluster(options.server, options=["--election-timeout", 2000]) as cluster,
