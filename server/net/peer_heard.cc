@@ -10,6 +10,7 @@
 #include "server/config/limits.h"
 #include "server/config/peer_trust.h"
 #include "server/net/clocks.h"
+#include "server/net/listen.h"
 #include "server/net/peer_candidates.h"
 #include "server/net/peer_question.h"
 
@@ -106,6 +107,8 @@ void PeerLinks::Heard::TakeQuestion(std::string_view request) {
   question_->login = {};  // a node, and no user
   question_->SetAuthenticated(true, node.now().boot_us);
   question_->peer_address = "node-" + std::to_string(hello_.from.value()) + ":0";
+  if (const std::optional<ClientPlace> place = PlaceOf(stream_.socket().native_handle()))
+    question_->remote.caller = Caller{place->remote, ""};  // for the audit log
   question_->input = request;
   node.Touch(question_);
   links_.questions_.push_back(shared_from_this());

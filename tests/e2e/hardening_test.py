@@ -31,6 +31,14 @@ class Hardened(unittest.TestCase):
     def log_in(self, user):
         self.site.login = user, (self.site.files / f"{user}.password").read_text()
 
+    def audit_lines(self):
+        return [line for path in self.site.files.glob("*/audit.jsonl") for line in path.read_text().split("\n")[:-1]]
+
+    def audited(self, command):
+        def events():
+            return [event for event in map(json.loads, self.audit_lines()) if event.get("command") == command]
+        return wait_until(events, f"a line for {command}")
+
     def test_clients_need_tls_1_3_and_a_certificate(self):
         files = self.site.files
         anonymous, old = (ssl.create_default_context(cafile=files / "ca.crt") for _ in range(2))
@@ -63,14 +71,8 @@ class Hardened(unittest.TestCase):
         for user in "shop", "alice":
             self.log_in(user)
             self.site.send("DEL", "shop:2")
-
-        def lines():
-            return [line for path in self.site.files.glob("*/audit.jsonl") for line in path.read_text().split("\n")[:-1]]
-
-        def deleters():
-            return {event["user"] for event in map(json.loads, lines()) if event.get("command") == "del"}
-        self.assertEqual(wait_until(deleters, "the line of DEL"), {"alice"})
-        self.assertNotIn(self.site.login[1], "".join(lines()))
+        self.assertEqual({event["user"] for event in self.audited("del")}, {"alice"})
+        self.assertNotIn(self.site.login[1], "".join(self.audit_lines()))
 
     def test_a_later_node_gets_the_mode_of_its_shard(self):
         self.log_in("alice")
@@ -78,6 +80,7 @@ class Hardened(unittest.TestCase):
         extra.write_text(extra.read_text().replace("peer-tls verify\n", ""))
         self.site.run("kvorum-tool member add kv4.example")
         self.assertEqual(self.site.info(4)["peer_tls"], "verify")
+        self.assertRegex(self.audited("raft|add")[0]["addr"], r"^127\.0\.0\.1:\d+$")
 
 
 if __name__ == "__main__":

@@ -86,6 +86,13 @@ TEST_F(Audit, ATransactionEndsWithTheResultOfExecOrDiscard) {
             "command,user:default,db:2,in:multi,command:flushdb\n");
 }
 
+TEST_F(Audit, ChangesOfCaptureRulesAreAdministration) {
+  for (const std::string name : {"xcapture", "xuncapture"}) {
+    EXPECT_EQ(EventsOf(name + " s\nXCAPTURES"),
+              "command,user:default,command:" + name + ",keys:[s]\nresult,result:OK\n");
+  }
+}
+
 TEST_F(Audit, ALoopInAScriptIsRecordedOnceAtTheLeader) {
   EventsOf("AUTH app pw");
   EXPECT_EQ(EventsOf("EVAL \"for i = 1, 99 do redis.call('flushall') "
