@@ -107,7 +107,7 @@ bool BootstrapListener::Hear(Link& link, std::string_view bytes) {
   if (event != PeerChannel::Event::kHello) return event == PeerChannel::Event::kNone;
   const Hello& hello = channel.hello();
   const std::scoped_lock lock(mutex_);
-  if (channel.proved_secret() && hello.kind == LinkKind::kControl)
+  if (channel.is_proved() && hello.kind == LinkKind::kControl)
     call_ = {hello.cluster_id, hello.to, hello.Announced()};
   if (hello.kind != LinkKind::kQuestion) return false;
   channel.Answer(channel.protection().cipher != LinkCipher::kNone ? LinkVerdict::kWelcome

@@ -13,6 +13,8 @@ namespace kvorum::server {
 namespace {
 
 constexpr char kTlsHandshakeRecord = 0x16;
+// In the place of a frame's length, it ends the sender's TLS session.
+constexpr std::string_view kRenewalMark = "\xff\xff\xff\xff";
 // Ciphertext for one system call. It stays in the CPU's cache.
 constexpr size_t kEncryptStepBytes = size_t{256} << 10;
 
@@ -143,7 +145,9 @@ void PeerChannel::ContinueTls(std::string_view& input) {
   if (!tls_->Handshake(input, wire_.tail())) return CheckTls();
   stage_ = Stage::kProving;
   protection_ = {LinkCipher::kTls, tls_->PeerCa()};
-  proofs_.emplace(tls_->Binding());
+  // With the previous binding, nobody can splice another member's link into a renewal.
+  const std::string previous = std::exchange(binding_, tls_->Binding());
+  proofs_.emplace(previous + binding_);
   if (role_ == PeerSession::Role::kDialler)
     plaintext_.tail() += proofs_->Greet(hello_, options_.secrets);
 }
@@ -162,9 +166,10 @@ PeerChannel::Event PeerChannel::ReadHello() {
   hello_ = greeting.hello;
   if (tls_) {
     size = greeting.size();
-    proved_secret_ = proofs_->Check(greeting, options_.secrets);
+    is_proved_ = proofs_->Check(greeting, options_.secrets, &protection_.secret);
   } else if (const ListenerHandshake& listener = *version4_->listener; listener.proved()) {
-    proved_secret_ = listener.proved_secret();
+    is_proved_ = true;
+    protection_.secret = listener.proved_secret();
     version4_->in.emplace(listener.keys().forth);
     version4_->out.emplace(listener.keys().back);
     if (listener.keys().forth.encrypts) protection_.cipher = LinkCipher::kVersion4;
@@ -178,19 +183,20 @@ void PeerChannel::Answer(LinkVerdict verdict) {
   KV_CHECK(stage_ == Stage::kJudging);
   if (tls_) {
     plaintext_.tail() +=
-        proved_secret_ ? proofs_->Answer(verdict, *proved_secret_) : AnswerToStranger();
+        is_proved_ ? proofs_->Answer(verdict, protection_.secret) : AnswerToStranger();
   } else {
     wire_.tail() += version4_->listener->Answer(verdict);
     version4_->listener.reset();  // with its private key
   }
-  Conclude(proved_secret_ ? verdict : LinkVerdict::kStranger);
+  Conclude(is_proved_ ? verdict : LinkVerdict::kStranger);
 }
 
 PeerChannel::Event PeerChannel::ReadVerdict() {
   const std::string_view answer = Arrived().substr(0, kPeerAnswerBytes);
   if (answer.size() < kPeerAnswerBytes) return Event::kNone;
   inbox_.Consume(answer.size());
-  Conclude(tls_ ? proofs_->ReadAnswer(answer, options_.secrets) : version4_->dialler->Read(answer));
+  Conclude(tls_ ? proofs_->ReadAnswer(answer, options_.secrets, &protection_.secret)
+                : version4_->dialler->Read(answer));
   if (is_open() && !tls_) {
     const LinkKeys keys = std::exchange(version4_->dialler, std::nullopt)->keys();
     version4_->out.emplace(keys.forth);
@@ -205,7 +211,30 @@ PeerChannel::Event PeerChannel::ReadVerdict() {
 void PeerChannel::Conclude(LinkVerdict verdict) {
   verdict_ = verdict;
   stage_ = Stage::kOpen;
-  if (verdict != LinkVerdict::kWelcome) Fail("the link was refused");
+  if (verdict != LinkVerdict::kWelcome) return Fail("the link was refused");
+  if (!std::exchange(is_renewing_, false)) return;
+  EncryptAll();
+  std::swap(plaintext_, held_);
+}
+
+// ---- renewal ------------------------------------------------------------------------------------
+
+bool PeerChannel::RequestRenewal() {
+  if (!tls_ || (hello_.kind != LinkKind::kControl && hello_.kind != LinkKind::kBulk)) return false;
+  if (is_open() && !std::exchange(is_renewing_, true)) plaintext_.tail() += kRenewalMark;
+  return true;
+}
+
+void PeerChannel::Renew(Options options) {
+  KV_CHECK(is_open() && is_renewing_);
+  EncryptAll();
+  if (options.secrets.empty()) Fail("there is no cluster-secret for this peer");
+  if (!is_open()) return;
+  options_ = std::move(options);
+  unproved_bytes_ = 0;
+  tls_.reset();
+  stage_ = Stage::kTlsHandshake;
+  BeginTls();
 }
 
 // ---- frames -------------------------------------------------------------------------------------
@@ -235,6 +264,10 @@ PeerChannel::Event PeerChannel::ReadFrame(std::string_view& input) {
   std::string why;
   FrameState state = FrameState::kNeedMore;
   do {
+    if (Arrived() == kRenewalMark && RequestRenewal()) {
+      inbox_.Consume(kRenewalMark.size());
+      return Event::kRenewal;
+    }
     if (tls_) {
       state = ReadPlainFrame(Arrived(), &body_, &size, &why);
     } else if (version4_->in) {
@@ -251,15 +284,20 @@ PeerChannel::Event PeerChannel::ReadFrame(std::string_view& input) {
 }
 
 void PeerChannel::Send(const PeerMessage& message) {
+  if (stage_ == Stage::kEnded) return;
   KV_CHECK(verdict_ == LinkVerdict::kWelcome);
-  if (!is_open()) return;
-  tls_ ? plaintext_.Push(message) : EncodeFrame(message, *version4_->out, wire_.tail());
+  if (!tls_) return EncodeFrame(message, *version4_->out, wire_.tail());
+  (is_renewing_ ? held_ : plaintext_).Push(message);
 }
 
 void PeerChannel::SendBody(std::string_view body) {
+  if (stage_ == Stage::kEnded) return;
   KV_CHECK(verdict_ == LinkVerdict::kWelcome);
-  if (!is_open()) return;
-  tls_ ? plaintext_.tail() += PlainFrame(body) : wire_.tail() += SealedFrame(body, *version4_->out);
+  if (tls_) {
+    (is_renewing_ ? held_ : plaintext_).tail() += PlainFrame(body);
+  } else {
+    wire_.tail() += SealedFrame(body, *version4_->out);
+  }
 }
 
 std::string_view PeerChannel::Output() {
@@ -274,6 +312,10 @@ std::string PeerChannel::TakeOutput() {
   std::string all;
   for (std::string_view bytes; !(bytes = Output()).empty(); Sent(bytes.size())) all += bytes;
   return all;
+}
+
+void PeerChannel::EncryptAll() {
+  while (plaintext_.bytes() > 0) EncryptRecord();
 }
 
 // Each record has a fixed cost, so a short piece shares its record with the next ones.

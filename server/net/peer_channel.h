@@ -8,6 +8,10 @@
 //   kNegotiating-|                    |--> kProving --> kJudging (listener) --> kOpen
 //                '--------------------'  version 4, for releases without TLS
 //
+// When a secret or CA is removed, a link that rests on it is *renewed*: both ends finish their TLS
+// session, and go back to kTlsHandshake on the same connection. Frames wait meanwhile. A new
+// connection would lose the frames in flight, and clients would get INDOUBT.
+//
 // A driver calls Next until it returns kNone, and then sends Output. It does that once for a new
 // channel, with no input, and then whenever bytes arrive.
 #pragma once
@@ -32,7 +36,8 @@ enum class LinkCipher : uint8_t { kNone, kVersion4, kTls };
 
 struct LinkProtection {
   LinkCipher cipher = LinkCipher::kNone;
-  std::string ca;  // see PeerSession::PeerCa
+  std::string ca;      // see PeerSession::PeerCa
+  std::string secret;  // that the other end has proved; a dialler of version 4 does not note it
 };
 
 // One thread at a time.
@@ -50,7 +55,8 @@ class PeerChannel {
     kHello,    // the listener must call Answer
     kVerdict,  // the dialler has got the answer
     kFrame,
-    kFailed,  // Output may have an alert for the other end
+    kRenewal,  // the other end has finished its session, and this one must call Renew
+    kFailed,   // Output may have an alert for the other end
   };
   // A listener calls AnnounceTls after this time.
   static constexpr std::chrono::milliseconds kSilence{50};
@@ -69,6 +75,11 @@ class PeerChannel {
   // A dialler that has proved no secret gets kStranger instead.
   void Answer(LinkVerdict verdict);
 
+  // Does nothing during a renewal. False: only control and bulk links with TLS can be renewed.
+  [[nodiscard]] bool RequestRenewal();
+  // kHello or kVerdict then comes again.
+  void Renew(Options options);
+
   // These two need the verdict kWelcome.
   void Send(const PeerMessage& message);
   void SendBody(std::string_view body);
@@ -76,11 +87,11 @@ class PeerChannel {
   std::string_view Output();
   void Sent(size_t count) { wire_.Pop(count); }
   std::string TakeOutput();  // all of it
-  [[nodiscard]] size_t queued() const { return plaintext_.bytes() + wire_.bytes(); }
+  [[nodiscard]] size_t queued() const { return held_.bytes() + plaintext_.bytes() + wire_.bytes(); }
 
-  // After kHello. Trust the hello only if a secret was proved.
+  // After kHello. Trust the hello only if it is proved.
   [[nodiscard]] const Hello& hello() const { return hello_; }
-  [[nodiscard]] const std::optional<std::string>& proved_secret() const { return proved_secret_; }
+  [[nodiscard]] bool is_proved() const { return is_proved_; }
   [[nodiscard]] LinkVerdict verdict() const { return verdict_; }
   // After kFrame, until the next call of Next.
   [[nodiscard]] std::string_view body() const { return body_; }
@@ -90,6 +101,7 @@ class PeerChannel {
   // The cipher is kTls from the end of the TLS handshake on.
   [[nodiscard]] const LinkProtection& protection() const { return protection_; }
   [[nodiscard]] bool is_open() const { return stage_ == Stage::kOpen; }
+  [[nodiscard]] bool is_renewing() const { return is_renewing_; }
   [[nodiscard]] bool is_negotiating() const { return stage_ == Stage::kNegotiating; }
   [[nodiscard]] bool is_in_tls_handshake() const { return stage_ == Stage::kTlsHandshake; }
   [[nodiscard]] bool has_partial_frame() const { return !inbox_.empty(); }
@@ -111,6 +123,7 @@ class PeerChannel {
   Event ReadFrame(std::string_view& input);
   bool Fill(std::string_view& input, size_t wanted);
   std::string_view Arrived();
+  void EncryptAll();
   void EncryptRecord();
   void CheckTls();
   void Fail(std::string why);
@@ -124,10 +137,13 @@ class PeerChannel {
   std::unique_ptr<Version4> version4_;
   std::optional<PeerSession> tls_;
   std::optional<BoundProofs> proofs_;
-  std::optional<std::string> proved_secret_;
+  std::string binding_;  // of the last TLS handshake
+  bool is_proved_ = false;
+  bool is_renewing_ = false;
   LinkVerdict verdict_ = LinkVerdict::kStranger;
   LinkProtection protection_;
   std::string fault_;
+  PeerQueue held_;       // the frames for the next session
   PeerQueue plaintext_;  // TLS encrypts it when the socket has taken the bytes before it
   PeerQueue wire_;
   std::string_view body_;

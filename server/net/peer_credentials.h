@@ -3,6 +3,7 @@
 // The secrets, certificates and rules with which this node makes peer links.
 #pragma once
 
+#include <algorithm>
 #include <boost/asio/ip/address.hpp>
 
 #include "server/config/peer_trust.h"
@@ -19,8 +20,10 @@ struct PeerCredentials {
   [[nodiscard]] PeerChannel::Options For(const boost::asio::ip::address& peer) const {
     return {SecretsFor(config, peer), config.peer_tls, certificates.peer_contexts()};
   }
-  // Whether such a link satisfies peer-tls now.
+  // Whether such a link satisfies the present secrets, CAs and peer-tls.
   [[nodiscard]] bool Allows(const LinkProtection& link) const {
+    if (!link.secret.empty() && std::ranges::count(config.cluster_secrets, link.secret) == 0)
+      return false;
     if (config.peer_tls == PeerTls::kVerify)
       return certificates.peer_contexts()->cas.contains(link.ca);
     return config.peer_tls == PeerTls::kPrefer || link.cipher == LinkCipher::kTls;

@@ -28,7 +28,7 @@ constexpr Micros kComplainEveryUs = 60'000'000;
 // A network that drops everything gives no error. TCP would wait twice as long before each try, and
 // go on waiting when the network is back.
 constexpr std::chrono::seconds kConnectPatience{1};
-constexpr std::chrono::milliseconds kHandshakePatience{2'000};
+constexpr std::chrono::milliseconds kHandshakePatience{3'000};
 constexpr int kUnheardMs = 2'000;
 
 }  // namespace
@@ -168,10 +168,10 @@ void PeerLinks::Dialled::TakeVerdict() {
   protection_ = stream_.channel().protection();
   if (verdict == LinkVerdict::kWelcome) {
     if (!links_.Allows(protection_)) return Reset();  // the rules have just changed
-    Welcomed();
+    if (!connected_) Welcomed();                      // otherwise the link was renewed
   }
   Answered(verdict);
-  if (!connected_) Reset();
+  if (verdict != LinkVerdict::kWelcome) Reset();
 }
 
 Hello PeerLinks::Dialled::OwnHello() const {

@@ -3,7 +3,6 @@
 
 #include <netinet/tcp.h>
 
-#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -77,12 +76,6 @@ void PeerLinks::Heard::Close() {
   }
 }
 
-void PeerLinks::Heard::CloseIfSecretIsRevoked() {
-  if (!proved_secret_.empty() &&
-      std::ranges::count(links_.config_.cluster_secrets, proved_secret_) == 0)
-    Close();
-}
-
 void PeerLinks::Heard::CloseIfStuck(Micros now) {
   is_copy_due_ = true;
   if (!greeted() || !stream_.IsStuck(hello_.kind, now)) return;
@@ -101,6 +94,7 @@ void PeerLinks::Heard::OnEvent(PeerChannel::Event event) {
 void PeerLinks::Heard::TakeQuestion(std::string_view request) {
   if (question_ != nullptr || !IsPeerQuestion(request))
     return Reject("a request that is not allowed on the peer port");
+  if (!links_.credentials_.Allows(protection_)) return Close();
   // The cluster's secret takes the place of a password.
   Node& node = *links_.node_;
   question_ = node.Open(PortKind::kCluster, Source::kJoiningNode);
@@ -125,16 +119,15 @@ void PeerLinks::Heard::ReplyIfReady() {
 
 void PeerLinks::Heard::TakeHello() {
   PeerChannel& channel = stream_.channel();
-  hello_ = channel.hello();
+  if (!greeted_) hello_ = channel.hello();  // a renewal cannot change it
   protection_ = channel.protection();
-  proved_secret_ = channel.proved_secret().value_or("");
   if (!links_.credentials_.Allows(protection_)) return Close();  // the rules have just changed
   const Admission admission = Judge();
   channel.Answer(admission.verdict);
   stream_.Write();
   if (admission.verdict != LinkVerdict::kWelcome) return Reject(admission.refused);
   if (hello_.kind == LinkKind::kKnock) return Close();
-  if (hello_.kind == LinkKind::kQuestion) return;
+  if (hello_.kind == LinkKind::kQuestion || greeted_) return;
   stream_.BeginMessages(hello_.from);
   greeted_ = true;
   timer_.cancel();
@@ -142,11 +135,12 @@ void PeerLinks::Heard::TakeHello() {
 }
 
 Admission PeerLinks::Heard::Judge() {
-  if (!stream_.channel().proved_secret())
+  if (!stream_.channel().is_proved())
     return {LinkVerdict::kStranger, "a peer that does not have the cluster-secret"};
+  if (greeted_) return {};
   return Admit(*links_.node_, *links_.acquaintances_,
                {hello_, CandidatesOfCaller(hello_.Announced(), source_ip_),
-                protection_.cipher != LinkCipher::kNone, !proved_secret_.empty()});
+                protection_.cipher != LinkCipher::kNone, !protection_.secret.empty()});
 }
 
 void PeerLinks::Heard::Reject(std::string_view why) {

@@ -26,7 +26,6 @@ class PeerLinks::Heard final : public std::enable_shared_from_this<Heard>, priva
   void Close();
   // Closes a link on which a frame has begun and nothing has come for a long time.
   void CloseIfStuck(Micros now);
-  void CloseIfSecretIsRevoked();
 
   // On a link for a question: sends the reply when the node has it. Call it after each turn.
   void ReplyIfReady();
@@ -57,7 +56,6 @@ class PeerLinks::Heard final : public std::enable_shared_from_this<Heard>, priva
   PeerLinks& links_;
   Stream stream_;
   boost::asio::steady_timer timer_;
-  std::string proved_secret_;
   LinkProtection protection_;
   Session* question_ = nullptr;  // executes the request on a link for a question
   Hello hello_;

@@ -149,9 +149,8 @@ void PeerLinks::CloseStuck(Micros now) {
   std::erase_if(heard_, std::mem_fn(&Heard::closed));
   for (const std::shared_ptr<Heard>& heard : heard_) {
     heard->CloseIfStuck(now);
-    heard->CloseIfSecretIsRevoked();
   }
-  EndWeakLinks();
+  RenewOutdatedLinks();
   const Micros since = std::exchange(checked_at_, now);
   MuteOneSidedPeers(since);
   for (auto& [id, speaking] : dialled_) {
@@ -274,14 +273,23 @@ bool PeerLinks::Allows(const LinkProtection& link) const {
   return credentials_.Allows(link) && (link.cipher != LinkCipher::kNone || !DemandsEncryption());
 }
 
-void PeerLinks::EndWeakLinks() {
+// A link that cannot be renewed ends. The first step of a renewal does not wait in handshakes_, so
+// only a few run at a time.
+void PeerLinks::RenewOutdatedLinks() {
+  constexpr int kMostRenewals = 64;
+  int renewals = 0;
+  const auto may_stay = [&](auto& link) {
+    const LinkProtection& protection = link.protection();
+    return Allows(protection) || (protection.cipher == LinkCipher::kTls &&
+                                  (++renewals > kMostRenewals || link.stream().Renew()));
+  };
   for (auto& [id, speaking] : dialled_) {
     for (const std::shared_ptr<Dialled>& link : speaking.links) {
-      if (link->connected() && !Allows(link->protection())) link->Reset();
+      if (link->connected() && !may_stay(*link)) link->Reset();
     }
   }
   for (const std::shared_ptr<Heard>& heard : heard_) {
-    if (heard->greeted() && !Allows(heard->protection())) heard->Close();
+    if (heard->greeted() && !may_stay(*heard)) heard->Close();
   }
 }
 
@@ -300,7 +308,7 @@ void PeerLinks::StepHandshakes() {
 void PeerLinks::EndTurn() {
   if (!demanded_ && DemandsEncryption()) {
     demanded_ = true;
-    EndWeakLinks();
+    RenewOutdatedLinks();
   }
   std::erase_if(questions_, [](const std::shared_ptr<Heard>& heard) {
     heard->ReplyIfReady();

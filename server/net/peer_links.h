@@ -100,7 +100,7 @@ class PeerLinks final : public PeerWire {
 
   [[nodiscard]] bool DemandsEncryption() const;
   [[nodiscard]] bool Allows(const LinkProtection& link) const;
-  void EndWeakLinks();
+  void RenewOutdatedLinks();
   void Accept();
   void MakeRoomForStranger();
   void OnReset(NodeId peer);

@@ -13,6 +13,15 @@ namespace {
 constexpr char kCallPurpose = 'C';
 constexpr char kAnswerPurpose = 'A';
 
+bool FindProved(BoundProofs::Secrets secrets, char purpose, std::string_view said,
+                std::string_view proofs, std::string* proved) {
+  const auto found = std::ranges::find_if(secrets, [&](const std::string& secret) {
+    return IsAmongProofs(PeerHmac(secret, purpose, said), proofs);
+  });
+  if (found != secrets.end()) *proved = *found;
+  return found != secrets.end();
+}
+
 }  // namespace
 
 std::string BoundProofs::Greet(const Hello& hello, Secrets secrets) {
@@ -25,23 +34,18 @@ std::string BoundProofs::Greet(const Hello& hello, Secrets secrets) {
   return bytes;
 }
 
-LinkVerdict BoundProofs::ReadAnswer(std::string_view answer, Secrets secrets) const {
-  const auto is_proved = [&](const std::string& secret) {
-    return IsAmongProofs(PeerHmac(secret, kAnswerPurpose, transcript_ + answer[0]),
-                         answer.substr(1));
-  };
-  if (std::ranges::none_of(secrets, is_proved)) return LinkVerdict::kStranger;
+LinkVerdict BoundProofs::ReadAnswer(std::string_view answer, Secrets secrets,
+                                    std::string* proved) const {
+  if (!FindProved(secrets, kAnswerPurpose, transcript_ + answer[0], answer.substr(1), proved))
+    return LinkVerdict::kStranger;
   const auto verdict = static_cast<LinkVerdict>(answer[0]);
   const bool is_known = verdict == LinkVerdict::kWelcome || verdict == LinkVerdict::kYouWereRemoved;
   return is_known ? verdict : LinkVerdict::kRefused;
 }
 
-std::optional<std::string> BoundProofs::Check(const PeerGreeting& greeting, Secrets secrets) {
+bool BoundProofs::Check(const PeerGreeting& greeting, Secrets secrets, std::string* proved) {
   transcript_ += greeting.said;
-  for (const std::string& secret : secrets) {
-    if (IsAmongProofs(PeerHmac(secret, kCallPurpose, transcript_), greeting.proofs)) return secret;
-  }
-  return std::nullopt;
+  return FindProved(secrets, kCallPurpose, transcript_, greeting.proofs, proved);
 }
 
 std::string BoundProofs::Answer(LinkVerdict verdict, std::string_view secret) const {

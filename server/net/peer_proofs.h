@@ -5,11 +5,10 @@
 // secret, the dialler first.
 //
 // Each proof covers the channel binding of the TLS connection. A man in the middle has two
-// connections with different bindings, so the proofs that he relays fail.
+// connections with different bindings, so relayed proofs fail.
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -21,6 +20,7 @@ namespace kvorum::server {
 
 inline constexpr uint16_t kTlsPeerVersion = 5;
 
+// `proved` gets the first of the secrets that the other end has proved.
 class BoundProofs {
  public:
   using Secrets = std::span<const std::string>;
@@ -30,11 +30,11 @@ class BoundProofs {
   // ---- The dialler.
   std::string Greet(const Hello& hello, Secrets secrets);
   // `answer` has kPeerAnswerBytes. Without a valid proof, the verdict is kStranger.
-  [[nodiscard]] LinkVerdict ReadAnswer(std::string_view answer, Secrets secrets) const;
+  [[nodiscard]] LinkVerdict ReadAnswer(std::string_view answer, Secrets secrets,
+                                       std::string* proved) const;
 
   // ---- The listener.
-  // Returns the first of the secrets that the dialler has proved.
-  std::optional<std::string> Check(const PeerGreeting& greeting, Secrets secrets);
+  [[nodiscard]] bool Check(const PeerGreeting& greeting, Secrets secrets, std::string* proved);
   [[nodiscard]] std::string Answer(LinkVerdict verdict, std::string_view secret) const;
 
  private:

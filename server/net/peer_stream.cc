@@ -24,6 +24,8 @@ constexpr Micros kFramePatienceUs = 10'000'000;
 // TLS has no checksum for the length of a record. If the length is corrupt, heartbeats would fill
 // the record only slowly. So on a link for small messages, it must be complete within this time.
 constexpr Micros kRecordPatienceUs = 2'000'000;
+// Until a renewal ends, the link rests on a secret or CA that was removed.
+constexpr int kMostRenewalChecks = 20;
 // One read takes so much. In a large frame, further reads follow at once.
 constexpr size_t kPeerReadBytes = size_t{128} << 10;
 constexpr int kMostReadsOfFrame = 32;
@@ -55,6 +57,7 @@ void PeerLinks::Stream::Close() {
   channel_ = nullptr;
   if (std::exchange(awaits_step_, false)) std::erase(links_.handshakes_, this);
   partial_record_ = 0;
+  renewal_checks_ = 0;
   std::erase(links_.unwritten_, this);
   is_full_ = is_listed_ = false;
   control_reply_at_ = bulk_reply_at_ = 0;
@@ -85,6 +88,12 @@ void PeerLinks::Stream::StepHandshake() {
 void PeerLinks::Stream::BeginMessages(NodeId peer) {
   peer_ = peer;
   peer_branch_ = told_branch_ = Branch();
+}
+
+bool PeerLinks::Stream::Renew() {
+  if (channel_ == nullptr || !channel_->RequestRenewal()) return false;
+  Write();
+  return true;
 }
 
 void PeerLinks::Stream::Send(const PeerMessage& message) {
@@ -124,6 +133,7 @@ void PeerLinks::Stream::Write() {
   if (is_full_) return;
   while (!is_full_ && queued() > 0) {
     const std::string_view bytes = channel_->Output();
+    if (bytes.empty() && channel_->fault().empty()) break;  // the rest waits for a renewal
     error_code error;
     const size_t sent = socket_.write_some(boost::asio::buffer(bytes), error);
     if (!channel_->fault().empty() || (error && error != boost::asio::error::would_block)) {
@@ -140,6 +150,8 @@ void PeerLinks::Stream::Write() {
 
 bool PeerLinks::Stream::IsStuck(LinkKind kind, Micros now) {
   if (channel_ == nullptr) return false;
+  renewal_checks_ = channel_->is_renewing() ? renewal_checks_ + 1 : 0;
+  if (renewal_checks_ > kMostRenewalChecks) return true;
   const uint64_t record = channel_->partial_record();
   if (std::exchange(partial_record_, record) != record || record == 0) partial_since_ = now;
   const bool is_overdue =
@@ -181,7 +193,12 @@ void PeerLinks::Stream::Read(bool has_more) {
       if (event == PeerChannel::Event::kNone) break;
       if (event == PeerChannel::Event::kFailed) Write();  // the alert tells the other end why
       has_event = true;
-      owner_.OnEvent(event);
+      if (event == PeerChannel::Event::kRenewal) {
+        channel_->Renew(links_.credentials_.For(remote_.address()));
+        AwaitStep();
+      } else {
+        owner_.OnEvent(event);
+      }
     }
   }
   if (socket_.is_open() && (has_more || is_filled)) Rearm();

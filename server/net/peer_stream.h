@@ -40,6 +40,8 @@ class PeerLinks::Stream final : private SocketWatcher {
   void StepHandshake();
   // After the handshake: the sender of the received messages.
   void BeginMessages(NodeId peer);
+  // Repeats the handshake without losing a message. False: this kind of link cannot do that.
+  [[nodiscard]] bool Renew();
   // After this, any input ends the link.
   std::unique_ptr<PeerChannel> TakeChannel() { return std::move(channel_); }
   // Queues a message. Above the queue's limit, Raft messages are dropped.
@@ -52,7 +54,7 @@ class PeerLinks::Stream final : private SocketWatcher {
   void SetMuted(bool is_muted) { is_muted_ = is_muted; }
   // Writes the queue as far as the socket accepts it now, and the rest later.
   void Write();
-  // Whether a message has begun to arrive, and its rest is overdue. Call it a few times a second.
+  // Whether the rest of a message or of a renewal is overdue. Call it four times a second.
   [[nodiscard]] bool IsStuck(LinkKind kind, Micros now);
 
   [[nodiscard]] boost::asio::ip::tcp::socket& socket() { return socket_; }
@@ -84,6 +86,7 @@ class PeerLinks::Stream final : private SocketWatcher {
   Micros bulk_reply_at_ = 0;
   uint64_t partial_record_ = 0;  // IsStuck has seen it since this time
   Micros partial_since_ = 0;
+  int renewal_checks_ = 0;  // calls of IsStuck during the present renewal
   bool is_urgent_ = false;
   bool awaits_step_ = false;  // in PeerLinks::handshakes_
   bool is_full_ = false;

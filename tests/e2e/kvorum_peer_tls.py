@@ -27,12 +27,15 @@ class TlsLink:
     """One end of a link. With a certificate, it is the listener. Python has no TLS exporter, so the channel
     binding comes from the key log."""
 
-    def __init__(self, connection, certificate=None, secret=SECRET):
+    def __init__(self, connection, certificate=None, secret=SECRET, client_certificate=None):
         self.secret = secret.encode()
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER if certificate else ssl.PROTOCOL_TLS_CLIENT)
         context.check_hostname = False
         context.verify_mode = ssl.CERT_NONE
         context.set_alpn_protocols(["kvorum-peer/5"])
+        context.set_ecdh_curve("prime256v1")  # the system may prefer a curve that is far slower than a peer's
+        if client_certificate:
+            context.load_cert_chain(*client_certificate)
         if certificate:
             context.load_cert_chain(*certificate)
             context.num_tickets = 0

@@ -173,19 +173,36 @@ class Modes(unittest.TestCase):
             with cluster.load():
                 before = cluster.connections()
                 cluster.send_to_each("CONFIG", "SET", "peer-tls", "verify")
-                self.assertGreaterEqual(len(before & cluster.connections()), 12)
                 for secrets in (f"{SECRET[::-1]} {SECRET}", SECRET[::-1]):
                     cluster.secret.write_text(secrets)
                     cluster.send_to_each("RAFT", "RELOAD-SECRETS")
                 new = Authority(cluster.folder)
                 cluster.trust(cluster.ca, new)
                 cluster.send_to_each(*reload)
-                before = cluster.connections()
                 cluster.install(new.issue("node"))
                 cluster.send_to_each(*reload)
                 cluster.trust(new)
                 cluster.send_to_each(*reload)
-                wait_until(lambda: not before & cluster.connections(), "no link rests on the old CA")
+                # Only the links for heartbeats reconnect. Other shards' clients would notice any other.
+                self.assertEqual(len(before & cluster.connections()), 12)
+
+    def test_a_node_with_a_removed_ca_or_secret_loses_its_links(self):
+        with Linked("--peer-tls", "verify", "--tls-auto-reload-interval", 0) as cluster:
+            cluster.wait_for_tls()
+            reload = ("CONFIG", "SET", "tls-cert-file", str(cluster.own.cert))
+            new = Authority(cluster.folder)
+            cluster.install(new.issue("node"))
+            cluster.trust(new)
+            cluster.send(1, *reload)
+            cluster.wait_for_tls(links=2)
+            cluster.send_to_each(*reload)
+            with TlsLink(TlsLink.connect(cluster.nodes[1].peer_port), client_certificate=cluster.own) as silent:
+                self.assertEqual(silent.greet(CONTROL, CLUSTER_ID, 9, 1), b"W")
+                cluster.secret.write_text(SECRET[::-1])
+                cluster.send(1, "RAFT", "RELOAD-SECRETS")
+                cluster.wait_for_tls(links=2)
+                self.assertEqual(silent.exactly(4), b"\xff" * 4)
+                self.assertRaises(ConnectionError, silent.exactly, 1)
 
 
 class ThirtyTwoShards(Linked):

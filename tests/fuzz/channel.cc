@@ -70,20 +70,21 @@ void RunLink(model::ByteChoices& in, bool is_hostile) {
   while (!in.empty()) {
     Direction& direction = both[in.Below(2)];
     const size_t size = (size_t{1} << in.Below(17)) + in.Below(8);
-    const uint64_t step = in.Below(is_hostile ? 5 : 4);
-    if (step == 0 && direction.from.channel.is_open())
+    const uint64_t step = in.Below(is_hostile ? 6 : 5);
+    if (step == 0 && direction.from.channel.verdict() == server::LinkVerdict::kWelcome)
       direction.from.channel.SendBody(direction.sent.emplace_back(size, in.Byte()));
     if (step == 1) direction.Carry(size);
     if (step == 2) direction.Deliver(size);
     if (step == 3) Settle(link, both);
-    if (step == 4) Damage(in, direction.on_the_way);
+    if (step == 4 && size < 64) (void)direction.from.channel.RequestRenewal();
+    if (step == 5) Damage(in, direction.on_the_way);
   }
   Settle(link, both);
   const bool has_tls = dials.contexts != nullptr && listens.contexts != nullptr;
   const bool may_open = dials.secrets == listens.secrets &&
                         (has_tls || std::max(dials.mode, listens.mode) == PeerTls::kPrefer);
   for (const Direction& direction : both) {
-    const auto& [channel, verdict, arrived] = direction.to;
+    const auto& [channel, options, verdict, arrived] = direction.to;
     KV_CHECK(std::ranges::mismatch(arrived, direction.sent).in1 == arrived.end());
     if (channel.verdict() == server::LinkVerdict::kWelcome)
       KV_CHECK(may_open && has_tls == (channel.protection().cipher == server::LinkCipher::kTls));
@@ -98,7 +99,7 @@ void RunImpostor(model::ByteChoices& in) {
   if (!has_secret) Damage(in, bytes);
   bytes += in.rest();
   client.Say(std::string_view(bytes).substr(0, server::TlsSession::kRecordBytes));
-  KV_CHECK(client.victim.channel.proved_secret().has_value() == has_secret);
+  KV_CHECK(client.victim.channel.is_proved() == has_secret);
   KV_CHECK(has_secret || client.victim.bodies.empty());
 }
 

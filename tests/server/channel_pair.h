@@ -50,6 +50,7 @@ struct ChannelEnd {
     for (PeerChannel::Event event{}; (event = channel.Next(input)) != kNone;) {
       if (event == kFailed) return;
       if (event == kHello) channel.Answer(verdict);
+      if (event == kRenewal) channel.Renew(options);
       if (event == kFrame) bodies.emplace_back(channel.body());
     }
     KV_CHECK(input.empty());
@@ -59,21 +60,22 @@ struct ChannelEnd {
   }
 
   PeerChannel channel;
+  PeerChannel::Options options = NewRelease();  // for a renewal
   LinkVerdict verdict = LinkVerdict::kWelcome;  // that a listener gives
   std::vector<std::string> bodies{};
 };
 
 struct ChannelPair {
-  ChannelPair(PeerChannel::Options dials, PeerChannel::Options listens,
+  ChannelPair(const PeerChannel::Options& dials, const PeerChannel::Options& listens,
               LinkKind kind = LinkKind::kBulk)
-      : dialler{PeerChannel(std::move(dials), PairHello(kind))},
-        listener{PeerChannel(std::move(listens))} {
+      : dialler{PeerChannel(dials, PairHello(kind)), dials},
+        listener{PeerChannel(listens), listens} {
     dialler.Receive("");
   }
 
   // Delivers all output, in pieces of this size.
   void Settle(size_t piece = SIZE_MAX) {
-    while (dialler.channel.queued() + listener.channel.queued() > 0) {
+    while (!dialler.channel.Output().empty() || !listener.channel.Output().empty()) {
       listener.ReceiveInPieces(dialler.channel.TakeOutput(), piece);
       dialler.ReceiveInPieces(listener.channel.TakeOutput(), piece);
     }

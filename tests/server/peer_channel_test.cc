@@ -81,7 +81,7 @@ TEST(PeerChannel, ALinkNeedsACommonSecret) {
       for (const auto& [offered, known, proved] : cases) {
         ChannelPair link(InMode(dials, offered), InMode(listens, known));
         EXPECT_EQ(link.Connect(), proved.has_value());
-        EXPECT_EQ(link.listener.channel.proved_secret(), proved);
+        EXPECT_EQ(link.listener.channel.protection().secret, proved.value_or(""));
         EXPECT_EQ(link.dialler.channel.verdict(),
                   proved ? LinkVerdict::kWelcome : LinkVerdict::kStranger);
       }
@@ -112,7 +112,7 @@ TEST(PeerChannel, AClearedMarkDoesNotDowngradeTheLink) {
   challenge.back() &= 0x7f;
   link.dialler.Receive(challenge);
   EXPECT_FALSE(link.Connect());
-  EXPECT_FALSE(link.listener.channel.proved_secret());
+  EXPECT_FALSE(link.listener.channel.is_proved());
 }
 
 TEST(PeerChannel, OnlyVerifyRefusesACertificateAndAtBothEnds) {
@@ -242,6 +242,59 @@ TEST(PeerChannel, AStrangerCannotSendMoreThan64KiB) {
     listener.Receive("\x16\3\1\x40\0"s + std::string(16 << 10, 'x'));
   }
   ExpectFault(listener, "too many bytes");
+}
+
+TEST(PeerChannel, ARenewalProvesTheNewSecretAndLosesNoFrame) {
+  for (const int askers : {1, 2, 3}) {
+    ChannelPair link(NewRelease(), NewRelease());
+    ASSERT_TRUE(link.Connect());
+    const std::array ends = {&link.dialler, &link.listener};
+    Bodies sent;
+    for (int step = 0; step < 8; ++step) {
+      sent.emplace_back(30'000, 'a' + step);
+      for (int i = 0; i < 2; ++i) {
+        ends[i]->options.secrets = {"new"};
+        ends[i]->channel.SendBody(sent.back());
+        const bool asks = step == 1 && (askers >> i & 1) != 0;
+        EXPECT_TRUE(!asks || ends[i]->channel.RequestRenewal());
+      }
+      ends[step % 2]->ReceiveInPieces(ends[1 - step % 2]->channel.TakeOutput(), 1000);
+    }
+    link.Settle();
+    for (const ChannelEnd* const end : ends) {
+      EXPECT_TRUE(end->bodies == sent) << end->channel.fault();
+      EXPECT_EQ(end->channel.protection().secret, "new");
+    }
+  }
+}
+
+TEST(PeerChannel, ARenewalEndsALinkThatHasOnlyTheOldCredentials) {
+  const PeerChannel::Options old{{kPairSecret}, PeerTls::kPrefer, PeerContexts::SelfSigned()};
+  for (const auto& now : {InMode(PeerTls::kPrefer, {"new"}), InMode(PeerTls::kVerify)}) {
+    for (const bool dials : {false, true}) {
+      ChannelPair link(old, old);
+      ASSERT_TRUE(link.Connect());
+      ChannelEnd& changed = dials ? link.dialler : link.listener;
+      changed.options = now;
+      ASSERT_TRUE(changed.channel.RequestRenewal());
+      changed.channel.SendBody("private");
+      EXPECT_FALSE(link.Connect());
+      EXPECT_EQ((dials ? link.listener : link.dialler).bodies, Bodies());
+    }
+  }
+}
+
+TEST(PeerChannel, AnotherMembersLinkCannotTakeOverARenewal) {
+  ChannelPair link(NewRelease(), NewRelease());
+  ASSERT_TRUE(link.Connect() && link.dialler.channel.RequestRenewal());
+  link.listener.Receive(link.dialler.channel.TakeOutput());
+  link.listener.channel.TakeOutput();
+  ChannelEnd other{PeerChannel(NewRelease(PeerTls::kRequire), PairHello())};
+  for (int flight = 0; flight < 2; ++flight) {
+    other.Receive(link.listener.channel.TakeOutput());
+    link.listener.Receive(other.channel.TakeOutput());
+  }
+  ExpectFault(link.listener, "refused");
 }
 
 // The heartbeat thread never reads, so its link must get nothing after the verdict.
