@@ -17,7 +17,7 @@ import sys
 import newer_servers
 import picture
 from measure import cache_values, in_rounds, Measure, pipelines, scripts, shapes
-from peers import Peer, kvorum, peers, tls_peers
+from peers import Peer, audit_peers, kvorum, peers, tls_peers
 from side_by_side import ROOT, commit
 
 FIGURES = ("per_s", "p50", "p99", "cpu")
@@ -58,7 +58,8 @@ def parse(argv):
     arguments.loads = [known[name] for name in arguments.loads.split(",")]
     # Without a download: the newest Redis and Valkey are there if side_by_side.py has fetched them.
     newer = newer_servers.find(os.path.join(arguments.folder, newer_servers.SUITE))
-    by_name = {peer.name: peer for peer in peers(arguments.bin, newer) + tls_peers(arguments.bin, newer)}
+    by_name = {peer.name: peer
+               for peer in peers(arguments.bin, newer) + tls_peers(arguments.bin, newer) + audit_peers(arguments.bin)}
     chosen = []
     for name in arguments.systems:
         program = name.removeprefix("follower:")

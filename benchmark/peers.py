@@ -223,6 +223,14 @@ def tls_peers(bin_folder, newer):
                    for name, command in {"redis7": ["redis-server"], **newer}.items()]
 
 
+def audit_peers(bin_folder: str) -> list[Peer]:
+    """For in_turn.py: three nodes, each with an audit log beside its data."""
+    server = os.path.join(os.path.abspath(bin_folder), "kvorum-server")
+    return [Peer(f"kvorum-3-audit-{level}", f"`audit-level {level}`", "on 2 of 3 disks",
+                 kvorum(server, 3, "--audit-file", "audit.jsonl", "--audit-level", level))
+            for level in ("admin", "all")]
+
+
 def peers(bin_folder, newer):
     """All systems. `newer`: commands of newer servers by name, see newer_servers.py."""
     server = os.path.join(os.path.abspath(bin_folder), "kvorum-server")
