@@ -81,7 +81,8 @@ void TlsService::Tend(WorkerThread& worker) {
   for (const std::string& line : greeter_.TakeComplaints()) spdlog::warn("{}", line);
   TlsFacts facts = certificates_.facts();
   if (std::exchange(peer_fault_, facts.peer_fault) != facts.peer_fault && !peer_fault_.empty())
-    spdlog::warn("peer links keep their previous or a generated certificate: {}", peer_fault_);
+    spdlog::warn("peer links fall back to tls-cert-file, or else to a generated certificate: {}",
+                 peer_fault_);
   if (facts.trusted != trusted_) {
     trusted_ = std::move(facts.trusted);
     spdlog::info("TLS trusts these CAs: {}", trusted_.empty() ? "none" : trusted_);

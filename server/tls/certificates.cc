@@ -35,6 +35,8 @@ Result<Certificates::Files> Certificates::Read(const NodeTls& settings) {
   const Result<TlsFiles> server = ReadTlsFiles(settings.server);
   if (!server.ok() && settings.has_tls_port) return server.status();
   if (!server.ok()) return Files{.fault = server.status().message()};
+  if (settings.client.key_file.empty())
+    return Files{server.value(), {}, settings.client.cert_file + " has no key file"};
   const Result<TlsFiles> client = settings.client.cert_file == settings.server.cert_file
                                       ? server
                                       : ReadTlsFiles(settings.client);
@@ -44,7 +46,7 @@ Result<Certificates::Files> Certificates::Read(const NodeTls& settings) {
 
 Result<std::shared_ptr<const Certificates::Loaded>> Certificates::Load(const NodeTls& settings,
                                                                        const Files& files,
-                                                                       PeerTls mode) const {
+                                                                       PeerTls mode) {
   Loaded next{settings, files};
   if (settings.has_tls_port) {
     const Result<TlsContext> context = TlsContext::ForServer(settings.server, files.server);
@@ -53,13 +55,16 @@ Result<std::shared_ptr<const Certificates::Loaded>> Certificates::Load(const Nod
   }
   if (!settings.server.cert_file.empty()) {
     const bool verifies = mode == PeerTls::kVerify;
-    const Result<PeerContexts::Shared> peers =
+    Result<PeerContexts::Shared> peers =
         files.fault.empty() ? PeerContexts::From(settings, files.server, files.client, verifies)
                             : Status(StatusCode::kIo, files.fault);
     next.peer_fault = peers.status().message();
     if (!peers.ok() && verifies)
       return Status(peers.status().code(), next.peer_fault + " (needed for peer-tls verify)");
-    next.peers = peers.ok() ? peers.value() : InForce()->peers;
+    // A bad client certificate must not keep a renewed server certificate from the peers.
+    if (!peers.ok() && files.client != files.server)
+      peers = PeerContexts::From(settings, files.server, files.server, /*verifies=*/false);
+    if (peers.ok()) next.peers = peers.value();
   }
   return std::make_shared<const Loaded>(std::move(next));
 }
@@ -88,6 +93,7 @@ Result<bool> Certificates::TryRenewal(PeerTls mode) {
   const std::lock_guard lock(mutex_);
   if (loaded_ != old) return false;  // Use has brought newer settings meanwhile
   loaded_.swap(next.value());
+  if (!loaded_->peer_fault.empty()) failures_.Add();
   return true;
 }
 

@@ -5,7 +5,7 @@
 // Open connections keep the context that they began with.
 //
 // Peer links have contexts of their own. Unless they verify certificates, they work with any. Files
-// that they cannot use are then no error, and they keep their previous or a generated certificate.
+// that they cannot use are then no error, and they present another certificate.
 #pragma once
 
 #include <atomic>
@@ -59,8 +59,8 @@ class Certificates {
 
   [[nodiscard]] std::shared_ptr<const Loaded> InForce() const;
   static Result<Files> Read(const NodeTls& settings);
-  Result<std::shared_ptr<const Loaded>> Load(const NodeTls& settings, const Files& files,
-                                             PeerTls mode) const;
+  static Result<std::shared_ptr<const Loaded>> Load(const NodeTls& settings, const Files& files,
+                                                    PeerTls mode);
   Result<bool> TryRenewal(PeerTls mode);
 
   mutable std::mutex mutex_;  // guards loaded_ only

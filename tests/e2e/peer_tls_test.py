@@ -8,6 +8,7 @@ import os
 import re
 import resource
 import shutil
+import ssl
 import subprocess
 import sys
 import threading
@@ -21,7 +22,7 @@ from kvorum_cluster import PATIENCE_S, SECRET, Cluster, ReplyError, free_port, w
 from kvorum_groups import fields_of
 from kvorum_peer import CONTROL, KNOCK
 from kvorum_peer_tls import TlsLink
-from kvorum_tls import Authority, Pair
+from kvorum_tls import Authority, Pair, TlsCluster
 
 SERVER = sys.argv.pop(1)
 CLUSTER_ID = 4711
@@ -139,6 +140,16 @@ class Modes(unittest.TestCase):
             cluster.wait_for_log(1, "a generated certificate")
             self.assertRaisesRegex(ReplyError, "has expired", cluster.send, 1, "CONFIG", "SET", "peer-tls", "verify")
             self.assertEqual(cluster.send(1, "CONFIG", "GET", "peer-tls")[1], b"prefer")
+
+    def test_peers_get_a_renewed_certificate_although_the_client_certificate_is_broken(self):
+        with TlsCluster(SERVER) as cluster:
+            cluster.wait_for_leader()
+            new = cluster.authority.issue("renewed")
+            with cluster.client(1) as client:
+                client("CONFIG", "SET", "tls-client-cert-file", "missing", "tls-client-key-file", "missing",
+                       "tls-cert-file", new.cert, "tls-key-file", new.key)
+            with TlsLink(TlsLink.connect(cluster.nodes[1].peer_port)) as link:
+                self.assertEqual(link.socket.getpeercert(True), ssl.PEM_cert_to_DER_cert(Path(new.cert).read_text()))
 
     def test_verify_ends_the_links_of_an_untrusted_node(self):
         with Linked(start=False) as cluster:
