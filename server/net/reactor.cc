@@ -78,11 +78,13 @@ void LogInByCertificate(Node& node, Session& session, const TlsChannel& channel)
   if (field == "off") return;
   const std::optional<CertificateNames> names = channel.PeerNames();
   if (!names) return;
+  std::string disabled;
   for (const std::string& name : field == "CN" ? std::vector{names->common_name} : names->uris) {
     if (node.access().LogInByCertificate(session, name))
       return node.audit().RecordLogin(session, "certificate", name, "OK");
+    if (store::FindUser(node.access().table(), name) != nullptr) disabled = name;
   }
-  node.audit().RecordLogin(session, "certificate", "", "WRONGPASS");
+  node.audit().RecordLogin(session, "certificate", disabled, "WRONGPASS");
 }
 
 }  // namespace

@@ -93,6 +93,21 @@ TEST_F(Audit, ChangesOfCaptureRulesAreAdministration) {
   }
 }
 
+TEST_F(Audit, EachLoginInATransactionIsRecordedWithItsSender) {
+  const std::string queued = "command,user:default,in:multi,command:auth\n";
+  EXPECT_EQ(EventsOf("MULTI\nAUTH app a\nAUTH app b\nAUTH app pw\nEXEC"),
+            queued + queued + queued +
+                "command,user:default,command:exec\n"
+                "auth,user:app,method:password,result:WRONGPASS\n"
+                "auth,user:app,method:password,result:OK\nresult,result:OK\n");
+}
+
+TEST_F(Audit, AHarmlessSwapInAScriptHidesNoOther) {
+  EventsOf("EVAL \"for i = 1, 9 do redis.call('swapdb', 7, 7) redis.call('swapdb', 0, 1) end\" 0");
+  const std::string swap = "command,user:default,in:lua,command:swapdb,args:";
+  EXPECT_EQ(Take(leader), swap + "[7,7]\n" + swap + "[0,1]\n");
+}
+
 TEST_F(Audit, ALoopInAScriptIsRecordedOnceAtTheLeader) {
   EventsOf("AUTH app pw");
   EXPECT_EQ(EventsOf("EVAL \"for i = 1, 99 do redis.call('flushall') "
@@ -110,6 +125,11 @@ TEST_F(Audit, SecretsAreHiddenAlsoInMistypedCommands) {
             "args:[u,on,>,(~x,+get),#]");
   EXPECT_EQ(Shown("ACL SETUSER u on secret"), "args:[u,(redacted)]");
   EXPECT_EQ(Shown("ACL SETUSER \"u on >secret\""), "args:[(redacted)]");
+  EXPECT_EQ(Shown("ACL SETUSER u>secret"), "args:[u(redacted)]");
+  EXPECT_EQ(Shown("CONFIG GET max* requirepass secret"), "args:[max*,requirepass,(redacted)]");
+  EXPECT_EQ(Shown("XCAPTURE s PREFIX p VALUES"), "args:[PREFIX,p,VALUES],keys:[s]");
+  EXPECT_EQ(Shown("FUNCTION LOAD REPLACE \"return 1\""),
+            "args:[e0e1f9fabfc9d4800c877a703b823ac0578ff8db]");
   EXPECT_EQ(Shown("ACL DRYRUN u SET k secret"), "args:[u]");
   EXPECT_EQ(Shown("CONFIG SET requirepas secret PRIMARYAUTH secret"),
             "args:[(redacted),(redacted),masterauth,(redacted)]");

@@ -5,6 +5,7 @@
 
 #include "server/config/directives.h"
 #include "server/config/limits.h"
+#include "store/command/capture_syntax.h"
 #include "store/command/description.h"
 #include "store/command/opcode.h"
 #include "store/keyspace/script_cache.h"
@@ -19,8 +20,12 @@ bool IsPasswordRule(std::string_view rule) { return rule.find_first_of("><#!") =
 // A forgotten name or wrong quoting puts a password in the place of a name.
 std::vector<std::string> AuditedUserNames(store::Argv names) {
   std::vector<std::string> shown;
-  for (const std::string_view name : names)
-    shown.emplace_back(store::IsOneWord(name) && !IsPasswordRule(name) ? name : kRedacted);
+  for (const std::string_view name : names) {
+    std::string& text =
+        shown.emplace_back(store::IsOneWord(name) && !IsPasswordRule(name) ? name : kRedacted);
+    if (const size_t sign = text.find('>'); sign != std::string::npos)
+      text.replace(sign, std::string::npos, kRedacted);
+  }
   return shown;
 }
 
@@ -59,7 +64,21 @@ std::vector<std::string> AuditedDirectives(store::Argv pairs) {
   return shown;
 }
 
-std::vector<std::string> AuditedScript(const store::CommandRow& row, std::string_view first) {
+// GET in the place of SET makes a password look like a pattern.
+std::vector<std::string> AuditedPatterns(store::Argv patterns) {
+  std::vector<std::string> shown;
+  bool follows_secret = false;
+  for (const std::string_view pattern : patterns) {
+    const Directive* const directive = FindDirective(pattern);
+    shown.emplace_back(follows_secret && directive == nullptr ? kRedacted : pattern);
+    follows_secret = directive != nullptr && directive->secret;
+  }
+  return shown;
+}
+
+std::vector<std::string> AuditedScript(const store::CommandRow& row, store::Argv args) {
+  if (row.name == "function|load") return {store::ScriptName(args.back())};
+  const std::string_view first = args[0];
   if (row.name == "eval" || row.name == "eval_ro" || row.opcode == store::Opcode::kScriptLoad)
     return {store::ScriptName(first)};
   if (!row.TakesKeys() && row.name != "function|delete") return {};
@@ -75,13 +94,15 @@ std::vector<std::string> AuditedScript(const store::CommandRow& row, std::string
 std::vector<std::string> AuditedArguments(const store::CommandRow& row, store::Argv argv,
                                           const store::CommandIndex& commands,
                                           const store::User* sender) {
+  if (store::RuleIn(row, argv, 0)) return {argv.begin() + 2, argv.end()};
   const bool is_scripting = row.topic() == store::Topic::kScripting;
   if (!is_scripting && !row.Has(store::kFlagAdmin) && row.opcode != store::Opcode::kSwapdb)
     return {};
   const store::Argv args = argv.subspan(row.name == row.ShortName() ? 1 : 2);
   if (args.empty()) return {};
-  if (is_scripting) return AuditedScript(row, args[0]);
+  if (is_scripting) return AuditedScript(row, args);
   if (row.name == "config|set") return AuditedDirectives(args);
+  if (row.name == "config|get") return AuditedPatterns(args);
   if (row.name == "acl|setuser")
     return AuditedRules(args, commands, sender == nullptr || !sender->Check(row, argv, 0));
   if (row.name == "acl|deluser") return AuditedUserNames(args);

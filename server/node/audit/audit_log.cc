@@ -2,6 +2,7 @@
 #include "server/node/audit/audit_log.h"
 
 #include <algorithm>
+#include <utility>
 #include <vector>
 
 #include "resp/format.h"
@@ -26,6 +27,19 @@ bool MayCauseEvent(const Session& session, const store::CommandRow& row, store::
   const store::User* const user = session.login.limits.get();
   return row.Has(store::kFlagNoAuth) || row.topic() == store::Topic::kScripting ||
          (user != nullptr && user->Check(row, argv, database));
+}
+
+// Invalid numbers are left out, so a script can cause only a few different results.
+std::string DatabasesOf(const store::InnerCalls::Inner& inner) {
+  if (inner.row->name != "swapdb") return std::to_string(inner.database);
+  std::string numbers;
+  for (const std::string_view argument : inner.argv.subspan(1)) {
+    const int64_t number = resp::ParseInteger(argument).value_or(-1);
+    if (inner.argv.size() != 3 || number < 0 || std::cmp_greater_equal(number, store::kDatabases))
+      return {};
+    numbers += std::to_string(number) + " ";
+  }
+  return numbers;
 }
 
 std::string_view LoggedInUser(const Session& session) {
@@ -92,7 +106,7 @@ void AuditLog::RecordDenial(const Session& session, const store::Denial& denial,
 
 void AuditLog::RecordScriptCall(const Session& session, const store::InnerCalls::Inner& inner) {
   if (!enabled() || inner.row == nullptr || !IsAdministration(*inner.row)) return;
-  if (!IsFirstInRun(inner.row->name, std::to_string(inner.database))) return;
+  if (!IsFirstInRun(inner.row->name, DatabasesOf(inner))) return;
   Begin("command", session, session.login.name).Number("db", inner.database).Text("in", "lua");
   WriteCommand(session, *inner.row, inner.argv);
 }
@@ -101,6 +115,9 @@ AuditScope AuditLog::ScopeOf(const Session& session, const Request& request,
                              const store::CommandRow& row) const {
   if (IsAdministration(row)) return AuditScope::kCommandAndResult;
   const OpenTransaction* const transaction = session.transaction.get();
+  // EXEC records equal logins only once, and runs the whole transaction as the last user.
+  if (transaction != nullptr && (row.name == "auth" || row.name == "hello"))
+    return AuditScope::kCommandAndResult;
   if (transaction != nullptr && row.Has(store::kFlagEndsMulti) &&
       transaction->audit > AuditScope::kNothing)
     return transaction->audit;
