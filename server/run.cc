@@ -289,6 +289,7 @@ int RunOnce(const std::vector<std::string>& arguments, store::FeatureLevel level
   TlsService tls(config);
   if (loaded.ok()) loaded = tls.Start();
   if (loaded.ok()) loaded = LoadUsers(config);
+  if (loaded.ok()) loaded = AuditFile::Check(config);
   if (line.check) {
     std::fputs(Report(line, config, loaded).c_str(), stdout);
     return loaded.ok() ? 0 : 1;

@@ -26,6 +26,8 @@ namespace {
 // The thread pauses between two batches, so that a busy reactor need not wake it for each event.
 constexpr std::chrono::milliseconds kAuditBatchPause{5};
 constexpr std::chrono::microseconds kAuditSyncInterval{1'000'000};
+// The server log reports a write or sync that takes so long, before the queue overflows.
+constexpr Micros kAuditBlockedUs = 3'000'000;
 constexpr std::chrono::seconds kAuditStopTimeout{1};
 
 struct AuditBatch {
@@ -48,6 +50,7 @@ struct AuditFile::Shared {
   Counter dropped;
   AuditBatch queue;
   Micros writing_since = 0;  // of the batch that is being written; 0: none
+  size_t writing = 0;        // its events
   std::string error;
   bool stop = false;
   bool done = false;
@@ -66,6 +69,7 @@ class AuditFile::Writer {
       std::swap(batch_, shared_.queue);
       shared_.is_half_full = false;
       shared_.writing_since = std::exchange(batch_.since, 0);
+      shared_.writing = batch_.events.size();
       lock.unlock();
       const uint64_t failed = WriteBatch();
       if (shared_.output.needs_sync() && (is_last || BootMicros() >= sync_at_)) {
@@ -135,19 +139,48 @@ AuditFile::~AuditFile() {
   shared_->changed.notify_all();
   const bool done =
       shared_->changed.wait_for(lock, kAuditStopTimeout, [this] { return shared_->done; });
+  if (!done) {
+    spdlog::warn("the audit log's output is blocked: up to {} queued lines are lost",
+                 shared_->writing + shared_->queue.events.size());
+  }
   lock.unlock();
   done ? thread_.join() : thread_.detach();
 }
 
-Status AuditFile::Open() {
-  const std::string& path = config_.audit_file;
+Status AuditFile::Check(const Config& config) {
+  namespace fs = std::filesystem;
+  const std::string& path = config.audit_file;
   if (path.empty() || path == AuditOutput::kStandardError) return Status::Ok();
-  Status status = shared_->output.Reopen();
-  std::error_code ignored;
-  if (status.ok() && std::filesystem::equivalent(path, config_.logfile, ignored))
-    status = {StatusCode::kInvalid, "it is also the logfile"};
-  return status.ok() ? status
-                     : Status(status.code(), "audit-file " + path + ": " + status.message());
+  const auto refusal = [&path](const std::string& why) {
+    return Status(StatusCode::kInvalid, "audit-file " + path + ": " + why);
+  };
+  std::error_code error;
+  const auto resolved = [&error](const fs::path& name) {
+    return fs::weakly_canonical(fs::absolute(name, error), error);
+  };
+  if (path == "stdout" || (fs::exists(path, error) && !fs::is_regular_file(path, error)))
+    return refusal("it is neither a regular file nor the word stderr");
+  const fs::path file = resolved(path);
+  if (error || !fs::is_directory(file.parent_path(), error))
+    return refusal(error ? error.message() : std::generic_category().message(ENOTDIR));
+  for (const auto& [name, other] : {std::pair("logfile", config.logfile),
+                                    std::pair("configuration file", config.config_file)}) {
+    if (!other.empty() && (resolved(other) == file || fs::equivalent(other, file, error)))
+      return refusal(std::string("it is also the ") + name);
+  }
+  return Status::Ok();
+}
+
+Status AuditFile::Open() {
+  if (config_.audit_file.empty()) {
+    if (config_.audit_level != AuditLevel::kAdmin)
+      spdlog::warn("audit-level has no effect without audit-file");
+    return Status::Ok();
+  }
+  const Status status = shared_->output.Reopen();
+  return status.ok()
+             ? status
+             : Status(status.code(), "audit-file " + config_.audit_file + ": " + status.message());
 }
 
 AuditSink* AuditFile::Start() {
@@ -174,10 +207,12 @@ AuditSink* AuditFile::Start() {
 
 void AuditFile::ReportErrors() {
   const std::lock_guard lock(shared_->mutex);
-  const bool fails = !shared_->error.empty() || shared_->queue.overflow > 0;
+  const Micros since = shared_->writing_since;
+  const bool fails = !shared_->error.empty() || shared_->queue.overflow > 0 ||
+                     (since != 0 && BootMicros() - since > kAuditBlockedUs);
   if (std::exchange(is_failing_, fails) == fails) return;
   if (!fails) return spdlog::info("the audit log works again");
-  spdlog::warn("the audit log is losing lines: {}",
+  spdlog::warn("the audit log cannot write its lines: {}",
                shared_->error.empty() ? "its output is blocked or too slow" : shared_->error);
 }
 

@@ -30,6 +30,8 @@ class AuditFile final : public AuditSink {
   AuditFile(const AuditFile&) = delete;
   AuditFile& operator=(const AuditFile&) = delete;
 
+  // Finds most errors of Open without creating the file, for --check-config.
+  static Status Check(const Config& config);
   // Does nothing without audit-file.
   Status Open();
   // Starts the thread, once the node has its id. Returns null without audit-file.

@@ -191,11 +191,16 @@ class Setup(unittest.TestCase):
         os.mkfifo(Path(cluster.folder, "pipe"))
         for options, error in (("--audit-file no/file", "No such file"), ("--audit-file pipe", "regular file"),
                                ("--audit-file log --logfile ./log", "also the logfile"),
+                               ("--audit-file stdout", "the word stderr"),
                                ("--audit-level read", "admin, write, all")):
             done = subprocess.run(cluster.arguments(1) + options.split(), cwd=cluster.folder, text=True,
                                   capture_output=True, timeout=30, check=False)
             self.assertEqual(done.returncode, 1)
             self.assertIn(error, done.stderr)
+            done = subprocess.run([SERVER, "--check-config", *options.split()], cwd=cluster.folder, text=True,
+                                  capture_output=True, timeout=30, check=False)
+            self.assertEqual(done.returncode, 1)
+            self.assertIn(error, done.stdout)
 
     def test_init_turns_it_on(self):
         folder = Path(self.enterContext(Cluster(SERVER, nodes=0)).folder)
@@ -251,7 +256,7 @@ class Output(unittest.TestCase):
                 self.assertLess(time.monotonic() - began, 1.5)
             client("SET", "k", "v")
             self.assertEqual(fields_of(client("RAFT", "INFO"))["term"], term)
-        wait_until(lambda: dropped(cluster) and "is losing lines" in cluster.log_tail(1), "the warning")
+        wait_until(lambda: dropped(cluster) and "cannot write its lines" in cluster.log_tail(1), "the warning")
 
     def test_a_flood_and_ten_rotations_lose_nothing(self):
         cluster = self.cluster(1)
@@ -302,6 +307,15 @@ class Output(unittest.TestCase):
         total = dropped(cluster)
         cluster.terminate(1)
         self.assert_gaps_are_counted(parse(output.result()), total)
+
+    def test_a_blocked_pipe_is_reported_before_the_queue_is_full_and_at_a_stop(self):
+        cluster = self.cluster(1)
+        self.start_with_pipe(cluster)
+        with cluster.client(cluster.wait_for_leader()) as client:
+            client.pipeline([("GET", "k")] * 2000)
+        wait_until(lambda: "blocked or too slow" in cluster.log_tail(1), "the warning")
+        cluster.terminate(1)
+        self.assertRegex(cluster.log_tail(1), r"up to \d{4} queued lines are lost")
 
     def test_a_full_disk_stops_nothing(self):
         """A file size limit stands in for the disk. Only the sparse audit file is large enough to reach it."""
