@@ -7,19 +7,6 @@
 namespace kvorum::server {
 namespace {
 
-std::string SetAuditLevel(Config& config, Words words) {
-  for (size_t i = 0; i < std::size(kAuditLevelNames); ++i) {
-    if (!resp::EqualsIgnoreCase(words[0], kAuditLevelNames[i])) continue;
-    config.audit_level = static_cast<AuditLevel>(i);
-    return {};
-  }
-  return "argument(s) must be one of the following: admin, write, all";
-}
-
-std::string GetAuditLevel(const Config& config) {
-  return std::string(kAuditLevelNames[static_cast<size_t>(config.audit_level)]);
-}
-
 std::string SetExemptUsers(Config& config, Words words) {
   config.audit_exempt_users.assign(words.begin(), words.end());
   std::erase(config.audit_exempt_users, "");
@@ -35,11 +22,10 @@ std::string GetExemptUsers(const Config& config) {
 
 std::vector<Directive> AuditDirectives() {
   return {Text<&Config::audit_file>("audit-file", "File for the audit log, or stderr. Empty: off."),
-          {.name = "audit-level",
-           .doc = "What the audit log records. admin: connections, logins, denials and "
-                  "administration. write: also writes. all: every command.",
-           .set = SetAuditLevel,
-           .get = GetAuditLevel},
+          Choice<&Config::audit_level, kAuditLevelNames>(
+              "audit-level",
+              "What the audit log records. admin: connections, logins, denials and "
+              "administration. write: also writes. all: every command."),
           {.name = "audit-exempt-users",
            .doc = "Users that are audited at the level admin, whatever audit-level says.",
            .set = SetExemptUsers,

@@ -79,6 +79,24 @@ std::string GetYesNo(const Config& config) {
   return In(config, Field) ? "yes" : "no";
 }
 
+// The field is an enum, and `kNames` has the name of each value.
+template <auto Field, const auto& kNames>
+std::string SetChoice(Config& config, Words words) {
+  std::string fault = "argument(s) must be one of the following";
+  for (size_t i = 0; i < std::size(kNames); ++i) {
+    if (resp::EqualsIgnoreCase(words[0], kNames[i])) {
+      In(config, Field) = static_cast<Type<Field>>(i);
+      return {};
+    }
+    fault.append(i == 0 ? ": " : ", ").append(kNames[i]);
+  }
+  return fault;
+}
+template <auto Field, const auto& kNames>
+std::string GetChoice(const Config& config) {
+  return std::string(kNames[static_cast<size_t>(In(config, Field))]);
+}
+
 template <auto Field>
 std::string SetText(Config& config, Words words) {
   In(config, Field) = words[0];
@@ -106,6 +124,10 @@ constexpr Directive Text(std::string_view name, std::string_view doc, bool runti
 template <auto Field>
 constexpr Directive YesNo(std::string_view name, std::string_view doc, bool runtime = false) {
   return {name, doc, SetYesNo<Field>, GetYesNo<Field>, runtime};
+}
+template <auto Field, const auto& kNames>
+constexpr Directive Choice(std::string_view name, std::string_view doc, bool runtime = false) {
+  return {name, doc, SetChoice<Field, kNames>, GetChoice<Field, kNames>, runtime};
 }
 
 }  // namespace kvorum::server

@@ -136,17 +136,6 @@ std::string SetReadMode(Config& config, Words words) {
 std::string GetReadMode(const Config& config) { return config.lease_reads ? "lease" : "quorum"; }
 
 constexpr std::string_view kProxyRoles[] = {"any", "leader", "standalone"};
-std::string SetProxyRole(Config& config, Words words) {
-  for (size_t role = 0; role < std::size(kProxyRoles); ++role) {
-    if (!resp::EqualsIgnoreCase(words[0], kProxyRoles[role])) continue;
-    config.proxy_role = static_cast<ProxyRole>(role);
-    return {};
-  }
-  return "argument(s) must be one of the following: any, leader, standalone";
-}
-std::string GetProxyRole(const Config& config) {
-  return std::string(kProxyRoles[static_cast<size_t>(config.proxy_role)]);
-}
 
 std::string SetMetricsPage(Config& config, Words words) {
   config.metrics_page.reset();
@@ -511,11 +500,13 @@ constexpr Directive kRouting[] = {
     {"availability-zone",
      "Name of this node's zone in INFO and HELLO. Some clients use it to read from a nearby node.",
      SetZone, GetText<&C::availability_zone>, kRuntime, true},
-    {"proxy-role",
-     "Which nodes report the role master on their proxy port. any: every node that can reach the "
-     "leader. leader: only the leader. standalone: all nodes, as one server without replicas, for "
-     "use behind a load balancer.",
-     SetProxyRole, GetProxyRole, kRuntime},
+    Choice<&C::proxy_role, kProxyRoles>("proxy-role",
+                                        "Which nodes report the role master on their proxy port. "
+                                        "any: every node that can reach the "
+                                        "leader. leader: only the leader. standalone: all nodes, "
+                                        "as one server without replicas, for "
+                                        "use behind a load balancer.",
+                                        kRuntime),
     Number<&C::sentinel_port, 0, 65535>(
         "sentinel-port",
         "Separate port for Sentinel clients. 0: every client port answers SENTINEL."),

@@ -24,18 +24,6 @@ std::string GetClientAuth(const Config& config) {
   return std::string(kClientAuthNames[static_cast<size_t>(config.tls.auth_clients)]);
 }
 
-std::string SetPeerTls(Config& config, Words words) {
-  for (size_t i = 0; i < std::size(kPeerTlsNames); ++i) {
-    if (!resp::EqualsIgnoreCase(words[0], kPeerTlsNames[i])) continue;
-    config.peer_tls = static_cast<PeerTls>(i);
-    return {};
-  }
-  return "argument(s) must be one of the following: prefer, require, verify";
-}
-std::string GetPeerTls(const Config& config) {
-  return std::string(kPeerTlsNames[static_cast<size_t>(config.peer_tls)]);
-}
-
 std::string SetProtocols(Config& config, Words words) {
   constexpr std::string_view kFault = "argument(s) must be one of the following: TLSv1.2, TLSv1.3";
   bool obsolete = false;
@@ -120,10 +108,12 @@ constexpr Directive kDirectives[] = {
         "cluster-announce-tls-proxy-port",
         "TLS proxy port of this node in SENTINEL and ROLE replies. 0: use the value of "
         "tls-proxy-port."),
-    {"peer-tls",
-     "TLS between nodes. prefer: with every node whose release has it. require: refuse the others. "
-     "verify: also require a certificate from a trusted CA.",
-     SetPeerTls, GetPeerTls, kRuntime},
+    Choice<&Config::peer_tls, kPeerTlsNames>(
+        "peer-tls",
+        "TLS between nodes. prefer: with every node whose release has it. require: refuse the "
+        "others. "
+        "verify: also require a certificate from a trusted CA.",
+        kRuntime),
     YesNo<&Config::tls_cluster>(
         "tls-cluster",
         "Refuse unencrypted connections from other nodes, even from older releases that cannot "
