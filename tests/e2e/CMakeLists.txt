@@ -32,6 +32,8 @@ kvorum_e2e(
   WITH ${SERVER})
 # This keeps the cores busy, and needs one leader throughout.
 kvorum_e2e(long_commands_test ALONE WITH ${SERVER})
+# This needs the cores for hundreds of handshakes, which have a time limit.
+kvorum_e2e(peer_tls_test ALONE WITH ${SERVER})
 # This floods a node, and checks how long requests wait.
 kvorum_e2e(audit_test ALONE WITH ${SERVER})
 # These write so much that the syncs of other nodes would take long enough for an election.
@@ -93,7 +95,7 @@ foreach(folder ${folders})
   get_property(tests DIRECTORY ${folder} PROPERTY TESTS)
   list(APPEND others ${tests})
 endforeach()
-set(timing_tests bad_inputs_test leadership_test pauses_test peer_tls_test proxy_port_test timeouts_test)
+set(timing_tests bad_inputs_test leadership_test pauses_test proxy_port_test timeouts_test)
 kvorum_e2e(${timing_tests} WITH ${SERVER})
 kvorum_e2e(observability_test WITH ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 set_tests_properties(${timing_tests} observability_test PROPERTIES DEPENDS "${others}")
