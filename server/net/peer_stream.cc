@@ -26,7 +26,7 @@ constexpr Micros kFramePatienceUs = 10'000'000;
 constexpr Micros kRecordPatienceUs = 2'000'000;
 // Until a renewal ends, the link rests on a secret or CA that was removed.
 constexpr int kMostRenewalChecks = 20;
-// One read takes so much. In a large frame, further reads follow at once.
+// The size of a read. In a large frame, further reads follow at once.
 constexpr size_t kPeerReadBytes = size_t{128} << 10;
 constexpr int kMostReadsOfFrame = 32;
 

@@ -21,7 +21,7 @@ class PeerLinks::Stream final : private SocketWatcher {
   class Owner {
    public:
     virtual ~Owner() = default;
-    // It may close the stream, and must do so after kFailed.
+    // The owner may close the stream, and must do so after kFailed.
     virtual void OnEvent(PeerChannel::Event event) = 0;
     // The other end has closed the connection, or it has failed. This must close the stream.
     virtual void OnEnded() = 0;

@@ -46,7 +46,7 @@ std::string FingerprintOf(const X509* certificate) {
   return hash;
 }
 
-// It serves both roles.
+// The context serves both roles.
 Result<TlsContext> PeerContextOf(const TlsSettings& settings, const TlsFiles& files) {
   Result<TlsContext> context = TlsContext::ForServer({.cert_file = settings.cert_file,
                                                       .key_file = settings.key_file,
