@@ -54,6 +54,8 @@ endif()
 # Short runs of the simulator. `make campaign` runs long ones.
 set(sim LABELS sim COMMAND kvorum-sim --first-seed FIRST --seeds COUNT)
 kvorum_seeded_test(sim_swarm SEEDS 1000 ${sim})
+# The search of a single hard history can take minutes.
+set_tests_properties(sim_swarm_rest PROPERTIES TIMEOUT 1200)
 kvorum_seeded_test(sim_groups SEEDS 500 ${sim} --groups)
 kvorum_seeded_test(sim_migrations SEEDS 300 ${sim} --migrations)
 kvorum_seeded_test(sim_course SEEDS 2 ${sim} --course all)
