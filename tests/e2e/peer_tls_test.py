@@ -237,11 +237,15 @@ class ThirtyTwoShards(Linked):
 class Stability(unittest.TestCase):
     def test_a_script_of_five_seconds_causes_no_election(self):
         """Sanitized nodes update their keys meanwhile."""
-        with Linked("--long-command-limit", 5000, "--script-work-limit", 0, certified=False) as cluster:
+        with Linked("--busy-reply-threshold", 100, "--script-work-limit", 0, certified=False) as cluster:
             cluster.wait_for_tls()
             term, before = cluster.term(), cluster.connections()
-            with self.assertRaisesRegex(ReplyError, "took too long"):
-                cluster.send(cluster.wait_for_leader(), "EVAL_RO", "while true do redis.call('EXISTS', 'k') end", 0)
+            leader = cluster.wait_for_leader()
+            with cluster.client(leader) as client:
+                client.send(("EVAL_RO", "while true do redis.call('EXISTS', 'k') end", 0))
+                time.sleep(5)
+                self.assertEqual(cluster.send(leader, "SCRIPT", "KILL"), "OK")
+                self.assertIsInstance(client.read(), ReplyError)
             self.assertEqual(cluster.term(), term)
             self.assertGreaterEqual(len(before & cluster.connections()), 12)
 
