@@ -4,11 +4,10 @@
 A partition holds bytes back and delivers them after healing, as TCP does."""
 import asyncio
 import contextlib
-import struct
 import threading
 
-# The greeting of the peer protocol up to the dialling node's id, which is not encrypted (docs/formats).
-GREETING = struct.Struct("<49xQ")
+from socket_owner import has_socket, inode_of
+
 CHUNK = 1 << 16
 THIN_BYTES_PER_S = 30_000
 
@@ -67,15 +66,22 @@ class Network:
                 if not (challenge := await far_reader.read(CHUNK)):  # the listener speaks first
                     return
                 near_writer.write(challenge)
-                greeting = await near_reader.readexactly(GREETING.size)
-                (caller,) = GREETING.unpack(greeting)
-                await asyncio.gather(self._copy(near_reader, far_writer, (caller, callee), greeting),
+                caller = self._caller_of(near_writer)
+                await asyncio.gather(self._copy(near_reader, far_writer, (caller, callee)),
                                      self._copy(far_reader, near_writer, (callee, caller)))
 
-    async def _copy(self, reader, writer, direction, first=b""):
+    def _caller_of(self, connection):
+        """TLS hides the dialler's id, so this looks for the process that has the other end."""
+        inode = inode_of(connection.get_extra_info("peername"), connection.get_extra_info("sockname"))
+        for number, node in list(self.nodes.items()):
+            if (process := node.process) and has_socket(process.pid, inode):
+                return number
+        raise ConnectionError("the dialler has gone")
+
+    async def _copy(self, reader, writer, direction):
         with contextlib.suppress(OSError), contextlib.closing(writer):
             while True:
-                data, first = first or await reader.read(CHUNK), b""
+                data = await reader.read(CHUNK)
                 self.held += direction in self.blocked
                 while direction in self.blocked:
                     await asyncio.sleep(0.02)
