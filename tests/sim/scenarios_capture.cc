@@ -206,12 +206,26 @@ class RoamingClient {
   Micros sent_at_ = 0;
 };
 
+// A short write that takes much memory.
+Talker::Words Filler(Lab& lab, const char* bytes) {
+  return {"SETRANGE", "{b}fill" + std::to_string(lab.rng.Next()), bytes, "x"};
+}
+
+void FillUntilEviction(Lab& lab) {
+  const auto has_evicted = [&lab] {
+    return lab.node(NodeId(1)).node().machine().stats().evicted_keys.Get() > 0;
+  };
+  std::string reply;
+  for (int i = 0; i < 200 && !has_evicted(); ++i)
+    reply = Talker(lab, NodeId(1)).Ask(Filler(lab, "8000"));
+  lab.Expect(has_evicted(), "an eviction, after " + reply);
+}
+
 RoamingClient::Request DrawWrite(Lab& lab, int keys, std::map<std::string, std::string>& replies) {
-  const std::string number = std::to_string(lab.rng.Below(keys));
-  const std::string key = "{b}k" + number;
+  const std::string key = "{b}k" + std::to_string(lab.rng.Below(keys));
   const uint64_t kind = lab.rng.Below(8);
   if (kind == 0) return {{"DEL", key}};
-  if (kind <= 2 && lab.plan.seed % 2 == 0) return {{"SETRANGE", "{b}fill" + number, "40000", "x"}};
+  if (kind <= 2 && lab.plan.seed % 2 == 0) return {Filler(lab, "3000")};
   const std::string value = "v" + std::to_string(replies.size());
   Talker::Words words{"SET", key, value};
   if (kind >= 5) words = {"PSETEX", key, std::to_string(lab.Random(1, 200)), value};
@@ -248,6 +262,7 @@ void EventsMirrorTheDataInRandomRuns(Lab& lab) {
   lab.Expect(lab.Until([&] { return Talker(lab, NodeId(1)).Ask(rule).starts_with('$'); },
                        10 * kLeaderPatienceUs),
              "a rule");
+  if (lab.plan.seed % 2 == 0) FillUntilEviction(lab);
   std::map<std::string, std::string> replies;
   std::array<CapturedEvents, 2> watches;
   std::deque<RoamingClient> clients;
