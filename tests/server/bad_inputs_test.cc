@@ -229,6 +229,30 @@ TEST_F(BadInputsBeforeAuth, Line41GuessingIsSlowedDown) {
   EXPECT_EQ(node_.Send(honest, "PING\r\n"), "+OK\r\n+PONG\r\n");
 }
 
+TEST_F(BadInputsBeforeAuth, Line41GuessingInATransactionIsNoFaster) {
+  TestClient& client = node_.Connect();
+  const std::string queued = "+QUEUED\r\n";
+  ASSERT_EQ(node_.Send(client, "AUTH secret\r\nMULTI\r\n"), "+OK\r\n+OK\r\n");
+  for (uint32_t i = 0; i <= GuessGuard::kFree; ++i)
+    ASSERT_EQ(node_.Send(client, "AUTH guess\r\n"), queued) << i;
+  EXPECT_EQ(node_.Send(client, "AUTH guess\r\n"), "");
+  node_.group().Advance(GuessGuard::kMostUs);
+  EXPECT_TRUE(node_.Send(client, "EXEC\r\n").starts_with(queued + "*12\r\n-WRONGPASS"));
+  EXPECT_EQ(node_.Send(client, "MULTI\r\nAUTH secret\r\nEXEC\r\n"), "+OK\r\n")
+      << "an early answer would tell";
+  node_.group().Advance(GuessGuard::kMostUs);
+  EXPECT_EQ(node_.Send(client, ""), queued + "*1\r\n+OK\r\n");
+}
+
+TEST_F(BadInputsBeforeAuth, Line41RightPasswordsInTransactionsNeverWait) {
+  TestClient& client = node_.Connect();
+  ASSERT_EQ(node_.Send(client, "AUTH secret\r\n"), "+OK\r\n");
+  for (uint32_t i = 0; i < 2 * GuessGuard::kFree; ++i)
+    ASSERT_EQ(node_.Send(client, "MULTI\r\nAUTH secret\r\nEXEC\r\n"),
+              "+OK\r\n+QUEUED\r\n*1\r\n+OK\r\n")
+        << i;
+}
+
 // The limits for clients without a password end with AUTH, even within one read.
 TEST_F(BadInputsBeforeAuth, Line41LimitsEndWithAuthentication) {
   const std::string big(100 << 10, 'v');

@@ -35,13 +35,12 @@ class GuessGuard {
     ++guesser.wrong;
     guesser.last = now;
   }
-  // How long the next attempt has to wait.
-  [[nodiscard]] Micros Delay(std::string_view client, Micros now) const {
-    if (guessers_.empty()) return 0;
-    const auto it = guessers_.find(HostOf(client));
-    if (it == guessers_.end() || now - it->second.last > kForgetUs) return 0;
-    const uint32_t beyond = it->second.wrong - std::min(it->second.wrong, kFree);
-    return std::min<Micros>(Micros{beyond} * kEachUs, kMostUs);
+  // How long the next attempt has to wait. The client's `untested` earlier attempts count as wrong.
+  [[nodiscard]] Micros Delay(std::string_view client, Micros now, uint32_t untested) const {
+    Micros wrong = untested;
+    const auto it = guessers_.empty() ? guessers_.end() : guessers_.find(HostOf(client));
+    if (it != guessers_.end() && now - it->second.last <= kForgetUs) wrong += it->second.wrong;
+    return std::clamp<Micros>((wrong - kFree) * kEachUs, 0, kMostUs);
   }
 
  private:

@@ -320,9 +320,9 @@ const char* Dispatcher::Gate(const Session& session, const store::CommandRow& ro
 }
 
 // A client without authentication may only authenticate or leave. After wrong passwords it waits.
-bool Dispatcher::DelayGuesser(Session& session) const {
+bool Dispatcher::DelayGuesser(Session& session, uint32_t untested) const {
   if (session.retries.held_until() == 0) {
-    const Micros delay = guesses_.Delay(session.peer_address, around_.now().boot_us);
+    const Micros delay = guesses_.Delay(session.peer_address, around_.now().boot_us, untested);
     session.retries.HoldUntil(delay == 0 ? 0 : around_.now().boot_us + delay);
   }
   if (around_.now().boot_us < session.retries.held_until()) return true;
@@ -374,11 +374,16 @@ Verdict Dispatcher::Queue(Session& session, const Request& request, const store:
     }
   }
   const bool queued = error.empty();
+  // EXEC tests all its passwords at once, so each waits when it is queued.
+  const bool logs_in = queued && row->Has(store::kFlagNoAuth);
+  if (logs_in && DelayGuesser(session, transaction.logins))
+    return sessions_.Stalled(session, Stall::kHeld);
   queued ? reply.Simple("QUEUED") : NoteRefused(session, request);
   const Verdict verdict = router_.Deliver(session, request, error);
   if (verdict == Verdict::kStalled) return verdict;  // the command is decided again later
   if (queued) {
     transaction.bytes += bytes;
+    if (logs_in) ++transaction.logins;
     if (row->route == store::Route::kLocal && row->reach == store::Reach::kNamedDatabases) {
       const int64_t number = resp::ParseInteger(request.argv[1]).value_or(-1);
       if (number >= 0 && number < store::kDatabases)

@@ -85,7 +85,7 @@ class Dispatcher {
                               const store::CommandRow& row) const;
   void ShowToMonitors(Session& session, const Request& request, const store::CommandRow& row);
   // Begins or ends the session's delay. True: the session must wait.
-  bool DelayGuesser(Session& session) const;
+  bool DelayGuesser(Session& session, uint32_t untested = 0) const;
   static bool IsQueued(const Session& session, const Request& request,
                        const store::CommandRow* row);
   Verdict Queue(Session& session, const Request& request, const store::CommandRow* row,

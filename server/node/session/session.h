@@ -83,6 +83,7 @@ struct OpenTransaction {
   bool alone = false;         // a local command is queued that needs all earlier replies
   bool has_pubsub = false;    // PUBSUB is queued
   bool confidential = false;  // a local command is queued whose reply may hold a secret
+  uint32_t logins = 0;        // the number of queued AUTH commands
   size_t bytes = 0;           // of the arguments
   std::vector<std::vector<std::string>> queued;
   AuditScope audit = AuditScope::kNothing;  // the widest among the queued commands
