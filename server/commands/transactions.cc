@@ -18,6 +18,7 @@
 #include "server/node/execute/blocked_clients.h"
 #include "server/node/push/notifications.h"
 #include "server/node/session/pause.h"
+#include "server/node/topology/shard_map_cache.h"
 #include "server/node/topology/slot_ownership.h"
 #include "store/command/families.h"
 #include "store/entry/exec.h"
@@ -44,8 +45,26 @@ struct Steps {
   std::vector<size_t> replies;  // which of them are replies of local commands
 };
 
+// EXEC is proposed as the user that logs in last. Returns how many of the first steps must name
+// their own user instead. Below the feature level, none does.
+size_t StepsWithOwnUser(const LocalCall& call, const OpenTransaction& transaction) {
+  if (transaction.logins == 0 || !call.node.machine().users().exists() ||
+      !call.node.groups().LevelRefusal(store::kStepUserLevel).empty())
+    return 0;
+  size_t count = 0;
+  size_t logged = 0;
+  for (size_t i = 0; i < transaction.queued.size(); ++i) {
+    const BorrowedArgv argv(transaction.queued[i].begin(), transaction.queued[i].end());
+    const CommandRow& row = *call.node.commands().FindFor(argv);
+    if (row.route != store::Route::kLocal || row.Has(store::kFlagAdmin)) logged = i + 1;
+    if (row.Has(store::kFlagNoAuth)) count = logged;
+  }
+  return count;
+}
+
 // Runs a command that needs no log. Returns its step.
-std::string RunLocalStep(LocalCall& call, const CommandRow& row, store::Argv argv, Steps& steps) {
+std::string RunLocalStep(LocalCall& call, const CommandRow& row, store::Argv argv,
+                         std::string_view user, Steps& steps) {
   Session& session = call.session;
   std::string bytes;
   resp::Reply reply(&bytes, call.reply.protocol());
@@ -65,17 +84,18 @@ std::string RunLocalStep(LocalCall& call, const CommandRow& row, store::Argv arg
     return store::EncodeReplyStep(bytes);
   }
   steps.needs_log = true;
-  return store::EncodeStep(session.database,
-                           std::vector<std::string_view>(logged->argv.begin(), logged->argv.end()));
+  const BorrowedArgv words(logged->argv.begin(), logged->argv.end());
+  return store::WithStepUser(user, store::EncodeStep(session.database, words));
 }
 
 // Commands that need no log are executed now, in their order. Their replies become steps, too.
-// Nothing: with these replies the transaction is too large.
+// Nothing: with these replies and the names of users, the transaction is too large.
 std::optional<Steps> StepsOf(LocalCall& call, OpenTransaction& transaction) {
   Session& session = call.session;
-  const size_t most_reply_bytes =
+  const size_t most_added_bytes =
       std::min(kMaxTransactionBytes - transaction.bytes, call.node.machine().most_reply_bytes());
-  size_t reply_bytes = 0;
+  const size_t with_own_user = StepsWithOwnUser(call, transaction);
+  size_t added_bytes = 0;
   Steps steps;
   steps.encoded.reserve(transaction.queued.size());
   for (std::vector<std::string>& waiting : transaction.queued) {
@@ -84,17 +104,19 @@ std::optional<Steps> StepsOf(LocalCall& call, OpenTransaction& transaction) {
     resp::Reply ignored = resp::Reply::Discard();
     const CommandRow* const row = call.node.commands().Resolve(argv, ignored);
     call.node.notifications().Show(session, session.database, *row, argv, call.node.WallMicros());
+    const std::string user = steps.encoded.size() < with_own_user ? session.login.name : "";
     if (row->route == store::Route::kLocal) {
-      steps.encoded.push_back(RunLocalStep(call, *row, argv, steps));
-      reply_bytes += steps.encoded.back().size();
-      if (reply_bytes > most_reply_bytes) return std::nullopt;
-      continue;
+      steps.encoded.push_back(RunLocalStep(call, *row, argv, user, steps));
+      added_bytes += steps.encoded.back().size();
+    } else {
+      store::KeyList keys;
+      store::KeysOf(*row, argv, keys);
+      if (steps.first_key.empty() && !keys.empty()) steps.first_key = keys.front();
+      steps.encoded.push_back(store::WithStepUser(user, store::EncodeStep(session.database, argv)));
+      added_bytes += user.size();
+      steps.needs_log = true;
     }
-    store::KeyList keys;
-    store::KeysOf(*row, argv, keys);
-    if (steps.first_key.empty() && !keys.empty()) steps.first_key = keys.front();
-    steps.encoded.push_back(store::EncodeStep(session.database, argv));
-    steps.needs_log = true;
+    if (added_bytes > most_added_bytes) return std::nullopt;
   }
   return steps;
 }
@@ -218,6 +240,25 @@ bool MayExecute(LocalCall& call) {
   return exact == ClusterSubscribers::Exact::kYes;
 }
 
+// The same for a transaction with logins. The leader checks only the last one again, so an outdated
+// table must not accept a user that a step names.
+bool MayLogIn(LocalCall& call) {
+  Session& session = call.session;
+  const OpenTransaction* const transaction = session.transaction.get();
+  if (transaction == nullptr || transaction->refused || transaction->logins == 0 ||
+      !call.node.access().table().exists())
+    return true;
+  if (call.node.dispatcher().AskForNewestUsers(session, call.sequence)) {
+    call.next = next::Again{Stall::kOrder};
+    return false;
+  }
+  if (session.retries.HasFreshUsers(call.sequence) || StepsWithOwnUser(call, *transaction) == 0)
+    return true;
+  call.node.notifications().watchers().DiscardTransaction(session);
+  call.reply.Error(kClusterDown);
+  return false;
+}
+
 // The same for a transaction with conditions.
 bool MayEvaluate(LocalCall& call) {
   Session& session = call.session;
@@ -232,7 +273,7 @@ bool MayEvaluate(LocalCall& call) {
 
 void Exec(LocalCall& call) {
   Session& session = call.session;
-  if (!MayExecute(call) || (IsConditional(call) && !MayEvaluate(call))) return;
+  if (!MayExecute(call) || !MayLogIn(call) || (IsConditional(call) && !MayEvaluate(call))) return;
   const std::unique_ptr<OpenTransaction> transaction = std::move(session.transaction);
   if (transaction == nullptr) return call.reply.Error("ERR EXEC without MULTI");
   // CLIENT CACHING right before MULTI is about the whole transaction.

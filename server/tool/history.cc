@@ -172,6 +172,8 @@ std::vector<std::string> LinesOf(store::EnvelopeCommand& command) {
     if (!store::DecodeStep(bytes, database, step)) continue;
     const store::CommandRow* const admin = store::AdminStepRow(step);
     add(admin != nullptr ? admin : store::StoreIndex().FindFor(step), database, step);
+    if (const std::string_view user = store::StepUser(bytes); !user.empty() && !lines.empty())
+      lines.back() += " (as " + store::PlainLine(user) + ")";
   }
   return lines;
 }

@@ -294,7 +294,10 @@ class Call {
 
   // --- Rights, for rows with Reach::kKnownWhenRun. Null: the user has no limits.
   [[nodiscard]] const User* user() const { return context_.user; }
-  void LimitTo(const User& user) { context_.user = &user; }
+  void LimitTo(const User* user) { context_.user = user; }
+  void NoteStepUser(std::string_view name) const {
+    if (context_.inner != nullptr) context_.inner->StepRunsAs(name);
+  }
   void NoteDenied(const Denial& denial, bool by_script) const {
     if (context_.inner != nullptr) context_.inner->InnerDenied(denial, by_script);
   }

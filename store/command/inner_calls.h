@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string_view>
 
 #include "store/command/command.h"
 #include "store/keyspace/subscriber_view.h"
@@ -26,6 +27,9 @@ class InnerCalls {
   // Returns a number that AfterInner gets back.
   virtual int64_t BeforeInner(const Inner& /*inner*/) { return 0; }
   virtual void AfterInner(const Inner& /*inner*/, int64_t /*before*/, bool /*failed*/) {}
+  // The next commands run as this user instead of the client's present one. An empty name ends
+  // that.
+  virtual void StepRunsAs(std::string_view /*user*/) {}
   // The user may not run a command.
   virtual void InnerDenied(const Denial& /*denial*/, bool /*by_script*/) {}
   // For a script that runs as a read. nullptr: it sees the counts in the state.

@@ -2,6 +2,8 @@
 #include "store/entry/exec.h"
 
 #include <algorithm>
+#include <map>
+#include <memory>
 
 #include "base/coding.h"
 #include "resp/format.h"
@@ -17,7 +19,8 @@ namespace {
 constexpr uint8_t kReplyStep = 255;
 constexpr uint8_t kConditionsStep = 254;
 constexpr size_t kConditionsAt = kExecWatchesAt + 1;
-static_assert(kDatabases < kConditionsStep);
+constexpr uint8_t kUserStep = 253;
+static_assert(kDatabases < kUserStep);
 constexpr std::string_view kErrStep = "ERR malformed command in a transaction";
 
 constexpr std::string_view kErrForgotten =
@@ -40,6 +43,15 @@ bool IsReplyStep(std::string_view bytes) {
   return bytes.size() > 1 && static_cast<uint8_t>(bytes[0]) == kReplyStep;
 }
 
+// Returns a reader that stands after the step's user, if it names one.
+Reader PastStepUser(std::string_view bytes, std::string_view* user = nullptr) {
+  if (!bytes.starts_with(static_cast<char>(kUserStep))) return Reader(bytes);
+  Reader reader(bytes.substr(1));
+  const std::string_view name = reader.String();
+  if (user != nullptr) *user = name;
+  return reader;
+}
+
 void RunStep(Call& call, std::string_view bytes, uint64_t number,
              std::vector<std::string_view>& argv) {
   if (IsReplyStep(bytes)) return call.reply.Raw(bytes.substr(1));
@@ -55,6 +67,27 @@ void RunStep(Call& call, std::string_view bytes, uint64_t number,
     }
   }
   call.RunInner({row, argv, database, false}, number, call.reply);
+}
+
+// Like the user of the whole command, they keep their permissions until the transaction ends.
+using StepUsers = std::map<std::string_view, std::shared_ptr<const User>>;
+StepUsers FindStepUsers(const Call& call, Argv steps) {
+  StepUsers users;
+  for (const std::string_view step : steps) {
+    if (const std::string_view name = StepUser(step); !name.empty())
+      users[name] = FindUser(call.keyspace().users(), name);
+  }
+  return users;
+}
+
+void RunStepAs(Call& call, const User* user, absl::FunctionRef<void()> run) {
+  if (user == nullptr) return call.reply.Error(kErrUserGone);
+  const User* const outer = call.user();
+  call.LimitTo(user);
+  call.NoteStepUser(user->name());
+  run();
+  call.NoteStepUser({});
+  call.LimitTo(outer);
 }
 
 void Exec(Call& call) {
@@ -74,15 +107,28 @@ void Exec(Call& call) {
     if (!ConditionsHold(call, argv, database)) return;
     steps = steps.subspan(1);
   }
+  const StepUsers users = FindStepUsers(call, steps);
   call.reply.Array(steps.size());
-  for (size_t i = 0; i < steps.size(); ++i) RunStep(call, steps[i], i, argv);
+  for (size_t i = 0; i < steps.size(); ++i) {
+    const auto run = [&] { RunStep(call, steps[i], i, argv); };
+    const std::string_view user = StepUser(steps[i]);
+    user.empty() ? run() : RunStepAs(call, users.at(user).get(), run);
+  }
 }
 
-// At a lower level, the steps would run whatever the conditions say.
+// At a lower level, the steps would run whatever the conditions say, and older releases would skip
+// those that name a user.
 bool CheckExecLevel(Argv argv, FeatureLevel level, resp::Reply& error) {
-  if (level >= kConditionalExecLevel || !HasConditions(argv)) return true;
-  error.Error(std::string(kExecAborted) + "ERR this shard's feature level has no conditions");
-  return false;
+  const auto refuse = [&error](std::string_view what) {
+    error.Error(std::string(kExecAborted) + "ERR this shard's feature level has no " +
+                std::string(what));
+    return false;
+  };
+  if (level < kConditionalExecLevel && HasConditions(argv)) return refuse("conditions");
+  const auto names_user = [](std::string_view step) { return !StepUser(step).empty(); };
+  if (level < kStepUserLevel && std::ranges::any_of(argv.subspan(kExecWatchesAt + 1), names_user))
+    return refuse("change of the user in a transaction");
+  return true;
 }
 
 // The log decides whether a watched key has changed.
@@ -180,7 +226,7 @@ void ForEachStep(const CommandRow& row, Argv argv, uint8_t database,
 bool HasCommandNamed(const CommandRow& row, Argv argv, std::string_view name) {
   if (&row != &ExecRow()) return row.name == name;
   return std::ranges::any_of(argv.subspan(kExecWatchesAt + 1), [name](std::string_view bytes) {
-    Reader step(bytes);
+    Reader step = PastStepUser(bytes);
     return step.U8() < kDatabases && step.Varint() > 0 &&
            resp::EqualsIgnoreCase(step.String(), name);
   });
@@ -244,8 +290,22 @@ std::string EncodeStep(uint8_t database, Argv argv) {
   return bytes;
 }
 
+std::string WithStepUser(std::string_view user, std::string step) {
+  if (user.empty()) return step;
+  std::string bytes;
+  PutU8(bytes, kUserStep);
+  PutString(bytes, user);
+  return bytes + step;
+}
+
+std::string_view StepUser(std::string_view bytes) {
+  std::string_view user;
+  PastStepUser(bytes, &user);
+  return user;
+}
+
 bool DecodeStep(std::string_view bytes, uint8_t& database, std::vector<std::string_view>& argv) {
-  Reader reader(bytes);
+  Reader reader = PastStepUser(bytes);
   database = reader.U8();
   const uint64_t count = reader.Varint();
   argv.clear();

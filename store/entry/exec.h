@@ -14,6 +14,9 @@
 //   step       database u8, count varint, (argument bytes)*: a command of store/
 //              or 255, reply bytes: a command that needs no log (PING, CLIENT ...), executed
 //              already
+//              or 253, user bytes, and a step of the first kind: it runs as that user, because AUTH
+//              follows it. All other steps run as the user of the whole command. From
+//              kStepUserLevel on
 //
 // The reply is an array with a reply for each step, or null when a watched key has changed or a
 // condition fails. If there were more changes since `looked_at` than the state remembers, it may be
@@ -48,6 +51,10 @@ bool ForEachWatch(
     std::string_view watches,
     absl::FunctionRef<void(Index looked_at, uint8_t database, std::string_view key)> visit);
 std::string EncodeStep(uint8_t database, Argv argv);
+// Puts the user before a result of EncodeStep, unless `user` is empty.
+std::string WithStepUser(std::string_view user, std::string step);
+// Empty if the step names none.
+[[nodiscard]] std::string_view StepUser(std::string_view bytes);
 // False: the text is malformed, or is a reply.
 bool DecodeStep(std::string_view bytes, uint8_t& database, std::vector<std::string_view>& argv);
 std::string EncodeReplyStep(std::string_view reply);

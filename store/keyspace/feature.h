@@ -121,6 +121,8 @@ inline constexpr FeatureLevel kScriptInfoLevel = 11;
 inline constexpr FeatureLevel kScriptCacheLevel = 11;
 // EXEC takes conditions.
 inline constexpr FeatureLevel kConditionalExecLevel = 11;
+// A step of EXEC may name its user.
+inline constexpr FeatureLevel kStepUserLevel = 11;
 // XCAPTURE.
 inline constexpr FeatureLevel kCaptureLevel = 11;
 // The highest level that this release supports.

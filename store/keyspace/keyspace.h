@@ -110,6 +110,7 @@ class Keyspace {
   [[nodiscard]] ScriptCache& scripts() { return scripts_; }
   [[nodiscard]] FunctionLibraries& functions() { return functions_; }
   [[nodiscard]] UserTable& users() { return users_; }
+  [[nodiscard]] const UserTable& users() const { return users_; }
   [[nodiscard]] GroupState& group() { return group_; }
   [[nodiscard]] ImportState& import() { return import_; }
   [[nodiscard]] ReplicationStream& replication() { return replication_; }

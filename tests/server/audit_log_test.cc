@@ -65,6 +65,9 @@ TEST_F(Audit, LevelsAddWritesAndReadsExceptForExemptUsers) {
   client.node.config().audit_exempt_users = {"default"};
   EXPECT_EQ(EventsOf("SET k v\nFLUSHDB"),
             "command,user:default,command:flushdb\nresult,result:OK\n");
+  EXPECT_EQ(EventsOf("MULTI\nSET a v\nAUTH app pw\nSET k v"),
+            "command,user:default,in:multi,command:auth\n"
+            "command,user:default,in:multi,command:set,keys:[k]\n");
 }
 
 TEST_F(Audit, LoginsNameOnlyUsersThatExist) {
@@ -100,6 +103,15 @@ TEST_F(Audit, EachLoginInATransactionIsRecordedWithItsSender) {
                 "command,user:default,command:exec\n"
                 "auth,user:app,method:password,result:WRONGPASS\n"
                 "auth,user:app,method:password,result:OK\nresult,result:OK\n");
+}
+
+TEST_F(Audit, ALaterLoginInATransactionDoesNotTakeTheBlame) {
+  const std::string script = "EVAL \"redis.call('flushall') redis.pcall('get', 'x')\" 0\n";
+  EventsOf("MULTI\nAUTH app pw\n" + script + "AUTH default any\n" + script + "EXEC");
+  EXPECT_EQ(Take(leader),
+            "command,user:app,in:lua,command:flushall\n"
+            "denied,user:app,reason:key,object:x,context:lua\n"
+            "command,user:default,in:lua,command:flushall\n");
 }
 
 TEST_F(Audit, AHarmlessSwapInAScriptHidesNoOther) {

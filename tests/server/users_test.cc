@@ -111,6 +111,41 @@ TEST_F(Users, AndSettingsChangeInsideATransaction) {
   EXPECT_EQ(At(leader)("AUTH new pw"), kOk);
 }
 
+TEST_F(Users, EachStepOfATransactionRunsAsTheUserThatIsLoggedInAtIt) {
+  admin("ACL SETUSER reader on >pw ~* +@all -@write\nSET other hidden");
+  const std::string get = "EVAL \"return redis.call('get', 'other')\" 0\n";
+  const std::string transaction = "MULTI\nSET app:1 x\n" + get + "AUTH reader pw\nSET app:1 y\n" +
+                                  get +
+                                  "AUTH app wrong\nGET app:1\nAUTH app secret\nDEL app:1\nEXEC";
+  for (const uint64_t id : {leader, follower}) {
+    const std::string replies = App(id)(transaction);
+    EXPECT_NE(replies.find("*9\r\n+OK\r\n-ERR ACL failure in script"), std::string::npos)
+        << replies;
+    EXPECT_NE(replies.find("+OK\r\n-NOPERM"), std::string::npos) << replies;
+    EXPECT_NE(replies.find("hidden\r\n-WRONGPASS"), std::string::npos) << replies;
+    EXPECT_TRUE(replies.ends_with("$1\r\nx\r\n+OK\r\n:1\r\n")) << replies;
+  }
+  EXPECT_TRUE(At(follower)("MULTI\nACL SETUSER new on\nSET k v\nAUTH app secret\nEXEC")
+                  .ends_with("*3\r\n+OK\r\n+OK\r\n+OK\r\n"));
+  EXPECT_TRUE(App(follower)("MULTI\nACL SETUSER app -set\nSET app:1 v\nAUTH reader pw\nEXEC")
+                  .ends_with("*3\r\n+OK\r\n+OK\r\n+OK\r\n"));
+}
+
+TEST_F(Users, ARevokedPasswordReachesNoDataFromInsideATransaction) {
+  App(leader);
+  group.Advance(100'000);
+  group.Cut({NodeId(follower)});
+  group.Advance(2'000'000);
+  admin("ACL SETUSER app resetpass >new");
+  const Client late = At(follower);
+  late("MULTI\nAUTH app secret\nSET app:1 x\nAUTH default any");
+  EXPECT_TRUE(late("EXEC").starts_with("-CLUSTERDOWN"));
+  EXPECT_TRUE(At(follower)("MULTI\nAUTH default any\nEXEC").ends_with("*1\r\n+OK\r\n"));
+  group.Heal();
+  group.Advance(2'000'000);
+  EXPECT_EQ(admin("EXISTS app:1"), ":0\r\n");
+}
+
 TEST_F(Users, PasswordsStandNowhere) {
   const Client monitor = At(leader);
   monitor("MONITOR");

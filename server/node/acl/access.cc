@@ -239,11 +239,11 @@ void Access::Note(const Session& session, AccessLog::Entry entry) {
   log_.Add(std::move(entry), around_.now().wall_ms, around_.config().acllog_max_len);
 }
 
-std::string Access::Refuse(const Session& session, const store::Denial& denial,
-                           std::string_view context) {
-  Note(session, {denial, context, session.login.name});
-  audit_.RecordDenial(session, denial, context);
-  return "NOPERM " + denial.Text(session.login.name);
+std::string Access::RefuseAs(const Session& session, std::string_view user,
+                             const store::Denial& denial, std::string_view context) {
+  Note(session, {denial, context, std::string(user)});
+  audit_.RecordDenial(session, user, denial, context);
+  return "NOPERM " + denial.Text(user);
 }
 
 void Access::NoteWrongPassword(const Session& session, std::string_view name) {

@@ -93,7 +93,12 @@ class Access {
   std::string CheckAgain(const Session& session, const store::CommandRow& row,
                          const Request& request);
   // Counts and logs a refusal. Returns the error for the client.
-  std::string Refuse(const Session& session, const store::Denial& denial, std::string_view context);
+  std::string Refuse(const Session& session, const store::Denial& denial,
+                     std::string_view context) {
+    return RefuseAs(session, session.login.name, denial, context);
+  }
+  std::string RefuseAs(const Session& session, std::string_view user, const store::Denial& denial,
+                       std::string_view context);
   void NoteWrongPassword(const Session& session, std::string_view name);
   [[nodiscard]] AccessLog& log() { return log_; }
 

@@ -85,29 +85,31 @@ void AuditLog::RecordDisconnect(const Session& session) {
 
 void AuditLog::RecordLogin(const Session& session, std::string_view method, std::string_view user,
                            std::string_view result) {
-  if (!enabled() || !IsFirstInRun(result, user)) return;
+  if (!enabled() || !IsFirstInRun(user, result)) return;
   Begin("auth", session, user).Text("method", method).Text("result", result);
   Write();
 }
 
 // A request that its own node refuses goes no further, so no denial is recorded by two nodes.
-void AuditLog::RecordDenial(const Session& session, const store::Denial& denial,
-                            std::string_view context) {
+void AuditLog::RecordDenial(const Session& session, std::string_view user,
+                            const store::Denial& denial, std::string_view context) {
   if (!enabled()) return;
   const bool is_command = denial.reason == store::Denial::Reason::kCommand;
-  if (context != "toplevel" && !IsFirstInRun(denial.ReasonName(), is_command ? denial.object : ""))
+  if (context != "toplevel" &&
+      !IsFirstInRun(user, denial.ReasonName(), is_command ? denial.object : ""))
     return;
-  Begin("denied", session, session.login.name)
+  Begin("denied", session, user)
       .Text("reason", denial.ReasonName())
       .Text("object", denial.object)
       .Text("context", context);
   Write();
 }
 
-void AuditLog::RecordScriptCall(const Session& session, const store::InnerCalls::Inner& inner) {
+void AuditLog::RecordScriptCall(const Session& session, std::string_view user,
+                                const store::InnerCalls::Inner& inner) {
   if (!enabled() || inner.row == nullptr || !IsAdministration(*inner.row)) return;
-  if (!IsFirstInRun(inner.row->name, DatabasesOf(inner))) return;
-  Begin("command", session, session.login.name).Number("db", inner.database).Text("in", "lua");
+  if (!IsFirstInRun(user, inner.row->name, DatabasesOf(inner))) return;
+  Begin("command", session, user).Number("db", inner.database).Text("in", "lua");
   WriteCommand(session, *inner.row, inner.argv);
 }
 
@@ -115,16 +117,17 @@ AuditScope AuditLog::ScopeOf(const Session& session, const Request& request,
                              const store::CommandRow& row) const {
   if (IsAdministration(row)) return AuditScope::kCommandAndResult;
   const OpenTransaction* const transaction = session.transaction.get();
-  // EXEC records equal logins only once, and runs the whole transaction as the last user.
-  if (transaction != nullptr && (row.name == "auth" || row.name == "hello"))
-    return AuditScope::kCommandAndResult;
+  // EXEC records equal logins only once.
+  if (transaction != nullptr && row.name == "auth") return AuditScope::kCommandAndResult;
   if (transaction != nullptr && row.Has(store::kFlagEndsMulti) &&
       transaction->audit > AuditScope::kNothing)
     return transaction->audit;
   const Config& config = around_.config();
   const bool is_replica_ack = session.replica.follows_by != nullptr && row.Has(store::kFlagPolled);
-  if (config.audit_level == AuditLevel::kAdmin || is_replica_ack ||
-      std::ranges::count(config.audit_exempt_users, session.login.name) > 0)
+  if (config.audit_level == AuditLevel::kAdmin || is_replica_ack) return AuditScope::kNothing;
+  // After a queued login, the command may run as a user that is not exempt.
+  const bool keeps_user = transaction == nullptr || transaction->logins == 0;
+  if (keeps_user && std::ranges::count(config.audit_exempt_users, session.login.name) > 0)
     return AuditScope::kNothing;
   return config.audit_level == AuditLevel::kAll || around_.machine().MayChange(row, request.argv)
              ? AuditScope::kCommandAndError
@@ -177,8 +180,10 @@ void AuditLog::RecordResult(const Session& session, uint64_t sequence, const Ope
   Write();
 }
 
-bool AuditLog::IsFirstInRun(std::string_view kind, std::string_view subject) {
-  return seen_in_run_.insert(std::string(kind).append(" ").append(subject)).second;
+bool AuditLog::IsFirstInRun(std::string_view user, std::string_view kind,
+                            std::string_view subject) {
+  return seen_in_run_.insert(std::string(user).append(" ").append(kind).append(" ").append(subject))
+      .second;
 }
 
 // The id of a session that stands in for a client would match no other event.

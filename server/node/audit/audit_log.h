@@ -39,8 +39,10 @@ class AuditLog {
   void RecordDisconnect(const Session& session);
   void RecordLogin(const Session& session, std::string_view method, std::string_view user,
                    std::string_view result);
-  void RecordDenial(const Session& session, const store::Denial& denial, std::string_view context);
-  void RecordScriptCall(const Session& session, const store::InnerCalls::Inner& inner);
+  void RecordDenial(const Session& session, std::string_view user, const store::Denial& denial,
+                    std::string_view context);
+  void RecordScriptCall(const Session& session, std::string_view user,
+                        const store::InnerCalls::Inner& inner);
 
   // Call it at each dispatch if the log is enabled. `is_queued`: MULTI will queue the request.
   // False: the sink is congested, and the request must be dispatched again by NextWakeup.
@@ -62,7 +64,7 @@ class AuditLog {
  private:
   [[nodiscard]] AuditScope ScopeOf(const Session& session, const Request& request,
                                    const store::CommandRow& row) const;
-  bool IsFirstInRun(std::string_view kind, std::string_view subject);
+  bool IsFirstInRun(std::string_view user, std::string_view kind, std::string_view subject = {});
   AuditEvent& Begin(std::string_view event, const Session& session, std::string_view user);
   void WriteCommand(const Session& session, const store::CommandRow& row, store::Argv argv);
   void Write(std::initializer_list<AuditEvent::List> lists = {});

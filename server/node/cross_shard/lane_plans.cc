@@ -206,7 +206,8 @@ LanePlan PlanTransaction(const ShardMapCache& groups, store::Argv exec) {
       }
       PartArgv& transaction = plan.parts[at->second].argv;
       step.places.emplace_back(at->second, transaction.size() - store::kExecWatchesAt - 1);
-      transaction.push_back(store::EncodeStep(database, words));
+      transaction.push_back(
+          store::WithStepUser(store::StepUser(bytes), store::EncodeStep(database, words)));
     }
   }
   plan.combine = [writes, steps = std::move(steps)](PartReplies replies, resp::Reply& reply) {

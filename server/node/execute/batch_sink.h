@@ -27,6 +27,7 @@ class BatchSink final : public store::ReplySink {
   void AfterInner(const Inner& inner, int64_t before, bool failed) override {
     inner_.AfterInner(inner, before, failed);
   }
+  void StepRunsAs(std::string_view user) override { inner_.StepRunsAs(user); }
   void InnerDenied(const store::Denial& denial, bool by_script) override {
     inner_.InnerDenied(denial, by_script);
   }

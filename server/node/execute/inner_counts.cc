@@ -22,7 +22,8 @@ int64_t InnerCounts::BeforeInner(const Inner& inner) {
       notifications_.ShowCall(inner.database, *row, inner.argv, around_.WallMicros());
     }
   }
-  if (inner.by_script && session_ != nullptr) audit_.RecordScriptCall(*session_, inner);
+  if (inner.by_script && session_ != nullptr)
+    audit_.RecordScriptCall(*session_, CurrentUser(), inner);
   return IsUntimed(inner.row) ? 0 : around_.stopwatch().Read();
 }
 

@@ -40,8 +40,10 @@ class InnerCounts final : public store::InnerCalls {
 
   int64_t BeforeInner(const Inner& inner) override;
   void AfterInner(const Inner& inner, int64_t before, bool failed) override;
+  void StepRunsAs(std::string_view user) override { step_user_ = user; }
   void InnerDenied(const store::Denial& denial, bool by_script) override {
-    if (session_ != nullptr) access_.Refuse(*session_, denial, by_script ? "lua" : "multi");
+    if (session_ != nullptr)
+      access_.RefuseAs(*session_, CurrentUser(), denial, by_script ? "lua" : "multi");
   }
   [[nodiscard]] const store::SubscriberView* LiveSubscribers() const override {
     return &notifications_.subscribers();
@@ -92,6 +94,9 @@ class InnerCounts final : public store::InnerCalls {
     const bool indexed = inner.row != nullptr && inner.row != &store::kMemoryUsageRow;
     return indexed ? inner.row : index_.FindFor(inner.argv);
   }
+  [[nodiscard]] std::string_view CurrentUser() const {
+    return step_user_.empty() ? std::string_view(session_->login.name) : step_user_;
+  }
 
   Surroundings& around_;
   const store::CommandIndex& index_;
@@ -102,6 +107,7 @@ class InnerCounts final : public store::InnerCalls {
   SplitRisks& risks_;
   Interrupt interrupt_;
   const Session* session_ = nullptr;
+  std::string_view step_user_;
   std::vector<Calls> calls_;                  // one for each command name
   const store::CommandRow* whole_ = nullptr;  // a script has called it for a whole database
   uint64_t hits_ = 0;                         // the store's count before the command
