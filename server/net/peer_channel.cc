@@ -213,7 +213,7 @@ void PeerChannel::Conclude(LinkVerdict verdict) {
   stage_ = Stage::kOpen;
   if (verdict != LinkVerdict::kWelcome) return Fail("the link was refused");
   if (!std::exchange(is_renewing_, false)) return;
-  EncryptAll();
+  while (plaintext_.bytes() > 0) EncryptRecord();  // the listener's answer
   std::swap(plaintext_, held_);
 }
 
@@ -227,11 +227,17 @@ bool PeerChannel::RequestRenewal() {
 
 void PeerChannel::Renew(Options options) {
   KV_CHECK(is_open() && is_renewing_);
-  EncryptAll();
-  if (options.secrets.empty()) Fail("there is no cluster-secret for this peer");
-  if (!is_open()) return;
+  if (options.secrets.empty()) return Fail("there is no cluster-secret for this peer");
   options_ = std::move(options);
   unproved_bytes_ = 0;
+  stage_ = Stage::kDraining;
+  RestartIfDrained();
+}
+
+// The frames before this end's mark need the old session, and may be hundreds of megabytes. The
+// other end sends nothing until it has the mark.
+void PeerChannel::RestartIfDrained() {
+  if (stage_ != Stage::kDraining || plaintext_.bytes() > 0) return;
   tls_.reset();
   stage_ = Stage::kTlsHandshake;
   BeginTls();
@@ -304,6 +310,7 @@ std::string_view PeerChannel::Output() {
   // The dialler's proof leaves together with the end of its TLS handshake.
   if (wire_.bytes() == 0 || !is_open()) {
     while (plaintext_.bytes() > 0 && wire_.bytes() < kEncryptStepBytes) EncryptRecord();
+    RestartIfDrained();
   }
   return wire_.Front();
 }
@@ -312,10 +319,6 @@ std::string PeerChannel::TakeOutput() {
   std::string all;
   for (std::string_view bytes; !(bytes = Output()).empty(); Sent(bytes.size())) all += bytes;
   return all;
-}
-
-void PeerChannel::EncryptAll() {
-  while (plaintext_.bytes() > 0) EncryptRecord();
 }
 
 // Each record has a fixed cost, so a short piece shares its record with the next ones.

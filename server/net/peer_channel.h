@@ -9,8 +9,8 @@
 //                '--------------------'  version 4, for releases without TLS
 //
 // When a secret or CA is removed, a link that rests on it is *renewed*: both ends finish their TLS
-// session, and go back to kTlsHandshake on the same connection. Frames wait meanwhile. A new
-// connection would lose the frames in flight, and clients would get INDOUBT.
+// session (kDraining), and go back to kTlsHandshake on the same connection. New frames wait
+// meanwhile. A new connection would lose the frames in flight, and clients would get INDOUBT.
 //
 // A driver calls Next until it returns kNone, and then sends Output. It does that once for a new
 // channel, with no input, and then whenever bytes arrive.
@@ -109,7 +109,15 @@ class PeerChannel {
   [[nodiscard]] uint64_t partial_record() const { return tls_ ? tls_->partial_record() : 0; }
 
  private:
-  enum class Stage : uint8_t { kNegotiating, kTlsHandshake, kProving, kJudging, kOpen, kEnded };
+  enum class Stage : uint8_t {
+    kDraining,
+    kNegotiating,
+    kTlsHandshake,
+    kProving,
+    kJudging,
+    kOpen,
+    kEnded
+  };
   struct Version4;
 
   Event Handshake(std::string_view& input);
@@ -123,7 +131,7 @@ class PeerChannel {
   Event ReadFrame(std::string_view& input);
   bool Fill(std::string_view& input, size_t wanted);
   std::string_view Arrived();
-  void EncryptAll();
+  void RestartIfDrained();
   void EncryptRecord();
   void CheckTls();
   void Fail(std::string why);

@@ -268,6 +268,30 @@ TEST(PeerChannel, ARenewalProvesTheNewSecretAndLosesNoFrame) {
   }
 }
 
+TEST(PeerChannel, ARenewalEncryptsABacklogOnlyAsTheSocketTakesIt) {
+  for (const bool dials : {false, true}) {
+    ChannelPair link(NewRelease(), NewRelease());
+    ASSERT_TRUE(link.Connect());
+    ChannelEnd& busy = dials ? link.dialler : link.listener;
+    ChannelEnd& other = dials ? link.listener : link.dialler;
+    const Bodies sent = {std::string(4 << 20, 'a'), "after"};
+    busy.channel.SendBody(sent[0]);
+    ASSERT_TRUE(other.channel.RequestRenewal());
+    busy.Receive(other.channel.TakeOutput());
+    busy.channel.SendBody(sent[1]);
+    EXPECT_LT(busy.channel.Output().size(), 300U << 10);
+    EXPECT_TRUE(link.Connect());
+    EXPECT_TRUE(other.bodies == sent);
+  }
+}
+
+TEST(PeerChannel, NothingMayFollowARenewalMarkBeforeItsAnswer) {
+  ChannelPair link(NewRelease(), NewRelease());
+  ASSERT_TRUE(link.Connect() && link.dialler.channel.RequestRenewal());
+  link.listener.Receive(link.dialler.channel.TakeOutput() + "\x16");
+  ExpectFault(link.listener, "too many bytes");
+}
+
 TEST(PeerChannel, ARenewalEndsALinkThatHasOnlyTheOldCredentials) {
   const PeerChannel::Options old{{kPairSecret}, PeerTls::kPrefer, PeerContexts::SelfSigned()};
   for (const auto& now : {InMode(PeerTls::kPrefer, {"new"}), InMode(PeerTls::kVerify)}) {
