@@ -246,15 +246,16 @@ void PeerLinks::Dialled::Reset() {
 
 void PeerLinks::Dialled::ResetIfStuck(Micros now) {
   if (!connected_ || !stream_.IsStuck(kind_, now)) return;
-  links_.NoteStuck(peer_);
+  links_.NoteStuck(peer_, stream_);
   Reset();
 }
 
-// A slow disk or network never resets a link here: only replies that arrive the other way do.
+// A slow disk or network never resets a link here: only replies that arrive the other way do. A
+// renewal holds the replies on this link back.
 void PeerLinks::Dialled::ResetIfRepliesAreLost(const Stream& copies, Micros since) {
   constexpr int kMostLostReplies = 8;
   const Micros replied_at = stream_.replied_at(kind_);
-  if (replied_at == 0 || replied_at >= since) {
+  if (replied_at == 0 || replied_at >= since || stream_.is_renewing()) {
     lost_replies_ = 0;
   } else if (copies.replied_at(kind_) >= since && ++lost_replies_ == kMostLostReplies) {
     links_.host_.Log(

@@ -79,7 +79,7 @@ void PeerLinks::Heard::Close() {
 void PeerLinks::Heard::CloseIfStuck(Micros now) {
   is_copy_due_ = true;
   if (!greeted() || !stream_.IsStuck(hello_.kind, now)) return;
-  links_.NoteStuck(hello_.from);
+  links_.NoteStuck(hello_.from, stream_);
   Close();
 }
 

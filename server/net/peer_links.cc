@@ -195,8 +195,9 @@ void PeerLinks::NoteRejection(std::string_view why) {
   host_.LogRarely(Host::Nuisance::kRefusedLink, "peer link refused: " + std::string(why));
 }
 
-void PeerLinks::NoteStuck(NodeId peer) {
-  NoteRejection("node " + std::to_string(peer.value()) + " timed out in the middle of a message");
+void PeerLinks::NoteStuck(NodeId peer, const Stream& stream) {
+  NoteRejection("node " + std::to_string(peer.value()) + " timed out in the middle of " +
+                (stream.is_renewing() ? "the handshake for a new secret or CA" : "a message"));
 }
 
 void PeerLinks::SendToPeer(NodeId to, PeerMessage message) {
@@ -280,8 +281,9 @@ void PeerLinks::RenewOutdatedLinks() {
   int renewals = 0;
   const auto may_stay = [&](auto& link) {
     const LinkProtection& protection = link.protection();
-    return Allows(protection) || (protection.cipher == LinkCipher::kTls &&
-                                  (++renewals > kMostRenewals || link.stream().Renew()));
+    if (Allows(protection) || link.stream().is_renewing()) return true;
+    return protection.cipher == LinkCipher::kTls &&
+           (++renewals > kMostRenewals || link.stream().Renew());
   };
   for (auto& [id, speaking] : dialled_) {
     for (const std::shared_ptr<Dialled>& link : speaking.links) {
@@ -289,8 +291,17 @@ void PeerLinks::RenewOutdatedLinks() {
     }
   }
   for (const std::shared_ptr<Heard>& heard : heard_) {
-    if (heard->greeted() && !may_stay(*heard)) heard->Close();
+    if (heard->greeted() && !heard->closed() && !may_stay(*heard) && !AwaitsControlRenewal(*heard))
+      heard->Close();
   }
+}
+
+// A peer in a long command cannot dial again, and has only its link for heartbeats. So that link
+// stays until the peer has renewed its control link.
+bool PeerLinks::AwaitsControlRenewal(const Heard& link) const {
+  if (link.hello().kind != LinkKind::kBeat) return false;
+  const std::shared_ptr<Heard> control = LinkFrom(link.from(), LinkKind::kControl);
+  return control != nullptr && !Allows(control->protection());
 }
 
 // With a fixed time, a node whose turns are long would let all its handshakes time out.

@@ -101,6 +101,7 @@ class PeerLinks final : public PeerWire {
   [[nodiscard]] bool DemandsEncryption() const;
   [[nodiscard]] bool Allows(const LinkProtection& link) const;
   void RenewOutdatedLinks();
+  [[nodiscard]] bool AwaitsControlRenewal(const Heard& link) const;
   void Accept();
   void MakeRoomForStranger();
   void OnReset(NodeId peer);
@@ -110,7 +111,7 @@ class PeerLinks final : public PeerWire {
   void Reconcile();
   void MuteOneSidedPeers(Micros since);
   void NoteRejection(std::string_view why);
-  void NoteStuck(NodeId peer);
+  void NoteStuck(NodeId peer, const Stream& stream);
   [[nodiscard]] bool SendBack(NodeId to, const PeerMessage& message);
 
   EventLoop& loop_;

@@ -24,8 +24,9 @@ constexpr Micros kFramePatienceUs = 10'000'000;
 // TLS has no checksum for the length of a record. If the length is corrupt, heartbeats would fill
 // the record only slowly. So on a link for small messages, it must be complete within this time.
 constexpr Micros kRecordPatienceUs = 2'000'000;
-// Until a renewal ends, the link rests on a secret or CA that was removed.
-constexpr int kMostRenewalChecks = 20;
+// Until a renewal ends, the link rests on a secret or CA that was removed. It gets this time beyond
+// long-command-limit, because it waits for the peer's command, and for the frames before it.
+constexpr Micros kRenewalPatienceUs = 5'000'000;
 // The size of a read. In a large frame, further reads follow at once.
 constexpr size_t kPeerReadBytes = size_t{128} << 10;
 constexpr int kMostReadsOfFrame = 32;
@@ -57,7 +58,7 @@ void PeerLinks::Stream::Close() {
   channel_ = nullptr;
   if (std::exchange(awaits_step_, false)) std::erase(links_.handshakes_, this);
   partial_record_ = 0;
-  renewal_checks_ = 0;
+  renewing_since_ = 0;
   std::erase(links_.unwritten_, this);
   is_full_ = is_listed_ = false;
   control_reply_at_ = bulk_reply_at_ = 0;
@@ -150,8 +151,13 @@ void PeerLinks::Stream::Write() {
 
 bool PeerLinks::Stream::IsStuck(LinkKind kind, Micros now) {
   if (channel_ == nullptr) return false;
-  renewal_checks_ = channel_->is_renewing() ? renewal_checks_ + 1 : 0;
-  if (renewal_checks_ > kMostRenewalChecks) return true;
+  if (is_renewing()) {
+    if (renewing_since_ == 0) renewing_since_ = now;
+    const Micros long_command_us = Micros{links_.config_.long_command_limit_ms} * 1000;
+    if (now - renewing_since_ > kRenewalPatienceUs + long_command_us) return true;
+  } else {
+    renewing_since_ = 0;
+  }
   const uint64_t record = channel_->partial_record();
   if (std::exchange(partial_record_, record) != record || record == 0) partial_since_ = now;
   const bool is_overdue =

@@ -56,6 +56,7 @@ class PeerLinks::Stream final : private SocketWatcher {
   void Write();
   // Whether the rest of a message or of a renewal is overdue. Call it four times a second.
   [[nodiscard]] bool IsStuck(LinkKind kind, Micros now);
+  [[nodiscard]] bool is_renewing() const { return channel_ != nullptr && channel_->is_renewing(); }
 
   [[nodiscard]] boost::asio::ip::tcp::socket& socket() { return socket_; }
   [[nodiscard]] const boost::asio::ip::tcp::endpoint& remote() const { return remote_; }
@@ -86,7 +87,7 @@ class PeerLinks::Stream final : private SocketWatcher {
   Micros bulk_reply_at_ = 0;
   uint64_t partial_record_ = 0;  // IsStuck has seen it since this time
   Micros partial_since_ = 0;
-  int renewal_checks_ = 0;  // calls of IsStuck during the present renewal
+  Micros renewing_since_ = 0;  // when IsStuck first saw the present renewal; 0: there is none
   bool is_urgent_ = false;
   bool awaits_step_ = false;  // in PeerLinks::handshakes_
   bool is_full_ = false;

@@ -198,7 +198,7 @@ class Modes(unittest.TestCase):
                 self.assertEqual(len(before & cluster.connections()), 12)
 
     def test_a_node_with_a_removed_ca_or_secret_loses_its_links(self):
-        with Linked("--peer-tls", "verify", "--tls-auto-reload-interval", 0) as cluster:
+        with Linked("--peer-tls", "verify", "--tls-auto-reload-interval", 0, "--long-command-limit", 1000) as cluster:
             cluster.wait_for_tls()
             reload = ("CONFIG", "SET", "tls-cert-file", str(cluster.own.cert))
             new = Authority(cluster.folder)
