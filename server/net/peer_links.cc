@@ -307,6 +307,10 @@ bool PeerLinks::AwaitsControlRenewal(const Heard& link) const {
 // With a fixed time, a node whose turns are long would let all its handshakes time out.
 void PeerLinks::StepHandshakes() {
   constexpr Micros kLeastHandshakesUs = 1'000;
+  if (handshakes_.empty()) {
+    stepped_at_ = worked_us_ = 0;
+    return;
+  }
   stepped_at_ = BootMicros();
   const Micros until = stepped_at_ + std::max(kLeastHandshakesUs, worked_us_ / 4);
   for (; !handshakes_.empty() && stepped_at_ < until; stepped_at_ = BootMicros()) {
@@ -327,7 +331,7 @@ void PeerLinks::EndTurn() {
   });
   if (reconcile_ && !stopped_) Reconcile();
   WriteAll();
-  worked_us_ = BootMicros() - stepped_at_;
+  if (stepped_at_ != 0) worked_us_ = BootMicros() - stepped_at_;
 }
 
 }  // namespace kvorum::server

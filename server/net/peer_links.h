@@ -154,8 +154,8 @@ class PeerLinks final : public PeerWire {
   bool demanded_ = false;                          // encryption, at the end of the last turn
   std::vector<Stream*> unwritten_;                 // they have got messages since their last write
   std::deque<Stream*> handshakes_;                 // they wait for their next step
-  Micros stepped_at_ = 0;
-  Micros worked_us_ = 0;  // in the last turn, after the handshakes
+  Micros stepped_at_ = 0;                          // 0: this turn had no handshake
+  Micros worked_us_ = 0;                           // in the last turn, after the handshakes
   Micros checked_at_ = 0;
   Stats stats_;
   bool stopped_ = false;
