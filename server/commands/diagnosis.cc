@@ -6,6 +6,7 @@
 
 #include "server/commands/shards.h"
 #include "server/config/cluster_nodes.h"
+#include "server/node/audit/audit_log.h"
 #include "server/node/capacity/room.h"
 #include "server/node/cluster/auto_members.h"
 #include "server/node/cluster/consistency_watch.h"
@@ -106,6 +107,7 @@ void CheckServices(const Node& node, Findings& found) {
   if (node.archive() != nullptr && !node.archive()->facts().trouble.empty()) {
     found.push_back({Problem::kArchiveFails, ""});
   }
+  if (node.audit().IsFailing()) found.push_back({Problem::kAuditFails, ""});
   const TlsFacts tls = node.host().TlsInForce();
   const auto expires = [&node](const CertificateFacts& one) {
     return !one.serial.empty() && one.expires_s - node.now().wall_ms / 1000 < kCertificateWarningS;

@@ -32,6 +32,7 @@ enum class Problem : uint8_t {
   kShardsDiffer,
   kImportFailed,
   kArchiveFails,
+  kAuditFails,
   kCertificateExpires,
   kExpiryHeld,
 };
@@ -70,8 +71,9 @@ inline constexpr ProblemRow kProblems[] = {
     {"shards_differ", ProblemRow::Impact::kWarning, "shards differ", true},
     {"import_failed", ProblemRow::Impact::kWarning, "the import is interrupted"},
     {"archive_fails", ProblemRow::Impact::kWarning, "archiving fails"},
+    {"audit_fails", ProblemRow::Impact::kWarning, "the audit log cannot be written"},
     {"certificate_expires", ProblemRow::Impact::kWarning,
-     "a TLS certificate expires within a week"},
+     "a TLS certificate has expired or expires within a week"},
     {"expiry_held", ProblemRow::Impact::kWarning, "key expiry is paused"},
 };
 static_assert(std::size(kProblems) == static_cast<size_t>(Problem::kExpiryHeld) + 1);

@@ -41,6 +41,7 @@ class AuditFile final : public AuditSink {
 
   void Append(UnixMs at, std::string_view fields) override;
   [[nodiscard]] bool IsCongested() const override;
+  [[nodiscard]] bool IsFailing() const override { return is_failing_; }
   [[nodiscard]] const Counter& written() const;
   [[nodiscard]] const Counter& dropped() const;
 

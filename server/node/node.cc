@@ -461,6 +461,7 @@ BlockedClients& Node::blocked() { return parts_->blocked; }
 const BlockedClients& Node::blocked() const { return parts_->blocked; }
 Access& Node::access() { return parts_->access; }
 AuditLog& Node::audit() { return parts_->audit; }
+const AuditLog& Node::audit() const { return parts_->audit; }
 const Importer& Node::importer() const { return parts_->importer; }
 const SlotSender& Node::slot_sender() const { return parts_->slot_sender; }
 SnapshotReaders& Node::snapshot_readers() { return parts_->snapshot_readers; }

@@ -151,6 +151,7 @@ class Node final : public Surroundings, private replica::Clients, private replic
   [[nodiscard]] const BlockedClients& blocked() const;
   [[nodiscard]] Access& access();
   [[nodiscard]] AuditLog& audit();
+  [[nodiscard]] const AuditLog& audit() const;
   [[nodiscard]] const Importer& importer() const;
   [[nodiscard]] const SlotSender& slot_sender() const;
   [[nodiscard]] ReplicaLinks& replicas();

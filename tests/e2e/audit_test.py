@@ -257,6 +257,11 @@ class Output(unittest.TestCase):
             client("SET", "k", "v")
             self.assertEqual(fields_of(client("RAFT", "INFO"))["term"], term)
         wait_until(lambda: dropped(cluster) and "cannot write its lines" in cluster.log_tail(1), "the warning")
+        self.assertIn("audit_fails", self.problems(cluster))
+
+    def problems(self, cluster):
+        with cluster.client(1) as client:
+            return fields_of(client("RAFT", "INFO"))["problems"]
 
     def test_a_flood_and_ten_rotations_lose_nothing(self):
         cluster = self.cluster(1)
@@ -304,6 +309,7 @@ class Output(unittest.TestCase):
         self.flood_until_lines_are_dropped(cluster)
         output = self.pool.submit(pipe.read)
         wait_until(lambda: "works again" in cluster.log_tail(1), "the recovery")
+        self.assertNotIn("audit_fails", self.problems(cluster))
         total = dropped(cluster)
         cluster.terminate(1)
         self.assert_gaps_are_counted(parse(output.result()), total)

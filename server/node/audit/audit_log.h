@@ -31,6 +31,7 @@ class AuditLog {
       : around_(around), commands_(commands), sink_(sink) {}
 
   [[nodiscard]] bool enabled() const { return sink_ != nullptr; }
+  [[nodiscard]] bool IsFailing() const { return enabled() && sink_->IsFailing(); }
 
   // `event` is "start" or "stop".
   void RecordProcess(std::string_view event);

@@ -171,6 +171,8 @@ class AuditSink {
   virtual void Append(UnixMs at, std::string_view fields) = 0;
   // Whether requests should wait before they cause more events.
   [[nodiscard]] virtual bool IsCongested() const = 0;
+  // Whether events are being lost, or are about to be.
+  [[nodiscard]] virtual bool IsFailing() const { return false; }
 };
 
 // The families of commands that the node answers without the log (server/commands/families.h).
