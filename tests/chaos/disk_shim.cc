@@ -141,9 +141,9 @@ class Shim {
   }
 
   // The journal for the unsynced names of `directory` (below the data folder).
-  [[nodiscard]] std::string NamesJournal(std::string directory) const {
+  int NamesJournal(std::string directory) {
     std::replace(directory.begin(), directory.end(), '/', '%');
-    return journal_ + "/dir-" + directory;
+    return Journal("dir-" + directory);
   }
 
   std::string BuryUnder(const char* path) {
@@ -159,10 +159,7 @@ class Shim {
     place.name.copy(record.name, sizeof(record.name) - 1);
     other.copy(record.other, sizeof(record.other) - 1);
     grave.copy(record.grave, sizeof(record.grave) - 1);
-    const int fd =
-        RealOpen(NamesJournal(place.directory).c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC);
-    Put(fd, &record, sizeof(record));
-    close(fd);
+    Put(NamesJournal(place.directory), &record, sizeof(record));
   }
 
   // Notes that the bytes [offset, offset + length) of `fd` will change.
@@ -215,8 +212,7 @@ class Shim {
     Put(mark.journal, rest.data(), rest.size());
   }
   void EndNameSync(const std::string& directory) {
-    const std::string path = NamesJournal(directory);
-    const int fd = RealOpen(path.c_str(), O_RDWR | O_CLOEXEC);
+    const int fd = NamesJournal(directory);
     if (fd < 0) return;
     NameRecord record;
     off_t at = 0;
@@ -226,7 +222,6 @@ class Shim {
       at += sizeof(record);
     }
     RealTruncate(fd, 0);
-    close(fd);
     for (const std::string& grave : graves) RealUnlink(grave.c_str());
   }
 
@@ -245,14 +240,16 @@ class Shim {
     std::free(pages);
   }
 
-  int JournalOf(ino_t inode) {
-    const auto [found, fresh] = journals_.try_emplace(inode, -1);
+  // Journals stay open, because a node may rename or remove a file when it has no descriptor left.
+  int Journal(const std::string& name) {
+    const auto [found, fresh] = journals_.try_emplace(name, -1);
     if (fresh) {
-      const std::string path = journal_ + "/ino-" + std::to_string(inode);
+      const std::string path = journal_ + "/" + name;
       found->second = RealOpen(path.c_str(), O_RDWR | O_CREAT | O_APPEND | O_CLOEXEC);
     }
     return found->second;
   }
+  int JournalOf(ino_t inode) { return Journal("ino-" + std::to_string(inode)); }
 
   static void Put(int fd, const void* bytes, size_t n) {
     const char* at = static_cast<const char*>(bytes);
@@ -271,7 +268,7 @@ class Shim {
   std::string journal_;
   std::mutex mutex_;
   std::vector<char> tracked_;
-  std::map<ino_t, int> journals_;
+  std::map<std::string, int> journals_;
   std::string bytes_;
   uint64_t graves_ = 0;
 };
