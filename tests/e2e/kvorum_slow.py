@@ -1,11 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Makes a node's disk or processor slow for a while."""
+"""Makes a node's disk, processor or network slow for a while."""
+import select
 import signal
+import socket
+import socketserver
 import struct
 import subprocess
 import threading
+import time
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 HANGS_MS = 2**31
@@ -53,3 +57,33 @@ def throttled(process: subprocess.Popen[bytes]) -> Iterator[None]:
     finally:
         ended.set()
         thread.join()
+
+
+class SlowPort(socketserver.ThreadingTCPServer):
+    """Relays the connections of `port` to `target`. Each sends at most `bytes_per_s` in that direction."""
+
+    allow_reuse_address = daemon_threads = True
+    bytes_per_s = float("inf")
+
+    def __init__(self, port: int, target: int) -> None:
+        super().__init__(("127.0.0.1", port), socketserver.BaseRequestHandler)
+        self.target = target
+        threading.Thread(target=self.serve_forever, daemon=True).start()
+
+    def __exit__(self, *_: object) -> None:
+        self.shutdown()
+        self.server_close()
+
+    def finish_request(self, request: socket.socket | tuple[bytes, socket.socket], _: object) -> None:
+        assert isinstance(request, socket.socket)
+        with suppress(OSError), socket.create_connection(("127.0.0.1", self.target)) as target:
+            other = {request: target, target: request}
+            for end in other:
+                end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            while True:
+                for source in select.select(list(other), [], [])[0]:
+                    if not (data := source.recv(1 << 16)):
+                        return
+                    other[source].sendall(data)
+                    if source is request:
+                        time.sleep(len(data) / self.bytes_per_s)

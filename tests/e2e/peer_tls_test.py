@@ -22,10 +22,12 @@ from kvorum_cluster import PATIENCE_S, SECRET, Cluster, ReplyError, free_port, w
 from kvorum_groups import fields_of
 from kvorum_peer import CONTROL, KNOCK
 from kvorum_peer_tls import TlsLink
+from kvorum_slow import SlowPort
 from kvorum_tls import Authority, Pair, TlsCluster
 
 SERVER = sys.argv.pop(1)
 CLUSTER_ID = 4711
+ENDLESS_SCRIPT = ("EVAL_RO", "while true do redis.call('EXISTS', 'k') end", 0)
 
 
 class Linked(Cluster):
@@ -216,6 +218,51 @@ class Modes(unittest.TestCase):
                 self.assertRaises(ConnectionError, silent.exactly, 1)
 
 
+class Rotation(unittest.TestCase):
+    """A renewal that must wait keeps its connection. A new one would give INDOUBT between shards."""
+
+    def prepare(self, cluster):
+        """All nodes get a second secret, and their file has only that one. Returns the leader and the followers."""
+        cluster.wait_for_tls()
+        cluster.secret.write_text(f"{SECRET[::-1]} {SECRET}")
+        cluster.send_to_each("RAFT", "RELOAD-SECRETS")
+        cluster.secret.write_text(SECRET[::-1])
+        leader = cluster.wait_for_leader()
+        return leader, [number for number in cluster.nodes if number != leader]
+
+    def test_followers_remove_a_secret_during_a_long_script_of_the_leader(self):
+        with Linked("--busy-reply-threshold", 100, "--script-work-limit", 0, certified=False) as cluster:
+            leader, followers = self.prepare(cluster)
+            term, before = cluster.term(), cluster.connections()
+            with cluster.client(leader) as client:
+                client.send(ENDLESS_SCRIPT)
+                for number in followers:
+                    cluster.send(number, "RAFT", "RELOAD-SECRETS")
+                time.sleep(6.5)
+                self.assertEqual(cluster.send(leader, "SCRIPT", "KILL"), "OK")
+            with cluster.load():
+                cluster.send_to_each("RAFT", "RELOAD-SECRETS")
+            self.assertEqual(cluster.term(), term)
+            self.assertEqual(len(before & cluster.connections()), 12)
+
+    def test_a_secret_is_removed_while_a_large_value_is_on_its_way_to_a_slow_member(self):
+        cluster = Linked(certified=False, start=False)
+        ports = {number: self.enterContext(SlowPort(node.peer_port, free_port()))
+                 for number, node in cluster.nodes.items()}
+        with cluster:
+            for number, port in ports.items():
+                cluster.start(number, "--raft-port", str(port.target))
+            leader, (slow, _) = self.prepare(cluster)
+            before = cluster.connections()
+            ports[slow].bytes_per_s = 2 << 20
+            cluster.send(leader, "SET", "large", os.urandom(16 << 20))
+            cluster.send_to_each("RAFT", "RELOAD-SECRETS")
+            cluster.send(leader, "SET", "after", "v")
+            last = fields_of(cluster.send(leader, "RAFT", "INFO"))["commit_index"]
+            wait_until(lambda: fields_of(cluster.send(slow, "RAFT", "INFO"))["applied_index"] >= last, "both writes")
+            self.assertEqual(len(before & cluster.connections()), 12)
+
+
 class ThirtyTwoShards(Linked):
     """Only the first shard runs. The others have loopback addresses at which nobody listens."""
 
@@ -242,7 +289,7 @@ class Stability(unittest.TestCase):
             term, before = cluster.term(), cluster.connections()
             leader = cluster.wait_for_leader()
             with cluster.client(leader) as client:
-                client.send(("EVAL_RO", "while true do redis.call('EXISTS', 'k') end", 0))
+                client.send(ENDLESS_SCRIPT)
                 time.sleep(5)
                 self.assertEqual(cluster.send(leader, "SCRIPT", "KILL"), "OK")
                 self.assertIsInstance(client.read(), ReplyError)
