@@ -27,7 +27,8 @@ class BusyBeat {
   BusyBeat(const BusyBeat&) = delete;
   BusyBeat& operator=(const BusyBeat&) = delete;
 
-  // The link to `peer` is ready. `socket` must not block, and is duplicated.
+  // The link to `peer` is ready, and replaces the previous one. `socket` must not block, and is
+  // duplicated. So a long command can begin while the reactor dials again.
   void LinkUp(NodeId peer, int socket, std::unique_ptr<PeerChannel> channel);
   void LinkDown(NodeId peer);
   // What the next beats say.

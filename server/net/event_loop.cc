@@ -96,6 +96,8 @@ void EventLoop::Rearm(int socket, SocketWatcher& watcher, Readiness wanted) {
   Control(EPOLL_CTL_MOD, socket, &watcher, wanted);
 }
 
+void EventLoop::Unwatch(int socket) { Control(EPOLL_CTL_DEL, socket, nullptr, {}); }
+
 void EventLoop::Forget(const SocketWatcher& watcher) {
   for (epoll_event& event : undispatched_) {
     if (event.data.ptr == &watcher) event.data.ptr = nullptr;

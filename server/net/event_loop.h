@@ -62,6 +62,8 @@ class EventLoop {
   // Changes the wanted events. Those that are pending are reported again, so call this after a read
   // or write that left something over.
   void Rearm(int socket, SocketWatcher& watcher, Readiness wanted);
+  // Closing a socket ends its events only if it has no duplicate. Otherwise call this first.
+  void Unwatch(int socket);
   // Call it when the watcher's socket is closed. Drops an event that is not dispatched yet.
   void Forget(const SocketWatcher& watcher);
 

@@ -220,7 +220,7 @@ void PeerChannel::Conclude(LinkVerdict verdict) {
 // ---- renewal ------------------------------------------------------------------------------------
 
 bool PeerChannel::RequestRenewal() {
-  if (!tls_ || (hello_.kind != LinkKind::kControl && hello_.kind != LinkKind::kBulk)) return false;
+  if (!tls_ || hello_.kind == LinkKind::kKnock || hello_.kind == LinkKind::kQuestion) return false;
   if (is_open() && !std::exchange(is_renewing_, true)) plaintext_.tail() += kRenewalMark;
   return true;
 }

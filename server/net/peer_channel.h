@@ -75,7 +75,7 @@ class PeerChannel {
   // A dialler that has proved no secret gets kStranger instead.
   void Answer(LinkVerdict verdict);
 
-  // Does nothing during a renewal. False: only control and bulk links with TLS can be renewed.
+  // Does nothing during a renewal. False: only lasting links with TLS can be renewed.
   [[nodiscard]] bool RequestRenewal();
   // kHello or kVerdict then comes again.
   void Renew(Options options);

@@ -229,9 +229,7 @@ void PeerLinks::Dialled::Reset() {
   const bool was_connected = std::exchange(connected_, false);
   timer_.cancel();
   stream_.Close();
-  if (kind_ == LinkKind::kBeat) {
-    links_.busy_beat_.LinkDown(peer_);
-  } else if (was_connected) {
+  if (was_connected && kind_ != LinkKind::kBeat) {
     if (kind_ == LinkKind::kControl) links_.ControlLost(peer_);
     links_.OnReset(peer_);
   }

@@ -155,6 +155,8 @@ void PeerLinks::CloseStuck(Micros now) {
   MuteOneSidedPeers(since);
   for (auto& [id, speaking] : dialled_) {
     for (const std::shared_ptr<Dialled>& link : speaking.links) link->ResetIfStuck(now);
+    // An old link for beats serves until its successor is ready, unless the peer is gone.
+    if (!speaking.links[0]->connected() && !speaking.links[2]->connected()) busy_beat_.LinkDown(id);
     const std::shared_ptr<Heard> control = LinkFrom(id, LinkKind::kControl);
     if (control == nullptr) continue;
     speaking.links[0]->ResetIfRepliesAreLost(control->stream(), since);
@@ -291,17 +293,8 @@ void PeerLinks::RenewOutdatedLinks() {
     }
   }
   for (const std::shared_ptr<Heard>& heard : heard_) {
-    if (heard->greeted() && !heard->closed() && !may_stay(*heard) && !AwaitsControlRenewal(*heard))
-      heard->Close();
+    if (heard->greeted() && !may_stay(*heard)) heard->Close();
   }
-}
-
-// A peer in a long command cannot dial again, and has only its link for heartbeats. So that link
-// stays until the peer has renewed its control link.
-bool PeerLinks::AwaitsControlRenewal(const Heard& link) const {
-  if (link.hello().kind != LinkKind::kBeat) return false;
-  const std::shared_ptr<Heard> control = LinkFrom(link.from(), LinkKind::kControl);
-  return control != nullptr && !Allows(control->protection());
 }
 
 // With a fixed time, a node whose turns are long would let all its handshakes time out.

@@ -101,7 +101,6 @@ class PeerLinks final : public PeerWire {
   [[nodiscard]] bool DemandsEncryption() const;
   [[nodiscard]] bool Allows(const LinkProtection& link) const;
   void RenewOutdatedLinks();
-  [[nodiscard]] bool AwaitsControlRenewal(const Heard& link) const;
   void Accept();
   void MakeRoomForStranger();
   void OnReset(NodeId peer);

@@ -53,6 +53,7 @@ bool PeerLinks::Stream::Open(tcp::socket connected) {
 
 void PeerLinks::Stream::Close() {
   error_code ignored;
+  if (socket_.is_open()) links_.loop_.Unwatch(socket_.native_handle());  // see BusyBeat::LinkUp
   socket_.close(ignored);
   links_.loop_.Forget(*this);
   channel_ = nullptr;

@@ -42,7 +42,7 @@ class PeerLinks::Stream final : private SocketWatcher {
   void BeginMessages(NodeId peer);
   // Repeats the handshake without losing a message. False: this kind of link cannot do that.
   [[nodiscard]] bool Renew();
-  // After this, any input ends the link.
+  // After this, any input ends the stream. So does the mark of a renewal: the owner dials again.
   std::unique_ptr<PeerChannel> TakeChannel() { return std::move(channel_); }
   // Queues a message. Above the queue's limit, Raft messages are dropped.
   void Send(const PeerMessage& message);

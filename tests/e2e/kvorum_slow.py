@@ -60,7 +60,8 @@ def throttled(process: subprocess.Popen[bytes]) -> Iterator[None]:
 
 
 class SlowPort(socketserver.ThreadingTCPServer):
-    """Relays the connections of `port` to `target`. Each sends at most `bytes_per_s` in that direction."""
+    """Relays the connections of `port` to `target`. Each sends at most `bytes_per_s` in that direction.
+    New connections wait while `accepts` is not set."""
 
     allow_reuse_address = daemon_threads = True
     bytes_per_s = float("inf")
@@ -68,14 +69,18 @@ class SlowPort(socketserver.ThreadingTCPServer):
     def __init__(self, port: int, target: int) -> None:
         super().__init__(("127.0.0.1", port), socketserver.BaseRequestHandler)
         self.target = target
+        self.accepts = threading.Event()
+        self.accepts.set()
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
     def __exit__(self, *_: object) -> None:
+        self.accepts.set()
         self.shutdown()
         self.server_close()
 
     def finish_request(self, request: socket.socket | tuple[bytes, socket.socket], _: object) -> None:
         assert isinstance(request, socket.socket)
+        self.accepts.wait()
         with suppress(OSError), socket.create_connection(("127.0.0.1", self.target)) as target:
             other = {request: target, target: request}
             for end in other:

@@ -230,6 +230,15 @@ class Rotation(unittest.TestCase):
         leader = cluster.wait_for_leader()
         return leader, [number for number in cluster.nodes if number != leader]
 
+    def start_behind_slow_ports(self, *options):
+        cluster = Linked(*options, certified=False, start=False)
+        ports = {number: self.enterContext(SlowPort(node.peer_port, free_port()))
+                 for number, node in cluster.nodes.items()}
+        self.enterContext(cluster)
+        for number, port in ports.items():
+            cluster.start(number, "--raft-port", str(port.target))
+        return cluster, ports
+
     def test_followers_remove_a_secret_during_a_long_script_of_the_leader(self):
         with Linked("--busy-reply-threshold", 100, "--script-work-limit", 0, certified=False) as cluster:
             leader, followers = self.prepare(cluster)
@@ -245,22 +254,31 @@ class Rotation(unittest.TestCase):
             self.assertEqual(cluster.term(), term)
             self.assertEqual(len(before & cluster.connections()), 12)
 
+    def test_a_long_script_begins_while_the_leader_replaces_its_links_for_heartbeats(self):
+        cluster, ports = self.start_behind_slow_ports("--busy-reply-threshold", 100, "--script-work-limit", 0)
+        leader, followers = self.prepare(cluster)
+        term = cluster.term()
+        for number in followers:
+            ports[number].accepts.clear()
+            cluster.send(number, "RAFT", "RELOAD-SECRETS")
+        time.sleep(1)
+        with cluster.client(leader) as client:
+            client.send(ENDLESS_SCRIPT)
+            time.sleep(3)
+            self.assertEqual(cluster.send(leader, "SCRIPT", "KILL"), "OK")
+        self.assertEqual(cluster.term(), term)
+
     def test_a_secret_is_removed_while_a_large_value_is_on_its_way_to_a_slow_member(self):
-        cluster = Linked(certified=False, start=False)
-        ports = {number: self.enterContext(SlowPort(node.peer_port, free_port()))
-                 for number, node in cluster.nodes.items()}
-        with cluster:
-            for number, port in ports.items():
-                cluster.start(number, "--raft-port", str(port.target))
-            leader, (slow, _) = self.prepare(cluster)
-            before = cluster.connections()
-            ports[slow].bytes_per_s = 2 << 20
-            cluster.send(leader, "SET", "large", os.urandom(16 << 20))
-            cluster.send_to_each("RAFT", "RELOAD-SECRETS")
-            cluster.send(leader, "SET", "after", "v")
-            last = fields_of(cluster.send(leader, "RAFT", "INFO"))["commit_index"]
-            wait_until(lambda: fields_of(cluster.send(slow, "RAFT", "INFO"))["applied_index"] >= last, "both writes")
-            self.assertEqual(len(before & cluster.connections()), 12)
+        cluster, ports = self.start_behind_slow_ports()
+        leader, (slow, _) = self.prepare(cluster)
+        before = cluster.connections()
+        ports[slow].bytes_per_s = 2 << 20
+        cluster.send(leader, "SET", "large", os.urandom(16 << 20))
+        cluster.send_to_each("RAFT", "RELOAD-SECRETS")
+        cluster.send(leader, "SET", "after", "v")
+        last = fields_of(cluster.send(leader, "RAFT", "INFO"))["commit_index"]
+        wait_until(lambda: fields_of(cluster.send(slow, "RAFT", "INFO"))["applied_index"] >= last, "both writes")
+        self.assertEqual(len(before & cluster.connections()), 12)
 
 
 class ThirtyTwoShards(Linked):
