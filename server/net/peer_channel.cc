@@ -137,6 +137,8 @@ void PeerChannel::BeginTls() {
   if (tls_) return;
   tls_.emplace(*options_.contexts, role_, options_.mode == PeerTls::kVerify,
                options_.records_per_key);
+  // An expiry ends no link, so a renewal for a new secret must not fail on it.
+  if (options_.contexts->cas.contains(protection_.ca)) tls_->IgnoreDates();
   std::string_view nothing;
   ContinueTls(nothing);
 }

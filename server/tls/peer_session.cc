@@ -126,6 +126,10 @@ PeerSession::PeerSession(const PeerContexts& contexts, Role role, bool verifies,
   }
 }
 
+void PeerSession::IgnoreDates() {
+  X509_VERIFY_PARAM_set_flags(SSL_get0_param(session_.ssl()), X509_V_FLAG_NO_CHECK_TIME);
+}
+
 bool PeerSession::Handshake(std::string_view& in, std::string& out) {
   if (session_.Handshake(in, out)) {
     const unsigned char* name = nullptr;

@@ -48,6 +48,8 @@ class PeerSession {
   PeerSession(const PeerContexts& contexts, Role role, bool verifies,
               uint64_t records_per_key = kRecordsPerKey);
 
+  // Before the handshake: certificates are accepted outside of their validity period too.
+  void IgnoreDates();
   bool Handshake(std::string_view& in, std::string& out);
   size_t Decrypt(std::string_view& in, std::span<char> data, std::string& out);
   // Writes one record, so `data` has at most TlsSession::kRecordBytes.

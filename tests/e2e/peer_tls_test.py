@@ -171,6 +171,11 @@ class Modes(unittest.TestCase):
             cluster.install(cluster.ca.issue_through_intermediate("node", expires))
             cluster.send(1, "CONFIG", "SET", "peer-tls", "verify")
             time.sleep(max(0, expires + 1 - time.time()))
+            cluster.secret.write_text(f"{SECRET[::-1]} {SECRET}")
+            cluster.send_to_each("RAFT", "RELOAD-SECRETS")
+            cluster.secret.write_text(SECRET[::-1])
+            with cluster.load():
+                cluster.send_to_each("RAFT", "RELOAD-SECRETS")
             cluster.wait_for_tls()
             cluster.kill(3)
             cluster.kill(2)
