@@ -295,6 +295,8 @@ void Exec(LocalCall& call) {
   if (broken) return call.reply.NullArray();
   if (too_large) return AbortBecause(call, store::kErrMaxmemoryHard);
   const uint8_t database = session.database;
+  // The epilogue undoes the logins, unless the reply is an array.
+  if (transaction->logins > 0) session.epilogues[call.sequence].sender = session.login;
   std::optional<Steps> steps = StepsOf(call, *transaction);
   if (!steps) {
     session.database = database;
@@ -311,8 +313,9 @@ void Exec(LocalCall& call) {
   }
   // This node may not have applied a change of a watched key yet. And while it is cut off, messages
   // would reach no subscriber.
-  const bool unheard =
-      call.node.leader_watch().cut_off() && session.epilogues.contains(call.sequence);
+  const auto epilogue = session.epilogues.find(call.sequence);
+  const bool unheard = call.node.leader_watch().cut_off() && epilogue != session.epilogues.end() &&
+                       !epilogue->second.messages.empty();
   if (steps->needs_log || watches || unheard || IsConditional(call))
     return Propose(call, *transaction, database, *steps);
   watchers.Unwatch(session);

@@ -130,7 +130,7 @@ struct Node::Parts {
             [this](Session& session) { input.ProcessBacklog(session); }),
         waiter_link(node, waiter_queues),
         blocked(node, sessions, notifications.watchers(), replies, waiter_link, pause),
-        replies(node, ownership, stats, sessions, notifications, blocked, audit,
+        replies(node, ownership, stats, sessions, notifications, blocked, access, audit,
                 [this](Session& session, const Request& request, const store::CommandRow& row) {
                   return router.RunDeferred(session, request, row);
                 }),

@@ -131,6 +131,39 @@ TEST_F(Users, EachStepOfATransactionRunsAsTheUserThatIsLoggedInAtIt) {
                   .ends_with("*3\r\n+OK\r\n+OK\r\n+OK\r\n"));
 }
 
+TEST_F(Users, ALoginInATransactionStaysOnlyIfItRuns) {
+  admin("ACL SETUSER reader on >pw ~* +@all -@write");
+  const std::string login = "MULTI\nSET app:1 x\nAUTH reader pw\nEXEC\nACL WHOAMI";
+  for (const uint64_t id : {leader, follower}) {
+    admin("CONFIG SET maxmemory 0");
+    EXPECT_TRUE(App(id)(login).ends_with("*2\r\n+OK\r\n+OK\r\n$6\r\nreader\r\n"));
+    const Client app = App(id);
+    app("MULTI\nSET app:1 x\nAUTH reader pw");
+    admin("CONFIG SET maxmemory 1");
+    const std::string replies = app.Patiently("EXEC\nACL WHOAMI");
+    EXPECT_TRUE(replies.starts_with("-EXECABORT") && replies.ends_with("$3\r\napp\r\n")) << replies;
+  }
+}
+
+TEST_F(Users, AnUndoneLoginHidesNoChangeOfTheSender) {
+  admin("ACL SETUSER reader on >pw ~* &* +@all");
+  for (const std::string change : {"ACL SETUSER app resetchannels", "ACL DELUSER app"}) {
+    const Client app = App(follower);
+    app("HELLO 3\nSUBSCRIBE news\nWATCH app:1\nMULTI\nSET app:1 x\nAUTH reader pw");
+    // The client's node has asked for the newest users, and then the changes overtake its EXEC.
+    app.node.Push(app.socket, "EXEC\r\n");
+    for (int turns = 0; turns < 100 && app.socket.session->login.name != "reader"; ++turns) {
+      group.at(leader).Turn();
+      app.node.Turn();
+    }
+    ASSERT_EQ(app.socket.session->login.name, "reader");
+    admin.node.Push(admin.socket, "SET app:1 y\r\n" + change + "\r\n");
+    group.Advance(100'000);
+    EXPECT_EQ(app.Heard(), "_\r\n(closed)") << change;
+    EXPECT_TRUE(admin.Heard().starts_with(kOk));
+  }
+}
+
 TEST_F(Users, ARevokedPasswordReachesNoDataFromInsideATransaction) {
   App(leader);
   group.Advance(100'000);

@@ -154,6 +154,11 @@ bool Access::LogInByCertificate(Session& session, std::string_view name) {
          Admit(session, {.name = std::string(name), .proof = std::string(Login::kByCertificate)});
 }
 
+void Access::Restore(Session& session, Login login) {
+  session.login = std::move(login);
+  Readmit(session);
+}
+
 void Access::TakeOver(Session& session, const std::optional<std::string>& login) {
   if (session.authenticated && session.remote.login == login) return;
   session.remote.login = login;
@@ -184,18 +189,23 @@ void Access::Renew() {
       continue;
     }
     if (own_change && !remote) session->Confirm();
-    const bool admitted = Admit(*session, session->login);
-    if (!admitted) session->SetAuthenticated(false, around_.now().boot_us);
-    // A client that has sent no password yet may be about to.
-    const bool may_log_in = session->login.proof.empty() && !Listens(*session);
-    const bool stays = admitted ? MayListen(*session) : may_log_in;
-    if (remote || session->closed() || stays) continue;
-    // A write that is under way gets its reply first.
-    session->SetAuthenticated(false, around_.now().boot_us);
-    if (session->across.blocked || (session->blocked != nullptr && !session->Owed()))
-      sessions_.Close(*session, Closing::kNow);
-    sessions_.Close(*session, Closing::kAfterReplies);
+    Readmit(*session);
   }
+}
+
+// Closes a client that has lost its user or channels.
+void Access::Readmit(Session& session) {
+  const bool admitted = Admit(session, session.login);
+  if (!admitted) session.SetAuthenticated(false, around_.now().boot_us);
+  // A client that has sent no password yet may be about to.
+  const bool may_log_in = session.login.proof.empty() && !Listens(session);
+  const bool stays = admitted ? MayListen(session) : may_log_in;
+  if (LogsInElsewhere(session.source) || session.closed() || stays) return;
+  // A write that is under way gets its reply first.
+  session.SetAuthenticated(false, around_.now().boot_us);
+  if (session.across.blocked || (session.blocked != nullptr && !session.Owed()))
+    sessions_.Close(session, Closing::kNow);
+  sessions_.Close(session, Closing::kAfterReplies);
 }
 
 bool Access::Listens(const Session& session) const {

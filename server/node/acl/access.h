@@ -71,6 +71,8 @@ class Access {
   // False: the session stays as it was.
   bool LogIn(Session& session, std::string_view name, std::string_view password);
   bool LogInByCertificate(Session& session, std::string_view name);
+  // Returns to an earlier login of this session. Its user may have changed meanwhile.
+  void Restore(Session& session, Login login);
   // A client of another node. Nothing: that node knows no users.
   void TakeOver(Session& session, const std::optional<std::string>& login);
 
@@ -106,6 +108,7 @@ class Access {
   [[nodiscard]] static bool RunsWhileLoading(const Session& session, const store::CommandRow& row);
   bool Admit(Session& session, Login login);
   void Renew();
+  void Readmit(Session& session);
   [[nodiscard]] bool Listens(const Session& session) const;
   [[nodiscard]] bool MayListen(const Session& session) const;
   void Note(const Session& session, AccessLog::Entry entry);

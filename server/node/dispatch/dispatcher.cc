@@ -61,6 +61,14 @@ bool ExpectsDebugger(const Session& session, const Request& request, const store
          (row.opcode == store::Opcode::kEval || row.opcode == store::Opcode::kEvalsha);
 }
 
+// The request's user depends on whether an earlier transaction with AUTH runs. No request passes
+// such a transaction, so it is the last one.
+bool AwaitsLogin(const Session& session, const Request& request) {
+  if (session.epilogues.empty()) return false;
+  const auto& [sequence, epilogue] = *session.epilogues.rbegin();
+  return epilogue.sender && sequence < request.sequence;
+}
+
 }  // namespace
 
 // nullptr: the error was written.
@@ -112,7 +120,8 @@ Verdict Dispatcher::Dispatch(Session& session, const Request& request) {
     session.link->Refuse(session, request.sequence);
     return Verdict::kDone;
   }
-  if (!router_.Admits(session)) return sessions_.Stalled(session, Stall::kOrder);
+  if (!router_.Admits(session) || AwaitsLogin(session, request))
+    return sessions_.Stalled(session, Stall::kOrder);
   std::string error;
   resp::Reply reply(&error, request.protocol);
   const store::CommandRow* const row = RowOf(session, request, reply);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "server/config/limits.h"
+#include "server/node/acl/access.h"
 #include "server/node/audit/audit_log.h"
 #include "server/node/execute/blocked_clients.h"
 #include "store/entry/exec.h"
@@ -297,7 +298,12 @@ void Replies::NoteEnd(Session& session, uint64_t sequence, std::string_view repl
 
 void Replies::RunEpilogue(Session& session, uint64_t sequence, std::string& reply) {
   const auto epilogue = session.epilogues.extract(sequence);
-  if (epilogue.empty() || !ExecEpilogue::WasExecuted(reply)) return;
+  if (epilogue.empty()) return;
+  if (!ExecEpilogue::WasExecuted(reply)) {
+    if (std::optional<Login>& sender = epilogue.mapped().sender)
+      access_.Restore(session, std::move(*sender));
+    return;
+  }
   epilogue.mapped().InsertWithheld(reply);
   for (Published& message : epilogue.mapped().messages) {
     notifications_.Publish(session, std::move(message));

@@ -30,6 +30,7 @@
 
 namespace kvorum::server {
 
+class Access;
 class AuditLog;
 class BlockedClients;
 
@@ -41,7 +42,7 @@ class Replies {
       std::function<std::string(Session&, const Request&, const store::CommandRow&)>;
 
   Replies(Surroundings& around, const SlotOwnership& ownership, Statistics& stats,
-          Sessions& sessions, Notifications& notifications, BlockedClients& blocked,
+          Sessions& sessions, Notifications& notifications, BlockedClients& blocked, Access& access,
           AuditLog& audit, RunDeferred run_deferred)
       : around_(around),
         ownership_(ownership),
@@ -49,6 +50,7 @@ class Replies {
         sessions_(sessions),
         notifications_(notifications),
         blocked_(blocked),
+        access_(access),
         audit_(audit),
         run_deferred_(std::move(run_deferred)) {}
 
@@ -150,6 +152,7 @@ class Replies {
   Sessions& sessions_;
   Notifications& notifications_;
   BlockedClients& blocked_;
+  Access& access_;
   AuditLog& audit_;
   RunDeferred run_deferred_;
   // The reply that is being written: in a session's output, or in spare_.

@@ -2,7 +2,7 @@
 //
 // What a client's node keeps of a transaction until EXEC has its reply, through retries too.
 //
-// The transaction's messages are published only if it was executed.
+// The transaction's messages are published, and its logins stay, only if it was executed.
 //
 // Replies of its local commands travel through the log inside EXEC. If they may hold a secret, they
 // stay here instead, and the log, the archive and SLOWLOG get placeholders.
@@ -10,12 +10,14 @@
 
 #include <cstddef>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "resp/reply_reader.h"
 #include "server/node/context/peer_message.h"
+#include "server/node/session/login.h"
 
 namespace kvorum::server {
 
@@ -24,6 +26,7 @@ struct ExecEpilogue {
 
   std::vector<Published> messages;
   std::map<size_t, std::string> withheld;  // by step
+  std::optional<Login> sender;             // the login before EXEC, if the transaction has AUTH
 
   [[nodiscard]] static bool WasExecuted(std::string_view reply) {
     return reply.starts_with('*') && !reply.starts_with("*-1");
