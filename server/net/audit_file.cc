@@ -52,6 +52,7 @@ struct AuditFile::Shared {
   Micros writing_since = 0;  // of the batch that is being written; 0: none
   size_t writing = 0;        // its events
   std::string error;
+  std::string rotation_error;
   bool stop = false;
   bool done = false;
 };
@@ -80,6 +81,7 @@ class AuditFile::Writer {
       shared_.dropped.Add(failed);
       shared_.writing_since = 0;
       shared_.error = shared_.output.error();
+      shared_.rotation_error = shared_.output.rotation_error();
       shared_.done = is_last;
       shared_.changed.wait_for(lock, kAuditBatchPause, [this] { return shared_.stop; });
     }
@@ -207,6 +209,11 @@ AuditSink* AuditFile::Start() {
 
 void AuditFile::ReportErrors() {
   const std::lock_guard lock(shared_->mutex);
+  const bool is_unrotated = !shared_->rotation_error.empty();
+  if (!std::exchange(is_unrotated_, is_unrotated) && is_unrotated) {
+    spdlog::warn("the audit log goes on in its renamed file, because it cannot open a new one: {}",
+                 shared_->rotation_error);
+  }
   const Micros since = shared_->writing_since;
   const bool fails = !shared_->error.empty() || shared_->queue.overflow > 0 ||
                      (since != 0 && BootMicros() - since > kAuditBlockedUs);

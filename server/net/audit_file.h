@@ -53,6 +53,7 @@ class AuditFile final : public AuditSink {
   std::shared_ptr<Shared> shared_;  // outlives this object if the thread hangs in a write
   std::thread thread_;
   bool is_failing_ = false;
+  bool is_unrotated_ = false;
 };
 
 }  // namespace kvorum::server

@@ -33,7 +33,9 @@ Status AuditOutput::Reopen() {
 }
 
 size_t AuditOutput::Write(std::string_view lines) {
-  if (const Status status = Reopen(); !status.ok() && file_ < 0) {
+  const Status status = Reopen();
+  rotation_error_ = file_ < 0 ? "" : status.message();
+  if (!status.ok() && file_ < 0) {
     error_ = status.message();
     return 0;
   }

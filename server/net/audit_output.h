@@ -30,6 +30,8 @@ class AuditOutput {
   [[nodiscard]] bool needs_sync() const { return needs_sync_; }
   // Why the last write or the sync after it has failed, or an empty text.
   [[nodiscard]] const std::string& error() const { return error_; }
+  // Why the last write went to a renamed file, or an empty text.
+  [[nodiscard]] const std::string& rotation_error() const { return rotation_error_; }
 
  private:
   size_t WriteBytes(std::string_view lines);
@@ -41,6 +43,7 @@ class AuditOutput {
   bool needs_sync_ = false;
   size_t dirty_bytes_ = 0;  // since the last writeback began
   std::string error_;
+  std::string rotation_error_;
 };
 
 }  // namespace kvorum::server

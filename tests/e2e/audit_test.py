@@ -289,6 +289,20 @@ class Output(unittest.TestCase):
         self.assertEqual(len(select(events, command="config|set")), 100)
         self.assert_gaps_are_counted(events, 0)
 
+    def test_a_failed_rotation_is_reported_and_loses_nothing(self):
+        cluster = self.cluster(1)
+        start(cluster)
+        with cluster.client(cluster.wait_for_leader()) as client:
+            cluster.pause(1)
+            old = file_of(cluster).rename(f"{file_of(cluster)}.1")
+            file_of(cluster).mkdir()
+            cluster.resume(1)
+            wait_until(lambda: client("PING") and "in its renamed file" in cluster.log_tail(1), "the warning")
+            file_of(cluster).rmdir()
+            client("PING")
+        newest = stop_and_read(cluster)
+        self.assert_gaps_are_counted(parse(old.read_bytes()) + newest, 0)
+
     def test_a_slow_reader_slows_a_flood_down(self):
         cluster = self.cluster(1)
         pipe = self.start_with_pipe(cluster)
