@@ -52,7 +52,7 @@ bool Authenticate(LocalCall& call, std::string_view user, std::string_view passw
   }
   // The password may be right. Clients retry after LOADING, but not after WRONGPASS.
   if (access.IsLoadingUsers()) return call.reply.Error(Access::kErrLoadingUsers), false;
-  access.NoteWrongPassword(session, user);
+  access.NoteWrongPassword(session, user, call.in_transaction ? "multi" : "toplevel");
   call.reply.Error(kErrWrongPassword);
   return false;
 }

@@ -131,6 +131,11 @@ TEST_F(Users, EachStepOfATransactionRunsAsTheUserThatIsLoggedInAtIt) {
                   .ends_with("*3\r\n+OK\r\n+OK\r\n+OK\r\n"));
 }
 
+TEST_F(Users, AWrongPasswordInATransactionIsLoggedWithItsContext) {
+  admin("MULTI\nAUTH nobody pw\nEXEC");
+  EXPECT_NE(admin("ACL LOG").find("context\r\n$5\r\nmulti"), std::string::npos);
+}
+
 TEST_F(Users, ALoginInATransactionStaysOnlyIfItRuns) {
   admin("ACL SETUSER reader on >pw ~* +@all -@write");
   const std::string login = "MULTI\nSET app:1 x\nAUTH reader pw\nEXEC\nACL WHOAMI";

@@ -256,8 +256,9 @@ std::string Access::RefuseAs(const Session& session, std::string_view user,
   return "NOPERM " + denial.Text(user);
 }
 
-void Access::NoteWrongPassword(const Session& session, std::string_view name) {
-  Note(session, {{store::Denial::Reason::kAuth, "AUTH"}, "toplevel", std::string(name)});
+void Access::NoteWrongPassword(const Session& session, std::string_view name,
+                               std::string_view context) {
+  Note(session, {{store::Denial::Reason::kAuth, "AUTH"}, context, std::string(name)});
 }
 
 }  // namespace kvorum::server

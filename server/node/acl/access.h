@@ -101,7 +101,7 @@ class Access {
   }
   std::string RefuseAs(const Session& session, std::string_view user, const store::Denial& denial,
                        std::string_view context);
-  void NoteWrongPassword(const Session& session, std::string_view name);
+  void NoteWrongPassword(const Session& session, std::string_view name, std::string_view context);
   [[nodiscard]] AccessLog& log() { return log_; }
 
  private:
