@@ -8,6 +8,7 @@
 #include "server/commands/info.h"
 #include "server/commands/local_call.h"
 #include "server/config/old_data.h"
+#include "server/node/capacity/save_points.h"
 #include "server/node/redis_sync/importer.h"
 
 namespace kvorum::server {
@@ -26,7 +27,9 @@ void Save(LocalCall& call) {
   replica::Member& member = call.node.member();
   const std::optional<Index> goal = session.retries.SaveGoal(call.sequence);
   if (!goal) {
-    if (Running(call)) return call.reply.Error("ERR Background save already in progress");
+    // Redis refuses it during a BGSAVE, but not during an AOF rewrite or after another SAVE.
+    if (Running(call) && call.node.save_points().IsBgsavePending())
+      return call.reply.Error("ERR Background save already in progress");
     if (!LeavesNoStaleRdb(call.node)) return call.reply.Error(kErrStaleRdb);
     session.retries.SetSaveGoal(call.sequence, member.applied());
   } else if (!Running(call) && member.taker().last_failed()) {
@@ -42,6 +45,7 @@ void Save(LocalCall& call) {
 
 void Bgsave(LocalCall& call) {
   if (call.argv.size() == 2 && resp::EqualsIgnoreCase(call.argv[1], "cancel")) {
+    call.node.save_points().BgsaveCancelled();
     if (call.node.member().CancelSnapshot())
       return call.reply.Simple("Background saving cancelled");
     return call.reply.Error("ERR Background saving is currently not in progress or scheduled");
@@ -53,6 +57,7 @@ void Bgsave(LocalCall& call) {
   }
   if (!LeavesNoStaleRdb(call.node)) return call.reply.Error(kErrStaleRdb);
   const bool later = Running(call);
+  call.node.save_points().BgsaveBegins();
   call.node.member().RequestSnapshot();
   call.reply.Simple(later ? "Background saving scheduled" : "Background saving started");
 }

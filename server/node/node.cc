@@ -453,6 +453,7 @@ FeatureTeller& Node::feature() { return parts_->feature; }
 const FeatureTeller& Node::feature() const { return parts_->feature; }
 Room& Node::room() { return parts_->room; }
 const Room& Node::room() const { return parts_->room; }
+SavePoints& Node::save_points() { return parts_->save_points; }
 Notifications& Node::notifications() { return parts_->notifications; }
 const Notifications& Node::notifications() const { return parts_->notifications; }
 const Carrier& Node::carrier() const { return parts_->carrier; }

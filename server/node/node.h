@@ -58,6 +58,7 @@ class Rejoin;
 class ReplicaLinks;
 class RivalWatch;
 class Room;
+class SavePoints;
 class Sessions;
 class ShardGossip;
 class ShardMapCache;
@@ -143,6 +144,7 @@ class Node final : public Surroundings, private replica::Clients, private replic
   [[nodiscard]] const FeatureTeller& feature() const;
   [[nodiscard]] Room& room();
   [[nodiscard]] const Room& room() const;
+  [[nodiscard]] SavePoints& save_points();
   [[nodiscard]] Notifications& notifications();
   [[nodiscard]] const Notifications& notifications() const;
   [[nodiscard]] const Carrier& carrier() const;

@@ -42,7 +42,7 @@ class NewNode(unittest.TestCase):
             admin("SET", key, os.urandom(100_000))
 
         def compacted() -> bool:
-            admin.pipeline([("SAVE",)])  # refused while an automatic snapshot runs
+            admin("SAVE")
             return raft_info(admin)[b"log_first_index"] > 50
         wait_until(compacted, "the Raft log is compacted")
         cluster.nodes[2] = Node(2, cluster.folder)

@@ -89,7 +89,7 @@ class Limits(unittest.TestCase):
             cluster.terminate(follower)
             self.assertEqual({str(reply) for reply in self.fill(client, 10_000)}, {"OK", HARD})
             client("DEL", 0)
-            wait_until(lambda: client.pipeline([("SAVE",)]) == ["OK"], "no other snapshot runs")
+            client("SAVE")
             saved = info(client, "kvorum_snapshot_index")
             cluster.start(follower)
             # The follower drops its keys for the load. No stale read may see that.

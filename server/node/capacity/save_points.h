@@ -25,11 +25,19 @@ class SavePoints {
   void SaveForStop();
   [[nodiscard]] bool SavedForStop() const;
 
+  // Tells the snapshot of a BGSAVE from those with other causes.
+  void BgsaveBegins() { bgsave_index_ = around_.member().applied(); }
+  void BgsaveCancelled() { bgsave_index_ = Index(); }
+  [[nodiscard]] bool IsBgsavePending() const {
+    return bgsave_index_ > around_.member().core().snapshot().index;
+  }
+
  private:
   Surroundings& around_;
   Micros started_at_;
   Micros asked_at_ = 0;
   Micros tell_at_ = 0;
+  Index bgsave_index_;
   std::optional<Index> stop_index_;  // the node may stop when its snapshot contains this entry
 };
 
