@@ -36,6 +36,19 @@ double SecondsLeft(const CertificateFacts& certificate) {
   return static_cast<double>(certificate.expires_s - std::time(nullptr));
 }
 
+// Empty while all certificates are valid.
+std::string ExpiredCertificates(const TlsFacts& facts) {
+  std::string list;
+  for (const auto& [name, certificate] :
+       {std::pair("tls-cert-file", &facts.own), std::pair("tls-client-cert-file", &facts.client),
+        std::pair("a CA", &facts.authority)}) {
+    if (SecondsLeft(*certificate) > 0) continue;
+    list += fmt::format("{}{} (serial {}) at {}", list.empty() ? "" : ", ", name,
+                        certificate->serial, TimeText(certificate->expires_s * 1000));
+  }
+  return list;
+}
+
 }  // namespace
 
 Status TlsService::Start() {
@@ -83,6 +96,9 @@ void TlsService::Tend(WorkerThread& worker) {
   if (std::exchange(peer_fault_, facts.peer_fault) != facts.peer_fault && !peer_fault_.empty())
     spdlog::warn("peer links fall back to tls-cert-file, or else to a generated certificate: {}",
                  peer_fault_);
+  const std::string expired = ExpiredCertificates(facts);
+  if (std::exchange(expired_, expired) != expired && !expired.empty())
+    spdlog::warn("expired TLS certificates: {}. New connections that verify them fail", expired);
   if (facts.trusted != trusted_) {
     trusted_ = std::move(facts.trusted);
     spdlog::info("TLS trusts these CAs: {}", trusted_.empty() ? "none" : trusted_);

@@ -40,6 +40,7 @@ class TlsService {
   TlsGreeter greeter_{certificates_};
   std::string trusted_;     // the CAs that were last logged
   std::string peer_fault_;  // the one that was last logged
+  std::string expired_;     // the certificates that were last logged
   Micros looked_at_ = 0;
   bool told_to_renew_ = false;
   bool renewing_ = false;

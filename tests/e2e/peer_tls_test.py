@@ -171,6 +171,7 @@ class Modes(unittest.TestCase):
             cluster.install(cluster.ca.issue_through_intermediate("node", expires))
             cluster.send(1, "CONFIG", "SET", "peer-tls", "verify")
             time.sleep(max(0, expires + 1 - time.time()))
+            cluster.wait_for_log(1, "expired TLS certificates: tls-cert-file")
             cluster.secret.write_text(f"{SECRET[::-1]} {SECRET}")
             cluster.send_to_each("RAFT", "RELOAD-SECRETS")
             cluster.secret.write_text(SECRET[::-1])
@@ -183,6 +184,7 @@ class Modes(unittest.TestCase):
             cluster.wait_for_log(1, "certificate has expired")
             cluster.send(1, "CONFIG", "SET", "peer-tls", "require")
             cluster.wait_for_tls(links=2)
+            self.assertEqual(cluster.log_tail(1, 1000).count("expired TLS certificates"), 1)
 
     def test_clients_notice_no_change_of_mode_secret_certificate_or_ca(self):
         with Linked() as cluster:
