@@ -150,12 +150,14 @@ Status ApplyOnlyTopology(store::Machine& machine, const raft::Entry& entry) {
 // One line, or one for each step of a transaction.
 std::vector<std::string> LinesOf(store::EnvelopeCommand& command) {
   std::vector<std::string> lines;
-  const auto add = [&](const store::CommandRow* row, uint8_t database, store::Argv argv) {
+  const auto add = [&](const store::CommandRow* row, uint8_t database, store::Argv argv,
+                       std::string_view user = {}) {
     if (row == nullptr) return;
     std::string& line = lines.emplace_back("db" + std::to_string(database) + " ");
     line += row->name.substr(0, row->name.find('|'));
     const std::vector<std::string_view> shown = store::WithoutSecrets(*row, argv);
     for (size_t i = 1; i < shown.size(); ++i) line += " " + store::PlainLine(shown[i]);
+    if (!user.empty()) line += " (as " + store::PlainLine(user) + ")";
   };
   store::LookThroughAs(command);
   if (command.opcode != store::Opcode::kExec) {
@@ -171,9 +173,8 @@ std::vector<std::string> LinesOf(store::EnvelopeCommand& command) {
     uint8_t database = 0;
     if (!store::DecodeStep(bytes, database, step)) continue;
     const store::CommandRow* const admin = store::AdminStepRow(step);
-    add(admin != nullptr ? admin : store::StoreIndex().FindFor(step), database, step);
-    if (const std::string_view user = store::StepUser(bytes); !user.empty() && !lines.empty())
-      lines.back() += " (as " + store::PlainLine(user) + ")";
+    add(admin != nullptr ? admin : store::StoreIndex().FindFor(step), database, step,
+        store::StepUser(bytes));
   }
   return lines;
 }
