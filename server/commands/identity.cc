@@ -40,7 +40,7 @@ void RaftIdentity(LocalCall& call) {
     return call.reply.Bulk(
         std::to_string(std::ranges::any_of(call.argv.subspan(2), is_known) ? self.value() : 0));
   }
-  if (!call.session.authenticated) return call.reply.Error("NOAUTH Authentication required.");
+  if (!call.session.authenticated) return call.reply.Error(store::kNoAuth);
   call.reply.Array(2);
   call.reply.Bulk(IdentityOf(call.node, self));
   const ShardMapCache& map = call.node.groups();

@@ -34,7 +34,7 @@ void As(Call& call) {
   const CommandRow* const row = RowInside(call.argv);
   if (row == nullptr) return call.reply.Error(kErrSyntax);
   const std::shared_ptr<const User> user = FindUser(call.WritableKeyspace().users(), call.Arg(1));
-  if (user == nullptr) return call.reply.Error(kErrUserGone);
+  if (user == nullptr) return call.reply.Error(kNoAuth);
   std::vector<std::string_view> argv(call.argv.begin() + kOpcodeAt, call.argv.end());
   argv[0] = row->name;
   call.LimitTo(user.get());

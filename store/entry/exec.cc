@@ -81,7 +81,7 @@ StepUsers FindStepUsers(const Call& call, Argv steps) {
 }
 
 void RunStepAs(Call& call, const User* user, absl::FunctionRef<void()> run) {
-  if (user == nullptr) return call.reply.Error(kErrUserGone);
+  if (user == nullptr) return call.reply.Error(kNoAuth);
   const User* const outer = call.user();
   call.LimitTo(user);
   call.NoteStepUser(user->name());

@@ -16,8 +16,8 @@
 namespace kvorum::store {
 
 inline constexpr std::string_view kDefaultUser = "default";
-// For a command whose user was deleted after it was sent.
-inline constexpr std::string_view kErrUserGone = "NOAUTH Authentication required.";
+// For a client that has not logged in, and for a command whose user was deleted after it was sent.
+inline constexpr std::string_view kNoAuth = "NOAUTH Authentication required.";
 // Among the passwords of `default`, this stands for the requirepass of the client's node.
 inline constexpr std::string_view kNodePassword =
     "0000000000000000000000000000000000000000000000000000000000000000";

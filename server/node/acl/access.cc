@@ -237,7 +237,7 @@ std::optional<store::Denial> Access::Check(const Session& session, const store::
 
 std::string Access::CheckAgain(const Session& session, const store::CommandRow& row,
                                const Request& request) {
-  if (!session.authenticated) return std::string(kNoAuth);
+  if (!session.authenticated) return std::string(store::kNoAuth);
   const std::optional<store::Denial> denial = Check(session, row, request);
   return denial ? Refuse(session, *denial, "toplevel") : "";
 }

@@ -32,8 +32,6 @@ namespace kvorum::server {
 
 class AuditLog;
 
-inline constexpr std::string_view kNoAuth = "NOAUTH Authentication required.";
-
 // The node's thread.
 class Access {
  public:

@@ -101,7 +101,7 @@ std::optional<Verdict> BusyClients::Pass(Session& session, const Request& reques
   if (!is_about_script && (!IsOverThreshold(script_.served_at) || SetsUpConnection(request.argv)))
     return sessions_.Stalled(session, Stall::kSoon);
   session.calls[request.sequence].row = &row;
-  if (!session.authenticated) return Refuse(session, request, row, std::string(kNoAuth));
+  if (!session.authenticated) return Refuse(session, request, row, std::string(store::kNoAuth));
   if (!is_about_script) return Refuse(session, request, row, BusyError());
   if (const std::optional<store::Denial> denial = Access::Check(session, row, request))
     return Refuse(session, request, row, access_.Refuse(session, *denial, "toplevel"));

@@ -291,7 +291,7 @@ std::optional<Verdict> Dispatcher::CheckUser(Session& session, const Request& re
 const char* Dispatcher::Gate(const Session& session, const store::CommandRow& row, store::Argv argv,
                              uint8_t database) const {
   if (!session.authenticated && !row.Has(store::kFlagNoAuth)) {
-    return kNoAuth.data();
+    return store::kNoAuth.data();
   }
   if (access_.RefusesWhileLoading(session, row)) return Access::kErrLoadingUsers;
   // Tools take whoever answers SENTINEL for a Sentinel, and show no data there. So a port of its
