@@ -34,6 +34,8 @@ kvorum_e2e(
 kvorum_e2e(long_commands_test ALONE WITH ${SERVER})
 # This needs the cores for hundreds of handshakes, which have a time limit.
 kvorum_e2e(peer_tls_test ALONE WITH ${SERVER})
+# This runs endless scripts, and needs one leader throughout.
+kvorum_e2e(peer_rotation_test ALONE WITH ${SERVER})
 # This floods a node, and checks how long requests wait.
 kvorum_e2e(audit_test ALONE WITH ${SERVER})
 # These write so much that the syncs of other nodes would take long enough for an election.
