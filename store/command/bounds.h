@@ -34,6 +34,9 @@ struct EntryLimits {
 inline constexpr size_t kLeastAllowanceBytes = size_t{64} << 20;
 // The temporary memory that an element counts for while a command collects, joins or sorts it.
 inline constexpr size_t kItemBytes = 64;
+// A conditional transaction whose arguments fit may exceed the hard limit by this much, for growth
+// that they do not show, such as captured events. The next one then finds no headroom.
+inline constexpr uint64_t kConditionalExcessBytes = uint64_t{1} << 20;
 
 inline constexpr std::string_view kErrMaxmemory =
     "OOM command not allowed when used memory > 'maxmemory'.";

@@ -90,6 +90,42 @@ void RunStepAs(Call& call, const User* user, absl::FunctionRef<void()> run) {
   call.LimitTo(outer);
 }
 
+void RunSteps(Call& call, Argv steps) {
+  const StepUsers users = FindStepUsers(call, steps);
+  std::vector<std::string_view> argv;
+  call.reply.Array(steps.size());
+  for (size_t i = 0; i < steps.size(); ++i) {
+    const auto run = [&] { RunStep(call, steps[i], i, argv); };
+    const std::string_view user = StepUser(steps[i]);
+    user.empty() ? run() : RunStepAs(call, users.at(user).get(), run);
+  }
+}
+
+// An estimate from the arguments. It is 0 only if no step needs memory.
+uint64_t GrowthOfSteps(const Call& call) {
+  uint64_t bytes = 0;
+  ForEachCommandIn(call.row(), call.argv, [&bytes](const CommandRow& row, Argv argv) {
+    if (!row.Has(kFlagDenyOom)) return;
+    for (const std::string_view argument : argv) bytes += argument.size() + kItemBytes;
+  });
+  return bytes;
+}
+
+// Clients resend a conditional transaction, and rely on a token that it writes. So the hard limit
+// must not refuse only the token, or only the other writes.
+void RunStepsIfAllFit(Call& call, Argv steps) {
+  const uint64_t growth = GrowthOfSteps(call);
+  if (growth > call.headroom()) {
+    call.stats().refused_for_memory.Add();
+    return call.reply.Error(std::string(kExecAborted) + std::string(kErrMaxmemoryHard));
+  }
+  uint64_t& hard = call.bounds().limits.hard;
+  const uint64_t excess = growth == 0 ? 0 : std::min(kConditionalExcessBytes, kNoLimit - hard);
+  hard += excess;
+  RunSteps(call, steps);
+  hard -= excess;
+}
+
 void Exec(Call& call) {
   if (call.bounds().above_soft && NeedsMemory(call.row(), call.argv)) {
     return call.reply.Error(std::string(kExecAborted) + std::string(kErrMaxmemory));
@@ -99,21 +135,13 @@ void Exec(Call& call) {
     return call.reply.Error(kErrForgotten);
   }
   if (changed != Changed::kNo) return call.reply.NullArray();
-  Argv steps = call.argv.subspan(3);
-  std::vector<std::string_view> argv;
-  if (HasConditions(call.argv) && call.feature_level() >= kConditionalExecLevel) {
-    uint8_t database = 0;
-    if (!DecodeConditions(call.argv, database, argv)) return call.reply.Error(kErrStep);
-    if (!ConditionsHold(call, argv, database)) return;
-    steps = steps.subspan(1);
-  }
-  const StepUsers users = FindStepUsers(call, steps);
-  call.reply.Array(steps.size());
-  for (size_t i = 0; i < steps.size(); ++i) {
-    const auto run = [&] { RunStep(call, steps[i], i, argv); };
-    const std::string_view user = StepUser(steps[i]);
-    user.empty() ? run() : RunStepAs(call, users.at(user).get(), run);
-  }
+  const Argv steps = call.argv.subspan(3);
+  if (!HasConditions(call.argv) || call.feature_level() < kConditionalExecLevel)
+    return RunSteps(call, steps);
+  std::vector<std::string_view> conditions;
+  uint8_t database = 0;
+  if (!DecodeConditions(call.argv, database, conditions)) return call.reply.Error(kErrStep);
+  if (ConditionsHold(call, conditions, database)) RunStepsIfAllFit(call, steps.subspan(1));
 }
 
 // At a lower level, the steps would run whatever the conditions say, and older releases would skip

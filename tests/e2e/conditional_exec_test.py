@@ -48,6 +48,29 @@ class ConditionalExec(unittest.TestCase):
             client("WATCH", count)
             self.assertEqual(run(client, ("INCR", count), conditions=("XX", token)), [2])
 
+    def test_the_hard_memory_limit_never_separates_a_token_from_its_writes(self):
+        cluster = self.enterContext(Cluster(SERVER, nodes=1, options=("--maxmemory-hard", "1mb")))
+        client = self.enterContext(cluster.client(cluster.wait_for_leader()))
+        client("XCAPTURE", "events", "VALUES")
+        client("RPUSH", "queue", "job")
+        refused = "^EXECABORT .* OOM .*maxmemory-hard"
+        for number in range(1000):
+            token = f"token{number}"
+            reply = run(client, ("SET", token, 1), ("SETRANGE", number, 10_000, "x"), conditions=("NX", token))
+            if reply != ["OK", 10_001]:
+                break
+        self.assertRegex(reply, refused)
+        self.assertEqual(client("EXISTS", token, number), 0)
+        client("CONFIG", "SET", "maxmemory-hard", "100kb")
+        pop = ("LPOP", "queue")
+        self.assertRegex(run(client, ("SET", token, 1), pop, conditions=("NX", token)), refused)
+        self.assertIsNone(run(client, ("SET", "token0", 1), pop, conditions=("NX", "token0")))
+        self.assertEqual(run(client, pop, conditions=("XX", "token0")), [b"job"])
+        script = ("EVAL", "return redis.call('SET', 'k', 'v')", 0)
+        self.assertEqual(run(client, script, conditions=("XX", "token0"))[0].word, "OOM")
+        client("CONFIG", "SET", "maxmemory-hard", "2mb")
+        self.assertEqual(run(client, ("SETRANGE", "huge", 4 << 20, "x"), conditions=("NX", token))[0].word, "OOM")
+
     def test_conditions_count_for_slots_and_forbid_a_split(self):
         client = self.connect()
         self.assertRegex(run(client, ("SET", NEAR, 1), conditions=("NX", FAR)), "^CROSSSLOT")
