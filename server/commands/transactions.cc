@@ -78,6 +78,10 @@ std::string RunLocalStep(LocalCall& call, const CommandRow& row, store::Argv arg
     reply.EndLimit(/*executed=*/true);
   }
   const auto* const logged = std::get_if<next::AtLeader>(&inner.next);
+  // CONFIG SET applies this node's directives at once, and proposes the others.
+  if (row.Has(store::kFlagAdmin) && !bytes.starts_with('-') &&
+      (logged == nullptr || row.name == "config|set"))
+    session.calls[call.sequence].administered_node = true;
   if (logged == nullptr) {
     call.node.stats().CountInner(row, 1, /*us=*/0, bytes.starts_with('-') ? 1 : 0);
     steps.replies.push_back(steps.encoded.size());

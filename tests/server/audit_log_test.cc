@@ -42,6 +42,13 @@ class Audit : public ThreeNodes {
     const size_t begin = events.find_first_of(",\n", events.find("command:"));
     return events.substr(begin, events.find('\n') - begin).erase(0, 1);
   }
+  // The leader refuses the transaction after its local steps have run.
+  std::string EventsOfFailedExec(const std::string& step) {
+    At(leader)("CONFIG SET maxmemory 0\nSET k v");
+    EventsOf("MULTI\nSET k v\n" + step);
+    At(leader)("CONFIG SET maxmemory 1");
+    return EventsOf("EXEC");
+  }
   void SetLevel(AuditLevel level) { client.node.config().audit_level = level; }
 
   Client client = At(follower);
@@ -94,6 +101,14 @@ TEST_F(Audit, ChangesOfCaptureRulesAreAdministration) {
     EXPECT_EQ(EventsOf(name + " s\nXCAPTURES"),
               "command,user:default,command:" + name + ",keys:[s]\nresult,result:OK\n");
   }
+}
+
+TEST_F(Audit, AFailedTransactionSaysWhetherItHasAdministeredTheNode) {
+  EXPECT_TRUE(EventsOfFailedExec("CONFIG SET slowlog-max-len 77")
+                  .ends_with("result:EXECABORT,partial:true\n"));
+  EXPECT_TRUE(client("CONFIG GET slowlog-max-len").ends_with("77\r\n"));
+  for (const char* const step : {"ACL SETUSER new", "CONFIG SET nosuch 1", "FLUSHDB"})
+    EXPECT_TRUE(EventsOfFailedExec(step).ends_with("result:EXECABORT\n")) << step;
 }
 
 TEST_F(Audit, EachLoginInATransactionIsRecordedWithItsSender) {

@@ -172,6 +172,7 @@ void AuditLog::RecordResult(const Session& session, uint64_t sequence, const Ope
       .Number("client", session.id)
       .Number("request", sequence)
       .Text("result", result);
+  if (call.administered_node && result != "OK") event_.Flag("partial", true);
   const bool may_be_logged = call.row != nullptr && call.row->route != store::Route::kRead;
   if (may_be_logged && position.index != Index() && position.rank != Position::kWhole) {
     event_.Text("position",

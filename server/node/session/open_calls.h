@@ -30,6 +30,7 @@ struct OpenCall {
   Micros since = 0;  // kUntimed: it waits on purpose, and this node does not know for how long
   Fate fate = Fate::kRuns;
   AuditScope audit = AuditScope::kUndecided;
+  bool administered_node = false;  // by a step of EXEC that stays even if the transaction fails
 };
 
 class OpenCalls {
