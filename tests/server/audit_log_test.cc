@@ -73,7 +73,7 @@ TEST_F(Audit, LevelsAddWritesAndReadsExceptForExemptUsers) {
   EXPECT_EQ(EventsOf("SET k v\nFLUSHDB"),
             "command,user:default,command:flushdb\nresult,result:OK\n");
   EXPECT_EQ(EventsOf("MULTI\nSET a v\nAUTH app pw\nSET k v"),
-            "command,user:default,in:multi,command:auth\n"
+            "command,user:default,in:multi,command:auth,args:[app]\n"
             "command,user:default,in:multi,command:set,keys:[k]\n");
 }
 
@@ -112,12 +112,23 @@ TEST_F(Audit, AFailedTransactionSaysWhetherItHasAdministeredTheNode) {
 }
 
 TEST_F(Audit, EachLoginInATransactionIsRecordedWithItsSender) {
-  const std::string queued = "command,user:default,in:multi,command:auth\n";
+  const std::string queued = "command,user:default,in:multi,command:auth,args:[app]\n";
   EXPECT_EQ(EventsOf("MULTI\nAUTH app a\nAUTH app b\nAUTH app pw\nEXEC"),
             queued + queued + queued +
                 "command,user:default,command:exec\n"
                 "auth,user:app,method:password,result:WRONGPASS\n"
                 "auth,user:app,method:password,result:OK\nresult,result:OK\n");
+}
+
+TEST_F(Audit, AQueuedLoginNamesOnlyAUserThatExists) {
+  EXPECT_EQ(Shown("MULTI\nAUTH pw app"), "");
+  EXPECT_EQ(Shown("AUTH app"), "args:[default]");
+}
+
+TEST_F(Audit, AnUndoneLoginIsRecorded) {
+  const std::string events = EventsOfFailedExec("AUTH app pw");
+  EXPECT_NE(events.find("auth,user:default,method:rollback,result:OK\n"), std::string::npos)
+      << events;
 }
 
 TEST_F(Audit, ALaterLoginInATransactionDoesNotTakeTheBlame) {

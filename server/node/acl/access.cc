@@ -155,6 +155,10 @@ bool Access::LogInByCertificate(Session& session, std::string_view name) {
 }
 
 void Access::Restore(Session& session, Login login) {
+  if (login.name != session.login.name) {
+    audit_.BeginRun();
+    audit_.RecordLogin(session, "rollback", login.name, "OK");
+  }
   session.login = std::move(login);
   Readmit(session);
 }

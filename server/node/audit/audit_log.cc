@@ -199,8 +199,13 @@ void AuditLog::WriteCommand(const Session& session, const store::CommandRow& row
                             store::Argv argv) {
   store::KeyList keys;
   store::KeysOf(row, argv, keys);
-  const std::vector<std::string> args =
+  std::vector<std::string> args =
       AuditedArguments(row, argv, commands_, session.login.limits.get());
+  if (row.name == "auth") {
+    // An unknown name may be a password in the wrong place.
+    const std::string_view user = argv.size() > 2 ? argv[1] : store::kDefaultUser;
+    if (around_.machine().users().users.contains(user)) args.emplace_back(user);
+  }
   event_.Text("command", row.name);
   Write({{"args", BorrowAll(args)}, {"keys", keys}});
 }
