@@ -43,8 +43,8 @@ std::string ExpiredCertificates(const TlsFacts& facts) {
        {std::pair("tls-cert-file", &facts.own), std::pair("tls-client-cert-file", &facts.client),
         std::pair("a CA", &facts.authority)}) {
     if (SecondsLeft(*certificate) > 0) continue;
-    list += fmt::format("{}{} (serial {}) at {}", list.empty() ? "" : ", ", name,
-                        certificate->serial, TimeText(certificate->expires_s * 1000));
+    list += fmt::format("{}{} at {}", list.empty() ? "" : ", ", name,
+                        TimeText(certificate->expires_s * 1000));
   }
   return list;
 }

@@ -131,10 +131,13 @@ Status UseAuthorities(SSL_CTX* context, const TlsFiles& files, CertificateFacts*
     for (const Certificate& one : all.value()) {
       if (X509_STORE_add_cert(SSL_CTX_get_cert_store(context), one.get()) != 1)
         return Wrong(path, TakeOpensslError());
-      if (++count <= kMostNamed)
-        *trusted += (count == 1 ? "" : ", ") + SubjectOf(one.get()) + " (" + path + ")";
+      const std::string why = TimeFaultOf(one.get());
+      if (++count <= kMostNamed) {
+        *trusted += (count == 1 ? "" : ", ") + SubjectOf(one.get()) + " (" + path;
+        *trusted += why.empty() ? ")" : "; unusable: " + why + ")";
+      }
       const CertificateFacts facts = FactsOf(one.get());
-      if (const std::string why = TimeFaultOf(one.get()); !why.empty()) {
+      if (!why.empty()) {
         invalid = Wrong(path, why);
       } else if (first->serial.empty() || facts.expires_s < first->expires_s) {
         *first = facts;

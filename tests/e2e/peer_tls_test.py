@@ -69,6 +69,13 @@ class Modes(unittest.TestCase):
             with TlsLink(TlsLink.connect(cluster.nodes[1].peer_port)) as link:
                 self.assertEqual(link.socket.getpeercert(True), ssl.PEM_cert_to_DER_cert(Path(new.cert).read_text()))
 
+    def test_the_log_marks_an_expired_certificate_among_the_cas(self):
+        with Linked(SERVER, nodes=1, start=False) as cluster:
+            cluster.trust(cluster.ca, cluster.ca.issue("old", years=(2020, 2021)))
+            cluster.start(1)
+            cluster.wait_for_log(1, "TLS trusts")
+            self.assertEqual(cluster.log_tail(1, 200).count("unusable: the certificate has expired"), 1)
+
     def test_verify_ends_the_links_of_an_untrusted_node(self):
         with Linked(SERVER, start=False) as cluster:
             cluster.start(1)
