@@ -23,22 +23,29 @@ def expand_label(secret, label, size):
     return hmac.digest(secret, info + b"\1", digest)[:size]
 
 
+def peer_context(certificate=None, client_certificate=None):
+    """For one TlsLink. A test can create it before the node's time limit for the handshake begins."""
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER if certificate else ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname = False
+    context.verify_mode = ssl.CERT_NONE
+    context.set_alpn_protocols(["kvorum-peer/5"])
+    context.set_ecdh_curve("prime256v1")  # the system may prefer a curve that is far slower than a peer's
+    if client_certificate:
+        context.load_cert_chain(*client_certificate)
+    if certificate:
+        context.load_cert_chain(*certificate)
+        context.num_tickets = 0
+    return context
+
+
 class TlsLink:
     """One end of a link. With a certificate, it is the listener. Python has no TLS exporter, so the channel
     binding comes from the key log."""
 
-    def __init__(self, connection, certificate=None, secret=SECRET, client_certificate=None):
+    def __init__(self, connection, certificate=None, secret=SECRET, client_certificate=None, context=None):
         self.secret = secret.encode()
-        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER if certificate else ssl.PROTOCOL_TLS_CLIENT)
-        context.check_hostname = False
-        context.verify_mode = ssl.CERT_NONE
-        context.set_alpn_protocols(["kvorum-peer/5"])
-        context.set_ecdh_curve("prime256v1")  # the system may prefer a curve that is far slower than a peer's
-        if client_certificate:
-            context.load_cert_chain(*client_certificate)
+        context = context or peer_context(certificate, client_certificate)
         if certificate:
-            context.load_cert_chain(*certificate)
-            context.num_tickets = 0
             connection.sendall(ANNOUNCEMENT)
         connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         with tempfile.NamedTemporaryFile("r") as keys:

@@ -18,7 +18,7 @@ from pathlib import Path
 from kvorum_cluster import PATIENCE_S, ReplyError, free_port, wait_until
 from kvorum_linked import CLUSTER_ID, ENDLESS_SCRIPT, Linked
 from kvorum_peer import CONTROL, KNOCK
-from kvorum_peer_tls import TlsLink
+from kvorum_peer_tls import TlsLink, peer_context
 from kvorum_tls import Authority, TlsCluster
 
 SERVER = sys.argv.pop(1)
@@ -128,13 +128,14 @@ class Stability(unittest.TestCase):
             leader = cluster.wait_for_leader()
             term = cluster.term()
             all_connected = threading.Barrier(285, timeout=PATIENCE_S)
+            contexts = [peer_context() for _ in range(285)]
 
-            def knock(_):
+            def knock(context):
                 connection = TlsLink.connect(cluster.nodes[leader].peer_port)
                 all_connected.wait()
-                with TlsLink(connection) as link:
+                with TlsLink(connection, context=context) as link:
                     return link.greet(KNOCK, CLUSTER_ID, 99, 0, disk=0)
-            self.assertEqual(list(pool.map(knock, range(285))), [b"W"] * 285)
+            self.assertEqual(list(pool.map(knock, contexts)), [b"W"] * 285)
             self.assertEqual(cluster.term(), term)
 
     def test_a_record_with_a_corrupt_length_ends_its_link(self):
