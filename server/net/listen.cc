@@ -163,7 +163,9 @@ Status ListenForPeers(const Config& config, tcp::acceptor& acceptor, std::string
   if (!acceptor.is_open()) acceptor.open(endpoint.protocol(), error);
   if (!error) acceptor.set_option(tcp::acceptor::reuse_address(true), error);
   if (!error) BindWhenAvailable(acceptor, endpoint, /*optional=*/false, error);
-  if (!error) acceptor.listen(128, error);
+  // After a restart, each of up to a hundred peers dials three links at once.
+  constexpr int kPeerBacklog = 512;
+  if (!error) acceptor.listen(kPeerBacklog, error);
   if (!error) return Status::Ok();
   return {StatusCode::kBusy, "cannot listen for peers on " + host + ":" + std::to_string(port) +
                                  ": " + error.message()};

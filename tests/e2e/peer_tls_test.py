@@ -6,6 +6,7 @@ peer_rotation_test.py has the rotations, and upgrade_test.py the released nodes.
 """
 import os
 import resource
+import socket
 import ssl
 import subprocess
 import sys
@@ -137,6 +138,15 @@ class Stability(unittest.TestCase):
                     return link.greet(KNOCK, CLUSTER_ID, 99, 0, disk=0)
             self.assertEqual(list(pool.map(knock, contexts)), [b"W"] * 285)
             self.assertEqual(cluster.term(), term)
+
+    def test_the_peer_port_queues_the_connections_of_95_peers(self):
+        with Linked(SERVER, certified=False) as cluster:
+            cluster.wait_for_tls()
+            cluster.pause(1)
+            address = ("127.0.0.1", cluster.nodes[1].peer_port)
+            queued = [self.enterContext(socket.create_connection(address, PATIENCE_S)) for _ in range(285)]
+            cluster.resume(1)
+            self.assertEqual(queued[-1].recv(4), b"KVRM")
 
     def test_a_record_with_a_corrupt_length_ends_its_link(self):
         with Linked(SERVER, certified=False) as cluster:
