@@ -47,6 +47,7 @@ inline constexpr Feature kFeatures[] = {
     {9, "0.4.0", "limits for memory growth and scripts; see also kNewCommandsLevel"},
     {10, "0.5.0", "an edit of the configuration files applies once for the cluster"},
     {11, "0.6.0", "scripts call INFO; one queue of waiters; members report their overhead"},
+    {12, "0.7.0", "results that 0.6.0 had wrong in scripts, capture and MIGRATE"},
 };
 
 inline constexpr FeatureLevel kFirstFeatureLevel = 1;
@@ -125,6 +126,14 @@ inline constexpr FeatureLevel kConditionalExecLevel = 11;
 inline constexpr FeatureLevel kStepUserLevel = 11;
 // XCAPTURE.
 inline constexpr FeatureLevel kCaptureLevel = 11;
+// A script that may write cannot read a key's idle time or access frequency.
+inline constexpr FeatureLevel kScriptKeyUseLevel = 12;
+// Capture rules see timers that are already due, and count evicted ones as lost.
+inline constexpr FeatureLevel kLateTimersLevel = 12;
+// An entry can forbid its scripts to call commands on a whole database.
+inline constexpr FeatureLevel kScriptScopeLevel = 12;
+// The leader holds writes to the keys of a running MIGRATE.
+inline constexpr FeatureLevel kMigrateHoldLevel = 12;
 // The highest level that this release supports.
 inline constexpr FeatureLevel kFeatureLevel = std::size(kFeatures);
 inline constexpr size_t kMaxReleaseBytes = 32;
