@@ -166,5 +166,9 @@ class LikeTheNewestRelease(LikeTheRelease):
     options = ("--script-work-limit", 100)  # from level 10 on, only this limit stops COST
 
 
+class LikeRelease05(LikeTheNewestRelease):
+    commit = "e113c4f"
+
+
 if __name__ == "__main__":
     unittest.main(verbosity=2)

@@ -189,6 +189,10 @@ class FromRelease05(ShardedUpgrade, unittest.TestCase):
     commit = "e113c4f"
 
 
+class FromRelease06(ShardedUpgrade, unittest.TestCase):
+    commit = "8ebda99"
+
+
 if __name__ == "__main__":
     NEW = os.path.abspath(sys.argv.pop(1))
     unittest.main(verbosity=2)

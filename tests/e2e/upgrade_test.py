@@ -396,6 +396,11 @@ class FromRelease05(Upgrade, unittest.TestCase):
     unbounded = UNBOUNDED
 
 
+class FromRelease06(Upgrade, unittest.TestCase):
+    commit = "8ebda99"
+    unbounded = UNBOUNDED
+
+
 if __name__ == "__main__":
     NEW = os.path.abspath(sys.argv.pop(1))
     unittest.main(verbosity=2)
