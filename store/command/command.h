@@ -184,6 +184,9 @@ enum class Timeout : uint8_t {
   kBlockOption,    // milliseconds behind BLOCK; without BLOCK the command does not wait
 };
 
+// What the first argument of a command that runs a script is.
+enum class ScriptBy : uint8_t { kNone, kText, kSha1, kFunctionName };
+
 class Call;        // store/command/call.h: what a read or write handler works with
 struct LocalCall;  // defined by whoever hosts connections
 struct CommandRow;
@@ -253,6 +256,7 @@ struct CommandRow {
   // A second name of a subcommand, which the help teaches. Requests and ACL rules may use either.
   // Statistics and COMMAND keep `name`.
   std::string_view alias = {};
+  ScriptBy script = ScriptBy::kNone;
 
   [[nodiscard]] constexpr std::span<const CommandRow> subcommands() const {
     return {subcommand_rows, subcommand_count};

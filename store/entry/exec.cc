@@ -214,8 +214,7 @@ bool AnyOf(const CommandRow& row, Argv argv, Is is) {
 }  // namespace
 
 bool IsScript(const CommandRow& row) {
-  return row.opcode == Opcode::kEval || row.opcode == Opcode::kEvalsha ||
-         row.opcode == Opcode::kFcall;
+  return row.script != ScriptBy::kNone && row.route == Route::kWrite;
 }
 
 const CommandRow* AdminStepRow(Argv argv) {

@@ -79,7 +79,7 @@ std::vector<std::string> AuditedPatterns(store::Argv patterns) {
 std::vector<std::string> AuditedScript(const store::CommandRow& row, store::Argv args) {
   if (row.name == "function|load") return {store::ScriptName(args.back())};
   const std::string_view first = args[0];
-  if (row.name == "eval" || row.name == "eval_ro" || row.opcode == store::Opcode::kScriptLoad)
+  if (row.script == store::ScriptBy::kText || row.opcode == store::Opcode::kScriptLoad)
     return {store::ScriptName(first)};
   if (!row.TakesKeys() && row.name != "function|delete") return {};
   // A client may have sent a script's text in the place of its name.

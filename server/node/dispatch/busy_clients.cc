@@ -10,6 +10,7 @@
 #include "server/node/dispatch/router.h"
 #include "server/node/push/key_watchers.h"
 #include "server/node/session/connection_setup.h"
+#include "store/command/families.h"
 #include "store/lua/script.h"
 
 namespace kvorum::server {
@@ -80,7 +81,7 @@ bool BusyClients::IsOverThreshold(Micros now) const {
 }
 
 bool BusyClients::IsFunction() const {
-  return resp::EqualsIgnoreCase(script_.argv[0].substr(0, 5), "fcall");
+  return store::StoreIndex().Find(script_.argv[0])->script == store::ScriptBy::kFunctionName;
 }
 
 std::string BusyClients::BusyError() const {

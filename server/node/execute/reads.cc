@@ -12,7 +12,7 @@
 namespace kvorum::server {
 
 ScriptHints::Key Reads::HintKey(const Request& request, const store::CommandRow& row) const {
-  const bool is_function = row.name.starts_with("fcall");
+  const bool is_function = row.script == store::ScriptBy::kFunctionName;
   return ScriptHints::KeyOf(request.argv[1],
                             is_function ? around_.machine().functions().Fingerprint() : 0);
 }

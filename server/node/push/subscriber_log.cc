@@ -38,16 +38,16 @@ bool SubscriberLog::MayReadCounts(const store::CommandRow& row, store::Argv argv
   using store::Opcode;
   if (row.opcode == Opcode::kScriptLoad || row.opcode == Opcode::kFunctionLoad)
     return NamesPubsub(argv.back(), argv.back());
-  if (!row.name.starts_with("eval") && !row.name.starts_with("fcall")) return false;
+  if (row.script == store::ScriptBy::kNone) return false;
   const store::Machine& machine = around_.machine();
   // Redisson passes the command's name as an argument.
   if (machine.stats().subscriber_lookups.Get() != 0 || std::ranges::any_of(argv, IsCountingCommand))
     return true;
-  if (row.name.starts_with("fcall")) {
+  if (row.script == store::ScriptBy::kFunctionName) {
     const auto library = machine.functions().Find(argv[1]).library;
     return library != nullptr && NamesPubsub(library->id, library->text);
   }
-  if (!row.name.starts_with("evalsha")) return NamesPubsub(argv[1], argv[1]);
+  if (row.script == store::ScriptBy::kText) return NamesPubsub(argv[1], argv[1]);
   const std::string* const code = machine.FindScript(argv[1]);
   return code != nullptr && NamesPubsub(argv[1], *code);
 }
