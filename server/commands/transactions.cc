@@ -368,8 +368,9 @@ void Watch(LocalCall& call) {
   call.reply.Ok();
 }
 
+// A queued UNWATCH runs before the log has checked the watches. EXEC ends them anyway.
 void Unwatch(LocalCall& call) {
-  call.node.notifications().watchers().Unwatch(call.session);
+  if (!call.in_transaction) call.node.notifications().watchers().Unwatch(call.session);
   call.reply.Ok();
 }
 
