@@ -46,8 +46,10 @@ constexpr std::string_view kErrNoDebugger =
     "ERR the script was not run: this connection has sent SCRIPT DEBUG, and Kvorum has no debugger "
     "that could undo its writes. Send SCRIPT DEBUG NO to run scripts for real";
 
+// The arity may be wrong, because valkey-cli adds the name of an engine.
 void NoteDebugMode(Session& session, const Request& request, const store::CommandRow* row) {
-  if (row == nullptr || !row->Has(store::kFlagAsksForDebugger) || !IsOwnClient(session.source))
+  if (row == nullptr || !row->Has(store::kFlagAsksForDebugger) || !IsOwnClient(session.source) ||
+      request.argv.size() < 3)
     return;
   const auto is = [&](std::string_view mode) {
     return resp::EqualsIgnoreCase(request.argv[2], mode);
@@ -136,7 +138,7 @@ Verdict Dispatcher::Dispatch(Session& session, const Request& request) {
   if (row != nullptr && busy_.is_serving()) {
     if (const std::optional<Verdict> taken = busy_.Pass(session, request, *row)) return *taken;
   }
-  NoteDebugMode(session, request, row);
+  NoteDebugMode(session, request, row != nullptr ? row : index_.FindFor(request.argv));
   if (const std::optional<Stall> why = scripts_.Prepare(session, request, row))
     return sessions_.Stalled(session, *why);
   if (IsQueued(session, request, row)) return Queue(session, request, row, std::move(error));
