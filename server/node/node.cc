@@ -5,6 +5,7 @@
 #include <memory>
 #include <utility>
 
+#include "base/rng.h"
 #include "server/config/cluster_nodes.h"
 #include "server/node/node_parts.h"
 #include "store/command/families.h"
@@ -67,6 +68,7 @@ Node::Node(Config& config, raft::Restart restart, store::Machine& machine,
     for (const store::CommandRow& subcommand : row->subcommands())
       parts_->stats.AddCommand(subcommand);
   }
+  machine.SeedReads(Rng(Rng(seed).Next() + start).Next());
   member_.SetFeatureCan(parts_->feature.Can());
   parts_->stats.FollowStore(/*counts=*/false);
   parts_->groups.FollowLog();

@@ -161,7 +161,9 @@ void Call::RunInner(const InnerCalls::Inner& inner, uint64_t number, resp::Reply
   const CommandRow& row = *inner.row;
   KV_CHECK(row_.route == Route::kWrite || row.route == Route::kRead);
   // A read has no seed (ArbitraryNumber).
-  const bool in_log = row_.route == Route::kWrite && context_.needs_log == nullptr;
+  const bool in_log = row_.route == Route::kWrite
+                          ? context_.needs_log == nullptr
+                          : scene_.seed != 0 && feature_level() >= kInnerPicksLevel;
   const uint64_t seed = in_log ? Rng(scene_.seed + number).Next() | 1 : scene_.seed;
   const Scene scene{inner.database, scene_.display_now, seed, inner.by_script, true};
   if (inner.by_script && !undeclared_slot_) CompareSlots(inner);

@@ -128,6 +128,8 @@ inline constexpr FeatureLevel kStepUserLevel = 11;
 inline constexpr FeatureLevel kCaptureLevel = 11;
 // A script that may write cannot read a key's idle time or access frequency.
 inline constexpr FeatureLevel kScriptKeyUseLevel = 12;
+// Each call of a read-only script in a logged transaction makes its own random picks.
+inline constexpr FeatureLevel kInnerPicksLevel = 12;
 // Capture rules see timers that are already due, and count evicted ones as lost.
 inline constexpr FeatureLevel kLateTimersLevel = 12;
 // An entry can forbid its scripts to call commands on a whole database.
