@@ -108,6 +108,7 @@ kvorum_library(store
     lua/lua_struct.cc
     lua/pattern_matcher.cc
     lua/script.cc
+    lua/script_intent.cc
     lua/script_limits.cc
     lua/scripts.cc
     lua/server_calls.cc

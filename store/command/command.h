@@ -160,6 +160,8 @@ enum CommandFlag : uint64_t {
   // the second removes one that clients and monitoring send regularly.
   kFlagAudited = uint64_t{1} << 39,
   kFlagPolled = uint64_t{1} << 40,
+  // The reply comes from this node's own notes on the uses of a key.
+  kFlagShowsKeyUse = uint64_t{1} << 41,
 };
 
 // The things that a request touches beside its keys. A user needs the right for them, too.

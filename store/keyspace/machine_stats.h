@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/container/flat_hash_set.h"
 #include "base/ids.h"
 #include "base/stats.h"
 
@@ -42,6 +43,8 @@ struct MachineStats {
   Counter compacted_bytes;          // moved to other blocks
   Counter snapshots;                // completed
   Counter snapshot_copied_records;  // serialized early, because a write was about to change them
+  // The ScriptRun::id of scripts that have needed the log. Only for the machine's thread.
+  absl::flat_hash_set<uint64_t> writing_scripts;
 };
 
 }  // namespace kvorum::store

@@ -11,6 +11,8 @@
 #include "base/truncate.h"
 #include "store/geo/earth.h"
 #include "store/lua/lua_libraries.h"
+#include "store/lua/lua_redis.h"
+#include "store/lua/script_intent.h"
 
 // Lua's operator ^ calls the C library's pow; the linker sends it here (store/CMakeLists.txt).
 extern "C" double __wrap_pow(double x, double y);   // NOLINT(readability-identifier-naming)
@@ -192,6 +194,8 @@ double NextRandom(lua_State* lua) {
   return static_cast<double>(state >> 17) / 2147483648.0;
 }
 int Random(lua_State* lua) {
+  ScriptRun* const run = ScriptRun::current;
+  if (run != nullptr && !run->has_own_seed) BeforeDraw(*run);
   const double random = NextRandom(lua);
   const int count = lua_gettop(lua);
   if (count == 0) {
@@ -207,6 +211,7 @@ int Random(lua_State* lua) {
 int Randomseed(lua_State* lua) {
   const auto seed = static_cast<uint32_t>(TruncateTo<int64_t>(luaL_checknumber(lua, 1)));
   Seed(lua, uint64_t{seed} << 16 | 0x330E);
+  if (ScriptRun::current != nullptr) ScriptRun::current->has_own_seed = true;
   return 0;
 }
 

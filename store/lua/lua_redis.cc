@@ -16,6 +16,7 @@
 #include "store/keyspace/script_cache.h"
 #include "store/lua/lua_meter.h"
 #include "store/lua/lua_replies.h"
+#include "store/lua/script_intent.h"
 #include "store/lua/server_calls.h"
 #include "store/users/user.h"
 
@@ -30,6 +31,9 @@ constexpr std::string_view kErrArgumentTypes =
 constexpr std::string_view kErrArity = "ERR Wrong number of args calling Redis command from script";
 constexpr std::string_view kErrReadOnly =
     "ERR Write commands are not allowed from read-only scripts.";
+constexpr std::string_view kErrKeyUse =
+    "ERR a script that may write cannot read a key's idle time or frequency, because they differ "
+    "between nodes: read them with EVAL_RO or FCALL_RO";
 
 // A metamethod of an error object runs after its script has ended.
 void RequireScript(lua_State* lua) {
@@ -84,13 +88,6 @@ void Select(std::string_view number, resp::Reply& reply) {
   reply.Ok();
 }
 
-// pcall cannot catch this for long: the meter throws again at the next instruction.
-void StopIfTriedAsRead() {
-  ScriptRun& run = *ScriptRun::current;
-  run.needs_log = run.call.GivesUpAsRead();
-  if (run.needs_log) LuaMeter::Stop();
-}
-
 // The commands of RunOwn, as far as the check of rights needs them.
 constexpr CommandRow kOwnRows[] = {
     {.name = "time", .arity = 1, .flags = kFlagFast},
@@ -121,7 +118,7 @@ bool RunOwn(Argv words, resp::Reply& reply) {
     return resp::EqualsIgnoreCase(words[0], name) && words.size() == count;
   };
   if (is("time", 1)) {
-    if (run.may_write) StopIfTriedAsRead();  // only the log can promise a later time to each call
+    if (run.may_write) RequireLog(run);  // only the log can promise a later time to each call
     const int64_t us = run.may_write ? run.call.NextTime() : run.call.display_now() * 1000;
     reply.Array(2);
     reply.BulkInteger(us / 1'000'000);
@@ -135,7 +132,7 @@ bool RunOwn(Argv words, resp::Reply& reply) {
   } else if (is("publish", 3) || is("spublish", 3)) {
     // A read runs on one node, and only the subscribers of that node would get the message.
     if (!run.may_write) return reply.Error(kErrReadOnly), true;
-    StopIfTriedAsRead();
+    RequireLog(run);
     // Each node delivers the message when it has applied this entry. Below kOneServerLevel, the
     // state has no subscribers.
     const bool shard = is("spublish", 3);
@@ -221,6 +218,13 @@ void RunBounded(const CommandRow& row, Argv argv, resp::Reply& reply) {
   run.out_of_memory = after > before && after > bounds.limits.hard && !row.Has(kFlagDenyOom);
 }
 
+// Each node has its own idle times and frequencies, so a script in the log would see 0.
+bool MayWriteByKeyUse(ScriptRun& run, const CommandRow& row, Argv argv) {
+  return row.Has(kFlagShowsKeyUse) && run.call.feature_level() >= kScriptKeyUseLevel &&
+         run.may_write && run.call.FindIn(run.database, argv[row.keys.first]) != nullptr &&
+         NamesWrite(run);
+}
+
 void RunCommandOf(const std::vector<std::string_view>& argv, resp::Reply& reply) {
   ScriptRun& run = *ScriptRun::current;
   const uint8_t database = run.database;
@@ -241,12 +245,15 @@ void RunCommandOf(const std::vector<std::string_view>& argv, resp::Reply& reply)
   }
   if (row->route == Route::kWrite && !run.may_write) return reply.Error(kErrReadOnly);
   if (row->Has(kFlagDenyOom) && !run.may_grow) return reply.Error(kErrMaxmemory);
-  const bool changes = row->route == Route::kWrite && run.call.is_tried_as_read() &&
-                       !run.call.InnerChangesNothing(*row, argv, database);
-  if (changes) StopIfTriedAsRead();
+  if (MayWriteByKeyUse(run, *row, argv)) return reply.Error(kErrKeyUse);
+  if (row->route == Route::kWrite &&
+      !(run.call.is_tried_as_read() && run.call.InnerChangesNothing(*row, argv, database)))
+    RequireLog(run);
   run.has_written |= row->route == Route::kWrite;
   run.may_grow |= run.has_written;
+  const uint64_t picks = run.call.context().random_key_counter;
   RunBounded(*row, argv, reply);
+  if (run.call.context().random_key_counter != picks) BeforeDraw(run);
 }
 
 // pcall cannot catch this for long, and no further command runs meanwhile.

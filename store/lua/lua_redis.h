@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string_view>
 
 #include "store/command/call.h"
@@ -23,8 +24,17 @@ struct ScriptRun {
   bool has_written = false;
   bool out_of_memory = false;  // a call has grown the data beyond the hard limit
   bool needs_log = false;      // it was tried as a read, and stopped at its first write
-  // These are for store/lua/script_limits.h.
+  // These are for store/lua/script_intent.h.
+  struct Names {
+    bool write = false;
+    bool logged_call = false;
+  };
   std::string_view code{};  // of the script, or of the function's library
+  Argv arguments{};
+  uint64_t id = 0;  // a hash that tells scripts and functions apart
+  std::optional<Names> names{};
+  bool has_own_seed = false;  // it has called math.randomseed
+  // These are for store/lua/script_limits.h.
   uint64_t checkpoints = 0;
   bool is_long_read = false;  // it is tried as a read, with the limits of a script in the log
   bool is_killed = false;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "store/lua/script.h"
 
+#include <xxhash.h>
 #include <algorithm>
 
 #include "base/check.h"
@@ -25,6 +26,8 @@ struct Starting {
   Call& call;
   std::optional<size_t> result_at{};  // where the result begins in the reply
 };
+
+uint64_t ScriptId(std::string_view name) { return XXH3_64bits(name.data(), name.size()); }
 
 void PushList(lua_State* lua, Argv texts) {
   lua_createtable(lua, static_cast<int>(texts.size()), 0);
@@ -190,7 +193,11 @@ void Run(ScriptRun& run, const What& what, lua_CFunction start, std::string_view
 
 void RunScript(Call& call, const Script& script) {
   SetLuaLevel(call.feature_level());
-  ScriptRun run{.call = call, .database = call.database(), .code = script.code};
+  ScriptRun run{.call = call,
+                .database = call.database(),
+                .code = script.code,
+                .arguments = script.arguments,
+                .id = ScriptId(script.name)};
   if (!Permit(call, script.flags, script.read_only, run)) return;
   if (!LuaInterpreter::Get().LoadScript(script.name, script.code, call.reply)) return;
   Run(run, script, StartScript, script.name, "user_script");
@@ -203,7 +210,11 @@ bool CompileScript(std::string_view code, const std::string& name, resp::Reply& 
 
 void RunFunction(Call& call, const FunctionCall& function) {
   SetLuaLevel(call.feature_level());
-  ScriptRun run{.call = call, .database = call.database(), .code = function.library.text};
+  ScriptRun run{.call = call,
+                .database = call.database(),
+                .code = function.library.text,
+                .arguments = function.arguments,
+                .id = ScriptId(function.library.id) ^ ScriptId(function.function.name)};
   if (!Permit(call, function.function.flags, function.read_only, run)) return;
   if (!LuaInterpreter::Get().LoadLibrary(function.library, call.reply)) return;
   Run(run, function, StartFunction, function.function.name, kFunctionChunk);

@@ -1,14 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "store/lua/script_limits.h"
 
-#include <algorithm>
 #include <atomic>
-#include <string_view>
 
-#include "store/command/families.h"
-#include "store/command/index.h"
 #include "store/lua/lua_meter.h"
 #include "store/lua/lua_redis.h"
+#include "store/lua/script_intent.h"
 
 namespace kvorum::store {
 namespace {
@@ -22,22 +19,6 @@ std::atomic<bool> read_is_overdue = false;
 uint64_t MostEffort(const EntryLimits& limits) {
   if (limits.lua_bytes == 0) return 0;
   return limits.work == kNoLimit ? LuaMeter::kEffortWithoutLimit : limits.work;
-}
-
-bool IsWriteName(std::string_view word) {
-  const CommandRow* const row = StoreIndex().Find(word);
-  return row != nullptr && row->route == Route::kWrite;
-}
-
-// Whether a string in the code, or an argument, is the name of a write.
-bool NamesWrite(const ScriptRun& run) {
-  constexpr std::string_view kQuotes = "'\"[]";
-  for (std::string_view rest = run.code; !rest.empty();) {
-    const std::string_view word = rest.substr(0, rest.find_first_of(kQuotes));
-    if (IsWriteName(word)) return true;
-    rest.remove_prefix(std::min(word.size() + 1, rest.size()));
-  }
-  return std::ranges::any_of(run.call.argv.subspan(2), IsWriteName);
 }
 
 void DecideOnLongRead(ScriptRun& run) {
