@@ -175,7 +175,7 @@ void Call::RunInner(const InnerCalls::Inner& inner, uint64_t number, resp::Reply
 }
 
 bool Call::InnerChangesNothing(const CommandRow& row, Argv arguments, uint8_t number) const {
-  if (row.changes_nothing == nullptr) return false;
+  if (row.changes_nothing == nullptr || accepts_stale()) return false;
   resp::Reply unused = resp::Reply::Discard();
   return row.changes_nothing(Call(context_, row, arguments, {number, display_now()}, unused));
 }

@@ -80,8 +80,9 @@ class Call {
     const User* user = nullptr;   // null: no limits
     // Not null: a write is tried as a read. Set when that is not enough.
     bool* needs_log = nullptr;
-    bool imports = false;  // the command is the import's own
-    bool touches = true;   // false: CLIENT NO-TOUCH
+    bool imports = false;        // the command is the import's own
+    bool touches = true;         // false: CLIENT NO-TOUCH
+    bool accepts_stale = false;  // a read whose state may be older than the shard's
   };
   // Where and when this command runs.
   struct Scene {
@@ -309,6 +310,7 @@ class Call {
                                          uint8_t number) const;
   [[nodiscard]] bool is_in_log() const { return context_.met_overdue == nullptr; }
   [[nodiscard]] bool is_tried_as_read() const { return context_.needs_log != nullptr; }
+  [[nodiscard]] bool accepts_stale() const { return context_.accepts_stale; }
   // Ask before each change. True: this call is tried as a read. It must end, and its reply is
   // dropped.
   [[nodiscard]] bool GivesUpAsRead() const {

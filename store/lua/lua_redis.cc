@@ -118,8 +118,10 @@ bool RunOwn(Argv words, resp::Reply& reply) {
     return resp::EqualsIgnoreCase(words[0], name) && words.size() == count;
   };
   if (is("time", 1)) {
-    if (run.may_write) RequireLog(run);  // only the log can promise a later time to each call
-    const int64_t us = run.may_write ? run.call.NextTime() : run.call.display_now() * 1000;
+    // Only the log can promise a later time to each call.
+    const bool ascends = run.may_write && !run.call.accepts_stale();
+    if (ascends) RequireLog(run);
+    const int64_t us = ascends ? run.call.NextTime() : run.call.display_now() * 1000;
     reply.Array(2);
     reply.BulkInteger(us / 1'000'000);
     reply.BulkInteger(us % 1'000'000);

@@ -40,7 +40,7 @@ void AtCheckpoint() {
   const bool is_first = ++run.checkpoints == 1;
   const bool is_tried = run.call.is_tried_as_read();
   if (is_tried && is_first) DecideOnLongRead(run);
-  if (is_tried && run.call.has_met_overdue()) {
+  if (is_tried && run.call.has_met_overdue() && !run.call.accepts_stale()) {
     run.needs_log = run.call.GivesUpAsRead();
     return EndRun();
   }

@@ -116,7 +116,8 @@ void Eval(Call& call) {
   // A script is remembered even when it fails, but not when it does not compile.
   if (kMayWrite) {
     if (!Compiles(call.Arg(1), name, call.reply)) return;
-    if (call.bounds().reads_long == nullptr && call.FindScript(name) == nullptr) {
+    if (call.bounds().reads_long == nullptr && !call.accepts_stale() &&
+        call.FindScript(name) == nullptr) {
       if (call.GivesUpAsRead()) return;
       call.WritableKeyspace().scripts().Add(name, call.Arg(1));
     }

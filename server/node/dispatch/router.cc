@@ -22,6 +22,7 @@ Verdict Router::Run(Session& session, const Request& request, const store::Comma
     case store::Route::kWrite:
       break;
   }
+  if (IsStaleScript(session, request, row)) return RunStaleScript(session, request, row);
   const bool may_only_read = row.changes_nothing != nullptr || store::IsScript(row);
   if (!may_only_read || !MayTryAsRead(session, request)) return RunWrite(session, request, row);
   if (store::IsScript(row)) return RunScript(session, request, row);
@@ -38,6 +39,33 @@ Verdict Router::RunScript(Session& session, const Request& request, const store:
     return sessions_.Stalled(session, Stall::kSoon);
   const bool ran = reads_.IsWorthTrying(script) && RanAsRead(session, request, row);
   return ran ? Verdict::kDone : RunWrite(session, request, row);
+}
+
+bool Router::IsStaleScript(const Session& session, const Request& request,
+                           const store::CommandRow& row) const {
+  return session.readonly && store::IsScript(row) && neighbours_.Retired().empty() &&
+         !around_.member().restoring() && !around_.member().replays() &&
+         Redirection(session, row, request.argv).has_value();
+}
+
+// After READONLY, a follower redirects a script only when it reaches a write. It uses a read
+// point if it can, because some libraries send READONLY to the node that they take for the leader.
+Verdict Router::RunStaleScript(Session& session, const Request& request,
+                               const store::CommandRow& row) {
+  const store::Machine& machine = around_.machine();
+  // The client may use the script's SHA-1 next.
+  const bool needs_caching = row.script == store::ScriptBy::kText &&
+                             machine.feature_level() >= store::kScriptCacheLevel &&
+                             !machine.HasScript(request.argv[1]);
+  if (needs_caching && !session.retries.AwaitsScript(request.sequence))
+    scripts_.Load(session, request);
+  if (needs_caching && scripts_.IsLoading(session, request))
+    return sessions_.Stalled(session, Stall::kSoon);
+  if (session.Owed() && session.queue.had_write()) return sessions_.Stalled(session, Stall::kOrder);
+  if (!request.tried && RanAsRead(session, request, row)) return Verdict::kDone;
+  if (session.Owed()) return sessions_.Stalled(session, Stall::kOrder);
+  if (reads_.RunHere(session, request, row) == Verdict::kDone) return Verdict::kDone;
+  return Elsewhere(session, request, row);
 }
 
 // A write is tried as a read only at its client's node: a reply of the leader could not be found in

@@ -94,6 +94,9 @@ class Router {
   Verdict RunRead(Session& session, const Request& request, const store::CommandRow& row);
   [[nodiscard]] bool MayTryAsRead(const Session& session, const Request& request) const;
   Verdict RunScript(Session& session, const Request& request, const store::CommandRow& row);
+  [[nodiscard]] bool IsStaleScript(const Session& session, const Request& request,
+                                   const store::CommandRow& row) const;
+  Verdict RunStaleScript(Session& session, const Request& request, const store::CommandRow& row);
   bool RanAsRead(Session& session, const Request& request, const store::CommandRow& row);
   Verdict RunAtReadPoint(Session& session, const Request& request, const store::CommandRow& row,
                          const replica::ReadStart& start);

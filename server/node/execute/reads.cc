@@ -104,10 +104,11 @@ bool Reads::Execute(const Moment& moment, Session& session, const Request& reque
   if (wanted != nullptr && row.route == store::Route::kRead && row.topic() == store::Topic::kString)
     replies_.AllowLending(session);
   inner_.RunFor(&session);
-  const bool exact = around_.machine().Read(row, request.argv, request.database, moment.time, reply,
-                                            &inner_, session.login.limits.get(), !session.no_touch);
+  const bool exact =
+      around_.machine().Read(row, request.argv, request.database, moment.time, reply, &inner_,
+                             session.login.limits.get(), !session.no_touch, moment.exact);
   const Micros took = timer.Stop(replies_.reply_bytes());
-  if (!exact && !moment.exact) {
+  if (!exact) {
     replies_.DropReply();
     around_.machine().reads().Forget();
     if (row.route == store::Route::kRead) around_.member().MetOverdue();
