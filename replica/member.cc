@@ -314,6 +314,13 @@ void Member::NoticeFeature() {
   seen_feature_ = machine_.feature_level();
   context_.Tell("feature-level",
                 {{"level", uint64_t{seen_feature_}}, {"index", machine_.applied().value()}});
+  if (!core_.IsLeader()) return;
+  // Followers may be holding requests for this entry, and should not wait for a heartbeat.
+  for (const NodeId id : core_.configuration().Members()) {
+    if (id != core_.id())
+      seams_.transport.Send(
+          id, raft::ReadIndexReply{.term = core_.term(), .index = machine_.applied()});
+  }
 }
 
 // ---- what the core decided --------------------------------------------------------------------

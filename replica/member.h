@@ -179,6 +179,8 @@ class Member {
   [[nodiscard]] const Lag& lag() const { return lag_; }
   // This member will apply the leader's next entry soon, and not from a snapshot.
   [[nodiscard]] bool KeepsUp() const;
+  // No snapshot, replay, full disk or severe lag keeps it from the leader's newest entries.
+  [[nodiscard]] bool AppliesEntries() const;
   // False until this member has heard a leader. On a new leader: until it has compared the log's
   // time with enough wall clocks. Such a member serves nobody.
   [[nodiscard]] bool KnowsTime() const { return time_.KnowsTime(); }
@@ -220,7 +222,6 @@ class Member {
   };
 
   void Heed(NodeId from, raft::Message message);
-  [[nodiscard]] bool AppliesEntries() const;
   void MeasureLag();
   void TellThatItIsBusy();
   void MaybeRaiseFeature();

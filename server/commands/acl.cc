@@ -9,7 +9,6 @@
 #include "server/commands/local_call.h"
 #include "server/config/user_files.h"
 #include "server/node/acl/access.h"
-#include "server/node/cluster/feature_teller.h"
 #include "server/node/edits/file_edits.h"
 #include "store/command/families.h"
 #include "store/command/opcode.h"
@@ -30,10 +29,6 @@ bool HasAtMostOneArgument(LocalCall& call) {
 void ProposeUsers(LocalCall& call, Opcode opcode, std::vector<std::string> argv) {
   // A leader of an older release could not even read the command.
   if (call.node.machine().feature_level() < store::kUsersLevel) {
-    if (call.node.feature().MayRiseSoon(store::kUsersLevel) && !call.in_transaction) {
-      call.next = next::Again{Stall::kSoon};
-      return;
-    }
     return call.reply.Error("ERR users need feature level " + std::to_string(store::kUsersLevel) +
                             ", which is not in force yet: see RAFT INFO");
   }

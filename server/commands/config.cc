@@ -11,7 +11,6 @@
 #include "server/config/descriptors.h"
 #include "server/config/directives.h"
 #include "server/node/acl/access.h"
-#include "server/node/cluster/feature_teller.h"
 #include "server/node/edits/file_edits.h"
 #include "server/node/session/sessions.h"
 #include "server/node/session/statistics.h"
@@ -82,8 +81,7 @@ bool SharesPassword(const LocalCall& call) {
   const Node& node = call.node;
   if (call.node.access().table().exists()) return true;
   return node.neighbours().HidesMembersFrom(call.session.kind) &&
-         (node.machine().feature_level() >= store::kUsersLevel ||
-          node.feature().AwaitsFirstRaise());
+         node.machine().feature_level() >= store::kUsersLevel;
 }
 
 // At the next start the old password would count again, or none.
@@ -146,7 +144,6 @@ void Set(LocalCall& call) {
   }
   const bool shares_password = SharesPassword(call);
   std::vector<std::string> words = GroupPart(changed, call.argv, shares_password);
-  if (WaitsIf(call, !words.empty() && call.node.feature().AwaitsFirstRaise())) return;
   if (!FitsFeatureLevel(call, words)) return;
   if (const std::string fault = RenewTls(call.node, changed, call.argv); !fault.empty()) {
     return call.reply.Error(fault);
@@ -234,7 +231,7 @@ constexpr uint32_t kFlagsAdmin = kFlagsLocal | store::kFlagAdmin;
 constexpr CommandRow kConfigRows[] = {
     {.name = "config|get",
      .arity = -3,
-     .flags = kFlagsAdmin,
+     .flags = kFlagsAdmin | store::kFlagWhileStarting,
      .docs = {"Shows the directives whose names match the patterns, with their values.", "2.0.0",
               "server", "O(N), for N directives."},
      .syntax = "parameter [parameter ...]",

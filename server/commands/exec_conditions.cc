@@ -5,7 +5,6 @@
 #include <string_view>
 #include <vector>
 
-#include "server/node/cluster/feature_teller.h"
 #include "server/node/dispatch/dispatcher.h"
 #include "server/node/topology/shard_map_cache.h"
 #include "store/entry/exec_conditions.h"
@@ -23,10 +22,6 @@ constexpr std::string_view kHarmlessLocalCommands[] = {"ping",    "echo",    "ti
 
 bool AwaitsLevelOfConditions(LocalCall& call) {
   if (call.node.machine().feature_level() >= store::kConditionalExecLevel) return false;
-  if (call.node.feature().MayRiseSoon(store::kConditionalExecLevel)) {
-    call.next = next::Again{Stall::kSoon};
-    return true;
-  }
   // A follower may not have applied the raise of the level yet.
   if (!call.node.dispatcher().AskForNewestUsers(call.session, call.sequence)) return false;
   call.next = next::Again{Stall::kOrder};

@@ -381,7 +381,7 @@ static_assert(store::ValidRows(kSubcommands));
 constexpr CommandRow kRows[] = {
     {.name = "command",
      .arity = -1,
-     .flags = kFlags,
+     .flags = kFlags | store::kFlagWhileStarting,
      .docs = {"Describes all commands. Subcommands select or search them.", "2.8.13", "server",
               "O(N), for N commands."},
      .tips = "nondeterministic_output_order",

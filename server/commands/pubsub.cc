@@ -6,7 +6,6 @@
 
 #include "server/commands/families.h"
 #include "server/commands/local_call.h"
-#include "server/node/cluster/feature_teller.h"
 #include "server/node/push/notifications.h"
 #include "server/node/session/split_risks.h"
 #include "store/command/pubsub_replies.h"
@@ -79,22 +78,10 @@ void Publish(LocalCall& call) {
   call.reply.Integer(static_cast<int64_t>(receivers));
 }
 
-// A node that has just started may not have applied the feature level yet.
-bool AwaitsLevel(const LocalCall& call) {
-  const FeatureTeller& feature = call.node.feature();
-  return call.session.kind == PortKind::kProxy && !call.in_transaction &&
-         feature.MayRiseSoon(store::kOneServerLevel) &&
-         (feature.AwaitsFirstRaise() || !call.node.caught_up());
-}
-
 void Inspect(LocalCall& call) {
   ClusterSubscribers& cluster = call.node.notifications().subscribers();
   if (!cluster.AreShownTo(call.session)) {
-    if (AwaitsLevel(call)) {
-      call.next = next::Again{Stall::kSoon};
-    } else {
-      store::ReplyToPubsub(call.node.notifications().pubsub(), call.argv, call.reply);
-    }
+    store::ReplyToPubsub(call.node.notifications().pubsub(), call.argv, call.reply);
     return;
   }
   const ClusterSubscribers::Exact exact = cluster.MakeExact(call.session, call.sequence);

@@ -522,6 +522,7 @@ static_assert(store::ValidRows(kSubcommands));
 constexpr CommandRow kRows[] = {
     {.name = "raft",
      .arity = -2,
+     .flags = store::kFlagWhileStarting,
      .docs = {"Inspects and administers the shard's Raft group.", "7.2.0", "raft",
               "That of the subcommand."},
      .subcommand_rows = kSubcommands,

@@ -195,7 +195,7 @@ constexpr CommandRow kRows[] = {
      .local = Lolwut},
     {.name = "shutdown",
      .arity = -1,
-     .flags = kFlagsAdmin | store::kFlagNoMulti | store::kFlagAllowBusy,
+     .flags = kFlagsAdmin | store::kFlagWhileStarting | store::kFlagNoMulti | store::kFlagAllowBusy,
      .docs = {"Stops this node gracefully. A leader first transfers leadership.", "1.0.0", "server",
               "O(N), for N keys if it takes a snapshot."},
      .syntax = "[NOSAVE | SAVE] [NOW] [FORCE] [SAFE] [FAILOVER] [ABORT]",

@@ -162,6 +162,9 @@ enum CommandFlag : uint64_t {
   kFlagPolled = uint64_t{1} << 40,
   // The reply comes from this node's own notes on the uses of a key.
   kFlagShowsKeyUse = uint64_t{1} << 41,
+  // Operators and probes need it before a new cluster has its feature level. On a container, it
+  // covers all subcommands.
+  kFlagWhileStarting = uint64_t{1} << 42,
 };
 
 // The things that a request touches beside its keys. A user needs the right for them, too.

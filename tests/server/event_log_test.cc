@@ -69,7 +69,7 @@ TEST(Events, TellAnElection) {
     if (id == leader) {
       EXPECT_TRUE(names.starts_with("campaigns elected serves ")) << names;
     } else {
-      EXPECT_TRUE(names.ends_with("follows ")) << names;
+      EXPECT_TRUE(names.ends_with("follows feature-level ")) << names;
     }
     EXPECT_EQ(group.at(id).recorded().size(), group.at(id).node().events().recent().size());
   }

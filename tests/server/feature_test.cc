@@ -110,7 +110,8 @@ TEST(FeatureLevel, IsLetGoAtRunTime) {
 TEST(FeatureLevel, IsHeldAtRunTime) {
   TestGroup group(3, Hold);
   const uint64_t leader = group.ElectLeader();
-  group.Advance(kAWhile);
+  // Until then, the other nodes hold requests for a raise.
+  group.Advance(Micros{group.at(leader).config().election_park_timeout_ms} * 1000);
   const uint64_t other = leader == 1 ? 2 : 1;
   const replica::Member& member = group.at(leader).node().member();
   EXPECT_EQ(member.FeatureOf(NodeId(other)), store::kFeatureLevel);
@@ -123,7 +124,7 @@ TEST(FeatureLevel, IsHeldAtRunTime) {
 }
 
 TEST(FeatureLevel, ANewClusterHoldsNewerCommandsUntilItsLevelRises) {
-  TestGroup group(3);
+  TestGroup group(3, Hold);
   const uint64_t leader = group.ElectLeader();
   const uint64_t follower = leader == 1 ? 2 : 1;
   EXPECT_EQ(LevelOf(group, follower), 1);
@@ -132,6 +133,7 @@ TEST(FeatureLevel, ANewClusterHoldsNewerCommandsUntilItsLevelRises) {
   TestClient& proxy = node.Connect(PortKind::kProxy);
   EXPECT_EQ(Exchange(group, node, direct, "SET k w IFEQ v\r\nSET k w IFEQ\r\n"), "");
   EXPECT_EQ(Exchange(group, node, proxy, "SET k w IFEQ v\r\n"), "");
+  EXPECT_EQ(Ask(group, 3, "CONFIG SET feature-level-max 0"), "+OK\r\n");
   group.Advance(kAWhile);
   const std::string replies = Exchange(group, node, direct, "");
   EXPECT_TRUE(replies.starts_with("-MOVED") && replies.ends_with(kSyntax)) << replies;

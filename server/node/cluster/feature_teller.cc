@@ -74,10 +74,23 @@ bool FeatureTeller::MayRiseSoon(store::FeatureLevel level) const {
   return Can() >= level && around_.now().boot_us - started_at_ < patience;
 }
 
+// The other members may have started much later than this node.
+bool FeatureTeller::HasJustFormed() const {
+  constexpr Micros kRaiseUs = 1'000'000;
+  const raft::Core& core = around_.member().core();
+  const Micros now = around_.now().boot_us;
+  return Can() > store::kFirstFeatureLevel && core.leader() != NodeId() &&
+         now - first_led_at_.value_or(now) < kRaiseUs &&
+         std::ranges::all_of(
+             core.configuration().Members(),
+             [&](NodeId id) { return id == core.id() || around_.wire().IsConnected(id); });
+}
+
 void FeatureTeller::Tell() {
   const store::FeatureLevel can = Can();
   around_.member().SetFeatureCan(can);
   const NodeId leader = around_.member().core().leader();
+  if (leader != NodeId() && !first_led_at_) first_led_at_ = around_.now().boot_us;
   if (leader == NodeId() || leader == around_.config().node_id) return;
   // Tell the leader at once when this node can do less than it said before.
   const bool less = can < told_.level;

@@ -33,7 +33,7 @@ class FeatureTeller {
   // A new cluster begins at the first level, and raises it within moments.
   [[nodiscard]] bool AwaitsFirstRaise() const {
     return around_.machine().feature_level() == store::kFirstFeatureLevel &&
-           MayRiseSoon(store::kFirstFeatureLevel + 1);
+           (MayRiseSoon(store::kFirstFeatureLevel + 1) || HasJustFormed());
   }
   // Once a turn.
   void Tell();
@@ -52,11 +52,14 @@ class FeatureTeller {
   void ShareHoldIfDue();
 
  private:
+  [[nodiscard]] bool HasJustFormed() const;
+
   Surroundings& around_;
   NumberFile<2> hold_file_;
   UpgradeHold hold_;
   Micros share_at_ = 0;
   Micros started_at_;
+  std::optional<Micros> first_led_at_;
   struct Told {
     store::FeatureLevel level = 0;
     NodeId to;

@@ -71,6 +71,16 @@ bool AwaitsLogin(const Session& session, const Request& request) {
   return epilogue.sender && sequence < request.sequence;
 }
 
+// The local commands that set up a connection, find the cluster, or serve operators and probes.
+bool RunsBeforeLevel(const Request& request, const store::CommandRow& row) {
+  // CLIENT LIST may ask other nodes, and WATCH and the conditions of EXEC name keys.
+  if (row.Has(store::kFlagSurveys) || (row.Has(store::kFlagEndsMulti) && request.argv.size() > 1))
+    return false;
+  return row.Has(store::kFlagWhileStarting) || row.Has(store::kFlagWhileJoining) ||
+         row.topic() == store::Topic::kConnection || row.topic() == store::Topic::kCluster ||
+         row.topic() == store::Topic::kSentinel || SetsUpConnection(request.argv);
+}
+
 }  // namespace
 
 // nullptr: the error was written.
@@ -93,28 +103,30 @@ const store::CommandRow* Dispatcher::RowOf(const Session& session, const Request
   return nullptr;
 }
 
-// In a node's first moments, the feature level or an edited line may be about to change what the
-// command does.
-bool Dispatcher::AwaitsStart(const Session& session, const Request& request,
+// A new cluster begins at the first feature level, where any request might get another reply.
+bool Dispatcher::AwaitsLevel(const Session& session, const Request& request,
                              const store::CommandRow& row) const {
-  const bool awaits_level = feature_.AwaitsFirstRaise();
-  const bool awaits_edit = file_edits_.MayApplySoon();
+  if (!feature_.AwaitsFirstRaise() || !ServesClient(session.source)) return false;
+  if (row.route == store::Route::kLocal)
+    return !RunsBeforeLevel(request, row) &&
+           !index_.Find(request.argv[0])->Has(store::kFlagWhileStarting);
+  // A node that is behind shows the first level, too. It leaves the request to the leader's gate.
+  const replica::Member& member = around_.member();
+  if (member.core().leader() == NodeId() || member.KeepsUp()) return true;
+  return row.route == store::Route::kRead && member.AppliesEntries() &&
+         !member.lag().delays_reads();
+}
+
+// In a node's first moments, an edited line may be about to change what the command does.
+bool Dispatcher::AwaitsSettings(const Session& session, const store::CommandRow& row) const {
   // Scripts see only the shard's list, which a new cluster takes from its leader's configuration.
   constexpr store::Setting kList = store::Setting::kDisabledCommands;
-  const bool awaits_list = around_.config().settings[static_cast<size_t>(kList)] &&
-                           !around_.machine().settings().IsSet(kList) && store::IsScript(row) &&
+  const bool awaits_list = row.script != store::ScriptBy::kNone &&
+                           around_.config().settings[static_cast<size_t>(kList)] &&
+                           !around_.machine().settings().IsSet(kList) &&
                            feature_.MayRiseSoon(store::kNewCommandsLevel);
-  if ((!awaits_level && !awaits_edit && !awaits_list) || !IsOwnClient(session.source) ||
-      !session.authenticated || session.blocked != nullptr ||
-      around_.member().core().leader() == NodeId()) {
-    return false;
-  }
-  if (awaits_list || (awaits_edit && row.route == store::Route::kWrite)) return true;
-  std::string ignored;
-  resp::Reply error(&ignored, request.protocol);
-  return awaits_level &&
-         (row.level > store::kFirstFeatureLevel || store::IsScript(row) ||
-          (row.check != nullptr && !row.check(request.argv, store::kFirstFeatureLevel, error)));
+  return (awaits_list || (row.route == store::Route::kWrite && file_edits_.MayApplySoon())) &&
+         IsOwnClient(session.source) && around_.member().core().leader() != NodeId();
 }
 
 Verdict Dispatcher::Dispatch(Session& session, const Request& request) {
@@ -127,8 +139,13 @@ Verdict Dispatcher::Dispatch(Session& session, const Request& request) {
   std::string error;
   resp::Reply reply(&error, request.protocol);
   const store::CommandRow* const row = RowOf(session, request, reply);
-  if (row != nullptr && AwaitsStart(session, request, *row))
+  if (row != nullptr && (AwaitsLevel(session, request, *row) || AwaitsSettings(session, *row)) &&
+      session.authenticated && session.blocked == nullptr) {
+    // This time counts towards the wait for a leader.
+    if (around_.member().core().leader() == NodeId())
+      sessions_.park_timers().Start(session, request.sequence, {}, around_.now().boot_us);
     return sessions_.Stalled(session, Stall::kSoon);
+  }
   if (row != nullptr && audit_.enabled() &&
       !audit_.TryRecordCommand(session, request, *row, IsQueued(session, request, row)))
     return sessions_.Stalled(session, Stall::kSoon);

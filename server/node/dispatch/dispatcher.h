@@ -71,8 +71,9 @@ class Dispatcher {
   Verdict DispatchKnown(Session& session, const Request& request, const store::CommandRow& row);
   const store::CommandRow* RowOf(const Session& session, const Request& request,
                                  resp::Reply& error) const;
-  [[nodiscard]] bool AwaitsStart(const Session& session, const Request& request,
+  [[nodiscard]] bool AwaitsLevel(const Session& session, const Request& request,
                                  const store::CommandRow& row) const;
+  [[nodiscard]] bool AwaitsSettings(const Session& session, const store::CommandRow& row) const;
   const char* Gate(const Session& session, const store::CommandRow& row, store::Argv argv,
                    uint8_t database) const;
   // Nothing: the request may run, as far as its user is concerned.
