@@ -12,6 +12,7 @@ kvorum_library(store
     command/expiry_time.cc
     command/help.cc
     command/index.cc
+    command/key_effects.cc
     command/keys.cc
     command/memory_usage.cc
     command/picks.cc

@@ -12,7 +12,7 @@ kvorum_library(node
     cross_shard/script_spread.cc cross_shard/shard_broadcast.cc
     forward/carrier.cc forward/guests.cc
     execute/batch_sink.cc execute/batches.cc execute/blocked_clients.cc execute/inner_counts.cc
-    execute/key_effects.cc execute/reads.cc execute/replies.cc execute/wait_list.cc
+    execute/reads.cc execute/replies.cc execute/wait_list.cc
     execute/waiter_admission.cc execute/waiter_link.cc execute/waiter_queues.cc
     migration/key_transfers.cc migration/slot_receiver.cc migration/slot_sender.cc
     redis_sync/importer.cc redis_sync/rdb_copy.cc redis_sync/replica_links.cc

@@ -9,6 +9,7 @@
 #include "server/config/cluster_nodes.h"
 #include "server/node/node_parts.h"
 #include "store/command/families.h"
+#include "store/keyspace/key_events.h"
 
 namespace kvorum::server {
 namespace {
@@ -334,7 +335,8 @@ void Node::EntryApplied(const raft::Entry& entry) {
   parts_->notifications.DisconnectIfDropped();
   for (store::Change& change : machine().changes().Take()) {
     parts_->notifications.OnChange(change, index);
-    if (change.message) continue;
+    // A new consumer concerns none of the groups that wait for its stream.
+    if (change.message || change.event == &store::events::kXgroupCreateconsumer) continue;
     parts_->blocked.OnChange(change);
     parts_->waiter_queues.OnChange(change);
   }

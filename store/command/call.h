@@ -161,6 +161,13 @@ class Call {
     }
     return record;
   }
+  // For hooks. Null also if the key holds another type.
+  template <class T>
+  [[nodiscard]] const T* FindAs(std::string_view key) const {
+    const Record* const record = Find(key);
+    if (record == nullptr || record->type() != T::kType) return nullptr;
+    return static_cast<const T*>(record->collection());
+  }
   // For CommandRow::changes_nothing. A record that has expired, even partly or only by the clock,
   // satisfies neither: a write would remove it, and that must happen on every replica.
   [[nodiscard]] bool Lacks(std::string_view key) const {

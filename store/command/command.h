@@ -195,6 +195,8 @@ enum class ScriptBy : uint8_t { kNone, kText, kSha1, kFunctionName };
 class Call;        // store/command/call.h: what a read or write handler works with
 struct LocalCall;  // defined by whoever hosts connections
 struct CommandRow;
+struct Demand;      // store/command/timeout.h
+struct KeyEffects;  // store/command/key_effects.h
 
 using Handler = void (*)(Call&);
 using LocalHandler = void (*)(LocalCall&);
@@ -240,7 +242,7 @@ struct CommandRow {
   Timeout timeout = Timeout::kNone;
   Type waits_for =
       Type::kString;  // with a timeout: a key with a value of this type wakes the client
-  // Called before the command waits. Replaces words that depend on the moment ("$") by their
+  // Called after the first try. Replaces words that depend on the moment ("$") by their
   // present value.
   void (*pin)(Call&, std::vector<std::string>& argv) = nullptr;
   // For a request that can find something just because time passes: in how many milliseconds that
@@ -262,6 +264,11 @@ struct CommandRow {
   // Statistics and COMMAND keep `name`.
   std::string_view alias = {};
   ScriptBy script = ScriptBy::kNone;
+  // These two use the handler's parser, and the arguments may be wrong. The first corrects the
+  // default demand of a pop, which is one element of any of its keys. Without the second, a write
+  // may take any element of its keys, and add any if it needs memory.
+  void (*demand)(Argv, Demand&) = nullptr;
+  void (*key_effects)(const Call&, KeyEffects&) = nullptr;
 
   [[nodiscard]] constexpr std::span<const CommandRow> subcommands() const {
     return {subcommand_rows, subcommand_count};

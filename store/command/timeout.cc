@@ -1,26 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "store/command/timeout.h"
 
+#include <algorithm>
 #include <cmath>
 #include <limits>
 
 #include "resp/format.h"
+#include "store/command/keys.h"
 
 namespace kvorum::store {
 
 namespace {
-
-std::optional<int64_t> Milliseconds(std::string_view text, resp::Reply& error) {
-  const auto ms = resp::ParseInteger(text);
-  if (!ms.has_value()) {
-    error.Error("ERR timeout is not an integer or out of range");
-  } else if (*ms < 0) {
-    error.Error("ERR timeout is negative");
-  } else {
-    return ms;
-  }
-  return std::nullopt;
-}
 
 std::optional<int64_t> Seconds(std::string_view text, resp::Reply& error) {
   constexpr int64_t kMostMs = std::numeric_limits<int64_t>::max() / 1000;
@@ -39,40 +29,32 @@ std::optional<int64_t> Seconds(std::string_view text, resp::Reply& error) {
 
 }  // namespace
 
+Demand DemandOf(const CommandRow& row, Argv argv) {
+  constexpr size_t kMostDemanded = size_t{1} << 32;  // so that sums cannot overflow
+  Demand demand{row.waits_for};
+  KeysOf(row, argv, demand.keys);
+  if (row.timeout == Timeout::kFirstArgument) demand.timeout_at = 1;
+  if (row.timeout == Timeout::kLastArgument) demand.timeout_at = argv.size() - 1;
+  if (row.demand != nullptr) row.demand(argv, demand);
+  demand.most = std::min(demand.most, kMostDemanded);
+  return demand;
+}
+
 std::optional<Patience> PatienceOf(const CommandRow& row, Argv argv, resp::Reply& error) {
-  std::optional<int64_t> ms;
-  switch (row.timeout) {
-    case Timeout::kNone:
-      return Patience{};
-    case Timeout::kFirstArgument:
-      ms = Seconds(argv[1], error);
-      break;
-    case Timeout::kLastArgument:
-      ms = Seconds(argv.back(), error);
-      break;
-    case Timeout::kBlockOption:
-      for (size_t i = 1; i + 1 < argv.size() && !resp::EqualsIgnoreCase(argv[i], "streams"); ++i) {
-        if (resp::EqualsIgnoreCase(argv[i], "block")) {
-          ms = Milliseconds(argv[i + 1], error);
-          if (!ms.has_value()) return std::nullopt;
-        }
-      }
-      return ms.has_value() ? Patience{true, *ms} : Patience{};
-  }
+  const size_t at = DemandOf(row, argv).timeout_at;
+  if (at == 0) return Patience{};
+  // The parser that has found a BLOCK option has checked it, too.
+  const std::optional<int64_t> ms = row.timeout == Timeout::kBlockOption
+                                        ? resp::ParseInteger(argv[at])
+                                        : Seconds(argv[at], error);
   if (!ms.has_value()) return std::nullopt;
   return Patience{true, *ms};
 }
 
 void SetPatience(const CommandRow& row, std::vector<std::string>& argv, int64_t ms) {
-  if (row.timeout != Timeout::kBlockOption) {
-    (row.timeout == Timeout::kFirstArgument ? argv[1] : argv.back()) = std::to_string(ms) + "e-3";
-    return;
-  }
-  size_t at = 0;
-  for (size_t i = 1; i + 1 < argv.size() && !resp::EqualsIgnoreCase(argv[i], "streams"); ++i) {
-    if (resp::EqualsIgnoreCase(argv[i], "block")) at = i + 1;
-  }
-  if (at != 0) argv[at] = std::to_string(ms);
+  const size_t at =
+      DemandOf(row, std::vector<std::string_view>(argv.begin(), argv.end())).timeout_at;
+  if (at != 0) argv[at] = std::to_string(ms) + (row.timeout == Timeout::kBlockOption ? "" : "e-3");
 }
 
 }  // namespace kvorum::store

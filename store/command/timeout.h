@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// How long a command may wait when it finds nothing.
+// How long a command may wait when it finds nothing, and for what.
 #pragma once
 
 #include <cstdint>
@@ -10,6 +10,25 @@
 #include "store/command/command.h"
 
 namespace kvorum::store {
+
+// The elements that a pop or a read of streams asks for. The views point into its arguments.
+struct Demand {
+  Type type = Type::kList;
+  KeyList keys{};
+  std::optional<std::string_view> group{};        // of streams
+  size_t most = 1;                                // elements of a key
+  std::optional<std::string_view> destination{};  // of a move
+  size_t timeout_at = 0;                          // in argv; 0: the request does not wait
+  FeatureLevel level = kFirstFeatureLevel;        // from which on every leader finds this demand
+};
+
+// The arity must be right.
+[[nodiscard]] Demand DemandOf(const CommandRow& row, Argv argv);
+
+// Whether the command can wait for elements that it takes away from other clients.
+inline bool IsConsumer(const CommandRow& row) {
+  return row.timeout != Timeout::kNone && row.route == Route::kWrite;
+}
 
 struct Patience {
   bool waits = false;

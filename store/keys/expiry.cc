@@ -7,6 +7,7 @@
 #include "store/command/call.h"
 #include "store/command/expiry_time.h"
 #include "store/command/families.h"
+#include "store/command/key_effects.h"
 #include "store/command/options.h"
 #include "store/keyspace/key_events.h"
 
@@ -55,6 +56,15 @@ bool ParseExpire(const ExpireForm& form, Argv argv, UnixMs now, resp::Reply& rep
                  ExpireOptions& expire) {
   return expire.condition.Parse(argv.subspan(3), reply) &&
          ToDeadline(form, argv[2], now, reply, expire.deadline);
+}
+
+template <const ExpireForm& kForm>
+void EffectsOfExpire(const Call& call, KeyEffects& effects) {
+  ExpireOptions expire;
+  resp::Reply ignored = resp::Reply::Discard();
+  if (ParseExpire(kForm, call.argv, call.display_now(), ignored, expire) &&
+      expire.deadline <= call.display_now())
+    effects.push_back({KeyEffect::Kind::kMayTake});
 }
 
 template <const ExpireForm& kForm>
@@ -126,7 +136,8 @@ constexpr CommandRow kRows[] = {
           "O(log K), for K keys with a TTL. A string is copied when it gains or loses its TTL."},
      .syntax = "key seconds [NX | XX | GT | LT]",
      .handler = Expire<kExpire>,
-     .check = CheckExpire<kExpire>},
+     .check = CheckExpire<kExpire>,
+     .key_effects = EffectsOfExpire<kExpire>},
     {.name = "pexpire",
      .opcode = Opcode::kPexpire,
      .arity = -3,
@@ -139,7 +150,8 @@ constexpr CommandRow kRows[] = {
           "O(log K), for K keys with a TTL. A string is copied when it gains or loses its TTL."},
      .syntax = "key milliseconds [NX | XX | GT | LT]",
      .handler = Expire<kPexpire>,
-     .check = CheckExpire<kPexpire>},
+     .check = CheckExpire<kPexpire>,
+     .key_effects = EffectsOfExpire<kPexpire>},
     {.name = "expireat",
      .opcode = Opcode::kExpireat,
      .arity = -3,
@@ -152,7 +164,8 @@ constexpr CommandRow kRows[] = {
           "O(log K), for K keys with a TTL. A string is copied when it gains or loses its TTL."},
      .syntax = "key unix-time-seconds [NX | XX | GT | LT]",
      .handler = Expire<kExpireat>,
-     .check = CheckExpire<kExpireat>},
+     .check = CheckExpire<kExpireat>,
+     .key_effects = EffectsOfExpire<kExpireat>},
     {.name = "pexpireat",
      .opcode = Opcode::kPexpireat,
      .arity = -3,
@@ -165,7 +178,8 @@ constexpr CommandRow kRows[] = {
           "O(log K), for K keys with a TTL. A string is copied when it gains or loses its TTL."},
      .syntax = "key unix-time-milliseconds [NX | XX | GT | LT]",
      .handler = Expire<kPexpireat>,
-     .check = CheckExpire<kPexpireat>},
+     .check = CheckExpire<kPexpireat>,
+     .key_effects = EffectsOfExpire<kPexpireat>},
     {.name = "ttl",
      .arity = 2,
      .route = Route::kRead,
@@ -212,7 +226,8 @@ constexpr CommandRow kRows[] = {
          {"Removes a key's TTL.", "2.2.0", "generic",
           "O(log K), for K keys with a TTL. A string is copied when it gains or loses its TTL."},
      .syntax = "key",
-     .handler = Persist},
+     .handler = Persist,
+     .key_effects = KeepsElements},
 };
 static_assert(ValidRows(kRows));
 

@@ -4,6 +4,7 @@
 #include "store/command/call.h"
 #include "store/command/database_number.h"
 #include "store/command/families.h"
+#include "store/command/key_effects.h"
 #include "store/command/options.h"
 #include "store/keyspace/key_events.h"
 
@@ -211,7 +212,8 @@ constexpr CommandRow kRows[] = {
      .docs = {"Gives a key another name, replacing any key of that name.", "1.0.0", "generic",
               "O(1) for a collection, O(N) for a string of N bytes."},
      .syntax = "key newkey",
-     .handler = Rename<false>},
+     .handler = Rename<false>,
+     .key_effects = MayAddAndTake},
     {.name = "renamenx",
      .opcode = Opcode::kRenamenx,
      .arity = 3,
@@ -223,7 +225,8 @@ constexpr CommandRow kRows[] = {
      .docs = {"Gives a key another name, unless that name is taken.", "1.0.0", "generic",
               "O(1) for a collection, O(N) for a string of N bytes."},
      .syntax = "key newkey",
-     .handler = Rename<true>},
+     .handler = Rename<true>,
+     .key_effects = MayAddAndTake},
     {.name = "copy",
      .opcode = Opcode::kCopy,
      .arity = -3,
@@ -252,7 +255,8 @@ constexpr CommandRow kRows[] = {
      .syntax = "key db",
      .handler = Move,
      .check = CheckMove,
-     .reach = Reach::kOtherDatabase},
+     .reach = Reach::kOtherDatabase,
+     .key_effects = MayAddAndTake},
 };
 static_assert(ValidRows(kRows));
 

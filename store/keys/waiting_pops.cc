@@ -70,6 +70,11 @@ bool CheckWithout(Argv argv, FeatureLevel level, resp::Reply& error) {
   return first || CheckTimeout<kTimeout>(argv, level, error);
 }
 
+template <Opcode kWithout, Timeout kTimeout>
+void DemandWithout(Argv argv, Demand& demand) {
+  StoreIndex().Find(kWithout)->demand(WithoutTimeout(argv, kTimeout), demand);
+}
+
 constexpr Timeout kFirst = Timeout::kFirstArgument;
 constexpr Timeout kLast = Timeout::kLastArgument;
 constexpr uint32_t kFlags = kFlagWrite | kFlagBlocking;
@@ -119,7 +124,8 @@ constexpr CommandRow kRows[] = {
      .handler = RunWithout<Opcode::kLmpop, kFirst>,
      .check = CheckWithout<Opcode::kLmpop, kFirst>,
      .timeout = kFirst,
-     .waits_for = Type::kList},
+     .waits_for = Type::kList,
+     .demand = DemandWithout<Opcode::kLmpop, kFirst>},
     {.name = "blmove",
      .opcode = Opcode::kBlmove,
      .arity = 6,
@@ -134,7 +140,8 @@ constexpr CommandRow kRows[] = {
      .handler = RunWithout<Opcode::kLmove, kLast>,
      .check = CheckWithout<Opcode::kLmove, kLast>,
      .timeout = kLast,
-     .waits_for = Type::kList},
+     .waits_for = Type::kList,
+     .demand = DemandWithout<Opcode::kLmove, kLast>},
     {.name = "brpoplpush",
      .opcode = Opcode::kBrpoplpush,
      .arity = 4,
@@ -149,7 +156,8 @@ constexpr CommandRow kRows[] = {
      .handler = RunWithout<Opcode::kRpoplpush, kLast>,
      .check = CheckWithout<Opcode::kRpoplpush, kLast>,
      .timeout = kLast,
-     .waits_for = Type::kList},
+     .waits_for = Type::kList,
+     .demand = DemandWithout<Opcode::kRpoplpush, kLast>},
     {.name = "bzpopmin",
      .opcode = Opcode::kBzpopmin,
      .arity = -3,
@@ -194,7 +202,8 @@ constexpr CommandRow kRows[] = {
      .handler = RunWithout<Opcode::kZmpop, kFirst>,
      .check = CheckWithout<Opcode::kZmpop, kFirst>,
      .timeout = kFirst,
-     .waits_for = Type::kZset},
+     .waits_for = Type::kZset,
+     .demand = DemandWithout<Opcode::kZmpop, kFirst>},
 };
 static_assert(ValidRows(kRows));
 

@@ -130,6 +130,9 @@ inline constexpr FeatureLevel kCaptureLevel = 11;
 inline constexpr FeatureLevel kScriptKeyUseLevel = 12;
 // Each call of a read-only script in a logged transaction makes its own random picks.
 inline constexpr FeatureLevel kInnerPicksLevel = 12;
+// The leader resolves the `$` of a forwarded XREAD, and calls readers whose group or consumer is
+// named like an option.
+inline constexpr FeatureLevel kStreamWaitersLevel = 12;
 // Capture rules see timers that are already due, and count evicted ones as lost.
 inline constexpr FeatureLevel kLateTimersLevel = 12;
 // An entry can forbid its scripts to call commands on a whole database.

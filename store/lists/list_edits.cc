@@ -3,6 +3,7 @@
 // Changes within a list: LSET, LINSERT, LREM, LTRIM.
 #include "store/command/call.h"
 #include "store/command/families.h"
+#include "store/command/key_effects.h"
 #include "store/keyspace/key_events.h"
 #include "store/lists/list_options.h"
 
@@ -153,6 +154,32 @@ void Ltrim(Call& call) {
   call.reply.Ok();
 }
 
+void EffectsOfLinsert(const Call& /*call*/, KeyEffects& effects) {
+  effects.push_back({KeyEffect::Kind::kMayAdd, 1, Type::kList});
+}
+
+// A long list is not searched, and counts as having the element.
+void EffectsOfLrem(const Call& call, KeyEffects& effects) {
+  KeyEffect& removal = effects.emplace_back(KeyEffect{KeyEffect::Kind::kRemoves});
+  removal.AddRange(NameMark(call.Arg(3)));
+  const auto* const list = call.FindAs<ListValue>(call.Arg(1));
+  if (list == nullptr) return;
+  auto at = list->Begin();
+  while (list->size() <= kMostMarked && !at.AtEnd() && *at != call.Arg(3)) at.Next();
+  if (!at.AtEnd()) removal.spared = 0;
+}
+
+// Only a range from one end says how many elements stay.
+void EffectsOfLtrim(const Call& call, KeyEffects& effects) {
+  LtrimRange range;
+  resp::Reply ignored = resp::Reply::Discard();
+  if (!ParseLtrim(call.argv, ignored, range) || (range.start == 0 && range.stop == -1)) return;
+  size_t kept = 0;
+  if (range.start == 0 && range.stop >= 0) kept = static_cast<size_t>(range.stop) + 1;
+  if (range.start < 0 && range.stop == -1) kept = -static_cast<size_t>(range.start);
+  effects.push_back({KeyEffect::Kind::kTrims, kept});
+}
+
 constexpr CommandRow kRows[] = {
     {.name = "lset",
      .opcode = Opcode::kLset,
@@ -177,7 +204,8 @@ constexpr CommandRow kRows[] = {
               "O(N), for a value with N elements."},
      .syntax = "key <BEFORE | AFTER> pivot element",
      .handler = Linsert,
-     .check = CheckLinsert},
+     .check = CheckLinsert,
+     .key_effects = EffectsOfLinsert},
     {.name = "lrem",
      .opcode = Opcode::kLrem,
      .arity = 4,
@@ -191,7 +219,8 @@ constexpr CommandRow kRows[] = {
               "1.0.0", "list", "O(N), for a value with N elements."},
      .syntax = "key count element",
      .handler = Lrem,
-     .check = CheckLrem},
+     .check = CheckLrem,
+     .key_effects = EffectsOfLrem},
     {.name = "ltrim",
      .opcode = Opcode::kLtrim,
      .arity = 4,
@@ -204,7 +233,8 @@ constexpr CommandRow kRows[] = {
               "O(log N + M), for M elements removed from N."},
      .syntax = "key start:integer stop:integer",
      .handler = Ltrim,
-     .check = CheckLtrim},
+     .check = CheckLtrim,
+     .key_effects = EffectsOfLtrim},
 };
 static_assert(ValidRows(kRows));
 

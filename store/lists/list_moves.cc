@@ -7,6 +7,7 @@
 
 #include "store/command/call.h"
 #include "store/command/families.h"
+#include "store/command/timeout.h"
 #include "store/keyspace/key_events.h"
 #include "store/lists/list_options.h"
 
@@ -163,6 +164,17 @@ bool HasNothingToMove(const Call& call) {
   return call.Lacks(call.Arg(1)) && (call.Lacks(call.Arg(2)) || call.HasUnexpired(call.Arg(2)));
 }
 
+void DemandOfLmpop(Argv argv, Demand& demand) {
+  LmpopOptions lmpop;
+  resp::Reply ignored = resp::Reply::Discard();
+  if (ParseLmpop(argv, ignored, lmpop)) demand.most = static_cast<size_t>(lmpop.count);
+}
+
+void DemandOfMove(Argv argv, Demand& demand) {
+  demand.keys = {argv[1]};
+  demand.destination = argv[2];
+}
+
 constexpr CommandRow kRows[] = {
     {.name = "lpop",
      .opcode = Opcode::kLpop,
@@ -205,7 +217,8 @@ constexpr CommandRow kRows[] = {
      .syntax = "numkeys key [key ...] <LEFT | RIGHT> [COUNT count]",
      .handler = Lmpop,
      .check = CheckLmpop,
-     .changes_nothing = LacksAllKeys},
+     .changes_nothing = LacksAllKeys,
+     .demand = DemandOfLmpop},
     {.name = "lmove",
      .opcode = Opcode::kLmove,
      .arity = 5,
@@ -219,7 +232,8 @@ constexpr CommandRow kRows[] = {
      .syntax = "source destination <LEFT | RIGHT> <LEFT | RIGHT>",
      .handler = Lmove,
      .check = CheckLmove,
-     .changes_nothing = HasNothingToMove},
+     .changes_nothing = HasNothingToMove,
+     .demand = DemandOfMove},
     {.name = "rpoplpush",
      .opcode = Opcode::kRpoplpush,
      .arity = 3,
@@ -232,7 +246,8 @@ constexpr CommandRow kRows[] = {
               "list", "O(log N), for a value with N elements."},
      .syntax = "source destination",
      .handler = Rpoplpush,
-     .changes_nothing = HasNothingToMove},
+     .changes_nothing = HasNothingToMove,
+     .demand = DemandOfMove},
 };
 static_assert(ValidRows(kRows));
 

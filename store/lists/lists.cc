@@ -7,6 +7,7 @@
 
 #include "store/command/call.h"
 #include "store/command/families.h"
+#include "store/command/key_effects.h"
 #include "store/lists/list_options.h"
 
 namespace kvorum::store {
@@ -135,6 +136,14 @@ void Lpos(Call& call) {
   for (const size_t position : found) call.reply.Integer(static_cast<int64_t>(position));
 }
 
+template <KeyEffect::Kind kKind>
+void EffectsOfPush(const Call& call, KeyEffects& effects) {
+  KeyEffect& push = effects.emplace_back(KeyEffect{kKind, call.argc() - 2, Type::kList});
+  if (push.count > kMostMarked) return;
+  for (const std::string_view element : call.argv.subspan(2))
+    push.marks.push_back(NameMark(element));
+}
+
 constexpr CommandRow kRows[] = {
     {.name = "lpush",
      .opcode = Opcode::kLpush,
@@ -147,7 +156,8 @@ constexpr CommandRow kRows[] = {
      .docs = {"Adds elements at the head of a list.", "1.0.0", "list",
               "O(log N) per argument, for a value with N elements."},
      .syntax = "key element [element ...]",
-     .handler = Push<ListEnd::kLeft>},
+     .handler = Push<ListEnd::kLeft>,
+     .key_effects = EffectsOfPush<KeyEffect::Kind::kAdds>},
     {.name = "rpush",
      .opcode = Opcode::kRpush,
      .arity = -3,
@@ -159,7 +169,8 @@ constexpr CommandRow kRows[] = {
      .docs = {"Adds elements at the tail of a list.", "1.0.0", "list",
               "O(log N) per argument, for a value with N elements."},
      .syntax = "key element [element ...]",
-     .handler = Push<ListEnd::kRight>},
+     .handler = Push<ListEnd::kRight>,
+     .key_effects = EffectsOfPush<KeyEffect::Kind::kAdds>},
     {.name = "lpushx",
      .opcode = Opcode::kLpushx,
      .arity = -3,
@@ -171,7 +182,8 @@ constexpr CommandRow kRows[] = {
      .docs = {"Like LPUSH, but does not create the list.", "2.2.0", "list",
               "O(log N) per argument, for a value with N elements."},
      .syntax = "key element [element ...]",
-     .handler = PushIfThere<ListEnd::kLeft>},
+     .handler = PushIfThere<ListEnd::kLeft>,
+     .key_effects = EffectsOfPush<KeyEffect::Kind::kMayAdd>},
     {.name = "rpushx",
      .opcode = Opcode::kRpushx,
      .arity = -3,
@@ -183,7 +195,8 @@ constexpr CommandRow kRows[] = {
      .docs = {"Like RPUSH, but does not create the list.", "2.2.0", "list",
               "O(log N) per argument, for a value with N elements."},
      .syntax = "key element [element ...]",
-     .handler = PushIfThere<ListEnd::kRight>},
+     .handler = PushIfThere<ListEnd::kRight>,
+     .key_effects = EffectsOfPush<KeyEffect::Kind::kMayAdd>},
     {.name = "llen",
      .arity = 2,
      .route = Route::kRead,

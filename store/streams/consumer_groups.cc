@@ -7,6 +7,7 @@
 #include "store/command/call.h"
 #include "store/command/families.h"
 #include "store/command/help.h"
+#include "store/command/key_effects.h"
 #include "store/command/options.h"
 #include "store/keyspace/key_events.h"
 #include "store/streams/stream_replies.h"
@@ -159,6 +160,10 @@ void Xack(Call& call) {
   call.reply.Integer(acknowledged);
 }
 
+void ChangesOneGroup(const Call& call, KeyEffects& effects) {
+  effects.push_back({.group = call.Arg(3)});
+}
+
 constexpr CommandRow kSubcommands[] = {
     {.name = "xgroup|create",
      .opcode = Opcode::kXgroupCreate,
@@ -172,7 +177,8 @@ constexpr CommandRow kSubcommands[] = {
               "5.0.0", "stream", "O(log N), for N groups."},
      .syntax = "key groupname <id | $> [MKSTREAM] [ENTRIESREAD entries-read]",
      .handler = Create,
-     .check = CheckGroup<true>},
+     .check = CheckGroup<true>,
+     .key_effects = ChangesOneGroup},
     {.name = "xgroup|setid",
      .opcode = Opcode::kXgroupSetid,
      .arity = -5,
@@ -184,7 +190,8 @@ constexpr CommandRow kSubcommands[] = {
               "O(log N), for N groups."},
      .syntax = "key groupname <id | $> [ENTRIESREAD entries-read]",
      .handler = Setid,
-     .check = CheckGroup<false>},
+     .check = CheckGroup<false>,
+     .key_effects = ChangesOneGroup},
     {.name = "xgroup|destroy",
      .opcode = Opcode::kXgroupDestroy,
      .arity = 4,
@@ -196,7 +203,8 @@ constexpr CommandRow kSubcommands[] = {
      .docs = {"Deletes a consumer group with its consumers and pending entries.", "5.0.0", "stream",
               "O(N log N), for N consumers and pending entries."},
      .syntax = "key groupname",
-     .handler = Destroy},
+     .handler = Destroy,
+     .key_effects = ChangesOneGroup},
     {.name = "xgroup|createconsumer",
      .opcode = Opcode::kXgroupCreateconsumer,
      .arity = 5,
@@ -208,7 +216,8 @@ constexpr CommandRow kSubcommands[] = {
      .docs = {"Adds a consumer to a group before its first read.", "6.2.0", "stream",
               "O(log N), for N consumers."},
      .syntax = "key groupname consumername",
-     .handler = Createconsumer},
+     .handler = Createconsumer,
+     .key_effects = KeepsElements},
     {.name = "xgroup|delconsumer",
      .opcode = Opcode::kXgroupDelconsumer,
      .arity = 5,
@@ -220,7 +229,8 @@ constexpr CommandRow kSubcommands[] = {
      .docs = {"Deletes a consumer and drops its pending entries.", "5.0.0", "stream",
               "O(M log N), for M elements removed from N."},
      .syntax = "key groupname consumername",
-     .handler = Delconsumer},
+     .handler = Delconsumer,
+     .key_effects = KeepsElements},
     {.name = "xgroup|help",
      .arity = 2,
      .route = Route::kRead,
@@ -249,7 +259,8 @@ constexpr CommandRow kRows[] = {
               "O(log N) per argument, for a value with N elements."},
      .syntax = "key group id [id ...]",
      .handler = Xack,
-     .check = CheckXack},
+     .check = CheckXack,
+     .key_effects = KeepsElements},
 };
 static_assert(ValidRows(kRows));
 

@@ -9,6 +9,7 @@
 
 #include "store/command/call.h"
 #include "store/command/families.h"
+#include "store/command/key_effects.h"
 #include "store/command/options.h"
 #include "store/keyspace/key_events.h"
 #include "store/streams/group_effects.h"
@@ -365,7 +366,8 @@ constexpr CommandRow kRows[] = {
                "unix-time-milliseconds] [RETRYCOUNT count] [FORCE] [JUSTID] [LASTID id]",
      .tips = "nondeterministic_output",
      .handler = Xclaim,
-     .check = CheckXclaim},
+     .check = CheckXclaim,
+     .key_effects = KeepsElements},
     {.name = "xautoclaim",
      .opcode = Opcode::kXautoclaim,
      .arity = -6,
@@ -380,7 +382,8 @@ constexpr CommandRow kRows[] = {
      .tips = "nondeterministic_output",
      .handler = Xautoclaim,
      .check = CheckXautoclaim,
-     .changes_nothing = HasNothingToClaim},
+     .changes_nothing = HasNothingToClaim,
+     .key_effects = KeepsElements},
 };
 static_assert(ValidRows(kRows));
 

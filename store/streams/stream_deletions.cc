@@ -8,6 +8,7 @@
 
 #include "store/command/call.h"
 #include "store/command/families.h"
+#include "store/command/key_effects.h"
 #include "store/command/options.h"
 #include "store/keyspace/key_events.h"
 #include "store/streams/entry_references.h"
@@ -137,7 +138,8 @@ constexpr CommandRow kRows[] = {
               "8.2.0", "stream", "O(G log N) per id, for N entries and G consumer groups."},
      .syntax = "key [KEEPREF | DELREF | ACKED] IDS numids id [id ...]",
      .handler = DeleteEntries<false>,
-     .check = CheckDeletion<2>},
+     .check = CheckDeletion<2>,
+     .key_effects = KeepsElements},
     {.name = "xackdel",
      .opcode = Opcode::kXackdel,
      .level = kNewCommandsLevel,
@@ -151,7 +153,8 @@ constexpr CommandRow kRows[] = {
               "8.2.0", "stream", "O(G log N) per id, for N entries and G consumer groups."},
      .syntax = "key group [KEEPREF | DELREF | ACKED] IDS numids id [id ...]",
      .handler = DeleteEntries<true>,
-     .check = CheckDeletion<3>},
+     .check = CheckDeletion<3>,
+     .key_effects = KeepsElements},
 };
 static_assert(ValidRows(kRows));
 

@@ -6,6 +6,7 @@
 #include <xxhash.h>
 
 #include "store/command/families.h"
+#include "store/command/key_effects.h"
 
 namespace kvorum::store {
 namespace {
@@ -112,7 +113,8 @@ constexpr CommandRow kRows[] = {
           "8.6.0", "stream", "O(1)"},
      .syntax = "key [IDMP-DURATION seconds] [IDMP-MAXSIZE count]",
      .handler = Xcfgset,
-     .check = CheckXcfgset},
+     .check = CheckXcfgset,
+     .key_effects = KeepsElements},
     {.name = "xidmprecord",
      .opcode = Opcode::kXidmprecord,
      .level = kNewCommandsLevel,

@@ -4,6 +4,7 @@
 // at its node (server/node/execute/blocked_clients.h).
 #include <algorithm>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "store/command/call.h"
@@ -25,6 +26,8 @@ constexpr std::string_view kLastEntry = "+";
 constexpr std::string_view kNew = ">";
 
 struct ReadOptions {
+  bool checks_timeout = false;  // the handlers never wait, and ignore a wrong one
+  size_t timeout_at = 0;
   std::optional<std::string_view> group;
   std::string_view consumer;
   size_t count = SIZE_MAX;
@@ -60,6 +63,14 @@ void CheckReadId(std::string_view text, bool grouped, FeatureLevel level, Option
   }
 }
 
+void TakeBlock(Options& options, ReadOptions& read) {
+  read.timeout_at = options.position();
+  const std::string_view ms = options.Argument();
+  if (read.checks_timeout &&
+      options.ToInteger(ms, "ERR timeout is not an integer or out of range") < 0)
+    options.Fail("ERR timeout is negative");
+}
+
 int64_t TakeClaim(Options& options, bool grouped) {
   if (!grouped)
     options.Fail("ERR The CLAIM option is only supported by XREADGROUP. You called XREAD instead.");
@@ -73,7 +84,7 @@ bool ParseRead(Argv argv, FeatureLevel level, resp::Reply& reply, ReadOptions& r
   Options options(argv, 1);
   while (read.first_key == 0 && options.Next()) {
     if (options.Is("block") && options.HasMore()) {
-      (void)options.Argument();  // PatienceOf has read it
+      TakeBlock(options, read);
     } else if (options.Is("count") && options.HasMore()) {
       const int64_t count = options.Integer();
       if (count > 0) read.count = static_cast<size_t>(count);
@@ -198,10 +209,8 @@ void PinXread(Call& call, std::vector<std::string>& argv) {
   for (size_t i = 0; i < read.streams; ++i) {
     std::string& id = argv[read.first_key + read.streams + i];
     if (id != kLast && id != kLastEntry) continue;
-    const Record* const record = call.Find(read.Key(call.argv, i));
-    const bool there = record != nullptr && record->type() == Type::kStream;
-    id = (there ? StartOf(*static_cast<const StreamValue*>(record->collection()), id) : StreamId{})
-             .Text();
+    const auto* const stream = call.FindAs<StreamValue>(read.Key(call.argv, i));
+    id = (stream != nullptr ? StartOf(*stream, id) : StreamId{}).Text();
   }
 }
 
@@ -402,9 +411,24 @@ std::optional<int64_t> MsUntilClaim(const Call& call) {
 
 template <bool kGrouped>
 bool CheckRead(Argv argv, FeatureLevel level, resp::Reply& error) {
-  ReadOptions read;
-  return PatienceOf({.timeout = Timeout::kBlockOption}, argv, error) &&
-         ParseRead<kGrouped>(argv, level, error, read);
+  ReadOptions read{.checks_timeout = true};
+  return ParseRead<kGrouped>(argv, level, error, read);
+}
+
+template <bool kGrouped>
+void DemandOfRead(Argv argv, Demand& demand) {
+  ReadOptions read{.checks_timeout = true};
+  resp::Reply ignored = resp::Reply::Discard();
+  if (!ParseRead<kGrouped>(argv, kFeatureLevel, ignored, read)) return;
+  demand.group = read.group;
+  demand.most = read.count;
+  // A consumer's history is always there.
+  if (!kGrouped || std::cmp_equal(std::ranges::count(argv.last(read.streams), kNew), read.streams))
+    demand.timeout_at = read.timeout_at;
+  for (const std::string_view name : {read.group.value_or(""), read.consumer}) {
+    if (resp::EqualsIgnoreCase(name, "block") || resp::EqualsIgnoreCase(name, "streams"))
+      demand.level = kStreamWaitersLevel;
+  }
 }
 
 constexpr CommandRow kRows[] = {
@@ -420,7 +444,8 @@ constexpr CommandRow kRows[] = {
      .check = CheckRead<false>,
      .timeout = Timeout::kBlockOption,
      .waits_for = Type::kStream,
-     .pin = PinXread},
+     .pin = PinXread,
+     .demand = DemandOfRead<false>},
     {.name = "xreadgroup",
      .opcode = Opcode::kXreadgroup,
      .arity = -7,
@@ -439,7 +464,8 @@ constexpr CommandRow kRows[] = {
      .timeout = Timeout::kBlockOption,
      .waits_for = Type::kStream,
      .ms_until_ready = MsUntilClaim,
-     .changes_nothing = FindsNothingNew},
+     .changes_nothing = FindsNothingNew,
+     .demand = DemandOfRead<true>},
 };
 static_assert(ValidRows(kRows));
 

@@ -7,6 +7,7 @@
 
 #include "store/command/call.h"
 #include "store/command/families.h"
+#include "store/command/key_effects.h"
 #include "store/command/options.h"
 #include "store/streams/group_effects.h"
 #include "store/streams/stream_replies.h"
@@ -115,7 +116,8 @@ constexpr CommandRow kRows[] = {
      .syntax =
          "key group <SILENT | FAIL | FATAL> IDS numids id [id ...] [RETRYCOUNT count] [FORCE]",
      .handler = Xnack,
-     .check = CheckXnack},
+     .check = CheckXnack,
+     .key_effects = KeepsElements},
 };
 static_assert(ValidRows(kRows));
 

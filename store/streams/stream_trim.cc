@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "store/command/key_effects.h"
 #include "store/streams/group_effects.h"
 #include "store/streams/stream_replies.h"
 #include "store/tree/shapes.h"
@@ -199,6 +200,17 @@ size_t StreamTrim::Apply(Call& call, StreamValue& stream) const {
   if (call.replicates())
     call.Replicate({"XTRIM", call.Arg(1), "MAXLEN", std::to_string(stream.size())});
   return count;
+}
+
+void StreamTrim::AddEffect(const Call& call, KeyEffects& effects) const {
+  if (references_ == References::kAcked) return;
+  if (maxlen_) effects.push_back({KeyEffect::Kind::kTrims, *maxlen_});
+  const std::optional<StreamId> last = minid_ ? minid_->Previous() : std::nullopt;
+  if (!minid_ || !last) return;
+  KeyEffect& removal = effects.emplace_back(KeyEffect{KeyEffect::Kind::kRemoves});
+  removal.ranges.emplace_back(OrderMark(0), OrderMark(last->ms, last->sequence));
+  if (const auto* const stream = call.FindAs<StreamValue>(call.Arg(1)))
+    removal.spared = stream->size() - stream->CountBefore(*minid_);
 }
 
 }  // namespace kvorum::store

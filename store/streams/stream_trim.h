@@ -29,6 +29,8 @@ class StreamTrim {
   [[nodiscard]] bool Reserve(Call& call, const StreamValue* stream) const;
   // Also tells listeners and replicas. Returns how many entries were removed.
   size_t Apply(Call& call, StreamValue& stream) const;
+  // See CommandRow::key_effects.
+  void AddEffect(const Call& call, KeyEffects& effects) const;
 
  private:
   [[nodiscard]] size_t ByNodes(const Call& call, const StreamValue& stream, size_t count) const;

@@ -6,6 +6,7 @@
 
 #include "store/command/call.h"
 #include "store/command/families.h"
+#include "store/command/key_effects.h"
 #include "store/command/options.h"
 #include "store/keyspace/key_events.h"
 #include "store/streams/stream_idempotence.h"
@@ -281,6 +282,24 @@ void Xsetid(Call& call) {
   call.reply.Ok();
 }
 
+// A generated id may be greater than its mark. That is safe, because trims begin at the oldest.
+void EffectsOfXadd(const Call& call, KeyEffects& effects) {
+  AddOptions add;
+  resp::Reply ignored = resp::Reply::Discard();
+  if (!ParseAdd(call.argv, call.feature_level(), /*imports=*/false, ignored, add)) return;
+  if (add.auto_ms) add.id.ms = static_cast<uint64_t>(call.display_now());
+  effects.emplace_back(KeyEffect{KeyEffect::Kind::kAdds, 1, Type::kStream})
+      .marks.push_back(OrderMark(add.id.ms, add.id.sequence));
+  add.trim.AddEffect(call, effects);
+}
+
+void EffectsOfXtrim(const Call& call, KeyEffects& effects) {
+  StreamTrim trim;
+  resp::Reply ignored = resp::Reply::Discard();
+  if (ParseTrim(call.argv, call.feature_level(), /*imports=*/false, ignored, trim))
+    trim.AddEffect(call, effects);
+}
+
 constexpr CommandRow kRows[] = {
     {.name = "xadd",
      .opcode = Opcode::kXadd,
@@ -295,7 +314,8 @@ constexpr CommandRow kRows[] = {
                "| MINID> [= | ~] threshold [LIMIT count]] <* | id> field value [field value ...]",
      .tips = "nondeterministic_output",
      .handler = Xadd,
-     .check = CheckXadd},
+     .check = CheckXadd,
+     .key_effects = EffectsOfXadd},
     {.name = "xlen",
      .arity = 2,
      .route = Route::kRead,
@@ -335,7 +355,8 @@ constexpr CommandRow kRows[] = {
               "O(log N) per argument, for a value with N elements."},
      .syntax = "key id [id ...]",
      .handler = Xdel,
-     .check = CheckXdel},
+     .check = CheckXdel,
+     .key_effects = KeepsElements},
     {.name = "xtrim",
      .opcode = Opcode::kXtrim,
      .arity = -4,
@@ -349,7 +370,8 @@ constexpr CommandRow kRows[] = {
      .syntax = "key <MAXLEN | MINID> [= | ~] threshold [LIMIT count] [KEEPREF | DELREF | ACKED]",
      .tips = "nondeterministic_output",
      .handler = Xtrim,
-     .check = CheckXtrim},
+     .check = CheckXtrim,
+     .key_effects = EffectsOfXtrim},
     {.name = "xsetid",
      .opcode = Opcode::kXsetid,
      .arity = -3,
@@ -361,7 +383,8 @@ constexpr CommandRow kRows[] = {
               "O(log N), for a value with N elements."},
      .syntax = "key last-id [ENTRIESADDED entries-added] [MAXDELETEDID max-deleted-entry-id]",
      .handler = Xsetid,
-     .check = CheckXsetid},
+     .check = CheckXsetid,
+     .key_effects = KeepsElements},
 };
 static_assert(ValidRows(kRows));
 

@@ -57,4 +57,26 @@ Ranks ZsetRange::In(const ZsetValue& zset) const {
   return ranks.first < ranks.end ? ranks : Ranks{};
 }
 
+KeyEffect ZsetRange::EffectOfRemoval(const ZsetValue* zset) const {
+  if (by_ == By::kRank) {
+    const int64_t kept = std::max({int64_t{0}, min_.rank, -1 - max_.rank});
+    return {KeyEffect::Kind::kTrims, static_cast<size_t>(kept)};
+  }
+  KeyEffect removal{KeyEffect::Kind::kRemoves};
+  if (zset != nullptr && In(*zset).size() > 0) removal.spared = 0;
+  if (by_ == By::kScore) {
+    removal.AddRange(kUnknownOrder);
+    removal.ranges.emplace_back(OrderMark(OrderOf(min_.score) + (min_.behind_equal ? 1 : 0)),
+                                OrderMark(OrderOf(max_.score) - (max_.behind_equal ? 0 : 1)));
+  } else {
+    auto& [first, last] = removal.ranges.emplace_back(
+        NameMark(min_.member),
+        max_.place == Bound::Place::kEnd ? OrderMark(0) : NameMark(max_.member));
+    // The last part of a name's mark is a hash.
+    first.back() = 0;
+    last.back() = UINT64_MAX;
+  }
+  return removal;
+}
+
 }  // namespace kvorum::store

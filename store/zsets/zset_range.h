@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <string_view>
 
+#include "store/command/key_effects.h"
 #include "store/command/options.h"
 #include "store/zsets/zset_value.h"
 
@@ -27,6 +28,8 @@ class ZsetRange {
   // Parses "0 -1", "(1 +inf" or "[a +". Mistakes fail `options`.
   static ZsetRange Parse(By by, std::string_view min, std::string_view max, Options& options);
   [[nodiscard]] Ranks In(const ZsetValue& zset) const;
+  // `zset` is the present value, or null.
+  [[nodiscard]] KeyEffect EffectOfRemoval(const ZsetValue* zset) const;
 
  private:
   // One end of the range: it tells how many elements stand before it.

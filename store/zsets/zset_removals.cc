@@ -7,9 +7,11 @@
 
 #include "store/command/call.h"
 #include "store/command/families.h"
+#include "store/command/key_effects.h"
 #include "store/command/options.h"
 #include "store/command/picks.h"
 #include "store/command/pop_count.h"
+#include "store/command/timeout.h"
 #include "store/keyspace/key_events.h"
 #include "store/zsets/scored_reply.h"
 #include "store/zsets/zset_range.h"
@@ -152,6 +154,19 @@ void Zrandmember(Call& call) {
   for (const uint64_t rank : ranks) reply.Add(*zset->At(rank));
 }
 
+template <By kBy>
+void EffectsOfZremrange(const Call& call, KeyEffects& effects) {
+  Options options(call.argv, 4);
+  const ZsetRange range = ZsetRange::Parse(kBy, call.Arg(2), call.Arg(3), options);
+  if (options.ok()) effects.push_back(range.EffectOfRemoval(call.FindAs<ZsetValue>(call.Arg(1))));
+}
+
+void DemandOfZmpop(Argv argv, Demand& demand) {
+  ZmpopOptions pop;
+  resp::Reply ignored = resp::Reply::Discard();
+  if (ParseZmpop(argv, ignored, pop)) demand.most = static_cast<size_t>(pop.count);
+}
+
 constexpr CommandRow kRows[] = {
     {.name = "zremrangebyrank",
      .opcode = Opcode::kZremrangebyrank,
@@ -165,7 +180,8 @@ constexpr CommandRow kRows[] = {
               "O(M log N), for M elements removed from N."},
      .syntax = "key start:integer stop:integer",
      .handler = Zremrange<By::kRank>,
-     .check = CheckZremrange<By::kRank>},
+     .check = CheckZremrange<By::kRank>,
+     .key_effects = EffectsOfZremrange<By::kRank>},
     {.name = "zremrangebyscore",
      .opcode = Opcode::kZremrangebyscore,
      .arity = 4,
@@ -178,7 +194,8 @@ constexpr CommandRow kRows[] = {
               "O(M log N), for M elements removed from N."},
      .syntax = "key min:double max:double",
      .handler = Zremrange<By::kScore>,
-     .check = CheckZremrange<By::kScore>},
+     .check = CheckZremrange<By::kScore>,
+     .key_effects = EffectsOfZremrange<By::kScore>},
     {.name = "zremrangebylex",
      .opcode = Opcode::kZremrangebylex,
      .arity = 4,
@@ -191,7 +208,8 @@ constexpr CommandRow kRows[] = {
               "sorted-set", "O(M log N), for M elements removed from N."},
      .syntax = "key min:string max:string",
      .handler = Zremrange<By::kMember>,
-     .check = CheckZremrange<By::kMember>},
+     .check = CheckZremrange<By::kMember>,
+     .key_effects = EffectsOfZremrange<By::kMember>},
     {.name = "zpopmin",
      .opcode = Opcode::kZpopmin,
      .arity = -2,
@@ -233,7 +251,8 @@ constexpr CommandRow kRows[] = {
      .syntax = "numkeys key [key ...] <MIN | MAX> [COUNT count]",
      .handler = Zmpop,
      .check = CheckZmpop,
-     .changes_nothing = LacksAllKeys},
+     .changes_nothing = LacksAllKeys,
+     .demand = DemandOfZmpop},
     {.name = "zrandmember",
      .arity = -2,
      .route = Route::kRead,

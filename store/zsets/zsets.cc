@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Commands on single members of sorted sets.
+#include <algorithm>
 #include <cmath>
 #include <optional>
 
 #include "absl/container/inlined_vector.h"
 #include "store/command/call.h"
 #include "store/command/families.h"
+#include "store/command/key_effects.h"
 #include "store/command/member_scan.h"
 #include "store/command/options.h"
 #include "store/keyspace/key_events.h"
@@ -129,6 +131,38 @@ void Zscan(Call& call) {
   });
 }
 
+void ReachMember(const ZsetValue* zset, std::string_view member, KeyEffect& effect) {
+  effect.AddRange(NameMark(member));
+  if (zset != nullptr && !zset->Find(member).AtEnd()) effect.spared = 0;
+}
+
+template <bool kIncr>
+void EffectsOfZadd(const Call& call, KeyEffects& effects) {
+  ZaddOptions add{.incr = kIncr};
+  resp::Reply ignored = resp::Reply::Discard();
+  if (!ParseZadd(call.argv, ignored, add)) return;
+  KeyEffect& push = effects.emplace_back(
+      KeyEffect{KeyEffect::Kind::kMayAdd, add.xx ? 0 : add.members.size(), Type::kZset});
+  if (add.members.size() > kMostMarked) return;
+  const auto* const zset = call.FindAs<ZsetValue>(call.Arg(1));
+  for (const auto& [member, score] : add.members) {
+    push.marks.push_back(add.incr ? kUnknownOrder : OrderMark(OrderOf(score)));
+    if (add.xx) continue;
+    ReachMember(zset, member, push);
+    push.marks.push_back(push.ranges.back().first);
+  }
+  push.kind = KeyEffect::Kind::kFills;
+  std::ranges::sort(push.ranges);
+  push.count -= std::ranges::unique(push.ranges).size();
+}
+
+void EffectsOfZrem(const Call& call, KeyEffects& effects) {
+  if (call.argc() > kMostMarked) return effects.push_back({KeyEffect::Kind::kMayTake});
+  KeyEffect& removal = effects.emplace_back(KeyEffect{KeyEffect::Kind::kRemoves});
+  const auto* const zset = call.FindAs<ZsetValue>(call.Arg(1));
+  for (const std::string_view member : call.argv.subspan(2)) ReachMember(zset, member, removal);
+}
+
 constexpr CommandRow kRows[] = {
     {.name = "zadd",
      .opcode = Opcode::kZadd,
@@ -142,7 +176,8 @@ constexpr CommandRow kRows[] = {
               "sorted-set", "O(log N) per argument, for a value with N elements."},
      .syntax = "key [NX | XX] [GT | LT] [CH] [INCR] score member [score member ...]",
      .handler = Zadd,
-     .check = CheckZadd},
+     .check = CheckZadd,
+     .key_effects = EffectsOfZadd<false>},
     {.name = "zincrby",
      .opcode = Opcode::kZincrby,
      .arity = 4,
@@ -155,7 +190,8 @@ constexpr CommandRow kRows[] = {
               "sorted-set", "O(log N), for a value with N elements."},
      .syntax = "key increment:double member",
      .handler = Zincrby,
-     .check = CheckZincrby},
+     .check = CheckZincrby,
+     .key_effects = EffectsOfZadd<true>},
     {.name = "zrem",
      .opcode = Opcode::kZrem,
      .arity = -3,
@@ -167,7 +203,8 @@ constexpr CommandRow kRows[] = {
      .docs = {"Deletes members of a sorted set, and the key with its last member.", "1.2.0",
               "sorted-set", "O(log N) per argument, for a value with N elements."},
      .syntax = "key member [member ...]",
-     .handler = Zrem},
+     .handler = Zrem,
+     .key_effects = EffectsOfZrem},
     {.name = "zcard",
      .arity = 2,
      .route = Route::kRead,

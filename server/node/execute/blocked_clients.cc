@@ -7,8 +7,8 @@
 #include <variant>
 
 #include "server/config/limits.h"
-#include "server/node/execute/key_effects.h"
 #include "server/node/execute/replies.h"
+#include "store/command/timeout.h"
 #include "store/entry/exec.h"
 
 namespace kvorum::server {
@@ -51,18 +51,17 @@ void BlockedClients::Begin(Session& session, const Request& request, const store
   command.row = &row;
   if (!IsConsumer(row)) ++readers_;
   command.request = Own(request);
-  store::KeyList names;
-  store::KeysOf(row, request.argv, names);
-  if (const std::optional<Demand> demand = DemandOf(row, request.argv)) {
-    names = demand->keys;  // without the destination of a move
-    if (demand->type == store::Type::kStream) command.group = demand->group;
-  }
-  for (const std::string_view name : names) {
+  const store::Demand demand = DemandOf(row, request.argv);
+  command.group = demand.group;
+  command.awaits_call = around_.machine().feature_level() >= demand.level;
+  command.claims = MsUntilReady(command).has_value();
+  for (const std::string_view name : demand.keys) {
     command.keys.push_back({request.database, std::string(name)});
   }
   command.ticket = ++last_ticket_;
   by_ticket_[command.ticket] = &session;
-  for (const store::WatchedKey& key : command.keys) by_key_[key][command.ticket] = &session;
+  for (const store::WatchedKey& key : command.keys)
+    by_key_[key].by_kind[KindOf(command)][command.ticket] = &session;
   // The command may have waited in another shard, until its slot moved.
   if (const Micros deadline = session.retries.Deadline(request.sequence).value_or(0)) {
     SetDeadline(command, deadline);
@@ -220,33 +219,32 @@ void BlockedClients::Wake(Session& session) {
 
 void BlockedClients::OnChange(const store::Change& change) {
   if (change.whole_database) return TryAll();  // SWAPDB may have brought a key
-  Offer({change.database, change.key});
+  const auto it = by_key_.find({change.database, change.key});
+  const Index entry = around_.machine().applied();
+  if (it != by_key_.end() && std::exchange(it->second.offered_in, entry) != entry) Offer(it->first);
 }
 
 void BlockedClients::Offer(const store::WatchedKey& key) {
   const auto it = by_key_.find(key);
   if (it == by_key_.end()) return;
   const auto content = around_.machine().Look(key.database, key.key);
-  // If the key is gone, wake readers of stream groups: they get an error.
-  const size_t elements = content ? content->size : 1;
-  const store::Type type = content ? content->type : store::Type::kStream;
-  size_t woken = 0;
-  const std::optional<std::string>* looked_at = nullptr;  // the group of `undelivered`
-  std::optional<size_t> undelivered;
-  for (const auto& [ticket, session] : it->second) {
-    const BlockedCommand& command = *session->blocked;
-    const store::CommandRow& row = *command.row;
-    // Something else is there now, so the stream and its groups are gone.
-    const bool gone = type != store::Type::kStream && row.waits_for == store::Type::kStream &&
-                      row.route == store::Route::kWrite;
-    if (row.waits_for != type && !gone) continue;
-    if (command.group && (looked_at == nullptr || *looked_at != command.group)) {
-      looked_at = &command.group;
-      undelivered = around_.machine().Undelivered(key.database, key.key, *command.group);
+  for (const auto& [kind, clients] : it->second.by_kind) {
+    const auto& [type, group, awaits_call, claims] = kind;
+    const bool is_called = awaits_call && link_.is_up();
+    size_t wakes = 0;
+    if (group) {
+      // Without the group, all get an error.
+      const auto entries = around_.machine().Undelivered(key.database, key.key, *group);
+      if (!entries || (*entries > 0 && !is_called)) wakes = clients.size();
+    } else if (content && content->type == type && type == store::Type::kStream) {
+      wakes = clients.size();
+    } else if (content && content->type == type && !is_called) {
+      wakes = content->size;
     }
-    if (WakesItself(command, undelivered)) Wake(*session);
-    // Every reader can have the entries of a stream.
-    if (!gone && ++woken >= elements && type != store::Type::kStream) return;
+    size_t place = 0;
+    for (auto one = clients.begin(); one != clients.end() && (place < wakes || claims); ++one) {
+      if (place++ < wakes || MsUntilReady(*one->second->blocked) == 0) Wake(*one->second);
+    }
   }
 }
 
@@ -254,15 +252,6 @@ void BlockedClients::TryAll() {
   for (const auto& [ticket, session] : by_ticket_) {
     if (!session->blocked->exec) Wake(*session);
   }
-}
-
-// For a command whose key has changed. `undelivered`: for its group, if it has one.
-bool BlockedClients::WakesItself(const BlockedCommand& command,
-                                 std::optional<size_t> undelivered) const {
-  if (!command.group) return !IsConsumer(*command.row) || !link_.is_up();
-  if (!undelivered) return true;  // it gets an error
-  return (*undelivered > 0 && !link_.is_up()) ||
-         (command.look_at != 0 && MsUntilReady(command) == 0);
 }
 
 // To take. So never for XREAD.
@@ -529,8 +518,10 @@ void BlockedClients::Remove(Session& session) {
   for (const store::WatchedKey& key : command.keys) {
     const auto it = by_key_.find(key);
     if (it == by_key_.end()) continue;  // the command names this key twice
-    it->second.erase(command.ticket);
-    if (it->second.empty()) by_key_.erase(it);
+    const auto same = it->second.by_kind.try_emplace(KindOf(command)).first;
+    same->second.erase(command.ticket);
+    if (same->second.empty()) it->second.by_kind.erase(same);
+    if (it->second.by_kind.empty()) by_key_.erase(it);
   }
 }
 

@@ -51,6 +51,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -134,10 +135,18 @@ class BlockedClients {
   [[nodiscard]] bool empty() const { return by_ticket_.empty(); }
 
  private:
+  // A change of a key means the same to all its clients of one kind, so idle ones cost no time.
+  using Kind = std::tuple<store::Type, std::optional<std::string>, bool, bool>;
+  struct Awaited {
+    std::map<Kind, std::map<uint64_t, Session*>> by_kind;  // and then by ticket
+    Index offered_in;  // the last entry that has changed the key
+  };
+
+  static Kind KindOf(const BlockedCommand& command) {
+    return {command.row->waits_for, command.group, command.awaits_call, command.claims};
+  }
   [[nodiscard]] bool HasElements(const BlockedCommand& command) const;
   [[nodiscard]] bool LacksGroup(const BlockedCommand& command) const;
-  [[nodiscard]] bool WakesItself(const BlockedCommand& command,
-                                 std::optional<size_t> undelivered) const;
   void JoinQueue(Session& session);
   void LeaveQueue(Session& session);
   void SentBack(Session& session);
@@ -174,7 +183,7 @@ class BlockedClients {
   size_t readers_ = 0;
   uint64_t last_ticket_ = 0;
   std::map<uint64_t, Session*> by_ticket_;
-  std::map<store::WatchedKey, std::map<uint64_t, Session*>> by_key_;
+  std::map<store::WatchedKey, Awaited> by_key_;
   std::set<std::pair<Micros, uint64_t>> deadlines_;
   std::set<std::pair<Micros, uint64_t>> looks_;  // when to call MsUntilReady, and the ticket
   // The pending read points, each with its command's ticket.

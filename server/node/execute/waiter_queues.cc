@@ -8,8 +8,22 @@
 
 namespace kvorum::server {
 
-bool WaiterQueues::Key::IsBusy() const {
-  return std::ranges::any_of(queues, [](const auto& one) { return one.second.IsBusy(); });
+bool WaiterQueues::Key::IsBusy(uint64_t number) const {
+  return std::ranges::any_of(queues, [&](const auto& one) { return one.second.IsBusy(number); });
+}
+
+bool WaiterQueues::IsBusy(uint8_t database, uint64_t number) const {
+  return std::ranges::any_of(keys_, [&](const auto& one) {
+    return one.first.first == database && one.second.IsBusy(number);
+  });
+}
+
+std::optional<store::Demand> WaiterQueues::WaitingDemandOf(const store::CommandRow& row,
+                                                           store::Argv argv) {
+  if (!IsConsumer(row) || !store::CheckArity(row, argv.size())) return std::nullopt;
+  Demand demand = DemandOf(row, argv);
+  if (demand.timeout_at == 0 || demand.keys.empty()) return std::nullopt;
+  return demand;
 }
 
 // ---- waiters ------------------------------------------------------------------------------------
@@ -20,7 +34,7 @@ void WaiterQueues::FollowTerm() {
   if (std::exchange(term_, term) == term) return;
   to_ask_.clear();
   while (!members_.empty()) Forget(members_.begin()->first);
-  DropVacated();
+  drop_vacated_at_ = 0;
 }
 
 void WaiterQueues::OnWaiters(NodeId from, const Waiters& news) {
@@ -54,7 +68,7 @@ void WaiterQueues::OnLinkReset(NodeId peer) {
 void WaiterQueues::Enter(NodeId node, Member& member, const Waiters::Item& item) {
   const BorrowedArgv argv(item.argv.begin(), item.argv.end());
   const store::CommandRow* const row = argv.empty() ? nullptr : index_.FindFor(argv);
-  const std::optional<Demand> demand = row == nullptr ? std::nullopt : DemandOf(*row, argv);
+  const std::optional<Demand> demand = row == nullptr ? std::nullopt : WaitingDemandOf(*row, argv);
   if (!demand) return;
   Waiter& waiter = member.waiters[item.client];
   waiter = {node, item.client, ++last_number_, demand->most};
@@ -70,13 +84,15 @@ WaiterQueues::Queue& WaiterQueues::QueueFor(uint8_t database, std::string_view n
                                             const Demand& demand) {
   auto& [key_name, key] = *keys_.try_emplace({database, std::string(name)}).first;
   key.name = &key_name;
-  const auto [it, is_new] = key.queues.try_emplace({demand.type, std::string(demand.group)});
+  const auto [it, is_new] =
+      key.queues.try_emplace({demand.type, std::string(demand.group.value_or(""))});
   Queue& queue = it->second;
   if (is_new) {
     queue.key = &key;
     queue.kind = &it->first;
+    queue.needs_count = true;
     // Nobody has looked at the writes that are under way.
-    queue.supply.Add(batches_.writes_added(), KeyEffect{});
+    AddEffect(queue, {});
   }
   return queue;
 }
@@ -89,15 +105,17 @@ void WaiterQueues::Detach(Waiter& waiter) {
   }
 }
 
+// No queue may be stale, and only busy keys held.
 void WaiterQueues::DropVacated() {
   constexpr Micros kVacatedUs = 100'000;
   drop_vacated_at_ = around_.now().boot_us + kVacatedUs;
+  std::erase_if(written_, [](const Queue* queue) { return queue->members == 0; });
   for (Queue* const queue : std::exchange(vacated_, {})) {
     queue->was_vacated = false;
     if (queue->members > 0) continue;
     Key& key = *queue->key;
     key.queues.erase(key.queues.find(*queue->kind));
-    MarkStale(key);
+    if (key.queues.empty()) keys_.erase(keys_.find(*key.name));
   }
 }
 
@@ -121,50 +139,59 @@ void WaiterQueues::SetState(Waiter& waiter, Waiter::State state) {
     queue->called.erase(waiter.number);
     if (waits) queue->waiting.emplace(waiter.number, &waiter);
     if (state == Waiter::State::kCalled) queue->called.emplace(waiter.number, &waiter);
-    MarkStale(*queue->key);
+    MarkStale(*queue);
   }
 }
 
-void WaiterQueues::Activate(Key& key) {
-  if (!std::exchange(key.is_active, true)) active_.push_back(&key);
+void WaiterQueues::MarkStale(Queue& queue) {
+  if (!std::exchange(queue.is_stale, true)) stale_.push_back(&queue);
 }
 
-void WaiterQueues::MarkStale(Key& key) {
-  Activate(key);
-  if (!std::exchange(key.is_stale, true)) stale_.push_back(&key);
+void WaiterQueues::AddEffect(Queue& queue, const KeyEffect& effect) {
+  queue.supply.Add(batches_.writes_added(), effect);
+  if (!std::exchange(queue.has_writes, true)) written_.push_back(&queue);
+  MarkStale(queue);
 }
 
 void WaiterQueues::OnChange(const store::Change& change) {
+  const auto mark = [this](Key& key) {
+    if (std::exchange(key.has_changed, true)) return;
+    for (auto& [kind, queue] : key.queues) {
+      queue.needs_count = true;
+      MarkStale(queue);
+    }
+  };
   if (change.whole_database) {
-    for (auto& [name, key] : keys_) MarkStale(key);
+    for (auto& [name, key] : keys_) mark(key);
   } else if (Key* const key = Find(change.database, change.key)) {
-    MarkStale(*key);
+    mark(*key);
   }
 }
 
 // ---- calls --------------------------------------------------------------------------------------
 
-void WaiterQueues::Rebase(Key& key) const {
-  const auto& [database, name] = *key.name;
-  const store::Machine& machine = around_.machine();
-  const std::optional<store::Machine::Content> content = machine.Look(database, name);
-  for (auto& [kind, queue] : key.queues) {
-    std::optional<size_t> elements = content ? content->size : 0;
-    if (content && content->type != kind.first) elements.reset();
-    if (kind.first == store::Type::kStream)
-      elements = machine.Undelivered(database, name, kind.second);
-    queue.supply.Rebase(batches_.writes_ended(), elements.value_or(0), elements.has_value());
-  }
+void WaiterQueues::Rebase(Queue& queue) const {
+  queue.needs_count = queue.key->has_changed = false;
+  const auto& [database, name] = *queue.key->name;
+  const auto& [type, group] = *queue.kind;
+  const std::optional<store::Machine::Content> content = around_.machine().Look(database, name);
+  std::optional<size_t> elements = content ? content->size : 0;
+  if (content && content->type != type) elements.reset();
+  if (type == store::Type::kStream) elements = around_.machine().Undelivered(database, name, group);
+  queue.supply.Rebase(batches_.writes_ended(), elements.value_or(0), elements.has_value());
+}
+
+Micros WaiterQueues::RoundTripTo(NodeId node) const {
+  const raft::Progress* const peer = around_.member().core().ProgressOf(node);
+  return peer == nullptr ? 0 : peer->steady_round_trip();
 }
 
 // The election timeout alone can be seconds, after large writes.
 Micros WaiterQueues::PatienceWith(NodeId node) const {
   constexpr Micros kHeartbeats = 4;
-  const raft::Core& core = around_.member().core();
-  const raft::Progress* const peer = core.ProgressOf(node);
-  return std::min(core.election_timeout_us(),
-                  kHeartbeats * around_.config().heartbeat_interval_ms * 1000 +
-                      (peer == nullptr ? 0 : 2 * peer->steady_round_trip()));
+  return std::min(
+      around_.member().core().election_timeout_us(),
+      kHeartbeats * around_.config().heartbeat_interval_ms * 1000 + 2 * RoundTripTo(node));
 }
 
 // Its pop has come, or its call has lapsed. Calls that were open together count once.
@@ -172,9 +199,13 @@ void WaiterQueues::NoteAnswer(const Waiter& waiter) {
   constexpr Micros kForgivenAfterUs = 1'000'000;
   const Micros now = around_.now().boot_us;
   Member& member = members_.at(waiter.node);
-  const bool is_slow =
-      now - waiter.called_at > Micros{around_.config().heartbeat_interval_ms} * 1000;
-  if (!is_slow || !waiter.called_for->key->holds || waiter.called_at < member.delayed_at) return;
+  const Micros late =
+      now - waiter.called_at - Micros{around_.config().heartbeat_interval_ms} * 1000;
+  // Distance alone does not cost a node's waiters their places.
+  const bool has_delayed = waiter.called_for->key->holder != kNobody
+                               ? late > 0
+                               : waiter.delays_others && late > 2 * RoundTripTo(waiter.node);
+  if (!has_delayed || waiter.called_at < member.delayed_at) return;
   if (now - std::exchange(member.delayed_at, now) > kForgivenAfterUs) member.delays = 0;
   ++member.delays;
 }
@@ -187,6 +218,7 @@ void WaiterQueues::SetDeadline(Waiter& waiter) {
 void WaiterQueues::Call(Waiter& waiter, Queue& queue) {
   SetState(waiter, Waiter::State::kCalled);
   waiter.called_for = &queue;
+  waiter.delays_others = false;
   waiter.called_at = around_.now().boot_us;
   queue.demanded += waiter.most;
   SetDeadline(waiter);
@@ -197,27 +229,32 @@ void WaiterQueues::Call(Waiter& waiter, Queue& queue) {
   }
 }
 
-void WaiterQueues::CallFor(Key& key) {
-  for (auto& [kind, queue] : key.queues) {
-    while (queue.demanded < queue.supply.least() && !queue.waiting.empty())
-      Call(*queue.waiting.begin()->second, queue);
-    if (queue.called.empty()) continue;
-    const Waiter& first = *queue.called.begin()->second;
-    if (first.stalled != 0) to_wake_.emplace_back(first.node, first.client);
-  }
+void WaiterQueues::CallFor(Queue& queue) {
+  while (queue.demanded < queue.supply.least() && !queue.waiting.empty())
+    Call(*queue.waiting.begin()->second, queue);
+  if (queue.called.empty()) return;
+  const Waiter& first = *queue.called.begin()->second;
+  if (first.stalled != 0) to_wake_.emplace_back(first.node, first.client);
 }
 
 // Must not be called while an entry is applied.
 void WaiterQueues::Refresh() {
   if (std::exchange(seen_ended_, batches_.writes_ended()) != batches_.writes_ended()) {
-    for (Key* const key : active_) MarkStale(*key);
+    std::erase_if(written_, [this](Queue* queue) {
+      if (queue->supply.HasWriteUpTo(seen_ended_)) {
+        Rebase(*queue);
+        MarkStale(*queue);
+      }
+      queue->has_writes = queue->supply.HasWriteUpTo(batches_.writes_added());
+      return !queue->has_writes;
+    });
   }
   while (!stale_.empty()) {
-    may_release_ = true;
-    for (Key* const key : std::exchange(stale_, {})) {
-      Rebase(*key);
-      CallFor(*key);
-      key->is_stale = false;
+    may_release_ = !held_.empty() || !held_databases_.empty();
+    for (Queue* const queue : std::exchange(stale_, {})) {
+      if (queue->needs_count) Rebase(*queue);
+      CallFor(*queue);
+      queue->is_stale = false;
     }
   }
 }
@@ -248,37 +285,30 @@ void WaiterQueues::WakeCalled(bool runs) {
 
 // ---- a turn -------------------------------------------------------------------------------------
 
-void WaiterQueues::Release(Key& key) const {
-  key.holds = false;
-  if (!std::exchange(key.holds_program, false)) return;
+void WaiterQueues::Release() {
   const Micros now = around_.now().boot_us;
-  if (now >= key.rounds_since + kProgramRoundsUs) {
-    key.rounds_since = now;
-    key.program_rounds = 0;
-  }
-  ++key.program_rounds;
+  size_t released = std::erase_if(held_, [now](Key* key) {
+    if (key->IsBusy(key->holder)) return false;
+    key->holder = kNobody;
+    if (!std::exchange(key->holds_program, false)) return true;
+    if (now >= key->rounds_since + kProgramRoundsUs) {
+      key->rounds_since = now;
+      key->program_rounds = 0;
+    }
+    ++key->program_rounds;
+    return true;
+  });
+  released += std::erase_if(held_databases_,
+                            [this](const auto& one) { return !IsBusy(one.first, one.second); });
+  if (released > 0) replies_.Resume(Stall::kWaiters);
 }
 
 void WaiterQueues::BeginTurn() {
   FollowTerm();
-  if (!vacated_.empty() && around_.now().boot_us >= drop_vacated_at_) DropVacated();
   Refresh();
+  if (std::exchange(may_release_, false)) Release();
+  if (!vacated_.empty() && around_.now().boot_us >= drop_vacated_at_) DropVacated();
   WakeCalled(/*runs=*/false);
-  if (!std::exchange(may_release_, false)) return;
-  bool releases = false;
-  bool any_is_busy = false;
-  std::erase_if(active_, [&](Key* key) {
-    if (key->IsBusy()) return any_is_busy = true, false;
-    releases |= key->holds;
-    Release(*key);
-    const auto has_writes = [](const auto& one) { return one.second.supply.has_writes(); };
-    if (key->is_stale || std::ranges::any_of(key->queues, has_writes)) return false;
-    key->is_active = false;
-    if (key->queues.empty()) keys_.erase(keys_.find(*key->name));
-    return true;
-  });
-  if (!any_is_busy) releases |= std::exchange(holds_all_, false);
-  if (releases) replies_.Resume(Stall::kWaiters);
 }
 
 void WaiterQueues::FollowMembers() {
@@ -290,6 +320,7 @@ void WaiterQueues::FollowMembers() {
       SetDeadline(waiter);
       continue;
     }
+    waiter.delays_others = true;
     NoteAnswer(waiter);
     members_.at(waiter.node).has_missed_call = true;
     SetState(waiter, Waiter::State::kAway);
@@ -334,7 +365,7 @@ void WaiterQueues::SendCalls() {
 
 bool WaiterQueues::WantsTurn() const {
   return !stale_.empty() || may_release_ ||
-         (!active_.empty() && seen_ended_ != batches_.writes_ended());
+         (!written_.empty() && seen_ended_ != batches_.writes_ended());
 }
 
 Micros WaiterQueues::NextDeadline() const {

@@ -7,7 +7,8 @@
 //      ^                                                 '------ no pop comes in time -----> |
 //      '------------------------- its node says that it waits again -------------------------'
 //
-// A waiter keeps its number, and so its place, until its node says that it has left.
+// A waiter keeps its number, and so its place, until its node says that it has left. A write that
+// must wait gets a number too, and waits only for smaller ones.
 #pragma once
 
 #include <cstdint>
@@ -26,6 +27,7 @@
 #include "server/node/execute/batches.h"
 #include "server/node/execute/key_supply.h"
 #include "server/node/session/sessions.h"
+#include "store/command/timeout.h"
 
 namespace kvorum::server {
 
@@ -75,6 +77,8 @@ class WaiterQueues {
   [[nodiscard]] bool empty() const { return keys_.empty(); }
 
  private:
+  using Demand = store::Demand;
+  using KeyEffect = store::KeyEffect;
   struct Waiter;
   struct Key;
   using Ordered = std::map<uint64_t, Waiter*>;       // by number
@@ -86,33 +90,40 @@ class WaiterQueues {
     bool operator()(const View& a, const View& b) const { return a < b; }
   };
 
+  static constexpr uint64_t kNobody = std::numeric_limits<uint64_t>::max();  // as a number
+  static uint64_t FirstOf(const Ordered& some) {
+    return some.empty() ? kNobody : some.begin()->first;
+  }
+
   // The waiters of a key that compete for the same elements.
   struct Queue {
     Key* key = nullptr;
     const Kind* kind = nullptr;
     size_t members = 0;
     bool was_vacated = false;  // in vacated_
+    bool is_stale = false;     // in stale_
+    bool has_writes = false;   // in written_
+    bool needs_count = false;  // the applied state has changed
     Ordered waiting;           // only those of nodes that can be called
     Ordered called;            // also those that were called for another of their keys
     size_t demanded = 0;       // by those that were called for this one
     KeySupply supply;
 
-    // An element may be due to a waiter whose pop is not in the log.
-    [[nodiscard]] bool IsBusy() const {
-      return !called.empty() || (supply.is_open() && !waiting.empty());
+    // An element may be due to a waiter before this number, whose pop is not in the log.
+    [[nodiscard]] bool IsBusy(uint64_t number) const {
+      return FirstOf(called) < number || (supply.is_open() && FirstOf(waiting) < number);
     }
   };
   struct Key {
     const KeyName* name = nullptr;
     std::map<Kind, Queue> queues;
-    bool is_active = false;       // in active_
-    bool is_stale = false;        // in stale_
-    bool holds = false;           // a write waits for it
-    bool holds_program = false;   // a script or a transaction does
+    bool has_changed = false;     // all its queues need a count
+    uint64_t holder = kNobody;    // the first write that waits for it
+    bool holds_program = false;   // one of those of kMostProgramRounds does
     uint32_t program_rounds = 0;  // so often that has happened since rounds_since
     Micros rounds_since = 0;
 
-    [[nodiscard]] bool IsBusy() const;
+    [[nodiscard]] bool IsBusy(uint64_t number) const;
   };
   struct Waiter {
     enum class State : uint8_t { kWaiting, kCalled, kAway };
@@ -124,8 +135,9 @@ class WaiterQueues {
     State state = State::kAway;
     Queue* called_for = nullptr;
     Micros called_at = 0;
-    Micros deadline = 0;   // of the call
-    uint64_t stalled = 0;  // the session in which its pop waits here; 0: none
+    Micros deadline = 0;         // of the call
+    uint64_t stalled = 0;        // the session in which its pop waits here; 0: none
+    bool delays_others = false;  // since its call
   };
   // A node that takes part.
   struct Member {
@@ -138,6 +150,7 @@ class WaiterQueues {
   };
 
   // ---- waiter_queues.cc
+  static std::optional<Demand> WaitingDemandOf(const store::CommandRow& row, store::Argv argv);
   void FollowTerm();
   void Enter(NodeId node, Member& member, const Waiters::Item& item);
   Queue& QueueFor(uint8_t database, std::string_view name, const Demand& demand);
@@ -145,18 +158,20 @@ class WaiterQueues {
   void DropVacated();
   void Forget(NodeId node);
   void SetState(Waiter& waiter, Waiter::State state);
-  void Activate(Key& key);
-  void MarkStale(Key& key);
+  void MarkStale(Queue& queue);
+  void AddEffect(Queue& queue, const KeyEffect& effect);
   void Refresh();
-  void Rebase(Key& key) const;
-  void CallFor(Key& key);
+  void Rebase(Queue& queue) const;
+  void CallFor(Queue& queue);
   void Call(Waiter& waiter, Queue& queue);
+  [[nodiscard]] Micros RoundTripTo(NodeId node) const;
   [[nodiscard]] Micros PatienceWith(NodeId node) const;
   void NoteAnswer(const Waiter& waiter);
   void SetDeadline(Waiter& waiter);
   void WakeCalled(bool runs);
   void FollowMembers();
-  void Release(Key& key) const;
+  void Release();
+  [[nodiscard]] bool IsBusy(uint8_t database, uint64_t number) const;
 
   // ---- waiter_admission.cc
   Admission Decide(Session& session, const Request& request, const store::CommandRow& row);
@@ -164,14 +179,18 @@ class WaiterQueues {
   [[nodiscard]] bool HasSurplus(uint8_t database, const Demand& demand);
   void Follow(const Session& session, const Request& request, const store::CommandRow& row);
   void FollowCalled(Waiter& waiter, uint8_t database, const Demand& demand);
-  void AddEffect(Key& key, KeyEffect effect);
+  void ForEachEffect(const Request& request, const store::CommandRow& row,
+                     absl::FunctionRef<void(Key&, const KeyEffect&)> visit);
+  static void ForEachQueue(Key& key, const KeyEffect& effect,
+                           absl::FunctionRef<void(Queue&)> visit);
   [[nodiscard]] bool IsCrowded(const Key& key) const;
   [[nodiscard]] Key* Find(uint8_t database, std::string_view name);
   [[nodiscard]] Member* MemberOf(const Session& session);
   [[nodiscard]] Waiter* WaiterOf(const Session& session);
 
   static constexpr Micros kAnswered = std::numeric_limits<Micros>::max();  // for Waiter::called_at
-  // Scripts and transactions wait for a key so often within this time, and then no more.
+  // Scripts, transactions and repeated members wait for a key so often within this time, and then
+  // no more.
   static constexpr uint32_t kMostProgramRounds = 8;
   static constexpr Micros kProgramRoundsUs = 1'000'000;
 
@@ -185,9 +204,12 @@ class WaiterQueues {
   Term term_;  // in which this node leads; 0: it does not
   std::map<NodeId, Member> members_;
   std::map<KeyName, Key, NameOrder> keys_;
-  // The keys with anything but idle waiters. The others cost no time.
-  std::vector<Key*> active_;
-  std::vector<Key*> stale_;  // those of them whose state or waiters have changed
+  // A queue with only idle waiters is in none of these lists, and costs no time.
+  std::vector<Queue*> stale_;    // their supply or their waiters have changed
+  std::vector<Queue*> written_;  // their supply has writes that are not applied
+  std::vector<Key*> held_;
+  std::map<uint8_t, uint64_t>
+      held_databases_;  // with the first write that waits for all their keys
   // Queues that have lost their last waiter. They stay for a moment, because a worker usually comes
   // back, and a new queue calls nobody before all writes under way are applied.
   std::vector<Queue*> vacated_;
@@ -198,7 +220,6 @@ class WaiterQueues {
   uint64_t last_number_ = 0;
   uint64_t seen_ended_ = 0;  // Batches::writes_ended
   bool may_release_ = false;
-  bool holds_all_ = false;  // a write waits for all keys
   bool is_waking_ = false;
 };
 

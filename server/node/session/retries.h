@@ -62,6 +62,12 @@ class Retries {
   void SetPoll(uint64_t sequence, Poll poll) { poll_.Set(sequence, poll); }
   [[nodiscard]] std::optional<Poll> PollOf(uint64_t sequence) const { return poll_.Of(sequence); }
 
+  // ---- a write waits for the blocked clients that were there before it --------------------------
+  void SetArrival(uint64_t sequence, uint64_t number) { arrival_.Set(sequence, number); }
+  [[nodiscard]] std::optional<uint64_t> Arrival(uint64_t sequence) const {
+    return arrival_.Of(sequence);
+  }
+
   // ---- monitors see only its first run ----------------------------------------------------------
   // False: they have seen this request or a later one.
   bool Show(uint64_t sequence) {
@@ -92,6 +98,7 @@ class Retries {
   Fact<Index> save_goal_;
   Fact<Micros> deadline_;
   Fact<Poll> poll_;
+  Fact<uint64_t> arrival_;
   uint64_t shown_ = 0;
   Micros held_until_ = 0;
 };
