@@ -70,6 +70,11 @@ Node::Node(Config& config, raft::Restart restart, store::Machine& machine,
       parts_->stats.AddCommand(subcommand);
   }
   machine.SeedReads(Rng(Rng(seed).Next() + start).Next());
+  machine.ListenToCommands([this](std::span<const store::Change> changes, uint32_t commands) {
+    if (!parts_->blocked.has_readers()) return;
+    parts_->reads.RunBlocked(changes, commands);
+    parts_->sink.RestartTime();
+  });
   member_.SetFeatureCan(parts_->feature.Can());
   parts_->stats.FollowStore(/*counts=*/false);
   parts_->groups.FollowLog();

@@ -73,6 +73,7 @@ class ChangeFeed {
     return std::span(changes_).subspan(from);
   }
   // The changes since the last call of Take.
+  [[nodiscard]] std::span<const Change> all() const { return changes_; }
   [[nodiscard]] std::vector<Change> Take() {
     peeked_ = bytes_ = 0;
     return std::exchange(changes_, {});

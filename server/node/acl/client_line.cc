@@ -11,7 +11,7 @@ std::string ClientFlags(const Session& session, bool monitors) {
   if (session.replica.follows_by != nullptr) flags += 'S';
   if (session.SubscriptionCount() > 0) flags += 'P';
   if (session.transaction != nullptr) flags += 'x';
-  if (session.stall == Stall::kWait || session.across.blocked) flags += 'b';
+  if (session.Waits()) flags += 'b';
   if (const ClientTracking* const tracking = session.tracking.get()) {
     flags += 't';
     if (tracking->broken) flags += 'R';

@@ -57,6 +57,8 @@ struct Position {
   static constexpr uint32_t kWhole = UINT32_MAX;  // behind the whole entry
   Index index;
   uint32_t rank = kWhole;
+
+  friend bool operator==(const Position&, const Position&) = default;
 };
 
 // refused: certainly not executed, now or later. A refusal with a position is about the slots of

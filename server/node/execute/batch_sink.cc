@@ -11,7 +11,7 @@ void BatchSink::Begin(Batch& batch, Index index) {
   batch_ = &batch;
   index_ = index;
   next_ = 0;
-  last_end_ = around_.stopwatch().Read();
+  RestartTime();
 }
 
 resp::Reply* BatchSink::Begin(uint32_t command, const store::Origin* /*origin*/) {
@@ -21,7 +21,7 @@ resp::Reply* BatchSink::Begin(uint32_t command, const store::Origin* /*origin*/)
   Session& session = *waiter.session;
   if (session.queue.HasReadBefore(waiter.place)) {
     reads_.RunBefore(session, waiter.place, command);
-    last_end_ = around_.stopwatch().Read();
+    RestartTime();
   }
   inner_.RunFor(&session);
   return replies_.BeginReply(session, session.queue[waiter.place].request.With({}), waiter.place);

@@ -19,6 +19,8 @@ class BatchSink final : public store::ReplySink {
 
   // `index` is the entry's.
   void Begin(Batch& batch, Index index);
+  // Other work since the last command does not count as the next command's time.
+  void RestartTime() { last_end_ = around_.stopwatch().Read(); }
   [[nodiscard]] bool Done() const { return next_ == batch_->waiters.size(); }
 
   resp::Reply* Begin(uint32_t command, const store::Origin* origin) override;

@@ -6,6 +6,7 @@
 #include <utility>
 #include <variant>
 
+#include "resp/reply_reader.h"
 #include "server/config/limits.h"
 #include "server/node/execute/replies.h"
 #include "store/command/timeout.h"
@@ -68,7 +69,6 @@ void BlockedClients::Begin(Session& session, const Request& request, const store
   } else if (patience_ms != 0) {
     SetDeadline(command, around_.now().boot_us + patience_ms * 1000);
   }
-  around_.machine().Pin(row, command.request.argv, request.database);
   if (FindsSomething(command) || redirected || around_.member().lag().delays_reads())
     return Try(session);
   WaitAndCheckTypes(session);
@@ -108,7 +108,7 @@ void BlockedClients::BeginExec(Session& session, OwnedRequest request) {
 
 void BlockedClients::Try(Session& session) {
   session.blocked->state = State::kTrying;
-  session.blocked->checks_types = false;
+  session.blocked->checks_types = session.blocked->is_current = false;
   CancelReadPoint(*session.blocked);
   ++session.blocked->tries;
   RestartLatency(session);
@@ -172,6 +172,35 @@ bool BlockedClients::HasOtherType(const BlockedCommand& command) const {
   });
 }
 
+// A follower that lags forwards its tries. It gets the pinned command in place of null.
+void BlockedClients::Pin(Session& session, const Request& request, const store::CommandRow& row,
+                         resp::Reply& reply) {
+  if (session.blocked != nullptr) session.blocked->is_current = true;
+  if (WaitsHere(session.source) || !IsNull(replies_.written()) ||
+      DemandOf(row, request.argv).timeout_at == 0 ||
+      around_.machine().feature_level() < store::kStreamWaitersLevel)
+    return;
+  OwnedRequest pinned = Own(request);
+  around_.machine().Pin(row, pinned.argv, request.database);
+  if (std::ranges::equal(pinned.argv, request.argv)) return;
+  replies_.DropReply();
+  reply.Bulk(store::EncodeStep(request.database, pinned.arguments()));
+}
+
+// The reply of a try at this node comes here before the state changes again.
+void BlockedClients::TakePinned(BlockedCommand& command, std::string& reply) const {
+  OwnedRequest& request = command.request;
+  if (IsNull(reply)) return around_.machine().Pin(*command.row, request.argv, request.database);
+  uint8_t database = 0;
+  std::vector<std::string_view> argv;
+  if (!reply.starts_with('$') ||
+      !store::DecodeStep(resp::ReplyView(reply).Text(), database, argv) ||
+      argv.size() != request.argv.size())
+    return;
+  request.argv.assign(argv.begin(), argv.end());
+  reply = NullArray(request.protocol);
+}
+
 bool BlockedClients::GoesOnWaiting(Session& session, std::string& reply) {
   BlockedCommand& command = *session.blocked;
   if (command.exec) {
@@ -183,6 +212,7 @@ bool BlockedClients::GoesOnWaiting(Session& session, std::string& reply) {
     SentBack(session);
     return true;
   }
+  if (command.row->pin != nullptr) TakePinned(command, reply);
   if (IsNull(reply) && !session.closed()) {
     if (command.end.empty()) {
       std::exchange(command.again, false) ? Try(session) : Wait(session);
@@ -224,6 +254,24 @@ void BlockedClients::OnChange(const store::Change& change) {
   if (it != by_key_.end() && std::exchange(it->second.offered_in, entry) != entry) Offer(it->first);
 }
 
+void BlockedClients::ServeReaders(const store::Change& change, Position position,
+                                  absl::FunctionRef<bool(Session&)> read) {
+  const auto it = by_key_.find({change.database, change.key});
+  if (it == by_key_.end() || std::exchange(it->second.read_at, position) == position) return;
+  const auto readers = it->second.by_kind.find({store::Type::kStream, std::nullopt, true, false});
+  const auto content = around_.machine().Look(change.database, change.key);
+  if (readers == it->second.by_kind.end() || !content || content->type != store::Type::kStream)
+    return;
+  // A client that is served leaves the map.
+  for (const auto& [ticket, session] : std::map(readers->second)) {
+    const BlockedCommand& command = *session->blocked;
+    const bool is_ready = command.state == State::kWaiting && command.is_current &&
+                          !pause_.Holds(*session, *command.row, command.request.arguments());
+    RestartLatency(*session);
+    if (!is_ready || !read(*session)) Wake(*session);
+  }
+}
+
 void BlockedClients::Offer(const store::WatchedKey& key) {
   const auto it = by_key_.find(key);
   if (it == by_key_.end()) return;
@@ -237,7 +285,7 @@ void BlockedClients::Offer(const store::WatchedKey& key) {
       const auto entries = around_.machine().Undelivered(key.database, key.key, *group);
       if (!entries || (*entries > 0 && !is_called)) wakes = clients.size();
     } else if (content && content->type == type && type == store::Type::kStream) {
-      wakes = clients.size();
+      if (it->second.read_at.index != around_.machine().applied()) wakes = clients.size();
     } else if (content && content->type == type && !is_called) {
       wakes = content->size;
     }

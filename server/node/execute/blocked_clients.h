@@ -15,8 +15,9 @@
 //    '-- its time is over --> kAsking -- at a read point, nothing has come --> null: the end
 //
 // The leader says when a client that takes elements is next (server/node/execute/waiter_link.h).
-// XREAD takes nothing, so it tries when this node has applied a change of its keys. So do the
-// others while the link to the leader's queues is down.
+// While that link is down, the client tries when this node has applied a change of its keys. XREAD
+// takes nothing, so it reads right after the command that has changed its stream. Its first try
+// has a read point, and pins `$` and `+` to ids.
 //
 // A key that gets another type wakes nobody. But this node may be behind when the wait begins, and
 // a write that was acknowledged earlier must cause WRONGTYPE. So the types are checked once more,
@@ -101,6 +102,13 @@ class BlockedClients {
   // The command under way has a reply. True: it found nothing, and the client goes on waiting.
   // Otherwise the client gets `reply`, which may have changed.
   bool GoesOnWaiting(Session& session, std::string& reply);
+  // A read whose row has `pin` has run here, and its reply is not sent yet.
+  void Pin(Session& session, const Request& request, const store::CommandRow& row,
+           resp::Reply& reply);
+  // After a command of an entry. `read` runs a client's XREAD at once, or returns false.
+  void ServeReaders(const store::Change& change, Position position,
+                    absl::FunctionRef<bool(Session&)> read);
+  // After the entry.
   void OnChange(const store::Change& change);
   // A snapshot has replaced the state, so any key may have something.
   void TryAll();
@@ -140,6 +148,7 @@ class BlockedClients {
   struct Awaited {
     std::map<Kind, std::map<uint64_t, Session*>> by_kind;  // and then by ticket
     Index offered_in;  // the last entry that has changed the key
+    Position read_at;  // of the last ServeReaders
   };
 
   static Kind KindOf(const BlockedCommand& command) {
@@ -147,6 +156,7 @@ class BlockedClients {
   }
   [[nodiscard]] bool HasElements(const BlockedCommand& command) const;
   [[nodiscard]] bool LacksGroup(const BlockedCommand& command) const;
+  void TakePinned(BlockedCommand& command, std::string& reply) const;
   void JoinQueue(Session& session);
   void LeaveQueue(Session& session);
   void SentBack(Session& session);

@@ -75,6 +75,25 @@ void Reads::RunBefore(Session& session, QueuePlace write, uint32_t command) {
   }
 }
 
+void Reads::RunBlocked(std::span<const store::Change> changes, uint32_t commands) {
+  // No reply is sent during an entry, so further clients read after it, at the usual pace.
+  constexpr size_t kMostBlockedBytes = size_t{8} << 20;
+  const store::Machine& machine = around_.machine();
+  const Moment moment{{machine.applied() + 1, commands}, machine.log_time(), /*exact=*/true};
+  const auto read = [&](Session& session) {
+    const store::CommandRow& row = *session.blocked->row;
+    const OwnedRequest request = session.blocked->request;
+    const BorrowedArgv argv = request.arguments();
+    if (blocked_bytes_ >= kMostBlockedBytes || !replies_.TakesMore(session) ||
+        LostItsSlot(session, row, argv))
+      return false;
+    KV_CHECK(Execute(moment, session, request.With(argv), row, kNotQueued));
+    blocked_bytes_ += session.output.size();
+    return true;
+  };
+  for (const store::Change& change : changes) blocked_.ServeReaders(change, moment.position, read);
+}
+
 Reads::Moment Reads::Present(const Session& session) const {
   const bool accepts_stale = session.readonly && !around_.member().core().IsLeader();
   return {{around_.machine().applied()}, around_.member().log_time(), accepts_stale};
@@ -115,6 +134,7 @@ bool Reads::Execute(const Moment& moment, Session& session, const Request& reque
     if (store::IsScript(row)) scripts_.NeededLog(HintKey(request, row));
     return false;
   }
+  if (row.pin != nullptr) blocked_.Pin(session, request, row, reply);
   inner_.Count();
   stats_.Of(row).run_us = took;
   timer.Report(session, took, replies_.reply_bytes());
@@ -195,6 +215,7 @@ void Reads::ServeHeads(Session& session) {
 
 void Reads::Serve() {
   out_of_time_ = false;
+  blocked_bytes_ = 0;
   blocked_.ReadsReady(ready_);
   while (!questions_.empty() && questions_.front().ticket <= ready_) {
     Session& session = *questions_.front().session;

@@ -57,6 +57,9 @@ class Reads {
   // that is being applied. They cannot be retried, and need not be: the entry was stamped after
   // they arrived, so its time is exact.
   void RunBefore(Session& session, QueuePlace write, uint32_t command);
+  // Executes the blocked XREADs of the streams that a command has changed, because the next command
+  // may remove the new entries. `commands`: so many of the entry have run.
+  void RunBlocked(std::span<const store::Change> changes, uint32_t commands);
   // Whether this write will probably change nothing.
   [[nodiscard]] bool IsWorthTrying(const Request& request, const store::CommandRow& row);
   [[nodiscard]] bool IsWorthTrying(ScriptHints::Key script);
@@ -129,6 +132,7 @@ class Reads {
   std::vector<Session*> readers_;  // sessions with reads in their queues
   std::deque<Question> questions_;
   replica::ReadTicket ready_ = 0;  // reads up to this ticket may be served
+  size_t blocked_bytes_ = 0;       // the replies of RunBlocked in this turn
   bool overdue_stalled_ = false;   // sessions wait for a time pulse
   bool lags_ = false;              // reads go to the leader
   bool out_of_time_ = false;       // Serve has left reads that are ready

@@ -41,11 +41,12 @@ struct BlockedCommand {
   replica::ReadTicket read_ticket = 0;
   State state = State::kTrying;
   bool checks_types = false;  // its first read point has not come yet
-  bool again = false;         // one of its keys got something while it tried
-  bool waited = false;        // at least once, for an element or for a leader
-  bool is_queued = false;     // it has a place at the leader, or gets one when the link is up
-  bool given_up = false;      // it gets CLUSTERDOWN instead of another try
-  std::string end;            // not empty: the reply if the command under way finds nothing
+  bool is_current = false;  // its last try has read this node's state, so all later states are new
+  bool again = false;       // one of its keys got something while it tried
+  bool waited = false;      // at least once, for an element or for a leader
+  bool is_queued = false;   // it has a place at the leader, or gets one when the link is up
+  bool given_up = false;    // it gets CLUSTERDOWN instead of another try
+  std::string end;          // not empty: the reply if the command under way finds nothing
 };
 
 }  // namespace kvorum::server

@@ -9,4 +9,12 @@ namespace kvorum::server {
 Session::Session() = default;
 Session::~Session() = default;
 
+bool Session::Waits() const {
+  return (stall == Stall::kWait && (blocked == nullptr || blocked->waited)) || across.blocked;
+}
+
+bool Session::CountsAsBlocked() const {
+  return (Waits() || stall == Stall::kPaused) && !remote.IsFenced() && !closed();
+}
+
 }  // namespace kvorum::server

@@ -328,10 +328,9 @@ struct Session {
   // How long its next request has waited, if that has arrived.
   [[nodiscard]] Micros WaitedUs(Micros now) const { return now - std::max(input_at, replied_at); }
   // A relayed client with a token is counted at its own node.
-  [[nodiscard]] bool CountsAsBlocked() const {
-    return (stall == Stall::kWait || stall == Stall::kPaused || across.blocked) &&
-           !remote.IsFenced() && !closed();
-  }
+  [[nodiscard]] bool CountsAsBlocked() const;
+  // It has a command that has found nothing, or WAIT.
+  [[nodiscard]] bool Waits() const;
   [[nodiscard]] bool Owed() const { return !queue.idle(); }
   [[nodiscard]] std::string_view Unparsed() const { return std::string_view(input).substr(parsed); }
   [[nodiscard]] bool HasWork() const {
