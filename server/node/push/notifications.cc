@@ -173,6 +173,9 @@ void Notifications::AfterCommand(const Session& session) {
   store::ReadFeed& reads = around_.machine().reads();
   if (reads.has_misses()) TellMisses();
   if (reads.wants_keys()) {
+    // With NOLOOP, the client hears nothing of that change, and so its key must stay tracked.
+    if (session.tracking != nullptr && session.tracking->no_loop)
+      tracking_.Follow(around_.machine().changes().Peek(), &session);
     tracking_.Remember(session, reads.TakeKeys(), around_.config().tracking_table_max_keys);
     // The client may keep a copy of a key that this node does not know of.
     Session* const client = reads.dropped_keys() ? sessions_.FindClient(session.id) : nullptr;
