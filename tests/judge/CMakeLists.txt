@@ -24,6 +24,14 @@ get_property(tests DIRECTORY PROPERTY TESTS)
 set_tests_properties(${tests} PROPERTIES SKIP_RETURN_CODE 77)
 
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
+kvorum_program(kvorum-costs COLD SOURCES costs.cc ../server/node_fixture.cc
+  LINK kvorum_commands kvorum_tool kvorum_memory_files GTest::gtest)
+kvorum_compile_quickly(kvorum-costs)
+add_test(NAME judge_costs COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/costs_test.py
+  $<TARGET_FILE:kvorum-costs>)
+set_tests_properties(judge_costs PROPERTIES LABELS "e2e;extended")
+kvorum_cpu_bound(judge_costs)
+
 add_test(NAME judge_routes COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/routes_test.py
   $<TARGET_FILE:kvorum-server> $<TARGET_FILE:kvorum-judge>)
 add_test(NAME judge_spread COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/spread_test.py

@@ -103,7 +103,11 @@ Micros TestNode::Read() {
 }
 
 void TestNode::SendToPeer(NodeId to, PeerMessage message) {
+  ++sent_messages_;
   if (group_.IsLost(config_.node_id, to)) return;
+  const auto* const of_raft = std::get_if<raft::Message>(&message);
+  if (to == starved_ && of_raft != nullptr && std::holds_alternative<raft::Append>(*of_raft))
+    return;
   if (const auto* reply = std::get_if<ForwardReply>(&message)) {
     size_t bytes = 0;
     for (const ForwardedReply& one : reply->replies) bytes += one.bytes.size();

@@ -73,6 +73,8 @@ class TestNode final : public MemoryProcess {
   [[nodiscard]] Now now() const;
   // Sets how long each command seems to take.
   void SetCommandUs(Micros us) { command_us_ = us; }
+  // Drops the log entries for this peer, and no other message. 0: for none.
+  void WithholdEntries(NodeId peer) { starved_ = peer; }
   // Sets how many bytes wait on the links to the peers.
   void SetQueuedBytes(size_t bytes) { queued_bytes_ = bytes; }
   // Gives the process a memory limit, and a size: that of its keyspace, and so much more.
@@ -87,6 +89,7 @@ class TestNode final : public MemoryProcess {
                               : overhead_ + machine.MemoryBytes() + machine.RoundingBytes() +
                                     machine.ReclaimableBytes();
   }
+  [[nodiscard]] size_t sent_messages() const { return sent_messages_; }
   // The largest message with forwarded commands, and the largest with replies to them.
   [[nodiscard]] size_t largest_forward() const { return largest_forward_; }
   [[nodiscard]] size_t largest_reply_message() const { return largest_reply_message_; }
@@ -126,9 +129,11 @@ class TestNode final : public MemoryProcess {
   UnixMs wall_off_ms_ = 0;
   Micros command_us_ = 0;
   Micros commands_took_us_ = 0;
+  NodeId starved_;
   size_t queued_bytes_ = 0;
   uint64_t memory_limit_ = 0;
   uint64_t overhead_ = 0;
+  size_t sent_messages_ = 0;
   size_t largest_forward_ = 0;
   size_t largest_reply_message_ = 0;
   size_t relayed_reply_bytes_ = 0;
