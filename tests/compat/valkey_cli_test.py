@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """valkey_cli_test.py <kvorum-server> [unittest options]
 
-Moves slots with the newest valkey-cli, which comes from conda-forge unless VALKEY_CLI names one.
+Moves slots and debugs a script with the newest valkey-cli, which comes from conda-forge unless VALKEY_CLI names one.
 """
 import os
 import subprocess
 import sys
+import tempfile
 import unittest
 from pathlib import Path
 
@@ -53,6 +54,16 @@ class ValkeyCli(unittest.TestCase):
         self.assertEqual(code, 0, output[-2000:])
         wait_until(lambda: self.slots_of_first_shard() == 8192, "the slots are back")
         self.assertEqual(self.client.pipeline([("GET", n) for n in range(KEYS)]), [b"%d" % n for n in range(KEYS)])
+
+    def test_the_debugger_commits_no_dry_run(self):
+        script = Path(self.enterContext(tempfile.TemporaryDirectory()), "script.lua")
+        script.write_text("return redis.call('SET', KEYS[1], 'written')")
+        port = str(self.cluster.nodes[1].proxy_port)
+        for mode in ("--ldb", "--ldb-sync-mode"):
+            run = subprocess.run([self.program, "-p", port, mode, "--eval", script, "dry"], input="continue\n",
+                                 capture_output=True, text=True, timeout=60, check=False)
+            self.assertIsNone(self.client("GET", "dry"))
+            self.assertIn("the script was not run", run.stdout + run.stderr)
 
     def test_a_reshard_key_by_key_names_the_way_that_works(self):
         output = self.reshard()[1]

@@ -10,6 +10,7 @@ kvorum_test(server_test
     reactor_watch_test.cc reading_scripts_test.cc
     redis_config_test.cc script_test.cc secrets_test.cc sentinel_test.cc time_test.cc
     tracking_test.cc transactions_test.cc turn_test.cc users_test.cc waiting_test.cc
+    first_level_test.cc stream_readers_test.cc waiter_holds_test.cc
     archive_test.cc replicas_test.cc client_memory_test.cc memory_guard_test.cc
     memory_limits_test.cc
     withheld_replies_test.cc mixed_pipelines_test.cc unlogged_writes_test.cc

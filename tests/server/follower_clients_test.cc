@@ -60,7 +60,24 @@ TEST_F(FollowerClients, ADebuggingSessionRunsNoScript) {
               std::string::npos);
     EXPECT_TRUE(client.Patiently("SCRIPT DEBUG NO\n" + script).ends_with(":2\r\n"));
     EXPECT_TRUE(client.Patiently("SCRIPT DEBUG SYNC\nRESET\n" + script).ends_with(":3\r\n"));
+    EXPECT_TRUE(
+        client.Patiently("SCRIPT DEBUG yes lua\n" + script + "\nGET n").ends_with("$1\r\n3\r\n"));
   }
+}
+
+TEST_F(FollowerClients, AQueuedUnwatchKeepsTheWatch) {
+  const Client client = At(follower);
+  client("WATCH k");
+  At(leader)("SET k theirs");
+  EXPECT_TRUE(
+      client("MULTI\nUNWATCH\nSET k mine\nEXEC\nGET k").ends_with("*-1\r\n$6\r\ntheirs\r\n"));
+}
+
+TEST_F(FollowerClients, NoloopTracksAKeyThatATransactionWritesAndReads) {
+  const Client client = At(follower);
+  (void)client.Patiently("HELLO 3\nCLIENT TRACKING ON NOLOOP\nMULTI\nSET k 1\nGET k\nEXEC");
+  (void)At(leader).Patiently("SET k 2");
+  EXPECT_EQ(CountOf("invalidate", client.Heard()), 1U);
 }
 
 TEST_F(FollowerClients, ThePasswordChangesOnAllNodesButNotFromThePort) {

@@ -54,6 +54,38 @@ TEST_F(ReadingScripts, ALongFirstCallOnlyCachesItsScript) {
   EXPECT_EQ(At(leader)("GET n"), "$1\r\n1\r\n");
 }
 
+TEST_F(ReadingScripts, ThatOnlySampleOrPollNeedNoEntry) {
+  const Client client = At(follower);
+  client("SADD set a b c");
+  for (const std::string code :
+       {"return {math.random(9), redis.call('srandmember', KEYS[1])}",
+        "if redis.call('srandmember', 'jobs') then redis.call('del', 'jobs') end",
+        "math.randomseed(1) if math.random() > 1 then redis.call('del', 'k') end"}) {
+    const std::string call = Multibulk({"EVAL", code, "1", "set"});
+    client(call);
+    const Index before = Last();
+    for (int i = 0; i < 5; ++i) EXPECT_FALSE(client(call).starts_with('-'));
+    EXPECT_EQ(Last(), before) << code;
+  }
+}
+
+TEST_F(ReadingScripts, RunAtAFollowerAfterReadonlyUntilTheyWrite) {
+  const Client client{group, group.at(follower), group.at(follower).Connect()};
+  const auto eval = [](const std::string& code) { return Multibulk({"EVAL", code, "1", "k"}); };
+  const std::string get = eval("redis.call('time') return redis.call('get', KEYS[1])");
+  EXPECT_TRUE(client(get).starts_with("-MOVED"));
+  client("READONLY");
+  EXPECT_EQ(client(get), "$-1\r\n");
+  At(leader)("SET k v");
+  EXPECT_EQ(client(get), "$1\r\nv\r\n");
+  EXPECT_EQ(client(eval("return 1") + "EVALSHA e0e1f9fabfc9d4800c877a703b823ac0578ff8db 1 k"),
+            ":1\r\n:1\r\n");
+  for (const char* const write : {"redis.pcall('del', 'k')", "redis.call('setnx', 'k', 1)"}) {
+    const std::string replies = client(eval(write) + get);
+    EXPECT_TRUE(replies.starts_with("-MOVED") && replies.ends_with("\r\n$1\r\nv\r\n")) << replies;
+  }
+}
+
 TEST_F(ReadingScripts, SeeTimeGoOn) {
   const Client client = At(leader);
   const std::string time = "EVAL \"return redis.call('time')\" 0";

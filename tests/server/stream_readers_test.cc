@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A blocked XREAD gets exactly the entries that are added while it waits, at any node.
+#include "tests/server/three_nodes.h"
+
+namespace kvorum::server {
+namespace {
+
+class StreamReaders : public ThreeNodes {
+ protected:
+  static std::string Entry(const std::string& id) {
+    return "*1\r\n*2\r\n$1\r\ns\r\n*1\r\n*2\r\n$3\r\n" + id + "\r\n" + Multibulk({"f", "v"});
+  }
+};
+
+TEST_F(StreamReaders, DollarAndPlusSeeEveryAcknowledgedEntry) {
+  const Client reader = At(follower);
+  At(leader)("XADD s 1-1 f v");
+  EXPECT_EQ(reader.Patiently("XREAD BLOCK 10 STREAMS s $"), "*-1\r\n");
+  EXPECT_EQ(reader.Patiently("XADD s 2-1 f v\nXREAD BLOCK 10 STREAMS s $"), "$3\r\n2-1\r\n*-1\r\n");
+  At(leader)("XADD s 3-1 f v");
+  EXPECT_EQ(reader.Patiently("XREAD BLOCK 10 STREAMS s +"), Entry("3-1"));
+}
+
+TEST_F(StreamReaders, NoLaterCommandRemovesTheEntryFirst) {
+  for (const std::string removal :
+       {"DEL s", "XDEL s 1-1", "XTRIM s MAXLEN 0", "XADD s MINID 2 2-1 f v", "FLUSHALL"}) {
+    for (const uint64_t id : {leader, follower}) {
+      const Client reader = At(id);
+      (void)reader.Patiently("DEL s\nXREAD BLOCK 0 STREAMS s $");
+      (void)At(leader).Patiently("XADD s 1-1 f v\n" + removal);
+      EXPECT_EQ(reader.Heard(), Entry("1-1")) << removal << " at " << id;
+    }
+  }
+}
+
+TEST_F(StreamReaders, ATransactionThatTakesBackItsEntryServesNobody) {
+  const Client reader = At(follower);
+  (void)reader.Patiently("XREAD BLOCK 0 STREAMS s $");
+  (void)At(leader).Patiently("MULTI\nXADD s 1-1 f v\nXDEL s 1-1\nEXEC");
+  EXPECT_EQ(reader.Heard(), "");
+}
+
+TEST_F(StreamReaders, TheLeaderResolvesDollarForALaggingFollower) {
+  group.at(leader).WithholdEntries(NodeId(follower));
+  At(leader)("XADD s 1-1 f v");
+  group.Advance(1'000'000);
+  ASSERT_TRUE(group.at(follower).node().member().lag().delays_reads());
+  const Client patient = At(follower);
+  const Client hasty = At(follower);
+  EXPECT_EQ(patient("XREAD BLOCK 0 STREAMS s $"), "");
+  EXPECT_EQ(hasty("XREAD BLOCK 50 STREAMS s $"), "");
+  (void)At(leader).Patiently("XADD s 2-1 f v");
+  EXPECT_EQ(hasty.Heard(), Entry("2-1"));
+  group.at(leader).WithholdEntries(NodeId());
+  group.Advance(2'000'000);
+  EXPECT_EQ(patient.Heard(), Entry("2-1"));
+}
+
+TEST_F(StreamReaders, AllReadersGetALargeEntry) {
+  std::vector<Client> readers;
+  for (int i = 0; i < 12; ++i) readers.emplace_back(At(leader))("XREAD BLOCK 0 STREAMS s $");
+  const std::string value(size_t{1} << 20, 'v');
+  (void)At(leader).Patiently(Multibulk({"XADD", "s", "1-1", "f", value}));
+  for (const Client& reader : readers) EXPECT_TRUE(reader.Heard().ends_with(value + "\r\n"));
+}
+
+TEST_F(StreamReaders, GroupsAndConsumersMayBeNamedLikeOptions) {
+  for (const std::string name : {"block", "streams", "count", "group"}) {
+    (void)At(leader).Patiently("DEL s\nXGROUP CREATE s " + name + " $ MKSTREAM");
+    const Client reader = At(follower);
+    EXPECT_EQ(reader.Patiently(Multibulk(
+                  {"XREADGROUP", "GROUP", name, name, "BLOCK", "0", "STREAMS", "s", ">"})),
+              "");
+    At(leader)("XADD s 1-1 f v");
+    EXPECT_EQ(reader.Heard(), Entry("1-1")) << name;
+  }
+}
+
+}  // namespace
+}  // namespace kvorum::server
