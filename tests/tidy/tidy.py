@@ -125,6 +125,16 @@ BANNED = (
     (re.compile(r"printf\s*\([^;]*%[-+ #0-9.*]*L?[aefgAEFG]"),
      "number code that depends on the locale"),
 )
+# In server/node, behaviour follows from a row's fields and not from its name. Only these files may compare
+# these names, which belong to administrative and connection commands.
+NAME_COMPARISON = re.compile(r'(?:(?:\.|->)name|ShortName\(\))\s*(?:[=!]=|\.(?:starts_with|ends_with)\()\s*"([^"]+)"')
+COMPARED_NAMES = {
+    "audit_arguments.cc": ("function|load", "function|delete", "config|set", "config|get", "acl|setuser",
+                           "acl|deluser", "acl|getuser", "acl|dryrun"),
+    "audit_log.cc": ("swapdb", "auth"),
+    "busy_clients.cc": ("shutdown", "function|stats", "function", "exec"),
+    "dispatcher.cc": ("subscribe", "psubscribe"),
+}
 VAGUE = r"(?:manager|helper|util(?:s|ity|ities)?|impl)"
 VAGUE_FILE = re.compile(rf"(?:^|[_\-.]){VAGUE}(?:[_\-.]|$)", re.I)
 VAGUE_TYPE = re.compile(r"\b(?:class|struct|union|enum(?:\s+class)?)\s+(?:\[\[\w+\]\]\s*)?"
@@ -308,6 +318,12 @@ class Tidy:
                 self.say(path, line_of(code, found.start()),
                          f"{found.group(0).strip()!r}: {what}, in a folder that must repeat exactly")
 
+    def row_names(self, path: pathlib.PurePosixPath, text: str) -> None:
+        code = without(text, strings_too=False)
+        for found in NAME_COMPARISON.finditer(code):
+            if found.group(1) not in COMPARED_NAMES.get(path.name, ()):
+                self.say(path, line_of(code, found.start()), "a command's name is compared: use a field of its row")
+
     def sizes(self, path, text):
         lines = text.count("\n")
         if lines > MAX_FILE_LINES:
@@ -398,6 +414,8 @@ class Tidy:
                     self.say(path, 0, f"{room(path)}/ is no room of the table ARROWS in tests/tidy/tidy.py")
             if path.suffix in (".h", ".cc") and within(room(path), DETERMINISTIC):
                 self.banned(path, text)
+            if path.suffix in (".h", ".cc") and within(room(path), ("server/node",)):
+                self.row_names(path, text)
         self.readmes(set(files))
         return self.findings
 

@@ -31,6 +31,11 @@ class TidyTest(unittest.TestCase):
         self.assertTrue(all(expected in f for f in found), found)
         self.assertTrue(all(f.startswith(name) for f in found), found)
 
+    def test_names_of_rows(self):
+        for test in ('row.name == "get"', 'step->name != "get"', 'row.name.starts_with("eval")'):
+            self.finds("name is compared", "server/node/dispatch/dispatcher.cc", HEAD + f"bool is = {test};\n")
+        self.clean("server/node/dispatch/dispatcher.cc", HEAD + 'bool is = row.name == "subscribe";\n')
+
     def test_arrows(self):
         allowed = {
             "base/a.cc": "base/b.h", "resp/a.cc": "base/b.h", "raft/a.cc": "base/b.h",
