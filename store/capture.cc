@@ -140,6 +140,13 @@ void AppendPending(const Call::Context& context, CaptureRule& rule,
     return;
   }
   if (!rule.Covers(one.database, *one.key) || !rule.Wants(*one.event)) return;
+  if (one.has_expiry && rule.Wants(events::kExpired)) return;
+  if (one.is_lost_timer) {
+    if (rule.Wants(events::kEvicted)) return;
+    // Readers see a gap. An entry would take memory while the shard is short of it.
+    NumberEvent(context.keyspace, rule);
+    return CountLost(context, rule, 1);
+  }
   if (one.key->size() > CaptureRules::kMostFieldBytes) {
     CountLost(context, rule, 1);
     return AppendMark(context, rule, "lost");

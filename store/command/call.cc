@@ -216,6 +216,24 @@ bool Call::Remove(std::string_view key) {
   return true;
 }
 
+bool Call::CapturesLateTimers() const {
+  return context_.level >= kLateTimersLevel && !context_.keyspace.captures().all().empty() &&
+         !context_.keyspace.recent().muted();
+}
+
+void Call::ExpireAtOnce(std::string_view key, std::optional<std::string_view> value) {
+  const bool is_captured = CapturesLateTimers();
+  std::optional<std::string> copy;  // `value` may point into the removed record
+  if (is_captured && value && value->size() <= CaptureRules::kMostFieldBytes) copy = *value;
+  Remove(key);
+  if (is_captured) WritableKeyspace().captures().ExpiredAtOnce(database(), key, std::move(copy));
+}
+
+void Call::ExpireAtOnce(std::string_view key, const Record& value) {
+  Digits digits;
+  ExpireAtOnce(key, value.is_string() ? std::optional(value.Text(digits)) : std::nullopt);
+}
+
 void Call::TellOverwrite(uint8_t number, std::string_view key, Type type) {
   const Record* const old = FindIn(number, key);
   if (old == nullptr) return;
@@ -224,6 +242,8 @@ void Call::TellOverwrite(uint8_t number, std::string_view key, Type type) {
 }
 
 void Call::Evict(std::string_view key) {
+  if (CapturesLateTimers() && WritableDb().Find(key)->has_deadline())
+    WritableKeyspace().captures().TimerEvicted(database(), key);
   WritableDb().Remove(key);
   Report(events::kEvicted, key);
   context_.stats.evicted_keys.Add();

@@ -206,6 +206,10 @@ class Call {
   }
   // Deletes a key. Returns whether it was there and had not expired.
   bool Remove(std::string_view key);
+  // Deletes a key that gets an absolute deadline in the past. Capture rules see an expiry of
+  // `value`, which is the string that the key would have held.
+  void ExpireAtOnce(std::string_view key, std::optional<std::string_view> value);
+  void ExpireAtOnce(std::string_view key, const Record& value);
   // Removes the key because memory is short. The key must be there.
   void Evict(std::string_view key);
 
@@ -390,6 +394,7 @@ class Call {
   }
   // Writes the error, and returns false.
   bool RefuseForMemory();
+  [[nodiscard]] bool CapturesLateTimers() const;
   void TellOverwrite(uint8_t number, std::string_view key, Type type);
   void CompareSlots(const InnerCalls::Inner& inner);
   const Record* Create(std::string_view key, Type type);

@@ -168,9 +168,10 @@ void Restore(Call& call) {
   if (!call.Reserve(record->DataBytes())) return Record::Free(call.WritableDb().heap(), record);
   call.reply.Ok();
   if (record->ExpiredAt(call.now())) {
-    Record::Free(call.WritableDb().heap(), record);
-    call.Remove(key);
-    return;
+    // Otherwise it is a hash whose fields have all expired.
+    const bool is_due = deadline.has_value() && *deadline <= call.now();
+    is_due ? call.ExpireAtOnce(key, *record) : (void)call.Remove(key);
+    return Record::Free(call.WritableDb().heap(), record);
   }
   call.ReportOverwrite(call.database(), key, record->type());
   call.WritableDb().Put(record);

@@ -83,8 +83,10 @@ void Expire(Call& call) {
     call.reply.Integer(0);
     return;
   }
-  if (expire.deadline <= call.now()) {
-    call.Remove(key);
+  if (expire.deadline <= call.now() && kForm.absolute) {
+    call.ExpireAtOnce(key, *record);
+  } else if (expire.deadline <= call.now()) {
+    call.Remove(key);  // a TTL of zero or less cancels a timer
   } else {
     if (!record->has_deadline() && !call.ReserveRebuild(*record)) return;
     call.WritableDb().SetDeadline(key, expire.deadline);

@@ -102,6 +102,22 @@ void CaptureRules::Note(uint8_t database, std::string_view key, const KeyEvent& 
       {database, &event, std::string(key.substr(0, kMostFieldBytes + 1)), std::move(last_value)});
 }
 
+void CaptureRules::ExpiredAtOnce(uint8_t database, std::string_view key,
+                                 std::optional<std::string> value) {
+  if (!filter_.MayMatch(key)) return;
+  if (!pending_.empty() && pending_.back().event == &events::kDel &&
+      pending_.back().key == key.substr(0, kMostFieldBytes + 1))
+    pending_.back().has_expiry = true;
+  expiring_value_ = std::move(value);
+  Note(database, key, events::kExpired);
+}
+
+void CaptureRules::TimerEvicted(uint8_t database, std::string_view key) {
+  const size_t before = pending_.size();
+  Happened(database, key, events::kExpired);
+  if (pending_.size() > before) pending_.back().is_lost_timer = true;
+}
+
 void CaptureRules::KeepValue(uint8_t database, const Record& record) {
   const auto wants = [&](const CaptureRule& rule) {
     return rule.has_values && rule.Covers(database, record.key()) && rule.Wants(events::kExpired);

@@ -62,6 +62,8 @@ class CaptureRules {
     const KeyEvent* event = nullptr;
     std::optional<std::string> key{};  // nothing: the event is for all rules of the database
     std::optional<std::string> last_value{};
+    bool has_expiry = false;     // a `del` that is followed by `expired` for the same removal
+    bool is_lost_timer = false;  // no event: a key with a TTL was evicted
   };
 
   // Ordered by database and name.
@@ -85,6 +87,11 @@ class CaptureRules {
   void Expires(uint8_t database, const Record& record) {
     if (!rules_.empty()) KeepValue(database, record);
   }
+  // A command has set a deadline that has passed. Call it after the key's `del` event, if it has
+  // one. Rules that want expiries get `expired` in its place.
+  void ExpiredAtOnce(uint8_t database, std::string_view key, std::optional<std::string> value);
+  // Call it before a key with a TTL is evicted.
+  void TimerEvicted(uint8_t database, std::string_view key);
   void HappenedToAll(uint8_t database, const KeyEvent& event) {
     if (!rules_.empty()) pending_.push_back({database, &event});
   }

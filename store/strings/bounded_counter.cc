@@ -155,7 +155,7 @@ void StoreCount(Call& call, const IncrexOptions& increx, const Record* old,
   const std::string_view key = call.Arg(1);
   const std::optional<UnixMs> before = old == nullptr ? std::nullopt : old->deadline();
   const bool sets_ttl = increx.deadline.has_value() && !(increx.enx && before.has_value());
-  if (sets_ttl && increx.deadline <= call.now()) return (void)call.Remove(key);
+  if (sets_ttl && increx.deadline <= call.now()) return call.ExpireAtOnce(key, value);
   const std::optional<UnixMs> kept = increx.persist ? std::nullopt : before;
   call.WritableDb().Set(key, Record::Encode(value), sets_ttl ? increx.deadline : kept);
   call.Report(increx.is_float ? events::kIncrbyfloat : events::kIncrby, key);

@@ -32,14 +32,11 @@ bool IsText(const Record* record, std::string_view text) {
 
 // If the deadline has come already, removes the key and stores nothing. `kept`: the key had this
 // deadline before.
-void SetUntil(Call& call, std::string_view key, const Record::Value& value,
+void SetUntil(Call& call, std::string_view key, std::string_view value,
               std::optional<UnixMs> deadline, bool kept = false) {
-  if (deadline.has_value() && *deadline <= call.now()) {
-    call.Remove(key);
-    return;
-  }
+  if (deadline.has_value() && *deadline <= call.now()) return call.ExpireAtOnce(key, value);
   call.ReportOverwrite(call.database(), key, Type::kString);
-  call.WritableDb().Set(key, value, deadline);
+  call.WritableDb().Set(key, Record::Encode(value), deadline);
   call.Report(events::kSet, key);
   if (deadline.has_value() && !kept) call.Report(events::kExpire, key);
 }
@@ -121,7 +118,7 @@ void Set(Call& call) {
     return;
   }
   if (set.keep_ttl && old != nullptr) deadline = old->deadline();
-  SetUntil(call, key, Record::Encode(call.Arg(2)), deadline, set.keep_ttl);
+  SetUntil(call, key, call.Arg(2), deadline, set.keep_ttl);
   if (!set.get) call.reply.Ok();
 }
 
@@ -137,7 +134,7 @@ bool IsSetNxOfPresentKey(const Call& call) {
 
 void Setnx(Call& call) {
   const bool absent = call.FindForWrite(call.Arg(1)) == nullptr;
-  if (absent) SetUntil(call, call.Arg(1), Record::Encode(call.Arg(2)), std::nullopt);
+  if (absent) SetUntil(call, call.Arg(1), call.Arg(2), std::nullopt);
   call.reply.Integer(absent ? 1 : 0);
 }
 
@@ -156,7 +153,7 @@ template <bool kSeconds>
 void Setex(Call& call) {
   UnixMs deadline = 0;
   if (!ResolveSetex(call.argv, kSeconds, call.log_time(), call.reply, deadline)) return;
-  SetUntil(call, call.Arg(1), Record::Encode(call.Arg(3)), deadline);
+  SetUntil(call, call.Arg(1), call.Arg(3), deadline);
   call.reply.Ok();
 }
 
@@ -172,7 +169,7 @@ void Getset(Call& call) {
   const Record* const old = call.LookupForWrite(call.Arg(1));
   if (!call.WantString(old)) return;
   ReplyText(call, old);
-  SetUntil(call, call.Arg(1), Record::Encode(call.Arg(2)), std::nullopt);
+  SetUntil(call, call.Arg(1), call.Arg(2), std::nullopt);
 }
 
 void Getdel(Call& call) {
@@ -218,7 +215,7 @@ void Getex(Call& call) {
     call.WritableDb().SetDeadline(key, std::nullopt);
     call.Report(events::kPersist, key);
   } else if (deadline.has_value() && *deadline <= call.now()) {
-    call.Remove(key);
+    call.ExpireAtOnce(key, *record);
   } else if (deadline.has_value()) {
     call.WritableDb().SetDeadline(key, deadline);
     call.Report(events::kExpire, key);
@@ -243,7 +240,7 @@ bool CheckMset(Argv argv, FeatureLevel /*level*/, resp::Reply& error) {
 
 void SetPairs(Call& call) {
   for (size_t i = 1; i < call.argc(); i += 2) {
-    SetUntil(call, call.Arg(i), Record::Encode(call.Arg(i + 1)), std::nullopt);
+    SetUntil(call, call.Arg(i), call.Arg(i + 1), std::nullopt);
   }
 }
 
@@ -318,7 +315,7 @@ void Msetex(Call& call) {
   for (size_t i = 0; i < msetex.pairs.size(); i += 2) {
     const Record* const old = call.FindForWrite(msetex.pairs[i]);
     if (msetex.keep_ttl) deadline = old == nullptr ? std::nullopt : old->deadline();
-    SetUntil(call, msetex.pairs[i], Record::Encode(msetex.pairs[i + 1]), deadline, msetex.keep_ttl);
+    SetUntil(call, msetex.pairs[i], msetex.pairs[i + 1], deadline, msetex.keep_ttl);
   }
   call.reply.Integer(1);
 }

@@ -97,6 +97,47 @@ TEST_F(Capture, AWriteThatMeetsAnExpiredKeyReportsItsValue) {
   }
 }
 
+TEST_F(Capture, ATimerThatIsAlreadyDueExpiresWithItsValue) {
+  Lines({"xcapture s prefix k events x values", "set k1 a pxat 1", "msetex 2 k2 b k3 c exat 1",
+         "increx k4 byint 7 pxat 1", "mset k5 d k6 e k7 f other g", "getex k5 pxat 1",
+         "expireat k6 -1", "pexpireat k7 1700000000000", "rpush k8 x", "expireat k8 1",
+         "eval \"redis.call('restore','k9',1,redis.call('dump','other'),'absttl')\" 0"});
+  EXPECT_EQ(Events(), (Words{"1 start", "2 expired k1 a", "3 expired k2 b", "4 expired k3 c",
+                             "5 expired k4 7", "6 expired k5 d", "7 expired k6 e", "8 expired k7 f",
+                             "9 expired k8", "10 expired k9 g"}));
+  Lines({"expireat k1 1", "set k1 a xx pxat 1", "set k1 a", "expireat k1 1 xx", "expire k1 0"});
+  EXPECT_EQ(Events().size(), 10U);
+}
+
+TEST_F(Capture, ADueTimerIsOneEventForEachRule) {
+  Lines({"mset k old cancelled v", "xcapture s values", "xcapture generic events g",
+         "set k new pxat 1", "set k again pxat 1", "pexpire cancelled -1"});
+  EXPECT_EQ(Events(),
+            (Words{"1 start", "2 expired k new", "3 expired k again", "4 del cancelled"}));
+  EXPECT_EQ(Events("generic"), (Words{"1 start", "2 del k", "3 del cancelled"}));
+}
+
+TEST_F(Capture, AnEvictedTimerIsLostUnlessTheRuleSeesEvictions) {
+  Lines({"xcapture s events x", "xcapture t events xe", "set timer v ex 9", "set plain v"});
+  store_.Log(Opcode::kEvict,
+             {"", std::to_string(store_.machine().applied().value()), "timer", "plain"});
+  Line("set k v pxat 1");
+  EXPECT_EQ(Events(), (Words{"1 start", "3 expired k"}));
+  EXPECT_EQ(rule().lost, 1U);
+  EXPECT_EQ(Events("t"), (Words{"1 start", "2 evicted timer", "3 evicted plain", "4 expired k"}));
+  EXPECT_EQ(store_.machine().captures().all().at(1).lost, 0U);
+}
+
+TEST_F(Capture, OlderEntriesIgnoreDueAndEvictedTimers) {
+  Store old({}, kLateTimersLevel - 1);
+  for (const char* line :
+       {"set k v", "set timer v ex 9", "xcapture s events gx", "expireat k 1", "set k v pxat 1"})
+    old.RunLine(line);
+  old.Log(Opcode::kEvict, {"", std::to_string(old.machine().applied().value()), "timer"});
+  EXPECT_EQ(CapturedIn(old, "s"), (Words{"1 start", "2 del k"}));
+  EXPECT_EQ(old.machine().captures().all().at(0).lost, 0U);
+}
+
 TEST_F(Capture, MarksIgnoreTheClasses) {
   Lines({"xcapture s events l", "xcapture s events l maxbytes 1mb", "xcapture s events h"});
   Run({"hset", std::string(CaptureRules::kMostFieldBytes + 1, 'k'), "f", "v"});
