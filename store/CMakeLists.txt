@@ -26,6 +26,7 @@ kvorum_library(store
     entry/exec_conditions.cc
     entry/feature.cc
     entry/file_edits.cc
+    entry/hold_keys.cc
     entry/replication.cc
     entry/note_group.cc
     entry/note_subscribers.cc

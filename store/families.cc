@@ -60,7 +60,7 @@ std::span<const std::span<const CommandRow>> LogOnlyFamilies() {
       UserCommands(),           AsUserCommands(),      ImportCommands(),
       ReplicationCommands(),    GroupNoteCommands(),   MergeSharedCommands(),
       SharedFunctionCommands(), FileEditCommands(),    SubscriberNoteCommands(),
-      MigrationCommands()};
+      MigrationCommands(),      KeyHoldCommands()};
   return families;
 }
 

@@ -14,6 +14,7 @@ kvorum_library(node
     execute/batch_sink.cc execute/batches.cc execute/blocked_clients.cc execute/inner_counts.cc
     execute/reads.cc execute/replies.cc execute/wait_list.cc
     execute/waiter_admission.cc execute/waiter_link.cc execute/waiter_queues.cc
+    migration/key_holds.cc
     migration/key_transfers.cc migration/slot_receiver.cc migration/slot_sender.cc
     redis_sync/importer.cc redis_sync/rdb_copy.cc redis_sync/replica_links.cc
     backup/backup_time.cc backup/flush_records.cc backup/snapshot_readers.cc

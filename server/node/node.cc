@@ -216,6 +216,7 @@ void Node::RunPeriodicTasks() {
   parts_->link_check.Tend();
   parts_->snapshot_readers.Tend();
   parts_->risks.Tend();
+  parts_->key_holds.Tend();
   parts_->feature.ShareHoldIfDue();
   parts_->backup_time.Tend();
   parts_->moved_hint.Look();
@@ -332,6 +333,7 @@ void Node::EntryApplied(const raft::Entry& entry) {
   if (machine().stats().flushes_at == index) parts_->flushes.OnFlushes(caught_up());
   if (archive() != nullptr) archive()->Add(entry);
   parts_->access.EntryApplied();
+  parts_->key_holds.EntryApplied(entry);
   parts_->router.EntryApplied();
   parts_->reads.EntryApplied();
   parts_->notifications.FollowHandover(entry);
@@ -369,6 +371,7 @@ void Node::LeadershipChanged() {
   FollowLeadership();
   parts_->replies.Resume(Stall::kParked);
   parts_->blocked.Redirect();
+  parts_->key_holds.LeadershipChanged();
   parts_->replies.Resume(Stall::kOverdue);
   if (!core.IsLeader()) parts_->guests.Dismiss();
   if (core.IsLeader()) parts_->relay_host.Elected();

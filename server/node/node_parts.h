@@ -51,6 +51,7 @@
 #include "server/node/execute/waiter_queues.h"
 #include "server/node/forward/carrier.h"
 #include "server/node/forward/guests.h"
+#include "server/node/migration/key_holds.h"
 #include "server/node/migration/key_transfers.h"
 #include "server/node/migration/slot_receiver.h"
 #include "server/node/migration/slot_sender.h"
@@ -136,7 +137,8 @@ struct Node::Parts {
                 }),
         carrier(node, stats, sessions, replies, reads, inner, start),
         waits(node, sessions, replies),
-        key_transfers(node, sessions, replies, inner_clients, room),
+        key_holds(node, replies),
+        key_transfers(node, sessions, replies, inner_clients, room, groups, start),
         farewell(node, sessions, neighbours, leader, blocked),
         abandoned(node, sessions),
         inner(node, index, stats, notifications, access, audit, risks,
@@ -146,7 +148,8 @@ struct Node::Parts {
         sink(node, stats, replies, reads, inner),
         pause(node.machine()),
         router(node, node, ownership, stats, sessions, access, neighbours, leader, room, carrier,
-               blocked, replies, reads, batches, farewell, budget, waiter_queues, scripts),
+               blocked, replies, reads, batches, farewell, budget, waiter_queues, scripts,
+               key_holds),
         relay(node, stats, sessions, groups, replies, carrier),
         relay_host(
             node, sessions, access, blocked, gossip,
@@ -217,6 +220,7 @@ struct Node::Parts {
   Replies replies;
   Carrier carrier;
   WaitList waits;
+  KeyHolds key_holds;
   KeyTransfers key_transfers;
   Farewell farewell;
   AbandonedRequests abandoned;

@@ -71,6 +71,7 @@ std::span<const CommandRow> AsUserCommands();       // as_user.cc
 std::span<const CommandRow> FeatureCommands();      // feature.cc
 std::span<const CommandRow> TransactionCommands();  // exec.cc
 std::span<const CommandRow> EvictionCommands();     // evict.cc
+std::span<const CommandRow> KeyHoldCommands();      // hold_keys.cc
 std::span<const CommandRow> ReplicationCommands();  // replication.cc
 std::span<const CommandRow> GroupNoteCommands();    // note_group.cc
 

@@ -174,8 +174,9 @@ enum class Opcode : uint16_t {
   kScriptCache = 160,
   kXcapture = 161,
   kXuncapture = 162,
+  kHoldKeys = 163,  // store/entry/hold_keys.h
 };
 
-inline constexpr uint16_t kOpcodeEnd = 163;  // one past the last
+inline constexpr uint16_t kOpcodeEnd = 164;  // one past the last
 
 }  // namespace kvorum::store

@@ -29,6 +29,7 @@ struct MachineStats {
   Counter evicted_keys;
   Counter capture_events;  // appended to streams
   Counter capture_lost;    // dropped, or trimmed before a consumer group had acknowledged them
+  Counter key_holds;       // executed hold-keys commands
   Counter flushed_keys;
   Index flushes_at;            // the newest entry with a flush. Only for the machine's thread
   std::vector<Flush> flushes;  // those of that entry

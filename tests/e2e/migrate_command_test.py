@@ -54,6 +54,10 @@ class Migrate(unittest.TestCase):
         target.answer()
         return target
 
+    def write_undeclared(self, command: str, key: str, *arguments: str) -> None:
+        """Writes a key from a script that does not declare it, so that the write does not wait."""
+        self.other("EVAL", "redis.call(unpack(ARGV))", 1, "{" + key + "}other", command, key, *arguments)
+
     def test_all_types_arrive_with_their_ttl(self) -> None:
         with Redis() as redis:
             fill(self.client, 8, prefix="{" + FAR + "}", field_deadlines=False)
@@ -98,12 +102,22 @@ class Migrate(unittest.TestCase):
             self.client("AUTH", "limited", "word")
             self.assertRaisesRegex(ReplyError, "^NOPERM", self.client, "MIGRATE", "127.0.0.1", 1, "", 0, 1, "KEYS", "k")
 
+    def test_a_write_waits_for_the_transfer(self) -> None:
+        for key in NEAR, FAR:
+            self.other("SET", key, 5)
+            target = self.begin(key)
+            target.read()
+            self.other.send(("INCR", key))
+            self.assertEqual(select.select([self.other.socket], [], [], 0.2)[0], [])
+            target.answer()
+            self.assertEqual((self.client.read(), self.other.read()), ("OK", 1))
+
     def test_a_write_during_the_transfer_is_not_lost(self) -> None:
         for key in NEAR, FAR:
             self.other("SET", key, "old")
             target = self.begin(key)
             self.assertIn(b"old", target.read()[3])
-            self.other("SET", key, "new")
+            self.write_undeclared("SET", key, "new")
             target.answer()
             *_, payload, option = target.read()
             self.assertEqual((b"new" in payload, option), (True, b"REPLACE"))
@@ -115,7 +129,7 @@ class Migrate(unittest.TestCase):
         self.other("SET", FAR, 1)
         target = self.begin(FAR)
         target.read()
-        self.other("DEL", FAR)
+        self.write_undeclared("DEL", FAR)
         target.answer()
         self.assertEqual(self.client.read(), "OK")
         self.assertEqual(select.select([target.socket], [], [], 0)[0], [])
@@ -128,8 +142,8 @@ class Migrate(unittest.TestCase):
             target.answer(reply)
             target.close()
             self.assertRegex(str(self.client.read()), error)
-        own = ("MIGRATE", "127.0.0.1", self.cluster.nodes[4].proxy_port, NEAR, 0, 5000)
-        self.assertRaisesRegex(ReplyError, "^TRYAGAIN", self.client, *own, "REPLACE")
+        own = ("MIGRATE", "127.0.0.1", self.cluster.nodes[4].proxy_port, NEAR, 0, 500)
+        self.assertRaisesRegex(ReplyError, "^IOERR", self.client, *own, "REPLACE")
         self.assertEqual(self.other("GET", NEAR), b"1")
 
     def test_an_importing_cluster_says_that_it_keeps_the_key(self) -> None:

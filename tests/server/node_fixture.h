@@ -60,6 +60,13 @@ class TestNode final : public MemoryProcess {
   [[nodiscard]] TestAuditSink& audit() { return audit_; }
   [[nodiscard]] bool shutdown_requested() const { return shutdown_requested_; }
 
+  // The calls to targets of MIGRATE, which the test answers.
+  struct OpenOutsideCall {
+    OutsideCall call;
+    std::function<void(OutsideCall::Replies)> done;
+  };
+  [[nodiscard]] std::vector<OpenOutsideCall>& outside_calls() { return outside_calls_; }
+
   TestClient& Connect(PortKind kind = PortKind::kCluster);
   // Gives the node bytes without running a turn.
   void Push(TestClient& client, std::string_view bytes);
@@ -113,6 +120,10 @@ class TestNode final : public MemoryProcess {
   void RequestShutdown() override { shutdown_requested_ = true; }
   void Log(Level level, std::string_view line) override;
   void Record(std::string_view line) override { recorded_.emplace_back(line); }
+  void CallOutside(OutsideCall&& call,
+                   const std::function<void(OutsideCall::Replies)>& done) override {
+    outside_calls_.push_back({std::move(call), done});
+  }
 
   void Flush(Session& session);
 
@@ -123,6 +134,7 @@ class TestNode final : public MemoryProcess {
   std::vector<std::unique_ptr<TestClient>> gone_;
   std::vector<std::string> logged_;
   std::vector<std::string> recorded_;
+  std::vector<OpenOutsideCall> outside_calls_;
   TestAuditSink audit_;
   bool may_halt_ = false;
   std::string halted_;

@@ -311,6 +311,7 @@ Verdict Router::RunWrite(Session& session, const Request& request, const store::
       return Deliver(session, request, error);
     }
   }
+  if (holds_.Delays(session, request, row)) return sessions_.Stalled(session, Stall::kMoving);
   const Micros run_us = stats_.Of(row).run_us + session.queue.TakeNewReadUs();
   batches_.MakeRoom(run_us);
   if (!batches_.log_has_room() || room_.MustWait(row, request.argv)) {
@@ -322,6 +323,7 @@ Verdict Router::RunWrite(Session& session, const Request& request, const store::
   if (admission == WaiterQueues::Admission::kSentBack)
     return Deliver(session, request, kNotItsTurn);
   batches_.AddWrite(session, request, row, run_us);
+  holds_.Added(request, row);
   waiters_.Added(session, request, row);
   return Verdict::kDone;
 }

@@ -22,6 +22,7 @@
 #include "server/node/execute/reads.h"
 #include "server/node/execute/waiter_queues.h"
 #include "server/node/forward/carrier.h"
+#include "server/node/migration/key_holds.h"
 #include "server/node/session/local_call.h"
 #include "server/node/topology/slot_ownership.h"
 
@@ -40,7 +41,7 @@ class Router {
          Sessions& sessions, Access& access, const Neighbours& neighbours,
          const LeaderWatch& leader, Room& room, Carrier& carrier, BlockedClients& blocked,
          Replies& replies, Reads& reads, Batches& batches, Farewell& farewell, TurnBudget& budget,
-         WaiterQueues& waiters, ScriptSpread& scripts)
+         WaiterQueues& waiters, ScriptSpread& scripts, KeyHolds& holds)
       : node_(node),
         around_(around),
         ownership_(ownership),
@@ -58,7 +59,8 @@ class Router {
         farewell_(farewell),
         budget_(budget),
         waiters_(waiters),
-        scripts_(scripts) {}
+        scripts_(scripts),
+        holds_(holds) {}
 
   // The session's queue must admit a request (Admits).
   Verdict Run(Session& session, const Request& request, const store::CommandRow& row);
@@ -126,6 +128,7 @@ class Router {
   TurnBudget& budget_;
   WaiterQueues& waiters_;
   ScriptSpread& scripts_;
+  KeyHolds& holds_;
   bool entry_awaited_ = false;
 };
 

@@ -28,9 +28,11 @@ class SendWindow {
     return {this, Return{bytes}};
   }
   // While the window is open, a command of any size passes. A short one always does if it is its
-  // client's only one, so that the pipelines of other clients cannot starve it.
+  // client's only one, so that the pipelines of other clients cannot starve it. So does one of the
+  // node itself: the open commands may be waiting for the end of its MIGRATE.
   [[nodiscard]] bool Admits(const Session& session, const Request& request) const {
-    return open_bytes_ < kCarriedBytes || (!session.Owed() && request.bytes() <= kShortBytes);
+    return open_bytes_ < kCarriedBytes ||
+           (!session.Owed() && (request.bytes() <= kShortBytes || session.login.name.empty()));
   }
 
  private:

@@ -6,6 +6,9 @@
 
 #include "resp/reply_reader.h"
 #include "server/config/limits.h"
+#include "server/node/migration/key_holds.h"
+#include "store/entry/hold_keys.h"
+#include "store/keyspace/slot.h"
 
 namespace kvorum::server {
 namespace {
@@ -13,7 +16,7 @@ namespace {
 constexpr size_t kMostRunningTransfers = 16;
 constexpr int kMostTransferAttempts = 8;
 constexpr std::string_view kErrKeepsChanging =
-    "TRYAGAIN a key kept changing during MIGRATE. It stays here, and the target has an older value";
+    "IOERR a key kept changing during MIGRATE. It stays here, and the target has an older value";
 
 }  // namespace
 
@@ -40,13 +43,14 @@ void KeyTransfers::Tend() {
 }
 
 void KeyTransfers::Advance(Job& job) {
+  if (job.holder != nullptr) TendHold(job);
   switch (job.step) {
     case Step::kQueued:
-      job.session = inner_.Open({}, std::nullopt);
-      return Read(job);
+      return Start(job);
     case Step::kReading:
-      if (CollectReplies(job)) SendToTarget(job);
-      return;
+      if (!CollectReplies(job)) return;
+      // The level of the keys' shard may not have been known at the start.
+      return job.attempts == 1 && LacksHold(job) ? Start(job) : SendToTarget(job);
     case Step::kSending:
       if (const std::optional<OutsideCall::Replies>& answer = *job.answer)
         answer->ok() ? Delete(job, answer->value()) : Fail(job, answer->status().message());
@@ -54,8 +58,57 @@ void KeyTransfers::Advance(Job& job) {
     case Step::kDeleting:
       if (CollectReplies(job)) FinishOrRepeat(job);
       return;
+    case Step::kHolding:
+    case Step::kReleasing:
     case Step::kDone:
       return;
+  }
+}
+
+bool KeyTransfers::LacksHold(const Job& job) const {
+  const uint16_t slot = store::SlotOf(job.transfer.keys.front());
+  return !job.transfer.copies && job.holder == nullptr &&
+         shards_.LevelRefusal(store::kMigrateHoldLevel, slot).empty();
+}
+
+void KeyTransfers::Start(Job& job) {
+  job.session = inner_.Open({}, std::nullopt);
+  job.attempts = 0;
+  job.bytes = 0;
+  if (!LacksHold(job)) return Read(job);
+  job.step = Step::kHolding;
+  job.holder = inner_.Open({}, std::nullopt);
+  SendHold(job, store::kHoldOn);
+}
+
+void KeyTransfers::SendHold(Job& job, std::string_view on_or_off) {
+  std::vector<std::string> argv{std::string(store::kHoldKeysName),
+                                std::to_string(start_) + "-" + std::to_string(job.holder->id),
+                                std::string(on_or_off)};
+  // A release needs a key only to find its shard.
+  const std::vector<std::string>& keys = job.transfer.keys;
+  argv.insert(argv.end(), keys.begin(),
+              on_or_off == store::kHoldOn ? keys.end() : keys.begin() + 1);
+  inner_.Send(*job.holder, {.argv = std::move(argv),
+                            .database = job.request.database,
+                            .form = store::Opcode::kHoldKeys});
+  job.renew_at = around_.now().boot_us + KeyHolds::kRenewalUs;
+}
+
+void KeyTransfers::TendHold(Job& job) {
+  Session& holder = *job.holder;
+  if (!holder.killed() && (holder.Owed() || holder.HasWork())) return;
+  const std::string reply = std::exchange(holder.output, {});
+  if (job.step == Step::kReleasing) {
+    job.step = Step::kDone;
+  } else if (job.step != Step::kHolding) {
+    if (around_.now().boot_us >= job.renew_at && !holder.killed()) SendHold(job, store::kHoldOn);
+  } else if (reply.starts_with("-INDOUBT")) {
+    SendHold(job, store::kHoldOn);
+  } else if (reply.starts_with("-CLUSTERDOWN")) {
+    Finish(job, reply);
+  } else {
+    Read(job);  // after another error too: a later step gets it again if it matters
   }
 }
 
@@ -169,7 +222,9 @@ void KeyTransfers::Fail(Job& job, std::string_view error) {
 
 void KeyTransfers::Finish(Job& job, std::string reply) {
   Session& client = *job.client;
-  job.step = Step::kDone;
+  job.step = job.holder == nullptr ? Step::kDone : Step::kReleasing;
+  job.bytes = 0;
+  if (job.holder != nullptr) SendHold(job, store::kHoldOff);
   if (job.session != nullptr)
     client.last_write = std::max(client.last_write, job.session->last_write);
   if (!client.closed()) replies_.Answer(client, job.request, std::move(reply));

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // MIGRATE: moves keys to a server outside of the cluster. The client's own node does that through
-// an inner client, so the keys may be in any shard, and nothing else waits for the target.
+// inner clients, so the keys may be in any shard, and only writes of these keys wait for the
+// target.
 //
-//   WATCH, DUMP, PTTL here  ->  RESTORE there  ->  MULTI, DEL, EXEC here
+//   hold  ->  WATCH, DUMP, PTTL here  ->  RESTORE there  ->  MULTI, DEL, EXEC here  ->  release
 //
-// If a key has changed meanwhile, EXEC deletes nothing, and the steps begin again. So a key is
-// deleted only if the target has acknowledged its last value.
+// A key can change in spite of the hold (server/node/migration/key_holds.h): a script may not have
+// declared it, or the hold may have lapsed. Then EXEC deletes nothing, and the steps from WATCH on
+// begin again. So a key is deleted only if the target has acknowledged its last value.
 #pragma once
 
 #include <list>
@@ -19,6 +21,7 @@
 #include "server/node/execute/replies.h"
 #include "server/node/session/inner_clients.h"
 #include "server/node/session/local_call.h"
+#include "server/node/topology/shard_map_cache.h"
 
 namespace kvorum::server {
 
@@ -33,8 +36,14 @@ struct KeyTransfer {
 class KeyTransfers {
  public:
   KeyTransfers(Surroundings& around, Sessions& sessions, Replies& replies, InnerClients& inner,
-               const Room& room)
-      : around_(around), sessions_(sessions), replies_(replies), inner_(inner), room_(room) {}
+               const Room& room, const ShardMapCache& shards, uint64_t start)
+      : around_(around),
+        sessions_(sessions),
+        replies_(replies),
+        inner_(inner),
+        room_(room),
+        shards_(shards),
+        start_(start) {}
 
   // The client waits for its reply. The transfer goes on if the client leaves.
   void Begin(store::LocalCall& call, KeyTransfer transfer);
@@ -43,7 +52,7 @@ class KeyTransfers {
   [[nodiscard]] bool empty() const { return jobs_.empty(); }
 
  private:
-  enum class Step : uint8_t { kQueued, kReading, kSending, kDeleting, kDone };
+  enum class Step : uint8_t { kQueued, kHolding, kReading, kSending, kDeleting, kReleasing, kDone };
   struct Job {
     Session* client = nullptr;
     Request request{};  // without arguments
@@ -58,9 +67,16 @@ class KeyTransfers {
     std::vector<size_t> sent{};        // for each command to the target: its key
     std::shared_ptr<std::optional<OutsideCall::Replies>> answer{};
     std::string first_error{};  // of the target, for one key
+    // The hold has its own session, so that no step delays a renewal. Null: it has no hold.
+    InnerClients::Handle holder{};
+    Micros renew_at = 0;
   };
 
   void Advance(Job& job);
+  [[nodiscard]] bool LacksHold(const Job& job) const;
+  void Start(Job& job);
+  void SendHold(Job& job, std::string_view on_or_off);
+  void TendHold(Job& job);
   void Send(Job& job, std::vector<std::string> argv);
   // False: more replies are to come, or the job has failed.
   bool CollectReplies(Job& job);
@@ -76,7 +92,9 @@ class KeyTransfers {
   Replies& replies_;
   InnerClients& inner_;
   const Room& room_;
-  std::list<Job> jobs_;  // the oldest first
+  const ShardMapCache& shards_;
+  const uint64_t start_;  // identifies this start of the node
+  std::list<Job> jobs_;   // the oldest first
 };
 
 }  // namespace kvorum::server

@@ -103,6 +103,7 @@ enum class Stall : uint8_t {
   kPaused,   // CLIENT PAUSE, or a step-down (server/node/cluster/leader_watch.h)
   kWaiters,  // clients that wait for its keys come first (server/node/execute/waiter_queues.h)
   kCounts,   // PUBSUB waits for the other nodes (server/node/push/cluster_subscribers.h)
+  kMoving,   // MIGRATE is moving one of its keys (server/node/migration/key_holds.h)
 };
 
 // When a session is closed. It only advances (Sessions::Close).
