@@ -18,6 +18,7 @@ kvorum_library(store
     command/picks.cc
     command/pubsub_replies.cc
     command/syntax.cc
+    command/shard_scope.cc
     command/timeout.cc
     effects.cc
     entry/envelope.cc

@@ -7,8 +7,10 @@
 #include "server/config/limits.h"
 #include "server/node/push/notifications.h"
 #include "server/node/push/tracking.h"
+#include "server/node/session/one_server.h"
 #include "server/node/session/sessions.h"
 #include "server/node/session/split_risks.h"
+#include "server/node/topology/slot_ownership.h"
 #include "store/command/options.h"
 
 namespace kvorum::server {
@@ -22,6 +24,9 @@ constexpr std::string_view kErrSwitchBroadcast =
 constexpr std::string_view kErrSwitchOpt =
     "ERR You can't switch OPTIN/OPTOUT mode before disabling tracking for this client, and then "
     "re-enabling it with a different mode.";
+constexpr std::string_view kErrPartialBroadcast =
+    "ERR this cluster has several shards, and BCAST would cover only one: track without BCAST, or "
+    "on the cluster port of each shard";
 
 struct Asked {
   bool broadcast = false;
@@ -127,9 +132,6 @@ void TrackClient(LocalCall& call) {
   if (const std::string overlap = OverlapOf(asked, now); !overlap.empty()) {
     return call.reply.Error(overlap);
   }
-  if (asked.broadcast && call.session.IsStandalone())
-    call.node.split_risks().Note(SplitRisks::Kind::kBroadcastTracking, call.row.name,
-                                 &call.session);
   asked.tracking.mode = asked.broadcast ? Mode::kBroadcast
                         : asked.opt_in  ? Mode::kOptIn
                         : asked.opt_out ? Mode::kOptOut
@@ -137,6 +139,12 @@ void TrackClient(LocalCall& call) {
   if (asked.broadcast && asked.prefixes.empty())
     asked.prefixes.emplace_back();  // an empty prefix: all keys
   asked.tracking.prefixes.insert(asked.prefixes.begin(), asked.prefixes.end());
+  if (ExpectsOneServer(call.node.config(), call.session) &&
+      TracksOtherShards(asked.tracking, call.node.ownership().own_shard()))
+    return call.reply.Error(kErrPartialBroadcast);
+  if (asked.broadcast && call.session.IsStandalone())
+    call.node.split_risks().Note(SplitRisks::Kind::kBroadcastTracking, call.row.name,
+                                 &call.session);
   call.node.notifications().tracking().Start(call.session, std::move(asked.tracking));
   call.reply.Ok();
 }

@@ -346,7 +346,8 @@ constexpr Directive kMembership[] = {
     YesNo<&C::proxy_all_events>(
         "proxy-all-events",
         "Send subscribers on the proxy port the keyspace notifications of all shards. A failover "
-        "or a broken link in another shard can lose some.",
+        "or a broken link in another shard can lose some. With proxy-role standalone, also refuse "
+        "BCAST tracking and commands in scripts that would cover only one shard.",
         kRuntime),
     Number<&C::cluster_id, 0, UINT64_MAX>("cluster-id",
                                           "Identifies the cluster, and must be the same on all its "

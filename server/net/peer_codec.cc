@@ -50,6 +50,9 @@ void Describe(FieldReader& io, raft::Message& m) {
   }
 }
 
+// Added to the protocol of a forwarded command.
+constexpr uint8_t kRefusesPartialMark = 128;
+
 bool HasTokens(const Forward& forward) {
   return std::ranges::any_of(forward.commands,
                              [](const ForwardedCommand& one) { return one.token != Index(); });
@@ -66,7 +69,8 @@ void PutForward(std::string& out, const Forward& m, uint8_t plain, uint8_t with_
     PutVarint(out, command.sequence);
     PutVarint(out, command.client);
     PutU8(out, command.database);
-    PutU8(out, static_cast<uint8_t>(command.protocol));
+    PutU8(out, static_cast<uint8_t>(static_cast<int>(command.protocol) +
+                                    (command.refuses_partial ? kRefusesPartialMark : 0)));
     PutVarint(out, static_cast<uint64_t>(command.form));
     PutVarint(out, command.argv.size());
     for (const std::string& arg : command.argv) PutString(out, arg);
@@ -95,7 +99,9 @@ bool GetForward(Reader& in, bool has_tokens, Forward* m) {
     command.sequence = in.Varint();
     command.client = in.Varint();
     command.database = in.U8();
-    const uint8_t protocol = in.U8();
+    const uint8_t marked = in.U8();
+    const int protocol = marked % kRefusesPartialMark;
+    command.refuses_partial = marked >= kRefusesPartialMark;
     const uint64_t form = in.Varint();
     const uint64_t args = in.Varint();
     if (protocol < 2 || protocol > 3 || form >= store::kOpcodeEnd ||

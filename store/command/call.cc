@@ -3,10 +3,15 @@
 #include "store/command/index.h"
 #include "store/command/keys.h"
 #include "store/command/opcode.h"
+#include "store/command/shard_scope.h"
 #include "store/keyspace/slot.h"
 
 namespace kvorum::store {
 namespace {
+
+constexpr std::string_view kErrPartialInScript =
+    "ERR this cluster has several shards, and a script covers only one: send the command outside "
+    "of the script, or use a pattern with the hash tag of the script's keys";
 
 // Nodes send no request here whose keys this group does not serve
 // (server/node/dispatch/slot_gate.h). But the keys of a script are known only now. Other writes are
@@ -84,6 +89,9 @@ void RunCommand(const Call::Context& context, const CommandRow& row, Argv argv,
         context.level >= kShardedImportLevel && (context.imports || IsReplicaOf(row));
     const std::string_view refusal = GroupRefusal(group, row, argv, scene.in_script, in_all_shards);
     if (!refusal.empty()) return reply.Error(refusal);
+    if (context.refuses_partial && scene.in_script && row.Has(kFlagWholeDatabase) &&
+        !OwnsAllKeysOf(group.own, row, argv))
+      return reply.Error(kErrPartialInScript);
   }
   reply.SetLongNumbers(Call::LongNumbersAt(context.level));
   context.reads.Running(row, argv);

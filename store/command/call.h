@@ -80,8 +80,10 @@ class Call {
     const User* user = nullptr;   // null: no limits
     // Not null: a write is tried as a read. Set when that is not enough.
     bool* needs_log = nullptr;
-    bool imports = false;        // the command is the import's own
-    bool touches = true;         // false: CLIENT NO-TOUCH
+    bool imports = false;  // the command is the import's own
+    bool touches = true;   // false: CLIENT NO-TOUCH
+    // Scripts may not call a command that would miss the keys of other shards.
+    bool refuses_partial = false;
     bool accepts_stale = false;  // a read whose state may be older than the shard's
   };
   // Where and when this command runs.

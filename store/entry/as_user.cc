@@ -76,11 +76,11 @@ void ForEachUserChange(EnvelopeReader& reader, const Visit& visit) {
 std::span<const CommandRow> AsUserCommands() { return kRows; }
 
 void AddAsUser(EnvelopeWriter& writer, std::string_view user, Opcode opcode, uint8_t database,
-               const Origin* origin, Argv argv) {
+               const Origin* origin, Argv argv, bool refuses_partial) {
   const std::string number = std::to_string(static_cast<int>(opcode));
   std::vector<std::string_view> outer{kRows[0].name, user, number};
   outer.insert(outer.end(), argv.begin() + 1, argv.end());
-  writer.Add(Opcode::kAs, database, origin, outer);
+  writer.Add(Opcode::kAs, database, origin, outer, refuses_partial);
 }
 
 void LookThroughAs(EnvelopeCommand& command) {

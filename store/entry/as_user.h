@@ -21,7 +21,7 @@ namespace kvorum::store {
 
 // As EnvelopeWriter::Add, inside `as`.
 void AddAsUser(EnvelopeWriter& writer, std::string_view user, Opcode opcode, uint8_t database,
-               const Origin* origin, Argv argv);
+               const Origin* origin, Argv argv, bool refuses_partial = false);
 // Replaces an `as` by the command inside it. Leaves other commands as they are.
 void LookThroughAs(EnvelopeCommand& command);
 

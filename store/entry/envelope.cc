@@ -14,6 +14,8 @@ namespace {
 constexpr size_t kLogTimeAt = 1;
 constexpr size_t kSeedAt = kLogTimeAt + 8;
 constexpr size_t kCountAt = kSeedAt + 8;
+constexpr uint8_t kHasOriginBit = 1;
+constexpr uint8_t kRefusesPartialBit = 2;
 // The buffer keeps at most so many bytes after a larger proposal.
 constexpr size_t kMostKeptBytes = size_t{4} << 20;
 static_assert(kCountAt + 4 == kEnvelopeHeaderBytes);
@@ -25,12 +27,14 @@ void EnvelopeWriter::Begin() {
 }
 
 [[gnu::flatten]] void EnvelopeWriter::Add(Opcode opcode, uint8_t database, const Origin* origin,
-                                          std::span<const std::string_view> argv) {
+                                          std::span<const std::string_view> argv,
+                                          bool refuses_partial) {
   KV_CHECK(opcode != Opcode::kNone && !argv.empty());
   if (count_ == 0) Begin();
   PutVarint(bytes_, static_cast<uint64_t>(opcode));
   PutU8(bytes_, database);
-  PutU8(bytes_, origin != nullptr ? 1 : 0);
+  PutU8(bytes_, static_cast<uint8_t>((origin != nullptr ? kHasOriginBit : 0) |
+                                     (refuses_partial ? kRefusesPartialBit : 0)));
   if (origin != nullptr) {
     PutVarint(bytes_, origin->node.value());
     PutU64(bytes_, origin->start);
@@ -84,13 +88,16 @@ EnvelopeReader::EnvelopeReader(std::string_view bytes) : reader_(bytes) {
   Reader in = reader_;
   const uint64_t opcode = in.Varint();
   command.database = in.U8();
-  const uint8_t has_origin = in.U8();
+  const uint8_t flags = in.U8();
+  command.refuses_partial = (flags & kRefusesPartialBit) != 0;
   command.origin.reset();
-  if (has_origin == 1) command.origin = Origin{NodeId(in.Varint()), in.U64(), in.Varint()};
+  if ((flags & kHasOriginBit) != 0)
+    command.origin = Origin{NodeId(in.Varint()), in.U64(), in.Varint()};
   const uint64_t argc = in.Varint();
   // Each argument takes at least a byte, so a wrong count cannot make this allocate more than the
   // bytes allow.
-  if (opcode == 0 || opcode > UINT16_MAX || has_origin > 1 || argc > in.remaining()) {
+  if (opcode == 0 || opcode > UINT16_MAX || flags > (kHasOriginBit | kRefusesPartialBit) ||
+      argc > in.remaining()) {
     reader_.Fail();
     return false;
   }

@@ -43,9 +43,10 @@ struct Origin {
 // Collects commands for the next proposal. The buffer is used again for the one after.
 class EnvelopeWriter {
  public:
-  // The name, argv[0], is not stored, because the opcode says it. `origin` may be null.
+  // The name, argv[0], is not stored, because the opcode says it. `origin` may be null. For
+  // `refuses_partial`, see EnvelopeCommand.
   void Add(Opcode opcode, uint8_t database, const Origin* origin,
-           std::span<const std::string_view> argv);
+           std::span<const std::string_view> argv, bool refuses_partial = false);
 
   // The size of the envelope if it were finished now, without limits.
   [[nodiscard]] size_t bytes() const {
@@ -73,6 +74,9 @@ struct EnvelopeCommand {
   // args[0] is empty, for the name; the arguments follow. The vector is used again by the next
   // call.
   std::vector<std::string_view> args;
+  // Its scripts get an error for a command that would miss the keys of other shards. From
+  // kScriptScopeLevel on.
+  bool refuses_partial = false;
 };
 
 // Safe on hostile bytes: it ends with ok() false, never reads beyond the end, and never allocates

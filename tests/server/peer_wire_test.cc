@@ -165,6 +165,8 @@ TEST(PeerWire, MessagesHaveTheseBytes) {
       {LinkProbe{7, NodeId(3), "xy"}, "\x1f" + eight(7) + "\3\2xy"},
       {Forward{.start = 7, .commands = {{.argv = {"x"}, .caller = Caller{"h:1", "n"}}}},
        "\2" + eight(0) + '\0' + eight(7) + "\1\0\0\0\2\0\1\1x\0\3h:1\1n"s},
+      {Forward{.start = 7, .commands = {{.argv = {"x"}, .refuses_partial = true}}},
+       "\2" + eight(0) + '\0' + eight(7) + "\1\0\0\0\x82\0\1\1x"s},
       {EntryMessage{Branch(9), Term(4), EntryMessage::Use::kRepeated, {Index(5), false, "x", "y"}},
        "\x22" + eight(9) + "\4\1\6\5\0\1x\1y"s},
       {SubscriberQuery{7, 2, 3}, "\x20" + eight(7) + "\2\3"},

@@ -59,6 +59,18 @@ TEST(Envelope, GoldenBytes) {
   EXPECT_EQ(bytes, std::string(std::begin(expected), std::end(expected)));
 }
 
+TEST(Envelope, ACommandRecordsThatItRefusesPartialResults) {
+  EnvelopeWriter writer;
+  writer.Add(Opcode::kIncrby, 4, nullptr, Views{"incrby", "k", "1"}, /*refuses_partial=*/true);
+  std::string bytes = writer.Finish(1, 2);
+  EXPECT_EQ(bytes.substr(kEnvelopeHeaderBytes, 4), "\x0d\4\2\2");
+  EnvelopeCommand command;
+  ASSERT_TRUE(EnvelopeReader(bytes).Next(command));
+  EXPECT_TRUE(command.refuses_partial);
+  bytes[kEnvelopeHeaderBytes + 2] = 4;
+  EXPECT_FALSE(EnvelopeReader::Validate(bytes).ok());
+}
+
 TEST(Envelope, AnImpossibleTimeCannotOverflowADeadline) {
   EnvelopeWriter writer;
   EXPECT_EQ(EnvelopeReader(writer.Finish(INT64_MIN, 2)).log_time(), 0);

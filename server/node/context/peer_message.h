@@ -40,6 +40,7 @@ struct ForwardedCommand {
   std::string login{};  // Login::Encode
   Index token{};        // of a relayed command (server/node/cross_shard/fences.h); 0: none
   std::optional<Caller> caller{};  // nothing: as before
+  bool refuses_partial = false;    // server/node/session/one_server.h
 };
 // `term` is that of the leader that is meant. A leader of another term refuses. `repeated`: these
 // commands were sent before over a link that broke, so a refusal would no longer mean "not

@@ -49,6 +49,7 @@ void Lanes::Take(Session& session, const Request& request, const store::CommandR
     LanePart& part = plan.parts[i];
     Lane& lane = client.lanes[{part.shard, part.as_node}];
     if (lane.open.empty()) Prepare(lane, session, part, plan.by_shard);
+    lane.session->across.refuses_partial = session.across.refuses_partial;
     lane.open.emplace_back(task, i);
     inner_.Send(*lane.session, {.argv = std::move(part.argv),
                                 .database = request.database,

@@ -6,6 +6,7 @@
 
 #include "resp/reply_reader.h"
 #include "server/config/limits.h"
+#include "server/node/session/one_server.h"
 #include "store/command/timeout.h"
 #include "store/entry/exec.h"
 
@@ -84,6 +85,8 @@ Verdict Relay::Take(Session& session, const Request& request, const store::Comma
                                LoginElsewhere(session.login, visit.token != Index()), visit.token});
   if (groups_.LevelAt(host) >= store::kOneServerLevel)
     outgoing.commands.back().caller = session.Introduce(visit.introduction, id);
+  outgoing.commands.back().refuses_partial =
+      RefusesPartial(session, groups_.LevelAt(host).value_or(0));
   outgoing.bytes += request.bytes();
   if (outgoing.bytes >= kCarriedMessageBytes) SendTo(host);
   if (session.hung_up) HungUp(session);

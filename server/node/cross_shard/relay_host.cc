@@ -26,6 +26,7 @@ void RelayHost::OnCommands(NodeId from, Forward forward) {
     if (session.remote.relayed().handed_back) continue;
     if (command.sequence != ++session.last_sequence) sessions_.Close(session, Closing::kNow);
     session.TakeToken(command.token);
+    session.across.refuses_partial = command.refuses_partial;
     if (command.caller) session.remote.caller = std::move(command.caller);
     if (command.token != Index() && !std::exchange(visit->second.may_block, true))
       may_block_.push_back(key);

@@ -118,6 +118,7 @@ class ShardBroadcast::Change {
     if (pull_ && shared != nullptr) request.form = shared->opcode;
     own_ = owner_.inner_.Ask(client_.login, std::nullopt, std::move(request));
     own_->remote.caller = client_.caller();  // A transaction's scripts are audited with it.
+    own_->across.refuses_partial = client_.across.refuses_partial;
     if (client_.across.watching_exec != request_.sequence) return;
     own_->across.watched_in = client_.across.watched_in;
     own_->across.watching_exec = own_->last_sequence;

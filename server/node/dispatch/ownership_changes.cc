@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "disk/files.h"
+#include "server/node/session/one_server.h"
 
 namespace kvorum::server {
 
@@ -48,6 +49,15 @@ void OwnershipChanges::FollowLog() {
   around_.host().Log(Host::Level::kNotice,
                      "this node's shard has " + (slots.empty() ? "no slots" : "slots " + slots));
   notifications_.Divided();
+  // These clients would keep stale values. They get an error when they ask for BCAST again.
+  for (const auto& [id, session] : sessions_.all()) {
+    if (session->tracking == nullptr || !ExpectsOneServer(around_.config(), *session) ||
+        !TracksOtherShards(*session->tracking, own))
+      continue;
+    sessions_.Close(*session, Closing::kAfterReplies);
+    if (Session* const listener = sessions_.FindClient(session->tracking->redirect))
+      sessions_.Close(*listener, Closing::kAfterReplies);
+  }
   blocked_.TryAll();
   guests_.DismissFormerMembers();
 }

@@ -12,6 +12,7 @@
 #include "server/node/dispatch/router.h"
 #include "server/node/execute/blocked_clients.h"
 #include "server/node/forward/guests.h"
+#include "server/node/session/one_server.h"
 #include "server/node/session/split_risks.h"
 #include "server/node/topology/shard_map_cache.h"
 #include "store/command/call.h"
@@ -240,6 +241,9 @@ std::optional<Verdict> SlotGate::Decide(Session& session, const Request& request
                                         const store::CommandRow& row) {
   const route::Command command = RouteCommandOf(session, request, row, /*queued=*/false);
   NoteRisks(session, request, row, command);
+  if (IsOwnClient(session.source))
+    session.across.refuses_partial =
+        ownership_.IsSharded() && ExpectsOneServer(around_.config(), session);
   route::Client client = RouteClientOf(session, row);
   const Index floor = command.writes ? ways_.fences.Refuses(session) : Index();
   client.must_return |= floor != Index() || (command.writes && MissesSplit(session));

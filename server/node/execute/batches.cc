@@ -8,6 +8,7 @@
 #include "raft/limits.h"
 #include "server/config/limits.h"
 #include "server/node/capacity/capture_budget.h"
+#include "server/node/session/one_server.h"
 #include "store/entry/as_user.h"
 
 namespace kvorum::server {
@@ -46,12 +47,14 @@ void Batches::AddWrite(Session& session, const Request& request, const store::Co
   open_.waiters.push_back(
       {&session, replies_.Add(session, RequestQueue::Kind::kWrite, request, &row, log), &row});
   const store::Origin* const carried = IsBoundToTerm(session.source) ? &origin : nullptr;
+  const bool refuses_partial = row.reach == store::Reach::kKnownWhenRun &&
+                               RefusesPartial(session, around_.machine().feature_level());
   const size_t bytes_before = writer_.bytes();
   if (session.login.limits != nullptr && row.reach == store::Reach::kKnownWhenRun) {
     store::AddAsUser(writer_, session.login.name, row.opcode, request.database, carried,
-                     request.argv);
+                     request.argv, refuses_partial);
   } else {
-    writer_.Add(row.opcode, request.database, carried, request.argv);
+    writer_.Add(row.opcode, request.database, carried, request.argv, refuses_partial);
   }
   size_t growth = writer_.bytes() - bytes_before + kGrowthPerWrite;
   if (row.growth != nullptr) {

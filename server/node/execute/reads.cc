@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "server/node/execute/command_timer.h"
+#include "server/node/session/one_server.h"
 #include "store/entry/slot_use.h"
 
 namespace kvorum::server {
@@ -123,9 +124,10 @@ bool Reads::Execute(const Moment& moment, Session& session, const Request& reque
   if (wanted != nullptr && row.route == store::Route::kRead && row.topic() == store::Topic::kString)
     replies_.AllowLending(session);
   inner_.RunFor(&session);
-  const bool exact =
-      around_.machine().Read(row, request.argv, request.database, moment.time, reply, &inner_,
-                             session.login.limits.get(), !session.no_touch, moment.exact);
+  const store::ReadMode mode{
+      !session.no_touch, RefusesPartial(session, around_.machine().feature_level()), moment.exact};
+  const bool exact = around_.machine().Read(row, request.argv, request.database, moment.time, reply,
+                                            &inner_, session.login.limits.get(), mode);
   const Micros took = timer.Stop(replies_.reply_bytes());
   if (!exact) {
     replies_.DropReply();

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "server/config/limits.h"
+#include "server/node/session/one_server.h"
 #include "store/entry/envelope.h"
 #include "store/users/user.h"
 
@@ -138,7 +139,8 @@ ForwardedCommand Carrier::Encode(uint64_t sequence, const Pending& pending) cons
       .token = pending.session->remote.token,
       .caller = around_.machine().feature_level() < store::kOneServerLevel
                     ? std::nullopt
-                    : pending.session->Introduce(pending.session->forwarding.introduction_, link_)};
+                    : pending.session->Introduce(pending.session->forwarding.introduction_, link_),
+      .refuses_partial = RefusesPartial(*pending.session, around_.machine().feature_level())};
 }
 
 void Carrier::Carry(Session& session, const Request& request, const store::CommandRow& row,

@@ -75,6 +75,7 @@ void Guests::TakeOn(NodeId from, const Forward& forward, ForwardedCommand& comma
     session.remote.forwarded().acknowledged = progress == nullptr ? Index() : progress->match();
   }
   session.TakeToken(command.token);
+  session.across.refuses_partial = command.refuses_partial;
   if (command.caller) session.remote.caller = std::move(command.caller);
   access_.TakeOver(session,
                    forward.has_logins ? std::optional(std::move(command.login)) : std::nullopt);

@@ -175,6 +175,9 @@ struct AcrossGroups {
   std::optional<Branch> only;  // the session runs one shard's part of a command for all shards
   bool blocked = false;        // its command waits for a key at a relay host
   uint64_t counted = 0;        // the last request that was counted for using several slots
+  // Its client takes the cluster for one server, so its scripts must not cover only one shard. The
+  // client's node decides that (server/node/session/one_server.h).
+  bool refuses_partial = false;
 };
 
 // A client's words in REPLCONF (server/node/redis_sync/replica_links.h).

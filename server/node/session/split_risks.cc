@@ -123,8 +123,20 @@ std::vector<SplitRisk> SplitRisks::Own() const {
   return risks;
 }
 
+void SplitRisks::WarnOfPartialResults() {
+  const Config& config = around_.config();
+  if (config.proxy_role != ProxyRole::kStandalone || config.proxy_all_events ||
+      !ownership_.HasOtherShards() || std::exchange(has_warned_, true))
+    return;
+  around_.host().Log(
+      Host::Level::kWarning,
+      "the proxy port acts as one server, but keyspace notifications, BCAST tracking and "
+      "KEYS in scripts cover only one shard: see proxy-all-events");
+}
+
 // A split needs learners. Without them, nothing is looked at or sent.
 void SplitRisks::Tend() {
+  WarnOfPartialResults();
   if (around_.now().boot_us < tend_at_) return;
   const raft::Core& core = around_.member().core();
   if (core.configuration().learners.empty()) return;

@@ -59,6 +59,7 @@ class SplitRisks {
 
   void Remember(Kind kind, std::string_view command, const Session* session);
   void LookAtSessions();
+  void WarnOfPartialResults();
   [[nodiscard]] std::vector<SplitRisk> Own() const;
   void AddMissingSettings(std::vector<SplitRisk>& risks) const;
 
@@ -69,6 +70,7 @@ class SplitRisks {
   std::vector<Noted> noted_;  // one for each kind and command
   std::map<NodeId, Report> reports_;
   Micros tend_at_ = 0;
+  bool has_warned_ = false;
 };
 
 }  // namespace kvorum::server
