@@ -145,7 +145,7 @@ constexpr CommandRow kRows[] = {
      .route = Route::kRead,
      .flags = kFlagReadonly | kFlagsCapture,
      .keys = {},
-     .docs = {"Lists the capture rules of this shard.", "7.4.0", "stream", "O(N), for N rules."},
+     .docs = {"Lists the capture rules.", "7.4.0", "stream", "O(N), for N rules."},
      .handler = Xcaptures,
      .reach = Reach::kAllKeys},
 };

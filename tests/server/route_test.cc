@@ -89,7 +89,7 @@ TEST(SlotRoutes, WithDefaultSettings) {
       {kDbSize, With(kSharded, &Ownership::awaits_slots, true), "wait all back wait ERR"},
       {With(kDbSize, &Command::form, Command::Form::kExec), kSharded, "local ERR local local ERR"},
       {kFlushAll, kSharded, "local proxy-split-commands local local ERR"},
-      {{.asks_for_scripts = true}, kSharded, "local all local local local"},
+      {{.asks_all_shards = true}, kSharded, "local all local local local"},
   };
   for (const auto& row : rows)
     EXPECT_EQ(RoutesOf(row.command, row.ownership), row.routes) << "row " << &row - rows;

@@ -32,15 +32,24 @@ enum class Merge : uint8_t {
   kRandom,
   kCursor,
   kAllHave,
+  kRules,
 };
 
 Merge MergeOf(const store::CommandRow& row) {
-  constexpr std::pair<std::string_view, Merge> kMerges[] = {
-      {"mget", Merge::kByPosition},      {"mset", Merge::kOk},     {"del", Merge::kSum},
-      {"unlink", Merge::kSum},           {"exists", Merge::kSum},  {"touch", Merge::kSum},
-      {"dbsize", Merge::kSum},           {"flushdb", Merge::kOk},  {"flushall", Merge::kOk},
-      {"keys", Merge::kAppend},          {"scan", Merge::kCursor}, {"randomkey", Merge::kRandom},
-      {"script|exists", Merge::kAllHave}};
+  constexpr std::pair<std::string_view, Merge> kMerges[] = {{"mget", Merge::kByPosition},
+                                                            {"mset", Merge::kOk},
+                                                            {"del", Merge::kSum},
+                                                            {"unlink", Merge::kSum},
+                                                            {"exists", Merge::kSum},
+                                                            {"touch", Merge::kSum},
+                                                            {"dbsize", Merge::kSum},
+                                                            {"flushdb", Merge::kOk},
+                                                            {"flushall", Merge::kOk},
+                                                            {"keys", Merge::kAppend},
+                                                            {"scan", Merge::kCursor},
+                                                            {"randomkey", Merge::kRandom},
+                                                            {"script|exists", Merge::kAllHave},
+                                                            {"xcaptures", Merge::kRules}};
   for (const auto& [name, merge] : kMerges) {
     if (name == row.name) return merge;
   }
@@ -239,8 +248,10 @@ bool SplitsBySlot(const store::CommandRow& row) {
   return row.TakesKeys() && MergeOf(row) != Merge::kNone;
 }
 
-bool AsksForScripts(const store::CommandRow& row) {
-  return row.topic() == store::Topic::kScripting && MergeOf(row) == Merge::kAllHave;
+bool AsksAllShards(const store::CommandRow& row) {
+  if (row.route != store::Route::kRead) return false;
+  const Merge merge = MergeOf(row);
+  return merge == Merge::kAllHave || merge == Merge::kRules;
 }
 
 LanePlan PlanInSlot(const ShardMapCache& groups, uint16_t slot, store::Argv argv) {
@@ -284,7 +295,10 @@ LanePlan PlanByShard(const ShardMapCache& groups, const store::CommandRow& row, 
   add(groups.branch());
   for (const auto& [branch, record] : groups.records()) {
     const bool has_say = merge == Merge::kAllHave ? groups.IsUp(record) : !record.slots.empty();
-    if (branch != groups.branch() && has_say) add(branch);
+    // A shard below the command's level has nothing to list.
+    const bool is_too_old = groups.LeadershipOf(branch).level.value_or(row.level) < row.level;
+    if (branch != groups.branch() && has_say && !(merge == Merge::kRules && is_too_old))
+      add(branch);
   }
   plan.combine = [&row, merge, seed](PartReplies replies, resp::Reply& reply) {
     if (merge == Merge::kAllHave) return ReplyAllHave(replies, reply);

@@ -22,8 +22,8 @@ namespace kvorum::server {
 // The request as it is, in the lane of its slot.
 [[nodiscard]] LanePlan PlanInSlot(const ShardMapCache& groups, uint16_t slot, store::Argv argv);
 
-[[nodiscard]] bool AsksForScripts(const store::CommandRow& row);
-// For SCRIPT EXISTS, and for rows with store::kFlagWholeDatabase. Each slot must have an owner.
+[[nodiscard]] bool AsksAllShards(const store::CommandRow& row);
+// For AsksAllShards, and for rows with store::kFlagWholeDatabase. Each slot must have an owner.
 [[nodiscard]] LanePlan PlanByShard(const ShardMapCache& groups, const store::CommandRow& row,
                                    store::Argv argv, uint64_t seed);
 

@@ -38,7 +38,7 @@ Route AmongShards(const Command& command, const Client& client, const Config& co
     return Relay{*client.only_shard};
   if (use.whole_database && ownership.awaits_slots) return Wait();
   if (command.form == Command::Form::kPlain && client.IsStandalone()) {
-    if (command.asks_for_scripts) return AllShards();
+    if (command.asks_all_shards) return AllShards();
     if (use.slot && config.proxy_parallel_pipelines && client.fits_lane) return Lane{*use.slot};
   }
   return use.slot ? ForSlot(*use.slot, client, ownership.owner) : Local();

@@ -26,9 +26,9 @@ struct Command {
   Form form = Form::kPlain;
   bool needs_shard = true;  // false: the node answers it, whatever its shard serves
   bool writes = false;
-  bool splittable = false;        // into one part for each of its slots
-  bool asks_for_scripts = false;  // SCRIPT EXISTS
-  bool merges_metadata = false;   // a restored shard does that before it serves
+  bool splittable = false;       // into one part for each of its slots
+  bool asks_all_shards = false;  // SCRIPT EXISTS, XCAPTURES
+  bool merges_metadata = false;  // a restored shard does that before it serves
 
   [[nodiscard]] bool InTransaction() const { return form == Form::kQueued || form == Form::kExec; }
 };

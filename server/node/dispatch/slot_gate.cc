@@ -41,7 +41,7 @@ route::Command RouteCommandOf(const Session& session, const Request& request,
   command.slots.Add(row, request.argv);
   command.splittable = command.slots.several && session.IsStandalone() &&
                        (is_exec ? IsSplittableTransaction(request.argv) : SplitsBySlot(row));
-  command.asks_for_scripts = !command.slots.slot && AsksForScripts(row);
+  command.asks_all_shards = !command.slots.slot && AsksAllShards(row);
   return command;
 }
 
