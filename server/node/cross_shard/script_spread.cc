@@ -23,8 +23,8 @@ constexpr Micros kCopyTimeoutUs = 2'000'000;
 constexpr Micros kCheckAgainUs = 60'000'000;
 constexpr Micros kCopyAgainUs = 3'000'000;
 
-// For clients that mix EVAL and EVALSHA, or call a script that does not exist.
-constexpr int kRepeatedChecksPerSecond = 20;
+// Of one script. For clients that mix EVAL and EVALSHA, or call a script that does not exist.
+constexpr int kRepeatedChecksPerSecond = 5;
 
 std::optional<std::string_view> BodyIn(const Request& request, const store::CommandRow& row) {
   if (row.opcode == store::Opcode::kEval) return request.argv[1];
@@ -34,12 +34,24 @@ std::optional<std::string_view> BodyIn(const Request& request, const store::Comm
 
 }  // namespace
 
-bool ScriptSpread::MayCheckAgain() {
-  if (around_.now().boot_us >= more_checks_at_) {
-    more_checks_at_ = around_.now().boot_us + 1'000'000;
-    checks_left_ = kRepeatedChecksPerSecond;
+void ScriptSpread::NoteBody(std::string_view body) {
+  if (checked_.empty() && copies_.empty()) return;
+  const std::string name = store::ScriptName(body);
+  if (const auto known = checked_.find(name); known != checked_.end())
+    known->second.has_new_body = true;
+  if (const auto copy = copies_.find(name); copy != copies_.end()) copy->second.has_new_body = true;
+}
+
+bool ScriptSpread::NeedsCheck(const Session& session, Checked& known) const {
+  const Micros now = around_.now().boot_us;
+  if ((known.is_found && !known.has_new_body) || now < slow_until_) return false;
+  // The client has reacted to NOSCRIPT, or could not do so without repeating a transaction.
+  if (!known.is_found && (known.has_new_body || session.transaction != nullptr)) return true;
+  if (now >= known.more_checks_at) {
+    known.more_checks_at = now + 1'000'000;
+    known.checks_left = kRepeatedChecksPerSecond;
   }
-  return checks_left_ > 0;
+  return known.checks_left > 0;
 }
 
 std::optional<Stall> ScriptSpread::PrepareScript(Session& session, const Request& request,
@@ -49,17 +61,14 @@ std::optional<Stall> ScriptSpread::PrepareScript(Session& session, const Request
     checked_.clear();
     copies_.clear();
   }
-  if (const auto body = BodyIn(request, row); body && !checked_.empty()) {
-    const auto known = checked_.find(store::ScriptName(*body));
-    if (known != checked_.end()) known->second.is_doubted = true;
-  }
+  if (const auto body = BodyIn(request, row)) NoteBody(*body);
   if (!row.name.starts_with("evalsha") || request.argv[1].size() != kSha1Digits)
     return std::nullopt;
   const std::string name = store::LowerCase(request.argv[1]);
   if (session.retries.AwaitsScript(request.sequence))
     return copies_.contains(name) ? std::optional(Stall::kSoon) : std::nullopt;
   const auto known = checked_.find(name);
-  const bool waits = known == checked_.end() || (known->second.is_doubted && MayCheckAgain());
+  const bool waits = known == checked_.end() || NeedsCheck(session, known->second);
   if ((!waits && around_.now().boot_us < known->second.again_at) ||
       Access::Check(session, row, request))
     return std::nullopt;
@@ -68,7 +77,7 @@ std::optional<Stall> ScriptSpread::PrepareScript(Session& session, const Request
   if (!copies_.contains(name) && copies_.size() < kMostCopies) {
     Begin(name);
     if (waits) session.retries.AwaitScript(request.sequence);
-    if (waits && known != checked_.end()) --checks_left_;
+    if (waits && known != checked_.end()) --known->second.checks_left;
   }
   return waits ? std::optional(Stall::kSoon) : std::nullopt;
 }
@@ -99,8 +108,7 @@ bool ScriptSpread::Advance(Copy& copy) {
   const auto is_open = [](const auto& one) { return one.second->output.empty(); };
   if (std::ranges::any_of(copy.requests, is_open)) {
     if (now < copy.ends_at) return false;
-    checks_left_ = 0;
-    more_checks_at_ = now + kCheckAgainUs;
+    slow_until_ = now + kCheckAgainUs;
   }
   std::optional<std::string> body;
   std::vector<Branch> lacking;
@@ -130,8 +138,10 @@ bool ScriptSpread::Tend() {
     }
     if (checked_.size() >= kMostCheckedScripts) checked_.clear();
     const bool is_everywhere = it->second.is_found && it->second.is_complete;
-    checked_[it->first] = {around_.now().boot_us + (is_everywhere ? kCheckAgainUs : kCopyAgainUs),
-                           /*is_doubted=*/!it->second.is_found};
+    Checked& checked = checked_[it->first];
+    checked.again_at = around_.now().boot_us + (is_everywhere ? kCheckAgainUs : kCopyAgainUs);
+    checked.is_found = it->second.is_found;
+    checked.has_new_body = it->second.has_new_body && !checked.is_found;
     it = copies_.erase(it);
   }
   return copies_.size() < before;

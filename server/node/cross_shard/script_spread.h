@@ -52,16 +52,21 @@ class ScriptSpread {
     bool loads = false;
     bool is_complete = true;
     bool is_found = false;
+    bool has_new_body = false;  // a client has sent it since the copy began
   };
   struct Checked {
-    Micros again_at = 0;      // in the background
-    bool is_doubted = false;  // the next call waits for another check
+    Micros again_at = 0;  // in the background
+    bool is_found = false;
+    bool has_new_body = false;  // a client has sent it since the check began
+    int checks_left = 0;        // that calls may wait for, until `more_checks_at`
+    Micros more_checks_at = 0;
   };
 
   std::optional<Stall> PrepareScript(Session& session, const Request& request,
                                      const store::CommandRow& row);
-  // Whether requests may wait for one more check of a known script.
-  bool MayCheckAgain();
+  void NoteBody(std::string_view body);
+  // Whether a call of a known script waits for another check.
+  bool NeedsCheck(const Session& session, Checked& known) const;
   void Begin(const std::string& name);
   // False: the copy goes on.
   bool Advance(Copy& copy);
@@ -72,8 +77,7 @@ class ScriptSpread {
   InnerClients& inner_;
   std::map<std::string, Copy> copies_;  // by SHA-1
   absl::flat_hash_map<std::string, Checked> checked_;
-  int checks_left_ = 0;
-  Micros more_checks_at_ = 0;
+  Micros slow_until_ = 0;  // a shard has not answered in time
 };
 
 }  // namespace kvorum::server
