@@ -7,6 +7,7 @@
 #include "disk/files.h"
 #include "server/commands/local_call.h"
 #include "server/commands/subcommands.h"
+#include "server/node/cross_shard/script_handover.h"
 #include "server/node/execute/batches.h"
 #include "server/node/execute/wait_list.h"
 #include "server/node/topology/shard_map_cache.h"
@@ -38,6 +39,21 @@ bool HasSharedItsChanges(const Node& node) {
     return !shard.second.slots.empty() &&
            map.LeadershipOf(shard.first).stamped == node.machine().shared_changes().Hashes();
   });
+}
+
+// False: the command runs again, or has its error.
+bool HasSharedItsScripts(LocalCall& call) {
+  constexpr Micros kPatienceUs = 2'000'000;
+  if (call.node.script_handover().Advance()) return true;
+  const Micros now = call.node.now().boot_us;
+  const Micros deadline = call.session.retries.Deadline(call.sequence).value_or(now + kPatienceUs);
+  call.session.retries.SetDeadline(call.sequence, deadline);
+  if (now < deadline && !call.in_transaction) {
+    call.next = next::Again{Stall::kSoon};
+  } else {
+    call.reply.Error("TRYAGAIN no other shard has this one's cached scripts yet");
+  }
+  return false;
 }
 
 // The error while the nodes must keep running, or "".
@@ -89,6 +105,7 @@ void RaftRetire(LocalCall& call) {
   }
   if (!HasSharedItsChanges(node))
     return call.reply.Error("TRYAGAIN no other shard has this one's users, functions and settings");
+  if (!HasSharedItsScripts(call)) return;
   store::EnvelopeWriter writer;
   constexpr std::string_view kArgv[] = {"raft", "retire"};
   writer.Add(store::Opcode::kRetire, 0, nullptr, kArgv);

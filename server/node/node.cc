@@ -486,6 +486,7 @@ const BackupTime& Node::backup_time() const { return parts_->backup_time; }
 Reads& Node::reads() { return parts_->reads; }
 WaitList& Node::waits() { return parts_->waits; }
 KeyTransfers& Node::key_transfers() { return parts_->key_transfers; }
+ScriptHandover& Node::script_handover() { return parts_->script_handover; }
 ClientSurvey& Node::client_survey() { return parts_->client_survey; }
 CommitNotices& Node::commit_notices() { return parts_->commit_notices; }
 Dispatcher& Node::dispatcher() { return parts_->dispatcher; }

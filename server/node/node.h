@@ -67,6 +67,7 @@ class SlotGate;
 class SlotOwnership;
 class SlotSender;
 class SnapshotReaders;
+class ScriptHandover;
 class SplitRisks;
 class Statistics;
 class WaitList;
@@ -166,6 +167,7 @@ class Node final : public Surroundings, private replica::Clients, private replic
   [[nodiscard]] Reads& reads();
   [[nodiscard]] WaitList& waits();
   [[nodiscard]] KeyTransfers& key_transfers();
+  [[nodiscard]] ScriptHandover& script_handover();
   [[nodiscard]] CommitNotices& commit_notices();
   [[nodiscard]] ClientSurvey& client_survey();
   [[nodiscard]] Dispatcher& dispatcher();

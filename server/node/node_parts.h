@@ -29,6 +29,7 @@
 #include "server/node/cross_shard/metadata_sync.h"
 #include "server/node/cross_shard/relay.h"
 #include "server/node/cross_shard/relay_host.h"
+#include "server/node/cross_shard/script_handover.h"
 #include "server/node/cross_shard/script_spread.h"
 #include "server/node/cross_shard/shard_broadcast.h"
 #include "server/node/dispatch/abandoned.h"
@@ -160,6 +161,7 @@ struct Node::Parts {
         broadcast(node, sessions, groups, gossip, waits, inner_clients),
         repair(node, ownership, groups, inner_clients),
         scripts(node, ownership, groups, inner_clients),
+        script_handover(node, groups, inner_clients),
         slots(node, ownership, stats, sessions, groups, neighbours, blocked, risks,
               {guests, carrier, relay, relay_host, fences, lanes, broadcast}, router),
         ownership_changes(node, ownership, sessions, groups, guests, notifications, blocked,
@@ -236,6 +238,7 @@ struct Node::Parts {
   ShardBroadcast broadcast;
   SharedRepair repair;
   ScriptSpread scripts;
+  ScriptHandover script_handover;
   SlotGate slots;
   OwnershipChanges ownership_changes;
   Dispatcher dispatcher;

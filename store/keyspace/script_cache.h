@@ -30,6 +30,8 @@ class ScriptQueue {
   void Add(const std::string& name, std::string_view body);
   void Remove(const std::string& name);
 
+  // The oldest first.
+  [[nodiscard]] const std::deque<std::string>& names() const { return order_; }
   [[nodiscard]] size_t size() const { return order_.size(); }
   [[nodiscard]] size_t bytes() const { return bytes_; }
   // For its size limit. No part of the state.
@@ -60,6 +62,11 @@ class ScriptCache {
   // For SCRIPT LOAD, from kNewCommandsLevel on.
   void AddLoaded(const std::string& name, std::string_view body);
   void Clear();
+  [[nodiscard]] std::deque<std::string> Names() const {
+    std::deque<std::string> names = loaded_.names();
+    names.insert(names.end(), evaluated_.names().begin(), evaluated_.names().end());
+    return names;
+  }
   // Snapshots have these in a record of their own. Save and Load cover the rest.
   [[nodiscard]] ScriptQueue& loaded() { return loaded_; }
 
