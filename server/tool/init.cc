@@ -219,7 +219,10 @@ class NewCluster {
   std::vector<NodeAddress> nodes_;
   std::optional<NodeAddress> balancer_;
   std::string members_;  // the lines of cluster-nodes or cluster-shard
-  FileSet files_;
+  // A file has these lines, so that a node that joins an older cluster behaves like its members.
+  FileSet files_{{"defaults.conf",
+                  "\n# With several shards, a result covers all of them or is an "
+                  "error.\nproxy-all-events yes\n"}};
 };
 
 }  // namespace

@@ -157,7 +157,7 @@ Result<FileSet> ReadClusterFiles(const std::filesystem::path& dir) {
   disk::PosixFiles files("");
   FileSet set;
   for (const std::string_view name : {"cluster-secret", "password", "ca.crt", "ca.key", "balancer",
-                                      "audit-level", "extra.conf"}) {
+                                      "audit-level", "defaults.conf", "extra.conf"}) {
     const Result<std::string> content = disk::ReadWhole(files, dir / name);
     const bool is_needed = name == "cluster-secret" || name == "password" ||
                            (name == "ca.key" && set.contains("ca.crt"));
@@ -167,7 +167,7 @@ Result<FileSet> ReadClusterFiles(const std::filesystem::path& dir) {
       return content.status();
     }
   }
-  for (const char* const name : {"balancer", "audit-level", "extra.conf"}) {
+  for (const char* const name : {"balancer", "audit-level", "defaults.conf", "extra.conf"}) {
     if (!set.contains(name)) continue;
     Result<std::string> text = PlainText(set.at(name), dir / name);
     if (!text.ok()) return text.status();
@@ -185,7 +185,7 @@ Result<FileSet> MakeNodeFiles(const FileSet& cluster, const NodeAddress& node,
   FileSet files{{"kvorum.conf", membership +
                                     ConfigurationOf(node, tls, optional("audit-level"),
                                                     std::filesystem::absolute(folder)) +
-                                    optional("extra.conf")},
+                                    optional("defaults.conf") + "\n" + optional("extra.conf")},
                 {"cluster-secret", cluster.at("cluster-secret")},
                 {"password", cluster.at("password")}};
   if (!IsLoopback(node.host)) files["install.sh"] = kInstallScript;
