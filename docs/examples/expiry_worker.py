@@ -11,7 +11,7 @@ STREAM, PREFIX, GROUP = "{shop}timeouts", "{shop}order:", "workers"
 
 def prepare(kvorum: RetryingClient) -> None:
     """Call it at each start, before the first order."""
-    kvorum("XCAPTURE", STREAM, "PREFIX", PREFIX, "EVENTS", "x", "VALUES")
+    kvorum("XCAPTURE", STREAM, "PREFIX", PREFIX, "EVENTS", "x", "VALUES", "MAXBYTES", "8mb")
     try:
         kvorum("XGROUP", "CREATE", STREAM, GROUP, 0, "MKSTREAM")
     except redis.ResponseError as error:
