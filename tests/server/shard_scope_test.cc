@@ -1,0 +1,143 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A standalone client of several shards sees all of them, or gets an error.
+#include <algorithm>
+
+#include "store/keyspace/script_cache.h"
+#include "tests/server/sharded_nodes.h"
+
+namespace kvorum::server {
+namespace {
+
+class ShardScope : public ShardedNodes {
+ protected:
+  explicit ShardScope(store::FeatureLevel first_shard = store::kFeatureLevel)
+      : ShardedNodes([first_shard](Config& config) {
+          // The other nodes must follow the decisions of these.
+          config.proxy_all_events = config.node_id <= NodeId(2) || config.node_id == NodeId(7);
+          config.proxy_role = ProxyRole::kStandalone;
+          if (config.node_id == NodeId(1)) config.feature_level_known = first_shard;
+        }) {}
+
+  static bool IsRefused(const std::string& reply) {
+    return reply.find("this cluster has several shards") != std::string::npos;
+  }
+  static std::string InScript(const std::string& command, const std::string& eval = "EVAL") {
+    return eval + " \"return redis.call(unpack(ARGV))\" 1 b " + command;
+  }
+  static std::string CallInTransaction(const std::string& body, const std::string& key) {
+    return "MULTI\nEVALSHA " + store::ScriptName(body) + " 1 " + key + "\nEXEC";
+  }
+};
+
+TEST_F(ShardScope, ScriptsCannotCoverAWholeDatabase) {
+  At(1)("SET b 1\nACL SETUSER limited on nopass ~* +@all -ping");
+  At(1)(
+      "FUNCTION LOAD \"#!lua name=l\\nredis.register_function('f', function() return "
+      "redis.call('dbsize') end)\"");
+  group.Advance(500'000);
+  group.at(7).config().proxy_parallel_pipelines = true;
+  for (const uint64_t at : {1U, 2U, 7U}) {
+    for (const std::string& request :
+         {InScript("KEYS *"), InScript("SCAN 0"), InScript("RANDOMKEY"), InScript("FLUSHDB"),
+          InScript("DBSIZE", "EVAL_RO"), InScript("FLUSHALL") + "\nGET a",
+          "MULTI\n" + InScript("FLUSHDB") + "\nEXEC", "AUTH limited x\n" + InScript("FLUSHDB"),
+          std::string("FCALL f 1 b")})
+      EXPECT_PRED1(IsRefused, At(at)(request)) << at << " " << request;
+  }
+  for (const uint64_t at : {1U, 2U, 3U}) EXPECT_EQ(At(at)("EXISTS b"), ":1\r\n");
+}
+
+TEST_F(ShardScope, APatternMayNameASlotOfTheShard) {
+  const Client client = At(7);
+  for (const std::string pattern : {"{b}*", "x:{b}:?", "*{b}*", "[xy]{b}", "\\{b\\}*", "b"}) {
+    EXPECT_EQ(client(InScript("KEYS " + pattern)), "*0\r\n") << pattern;
+    EXPECT_FALSE(IsRefused(client(InScript("SCAN 0 COUNT 5 MATCH " + pattern)))) << pattern;
+  }
+  for (const std::string pattern : {"{a}*", "{b*}", "{*{b}", "{}{b}*", "[{b}]", "b*", "*b", "a"})
+    EXPECT_PRED1(IsRefused, client(InScript("KEYS " + pattern))) << pattern;
+  EXPECT_PRED1(IsRefused, client(InScript("SCAN 0 MATCH {b}* MATCH *")));
+}
+
+TEST_F(ShardScope, OtherPortsAndSettingsCoverOneShard) {
+  group.at(7).config().proxy_role = ProxyRole::kAny;
+  group.at(Leader()).config().proxy_all_events = true;
+  for (const Client& client : {At(Leader(), PortKind::kCluster), At(4), At(7)})
+    EXPECT_EQ(client(InScript("FLUSHDB") + "\nCLIENT TRACKING ON BCAST"), "+OK\r\n+OK\r\n");
+  const auto is_warning = [](const std::string& line) {
+    return line.find("see proxy-all-events") != std::string::npos;
+  };
+  EXPECT_EQ(std::ranges::count_if(group.at(4).logged(), is_warning), 1);
+  EXPECT_EQ(std::ranges::count_if(group.at(1).logged(), is_warning), 0);
+}
+
+TEST_F(ShardScope, BroadcastTrackingNeedsPrefixesOfTheNodesShard) {
+  const Client client = At(7);
+  for (const std::string prefixes : {"", "PREFIX c", "PREFIX {c", "PREFIX {c} PREFIX {a}"})
+    EXPECT_PRED1(IsRefused, client("CLIENT TRACKING ON BCAST " + prefixes));
+  EXPECT_EQ(client("CLIENT TRACKING ON BCAST PREFIX {c}x"), "+OK\r\n");
+  const Client by_key = At(7);
+  EXPECT_EQ(by_key("CLIENT TRACKING ON"), "+OK\r\n");
+  DrainThirdShard();
+  EXPECT_TRUE(client.socket.closed);
+  EXPECT_FALSE(by_key.socket.closed);
+}
+
+TEST_F(ShardScope, XcapturesListsTheRulesOfAllShards) {
+  const Client client = At(7);
+  client("XCAPTURE {a}s PREFIX {a}\nXCAPTURE {b}s PREFIX {b}\nXCAPTURE {c}s PREFIX {c}");
+  EXPECT_EQ(client("XCAPTURES").substr(0, 4), "*3\r\n");
+  EXPECT_EQ(At(7, PortKind::kCluster)("XCAPTURES").substr(0, 4), "*1\r\n");
+}
+
+TEST_F(ShardScope, ManyScriptsReachAnotherShardAfterNoscript) {
+  const Client client = At(7);
+  for (int round = 0; round < 2; ++round) {
+    for (int i = 0; i < 40; ++i) {
+      const std::string body = "return 1 --" + std::to_string(i);
+      ASSERT_TRUE(client("EVALSHA " + store::ScriptName(body) + " 1 a").starts_with("-NOSCRIPT"));
+      ASSERT_EQ(client("EVAL '" + body + "' 1 a\n" + CallInTransaction(body, "b")),
+                ":1\r\n+OK\r\n+QUEUED\r\n*1\r\n:1\r\n")
+          << round << " " << i;
+    }
+    At(1)("SCRIPT FLUSH");
+  }
+}
+
+TEST_F(ShardScope, ScriptsOutliveTheirRetiredShard) {
+  const Client client = At(1);
+  std::string scripts;
+  for (int i = 0; i < 300; ++i) scripts += "EVAL 'return " + std::to_string(i) + "' 1 c\n";
+  client(scripts);
+  DrainThirdShard();
+  const Client admin = At(7, PortKind::kCluster);
+  const std::string reply = admin("RAFT RETIRE");
+  ASSERT_EQ((reply + admin.After(3'000'000)).substr(0, 5), "+OK\r\n");
+  group.Cut({NodeId(7)});
+  EXPECT_EQ(client(CallInTransaction("return 0", "c")), "+OK\r\n+QUEUED\r\n*1\r\n:0\r\n");
+  EXPECT_EQ(client(CallInTransaction("return 299", "b")), "+OK\r\n+QUEUED\r\n*1\r\n:299\r\n");
+}
+
+class ScopeOfOlderShard : public ShardScope {
+ protected:
+  ScopeOfOlderShard() : ShardScope(store::kCaptureLevel - 1) {}
+};
+
+TEST_F(ScopeOfOlderShard, ItRefusesNoScriptAndHasNoRules) {
+  for (const uint64_t at : {1U, 2U, 7U}) EXPECT_EQ(At(at)(InScript("FLUSHDB")), "+OK\r\n");
+  EXPECT_EQ(At(7)("XCAPTURES"), "*0\r\n");
+}
+
+TEST(ScopeOfOneShard, NothingIsRefused) {
+  OneNode one([](Config& config) {
+    config.proxy_all_events = true;
+    config.proxy_role = ProxyRole::kStandalone;
+  });
+  one.group().Advance(500'000);
+  EXPECT_EQ(one.Send(one.Connect(PortKind::kProxy),
+                     "EVAL \"return redis.call('flushdb')\" 0\nCLIENT TRACKING ON BCAST\n"),
+            "+OK\r\n+OK\r\n");
+}
+
+}  // namespace
+}  // namespace kvorum::server
