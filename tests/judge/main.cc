@@ -34,7 +34,8 @@ struct Options {
   bool effects = false;
   bool migration = false;
   bool print = false;
-  std::string server;  // empty: the one that is installed
+  bool unfiltered = false;  // also commands that the other server lacks or answers differently
+  std::string server;       // empty: the one that is installed
   std::vector<std::string> families;
   uint64_t first_seed = 1;
   uint64_t seeds = 1000;
@@ -58,7 +59,8 @@ class Findings : public testing::EmptyTestEventListener {
 
 [[noreturn]] void Usage() {
   std::cerr << "kvorum-judge [--family hashes,lists] [--seeds 1000] [--first-seed 1] [--commands "
-               "150] [--effects | --migration | --print] [--server path]\nkvorum-judge --scripts "
+               "150] [--effects | --migration | --print [--unfiltered]] [--server "
+               "path]\nkvorum-judge --scripts "
                "[--server path]\n";
   std::exit(2);
 }
@@ -73,6 +75,10 @@ Options Parse(int argc, char** argv) {
     }
     if (name == "--print" || name == "--migration") {
       (name == "--print" ? options.print : options.migration) = true;
+      continue;
+    }
+    if (name == "--unfiltered") {
+      options.unfiltered = true;
       continue;
     }
     if (++i == argc) Usage();
@@ -129,7 +135,7 @@ size_t JudgeSeeds(Judge& judge, const Table& table, const Differences& differenc
                   const Options& options) {
   std::set<std::string> reported;
   for (uint64_t seed = options.first_seed; seed < options.first_seed + options.seeds; ++seed) {
-    Sequence sequence = table.Draw(seed, options.commands, differences);
+    Sequence sequence = table.DrawWithOptionNames(seed, options.commands, differences);
     if (options.migration) {
       const std::string fault = CompareMigrated(sequence, seed);
       if (fault.empty()) continue;
@@ -162,7 +168,8 @@ int Main(int argc, char** argv) {
   }
   std::cout << "beside " << release->Name() << "\n";
   const std::string folder = std::string(KVORUM_SOURCE_DIR) + "/tests/judge";
-  const Differences differences(folder + "/differences.txt", *release);
+  const Differences differences =
+      options.unfiltered ? Differences() : Differences(folder + "/differences.txt", *release);
   Table table(folder + "/commands");
   Judge judge(differences, *release);
   if (!options.families.empty() && !table.Choose(options.families)) {
@@ -171,7 +178,7 @@ int Main(int argc, char** argv) {
   }
   const auto forgotten = table.Forget([&](std::string_view name) {
     return store::StoreIndex().Find(name) != nullptr &&
-           (options.migration || judge.redis().Knows(name));
+           (options.migration || options.unfiltered || judge.redis().Knows(name));
   });
   if (!forgotten.empty()) {
     std::cout << "not judged, because one side does not know them:";
@@ -180,6 +187,7 @@ int Main(int argc, char** argv) {
   }
   if (table.size() == 0) return std::cerr << "nothing is left to judge\n", 2;
   if (options.print) {
+    for (const std::string& error : differences.reworded()) std::cout << "says " << error << "\n";
     for (uint64_t i = 0; i < options.seeds; ++i) {
       std::cout << ToJson(table.Draw(options.first_seed + i, options.commands, differences))
                 << "\n";

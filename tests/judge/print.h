@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// `kvorum-judge --print`: generated sequences for routes_test.py, which sends them to real nodes.
+// `kvorum-judge --print`: generated sequences for the tests that send them to real nodes.
+// Lines that begin with "says" come first. They are those of differences.txt for the other server.
 #pragma once
 
 #include <string>

@@ -37,6 +37,8 @@ class Syntax::Parser {
     return choices;
   }
 
+  [[nodiscard]] const Words& keywords() const { return keywords_; }
+
  private:
   Item One(std::string_view word) {
     Item item;
@@ -52,6 +54,8 @@ class Syntax::Parser {
       if (word != kManyKeys && !Arguments::Knows(word)) {
         fault_ = "no such kind of argument: " + item.text;
       }
+    } else if (word[0] >= 'A' && word[0] <= 'Z') {
+      keywords_.push_back(item.text);
     }
     return item;
   }
@@ -72,18 +76,22 @@ class Syntax::Parser {
 
   std::string_view left_;
   std::string& fault_;
+  Words keywords_;
 };
 
 std::optional<Syntax> Syntax::Parse(std::string_view text, std::string& fault) {
   fault.clear();
   bool repeats = false;
-  std::vector<Sequence> choices = Parser(text, fault).Choices('\0', repeats);
+  Parser parser(text, fault);
+  std::vector<Sequence> choices = parser.Choices('\0', repeats);
   if (fault.empty() && (repeats || choices.size() != 1 || choices[0].empty())) {
     fault = "| and ... belong into brackets";
   }
   if (!fault.empty()) return std::nullopt;
   Syntax syntax;
   syntax.items_ = std::move(choices[0]);
+  const Words& keywords = parser.keywords();
+  if (!keywords.empty()) syntax.options_.assign(keywords.begin() + 1, keywords.end());
   return syntax;
 }
 

@@ -28,6 +28,8 @@ class Syntax {
   static std::optional<Syntax> Parse(std::string_view text, std::string& fault);
 
   [[nodiscard]] Words Draw(Arguments& arguments) const;
+  // The words in capitals after the command's name.
+  [[nodiscard]] const Words& options() const { return options_; }
 
  private:
   struct Item {
@@ -51,6 +53,7 @@ class Syntax {
   static void DrawGroup(const Item& group, Arguments& arguments, Drawing& drawing);
 
   Sequence items_;
+  Words options_;
 };
 
 }  // namespace kvorum::judge

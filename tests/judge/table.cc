@@ -84,6 +84,7 @@ Differences::Differences(const std::string& path, const Release& release) {
     if (!holds) continue;
     if (pattern.starts_with(kSays)) {
       errors_.emplace_back(pattern.substr(kSays.size()));
+      reworded_.push_back(pattern.substr(kSays.size()));
     } else {
       commands_.emplace_back(Capitals(pattern));
     }
@@ -192,7 +193,7 @@ Step Table::DrawStep(Rng& rng, const Family& family, const Row& row) {
 
 Sequence Table::Draw(uint64_t seed, size_t commands, const Differences& differences) const {
   Rng rng(seed);
-  const Family& family = families_[chosen_[rng.Below(chosen_.size())]];
+  const Family& family = DrawFamily(rng);
   Sequence sequence;
   if (rng.OneIn(1, 2)) sequence.push_back({.kind = Step::Kind::kProtocol, .number = 3});
   while (sequence.size() < commands) {
@@ -224,6 +225,25 @@ Sequence Table::Draw(uint64_t seed, size_t commands, const Differences& differen
       sequence.push_back(std::move(step));
     }
   }
+  return sequence;
+}
+
+Sequence Table::DrawWithOptionNames(uint64_t seed, size_t commands,
+                                    const Differences& differences) const {
+  Sequence sequence = Draw(seed, commands, differences);
+  Rng rng(seed);
+  const Family& family = DrawFamily(rng);
+  std::vector<Words> candidates;
+  for (const Row& row : family.rows) {
+    if (!row.syntax.options().empty()) candidates.push_back(row.syntax.options());
+  }
+  if (seed % 3 != 0 || candidates.empty()) return sequence;
+  const Words& options = candidates[rng.Below(candidates.size())];
+  for (const std::string& name : Words{Arguments::Key(family.name, 0), "g1", "c1"}) {
+    const std::string option = Small(options[rng.Below(options.size())]);
+    for (Step& step : sequence) std::ranges::replace(step.command, name, option);
+  }
+  std::erase_if(sequence, [&](const Step& step) { return differences.Meant(step.command); });
   return sequence;
 }
 

@@ -22,16 +22,20 @@ using IsKnown = std::function<bool(std::string_view name)>;
 
 class Differences {
  public:
+  Differences() = default;
   // Reads the lines that hold for this release.
   Differences(const std::string& path, const Release& release);
   // Whether this command, or the script with this name, is in the list.
   [[nodiscard]] bool Meant(const Words& command) const;
   // Whether Redis words this error of Kvorum's differently.
   [[nodiscard]] bool Reworded(std::string_view error) const;
+  // The patterns of these errors.
+  [[nodiscard]] const Words& reworded() const { return reworded_; }
 
  private:
   std::vector<store::Glob> commands_;
   std::vector<store::Glob> errors_;
+  Words reworded_;
 };
 
 class Table {
@@ -47,6 +51,10 @@ class Table {
   // Draws a sequence of so many commands, mostly of one family. Its end looks at all keys of that
   // family.
   Sequence Draw(uint64_t seed, size_t commands, const Differences& differences) const;
+  // The same sequence. But for a third of the seeds, one key, one group and one consumer are named
+  // like options of one of the family's commands.
+  [[nodiscard]] Sequence DrawWithOptionNames(uint64_t seed, size_t commands,
+                                             const Differences& differences) const;
 
   // The command's name in the table.
   static std::string NameOf(const Words& command);
@@ -67,6 +75,7 @@ class Table {
   };
 
   void Load(Family& family, const std::string& path) const;
+  const Family& DrawFamily(Rng& rng) const { return families_[chosen_[rng.Below(chosen_.size())]]; }
   static Step DrawStep(Rng& rng, const Family& family, const Row& row);
   static void Spoil(Rng& rng, Words& words);
 
