@@ -23,11 +23,14 @@ class Step(NamedTuple):
     refusal: bytes = b""
     queued: tuple["Step", ...] = ()  # for EXEC
     called: bytes = b""  # for a script that returns the reply to one command: its name
+    keys: tuple[bytes, ...] = ()  # where a test needs them
+    only_reads: bool = False
 
 
-def known_differences():
+def known_differences(without=()):
     lines = Path(__file__).with_name("route_differences.txt").read_text().splitlines()
-    patterns = [f"(?:{line.split(' ; ')[1]})" for line in lines if line and not line.startswith("#")]
+    patterns = [f"(?:{line.split(' ; ')[1]})" for line in lines
+                if line and not line.startswith(("#", *without))]
     return re.compile("|".join(patterns).encode(), re.IGNORECASE | re.DOTALL)
 
 
@@ -42,13 +45,17 @@ def step_of(fields):
     return Step(command, fields["compare"], fields["refusal"].encode("latin-1"))
 
 
-def generate(judge, server, first_seed, count):
-    """One sequence for each seed, without the known differences."""
-    output = subprocess.run([judge, "--print", "--server", server, "--first-seed", str(first_seed),
-                             "--seeds", str(count), "--commands", "80"],
-                            capture_output=True, text=True, check=True).stdout
-    known = known_differences()
-    sequences = [map(step_of, json.loads(line)) for line in output.splitlines() if line.startswith("[")]
+def printed(judge, server, first_seed, count, *options):
+    return subprocess.run([judge, "--print", "--server", server, "--first-seed", str(first_seed),
+                           "--seeds", str(count), "--commands", "80", *options],
+                          capture_output=True, text=True, check=True).stdout.splitlines()
+
+
+def generate(judge, server, first_seed, count, *options, keep=()):
+    """One sequence for each seed, without the known differences, except those that `keep` names."""
+    known = known_differences(keep)
+    sequences = [map(step_of, json.loads(line)) for line in printed(judge, server, first_seed, count, *options)
+                 if line.startswith("[")]
     return [[step for step in steps if not known.fullmatch(b" ".join(step.command))] for steps in sequences]
 
 
