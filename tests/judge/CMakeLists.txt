@@ -4,10 +4,12 @@ target_include_directories(kvorum_judge_clock PRIVATE ${PROJECT_SOURCE_DIR})
 # Without kvorum_options: a sanitizer would have to be preloaded first.
 target_compile_options(kvorum_judge_clock PRIVATE -Wall -Wextra -Werror)
 
-kvorum_program(kvorum-judge COLD
-  SOURCES arguments.cc effects.cc judge.cc main.cc print.cc redis.cc release.cc reply.cc
-          migration.cc scripts.cc syntax.cc table.cc
+kvorum_library(judge_generator COLD
+  SOURCES arguments.cc release.cc reply.cc syntax.cc table.cc
   LINK kvorum_store_fixture)
+kvorum_program(kvorum-judge COLD
+  SOURCES effects.cc judge.cc main.cc print.cc redis.cc migration.cc scripts.cc
+  LINK kvorum_judge_generator)
 kvorum_knows_source_dir(main.cc)
 set_source_files_properties(redis.cc PROPERTIES
   COMPILE_DEFINITIONS KVORUM_JUDGE_SHIM="$<TARGET_FILE:kvorum_judge_clock>")
@@ -23,6 +25,13 @@ kvorum_seeded_test(judge_migration SEEDS 300 ${judge} --migration)
 get_property(tests DIRECTORY PROPERTY TESTS)
 set_tests_properties(${tests} PROPERTIES SKIP_RETURN_CODE 77)
 
+kvorum_test(shortcuts_test
+  SOURCES ../server/node_fixture.cc shortcut_inputs_test.cc shortcut_requests.cc shortcut_twins.cc
+          shortcuts_test.cc
+  LINK kvorum_commands kvorum_memory_files kvorum_judge_generator
+  LABELS extended)
+kvorum_knows_source_dir(shortcut_twins.cc shortcuts_test.cc)
+
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 kvorum_program(kvorum-costs COLD SOURCES costs.cc ../server/node_fixture.cc
   LINK kvorum_commands kvorum_tool kvorum_memory_files GTest::gtest)
@@ -36,5 +45,10 @@ add_test(NAME judge_routes COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_D
   $<TARGET_FILE:kvorum-server> $<TARGET_FILE:kvorum-judge>)
 add_test(NAME judge_spread COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/spread_test.py
   $<TARGET_FILE:kvorum-server>)
+foreach(name clients first_requests)
+  add_test(NAME judge_${name} COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py
+    $<TARGET_FILE:kvorum-server> $<TARGET_FILE:kvorum-judge>)
+endforeach()
 # The label is e2e because they need the server and take too long for `make check`.
-set_tests_properties(judge_routes judge_spread PROPERTIES TIMEOUT 300 LABELS "e2e;extended")
+set_tests_properties(judge_routes judge_spread judge_clients judge_first_requests
+  PROPERTIES TIMEOUT 300 LABELS "e2e;extended")
