@@ -28,7 +28,8 @@ constexpr int kRepeatedChecksPerSecond = 5;
 
 std::optional<std::string_view> BodyIn(const Request& request, const store::CommandRow& row) {
   if (row.opcode == store::Opcode::kEval) return request.argv[1];
-  if (row.name == "script|load" || row.name == "script|cache") return request.argv[2];
+  if (row.opcode == store::Opcode::kScriptLoad || row.opcode == store::Opcode::kScriptCache)
+    return request.argv[2];
   return std::nullopt;
 }
 
@@ -62,7 +63,7 @@ std::optional<Stall> ScriptSpread::PrepareScript(Session& session, const Request
     copies_.clear();
   }
   if (const auto body = BodyIn(request, row)) NoteBody(*body);
-  if (!row.name.starts_with("evalsha") || request.argv[1].size() != kSha1Digits)
+  if (row.script != store::ScriptBy::kSha1 || request.argv[1].size() != kSha1Digits)
     return std::nullopt;
   const std::string name = store::LowerCase(request.argv[1]);
   if (session.retries.AwaitsScript(request.sequence))
