@@ -97,7 +97,13 @@ void Reads::RunBlocked(std::span<const store::Change> changes, uint32_t commands
 
 Reads::Moment Reads::Present(const Session& session) const {
   const bool accepts_stale = session.readonly && !around_.member().core().IsLeader();
-  return {{around_.machine().applied()}, around_.member().log_time(), accepts_stale};
+  // A follower hears the time late, and would show a TTL above the one that was just set. A larger
+  // difference comes from a correction of the clock.
+  constexpr UnixMs kMostDelayMs = 250;
+  const UnixMs heard = around_.member().log_time();
+  const UnixMs logged = around_.machine().log_time();
+  const UnixMs now = logged > heard && logged - heard <= kMostDelayMs ? logged : heard;
+  return {{around_.machine().applied()}, now, accepts_stale};
 }
 
 // Ends a read whose client is gone, or may no longer run it. False: it must run.
