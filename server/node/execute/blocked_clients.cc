@@ -248,7 +248,14 @@ void BlockedClients::Wake(Session& session) {
 }
 
 void BlockedClients::OnChange(const store::Change& change) {
-  if (change.whole_database) return TryAll();  // SWAPDB may have brought a key
+  if (change.whole_database) {  // SWAPDB may have brought a key
+    for (auto& [key, awaited] : by_key_) {
+      if (key.database != change.database) continue;
+      awaited.read_at = {};
+      Offer(key);
+    }
+    return;
+  }
   const auto it = by_key_.find({change.database, change.key});
   const Index entry = around_.machine().applied();
   if (it != by_key_.end() && std::exchange(it->second.offered_in, entry) != entry) Offer(it->first);
