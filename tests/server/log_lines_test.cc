@@ -24,7 +24,12 @@ class LogLinesTest : public ::testing::Test {
     std::string name = (std::filesystem::temp_directory_path() / "kvorum-lines-XXXXXX").string();
     dir_ = ::mkdtemp(name.data());
   }
-  ~LogLinesTest() override { std::filesystem::remove_all(dir_); }
+  // An abandoned writer may create its file again under the old name.
+  ~LogLinesTest() override {
+    const std::filesystem::path moved = dir_.string() + "-done";
+    std::filesystem::rename(dir_, moved);
+    std::filesystem::remove_all(moved);
+  }
 
   [[nodiscard]] std::string Read(const std::string& name) const {
     std::ostringstream text;
