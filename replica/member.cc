@@ -404,6 +404,7 @@ Micros Member::ApplyCommitted() {
   const uint64_t before_us = stats_.apply_us.SumUs();
   while (bytes < kApplyBytesPerTurn && entries < kApplyEntriesPerTurn &&
          stats_.apply_us.SumUs() - before_us < uint64_t{kApplyUsPerTurn}) {
+    reads_.Serve();  // some reads must not see the entries after their read point
     const raft::Entry* const entry = log_reads_.NextToApply();
     if (entry == nullptr || !ApplyEntry(*entry)) break;
     bytes += entry->payload.size();

@@ -22,6 +22,28 @@ TEST_F(StreamReaders, DollarAndPlusSeeEveryAcknowledgedEntry) {
   EXPECT_EQ(reader.Patiently("XREAD BLOCK 10 STREAMS s +"), Entry("3-1"));
 }
 
+TEST_F(StreamReaders, DollarSkipsNoEntryThatIsSentAfterIt) {
+  for (const uint64_t id : {leader, follower}) {
+    const Client reader = At(id);
+    const Client writer = At(leader);
+    (void)writer.Patiently("DEL s");
+    reader.node.Push(reader.socket, "XREAD BLOCK 0 STREAMS s $\n");
+    reader.node.Turn();
+    writer.node.Push(writer.socket, "XADD s 1-1 f v\n");
+    // The follower gets its read index together with the entry's commit.
+    for (int turn = 0; turn < 8; ++turn) {
+      if (turn == 4) writer.node.Push(writer.socket, "INCR n\n");
+      writer.node.Turn();
+      group.at(follower % 3 + 1).Turn();
+    }
+    EXPECT_EQ(reader.Patiently(""), Entry("1-1")) << id;
+  }
+}
+
+TEST_F(StreamReaders, TheLongestTimeoutDoesNotOverflow) {
+  EXPECT_EQ(At(leader).Patiently("XREAD BLOCK 9223372036854776 STREAMS s $"), "");
+}
+
 TEST_F(StreamReaders, NoLaterCommandRemovesTheEntryFirst) {
   for (const std::string removal :
        {"DEL s", "XDEL s 1-1", "XTRIM s MAXLEN 0", "XADD s MINID 2 2-1 f v", "FLUSHALL"}) {

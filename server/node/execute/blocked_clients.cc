@@ -66,7 +66,7 @@ void BlockedClients::Begin(Session& session, const Request& request, const store
   // The command may have waited in another shard, until its slot moved.
   if (const Micros deadline = session.retries.Deadline(request.sequence).value_or(0)) {
     SetDeadline(command, deadline);
-  } else if (patience_ms != 0) {
+  } else if (patience_ms != 0 && patience_ms < (INT64_MAX - around_.now().boot_us) / 1000) {
     SetDeadline(command, around_.now().boot_us + patience_ms * 1000);
   }
   if (FindsSomething(command) || redirected || around_.member().lag().delays_reads())

@@ -51,6 +51,18 @@ void Reads::RunLater(Session& session, const Request& request, const store::Comm
   replies_.Add(session, kind, request, &row, replies_.To(Destination::Kind::kThisShard));
   session.queue.NoteRead(ticket);
   if (session.lists.readers.Set()) readers_.push_back(&session);
+  if (row.pin == nullptr || ticket == 0) return;
+  std::vector<std::string> pinned = Own(request).argv;
+  around_.machine().Pin(row, pinned, request.database);
+  if (!std::ranges::equal(pinned, request.argv)) to_pin_.emplace_back(ticket, session.id);
+}
+
+void Reads::Ready(replica::ReadTicket up_to) {
+  ready_ = up_to;
+  for (; !to_pin_.empty() && to_pin_.front().first <= up_to; to_pin_.pop_front()) {
+    const auto session = sessions_.all().find(to_pin_.front().second);
+    if (session != sessions_.all().end()) ServeHeads(*session->second);
+  }
 }
 
 Verdict Reads::RunHere(Session& session, const Request& request, const store::CommandRow& row) {
@@ -252,6 +264,7 @@ void Reads::Serve() {
 }
 
 void Reads::Lost() {
+  to_pin_.clear();
   for (Session* const session : readers_) replies_.RetryReads(*session);
   blocked_.ReadsLost();
   for (const Question& question : std::exchange(questions_, {})) {

@@ -73,8 +73,9 @@ class Reads {
   // before the question.
   Answer AskReadPoint(Session& session);
 
-  // Serve executes these reads, at the end of this turn and the next ones.
-  void Ready(replica::ReadTicket up_to) { ready_ = up_to; }
+  // Serve executes these reads, at the end of this turn and the next ones. But one that resolves
+  // `$` runs at once, or it would skip entries that were sent after it.
+  void Ready(replica::ReadTicket up_to);
   void Serve();
   // The waiting reads get no read point here, and are decided again.
   void Lost();
@@ -131,6 +132,7 @@ class Reads {
   resp::Reply discarded_ = resp::Reply::Discard();
   std::vector<Session*> readers_;  // sessions with reads in their queues
   std::deque<Question> questions_;
+  std::deque<std::pair<replica::ReadTicket, uint64_t>> to_pin_;  // with the session's id
   replica::ReadTicket ready_ = 0;  // reads up to this ticket may be served
   size_t blocked_bytes_ = 0;       // the replies of RunBlocked in this turn
   bool overdue_stalled_ = false;   // sessions wait for a time pulse
