@@ -55,6 +55,49 @@ TEST_F(MigrateInUse, EveryWriteThatReachesTheKeyWaits) {
   }
 }
 
+TEST_F(MigrateInUse, NothingIsPoppedForAWorkerThatHasLeftMeanwhile) {
+  for (const uint64_t at : Routes()) {
+    At(Leader())("DEL b\nRPUSH b old");
+    const Client mover = Migrate(Leader());
+    At(Leader())("RPUSH b first second");
+    const Client gone = At(at);
+    const Client worker = At(at);
+    gone("BLPOP b 0");
+    worker("BLPOP b 0");
+    gone.node.HalfClose(gone.socket);
+    group.Advance(10'000);
+    EXPECT_EQ(Accept(mover), "+OK\r\n");
+    EXPECT_EQ(worker("LLEN b"), Multibulk({"b", "first"}) + ":1\r\n") << at;
+  }
+}
+
+TEST_F(MigrateInUse, AHeldMoveDelaysNoWorkerOfAnotherKey) {
+  At(Leader())("RPUSH b done");
+  const Client held = At(Follower());
+  const Client other = At(Follower());
+  held("BLMOVE {b}jobs b LEFT LEFT 0");
+  other("BLPOP {b}other 0");
+  const Client mover = Migrate(Leader());
+  At(Leader())("RPUSH {b}jobs job");
+  EXPECT_EQ(held.After(1'000'000), "");
+  At(Leader())("RPUSH {b}other job");
+  EXPECT_EQ(other.After(0), Multibulk({"{b}other", "job"}));
+  EXPECT_EQ(Accept(mover), "+OK\r\n");
+  EXPECT_EQ(held.After(0), "$3\r\njob\r\n");
+}
+
+TEST_F(MigrateInUse, ALaterCommandDoesNotOvertakeAWriteOfSeveralKeys) {
+  const Client writer = At(Leader());
+  writer("MSET b 1 {b}x 1");
+  const Client mover = Migrate(Leader());
+  writer("DEL b {b}x");
+  const Client later = At(Follower());
+  later("MIGRATE target 6379 {b}x 0 60000");
+  EXPECT_EQ(Accept(mover), "+OK\r\n");
+  EXPECT_EQ(writer.After(0), ":1\r\n");
+  EXPECT_EQ(later.After(0), "+NOKEY\r\n");
+}
+
 TEST_F(MigrateInUse, CopiesAndOtherDatabasesHoldNothing) {
   At(1)("SET b 1");
   Migrate(1, "COPY");

@@ -311,7 +311,15 @@ Verdict Router::RunWrite(Session& session, const Request& request, const store::
       return Deliver(session, request, error);
     }
   }
-  if (holds_.Delays(session, request, row)) return sessions_.Stalled(session, Stall::kMoving);
+  if (holds_.Delays(session, request, row)) {
+    session.retries.NoteMoving(request.sequence);
+    waiters_.Excuse(session);
+    return sessions_.Stalled(session, Stall::kMoving);
+  }
+  // The client of a blocking pop may have left meanwhile, and only its own node knows that.
+  if (session.retries.WasMoving(request.sequence) && !WaitsHere(session.source) &&
+      DemandOf(row, request.argv).timeout_at != 0)
+    return Deliver(session, request, kNotItsTurn);
   const Micros run_us = stats_.Of(row).run_us + session.queue.TakeNewReadUs();
   batches_.MakeRoom(run_us);
   if (!batches_.log_has_room() || room_.MustWait(row, request.argv)) {

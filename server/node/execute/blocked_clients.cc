@@ -377,6 +377,7 @@ void BlockedClients::SentBack(Session& session) {
   const bool tries_again =
       std::exchange(command.again, false) || !command.end.empty() || !link_.is_up();
   if (!tries_again) return WaitAndCheckTypes(session);
+  command.waited = true;
   JoinQueue(session);
   Try(session);
 }

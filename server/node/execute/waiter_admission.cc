@@ -159,6 +159,13 @@ WaiterQueues::Admission WaiterQueues::DecideCalled(Waiter& waiter) {
   return Admission::kSentBack;
 }
 
+void WaiterQueues::Excuse(const Session& session) {
+  if (Waiter* const waiter = WaiterOf(session)) {
+    waiter->stalled = 0;
+    SetState(*waiter, Waiter::State::kAway);
+  }
+}
+
 // With a long backlog, a worker that comes back must get a job without joining the queue.
 bool WaiterQueues::HasSurplus(uint8_t database, const Demand& demand) {
   return std::ranges::any_of(demand.keys, [&](std::string_view name) {

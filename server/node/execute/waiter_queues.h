@@ -62,6 +62,8 @@ class WaiterQueues {
                                 const store::CommandRow& row) {
     return keys_.empty() ? Admission::kNow : Decide(session, request, row);
   }
+  // The session's write waits for something else. If it answers a call, the next waiter gets that.
+  void Excuse(const Session& session);
   // The write has joined the open entry. Called waiters of this node join right behind it.
   void Added(const Session& session, const Request& request, const store::CommandRow& row) {
     if (!keys_.empty()) Follow(session, request, row);

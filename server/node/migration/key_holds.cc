@@ -36,7 +36,9 @@ bool KeyHolds::Decide(Session& session, const Request& request, const store::Com
     if (request.argv[store::kHoldSwitchAt] == store::kHoldOff ||
         holds_.contains(request.argv[store::kHoldOwnerAt]))
       return false;
-    if (flush_waits_) return true;
+    const auto is_wanted = [this](std::string_view key) { return wanted_.contains(key); };
+    if (flush_waits_ || std::ranges::any_of(request.argv.subspan(store::kHoldKeysAt), is_wanted))
+      return true;
   } else if (session.login.name.empty()) {
     return false;  // a node deletes the keys that it has moved
   }
@@ -51,10 +53,17 @@ bool KeyHolds::Decide(Session& session, const Request& request, const store::Com
         waits = true;
         flush_waits_ |= ReplacesDatabase(step);
       });
+  if (!waits) return false;
+  store::ForEachCommandIn(row, request.argv,
+                          [this](const store::CommandRow& step, store::Argv words) {
+                            store::KeyList keys;
+                            store::KeysOf(step, words, keys);
+                            for (const std::string_view key : keys) wanted_.emplace(key);
+                          });
   // A blocking command whose timeout has passed must not take this wait for a missing leader.
-  if (waits && session.blocked != nullptr)
+  if (session.blocked != nullptr)
     session.blocked->timed_out_at = around_.member().answer_clock().Now() + kLeaseUs;
-  return waits;
+  return true;
 }
 
 void KeyHolds::Take(uint8_t database, store::Argv argv) {
@@ -96,6 +105,7 @@ void KeyHolds::Tend() {
 // The writes come back in the order in which they began to wait.
 void KeyHolds::RetryWrites() {
   flush_waits_ = false;
+  wanted_.clear();
   replies_.Resume(Stall::kMoving);
 }
 

@@ -62,6 +62,7 @@ class KeyHolds {
   std::map<std::string, Lease, std::less<>> holds_;  // by owner
   uint64_t commands_seen_ = 0;
   bool flush_waits_ = false;  // new holds wait too, or a series of them could starve the flush
+  absl::btree_set<std::string, std::less<>> wanted_;  // the same for other waiting writes' keys
   Micros retry_at_ = 0;
 };
 

@@ -68,6 +68,10 @@ class Retries {
     return arrival_.Of(sequence);
   }
 
+  // ---- a write has waited for a MIGRATE ---------------------------------------------------------
+  void NoteMoving(uint64_t sequence) { moving_ = sequence; }
+  [[nodiscard]] bool WasMoving(uint64_t sequence) const { return moving_ == sequence; }
+
   // ---- monitors see only its first run ----------------------------------------------------------
   // False: they have seen this request or a later one.
   bool Show(uint64_t sequence) {
@@ -98,6 +102,7 @@ class Retries {
   Fact<Index> save_goal_;
   Fact<Micros> deadline_;
   Fact<Poll> poll_;
+  uint64_t moving_ = 0;
   Fact<uint64_t> arrival_;
   uint64_t shown_ = 0;
   Micros held_until_ = 0;
