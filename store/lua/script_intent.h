@@ -9,8 +9,9 @@ namespace kvorum::store {
 
 struct ScriptRun;
 
-// Whether a string in the code, or an argument after the keys, is the name of a write. Scripts in
-// the log ask this too, so the answer is replicated behaviour.
+// Whether the code calls a write by its name. If a call computes its command, every string and
+// every argument after the keys counts. Scripts in the log ask this too, so the answer is
+// replicated behaviour.
 [[nodiscard]] bool NamesWrite(ScriptRun& run);
 
 // Call it before anything that only the log can do. It stops a script that is tried as a read.
