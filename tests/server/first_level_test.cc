@@ -53,6 +53,13 @@ TEST_F(FirstLevel, TheWaitDoesNotAddToTheWaitForALeader) {
   EXPECT_EQ(with_majority.received, "+OK\r\n");
 }
 
+TEST_F(FirstLevel, ABlockingCommandKeepsItsTimeoutWithoutALeader) {
+  group.Cut({NodeId(1)});
+  const TestClient& client = Sends(1, "BLPOP l 1\n");
+  group.Advance(1'500'000);
+  EXPECT_TRUE(client.received.starts_with("-CLUSTERDOWN")) << client.received;
+}
+
 TEST_F(FirstLevel, ItAlsoHoldsWhenTheMembersFindEachOtherLate) {
   group.Cut({NodeId(1)});
   group.Lose(NodeId(2), NodeId(3));

@@ -73,12 +73,17 @@ TEST_F(ReadingScripts, SeeIdleTimesUnlessTheyNameAWrite) {
   const Client client = At(leader);
   client("SET k v");
   const auto is_refused = [&](const std::string& code) {
-    const std::string script = "redis.call('object', 'idletime', 'k') if false then " + code + "\nend";
+    const std::string script =
+        "redis.call('object', 'idletime', 'k') if false then " + code + "\nend";
     return client(Multibulk({"EVAL", script, "0", "copy"})).find("EVAL_RO") != std::string::npos;
   };
-  for (const char* const code : {"return redis.call('type', 'k').ok == 'set'", "-- redis.call('del', 'k')", "--[[\nredis.call('del', 'k') ]]"})
+  for (const char* const code : {"return redis.call('type', 'k').ok == 'set'",
+                                 "-- redis.call('del', 'k')", "--[[\nredis.call('del', 'k') ]]"})
     EXPECT_FALSE(is_refused(code)) << code;
-  for (const char* const code : {"redis.pcall ( \"DEL\", 'k')", "redis.call([[xgroup]])", "redis.call(ARGV[1])", "local run = redis.call run('del', 'k')", "redis['call']('del', 'k')", "local text = '\\'--' redis.call('del', 'k')"})
+  for (const char* const code :
+       {"redis.pcall ( \"DEL\", 'k')", "redis.call([[xgroup]])", "redis.call(ARGV[1])",
+        "local run = redis.call run('del', 'k')", "redis['call']('del', 'k')",
+        "local text = '\\'--' redis.call('del', 'k')"})
     EXPECT_TRUE(is_refused(code)) << code;
 }
 

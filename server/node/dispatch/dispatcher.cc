@@ -106,13 +106,17 @@ const store::CommandRow* Dispatcher::RowOf(const Session& session, const Request
 // A new cluster begins at the first feature level, where any request might get another reply.
 bool Dispatcher::AwaitsLevel(const Session& session, const Request& request,
                              const store::CommandRow& row) const {
-  if (!feature_.AwaitsFirstRaise() || !ServesClient(session.source)) return false;
+  if (!feature_.AwaitsFirstRaise() || !ServesClient(session.source) ||
+      (session.blocked != nullptr && session.blocked->given_up))
+    return false;
   if (row.route == store::Route::kLocal)
     return !RunsBeforeLevel(request, row) &&
            !index_.Find(request.argv[0])->Has(store::kFlagWhileStarting);
   // A node that is behind shows the first level, too. It leaves the request to the leader's gate.
   const replica::Member& member = around_.member();
-  if (member.core().leader() == NodeId() || member.KeepsUp()) return true;
+  // Without a leader, a blocking command must begin, so that its own timeout runs.
+  if (member.core().leader() == NodeId()) return row.timeout == store::Timeout::kNone;
+  if (member.KeepsUp()) return true;
   return row.route == store::Route::kRead && member.AppliesEntries() &&
          !member.lag().delays_reads();
 }
@@ -126,7 +130,8 @@ bool Dispatcher::AwaitsSettings(const Session& session, const store::CommandRow&
                            !around_.machine().settings().IsSet(kList) &&
                            feature_.MayRiseSoon(store::kNewCommandsLevel);
   return (awaits_list || (row.route == store::Route::kWrite && file_edits_.MayApplySoon())) &&
-         IsOwnClient(session.source) && around_.member().core().leader() != NodeId();
+         IsOwnClient(session.source) && session.blocked == nullptr &&
+         around_.member().core().leader() != NodeId();
 }
 
 Verdict Dispatcher::Dispatch(Session& session, const Request& request) {
@@ -140,7 +145,7 @@ Verdict Dispatcher::Dispatch(Session& session, const Request& request) {
   resp::Reply reply(&error, request.protocol);
   const store::CommandRow* const row = RowOf(session, request, reply);
   if (row != nullptr && (AwaitsLevel(session, request, *row) || AwaitsSettings(session, *row)) &&
-      session.authenticated && session.blocked == nullptr) {
+      session.authenticated) {
     // This time counts towards the wait for a leader.
     if (around_.member().core().leader() == NodeId())
       sessions_.park_timers().Start(session, request.sequence, {}, around_.now().boot_us);
