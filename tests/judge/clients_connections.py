@@ -62,6 +62,8 @@ class Participant(Twins):
     def cache(self, side: int, step: Step, reply: bytes) -> None:
         if step.only_reads and not reply.startswith(b"-"):
             self.cached[side].update(step.keys)
+        elif not step.only_reads and "NOLOOP" in self.role.tracking:
+            self.cached[side].difference_update(step.keys)  # such a client drops the keys that it writes
         for inner, part in zip(step.queued, split(reply)[1], strict=False):
             self.cache(side, inner, part)
 
