@@ -377,6 +377,11 @@ void BlockedClients::SentBack(Session& session) {
   const bool tries_again =
       std::exchange(command.again, false) || !command.end.empty() || !link_.is_up();
   if (!tries_again) return WaitAndCheckTypes(session);
+  // The leader has answered after all, so the last try gets its time.
+  if (!command.end.empty() && std::exchange(command.given_up, false)) {
+    command.timed_out_at = around_.member().answer_clock().Now();
+    SetDeadline(command, around_.now().boot_us + kBlockingGraceUs);
+  }
   command.waited = true;
   JoinQueue(session);
   Try(session);
