@@ -40,6 +40,7 @@ add_test(NAME judge_costs COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DI
   $<TARGET_FILE:kvorum-costs>)
 set_tests_properties(judge_costs PROPERTIES LABELS "e2e;extended")
 kvorum_cpu_bound(judge_costs)
+set_tests_properties(judge_costs PROPERTIES TIMEOUT 1200)
 
 add_test(NAME judge_routes COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/routes_test.py
   $<TARGET_FILE:kvorum-server> $<TARGET_FILE:kvorum-judge>)
