@@ -66,7 +66,8 @@ void WaiterQueues::ForEachEffect(const Request& request, const store::CommandRow
     if (step.route == store::Route::kWrite) store::KeysOf(step, words, names);
     std::optional<store::KeyEffects> effects;
     const bool any = step.reach == store::Reach::kOtherDatabase;
-    for (uint8_t in = any ? 0 : database; in < (any ? store::kDatabases : database + 1); ++in) {
+    const auto end = static_cast<uint8_t>(any ? store::kDatabases : database + 1);
+    for (uint8_t in = any ? 0 : database; in < end; ++in) {
       for (const std::string_view name : names) {
         Key* const key = Find(in, name);
         if (key == nullptr) continue;
