@@ -398,6 +398,7 @@ class FromRelease05(Upgrade, unittest.TestCase):
 
 class FromRelease06(Upgrade, unittest.TestCase):
     commit = "8ebda99"
+    test_tls_can_be_required_only_without_older_nodes = None  # this release has TLS between nodes
     unbounded = UNBOUNDED
 
 
