@@ -318,6 +318,9 @@ int TestCluster::WaitForLeader() {
 }
 
 int TestCluster::WaitForFollower() {
+  // A new cluster holds this request until it has raised its feature level, which needs every
+  // member. The caller may be about to kill one.
+  (void)Ask(Port(WaitForLeader()), {"EXISTS", "probe"});
   const int leader = WaitForLeader();
   for (const auto& [node, pid] : pids_) {
     if (node != leader) return node;
