@@ -43,7 +43,7 @@ def ip(line: str) -> None:
 
 def set_up() -> None:
     if os.geteuid() != 0 or ctypes.CDLL(None).unshare(NEW_NETWORK_AND_MOUNTS) != 0:
-        sys.exit("make bench-distance cannot run here: it needs root and network namespaces")
+        sys.exit("This benchmark cannot run here: it needs root and network namespaces")
     subprocess.run(["mount", "--make-rprivate", "/"], check=True)
     os.makedirs("/run/netns", exist_ok=True)
     subprocess.run(["mount", "-t", "tmpfs", "none", "/run/netns"], check=True)

@@ -1,0 +1,53 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What fairness costs a greedy load that has the server to itself."""
+from argparse import Namespace
+from collections.abc import Callable
+from contextlib import AbstractContextManager
+from pathlib import Path
+from statistics import median
+
+import delayed_network
+
+from neighbours import table
+from neighbours.closed_loop import warmed_up
+from neighbours.loads import LOADS, Load
+from neighbours.targets import REPLICATED, TARGETS, Address, distant, local
+
+Start = Callable[[str, Path, Namespace], AbstractContextManager[Address]]
+
+GOAL = 0.95
+
+
+def cells(start: Start, target: str, load: Load, options: Namespace) -> list[str]:
+    def rate(server: Path) -> float:
+        with start(target, server, options) as address, warmed_up(address, load, options.speeds) as greedy:
+            return greedy.run(options.seconds)
+
+    if not options.baseline:
+        return [f"{rate(options.server):,.0f}"]
+    pairs = [(rate(options.server), rate(options.baseline)) for _ in range(options.pairs)]
+    ratios = [ours / theirs for ours, theirs in pairs]
+    return [*(f"{median(rates):,.0f}" for rates in zip(*pairs, strict=True)),
+            f"{median(ratios):.2f} ({min(ratios):.2f}..{max(ratios):.2f})",
+            table.verdict(median(ratios) >= GOAL)]
+
+
+def print_table(caption: str, start: Start, targets: list[str], options: Namespace) -> None:
+    compared = ("baseline's", "relative to baseline", f"at least {GOAL}") if options.baseline else ()
+    table.header(caption, "load", "server", "replies/s", *compared)
+    for load in (LOADS[name] for name in options.rows if name in LOADS):
+        for target in targets:
+            table.row(load.title, TARGETS[target], *cells(start, target, load, options))
+
+
+def report(options: Namespace) -> None:
+    targets = [target for target in options.targets if target != "valkey"]
+    print_table("Each greedy load alone:", local, targets, options)
+
+
+def report_distant(options: Namespace) -> None:
+    targets = [target for target in options.targets if target in REPLICATED]
+    delayed_network.set_up()
+    with delayed_network.delayed(options.round_trip) as round_trip_ms:
+        caption = f"Each greedy load alone, with a round trip of {round_trip_ms:.1f} ms between the nodes:"
+        print_table(caption, distant, targets, options)
