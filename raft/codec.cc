@@ -147,6 +147,8 @@ struct Put {
     PutU8(out, m.priority);
     PutU64(out, static_cast<uint64_t>(m.wall_ms));
     if (m.lease_until != 0) PutU64(out, static_cast<uint64_t>(m.lease_until));
+    if (m.priority == 0 && m.fitness != Fitness::kUnknown)
+      PutU8(out, static_cast<uint8_t>(m.fitness));
   }
   void operator()(const InstallSnapshot& m) const {
     Head(Kind::kInstallSnapshot, m.term);
@@ -184,6 +186,15 @@ Payload GetPayload(std::string_view bytes, const Whole& whole) {
   const bool share = whole.bytes != nullptr && bytes.size() >= kLeaveOutBytes &&
                      bytes.size() >= whole.size / 16 * 15;
   return share ? Payload(whole.bytes, bytes) : Payload(bytes);
+}
+
+Message GetHeartbeatReply(Reader& in, Term term) {
+  HeartbeatReply m{term, GetId<Round>(in), in.U8(), GetTime(in)};
+  if (in.remaining() > 1) m.lease_until = GetLastMicros(in);
+  if (m.priority != 0 || in.remaining() == 0) return m;
+  m.fitness = static_cast<Fitness>(in.U8());
+  if (m.fitness == Fitness::kUnknown || m.fitness > Fitness::kFit) in.Fail();
+  return m;
 }
 
 Message GetAppend(Reader& in, Term term, const Whole& whole) {
@@ -253,11 +264,8 @@ Message GetBody(Reader& in, Kind kind, Term term, const Whole& whole) {
       if (m.lease_us != 0) m.sent_at = GetTime(in);
       return m;
     }
-    case Kind::kHeartbeatReply: {
-      const Round round = GetId<Round>(in);
-      const uint8_t priority = in.U8();
-      return HeartbeatReply{term, round, priority, GetTime(in), GetLastMicros(in)};
-    }
+    case Kind::kHeartbeatReply:
+      return GetHeartbeatReply(in, term);
     case Kind::kInstallSnapshot: {
       InstallSnapshot m{.term = term, .meta = GetMeta(in)};
       m.offset = in.U64();

@@ -83,6 +83,7 @@ struct Options {
   int clock_drift_percent = 50;
   Micros evidence_stagger_us = 4'000;   // between members that see the same evidence
   uint8_t priority = kDefaultPriority;  // Core::SetPriority
+  Fitness fitness = Fitness::kUnknown;
   uint64_t seed = 1;
 };
 
@@ -263,8 +264,11 @@ class Core {
   void LearnCommit(NodeId from, Term term, Index index);
   // Whether this follower's log has all entries that it knows its leader to have committed.
   [[nodiscard]] bool MatchesLeader() const;
-  // This member's priority, for the leader to know. Elections ignore it.
-  void SetPriority(uint8_t priority) { options_.priority = priority; }
+  // What this member announces to its leader. Elections ignore it.
+  void SetPriority(uint8_t priority, Fitness fitness) {
+    options_.priority = priority;
+    options_.fitness = fitness;
+  }
   // All members understand heartbeats that ask for a longer lease.
   void AllowLongLeases() { long_leases_ = true; }
   // The times that heartbeats and their answers carry. The core does not use them.

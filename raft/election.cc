@@ -319,13 +319,16 @@ bool Core::TransferLeadership(NodeId target) {
   auto* leader = std::get_if<Leader>(&role_);
   if (leader == nullptr) return false;
   if (leader->transfer) return target == NodeId() || leader->transfer->target == target;
+  const auto rank = [](const Peer& p) {
+    return std::pair(p.progress.fitness() != Fitness::kFull, p.progress.match());
+  };
   const Peer* best = nullptr;
   for (const Peer& p : leader->peers) {
     if (target != NodeId() && p.id != target) continue;
     if (!Configuration::Has(configuration().voters, p.id)) continue;
     const bool away = now_ - p.progress.last_heard() > timeout_us_ || now_ < p.busy_until;
     if (target == NodeId() && away) continue;
-    if (best == nullptr || p.progress.match() > best->progress.match()) best = &p;
+    if (best == nullptr || rank(p) > rank(*best)) best = &p;
   }
   if (best == nullptr) return false;
   leader->transfer = Transfer{best->id, now_ + timeout_us_};

@@ -82,6 +82,7 @@ struct HeartbeatReply {
   UnixMs wall_ms = 0;                   // the sender's wall clock; 0: not told
   // The sender's promise covers a lease until this time on the leader's clock. 0: none was asked.
   Micros lease_until = 0;
+  Fitness fitness = Fitness::kUnknown;  // only with priority 0, because any other means kFit
 };
 
 // 5.3. One piece of a snapshot file. The replica sends it; the core checks the term.

@@ -61,6 +61,7 @@ class Progress {
   }
 
   [[nodiscard]] uint8_t priority() const { return priority_; }
+  [[nodiscard]] Fitness fitness() const { return priority_ > 0 ? Fitness::kFit : fitness_; }
   // The follower's wall clock at some moment between `from` and `to` of the leader's
   // boot clock.
   struct WallClock {
@@ -74,7 +75,10 @@ class Progress {
     last_heard_ = now;
     has_answered_ = true;
   }
-  void Wishes(uint8_t priority) { priority_ = priority; }
+  void Wishes(uint8_t priority, Fitness fitness) {
+    priority_ = priority;
+    fitness_ = fitness;
+  }
   void ToldCommit(Index commit) { told_commit_ = commit; }
   // Echoes may come late, twice or out of order, so rounds only move forward.
   void AckRound(Round round) {
@@ -137,8 +141,9 @@ class Progress {
   Round match_round_;
   Micros last_heard_;
   uint8_t priority_ = 0;  // 0 until it is told: then no leader prefers this follower
-  Micros sent_at_ = 0;    // of the newest append
-  Round timed_round_;     // the heartbeat that is measured, or none
+  Fitness fitness_ = Fitness::kUnknown;
+  Micros sent_at_ = 0;  // of the newest append
+  Round timed_round_;   // the heartbeat that is measured, or none
   Micros timed_at_ = 0;
   Micros round_trip_ = 0;
   Micros round_trip_before_ = 0;

@@ -121,7 +121,8 @@ void Core::OnHeartbeat(NodeId from, const Heartbeat& m) {
   }
   // Rounds begin anew with each term, so the number of an older term means nothing in this one.
   const Round round = m.term < hard_state_.term ? Round() : m.round;
-  SendNow(from, HeartbeatReply{hard_state_.term, round, options_.priority, wall_ms_, lease_until});
+  SendNow(from, HeartbeatReply{hard_state_.term, round, options_.priority, wall_ms_, lease_until,
+                               options_.fitness});
 }
 
 void Core::OnMatchLost(NodeId from, const MatchLost& m) {
@@ -242,7 +243,7 @@ void Core::OnHeartbeatReply(NodeId from, const HeartbeatReply& m) {
   if (peer == nullptr || m.term < hard_state_.term) return;
   auto& leader = std::get<Leader>(role_);
   peer->progress.Heard(now_);
-  peer->progress.Wishes(m.priority);
+  peer->progress.Wishes(m.priority, m.fitness);
   peer->progress.ToldWall(m.round, m.wall_ms, now_);
   peer->progress.BeatAnswered(m.round, now_);
   if (m.round > leader.lease_floor) peer->lease_until = std::max(peer->lease_until, m.lease_until);

@@ -17,6 +17,15 @@ namespace kvorum::raft {
 // A leader hands over to a voter with a higher priority.
 inline constexpr uint8_t kDefaultPriority = 100;
 
+// How well a member could lead, the worst first. It outranks the priority. Peer messages have these
+// numbers.
+enum class Fitness : uint8_t {
+  kFull = 0,     // its disk is full, so it would refuse writes
+  kUnknown = 1,  // it has announced no priority above 0, and no reason
+  kSlow = 2,     // it lacks processor time, or has lately stepped aside
+  kFit = 3,
+};
+
 // Written to disk and to peers: append-only numbers.
 enum class EntryType : uint8_t {
   kNoop = 1,    // a new leader's first entry (thesis 6.4): commits what came before it

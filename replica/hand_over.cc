@@ -15,14 +15,26 @@ namespace {
 constexpr Micros kHandOverEvery = 10;
 // After sickness a member announces priority 0 for this long.
 constexpr Micros kConvalescenceUs = 60'000'000;
+// Equal disks fill up together. In this time, the followers have measured theirs and have told.
+constexpr Micros kFullDiskPatienceUs = 600'000;
 // The thread's processor time is read so many times in a heartbeat interval at most.
 constexpr Micros kWorkedPerHeartbeat = 8;
 
 }  // namespace
 
+// A leader's slowness needs the stronger evidence of LeaderHealth.
+raft::Fitness HandOver::JudgeFitness() {
+  const bool is_slow = IsStarved() || member_.now.boot_us < sick_until_;
+  if (disk_.full()) return raft::Fitness::kFull;
+  had_room_at_ = member_.now.boot_us;
+  return is_slow && !member_.core.IsLeader() ? raft::Fitness::kSlow : raft::Fitness::kFit;
+}
+
 void HandOver::TurnBegins() {
-  const bool unfit = (IsStarved() || member_.now.boot_us < sick_until_) && !member_.core.IsLeader();
-  member_.core.SetPriority(unfit ? 0 : member_.options.raft.priority);
+  const raft::Fitness fitness = JudgeFitness();
+  const bool is_understood = member_.machine.feature_level() >= store::kFitnessLevel;
+  member_.core.SetPriority(fitness == raft::Fitness::kFit ? member_.options.raft.priority : 0,
+                           is_understood ? fitness : raft::Fitness::kUnknown);
   if (member_.core.IsLeader()) {
     health_.TurnBegins(member_.now.boot_us, member_.core.NextWakeup(),
                        member_.core.election_timeout_us(), WorkedSinceLastAsked());
@@ -72,7 +84,9 @@ NodeId HandOver::WellFollower(LeaderHealth::Sickness sickness) const {
   for (const NodeId id : member_.core.voters()) {
     const raft::Progress* progress = member_.core.ProgressOf(id);
     if (progress == nullptr || !member_.Hears(*progress) || member_.core.IsBusy(id)) continue;
-    if (sickness == LeaderHealth::Sickness::kLoop && progress->priority() == 0) continue;
+    if (progress->fitness() == raft::Fitness::kFull) continue;
+    if (sickness == LeaderHealth::Sickness::kLoop && progress->fitness() != raft::Fitness::kFit)
+      continue;
     // Its disk must have saved more than this leader's disk.
     if (sickness == LeaderHealth::Sickness::kDisk &&
         progress->match() <= member_.core.log().durable_index()) {
@@ -110,14 +124,18 @@ void HandOver::BeginIfSick() {
   BeginAsSick(sickness);
 }
 
+// A hand-over pauses service. If no follower is better off, do not try again soon.
+void HandOver::SteppedAside() {
+  hand_over_from_ = member_.now.boot_us + kHandOverEvery * member_.core.election_timeout_us();
+  sick_until_ = member_.now.boot_us + kConvalescenceUs;
+}
+
 void HandOver::BeginAsSick(LeaderHealth::Sickness sickness) {
   const NodeId target = WellFollower(sickness);
   if (target == NodeId() || !Begin(target, NameOf(sickness))) return;
   // The queued entries may need seconds to cross the link. Their commands go to the next leader.
   if (sickness == LeaderHealth::Sickness::kLink) member_.core.HurryTransfer();
-  // A hand-over pauses service. If no follower is better off, do not try again soon.
-  hand_over_from_ = member_.now.boot_us + kHandOverEvery * member_.core.election_timeout_us();
-  sick_until_ = member_.now.boot_us + kConvalescenceUs;
+  SteppedAside();
   health_.Forgive();
   (sickness == LeaderHealth::Sickness::kDisk   ? member_.stats.handed_over_disk
    : sickness == LeaderHealth::Sickness::kLoop ? member_.stats.handed_over_loop
@@ -137,25 +155,33 @@ void HandOver::BeginIfReplayIsLong() {
   hand_over_from_ = member_.now.boot_us + kHandOverEvery * core.election_timeout_us();
 }
 
-// Hands over to the voter with the highest priority, if it keeps up. Not soon after an election: a
-// preferred node that comes and goes would interrupt service each time.
+// Hands over to the voter with the highest rank, if it keeps up. For its priority alone, not soon
+// after an election: a preferred node that comes and goes would interrupt service each time.
 void HandOver::BeginIfWished() {
-  if (member_.now.boot_us < wished_from_) return;
+  const bool is_full = disk_.full();
+  const Micros from =
+      is_full ? std::max(hand_over_from_, had_room_at_ + kFullDiskPatienceUs) : wished_from_;
+  if (member_.now.boot_us < from) return;
   NodeId best;
-  uint8_t most = member_.core.options().priority;
+  // A follower of unknown fitness may be full, too.
+  std::pair most(is_full ? raft::Fitness::kUnknown : raft::Fitness::kFit,
+                 member_.options.raft.priority);
   for (const NodeId id : member_.core.voters()) {
     const raft::Progress* progress = member_.core.ProgressOf(id);
-    if (progress == nullptr || progress->priority() <= most) continue;
+    if (progress == nullptr) continue;
+    const std::pair rank(progress->fitness(), progress->priority());
+    if (rank <= most) continue;
     if (progress->state() != raft::Progress::State::kReplicate || !member_.Hears(*progress) ||
         member_.core.IsBusy(id) || member_.Lags(*progress)) {
       continue;
     }
     best = id;
-    most = progress->priority();
+    most = rank;
   }
-  if (best == NodeId() || !Begin(best, "priority")) return;
+  if (best == NodeId() || !Begin(best, is_full ? "full" : "priority")) return;
+  if (is_full) SteppedAside();
   wished_from_ = member_.now.boot_us + kHandOverEvery * member_.core.election_timeout_us();
-  member_.stats.handed_over_wish.Add();
+  (is_full ? member_.stats.handed_over_full : member_.stats.handed_over_wish).Add();
 }
 
 }  // namespace kvorum::replica

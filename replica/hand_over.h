@@ -2,22 +2,25 @@
 //
 // When a leader gives its leadership away (thesis 3.10), and to which follower. There are three
 // reasons: somebody asks for it, the leader is sick (replica/leader_health.h), or another voter has
-// a higher priority.
+// a higher rank. Members rank first by their fitness, and then by their priority
+// (docs/decisions/0048-fit-to-lead.md).
 #pragma once
 
 #include <optional>
 #include <string_view>
 
 #include "replica/context.h"
+#include "replica/disk_room.h"
 #include "replica/leader_health.h"
 
 namespace kvorum::replica {
 
 class HandOver {
  public:
-  HandOver(const Context& member, LeaderHealth& health) : member_(member), health_(health) {}
+  HandOver(const Context& member, LeaderHealth& health, const DiskRoom& disk)
+      : member_(member), health_(health), disk_(disk) {}
 
-  // Sets the priority that this member announces, and notes how late a leader's turn is.
+  // Sets the rank that this member announces, and notes how late a leader's turn is.
   void TurnBegins();
   void Elected();
   // A follower wakes up then, even if it hears nothing, to see whether it is late.
@@ -40,6 +43,8 @@ class HandOver {
     std::optional<Micros> committed_at;
   };
 
+  [[nodiscard]] raft::Fitness JudgeFitness();
+  void SteppedAside();
   [[nodiscard]] bool DiskIsOutrun();
   [[nodiscard]] bool IsStarved();
   Micros WorkedSinceLastAsked();
@@ -47,6 +52,8 @@ class HandOver {
 
   Context member_;
   LeaderHealth& health_;
+  const DiskRoom& disk_;
+  Micros had_room_at_ = member_.now.boot_us;
   Micros turned_at_ = member_.now.boot_us;
   Micros due_ = member_.now.boot_us;
   Micros starved_us_ = 0;  // as a follower

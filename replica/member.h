@@ -252,7 +252,7 @@ class Member {
   TimeKeeper time_{context_};
   Lag lag_{context_};
   Divider divider_{context_};
-  HandOver hand_over_{context_, health_};
+  HandOver hand_over_{context_, health_, disk_room_};
   size_t memory_for_log_ = SIZE_MAX;
   LogLimits limits_ = LimitsOf(options_.log, FactsOfLog());
   LogRetention retention_{context_, limits_};

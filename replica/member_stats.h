@@ -17,6 +17,7 @@ struct MemberStats {
   Counter reads_by_leader;   // on a follower: at a read point that the leader named
   Counter leases_dropped;    // wall and boot clock disagreed
   Counter handed_over_disk;  // because this leader's disk stalled
+  Counter handed_over_full;  // because its disk was full
   Counter handed_over_loop;  // because its turns began late
   Counter handed_over_link;  // because its followers had much faster links
   Counter handed_over_wish;  // because another member has a higher priority

@@ -127,6 +127,7 @@ void Exporter::AddExecution() {
                "How far this node's wall clock is ahead of the cluster time used for TTLs.",
                clock_offset_ms_, {}, 1e-3);
   for (const auto& [why, times] : {std::pair("disk", &member.handed_over_disk),
+                                   {"full", &member.handed_over_full},
                                    {"loop", &member.handed_over_loop},
                                    {"link", &member.handed_over_link},
                                    {"priority", &member.handed_over_wish}}) {

@@ -167,9 +167,9 @@ void Info(LocalCall& call) {
   fields.Add("leader_priority", core.options().priority);
   fields.Add("handed_over_wish", member.stats().handed_over_wish.Get());
   fields.Add("disk_waits_us", member.health().disk_waits(member.now().boot_us));
-  fields.Add("handed_over_sick", member.stats().handed_over_disk.Get() +
-                                     member.stats().handed_over_loop.Get() +
-                                     member.stats().handed_over_link.Get());
+  fields.Add("handed_over_sick",
+             member.stats().handed_over_disk.Get() + member.stats().handed_over_full.Get() +
+                 member.stats().handed_over_loop.Get() + member.stats().handed_over_link.Get());
   fields.Add("state_checked_index", call.node.watch().newest().index);
   fields.Add("state_divergences", call.node.watch().stats().divergences.Get());
   fields.Add("elections_started", core.stats().elections_started.Get());

@@ -139,6 +139,8 @@ inline constexpr FeatureLevel kLateTimersLevel = 12;
 inline constexpr FeatureLevel kScriptScopeLevel = 12;
 // The leader holds writes to the keys of a running MIGRATE.
 inline constexpr FeatureLevel kMigrateHoldLevel = 12;
+// A member that announces priority 0 also says whether it is fit to lead.
+inline constexpr FeatureLevel kFitnessLevel = 12;
 // The highest level that this release supports.
 inline constexpr FeatureLevel kFeatureLevel = std::size(kFeatures);
 inline constexpr size_t kMaxReleaseBytes = 32;

@@ -60,13 +60,16 @@ class StatusPageInABrowser(unittest.TestCase):
         self.assertRegex(texts["verdict"], f"^Serving clients.* A member is down: node {follower}")
         cluster.start(follower)
 
-        cluster.ask(leader, "CONFIG", "SET", "min-free-disk", "100000gb")
+        cluster.wait_for_health()
+        for number in (*{1, 2, 3} - {leader}, leader):
+            cluster.ask(number, "CONFIG", "SET", "min-free-disk", "100000gb")
         wait_until(lambda: "disk_full" in cluster.info(leader)["problems"], "a full disk")
         self.assertRaisesRegex(ReplyError, "MISCONF", cluster.ask, leader, "SET", key_in(0, SLOTS // 2 - 1), 1)
         color, texts = self.look(leader, "disk-full", "disk_full", "refusing_writes")
         self.assertEqual(color, "bad")
         self.assertIn("Disk full: writes get MISCONF", texts["verdict"])
-        cluster.ask(leader, "CONFIG", "SET", "min-free-disk", "64mb")
+        for number in (leader, *{1, 2, 3} - {leader}):
+            cluster.ask(number, "CONFIG", "SET", "min-free-disk", "64mb")
 
         for number in (4, 5, 6):
             cluster.kill(number)

@@ -66,7 +66,8 @@ class Outages(unittest.TestCase):
         self.leader = leaders[-1]
         self.entry = leaders[0] % 3 + 1
         self.follower = next(n for n in self.members if n not in (self.leader, self.entry))
-        wait_until(lambda: "disk_full" not in self.cluster.info(self.leader)["problems"], "room on the disk")
+        wait_until(lambda: all("disk_full" not in self.cluster.info(n)["problems"] for n in self.members),
+                   "room on the disks")
         self.cluster.ask(self.leader, "FLUSHALL")
         self.cluster.ask(self.entry, "SET", KEY, 1, proxy=True)
 
@@ -170,7 +171,7 @@ class Outages(unittest.TestCase):
         self.expect(1, "OutOfMemory*", "MemoryNearLimit*", "RequestsFail")
 
     def test_disk_full(self):
-        self.configure([self.leader], "min-free-disk", "100000gb")
+        self.configure([*set(self.members) - {self.leader}, self.leader], "min-free-disk", "100000gb")
         self.expect(1, "DiskFull*", "DiskNearLimit*", "RequestsFail", "SnapshotsFail",
                     meanwhile=lambda: time.sleep(10))
 

@@ -153,5 +153,21 @@ TEST(Codec, ALongLeaseIsAnOptionalEndOfAHeartbeat) {
   EXPECT_EQ(std::get<HeartbeatReply>(Decode(grants).value()).lease_until, 80'005);
 }
 
+TEST(Codec, OnlyPriorityZeroCarriesAFitness) {
+  for (const Micros lease : {0, 80'005}) {
+    const auto bytes = [lease](uint8_t priority, Fitness fitness) {
+      return Bytes(HeartbeatReply{Term(7), Round(100), priority, 4, lease, fitness});
+    };
+    EXPECT_EQ(bytes(1, Fitness::kFit), bytes(1, Fitness::kUnknown));
+    const std::string plain = bytes(0, Fitness::kUnknown);
+    EXPECT_EQ(bytes(0, Fitness::kFit), plain + '\3');
+    EXPECT_FALSE(Decode(plain + '\1').has_value());
+    EXPECT_FALSE(Decode(plain + '\4').has_value());
+    const auto full = std::get<HeartbeatReply>(Decode(plain + '\0').value());
+    EXPECT_EQ(full.fitness, Fitness::kFull);
+    EXPECT_EQ(full.lease_until, lease);
+  }
+}
+
 }  // namespace
 }  // namespace kvorum::raft

@@ -16,6 +16,7 @@ kvorum_test(server_test
     withheld_replies_test.cc mixed_pipelines_test.cc unlogged_writes_test.cc
     abandoned_writes_test.cc cut_off_test.cc counting_test.cc diagnosis_test.cc
     client_filter_test.cc one_server_test.cc far_messages_test.cc route_test.cc clocks_test.cc
+    full_disk_test.cc
     service_dir_test.cc waiter_order_test.cc follower_clients_test.cc audit_log_test.cc
     save_test.cc
   LINK kvorum_server kvorum_memory_files

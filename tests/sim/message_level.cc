@@ -30,6 +30,8 @@ struct MessageLevel {
   Level operator()(const raft::Message& message) const {
     const auto* const request = std::get_if<raft::Heartbeat>(&message);
     const auto* const reply = std::get_if<raft::HeartbeatReply>(&message);
+    if (reply != nullptr && reply->priority == 0 && reply->fitness != raft::Fitness::kUnknown)
+      return store::kFitnessLevel;
     const bool has_lease = (request != nullptr && request->lease_us != 0) ||
                            (reply != nullptr && reply->lease_until != 0);
     return has_lease ? store::kLongLeasesLevel : kAny;

@@ -55,7 +55,7 @@ void Importer::LeadForFiles(bool has_files) {
     member.SetPriority(has_files ? UINT8_MAX
                                  : static_cast<uint8_t>(around_.config().leader_priority));
   }
-  if (!has_files || member.core().IsLeader() || !client_.IsReady() ||
+  if (!has_files || member.core().IsLeader() || room_.disk_full() || !client_.IsReady() ||
       around_.machine().applied() < member.core().commit())
     return;
   (void)client_.TakeReply();

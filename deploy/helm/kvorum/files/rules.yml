@@ -347,8 +347,8 @@ groups:
           runbook_url: docs/troubleshooting.md#performance-alerts
           summary: "{{ $labels.instance }} was degraded and stepped down as leader ({{ $labels.why }})"
           description: >-
-            Its disk stalled (disk), its event loop was starved of CPU (loop), or its network link was too
-            slow (link). Another node is the leader now. Check that machine.
+            Its disk stalled (disk) or was full (full), its event loop was starved of CPU (loop), or its network
+            link was too slow (link). Another node is the leader now. Check that machine.
 
       - alert: KvorumLeaderChangesOften
         expr: max by (job) (increase(kvorum_raft_leader_changes_total[10m])) > 4

@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Which node leads when disks are full (replica/hand_over.h).
+#include <gtest/gtest.h>
+
+#include <string>
+
+#include "server/node/capacity/room.h"
+#include "tests/server/three_nodes.h"
+
+namespace kvorum::server {
+namespace {
+
+class FullDisk : public ThreeNodes {
+ protected:
+  explicit FullDisk(store::FeatureLevel most = 0)
+      : ThreeNodes([most](Config& config) { config.feature_level_max = most; }) {}
+
+  void SetFull(uint64_t id, bool is_full = true) {
+    TestNode& node = group.at(id);
+    node.files().SetCapacity(node.files().UsedBytes() +
+                             node.config().min_free_disk_bytes / 2 * (is_full ? 1 : 100));
+    node.node().room().LookAtMachine();
+    group.Advance(100'000);
+  }
+  void SetPriority(uint64_t id, int priority) {
+    EXPECT_EQ(At(id)("CONFIG SET leader-priority " + std::to_string(priority)), "+OK\r\n");
+  }
+  uint64_t LeaderAfter(Micros seconds) {
+    group.Advance(seconds * 1'000'000);
+    return group.ElectLeader();
+  }
+  uint64_t TermNow() { return group.at(leader).node().member().core().term().value(); }
+
+  const uint64_t third = follower % 3 + 1;
+  const uint64_t first_term = TermNow();
+};
+
+TEST_F(FullDisk, ThePreferredLeaderStaysAwayUntilItHasRoom) {
+  SetPriority(leader, 255);
+  SetPriority(third, 101);
+  SetFull(leader);
+  EXPECT_EQ(LeaderAfter(1), third);
+  EXPECT_EQ(At(leader).Patiently("SET k v"), "+OK\r\n");
+  EXPECT_EQ(group.at(leader).node().member().stats().handed_over_full.Get(), 1U);
+  EXPECT_EQ(LeaderAfter(62), third);
+  EXPECT_EQ(TermNow(), first_term + 1);
+  SetFull(leader, false);
+  EXPECT_EQ(LeaderAfter(1), leader);
+}
+
+TEST_F(FullDisk, TheLeaderStaysIfAllDisksFillUp) {
+  for (const uint64_t id : {leader, follower, third}) SetFull(id);
+  SetPriority(follower, 255);
+  EXPECT_EQ(LeaderAfter(5), leader);
+  EXPECT_EQ(TermNow(), first_term);
+  EXPECT_TRUE(At(follower).Patiently("SET k v").starts_with("-MISCONF"));
+}
+
+TEST_F(FullDisk, AVoterWithPriorityZeroTakesOver) {
+  SetPriority(third, 0);
+  SetFull(follower);
+  SetFull(leader);
+  EXPECT_EQ(LeaderAfter(1), third);
+}
+
+TEST_F(FullDisk, ANodeThatHasJustRecoveredIsBetterThanAFullOne) {
+  SetFull(third);
+  SetFull(leader);
+  EXPECT_EQ(LeaderAfter(1), follower);
+  SetFull(leader, false);
+  SetFull(follower);
+  EXPECT_EQ(LeaderAfter(1), leader);
+}
+
+TEST_F(FullDisk, AFullWinnerOfAnElectionPassesTheLeadershipOn) {
+  SetFull(follower);
+  At(leader)("RAFT TRANSFER " + std::to_string(follower));
+  EXPECT_NE(LeaderAfter(1), follower);
+  EXPECT_EQ(TermNow(), first_term + 2);
+}
+
+TEST_F(FullDisk, ATransferWithoutATargetAvoidsAFullNode) {
+  SetFull(std::min(follower, third));
+  EXPECT_EQ(At(leader).Patiently("RAFT TRANSFER"), "+OK\r\n");
+  EXPECT_EQ(LeaderAfter(1), std::max(follower, third));
+  EXPECT_EQ(TermNow(), first_term + 1);
+}
+
+class FullDiskBesideOlderReleases : public FullDisk {
+ protected:
+  FullDiskBesideOlderReleases() : FullDisk(store::kFitnessLevel - 1) {}
+};
+
+TEST_F(FullDiskBesideOlderReleases, OnlyThePriorityTellsWhoHasRoom) {
+  for (const uint64_t id : {leader, follower, third}) SetFull(id);
+  EXPECT_EQ(LeaderAfter(2), leader);
+  EXPECT_EQ(group.at(third).node().member().core().options().fitness, raft::Fitness::kUnknown);
+  SetFull(third, false);
+  EXPECT_EQ(LeaderAfter(1), third);
+  EXPECT_EQ(TermNow(), first_term + 1);
+}
+
+}  // namespace
+}  // namespace kvorum::server
