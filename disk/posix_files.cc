@@ -16,12 +16,12 @@
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
-#include <future>
 #include <system_error>
 #include <utility>
 
 #include "base/check.h"
 #include "base/out_of_memory.h"
+#include "base/thread.h"
 #include "disk/limits.h"
 
 namespace kvorum::disk {
@@ -348,9 +348,10 @@ Result<uint64_t> PosixFiles::FreeBytes(const std::string& dir) {
 
 // The job is deferred only if the process can start no more threads.
 void PosixFiles::RunBoth(const std::function<void()>& beside, const std::function<void()>& here) {
-  std::future<void> done = std::async(std::launch::async | std::launch::deferred, beside);
+  Thread thread;
+  const bool started = thread.Start("kvorum-disk", beside).ok();
   here();
-  done.get();
+  if (!started) beside();
 }
 
 Result<std::unique_ptr<Lock>> PosixFiles::LockFile(const std::string& path) {

@@ -166,19 +166,17 @@ Status HttpEndpoint::Start(const std::vector<std::string>& addresses, uint16_t p
   if (listeners_.empty()) return {StatusCode::kBusy, "cannot serve metrics: no address to bind"};
   if (::pipe2(stop_, O_CLOEXEC) != 0)
     return {StatusCode::kBusy, std::string("cannot serve metrics: ") + std::strerror(errno)};
-  thread_ = std::thread([this] { Serve(); });
-  return Status::Ok();
+  return thread_.Start("kvorum-http", [this] { Serve(); });
 }
 
 void HttpEndpoint::Stop() {
   Close(stop_[1]);
-  if (thread_.joinable()) thread_.join();
+  thread_.Join();
   Close(stop_[0]);
   for (int listener : std::exchange(listeners_, {})) Close(listener);
 }
 
 void HttpEndpoint::Serve() {
-  (void)::pthread_setname_np(::pthread_self(), "kvorum-http");
   std::vector<pollfd> polled;
   for (;;) {
     polled = {{stop_[0], POLLIN, 0}};

@@ -14,13 +14,13 @@
 #include <map>
 #include <string>
 #include <string_view>
-#include <thread>
 #include <vector>
 
 #include <sys/types.h>
 #include <memory>
 #include <utility>
 #include "base/status.h"
+#include "base/thread.h"
 
 namespace kvorum::metrics {
 
@@ -97,7 +97,7 @@ class HttpEndpoint {
   std::vector<int> listeners_;
   int stop_[2] = {-1, -1};             // a pipe: closing its end wakes the thread
   std::list<Connection> connections_;  // the oldest first; only the thread uses it
-  std::thread thread_;
+  Thread thread_;
 };
 
 }  // namespace kvorum::metrics

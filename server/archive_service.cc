@@ -8,6 +8,7 @@
 #include <chrono>
 #include <condition_variable>
 #include <deque>
+#include <functional>
 #include <mutex>
 #include <utility>
 
@@ -15,7 +16,6 @@
 #include "server/config/cluster_id.h"
 #include "server/config/supervisor.h"
 #include "server/net/clocks.h"
-#include "server/net/thread_name.h"
 #include "server/node/cluster/feature_teller.h"
 
 namespace kvorum::server {
@@ -63,7 +63,6 @@ struct ArchiveService::Desk {
   Micros round_began = 0;  // 0: none runs
   bool hurries = false;    // the log on the disk waits for the next round
   bool stops = false;
-  bool ended = false;
 };
 
 std::vector<raft::Entry> ArchiveService::Desk::ReadLog(Index first, Index last) {
@@ -75,7 +74,6 @@ std::vector<raft::Entry> ArchiveService::Desk::ReadLog(Index first, Index last) 
 
 void ArchiveService::Desk::Work(const std::string& dir, const std::string& data, NodeId node,
                                 History history) {
-  NameThread("kvorum-archive");
   disk::PosixFiles files("");
   std::unique_ptr<ArchiveWriter> writer;
   Pile pile{history};
@@ -103,8 +101,6 @@ void ArchiveService::Desk::Work(const std::string& dir, const std::string& data,
     round_began = 0;
   } while (!stops || (outcome.goes_on && !pile.entries.empty()) ||
            (pile.entries.empty() && !waiting.empty()));
-  ended = true;
-  changed.notify_all();
 }
 
 ArchiveService::ArchiveService(const Config& config, const disk::StoredLog& log)
@@ -113,14 +109,11 @@ ArchiveService::ArchiveService(const Config& config, const disk::StoredLog& log)
 }
 
 ArchiveService::~ArchiveService() {
-  if (!thread_.joinable()) return;
   std::unique_lock lock(desk_->mutex);
   desk_->stops = true;
   desk_->changed.notify_all();
-  const bool ended =
-      desk_->changed.wait_for(lock, kLastRoundPatience, [this] { return desk_->ended; });
   lock.unlock();
-  ended ? thread_.join() : thread_.detach();
+  thread_.JoinOrAbandon(kLastRoundPatience);
   const std::lock_guard reading(desk_->log_mutex);
   desk_->log = nullptr;
 }
@@ -131,16 +124,17 @@ History ArchiveService::HistoryNow() const {
   return {.cluster = ClusterIdOf(config_), .branch = branch.value()};
 }
 
-void ArchiveService::Start(Node& node) {
-  if (IfWanted() == nullptr) return;
+Status ArchiveService::Start(Node& node) {
+  if (IfWanted() == nullptr) return Status::Ok();
   node_ = &node;
   // The last process may have died before it had written the entries up to its snapshot.
   const raft::Log& log = node.member().core().log();
   for (Index index = log.evicted_index() + 1; index <= node.machine().applied(); index = index + 1)
     Add(log.At(index));
   Tend();
-  thread_ = std::thread(&Desk::Work, desk_, config_.archive_dir, config_.dir, config_.node_id,
-                        HistoryNow());
+  return thread_.Start("kvorum-archive",
+                       std::bind_front(&Desk::Work, desk_, config_.archive_dir, config_.dir,
+                                       config_.node_id, HistoryNow()));
 }
 
 void ArchiveService::Add(const raft::Entry& entry) {

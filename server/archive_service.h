@@ -6,8 +6,8 @@
 #pragma once
 
 #include <memory>
-#include <thread>
 
+#include "base/thread.h"
 #include "metrics/catalog.h"
 #include "server/archive/archive_writer.h"
 #include "server/node/node.h"
@@ -24,7 +24,7 @@ class ArchiveService final : public EntryArchive {
   // Null without archive-dir. Then there is no thread, and the node makes no call.
   [[nodiscard]] EntryArchive* IfWanted() { return config_.archive_dir.empty() ? nullptr : this; }
   // Before the node's first turn.
-  void Start(Node& node);
+  Status Start(Node& node);
   // A few times a second.
   void Tend();
   void AddSeries(metrics::Catalog& catalog) const;
@@ -41,7 +41,7 @@ class ArchiveService final : public EntryArchive {
   const Config& config_;
   Node* node_ = nullptr;
   std::shared_ptr<Desk> desk_;
-  std::thread thread_;
+  Thread thread_;
   Facts facts_;
   Index seen_snapshot_;
   Index named_gap_;         // the end of the newest gap that the log has named

@@ -152,6 +152,13 @@ void DiskFailed(const Status& status) {
   std::_Exit(3);
 }
 
+WalThread::Events WalEventsFor(Reactor& reactor) {
+  const auto persisted = [&reactor](BatchNumber number) {
+    reactor.Post([&reactor, number] { reactor.Persisted(number); });
+  };
+  return {.persisted = persisted, .failed = DiskFailed};
+}
+
 constexpr std::string_view kMemoryAdvice =
     ", stopping. A node holds all data and the newest part of the log in memory: give it more "
     "(ulimit -v, the container's limit), or set maxmemory so that writes are refused in time. "
@@ -197,16 +204,15 @@ int Serve(Config& config, const LogLines& lines, AuditFile& audit, Started& star
   if (Status status = guard.Arm(); !status.ok()) return Fail(status);
   Reactor reactor(config, ClusterIdOf(config), tls.greeter());
   const auto post = [&reactor](std::function<void()> work) { reactor.Post(std::move(work)); };
-  WorkerThread log_reader("kvorum-log-read", post);
-  WalThread wal(*booted.wal, log_reader,
-                {.persisted =
-                     [&reactor](BatchNumber number) {
-                       reactor.Post([&reactor, number] { reactor.Persisted(number); });
-                     },
-                 .failed = DiskFailed});
+  WorkerThread log_reader(post);
+  WalThread wal(*booted.wal, log_reader, WalEventsFor(reactor));
   disk::PosixFiles event_files(config.dir);
   EventFile event_file(event_files);
-  WorkerThread worker("kvorum-worker", post);
+  WorkerThread worker(post);
+  for (const Status& status : {reactor.StartThreads(), log_reader.Start("kvorum-log-read"),
+                               wal.Start(), worker.Start("kvorum-worker"), audit.Start()}) {
+    if (!status.ok()) return Fail(status);
+  }
   SourceThread source(config, [&reactor] { reactor.Post([] {}); });
   BootStopwatch stopwatch;
   disk::PosixFiles directory(config.dir);
@@ -216,10 +222,10 @@ int Serve(Config& config, const LogLines& lines, AuditFile& audit, Started& star
   const uint64_t start = static_cast<uint64_t>(ReadClocks().wall_ms) << 20 | (Entropy() & 0xFFFFF);
   Node node(config, std::move(booted.restart), *booted.machine, *booted.snapshots,
             {wal, worker, stopwatch, reactor.links(), reactor, LocalFamilies(), &source,
-             archive.IfWanted(), &directory, &*booted.acquaintances, &undo, audit.Start()},
+             archive.IfWanted(), &directory, &*booted.acquaintances, &undo, audit.IfWanted()},
             start, seed, ReadClocks(), std::move(started.result));
   reactor.SetNode(&node, &*booted.acquaintances);
-  archive.Start(node);
+  if (Status status = archive.Start(node); !status.ok()) return Fail(status);
   undo.Start(node);
   reactor.OnRecord([&](std::string_view line) {
     event_file.Add(line);

@@ -17,7 +17,6 @@
 #include "server/config/limits.h"
 #include "server/net/audit_output.h"
 #include "server/net/clocks.h"
-#include "server/net/thread_name.h"
 #include "server/node/audit/audit_event.h"
 
 namespace kvorum::server {
@@ -54,7 +53,6 @@ struct AuditFile::Shared {
   std::string error;
   std::string rotation_error;
   bool stop = false;
-  bool done = false;
 };
 
 class AuditFile::Writer {
@@ -63,10 +61,10 @@ class AuditFile::Writer {
 
   void Run() {
     std::unique_lock lock(shared_.mutex);
-    while (!shared_.done) {
+    for (bool is_last = false; !is_last;) {
       shared_.changed.wait_for(lock, kAuditSyncInterval,
                                [this] { return shared_.stop || !shared_.queue.events.empty(); });
-      const bool is_last = shared_.stop;
+      is_last = shared_.stop;
       std::swap(batch_, shared_.queue);
       shared_.is_half_full = false;
       shared_.writing_since = std::exchange(batch_.since, 0);
@@ -82,10 +80,8 @@ class AuditFile::Writer {
       shared_.writing_since = 0;
       shared_.error = shared_.output.error();
       shared_.rotation_error = shared_.output.rotation_error();
-      shared_.done = is_last;
       shared_.changed.wait_for(lock, kAuditBatchPause, [this] { return shared_.stop; });
     }
-    shared_.changed.notify_all();
   }
 
  private:
@@ -135,18 +131,14 @@ AuditFile::AuditFile(const Config& config)
     : config_(config), shared_(std::make_shared<Shared>(config.audit_file)) {}
 
 AuditFile::~AuditFile() {
-  if (!thread_.joinable()) return;
   std::unique_lock lock(shared_->mutex);
   shared_->stop = true;
   shared_->changed.notify_all();
-  const bool done =
-      shared_->changed.wait_for(lock, kAuditStopTimeout, [this] { return shared_->done; });
-  if (!done) {
-    spdlog::warn("the audit log's output is blocked: up to {} queued lines are lost",
-                 shared_->writing + shared_->queue.events.size());
-  }
   lock.unlock();
-  done ? thread_.join() : thread_.detach();
+  if (thread_.JoinOrAbandon(kAuditStopTimeout)) return;
+  lock.lock();
+  spdlog::warn("the audit log's output is blocked: up to {} queued lines are lost",
+               shared_->writing + shared_->queue.events.size());
 }
 
 Status AuditFile::Check(const Config& config) {
@@ -185,8 +177,8 @@ Status AuditFile::Open() {
              : Status(status.code(), "audit-file " + config_.audit_file + ": " + status.message());
 }
 
-AuditSink* AuditFile::Start() {
-  if (config_.audit_file.empty()) return nullptr;
+Status AuditFile::Start() {
+  if (config_.audit_file.empty()) return Status::Ok();
   struct stat file = {};
   struct stat data = {};
   if (::stat(config_.audit_file.c_str(), &file) == 0 && ::stat(config_.dir.c_str(), &data) == 0 &&
@@ -195,8 +187,7 @@ AuditSink* AuditFile::Start() {
         "audit-file is on the disk of the data directory, and can fill it: rotate the file, or "
         "move it to another disk");
   }
-  thread_ = std::thread([shared = shared_, node = config_.node_id] {
-    NameThread("kvorum-audit");
+  return thread_.Start("kvorum-audit", [shared = shared_, node = config_.node_id] {
     // A write beyond the file size limit (ulimit -f) must fail, and not end the process.
     sigset_t signals;
     sigemptyset(&signals);
@@ -204,7 +195,6 @@ AuditSink* AuditFile::Start() {
     pthread_sigmask(SIG_BLOCK, &signals, nullptr);
     Writer(*shared, node).Run();
   });
-  return this;
 }
 
 void AuditFile::ReportErrors() {

@@ -12,10 +12,10 @@
 
 #include <memory>
 #include <string_view>
-#include <thread>
 
 #include "base/stats.h"
 #include "base/status.h"
+#include "base/thread.h"
 #include "server/config/config.h"
 #include "server/node/context/seams.h"
 
@@ -34,8 +34,9 @@ class AuditFile final : public AuditSink {
   static Status Check(const Config& config);
   // Does nothing without audit-file.
   Status Open();
-  // Starts the thread, once the node has its id. Returns null without audit-file.
-  AuditSink* Start();
+  // Starts the thread, once the node has its id. Does nothing without audit-file.
+  Status Start();
+  [[nodiscard]] AuditSink* IfWanted() { return config_.audit_file.empty() ? nullptr : this; }
   // Tells the server log when the file begins to fail and when it works again. Call it regularly.
   void ReportErrors();
 
@@ -51,7 +52,7 @@ class AuditFile final : public AuditSink {
 
   const Config& config_;
   std::shared_ptr<Shared> shared_;  // outlives this object if the thread hangs in a write
-  std::thread thread_;
+  Thread thread_;
   bool is_failing_ = false;
   bool is_unrotated_ = false;
 };

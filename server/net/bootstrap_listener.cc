@@ -31,7 +31,7 @@ struct BootstrapListener::Link {
 
 BootstrapListener::~BootstrapListener() {
   context_.stop();
-  if (thread_.joinable()) thread_.join();
+  thread_.Join();
 }
 
 Status BootstrapListener::Open() {
@@ -39,8 +39,7 @@ Status BootstrapListener::Open() {
   if (Status status = ListenForPeers(credentials_.config, acceptor_, &note); !status.ok())
     return status;
   Accept();
-  thread_ = std::thread([this] { context_.run(); });
-  return Status::Ok();
+  return thread_.Start("kvorum-boot", [this] { context_.run(); });
 }
 
 void BootstrapListener::Say(std::string reply) {

@@ -12,9 +12,9 @@
 #include <mutex>
 #include <string>
 #include <string_view>
-#include <thread>
 
 #include "base/status.h"
+#include "base/thread.h"
 #include "server/net/peer_credentials.h"
 #include "server/startup/phase.h"
 
@@ -48,7 +48,7 @@ class BootstrapListener {
   boost::asio::io_context context_{1};
   boost::asio::ip::tcp::acceptor acceptor_{context_};
   std::deque<std::weak_ptr<Link>> links_;  // the oldest first
-  std::thread thread_;
+  Thread thread_;
 };
 
 }  // namespace kvorum::server

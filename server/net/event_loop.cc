@@ -11,8 +11,6 @@
 #include <system_error>
 #include <utility>
 
-#include "server/net/thread_name.h"
-
 namespace kvorum::server {
 namespace {
 
@@ -32,6 +30,16 @@ Readiness ReadinessOf(const epoll_event& event) {
 }
 
 }  // namespace
+
+void LoopHandle::Post(absl::AnyInvocable<void()> task) {
+  const std::lock_guard lock(mutex_);
+  if (loop_ != nullptr) loop_->Post(std::move(task));
+}
+
+void LoopHandle::Close() {
+  const std::lock_guard lock(mutex_);
+  loop_ = nullptr;
+}
 
 class EventLoop::Executor {
  public:
@@ -63,16 +71,19 @@ EventLoop::EventLoop()
       wakeup_(OrThrow(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK), "eventfd")) {
   // Each write is an edge, so the counter is never read.
   OrThrow(Control(EPOLL_CTL_ADD, wakeup_, nullptr, {.read = true}) ? 0 : -1, "epoll_ctl");
-  asio_thread_ = std::thread([this] {
-    NameThread("kvorum-asio");
+}
+
+Status EventLoop::Start() {
+  return asio_thread_.Start("kvorum-asio", [this] {
     const auto until_stopped = boost::asio::make_work_guard(asio_);
     asio_.run();
   });
 }
 
 EventLoop::~EventLoop() {
+  handle_->Close();
   asio_.stop();
-  asio_thread_.join();
+  asio_thread_.Join();
   ::close(wakeup_);
   ::close(epoll_);
 }

@@ -14,11 +14,12 @@
 #include <array>
 #include <boost/asio/any_io_executor.hpp>
 #include <boost/asio/io_context.hpp>
+#include <memory>
 #include <mutex>
 #include <span>
-#include <thread>
 #include <vector>
 
+#include "base/thread.h"
 #include "base/time.h"
 
 namespace kvorum::server {
@@ -40,6 +41,23 @@ class SocketWatcher {
   virtual void OnReady(Readiness readiness) = 0;
 };
 
+class EventLoop;
+
+// The way back to a loop for threads that may outlive it.
+class LoopHandle {
+ public:
+  explicit LoopHandle(EventLoop& loop) : loop_(&loop) {}
+  // Any thread. If the loop is gone, the task is dropped.
+  void Post(absl::AnyInvocable<void()> task);
+
+ private:
+  friend EventLoop;
+  void Close();
+
+  std::mutex mutex_;
+  EventLoop* loop_;
+};
+
 // The loop's thread only, except for Post and the executor.
 class EventLoop {
  public:
@@ -51,6 +69,8 @@ class EventLoop {
   EventLoop(const EventLoop&) = delete;
   EventLoop& operator=(const EventLoop&) = delete;
 
+  // Starts Asio's thread, without which no asynchronous operation ends.
+  Status Start();
   // For Asio objects with asynchronous operations. Their handlers run in Dispatch.
   [[nodiscard]] boost::asio::any_io_executor executor();
   // For Asio sockets that are watched here. They must use only non-blocking operations: this
@@ -69,6 +89,7 @@ class EventLoop {
 
   // Runs the task in Dispatch. Any thread.
   void Post(Task task);
+  [[nodiscard]] const std::shared_ptr<LoopHandle>& handle() const { return handle_; }
 
   // Collects events, and waits for the first one. Returns the number of ready sockets and wakeups.
   size_t Wait(Micros timeout_us);
@@ -94,7 +115,8 @@ class EventLoop {
   std::vector<Task> posted_;
   bool is_asleep_ = false;
   std::vector<Task> running_;
-  std::thread asio_thread_;
+  std::shared_ptr<LoopHandle> handle_ = std::make_shared<LoopHandle>(*this);
+  Thread asio_thread_;
 };
 
 }  // namespace kvorum::server

@@ -4,8 +4,7 @@
 #include <algorithm>
 #include <chrono>
 #include <string>
-
-#include "server/net/thread_name.h"
+#include <thread>
 
 namespace kvorum::server {
 namespace {
@@ -25,9 +24,11 @@ bool ProcessorsToSpare(size_t threads) { return std::thread::hardware_concurrenc
 }  // namespace
 
 IoThreads::IoThreads(size_t threads)
-    : patience_(ProcessorsToSpare(threads) ? kSpinTime : std::chrono::microseconds(0)) {
-  for (size_t thread = 1; thread < threads; ++thread) {
-    helpers_.emplace_back([this, thread] { Help(thread); });
+    : patience_(ProcessorsToSpare(threads) ? kSpinTime : std::chrono::microseconds(0)),
+      helpers_(std::max<size_t>(threads, 1) - 1) {
+  for (size_t thread = 1; thread < threads && started_.ok(); ++thread) {
+    started_ = helpers_[thread - 1].Start("kvorum-io-" + std::to_string(thread),
+                                          [this, thread] { Help(thread); });
   }
 }
 
@@ -35,7 +36,7 @@ IoThreads::~IoThreads() {
   stop_ = true;
   ++round_;
   round_.notify_all();
-  for (std::thread& helper : helpers_) helper.join();
+  for (Thread& helper : helpers_) helper.Join();
 }
 
 void IoThreads::ForEach(size_t count, const Work& work) {
@@ -63,7 +64,6 @@ void IoThreads::TakeItems(size_t thread) {
 }
 
 void IoThreads::Help(size_t thread) {
-  NameThread("kvorum-io-" + std::to_string(thread));
   for (uint32_t round = 0; !stop_; round = round_) {
     uint32_t state = state_;
     while ((state & kOpen) != 0) {

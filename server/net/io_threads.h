@@ -11,8 +11,9 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
-#include <thread>
 #include <vector>
+
+#include "base/thread.h"
 
 namespace kvorum::server {
 
@@ -27,6 +28,8 @@ class IoThreads {
   IoThreads(const IoThreads&) = delete;
   IoThreads& operator=(const IoThreads&) = delete;
 
+  // Whether all threads have started.
+  [[nodiscard]] const Status& started() const { return started_; }
   // Calls work once for each item below `count`, and returns when all are done. For few items it
   // wakes no helper. One caller at a time. `work` must not throw.
   void ForEach(size_t count, const Work& work);
@@ -48,7 +51,8 @@ class IoThreads {
   // Set while the round is closed and no helper has joined.
   size_t count_ = 0;
   const Work* work_ = nullptr;
-  std::vector<std::thread> helpers_;
+  Status started_;
+  std::vector<Thread> helpers_;
 };
 
 }  // namespace kvorum::server

@@ -47,7 +47,7 @@ bool IsHarmlessSetup(std::span<const std::string_view> argv, const Config& confi
 
 LoadingDoor::~LoadingDoor() {
   context_.stop();
-  if (thread_.joinable()) thread_.join();
+  thread_.Join();
 }
 
 Status LoadingDoor::Open(const Config& config) {
@@ -72,11 +72,10 @@ Status LoadingDoor::Open(const Config& config) {
     doors_.push_back({std::move(acceptor.value()), PortKind::kProxy});
   }
   for (Door& door : doors_) Accept(door);
-  thread_ = std::thread([this] {
+  return thread_.Start("kvorum-loading", [this] {
     context_.run();
     finished_.set_value();
   });
-  return Status::Ok();
 }
 
 Status LoadingDoor::OpenPort(const Config& config, uint16_t port, PortKind kind, bool tls) {
@@ -109,7 +108,7 @@ MovingSockets LoadingDoor::HandOver() {
   // Some clients do not read their replies.
   (void)finished_.get_future().wait_for(kSendPatience);
   context_.stop();
-  thread_.join();
+  thread_.Join();
   desk_.reset();
   MovingSockets sockets;
   for (Door& door : doors_) {

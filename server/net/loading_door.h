@@ -25,12 +25,12 @@
 #include <span>
 #include <string>
 #include <string_view>
-#include <thread>
 #include <utility>
 #include <vector>
 
 #include <optional>
 #include "base/status.h"
+#include "base/thread.h"
 #include "resp/parser.h"
 #include "server/config/config.h"
 #include "server/net/listen.h"
@@ -114,7 +114,7 @@ class LoadingDoor {
   std::vector<Door> doors_;
   std::vector<std::shared_ptr<Client>> clients_;  // the oldest first
   std::promise<void> finished_;                   // the thread has no more work
-  std::thread thread_;
+  Thread thread_;
 };
 
 }  // namespace kvorum::server

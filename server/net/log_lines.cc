@@ -16,7 +16,6 @@
 
 #include "server/config/limits.h"
 #include "server/net/log_output.h"
-#include "server/net/thread_name.h"
 
 namespace kvorum::server {
 namespace {
@@ -38,24 +37,21 @@ Result<std::unique_ptr<LogLines>> LogLines::Open(const std::string& path) {
     return Status(StatusCode::kInvalid,
                   "logfile " + path + ": " + std::generic_category().message(errno));
   }
-  return std::unique_ptr<LogLines>(new LogLines(std::move(shared)));
+  std::unique_ptr<LogLines> lines(new LogLines(shared));
+  if (Status status = lines->thread_.Start("kvorum-lines", [shared] { Run(*shared); });
+      !status.ok())
+    return status;
+  return lines;
 }
 
-LogLines::LogLines(std::shared_ptr<Shared> shared) : shared_(std::move(shared)) {
-  thread_ = std::thread([own = shared_] { Run(*own); });
-}
+LogLines::LogLines(std::shared_ptr<Shared> shared) : shared_(std::move(shared)) {}
 
 LogLines::~LogLines() {
   std::unique_lock lock(shared_->mutex);
   shared_->stop = true;
   shared_->changed.notify_all();
-  const bool done = shared_->changed.wait_for(lock, kLastLines, [this] { return shared_->done; });
   lock.unlock();
-  if (done) {
-    thread_.join();
-  } else {
-    thread_.detach();  // it hangs in a write
-  }
+  thread_.JoinOrAbandon(kLastLines);
 }
 
 void LogLines::Drain() const {
@@ -78,7 +74,6 @@ void LogLines::Add(std::string_view line) {
 }
 
 void LogLines::Run(Shared& shared) {
-  NameThread("kvorum-lines");
   std::string lines;
   std::unique_lock lock(shared.mutex);
   for (;;) {
@@ -99,8 +94,6 @@ void LogLines::Run(Shared& shared) {
     shared.writing = false;
     shared.changed.notify_all();
   }
-  shared.done = true;
-  shared.changed.notify_all();
 }
 
 void LogLines::FollowName(Shared& shared) {

@@ -13,10 +13,10 @@
 #include <mutex>
 #include <string>
 #include <string_view>
-#include <thread>
 
 #include "base/stats.h"
 #include "base/status.h"
+#include "base/thread.h"
 
 namespace kvorum::server {
 
@@ -48,7 +48,6 @@ class LogLines {
     uint64_t dropped_since = 0;  // since the last line that had room
     bool writing = false;
     bool stop = false;
-    bool done = false;  // the thread has ended
   };
 
   explicit LogLines(std::shared_ptr<Shared> shared);
@@ -56,7 +55,7 @@ class LogLines {
   static void FollowName(Shared& shared);
 
   std::shared_ptr<Shared> shared_;
-  std::thread thread_;
+  Thread thread_;
 };
 
 // Sets what the default logger leaves out. `loglevel` is the directive's value.

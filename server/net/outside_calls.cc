@@ -8,14 +8,12 @@
 #include <optional>
 #include <span>
 #include <string>
-#include <system_error>
-#include <thread>
 #include <utility>
 #include <vector>
 
+#include "base/thread.h"
 #include "server/net/blocking_client.h"
 #include "server/net/clocks.h"
-#include "server/net/thread_name.h"
 
 namespace kvorum::server {
 namespace {
@@ -108,40 +106,22 @@ struct OutsideCalls::Shared {
     return replies;
   }
 
-  void Post(EventLoop::Task task) {
-    const std::scoped_lock lock(mutex);
-    if (loop != nullptr) loop->Post(std::move(task));
-  }
-
-  std::mutex mutex;  // guards the rest
-  EventLoop* loop = nullptr;
+  std::mutex mutex;       // guards the rest
   std::deque<Idle> idle;  // the oldest first
 };
 
 OutsideCalls::OutsideCalls(EventLoop& loop, const Config& config)
-    : config_(config), shared_(std::make_shared<Shared>()) {
-  shared_->loop = &loop;
-}
+    : loop_(loop.handle()), config_(config), shared_(std::make_shared<Shared>()) {}
 
-OutsideCalls::~OutsideCalls() {
-  const std::scoped_lock lock(shared_->mutex);
-  shared_->loop = nullptr;
-}
-
-void OutsideCalls::Start(OutsideCall call, std::function<void(OutsideCall::Replies)> done) {
+void OutsideCalls::Start(OutsideCall call, const std::function<void(OutsideCall::Replies)>& done) {
   std::optional<TlsSettings> tls;
   if (config_.PeersMustEncrypt()) tls = TlsAsClient(config_);
-  try {
-    std::thread([shared = shared_, call = std::move(call), tls = std::move(tls), done] {
-      NameThread("kvorum-migrate");
-      shared->Post(
-          [done, replies = shared->Run(call, tls)]() mutable { done(std::move(replies)); });
-    }).detach();
-  } catch (const std::system_error& error) {
-    shared_->Post([done = std::move(done), cause = Status(StatusCode::kIo, error.what())] {
-      done(IoError("connecting to", cause));
-    });
-  }
+  const Status started = Thread::StartDetached("kvorum-migrate", [loop = loop_, shared = shared_,
+                                                                  call = std::move(call),
+                                                                  tls = std::move(tls), done] {
+    loop->Post([done, replies = shared->Run(call, tls)]() mutable { done(std::move(replies)); });
+  });
+  if (!started.ok()) loop_->Post([done, started] { done(IoError("connecting to", started)); });
 }
 
 void OutsideCalls::CloseUnused() {

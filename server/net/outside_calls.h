@@ -13,17 +13,15 @@
 
 namespace kvorum::server {
 
-// The loop's thread only.
+// The loop's thread only. Its end does not wait for running calls, whose results are dropped.
 class OutsideCalls {
  public:
   OutsideCalls(EventLoop& loop, const Config& config);
-  // Does not wait for the calls that are running. Their results are dropped.
-  ~OutsideCalls();
   OutsideCalls(const OutsideCalls&) = delete;
   OutsideCalls& operator=(const OutsideCalls&) = delete;
 
   // As Host::CallOutside.
-  void Start(OutsideCall call, std::function<void(OutsideCall::Replies)> done);
+  void Start(OutsideCall call, const std::function<void(OutsideCall::Replies)>& done);
   // Call it now and then.
   void CloseUnused();
   [[nodiscard]] size_t idle_connections() const;
@@ -31,6 +29,7 @@ class OutsideCalls {
  private:
   struct Shared;  // with the threads
 
+  std::shared_ptr<LoopHandle> loop_;
   const Config& config_;
   std::shared_ptr<Shared> shared_;
 };

@@ -23,7 +23,7 @@ namespace kvorum::server {
 // Loop's thread only.
 class PeerCandidates {
  public:
-  explicit PeerCandidates(std::shared_ptr<LookupReturn> lookups) : lookups_(std::move(lookups)) {}
+  explicit PeerCandidates(std::shared_ptr<LoopHandle> lookups) : lookups_(std::move(lookups)) {}
 
   // `addresses` is not empty. Duplicates are dropped, and known addresses keep their DNS results.
   void Set(const std::vector<NodeAddress>& addresses);
@@ -33,7 +33,7 @@ class PeerCandidates {
       const std::shared_ptr<PeerPlace>& place) const;
 
  private:
-  std::shared_ptr<LookupReturn> lookups_;
+  std::shared_ptr<LoopHandle> lookups_;
   std::vector<std::shared_ptr<PeerPlace>> places_;
 };
 

@@ -28,11 +28,11 @@ PeerLinks::PeerLinks(EventLoop& loop, ReadBuffer& read_buffer, PeerCredentials c
       config_(credentials.config),
       cluster_id_(cluster_id),
       host_(host),
-      lookups_(std::make_shared<LookupReturn>(loop.executor())),
+      lookups_(loop.handle()),
       acceptor_(loop.executor()),
       accept_pause_(loop.executor()) {}
 
-PeerLinks::~PeerLinks() { lookups_->Close(); }
+PeerLinks::~PeerLinks() = default;
 
 Status PeerLinks::Start(const Address& self) {
   self_ = self;

@@ -40,7 +40,7 @@
 
 namespace kvorum::server {
 
-class LookupReturn;
+class LoopHandle;
 class PeerCandidates;
 
 // Reactor's thread only.
@@ -121,7 +121,7 @@ class PeerLinks final : public PeerWire {
   Host& host_;
   Node* node_ = nullptr;
   disk::Acquaintances* acquaintances_ = nullptr;
-  std::shared_ptr<LookupReturn> lookups_;
+  std::shared_ptr<LoopHandle> lookups_;
   Address self_;
   uint16_t peer_port_ = 0;
   boost::asio::ip::tcp::acceptor acceptor_;

@@ -3,11 +3,11 @@
 
 #include <algorithm>
 #include <boost/asio/io_context.hpp>
-#include <boost/asio/post.hpp>
-#include <thread>
 #include <utility>
 
+#include "base/thread.h"
 #include "server/net/clocks.h"
+#include "server/net/event_loop.h"
 
 namespace kvorum::server {
 
@@ -19,17 +19,7 @@ namespace {
 constexpr Micros kLookUpEveryUs = 1'000'000;
 }  // namespace
 
-void LookupReturn::Post(std::function<void()> function) {
-  const std::lock_guard lock(mutex_);
-  if (loop_) boost::asio::post(loop_, std::move(function));
-}
-
-void LookupReturn::Close() {
-  const std::lock_guard lock(mutex_);
-  loop_ = nullptr;
-}
-
-PeerPlace::PeerPlace(std::shared_ptr<LookupReturn> way_back, std::string host, uint16_t port,
+PeerPlace::PeerPlace(std::shared_ptr<LoopHandle> way_back, std::string host, uint16_t port,
                      Resolve resolve)
     : way_back_(std::move(way_back)),
       host_(std::move(host)),
@@ -64,14 +54,20 @@ void PeerPlace::Find(Found found) {
 void PeerPlace::Begin() {
   looking_ = true;
   looked_at_ = BootMicros();
-  std::thread([self = weak_from_this(), way_back = way_back_, host = host_, port = port_,
-               resolve = resolve_] {
-    error_code error;
-    Endpoints endpoints = resolve(host, port, error);
+  const auto report = [self = weak_from_this(), way_back = way_back_](error_code error,
+                                                                      Endpoints endpoints) {
     way_back->Post([self, error, endpoints = std::move(endpoints)]() mutable {
       if (const auto place = self.lock()) place->Learned(error, std::move(endpoints));
     });
-  }).detach();
+  };
+  const Status started = Thread::StartDetached(
+      "kvorum-lookup", [report, host = host_, port = port_, resolve = resolve_] {
+        error_code error;
+        Endpoints endpoints = resolve(host, port, error);
+        report(error, std::move(endpoints));
+      });
+  // Unlike host_not_found, this error does not say that the peer is gone.
+  if (!started.ok()) report(boost::asio::error::try_again, {});
 }
 
 // If the name cannot be resolved now, the known addresses stay.

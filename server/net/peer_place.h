@@ -8,11 +8,9 @@
 // the others.
 #pragma once
 
-#include <boost/asio/any_io_executor.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <vector>
 
@@ -20,18 +18,7 @@
 
 namespace kvorum::server {
 
-// The way back for threads that may outlive the loop.
-class LookupReturn {
- public:
-  explicit LookupReturn(boost::asio::any_io_executor loop) : loop_(std::move(loop)) {}
-  // Any thread. After Close the function is dropped.
-  void Post(std::function<void()> function);
-  void Close();
-
- private:
-  std::mutex mutex_;
-  boost::asio::any_io_executor loop_;
-};
+class LoopHandle;
 
 // Loop's thread only.
 class PeerPlace : public std::enable_shared_from_this<PeerPlace> {
@@ -41,7 +28,7 @@ class PeerPlace : public std::enable_shared_from_this<PeerPlace> {
   using Resolve =
       std::function<Endpoints(const std::string&, uint16_t, boost::system::error_code&)>;
 
-  PeerPlace(std::shared_ptr<LookupReturn> way_back, std::string host, uint16_t port,
+  PeerPlace(std::shared_ptr<LoopHandle> way_back, std::string host, uint16_t port,
             Resolve resolve = LookUp);
 
   // Finds the addresses to try: at once if some are known, else after a lookup.
@@ -59,7 +46,7 @@ class PeerPlace : public std::enable_shared_from_this<PeerPlace> {
   void Begin();
   void Learned(const boost::system::error_code& error, Endpoints endpoints);
 
-  std::shared_ptr<LookupReturn> way_back_;
+  std::shared_ptr<LoopHandle> way_back_;
   std::string host_;
   uint16_t port_;
   Resolve resolve_;

@@ -100,6 +100,10 @@ Reactor::Reactor(Config& config, uint64_t cluster_id, TlsGreeter& greeter)
 
 Reactor::~Reactor() = default;
 
+Status Reactor::StartThreads() {
+  return io_threads_.started().ok() ? loop_.Start() : io_threads_.started();
+}
+
 // ---- the loop ---------------------------------------------------------------------------------
 
 void Reactor::RunTurn() {
@@ -199,9 +203,11 @@ void Reactor::ServeMeanwhile(const std::function<bool(const Session&)>& may_serv
 
 int Reactor::Run() {
   WatchSignals();
-  watch_.Start({.look_every = Micros{config_.heartbeat_interval_ms} * 1000 / 2,
-                .busy_most = Micros{config_.long_command_limit_ms} * 1000},
-               [this] { links_.busy_beat().Send(); });
+  const Status watched =
+      watch_.Start({.look_every = Micros{config_.heartbeat_interval_ms} * 1000 / 2,
+                    .busy_most = Micros{config_.long_command_limit_ms} * 1000},
+                   [this] { links_.busy_beat().Send(); });
+  if (!watched.ok()) Halt(watched);
   next_cron_ = BootMicros();
   while (!halted_ && !DrainFinished()) {
     RunTurn();

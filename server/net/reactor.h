@@ -34,6 +34,7 @@ class Reactor final : public Host {
  public:
   Reactor(Config& config, uint64_t cluster_id, TlsGreeter& greeter);
   ~Reactor() override;
+  Status StartThreads();
 
   // Calls a function on the reactor's thread, inside a turn. Any thread.
   void Post(EventLoop::Task task) { loop_.Post(std::move(task)); }

@@ -11,18 +11,17 @@
 #include "server/config/limits.h"
 #include "server/net/clocks.h"
 #include "server/net/log_lines.h"
-#include "server/net/thread_name.h"
 #include "store/command/apply_position.h"
 #include "store/lua/script_limits.h"
 
 namespace kvorum::server {
 
-void ReactorWatch::Start(Options options, std::function<void()> beat) {
+Status ReactorWatch::Start(Options options, std::function<void()> beat) {
   options_ = options;
   beat_ = std::move(beat);
   ::pthread_getcpuclockid(::pthread_self(), &processor_clock_);
   worked_at_.store(BootMicros(), std::memory_order_relaxed);
-  thread_ = std::thread([this] { Run(); });
+  return thread_.Start("kvorum-watch", [this] { Run(); });
 }
 
 void ReactorWatch::Stop() {
@@ -31,11 +30,10 @@ void ReactorWatch::Stop() {
     stop_ = true;
   }
   wake_.notify_one();
-  if (thread_.joinable()) thread_.join();
+  thread_.Join();
 }
 
 void ReactorWatch::Run() {
-  NameThread("kvorum-watch");
   std::unique_lock lock(mutex_);
   while (!wake_.wait_for(lock, std::chrono::microseconds(options_.look_every),
                          [this] { return stop_; })) {

@@ -20,8 +20,8 @@
 #include <ctime>
 #include <functional>
 #include <mutex>
-#include <thread>
 
+#include "base/thread.h"
 #include "base/time.h"
 
 namespace kvorum::server {
@@ -40,7 +40,7 @@ class ReactorWatch {
   ReactorWatch& operator=(const ReactorWatch&) = delete;
 
   // Watches the calling thread from now on. `beat` is called on the watch's thread.
-  void Start(Options options, std::function<void()> beat);
+  Status Start(Options options, std::function<void()> beat);
   void Stop();
 
   // The watched thread calls these at the beginning and the end of each turn.
@@ -71,7 +71,7 @@ class ReactorWatch {
   std::mutex mutex_;                  // guards stop_
   std::condition_variable wake_;
   bool stop_ = false;
-  std::thread thread_;
+  Thread thread_;
 };
 
 }  // namespace kvorum::server

@@ -9,12 +9,12 @@
 #include <mutex>
 #include <thread>
 
+#include "base/thread.h"
 #include "resp/reply_reader.h"
 #include "server/config/cluster_nodes.h"
 #include "server/import/redis_cluster.h"
 #include "server/import/slot_filter.h"
 #include "server/net/source_link.h"
-#include "server/net/thread_name.h"
 
 namespace kvorum::server {
 namespace {
@@ -89,13 +89,18 @@ class ClusterImport {
     }
     Follow(cluster.value());
     if (position_.streams.empty()) sink_.Put({PieceKind::kBegin, position_.Text()});
-    std::vector<std::thread> threads;
-    threads.reserve(links_.size());
-    for (Link& link : links_) threads.emplace_back([this, &link] { KeepLinked(link); });
+    std::list<Thread> threads;
+    for (Link& link : links_) {
+      const Status started =
+          threads.emplace_back().Start("kvorum-source", [this, &link] { KeepLinked(link); });
+      if (started.ok()) continue;
+      const std::lock_guard lock(mutex_);
+      End({PieceKind::kLinkLost, started.message()});
+    }
     while (Pause()) {
       if (const Result<RedisCluster> now = Discover(); now.ok()) Follow(now.value());
     }
-    for (std::thread& thread : threads) thread.join();
+    for (Thread& thread : threads) thread.Join();
     return begins_again_ && sink_.wanted();
   }
 
@@ -169,7 +174,6 @@ class ClusterImport {
   }
 
   void KeepLinked(Link& link) {
-    NameThread("kvorum-source");
     for (bool goes_on = IsWanted(); goes_on; goes_on = Pause())
       FollowSource(config_, StartOf(link), link);
   }

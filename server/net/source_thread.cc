@@ -5,7 +5,6 @@
 #include "server/import/slot_filter.h"
 #include "server/net/source_cluster.h"
 #include "server/net/source_link.h"
-#include "server/net/thread_name.h"
 
 namespace kvorum::server {
 namespace {
@@ -16,17 +15,16 @@ constexpr size_t kPiecesAhead = 4;
 
 SourceThread::~SourceThread() {
   Stop();
-  if (thread_.joinable()) thread_.join();
+  thread_.Join();
 }
 
 bool SourceThread::Start(const store::ImportState& from, const SlotSet& slots) {
   if (runs_) return false;
-  if (thread_.joinable()) thread_.join();
+  thread_.Join();
   applied_ = 0;
   wanted_ = true;
   runs_ = true;
-  thread_ = std::thread([this, config = config_, from, slots] {
-    NameThread("kvorum-source");
+  const Status started = thread_.Start("kvorum-source", [this, config = config_, from, slots] {
     if (from.from_cluster) {
       FollowCluster(config, from, slots, *this);
     } else {
@@ -35,6 +33,11 @@ bool SourceThread::Start(const store::ImportState& from, const SlotSet& slots) {
     }
     runs_ = false;
   });
+  if (!started.ok()) {
+    runs_ = false;
+    // The importer reports the cause, and tries again.
+    Put({store::ImportPiece::Kind::kLinkLost, started.message()});
+  }
   return true;
 }
 

@@ -9,9 +9,9 @@
 #include <deque>
 #include <functional>
 #include <mutex>
-#include <thread>
 #include <utility>
 
+#include "base/thread.h"
 #include "server/import/piece_writer.h"
 #include "server/node/context/seams.h"
 
@@ -42,7 +42,7 @@ class SourceThread final : public ImportSource, private PieceSink {
   std::atomic<bool> wanted_ = false;
   std::atomic<bool> runs_ = false;
   std::atomic<uint64_t> applied_ = 0;
-  std::thread thread_;
+  Thread thread_;
 };
 
 }  // namespace kvorum::server

@@ -14,7 +14,6 @@
 #include <utility>
 
 #include "server/net/clocks.h"
-#include "server/net/thread_name.h"
 
 namespace kvorum::server {
 namespace {
@@ -54,7 +53,7 @@ TlsGreeter::~TlsGreeter() {
   if (thread_.joinable()) {
     stop_ = true;
     (void)::eventfd_write(wake_, 1);
-    thread_.join();
+    thread_.Join();
   }
   for (const Arrival& arrival : new_) ::close(arrival.socket);
   for (const Arrival& arrival : greeted_) ::close(arrival.socket);
@@ -70,8 +69,7 @@ Status TlsGreeter::Start() {
   bell_ = ::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
   if (bell_ < 0 || !Watch(set_, wake_, EPOLLIN, kWake))
     return {StatusCode::kIo, "no descriptors are left for TLS (ulimit -n)"};
-  thread_ = std::thread([this] { Loop(); });
-  return Status::Ok();
+  return thread_.Start("kvorum-tls", [this] { Loop(); });
 }
 
 void TlsGreeter::Greet(int socket, PortKind kind) {
@@ -96,7 +94,6 @@ std::vector<std::string> TlsGreeter::TakeComplaints() {
 }
 
 void TlsGreeter::Loop() {
-  NameThread("kvorum-tls");
   std::array<epoll_event, kEvents> events{};
   while (!stop_) {
     const int wait_ms = !ready_.empty() ? 0 : guests_.empty() ? -1 : kLookEveryMs;

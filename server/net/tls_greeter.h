@@ -16,11 +16,11 @@
 #include <mutex>
 #include <set>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include "base/stats.h"
 #include "base/status.h"
+#include "base/thread.h"
 #include "base/time.h"
 #include "server/net/arrival.h"
 #include "server/tls/certificates.h"
@@ -81,7 +81,7 @@ class TlsGreeter {
   std::map<std::string, Micros> complained_at_;  // by reason
   Counter handshakes_;
   Counter failures_;
-  std::thread thread_;
+  Thread thread_;
 };
 
 }  // namespace kvorum::server

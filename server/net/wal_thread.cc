@@ -8,7 +8,6 @@
 #include "base/check.h"
 #include "raft/limits.h"
 #include "server/net/clocks.h"
-#include "server/net/thread_name.h"
 
 namespace kvorum::server {
 namespace {
@@ -30,7 +29,10 @@ bool WaitFor(sem_t& semaphore, Micros us) {
 WalThread::WalThread(disk::Wal& wal, replica::Background& reader, Events events)
     : wal_(wal), reader_(reader), events_(std::move(events)) {
   KV_CHECK(::sem_init(&wake_, /*pshared=*/0, 0) == 0);
-  thread_ = std::thread([this] { Run(); });
+}
+
+Status WalThread::Start() {
+  return thread_.Start("kvorum-log", [this] { Run(); });
 }
 
 WalThread::~WalThread() {
@@ -59,7 +61,7 @@ void WalThread::Stop() {
     stop_ = true;
   }
   ::sem_post(&wake_);
-  if (thread_.joinable()) thread_.join();
+  thread_.Join();
 }
 
 // False: the thread must end.
@@ -71,7 +73,6 @@ bool WalThread::TakeQueue(std::vector<Item>& items) {
 }
 
 void WalThread::Run() {
-  NameThread("kvorum-log");
   std::vector<Item> items;
   bool spares_tended = false;
   Micros next_piece = 0;

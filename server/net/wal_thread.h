@@ -16,11 +16,11 @@
 
 #include <functional>
 #include <mutex>
-#include <thread>
 #include <variant>
 #include <vector>
 
 #include "base/stats.h"
+#include "base/thread.h"
 #include "disk/wal.h"
 #include "replica/seams.h"
 
@@ -35,6 +35,7 @@ class WalThread final : public replica::LogDisk {
   // Nobody else may use `wal` before Stop.
   WalThread(disk::Wal& wal, replica::Background& reader, Events events);
   ~WalThread() override;
+  Status Start();
 
   void Save(raft::Save save) override;
   void Compact(raft::SnapshotMeta base) override;
@@ -72,7 +73,7 @@ class WalThread final : public replica::LogDisk {
   sem_t wake_{};
   std::vector<Item> queue_;
   bool stop_ = false;
-  std::thread thread_;
+  Thread thread_;
 };
 
 }  // namespace kvorum::server

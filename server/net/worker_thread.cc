@@ -3,16 +3,13 @@
 
 #include <utility>
 
-#include "server/net/thread_name.h"
-
 namespace kvorum::server {
 
-WorkerThread::WorkerThread(const char* name, std::function<void(std::function<void()>)> post)
-    : post_(std::move(post)) {
-  thread_ = std::thread([this, name] {
-    NameThread(name);
-    Loop();
-  });
+WorkerThread::WorkerThread(std::function<void(std::function<void()>)> post)
+    : post_(std::move(post)) {}
+
+Status WorkerThread::Start(const char* name) {
+  return thread_.Start(name, [this] { Loop(); });
 }
 
 WorkerThread::~WorkerThread() { Stop(); }
@@ -31,7 +28,7 @@ void WorkerThread::Stop() {
     stop_ = true;
   }
   wake_.notify_one();
-  if (thread_.joinable()) thread_.join();
+  thread_.Join();
 }
 
 void WorkerThread::Loop() {

@@ -7,8 +7,8 @@
 #include <deque>
 #include <functional>
 #include <mutex>
-#include <thread>
 
+#include "base/thread.h"
 #include "replica/seams.h"
 
 namespace kvorum::server {
@@ -16,8 +16,9 @@ namespace kvorum::server {
 class WorkerThread final : public replica::Background {
  public:
   // `post` runs a function on the reactor's thread. The worker's thread calls it.
-  WorkerThread(const char* name, std::function<void(std::function<void()>)> post);
+  explicit WorkerThread(std::function<void(std::function<void()>)> post);
   ~WorkerThread() override;
+  Status Start(const char* name);
 
   void Run(std::function<void()> work, std::function<void()> done) override;
   // Finishes the present job, drops the others, and joins the thread.
@@ -35,7 +36,7 @@ class WorkerThread final : public replica::Background {
   std::condition_variable wake_;
   std::deque<Job> jobs_;
   bool stop_ = false;
-  std::thread thread_;
+  Thread thread_;
 };
 
 }  // namespace kvorum::server

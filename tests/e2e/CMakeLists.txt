@@ -64,7 +64,7 @@ set_tests_properties(upgrade_test released_scripts_test PROPERTIES
   SKIP_REGULAR_EXPRESSION "Ran 0 tests in [0-9.]+s\n\nOK")
 kvorum_e2e(container_backup_test harness_test interface_test WITH ${SERVER})
 kvorum_e2e(entrypoint_test haproxy_test large_replies_test migrate_command_test script_kill_test WITH ${SERVER})
-kvorum_e2e(capture_test conditional_exec_test WITH ${SERVER})
+kvorum_e2e(capture_test conditional_exec_test thread_limit_test WITH ${SERVER})
 kvorum_e2e(list_skips_test slow_scrapes_test)
 kvorum_cpu_bound(deploy_test division_test import_test recipes_test released_scripts_test)
 
@@ -115,3 +115,8 @@ set_property(TEST ${extended} APPEND PROPERTY LABELS extended)
 add_library(kvorum_slow_disk MODULE slow_disk.cc)
 set_target_properties(kvorum_slow_disk PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 add_dependencies(kvorum-server kvorum_slow_disk)
+
+# Preloaded by thread_limit_test.py.
+add_library(kvorum_thread_limit MODULE thread_limit.cc)
+set_target_properties(kvorum_thread_limit PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+add_dependencies(kvorum-server kvorum_thread_limit)

@@ -85,6 +85,7 @@ TEST(EventLoop, ATaskThatATaskPostsRunsInTheNextTurn) {
 
 TEST(EventLoop, RunsAsioHandlersOnItsOwnThread) {
   EventLoop loop;
+  ASSERT_TRUE(loop.Start().ok());
   boost::asio::steady_timer expired(loop.executor());
   std::thread::id ran_on;
   expired.async_wait([&](const auto& /*error*/) { ran_on = std::this_thread::get_id(); });
@@ -97,12 +98,20 @@ TEST(EventLoop, FreesWhatUnfinishedHandlersOwn) {
   std::weak_ptr<Timer> weak;
   {
     EventLoop loop;
+    ASSERT_TRUE(loop.Start().ok());
     const auto timer = std::make_shared<Timer>(loop.executor(), Timer::time_point::max());
     timer->async_wait([timer](const auto& /*error*/) {});
     loop.Post([timer] {});
     weak = timer;
   }
   EXPECT_TRUE(weak.expired());
+}
+
+TEST(EventLoop, ItsHandleDropsTasksWhenItIsGone) {
+  const std::shared_ptr<LoopHandle> handle = EventLoop().handle();
+  const auto owned = std::make_shared<int>();
+  handle->Post([owned] { ADD_FAILURE(); });
+  EXPECT_EQ(owned.use_count(), 1);
 }
 
 }  // namespace

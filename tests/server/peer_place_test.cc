@@ -5,9 +5,10 @@
 
 #include <gtest/gtest.h>
 
-#include <boost/asio/executor_work_guard.hpp>
 #include <semaphore>
 #include <string>
+
+#include "server/net/event_loop.h"
 
 namespace kvorum::server {
 namespace {
@@ -16,17 +17,18 @@ using boost::system::error_code;
 
 class PeerPlaceTest : public testing::Test {
  protected:
-  ~PeerPlaceTest() override { way_back_->Close(); }
-
   std::shared_ptr<PeerPlace> At(const std::string& name, PeerPlace::Resolve resolve) {
-    return std::make_shared<PeerPlace>(way_back_, name, 7, std::move(resolve));
+    return std::make_shared<PeerPlace>(loop_.handle(), name, 7, std::move(resolve));
   }
   static PeerPlace::Endpoints To(const char* address) {
     return {{boost::asio::ip::make_address(address), 7}};
   }
   // Runs the loop until `count` look-ups have succeeded.
   void RunUntilFound(int count) {
-    while (found_ < count) context_.run_one();
+    while (found_ < count) {
+      loop_.Wait(1'000'000);
+      loop_.Dispatch();
+    }
   }
   PeerPlace::Found Note() {
     return [this](const error_code& /*error*/, const PeerPlace::Endpoints& endpoints) {
@@ -35,11 +37,7 @@ class PeerPlaceTest : public testing::Test {
     };
   }
 
-  boost::asio::io_context context_;
-  // Without a guard, the loop would stop for good when it has no work.
-  boost::asio::executor_work_guard<boost::asio::io_context::executor_type> work_ =
-      boost::asio::make_work_guard(context_);
-  std::shared_ptr<LookupReturn> way_back_ = std::make_shared<LookupReturn>(context_.get_executor());
+  EventLoop loop_;
   int found_ = 0;
   PeerPlace::Endpoints last_;
 };

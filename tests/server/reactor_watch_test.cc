@@ -21,7 +21,7 @@ TEST(ReactorWatch, TellsALongCommandFromAThreadThatStandsStill) {
   watch.TurnBegins(BootMicros() - kStandsStillUs);
   EXPECT_EQ(watch.Look(), ReactorWatch::Finding::kStandsStill);
   // Start() counts as a sign of work.
-  watch.Start({}, [] {});
+  ASSERT_TRUE(watch.Start({}, [] {}).ok());
   EXPECT_EQ(watch.Look(), ReactorWatch::Finding::kIsBusy)
       << "it serves again when the command is done";
   watch.TurnBegins(BootMicros() - ReactorWatch::Options().busy_most);

@@ -118,7 +118,7 @@ BANNED = (
      "threads"),
     (re.compile(r"#\s*include\s*<(thread|mutex|shared_mutex|future|condition_variable|random|"
                 r"chrono|ctime|time\.h|pthread\.h)>"), "clocks, chance or threads"),
-    (re.compile(r"\bpthread_\w+|\bthread_local\b"), "threads"),
+    (re.compile(r"\bpthread_\w+|\bthread_local\b|\bThread\b"), "threads"),
     (re.compile(r"\b(secure_)?getenv\b"), "the environment"),
     (re.compile(r"\b(strto(f|d|ld)|stof|stod|stold|atof|setlocale|std::locale)\b"),
      "number code that depends on the locale"),
