@@ -46,7 +46,9 @@ void DiskRoom::Look(const Demand& demand, std::function<void()> seen) {
         newest_ = found->newest;
         // The size of the first snapshot is not known, because it will be compressed.
         const bool known = newest_ != 0 && min_free != 0;
-        owed_ = known ? static_cast<uint64_t>(demand.left * static_cast<double>(next)) : 0;
+        const auto unwritten = static_cast<uint64_t>(demand.left * static_cast<double>(next));
+        owed_ = known ? unwritten : 0;
+        protected_ = min_free == 0 ? 0 : 2 * min_free + unwritten + next / 4;
         running_ = demand.snapshot_runs;
         if (!running_) {
           const uint64_t room = free_ + found->older + demand.log_bytes;

@@ -66,6 +66,9 @@ class DiskRoom {
     return measured_ ? std::optional(free_) : std::nullopt;
   }
   [[nodiscard]] uint64_t reserved() const { return min_free_ + owed_; }
+  // What other files must leave free. It is enough that the disk is not short, and so little that a
+  // log within its budget does not crowd them out.
+  [[nodiscard]] uint64_t protected_bytes() const { return protected_; }
   [[nodiscard]] bool is_short() const { return free_ < wanted_; }
   // The log's files may take so much before only twice reserved() is free.
   [[nodiscard]] uint64_t log_budget() const { return log_budget_; }
@@ -80,6 +83,7 @@ class DiskRoom {
   uint64_t newest_ = 0;    // bytes of its file
   uint64_t min_free_ = 0;  // 0: not measured yet, or no limit is set
   uint64_t wanted_ = 0;
+  uint64_t protected_ = 0;
   uint64_t free_ = 0;
   uint64_t log_budget_ = UINT64_MAX;
   uint64_t owed_ = 0;  // room that the next snapshot needs, or the rest of the running one

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/archive_service.h"
 
-#include <sys/stat.h>
-
 #include <algorithm>
 #include <atomic>
 #include <chrono>
@@ -28,13 +26,6 @@ constexpr Micros kArchiveHangsUs = 60'000'000;
 constexpr Micros kSnapshotAgainUs = 2'000'000;
 constexpr std::chrono::seconds kLastRoundPatience{3};
 
-bool ShareADisk(const std::string& one, const std::string& other) {
-  struct stat ones = {};
-  struct stat others = {};
-  return ::stat(one.c_str(), &ones) != 0 || ::stat(other.c_str(), &others) != 0 ||
-         ones.st_dev == others.st_dev;
-}
-
 }  // namespace
 
 // Everything that the two threads share. It outlives the service if the thread hangs.
@@ -50,6 +41,7 @@ struct ArchiveService::Desk {
 
   std::vector<raft::Entry> ReadLog(Index first, Index last);
 
+  DiskReserve reserve;
   std::mutex log_mutex;
   const disk::StoredLog* log = nullptr;  // null when the service is gone
   std::atomic<Index> durable;            // later entries on the disk may be outdated
@@ -94,7 +86,7 @@ void ArchiveService::Desk::Work(const std::string& dir, const std::string& data,
       writer = std::make_unique<ArchiveWriter>(
           files, dir, disk::JoinPath(data, "snapshots"), pile.history, node,
           [this](Index first, Index last) { return ReadLog(first, last); });
-    if (!ShareADisk(dir, data)) in_force.leave_free = 0;
+    in_force.leave_free = reserve.BytesToLeave(dir, in_force.leave_free);
     const ArchiveWriter::Outcome& result = writer->Round(pile.entries, in_force);
     lock.lock();
     outcome = result;
@@ -103,9 +95,11 @@ void ArchiveService::Desk::Work(const std::string& dir, const std::string& data,
            (pile.entries.empty() && !waiting.empty()));
 }
 
-ArchiveService::ArchiveService(const Config& config, const disk::StoredLog& log)
+ArchiveService::ArchiveService(const Config& config, const disk::StoredLog& log,
+                               const DiskReserve& reserve)
     : config_(config), desk_(std::make_shared<Desk>()) {
   desk_->log = &log;
+  desk_->reserve = reserve;
 }
 
 ArchiveService::~ArchiveService() {
@@ -159,6 +153,7 @@ void ArchiveService::Tend() {
   const Micros now = BootMicros();
   std::unique_lock lock(desk_->mutex);
   desk_->interval = std::chrono::milliseconds(config_.archive_interval_ms);
+  // The archive can make room by deleting, so it yields before the logs have to drop lines.
   desk_->rules = {.now = member.log_time(),
                   .max_age_ms = UnixMs{config_.archive_max_age_s} * 1000,
                   .max_bytes = config_.archive_max_bytes,

@@ -10,6 +10,7 @@
 #include "base/thread.h"
 #include "metrics/catalog.h"
 #include "server/archive/archive_writer.h"
+#include "server/net/disk_reserve.h"
 #include "server/node/node.h"
 
 namespace kvorum::server {
@@ -17,7 +18,7 @@ namespace kvorum::server {
 // The reactor's thread.
 class ArchiveService final : public EntryArchive {
  public:
-  ArchiveService(const Config& config, const disk::StoredLog& log);
+  ArchiveService(const Config& config, const disk::StoredLog& log, const DiskReserve& reserve);
   // Waits a few seconds for the last entries to be written.
   ~ArchiveService() override;
 

@@ -32,7 +32,8 @@ Exporter::Exporter(const Config& config, const Node& node, const WalThread& wal_
       lines_(lines) {
   catalog_.AddProcess();
   catalog_.Add("kvorum_log_lines_dropped_total",
-               "Server log lines dropped because the output was blocked.", lines_.dropped());
+               "Server log lines dropped because the output was blocked or its disk was full.",
+               lines_.dropped());
   catalog_.AddInfo(
       "kvorum_build_info", "Version of the running server.",
       {{"version", std::string(kVersion)}, {"redis_version", std::string(kRedisVersion)}});

@@ -37,6 +37,7 @@
 #include "server/health.h"
 #include "server/net/audit_file.h"
 #include "server/net/clocks.h"
+#include "server/net/disk_reserve.h"
 #include "server/net/event_file.h"
 #include "server/net/log_lines.h"
 #include "server/net/reactor.h"
@@ -198,7 +199,8 @@ void RecordStart(Node& node, const Booted& booted) {
 }
 
 int Serve(Config& config, const LogLines& lines, AuditFile& audit, Started& started,
-          LoadingDoor& door, Health& health, TlsService& tls) {
+          LoadingDoor& door, Health& health, TlsService& tls, DiskReserve& reserve) {
+  reserve.SetDataDir(config.dir);
   Booted& booted = started.booted;
   CrashLoopGuard guard(config.dir, booted.restart.last_index());
   if (Status status = guard.Arm(); !status.ok()) return Fail(status);
@@ -207,7 +209,7 @@ int Serve(Config& config, const LogLines& lines, AuditFile& audit, Started& star
   WorkerThread log_reader(post);
   WalThread wal(*booted.wal, log_reader, WalEventsFor(reactor));
   disk::PosixFiles event_files(config.dir);
-  EventFile event_file(event_files);
+  EventFile event_file(event_files, reserve);
   WorkerThread worker(post);
   for (const Status& status : {reactor.StartThreads(), log_reader.Start("kvorum-log-read"),
                                wal.Start(), worker.Start("kvorum-worker"), audit.Start()}) {
@@ -216,7 +218,7 @@ int Serve(Config& config, const LogLines& lines, AuditFile& audit, Started& star
   SourceThread source(config, [&reactor] { reactor.Post([] {}); });
   BootStopwatch stopwatch;
   disk::PosixFiles directory(config.dir);
-  ArchiveService archive(config, wal.stored());
+  ArchiveService archive(config, wal.stored(), reserve);
   UndoService undo(config, worker, wal.stored());
   const uint64_t seed = Entropy();
   const uint64_t start = static_cast<uint64_t>(ReadClocks().wall_ms) << 20 | (Entropy() & 0xFFFFF);
@@ -239,6 +241,7 @@ int Serve(Config& config, const LogLines& lines, AuditFile& audit, Started& star
     guard.DisarmIfCaughtUp(node.member());
     exporter.Publish();
     node.room().LookAtMachine();
+    reserve.SetBytes(node.member().disk_room().protected_bytes());
     tls.Tend(worker);
     archive.Tend();
     undo.Tend();
@@ -309,13 +312,14 @@ int RunOnce(const std::vector<std::string>& arguments, store::FeatureLevel level
     std::printf("kvorum-server %s\n", std::string(VersionWithCommit()).c_str());
     return 0;
   }
-  const Result<std::unique_ptr<LogLines>> lines = LogLines::Open(config.logfile);
+  DiskReserve reserve;
+  const Result<std::unique_ptr<LogLines>> lines = LogLines::Open(config.logfile, reserve);
   if (!lines.ok()) return Fail(lines.status());
   StartLogging(config, *lines.value());
   if (const std::string text = WhatDiffers(line); !text.empty()) spdlog::warn("{}", text);
   for (const std::string& text : CredentialWarnings(config)) spdlog::warn("{}", text);
   if (const std::string text = IgnoredDirWarning(config); !text.empty()) spdlog::warn("{}", text);
-  AuditFile audit(config);
+  AuditFile audit(config, reserve);
   if (Status status = audit.Open(); !status.ok()) return Fail(status);
   NoteDirOfService(config);
   MakeRoomForClients(config);
@@ -329,7 +333,7 @@ int RunOnce(const std::vector<std::string>& arguments, store::FeatureLevel level
   Result<Started> started = StartNode(files, config, door, tls);
   if (!started.ok()) return Fail(started.status());
   Welcome(config, started.value().booted);
-  return Serve(config, *lines.value(), audit, started.value(), door, health, tls);
+  return Serve(config, *lines.value(), audit, started.value(), door, health, tls, reserve);
 }
 
 }  // namespace

@@ -1,7 +1,7 @@
 list(APPEND KVORUM_COMMON_NAMES kComplainEveryUs kEvents kReadBytes)
 kvorum_library(net
   SOURCES
-    audit_file.cc audit_output.cc
+    audit_file.cc audit_output.cc disk_reserve.cc
     blocking_client.cc bootstrap_listener.cc busy_beat.cc client_listener.cc clocks.cc connection.cc
     event_file.cc event_loop.cc io_threads.cc key_share.cc listen.cc loading_door.cc log_lines.cc
     outside_calls.cc peer_candidates.cc peer_channel.cc peer_greeting.cc peer_proofs.cc

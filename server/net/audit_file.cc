@@ -2,7 +2,6 @@
 #include "server/net/audit_file.h"
 
 #include <spdlog/spdlog.h>
-#include <sys/stat.h>
 
 #include <atomic>
 #include <chrono>
@@ -39,7 +38,7 @@ struct AuditBatch {
 }  // namespace
 
 struct AuditFile::Shared {
-  explicit Shared(const std::string& path) : output(path) {}
+  Shared(const std::string& path, const DiskReserve& reserve) : output(path, reserve) {}
 
   AuditOutput output;
   Counter written;
@@ -127,8 +126,8 @@ class AuditFile::Writer {
   Micros sync_at_ = 0;
 };
 
-AuditFile::AuditFile(const Config& config)
-    : config_(config), shared_(std::make_shared<Shared>(config.audit_file)) {}
+AuditFile::AuditFile(const Config& config, const DiskReserve& reserve)
+    : config_(config), shared_(std::make_shared<Shared>(config.audit_file, reserve)) {}
 
 AuditFile::~AuditFile() {
   std::unique_lock lock(shared_->mutex);
@@ -179,14 +178,6 @@ Status AuditFile::Open() {
 
 Status AuditFile::Start() {
   if (config_.audit_file.empty()) return Status::Ok();
-  struct stat file = {};
-  struct stat data = {};
-  if (::stat(config_.audit_file.c_str(), &file) == 0 && ::stat(config_.dir.c_str(), &data) == 0 &&
-      file.st_dev == data.st_dev) {
-    spdlog::warn(
-        "audit-file is on the disk of the data directory, and can fill it: rotate the file, or "
-        "move it to another disk");
-  }
   return thread_.Start("kvorum-audit", [shared = shared_, node = config_.node_id] {
     // A write beyond the file size limit (ulimit -f) must fail, and not end the process.
     sigset_t signals;

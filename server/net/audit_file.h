@@ -17,6 +17,7 @@
 #include "base/status.h"
 #include "base/thread.h"
 #include "server/config/config.h"
+#include "server/net/disk_reserve.h"
 #include "server/node/context/seams.h"
 
 namespace kvorum::server {
@@ -24,7 +25,7 @@ namespace kvorum::server {
 // The reactor's thread. Any thread may read the counters.
 class AuditFile final : public AuditSink {
  public:
-  explicit AuditFile(const Config& config);
+  AuditFile(const Config& config, const DiskReserve& reserve);
   // Waits at most a second for the remaining events.
   ~AuditFile() override;
   AuditFile(const AuditFile&) = delete;

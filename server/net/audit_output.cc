@@ -39,6 +39,10 @@ size_t AuditOutput::Write(std::string_view lines) {
     error_ = status.message();
     return 0;
   }
+  if (!reserve_.AdmitToFile(file_ < 0 ? STDERR_FILENO : file_, lines.size())) {
+    error_ = DiskReserve::kReached;
+    return 0;
+  }
   if (is_torn_ && WriteBytes("\n") == 0) return 0;
   const size_t written = WriteBytes(lines);
   // A line that lacks only its newline counts, because the next write completes it.

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "base/status.h"
+#include "server/net/disk_reserve.h"
 
 namespace kvorum::server {
 
@@ -17,7 +18,8 @@ class AuditOutput {
  public:
   static constexpr std::string_view kStandardError = "stderr";
 
-  explicit AuditOutput(std::string path) : path_(std::move(path)) {}
+  AuditOutput(std::string path, DiskReserve reserve)
+      : path_(std::move(path)), reserve_(std::move(reserve)) {}
   ~AuditOutput() { Close(); }
   AuditOutput(const AuditOutput&) = delete;
   AuditOutput& operator=(const AuditOutput&) = delete;
@@ -38,6 +40,7 @@ class AuditOutput {
   void Close();
 
   std::string path_;
+  DiskReserve reserve_;
   int file_ = -1;
   bool is_torn_ = false;  // the last line lacks its newline
   bool needs_sync_ = false;

@@ -39,6 +39,9 @@ Status EventFile::Write() {
     lines.swap(added_);
   }
   if (lines.empty()) return Status::Ok();
+  const Result<uint64_t> free = files_.FreeBytes("");
+  if (free.ok() && !reserve_.Admit(free.value(), lines.size()))
+    return {StatusCode::kNoSpace, std::string(DiskReserve::kReached)};
   if (file_ != nullptr && size_ >= kEventFileBytes) {
     file_.reset();
     if (Status status = files_.Rename(kName, kOldName); !status.ok()) return status;

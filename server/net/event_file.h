@@ -10,15 +10,18 @@
 #include <mutex>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "disk/files.h"
+#include "server/net/disk_reserve.h"
 
 namespace kvorum::server {
 
 class EventFile {
  public:
   // Only Write uses `files`.
-  explicit EventFile(disk::Files& files) : files_(files) {}
+  explicit EventFile(disk::Files& files, DiskReserve reserve = {})
+      : files_(files), reserve_(std::move(reserve)) {}
 
   // Any thread. Never waits for the disk.
   void Add(std::string_view line);
@@ -32,6 +35,7 @@ class EventFile {
   std::mutex mutex_;  // guards added_ only
   std::string added_;
   disk::Files& files_;
+  DiskReserve reserve_;
   std::unique_ptr<disk::File> file_;
   uint64_t size_ = 0;
 };

@@ -29,9 +29,11 @@ int OpenFile(const std::string& path) {
 
 }  // namespace
 
-Result<std::unique_ptr<LogLines>> LogLines::Open(const std::string& path) {
+Result<std::unique_ptr<LogLines>> LogLines::Open(const std::string& path,
+                                                 const DiskReserve& reserve) {
   auto shared = std::make_shared<Shared>();
   shared->path = path;
+  shared->reserve = reserve;
   shared->file = path.empty() ? STDOUT_FILENO : OpenFile(path);
   if (shared->file < 0) {
     return Status(StatusCode::kInvalid,
@@ -84,13 +86,20 @@ void LogLines::Run(Shared& shared) {
     shared.writing = true;
     const uint64_t dropped = std::exchange(shared.dropped_since, 0);
     lock.unlock();
+    const auto count = static_cast<uint64_t>(std::ranges::count(lines, '\n'));
     if (dropped > 0) {
-      lines += "(" + std::to_string(dropped) + " lines were dropped: the log output was blocked)\n";
+      lines += "(" + std::to_string(dropped) +
+               " lines were dropped: the log output was blocked or its disk was full)\n";
     }
     FollowName(shared);
+    const bool fits = shared.reserve.AdmitToFile(shared.file, lines.size());
     // A line that cannot be written is lost: there is no place left to report it.
-    (void)WriteToLog(shared.file, lines);
+    if (fits) (void)WriteToLog(shared.file, lines);
     lock.lock();
+    if (!fits) {
+      shared.dropped.Add(count);
+      shared.dropped_since += dropped + count;
+    }
     shared.writing = false;
     shared.changed.notify_all();
   }

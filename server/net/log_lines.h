@@ -2,7 +2,7 @@
 //
 // The log for people. A thread of its own writes the lines to a file or to standard output. A full
 // pipe or a hanging mount must not stop a node. So lines wait here, and above kLogLinesBytes they
-// are dropped and counted.
+// are dropped and counted. So are lines that would use the disk's reserve.
 //
 // If the file was renamed or removed, it is opened again under its name before the next line. So
 // logrotate needs neither a signal nor copytruncate.
@@ -17,13 +17,15 @@
 #include "base/stats.h"
 #include "base/status.h"
 #include "base/thread.h"
+#include "server/net/disk_reserve.h"
 
 namespace kvorum::server {
 
 class LogLines {
  public:
   // An empty `path` means standard output.
-  static Result<std::unique_ptr<LogLines>> Open(const std::string& path);
+  static Result<std::unique_ptr<LogLines>> Open(const std::string& path,
+                                                const DiskReserve& reserve = {});
   // Waits at most a second for the remaining lines.
   ~LogLines();
   LogLines(const LogLines&) = delete;
@@ -40,7 +42,8 @@ class LogLines {
   // Outlives the object if its thread hangs in a write.
   struct Shared {
     std::string path;
-    int file = -1;  // used by the thread alone
+    int file = -1;        // used by the thread alone
+    DiskReserve reserve;  // likewise
     Counter dropped;
     std::mutex mutex;  // guards what follows
     std::condition_variable changed;

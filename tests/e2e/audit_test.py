@@ -9,6 +9,7 @@ import contextlib
 import json
 import os
 import resource
+import shutil
 import socket
 import subprocess
 import sys
@@ -355,6 +356,22 @@ class Output(unittest.TestCase):
         events = [json.loads(line) for line in lines if line.endswith(b"}")]
         self.assertLessEqual(len(lines) - len(events), 1)
         self.assert_gaps_are_counted(events, total)
+
+
+class SharedDisk(unittest.TestCase):
+    def test_the_log_stops_before_writes_do(self) -> None:
+        with Cluster(SERVER, nodes=1, start=False) as cluster:
+            free = shutil.disk_usage(cluster.folder).free
+            start(cluster, "--audit-level", "all", "--min-free-disk", str(free * 2 // 3))
+            with cluster.client(cluster.wait_for_leader(), proxy=True) as client:
+                wait_until(lambda: client.pipeline(FLOOD) and "the rest of this disk" in cluster.log_tail(1),
+                           "the reserve", pause=0.2)
+                size = file_of(cluster).stat().st_size
+                client.pipeline(FLOOD)
+                self.assertEqual(client("SET", "k", "v"), "OK")
+                self.assertEqual(file_of(cluster).stat().st_size, size)
+                client("CONFIG", "SET", "min-free-disk", "64mb")
+                wait_until(lambda: b'"event":"dropped"' in file_of(cluster).read_bytes()[size:], "the gap's line")
 
 
 if __name__ == "__main__":

@@ -101,5 +101,18 @@ TEST(Events, AHandOverSaysWhy) {
   EXPECT_NE(lines.find(R"("event":"follows","leader":)"), std::string::npos) << lines;
 }
 
+TEST(EventFile, LeavesTheReserveAlone) {
+  disk::MemoryFiles files;
+  files.SetCapacity(4 * kLastLinesBytes);
+  DiskReserve reserve;
+  reserve.SetBytes(4 * kLastLinesBytes);
+  EventFile file(files, reserve);
+  file.Add("the cause");
+  EXPECT_TRUE(file.Write().ok());
+  file.Add(std::string(kLastLinesBytes, 'x'));
+  EXPECT_EQ(file.Write().code(), StatusCode::kNoSpace);
+  EXPECT_EQ(files.Contents("events.jsonl"), "the cause\n");
+}
+
 }  // namespace
 }  // namespace kvorum::server

@@ -78,5 +78,32 @@ TEST_F(LogLinesTest, AFileThatCannotBeOpenedIsNamed) {
   EXPECT_NE(lines.status().message().find("no/log"), std::string::npos);
 }
 
+TEST_F(LogLinesTest, LeaveTheReserveOfTheDataDiskAlone) {
+  DiskReserve reserve;
+  reserve.SetBytes(UINT64_MAX);
+  const auto lines = LogLines::Open(dir_ / "log", reserve);
+  ASSERT_TRUE(lines.ok());
+  const auto write = [&lines, this](const std::string& line) {
+    const auto progress = [&] { return Read("log").size() + lines.value()->dropped().Get(); };
+    const uint64_t before = progress();
+    lines.value()->Add(line);
+    do lines.value()->Drain();
+    while (progress() == before);
+  };
+  const std::string flood = std::string(kLastLinesBytes, 'x') + "\n";
+  reserve.SetDataDir("/proc");
+  write(flood);
+  EXPECT_EQ(reserve.BytesToLeave(dir_, 1), 0U) << "another disk has no reserve";
+  reserve.SetDataDir(dir_);
+  EXPECT_EQ(reserve.BytesToLeave(dir_, 1), UINT64_MAX);
+  write("the cause\n");
+  write(flood);
+  write("lost\n");
+  reserve.SetBytes(1);
+  write("again\n");
+  EXPECT_EQ(lines.value()->dropped().Get(), 2U);
+  EXPECT_TRUE(Read("log").starts_with(flood + "the cause\nagain\n(2 lines were dropped"));
+}
+
 }  // namespace
 }  // namespace kvorum::server
