@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The connection itself: its user, protocol and database.
+#include "base/json.h"
 #include "server/commands/families.h"
 #include "server/commands/local_call.h"
 #include "server/config/version.h"
@@ -48,11 +49,18 @@ bool Authenticate(LocalCall& call, std::string_view user, std::string_view passw
                                 access.IsLoadingUsers() ? "LOADING" : "WRONGPASS");
   // A joining node that does not know the user yet has tested no guess.
   if (!access.IsLoadingUsers() || exists) {
-    call.node.dispatcher().WrongPassword(session);
+    session.retries.NoteWrongPassword(call.node.now().boot_us);
   }
   // The password may be right. Clients retry after LOADING, but not after WRONGPASS.
   if (access.IsLoadingUsers()) return call.reply.Error(Access::kErrLoadingUsers), false;
   access.NoteWrongPassword(session, user, call.in_transaction ? "multi" : "toplevel");
+  std::string line = "a login from " + session.peer_address + " has failed for ";
+  if (exists) {
+    AppendJsonText(user, line.append("the user "));
+  } else {
+    line += "an unknown user";
+  }
+  call.node.host().LogRarely(Host::Nuisance::kWrongPassword, line + ": ACL LOG shows all failures");
   call.reply.Error(kErrWrongPassword);
   return false;
 }

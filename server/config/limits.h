@@ -140,6 +140,11 @@ inline constexpr size_t kLinksPerPeer = 3;
 inline constexpr size_t kStrangersHeard = 64;
 // After a failed accept (no descriptors, for example) the node waits before the next one.
 inline constexpr Micros kAcceptPauseUs = 100'000;
+// After so many wrong passwords, each further one delays its connection's logins by another step.
+inline constexpr uint32_t kFreeWrongPasswords = 10;
+inline constexpr Micros kLoginDelayStepUs = 20'000;
+inline constexpr Micros kMostLoginDelayUs = 1'000'000;
+inline constexpr Micros kWrongPasswordsKeptUs = 60'000'000;
 
 // After a snapshot for the directive `save`, successful or not, the next one waits so long.
 inline constexpr Micros kSaveAgainUs = 5'000'000;

@@ -6,7 +6,6 @@
 
 #include <string>
 
-#include "server/node/acl/guess_guard.h"
 #include "server/node/capacity/room.h"
 #include "tests/server/node_fixture.h"
 
@@ -213,41 +212,48 @@ TEST_F(BadInputsBeforeAuth, Line41WrongPassword) {
   EXPECT_EQ(Send(Multibulk({"AUTH", "default", "secret"}) + "PING\r\n"), "+OK\r\n+PONG\r\n");
 }
 
-// Each wrong password makes the next attempt wait longer. Other clients are not locked out.
+// Each wrong password makes the next attempt wait longer. Other connections do not wait.
 TEST_F(BadInputsBeforeAuth, Line41GuessingIsSlowedDown) {
   const std::string wrong = "-WRONGPASS invalid username-password pair or user is disabled.\r\n";
-  for (uint32_t i = 0; i < GuessGuard::kFree + 5; ++i) {
-    const std::string reply = Send("AUTH guess\r\n");
-    if (i <= GuessGuard::kFree) {
-      EXPECT_EQ(reply, wrong) << i;
-    }
-    node_.group().Advance(GuessGuard::kMostUs);
+  TestClient& stale = node_.Connect();
+  for (uint32_t i = 0; i < kFreeWrongPasswords + 5; ++i) {
+    const std::string reply = node_.Send(stale, "AUTH guess\r\n");
+    EXPECT_EQ(reply, i <= kFreeWrongPasswords ? wrong : "") << i;
+    node_.group().Advance(kMostLoginDelayUs);
+    EXPECT_EQ(reply + node_.Send(stale, ""), wrong) << i;
   }
-  TestClient& honest = node_.Connect();
-  EXPECT_EQ(node_.Send(honest, "AUTH secret\r\n"), "") << "an early answer would tell";
-  node_.group().Advance(GuessGuard::kMostUs);
-  EXPECT_EQ(node_.Send(honest, "PING\r\n"), "+OK\r\n+PONG\r\n");
+  EXPECT_EQ(node_.Send(node_.Connect(), "AUTH secret\r\n"), "+OK\r\n") << "from the same address";
+  EXPECT_EQ(node_.Send(stale, "AUTH secret\r\n"), "") << "an early answer would tell";
+  node_.group().Advance(kMostLoginDelayUs);
+  EXPECT_EQ(node_.Send(stale, "PING\r\n"), "+OK\r\n+PONG\r\n");
+}
+
+TEST_F(BadInputsBeforeAuth, AFailedLoginIsLoggedWithoutItsSecrets) {
+  Send("AUTH guess\r\n");
+  EXPECT_NE(node_.node().logged().back().find(R"(for the user "default")"), std::string::npos);
+  Send("AUTH misplaced password\r\n");
+  EXPECT_NE(node_.node().logged().back().find("for an unknown user:"), std::string::npos);
 }
 
 TEST_F(BadInputsBeforeAuth, Line41GuessingInATransactionIsNoFaster) {
   TestClient& client = node_.Connect();
   const std::string queued = "+QUEUED\r\n";
   ASSERT_EQ(node_.Send(client, "AUTH secret\r\nMULTI\r\n"), "+OK\r\n+OK\r\n");
-  for (uint32_t i = 0; i <= GuessGuard::kFree; ++i)
+  for (uint32_t i = 0; i <= kFreeWrongPasswords; ++i)
     ASSERT_EQ(node_.Send(client, "AUTH guess\r\n"), queued) << i;
   EXPECT_EQ(node_.Send(client, "AUTH guess\r\n"), "");
-  node_.group().Advance(GuessGuard::kMostUs);
+  node_.group().Advance(kMostLoginDelayUs);
   EXPECT_TRUE(node_.Send(client, "EXEC\r\n").starts_with(queued + "*12\r\n-WRONGPASS"));
   EXPECT_EQ(node_.Send(client, "MULTI\r\nAUTH secret\r\nEXEC\r\n"), "+OK\r\n")
       << "an early answer would tell";
-  node_.group().Advance(GuessGuard::kMostUs);
+  node_.group().Advance(kMostLoginDelayUs);
   EXPECT_EQ(node_.Send(client, ""), queued + "*1\r\n+OK\r\n");
 }
 
 TEST_F(BadInputsBeforeAuth, Line41RightPasswordsInTransactionsNeverWait) {
   TestClient& client = node_.Connect();
   ASSERT_EQ(node_.Send(client, "AUTH secret\r\n"), "+OK\r\n");
-  for (uint32_t i = 0; i < 2 * GuessGuard::kFree; ++i)
+  for (uint32_t i = 0; i < 2 * kFreeWrongPasswords; ++i)
     ASSERT_EQ(node_.Send(client, "MULTI\r\nAUTH secret\r\nEXEC\r\n"),
               "+OK\r\n+QUEUED\r\n*1\r\n+OK\r\n")
         << i;
@@ -316,7 +322,7 @@ TEST(JoiningNode, DoesNotTakeLoginsOfUsersThatItLacksForGuesses) {
   TestNode& node = group.Add(NodeId(1), alone, {}, {.users_known_at = Index(1000)});
   group.ElectLeader();
   TestClient& client = node.Connect();
-  for (uint32_t i = 0; i < 2 * GuessGuard::kFree; ++i) {
+  for (uint32_t i = 0; i < 2 * kFreeWrongPasswords; ++i) {
     EXPECT_TRUE(Exchange(group, node, client, "AUTH app right\r\n").starts_with("-LOADING")) << i;
   }
 }

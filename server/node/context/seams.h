@@ -90,6 +90,7 @@ class Host {
     kForeignProtocol,
     kRefusedLink,
     kRival,
+    kWrongPassword,
     kTooMuchInput,
     kUnreadReplies,
     kClientMemory,

@@ -213,8 +213,9 @@ Verdict Dispatcher::DispatchKnown(Session& session, const Request& request,
       !row.check(request.argv, around_.machine().options().level_known, reply)) {
     return router_.Deliver(session, request, error);
   }
-  const bool may_guess = !session.authenticated || row.Has(store::kFlagNoAuth);
-  if (may_guess && DelayGuesser(session)) return sessions_.Stalled(session, Stall::kHeld);
+  if (row.Has(store::kFlagNoAuth) &&
+      session.retries.HoldLogin(request.sequence, around_.now().boot_us))
+    return sessions_.Stalled(session, Stall::kHeld);
   // Commands from other nodes wait at the client's own node.
   const bool waits = session.blocked != nullptr ||
                      (row.timeout != store::Timeout::kNone && WaitsHere(session.source));
@@ -352,17 +353,6 @@ const char* Dispatcher::Gate(const Session& session, const store::CommandRow& ro
   return room_.Refusal(row, argv, database);
 }
 
-// A client without authentication may only authenticate or leave. After wrong passwords it waits.
-bool Dispatcher::DelayGuesser(Session& session, uint32_t untested) const {
-  if (session.retries.held_until() == 0) {
-    const Micros delay = guesses_.Delay(session.peer_address, around_.now().boot_us, untested);
-    session.retries.HoldUntil(delay == 0 ? 0 : around_.now().boot_us + delay);
-  }
-  if (around_.now().boot_us < session.retries.held_until()) return true;
-  session.retries.HoldUntil(0);
-  return false;
-}
-
 // A command from before MULTI may come back, because its batch was lost. It is not part of the
 // transaction.
 bool Dispatcher::IsQueued(const Session& session, const Request& request,
@@ -409,7 +399,8 @@ Verdict Dispatcher::Queue(Session& session, const Request& request, const store:
   const bool queued = error.empty();
   // EXEC tests all its passwords at once, so each waits when it is queued.
   const bool logs_in = queued && row->Has(store::kFlagNoAuth);
-  if (logs_in && DelayGuesser(session, transaction.logins))
+  if (logs_in &&
+      session.retries.HoldLogin(request.sequence, around_.now().boot_us, transaction.logins))
     return sessions_.Stalled(session, Stall::kHeld);
   queued ? reply.Simple("QUEUED") : NoteRefused(session, request);
   const Verdict verdict = router_.Deliver(session, request, error);

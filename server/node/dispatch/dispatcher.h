@@ -6,7 +6,6 @@
 
 #include <string>
 
-#include "server/node/acl/guess_guard.h"
 #include "server/node/session/sessions.h"
 #include "store/command/index.h"
 
@@ -57,9 +56,6 @@ class Dispatcher {
         audit_(audit) {}
 
   Verdict Dispatch(Session& session, const Request& request);
-  void WrongPassword(const Session& session) {
-    guesses_.Wrong(session.peer_address, around_.now().boot_us);
-  }
   // Whether this node lacks the memory for a request or transaction of this size.
   [[nodiscard]] bool IsTooLarge(size_t bytes) const;
   // Asks for a read point, once for each request. True: the request must wait for it.
@@ -85,8 +81,6 @@ class Dispatcher {
   [[nodiscard]] bool IsPaused(const Session& session, const Request& request,
                               const store::CommandRow& row) const;
   void ShowToMonitors(Session& session, const Request& request, const store::CommandRow& row);
-  // Begins or ends the session's delay. True: the session must wait.
-  bool DelayGuesser(Session& session, uint32_t untested = 0) const;
   static bool IsQueued(const Session& session, const Request& request,
                        const store::CommandRow* row);
   Verdict Queue(Session& session, const Request& request, const store::CommandRow* row,
@@ -110,7 +104,6 @@ class Dispatcher {
   ScriptSpread& scripts_;
   BusyClients& busy_;
   AuditLog& audit_;
-  GuessGuard guesses_;
 };
 
 }  // namespace kvorum::server

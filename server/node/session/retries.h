@@ -14,6 +14,7 @@
 
 #include "base/ids.h"
 #include "base/time.h"
+#include "server/config/limits.h"
 
 namespace kvorum::server {
 
@@ -79,9 +80,21 @@ class Retries {
   }
 
   // ---- a login waits after wrong passwords (Stall::kHeld) ---------------------------------------
-  // 0: it does not.
-  void HoldUntil(Micros time) { held_until_ = time; }
-  [[nodiscard]] Micros held_until() const { return held_until_; }
+  // Only this connection waits, because all clients of a load balancer share an address. A right
+  // password waits too, or a fast reply would reveal it.
+  void NoteWrongPassword(Micros now) {
+    wrong_passwords_ = RecentWrongPasswords(now) + 1;
+    wrong_password_at_ = now;
+  }
+  // True: the request must wait. Its transaction's `untested` earlier logins count as wrong.
+  bool HoldLogin(uint64_t sequence, Micros now, uint32_t untested = 0) {
+    const int64_t excess = RecentWrongPasswords(now) + untested - kFreeWrongPasswords;
+    if (!held_until_.Of(sequence))
+      held_until_.Set(sequence,
+                      now + std::clamp<Micros>(excess * kLoginDelayStepUs, 0, kMostLoginDelayUs));
+    return now < held_until();
+  }
+  [[nodiscard]] Micros held_until() const { return held_until_.value; }
 
  private:
   template <class Value>
@@ -95,6 +108,10 @@ class Retries {
     }
   };
 
+  [[nodiscard]] int64_t RecentWrongPasswords(Micros now) const {
+    return now - wrong_password_at_ > kWrongPasswordsKeptUs ? 0 : wrong_passwords_;
+  }
+
   Fact<bool> read_point_;
   uint64_t users_asked_ = 0;
   uint64_t users_fresh_ = 0;
@@ -105,7 +122,9 @@ class Retries {
   uint64_t moving_ = 0;
   Fact<uint64_t> arrival_;
   uint64_t shown_ = 0;
-  Micros held_until_ = 0;
+  Fact<Micros> held_until_;
+  int64_t wrong_passwords_ = 0;
+  Micros wrong_password_at_ = 0;
 };
 
 }  // namespace kvorum::server

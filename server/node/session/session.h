@@ -98,7 +98,7 @@ enum class Stall : uint8_t {
   kRoom,     // the log accepts no more for now, or memory
   kWait,     // WAIT, or server/node/execute/blocked_clients.h
   kPeer,     // the link to another node, or its SendWindow, is full
-  kHeld,     // wrong passwords came from its address
+  kHeld,     // it has sent wrong passwords
   kOverdue,  // its read met an overdue key, and waits for an entry that removes it
   kPaused,   // CLIENT PAUSE, or a step-down (server/node/cluster/leader_watch.h)
   kWaiters,  // clients that wait for its keys come first (server/node/execute/waiter_queues.h)
