@@ -140,6 +140,11 @@ inline constexpr size_t kLinksPerPeer = 3;
 inline constexpr size_t kStrangersHeard = 64;
 // After a failed accept (no descriptors, for example) the node waits before the next one.
 inline constexpr Micros kAcceptPauseUs = 100'000;
+// Connections above maxclients, for operators, and how long one may be idle before and after its
+// first command.
+inline constexpr size_t kSpareClients = 16;
+inline constexpr Micros kSpareSilentUs = 2'000'000;
+inline constexpr Micros kSpareIdleUs = 30'000'000;
 // After so many wrong passwords, each further one delays its connection's logins by another step.
 inline constexpr uint32_t kFreeWrongPasswords = 10;
 inline constexpr Micros kLoginDelayStepUs = 20'000;

@@ -36,9 +36,6 @@ constexpr Micros kCronUs = 250'000;
 constexpr Micros kDrainPatienceUs = 5'000'000;
 constexpr Micros kRepeatedLogUs = 60'000'000;
 
-// So many clients above maxclients get a handshake, to be told that there are too many.
-constexpr size_t kSpareHandshakes = 16;
-
 constexpr uint32_t kMostIdleSeconds = 32'767;  // the kernel takes no more
 
 constexpr std::string_view kProtectedMode =
@@ -47,7 +44,6 @@ constexpr std::string_view kProtectedMode =
     "interface. If you want to connect from external computers to Kvorum you may adopt one of the "
     "following solutions: 1) Start the server with '--requirepass' and authenticate. 2) If no "
     "client outside your trusted network can reach it, start it with '--protected-mode no'.\r\n";
-constexpr std::string_view kTooManyClients = "-ERR max number of clients reached\r\n";
 
 // As Redis does it: the first probe after `seconds` without traffic, then two more. Load balancers
 // drop silent connections after some minutes, and only probes find a client whose machine is gone.
@@ -118,6 +114,7 @@ void Reactor::RunTurn() {
   links_.EndTurn();
   if (node_->neighbours().PeersChanged()) links_.SetPeers(node_->neighbours().PeersOfAllGroups());
   WriteReplies();
+  spares_->Tend();
   watch_.TurnEnds();
 }
 
@@ -138,7 +135,8 @@ size_t Reactor::ServeClients() {
   io_threads_.ForEach(ready_.size(), [this](size_t item, size_t thread) {
     const ReadyClient& client = ready_[item];
     const Readiness ready = client.readiness;
-    if (ready.read) {
+    // A new connection may have displaced this one since its event.
+    if (ready.read && !client.connection->closed()) {
       client.connection->Receive(read_buffers_[thread], ready.ended, ready.urgent);
     }
   });
@@ -272,14 +270,9 @@ Status Reactor::Listen(MovingSockets sockets) {
 }
 
 bool Reactor::Admit(const Arrival& arrival, const ClientPlace& place) {
-  std::string_view refusal;
-  if (connections_.size() >= config_.maxclients) refusal = kTooManyClients;
-  if (config_.protected_mode && !place.on_this_machine && node_->access().IsOpen()) {
-    refusal = kProtectedMode;
-  }
-  if (refusal.empty()) return true;
+  if (!config_.protected_mode || place.on_this_machine || !node_->access().IsOpen()) return true;
   node_->stats().count().connections_rejected.Add();
-  (void)SendSome(arrival.socket, arrival.tls.get(), refusal);
+  (void)SendSome(arrival.socket, arrival.tls.get(), kProtectedMode);
   if (arrival.tls != nullptr) arrival.tls->SayGoodbye();
   (void)::shutdown(arrival.socket, SHUT_RDWR);
   Log(Level::kVerbose, "refused a connection from " + place.remote);
@@ -291,7 +284,7 @@ void Reactor::Accepted(ClientSocket socket, const MovingAcceptor& listener) {
   // Handshakes count as clients, so that they cannot take the descriptors that the log needs.
   const size_t free =
       config_.maxclients - std::min<size_t>(config_.maxclients, connections_.size());
-  if (!desk_->Greet(std::move(socket), listener.kind, free + kSpareHandshakes)) {
+  if (!desk_->Greet(std::move(socket), listener.kind, free + kSpareClients)) {
     node_->stats().count().connections_rejected.Add();
   }
 }
@@ -317,14 +310,19 @@ void Reactor::Arrived(Arrival arrival) {
   if (session->tls) LogInByCertificate(*node_, *session, *arrival.tls);
   auto connection = std::make_shared<Connection>(
       std::move(arrival), loop_, *node_, session,
-      Connection::Events{
-          .ready = [this](
-                       std::shared_ptr<Connection> client,
-                       Readiness readiness) { ready_.push_back({std::move(client), readiness}); },
-          .closed = [this](const std::shared_ptr<Connection>& gone) { connections_.erase(gone); }});
+      Connection::Events{.ready =
+                             [this](std::shared_ptr<Connection> client, Readiness readiness) {
+                               ready_.push_back({std::move(client), readiness});
+                             },
+                         .closed =
+                             [this](const std::shared_ptr<Connection>& gone) {
+                               spares_->Closed(*gone);
+                               connections_.erase(gone);
+                             }});
   session->owner = connection.get();
   connections_.insert(connection);
   connection->Start();
+  if (!connection->closed()) spares_->Opened(*connection);
 }
 
 // ---- the process ------------------------------------------------------------------------------

@@ -25,6 +25,7 @@
 #include "server/net/outside_calls.h"
 #include "server/net/peer_links.h"
 #include "server/net/reactor_watch.h"
+#include "server/net/spare_clients.h"
 #include "server/net/tls_desk.h"
 #include "server/node/node.h"
 
@@ -49,6 +50,7 @@ class Reactor final : public Host {
   [[nodiscard]] PeerLinks& links() { return links_; }
   void SetNode(Node* node, disk::Acquaintances* acquaintances) {
     node_ = node;
+    spares_.emplace(*node);
     links_.SetNode(node, acquaintances);
   }
   // Goes on with the sockets of the loading door.
@@ -115,6 +117,7 @@ class Reactor final : public Host {
   std::vector<std::unique_ptr<ClientListener>> listeners_;
   TlsGreeter& greeter_;
   std::optional<TlsDesk> desk_;
+  std::optional<SpareClients> spares_;
   std::unordered_set<std::shared_ptr<Connection>> connections_;
   struct ReadyClient {
     std::shared_ptr<Connection> connection;

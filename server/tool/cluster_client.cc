@@ -31,6 +31,12 @@ Status OtherServerAt(const std::string& address) {
   return {StatusCode::kInvalid, address + ": another node answers at its address"};
 }
 
+// Such an error says nothing about who is there: the server has not looked at the command.
+bool IsUnanswered(const Status& status) {
+  return MayPass(status) || status.message().starts_with("ERR max number of clients") ||
+         status.message().starts_with("DENIED ");
+}
+
 }  // namespace
 
 Result<std::vector<ShardRow>> AskForShards(BlockingClient& client) {
@@ -77,7 +83,7 @@ Result<Connection> ClusterClient::Dial(const Endpoint& endpoint,
 
 Status ClusterClient::LearnIdentity(BlockingClient& client) {
   const auto reply = Demand(client, {"RAFT", "IDENTITY"});
-  if (MayPass(reply.status())) return reply.status();
+  if (IsUnanswered(reply.status())) return reply.status();
   if (!reply.ok() || reply.value().size() != 2) {
     if (kind_ != Kind::kUnknown) return Status::Ok();
     kind_ = reply.status().message().starts_with("ERR unknown command") ? Kind::kUnchecked
@@ -245,7 +251,7 @@ Result<ClusterClient::Checked> ClusterClient::Enter(const Endpoint& endpoint,
     if (!identities_.empty()) question.pop_back();
     question.insert(question.end(), identities_.begin(), identities_.end());
     const auto answer = Demand(client, question);
-    if (MayPass(answer.status())) return WithAddress(endpoint.address, answer.status());
+    if (IsUnanswered(answer.status())) return WithAddress(endpoint.address, answer.status());
     needs_facts = kind_ == Kind::kOlderRelease || (kind_ == Kind::kMixed && !answer.ok());
     if (answer.ok() && !answer.value().empty()) checked.node_id = LeadingNumber(answer.value()[0]);
     if (answer.status().message().starts_with("ERR unknown command") ||

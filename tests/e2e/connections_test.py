@@ -12,7 +12,7 @@ import time
 import unittest
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from kvorum_cluster import Client, Cluster, free_port, wait_until  # noqa: E402
+from kvorum_cluster import Client, Cluster, ReplyError, free_port, wait_until  # noqa: E402
 
 SERVER = sys.argv.pop(1)
 # A client that sends its standard input to a port, and then only exists.
@@ -120,6 +120,50 @@ class Health(unittest.TestCase):
             cluster.wait_for_leader()
             with cluster.client(1):  # there is room for no other client
                 self.assertEqual(subprocess.run([tool, "alive"], check=False).returncode, 0)
+
+
+class AtMaxclients(unittest.TestCase):
+    REFUSAL = "ERR max number of clients reached"
+
+    def setUp(self) -> None:
+        self.cluster = self.enterContext(Cluster(SERVER, nodes=1))
+        self.cluster.wait_for_leader()
+        self.first = self.connect()
+        wait_until(lambda: b"connected_clients:1\r" in self.first("INFO"), "no other client")
+        self.first("CONFIG", "SET", "maxclients", 1)
+
+    def connect(self) -> Client:
+        client: Client = self.enterContext(self.cluster.client(1, proxy=True))
+        return client
+
+    def test_an_application_is_refused_and_nothing_runs(self) -> None:
+        for command in (("PING",), ("SET", "k", 1), ("MULTI",), ("SUBSCRIBE", "c"), ("EVAL", "", 0), ("FLUSHALL",)):
+            client = self.connect()
+            client.socket.sendall(b"".join(map(Client.encode, [("SELECT", 0), command, ("SET", "k", 1)])))
+            self.assertEqual([client.read(), str(client.read())], ["OK", self.REFUSAL])
+            self.assertRaises(OSError, client.read)
+        self.assertIsNone(self.first("GET", "k"))
+        self.assertIn(b"rejected_connections:6\r", self.first("INFO"))
+
+    def test_an_operator_gets_past_a_leak_and_stays(self) -> None:
+        self.first("CONFIG", "SET", "requirepass", "secret")
+        leaked = [self.connect() for _ in range(40)]
+        operator = self.connect()
+        self.assertRaisesRegex(ReplyError, "NOAUTH", operator, "CLIENT", "LIST")
+        operator("AUTH", "secret")
+        self.assertLessEqual(operator("CLIENT", "LIST").count(b"\n"), 17)
+        leaked += [self.connect() for _ in range(40)]
+        self.assertEqual({str(client.read()) for client in leaked}, {self.REFUSAL})
+        self.assertEqual(operator("CONFIG", "SET", "maxmemory", "1gb"), "OK")
+        self.assertEqual(operator("ACL", "SETUSER", "leaking", "off"), "OK")
+        operator("CONFIG", "SET", "maxclients", 2)
+        self.assertEqual(operator("SET", "k", 1), "OK")
+
+    def test_the_tool_names_the_cause(self) -> None:
+        tool = os.path.join(os.path.dirname(os.path.abspath(SERVER)), "kvorum-tool")
+        status = subprocess.run([tool, "status", f"127.0.0.1:{self.cluster.nodes[1].port}"],
+                                capture_output=True, text=True, check=False)
+        self.assertIn("maxclients is reached", status.stdout)
 
 
 class Loading(unittest.TestCase):

@@ -81,6 +81,23 @@ bool RunsBeforeLevel(const Request& request, const store::CommandRow& row) {
          row.topic() == store::Topic::kSentinel || SetsUpConnection(request.argv);
 }
 
+// A connection above maxclients may log in, look at the node and administer it. PING fails, so that
+// pools and health checks do not take the connection for a usable one.
+bool AdmitSpare(Session& session, const Request& request, const store::CommandRow& row) {
+  // The node has rewritten a request that it had admitted.
+  if (session.calls[request.sequence].row != nullptr) return true;
+  if (row.Has(store::kFlagAdmin) || row.Has(store::kFlagKillsScript)) {
+    if (session.authenticated && !Access::Check(session, row, request))
+      session.spare = Spare::kAdministers;
+    return true;
+  }
+  if (row.topic() == store::Topic::kConnection)
+    return row.Has(store::kFlagNoAuth) || row.Has(store::kFlagWhileJoining) ||
+           SetsUpConnection(request.argv);
+  return row.topic() == store::Topic::kRaft || row.topic() == store::Topic::kCluster ||
+         (row.topic() == store::Topic::kServer && row.route == store::Route::kLocal);
+}
+
 }  // namespace
 
 // nullptr: the error was written.
@@ -144,6 +161,10 @@ Verdict Dispatcher::Dispatch(Session& session, const Request& request) {
   std::string error;
   resp::Reply reply(&error, request.protocol);
   const store::CommandRow* const row = RowOf(session, request, reply);
+  if (session.spare != Spare::kNo && row != nullptr && !AdmitSpare(session, request, *row)) {
+    sessions_.Close(session, Closing::kAfterReplies);
+    return router_.Refuse(session, request, kTooManyClients);
+  }
   if (row != nullptr && (AwaitsLevel(session, request, *row) || AwaitsSettings(session, *row)) &&
       session.authenticated) {
     // This time counts towards the wait for a leader.

@@ -72,6 +72,10 @@ inline constexpr std::string_view kLostByOthers =
 // Comes before the reason why a whole transaction is refused.
 using store::kExecAborted;
 
+// Whether a connection is above maxclients (server/net/spare_clients.h).
+enum class Spare : uint8_t { kNo, kYes, kAdministers };
+inline constexpr std::string_view kTooManyClients = "ERR max number of clients reached";
+
 enum class ReplyMode : uint8_t { kOn, kOff, kSkip };
 
 // Between MULTI and EXEC (server/commands/transactions.cc).
@@ -208,6 +212,7 @@ struct Session {
   std::string local_address;
   bool tls = false;
   bool from_loopback = true;
+  Spare spare = Spare::kNo;
   int socket = -1;  // for CLIENT LIST
   Micros opened_at = 0;
   Micros stranger_since = 0;  // since when it is not authenticated

@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/net/spare_clients.h"
+
+#include <algorithm>
+#include <memory>
+#include <tuple>
+
+#include "server/config/limits.h"
+#include "server/node/session/statistics.h"
+
+namespace kvorum::server {
+
+void SpareClients::Opened(Connection& connection) {
+  connection.session()->spare = Spare::kYes;
+  clients_.push_back({&connection, connection.session()});
+  Promote();
+  if (clients_.size() <= kSpareClients) return;
+  // The error must not look like the reply to a command that runs.
+  TurnAway(std::ranges::min(clients_, {}, [&connection](const Client& client) {
+    const Session& session = *client.session;
+    return std::tuple(session.Owed(), client.connection == &connection, session.spare,
+                      session.last_active);
+  }));
+}
+
+void SpareClients::Closed(const Connection& connection) {
+  const auto client = std::ranges::find(clients_, &connection, &Client::connection);
+  if (client == clients_.end()) return;
+  if (client->session->spare != Spare::kAdministers)
+    node_.stats().count().connections_rejected.Add();
+  clients_.erase(client);
+}
+
+void SpareClients::Tend() {
+  if (clients_.empty()) return;
+  Promote();
+  for (const Client client : std::vector(clients_)) {
+    const Session& session = *client.session;
+    const Micros idle = node_.now().boot_us - std::max(session.last_active, session.replied_at);
+    if (!session.Owed() && session.stall == Stall::kNone &&
+        idle > (session.commands == 0 ? kSpareSilentUs : kSpareIdleUs))
+      TurnAway(client);
+  }
+}
+
+void SpareClients::Promote() {
+  const int64_t all = node_.stats().count().connections.Get();
+  while (!clients_.empty() && all - std::ssize(clients_) < node_.config().maxclients) {
+    clients_.front().session->spare = Spare::kNo;
+    clients_.erase(clients_.begin());
+  }
+}
+
+// The descriptor is closed at once, because a flood must not use up those that the log needs.
+void SpareClients::TurnAway(Client client) {
+  const std::shared_ptr<Connection> connection = client.connection->shared_from_this();
+  Session& session = *client.session;
+  if (!session.closing() && session.stall == Stall::kNone)
+    resp::Reply(&session.output, session.protocol).Error(kTooManyClients);
+  connection->Transmit();
+  connection->Close();
+}
+
+}  // namespace kvorum::server
