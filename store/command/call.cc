@@ -37,7 +37,10 @@ std::string_view GroupRefusal(const GroupState& group, const CommandRow& row, Ar
 
 // For a command with kFlagDenyOom. False: the error was written.
 bool HasMemory(Call& call, const Call::Scene& scene) {
-  if (call.bounds().above_soft && !scene.inner) {
+  const bool stops = call.row().StopsAtMaxmemory(call.feature_level());
+  // The script cache has a limit of its own.
+  if (!stops && call.row().Has(kAclNoData)) return true;
+  if (stops && call.bounds().above_soft && !scene.inner) {
     call.reply.Error(kErrMaxmemory);
     return false;
   }

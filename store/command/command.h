@@ -165,6 +165,9 @@ enum CommandFlag : uint64_t {
   // Operators and probes need it before a new cluster has its feature level. On a container, it
   // covers all subcommands.
   kFlagWhileStarting = uint64_t{1} << 42,
+  // With kFlagDenyOom: clients need the command to free memory, so maxmemory does not refuse it
+  // from kDrainLevel on.
+  kFlagDrains = uint64_t{1} << 43,
 };
 
 // The things that a request touches beside its keys. A user needs the right for them, too.
@@ -274,6 +277,9 @@ struct CommandRow {
     return {subcommand_rows, subcommand_count};
   }
   [[nodiscard]] constexpr bool Has(CommandFlag flag) const { return (flags & flag) != 0; }
+  [[nodiscard]] constexpr bool StopsAtMaxmemory(FeatureLevel in_force) const {
+    return Has(kFlagDenyOom) && !(Has(kFlagDrains) && in_force >= kDrainLevel);
+  }
   [[nodiscard]] constexpr Topic topic() const { return docs.group.topic(); }
   [[nodiscard]] constexpr bool MovesKeys() const {
     return movable_keys.count_at != 0 || !movable_keys.word.empty() || find_keys != nullptr;

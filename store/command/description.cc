@@ -84,6 +84,7 @@ void FlagNames(const CommandRow& row, NameList& out) {
     const bool derived = named.flag == kFlagMovableKeys && row.MovesKeys();
     // EVAL and similar commands go through the log, but need not write.
     if (named.flag == kFlagWrite && row.Has(kAclNoData)) continue;
+    if (named.flag == kFlagDenyOom && row.Has(kFlagDrains)) continue;
     if (row.Has(named.flag) || derived) out.push_back(named.name);
   }
 }

@@ -127,7 +127,7 @@ void RunStepsIfAllFit(Call& call, Argv steps) {
 }
 
 void Exec(Call& call) {
-  if (call.bounds().above_soft && NeedsMemory(call.row(), call.argv)) {
+  if (call.bounds().above_soft && NeedsMemory(call.row(), call.argv, call.feature_level())) {
     return call.reply.Error(std::string(kExecAborted) + std::string(kErrMaxmemory));
   }
   const Changed changed = WatchedKeysChanged(call, call.Arg(kExecWatchesAt));
@@ -263,8 +263,8 @@ bool MayChangeUsers(const CommandRow& row, Argv argv) {
   return AnyOf(row, argv, [](const CommandRow& one) { return one.Has(kFlagChangesUsers); });
 }
 
-bool NeedsMemory(const CommandRow& row, Argv argv) {
-  return AnyOf(row, argv, [](const CommandRow& one) { return one.Has(kFlagDenyOom); });
+bool NeedsMemory(const CommandRow& row, Argv argv, FeatureLevel level) {
+  return AnyOf(row, argv, [level](const CommandRow& one) { return one.StopsAtMaxmemory(level); });
 }
 
 bool MayAddData(const CommandRow& row, Argv argv) {

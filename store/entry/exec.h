@@ -67,7 +67,7 @@ bool DecodeConditions(Argv exec, uint8_t& database, std::vector<std::string_view
 
 // Whether the command is refused when memory is short. A transaction is refused if one of its steps
 // is. Scripts decide it where they run.
-bool NeedsMemory(const CommandRow& row, Argv argv);
+bool NeedsMemory(const CommandRow& row, Argv argv, FeatureLevel level);
 // Whether it may add data. That is also true for scripts, of which nobody knows what they will do.
 bool MayAddData(const CommandRow& row, Argv argv);
 // Whether the row is EVAL, EVALSHA or FCALL.

@@ -121,7 +121,7 @@ void Httl(Call& call) {
   }
 }
 
-constexpr uint32_t kExpireFlags = kFlagWrite | kFlagDenyOom | kFlagFast;
+constexpr uint64_t kExpireFlags = kFlagWrite | kFlagDenyOom | kFlagDrains | kFlagFast;
 
 constexpr CommandRow kRows[] = {
     {.name = "hexpire",

@@ -141,6 +141,8 @@ inline constexpr FeatureLevel kScriptScopeLevel = 12;
 inline constexpr FeatureLevel kMigrateHoldLevel = 12;
 // A member that announces priority 0 also says whether it is fit to lead.
 inline constexpr FeatureLevel kFitnessLevel = 12;
+// SCRIPT LOAD and the HEXPIRE family run above maxmemory.
+inline constexpr FeatureLevel kDrainLevel = 12;
 // The highest level that this release supports.
 inline constexpr FeatureLevel kFeatureLevel = std::size(kFeatures);
 inline constexpr size_t kMaxReleaseBytes = 32;

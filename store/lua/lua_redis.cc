@@ -246,7 +246,8 @@ void RunCommandOf(const std::vector<std::string_view>& argv, resp::Reply& reply)
     return reply.Error("ERR This Redis command is not allowed from script");
   }
   if (row->route == Route::kWrite && !run.may_write) return reply.Error(kErrReadOnly);
-  if (row->Has(kFlagDenyOom) && !run.may_grow) return reply.Error(kErrMaxmemory);
+  if (!run.may_grow && row->StopsAtMaxmemory(run.call.feature_level()))
+    return reply.Error(kErrMaxmemory);
   if (MayWriteByKeyUse(run, *row, argv)) return reply.Error(kErrKeyUse);
   if (row->route == Route::kWrite &&
       !(run.call.is_tried_as_read() && run.call.InnerChangesNothing(*row, argv, database)))

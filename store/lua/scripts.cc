@@ -197,7 +197,7 @@ constexpr CommandRow kSubcommands[] = {
      .arity = 3,
      .route = Route::kWrite,
      .effect = Effect::kNone,
-     .flags = kFlagWrite | kFlagDenyOom | kFlagNoScript | kAclNoData,
+     .flags = kFlagWrite | kFlagDenyOom | kFlagDrains | kFlagNoScript | kAclNoData,
      .docs = {"Caches a Lua script on all nodes, and replies with its SHA-1 for EVALSHA.", "2.6.0",
               "scripting", "O(N), for N bytes of code."},
      .syntax = "script",

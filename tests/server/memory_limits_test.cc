@@ -33,6 +33,35 @@ class MemoryLimits : public ThreeNodes {
   }
 };
 
+// The parameter is the feature level.
+class FullServer : public testing::WithParamInterface<int>, public ThreeNodes {
+ protected:
+  FullServer()
+      : ThreeNodes([](Config& config) {
+          config.feature_level_max = static_cast<store::FeatureLevel>(GetParam());
+        }) {}
+};
+
+TEST_P(FullServer, AcceptsTheCommandsThatDrainIt) {
+  const Client client = At(follower);
+  const auto is_refused = [&client](const std::string& lines) {
+    return CountIn(client.Patiently(lines), "OOM ") > 0;
+  };
+  const bool is_older = GetParam() < store::kDrainLevel;
+  ASSERT_EQ(client.Patiently("HSET h f v\nCONFIG SET maxmemory 1"), ":1\r\n+OK\r\n");
+  for (const char* const lines :
+       {"SCRIPT LOAD 'return 1'", "MULTI\nSCRIPT LOAD 'return 2'\nEXEC", "HEXPIRE h 99 FIELDS 1 f",
+        "MULTI\nHPEXPIRE h 99000 FIELDS 1 f\nEXEC",
+        R"lua(EVAL "redis.call('HEXPIREAT', 'h', 2000000000, 'FIELDS', 1, 'f')" 1 h)lua"}) {
+    EXPECT_EQ(is_refused(lines), is_older) << lines;
+  }
+  EXPECT_TRUE(is_refused("MULTI\nSCRIPT LOAD 'return 3'\nSET k v\nEXEC"));
+  ASSERT_EQ(client.Patiently("CONFIG SET maxmemory 0 maxmemory-hard 1"), "+OK\r\n");
+  EXPECT_EQ(is_refused("SCRIPT LOAD 'return 4'"), is_older);
+}
+
+INSTANTIATE_TEST_SUITE_P(ByLevel, FullServer, testing::Values(11, 12));
+
 TEST(MemoryCeiling, FollowsMaxmemoryAndTheMachine) {
   EXPECT_EQ(Headroom({}), store::kNoLimit);
   EXPECT_EQ(MemoryCeiling({.machine = 10 * kOneGiB}), 9 * kOneGiB - 256 * kOneMiB);

@@ -20,7 +20,7 @@ const char* Room::Refusal(const store::CommandRow& row, store::Argv argv, uint8_
   const uint64_t captured = RaisedCaptureBytes(around_.machine(), row, argv, database);
   if (captured != 0 && Limit() != 0 && captured > Limit() / 2)
     return "ERR the MAXBYTES of all capture rules would exceed half of maxmemory";
-  if (OutOfMemory() && store::NeedsMemory(row, argv)) {
+  if (OutOfMemory() && store::NeedsMemory(row, argv, around_.machine().feature_level())) {
     return store::kErrMaxmemory.data();
   }
   const bool spent = disk_full_ && around_.member().disk_room().spent();
