@@ -26,6 +26,7 @@
 #include "server/node/redis_sync/replica_links.h"
 #include "server/node/session/sessions.h"
 #include "server/node/session/statistics.h"
+#include "server/node/topology/slot_ownership.h"
 
 namespace kvorum::server {
 namespace {
@@ -411,7 +412,9 @@ void Cpu(const Scene& /*scene*/, Lines& lines) {
 
 void AddCommandStats(const Scene& scene, const store::CommandRow& row, Lines& lines) {
   const CommandTotals totals = scene.node.stats().SinceReset(row);
-  if (totals.calls == 0 && totals.rejected == 0) return;
+  // A command from another shard takes its time here, but its client's node counts the call.
+  const bool ran_for_others = totals.us != 0 && scene.node.ownership().KnowsRemoteNodes();
+  if (totals.calls == 0 && totals.rejected == 0 && !ran_for_others) return;
   const double each =
       static_cast<double>(totals.us) / static_cast<double>(std::max<uint64_t>(totals.calls, 1));
   lines.Add("cmdstat_" + std::string(row.name),

@@ -69,6 +69,7 @@ std::string RunLocalStep(LocalCall& call, const CommandRow& row, store::Argv arg
   std::string bytes;
   resp::Reply reply(&bytes, call.reply.protocol());
   LocalCall inner{call.node, session, argv, row, reply, call.sequence, call.mute, true};
+  const Micros began = call.node.stopwatch().Read();
   if (const auto denial = Access::Check(session, row, {argv, session.database})) {
     call.node.access().Refuse(session, *denial, "multi");
     reply.Error(denial->ErrorInExec());
@@ -83,7 +84,10 @@ std::string RunLocalStep(LocalCall& call, const CommandRow& row, store::Argv arg
       (logged == nullptr || row.name == "config|set"))
     session.calls[call.sequence].administered_node = true;
   if (logged == nullptr) {
-    call.node.stats().CountInner(row, 1, /*us=*/0, bytes.starts_with('-') ? 1 : 0);
+    const Micros took = call.node.stopwatch().Read() - began;
+    Profiler& profiler = call.node.stats().profiler();
+    if (profiler.IsSlow(took)) profiler.Note(session, row, argv, took, bytes.size());
+    call.node.stats().CountInner(row, 1, took, bytes.starts_with('-') ? 1 : 0);
     steps.replies.push_back(steps.encoded.size());
     return store::EncodeReplyStep(bytes);
   }

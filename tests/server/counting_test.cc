@@ -18,6 +18,23 @@ class Counting : public ThreeNodes, public testing::WithParamInterface<bool> {
     return node.stats().Of(*node.commands().Find(command));
   }
   const NodeCounters& CountersOf(uint64_t id) { return group.at(id).node().stats().count(); }
+  uint64_t ExecutionUs(uint64_t id, std::string_view command) {
+    const Node& node = group.at(id).node();
+    return node.stats().SinceReset(*node.commands().Find(command)).us;
+  }
+  // The first two words of each entry that these requests cause, the newest first.
+  std::string SlowLogOf(const std::string& lines) {
+    SlowLog& log = group.at(here).node().stats().profiler().log(Profiler::LogKind::kSlow);
+    log.Clear();
+    (void)client.Patiently(lines);
+    std::string text;
+    for (const SlowLog::Entry& entry : log.entries()) {
+      EXPECT_EQ(entry.client, client.socket.session->peer_address);
+      text.append(entry.argv[0]).append(" ");
+      if (entry.argv.size() > 1) text.append(entry.argv[1], 0, 5).append(" ");
+    }
+    return text;
+  }
   template <class Read>
   uint64_t InAllNodes(Read read) {
     return read(1) + read(2) + read(3);
@@ -108,6 +125,43 @@ TEST_P(Counting, LatencyIncludesTheWaitForALeaderButNotForAnElement) {
   EXPECT_GE(StatsOf(here, "exec").us.SumUs(), 1'000'000U);
   EXPECT_NE(client("INFO latencystats").find("latency_percentiles_usec_exec:p50=1310720.000"),
             std::string::npos);
+}
+
+TEST_P(Counting, ExecutionTimeLeavesOutWaitingAndCountsOnce) {
+  client("CLIENT PAUSE 500 WRITE\nINCR n");
+  group.Advance(1'000'000);
+  EXPECT_GE(StatsOf(here, "incr").us.SumUs(), 400'000U);
+  EXPECT_EQ(ExecutionUs(here, "incr"), 0U);
+  for (const uint64_t id : {leader, follower}) group.at(id).SetCommandUs(10);
+  (void)client.Patiently("SET a 1\nKEYS *\nMULTI\nINCR n\nINCR n\nINCR n\nEXEC");
+  for (const std::string_view name : {"set", "keys", "incr"}) {
+    EXPECT_GT(ExecutionUs(here, name), 0U) << name;
+    EXPECT_EQ(InAllNodes([&](uint64_t id) { return ExecutionUs(id, name); }),
+              ExecutionUs(here, name));
+  }
+  EXPECT_GT(ExecutionUs(here, "exec"), ExecutionUs(here, "incr"));
+  client("CONFIG RESETSTAT");
+  EXPECT_EQ(ExecutionUs(here, "exec"), 0U);
+}
+
+TEST_P(Counting, TheTimeOfQuickReadsIsEstimated) {
+  group.at(here).SetCommandUs(1);
+  for (int i = 0; i < 62; ++i) client("GET a\nTTL a");
+  client(R"(EVAL_RO "for i = 1, 62 do redis.call('STRLEN', 'a') end" 1 a)");
+  for (const std::string_view name : {"get", "ttl", "strlen"})
+    EXPECT_EQ(ExecutionUs(here, name), 62U) << name;
+}
+
+// Each reading of the clock adds the command time.
+TEST_P(Counting, TheSlowlogShowsTheCommandsOfTransactionsAndScripts) {
+  client("CONFIG SET slowlog-log-slower-than 200");
+  group.at(here).SetCommandUs(200);
+  EXPECT_EQ(SlowLogOf("MULTI\nGET a\nINCR n\nEXEC"), "INCR n EXEC ");
+  // This script is first tried as a read.
+  EXPECT_EQ(SlowLogOf(R"(EVAL "redis.call('KEYS', '*') redis.call('INCR', 'n') " 1 n)"),
+            "eval redis INCR n KEYS * ");
+  group.at(here).SetCommandUs(90);
+  EXPECT_EQ(SlowLogOf("MULTI\nINCR n\nINCR n\nEXEC"), "exec ");
 }
 
 INSTANTIATE_TEST_SUITE_P(AtLeaderAndFollower, Counting, testing::Bool());

@@ -160,7 +160,7 @@ Next Router::CallHandler(Session& session, const Request& request, const store::
                          std::string& bytes) {
   resp::Reply reply(&bytes, request.protocol);
   store::LocalCall call{node_, session, request.argv, row, reply, request.sequence, request.mute};
-  CommandTimer timer(around_.stopwatch(), budget_, stats_.profiler(), row, request);
+  CommandTimer timer(around_.stopwatch(), budget_, stats_, row, request);
   reply.Limit(around_.machine().most_reply_bytes());
   row.local(call);
   reply.EndLimit(/*executed=*/true);

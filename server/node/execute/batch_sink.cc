@@ -37,6 +37,7 @@ void BatchSink::End(uint32_t command) {
     stats_.profiler().NoteLogged(session, *waiter.row, around_.machine().executed(),
                                  now - last_end_, replies_.written().size());
   }
+  if (!IsBoundToTerm(session.source)) stats_.CountExecution(*waiter.row, now - last_end_);
   last_end_ = now;
   session.last_write = index_;
   session.Confirm();

@@ -58,6 +58,7 @@ class InnerCounts final : public store::InnerCalls {
     session_ = session;
     audit_.BeginRun();
     calls_.clear();
+    stats_.profiler().ForgetInner();
     whole_ = nullptr;
     undeclared_ = around_.machine().stats().undeclared_slots.Get();
     hits_ = around_.machine().stats().keyspace_hits.Get();
@@ -68,7 +69,10 @@ class InnerCounts final : public store::InnerCalls {
     const store::MachineStats& store = around_.machine().stats();
     stats_.count().keyspace_hits.Add(store.keyspace_hits.Get() - hits_);
     stats_.count().keyspace_misses.Add(store.keyspace_misses.Get() - misses_);
-    for (const Calls& one : calls_) stats_.CountInner(*one.row, one.count, one.us, one.failed);
+    for (const Calls& one : calls_) {
+      stats_.CountInner(*one.row, one.count, one.us, one.failed);
+      stats_.CountExecution(*one.row, one.sampled_us);
+    }
     NoteRisks();
   }
   // Notes what a split would change for that command. Count does that, too.
@@ -87,6 +91,7 @@ class InnerCounts final : public store::InnerCalls {
     const store::CommandRow* row;
     uint64_t count = 0;
     Micros us = 0;
+    Micros sampled_us = 0;  // an estimate for the calls that were not timed
     uint64_t failed = 0;
   };
 

@@ -136,7 +136,7 @@ bool Reads::Execute(const Moment& moment, Session& session, const Request& reque
   // Nothing behind a write may run if the write itself is dropped.
   if (gone && row.route == store::Route::kWrite) return false;
   if ((access_.MayDeny(session) || gone) && Skip(session, request, row, place)) return true;
-  CommandTimer timer(around_.stopwatch(), budget_, stats_.profiler(), row, request);
+  CommandTimer timer(around_.stopwatch(), budget_, stats_, row, request);
   resp::Reply* const wanted = replies_.BeginReply(session, request, place);
   resp::Reply& reply = wanted == nullptr ? (discarded_ = resp::Reply::Discard()) : *wanted;
   if (wanted != nullptr && row.route == store::Route::kRead && row.topic() == store::Topic::kString)

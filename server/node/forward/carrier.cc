@@ -91,6 +91,7 @@ class Carrier::LogWatcher final : public store::ReplySink {
       write = *same;
       answered.erase(same);
     }
+    carrier_.stats_.CountExecution(*write.row, took);
     const store::EnvelopeCommand& executed = carrier_.around_.machine().executed();
     size_t request_bytes = 0;
     for (const std::string_view argument : executed.args)

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <utility>
 
 #include "server/node/session/session.h"
 #include "store/command/description.h"
@@ -46,8 +47,9 @@ void Profiler::FollowConfig() {
   slot_loads_.resize(config.slot_stats ? store::kSlots : 0);
   // Without a sign, -1 is the highest threshold.
   least_bytes_ = std::min<size_t>(config.large_request_bytes, config.large_reply_bytes);
-  least_us_ = config.slowlog_slower_than_us < 0 ? std::numeric_limits<Micros>::max()
-                                                : config.slowlog_slower_than_us;
+  slow_us_ = config.slowlog_slower_than_us < 0 ? std::numeric_limits<Micros>::max()
+                                               : config.slowlog_slower_than_us;
+  least_us_ = slow_us_;
   if (config.latency_threshold_ms != 0)
     least_us_ = std::min(least_us_, 1000 * static_cast<Micros>(config.latency_threshold_ms));
   if (config.slot_stats || tracks_hot_keys()) least_us_ = 0;
@@ -65,13 +67,18 @@ void Profiler::Note(const Session& session, const store::CommandRow& row, store:
   // The load of keys is summed over nodes, so a write counts only at the leader.
   const bool counts = !is_logged || around_.member().core().IsLeader();
   if (counts && (config.slot_stats || tracks_hot_keys())) NoteKeys(row, argv, load);
+  const bool is_exec = &row == &store::ExecRow();
+  const bool has_slow_inner =
+      (is_exec || row.script != store::ScriptBy::kNone) && LogInner(session);
   if (row.Has(store::kFlagSkipSlowlog)) return;
   const auto rules = LogRulesOf(config);
   const uint64_t amounts[] = {load.us, load.bytes_in, load.bytes_out};
   for (size_t kind = 0; kind < rules.size(); ++kind) {
     if (amounts[kind] < static_cast<uint64_t>(rules[kind].threshold)) continue;
+    // EXEC appears only if it is slow as the sum of quick commands.
+    if (is_exec && has_slow_inner && kind == static_cast<size_t>(LogKind::kSlow)) continue;
     // The steps of a transaction are encoded, and may hold passwords.
-    const store::Argv shown = &row == &store::ExecRow() ? argv.first(1) : argv;
+    const store::Argv shown = is_exec ? argv.first(1) : argv;
     logs_[kind].Add({.at_s = at_s,
                      .amount = static_cast<int64_t>(amounts[kind]),
                      .argv = SlowLog::Cut(store::WithoutSecrets(row, shown)),
@@ -86,6 +93,27 @@ void Profiler::NoteLogged(const Session& session, const store::CommandRow& row,
   store::LookThroughAs(command);
   command.args[0] = row.name.substr(0, row.name.find('|'));
   Note(session, row, command.args, took, reply_bytes, /*is_logged=*/true);
+}
+
+void Profiler::NoteInner(const store::CommandRow& row, store::Argv argv, Micros took) {
+  if (row.Has(store::kFlagSkipSlowlog)) return;
+  SlowLog::Entry& entry = slow_inner_.emplace_back();
+  entry.amount = took;
+  entry.argv = SlowLog::Cut(store::WithoutSecrets(row, argv));
+  if (slow_inner_.size() > around_.config().slowlog_max_len) slow_inner_.pop_front();
+}
+
+bool Profiler::LogInner(const Session& session) {
+  if (slow_inner_.empty()) return false;
+  const Caller caller = session.caller();
+  for (SlowLog::Entry& entry : slow_inner_) {
+    entry.at_s = around_.now().wall_ms / 1000;
+    entry.client = caller.address;
+    entry.client_name = caller.name;
+    log(LogKind::kSlow).Add(std::move(entry), around_.config().slowlog_max_len);
+  }
+  slow_inner_.clear();
+  return true;
 }
 
 void Profiler::NoteKeys(const store::CommandRow& row, store::Argv argv, const SlotLoad& load) {

@@ -8,6 +8,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <memory>
 #include <vector>
 
@@ -31,6 +32,9 @@ class Profiler {
     uint64_t bytes_out = 0;
   };
 
+  // A fast command with a short request and a short reply takes less than this.
+  static constexpr Micros kQuickUs = 100;
+
   explicit Profiler(const Surroundings& around) : around_(around) { FollowConfig(); }
   // Call it after a directive has changed.
   void FollowConfig();
@@ -46,6 +50,15 @@ class Profiler {
   // The same for a command of the entry that is being applied.
   void NoteLogged(const Session& session, const store::CommandRow& row,
                   store::EnvelopeCommand command, Micros took, size_t reply_bytes);
+
+  // Whether a command that takes so long belongs in SLOWLOG.
+  [[nodiscard]] bool IsSlow(Micros took) const { return took >= slow_us_; }
+  // Keeps a slow command of the running transaction or script, until that is noted itself. So a try
+  // that is dropped leaves no entry.
+  void NoteInner(const store::CommandRow& row, store::Argv argv, Micros took);
+  void ForgetInner() {
+    if (!slow_inner_.empty()) slow_inner_.clear();
+  }
 
   [[nodiscard]] SlowLog& log(LogKind kind) { return logs_[static_cast<size_t>(kind)]; }
   [[nodiscard]] LatencyMonitor& latency() { return latency_; }
@@ -63,12 +76,16 @@ class Profiler {
   void StopHotKeysIfDue();
 
  private:
+  // False: no inner command was slow.
+  bool LogInner(const Session& session);
   void NoteKeys(const store::CommandRow& row, store::Argv argv, const SlotLoad& load);
 
   const Surroundings& around_;
   Micros least_us_ = 0;
+  Micros slow_us_ = 0;
   size_t least_bytes_ = 0;
   std::array<SlowLog, 3> logs_;
+  std::deque<SlowLog::Entry> slow_inner_;
   LatencyMonitor latency_;
   std::vector<SlotLoad> slot_loads_;
   std::unique_ptr<HotKeys> hot_keys_;

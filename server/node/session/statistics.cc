@@ -12,7 +12,7 @@ namespace {
 
 CommandTotals TotalsOf(const CommandStats& stats) {
   CommandTotals totals{.calls = stats.calls.Get(),
-                       .us = stats.us.SumUs() + stats.inner_us.SumUs(),
+                       .us = *stats.executed_us,
                        .rejected = stats.rejected.Get(),
                        .failed = stats.failed.Get()};
   for (size_t i = 0; i < totals.histogram.size(); ++i) {
@@ -32,6 +32,7 @@ bool IsRefusal(std::string_view code) {
 
 void Statistics::AddCommand(const store::CommandRow& row) {
   commands_.emplace(&row, std::make_unique<CommandStats>());
+  Of(row).executed_us = &executed_us_[row.name];
 }
 
 void Statistics::Reset() {
@@ -79,6 +80,7 @@ void Statistics::CountCalls(const store::CommandRow& row, uint64_t calls) {
 void Statistics::CountInner(const store::CommandRow& row, uint64_t calls, Micros us,
                             uint64_t failed) {
   CountCalls(row, calls);
+  CountExecution(row, us);
   CommandStats& stats = Of(row);
   stats.failed.Add(failed);
   for (auto left = static_cast<Micros>(calls); left > 0; --left) {

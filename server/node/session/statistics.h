@@ -5,6 +5,7 @@
 // thread may read counters and histograms. The rest belongs to the node's thread.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <map>
@@ -88,7 +89,7 @@ struct NodeCounters {
 // What INFO and LATENCY say about a command.
 struct CommandTotals {
   uint64_t calls = 0;
-  uint64_t us = 0;
+  uint64_t us = 0;  // of execution
   uint64_t rejected = 0;
   uint64_t failed = 0;
   std::array<uint64_t, Histogram::kBuckets> histogram{};
@@ -102,6 +103,8 @@ struct CommandStats {
   // The execution time of calls inside of transactions and scripts. The metrics leave it out,
   // because no client waits for one of them.
   Histogram inner_us;
+  // All execution time. A command shares it with its form in the log. Node's thread only.
+  uint64_t* executed_us = nullptr;
   // How long a call took lately, to limit the commands of an entry. Node's thread only.
   Micros run_us = 0;
 };
@@ -145,6 +148,20 @@ class Statistics {
     return *commands_.at(&row);
   }
 
+  // For INFO commandstats, which leaves out all waiting.
+  void CountExecution(const store::CommandRow& row, Micros us) {
+    if (us > 0) *Of(row).executed_us += static_cast<uint64_t>(us);
+  }
+  // Call it for each command that is too quick to be timed. True: time this one as a sample.
+  [[nodiscard]] bool TakesSample() {
+    if (--until_sample_ > 0) return false;
+    until_sample_ = kSampleEvery;
+    return true;
+  }
+  // The time of all commands that a sample stands for. A pause of the thread is not multiplied.
+  [[nodiscard]] static Micros Extrapolate(Micros sample) {
+    return std::min(sample, Profiler::kQuickUs) * kSampleEvery;
+  }
   // Counts `calls` commands that ran inside of a transaction or a script, and took `us` together.
   void CountInner(const store::CommandRow& row, uint64_t calls, Micros us, uint64_t failed);
   // `reply` is empty if nobody wants it. `position`: see Session::position.
@@ -176,6 +193,9 @@ class Statistics {
   [[nodiscard]] const Profiler& profiler() const { return profiler_; }
 
  private:
+  // A prime, so that the samples meet all commands of a repeating pattern.
+  static constexpr int kSampleEvery = 31;
+
   // The requests of a pipeline arrive together, so they share one of these.
   struct Answered {
     Histogram* us;
@@ -197,6 +217,8 @@ class Statistics {
   absl::flat_hash_map<const store::CommandRow*, std::unique_ptr<CommandStats>> commands_;
   const store::CommandRow* last_row_ = nullptr;
   CommandStats* last_stats_ = nullptr;
+  int until_sample_ = kSampleEvery;
+  std::map<std::string_view, uint64_t> executed_us_;  // by command name
   Base base_;
   std::vector<Answered> answered_;  // in this turn
   std::array<uint64_t, sizeof(StoreCounters) / sizeof(Counter)> store_seen_{};
