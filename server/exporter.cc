@@ -57,7 +57,7 @@ Status Exporter::Start(const TlsService& tls, const ArchiveService& archive,
   archive.AddSeries(catalog_);
   tls.AddSeries(catalog_);
   tls.Protect(http_);
-  Publish();
+  Publish(Diagnose(node_));
   if (config_.metrics_port == 0) return Status::Ok();
   return http_.Start(config_.metrics_bind, config_.metrics_port);
 }
@@ -429,7 +429,7 @@ void Exporter::AddPages() {
   });
 }
 
-void Exporter::Publish() {
+void Exporter::Publish(const Diagnosis& diagnosis) {
   const replica::Member& member = node_.member();
   const raft::Core& core = member.core();
   const auto signed_value = [](uint64_t value) { return static_cast<int64_t>(value); };
@@ -440,7 +440,6 @@ void Exporter::Publish() {
   if (core.IsLeader()) is_leader_.Set(1);
   has_leader_.Set(core.leader() != NodeId() && !member.unheard() ? 1 : 0);
   lost_by_others_.Set(core.lost_by_others() == Index() ? 0 : 1);
-  const Diagnosis diagnosis = Diagnose(node_);
   {
     const std::lock_guard lock(mutex_);
     not_ready_ = diagnosis.ready() ? "" : diagnosis.findings.front().Text() + "\n";

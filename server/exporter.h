@@ -41,7 +41,7 @@ class Exporter {
   Status Start(const TlsService& tls, const ArchiveService& archive, const AuditFile& audit);
   void Stop() { http_.Stop(); }
   // Reactor's thread, a few times a second.
-  void Publish();
+  void Publish(const Diagnosis& diagnosis);
 
  private:
   struct PeerGauges {

@@ -20,6 +20,7 @@
 #include "metrics/http_endpoint.h"
 #include "server/archive_service.h"
 #include "server/commands/families.h"
+#include "server/commands/problem_log.h"
 #include "server/config/cluster_id.h"
 #include "server/config/cluster_nodes.h"
 #include "server/config/config_load.h"
@@ -220,12 +221,11 @@ int Serve(Config& config, const LogLines& lines, AuditFile& audit, Started& star
   disk::PosixFiles directory(config.dir);
   ArchiveService archive(config, wal.stored(), reserve);
   UndoService undo(config, worker, wal.stored());
-  const uint64_t seed = Entropy();
   const uint64_t start = static_cast<uint64_t>(ReadClocks().wall_ms) << 20 | (Entropy() & 0xFFFFF);
   Node node(config, std::move(booted.restart), *booted.machine, *booted.snapshots,
             {wal, worker, stopwatch, reactor.links(), reactor, LocalFamilies(), &source,
              archive.IfWanted(), &directory, &*booted.acquaintances, &undo, audit.IfWanted()},
-            start, seed, ReadClocks(), std::move(started.result));
+            start, Entropy(), ReadClocks(), std::move(started.result));
   reactor.SetNode(&node, &*booted.acquaintances);
   if (Status status = archive.Start(node); !status.ok()) return Fail(status);
   undo.Start(node);
@@ -237,9 +237,12 @@ int Serve(Config& config, const LogLines& lines, AuditFile& audit, Started& star
   if (Status status = reactor.Listen(door.HandOver()); !status.ok()) return Fail(status);
   Exporter exporter(config, node, wal, *booted.wal, reactor.links(), reactor.watch(), lines);
   if (Status status = exporter.Start(tls, archive, audit); !status.ok()) return Fail(status);
+  ProblemLog problems(node);
   reactor.OnCron([&] {
     guard.DisarmIfCaughtUp(node.member());
-    exporter.Publish();
+    const Diagnosis diagnosis = Diagnose(node);
+    exporter.Publish(diagnosis);
+    problems.Follow(diagnosis);
     node.room().LookAtMachine();
     reserve.SetBytes(node.member().disk_room().protected_bytes());
     tls.Tend(worker);

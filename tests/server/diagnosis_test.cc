@@ -7,6 +7,7 @@
 #include <string>
 
 #include "base/rng.h"
+#include "server/commands/problem_log.h"
 #include "server/node/capacity/room.h"
 #include "tests/server/three_nodes.h"
 
@@ -39,6 +40,24 @@ TEST_F(Problems, FullMemoryAndDisksLeaveANodeReady) {
   group.at(leader).node().room().SetDiskFull(true);
   EXPECT_EQ(Of(leader), "ready out_of_memory disk_full");
   EXPECT_EQ(Of(follower), "ready out_of_memory refusing_writes");
+}
+
+TEST_F(Problems, OneThatComesAndGoesIsRecordedAsOneEpisode) {
+  TestNode& node = group.at(leader);
+  ProblemLog log(node.node());
+  const Client client = At(leader);
+  const size_t before = node.recorded().size();
+  for (const char* const limit : {"1", "0", "1", "0"}) {
+    (void)client.Patiently(std::string("CONFIG SET maxmemory ") + limit);
+    log.Follow(Diagnose(node.node()));
+  }
+  EXPECT_TRUE(node.logged().back().starts_with("problem out_of_memory: out of memory: maxmemory"));
+  group.Advance(5'000'000);
+  log.Follow(Diagnose(node.node()));
+  EXPECT_EQ(node.logged().back(), "problem out_of_memory has ended");
+  ASSERT_EQ(node.recorded().size(), before + 2);
+  EXPECT_TRUE(node.recorded()[before].ends_with(R"("problem","name":"out_of_memory"})"));
+  EXPECT_TRUE(node.recorded().back().ends_with(R"("problem-ended","name":"out_of_memory"})"));
 }
 
 TEST_F(Problems, RefusalsNearTheHardLimitMeanOutOfMemory) {
