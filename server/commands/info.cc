@@ -131,8 +131,8 @@ void Server(const Scene& scene, Lines& lines) {
 void Clients(const Scene& scene, Lines& lines) {
   size_t blocked = 0;
   size_t watching = 0;
-  size_t largest_input = 0;
-  size_t largest_output = 0;
+  size_t largest_input = scene.node.stats().count().input_peak.bytes();
+  size_t largest_output = scene.node.stats().count().output_peak.bytes();
   for (const auto& [id, session] : scene.node.sessions().all()) {
     // As in Redis, CLIENT PAUSE blocks clients, too.
     if (session->CountsAsBlocked()) ++blocked;

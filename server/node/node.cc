@@ -278,6 +278,7 @@ Session* Node::Open(PortKind kind, Source source) {
 }
 
 void Node::Touch(Session* session) {
+  parts_->stats.count().input_peak.Note(session->input.size());
   parts_->sessions.memory().Count(*session);
   parts_->sessions.EvictIfOverLimit();
   session->throttled = parts_->sessions.memory().IsShort();

@@ -164,6 +164,20 @@ TEST_P(Counting, TheSlowlogShowsTheCommandsOfTransactionsAndScripts) {
   EXPECT_EQ(SlowLogOf("MULTI\nINCR n\nINCR n\nEXEC"), "exec ");
 }
 
+TEST_P(Counting, TheLargestBuffersAreRememberedForSomeSeconds) {
+  const auto peak = [this](const std::string& field) {
+    const std::string info = client("INFO clients");
+    return std::stoul(info.substr(info.find(field) + field.size()));
+  };
+  const Client gone = At(here);
+  gone("ECHO " + std::string(50'000, 'x'));
+  gone("QUIT");
+  group.Advance(4'000'000);
+  EXPECT_GE(std::min(peak("max_input_buffer:"), peak("max_output_buffer:")), 50'000U);
+  group.Advance(7'000'000);
+  EXPECT_LT(std::max(peak("max_input_buffer:"), peak("max_output_buffer:")), 50'000U);
+}
+
 INSTANTIATE_TEST_SUITE_P(AtLeaderAndFollower, Counting, testing::Bool());
 
 }  // namespace

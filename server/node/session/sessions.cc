@@ -157,6 +157,7 @@ Micros Sessions::NextExpiry() const {
 // ---- output -------------------------------------------------------------------------------------
 
 void Sessions::MarkOutput(Session& session) {
+  count_.output_peak.Note(session.output.size());
   memory_.Count(session);
   if (session.closed()) return;
   if (session.link != nullptr) return session.link->OutputMarked(session);

@@ -123,6 +123,8 @@ void Statistics::Sample() {
   const Micros now = around_.now().boot_us;
   if (!rates_.Due(now)) return;
   rates_.Sample(now, Totals());
+  count_.input_peak.Age(now);
+  count_.output_peak.Age(now);
   memory_peak_ = std::max(memory_peak_, around_.machine().MemoryBytes());
 }
 

@@ -23,6 +23,7 @@
 #include "server/node/session/open_calls.h"
 #include "server/node/session/profiler.h"
 #include "server/node/session/rates.h"
+#include "server/node/session/recent_peak.h"
 #include "store/command/command.h"
 
 namespace kvorum::server {
@@ -84,6 +85,9 @@ struct NodeCounters {
   Counter protocol_errors;
   Counter bytes_in;
   Counter bytes_out;
+  // Of one client's buffers. Node's thread only.
+  RecentPeak input_peak;
+  RecentPeak output_peak;
 };
 
 // What INFO and LATENCY say about a command.
