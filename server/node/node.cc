@@ -79,6 +79,7 @@ Node::Node(Config& config, raft::Restart restart, store::Machine& machine,
   parts_->stats.FollowStore(/*counts=*/false);
   parts_->groups.FollowLog();
   parts_->addresses.Start();
+  parts_->notifications.Start();
   parts_->neighbours.Look();
 }
 

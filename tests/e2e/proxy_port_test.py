@@ -77,5 +77,40 @@ class AtAFollower(unittest.TestCase):
         wait_until(lambda: self.cluster.leader(), "the others serve")
 
 
+class AfterARestart(unittest.TestCase):
+    def test_a_subscriber_gets_no_messages_from_the_replay_of_the_log(self):
+        script = "redis.call('SET', KEYS[1], 1) redis.call('PUBLISH', 'news', KEYS[1])"
+        subscribe = ("PSUBSCRIBE", "[n_]*")  # without +switch-master
+
+        def check_next_messages(subscriber, key):
+            self.assertEqual([subscriber.read()[2:] for _ in range(2)], [[b"__keyevent@0__:set", key], [b"news", key]])
+
+        with Cluster(SERVER) as cluster, cluster.cluster_client() as writer:
+            follower = cluster.wait_for_leader() % 3 + 1
+            others = cluster.nodes.keys() - {follower}
+            writer("CONFIG", "SET", "notify-keyspace-events", "E$")
+            with cluster.client(follower, proxy=True) as subscriber:
+                subscriber(*subscribe)
+                writer("EVAL", script, 1, "old")
+                check_next_messages(subscriber, b"old")
+            cluster.terminate(follower)
+            # The follower replays the end of its log only when a leader says that it is committed.
+            for number in others:
+                cluster.pause(number)
+            cluster.start(follower)
+
+            def has_loaded():
+                with cluster.client(follower) as client:
+                    return client("PING") == "PONG"
+            wait_until(has_loaded, "the follower accepts clients")
+            with cluster.client(follower, proxy=True) as subscriber:
+                subscriber(*subscribe)
+                for number in others:
+                    cluster.resume(number)
+                cluster.wait_for_health()
+                writer("EVAL", script, 1, "new")
+                check_next_messages(subscriber, b"new")
+
+
 if __name__ == "__main__":
     unittest.main(verbosity=2)

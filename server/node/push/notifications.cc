@@ -24,6 +24,11 @@ Notifications::Notifications(Surroundings& around, const SlotOwnership& ownershi
                   sessions.Push(session, bytes);
                 }) {}
 
+void Notifications::Start() {
+  last_index_at_start_ = around_.member().core().log().last_index();
+  last_term_at_start_ = around_.member().core().log().last_term();
+}
+
 // ---- messages -----------------------------------------------------------------------------------
 
 size_t Notifications::Publish(const Session& publisher, Published message) {
@@ -93,7 +98,7 @@ void Notifications::OnChange(store::Change& change, Index index) {
   if (change.message) {  // a script has published it
     Published message{index, change.shard, std::move(change.key), std::move(*change.message)};
     if (!message.shard) far_.SendMessage(message);
-    return pubsub_.PublishOfEntry(std::move(message));
+    return PublishUnlessReplayed(std::move(message));
   }
   // A key of another group may expire here before it is removed.
   if (change.event != nullptr &&
@@ -113,7 +118,16 @@ void Notifications::OnChange(store::Change& change, Index index) {
 
 void Notifications::PublishEvent(Published event) {
   far_.SendEvent(event);
-  pubsub_.PublishOfEntry(std::move(event));
+  PublishUnlessReplayed(std::move(event));
+}
+
+// A client may subscribe before this node has replayed its log, and may have had those messages
+// before the restart. An entry of a later term is new: it has replaced an uncommitted one.
+void Notifications::PublishUnlessReplayed(Published message) {
+  const bool is_replayed =
+      message.seen <= last_index_at_start_ &&
+      around_.member().core().log().TermAt(message.seen) <= last_term_at_start_;
+  if (!is_replayed) pubsub_.PublishOfEntry(std::move(message));
 }
 
 void Notifications::FollowHandover(const raft::Entry& entry) {

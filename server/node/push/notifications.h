@@ -32,6 +32,8 @@ class Notifications {
   Notifications(Surroundings& around, const SlotOwnership& ownership, const Neighbours& neighbours,
                 const ShardMapCache& groups, const Liveness& liveness, Sessions& sessions,
                 uint64_t start);
+  // Call it once, before the first turn.
+  void Start();
 
   [[nodiscard]] PubSub& pubsub() { return pubsub_; }
   [[nodiscard]] const PubSub& pubsub() const { return pubsub_; }
@@ -99,6 +101,7 @@ class Notifications {
   [[nodiscard]] std::vector<Published> MessagesOf(uint8_t database, std::string key,
                                                   const store::KeyEvent& event) const;
   void PublishEvent(Published event);
+  void PublishUnlessReplayed(Published message);
   void TellMisses();
 
   Surroundings& around_;
@@ -112,6 +115,9 @@ class Notifications {
   HandoverEvents handover_;
   Tracking tracking_;
   Monitors monitors_;
+  // The end of the log when this process started.
+  Index last_index_at_start_;
+  Term last_term_at_start_;
 };
 
 }  // namespace kvorum::server
