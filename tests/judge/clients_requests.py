@@ -75,6 +75,14 @@ def judged_syntaxes(family: str) -> list[str]:
     return [line for line in lines if line[:1].isupper()]
 
 
+def with_plain_group(command: tuple[bytes, ...]) -> tuple[bytes, ...]:
+    """Redis's COMMAND GETKEYS can take a group or consumer named `streams` for the option."""
+    if command[0] != b"XREADGROUP" or b"GROUP" not in command:
+        return command
+    group = command.index(b"GROUP") + 1
+    return tuple(b"name" if place in (group, group + 1) else word for place, word in enumerate(command))
+
+
 class Requests:
     """All keys are in one slot: one key is named `tag`, and the others have that as their hash tag.
 
@@ -105,7 +113,7 @@ class Requests:
 
     def described(self, original: Step) -> Step:
         each = self.renamed(original)
-        keys, (info,) = self.redis.pipeline([("COMMAND", "GETKEYS", *each.command),
+        keys, (info,) = self.redis.pipeline([("COMMAND", "GETKEYS", *with_plain_group(each.command)),
                                              ("COMMAND", "INFO", each.command[0])])
         return each._replace(keys=tuple(keys) if isinstance(keys, list) else (), only_reads="readonly" in info[2])
 
