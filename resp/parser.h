@@ -75,6 +75,11 @@ class Parser {
   // Whether a request has begun and not ended (for the timeout of partial requests).
   [[nodiscard]] bool InRequest() const { return in_request_; }
 
+  // The size of that request up to the end of the argument that is arriving.
+  [[nodiscard]] size_t AnnouncedBytes() const {
+    return in_request_ ? position_ + (in_bulk_ ? bulk_bytes_ + 2 : 0) : 0;
+  }
+
   [[nodiscard]] const ParserLimits& limits() const { return limits_; }
   void SetLimits(const ParserLimits& limits) { limits_ = limits; }
 
