@@ -38,15 +38,17 @@ inline constexpr size_t kKeptQueueItems = 256;
 // accepted nothing for kStalledClientUs.
 inline constexpr size_t kLeastClientMemoryBytes = size_t{128} << 10;
 inline constexpr Micros kStalledClientUs = 500'000;
+// A request or an output of this size never waits for memory (server/node/session/buffer_pool.h).
+inline constexpr size_t kSmallBufferBytes = size_t{16} << 10;
+// A client may leave the memory for a larger one unused for so long, while others wait for it.
+inline constexpr Micros kUnusedGrantUs = 2'000'000;
 
 // In a turn, clients are served for so long, or until so many bytes of replies are written. Then
 // heartbeats and the disk are served (server/node/context/turn_budget.h).
 inline constexpr Micros kTurnUs = 5'000;
 inline constexpr size_t kTurnReplyBytes = size_t{8} << 20;
 
-// One session gets at most this much of a turn, so that a long pipeline does not delay the others.
-inline constexpr size_t kCommandsPerTurn = 16'384;
-inline constexpr Micros kShareUs = 1'000;
+// After so many bytes of replies, a session's output is sent before it goes on.
 inline constexpr size_t kShareReplyBytes = size_t{1} << 20;
 
 // The writes of one log entry should take no longer than this. The estimate comes from earlier

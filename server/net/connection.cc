@@ -53,7 +53,15 @@ void Connection::TellPoll() {
 }
 
 void Connection::Receive(ReadBuffer& buffer, bool ended, bool urgent) {
-  const size_t most = std::min(session_->parser.WantedBytes(), ReadBuffer::kBytes);
+  if (session_->account.request.waits()) {
+    received_ = -EAGAIN;
+    drained_ = false;
+    return;
+  }
+  const bool is_sparing =
+      session_->parser.AnnouncedBytes() <= kSmallBufferBytes && node_.sessions().memory().IsShort();
+  const size_t most =
+      std::min(session_->parser.WantedBytes(), is_sparing ? kSmallBufferBytes : ReadBuffer::kBytes);
   received_ = tls_ != nullptr ? tls_->Receive(most, session_->input)
                               : buffer.Append(socket_, most, session_->input);
   const ssize_t read = tls_ != nullptr ? tls_->last_read() : received_;
@@ -202,7 +210,8 @@ void Connection::TransmittedPart() {
 
 // Computed when asked. An unfinished request causes no event that could update a stored value.
 Micros Connection::PartialSince(Micros now) {
-  const bool partial = session_->parser.InRequest() && session_->stall == Stall::kNone;
+  const bool partial =
+      session_->parser.InRequest() && session_->stall == Stall::kNone && !session_->account.Waits();
   if (!partial) {
     partial_since_ = 0;
   } else if (partial_since_ == 0 || partial_behind_ != session_->last_sequence ||

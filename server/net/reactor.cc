@@ -223,10 +223,22 @@ int Reactor::Run() {
 
 void Reactor::Cron() {
   next_cron_ = BootMicros() + kCronUs;
+  RetrySlowReaders();
   CloseOverdue();
   outside_.CloseUnused();
   links_.CloseStuck(node_->now().boot_us);
   if (cron_) cron_();
+}
+
+// The kernel reports a socket only when a third of its buffer is free. Until then, a slow reader
+// would look like one that has stopped.
+void Reactor::RetrySlowReaders() {
+  std::vector<std::shared_ptr<Connection>> slow;
+  for (const std::shared_ptr<Connection>& connection : connections_) {
+    const Session& session = *connection->session();
+    if (session.unread_since != 0 && session.account.reply.granted != 0) slow.push_back(connection);
+  }
+  for (const std::shared_ptr<Connection>& connection : slow) connection->Writable();
 }
 
 void Reactor::CloseOverdue() {
@@ -241,7 +253,7 @@ void Reactor::CloseOverdue() {
     const bool listens =
         session.SubscriptionCount() > 0 || node_->notifications().monitors().Has(session);
     const bool idle = !listens && !session.Owed() && session.stall == Stall::kNone &&
-                      since(session.last_active, config_.timeout_s);
+                      !session.account.Waits() && since(session.last_active, config_.timeout_s);
     const bool stranger =
         !session.authenticated && since(session.stranger_since, config_.auth_timeout_s);
     const bool slow = since(connection->slow_since(), config_.output_soft_seconds);

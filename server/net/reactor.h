@@ -99,6 +99,7 @@ class Reactor final : public Host {
   size_t ServeClients();
   void WriteReplies();
   void Cron();
+  void RetrySlowReaders();
   void CloseOverdue();
   void Accepted(ClientSocket socket, const MovingAcceptor& listener);
   void Arrived(Arrival arrival);

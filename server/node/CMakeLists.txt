@@ -29,6 +29,7 @@ kvorum_library(node
     cluster/client_survey.cc cluster/feature_teller.cc cluster/group_settings.cc cluster/leader_watch.cc
     cluster/commit_notices.cc cluster/link_check.cc cluster/liveness.cc cluster/move_check.cc cluster/neighbours.cc
     cluster/own_address.cc cluster/peer_survey.cc cluster/rival_watch.cc
+    session/buffer_pool.cc session/cost_model.cc session/fair_queue.cc session/scheduler.cc
     session/client_memory.cc session/hot_keys.cc session/login.cc session/profiler.cc
     session/request_queue.cc session/session.cc session/sessions.cc session/slow_log.cc
     session/split_risks.cc session/statistics.cc

@@ -145,6 +145,7 @@ void Node::EndTurn(Now time) {
   parts_->sessions.ResumeExpired();
   if (now().boot_us >= parts_->pause.until()) EndPause();
   parts_->blocked.FollowLink();
+  parts_->batches.TimeCommits();
   // After a pause within this turn, the sockets are read first: their clients may have closed.
   if (!paused) parts_->input.ProcessSessions();
   parts_->stats.FollowStore(/*counts=*/true);
@@ -267,7 +268,8 @@ Micros Node::NextWakeup() const {
        parts_->waits.NextDeadline(), parts_->pause.until(), parts_->leader.step_down_until(),
        parts_->gossip.NextTelling(), parts_->auto_members.NextWakeup(), parts_->search.NextWakeup(),
        parts_->batches.HeldUntil(), parts_->notifications.subscribers().NextWakeup(),
-       parts_->slot_sender.NextWakeup(), parts_->audit.NextWakeup()});
+       parts_->slot_sender.NextWakeup(), parts_->audit.NextWakeup(),
+       parts_->sessions.scheduler().NextWakeup()});
 }
 
 // ---- sessions ---------------------------------------------------------------------------------
@@ -282,6 +284,7 @@ void Node::Touch(Session* session) {
   parts_->stats.count().input_peak.Note(session->input.size());
   parts_->sessions.memory().Count(*session);
   parts_->sessions.EvictIfOverLimit();
+  parts_->abandoned.Touch(*session);
   session->throttled = parts_->sessions.memory().IsShort();
   if (session->HasWork() || session->queue.holds_reply()) parts_->sessions.MarkDirty(*session);
 }
@@ -293,8 +296,10 @@ void Node::InputEnded(Session* session) {
 }
 
 void Node::HungUp(Session* session) {
-  session->hung_up = true;
-  parts_->abandoned.HungUp(*session);
+  if (parts_->abandoned.HungUp(*session)) {
+    parts_->carrier.Abandon(*session);
+    parts_->relay.Abandon(*session);
+  }
   if (session->blocked != nullptr) parts_->blocked.ClientLeft(*session);
   parts_->relay.HungUp(*session);
   parts_->lanes.ForEachLane(*session, [this](Session& lane) { HungUp(&lane); });
@@ -396,7 +401,8 @@ bool Node::Drained() const {
   return parts_->farewell.IsOver() && !parts_->auto_members.HoldsShutdown() &&
          parts_->relay_host.Drained() && parts_->save_points.SavedForStop() &&
          parts_->batches.empty() && parts_->reads.empty() && parts_->key_transfers.empty() &&
-         parts_->carrier.pending() + parts_->relay.pending() == 0 && !parts_->sessions.has_dirty();
+         parts_->carrier.pending() + parts_->relay.pending() == 0 &&
+         !parts_->sessions.has_dirty() && parts_->sessions.scheduler().empty();
 }
 
 bool Node::WantsTurn() const {
@@ -405,7 +411,8 @@ bool Node::WantsTurn() const {
          parts_->waiter_queues.WantsTurn() || parts_->waiter_link.WantsTurn() ||
          parts_->batches.WantsTurn() || parts_->importer.WantsTurn() ||
          parts_->replicas.WantsTurn() || parts_->slot_sender.WantsTurn() ||
-         parts_->slot_receiver.WantsTurn();
+         parts_->slot_receiver.WantsTurn() || parts_->sessions.memory().WantsTurn() ||
+         parts_->sessions.scheduler().WantsTurn(parts_->batches.TakesWaiting());
 }
 
 void Node::BeginDrain() { parts_->farewell.BeginDrain(); }

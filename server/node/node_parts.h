@@ -89,7 +89,7 @@ struct Node::Parts {
         risks(node, ownership, stats, sessions),
         reads(node, ownership, stats, sessions, notifications, access, blocked, replies, inner,
               budget),
-        batches(node, stats, replies, room, sink, subscriber_log, seed),
+        batches(node, sessions.scheduler(), replies, room, sink, subscriber_log, seed),
         health(node),
         gossip(node, groups, health, batches),
         search(node, groups, now.boot_us),
@@ -146,7 +146,7 @@ struct Node::Parts {
               [this](const Session& caller, store::Argv argv, bool is_first_call) {
                 return busy.Interrupt(caller, argv, is_first_call);
               }),
-        sink(node, stats, replies, reads, inner),
+        sink(node, stats, sessions.scheduler(), replies, reads, inner),
         pause(node.machine()),
         router(node, node, ownership, stats, sessions, access, neighbours, leader, room, carrier,
                blocked, replies, reads, batches, farewell, budget, waiter_queues, scripts,
@@ -168,7 +168,7 @@ struct Node::Parts {
                           replies, reads, carrier),
         dispatcher(node, index, sessions, neighbours, room, notifications, pause, access, reads,
                    importer, abandoned, feature, file_edits, router, slots, scripts, busy, audit),
-        input(node, stats, sessions, replies, router, dispatcher, budget),
+        input(node, stats, sessions, replies, reads, batches, router, dispatcher, budget),
         busy(node, sessions, access, notifications.watchers(), router, input, budget) {}
 
   store::CommandIndex index;

@@ -143,6 +143,8 @@ inline constexpr FeatureLevel kMigrateHoldLevel = 12;
 inline constexpr FeatureLevel kFitnessLevel = 12;
 // SCRIPT LOAD and the HEXPIRE family run above maxmemory.
 inline constexpr FeatureLevel kDrainLevel = 12;
+// The leader answers the forwarded commands that it drops because their client is gone.
+inline constexpr FeatureLevel kDroppedForwardsLevel = 12;
 // The highest level that this release supports.
 inline constexpr FeatureLevel kFeatureLevel = std::size(kFeatures);
 inline constexpr size_t kMaxReleaseBytes = 32;

@@ -123,6 +123,10 @@ TEST_F(BadInputs, Line15ReadsThatRideBehindAWriteAreBoundedToo) {
   for (int i = 0; i < 500; ++i) pipeline += Multibulk({"GET", "k"});
   node_.node().Push(client, pipeline);
   node_.group().Settle();
+  ASSERT_FALSE(client.closed) << "it may be about to read";
+  EXPECT_LE(client.session->output.size(), 4U << 20);
+  client.session->unread_since = node_.group().now().boot_us;
+  node_.group().Advance(kUnusedGrantUs + 500'000);
   EXPECT_TRUE(client.closed);
   EXPECT_EQ(Send(kPing), "+PONG\r\n");
 }

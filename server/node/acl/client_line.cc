@@ -69,6 +69,7 @@ std::string ClientLine(const Session& session, bool monitors, Micros now) {
   add("tot-net-in", number(session.bytes_in));
   add("tot-net-out", number(session.bytes_out));
   add("tot-cmds", number(session.commands));
+  add("tot-usec", number(session.account.used / kNsPerUs));
   return line;
 }
 

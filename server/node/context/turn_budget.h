@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Limits how long clients are served in one turn, and how much one session gets before the next.
-// Heartbeats, the disk and new clients wait for the end of the turn. A command is never
-// interrupted. A long one uses up the turn, and the rest of its pipeline waits for the next turn.
+// Limits how long clients are served in one turn, by the clock and in bytes of replies. Heartbeats,
+// the disk and new clients wait for the end of the turn. A command is never interrupted.
+// server/node/session/scheduler.h decides which sessions get that time.
 #pragma once
 
 #include <cstddef>
@@ -20,11 +20,7 @@ class TurnBudget {
     Worked(clock);
     BeginShare();
   }
-  void BeginShare() {
-    share_ = {clock_, 0};
-    commands_ = 0;
-  }
-  void Command() { ++commands_; }
+  void BeginShare() { share_bytes_ = 0; }
   void Worked(Micros clock) {
     clock_ = clock;
     untimed_ = 0;
@@ -34,14 +30,13 @@ class TurnBudget {
   [[nodiscard]] Micros last_reading() const { return clock_; }
   void Replied(size_t bytes) {
     turn_.bytes += bytes;
-    share_.bytes += bytes;
+    share_bytes_ += bytes;
   }
   [[nodiscard]] bool TurnIsOver() const {
     return clock_ - turn_.from >= kTurnUs || turn_.bytes >= kTurnReplyBytes;
   }
   [[nodiscard]] bool ShareIsOver() const {
-    return commands_ >= kCommandsPerTurn || clock_ - share_.from >= kShareUs ||
-           share_.bytes >= kShareReplyBytes || TurnIsOver();
+    return share_bytes_ >= kShareReplyBytes || TurnIsOver();
   }
 
  private:
@@ -52,10 +47,9 @@ class TurnBudget {
     size_t bytes = 0;
   };
   Used turn_;
-  Used share_;
-  size_t commands_ = 0;  // in this share
-  size_t untimed_ = 0;   // commands since the last reading
-  Micros clock_ = 0;     // the last reading
+  size_t share_bytes_ = 0;
+  size_t untimed_ = 0;  // commands since the last reading
+  Micros clock_ = 0;    // the last reading
 };
 
 }  // namespace kvorum::server

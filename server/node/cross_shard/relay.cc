@@ -186,6 +186,12 @@ void Relay::AnswerFirst(Visit& visit, std::string bytes, Position position) {
     return GiveBack(session, command);
   }
   const OwnedRequest& request = session.queue[command.place].request;
+  // A read can be repeated when there is memory for its reply, unless others have run behind it.
+  if (!HasEffect(*command.row) && !TravelsAlone(*command.row) && visit.open.empty() &&
+      command.place == session.queue.head() &&
+      !sessions_.memory().ClaimReply(session, request.sequence, session.output.size(),
+                                     bytes.size()))
+    return replies_.NotExecuted(session, command.place, std::move(command.argv));
   if (IsWatch(*command.row) && bytes.starts_with('+') && session.link == nullptr) {
     // A shard without tokens knows only one position for all keys.
     auto& watched = session.across.watched;
@@ -348,6 +354,15 @@ void Relay::HungUp(Session& session) {
   for (const auto& [host, id] : session.across.visits) {
     const std::deque<Command>& open = visits_.at(id).open;
     if (!open.empty() && open.front().row->timeout != store::Timeout::kNone) Leave(host, id);
+  }
+}
+
+void Relay::Abandon(Session& session) {
+  for (const auto& [host, id] : session.across.visits) {
+    Visit& visit = visits_.at(id);
+    if (visit.open.empty() || TravelsAlone(*visit.open.front().row)) continue;
+    session.abandoned = true;
+    Leave(host, id);
   }
 }
 

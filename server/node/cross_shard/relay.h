@@ -59,6 +59,8 @@ class Relay {
   bool Unblock(Session& session, std::string_view reply);
   // The client sends no more, so it waits for no key any longer.
   void HungUp(Session& session);
+  // Lets the host drop those of the session's writes that are not in its log.
+  void Abandon(Session& session);
   // The client is gone.
   void Forget(Session& session);
 

@@ -2,6 +2,7 @@
 #include "server/node/dispatch/abandoned.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "server/config/limits.h"
 
@@ -23,7 +24,9 @@ bool AbandonedRequests::NoticePause(Now time) {
       std::max(time.boot_us - before.boot_us, (time.wall_ms - before.wall_ms) * 1000);
   if (passed < kPausedUs) return false;
   catching_up_until_ = time.boot_us + kCatchUpAfterPauseUs;
-  DelayAll();
+  for (const auto& [id, session] : sessions_.all()) {
+    if (session->HasWork()) session->NoteLongWait();
+  }
   return true;
 }
 
@@ -31,17 +34,54 @@ void AbandonedRequests::DelayAll() {
   for (const auto& [id, session] : sessions_.all()) session->delayed |= session->HasWork();
 }
 
-void AbandonedRequests::HungUp(Session& session) const {
-  session.delayed |= around_.now().boot_us < catching_up_until_;
+bool AbandonedRequests::HungUp(Session& session) const {
+  const Micros now = around_.now().boot_us;
+  // After a pause, nobody knows when the client has closed.
+  const bool was_paused = now < catching_up_until_;
+  if (was_paused) session.NoteLongWait();
+  if (std::exchange(session.hung_up, true) || was_paused) return false;
+  sessions_.scheduler().NoteGivenUp(session);
+  if (session.blocked != nullptr) return false;
+  // A relayed client's own node has decided that, if it leaves with open writes.
+  if (session.link != nullptr && WaitsHere(session.source)) {
+    session.delayed |= session.stall == Stall::kAccount;
+    return session.queue.had_write() && session.queue.in_flight() > 0;
+  }
+  if (!CanGiveUp(session.source)) return false;
+  const bool is_overloaded = HasWaitedForOthers(session);
+  session.delayed |= is_overloaded;
+  return session.queue.had_write() && session.queue.in_flight() > 0 &&
+         (is_overloaded || (session.WaitedUs(now) >= kPausedUs && !session.HasWork()));
+}
+
+// A pipeline can get replies all the time, and still fall further and further behind.
+bool AbandonedRequests::HasWaitedForOthers(Session& session) const {
+  const BusyPeriod& busy = session.account.busy;
+  const Micros now = around_.now().boot_us;
+  if (busy.since == 0 || now - busy.since < kPausedUs) return false;
+  const auto all = static_cast<Micros>(around_.member().stats().apply_us.SumUs() - busy.applied_us);
+  const Micros own = (session.account.used - busy.used) / kNsPerUs;
+  if (all < (now - busy.since) / 3 || own > all / 4) return false;
+  // The input is taken to have arrived at an even rate.
+  const double unparsed_share = static_cast<double>(session.Unparsed().size()) /
+                                static_cast<double>(session.bytes_in - busy.bytes_in + 1);
+  Micros oldest =
+      session.input_at -
+      static_cast<Micros>(unparsed_share * static_cast<double>(session.input_at - busy.since));
+  if (!session.queue.empty()) {
+    const Micros since = session.calls[session.queue[session.queue.head()].request.sequence].since;
+    if (since >= busy.since) oldest = std::min(oldest, since);
+  }
+  return now - oldest >= kPausedUs;
 }
 
 // A write that would have to wait for a leader is refused at once, which frees its connection.
 bool AbandonedRequests::IncludesOfClosed(Session& session, const store::CommandRow& row) const {
   const bool would_wait =
       row.route == store::Route::kWrite && around_.member().core().leader() == NodeId();
-  // The request may have waited for other clients' writes, in Stall::kRoom or Stall::kPeer.
+  // The request may have waited for other clients' requests.
   const Micros waited = session.WaitedUs(around_.now().boot_us);
-  session.delayed |= CanGiveUp(session.source) && waited >= kPausedUs;
+  if (CanGiveUp(session.source) && waited >= kPausedUs) session.NoteLongWait();
   session.abandoned |= would_wait || (session.delayed && HasEffects(row));
   return session.abandoned;
 }

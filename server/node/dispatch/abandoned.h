@@ -6,18 +6,13 @@
 // A request is delayed if it has waited through a change of leader, CLIENT PAUSE, a pause of this
 // process, or a long wait for an earlier reply (Replies::NoteEnd). A delayed write of a client that
 // has closed is abandoned, and so are all requests behind it. Without a delay, a client may send
-// its writes and close at once.
+// its writes and close at once, however long they then wait for each other.
 #pragma once
 
 #include "base/time.h"
 #include "server/node/session/sessions.h"
 
 namespace kvorum::server {
-
-// The client may have closed only its sending side, so it gets a reply.
-inline constexpr std::string_view kAbandoned =
-    "CLUSTERDOWN The command was not executed: it was delayed, and the client has closed the "
-    "connection";
 
 // The node's thread.
 class AbandonedRequests {
@@ -29,7 +24,18 @@ class AbandonedRequests {
   bool NoticePause(Now time);
   // Marks the requests that wait in this node now.
   void DelayAll();
-  void HungUp(Session& session) const;
+  // Call it when the session has received or sent bytes.
+  void Touch(Session& session) const {
+    BusyPeriod& busy = session.account.busy;
+    if (!session.HasWork() && !session.Owed()) {
+      busy.since = 0;
+    } else if (busy.since == 0) {
+      busy = {around_.now().boot_us, session.bytes_in - session.Unparsed().size(),
+              session.account.used, around_.member().stats().apply_us.SumUs()};
+    }
+  }
+  // True: the client has timed out, so the writes that wait at other nodes should be dropped too.
+  [[nodiscard]] bool HungUp(Session& session) const;
   [[nodiscard]] bool AwaitsDrain() const { return catching_up_until_ != 0; }
   void SocketsDrained() { catching_up_until_ = 0; }
   // Call it each time that a request is decided. True: it must not run.
@@ -40,6 +46,7 @@ class AbandonedRequests {
   }
 
  private:
+  [[nodiscard]] bool HasWaitedForOthers(Session& session) const;
   [[nodiscard]] bool IncludesOfClosed(Session& session, const store::CommandRow& row) const;
 
   Surroundings& around_;

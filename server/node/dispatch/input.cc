@@ -19,8 +19,31 @@ bool WillRead(const Session& session) {
 }  // namespace
 
 void Input::ProcessSessions() {
-  const std::span<Session* const> sessions = sessions_.TakeDirty();
   budget_.BeginTurn(around_.stopwatch().Read());
+  sessions_.scheduler().BeginTurn();
+  sessions_.GrantMemory();
+  if (waiting_go_first_) VisitWaiting();
+  const bool had_time = !budget_.TurnIsOver();
+  VisitDirty();
+  waiting_go_first_ = had_time && budget_.TurnIsOver();
+  VisitWaiting();
+  sessions_.scheduler().EndVisit();
+}
+
+// Writes come first, because they only have to be proposed.
+void Input::VisitWaiting() {
+  for (const Resource resource : {Resource::kLog, Resource::kTurn}) {
+    while (!budget_.TurnIsOver() && (resource == Resource::kTurn || batches_.TakesWaiting())) {
+      Session* const session = sessions_.scheduler().VisitNext(resource);
+      if (session == nullptr) break;
+      reads_.ServeHeads(*session);
+      Process(*session);
+    }
+  }
+}
+
+void Input::VisitDirty() {
+  const std::span<Session* const> sessions = sessions_.TakeDirty();
   size_t done = 0;
   for (; done < sessions.size(); ++done) {
     if (done % store::Machine::kKeysAhead == 0) {
@@ -31,6 +54,7 @@ void Input::ProcessSessions() {
       break;  // stop before a session is visited, because each visit executes something
     Sessions::BeginProcessing(*sessions[done]);
     budget_.BeginShare();
+    sessions_.scheduler().BeginVisit(*sessions[done]);
     Process(*sessions[done]);
   }
   sessions_.ReturnDirty(sessions.subspan(done));
@@ -42,7 +66,7 @@ void Input::Process(Session& session) {
     sessions_.MarkOutput(session);
   if (session.queue.holds_reply() && replies_.OutputHasRoom(session)) replies_.Advance(session);
   if (session.HasWork()) {
-    const bool waited = session.stall == Stall::kOrder;
+    const bool waited = EndsWithVisit(session.stall);
     if (waited) sessions_.SetStall(session, Stall::kNone);
     if (!replies_.GoesOn(session)) {
       // Read more all the same: the client may write all its requests before it reads a reply.
@@ -55,7 +79,9 @@ void Input::Process(Session& session) {
     while (ProcessBacklog(session) && ProcessInput(session)) {
       if (session.backlog.empty()) break;
     }
-    session.input_waits = session.stall != Stall::kNone || budget_.ShareIsOver();
+    session.input_waits = session.stall != Stall::kNone || budget_.ShareIsOver() ||
+                          session.account.WaitsFor(Resource::kTurn);
+    if (!session.HasWork()) session.account.is_behind_itself = false;
     if (budget_.ShareIsOver() && session.stall == Stall::kNone) sessions_.MarkDirty(session);
     WaitForLink(session);
     if (session.link != nullptr) session.link->BecameIdle(session);
@@ -69,20 +95,25 @@ void Input::Process(Session& session) {
 // A client of this node goes on when its output is sent. A client of another node has no output
 // here, so it waits for the link.
 void Input::WaitForLink(Session& session) {
-  const bool resumed_otherwise = session.stall != Stall::kNone && session.stall != Stall::kOrder;
+  const bool resumed_otherwise = session.stall != Stall::kNone && !EndsWithVisit(session.stall);
   if (session.link == nullptr || !session.HasWork() || resumed_otherwise) return;
   if (!session.link->HasRoom(session)) sessions_.Stalled(session, Stall::kPeer);
 }
 
-bool Input::MayDispatch(const Session& session) {
+bool Input::MayDispatch(Session& session) {
   sessions_.WithdrawKilled();
-  return !budget_.ShareIsOver() && replies_.GoesOn(session);
+  if (budget_.ShareIsOver() || !replies_.GoesOn(session)) return false;
+  if (session.account.reply.waits()) {
+    if (session.stall == Stall::kNone) sessions_.SetStall(session, Stall::kAccount);
+    return false;
+  }
+  return session.blocked != nullptr ||
+         sessions_.scheduler().Admit(session, Resource::kTurn, kRequestNs);
 }
 
 // True: nothing is left that must run before unparsed input.
 bool Input::ProcessBacklog(Session& session) {
   while (!session.backlog.empty() && MayDispatch(session)) {
-    budget_.Command();
     OwnedRequest owned = session.backlog.TakeFirst();
     const BorrowedArgv argv = owned.arguments();
     const Request request = owned.With(argv);
@@ -120,18 +151,19 @@ void Input::FetchAhead(const Session& session) const {
 // False: a request has stalled.
 bool Input::ProcessInput(Session& session) {
   bool stalled = false;
-  for (size_t done = 0; MayDispatch(session) && session.ParsesMore() && session.backlog.empty() &&
-                        session.parsed < session.input.size();
+  for (size_t done = 0; session.ParsesMore() && session.backlog.empty() &&
+                        session.parsed < session.input.size() && MayDispatch(session);
        ++done) {
     if (done % store::Machine::kKeysAhead == 0) {
       FetchAhead(session);
       if (done > 0) budget_.Worked(around_.stopwatch().Read());
     }
-    budget_.Command();
     const resp::ParseResult result = session.parser.Next(session.Unparsed());
     session.parsed += result.consumed;
     if (result.kind == resp::ParseResult::Kind::kNeedMore) {
       if (session.input_ended) session.parsed = session.input.size();  // the rest will never arrive
+      session.input_ended ? sessions_.memory().RequestArrived(session)
+                          : sessions_.memory().ClaimRequest(session);
       break;
     }
     if (result.kind != resp::ParseResult::Kind::kCommand) {
@@ -145,10 +177,10 @@ bool Input::ProcessInput(Session& session) {
     const Request request{result.argv, session.database, session.protocol, mute,
                           ++session.last_sequence};
     session.calls.Begin(request.sequence, session.input_at);
-    if (dispatcher_.Dispatch(session, request) == Verdict::kDone) continue;
-    session.backlog.Insert(Own(request));
-    stalled = true;
-    break;
+    stalled = dispatcher_.Dispatch(session, request) == Verdict::kStalled;
+    if (stalled) session.backlog.Insert(Own(request));
+    sessions_.memory().RequestArrived(session);
+    if (stalled) break;
   }
   // Executed bytes leave the buffer. Moving the rest is cheap when it is small.
   if (session.parsed == session.input.size()) {

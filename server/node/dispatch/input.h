@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Turns the bytes of clients into requests. Each session gets its share of a turn.
+// Turns the bytes of clients into requests. It visits the sessions that have new work, and then
+// those that the scheduler has kept waiting.
 #pragma once
 
 #include <span>
@@ -13,12 +14,14 @@ namespace kvorum::server {
 // The node's thread.
 class Input {
  public:
-  Input(Surroundings& around, Statistics& stats, Sessions& sessions, Replies& replies,
-        Router& router, Dispatcher& dispatcher, TurnBudget& budget)
+  Input(Surroundings& around, Statistics& stats, Sessions& sessions, Replies& replies, Reads& reads,
+        const Batches& batches, Router& router, Dispatcher& dispatcher, TurnBudget& budget)
       : around_(around),
         stats_(stats),
         sessions_(sessions),
         replies_(replies),
+        reads_(reads),
+        batches_(batches),
         router_(router),
         dispatcher_(dispatcher),
         budget_(budget) {}
@@ -29,9 +32,11 @@ class Input {
   bool ProcessInput(Session& session);
 
  private:
+  void VisitDirty();
+  void VisitWaiting();
   void Process(Session& session);
   void WaitForLink(Session& session);
-  bool MayDispatch(const Session& session);
+  bool MayDispatch(Session& session);
   void FetchAhead(std::span<Session* const> sessions) const;
   void FetchAhead(const Session& session) const;
   void ProtocolError(Session& session, const resp::ParseResult& result);
@@ -40,9 +45,12 @@ class Input {
   Statistics& stats_;
   Sessions& sessions_;
   Replies& replies_;
+  Reads& reads_;
+  const Batches& batches_;
   Router& router_;
   Dispatcher& dispatcher_;
   TurnBudget& budget_;
+  bool waiting_go_first_ = false;  // the last turn had no time left for them
 };
 
 }  // namespace kvorum::server

@@ -26,8 +26,9 @@ Verdict Router::Run(Session& session, const Request& request, const store::Comma
   const bool may_only_read = row.changes_nothing != nullptr || store::IsScript(row);
   if (!may_only_read || !MayTryAsRead(session, request)) return RunWrite(session, request, row);
   if (store::IsScript(row)) return RunScript(session, request, row);
-  const bool ran = reads_.IsWorthTrying(request, row) && RanAsRead(session, request, row);
-  return ran ? Verdict::kDone : RunWrite(session, request, row);
+  const auto tried =
+      reads_.IsWorthTrying(request, row) ? TryAsRead(session, request, row) : std::nullopt;
+  return tried ? *tried : RunWrite(session, request, row);
 }
 
 Verdict Router::RunScript(Session& session, const Request& request, const store::CommandRow& row) {
@@ -37,8 +38,8 @@ Verdict Router::RunScript(Session& session, const Request& request, const store:
     scripts_.Load(session, request);
   if (row.opcode == store::Opcode::kEval && scripts_.IsLoading(session, request))
     return sessions_.Stalled(session, Stall::kSoon);
-  const bool ran = reads_.IsWorthTrying(script) && RanAsRead(session, request, row);
-  return ran ? Verdict::kDone : RunWrite(session, request, row);
+  const auto tried = reads_.IsWorthTrying(script) ? TryAsRead(session, request, row) : std::nullopt;
+  return tried ? *tried : RunWrite(session, request, row);
 }
 
 bool Router::IsStaleScript(const Session& session, const Request& request,
@@ -62,9 +63,10 @@ Verdict Router::RunStaleScript(Session& session, const Request& request,
   if (needs_caching && scripts_.IsLoading(session, request))
     return sessions_.Stalled(session, Stall::kSoon);
   if (session.Owed() && session.queue.had_write()) return sessions_.Stalled(session, Stall::kOrder);
-  if (!request.tried && RanAsRead(session, request, row)) return Verdict::kDone;
+  if (const auto tried = request.tried ? std::nullopt : TryAsRead(session, request, row))
+    return *tried;
   if (session.Owed()) return sessions_.Stalled(session, Stall::kOrder);
-  if (reads_.RunHere(session, request, row) == Verdict::kDone) return Verdict::kDone;
+  if (const auto tried = reads_.TryHere(session, request, row)) return *tried;
   return Elsewhere(session, request, row);
 }
 
@@ -80,21 +82,23 @@ bool Router::MayTryAsRead(const Session& session, const Request& request) const 
          !session.readonly && !follows_push;
 }
 
-bool Router::RanAsRead(Session& session, const Request& request, const store::CommandRow& row) {
+std::optional<Verdict> Router::TryAsRead(Session& session, const Request& request,
+                                         const store::CommandRow& row) {
   if (!neighbours_.Retired().empty() || around_.member().lag().delays_reads() ||
       (store::IsScript(row) && room_.MustWait(row, request.argv)) ||
       !replies_.Admits(session, replies_.To(Destination::Kind::kThisShard))) {
-    return false;
+    return std::nullopt;
   }
   const replica::ReadStart start = around_.member().StartRead();
-  if (std::holds_alternative<replica::ReadElsewhere>(start)) return false;
-  return RunAtReadPoint(session, request, row, start) == Verdict::kDone;
+  if (std::holds_alternative<replica::ReadElsewhere>(start)) return std::nullopt;
+  return RunAtReadPoint(session, request, row, start);
 }
 
-Verdict Router::RunAtReadPoint(Session& session, const Request& request,
-                               const store::CommandRow& row, const replica::ReadStart& start) {
+std::optional<Verdict> Router::RunAtReadPoint(Session& session, const Request& request,
+                                              const store::CommandRow& row,
+                                              const replica::ReadStart& start) {
   const auto* const later = std::get_if<replica::ReadLater>(&start);
-  if (later == nullptr && !session.Owed()) return reads_.RunHere(session, request, row);
+  if (later == nullptr && !session.Owed()) return reads_.TryHere(session, request, row);
   reads_.RunLater(session, request, row, later == nullptr ? 0 : later->ticket);
   return Verdict::kDone;
 }
@@ -121,6 +125,15 @@ bool Router::HasEnded(ParkCause::Kind cause) const {
   return core.leader() != NodeId() && !leader_.cut_off() && !carrier_.Refused(core.term());
 }
 
+// Once a blocking command has begun, it never waits for the scheduler. A cheap one does not wait
+// here either, so that waiters keep the order of their arrival.
+bool Router::MayBeginBlocking(Session& session, const Request& request,
+                              const store::CommandRow& row) {
+  const Resource resource = row.route == store::Route::kWrite ? Resource::kLog : Resource::kTurn;
+  const Nanos cost = sessions_.scheduler().Expect(session, resource, row, request).ns;
+  return cost <= kQuantumNs || sessions_.scheduler().Admit(session, resource, cost);
+}
+
 // A command that may wait comes here each time that it is tried.
 Verdict Router::RunWaiting(Session& session, const Request& request, const store::CommandRow& row) {
   if (session.blocked == nullptr) {
@@ -131,6 +144,8 @@ Verdict Router::RunWaiting(Session& session, const Request& request, const store
     if (!patience->waits) return Run(session, request, row);
     if (session.Owed()) return sessions_.Stalled(session, Stall::kOrder);
     if (!neighbours_.Retired().empty()) return Park(session, request);
+    if (!MayBeginBlocking(session, request, row))
+      return sessions_.Stalled(session, Stall::kAccount);
     blocked_.Begin(session, request, row, patience->ms,
                    Redirection(session, row, request.argv).has_value());
     return Verdict::kDone;
@@ -157,7 +172,7 @@ Verdict Router::Refuse(Session& session, const Request& request, std::string_vie
 }
 
 Next Router::CallHandler(Session& session, const Request& request, const store::CommandRow& row,
-                         std::string& bytes) {
+                         const RequestCost& cost, std::string& bytes) {
   resp::Reply reply(&bytes, request.protocol);
   store::LocalCall call{node_, session, request.argv, row, reply, request.sequence, request.mute};
   CommandTimer timer(around_.stopwatch(), budget_, stats_, row, request);
@@ -165,6 +180,7 @@ Next Router::CallHandler(Session& session, const Request& request, const store::
   row.local(call);
   reply.EndLimit(/*executed=*/true);
   const Micros took = timer.Stop(bytes.size());
+  sessions_.scheduler().NoteRun(session, cost, took, bytes.size());
   if (!std::holds_alternative<next::Again>(call.next)) {
     timer.Report(session, took, bytes.size());
   }
@@ -177,7 +193,8 @@ std::string Router::RunDeferred(Session& session, const Request& request,
   const std::string denial =
       access_.MayDeny(session) ? access_.CheckAgain(session, row, request) : "";
   if (denial.empty()) {
-    KV_CHECK(std::holds_alternative<next::Reply>(CallHandler(session, request, row, bytes)));
+    const RequestCost cost = sessions_.scheduler().Expect(session, Resource::kTurn, row, request);
+    KV_CHECK(std::holds_alternative<next::Reply>(CallHandler(session, request, row, cost, bytes)));
   } else {
     resp::Reply(&bytes, request.protocol).Error(denial);
   }
@@ -200,13 +217,18 @@ Verdict Router::RunLocal(Session& session, const Request& request, const store::
     sessions_.MarkDirty(session);
     return sessions_.Stalled(session, Stall::kOrder);
   }
+  RequestCost cost = sessions_.scheduler().Expect(session, Resource::kTurn, row, request);
+  // An operator's command does not wait behind the load that it is meant to end.
+  if (row.Has(store::kFlagAdmin)) cost.ns = 0;
+  if (!sessions_.scheduler().Admit(session, Resource::kTurn, cost.ns))
+    return sessions_.Stalled(session, Stall::kAccount);
   if (row.Has(store::kFlagDeferred) && session.Owed()) {
     replies_.Defer(session, request, row);
     return Verdict::kDone;
   }
   std::string bytes;
   const ReplyMode mode = session.reply_mode;
-  Next step = CallHandler(session, request, row, bytes);
+  Next step = CallHandler(session, request, row, cost, bytes);
   if (const auto* again = std::get_if<next::Again>(&step)) {
     if (again->why == Stall::kPaused) return Delay(session);
     // It needs this node's own state, and has had its time to get it.
@@ -276,7 +298,7 @@ Verdict Router::RunRead(Session& session, const Request& request, const store::C
   const replica::ReadStart start = around_.member().StartRead();
   if (std::holds_alternative<replica::ReadElsewhere>(start))
     return Elsewhere(session, request, row);
-  return RunAtReadPoint(session, request, row, start);
+  return *RunAtReadPoint(session, request, row, start);
 }
 
 // Whether the level in force lacks this write, or an option of it. A node of an older release could
@@ -320,17 +342,31 @@ Verdict Router::RunWrite(Session& session, const Request& request, const store::
   if (session.retries.WasMoving(request.sequence) && !WaitsHere(session.source) &&
       DemandOf(row, request.argv).timeout_at != 0)
     return Deliver(session, request, kNotItsTurn);
-  const Micros run_us = stats_.Of(row).run_us + session.queue.TakeNewReadUs();
-  batches_.MakeRoom(run_us);
+  return Propose(session, request, row);
+}
+
+Verdict Router::Propose(Session& session, const Request& request, const store::CommandRow& row) {
+  Scheduler& scheduler = sessions_.scheduler();
+  const WriteCost cost{scheduler.Expect(session, Resource::kLog, row, request),
+                       session.queue.new_read_ns()};
+  const size_t bytes = request.bytes();
+  batches_.MakeRoom(cost.ns());
   if (!batches_.log_has_room() || room_.MustWait(row, request.argv)) {
     return sessions_.Stalled(session, Stall::kRoom);
   }
+  const bool has_begun = session.blocked != nullptr && !session.blocked->exec;
+  const bool is_cheap_pop =
+      row.timeout != store::Timeout::kNone && cost.ns() <= kQuantumNs && !session.Owed();
+  // Each byte takes about a nanosecond on its way to the disks.
+  if (!has_begun && !is_cheap_pop && !waiters_.Involves(session, request) &&
+      !scheduler.Admit(session, Resource::kLog, cost.ns() + static_cast<Nanos>(bytes)))
+    return sessions_.Stalled(session, Stall::kAccount);
   const WaiterQueues::Admission admission = waiters_.Admit(session, request, row);
   if (admission == WaiterQueues::Admission::kLater)
     return sessions_.Stalled(session, Stall::kWaiters);
   if (admission == WaiterQueues::Admission::kSentBack)
     return Deliver(session, request, kNotItsTurn);
-  batches_.AddWrite(session, request, row, run_us);
+  batches_.AddWrite(session, request, row, cost);
   holds_.Added(request, row);
   waiters_.Added(session, request, row);
   return Verdict::kDone;

@@ -90,7 +90,7 @@ class Router {
  private:
   Verdict RunLocal(Session& session, const Request& request, const store::CommandRow& row);
   Next CallHandler(Session& session, const Request& request, const store::CommandRow& row,
-                   std::string& bytes);
+                   const RequestCost& cost, std::string& bytes);
   Verdict RunAtLeader(Session& session, const Request& request, const store::CommandRow& row,
                       const next::AtLeader& instead);
   Verdict RunRead(Session& session, const Request& request, const store::CommandRow& row);
@@ -99,10 +99,16 @@ class Router {
   [[nodiscard]] bool IsStaleScript(const Session& session, const Request& request,
                                    const store::CommandRow& row) const;
   Verdict RunStaleScript(Session& session, const Request& request, const store::CommandRow& row);
-  bool RanAsRead(Session& session, const Request& request, const store::CommandRow& row);
-  Verdict RunAtReadPoint(Session& session, const Request& request, const store::CommandRow& row,
-                         const replica::ReadStart& start);
+  // Nothing: the write needs the log.
+  std::optional<Verdict> TryAsRead(Session& session, const Request& request,
+                                   const store::CommandRow& row);
+  std::optional<Verdict> RunAtReadPoint(Session& session, const Request& request,
+                                        const store::CommandRow& row,
+                                        const replica::ReadStart& start);
   Verdict RunWrite(Session& session, const Request& request, const store::CommandRow& row);
+  Verdict Propose(Session& session, const Request& request, const store::CommandRow& row);
+  [[nodiscard]] bool MayBeginBlocking(Session& session, const Request& request,
+                                      const store::CommandRow& row);
   [[nodiscard]] bool IsAboutToApply(Index index) const;
   [[nodiscard]] bool AcceptsStale(const Session& session, const store::CommandRow& row) const;
   Verdict Elsewhere(Session& session, const Request& request, const store::CommandRow& row);

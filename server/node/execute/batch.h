@@ -8,7 +8,7 @@
 
 #include "base/payload.h"
 #include "replica/seams.h"
-#include "server/node/session/session.h"
+#include "server/node/session/scheduler.h"
 
 namespace kvorum::server {
 
@@ -17,6 +17,7 @@ struct Waiter {
   Session* session = nullptr;
   QueuePlace place = kNotQueued;
   const store::CommandRow* row = nullptr;
+  WriteCost cost;
 };
 
 struct Batch {
@@ -25,8 +26,9 @@ struct Batch {
   std::vector<Waiter> waiters;
   Micros at = 0;
   Term term;
+  Index index{};
   bool changes_admission = false;
-  Micros run_us = 0;    // expected time of all its commands
+  Nanos run_ns = 0;     // expected time of all its commands
   uint64_t growth = 0;  // expected bytes that they add
 };
 

@@ -38,11 +38,10 @@ void BatchSink::End(uint32_t command) {
                                  now - last_end_, replies_.written().size());
   }
   if (!IsBoundToTerm(session.source)) stats_.CountExecution(*waiter.row, now - last_end_);
+  scheduler_.NoteApplied(session, waiter.cost, now - last_end_);
   last_end_ = now;
   session.last_write = index_;
   session.Confirm();
-  CommandStats& stats = stats_.Of(*waiter.row);
-  stats.run_us -= (stats.run_us + 7) / 8;
   // The client's node applies this entry too, and counts there.
   IsBoundToTerm(session.source) ? inner_.NoteRisks() : inner_.Count();
   replies_.Executed(session, waiter.place, {index_, command + 1}, /*logged=*/true);

@@ -13,9 +13,14 @@ namespace kvorum::server {
 // The node's thread.
 class BatchSink final : public store::ReplySink {
  public:
-  BatchSink(Surroundings& around, Statistics& stats, Replies& replies, Reads& reads,
-            InnerCounts& inner)
-      : around_(around), stats_(stats), replies_(replies), reads_(reads), inner_(inner) {}
+  BatchSink(Surroundings& around, Statistics& stats, Scheduler& scheduler, Replies& replies,
+            Reads& reads, InnerCounts& inner)
+      : around_(around),
+        stats_(stats),
+        scheduler_(scheduler),
+        replies_(replies),
+        reads_(reads),
+        inner_(inner) {}
 
   // `index` is the entry's.
   void Begin(Batch& batch, Index index);
@@ -37,6 +42,7 @@ class BatchSink final : public store::ReplySink {
  private:
   Surroundings& around_;
   Statistics& stats_;
+  Scheduler& scheduler_;
   Replies& replies_;
   Reads& reads_;
   InnerCounts& inner_;

@@ -27,6 +27,17 @@ void Batches::BeginTurn() {
       around_.member().core().uncommitted_bytes() < raft::kMaxUncommittedBytes / 2 && !was_held_;
 }
 
+void Batches::TimeCommits() {
+  const raft::Core& core = around_.member().core();
+  std::optional<Micros> oldest;
+  for (auto batch = std::ranges::upper_bound(batches_, timed_, {}, &Batch::id);
+       batch != batches_.end() && batch->index <= core.commit(); ++batch) {
+    timed_ = batch->id;
+    if (!oldest && batch->term == core.term()) oldest = batch->at;
+  }
+  if (oldest) scheduler_.NoteCommit(around_.now().boot_us - *oldest);
+}
+
 void Batches::SetHold(const Hold& hold) {
   ProposeOpen();
   hold_ = hold;
@@ -34,18 +45,20 @@ void Batches::SetHold(const Hold& hold) {
   log_has_room_ = false;
 }
 
-void Batches::MakeRoom(Micros run_us) {
-  if (writer_.bytes() >= kBatchBytes || open_.run_us + run_us > kBatchUs) ProposeOpen();
+void Batches::MakeRoom(Nanos run_ns) {
+  if (writer_.bytes() >= kBatchBytes || open_.run_ns + run_ns > kBatchUs * kNsPerUs) ProposeOpen();
 }
 
 void Batches::AddWrite(Session& session, const Request& request, const store::CommandRow& row,
-                       Micros run_us) {
+                       WriteCost cost) {
   if (row.Has(store::kFlagNoScript) || row.opcode == store::Opcode::kExec)
     subscribers_.BeforeWrite(row, request.argv, *this);
   const store::Origin origin{session.remote.node, session.remote.start, request.sequence};
   const Destination log = replies_.To(Destination::Kind::kThisShard);
-  open_.waiters.push_back(
-      {&session, replies_.Add(session, RequestQueue::Kind::kWrite, request, &row, log), &row});
+  scheduler_.NoteProposed(session, cost);
+  open_.waiters.push_back({&session,
+                           replies_.Add(session, RequestQueue::Kind::kWrite, request, &row, log),
+                           &row, cost});
   const store::Origin* const carried = IsBoundToTerm(session.source) ? &origin : nullptr;
   const bool refuses_partial = row.reach == store::Reach::kKnownWhenRun &&
                                RefusesPartial(session, around_.machine().feature_level());
@@ -65,7 +78,7 @@ void Batches::AddWrite(Session& session, const Request& request, const store::Co
   if (store::MayChangeUsers(row, request.argv) ||
       RaisedCaptureBytes(around_.machine(), row, request.argv, request.database) != 0)
     open_.changes_admission = true;
-  open_.run_us += run_us;
+  open_.run_ns += cost.ns();
   ++writes_added_;
 }
 
@@ -82,6 +95,7 @@ void Batches::ProposeOpen() {
   open_ = Batch{.id = id + 1};
   open_.waiters.reserve(std::min(batches_.back().waiters.size(), kExpectedWaiters));
   if (!around_.member().Propose(batches_.back().envelope, id)) {
+    batches_.back().index = around_.member().core().log().last_index();
     if (batches_.back().changes_admission)
       admission_change_ = {batches_.back().term, around_.member().core().log().last_index()};
     return;
@@ -89,8 +103,7 @@ void Batches::ProposeOpen() {
   log_has_room_ = false;
   Batch refused = std::move(batches_.back());
   batches_.pop_back();
-  growth_ -= refused.growth;
-  writes_ended_ += refused.waiters.size();
+  EndLost(refused);
   Requeue(refused);
 }
 
@@ -104,6 +117,7 @@ std::optional<replica::ProposalId> Batches::ProposeOwn(store::EnvelopeWriter& wr
     batches_.pop_back();
     return std::nullopt;
   }
+  batches_.back().index = around_.member().core().log().last_index();
   open_.id = id + 1;
   return id;
 }
@@ -125,37 +139,28 @@ void Batches::Requeue(Batch& batch) {
 store::ReplySink* Batches::Applying(replica::ProposalId id) {
   KV_CHECK(!batches_.empty() && batches_.front().id == id);
   sink_.Begin(batches_.front(), around_.machine().applied() + 1);
-  applying_since_ = around_.stopwatch().Read();
   return &sink_;
 }
 
 void Batches::Applied(replica::ProposalId id) {
   KV_CHECK(batches_.front().id == id);
   KV_CHECK(sink_.Done());
-  const Micros took = around_.stopwatch().Read() - applying_since_;
-  if (took > kBatchUs) NoteRun(took);
   growth_ -= batches_.front().growth;
   writes_ended_ += batches_.front().waiters.size();
   batches_.pop_front();
 }
 
-// It is not known which command took so long. So for a while, entries with any of them are smaller.
-void Batches::NoteRun(Micros took) {
-  const Batch& batch = batches_.front();
-  if (batch.waiters.empty()) return;  // the node's own entry: ProposeOwn
-  const Micros each = took / static_cast<Micros>(batch.waiters.size());
-  for (const Waiter& waiter : batch.waiters) {
-    CommandStats& stats = stats_.Of(*waiter.row);
-    stats.run_us = std::max(stats.run_us, each);
-  }
+void Batches::EndLost(const Batch& batch) {
+  growth_ -= batch.growth;
+  writes_ended_ += batch.waiters.size();
+  for (const Waiter& waiter : batch.waiters) scheduler_.NoteLost(waiter.cost);
 }
 
 void Batches::Lost(replica::ProposalId id, replica::Loss loss) {
   KV_CHECK(!batches_.empty() && batches_.front().id == id);
   Batch batch = std::move(batches_.front());
   batches_.pop_front();
-  growth_ -= batch.growth;
-  writes_ended_ += batch.waiters.size();
+  EndLost(batch);
   if (loss == replica::Loss::kNever) {
     Requeue(batch);
     return;

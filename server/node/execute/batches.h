@@ -18,10 +18,10 @@ namespace kvorum::server {
 // The node's thread.
 class Batches final : public OwnEntries {
  public:
-  Batches(Surroundings& around, Statistics& stats, Replies& replies, const Room& room,
+  Batches(Surroundings& around, Scheduler& scheduler, Replies& replies, const Room& room,
           BatchSink& sink, SubscriberLog& subscribers, uint64_t seed)
       : around_(around),
-        stats_(stats),
+        scheduler_(scheduler),
         replies_(replies),
         room_(room),
         sink_(sink),
@@ -29,7 +29,13 @@ class Batches final : public OwnEntries {
         rng_(seed) {}
 
   void BeginTurn();
+  // Tells the scheduler how long a commit takes. Call it before the turn's requests.
+  void TimeCommits();
   [[nodiscard]] bool log_has_room() const { return log_has_room_; }
+  // Whether a write that waits for the log would get on now, here or at another leader.
+  [[nodiscard]] bool TakesWaiting() const {
+    return log_has_room_ || !around_.member().core().IsLeader();
+  }
   [[nodiscard]] bool empty() const { return batches_.empty() && writer_.count() == 0; }
 
   // Clients' writes wait until then, for a backup of all shards (server/commands/backup.cc).
@@ -58,10 +64,10 @@ class Batches final : public OwnEntries {
            (admission_change_.term == around_.member().core().term() &&
             admission_change_.index > around_.machine().applied());
   }
-  // Proposes the open batch if a command that takes `run_us` does not fit into it.
-  void MakeRoom(Micros run_us);
+  // Proposes the open batch if a command that takes `run_ns` does not fit into it.
+  void MakeRoom(Nanos run_ns);
   void AddWrite(Session& session, const Request& request, const store::CommandRow& row,
-                Micros run_us);
+                WriteCost cost);
   void ProposeOpen();
   // So many writes were added since the start, and so many of them are applied or lost.
   [[nodiscard]] uint64_t writes_added() const { return writes_added_; }
@@ -79,11 +85,11 @@ class Batches final : public OwnEntries {
   void Lost(replica::ProposalId id, replica::Loss loss);
 
  private:
-  void NoteRun(Micros took);
+  void EndLost(const Batch& batch);
   void Requeue(Batch& batch);
 
   Surroundings& around_;
-  Statistics& stats_;
+  Scheduler& scheduler_;
   Replies& replies_;
   const Room& room_;
   BatchSink& sink_;
@@ -91,11 +97,11 @@ class Batches final : public OwnEntries {
   Rng rng_;
   raft::Proposed admission_change_;  // the newest entry with such a change
   store::EnvelopeWriter writer_;
-  Batch open_{.id = 1};        // its id is that of the next proposal
-  std::deque<Batch> batches_;  // proposed; id ascends
-  Micros applying_since_ = 0;  // since when the front of batches_ is being applied
-  size_t turn_bytes_ = 0;      // proposed in this turn
-  uint64_t growth_ = 0;        // of open_ and batches_
+  Batch open_{.id = 1};            // its id is that of the next proposal
+  std::deque<Batch> batches_;      // proposed; id ascends
+  replica::ProposalId timed_ = 0;  // the newest batch whose commit was noticed
+  size_t turn_bytes_ = 0;          // proposed in this turn
+  uint64_t growth_ = 0;            // of open_ and batches_
   uint64_t writes_added_ = 0;
   uint64_t writes_ended_ = 0;
   Hold hold_;

@@ -65,9 +65,12 @@ void Reads::Ready(replica::ReadTicket up_to) {
   }
 }
 
-Verdict Reads::RunHere(Session& session, const Request& request, const store::CommandRow& row) {
-  if (Execute(Present(session), session, request, row, kNotQueued)) return Verdict::kDone;
-  if (row.route == store::Route::kWrite) return Verdict::kStalled;  // the router proposes it
+std::optional<Verdict> Reads::TryHere(Session& session, const Request& request,
+                                      const store::CommandRow& row) {
+  const Outcome outcome = Execute(Present(session), session, request, row, kNotQueued);
+  if (outcome == Outcome::kDone) return Verdict::kDone;
+  if (outcome == Outcome::kWaits) return sessions_.Stalled(session, Stall::kAccount);
+  if (row.route == store::Route::kWrite) return std::nullopt;
   overdue_stalled_ = true;
   return sessions_.Stalled(session, Stall::kOverdue);
 }
@@ -84,7 +87,7 @@ void Reads::RunBefore(Session& session, QueuePlace write, uint32_t command) {
       continue;
     }
     const Moment moment{{machine.applied() + 1, command}, machine.log_time(), /*exact=*/true};
-    KV_CHECK(Execute(moment, session, read.request.With(argv), *read.row, place));
+    KV_CHECK(Execute(moment, session, read.request.With(argv), *read.row, place) == Outcome::kDone);
   }
 }
 
@@ -100,7 +103,7 @@ void Reads::RunBlocked(std::span<const store::Change> changes, uint32_t commands
     if (blocked_bytes_ >= kMostBlockedBytes || !replies_.TakesMore(session) ||
         LostItsSlot(session, row, argv))
       return false;
-    KV_CHECK(Execute(moment, session, request.With(argv), row, kNotQueued));
+    KV_CHECK(Execute(moment, session, request.With(argv), row, kNotQueued) == Outcome::kDone);
     blocked_bytes_ += session.output.size();
     return true;
   };
@@ -115,7 +118,11 @@ Reads::Moment Reads::Present(const Session& session) const {
   const UnixMs heard = around_.member().log_time();
   const UnixMs logged = around_.machine().log_time();
   const UnixMs now = logged > heard && logged - heard <= kMostDelayMs ? logged : heard;
-  return {{around_.machine().applied()}, now, accepts_stale};
+  // A blocking command was admitted before it began.
+  return {{around_.machine().applied()},
+          now,
+          accepts_stale,
+          session.blocked == nullptr || session.blocked->exec};
 }
 
 // Ends a read whose client is gone, or may no longer run it. False: it must run.
@@ -130,12 +137,20 @@ bool Reads::Skip(Session& session, const Request& request, const store::CommandR
   return true;
 }
 
-bool Reads::Execute(const Moment& moment, Session& session, const Request& request,
-                    const store::CommandRow& row, QueuePlace place) {
+Reads::Outcome Reads::Execute(const Moment& moment, Session& session, const Request& request,
+                              const store::CommandRow& row, QueuePlace place) {
   const bool gone = session.killed();
   // Nothing behind a write may run if the write itself is dropped.
-  if (gone && row.route == store::Route::kWrite) return false;
-  if ((access_.MayDeny(session) || gone) && Skip(session, request, row, place)) return true;
+  if (gone && row.route == store::Route::kWrite) return Outcome::kNeedsEntry;
+  if ((access_.MayDeny(session) || gone) && Skip(session, request, row, place))
+    return Outcome::kDone;
+  Scheduler& scheduler = sessions_.scheduler();
+  const RequestCost cost = scheduler.Expect(session, Resource::kTurn, row, request);
+  // A queued read was parsed in an earlier visit.
+  const Nanos ns = cost.ns + (place == kNotQueued ? 0 : kRequestNs);
+  if (moment.may_wait &&
+      (session.account.reply.waits() || !scheduler.Admit(session, Resource::kTurn, ns)))
+    return Outcome::kWaits;
   CommandTimer timer(around_.stopwatch(), budget_, stats_, row, request);
   resp::Reply* const wanted = replies_.BeginReply(session, request, place);
   resp::Reply& reply = wanted == nullptr ? (discarded_ = resp::Reply::Discard()) : *wanted;
@@ -147,16 +162,20 @@ bool Reads::Execute(const Moment& moment, Session& session, const Request& reque
   const bool exact = around_.machine().Read(row, request.argv, request.database, moment.time, reply,
                                             &inner_, session.login.limits.get(), mode);
   const Micros took = timer.Stop(replies_.reply_bytes());
+  scheduler.NoteRun(session, cost, took, replies_.reply_bytes());
   if (!exact) {
     replies_.DropReply();
     around_.machine().reads().Forget();
     if (row.route == store::Route::kRead) around_.member().MetOverdue();
     if (store::IsScript(row)) scripts_.NeededLog(HintKey(request, row));
-    return false;
+    return Outcome::kNeedsEntry;
+  }
+  if (moment.may_wait && !replies_.KeepReply(session)) {
+    around_.machine().reads().Forget();
+    return Outcome::kWaits;
   }
   if (row.pin != nullptr) blocked_.Pin(session, request, row, reply);
   inner_.Count();
-  stats_.Of(row).run_us = took;
   timer.Report(session, took, replies_.reply_bytes());
   if (!session.readonly && !row.Has(store::kFlagKillsScript)) session.Confirm();
   // WAIT then covers the writes that made this one a no-op.
@@ -164,7 +183,7 @@ bool Reads::Execute(const Moment& moment, Session& session, const Request& reque
     session.last_write = std::max(session.last_write, moment.position.index);
   }
   replies_.Executed(session, place, moment.position, /*logged=*/false);
-  return true;
+  return Outcome::kDone;
 }
 
 // A division may have taken the slot while the read waited.
@@ -226,10 +245,11 @@ void Reads::ServeHeads(Session& session) {
         session.closed() ||
         (replies_.TakesMore(session) && !replies_.WaitsForLink(session, request, *read->row));
     const bool misses_slots = read->row->Has(store::kFlagWholeDatabase) && ownership_.AwaitsSlots();
-    if (misses_write || misses_slots || !has_room || LostItsSlot(session, *read->row, argv) ||
-        !Execute(Present(session), session, request, *read->row, place)) {
+    if (misses_write || misses_slots || !has_room || LostItsSlot(session, *read->row, argv))
       return replies_.NotExecuted(session, place);
-    }
+    const Outcome outcome = Execute(Present(session), session, request, *read->row, place);
+    if (outcome == Outcome::kNeedsEntry) replies_.NotExecuted(session, place);
+    if (outcome != Outcome::kDone) return;
   }
 }
 
@@ -252,8 +272,11 @@ void Reads::Serve() {
   size_t done = 0;
   for (; done < readers_.size() && !budget_.TurnIsOver(); ++done) {
     if (done % store::Machine::kKeysAhead == 0) FetchHeads(std::span(readers_).subspan(done));
+    if (readers_[done]->account.WaitsFor(Resource::kTurn)) continue;
+    sessions_.scheduler().BeginVisit(*readers_[done]);
     ServeHeads(*readers_[done]);
   }
+  sessions_.scheduler().EndVisit();
   // The sessions that had no turn come first in the next one.
   out_of_time_ |= done < readers_.size();
   std::rotate(readers_.begin(), readers_.begin() + static_cast<ptrdiff_t>(done), readers_.end());

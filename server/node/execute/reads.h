@@ -12,6 +12,7 @@
 #pragma once
 
 #include <deque>
+#include <optional>
 #include <span>
 #include <utility>
 #include <vector>
@@ -49,7 +50,12 @@ class Reads {
         budget_(budget) {}
 
   // Executes the read on the present state. The session's queue must be empty.
-  Verdict RunHere(Session& session, const Request& request, const store::CommandRow& row);
+  Verdict RunHere(Session& session, const Request& request, const store::CommandRow& row) {
+    return *TryHere(session, request, row);
+  }
+  // The same for a read or a write. Nothing: it is a write that needs the log.
+  std::optional<Verdict> TryHere(Session& session, const Request& request,
+                                 const store::CommandRow& row);
   // Adds it to the session's queue. `ticket` 0: its read index is applied.
   void RunLater(Session& session, const Request& request, const store::CommandRow& row,
                 replica::ReadTicket ticket);
@@ -77,6 +83,7 @@ class Reads {
   // `$` runs at once, or it would skip entries that were sent after it.
   void Ready(replica::ReadTicket up_to);
   void Serve();
+  void ServeHeads(Session& session);
   // The waiting reads get no read point here, and are decided again.
   void Lost();
   // A session with Stall::kOverdue waits for the entry that removes an expired key.
@@ -102,17 +109,22 @@ class Reads {
   struct Moment {
     Position position;
     UnixMs time;
-    bool exact;  // the reply stands even if the read meets an overdue key
+    bool exact;             // the reply stands even if the read meets an overdue key
+    bool may_wait = false;  // for time or memory
+  };
+  // Only the first leaves a trace.
+  enum class Outcome : uint8_t {
+    kDone,
+    kWaits,
+    kNeedsEntry,  // the read met an overdue key, or is a write that needs the log
   };
 
   [[nodiscard]] Moment Present(const Session& session) const;
-  // False: the read met an overdue key, or is a write that needs the log. It has left no trace.
-  [[nodiscard]] bool Execute(const Moment& moment, Session& session, const Request& request,
-                             const store::CommandRow& row, QueuePlace place);
+  [[nodiscard]] Outcome Execute(const Moment& moment, Session& session, const Request& request,
+                                const store::CommandRow& row, QueuePlace place);
   [[nodiscard]] bool Skip(Session& session, const Request& request, const store::CommandRow& row,
                           QueuePlace place);
   [[nodiscard]] const RequestQueue::Item* ReadyHead(const Session& session) const;
-  void ServeHeads(Session& session);
   static void AtReadPoint(Session& session);
   void FetchHeads(std::span<Session* const> sessions) const;
   [[nodiscard]] bool LostItsSlot(const Session& session, const store::CommandRow& row,

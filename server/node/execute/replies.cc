@@ -41,13 +41,14 @@ bool Replies::CanPublish(const store::CommandRow& row, store::Argv argv) const {
 bool Replies::MayPassReads(Session& session) const {
   RequestQueue& queue = session.queue;
   const RequestQueue::Cost cost = queue.CostOfReads([&](const RequestQueue::Item& read) {
-    const size_t present =
-        around_.machine().ExpectedReply(*read.row, read.request.arguments(), read.request.database);
+    const BorrowedArgv argv = read.request.arguments();
+    const size_t present = around_.machine().ExpectedReply(*read.row, argv, read.request.database);
+    const RequestCost expected =
+        sessions_.scheduler().Expect(session, Resource::kTurn, *read.row, read.request.With(argv));
     // An earlier write of the queue may be about to set the key.
-    return RequestQueue::Cost{stats_.Of(*read.row).run_us,
-                              std::max(present, queue.largest_write())};
+    return RequestQueue::Cost{expected.ns, std::max(present, queue.largest_write())};
   });
-  return queue.unanswered_reads() <= Allowed(session) && cost.us <= kBatchUs &&
+  return queue.unanswered_reads() <= Allowed(session) && cost.ns <= kBatchUs * kNsPerUs &&
          cost.bytes <= kShareReplyBytes && around_.member().KeepsUp() && !ownership_.IsChanging();
 }
 
@@ -228,7 +229,7 @@ void Replies::Advance(Session& session) {
     }
     if (!IsNext(session, queue.head())) {
       // Read more all the same: the client may write all its requests before it reads a reply.
-      if (session.stall == Stall::kOrder) sessions_.MarkDirty(session);
+      if (EndsWithVisit(session.stall)) sessions_.MarkDirty(session);
       return;
     }
     Pop(session);
@@ -288,8 +289,8 @@ void Replies::NoteEnd(Session& session, uint64_t sequence, std::string_view repl
   session.replied_at = now;
   if (call.row == nullptr) return;
   // A script that sends SAVE or RAFT ADD expects that it takes long.
-  if (waited >= kPausedUs && !call.row->Has(store::kFlagAdmin))
-    session.delayed |= session.HasWork();
+  if (waited >= kPausedUs && !call.row->Has(store::kFlagAdmin) && session.HasWork())
+    session.NoteLongWait();
   // The latency of the requests behind a blocking command does not include its wait.
   if (!call.row->Has(store::kFlagBlocking)) return;
   session.input_at = now;

@@ -94,6 +94,16 @@ class Replies {
   [[nodiscard]] size_t reply_bytes() const {
     return written().size() + (lent_.empty() ? 0 : lent_.size() + resp::kLineEnd.size());
   }
+  // False: the reply was dropped, and the session waits for the memory to hold it.
+  [[nodiscard]] bool KeepReply(Session& session) {
+    if (buffer_ != &session.output ||
+        sessions_.memory().ClaimReply(session, request_.sequence, begin_, reply_bytes()))
+      return true;
+    const bool has_grown = written().size() > begin_;
+    DropReply();
+    if (has_grown) session.output.shrink_to_fit();
+    return false;
+  }
   void DropReply() {
     buffer_->resize(begin_);
     lent_ = {};

@@ -62,6 +62,11 @@ class WaiterQueues {
                                 const store::CommandRow& row) {
     return keys_.empty() ? Admission::kNow : Decide(session, request, row);
   }
+  // The session has a place in a queue, or its write has already waited for those that have.
+  [[nodiscard]] bool Involves(const Session& session, const Request& request) {
+    return !keys_.empty() &&
+           (WaiterOf(session) != nullptr || session.retries.Arrival(request.sequence));
+  }
   // The session's write waits for something else. If it answers a call, the next waiter gets that.
   void Excuse(const Session& session);
   // The write has joined the open entry. Called waiters of this node join right behind it.

@@ -92,6 +92,7 @@ class Carrier::LogWatcher final : public store::ReplySink {
       answered.erase(same);
     }
     carrier_.stats_.CountExecution(*write.row, took);
+    if (took > 0) carrier_.Charge(write.client, took);
     const store::EnvelopeCommand& executed = carrier_.around_.machine().executed();
     size_t request_bytes = 0;
     for (const std::string_view argument : executed.args)
@@ -126,6 +127,11 @@ Carrier::Carrier(Surroundings& around, Statistics& stats, const Sessions& sessio
       watcher_(std::make_unique<LogWatcher>(*this)) {}
 
 Carrier::~Carrier() = default;
+
+void Carrier::Charge(uint64_t client, Micros took) const {
+  if (Session* const session = sessions_.FindClient(client))
+    session->account.used += took * kNsPerUs;
+}
 
 ForwardedCommand Carrier::Encode(uint64_t sequence, const Pending& pending) const {
   const RequestQueue::Item& item = pending.session->queue[pending.place];
@@ -433,6 +439,15 @@ Micros Carrier::NextExpiry(Micros timeout) const {
 void Carrier::Forget(const Session& session) {
   const bool linked = around_.wire().IsConnected(around_.member().core().leader());
   if (session.forwarding.has_forwarded_ && (linked || session.Owed())) gone_.push_back(session.id);
+}
+
+void Carrier::Abandon(Session& session) {
+  if (around_.member().core().IsLeader() || !session.forwarding.has_forwarded_ ||
+      session.queue.destination().kind != Destination::Kind::kThisShard ||
+      around_.machine().feature_level() < store::kDroppedForwardsLevel)
+    return;
+  session.abandoned = true;
+  gone_.push_back(session.id);
 }
 
 // ---- outcomes ---------------------------------------------------------------------------------

@@ -79,6 +79,8 @@ class Carrier {
   [[nodiscard]] Micros NextExpiry(Micros timeout) const;
   // The client is gone. Its commands may still take effect.
   void Forget(const Session& session);
+  // Asks the leader to drop those of the session's writes that it has not proposed.
+  void Abandon(Session& session);
   // Whether the leader of this term has refused: then wait for the next one.
   [[nodiscard]] bool Refused(Term term) const { return term == refused_term_; }
   // The leader has refused a slot or a token, and this node has not applied the reason yet.
@@ -126,6 +128,7 @@ class Carrier {
   }
   [[nodiscard]] bool AwaitsApply(const Pending& answered) const;
   [[nodiscard]] Micros ExpiryOf(const Pending& pending, Micros timeout) const;
+  void Charge(uint64_t client, Micros took) const;
   void ExtendTimeouts(Term since);
   void NoteInterruption();
   void ExpireWaits();

@@ -89,7 +89,14 @@ void Guests::TakeOn(NodeId from, const Forward& forward, ForwardedCommand& comma
 void Guests::OnClose(NodeId from, uint64_t client) {
   progress_[from].turned_away.erase(client);
   const auto it = sessions_of_.find({from, client});
-  if (it != sessions_of_.end()) close_(*it->second);
+  if (it == sessions_of_.end()) return;
+  Session& session = *it->second;
+  sessions_.scheduler().NoteGivenUp(session);
+  // Without an outcome, the dropped commands would fill their node's send window.
+  const std::string error = "-" + std::string(kAbandoned) + "\r\n";
+  while (!session.backlog.empty())
+    Reply(session, {.sequence = session.backlog.TakeFirst().sequence, .bytes = error});
+  close_(session);
 }
 
 void Guests::OnLinkReset(NodeId peer) {

@@ -9,19 +9,68 @@
 namespace kvorum::server {
 namespace {
 
-// A client cannot help what the node has taken in one read, and not executed yet.
-size_t ReadAheadOf(const Session& session) {
-  if (!session.WaitsForNode()) return 0;
-  return std::min(session.input.size() + session.backlog.bytes() + session.queue.bytes(),
-                  2 * resp::kReadStepBytes);
+// A client cannot help what the node has granted, or has taken in one read and not executed yet.
+size_t AcceptedInputOf(const Session& session) {
+  const BufferClaim& claim = session.account.request;
+  const size_t held = session.input.size() + session.backlog.bytes() + session.queue.bytes();
+  const bool is_ahead = session.WaitsForNode() || claim.sequence != 0;
+  return std::min(held, claim.granted + (claim.waits() ? session.input.size() : 0) +
+                            (is_ahead ? 2 * resp::kReadStepBytes : 0));
 }
 
 }  // namespace
+
+size_t ClientMemory::AcceptedOutputOf(const Session& session, Micros now) {
+  if (session.unread_since != 0 && now - session.unread_since >= kUnusedGrantUs) return 0;
+  const size_t granted = session.account.reply.granted;
+  return std::min(session.output.size() - session.pushed_bytes, granted + kSmallBufferBytes) +
+         std::min(UnusedOutputBytes(session), granted);
+}
+
+// Each pool keeps a quarter of the limit, whatever the other buffers take.
+BufferPool::Limits ClientMemory::LimitsOf(const BufferPool& pool) const {
+  if (limit_ == 0) return {UINT64_MAX, UINT64_MAX};
+  const uint64_t others = total_ - std::min(total_, pool.granted());
+  return {.pool = limit_ / 4 * 3 - std::min(others, limit_ / 2), .overdraft = limit_};
+}
+
+// A request above the limit gets no grant, so its client is evicted while it arrives.
+void ClientMemory::ClaimRequest(Session& session) {
+  const size_t bytes = std::max(session.parser.AnnouncedBytes(), session.Unparsed().size());
+  if (bytes <= kSmallBufferBytes || bytes > limit_ || !MayWait(session)) return;
+  (void)requests_.Claim(session, session.last_sequence + 1, requests_.HeldBy(session), bytes,
+                        LimitsOf(requests_));
+}
+
+std::vector<Session*> ClientMemory::ServeWaiters() {
+  std::vector<Session*> served = requests_.Serve(LimitsOf(requests_));
+  for (Session* const session : replies_.Serve(LimitsOf(replies_))) served.push_back(session);
+  return served;
+}
+
+// Counts looks instead of time, because this process itself may have been paused.
+std::vector<Session*> ClientMemory::FindBlockers(
+    const std::map<uint64_t, std::unique_ptr<Session>>& all, Micros now) {
+  constexpr uint8_t kLooks = 8;
+  std::vector<Session*> blockers;
+  if (now < look_at_) return blockers;
+  look_at_ = now + kUnusedGrantUs / kLooks;
+  for (const auto& [id, session] : all) {
+    Count(*session);
+    const bool blocks =
+        requests_.IsBlockedBy(*session, kLooks) || replies_.IsBlockedBy(*session, kLooks);
+    if (blocks && !session->no_evict) blockers.push_back(session.get());
+  }
+  return blockers;
+}
 
 std::vector<Session*> ClientMemory::ChooseVictims(
     const std::map<uint64_t, std::unique_ptr<Session>>& all, Micros now) {
   const auto is_stalled = [now](const Session& session) {
     return session.unread_since != 0 && now - session.unread_since >= kStalledClientUs;
+  };
+  const auto accepted = [now](const Session& session) {
+    return AcceptedInputOf(session) + AcceptedOutputOf(session, now);
   };
   std::vector<Session*> candidates;
   Session* reader = nullptr;  // of the largest reply
@@ -31,19 +80,21 @@ std::vector<Session*> ClientMemory::ChooseVictims(
     Count(*session);
     if (session->no_evict) exempt_bytes += session->counted_bytes;
     if (session->no_evict || session->counted_bytes == 0) continue;
-    exempt_bytes += ReadAheadOf(*session);
+    exempt_bytes += accepted(*session);
     candidates.push_back(session.get());
-    const size_t bytes =
+    const size_t reply =
         std::min(session->largest_reply, session->output.size() - session->pushed_bytes) +
         (session->pushed_bytes == 0 ? UnusedOutputBytes(*session) : 0);
+    const size_t bytes = reply - std::min(reply, AcceptedOutputOf(*session, now));
     if (bytes > reply_bytes && !is_stalled(*session)) {
       reader = session.get();
       reply_bytes = bytes;
     }
   }
   const auto bytes_of = [&](const Session* session) {
-    return session->counted_bytes - ReadAheadOf(*session) - (session == reader ? reply_bytes : 0);
+    return session->counted_bytes - accepted(*session) - (session == reader ? reply_bytes : 0);
   };
+  std::erase_if(candidates, [&](const Session* session) { return bytes_of(session) == 0; });
   std::ranges::sort(candidates, std::greater(), [&](const Session* session) {
     return std::tuple(is_stalled(*session), bytes_of(session), session->id);
   });

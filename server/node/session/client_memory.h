@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The memory of all clients together, for maxmemory-clients: unread input, requests that wait,
-// open transactions and unsent output.
+// open transactions and unsent output. Large requests and the replies to reads wait for their
+// memory. Other buffers cannot wait, so their clients are evicted above the limit.
 //
 // The total is updated whenever a client's buffers grow, so it is never too low. It may be too
 // high, because nobody reports every byte that leaves. So all clients are counted again before one
@@ -18,6 +19,7 @@
 #include <vector>
 
 #include "base/time.h"
+#include "server/node/session/buffer_pool.h"
 #include "server/node/session/session.h"
 
 namespace kvorum::server {
@@ -66,6 +68,8 @@ class ClientMemory {
     total_ += bytes - std::exchange(session.counted_bytes, bytes);
     session.pushed_bytes = std::min(session.pushed_bytes, session.output.size());
     if (total_ <= limit_) tolerated_ = 0;
+    requests_.Follow(session);
+    replies_.Follow(session);
   }
   [[nodiscard]] uint64_t bytes() const { return total_ + relayed_ + kept_; }
 
@@ -89,6 +93,26 @@ class ClientMemory {
     kept_ -= session.kept_input_bytes + session.kept_output_bytes;
   }
 
+  // Reserves memory for the request that is arriving. Without it, the socket is not read.
+  void ClaimRequest(Session& session);
+  void RequestArrived(Session& session) { requests_.Finish(session, UINT64_MAX); }
+  // For a reply of `bytes` behind `held` bytes of output. False: the read must run again later.
+  [[nodiscard]] bool ClaimReply(Session& session, uint64_t sequence, size_t held, size_t bytes) {
+    return held + bytes <= kSmallBufferBytes || !MayWait(session) ||
+           replies_.Claim(session, sequence, held - std::min(held, session.pushed_bytes), bytes,
+                          LimitsOf(replies_));
+  }
+  void ReplyEnded(Session& session, uint64_t sequence) { replies_.Finish(session, sequence); }
+  [[nodiscard]] bool has_waiters() const {
+    return requests_.has_waiters() || replies_.has_waiters();
+  }
+  [[nodiscard]] bool WantsTurn() const { return requests_.WantsTurn() || replies_.WantsTurn(); }
+  // The sessions that have got the memory that they waited for.
+  [[nodiscard]] std::vector<Session*> ServeWaiters();
+  // The clients that have stopped sending or reading, and hold memory that others wait for.
+  [[nodiscard]] std::vector<Session*> FindBlockers(
+      const std::map<uint64_t, std::unique_ptr<Session>>& all, Micros now);
+
   // The node must stop reading ahead, or its own queues would get clients evicted.
   [[nodiscard]] bool IsShort() const { return limit_ != 0 && total_ > limit_ / 2; }
   [[nodiscard]] bool MayBeOverLimit() const { return limit_ != 0 && total_ > limit_ + tolerated_; }
@@ -99,6 +123,13 @@ class ClientMemory {
       const std::map<uint64_t, std::unique_ptr<Session>>& all, Micros now);
 
  private:
+  // The links between nodes have their own limits.
+  [[nodiscard]] bool MayWait(const Session& session) const {
+    return limit_ != 0 && IsOwnClient(session.source) && session.authenticated &&
+           !session.no_evict && !session.killed() && session.blocked == nullptr;
+  }
+  [[nodiscard]] BufferPool::Limits LimitsOf(const BufferPool& pool) const;
+  [[nodiscard]] static size_t AcceptedOutputOf(const Session& session, Micros now);
   [[nodiscard]] uint64_t FreeBytes() const {
     return available_ - std::min(available_, total_ + relayed_);
   }
@@ -108,6 +139,9 @@ class ClientMemory {
     return output.capacity() > kAlwaysFitsBytes ? output.capacity() - output.size() : 0;
   }
 
+  BufferPool requests_{BufferPool::Kind::kRequests};
+  BufferPool replies_{BufferPool::Kind::kReplies};
+  Micros look_at_ = 0;  // for FindBlockers
   uint64_t limit_ = 0;
   uint64_t available_ = UINT64_MAX;
   uint64_t relayed_ = 0;

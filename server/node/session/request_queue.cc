@@ -29,11 +29,10 @@ QueuePlace RequestQueue::Push(Kind kind, const Request& request, const store::Co
   if (item.IsUnansweredRead() && run_.reads++ == 0) run_.first_read = place;
   run_.had_write |= kind == Kind::kWrite;
   if (kind == Kind::kWrite) run_.largest_write = std::max(run_.largest_write, request.bytes());
+  if (kind == Kind::kWrite) run_.new_read_ns = 0;
   run_.had_tentative |= kind == Kind::kTentative;
   return place;
 }
-
-Micros RequestQueue::TakeNewReadUs() { return std::exchange(run_.new_read_us, 0); }
 
 void RequestQueue::Release() {
   KV_CHECK(holds_ > 0);

@@ -15,6 +15,7 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "server/node/context/peer_message.h"
+#include "server/node/session/cost_model.h"
 #include "server/node/session/request.h"
 
 namespace kvorum::server {
@@ -63,7 +64,7 @@ class RequestQueue {
     bool untracked = false;  // invalidations for the keys that it has read may be missing or early
   };
   struct Cost {
-    Micros us = 0;
+    Nanos ns = 0;
     size_t bytes = 0;  // of replies
   };
   struct Item {
@@ -129,13 +130,13 @@ class RequestQueue {
     for (place = std::max(place, run_.first_read); place - first_ < items_.size(); ++place) {
       if (!At(place).IsUnansweredRead()) continue;
       const Cost one = guess(At(place));
-      run_.cost = {run_.cost.us + one.us, run_.cost.bytes + one.bytes};
-      run_.new_read_us += one.us;
+      run_.cost = {run_.cost.ns + one.ns, run_.cost.bytes + one.bytes};
+      run_.new_read_ns += one.ns;
     }
     return run_.cost;
   }
-  // The time that CostOfReads has added since the last call.
-  Micros TakeNewReadUs();
+  // The time that CostOfReads has added since the last write.
+  [[nodiscard]] Nanos new_read_ns() const { return run_.new_read_ns; }
   // Nothing more is admitted until the queue is empty. It must not be empty now.
   void Seal() { run_.sealed = true; }
   // Nothing is admitted until Release, because the session waits for something that is no item.
@@ -169,7 +170,7 @@ class RequestQueue {
     QueuePlace last_ran = 0;
     QueuePlace guessed_to = 0;
     Cost cost;  // since the queue last had no unanswered read
-    Micros new_read_us = 0;
+    Nanos new_read_ns = 0;
     Index newest_write;
     size_t largest_write = 0;
     bool sealed = false;

@@ -27,6 +27,7 @@
 #include "resp/reply.h"
 #include "server/config/limits.h"
 #include "server/node/context/peer_message.h"
+#include "server/node/session/account.h"
 #include "server/node/session/backlog.h"
 #include "server/node/session/exec_epilogue.h"
 #include "server/node/session/login.h"
@@ -69,6 +70,11 @@ inline constexpr std::string_view kLostByOthers =
     "CLUSTERDOWN Acknowledged writes are missing in this cluster; this node still has them, and "
     "serves nobody";
 
+// The client may have closed only its sending side, so it gets a reply.
+inline constexpr std::string_view kAbandoned =
+    "CLUSTERDOWN The command was not executed: it was delayed, and the client has closed the "
+    "connection";
+
 // Comes before the reason why a whole transaction is refused.
 using store::kExecAborted;
 
@@ -97,6 +103,7 @@ struct OpenTransaction {
 enum class Stall : uint8_t {
   kNone,
   kOrder,    // earlier replies come first
+  kAccount,  // for time or memory (server/node/session/account.h)
   kParked,   // for a ParkCause (server/node/session/park_timers.h)
   kSoon,     // its command is tried again in each turn
   kRoom,     // the log accepts no more for now, or memory
@@ -109,6 +116,11 @@ enum class Stall : uint8_t {
   kCounts,   // PUBSUB waits for the other nodes (server/node/push/cluster_subscribers.h)
   kMoving,   // MIGRATE is moving one of its keys (server/node/migration/key_holds.h)
 };
+
+// Such a session is in no list of stalled ones. Its request is decided again at its next visit.
+constexpr bool EndsWithVisit(Stall stall) {
+  return stall == Stall::kOrder || stall == Stall::kAccount;
+}
 
 // When a session is closed. It only advances (Sessions::Close).
 enum class Closing : uint8_t {
@@ -268,6 +280,7 @@ struct Session {
 
   // ---- state ----------------------------------------------------------------------------------
   Stall stall = Stall::kNone;
+  Account account;
   Retries retries;
   ListMarks lists;
   bool hung_up = false;       // the client sends no more, but may read
@@ -336,6 +349,8 @@ struct Session {
   }
   // How long its next request has waited, if that has arrived.
   [[nodiscard]] Micros WaitedUs(Micros now) const { return now - std::max(input_at, replied_at); }
+  // Its requests have waited so long that the client may have given up.
+  void NoteLongWait() { delayed |= !account.is_behind_itself; }
   // A relayed client with a token is counted at its own node.
   [[nodiscard]] bool CountsAsBlocked() const;
   // It has a command that has found nothing, or WAIT.
@@ -358,8 +373,10 @@ struct Session {
   // Whether the socket should be read. A client that waits is always read, as in Redis: the end of
   // its stream comes behind everything that it has sent, and says that it waits no more.
   [[nodiscard]] bool WantsInput(size_t stalled_limit) const {
-    if (!ParsesMore() || input_ended) return false;
+    if (!ParsesMore() || input_ended || account.request.waits()) return false;
     if (throttled && WaitsForNode()) return false;
+    // The client may write all its requests before it reads a reply.
+    if (account.reply.waits() && unread_since != 0) return true;
     if (stall == Stall::kNone) return !input_waits || !IsAhead();
     return stall == Stall::kWait || input.size() - parsed < stalled_limit;
   }

@@ -82,6 +82,15 @@ void Sessions::KeepStalled(Session& session, OwnedRequest request) {
   session.backlog.Insert(std::move(request));
 }
 
+void Sessions::GrantMemory() {
+  if (!memory_.has_waiters()) return;
+  for (Session* const session : memory_.FindBlockers(all_, around_.now().boot_us)) Evict(*session);
+  for (Session* const session : memory_.ServeWaiters()) {
+    MarkDirty(*session);
+    MarkOutput(*session);  // its socket may be read again
+  }
+}
+
 // ---- stalls -------------------------------------------------------------------------------------
 
 void Sessions::SetStall(Session& session, Stall why) {
@@ -96,7 +105,7 @@ void Sessions::Suspend(Session& session, Stall why) {
 }
 
 Verdict Sessions::Stalled(Session& session, Stall why) {
-  if (why == Stall::kOrder) {
+  if (EndsWithVisit(why)) {
     SetStall(session, why);
   } else {
     Suspend(session, why);
@@ -183,6 +192,8 @@ bool Sessions::TakesReply(Session& session) {
 void Sessions::EndReply(Session& session, uint64_t sequence, Position position, bool logged) {
   session.position = position;
   ++session.commands;
+  session.account.used += kRequestNs;
+  memory_.ReplyEnded(session, sequence);
   if (observer_) observer_(session, sequence);
   if (session.link != nullptr) return session.link->ReplyEnded(session, sequence, logged);
   MarkOutput(session);
@@ -209,17 +220,19 @@ void Sessions::NoteUnread(const Session& session) {
                                std::to_string(session.output.size()) + " bytes");
 }
 
+void Sessions::Evict(Session& session) {
+  around_.host().LogRarely(Host::Nuisance::kClientMemory,
+                           "Evicting client " + session.peer_address + " with " +
+                               std::to_string(session.counted_bytes) +
+                               " bytes of buffers: all clients exceed maxmemory-clients");
+  count_.evicted_clients.Add();
+  session.evicted = true;
+  evicted_bytes_ += session.counted_bytes;
+  KillAndFree(session);
+}
+
 void Sessions::Evict() {
-  for (Session* const session : memory_.ChooseVictims(all_, around_.now().boot_us)) {
-    around_.host().LogRarely(Host::Nuisance::kClientMemory,
-                             "Evicting client " + session->peer_address + " with " +
-                                 std::to_string(session->counted_bytes) +
-                                 " bytes of buffers: all clients exceed maxmemory-clients");
-    count_.evicted_clients.Add();
-    session->evicted = true;
-    evicted_bytes_ += session->counted_bytes;
-    KillAndFree(*session);
-  }
+  for (Session* const session : memory_.ChooseVictims(all_, around_.now().boot_us)) Evict(*session);
   // One turn can evict many times the limit.
   if (evicted_bytes_ > memory_.bytes() / 2) ReleaseEvicted();
 }
@@ -238,6 +251,12 @@ void Sessions::Close(Session& session, Closing when) {
   if (when <= session.closing_) return;
   session.closing_ = when;
   if (when == Closing::kWhenIdle) return MarkDirty(session);
+  memory_.RequestArrived(session);
+  if (session.killed()) {
+    memory_.ReplyEnded(session, UINT64_MAX);
+    memory_.Count(session);
+    scheduler_.Forget(session);
+  }
   if (when == Closing::kDone) return closed_.push_back(&session);
   if (when == Closing::kNow) killed_.push_back(&session);
   MarkOutput(session);

@@ -18,6 +18,7 @@
 #include "server/node/context/surroundings.h"
 #include "server/node/session/client_memory.h"
 #include "server/node/session/park_timers.h"
+#include "server/node/session/scheduler.h"
 #include "server/node/session/session.h"
 #include "server/node/session/statistics.h"
 
@@ -31,7 +32,7 @@ class Sessions {
 
   // `withdraw` ends the commands of a session that wait for a key, here or in another shard.
   Sessions(Surroundings& around, NodeCounters& count, std::function<void(Session&)> withdraw)
-      : around_(around), count_(count), withdraw_(std::move(withdraw)) {}
+      : around_(around), count_(count), withdraw_(std::move(withdraw)), scheduler_(around) {}
 
   // `link` is for a client of another node.
   Session& Open(Source source, PortKind kind, ReplyLink* link = nullptr);
@@ -53,11 +54,16 @@ class Sessions {
   // The same for a request that has stalled, and so needs no turn.
   void KeepStalled(Session& session, OwnedRequest request);
 
+  // ---- admission (docs/decisions/0047-admission.md) ---------------------------------------------
+  [[nodiscard]] Scheduler& scheduler() { return scheduler_; }
+  // Call it once a turn. Lets the sessions go on for which there is memory now.
+  void GrantMemory();
+
   // ---- stalls -----------------------------------------------------------------------------------
   void SetStall(Session& session, Stall why);
   // Stalls the session and adds it to the list for Resume.
   void Suspend(Session& session, Stall why);
-  // The request at hand cannot run now. The next reply ends kOrder, and Resume ends other reasons.
+  // The request at hand cannot run now. Resume ends the stall, unless EndsWithVisit.
   Verdict Stalled(Session& session, Stall why);
   // Lets sessions with this reason go on. First calls `visit` for each.
   void Resume(Stall why, const std::function<void(Session&)>& visit);
@@ -114,6 +120,7 @@ class Sessions {
  private:
   [[nodiscard]] Micros ParkedUntil(const Session& session) const;
   void Evict();
+  void Evict(Session& session);
   void KillAndFree(Session& session);
   void ReleaseEvicted();
 
@@ -137,6 +144,7 @@ class Sessions {
   // Swapped with dirty_ and outputs_, so that a turn allocates no list.
   std::vector<Session*> visited_;
   std::vector<Session*> flushed_;
+  Scheduler scheduler_;
 };
 
 }  // namespace kvorum::server

@@ -109,8 +109,6 @@ struct CommandStats {
   Histogram inner_us;
   // All execution time. A command shares it with its form in the log. Node's thread only.
   uint64_t* executed_us = nullptr;
-  // How long a call took lately, to limit the commands of an entry. Node's thread only.
-  Micros run_us = 0;
 };
 
 class Statistics {

@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A session's use of the node's time and memory, and its places in the queues for them
+// (docs/decisions/0047-admission.md).
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+
+#include "base/time.h"
+#include "server/node/session/cost_model.h"
+
+namespace kvorum::server {
+
+// For server/node/session/fair_queue.h.
+struct FairPlace {
+  uint64_t ticket = 0;  // 0: the session does not wait
+  Nanos finish = 0;     // the virtual time up to which it has been served
+  Nanos rank = 0;
+  Micros since = 0;
+  uint8_t band = 0;
+
+  [[nodiscard]] bool waits() const { return ticket != 0; }
+};
+
+// For server/node/session/buffer_pool.h.
+struct BufferClaim {
+  size_t granted = 0;
+  size_t wanted = 0;       // beyond what it holds; 0: the session does not wait
+  uint64_t sequence = 0;   // the request for which the bytes are reserved or wanted; 0: none
+  uint64_t moved = 0;      // the connection's traffic when it last made progress
+  uint8_t idle_looks = 0;  // since then
+
+  [[nodiscard]] bool waits() const { return wanted != 0; }
+};
+
+// Counters from the moment since which a session has had unanswered requests without a break.
+struct BusyPeriod {
+  Micros since = 0;  // 0: it has none
+  uint64_t bytes_in = 0;
+  Nanos used = 0;
+  uint64_t applied_us = 0;  // the node's time for the writes of all clients
+};
+
+struct Account {
+  Nanos used = 0;
+  Micros heavy_until = 0;  // so long, it does not count as a light client
+  BusyPeriod busy;
+  // Its requests wait because its earlier writes fill the window.
+  bool is_behind_itself = false;
+  BufferClaim request;
+  BufferClaim reply;
+  std::array<FairPlace, 2> places;  // by Resource
+  SessionCosts costs;
+
+  [[nodiscard]] bool WaitsFor(Resource resource) const {
+    return places[static_cast<size_t>(resource)].waits();
+  }
+  [[nodiscard]] bool Waits() const {
+    return places[0].waits() || places[1].waits() || request.waits() || reply.waits();
+  }
+};
+
+}  // namespace kvorum::server

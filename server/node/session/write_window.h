@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Limits the expected execution time of the writes that are proposed and not applied. The window
+// covers the latency of a commit, so that the node never runs out of work, and little more, because
+// every later write waits for all of it.
+#pragma once
+
+#include <algorithm>
+
+#include "base/time.h"
+#include "server/node/session/cost_model.h"
+
+namespace kvorum::server {
+
+class WriteWindow {
+ public:
+  // Without light clients, the window also covers the variation of the latency.
+  void SetWide(bool is_wide) { is_wide_ = is_wide; }
+  [[nodiscard]] bool IsFull() const { return open_ - newest_ >= latency_ + Slack(); }
+  // The time from which the pace allows the next write. Commits arrive in groups, and as much must
+  // be admitted after each of them.
+  [[nodiscard]] Micros PacedUntil() const {
+    const Nanos burst = Slack() + std::min(latency_ / 2, kBurstNs);
+    return open_ == 0 ? 0 : (paced_ - Paced(newest_) - burst) / kNsPerUs;
+  }
+
+  void Add(Nanos cost, Micros now) {
+    paced_ = std::max(open_ == 0 ? 0 : paced_, now * kNsPerUs) + Paced(cost);
+    open_ += cost;
+    newest_ = cost;
+  }
+  // `took`: 0 if the write was lost.
+  void Remove(Nanos cost, Nanos took) {
+    open_ -= cost;
+    paced_ += Paced(took - cost);
+  }
+  // One stall of a disk must not open the window wide.
+  void NoteCommit(Micros latency) {
+    const Nanos sample = latency * kNsPerUs;
+    latency_ = latency_ == 0
+                   ? sample
+                   : latency_ + (std::min(sample, 2 * latency_ + kSlackNs) - latency_) / 8;
+  }
+
+ private:
+  static constexpr Nanos kSlackNs = 1'000'000;
+  static constexpr Nanos kWideSlackNs = 15'000'000;
+  static constexpr Nanos kBurstNs = 4'000'000;
+
+  [[nodiscard]] Nanos Slack() const { return is_wide_ ? kWideSlackNs + latency_ / 4 : kSlackNs; }
+  // The pace is a little faster than the execution, so that the window fills.
+  static Nanos Paced(Nanos cost) { return cost * 3 / 4; }
+
+  Nanos open_ = 0;
+  Nanos newest_ = 0;  // does not count, so that one long write is replicated while another runs
+  Nanos latency_ = 0;
+  Nanos paced_ = 0;
+  bool is_wide_ = false;
+};
+
+}  // namespace kvorum::server
