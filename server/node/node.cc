@@ -269,7 +269,7 @@ Micros Node::NextWakeup() const {
        parts_->gossip.NextTelling(), parts_->auto_members.NextWakeup(), parts_->search.NextWakeup(),
        parts_->batches.HeldUntil(), parts_->notifications.subscribers().NextWakeup(),
        parts_->slot_sender.NextWakeup(), parts_->audit.NextWakeup(),
-       parts_->sessions.scheduler().NextWakeup()});
+       parts_->sessions.scheduler().NextWakeup(), parts_->room.NextWakeup()});
 }
 
 // ---- sessions ---------------------------------------------------------------------------------

@@ -15,6 +15,12 @@
 #include "store/keyspace/evictor.h"
 
 namespace kvorum::server {
+namespace {
+
+// A write waits so long for room that nothing is making, and the room is kept so long after it.
+constexpr Micros kShortageUs = 1'000'000;
+
+}  // namespace
 
 const char* Room::Refusal(const store::CommandRow& row, store::Argv argv, uint8_t database) const {
   const uint64_t captured = RaisedCaptureBytes(around_.machine(), row, argv, database);
@@ -74,17 +80,77 @@ NodeId Room::ShortNode() const {
   return !OutOfMemory() && IsAtCeiling() && Ceiling() >= fitting ? tightest.node : NodeId();
 }
 
-// A cache gives up at most half of its keys for whatever else fills the process. Its limit counts
-// no rounding.
-uint64_t Room::CacheLimit() const {
+// A cache gives up at most half of its keys for whatever else fills the process.
+uint64_t Room::LeastCache() const {
   const uint64_t configured = ConfiguredLimit();
-  if (configured == 0 || guard_.cache_capacity() / 2 >= configured ||
+  if (configured == 0 ||
       store::PolicyOf(around_.machine().settings()) == store::EvictionPolicy::kNoeviction)
-    return store::kNoLimit;
-  const uint64_t planned = PlannedCeiling({.machine = guard_.tightest().limit});
-  const double share = static_cast<double>(UsedBytes()) / static_cast<double>(AllocatedBytes());
-  const auto fitting = static_cast<uint64_t>(static_cast<double>(guard_.cache_capacity()) * share);
-  return std::max(fitting, (std::min(configured, planned) + 1) / 2);
+    return 0;
+  return (std::min(configured, PlannedCeiling({.machine = guard_.tightest().limit})) + 1) / 2;
+}
+
+uint64_t Room::SpareCacheBytes() const {
+  if (least_cache_ == 0 || sparing_policy_ != 0) return 0;
+  return std::min(EvictableBytes(), UsedBytes() - std::min(UsedBytes(), least_cache_));
+}
+
+// The limit counts no rounding.
+uint64_t Room::CacheLimit() const {
+  if (least_cache_ == 0) return store::kNoLimit;
+  uint64_t limit = shortage_.cache_limit;
+  if (guard_.cache_capacity() / 2 < ConfiguredLimit()) {
+    const double share = static_cast<double>(UsedBytes()) / static_cast<double>(AllocatedBytes());
+    limit = std::min(limit,
+                     static_cast<uint64_t>(static_cast<double>(guard_.cache_capacity()) * share));
+  }
+  return std::max(limit, least_cache_);
+}
+
+// Earlier writes and the buffers of clients go away by themselves, so the write only waits for
+// those. If nothing moves for long, it is proposed, and its entry's limits decide.
+bool Room::LacksRoomFor(const store::CommandRow& row, store::Argv argv, uint8_t database,
+                        size_t bytes) {
+  const uint64_t growth =
+      bytes + (row.growth == nullptr ? 0 : around_.machine().ExpectedGrowth(row, argv, database));
+  const uint64_t rounded = growth + growth / 4 + kSmallBufferBytes;
+  const uint64_t in_flight = entries_.GrowthInFlight();
+  const bool has_headroom = rounded + in_flight + in_flight / 4 <= headroom_;
+  if (has_headroom && bytes <= kAlwaysFitsBytes) return false;
+  const MemoryFacts facts = Facts(around_.config().machine_memory);
+  const uint64_t copies = bytes <= kAlwaysFitsBytes || facts.maxmemory_hard != 0
+                              ? 0
+                              : bytes * CopiesOfRequest() + std::max(bytes, buffers_) +
+                                    around_.member().core().log().bytes();
+  const uint64_t free = MemoryBesideData(facts);
+  const bool has_copies = copies == 0 || copies + in_flight * CopiesOfRequest() <= free;
+  if (has_copies && (has_headroom || !store::MayAddData(row, argv))) return false;
+  // The headroom is half of what is left below the ceiling.
+  const uint64_t top = facts.used + 2 * rounded;
+  const uint64_t excess = top - std::min(top, Ceiling());
+  const uint64_t spare = SpareCacheBytes();
+  // A measured ceiling may rise again in a moment.
+  if (top - spare > PlannedCeiling(Facts(uses_.SmallestMemory()))) return false;
+  const Micros now = around_.now().boot_us;
+  // After the timeout, the writes in flight are probably being refused.
+  const bool is_waiting = now - shortage_.progressed_at < kShortageUs;
+  if (shortage_.asked_at == 0 || (in_flight != 0 && is_waiting) || entries_.IsUnderWay(evicting_))
+    shortage_.progressed_at = now;
+  shortage_.asked_at = now;
+  if (const uint64_t missing = std::max(excess, copies - std::min(copies, free));
+      missing != 0 && excess <= spare) {
+    const uint64_t limit = UsedBytes() - std::min(missing + rounded / 2, spare);
+    // Other writes need not wait for these evictions.
+    if (limit < LimitInForce()) tolerated_ += LimitInForce() - limit;
+    shortage_.cache_limit = std::min(shortage_.cache_limit, limit);
+    cache_limit_ = CacheLimit();
+  }
+  return now - shortage_.progressed_at < kShortageUs;
+}
+
+Micros Room::NextWakeup() const {
+  constexpr Micros kAskAgainUs = 1'000;
+  const Micros now = around_.now().boot_us;
+  return shortage_.asked_at == now ? now + kAskAgainUs : std::numeric_limits<Micros>::max();
 }
 
 uint64_t Room::WorkLimit() const {
@@ -121,6 +187,10 @@ void Room::WarnOfLargeSnapshot() {
 void Room::BeginTurn(uint64_t buffers) {
   guard_.Look(AllocatedBytes(), buffers, SettingOrOwn(store::Setting::kMaxmemoryHard));
   WarnOfLargeSnapshot();
+  if (around_.now().boot_us - shortage_.asked_at >= kShortageUs || sparing_policy_ != 0)
+    shortage_ = {};
+  buffers_ = buffers;
+  least_cache_ = LeastCache();
   cache_limit_ = CacheLimit();
   FollowLimit();
   MemoryFacts facts = Facts(around_.config().machine_memory);
@@ -135,7 +205,8 @@ void Room::BeginTurn(uint64_t buffers) {
   // The limits of an entry do not foresee the entries before it. If those could use up the
   // headroom, a bulk load would be refused where it should wait for evictions.
   facts.machine = uses_.SmallestMemory();
-  most_in_flight_ = std::min(Headroom(facts) / 4, share / CopiesOfRequest());
+  headroom_ = Headroom(facts);
+  most_in_flight_ = std::min(headroom_ / 4, share / CopiesOfRequest());
 }
 
 std::optional<store::EntryLimits> Room::EntryLimits() const {
@@ -167,7 +238,10 @@ bool Room::IsTooLarge(uint64_t bytes, uint64_t buffered) const {
   const uint64_t needed = (bytes + entries_.GrowthInFlight()) * CopiesOfRequest() +
                           std::max(bytes, buffered) * kCopiesOfBuffer +
                           around_.member().core().log().bytes();
-  return facts.maxmemory_hard == 0 && needed > MemoryBesideData(facts);
+  if (facts.maxmemory_hard != 0 || needed <= MemoryBesideData(facts)) return false;
+  // In a cache, the write waits for the other requests and for evictions.
+  return least_cache_ == 0 || bytes * (CopiesOfRequest() + kCopiesOfBuffer) >
+                                  MemoryBesideData(facts) + SpareCacheBytes();
 }
 
 size_t Room::UsedBytes() const {

@@ -20,6 +20,7 @@
 #pragma once
 
 #include <algorithm>
+#include <limits>
 #include <optional>
 
 #include "server/node/capacity/headroom.h"
@@ -83,7 +84,7 @@ class Room {
   [[nodiscard]] const char* Refusal(const store::CommandRow& row, store::Argv argv,
                                     uint8_t database) const;
   // Whether this node lacks the memory for the copies of a request of so many bytes, while its
-  // clients hold `buffered` bytes.
+  // clients hold `buffered` bytes, and evictions would not help.
   [[nodiscard]] bool IsTooLarge(uint64_t bytes, uint64_t buffered) const;
   // Why this shard cannot take so many more bytes of arriving slots, or "". It continues "the
   // target".
@@ -93,6 +94,13 @@ class Room {
   // Whether this write must wait for evictions, for earlier writes or for TellShortOfMemory. Then
   // WantsTurn says when to ask again, until ClientsGoOn.
   bool MustWait(const store::CommandRow& row, store::Argv argv);
+  // Whether this write of so many bytes would get OOM now, but not after evictions. It then lowers
+  // the cache's limit, and must ask again at NextWakeup.
+  bool MustEvictFor(const store::CommandRow& row, store::Argv argv, uint8_t database,
+                    size_t bytes) {
+    return least_cache_ != 0 && LacksRoomFor(row, argv, database, bytes);
+  }
+  [[nodiscard]] Micros NextWakeup() const;  // the greatest Micros: none
   void ClientsGoOn() { waited_for_ = false; }
   [[nodiscard]] bool WantsTurn() const;
   // Once a turn.
@@ -122,7 +130,10 @@ class Room {
   [[nodiscard]] bool MustSlowDown() const;
   void FollowLimit();
   void WarnOfLargeSnapshot();
+  [[nodiscard]] uint64_t LeastCache() const;
+  [[nodiscard]] uint64_t SpareCacheBytes() const;
   [[nodiscard]] uint64_t CacheLimit() const;
+  bool LacksRoomFor(const store::CommandRow& row, store::Argv argv, uint8_t database, size_t bytes);
   [[nodiscard]] uint64_t ClientsLimit(uint64_t free) const;
   // Whether the replicas do not know yet that memory is short, or that it is not.
   [[nodiscard]] bool MustTell() const;
@@ -131,7 +142,16 @@ class Room {
   OwnEntries& entries_;
   const UseExchange& uses_;
   MemoryGuard guard_;
-  uint64_t cache_limit_ = store::kNoLimit;     // as of this turn
+  uint64_t cache_limit_ = store::kNoLimit;  // as of this turn
+  uint64_t least_cache_ = 0;                // the same; 0: the policy evicts nothing
+  uint64_t headroom_ = 0;                   // the same
+  uint64_t buffers_ = 0;                    // the same
+  // Writes that wait in MustEvictFor.
+  struct Shortage {
+    uint64_t cache_limit = store::kNoLimit;
+    Micros asked_at = 0;
+    Micros progressed_at = 0;
+  } shortage_;
   replica::ProposalId evicting_ = 0;           // the newest proposal of EvictIfFull
   int64_t sparing_policy_ = 0;                 // the policy that spared all keys; 0: none did
   Micros evict_at_ = 0;                        // when that policy is asked again

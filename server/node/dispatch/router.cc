@@ -351,7 +351,8 @@ Verdict Router::Propose(Session& session, const Request& request, const store::C
                        session.queue.new_read_ns()};
   const size_t bytes = request.bytes();
   batches_.MakeRoom(cost.ns());
-  if (!batches_.log_has_room() || room_.MustWait(row, request.argv)) {
+  if (!batches_.log_has_room() || room_.MustWait(row, request.argv) ||
+      room_.MustEvictFor(row, request.argv, request.database, bytes)) {
     return sessions_.Stalled(session, Stall::kRoom);
   }
   const bool has_begun = session.blocked != nullptr && !session.blocked->exec;
