@@ -23,6 +23,8 @@ kvorum_test(server_test
   PRECOMPILED <tests/server/node_fixture.h>)
 kvorum_test(restore_simulation_test SOURCES node_fixture.cc restore_simulation_test.cc
   LINK kvorum_commands kvorum_tool kvorum_memory_files)
+kvorum_test(neighbours_test SOURCES loaded_nodes.cc neighbours_test.cc node_fixture.cc
+  LINK kvorum_server kvorum_memory_files)
 kvorum_test(rebalance_plan_test SOURCES rebalance_plan_test.cc LINK kvorum_tool)
 kvorum_test(file_edits_test
   SOURCES file_cluster.cc file_edits_model_test.cc file_edits_test.cc node_fixture.cc

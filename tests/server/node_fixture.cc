@@ -86,6 +86,8 @@ Now TestNode::now() const { return {group_.now().boot_us, group_.now().wall_ms +
 void TestNode::Turn() {
   if (!halted_.empty()) return;
   node_->BeginTurn(now());
+  for (; !delayed_.empty() && delayed_.front().first <= now().boot_us; delayed_.pop_front())
+    Input(std::move(delayed_.front().second));
   RunInputs();
   node_->EndTurn(now());
   node_->sessions().Flush([this](Session& session) { Flush(session); });
@@ -99,7 +101,13 @@ bool TestNode::Check(const Status& status) {
 
 Micros TestNode::Read() {
   commands_took_us_ += command_us_;
-  return group_.now().boot_us + commands_took_us_;
+  return group_.now().boot_us + commands_took_us_ + TimeOfMisses();
+}
+
+Micros TestNode::TimeOfMisses() const {
+  return miss_us_ == 0
+             ? 0
+             : miss_us_ * static_cast<Micros>(booted_.machine->stats().keyspace_misses.Get());
 }
 
 void TestNode::SendToPeer(NodeId to, PeerMessage message) {
@@ -125,10 +133,12 @@ void TestNode::SendToPeer(NodeId to, PeerMessage message) {
   }
   if (!IsConnected(to)) return;
   TestNode* peer = group_.Find(to);
-  peer->Input([peer, from = config_.node_id, branch = node_->groups().branch(),
-               message = std::move(message)]() mutable {
+  auto deliver = [peer, from = config_.node_id, branch = node_->groups().branch(),
+                  message = std::move(message)]() mutable {
     peer->node_->OnPeer(from, std::move(message), peer->now(), branch);
-  });
+  };
+  if (peer->link_delay_us_ == 0) return peer->Input(std::move(deliver));
+  peer->delayed_.emplace_back(now().boot_us + peer->link_delay_us_, std::move(deliver));
 }
 
 bool TestNode::IsConnected(NodeId to) const {
@@ -195,6 +205,11 @@ void TestGroup::Settle() {
     for (auto& [id, node] : nodes_) node->Turn();
   }
   ADD_FAILURE() << "the nodes do not come to rest";
+}
+
+void TestGroup::Pass(Micros us) {
+  now_.wall_ms += (now_.boot_us + us) / 1000 - now_.boot_us / 1000;
+  now_.boot_us += us;
 }
 
 void TestGroup::Advance(Micros us) {

@@ -5,6 +5,7 @@
 // background jobs run between turns. The clock moves by a microsecond a turn and by Advance.
 #pragma once
 
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -80,6 +81,11 @@ class TestNode final : public MemoryProcess {
   [[nodiscard]] Now now() const;
   // Sets how long each command seems to take.
   void SetCommandUs(Micros us) { command_us_ = us; }
+  // Sets how long each lookup of a missing key takes, so that commands can differ in their cost.
+  void SetMissUs(Micros us) { miss_us_ = us; }
+  [[nodiscard]] Micros TimeOfMisses() const;
+  // Messages to this node arrive so much later.
+  void SetLinkDelay(Micros us) { link_delay_us_ = us; }
   // Drops the log entries for this peer, and no other message. 0: for none.
   void WithholdEntries(NodeId peer) { starved_ = peer; }
   // Sets how many bytes wait on the links to the peers.
@@ -141,6 +147,9 @@ class TestNode final : public MemoryProcess {
   UnixMs wall_off_ms_ = 0;
   Micros command_us_ = 0;
   Micros commands_took_us_ = 0;
+  Micros miss_us_ = 0;
+  Micros link_delay_us_ = 0;
+  std::deque<std::pair<Micros, std::function<void()>>> delayed_;  // with the time of arrival
   NodeId starved_;
   size_t queued_bytes_ = 0;
   uint64_t memory_limit_ = 0;
@@ -189,6 +198,8 @@ class TestGroup {
 
   // Runs turns until no work is left at this time.
   void Settle();
+  // Moves time without a turn.
+  void Pass(Micros us);
   // Moves time in steps, so that timers can fire.
   void Advance(Micros us);
   // Runs until a leader serves and the others know it. Returns the leader's id.

@@ -1,0 +1,300 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The promises of docs/guarantees.md, "Overload", in counts and virtual time. NEIGHBOURS_FIRST and
+// NEIGHBOURS_SEEDS choose other seeds.
+#include <gtest/gtest.h>
+
+#include <cstdlib>
+#include <vector>
+
+#include "base/rng.h"
+#include "server/node/capacity/room.h"
+#include "server/node/forward/carrier.h"
+#include "tests/server/loaded_nodes.h"
+
+namespace kvorum::server {
+namespace {
+
+constexpr Micros kOneSecond = 1'000'000;
+
+uint64_t NumberFromEnvironment(const char* name, uint64_t usual) {
+  const char* const text = std::getenv(name);
+  return text == nullptr ? usual : std::stoull(text);
+}
+
+class DrawnLoad : public testing::TestWithParam<uint64_t>, protected LoadedNodes {
+ protected:
+  template <class T>
+  T OneOf(std::initializer_list<T> values) {
+    return values.begin()[rng_.Next() % values.size()];
+  }
+  Via AnyRoute() { return OneOf({Via::kLeader, Via::kFollower, Via::kOtherShard}); }
+
+  // One node loses its disk space, or the memory for its clients to one that never reads.
+  void ExhaustOneResource() {
+    const Via via = OneOf({Via::kLeader, Via::kFollower});
+    TestNode& node = NodeFor(via);
+    if (OneOf({true, false})) {
+      node.files().SetCapacity(node.files().UsedBytes() +
+                               node.config().min_free_disk_bytes / 10 * 9);
+      node.node().room().LookAtMachine();
+      group().Advance(4 * kOneSecond);
+      return;
+    }
+    node.config().maxmemory_clients = 4'000'000;
+    Ask("SETRANGE {b}unread 999999 x");
+    LoadedClient& deaf =
+        Start({.via = via, .request = Always({"GET", "{b}unread"}), .pipeline = 20});
+    RunFor(kStep);
+    deaf.load.bytes_per_step = 0;
+  }
+
+ private:
+  Rng rng_{GetParam()};
+};
+
+TEST_P(DrawnLoad, ALightClientWaitsBrieflyAndGreedyOnesShareTheRest) {
+  ExhaustOneResource();
+  const auto round_trip = OneOf<Micros>({0, 0, 4'000, 20'000});
+  SetRoundTrip(round_trip);
+  std::vector<std::vector<LoadedClient*>> crowds(OneOf<size_t>({1, 2}));
+  Micros longest = 0;
+  for (std::vector<LoadedClient*>& crowd : crowds) {
+    const auto cost = OneOf<Micros>({250, 1'000, 1'500, 3'000});
+    longest = std::max(longest, cost);
+    const auto [clients, pipeline] = OneOf<std::pair<int, size_t>>({{1, 400}, {8, 50}, {60, 1}});
+    const ClientLoad load{.via = AnyRoute(),
+                          .request = OneOf({SlowRead, SlowWrite, SlowWrite})(cost),
+                          .pipeline = pipeline,
+                          .reconnects = OneOf({false, false, true})};
+    for (int i = 0; i < clients; ++i) crowd.push_back(&Start(load));
+  }
+  RunFor(kOneSecond / 2);
+  for (const auto& crowd : crowds) {
+    for (LoadedClient* const greedy : crowd) greedy->replies = 0;
+  }
+  const Via via = AnyRoute();
+  LoadedClient& reader = Start({.via = via, .request = Always({"GET", "{b}light"})});
+  LoadedClient& writer = Start({.via = via, .request = Always({"INCR", "{b}light"})});
+  RunFor(kOneSecond / 4);
+  const Micros first_wait = std::max(reader.longest_round, writer.longest_round);
+  reader.longest_round = writer.longest_round = 0;
+  RunFor(3 * kOneSecond / 2);
+
+  // Each hop between nodes may meet a turn with a slow read and a slow write. Another shard may
+  // relay to a follower.
+  const Micros hops = via == Via::kLeader ? 1 : via == Via::kFollower ? 2 : 3;
+  const Micros most = hops * (round_trip + 10'000 + 6 * longest);
+  // The first request meets the window of a node without light clients.
+  EXPECT_LE(first_wait, most + round_trip / 2 + 15'000);
+  for (const LoadedClient* const light : {&reader, &writer}) {
+    EXPECT_EQ(light->trouble, "");
+    EXPECT_GT(light->replies, 0U);
+    EXPECT_LE(light->longest_round, most);
+  }
+  for (const auto& crowd : crowds) {
+    const auto [least, greatest] = std::ranges::minmax(crowd, {}, &LoadedClient::replies);
+    EXPECT_GT(least->replies, 0U);
+    EXPECT_LE(greatest->replies, 2 * least->replies + 2);
+    for (const LoadedClient* const greedy : crowd) EXPECT_EQ(greedy->trouble, "");
+  }
+}
+
+TEST_P(DrawnLoad, ClientsOfAFullCacheWaitForMemory) {
+  const auto memory = OneOf<uint64_t>({64'000'000, 96'000'000});
+  for (uint64_t id = 1; id <= 4; ++id) group().at(id).SetProcess(memory, 4'000'000);
+  group().Advance(2 * kOneSecond);
+  ASSERT_EQ(Ask("CONFIG SET maxmemory-policy volatile-lru maxmemory " +
+                std::to_string(memory / 10 * OneOf<uint64_t>({4, 8}))),
+            "+OK\r\n");
+  const auto bytes = OneOf<size_t>({100'000, 400'000, 900'000});
+  Ask("SETRANGE {b}page " + std::to_string(bytes) + " x");
+  for (uint64_t i = 0; i < memory / 1'000'000; ++i) {
+    const std::string key = "{b}old" + std::to_string(i);
+    Ask("SETRANGE " + key + " 499999 x\r\nEXPIRE " + key + " 999");
+  }
+  const size_t count = 15'000'000 / bytes;
+  int keys = 0;
+  const auto store = [&] {
+    return Multibulk({"SET", "{b}" + std::to_string(++keys), std::string(bytes, 'v'), "EX", "999"});
+  };
+  const Via writers_via = AnyRoute();
+  const Via readers_via = AnyRoute();
+  const auto read =
+      OneOf({Always({"GET", "{b}page"}),
+             Always({"EVAL_RO", "return redis.call('GET', KEYS[1])", "1", "{b}page"})});
+  // Pipelines to another shard keep the limit of the replies to writes.
+  const auto pipeline_for = [&](Via via) {
+    return via == Via::kOtherShard ? 1 : OneOf<size_t>({1, 2});
+  };
+  std::vector<LoadedClient*> clients;
+  for (size_t i = 0; i < count; ++i) {
+    clients.push_back(&Start(
+        {writers_via, store, pipeline_for(writers_via), 3, OneOf<size_t>({20'000, 1'000'000})}));
+    clients.push_back(
+        &Start({readers_via, read, pipeline_for(readers_via), 3, OneOf<size_t>({5'000, 50'000})}));
+  }
+  const LoadedClient& light = Start({.via = readers_via, .request = Always({"GET", "{b}light"})});
+  const auto has_ended = [](const LoadedClient* one) {
+    return one->IsDone() || !one->trouble.empty();
+  };
+  EXPECT_TRUE(RunUntil([&] { return std::ranges::all_of(clients, has_ended); }, 20 * kOneSecond));
+  for (const LoadedClient* const client : clients) ASSERT_EQ(client->trouble, "");
+  EXPECT_EQ(light.trouble, "");
+  EXPECT_LE(light.longest_round, 20'000);
+  // Each writer's first read comes on top of the limit.
+  EXPECT_LE(peak_buffers(), memory / 3 + count * resp::kReadStepBytes);
+}
+
+INSTANTIATE_TEST_SUITE_P(
+    Seeds, DrawnLoad,
+    [] {
+      const uint64_t first = NumberFromEnvironment("NEIGHBOURS_FIRST", 1);
+      return testing::Range(first, first + NumberFromEnvironment("NEIGHBOURS_SEEDS", 8));
+    }(),
+    testing::PrintToStringParamName());
+
+// ---- on each route ------------------------------------------------------------------------------
+
+class GreedyClient : public testing::TestWithParam<Via>, protected LoadedNodes {};
+
+TEST_P(GreedyClient, KeepsItsRateWhenItIsAloneAndFarAway) {
+  SetRoundTrip(40'000);
+  const LoadedClient& alone = Start({GetParam(), SlowWrite(1'000), 3'000});
+  RunFor(kOneSecond / 2);
+  const size_t before = alone.replies;
+  RunFor(2 * kOneSecond);
+  EXPECT_GE(alone.replies - before, 1'900U);
+}
+
+TEST_P(GreedyClient, RunsOnlyItsWindowAfterItIsKilled) {
+  const LoadedClient& greedy = Start({GetParam(), SlowWrite(1'000), 2'000});
+  RunFor(100'000);
+  ASSERT_EQ(Ask("CLIENT KILL ID " + std::to_string(greedy.socket->session->id), GetParam()),
+            ":1\r\n");
+  RunFor(kOneSecond);
+  EXPECT_LE(SlowWritesDone(), static_cast<int64_t>(greedy.replies) + 30);
+  EXPECT_EQ(greedy.node->node().carrier().pending(), 0U);
+}
+
+TEST_P(GreedyClient, LosesNoWriteIfItSendsAndCloses) {
+  for (int i = 0; i < 5; ++i) Start({.request = SlowRead(1'000)});
+  TestNode& node = NodeFor(GetParam());
+  TestClient& client = node.Connect(PortKind::kProxy);
+  for (int i = 0; i < 400; ++i) node.Push(client, SlowWrite(2'000)());
+  node.HalfClose(client);
+  EXPECT_TRUE(RunUntil([&] { return client.closed; }, 10 * kOneSecond));
+  EXPECT_EQ(SlowWritesDone(), 400);
+}
+
+TEST_P(GreedyClient, ShowsItsTimeInClientList) {
+  const LoadedClient& greedy = Start({GetParam(), SlowWrite(1'000), 1, 50});
+  ASSERT_TRUE(RunUntil([&] { return greedy.IsDone(); }, kOneSecond));
+  RunFor(100'000);
+  TestNode* node = greedy.node;
+  for (uint64_t id = 1; id <= 3 && GetParam() == Via::kOtherShard; ++id) {
+    if (group().at(id).relayed_reply_bytes() >= 200) node = &group().at(id);
+  }
+  const std::string list = Exchange(group(), *node, node->Connect(), "CLIENT LIST\r\n");
+  EXPECT_NE(list.find(" tot-usec=500"), std::string::npos) << list;
+}
+
+// Each request has its own connection, and three times as many arrive as the node can execute.
+TEST_P(GreedyClient, MostWorkIsTimelyWhileOthersTimeOut) {
+  constexpr Micros kCost = 6'000;
+  TestNode& node = NodeFor(GetParam());
+  const LoadedClient& patient = Start({GetParam(), SlowWrite(kCost)});
+  std::deque<TestClient*> waiting;
+  Micros timely_work = 0;
+  size_t patient_replies = 0;
+  for (Micros time = 0; time < 5 * kOneSecond; time += kCost / 3) {
+    waiting.push_back(&node.Connect(PortKind::kProxy));
+    node.Push(*waiting.back(), SlowWrite(kCost)());
+    RunFor(kCost / 3);
+    if (time < kOneSecond) continue;
+    if (time < 3 * kOneSecond) patient_replies = patient.replies;
+    if (time >= 3 * kOneSecond && waiting.front()->received == ":1\r\n") timely_work += kCost;
+    node.HalfClose(*waiting.front());
+    waiting.pop_front();
+  }
+  EXPECT_GE(timely_work, 2 * kOneSecond * 8 / 10);
+  EXPECT_GT(patient.replies, patient_replies);
+}
+
+INSTANTIATE_TEST_SUITE_P(Routes, GreedyClient,
+                         testing::Values(Via::kLeader, Via::kFollower, Via::kOtherShard));
+
+// ---- single cases -------------------------------------------------------------------------------
+
+class Admitting : public testing::Test, protected LoadedNodes {};
+
+TEST_F(Admitting, ANewConnectionsCheapWritesTakeOneRoundTrip) {
+  SetRoundTrip(40'000);
+  const LoadedClient& client = Start({Via::kLeader, Always({"SET", "{b}k", "v"}), 1'000, 1});
+  EXPECT_TRUE(RunUntil([&] { return client.IsDone(); }, 45'000));
+}
+
+TEST_F(Admitting, AWaiterIsServedWhileTheWindowIsFull) {
+  for (int i = 0; i < 60; ++i) Start({.request = SlowWrite(1'500)});
+  std::vector<LoadedClient*> workers;
+  for (const Via via : {Via::kFollower, Via::kLeader, Via::kOtherShard}) {
+    workers.push_back(&Start({via, Always({"BLPOP", "{b}jobs", "0"}), 1, 1}));
+    RunFor(100'000);
+  }
+  for (const LoadedClient* const worker : workers) {
+    Start({Via::kLeader, Always({"RPUSH", "{b}jobs", "job"}), 1, 1});
+    EXPECT_TRUE(RunUntil([&] { return worker->IsDone(); }, 40'000));
+  }
+}
+
+TEST_F(Admitting, WritesThatWaitGoToTheNextLeader) {
+  std::vector<LoadedClient*> clients(20);
+  for (LoadedClient*& client : clients) client = &Start({Via::kLeader, SlowWrite(1'000), 20, 1});
+  RunFor(100'000);
+  ASSERT_EQ(Ask("RAFT TRANSFER"), "+OK\r\n");
+  EXPECT_TRUE(RunUntil([&] { return std::ranges::all_of(clients, &LoadedClient::IsDone); },
+                       5 * kOneSecond));
+  EXPECT_EQ(SlowWritesDone(), 400);
+}
+
+TEST_F(Admitting, OnlySendersThatHaveStoppedAreEvicted) {
+  NodeFor(Via::kLeader).config().maxmemory_clients = 2'000'000;
+  const auto store = [](size_t bytes) { return Always({"SET", "{b}k", std::string(bytes, 'v')}); };
+  const LoadedClient& slow = Start({Via::kLeader, store(1'900'000), 1, 1, 100});
+  RunFor(10'000);
+  const LoadedClient& quick = Start({Via::kLeader, store(400'000), 1, 5});
+  EXPECT_TRUE(RunUntil([&] { return quick.IsDone(); }, 50'000));
+
+  LoadedClient& stopped = Start({Via::kLeader, store(1'400'000), 1, 1, 100});
+  RunFor(10'000);
+  stopped.load.bytes_per_step = 0;
+  const LoadedClient& next = Start({Via::kLeader, store(400'000), 1, 1});
+  EXPECT_TRUE(RunUntil([&] { return next.IsDone(); }, 3 * kOneSecond));
+  EXPECT_EQ(stopped.trouble, "disconnected");
+  EXPECT_TRUE(RunUntil([&] { return slow.IsDone(); }, 5 * kOneSecond));
+}
+
+TEST_F(Admitting, ACacheEvictsForALargeWriteThatFitsBesideHalfOfIt) {
+  for (uint64_t id = 1; id <= 3; ++id) {
+    group().at(id).SetProcess(96'000'000, 4'000'000);
+    group().at(id).config().maxmemory_clients = 20'000'000;
+  }
+  group().Advance(2 * kOneSecond);
+  ASSERT_EQ(Ask("CONFIG SET maxmemory-policy allkeys-lru maxmemory 70000000"), "+OK\r\n");
+  for (int i = 0; i < 80; ++i)
+    ASSERT_EQ(Ask("SETRANGE {b}" + std::to_string(i) + " 999999 x"), ":1000000\r\n");
+  RunFor(100'000);
+  const std::string keys = Ask("DBSIZE");
+  EXPECT_TRUE(Ask("SETRANGE {b}huge 50000000 x").starts_with("-OOM"));
+  EXPECT_EQ(Ask("DBSIZE"), keys);
+  EXPECT_EQ(Ask("SETRANGE {b}grown 9999999 x"), ":10000000\r\n");
+  for (const Via via : {Via::kLeader, Via::kFollower}) {
+    const LoadedClient& client =
+        Start({via, Always({"SET", "{b}sent", std::string(5'000'000, 'v')}), 1, 2});
+    EXPECT_TRUE(RunUntil([&] { return client.IsDone(); }, kOneSecond));
+    EXPECT_EQ(client.trouble, "");
+  }
+}
+
+}  // namespace
+}  // namespace kvorum::server
