@@ -257,6 +257,24 @@ TEST_F(Admitting, WritesThatWaitGoToTheNextLeader) {
   EXPECT_EQ(SlowWritesDone(), 400);
 }
 
+// Replies keep coming, but the oldest request is a second old when its client closes.
+TEST_F(Admitting, PipelinesThatHaveTimedOutAreDropped) {
+  for (const Via via : {Via::kLeader, Via::kFollower}) {
+    const int64_t before = SlowWritesDone();
+    TestNode& node = NodeFor(via);
+    std::vector<TestClient*> clients(20);
+    for (TestClient*& client : clients) client = &node.Connect(PortKind::kProxy);
+    for (int round = 0; round < 100; ++round) {
+      for (TestClient* const client : clients) node.Push(*client, SlowWrite(3'000)());
+      RunFor(12'000);
+    }
+    for (TestClient* const client : clients) node.HalfClose(*client);
+    RunFor(kOneSecond);
+    EXPECT_LE(SlowWritesDone() - before, 430);
+    EXPECT_TRUE(std::ranges::all_of(clients, &TestClient::closed));
+  }
+}
+
 TEST_F(Admitting, OnlySendersThatHaveStoppedAreEvicted) {
   NodeFor(Via::kLeader).config().maxmemory_clients = 2'000'000;
   const auto store = [](size_t bytes) { return Always({"SET", "{b}k", std::string(bytes, 'v')}); };

@@ -63,13 +63,16 @@ bool AbandonedRequests::HasWaitedForOthers(Session& session) const {
   const Micros own = (session.account.used - busy.used) / kNsPerUs;
   if (all < (now - busy.since) / 3 || own > all / 4) return false;
   // The input is taken to have arrived at an even rate.
-  const double unparsed_share = static_cast<double>(session.Unparsed().size()) /
-                                static_cast<double>(session.bytes_in - busy.bytes_in + 1);
+  const double waiting_share =
+      static_cast<double>(session.Unparsed().size() + session.backlog.bytes()) /
+      static_cast<double>(session.bytes_in - busy.bytes_in + 1);
   Micros oldest =
       session.input_at -
-      static_cast<Micros>(unparsed_share * static_cast<double>(session.input_at - busy.since));
-  if (!session.queue.empty()) {
-    const Micros since = session.calls[session.queue[session.queue.head()].request.sequence].since;
+      static_cast<Micros>(waiting_share * static_cast<double>(session.input_at - busy.since));
+  if (!session.queue.empty() || !session.backlog.empty()) {
+    const OwnedRequest& first = session.queue.empty() ? session.backlog.front()
+                                                      : session.queue[session.queue.head()].request;
+    const Micros since = session.calls[first.sequence].since;
     if (since >= busy.since) oldest = std::min(oldest, since);
   }
   return now - oldest >= kPausedUs;

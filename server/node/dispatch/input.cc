@@ -81,7 +81,8 @@ void Input::Process(Session& session) {
     }
     session.input_waits = session.stall != Stall::kNone || budget_.ShareIsOver() ||
                           session.account.WaitsFor(Resource::kTurn);
-    if (!session.HasWork()) session.account.is_behind_itself = false;
+    if (!session.HasWork())
+      session.account.has_waited_for_log = session.account.is_behind_itself = false;
     if (budget_.ShareIsOver() && session.stall == Stall::kNone) sessions_.MarkDirty(session);
     WaitForLink(session);
     if (session.link != nullptr) session.link->BecameIdle(session);

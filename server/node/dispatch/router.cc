@@ -79,7 +79,7 @@ bool Router::MayTryAsRead(const Session& session, const Request& request) const 
   const BlockedCommand* const blocked = session.blocked.get();
   const bool follows_push = blocked != nullptr && (blocked->exec || blocked->waited);
   return !request.tried && !session.queue.had_write() && here && WaitsHere(session.source) &&
-         !session.readonly && !follows_push;
+         !session.readonly && !follows_push && !session.account.has_waited_for_log;
 }
 
 std::optional<Verdict> Router::TryAsRead(Session& session, const Request& request,

@@ -47,7 +47,8 @@ struct Account {
   Nanos used = 0;
   Micros heavy_until = 0;  // so long, it does not count as a light client
   BusyPeriod busy;
-  // Its requests wait because its earlier writes fill the window.
+  // Since it last had no work: it has waited for the log, and has done so behind its own writes.
+  bool has_waited_for_log = false;
   bool is_behind_itself = false;
   BufferClaim request;
   BufferClaim reply;

@@ -18,6 +18,7 @@ class Backlog {
  public:
   [[nodiscard]] bool empty() const { return requests_.empty(); }
   [[nodiscard]] size_t bytes() const { return bytes_; }
+  [[nodiscard]] const OwnedRequest& front() const { return requests_.front(); }
   [[nodiscard]] bool Contains(uint64_t sequence) const {
     return std::ranges::binary_search(requests_, sequence, {}, &OwnedRequest::sequence);
   }

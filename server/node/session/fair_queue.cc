@@ -54,7 +54,7 @@ void FairQueue::NoteGivenUp(Session& session, Micros now) {
   constexpr size_t kLatePerTimeout = 4;
   const FairPlace& place = PlaceOf(session);
   if (!place.waits() || now - place.since < kLeastTimeoutUs) return;
-  patience_ = now - place.since;
+  patience_ = std::max(now - place.since, patience_ - patience_ / 16);
   late_budget_ = std::min(late_budget_ + kLatePerTimeout, size_);
 }
 

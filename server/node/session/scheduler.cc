@@ -45,6 +45,7 @@ bool Scheduler::AdmitHeavy(Session& session, Resource resource, Nanos cost) {
   session.account.heavy_until = now_ + kHeavyLastsUs;
   if (allowance.quantum <= 0 && !(queue.empty() && IsFree(resource))) {
     queue.Join(session, cost, allowance.is_charged, around_.now().boot_us);
+    session.account.has_waited_for_log |= resource == Resource::kLog;
     session.account.is_behind_itself |= resource == Resource::kLog && session.queue.in_flight() > 0;
     return false;
   }
