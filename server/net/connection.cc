@@ -107,7 +107,7 @@ void Connection::HungUp() {
 
 void Connection::Broken() {
   if (closed_ || std::exchange(broken_, true)) return;
-  HungUp();
+  node_.Broken(session_);
   writing_ = false;
   node_.sessions().MarkOutput(*session_);
 }

@@ -305,6 +305,13 @@ void Node::HungUp(Session* session) {
   parts_->lanes.ForEachLane(*session, [this](Session& lane) { HungUp(&lane); });
 }
 
+void Node::Broken(Session* session) {
+  HungUp(session);
+  if (!AbandonedRequests::Broken(*session)) return;
+  parts_->carrier.Abandon(*session);
+  parts_->relay.Abandon(*session);
+}
+
 void Node::SocketsDrained() { parts_->abandoned.SocketsDrained(); }
 bool Node::AwaitsDrainedSockets() const { return parts_->abandoned.AwaitsDrain(); }
 

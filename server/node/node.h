@@ -103,6 +103,8 @@ class Node final : public Surroundings, private replica::Clients, private replic
   void InputEnded(Session* session);
   // The same, when bytes of the client may not have been read yet.
   void HungUp(Session* session);
+  // The client reads no more either.
+  void Broken(Session* session);
   // All connections and closes that the sockets had so far were reported.
   void SocketsDrained();
   // After a pause of the process, the caller should read its sockets until it can report that.

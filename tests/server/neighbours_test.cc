@@ -269,8 +269,12 @@ TEST_F(Admitting, PipelinesThatHaveTimedOutAreDropped) {
       RunFor(12'000);
     }
     for (TestClient* const client : clients) node.HalfClose(*client);
+    for (TestClient* const client : std::span(clients).subspan(1))
+      node.node().Broken(client->session);
     RunFor(kOneSecond);
-    EXPECT_LE(SlowWritesDone() - before, 430);
+    EXPECT_EQ(clients.front()->received.size(), 100 * std::string(":1\r\n").size())
+        << "it still reads";
+    EXPECT_LE(SlowWritesDone() - before, 520);
     EXPECT_TRUE(std::ranges::all_of(clients, &TestClient::closed));
   }
 }

@@ -48,10 +48,18 @@ bool AbandonedRequests::HungUp(Session& session) const {
     return session.queue.had_write() && session.queue.in_flight() > 0;
   }
   if (!CanGiveUp(session.source)) return false;
-  const bool is_overloaded = HasWaitedForOthers(session);
-  session.delayed |= is_overloaded;
-  return session.queue.had_write() && session.queue.in_flight() > 0 &&
-         (is_overloaded || (session.WaitedUs(now) >= kPausedUs && !session.HasWork()));
+  const bool is_unanswered = session.WaitedUs(now) >= kPausedUs;
+  session.account.may_have_timed_out = is_unanswered || HasWaitedForOthers(session);
+  return is_unanswered && session.queue.had_write() && session.queue.in_flight() == 1 &&
+         !session.HasWork();
+}
+
+// Bulk loaders that share a node wait for each other too, and half-close at their end. So the rest
+// of a pipeline is dropped only when its client refuses the replies.
+bool AbandonedRequests::Broken(Session& session) {
+  if (!session.account.may_have_timed_out || session.blocked != nullptr) return false;
+  session.delayed = true;
+  return session.queue.had_write() && session.queue.in_flight() > 0;
 }
 
 // A pipeline can get replies all the time, and still fall further and further behind.

@@ -36,6 +36,8 @@ class AbandonedRequests {
   }
   // True: the client has timed out, so the writes that wait at other nodes should be dropped too.
   [[nodiscard]] bool HungUp(Session& session) const;
+  // The same, when the connection is reset after HungUp.
+  [[nodiscard]] static bool Broken(Session& session);
   [[nodiscard]] bool AwaitsDrain() const { return catching_up_until_ != 0; }
   void SocketsDrained() { catching_up_until_ = 0; }
   // Call it each time that a request is decided. True: it must not run.

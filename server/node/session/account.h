@@ -50,6 +50,7 @@ struct Account {
   // Since it last had no work: it has waited for the log, and has done so behind its own writes.
   bool has_waited_for_log = false;
   bool is_behind_itself = false;
+  bool may_have_timed_out = false;  // see AbandonedRequests::Broken
   BufferClaim request;
   BufferClaim reply;
   std::array<FairPlace, 2> places;  // by Resource
