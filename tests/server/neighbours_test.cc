@@ -279,6 +279,16 @@ TEST_F(Admitting, PipelinesThatHaveTimedOutAreDropped) {
   }
 }
 
+TEST_F(Admitting, ASmallerReplyPassesSlowReaders) {
+  NodeFor(Via::kLeader).config().maxmemory_clients = 4'000'000;
+  Ask("SETRANGE {b}large 99999 x");
+  Ask("SETRANGE {b}medium 29999 x");
+  for (int i = 0; i < 40; ++i) Start({Via::kLeader, Always({"GET", "{b}large"}), 3, 1, 50});
+  RunFor(20'000);
+  const LoadedClient& other = Start({Via::kLeader, Always({"GET", "{b}medium"}), 1, 1});
+  EXPECT_TRUE(RunUntil([&] { return other.IsDone(); }, 5'000));
+}
+
 TEST_F(Admitting, OnlySendersThatHaveStoppedAreEvicted) {
   NodeFor(Via::kLeader).config().maxmemory_clients = 2'000'000;
   const auto store = [](size_t bytes) { return Always({"SET", "{b}k", std::string(bytes, 'v')}); };
@@ -287,7 +297,7 @@ TEST_F(Admitting, OnlySendersThatHaveStoppedAreEvicted) {
   const LoadedClient& quick = Start({Via::kLeader, store(400'000), 1, 5});
   EXPECT_TRUE(RunUntil([&] { return quick.IsDone(); }, 50'000));
 
-  LoadedClient& stopped = Start({Via::kLeader, store(1'400'000), 1, 1, 100});
+  LoadedClient& stopped = Start({Via::kLeader, store(1'000'000), 1, 1, 100});
   RunFor(10'000);
   stopped.load.bytes_per_step = 0;
   const LoadedClient& next = Start({Via::kLeader, store(400'000), 1, 1});

@@ -37,7 +37,9 @@ bool BufferPool::TryGrant(Session& session, size_t bytes, const Limits& limits) 
   const bool other_is_overdrawn = overdrawn_ != nullptr && overdrawn_ != &session;
   const uint64_t of_others =
       granted_ - ClaimOf(session).granted - (other_is_overdrawn ? ClaimOf(*overdrawn_).granted : 0);
-  if (bytes > kSmallBufferBytes && of_others + bytes > limits.pool) {
+  // Each claim leaves room for smaller ones, so that those do not wait for slow clients.
+  const uint64_t left_free = std::min<uint64_t>(4 * bytes, limits.pool / 4);
+  if (bytes > kSmallBufferBytes && of_others + bytes + left_free > limits.pool) {
     // A pipeline keeps the overdraft only while nobody else wants it.
     const bool may_extend =
         bytes <= limits.overdraft && (waiting_.empty() || waiting_.front() == &session);
@@ -80,7 +82,7 @@ void BufferPool::Withdraw(Session& session) {
 }
 
 std::vector<Session*> BufferPool::Serve(const Limits& limits) {
-  if (granted_ <= limits.pool) overdrawn_ = nullptr;
+  if (granted_ <= limits.pool / 4 * 3) overdrawn_ = nullptr;
   std::vector<Session*> served;
   for (Session* const session : waiting_) {
     BufferClaim& claim = ClaimOf(*session);
