@@ -234,6 +234,32 @@ TEST_F(Admitting, ANewConnectionsCheapWritesTakeOneRoundTrip) {
   EXPECT_TRUE(RunUntil([&] { return client.IsDone(); }, 45'000));
 }
 
+TEST_F(Admitting, CostsAreLearnedForNewScriptsAndForEachKindOfTransaction) {
+  int scripts = 0;
+  const auto unique = [&] {
+    return Multibulk(
+        {"EVAL",
+         "redis.call('INCR', KEYS[2]) for i = 1, 12 do redis.call('GET', KEYS[1]) end return " +
+             std::to_string(++scripts),
+         "2", "{b}missing", "{b}done"});
+  };
+  const auto transaction = [](const std::string& step) {
+    return [parts = std::array<std::string, 3>{"MULTI\r\n", step, "EXEC\r\n"},
+            next = 0U]() mutable { return parts[next++ % 3]; };
+  };
+  for (int i = 0; i < 10; ++i) {
+    Start({Via::kLeader, unique, 10});
+    Start({Via::kLeader, transaction(SlowWrite(3'000)()), 3});
+  }
+  LoadedClient& light =
+      Start({.request = transaction("INCR {b}light\r\n"), .pipeline = 3, .reconnects = true});
+  RunFor(2 * kOneSecond);
+  light.longest_round = 0;
+  RunFor(kOneSecond / 2);
+  EXPECT_GT(light.longest_round, 0);
+  EXPECT_LE(light.longest_round, 28'000);
+}
+
 TEST_F(Admitting, AWaiterIsServedWhileTheWindowIsFull) {
   for (int i = 0; i < 60; ++i) Start({.request = SlowWrite(1'500)});
   std::vector<LoadedClient*> workers;

@@ -4,24 +4,35 @@
 #include <xxhash.h>
 #include <bit>
 
+#include "store/command/opcode.h"
 #include "store/entry/exec.h"
 
 namespace kvorum::server {
 namespace {
 
-constexpr Nanos kUnknownNs = 250'000;
-
 // No address goes into it, because a simulation must repeat.
+uint64_t HashOfCommand(const store::CommandRow& row, store::Argv argv, uint64_t hash) {
+  if (row.script != store::ScriptBy::kNone) hash ^= XXH3_64bits(argv[1].data(), argv[1].size());
+  for (const char letter : row.name)
+    hash = (hash ^ static_cast<uint8_t>(letter)) * 0x9E3779B97F4A7C15;
+  return hash;
+}
+
 uint32_t CostKindOf(Resource resource, const store::CommandRow& row, const Request& request) {
   const auto size_class = static_cast<uint64_t>(std::bit_width(request.bytes() >> 8)) / 2;
   const auto count_class = static_cast<uint64_t>(std::bit_width(request.argv.size() >> 3));
-  uint64_t hash = size_class << 24 | count_class << 16 | static_cast<uint64_t>(resource) << 8;
-  if (row.script != store::ScriptBy::kNone)
-    hash ^= XXH3_64bits(request.argv[1].data(), request.argv[1].size());
-  for (const char letter : row.name)
-    hash = (hash ^ static_cast<uint8_t>(letter)) * 0x9E3779B97F4A7C15;
+  uint64_t seed = size_class << 24 | count_class << 16 | static_cast<uint64_t>(resource) << 8;
+  // Transactions are alike if they have the same set of commands.
+  if (row.opcode == store::Opcode::kExec) {
+    uint64_t steps = 0;
+    store::ForEachCommandIn(row, request.argv,
+                            [&](const store::CommandRow& step, store::Argv words) {
+                              steps |= uint64_t{1} << (HashOfCommand(step, words, 0) >> 58);
+                            });
+    seed = XXH3_64bits_withSeed(&steps, sizeof(steps), seed);
+  }
   constexpr uint32_t kUsed = 1U << 31;
-  return static_cast<uint32_t>(hash >> 32) | kUsed;
+  return static_cast<uint32_t>(HashOfCommand(row, request.argv, seed) >> 32) | kUsed;
 }
 
 Nanos GuessWriteCost(const store::CommandRow& row, store::Argv argv) {
@@ -29,7 +40,7 @@ Nanos GuessWriteCost(const store::CommandRow& row, store::Argv argv) {
   Nanos ns = 0;
   store::ForEachCommandIn(row, argv, [&](const store::CommandRow& step, store::Argv /*words*/) {
     const bool is_simple = step.Has(store::kFlagFast) || step.topic() == store::Topic::kString;
-    ns += is_simple ? kSimpleNs : kUnknownNs;
+    ns += is_simple ? kSimpleNs : kUnknownWriteNs;
   });
   return ns;
 }
@@ -68,7 +79,7 @@ RequestCost CostModel::Expect(const SessionCosts& own, Resource resource,
   if (resource != Resource::kLog) return {.kind = kind};
   if (row.script != store::ScriptBy::kText)
     return {.kind = kind, .ns = GuessWriteCost(row, request.argv)};
-  return {.kind = kind, .is_new_script = true, .ns = kUnknownNs / (1 + own.cheap_new_scripts)};
+  return {.kind = kind, .is_new_script = true, .ns = own.new_script_ns};
 }
 
 Nanos CostModel::Learn(SessionCosts& own, const RequestCost& expected, Nanos measured) {
@@ -76,9 +87,7 @@ Nanos CostModel::Learn(SessionCosts& own, const RequestCost& expected, Nanos mea
   CostEstimate& of_node = kinds_[expected.kind % kinds_.size()];
   if (of_node.kind() != expected.kind) {
     of_node = {expected.kind, measured};
-    if (expected.is_new_script)
-      own.cheap_new_scripts =
-          measured < expected.ns ? own.cheap_new_scripts + 1 : own.cheap_new_scripts * 7 / 8;
+    if (expected.is_new_script) own.new_script_ns += (measured - own.new_script_ns) / 8;
   }
   if (of_session.kind() != expected.kind) of_session = {expected.kind, of_node.ns()};
   // Both must see it: a client may open a new connection for each request.

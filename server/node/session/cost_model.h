@@ -14,6 +14,7 @@ namespace kvorum::server {
 
 using Nanos = int64_t;
 inline constexpr Nanos kNsPerUs = 1000;
+inline constexpr Nanos kUnknownWriteNs = 250'000;
 
 // Where a request is executed.
 enum class Resource : uint8_t {
@@ -53,7 +54,7 @@ class CostEstimate {
 struct SessionCosts {
   std::array<CostEstimate, 8> kinds;
   // Some clients put their values into the script's text, so that each call is a new script.
-  uint32_t cheap_new_scripts = 0;  // lowers the guess for the next one
+  Nanos new_script_ns = kUnknownWriteNs;
 };
 
 class CostModel {
