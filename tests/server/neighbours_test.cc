@@ -305,7 +305,7 @@ TEST_F(Admitting, PipelinesThatHaveTimedOutAreDropped) {
   }
 }
 
-TEST_F(Admitting, ASmallerReplyPassesSlowReaders) {
+TEST_F(Admitting, SmallerRepliesAndClosingClientsPassSlowReaders) {
   NodeFor(Via::kLeader).config().maxmemory_clients = 4'000'000;
   Ask("SETRANGE {b}large 99999 x");
   Ask("SETRANGE {b}medium 29999 x");
@@ -313,23 +313,39 @@ TEST_F(Admitting, ASmallerReplyPassesSlowReaders) {
   RunFor(20'000);
   const LoadedClient& other = Start({Via::kLeader, Always({"GET", "{b}medium"}), 1, 1});
   EXPECT_TRUE(RunUntil([&] { return other.IsDone(); }, 5'000));
+
+  TestClient& closing = NodeFor(Via::kLeader).Connect();
+  NodeFor(Via::kLeader).Push(closing, "GET {b}large\r\n");
+  RunFor(5'000);
+  ASSERT_EQ(closing.received, "");
+  NodeFor(Via::kLeader).HalfClose(closing);
+  EXPECT_TRUE(RunUntil([&] { return closing.closed; }, 5'000));
+  EXPECT_GT(closing.received.size(), 100'000U);
 }
 
-TEST_F(Admitting, OnlySendersThatHaveStoppedAreEvicted) {
-  NodeFor(Via::kLeader).config().maxmemory_clients = 2'000'000;
-  const auto store = [](size_t bytes) { return Always({"SET", "{b}k", std::string(bytes, 'v')}); };
-  const LoadedClient& slow = Start({Via::kLeader, store(1'900'000), 1, 1, 100});
-  RunFor(10'000);
-  const LoadedClient& quick = Start({Via::kLeader, store(400'000), 1, 5});
+TEST_F(Admitting, SlowSendersKeepOnlyTheMemoryThatTheyFill) {
+  NodeFor(Via::kLeader).config().maxmemory_clients = 8'000'000;
+  const auto store = Always({"SET", "{b}k", std::string(500'000, 'v')});
+  std::vector<LoadedClient*> slow(16);
+  for (LoadedClient*& client : slow) client = &Start({Via::kLeader, store, 1, 1, 50});
+  RunFor(300'000);
+  const LoadedClient& quick = Start({Via::kLeader, store, 1, 5});
   EXPECT_TRUE(RunUntil([&] { return quick.IsDone(); }, 50'000));
+  EXPECT_TRUE(
+      RunUntil([&] { return std::ranges::all_of(slow, &LoadedClient::IsDone); }, 20 * kOneSecond));
+}
 
-  LoadedClient& stopped = Start({Via::kLeader, store(1'000'000), 1, 1, 100});
+TEST_F(Admitting, SendersThatHaveStoppedAreEvictedWhenOthersWait) {
+  NodeFor(Via::kLeader).config().maxmemory_clients = 2'000'000;
+  const auto store = Always({"SET", "{b}k", std::string(1'500'000, 'v')});
+  LoadedClient& stopped = Start({Via::kLeader, store, 1, 1, 10'000});
   RunFor(10'000);
   stopped.load.bytes_per_step = 0;
-  const LoadedClient& next = Start({Via::kLeader, store(400'000), 1, 1});
+  RunFor(3 * kOneSecond);
+  EXPECT_EQ(stopped.trouble, "");
+  const LoadedClient& next = Start({Via::kLeader, store, 1, 1});
   EXPECT_TRUE(RunUntil([&] { return next.IsDone(); }, 3 * kOneSecond));
   EXPECT_EQ(stopped.trouble, "disconnected");
-  EXPECT_TRUE(RunUntil([&] { return slow.IsDone(); }, 5 * kOneSecond));
 }
 
 TEST_F(Admitting, ACacheEvictsForALargeWriteThatFitsBesideHalfOfIt) {

@@ -35,6 +35,13 @@ struct BufferClaim {
   [[nodiscard]] bool waits() const { return wanted != 0; }
 };
 
+// How fast the unfinished request arrives.
+struct Upload {
+  Micros since = 0;        // 0: it is not being measured
+  size_t arrived = 0;      // by then
+  size_t soon = SIZE_MAX;  // the bytes to expect in the next moments
+};
+
 // Counters from the moment since which a session has had unanswered requests without a break.
 struct BusyPeriod {
   Micros since = 0;  // 0: it has none
@@ -54,6 +61,7 @@ struct Account {
   BufferClaim request;
   BufferClaim reply;
   std::array<FairPlace, 2> places;  // by Resource
+  Upload upload;
   SessionCosts costs;
 
   [[nodiscard]] bool WaitsFor(Resource resource) const {

@@ -23,7 +23,7 @@ bool BufferPool::Claim(Session& session, uint64_t sequence, size_t held, size_t 
   // A reply that has grown a little since it was measured must not wait again.
   const bool is_covered = all <= claim.granted + (kind_ == Kind::kReplies ? claim.granted / 8 : 0);
   if (is_reserved && (is_covered || &session == overdrawn_)) {
-    SetGrant(session, std::max(all, claim.granted));
+    SetGrant(session, all);
     return true;
   }
   if (waiting_.empty() && TryGrant(session, all, limits)) return true;
@@ -39,7 +39,9 @@ bool BufferPool::TryGrant(Session& session, size_t bytes, const Limits& limits) 
       granted_ - ClaimOf(session).granted - (other_is_overdrawn ? ClaimOf(*overdrawn_).granted : 0);
   // Each claim leaves room for smaller ones, so that those do not wait for slow clients.
   const uint64_t left_free = std::min<uint64_t>(4 * bytes, limits.pool / 4);
-  if (bytes > kSmallBufferBytes && of_others + bytes + left_free > limits.pool) {
+  // A client that has closed frees its memory at once, and would otherwise keep its connection.
+  const uint64_t most = session.hung_up ? limits.overdraft : limits.pool - left_free;
+  if (bytes > kSmallBufferBytes && of_others + bytes > most) {
     // A pipeline keeps the overdraft only while nobody else wants it.
     const bool may_extend =
         bytes <= limits.overdraft && (waiting_.empty() || waiting_.front() == &session);

@@ -18,6 +18,23 @@ size_t AcceptedInputOf(const Session& session) {
                             (is_ahead ? 2 * resp::kReadStepBytes : 0));
 }
 
+// A slow sender must not keep memory from others that it will not fill for seconds.
+size_t ExpectedSoon(Session& session) {
+  constexpr Micros kMeasureUs = 50'000;
+  constexpr Micros kSoonUs = 250'000;
+  Upload& upload = session.account.upload;
+  const size_t arrived = session.Unparsed().size();
+  if (session.account.request.sequence == 0) upload = {};
+  const Micros passed = session.input_at - upload.since;
+  if (upload.since == 0) {
+    upload = {session.last_active, arrived, upload.soon};
+  } else if (passed >= kMeasureUs) {
+    const size_t soon = (arrived - upload.arrived) * kSoonUs / static_cast<size_t>(passed);
+    upload = {session.input_at, arrived, soon + resp::kReadStepBytes};
+  }
+  return upload.soon;
+}
+
 }  // namespace
 
 size_t ClientMemory::AcceptedOutputOf(const Session& session, Micros now) {
@@ -38,8 +55,11 @@ BufferPool::Limits ClientMemory::LimitsOf(const BufferPool& pool) const {
 void ClientMemory::ClaimRequest(Session& session) {
   const size_t bytes = std::max(session.parser.AnnouncedBytes(), session.Unparsed().size());
   if (bytes <= kSmallBufferBytes || bytes > limit_ || !MayWait(session)) return;
-  (void)requests_.Claim(session, session.last_sequence + 1, requests_.HeldBy(session), bytes,
-                        LimitsOf(requests_));
+  const size_t arrived = session.Unparsed().size();
+  const size_t wanted = arrived + std::min(bytes - arrived, ExpectedSoon(session));
+  if (!requests_.Claim(session, session.last_sequence + 1, requests_.HeldBy(session), wanted,
+                       LimitsOf(requests_)))
+    session.account.upload.since = 0;
 }
 
 std::vector<Session*> ClientMemory::ServeWaiters() {
