@@ -15,11 +15,20 @@ void SpareClients::Opened(Connection& connection) {
   clients_.push_back({&connection, connection.session()});
   Promote();
   if (clients_.size() <= kSpareClients) return;
+  // A burst of new connections displaces its own, and not an operator who has logged in.
+  const auto is_silent = [](const Client& client) { return client.session->commands == 0; };
+  const bool is_burst = 2 * std::ranges::count_if(clients_, is_silent) > std::ssize(clients_);
   // The error must not look like the reply to a command that runs.
-  TurnAway(std::ranges::min(clients_, {}, [&connection](const Client& client) {
+  TurnAway(std::ranges::min(clients_, {}, [&](const Client& client) {
     const Session& session = *client.session;
-    return std::tuple(session.Owed(), client.connection == &connection, session.spare,
-                      session.last_active);
+    const bool may_be_operator =
+        is_silent(client) ? !is_burst : session.authenticated && session.login.limits == nullptr;
+    // Applications that log in and are refused come and go, so an operator is soon among the
+    // oldest.
+    const bool is_senior =
+        may_be_operator && !is_silent(client) && &client < &clients_[kSpareClients / 4];
+    return std::tuple(session.Owed(), client.connection == &connection, session.spare, is_senior,
+                      may_be_operator, session.last_active);
   }));
 }
 

@@ -4,7 +4,7 @@
 // dispatcher lets them only log in and administer. They become ordinary clients when there is room.
 //
 // The leak would fill these places, too. So a new connection displaces the one that has been idle
-// for longest, and those that have administered go last.
+// for longest. Users with all rights go later, and those that have administered go last.
 #pragma once
 
 #include <vector>

@@ -151,6 +151,7 @@ class AtMaxclients(unittest.TestCase):
         operator = self.connect()
         self.assertRaisesRegex(ReplyError, "NOAUTH", operator, "CLIENT", "LIST")
         operator("AUTH", "secret")
+        leaked += [self.connect() for _ in range(40)]
         self.assertLessEqual(operator("CLIENT", "LIST").count(b"\n"), 17)
         leaked += [self.connect() for _ in range(40)]
         self.assertEqual({str(client.read()) for client in leaked}, {self.REFUSAL})
