@@ -47,7 +47,9 @@ size_t ClientMemory::AcceptedOutputOf(const Session& session, Micros now) {
 // Each pool keeps a quarter of the limit, whatever the other buffers take.
 BufferPool::Limits ClientMemory::LimitsOf(const BufferPool& pool) const {
   if (limit_ == 0) return {UINT64_MAX, UINT64_MAX};
-  const uint64_t others = total_ - std::min(total_, pool.granted());
+  // The total includes the unused half of large output buffers.
+  const uint64_t own = &pool == &replies_ ? 2 * pool.granted() : pool.granted();
+  const uint64_t others = total_ - std::min(total_, own);
   return {.pool = limit_ / 4 * 3 - std::min(others, limit_ / 2), .overdraft = limit_};
 }
 
