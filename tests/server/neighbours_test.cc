@@ -207,7 +207,7 @@ TEST_P(GreedyClient, MostWorkIsTimelyWhileOthersTimeOut) {
   std::deque<TestClient*> waiting;
   Micros timely_work = 0;
   size_t patient_replies = 0;
-  for (Micros time = 0; time < 5 * kOneSecond; time += kCost / 3) {
+  for (Micros time = 0; time < 9 * kOneSecond; time += kCost / 3) {
     waiting.push_back(&node.Connect(PortKind::kProxy));
     node.Push(*waiting.back(), SlowWrite(kCost)());
     RunFor(kCost / 3);
@@ -217,7 +217,7 @@ TEST_P(GreedyClient, MostWorkIsTimelyWhileOthersTimeOut) {
     node.HalfClose(*waiting.front());
     waiting.pop_front();
   }
-  EXPECT_GE(timely_work, 2 * kOneSecond * 8 / 10);
+  EXPECT_GE(timely_work, 6 * kOneSecond * 8 / 10);
   EXPECT_GT(patient.replies, patient_replies);
 }
 
