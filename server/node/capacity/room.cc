@@ -128,8 +128,10 @@ bool Room::LacksRoomFor(const store::CommandRow& row, store::Argv argv, uint8_t 
   const uint64_t top = facts.used + 2 * rounded;
   const uint64_t excess = top - std::min(top, Ceiling());
   const uint64_t spare = SpareCacheBytes();
-  // A measured ceiling may rise again in a moment.
-  if (top - spare > PlannedCeiling(Facts(uses_.SmallestMemory()))) return false;
+  // A measured ceiling may rise again in a moment, unless not even the smallest cache fits.
+  if (facts.used - spare >= Ceiling() ||
+      top - spare > PlannedCeiling(Facts(uses_.SmallestMemory())))
+    return false;
   const Micros now = around_.now().boot_us;
   // After the timeout, the writes in flight are probably being refused.
   const bool is_waiting = now - shortage_.progressed_at < kShortageUs;
