@@ -6,6 +6,11 @@
 #include "raft/limits.h"
 
 namespace kvorum::server {
+namespace {
+
+constexpr Micros kHeavyLastsUs = 1'000'000;
+
+}  // namespace
 
 void Scheduler::BeginTurn() {
   constexpr Micros kLightLastsUs = 250'000;
@@ -41,7 +46,6 @@ Session* Scheduler::VisitNext(Resource resource) {
 bool Scheduler::AdmitHeavy(Session& session, Resource resource, Nanos cost) {
   Allowance& allowance = allowances_[static_cast<size_t>(resource)];
   FairQueue& queue = QueueOf(resource);
-  constexpr Micros kHeavyLastsUs = 1'000'000;
   session.account.heavy_until = now_ + kHeavyLastsUs;
   if (allowance.quantum <= 0 && !(queue.empty() && IsFree(resource))) {
     queue.Join(session, cost, allowance.is_charged, around_.now().boot_us);
@@ -64,6 +68,7 @@ void Scheduler::NoteTimedRun(Session& session, const RequestCost& expected, Micr
   const Nanos charged = model_.Learn(session.account.costs, expected, measured);
   if (&session != visited_) return;
   Allowance& allowance = allowances_[static_cast<size_t>(Resource::kTurn)];
+  if (charged > kLightNs) session.account.heavy_until = now_ + kHeavyLastsUs;
   const Nanos excess = measured - expected.ns;
   turn_left_ -= excess;
   (allowance.is_charged ? allowance.quantum : allowance.light) -= excess;
