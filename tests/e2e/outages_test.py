@@ -62,12 +62,14 @@ class Outages(unittest.TestCase):
     def setUp(self):
         self.cluster.start_all()
         self.wait_until_ready(*self.cluster.nodes)
+        # The first node with room becomes the leader.
+        wait_until(lambda: all("disk_full" not in self.cluster.info(n)["problems"] for n in self.members),
+                   "room on the disks")
+        time.sleep(SCRAPE_S)
         leaders = self.cluster.settle(self.SHARDS)
         self.leader = leaders[-1]
         self.entry = leaders[0] % 3 + 1
         self.follower = next(n for n in self.members if n not in (self.leader, self.entry))
-        wait_until(lambda: all("disk_full" not in self.cluster.info(n)["problems"] for n in self.members),
-                   "room on the disks")
         self.cluster.ask(self.leader, "FLUSHALL")
         self.cluster.ask(self.entry, "SET", KEY, 1, proxy=True)
 
