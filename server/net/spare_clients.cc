@@ -19,7 +19,7 @@ void SpareClients::Opened(Connection& connection) {
   const auto is_silent = [](const Client& client) { return client.session->commands == 0; };
   const bool is_burst = 2 * std::ranges::count_if(clients_, is_silent) > std::ssize(clients_);
   // The error must not look like the reply to a command that runs.
-  TurnAway(std::ranges::min(clients_, {}, [&](const Client& client) {
+  TurnAway(*std::ranges::min_element(clients_, {}, [&](const Client& client) {
     const Session& session = *client.session;
     const bool may_be_operator =
         is_silent(client) ? !is_burst : session.authenticated && session.login.limits == nullptr;
