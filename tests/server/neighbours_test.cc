@@ -111,7 +111,7 @@ TEST_P(DrawnLoad, ClientsOfAFullCacheWaitForMemory) {
   Ask("SETRANGE {b}page " + std::to_string(bytes) + " x");
   for (uint64_t i = 0; i < memory / 1'000'000; ++i) {
     const std::string key = "{b}old" + std::to_string(i);
-    Ask("SETRANGE " + key + " 499999 x\r\nEXPIRE " + key + " 999");
+    Ask(Multibulk({"SETRANGE", key, "499999", "x"}).append("EXPIRE ").append(key).append(" 999"));
   }
   const size_t count = 15'000'000 / bytes;
   int keys = 0;
