@@ -94,7 +94,7 @@ bench-large:    ##bench memory at 10M keys and 10,000 connections: ARGS="--keys 
 	@scripts/install-packages build bench
 	@benchmark/run large $(ARGS)
 
-bench-cache:    ##bench cache miss rate under eviction, compared with the newest Valkey: ARGS="--only zipf"
+bench-cache:    ##bench cache misses on recorded traces, compared with Valkey: ARGS="--traces FOLDER"
 	@scripts/install-packages build bench
 	@benchmark/run cache $(ARGS)
 

@@ -1,150 +1,184 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""How often a full cache misses, compared with the newest Valkey.
+"""How often a full cache misses on recorded traces. Prints Markdown tables.
 
-Each server gets the same streams of requests (benchmark/cache/streams.h) and has room for a part of
-the keys. First at equal memory: each server gets what Valkey needs for that part, plus what the
-server itself uses when empty. Then at an equal number of keys. Prints a Markdown table for
-each policy: Kvorum's misses relative to those of Valkey with the same policy.
+By default, one node is compared with the newest Valkey and with a simulated policy, at equal numbers of keys.
+The first fifth of each trace is a warm-up.
 
-With --equal-rss, Kvorum's maxmemory is adjusted until its process has the size of Valkey's. That needs
-caches of hundreds of megabytes, because a node has a constant overhead.
+With --deployment, three nodes are restarted or replaced halfway through each trace. The misses of the second
+half are compared with those of an undisturbed cluster.
+
+--equal-rss compares with Valkey at equal resident memory, on synthetic requests.
 """
 import argparse
-import json
+import contextlib
+import functools
 import os
-import subprocess
+import statistics
 import sys
+import tempfile
+from collections.abc import Callable, Iterable
+from pathlib import Path
 
+import cache_rss
+import cache_traces
+import fast_clock
 import newer_servers
-from peers import ask, kvorum, redis
+from cache_models import Lru, S3Fifo, miss_rate
+from cache_replay import Outcome, maxmemory_for, replay
+from deployments import DEPLOYMENTS, GrowingCluster
+from peers import kvorum, redis
 from side_by_side import ROOT, commit
 
-# Name, the stream, and the theta of Zipf's law.
-STREAMS = (("popular keys, Zipf 0.8", "zipf", 0.8), ("popular keys, Zipf 0.99", "zipf", 0.99),
-           ("popular keys, Zipf 1.2", "zipf", 1.2), ("... with scans, 0.99", "scan", 0.99),
-           ("... with scans, 1.2", "scan", 1.2), ("popularity changes", "moving", 0.99),
-           ("recent keys come again", "recent", 0.99), ("values of 16 to 2,048 bytes", "sizes", 0.99),
-           ("results that are fetched later, beside popular keys", "later", 0.99))
-POLICIES = ("allkeys-lru", "allkeys-lfu")
-SHARES = (0.01, 0.1, 0.3)
-RSS_SHARE = 0.1  # of the keys, with --equal-rss
-RESULTS_SHARE = 0.2  # of the room: results that are not fetched yet
-FEWEST_MISSES = 0.005
+REFERENCES: dict[str, tuple[str, type[Lru | S3Fifo]]] = {"allkeys-lru": ("exact LRU", Lru),
+                                                         "allkeys-lfu": ("S3-FIFO", S3Fifo)}
+GOAL = 1.02
+
+Server = Callable[..., cache_rss.Start]  # takes the server's options
+Traces = dict[str, list[int]]
 
 
-def used(port):
-    fields = ask(port, "INFO", "memory").decode().split("\r\n")
-    return int(next(field for field in fields if field.startswith("used_memory:")).split(":")[1])
+def print_row(*cells: str) -> None:
+    print(f"| {' | '.join(cells)} |", flush=True)
+
+
+def print_head(*cells: str) -> None:
+    print()
+    print_row(*cells)
+    print("|---" * len(cells) + "|")
+
+
+def cell(outcome: Outcome) -> str:
+    return f"{outcome.miss_rate:.2%} ({outcome.keys:,})"
+
+
+def ratio(misses: float, reference: float) -> str:
+    return f"**{misses / reference:.3f}**" if reference else "-"
+
+
+def mean(rounds: Iterable[Outcome]) -> Outcome:
+    rates, keys = zip(*((outcome.miss_rate, outcome.keys) for outcome in rounds), strict=True)
+    return Outcome(statistics.fmean(rates), round(statistics.fmean(keys)))
 
 
 class Cache:
-    """A server that is started anew for each stream."""
+    """A server with a policy, and with memory for the wanted number of keys. Each run has new processes."""
 
-    def __init__(self, program, start, keys, requests, value_bytes, folder):
-        self.program = program
-        self.start = start
-        self.keys = keys
-        self.usual = ("--keys", keys, "--bytes", value_bytes)
-        self.counted = ("--requests", requests, "--warmup", requests)
-        self.folder = folder
-        self.rss = 0  # bytes, at the end of the last run
+    def __init__(self, server: Server, policy: str, options: argparse.Namespace) -> None:
+        self.server = server
+        self.options = options
+        self.replay = functools.partial(replay, value_bytes=options.bytes, rate=options.rate)
+        with contextlib.closing(server("--maxmemory-policy", policy)(options.data)) as system:
+            maxmemory = maxmemory_for(system.port, options.cache_keys, options.bytes)
+        self.settings = ("--maxmemory-policy", policy, "--maxmemory", maxmemory)
 
-    def ask_for(self, system, stream, theta, *argv):
-        words = [self.program, "--port", system.port, "--stream", stream, "--theta", theta, *self.usual, *argv]
-        done = subprocess.run(list(map(str, words)), capture_output=True, text=True, stdin=subprocess.DEVNULL)
-        if done.returncode != 0:
-            raise RuntimeError(done.stderr)
-        return done.stdout
+    def on_one_node(self, warm_up: list[int], counted: list[int]) -> Outcome:
+        with contextlib.closing(self.server(*self.settings)(self.options.data)) as system:
+            self.replay(system.port, warm_up)
+            return self.replay(system.port, counted)
 
-    def full(self, stream, theta):
-        """The memory for all keys, in bytes."""
-        system = self.start(self.folder)
-        try:
-            ask(system.port, "SET", "first", "1")
-            before = used(system.port)
-            self.ask_for(system, stream, theta, "--fill")
-            return used(system.port) - before
-        finally:
-            system.close()
-
-    def misses(self, stream, theta, policy, room, share):
-        """The share of missed requests, with `room` bytes for about that share of the keys."""
-        system = self.start(self.folder)
-        try:
-            ask(system.port, "SET", "first", "1")
-            ask(system.port, "CONFIG", "SET", "maxmemory", used(system.port) + int(room))
-            ask(system.port, "CONFIG", "SET", "maxmemory-policy", policy)
-            counted = json.loads(self.ask_for(system, stream, theta, *self.counted,
-                                              "--delay", int(self.keys * share * RESULTS_SHARE)))
-            self.rss = max(system.rss_mib()) * 2**20
-            return counted["misses"] / counted["requests"]
-        finally:
-            system.close()
+    def on_three_nodes(self, requests: list[int], deployment: str | None) -> Outcome:
+        half = len(requests) // 2
+        with (tempfile.TemporaryDirectory(dir=self.options.data) as folder,
+              GrowingCluster(self.options.bin / "kvorum-server", options=self.settings, folder=folder) as cluster):
+            self.replay(cluster.leader_port(), requests[:half])
+            if deployment:
+                DEPLOYMENTS[deployment](cluster)
+            return self.replay(cluster.leader_port(), requests[half:])
 
 
-def ratio(misses, best):
-    # If nearly every request hits, the ratio says nothing about the choice of keys.
-    return f"{misses / best:.2f}" if best >= FEWEST_MISSES else "-"
+def compare_servers(servers: dict[str, Server], traces: Traces, policy: str, options: argparse.Namespace) -> None:
+    caches = [Cache(server, policy, options) for server in servers.values()]
+    reference, model = REFERENCES[policy]
+    print_head(f"`{policy}`: misses (keys)", *servers, reference,
+               *(f"Kvorum / {other}" for other in [*servers, reference][1:]))
+    for name, requests in traces.items():
+        parts = requests[:len(requests) // 5], requests[len(requests) // 5:]
+        ours, *others = (mean(cache.on_one_node(*parts) for _ in range(options.rounds)) for cache in caches)
+        others.append(Outcome(miss_rate(model(ours.keys), *parts), ours.keys))
+        print_row(f"`{name}`", cell(ours), *map(cell, others),
+                  *(ratio(ours.miss_rate, other.miss_rate) for other in others))
 
 
-def compare(ours, theirs, policy, name, stream, theta):
-    """One row: for each share of the keys, the misses at equal memory and at equal numbers."""
-    their_full, our_full = theirs.full(stream, theta), ours.full(stream, theta)
-    cells = []
-    for share in SHARES:
-        best = theirs.misses(stream, theta, policy, share * their_full, share)
-        equal_memory = ours.misses(stream, theta, policy, share * their_full, share)
-        equal_keys = ours.misses(stream, theta, policy, share * our_full, share)
-        cells.append(f"{ratio(equal_memory, best)} ({ratio(equal_keys, best)}) of {best * 100:.1f} %")
-        print(f"  {policy}, {name}, {share:.0%}: {cells[-1]}", file=sys.stderr, flush=True)
-    return f"| {name} | " + " | ".join(cells) + " |"
+def compare_deployments(server: Server, traces: Traces, policy: str, options: argparse.Namespace) -> None:
+    cache = Cache(server, policy, options)
+    print_head(f"`{policy}`: misses (keys)", "undisturbed", *options.deployment,
+               *(f"{deployment} / undisturbed" for deployment in options.deployment))
+    for name, requests in traces.items():
+        control, *others = (mean(cache.on_three_nodes(requests, deployment) for _ in range(options.rounds))
+                            for deployment in (None, *options.deployment))
+        print_row(f"`{name}`", cell(control), *map(cell, others),
+                  *(ratio(other.miss_rate, control.miss_rate) for other in others))
 
 
-def print_at_equal_rss(ours: Cache, theirs: Cache, streams: list[tuple[str, str, float]]) -> None:
-    print("| load | policy | Valkey: RSS, MiB | misses | Kvorum: RSS / Valkey's | misses / Valkey's |\n"
-          + "|---" * 6 + "|")
-    for name, stream, theta in streams:
-        room = RSS_SHARE * theirs.full(stream, theta)
-        for policy in POLICIES:
-            best = theirs.misses(stream, theta, policy, room, RSS_SHARE)
-            ours.misses(stream, theta, policy, room, RSS_SHARE)
-            misses = ours.misses(stream, theta, policy, max(room - (ours.rss - theirs.rss), 1), RSS_SHARE)
-            print(f"| {name} | `{policy}` | {theirs.rss / 2**20:.0f} | {best:.1%} | {ours.rss / theirs.rss:.2f} | "
-                  f"{ratio(misses, best)} |", flush=True)
+def read_traces(options: argparse.Namespace) -> Traces:
+    paths = {cache_traces.name_of(path): path for path in cache_traces.find(options.traces)} if options.traces else {}
+    if not paths:
+        sys.exit(cache_traces.SOURCE)
+    traces = {}
+    for name in options.only or paths:
+        if name not in paths:
+            sys.exit(f"There is no trace {name}. The folder has: {', '.join(paths)}.")
+        traces[name] = cache_traces.read(paths[name], options.requests)
+        if len(set(traces[name])) <= options.cache_keys:
+            sys.exit(f"All {len(set(traces[name])):,} keys of {name} fit in the cache. Lower --cache-keys.")
+    return traces
 
 
-def main():
+def valkey_command(options: argparse.Namespace) -> list[str]:
+    return [options.valkey] if options.valkey else list(newer_servers.valkey_or_exit(options.folder))
+
+
+def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--bin", default=os.path.join(ROOT, "build/release/bin"), help="folder of the programs")
-    parser.add_argument("--keys", type=int, default=300_000)
-    parser.add_argument("--requests", type=int, default=1_000_000, help="as many are sent before, uncounted")
-    parser.add_argument("--bytes", type=int, default=64, help="of a value")
-    parser.add_argument("--equal-rss", action="store_true")
-    parser.add_argument("--only", help="a stream by the name that kvorum-cache knows")
-    parser.add_argument("--folder", default=os.path.join(ROOT, "build/bench"), help="where data goes")
-    arguments = parser.parse_args()
-    os.makedirs(arguments.folder, exist_ok=True)
-    valkey = newer_servers.valkey_or_exit(arguments.folder)
+    add = parser.add_argument
+    add("--traces", type=Path, metavar="FOLDER", help="without it, the program says where to get traces")
+    add("--only", nargs="+", metavar="NAME", help=f"traces; with --equal-rss: {', '.join(cache_rss.STREAMS)}")
+    add("--policies", nargs="+", choices=REFERENCES, default=list(REFERENCES))
+    add("--cache-keys", type=int, default=2000, help="keys that fit in the cache (%(default)s)")
+    add("--bytes", type=int, default=1000, help="of a value (%(default)s)")
+    add("--requests", type=int, help="use only the first so many of each trace; with --equal-rss: count so many")
+    add("--rate", type=float, default=20_000, help="most requests a second, or 0 for no limit (%(default)s)")
+    add("--rounds", type=int, default=1, help="print the mean of so many runs")
+    add("--without-valkey", action="store_true")
+    add("--deployment", nargs="+", choices=DEPLOYMENTS)
+    add("--equal-rss", action="store_true")
+    add("--keys", type=int, default=3_000_000, help="distinct keys, with --equal-rss (%(default)s)")
+    add("--bin", type=Path, default=Path(ROOT, "build/release/bin"), help="folder of the programs")
+    add("--valkey", type=os.path.abspath, help="path of a valkey-server; default: the newest")
+    add("--folder", default=os.path.join(ROOT, "build/bench"), help="for Valkey, and for data without /dev/shm")
+    options = parser.parse_args()
+    if options.cache_keys < 100 or options.rounds < 1:
+        parser.error("--cache-keys must be at least 100, and --rounds at least 1")
+    options.bin = options.bin.resolve()
     # No figure here depends on a disk.
-    folder = "/dev/shm" if os.access("/dev/shm", os.W_OK) else arguments.folder
-    binary = os.path.join(os.path.abspath(arguments.bin), "kvorum-server")
-    program = os.path.join(os.path.abspath(arguments.bin), "kvorum-cache")
-    usual = (arguments.keys, arguments.requests, arguments.bytes, folder)
-    ours = Cache(program, kvorum(binary, 1), *usual)
-    theirs = Cache(program, redis(valkey), *usual)
-    wanted = [one for one in STREAMS if arguments.only in (None, one[1])]
-    if arguments.equal_rss:
-        print_at_equal_rss(ours, theirs, wanted)
+    options.data = "/dev/shm" if os.access("/dev/shm", os.W_OK) else options.folder
+    return options
+
+
+def main() -> None:
+    options = parse_options()
+    os.makedirs(options.folder, exist_ok=True)
+    ours: Server = functools.partial(kvorum, options.bin / "kvorum-server", 1)
+    if options.equal_rss:
+        cache_rss.print_table(ours(), redis(valkey_command(options)), options)
         return
-    print(f"Kvorum at commit {commit()}, Valkey {newer_servers.version(valkey)}; {arguments.keys:,} keys. "
-          "Misses relative to Valkey with the same policy, at equal memory and, in brackets, at "
-          "equal numbers of keys; then Valkey's misses.")
-    for policy in POLICIES:
-        print(f"\n| `{policy}`, room for | " + " | ".join(f"{share:.0%} of the keys" for share in SHARES) + " |")
-        print("|---|" + "---|" * len(SHARES))
-        for one in wanted:
-            print(compare(ours, theirs, policy, *one), flush=True)
+    traces = read_traces(options)
+    servers = {"Kvorum": ours}
+    if not options.without_valkey and not options.deployment:
+        valkey = valkey_command(options)
+        # The histograms of the calibration's own commands would count as used memory.
+        theirs = functools.partial(redis, [*fast_clock.launcher(), *valkey], "--latency-tracking", "no")
+        with contextlib.closing(theirs()(options.data)) as system:
+            fast_clock.check(system.port)
+        servers[f"Valkey {newer_servers.version(valkey)}"] = theirs
+    print(f"Kvorum at commit {commit()}. The goal is at most {GOAL} times the misses of "
+          + ("an undisturbed cluster." if options.deployment else "S3-FIFO for `allkeys-lfu`."))
+    for policy in options.policies:
+        if options.deployment:
+            compare_deployments(ours, traces, policy, options)
+        else:
+            compare_servers(servers, traces, policy, options)
 
 
 if __name__ == "__main__":

@@ -12,9 +12,8 @@ import statistics
 import threading
 import time
 
-from cache import used
 from measure import Measure
-from peers import ask, kvorum
+from peers import ask, kvorum, used
 from side_by_side import ROOT
 from kvorum_cluster import Client
 

@@ -13,7 +13,7 @@ import tempfile
 from command_lines import ALWAYS, kvorum_command, redis_command
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests", "e2e"))
-from kvorum_cluster import Client, ReplyError, die_with_parent, free_port, wait_until  # noqa: E402
+from kvorum_cluster import Client, Cluster, Node, ReplyError, die_with_parent, free_port, wait_until  # noqa: E402, F401
 from kvorum_slow import SlowDisk, throttled  # noqa: E402, F401
 from kvorum_tls import Authority  # noqa: E402
 
@@ -29,6 +29,11 @@ def ask(port, *argv):
             return client(*argv)
     except (OSError, ReplyError):
         return None
+
+
+def used(port):
+    fields = ask(port, "INFO", "memory").decode().split("\r\n")
+    return int(next(field for field in fields if field.startswith("used_memory:")).split(":")[1])
 
 
 def resident_mib(pid):

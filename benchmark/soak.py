@@ -25,8 +25,7 @@ from typing import Any
 
 import newer_servers
 from ageing import AgeingCache, Phase
-from cache import used
-from peers import Client, ReplyError, ask, kvorum, redis
+from peers import Client, ReplyError, ask, kvorum, redis, used
 from side_by_side import ROOT, commit
 
 MIB = 1 << 20
