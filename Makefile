@@ -2,7 +2,7 @@
 # Every target installs its missing Debian or Ubuntu packages (with sudo when not root) and prints what
 # it does. The logic is in scripts/.
 .DEFAULT_GOAL := help
-.PHONY: help help-tests help-bench build optimized install package cluster cluster-stop check precheck test test-all released ci format lint asan asan-all tsan monitoring chaos-scenarios bench bench-check bench-turns bench-production bench-large bench-cache bench-full bench-soak bench-types bench-commands bench-members bench-groups bench-prices bench-frameworks bench-distance bench-neighbours bench-page cross power-loss deploy-test failover compat redis-suite campaign mutants fuzz chaos clean
+.PHONY: help help-tests help-bench build optimized install package cluster cluster-stop check precheck test test-all released ci format lint asan asan-all tsan monitoring chaos-scenarios bench bench-check bench-turns bench-production bench-large bench-size bench-cache bench-full bench-soak bench-types bench-commands bench-members bench-groups bench-prices bench-frameworks bench-distance bench-neighbours bench-page cross power-loss deploy-test failover compat redis-suite campaign mutants fuzz chaos clean
 # These variables are for the scripts: sizes of campaign, mutants, fuzz and chaos.
 export SEEDS FIRST SCENARIOS COURSE CLIENTS STARTS SHORTCUTS COSTS FUZZ CHAOS CHAOS_SEED
 .NOTPARALLEL:
@@ -93,6 +93,10 @@ bench-production: ##bench 4 GB under steady load through restarts and outages, b
 bench-large:    ##bench memory at 10M keys and 10,000 connections: ARGS="--keys 1000000"
 	@scripts/install-packages build bench
 	@benchmark/run large $(ARGS)
+
+bench-size:     ##bench mappings, pauses, snapshot and start of a node of 1.5 and 15 GB: ARGS="--gigabytes 1.5"
+	@scripts/build release kvorum-server
+	@python3 benchmark/node_size.py $(ARGS)
 
 bench-cache:    ##bench cache misses on recorded traces, compared with Valkey: ARGS="--traces FOLDER"
 	@scripts/install-packages build bench
