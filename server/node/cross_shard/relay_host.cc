@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/node/cross_shard/relay_host.h"
 
+#include <algorithm>
+
 #include "server/config/limits.h"
 #include "store/entry/exec.h"
 
@@ -97,6 +99,14 @@ void RelayHost::Drain() {
   if (!drained_at_)
     drained_at_ = around_.now().boot_us + around_.member().core().election_timeout_us();
   HandBackWaiting();
+}
+
+bool RelayHost::Drained() const {
+  if (visits_.empty() && !gossip_.HasListeners()) return true;
+  return drained_at_ && around_.now().boot_us >= *drained_at_ &&
+         std::ranges::none_of(visits_, [](const auto& visit) {
+           return visit.second.session->HasWork() || visit.second.session->Owed();
+         });
 }
 
 size_t RelayHost::BytesInLink(NodeId node, const Outgoing& outgoing) const {

@@ -66,11 +66,9 @@ class RelayHost final : public ReplyLink {
   // Call it in each turn while the node stops.
   void Drain();
   // The other nodes have had the time to choose another host. Until then, a client's first command
-  // may be on its way here, although no visit is open.
-  [[nodiscard]] bool Drained() const {
-    return (visits_.empty() && !gossip_.HasListeners()) ||
-           (drained_at_ && around_.now().boot_us >= *drained_at_);
-  }
+  // may be on its way here, although no visit is open. And no command waits here, because its
+  // origin could not know that it was never executed.
+  [[nodiscard]] bool Drained() const;
 
  private:
   using Key = std::tuple<NodeId, uint64_t, uint64_t>;  // node, its start, its visit
