@@ -123,16 +123,12 @@ TEST_P(DrawnLoad, ClientsOfAFullCacheWaitForMemory) {
   const auto read =
       OneOf({Always({"GET", "{b}page"}),
              Always({"EVAL_RO", "return redis.call('GET', KEYS[1])", "1", "{b}page"})});
-  // Pipelines to another shard keep the limit of the replies to writes.
-  const auto pipeline_for = [&](Via via) {
-    return via == Via::kOtherShard ? 1 : OneOf<size_t>({1, 2});
-  };
   std::vector<LoadedClient*> clients;
   for (size_t i = 0; i < count; ++i) {
-    clients.push_back(&Start(
-        {writers_via, store, pipeline_for(writers_via), 3, OneOf<size_t>({20'000, 1'000'000})}));
     clients.push_back(
-        &Start({readers_via, read, pipeline_for(readers_via), 3, OneOf<size_t>({5'000, 50'000})}));
+        &Start({writers_via, store, OneOf<size_t>({1, 2}), 3, OneOf<size_t>({20'000, 1'000'000})}));
+    clients.push_back(
+        &Start({readers_via, read, OneOf<size_t>({1, 2}), 3, OneOf<size_t>({5'000, 50'000})}));
   }
   const LoadedClient& light = Start({.via = readers_via, .request = Always({"GET", "{b}light"})});
   const auto has_ended = [](const LoadedClient* one) {
@@ -185,6 +181,17 @@ TEST_P(GreedyClient, LosesNoWriteIfItSendsAndCloses) {
   node.HalfClose(client);
   EXPECT_TRUE(RunUntil([&] { return client.closed; }, 10 * kOneSecond));
   EXPECT_EQ(SlowWritesDone(), 400);
+}
+
+TEST_P(GreedyClient, WaitsForTheMemoryOfItsPipelinesReplies) {
+  NodeFor(GetParam()).config().maxmemory_clients = 4'000'000;
+  Ask("SETRANGE {b}page 199999 x");
+  std::vector<LoadedClient*> clients(20);
+  for (LoadedClient*& client : clients)
+    client = &Start({GetParam(), Always({"GET", "{b}page"}), 8, 1, 5'000});
+  EXPECT_TRUE(RunUntil([&] { return std::ranges::all_of(clients, &LoadedClient::IsDone); },
+                       2 * kOneSecond));
+  for (const LoadedClient* const client : clients) ASSERT_EQ(client->trouble, "");
 }
 
 TEST_P(GreedyClient, ShowsItsTimeInClientList) {

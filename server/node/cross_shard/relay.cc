@@ -172,6 +172,18 @@ void Relay::Answer(Visit& visit, RelayedReply& reply) {
   AnswerFirst(visit, reply.count == 1 ? std::move(reply.bytes) : std::string(rest), reply.position);
 }
 
+// A read can be repeated when there is memory for its reply, unless a write has run behind it.
+bool Relay::LacksMemory(const Visit& visit, const Command& command, size_t reply_bytes) {
+  Session& session = *visit.session;
+  if (HasEffect(*command.row) || TravelsAlone(*command.row) ||
+      (!visit.open.empty() && session.queue.had_write()))
+    return false;
+  // Earlier replies fill the client's output.
+  if (command.place != session.queue.head()) return sessions_.memory().IsShort();
+  return !sessions_.memory().ClaimReply(session, session.queue[command.place].request.sequence,
+                                        session.output.size(), reply_bytes);
+}
+
 void Relay::AnswerFirst(Visit& visit, std::string bytes, Position position) {
   Session& session = *visit.session;
   Command command = std::move(visit.open.front());
@@ -185,13 +197,12 @@ void Relay::AnswerFirst(Visit& visit, std::string bytes, Position position) {
     if (session.hung_up) sessions_.Close(session, Closing::kNow);
     return GiveBack(session, command);
   }
-  const OwnedRequest& request = session.queue[command.place].request;
-  // A read can be repeated when there is memory for its reply, unless others have run behind it.
-  if (!HasEffect(*command.row) && !TravelsAlone(*command.row) && visit.open.empty() &&
-      command.place == session.queue.head() &&
-      !sessions_.memory().ClaimReply(session, request.sequence, session.output.size(),
-                                     bytes.size()))
+  if (visit.drops_replies || LacksMemory(visit, command, bytes.size())) {
+    visit.drops_replies = !visit.open.empty();
+    session.NoteReply(bytes.size());
     return replies_.NotExecuted(session, command.place, std::move(command.argv));
+  }
+  const OwnedRequest& request = session.queue[command.place].request;
   if (IsWatch(*command.row) && bytes.starts_with('+') && session.link == nullptr) {
     // A shard without tokens knows only one position for all keys.
     auto& watched = session.across.watched;

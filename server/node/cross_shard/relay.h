@@ -83,6 +83,7 @@ class Relay {
     uint64_t answered = 0;
     std::deque<Command> open{};
     bool recalled = false;
+    bool drops_replies = false;  // the open reads follow one that will be repeated
     Introduction introduction{};
     Micros fenced_by = 0;  // once it is abandoned: when its writes get INDOUBT at the latest
   };
@@ -101,6 +102,7 @@ class Relay {
   void SetBlocked(Session& session, bool blocked);
   void OnBlocked(Visit& visit, std::string_view pinned);
   void Answer(Visit& visit, RelayedReply& reply);
+  bool LacksMemory(const Visit& visit, const Command& command, size_t reply_bytes);
   void AnswerFirst(Visit& visit, std::string bytes, Position position);
   void GiveBack(Session& session, Command& command);
   void Recall(uint64_t id, Visit& visit);

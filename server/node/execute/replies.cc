@@ -56,6 +56,7 @@ bool Replies::MayPassReads(Session& session) const {
 // asks for as many replies as should fit, judged by recent ones.
 size_t Replies::Allowed(const Session& session) const {
   if (session.largest_reply == 0) return kFirstForwards;
+  if (session.largest_reply > kSmallBufferBytes && sessions_.memory().IsShort()) return 1;
   return std::clamp<size_t>(sessions_.OutputLimit() / session.largest_reply, 1,
                             kForwardsPerSession);
 }
