@@ -312,6 +312,20 @@ TEST_F(Admitting, PipelinesThatHaveTimedOutAreDropped) {
   }
 }
 
+TEST_F(Admitting, AfterTimeoutsShortPipelinesGoFirstAndLongOnesStillAdvance) {
+  std::vector<LoadedClient*> clients(20);
+  for (LoadedClient*& client : clients) client = &Start({Via::kLeader, SlowWrite(1'000), 300, 1});
+  RunFor(1'200'000);
+  for (LoadedClient* const client : std::span(clients).first(10))
+    client->node->node().Broken(client->socket->session);
+  RunFor(20'000);
+  for (LoadedClient* const client : clients) client->replies = 0;
+  const LoadedClient& shorter = Start({Via::kLeader, SlowWrite(1'000), 150, 1});
+  EXPECT_TRUE(RunUntil([&] { return shorter.IsDone(); }, 300'000));
+  for (const LoadedClient* const client : std::span(clients).last(10))
+    EXPECT_GT(client->replies, 0U);
+}
+
 TEST_F(Admitting, SmallerRepliesAndClosingClientsPassSlowReaders) {
   NodeFor(Via::kLeader).config().maxmemory_clients = 4'000'000;
   Ask("SETRANGE {b}large 99999 x");

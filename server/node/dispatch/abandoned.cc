@@ -93,7 +93,9 @@ bool AbandonedRequests::IncludesOfClosed(Session& session, const store::CommandR
   // The request may have waited for other clients' requests.
   const Micros waited = session.WaitedUs(around_.now().boot_us);
   if (CanGiveUp(session.source) && waited >= kPausedUs) session.NoteLongWait();
-  session.abandoned |= would_wait || (session.delayed && HasEffects(row));
+  if (session.abandoned) return true;
+  session.abandoned = would_wait || (session.delayed && HasEffects(row));
+  if (session.abandoned && session.HasWork()) sessions_.scheduler().NoteDroppedPipeline();
   return session.abandoned;
 }
 

@@ -92,6 +92,8 @@ void Guests::OnClose(NodeId from, uint64_t client) {
   if (it == sessions_of_.end()) return;
   Session& session = *it->second;
   sessions_.scheduler().NoteGivenUp(session);
+  if (session.account.WaitsFor(Resource::kLog) && session.backlog.size() > 1)
+    sessions_.scheduler().NoteDroppedPipeline();
   // Without an outcome, the dropped commands would fill their node's send window.
   const std::string error = "-" + std::string(kAbandoned) + "\r\n";
   while (!session.backlog.empty())

@@ -17,6 +17,7 @@ namespace kvorum::server {
 class Backlog {
  public:
   [[nodiscard]] bool empty() const { return requests_.empty(); }
+  [[nodiscard]] size_t size() const { return requests_.size(); }
   [[nodiscard]] size_t bytes() const { return bytes_; }
   [[nodiscard]] const OwnedRequest& front() const { return requests_.front(); }
   [[nodiscard]] bool Contains(uint64_t sequence) const {

@@ -2,6 +2,7 @@
 #include "server/node/session/fair_queue.h"
 
 #include <algorithm>
+#include <ranges>
 
 namespace kvorum::server {
 
@@ -20,7 +21,9 @@ void FairQueue::Leave(Session& session) {
   FairPlace& place = PlaceOf(session);
   if (!place.waits()) return;
   bands_[place.band].sessions.erase({place.rank, std::exchange(place.ticket, 0)});
-  if (--size_ == 0) late_budget_ = 0;
+  if (--size_ != 0) return;
+  late_budget_ = 0;
+  shortest_first_ = 0;
 }
 
 Session& FairQueue::TakeNext(Micros now) {
@@ -31,15 +34,35 @@ Session& FairQueue::TakeNext(Micros now) {
   // An empty band saves up no credit.
   const Nanos served = next.served;
   for (Band& band : bands_) band.served = std::max<Nanos>(band.served - served, 0);
-  Session& session = *next.sessions.begin()->second;
+  constexpr uint32_t kFairPickEvery = 8;
+  const bool by_length =
+      shortest_first_ > 0 && &next == &bands_[kBulk] && ++picks_ % kFairPickEvery != 0;
+  Session& session = by_length ? ShortestPipeline() : *next.sessions.begin()->second;
   Leave(session);
   return session;
+}
+
+Session& FairQueue::ShortestPipeline() const {
+  constexpr size_t kMostCompared = 256;
+  return *std::ranges::min(
+      bands_[kBulk].sessions | std::views::values | std::views::take(kMostCompared), {},
+      [](const Session* session) { return session->Unparsed().size() + session->backlog.bytes(); });
+}
+
+// With equal shares, all pipelines would time out and come again. Each timeout reorders about twice
+// the share that its client has had, so a single impatient client changes little.
+void FairQueue::NoteDroppedPipeline() {
+  constexpr Nanos kUsualTimeoutNs = 1'000'000'000;
+  if (empty()) return;
+  shortest_first_ = std::min(shortest_first_ + 2 * kUsualTimeoutNs / static_cast<Nanos>(size_ + 1),
+                             kUsualTimeoutNs);
 }
 
 void FairQueue::ChargeContended(Session& session, Nanos cost) {
   // After one very long command, a session must not sit out as long for each of the others.
   constexpr Nanos kMostDebtNs = 100'000'000;
   FairPlace& place = PlaceOf(session);
+  shortest_first_ -= std::clamp<Nanos>(cost, 0, shortest_first_);
   virtual_time_ += cost / static_cast<Nanos>(size_ + 1);
   place.finish = std::min(place.finish + cost, virtual_time_ + kMostDebtNs);
   Band& band = bands_[place.band];

@@ -32,6 +32,8 @@ class FairQueue {
   }
   // The session's client has closed the connection, probably after a timeout.
   void NoteGivenUp(Session& session, Micros now);
+  // A client has timed out, and the rest of its pipeline is dropped.
+  void NoteDroppedPipeline();
 
  private:
   enum BandName : uint8_t { kShort, kBulk, kLate };
@@ -45,6 +47,7 @@ class FairQueue {
     return session.account.places[static_cast<size_t>(resource_)];
   }
   void ChargeContended(Session& session, Nanos cost);
+  [[nodiscard]] Session& ShortestPipeline() const;
   void SetLateAside(Band& band, Micros now);
 
   Resource resource_;
@@ -52,8 +55,10 @@ class FairQueue {
   size_t size_ = 0;
   Nanos virtual_time_ = 0;
   uint64_t last_ticket_ = 0;
-  Micros patience_ = 0;     // the longest recent wait of a client that gave up
-  size_t late_budget_ = 0;  // so many more sessions may be set aside
+  Micros patience_ = 0;       // the longest recent wait of a client that gave up
+  size_t late_budget_ = 0;    // so many more sessions may be set aside
+  Nanos shortest_first_ = 0;  // for so much more service
+  uint32_t picks_ = 0;
 };
 
 }  // namespace kvorum::server

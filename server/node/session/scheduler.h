@@ -81,6 +81,7 @@ class Scheduler {
 
   // ---- the queues -------------------------------------------------------------------------------
   void NoteGivenUp(Session& session);
+  void NoteDroppedPipeline() { QueueOf(Resource::kLog).NoteDroppedPipeline(); }
   void Forget(Session& session);
   [[nodiscard]] bool empty() const { return queues_[0].empty() && queues_[1].empty(); }
   // `takes_writes`: see Batches::TakesWaiting.
