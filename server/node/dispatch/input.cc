@@ -75,15 +75,16 @@ void Input::Process(Session& session) {
       return;
     }
     session.last_active = around_.now().boot_us;
+    in_flight_before_ = session.queue.in_flight();
     // EXEC puts the command that replaces it into the backlog.
     while (ProcessBacklog(session) && ProcessInput(session)) {
       if (session.backlog.empty()) break;
     }
-    session.input_waits = session.stall != Stall::kNone || budget_.ShareIsOver() ||
+    session.input_waits = session.stall != Stall::kNone || VisitIsOver(session) ||
                           session.account.WaitsFor(Resource::kTurn);
     if (!session.HasWork())
       session.account.has_waited_for_log = session.account.is_behind_itself = false;
-    if (budget_.ShareIsOver() && session.stall == Stall::kNone) sessions_.MarkDirty(session);
+    if (VisitIsOver(session) && session.stall == Stall::kNone) sessions_.MarkDirty(session);
     WaitForLink(session);
     if (session.link != nullptr) session.link->BecameIdle(session);
   }
@@ -101,9 +102,16 @@ void Input::WaitForLink(Session& session) {
   if (!session.link->HasRoom(session)) sessions_.Stalled(session, Stall::kPeer);
 }
 
+// A long pipeline is passed on in parts, so that this node, the next one and the disks work on it
+// at the same time.
+bool Input::VisitIsOver(const Session& session) const {
+  constexpr size_t kSentPerVisit = 1024;
+  return budget_.ShareIsOver() || session.queue.in_flight() >= in_flight_before_ + kSentPerVisit;
+}
+
 bool Input::MayDispatch(Session& session) {
   sessions_.WithdrawKilled();
-  if (budget_.ShareIsOver() || !replies_.GoesOn(session)) return false;
+  if (VisitIsOver(session) || !replies_.GoesOn(session)) return false;
   if (session.account.reply.waits()) {
     if (session.stall == Stall::kNone) sessions_.SetStall(session, Stall::kAccount);
     return false;

@@ -37,6 +37,7 @@ class Input {
   void Process(Session& session);
   void WaitForLink(Session& session);
   bool MayDispatch(Session& session);
+  [[nodiscard]] bool VisitIsOver(const Session& session) const;
   void FetchAhead(std::span<Session* const> sessions) const;
   void FetchAhead(const Session& session) const;
   void ProtocolError(Session& session, const resp::ParseResult& result);
@@ -51,6 +52,7 @@ class Input {
   Dispatcher& dispatcher_;
   TurnBudget& budget_;
   bool waiting_go_first_ = false;  // the last turn had no time left for them
+  size_t in_flight_before_ = 0;    // of the visited session
 };
 
 }  // namespace kvorum::server
