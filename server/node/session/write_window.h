@@ -14,9 +14,12 @@ namespace kvorum::server {
 
 class WriteWindow {
  public:
-  // Without light clients, the window also covers the variation of the latency.
+  // Without light clients, the window also covers the variation of the latency. And it is refilled
+  // in larger steps, because each costs a sync on every node.
   void SetWide(bool is_wide) { is_wide_ = is_wide; }
-  [[nodiscard]] bool IsFull() const { return open_ - newest_ >= latency_ + Slack(); }
+  [[nodiscard]] bool IsFull() const {
+    return Excess() >= (is_wide_ && was_filled_ ? -kRefillNs : 0);
+  }
   // The time from which the pace allows the next write. Commits arrive in groups, and as much must
   // be admitted after each of them.
   [[nodiscard]] Micros PacedUntil() const {
@@ -28,6 +31,7 @@ class WriteWindow {
     paced_ = std::max(open_ == 0 ? 0 : paced_, now * kNsPerUs) + Paced(cost);
     open_ += cost;
     newest_ = cost;
+    was_filled_ = Excess() >= 0;
   }
   // `took`: 0 if the write was lost.
   void Remove(Nanos cost, Nanos took) {
@@ -44,10 +48,12 @@ class WriteWindow {
 
  private:
   static constexpr Nanos kSlackNs = 1'000'000;
-  static constexpr Nanos kWideSlackNs = 15'000'000;
+  static constexpr Nanos kWideSlackNs = 25'000'000;
+  static constexpr Nanos kRefillNs = 15'000'000;
   static constexpr Nanos kBurstNs = 4'000'000;
 
   [[nodiscard]] Nanos Slack() const { return is_wide_ ? kWideSlackNs + latency_ / 4 : kSlackNs; }
+  [[nodiscard]] Nanos Excess() const { return open_ - newest_ - latency_ - Slack(); }
   // The pace is a little faster than the execution, so that the window fills.
   static Nanos Paced(Nanos cost) { return cost * 3 / 4; }
 
@@ -56,6 +62,7 @@ class WriteWindow {
   Nanos latency_ = 0;
   Nanos paced_ = 0;
   bool is_wide_ = false;
+  bool was_filled_ = false;  // by the newest write
 };
 
 }  // namespace kvorum::server
