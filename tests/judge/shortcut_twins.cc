@@ -3,19 +3,15 @@
 
 #include <gtest/gtest.h>
 
-#include <cstdlib>
 #include <fstream>
 #include <utility>
+
+#include "tests/base/environment.h"
 
 namespace kvorum::judge {
 namespace {
 
 constexpr int kMostTurnsOfRequest = 1000;
-
-uint64_t NumberFromEnvironment(const char* name, uint64_t otherwise) {
-  const char* const text = std::getenv(name);
-  return text == nullptr ? otherwise : std::stoull(text);
-}
 
 }  // namespace
 

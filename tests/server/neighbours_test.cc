@@ -4,23 +4,18 @@
 // NEIGHBOURS_SEEDS choose other seeds.
 #include <gtest/gtest.h>
 
-#include <cstdlib>
 #include <vector>
 
 #include "base/rng.h"
 #include "server/node/capacity/room.h"
 #include "server/node/forward/carrier.h"
+#include "tests/base/environment.h"
 #include "tests/server/loaded_nodes.h"
 
 namespace kvorum::server {
 namespace {
 
 constexpr Micros kOneSecond = 1'000'000;
-
-uint64_t NumberFromEnvironment(const char* name, uint64_t usual) {
-  const char* const text = std::getenv(name);
-  return text == nullptr ? usual : std::stoull(text);
-}
 
 class DrawnLoad : public testing::TestWithParam<uint64_t>, protected LoadedNodes {
  protected:
@@ -30,7 +25,7 @@ class DrawnLoad : public testing::TestWithParam<uint64_t>, protected LoadedNodes
   }
   Via AnyRoute() { return OneOf({Via::kLeader, Via::kFollower, Via::kOtherShard}); }
 
-  // One node loses its disk space, or the memory for its clients to one that never reads.
+  // A node loses its disk space, or the memory for its clients to one that never reads.
   void ExhaustOneResource() {
     const Via via = OneOf({Via::kLeader, Via::kFollower});
     TestNode& node = NodeFor(via);
