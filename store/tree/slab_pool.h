@@ -1,17 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The slabs of a RecordHeap, and their memory. Slabs come in chunks of 2 MiB from the general
-// allocator, aligned so that a block's address tells its slab.
+// The slabs of a RecordHeap, and their memory. Slabs come in chunks of 2 MiB, aligned so that a
+// block's address tells its slab. Chunks come in regions, which are mapped and advised as a whole,
+// because Linux limits the mappings of a process. Regions grow with the pool.
 //
 //   cold: takes no memory -- Take --> in use -- GiveBack --> warm: unused -- CoolOne --> cold
 //
 // A large pool asks for huge pages. A record that is found by its hash also misses the processor's
 // address cache, and the walk through the page tables costs as much as the record itself. A chunk
-// with a slab that was cooled does without them, or the kernel would fill that slab again.
+// has a hole if only some of its slabs were cooled. Its region then gets no new huge pages, or the
+// kernel would fill the hole again. So holes are used before other cold slabs.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <set>
 #include <vector>
 
 #include "store/tree/block_sizes.h"
@@ -58,19 +61,35 @@ class SlabPool {
   static constexpr uint8_t kAllSlabs = UINT8_MAX;
   // With a bit for each slab.
   struct Chunk {
-    char* place = nullptr;  // null: it was freed, and all its slabs are cold
+    char* place = nullptr;  // null: its region is not mapped
+    uint32_t region = 0;
     uint8_t in_use = 0;
     uint8_t cold = kAllSlabs;
-    bool has_huge_page = false;
+    bool has_hole = false;
+  };
+  // The numbers count chunks. A region is mapped while it has a live chunk.
+  struct Region {
+    uint32_t first = 0;
+    uint32_t size = 0;
+    uint32_t live = 0;  // not all of their slabs are cold
+    uint32_t with_hole = 0;
+    bool gets_huge_pages = false;
   };
 
   static uint8_t BitOf(Number slab) { return static_cast<uint8_t>(1U << (slab % kChunkSlabs)); }
   Number TakeCold();
-  void AskForHugePage(Chunk& chunk) const;
+  void AddRegion();
+  void Map(Region& region);
+  void Unmap(const Region& region);
+  void SetHole(Chunk& chunk, bool has_hole);
+  void AdviseHugePages(Region& region) const;
 
+  std::vector<Region> regions_;
   std::vector<Chunk> chunks_;
   std::vector<Number> warm_;
-  std::vector<uint32_t> with_cold_;  // chunks
+  // Chunks. The lowest are used first, so that the last regions can become empty.
+  std::set<uint32_t> partly_cold_;
+  std::set<uint32_t> wholly_cold_;
   size_t in_use_ = 0;
   bool wants_huge_pages_ = false;
 };

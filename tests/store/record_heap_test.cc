@@ -178,6 +178,33 @@ TEST(RecordHeap, NewChunksAreHugePagesFromTheBeginning) {
   EXPECT_GT(more, some);
 }
 
+// No slab is touched, so the 8 GiB take only addresses.
+TEST(SlabPool, MappingsStayFewWhenThePoolGrowsAndGetsHoles) {
+  if (&__asan_init != nullptr) GTEST_SKIP() << "the shadow memory would take a gigabyte";
+  const auto mappings = [] {
+    std::ifstream maps("/proc/self/maps");
+    return std::count(std::istreambuf_iterator<char>(maps), {}, '\n');
+  };
+  const auto before = mappings();
+  SlabPool pool;
+  pool.WantHugePages();
+  std::vector<SlabPool::Number> slabs((size_t{8} << 30) / kSlab);
+  for (SlabPool::Number& slab : slabs) slab = pool.Take();
+  const size_t end = pool.end();
+  for (const size_t run : {size_t{1}, SlabPool::kChunkSlabs, slabs.size() / 3}) {
+    const auto goes = [run](size_t i) { return i % (run + 3 * SlabPool::kChunkSlabs) < run; };
+    for (size_t i = 0; i < slabs.size(); ++i) {
+      if (goes(i)) pool.GiveBack(slabs[i]);
+    }
+    while (pool.warm() > 0) pool.CoolOne();
+    EXPECT_LT(mappings() - before, 150) << run;
+    for (size_t i = 0; i < slabs.size(); ++i) {
+      if (goes(i)) slabs[i] = pool.Take();
+    }
+    EXPECT_EQ(pool.end(), end);
+  }
+}
+
 TEST(RecordHeapDeathTest, LeakedBlock) {
   EXPECT_DEATH(
       {
