@@ -181,6 +181,9 @@ void RandomkeyByPlace(Call& call) {
 // Key number `rank` of the slot.
 const Record* KeyInSlot(const Call& call, const Database& db, uint32_t slot, size_t rank) {
   if (!IsSameEverywhere(call)) {
+    constexpr size_t kMostWalked = 100'000;
+    if (db.CountInSlot(static_cast<uint16_t>(slot)) > kMostWalked)
+      return &db.DrawInSlot(slot, rank);
     const Record* found = nullptr;
     db.ForEachInSlots(slot, slot + 1, [&](const Record* record) {
       if (rank-- == 0) found = record;

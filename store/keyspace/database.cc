@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "base/prefetch.h"
+#include "base/rng.h"
 #include "store/keyspace/key_events.h"
 #include "store/keyspace/recent_changes.h"
 #include "store/keyspace/snapshot_writer.h"
@@ -101,8 +102,7 @@ void Database::DetachSilently(Record* record) {
   Uncount(*record);
   if (const auto at = record->deadline()) {
     deadlines_.Erase(Deadline{*at, record});
-    deadline_s_ -= *at / 1000;
-    deadline_ms_ -= *at % 1000;
+    deadline_sum_ -= *at;
   }
   ForgetElementDeadline(record);
 }
@@ -111,8 +111,7 @@ void Database::Attach(Record* record) {
   Count(*record);
   if (const auto at = record->deadline()) {
     deadlines_.Insert(Deadline{*at, record});
-    deadline_s_ += *at / 1000;
-    deadline_ms_ += *at % 1000;
+    deadline_sum_ += *at;
   }
   NoteElementDeadline(record);
 }
@@ -247,8 +246,7 @@ void Database::Absorb(Database& staged, SlotRange range) {
   for (size_t i = 0; i < occupied_.size(); ++i) occupied_[i] |= staged.occupied_[i];
   deadlines_.Absorb(staged.deadlines_);
   element_deadlines_.Absorb(staged.element_deadlines_);
-  deadline_s_ += staged.deadline_s_;
-  deadline_ms_ += staged.deadline_ms_;
+  deadline_sum_ += staged.deadline_sum_;
   count_ += std::exchange(staged.count_, 0);
   record_bytes_ += std::exchange(staged.record_bytes_, 0);
   volatile_bytes_ += staged.volatile_bytes_;
@@ -361,6 +359,19 @@ uint32_t Database::SlotAt(size_t& rank) const {
   return slot;
 }
 
+const Record& Database::DrawInSlot(uint32_t slot, uint64_t random) const {
+  KV_CHECK(!(*slots_)[slot].empty());
+  Rng rng(random);
+  const Record* drawn = nullptr;
+  uint64_t seen = 0;
+  for (uint64_t hash = rng.Next(); drawn == nullptr;) {
+    hash = (*slots_)[slot].VisitPage(hash, [&](const Record* record) {
+      if (rng.Below(++seen) == 0) drawn = record;
+    });
+  }
+  return *drawn;
+}
+
 // Tables take nearly eleven bytes a key. Asking each table would make INFO walk through all
 // slots.
 constexpr size_t kTableBytesPerKey = 11;
@@ -382,21 +393,19 @@ bool Database::FreeSome(size_t budget) {
   for (auto* const index : {&deadlines_, &element_deadlines_}) {
     for (; freed < budget && !index->empty(); ++freed) index->EraseAny();
   }
-  for (; freed < budget && freed_slots_ < kSlots; ++freed_slots_) {
-    SlotTable& table = (*slots_)[freed_slots_];
-    uint64_t from = 0;
-    if (table.empty()) continue;
-    do {
-      from = table.VisitPage(from, [&](Record* record) {
-        record_bytes_ -= record->AllocatedBytes();
-        --count_;
-        Record::Free(*shared_.heap, record);
-        ++freed;
-      });
-    } while (from != 0);
-    table.Clear(heap());
+  while (freed < budget && !freed_to_.AtEnd()) {
+    SlotTable& table = (*slots_)[freed_to_.slot];
+    freed_to_.hash = table.VisitPage(freed_to_.hash, [&](Record* record) {
+      record_bytes_ -= record->AllocatedBytes();
+      --count_;
+      Record::Free(*shared_.heap, record);
+      ++freed;
+    });
+    if (freed_to_.hash != 0) continue;
+    if (!table.empty()) table.Clear(heap());
+    ++freed_to_.slot;
   }
-  if (freed_slots_ < kSlots) return false;
+  if (!freed_to_.AtEnd()) return false;
   slots_.reset();
   return !PackedTree::FreeSome(*shared_.heap, budget - std::min(budget, freed));
 }

@@ -164,9 +164,7 @@ class Database {
   [[nodiscard]] size_t with_deadline() const { return deadlines_.size(); }
   // The average over the keys that have a deadline. 0: there are none.
   [[nodiscard]] UnixMs AverageDeadline() const {
-    const auto keys = static_cast<double>(std::max<size_t>(deadlines_.size(), 1));
-    return static_cast<UnixMs>(
-        (static_cast<double>(deadline_s_) * 1000 + static_cast<double>(deadline_ms_)) / keys);
+    return static_cast<UnixMs>(deadline_sum_ / std::max<size_t>(deadlines_.size(), 1));
   }
   [[nodiscard]] size_t MemoryBytes() const;
   // A key's share in that, with its entries in the table and in the index of TTLs.
@@ -184,6 +182,8 @@ class Database {
   // The slot of key number `rank`, which must be below size(), in the order of slots. `rank`
   // becomes the key's number within that slot.
   [[nodiscard]] uint32_t SlotAt(size_t& rank) const;
+  // A record of a slot that has keys, in constant time. The chances are only roughly equal.
+  [[nodiscard]] const Record& DrawInSlot(uint32_t slot, uint64_t random) const;
 
   // --- Iteration in the order of slot and hash. A position is where the next page begins.
   struct Position {
@@ -320,15 +320,13 @@ class Database {
   MergingSet<Deadline, Earlier> deadlines_;
   // The earliest deadline of each collection whose elements have deadlines.
   MergingSet<Deadline, Earlier> element_deadlines_;
-  // The sum of all deadlines: whole seconds, and the milliseconds behind them.
-  int64_t deadline_s_ = 0;
-  int64_t deadline_ms_ = 0;
+  __int128 deadline_sum_ = 0;
   size_t count_ = 0;
-  std::array<uint32_t, kSlots / kSlotsInGroup> in_group_{};  // keys
+  std::array<size_t, kSlots / kSlotsInGroup> in_group_{};  // keys
   size_t record_bytes_ = 0;
   size_t volatile_bytes_ = 0;
   uint64_t data_bytes_ = 0;
-  uint32_t freed_slots_ = 0;
+  Position freed_to_;
   std::array<uint64_t, kSlots / 64> occupied_{};  // a bit for each slot that has keys
 };
 

@@ -26,6 +26,7 @@ Keyspace::Keyspace(const KeyHash& key_hash, ChangeFeed& feed)
 
 Keyspace::~Keyspace() {
   snapshot_.Abort();
+  snapshot_.FreeAborted(SIZE_MAX);
   databases_.clear();
   dropped_.clear();
   // A keyspace that was loaded in place of this one has taken its databases and will free them.
@@ -199,6 +200,7 @@ void Keyspace::Inherit(Keyspace& old) {
 }
 
 bool Keyspace::FreeSome(size_t budget) {
+  if (snapshot_.FreeAborted(budget)) return true;
   for (auto& database : dropped_) {
     if (snapshot_.Holds(*database)) continue;
     if (database->FreeSome(budget)) {

@@ -260,12 +260,23 @@ void SnapshotWriter::Abort() {
     if (held.content != nullptr) held.content->Free();
   }
   held_.clear();
-  for (const Removed& one : removed_) Record::Free(*one.heap, one.record);
-  removed_.clear();
+  constexpr size_t kFreedAtOnce = 10'000;
+  FreeAborted(SIZE_MAX);
+  aborted_.swap(removed_);
+  FreeAborted(kFreedAtOnce);
   borrowed_ = nullptr;
   unwritten_ = {};
   held_from_ = 0;
   ++aborted_in_a_row_;
+}
+
+bool SnapshotWriter::FreeAborted(size_t most) {
+  const bool had_some = !aborted_.empty();
+  for (; most > 0 && !aborted_.empty(); --most) {
+    Record::Free(*aborted_.front().heap, aborted_.front().record);
+    aborted_.pop_front();
+  }
+  return had_some;
 }
 
 bool SnapshotWriter::Holds(const Database& database) const {

@@ -64,6 +64,8 @@ class SnapshotWriter {
   // Appends the next part. False: the stream ends with it.
   bool Step(size_t budget_bytes, std::string& out);
   void Abort();
+  // Frees removed records that an aborted snapshot has kept. False: there were none.
+  bool FreeAborted(size_t most);
 
   // A database calls this before it changes one of its records.
   void BeforeChange(const Database& database, Record* record) {
@@ -136,6 +138,7 @@ class SnapshotWriter {
   Database::Position position_;
   std::string side_;  // the header, and small strings that writes saved
   std::deque<Removed> removed_;
+  std::deque<Removed> aborted_;  // nobody needs them any more
   std::deque<Held> held_;
   uint64_t held_from_ = 0;  // the position in the first one
   // If not null, the first held string is written from this record, and has `unwritten_` left.
