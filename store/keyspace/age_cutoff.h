@@ -3,6 +3,7 @@
 // Which keys are old enough for the LRU policies. In each round, the hand of
 // store/keyspace/evictor.h evicts the keys that were last used up to a cutoff, and draws a sample
 // of the others. The oldest tenth of that sample sets the next cutoff. The first round only draws.
+// A large keyspace skips that round, and draws its first sample from random places.
 //
 // The oldest of a few neighbours would not do: hash tags and the index of deadlines put keys of the
 // same age side by side.
@@ -19,6 +20,9 @@ namespace kvorum::store {
 
 class AgeCutoff {
  public:
+  // The tenth of such a sample lies beyond the eighth of all keys in one round of ten million.
+  static constexpr size_t kSampleSize = 4096;
+
   // The tick of the youngest keys that may go. 0: there is none yet.
   [[nodiscard]] uint64_t tick() const { return tick_; }
 
@@ -31,6 +35,7 @@ class AgeCutoff {
       sample_[place] = last_use;
     }
   }
+  [[nodiscard]] bool HasFullSample() const { return sample_.size() == kSampleSize; }
   void EndRound() {
     if (sample_.empty()) return;
     const auto tenth = sample_.begin() + static_cast<ptrdiff_t>((sample_.size() - 1) / 10);
@@ -41,9 +46,6 @@ class AgeCutoff {
   }
 
  private:
-  // The tenth of such a sample lies beyond the eighth of all keys in one round of ten million.
-  static constexpr size_t kSampleSize = 4096;
-
   uint64_t tick_ = 0;
   uint64_t spared_ = 0;
   std::vector<uint64_t> sample_;

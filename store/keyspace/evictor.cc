@@ -94,6 +94,35 @@ void Evictor::MoveHand(Search& search, Look look_at_evictable) {
   }
 }
 
+void Evictor::EndRound(Uses& uses) {
+  cutoff_.EndRound();
+  // Keys that are used from now on must not tie with those that go.
+  if (cutoff_.tick() == uses.ticks().now()) uses.ticks().AddTick();
+}
+
+// Uses up the budget, unless a round of the hand would be cheaper or has begun.
+void Evictor::DrawFirstSample(Search& search, size_t evictable) {
+  constexpr size_t kPassedPerDraw = 32;
+  Keyspace& keyspace = search.keyspace;
+  const auto keys_in = [&](size_t number) {
+    return keyspace.Get(number) == nullptr ? 0 : keyspace.Get(number)->size();
+  };
+  size_t all = 0;
+  for (size_t number = 0; number < kDatabases; ++number) all += keys_in(number);
+  has_walked_ |= AgeCutoff::kSampleSize * kPassedPerDraw * (all / evictable) > evictable;
+  if (has_walked_) return;
+  for (size_t draws = std::exchange(search.budget, 0) / kPassedPerDraw; draws > 0; --draws) {
+    size_t rank = rng_.Below(all);
+    size_t number = 0;
+    while (rank >= keys_in(number)) rank -= keys_in(number++);
+    const Database& database = *keyspace.Get(number);
+    const Record& record = database.DrawInSlot(database.SlotAt(rank), rng_.Next());
+    if (!NeedsDeadline(search.policy) || record.has_deadline())
+      cutoff_.Spared(keyspace.uses().LastOf(record), rng_);
+  }
+  if (cutoff_.HasFullSample()) EndRound(keyspace.uses());
+}
+
 // A call that has victims ends with the round, because the next one would meet them again.
 void Evictor::ChooseByAge(Search& search, size_t bytes, size_t most, std::vector<Victim>& victims) {
   constexpr size_t kPagesAhead = 8;
@@ -115,9 +144,7 @@ void Evictor::ChooseByAge(Search& search, size_t bytes, size_t most, std::vector
     const uint64_t rounds = rounds_;
     if (!Settle(search)) return;
     if (rounds_ != rounds) {
-      cutoff_.EndRound();
-      // Keys that are used from now on must not tie with those that go.
-      if (cutoff_.tick() == uses.ticks().now()) uses.ticks().AddTick();
+      EndRound(uses);
       if (!victims.empty()) return;
     }
     if (page % kPagesAhead == 0 && !NeedsDeadline(search.policy))
@@ -133,18 +160,38 @@ uint64_t Evictor::WorthOf(const Record& record, const Search& search) {
   return use.hits;
 }
 
+// The hand moves by whole pages. If it took only one key from each, the first places of a page
+// would change all the time, and unused keys would stay in the others.
+Evictor::Candidate Evictor::FromLastPage(const Search& search) {
+  if (search.policy != EvictionPolicy::kAllkeysLfu) unused_.clear();
+  while (!unused_.empty()) {
+    const KeyPlace place = unused_.back();
+    unused_.pop_back();
+    const Record* const record = search.keyspace.Find(place);
+    if (record == nullptr || search.keyspace.captures().IsStreamOfRule(place.database(), *record))
+      continue;
+    const Use::Frequency use = record->use().frequency();
+    if (use.hits == 0 && !use.newcomer) return {place.database(), record, 0};
+  }
+  return {};
+}
+
 // Chooses the first record that was not used lately, or the one of kMostLooks with the least worth.
 Evictor::Candidate Evictor::FromHand(Search& search) {
   const EvictionPolicy policy = search.policy;
-  Candidate best;
+  Candidate best = FromLastPage(search);
   size_t looks = 0;
   const auto goes_on = [&] { return best.worth > 0 && looks < kMostLooks && search.budget > 0; };
   const auto look = [&](const Record* record) {
     search.budget -= std::min<size_t>(search.budget, 1);
-    if (best.worth > 0 && !(IsLfu(policy) && record->use().frequency().newcomer)) {
+    if (IsLfu(policy) ? !record->use().frequency().newcomer : best.worth > 0) {
       ++looks;
       const uint64_t worth = WorthOf(*record, search);
-      if (worth < best.worth) best = {database_, record, worth};
+      if (worth < best.worth) {
+        best = {database_, record, worth};
+      } else if (worth == 0) {
+        unused_.emplace_back(database_, hand_.slot, search.keyspace.HashOf(record->key()));
+      }
     }
     return goes_on();
   };
@@ -159,12 +206,11 @@ Evictor::Candidate Evictor::FromNewcomers(Search& search) {
     const std::optional<KeyPlace> place = newcomers.TakeOldest();
     if (!place) break;
     --search.budget;
-    const Database* const database = search.keyspace.Get(place->database());
-    const Record* const record = database == nullptr ? nullptr : database->Find(*place);
+    const Record* const record = search.keyspace.Find(*place);
     newcomers.Forget(record == nullptr ? 0 : record->AllocatedBytes());
     if (record == nullptr || !record->use().frequency().newcomer) continue;
     const uint8_t hits = record->use().frequency().hits;
-    search.keyspace.uses().SetHits(*record, hits > 0 ? 1 : 0, /*newcomer=*/false);
+    search.keyspace.uses().SetHits(*record, 0, /*newcomer=*/false);
     if (hits > 0 || (NeedsDeadline(search.policy) && !record->has_deadline()) ||
         search.keyspace.captures().IsStreamOfRule(place->database(), *record))
       continue;
@@ -188,6 +234,7 @@ bool Evictor::Choose(Keyspace& keyspace, EvictionPolicy policy, size_t bytes, si
   // The sample must come from a whole round over the keys of this policy.
   if (std::exchange(cutoff_for_, policy) != policy && IsLru(policy)) {
     cutoff_ = {};
+    has_walked_ = false;
     database_ = 0;
     hand_ = {};
     volatile_hand_ = {};
@@ -198,6 +245,7 @@ bool Evictor::Choose(Keyspace& keyspace, EvictionPolicy policy, size_t bytes, si
   }
   if (IsLru(policy)) {
     Search search{keyspace, policy, kMostPassedByAge};
+    if (cutoff_.tick() == 0) DrawFirstSample(search, keys);
     ChooseByAge(search, bytes, most, victims);
     is_searching_ = victims.empty();
     return true;

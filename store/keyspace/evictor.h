@@ -53,6 +53,8 @@ class Evictor {
               std::vector<Victim>& victims);
   // The last call has chosen nothing, but has come closer to the next victim.
   [[nodiscard]] bool is_searching() const { return is_searching_; }
+  // The ages of the keys have been replaced.
+  void ForgetCutoff() { cutoff_for_ = EvictionPolicy::kNoeviction; }
   // Another node has chosen so many keys. For an LFU policy, this node does the same work, but
   // evicts none.
   void Practise(Keyspace& keyspace, EvictionPolicy policy, size_t keys);
@@ -69,8 +71,11 @@ class Evictor {
     EvictionPolicy policy;
     size_t budget;  // records that may still be passed
   };
+  void DrawFirstSample(Search& search, size_t evictable);
+  void EndRound(Uses& uses);
   void ChooseByAge(Search& search, size_t bytes, size_t most, std::vector<Victim>& victims);
   Candidate FromNewcomers(Search& search);
+  Candidate FromLastPage(const Search& search);
   Candidate FromHand(Search& search);
   uint64_t WorthOf(const Record& record, const Search& search);
   // Moves the hand over a page, or along the deadlines until look(record) is false.
@@ -83,10 +88,12 @@ class Evictor {
   uint8_t database_ = 0;
   Database::Position hand_;  // its end is that of both
   Database::DeadlinePosition volatile_hand_;
-  uint64_t rounds_ = 0;  // that the hand has ended
-  size_t in_vain_ = 0;   // records that were passed since the last victim
+  uint64_t rounds_ = 0;           // that the hand has ended
+  size_t in_vain_ = 0;            // records that were passed since the last victim
+  std::vector<KeyPlace> unused_;  // in the page that the hand has passed last
   AgeCutoff cutoff_;
   EvictionPolicy cutoff_for_ = EvictionPolicy::kNoeviction;
+  bool has_walked_ = false;  // the hand draws the first sample
   bool is_searching_ = false;
 };
 

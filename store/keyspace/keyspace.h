@@ -49,6 +49,9 @@ class Keyspace {
   [[nodiscard]] int databases() const { return static_cast<int>(visible().size()); }
   // Null: the database never had a key, or was dropped.
   [[nodiscard]] const Database* Get(size_t number) const { return databases_[number].get(); }
+  [[nodiscard]] const Record* Find(KeyPlace place) const {
+    return Get(place.database()) == nullptr ? nullptr : Get(place.database())->Find(place);
+  }
   // By the log's time.
   [[nodiscard]] const Record* FindUnexpired(size_t number, std::string_view key) const {
     const Record* const record = Get(number) == nullptr ? nullptr : Get(number)->Find(key);

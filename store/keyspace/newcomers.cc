@@ -2,52 +2,50 @@
 #include "store/keyspace/newcomers.h"
 
 #include <algorithm>
-#include <bit>
+
+#include "base/out_of_memory.h"
 
 namespace kvorum::store {
 
 namespace {
 constexpr size_t kKeysForOneNewcomer = 7;
-constexpr size_t kKeysForOneFingerprint = 2;
 }  // namespace
 
 void Newcomers::Follow(size_t keys) {
   room_ = keys / kKeysForOneNewcomer + 1;
-  const size_t wanted =
-      std::bit_floor(std::max<size_t>(keys / kKeysForOneFingerprint / kBucket, 1)) * kBucket;
-  if (left_.empty()) left_.resize(wanted);
-  while (left_.size() < wanted) {
-    // The buckets are now found by one more bit of the hash. Both halves begin with the old
-    // content.
-    std::vector<uint16_t> twice(2 * left_.size());
-    for (size_t at = 0; at < left_.size(); at += kBucket) {
-      std::copy_n(left_.begin() + at, kBucket, twice.begin() + 2 * at);
-      std::copy_n(left_.begin() + at, kBucket, twice.begin() + 2 * at + kBucket);
-    }
-    left_ = std::move(twice);
-  }
+  const size_t wanted = keys / kBucket + 1;
+  if (wanted > buckets_ + buckets_ / 2 || wanted < buckets_ / 2)
+    ResizeFingerprints(wanted * kBucket);
+}
+
+// calloc leaves the pages of a large table untouched, so this takes no time.
+void Newcomers::ResizeFingerprints(size_t count) {
+  buckets_ = std::max<size_t>(count / kBucket, 1);
+  left_.reset(static_cast<uint16_t*>(
+      AllocateOrEnd([this] { return std::calloc(buckets_ * kBucket, sizeof(uint16_t)); })));
 }
 
 uint16_t* Newcomers::BucketOf(KeyPlace place) {
-  const size_t buckets = left_.size() / kBucket;
   const auto bucket =
-      static_cast<size_t>((static_cast<unsigned __int128>(place.hash()) * buckets) >> 64);
-  return &left_[bucket * kBucket];
+      static_cast<size_t>((static_cast<unsigned __int128>(place.hash()) * buckets_) >> 64);
+  return left_.get() + bucket * kBucket;
 }
 
 // A part of the hash that does not find the bucket. 0 means an empty place.
 uint16_t Newcomers::FingerprintOf(KeyPlace place) {
-  return std::max<uint16_t>(static_cast<uint16_t>(place.hash() >> 26), 1);
+  return std::max<uint16_t>(static_cast<uint16_t>(place.hash() >> 18 | place.hash()), 1);
+}
+
+bool Newcomers::TakeFingerprint(KeyPlace place) {
+  if (buckets_ == 0) return false;
+  uint16_t* const bucket = BucketOf(place);
+  uint16_t* const end = std::remove(bucket, bucket + kBucket, FingerprintOf(place));
+  std::fill(end, bucket + kBucket, 0);
+  return end != bucket + kBucket;
 }
 
 bool Newcomers::Add(KeyPlace place, size_t bytes) {
   if (queue_.size() >= room_) return false;
-  uint16_t* const bucket = BucketOf(place);
-  uint16_t* const found = std::find(bucket, bucket + kBucket, FingerprintOf(place));
-  if (found != bucket + kBucket) {
-    *found = 0;
-    return false;
-  }
   queue_.push_back(place);
   bytes_ += bytes;
   return true;

@@ -11,14 +11,16 @@
 // again. This is no part of the state: each node has its own.
 //
 // Memory: 8 bytes for each key in the queue, which holds up to a seventh of all keys. 2 bytes for
-// each fingerprint; there are a quarter to half as many as keys.
+// each fingerprint; there are about as many as keys.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <cstdlib>
 #include <deque>
+#include <memory>
 #include <optional>
-#include <vector>
+#include <span>
 
 #include "store/keyspace/limits.h"
 
@@ -58,7 +60,9 @@ class Newcomers {
  public:
   // Remembers new keys from now on, for a full cache with so many keys.
   void Follow(size_t keys);
-  // A key was added to the keyspace. True: it is in the queue now.
+  // Whether the key has left recently. Removes its fingerprint.
+  bool TakeFingerprint(KeyPlace place);
+  // False: the queue is full.
   bool Add(KeyPlace place, size_t bytes);
   // Removes and returns the oldest key in the queue. Then call Forget.
   std::optional<KeyPlace> TakeOldest();
@@ -72,8 +76,15 @@ class Newcomers {
   // About the bytes of the keys in the queue.
   [[nodiscard]] size_t bytes() const { return bytes_; }
 
+  // For copying them to another node. Resizing forgets all of them.
+  [[nodiscard]] std::span<uint16_t> fingerprints() { return {left_.get(), buckets_ * kBucket}; }
+  void ResizeFingerprints(size_t count);
+
  private:
   static constexpr size_t kBucket = 8;
+  struct Free {
+    void operator()(uint16_t* table) const { std::free(table); }
+  };
 
   // kBucket fingerprints, the newest first.
   [[nodiscard]] uint16_t* BucketOf(KeyPlace place);
@@ -82,7 +93,8 @@ class Newcomers {
   size_t room_ = 0;  // in keys; 0: not following
   std::deque<KeyPlace> queue_;
   size_t bytes_ = 0;
-  std::vector<uint16_t> left_;  // buckets, found by the upper bits of the hash
+  std::unique_ptr<uint16_t, Free> left_;  // buckets, found by the upper bits of the hash
+  size_t buckets_ = 0;
 };
 
 }  // namespace kvorum::store

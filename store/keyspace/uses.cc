@@ -15,6 +15,9 @@ constexpr uint64_t kLogFactor = 10;
 
 void Uses::Added(const Record& record, KeyPlace place) {
   if (!counts_frequency()) return Loaded(record);
+  // Without a hit, a key that returns just before the hand would go again at once.
+  if (newcomers_.TakeFingerprint(place))
+    return record.set_use(Use::Counted(clock_.now(), {.hits = 1}));
   const bool newcomer = newcomers_.Add(place, record.AllocatedBytes());
   record.set_use(Use::Counted(clock_.now(), {.newcomer = newcomer}));
 }

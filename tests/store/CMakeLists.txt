@@ -35,7 +35,7 @@ kvorum_test(store_test
     model_test.cc
     packed_tree_test.cc
     random_picks_test.cc
-    recency_test.cc
+    large_keyspace_test.cc recency_test.cc
     record_heap_test.cc
     record_test.cc
     replication_test.cc

@@ -49,6 +49,14 @@ TEST_F(EvictorTest, KeysThatAreReadStay) {
   EXPECT_EQ(evicted_["r"], 0U);
 }
 
+// A hash tag fills the table's pages, as many keys do.
+TEST_F(EvictorTest, AllUnusedKeysOfAPageGoBeforeAUsedOne) {
+  for (size_t i = 0; i < 2 * kRoom; ++i) Write(Key(i % 2 == 0 ? "read{a}" : "left{a}", i));
+  for (size_t i = 0; i < 2 * kRoom; i += 2) Read(Key("read{a}", i));
+  MakeRoom();
+  EXPECT_EQ(evicted_["l"], kRoom);
+}
+
 // A scan's keys enter the queue of newcomers, and are evicted at its end.
 TEST_F(EvictorTest, AScanPushesOutItself) {
   for (size_t i = 0; i < kRoom; ++i) Write(Key("kept", i));
