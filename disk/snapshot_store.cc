@@ -166,6 +166,9 @@ Result<std::unique_ptr<SnapshotReceiver>> SnapshotStore::Receive(const raft::Sna
 
 Status SnapshotStore::Publish(const std::string& temporary, const raft::SnapshotMeta& meta,
                               uint64_t bytes) {
+  // TendRoom has not verified this one.
+  checked_.reset();
+  makes_room_ = false;
   if (Status s = files_.Rename(temporary, PathOf(meta)); !s.ok()) return s;
   if (Status s = files_.SyncDir(dir_); !s.ok()) return s;
   const auto same = std::find_if(snapshots_.begin(), snapshots_.end(), [&](const auto& other) {
@@ -272,6 +275,37 @@ Status SnapshotStore::Prune() {
   }
 }
 
+// False: a part of it is left for the next call.
+Result<bool> SnapshotStore::VerifyNewestSome() {
+  constexpr uint64_t kStepBytes = uint64_t{64} << 20;
+  std::unique_ptr<SnapshotReader> reader = std::move(checked_);
+  if (reader == nullptr) {
+    Result<std::unique_ptr<SnapshotReader>> opened = Read(snapshots_.front());
+    if (!opened.ok()) return opened.status();
+    reader = std::move(opened).value();
+  }
+  std::string chunk;
+  for (const uint64_t end = reader->content_bytes() + kStepBytes; reader->content_bytes() < end;) {
+    const Result<bool> more = reader->Next(chunk);
+    if (!more.ok()) return more.status();
+    if (!more.value()) return true;
+  }
+  checked_ = std::move(reader);
+  return false;
+}
+
+Status SnapshotStore::MakeSomeRoom() {
+  constexpr int kSteps = 16;
+  Result<bool> more = true;
+  kept_ = 1;
+  for (int step = 0; step < kSteps && makes_room_; ++step) {
+    more = PruneSome();
+    makes_room_ = more.ok() && more.value();
+  }
+  kept_ = kSnapshotsKept;
+  return more.status();
+}
+
 Result<SnapshotStore::Room> SnapshotStore::TendRoom(uint64_t needed, uint64_t wanted) {
   Result<uint64_t> free = files_.FreeBytes(dir_);
   if (!free.ok()) return free.status();
@@ -279,24 +313,30 @@ Result<SnapshotStore::Room> SnapshotStore::TendRoom(uint64_t needed, uint64_t wa
   const bool in_use = superfluous && std::ranges::any_of(spared_, [this](Index index) {
                         return index < snapshots_.front().index;
                       });
-  if (free.value() < std::max(needed, in_use ? 0 : wanted) && superfluous) {
-    if (const Status good = Verify(snapshots_.front()); good.ok()) {
-      kept_ = 1;
-      const Status pruned = Prune();
-      kept_ = kSnapshotsKept;
-      if (!pruned.ok()) return pruned;
-      free = files_.FreeBytes(dir_);
-      if (!free.ok()) return free.status();
-    } else {
-      doubtful_ = snapshots_.front().index;
-    }
+  if (free.value() >= std::max(needed, in_use ? 0 : wanted) || !superfluous) {
+    checked_.reset();
+  } else if (!makes_room_) {
+    const Result<bool> is_intact = VerifyNewestSome();
+    if (!is_intact.ok()) doubtful_ = snapshots_.front().index;
+    makes_room_ = is_intact.ok() && is_intact.value();
+  }
+  if (makes_room_) {
+    if (Status status = MakeSomeRoom(); !status.ok()) return status;
+    free = files_.FreeBytes(dir_);
+    if (!free.ok()) return free.status();
   }
   const uint64_t newest = sizes_.empty() ? 0 : sizes_.front();
-  return Room{free.value(), newest, bytes() - newest};
+  return Room{free.value(), newest, bytes() - newest, checked_ != nullptr || makes_room_};
 }
 
 Status SnapshotStore::CheckRoom(uint64_t bytes) {
-  if (leave_free_ == 0) return Status::Ok();
+  // With a quota, each question visits all files of a large node.
+  constexpr uint64_t kChecksPerSnapshot = 1024;
+  unchecked_bytes_ += bytes;
+  if (leave_free_ == 0 ||
+      unchecked_bytes_ < std::min(this->bytes() / kChecksPerSnapshot, leave_free_ / 4))
+    return Status::Ok();
+  unchecked_bytes_ = 0;
   const Result<uint64_t> free = files_.FreeBytes(dir_);
   if (!free.ok()) return free.status();
   if (free.value() >= leave_free_ + bytes) return Status::Ok();

@@ -194,6 +194,7 @@ class SnapshotStore {
     uint64_t free = 0;
     uint64_t newest = 0;
     uint64_t older = 0;
+    bool is_growing = false;  // large snapshots take several calls
   };
   // Measures the room. When less than `needed` is free and the newest snapshot verifies as a whole,
   // removes the others. Below `wanted` it does the same, unless one of them is spared.
@@ -216,6 +217,8 @@ class SnapshotStore {
   Status RemoveAt(size_t position);
   Result<bool> ShortenOutgoing();
   Status RemoveDamaged();
+  Result<bool> VerifyNewestSome();
+  Status MakeSomeRoom();
   Status CheckRoom(uint64_t bytes);
 
   Files& files_;
@@ -228,7 +231,10 @@ class SnapshotStore {
   std::string note_;
   size_t kept_ = kSnapshotsKept;
   uint64_t leave_free_ = 0;
-  Index doubtful_;  // the newest one, when it did not verify
+  uint64_t unchecked_bytes_ = 0;             // written since CheckRoom has last asked
+  Index doubtful_;                           // the newest one, when it did not verify
+  std::unique_ptr<SnapshotReader> checked_;  // the newest one, while TendRoom verifies it
+  bool makes_room_ = false;                  // it has verified, and the others are being removed
 };
 
 // The cluster's newest snapshot in `dir` that verifies as a whole. Changes nothing.

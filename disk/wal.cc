@@ -51,6 +51,10 @@ Status Wal::NoteOwed(const Witness& owed) {
 
 Result<bool> Wal::TendSpares() {
   if (!failure_.ok()) return failure_;
+  if (drop_pending_ && !dirty_) {
+    if (Status status = Latch(DropOldSegments()); !status.ok()) return status;
+    return true;
+  }
   Result<bool> worked = segment_files_.TendSpares(kZeroPieceBytes, segment_file_bytes_);
   if (!worked.ok()) failure_ = worked.status();
   PublishSizes();
@@ -188,9 +192,7 @@ Status Wal::SyncInner() {
   dirty_ = false;
   synced_batch_ = batch_;
   if (Status s = WriteWitness(); !s.ok()) return s;
-  if (!drop_pending_) return Status::Ok();
-  drop_pending_ = false;
-  return DropOldSegments();
+  return drop_pending_ ? DropOldSegments() : Status::Ok();
 }
 
 Status Wal::CompactInner(const raft::SnapshotMeta& base) {
@@ -210,18 +212,22 @@ Status Wal::CompactInner(const raft::SnapshotMeta& base) {
 // Call it only when base_ is durable. Drops the oldest segments first, because the rest must be
 // readable from its first header on.
 Status Wal::DropOldSegments() {
-  bool dropped = false;
+  constexpr size_t kMostAtOnce = 64;  // appends wait meanwhile
+  size_t dropped = 0;
+  drop_pending_ = false;
   while (segments_.size() > 1 && segments_.front().sequence < stored_->OldestSegment()) {
+    drop_pending_ = dropped == kMostAtOnce;
+    if (drop_pending_) break;
     const Segment& oldest = segments_.front();
     Status retired = segment_files_.Retire(oldest.sequence, oldest.file_bytes);
     // An operator may have removed it.
     if (!retired.ok() && retired.code() != StatusCode::kNotFound) return retired;
     segment_file_bytes_ -= oldest.file_bytes;
     segments_.pop_front();
-    dropped = true;
+    ++dropped;
   }
   // Sync before a spare is written to: a crash must not bring it back under its old name.
-  return dropped ? segment_files_.SyncDir() : Status::Ok();
+  return dropped != 0 ? segment_files_.SyncDir() : Status::Ok();
 }
 
 Status Wal::WriteWitness() {

@@ -201,7 +201,7 @@ class Wal {
   uint32_t chain_ = 0;          // checksum of the last record
   BatchBuilder batch_builder_;
   bool dirty_ = false;         // written since the last sync
-  bool drop_pending_ = false;  // a reset was appended
+  bool drop_pending_ = false;  // a reset was appended, or a long cut is unfinished
 
   struct Unindexed {
     Extent record;

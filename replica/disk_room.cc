@@ -38,7 +38,8 @@ void DiskRoom::Look(const Demand& demand, std::function<void()> seen) {
       },
       [this, found, status, min_free, wanted, next, demand, seen = std::move(seen)] {
         looking_ = false;
-        if (!status->ok()) return;  // keep what is known
+        is_growing_ = found->is_growing;
+        if (!status->ok() || is_growing_) return;  // keep what is known
         min_free_ = min_free;
         wanted_ = wanted;
         free_ = found->free;

@@ -54,7 +54,7 @@ class DiskRoom {
   void Wrote(size_t bytes) { wrote_ += bytes; }
   // Measure again now. True only when room may soon be short.
   [[nodiscard]] bool IsStale() const {
-    return !looking_ && wrote_ > min_free_ / 8 && free_ < 2 * wanted_ + wrote_;
+    return !looking_ && (is_growing_ || (wrote_ > min_free_ / 8 && free_ < 2 * wanted_ + wrote_));
   }
   // A new snapshot begins, of the machine as it is now.
   void SnapshotBegins() { memory_then_ = machine_.MemoryBytes(); }
@@ -66,8 +66,8 @@ class DiskRoom {
     return measured_ ? std::optional(free_) : std::nullopt;
   }
   [[nodiscard]] uint64_t reserved() const { return min_free_ + owed_; }
-  // What other files must leave free. It is enough that the disk is not short, and so little that a
-  // log within its budget does not crowd them out.
+  // The space that other files must leave free. It is enough that the disk is not short, and so
+  // little that a log within its budget does not crowd them out.
   [[nodiscard]] uint64_t protected_bytes() const { return protected_; }
   [[nodiscard]] bool is_short() const { return free_ < wanted_; }
   // The log's files may take so much before only twice reserved() is free.
@@ -90,6 +90,7 @@ class DiskRoom {
   bool running_ = false;
   uint64_t wrote_ = 0;  // bytes written to the log since the measurement
   bool looking_ = false;
+  bool is_growing_ = false;  // see disk::SnapshotStore::Room
   bool measured_ = false;
 };
 

@@ -416,6 +416,20 @@ TEST(SnapshotStore, AnOlderOneGoesWhenRoomIsShort) {
   EXPECT_EQ(store->Latest()->index, Index(20));
 }
 
+TEST(SnapshotStore, ALargeOneIsVerifiedInStepsAndANewerOneFromItsBeginning) {
+  MemoryFiles files;
+  auto store = MustOpen(files);
+  const std::string large(size_t{70} << 20, 'x');
+  for (const uint64_t index : {10, 20})
+    ASSERT_TRUE(WriteSnapshot(*store, MetaAt(index, 1), large).ok());
+  EXPECT_TRUE(store->TendRoom(UINT64_MAX).value().is_growing);
+  ASSERT_TRUE(WriteSnapshot(*store, MetaAt(30, 1), large).ok());
+  EXPECT_TRUE(store->TendRoom(UINT64_MAX).value().is_growing);
+  EXPECT_GT(store->List().size(), 1U);
+  EXPECT_FALSE(store->TendRoom(UINT64_MAX).value().is_growing);
+  EXPECT_EQ(store->List(), std::vector{MetaAt(30, 1)});
+}
+
 TEST(SnapshotStore, AnOlderOneStaysWhenTheNewestIsDamaged) {
   MemoryFiles files;
   auto store = MustOpen(files);

@@ -69,6 +69,28 @@ TEST(Wal, SegmentsRollAndAreRecycledByCompaction) {
   EXPECT_EQ(log.wal->base(), MetaAt(35, 1));
 }
 
+TEST(Wal, ALongCutGoesOnBetweenAppendsAndWhenIdle) {
+  TestLog log;
+  ASSERT_TRUE(log.Open().ok());
+  uint64_t last = 0;
+  const auto append = [&] {
+    return log.Write({SaveOf({MakeEntry(++last, 1, std::string(900, 'x'))})});
+  };
+  while (log.wal->segment_count() < 200) ASSERT_TRUE(append().ok());
+  ASSERT_TRUE(log.wal->Compact(MetaAt(last, 1)).ok());
+  EXPECT_GT(log.wal->segment_count(), 100U);
+  ASSERT_TRUE(append().ok());
+  EXPECT_LT(log.wal->segment_count(), 100U);
+  MemoryFiles copy;
+  copy.Restore(*log.files.Save());
+  Found found;
+  ASSERT_TRUE(OpenAndRead(copy, kLogDir, log.options, &found).ok());
+  EXPECT_EQ(found.last_index, Index(last));
+  while (log.wal->TendSpares().value()) {
+  }
+  EXPECT_LT(log.wal->segment_count(), 4U);
+}
+
 TEST(Wal, Scenario54ResetDropsTheOldLog) {
   TestLog log;
   ASSERT_TRUE(log.Open().ok());
