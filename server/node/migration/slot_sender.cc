@@ -24,7 +24,7 @@ constexpr Micros kProbeTargetEveryUs = 100'000;
 constexpr Micros kBrieflyUs = 1'000'000;
 constexpr Micros kTargetSilenceUs = 10'000'000;
 constexpr Micros kTargetBusyUs = 60'000'000;
-constexpr uint64_t kMostBacklogBytes = uint64_t{256} << 20;
+constexpr uint64_t kUsualBacklogBytes = uint64_t{256} << 20;
 // The pause lasts until the target has applied what is left.
 constexpr size_t kCloseBelowWeight = size_t{128} << 10;
 constexpr const char* kNoAnswer = "the target does not answer";
@@ -143,8 +143,9 @@ void SlotSender::OnAck(const SlotAck& ack) {
   }
   if (ack.state < SlotAck::State::kCopying || !run_->window.Acknowledge(ack)) return OnRefusal(ack);
   if (run_->stage == Stage::kAsking) {
-    around_.machine().BeginExport(run_->job.range(),
-                                  std::min(kMostBacklogBytes, room_.available() / 4));
+    // Changes pile up while a large collection or slot is copied.
+    const uint64_t backlog = std::max(kUsualBacklogBytes, around_.machine().DataBytes() / 8);
+    around_.machine().BeginExport(run_->job.range(), std::min(backlog, room_.available() / 4));
     note_ = {run_->job.id, Job::State::kCopying, ""};
     Enter(Stage::kCopying);
   }
