@@ -16,6 +16,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
+#include <filesystem>
 #include <system_error>
 #include <utility>
 
@@ -266,6 +267,22 @@ std::string ParentOf(const std::string& path) {
   return slash == 0 ? "/" : path.substr(0, slash);
 }
 
+// Files may come and go meanwhile. The hard links to a file share its size.
+uint64_t AllocatedBelow(const std::string& dir) {
+  constexpr uint64_t kStatBlockBytes = 512;
+  uint64_t bytes = 0;
+  std::error_code error;
+  for (std::filesystem::directory_iterator it(dir, error), end; !error && it != end;
+       it.increment(error)) {
+    struct stat info = {};
+    if (::lstat(it->path().c_str(), &info) != 0 || info.st_nlink == 0) continue;
+    bytes += S_ISDIR(info.st_mode)
+                 ? AllocatedBelow(it->path())
+                 : static_cast<uint64_t>(info.st_blocks) * kStatBlockBytes / info.st_nlink;
+  }
+  return bytes;
+}
+
 }  // namespace
 
 PosixFiles::PosixFiles(std::string root) : root_(std::move(root)) {}
@@ -343,7 +360,10 @@ Result<uint64_t> PosixFiles::FreeBytes(const std::string& dir) {
   if (Retried([&] { return ::statvfs(Full(dir).c_str(), &info); }) != 0) {
     return Failed("statvfs", dir, errno);
   }
-  return static_cast<uint64_t>(info.f_bavail) * static_cast<uint64_t>(info.f_frsize);
+  const uint64_t free = static_cast<uint64_t>(info.f_bavail) * static_cast<uint64_t>(info.f_frsize);
+  if (!quota_) return free;
+  const uint64_t limit = quota_();
+  return std::min(free, limit - std::min(limit, AllocatedBelow(root_)));
 }
 
 // The job is deferred only if the process can start no more threads.

@@ -4,7 +4,9 @@
 // them. Every call retries EINTR and loops over short reads and writes.
 #pragma once
 
+#include <functional>
 #include <string>
+#include <utility>
 
 #include "disk/files.h"
 #include "disk/limits.h"
@@ -15,6 +17,9 @@ class PosixFiles final : public Files {
  public:
   // `root` is put before every path. With "", paths are those of the process.
   explicit PosixFiles(std::string root);
+  // FreeBytes then keeps all files below the root within `limit()` bytes. Call it before other
+  // threads use this object.
+  void SetQuota(std::function<uint64_t()> limit) { quota_ = std::move(limit); }
 
   Result<std::unique_ptr<File>> Open(const std::string& path, OpenMode mode) override;
   Status Rename(const std::string& from, const std::string& to) override;
@@ -32,6 +37,7 @@ class PosixFiles final : public Files {
   [[nodiscard]] std::string Full(const std::string& path) const;
 
   std::string root_;
+  std::function<uint64_t()> quota_;
 };
 
 }  // namespace kvorum::disk

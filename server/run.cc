@@ -280,6 +280,16 @@ Status LoadUsers(Config& config) {
   return users.status();
 }
 
+void LimitFilesInMemory(Config& config, disk::PosixFiles& files) {
+  const uint64_t whole = MachineMemory();
+  config.memory_of_files = whole - std::min(whole, config.machine_memory);
+  files.SetQuota([size = config.tmpfs_bytes] { return MemoryForFiles(size); });
+  spdlog::warn(
+      "the data directory is on a tmpfs, so a reboot loses this node's data; its files may use {} "
+      "MiB of memory, which leaves {} MiB for the process",
+      MemoryForFiles(config.tmpfs_bytes) >> 20, config.machine_memory >> 20);
+}
+
 int RunOnce(const std::vector<std::string>& arguments, store::FeatureLevel level_known) {
   // Scripts run at fixed addresses. Later, other mappings may have taken them.
   store::LuaRegion::Get();
@@ -326,8 +336,9 @@ int RunOnce(const std::vector<std::string>& arguments, store::FeatureLevel level
   if (Status status = audit.Open(); !status.ok()) return Fail(status);
   NoteDirOfService(config);
   MakeRoomForClients(config);
-  config.machine_memory = MachineMemory();
+  config.machine_memory = MachineMemory("", config.tmpfs_bytes);
   disk::PosixFiles files(config.dir);
+  if (config.tmpfs_bytes != 0) LimitFilesInMemory(config, files);
   if (Status status = FindOldData(files, config); !status.ok()) return Fail(status);
   const PidFile pid_file(config.pidfile);
   if (!pid_file.fault().empty()) spdlog::info("pidfile: {}", pid_file.fault());

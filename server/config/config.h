@@ -194,7 +194,9 @@ struct Config {
 
   // store
   uint32_t databases = 16;
-  uint64_t machine_memory = 0;  // bytes; read each second (server/config/machine_memory.h)
+  uint64_t machine_memory = 0;   // bytes; read each second (server/config/machine_memory.h)
+  uint64_t tmpfs_bytes = 0;      // see TmpfsBytes there
+  uint64_t memory_of_files = 0;  // machine_memory was so much lower at the start because of that
   // The group's settings in this node's file, by store::Setting. The group's own values may differ.
   std::array<std::optional<int64_t>, store::kSettingCount> settings{};
 

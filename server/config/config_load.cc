@@ -4,6 +4,7 @@
 #include <glob.h>
 
 #include <algorithm>
+#include <bit>
 #include <filesystem>
 #include <fstream>
 #include <iostream>
@@ -18,6 +19,7 @@
 #include "server/config/byte_order_mark.h"
 #include "server/config/cluster_nodes.h"
 #include "server/config/first_groups.h"
+#include "server/config/machine_memory.h"
 #include "server/config/peer_trust.h"
 #include "server/config/secrets.h"
 #include "server/config/service_dir.h"
@@ -116,6 +118,7 @@ class Loader {
   }
   void Note(Finding finding);
   Status FinishJoiner();
+  void FitDefaultsIntoTmpfs();
   Status Faults() const;
   [[nodiscard]] bool Given(std::string_view name) const { return given_.contains(name); }
 
@@ -361,6 +364,19 @@ Status Loader::FinishJoiner() {
 }
 
 // Sets values that depend on other directives, and checks the whole.
+// The usual sizes fit from 1 GiB on.
+void Loader::FitDefaultsIntoTmpfs() {
+  config_.tmpfs_bytes = TmpfsBytes(config_.dir);
+  if (config_.tmpfs_bytes == 0) return;
+  const uint64_t room = std::max(MemoryForFiles(config_.tmpfs_bytes), uint64_t{64} << 20);
+  const auto lower = [this](std::string_view name, uint64_t& bytes, uint64_t most) {
+    if (!Given(name)) bytes = std::min(bytes, std::bit_floor(most));
+  };
+  lower("wal-segment-size", config_.wal_segment_bytes, room / 64);
+  lower("min-free-disk", config_.min_free_disk_bytes, room / 16);
+  if (!Given("keep-log-size")) lower("snapshot-log-size", config_.snapshot_log_bytes, room / 8);
+}
+
 Status Loader::Finish() {
   if (Status status = Faults(); !status.ok()) return status;
   if (config_.learner && config_.join.empty() && !config_.auto_id)
@@ -396,6 +412,7 @@ Status Loader::Finish() {
     FollowService(config_);
   }
   if (config_.dir_given) LookForInputsInDir(config_);
+  FitDefaultsIntoTmpfs();
   // Defaults that depend on given values.
   if (Given("lease-duration")) config_.lease_most_ms = 0;
   config_.snapshot_log_percentage_is_default = !Given("snapshot-log-percentage");

@@ -1,7 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/config/machine_memory.h"
 
+#include <linux/magic.h>
+#include <sys/vfs.h>
+
 #include <algorithm>
+#include <filesystem>
 #include <fstream>
 #include <limits>
 #include <sstream>
@@ -59,12 +63,9 @@ uint64_t LimitOf(const std::string& mount, std::string group, const std::string&
   }
 }
 
-}  // namespace
-
 // cgroups(7): a line is "0::/group" in version 2, "5:memory:/group" in version 1.
-uint64_t MachineMemory(const std::string& root) {
-  uint64_t least =
-      std::min(TotalIn(root + "/proc/meminfo"), ResourceLimitIn(root + "/proc/self/limits"));
+uint64_t PhysicalLimit(const std::string& root) {
+  uint64_t least = TotalIn(root + "/proc/meminfo");
   std::ifstream groups(root + "/proc/self/cgroup");
   for (std::string line; std::getline(groups, line);) {
     const size_t first = line.find(':');
@@ -82,7 +83,34 @@ uint64_t MachineMemory(const std::string& root) {
       least = std::min(least, LimitOf(mount + "/memory", group, "memory.limit_in_bytes"));
     }
   }
+  return least;
+}
+
+// Two snapshots and the log take a little more than twice the data.
+uint64_t ShareOfFiles(uint64_t physical, uint64_t tmpfs_bytes) {
+  return std::min(tmpfs_bytes, physical / 3 * 2);
+}
+
+}  // namespace
+
+uint64_t MachineMemory(const std::string& root, uint64_t tmpfs_bytes) {
+  uint64_t least = PhysicalLimit(root);
+  if (least != kUnlimited) least -= ShareOfFiles(least, tmpfs_bytes);
+  least = std::min(least, ResourceLimitIn(root + "/proc/self/limits"));
   return least == kUnlimited ? 0 : least;
+}
+
+uint64_t MemoryForFiles(uint64_t tmpfs_bytes, const std::string& root) {
+  return ShareOfFiles(PhysicalLimit(root), tmpfs_bytes);
+}
+
+uint64_t TmpfsBytes(const std::string& dir) {
+  std::error_code ignored;
+  std::filesystem::path path = std::filesystem::absolute(dir, ignored);
+  struct statfs info = {};
+  while (::statfs(path.c_str(), &info) != 0 && path.has_relative_path()) path = path.parent_path();
+  if (info.f_type != TMPFS_MAGIC) return 0;
+  return info.f_blocks == 0 ? kUnlimited : info.f_blocks * static_cast<uint64_t>(info.f_bsize);
 }
 
 // The advice is that of docs/deployment.md.

@@ -392,7 +392,7 @@ void Reactor::ReleaseFreedMemory() { (void)metrics::ReleaseFreedMemory(); }
 
 uint64_t Reactor::ResidentBytes() const { return metrics::AnonymousBytes(); }
 
-uint64_t Reactor::MemoryLimit() const { return MachineMemory(); }
+uint64_t Reactor::MemoryLimit() const { return MachineMemory("", config_.tmpfs_bytes); }
 
 void Reactor::Halt(const Status& why) {
   Log(Level::kWarning, "this node stops: " + why.message());

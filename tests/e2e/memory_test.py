@@ -1,7 +1,10 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """memory_test.py SERVER: the resident memory of a real process follows its data (docs/guarantees.md)."""
+import random
 import re
+import shutil
+import subprocess
 import sys
 import unittest
 from pathlib import Path
@@ -56,6 +59,42 @@ class Ageing(unittest.TestCase):
                         "redis.call('DEL', 's' .. i, 'h' .. i, 'l' .. i, 't' .. i, 'z' .. i, 'x' .. i) end")
         wait_until(lambda: self.resident() < 1.25 * self.used() + CONSTANT, "a process as small as its data")
         self.assertEqual(self.client("DBSIZE"), 6 * 3000)
+
+
+class OnTmpfs(Cluster):
+    """The node sees a machine of 256 MiB, and its directory is a much larger tmpfs."""
+
+    def launcher(self):
+        meminfo = Path(self.folder, "meminfo")
+        meminfo.write_text("MemTotal: 262144 kB\n")
+        mounts = 'mkdir -p "$2" && mount --bind "$1" /proc/meminfo && mount -t tmpfs -o size=2g none "$2"'
+        return ["unshare", "-rm", "sh", "-c", f'{mounts} && shift 2 && exec "$@"', "sh", str(meminfo),
+                self.nodes[1].dir]
+
+    def arguments(self, number):
+        return self.launcher() + super().arguments(number)
+
+    def charged(self):
+        process = Path(f"/proc/{self.nodes[1].process.pid}")
+        resident = int(re.search(r"RssAnon:\s+(\d+)", (process / "status").read_text())[1]) * 1024
+        return resident + shutil.disk_usage(f"{process}/root{self.nodes[1].dir}").used
+
+
+class FilesInMemory(unittest.TestCase):
+    def test_a_cache_and_its_files_stay_within_the_memory_together(self):
+        options = ("--maxmemory", "10%", "--maxmemory-policy", "allkeys-lru")
+        cluster = self.enterContext(OnTmpfs(SERVER, nodes=1, options=options, start=False))
+        probe = subprocess.run([*cluster.launcher(), "true"], capture_output=True, text=True, check=False)
+        if probe.returncode != 0:
+            self.skipTest(f"no private mounts: {probe.stderr.strip()}")
+        cluster.start(1)
+        client = self.enterContext(cluster.client(cluster.wait_for_leader(), timeout=60))
+        draw = random.Random(1)
+        for turn in range(300):
+            replies = client.pipeline([("SET", f"{turn}:{i}", draw.randbytes(20_000)) for i in range(50)])
+            self.assertEqual(set(replies), {"OK"})
+            self.assertLess(cluster.charged(), 256 * MB)
+        self.assertIn(b"maxmemory:%d\r" % (256 * MB // 100 * 10), client("INFO", "memory"))
 
 
 if __name__ == "__main__":

@@ -56,6 +56,16 @@ TEST_F(MachineMemoryTest, TheFirstVersionOfControlGroups) {
   EXPECT_EQ(MachineMemory(root_), 300'000U);
 }
 
+TEST_F(MachineMemoryTest, FilesOnATmpfsTakeItsSizeOrTwoThirds) {
+  Write("proc/self/cgroup", "0::/\n");
+  Write("sys/fs/cgroup/memory.max", "900000\n");
+  EXPECT_EQ(MemoryForFiles(UINT64_MAX, root_), 600'000U);
+  EXPECT_EQ(MachineMemory(root_, UINT64_MAX), 300'000U);
+  EXPECT_EQ(MemoryForFiles(100'000, root_), 100'000U);
+  EXPECT_EQ(MachineMemory(root_, 100'000), 800'000U);
+  EXPECT_EQ(TmpfsBytes("/proc/no/such/folder"), 0U);
+}
+
 TEST(LoadWarning, ComesEarlyAndOnlyIfTheSnapshotWillNotFit) {
   constexpr uint64_t kMiB = 1 << 20;
   EXPECT_EQ(LoadWarning({100 * kMiB, 0.25}, 256 * kMiB),

@@ -40,7 +40,8 @@ const char* Room::Refusal(const store::CommandRow& row, store::Argv argv, uint8_
 
 uint64_t Room::Limit() const {
   const int64_t set = around_.machine().settings().Get(store::Setting::kMaxmemory);
-  return BytesOrPercentOf(set, set < 0 ? uses_.SmallestMemory() : 0);
+  return BytesOrPercentOf(set,
+                          set < 0 ? uses_.SmallestMemory() + around_.config().memory_of_files : 0);
 }
 
 uint64_t Room::ClientsLimit(uint64_t free) const {
