@@ -264,7 +264,7 @@ class Core {
   void LearnCommit(NodeId from, Term term, Index index);
   // Whether this follower's log has all entries that it knows its leader to have committed.
   [[nodiscard]] bool MatchesLeader() const;
-  // What this member announces to its leader. Elections ignore it.
+  // This member announces both to its leader. Elections ignore them.
   void SetPriority(uint8_t priority, Fitness fitness) {
     options_.priority = priority;
     options_.fitness = fitness;

@@ -208,7 +208,7 @@ inline constexpr size_t kMaxReportedNames = 4096;
 inline constexpr size_t kEventsKept = 1024;
 inline constexpr size_t kEventsDefault = 32;
 inline constexpr uint64_t kEventFileBytes = uint64_t{4} << 20;
-// What each log may still write when it has reached the disk's reserve.
+// The bytes that each log may still write when it has reached the disk's reserve.
 inline constexpr uint64_t kLastLinesBytes = uint64_t{256} << 10;
 
 static_assert(kBatchBytes < kMaxFrameBytes && kBatchBytes <= kTurnBytes);
