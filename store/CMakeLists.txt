@@ -84,6 +84,7 @@ kvorum_library(store
     keyspace/snapshot_writer.cc
     keyspace/subscriber_counts.cc
     keyspace/use_clock.cc
+    keyspace/use_copy.cc
     keyspace/uses.cc
     lists/list_edits.cc
     lists/list_moves.cc

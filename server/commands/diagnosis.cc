@@ -43,6 +43,9 @@ void CheckReadiness(const Node& node, Findings& found) {
   } else if (raft::Configuration::Has(core.configuration().joining, core.id()) ||
              node.auto_members().WantsVote()) {
     found.push_back({Problem::kJoining, ""});
+  } else if (node.IsWarmingUp() && !core.IsLeader()) {
+    // A rolling restart must not stop the members that still know them.
+    found.push_back({Problem::kCatchingUp, "copying the ages of keys"});
   }
   if (member.lag().is_severe())
     found.push_back({Problem::kBehind, std::string(NameOf(member.lag().cause()))});

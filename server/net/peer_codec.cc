@@ -389,6 +389,27 @@ void Describe(auto& io, Is<CommitNotice> auto& m) {
   io.Varint(m.term, m.commit);
 }
 
+void DescribeCursor(auto& io, auto& cursor) { io.Varint(cursor.part, cursor.slot, cursor.offset); }
+
+void Describe(auto& io, Is<UseQuery> auto& m) {
+  io.Kind(46);
+  DescribeCursor(io, m.from);
+}
+
+void Describe(auto& io, Is<UseAnswer> auto& m) {
+  bool has_page = m.page.has_value();
+  io.Kind(47, 48, has_page);
+  io.Optional(has_page, m.page, [&](auto& page) {
+    io.Flag(m.is_last);
+    DescribeCursor(io, page.from);
+    DescribeCursor(io, page.next);
+    io.Varint(page.tick, page.all_fingerprints);
+    io.Counted(page.history, [&](auto& age) { io.Varint(age.ticks, age.seconds); });
+    io.Counted(page.keys, [&](auto& key) { io.Fixed(key.place, key.use); });
+    io.Counted(page.fingerprints, [&](auto& fingerprint) { io.Fixed(fingerprint); });
+  });
+}
+
 // ---- from a kind to its message -----------------------------------------------------------------
 
 using MessageReader = void (*)(FieldReader&, PeerMessage&);

@@ -25,6 +25,7 @@ kvorum_library(node
     push/notifications.cc push/pubsub.cc push/subscriber_feed.cc push/subscriber_log.cc
     push/tracking.cc
     capacity/memory_guard.cc capacity/room.cc capacity/save_points.cc capacity/use_exchange.cc
+    capacity/warm_up.cc
     cluster/address_book.cc cluster/auto_members.cc cluster/consistency_watch.cc
     cluster/client_survey.cc cluster/feature_teller.cc cluster/group_settings.cc cluster/leader_watch.cc
     cluster/commit_notices.cc cluster/link_check.cc cluster/liveness.cc cluster/move_check.cc cluster/neighbours.cc

@@ -89,6 +89,7 @@ Node::~Node() = default;
 
 // An older reading of the clock is ignored. True: the process was paused since the last reading.
 bool Node::TellTime(Now time) {
+  machine().SetCatchingUp(!caught_up());
   if (time.boot_us < member_.now().boot_us) return false;
   const bool paused = parts_->abandoned.NoticePause(time);
   member_.BeginTurn(time);
@@ -214,6 +215,7 @@ void Node::RunPeriodicTasks() {
   parts_->stats.Sample();
   parts_->liveness.ReportIfDue();
   parts_->uses.TellIfDue(caught_up(), parts_->room.guard().lasting_overhead());
+  parts_->warm_up.Tend(caught_up());
   parts_->rejoin.Tend();
   parts_->link_check.Tend();
   parts_->snapshot_readers.Tend();
@@ -269,7 +271,8 @@ Micros Node::NextWakeup() const {
        parts_->gossip.NextTelling(), parts_->auto_members.NextWakeup(), parts_->search.NextWakeup(),
        parts_->batches.HeldUntil(), parts_->notifications.subscribers().NextWakeup(),
        parts_->slot_sender.NextWakeup(), parts_->audit.NextWakeup(),
-       parts_->sessions.scheduler().NextWakeup(), parts_->room.NextWakeup()});
+       parts_->sessions.scheduler().NextWakeup(), parts_->room.NextWakeup(),
+       parts_->warm_up.is_sending() ? periodic_at_ : std::numeric_limits<Micros>::max()});
 }
 
 // ---- sessions ---------------------------------------------------------------------------------
@@ -426,6 +429,8 @@ void Node::BeginDrain() { parts_->farewell.BeginDrain(); }
 
 const AutoMembers& Node::auto_members() const { return parts_->auto_members; }
 FileEdits& Node::file_edits() { return parts_->file_edits; }
+
+bool Node::IsWarmingUp() const { return parts_->warm_up.IsCopying(); }
 
 bool Node::caught_up() const { return parts_->catch_up.done(); }
 

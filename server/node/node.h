@@ -186,6 +186,8 @@ class Node final : public Surroundings, private replica::Clients, private replic
   // ---- for local commands -----------------------------------------------------------------------
   // See server/node/cluster/catch_up.h.
   [[nodiscard]] bool caught_up() const;
+  // See server/node/capacity/warm_up.h.
+  [[nodiscard]] bool IsWarmingUp() const;
   // For CLIENT UNBLOCK: the client gets `reply`, or with WAIT the number of copies if `reply` is no
   // error. False: the session does not wait.
   bool Unblock(Session& session, std::string_view reply);

@@ -11,6 +11,7 @@
 #include "server/node/capacity/room.h"
 #include "server/node/capacity/save_points.h"
 #include "server/node/capacity/use_exchange.h"
+#include "server/node/capacity/warm_up.h"
 #include "server/node/cluster/auto_members.h"
 #include "server/node/cluster/catch_up.h"
 #include "server/node/cluster/client_survey.h"
@@ -111,6 +112,7 @@ struct Node::Parts {
         file_edits(node, index, sessions, inner_clients, groups, catch_up, audit),
         save_points(node, now.boot_us),
         uses(node, neighbours),
+        warm_up(node),
         room(node, batches, uses),
         guests(node, sessions, access, [&node](Session& session) { node.Closed(&session); }),
         notifications(node, ownership, neighbours, groups, liveness, sessions, start),
@@ -202,6 +204,7 @@ struct Node::Parts {
   FileEdits file_edits;
   SavePoints save_points;
   UseExchange uses;
+  WarmUp warm_up;
   Room room;
   Guests guests;
   Notifications notifications;

@@ -65,6 +65,12 @@ struct Node::PeerHandlers {
   void operator()(const KeyUses& uses) {
     if (own_group) parts.uses.OnKeyUses(from, uses);
   }
+  void operator()(const UseQuery& query) {
+    if (own_group) parts.warm_up.OnQuery(from, query);
+  }
+  void operator()(const UseAnswer& answer) {
+    if (own_group) parts.warm_up.OnAnswer(from, answer);
+  }
   void operator()(const MemoryOverhead& overhead) {
     if (own_group) parts.uses.OnOverhead(from, overhead, parts.room.guard().LogCacheBytes());
   }

@@ -145,6 +145,8 @@ inline constexpr FeatureLevel kFitnessLevel = 12;
 inline constexpr FeatureLevel kDrainLevel = 12;
 // The leader answers the forwarded commands that it drops because their client is gone.
 inline constexpr FeatureLevel kDroppedForwardsLevel = 12;
+// A member that has started or loaded a snapshot copies the ages and counters of keys from another.
+inline constexpr FeatureLevel kWarmUpLevel = 12;
 // The highest level that this release supports.
 inline constexpr FeatureLevel kFeatureLevel = std::size(kFeatures);
 inline constexpr size_t kMaxReleaseBytes = 32;

@@ -16,6 +16,7 @@ void UseClock::TellTime(Micros now) {
   if (!next_second_at_) {
     next_second_at_ = now + kUsPerSecond;
     AddTick();
+    first_tick_ = now_.tick;
   }
   if (now < *next_second_at_) return;
   const Micros seconds = (now - *next_second_at_) / kUsPerSecond + 1;
@@ -32,6 +33,23 @@ void UseClock::AddTick() {
   size_t kept = 2;
   for (size_t i = 3; i < bends_.size(); i += i < kMostBends / 2 ? 2 : 1) bends_[kept++] = bends_[i];
   bends_.resize(kept);
+}
+
+std::vector<UseAge> UseClock::History() const {
+  std::vector<UseAge> history;
+  for (const Moment& bend : std::span(bends_).subspan(1))
+    history.push_back({now_.tick - bend.tick, now_.second - bend.second});
+  return history;
+}
+
+void UseClock::AdoptHistory(std::span<const UseAge> history) {
+  bends_.resize(1);
+  for (const UseAge& age : history.first(std::min(history.size(), kMostBends))) {
+    if (age.ticks >= kStart || age.seconds >= kStart) continue;
+    const Moment bend{now_.tick - age.ticks, now_.second - age.seconds};
+    if (bend.tick >= bends_.back().tick && bend.second >= bends_.back().second)
+      bends_.push_back(bend);
+  }
 }
 
 uint64_t UseClock::TickBefore(uint64_t seconds) const {

@@ -7,10 +7,12 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <vector>
 
 #include "base/time.h"
 #include "store/keyspace/use.h"
+#include "store/keyspace/use_page.h"
 
 namespace kvorum::store {
 
@@ -21,6 +23,15 @@ class UseClock {
   // `now` must not go back. Keys that were used before the first call are older than all others.
   void TellTime(Micros now);
   void AddTick();
+  [[nodiscard]] bool has_started() const { return next_second_at_.has_value(); }
+  [[nodiscard]] bool IsSinceStart(uint64_t tick) const {
+    return has_started() && tick >= first_tick_;
+  }
+
+  // The moments of the extra ticks, the oldest first. A clock that adopts them turns ages into the
+  // same seconds.
+  [[nodiscard]] std::vector<UseAge> History() const;
+  void AdoptHistory(std::span<const UseAge> history);
 
   // Both are exact for the last thousand seconds that had extra ticks, and for all time since then.
   [[nodiscard]] uint64_t SecondsSince(uint64_t tick) const {
@@ -41,6 +52,7 @@ class UseClock {
 
   Moment now_{kStart, kStart};
   std::optional<Micros> next_second_at_;
+  uint64_t first_tick_ = 0;
   // Between two of these, and from the last one to now_, ticks and seconds pass evenly.
   std::vector<Moment> bends_{{0, 0}};
 };

@@ -22,6 +22,22 @@ void Uses::Added(const Record& record, KeyPlace place) {
   record.set_use(Use::Counted(clock_.now(), {.newcomer = newcomer}));
 }
 
+// The other node may not have heard of a recent read here yet. A key that is marked as a newcomer
+// must be in the queue, because the hand passes over it.
+void Uses::Adopt(const Record& record, KeyPlace place, Use use, uint64_t tick) {
+  if (!counts_frequency()) {
+    const uint64_t last = clock_.now() - use.AgeAt(tick);
+    const uint64_t own = LastOf(record);
+    return record.set_use(Use::At(clock_.IsSinceStart(own) ? std::max(own, last) : last));
+  }
+  Use::Frequency frequency = use.frequency();
+  if (frequency.newcomer && !record.use().frequency().newcomer)
+    frequency.newcomer = newcomers_.Add(place, record.AllocatedBytes());
+  // The periods of two clocks begin at different ticks.
+  const uint64_t periods = use.AgeAt(tick) / Use::kTicksPerPeriod;
+  record.set_use(Use::Counted(clock_.now() - periods * Use::kTicksPerPeriod, frequency));
+}
+
 // A use that raises no hits may still be news to a node that has restarted.
 Uses::News Uses::Count(const Record& record) {
   Use::Frequency frequency = record.use().frequency();
@@ -35,7 +51,7 @@ Uses::News Uses::Count(const Record& record) {
 }
 
 void Uses::Grew(size_t bytes, uint64_t maxmemory) {
-  if (maxmemory == 0 || !IsLru(PolicyOf(settings_))) return;
+  if (maxmemory == 0 || is_held_ || !IsLru(PolicyOf(settings_))) return;
   grown_ += bytes;
   if (grown_ < maxmemory / kTicksPerMaxmemory) return;
   grown_ = 0;

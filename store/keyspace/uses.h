@@ -29,6 +29,15 @@ class Uses {
   [[nodiscard]] Newcomers& newcomers() { return newcomers_; }
   [[nodiscard]] bool counts_frequency() const { return IsLfu(PolicyOf(settings_)); }
 
+  // The clock starts when the node has caught up. Reads are not in the log, so a replay would
+  // make the keys oldest that have survived longest because they are popular.
+  void TellTime(Micros now, bool catches_up) {
+    is_held_ = catches_up && !clock_.has_started();
+    if (!is_held_) clock_.TellTime(now);
+  }
+  // Another node has this note on the key, and its clock shows `tick`.
+  void Adopt(const Record& record, KeyPlace place, Use use, uint64_t tick);
+
   // A snapshot or another shard has brought the key.
   void Loaded(const Record& record) const { record.set_use(Use::At(clock_.now())); }
   // A command has created the key.
@@ -83,6 +92,7 @@ class Uses {
   Rng rng_{0};
   uint64_t grown_ = 0;  // bytes, since the last tick for them
   std::vector<uint64_t> report_;
+  bool is_held_ = false;
 };
 
 }  // namespace kvorum::store

@@ -187,6 +187,14 @@ TEST(PeerWire, MessagesHaveTheseBytes) {
   for (const auto& [message, body] : golden) ExpectBytes(message, body);
 }
 
+TEST(PeerWire, PagesOfUsesHaveTheseBytes) {
+  using namespace std::string_literals;
+  ExpectBytes(UseQuery{{1, 2, 3}}, "\x2e\1\2\3");
+  ExpectBytes(UseAnswer{}, std::string(1, char{47}));
+  ExpectBytes(UseAnswer{store::UsePage{{1, 2, 3}, {4, 5, 6}, 7, 1, {{2, 3}}, {{6, 4}}, {5}}, true},
+              "\x30\1\1\2\3\4\5\6\7\1\1\2\3\1\6\0\0\0\0\0\0\0\4\0\0\0\1\5\0"s);
+}
+
 TEST(PeerWire, AChannelTakesMessagesHoweverTheyArrive) {
   Rng rng(21);
   for (int round = 0; round < 20; ++round) {

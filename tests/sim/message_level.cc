@@ -75,6 +75,8 @@ struct MessageLevel {
   Level operator()(const server::FeatureAbility&) const { return kAny; }
   Level operator()(const server::KeyUses&) const { return kAny; }
   Level operator()(const server::MemoryOverhead&) const { return store::kOverheadLevel; }
+  Level operator()(const server::UseQuery&) const { return store::kWarmUpLevel; }
+  Level operator()(const server::UseAnswer&) const { return store::kWarmUpLevel; }
   Level operator()(const server::Waiters&) const { return store::kWaiterQueuesLevel; }
   Level operator()(const server::WaiterCalls&) const { return store::kWaiterQueuesLevel; }
   Level operator()(const server::TlsPorts&) const { return store::kEncryptedLevel; }

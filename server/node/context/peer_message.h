@@ -18,6 +18,7 @@
 #include "store/command/opcode_type.h"
 #include "store/keyspace/group_state.h"
 #include "store/keyspace/stamped_items.h"
+#include "store/keyspace/use_page.h"
 #include "store/migration/piece.h"
 
 namespace kvorum::server {
@@ -110,6 +111,15 @@ struct Published {
 struct KeyUses {
   uint64_t memory = 0;         // the sender's machine, bytes; 0: unknown
   std::vector<uint64_t> keys;  // recently used ones, as store::KeyPlace
+};
+
+// Asks for the next few pages (server/node/capacity/warm_up.h).
+struct UseQuery {
+  store::UseCursor from;
+};
+struct UseAnswer {
+  std::optional<store::UsePage> page;  // nothing: the sender has none to offer
+  bool is_last = false;                // for this query
 };
 
 // The lasting memory use of the sender's process, beyond store::Machine::DataBytes
@@ -386,6 +396,7 @@ using PeerMessage =
                  RelayReplies, SilentNodes, VoteWish, ShardMap, NewAddress, Fence, SplitRiskReport,
                  RivalAddress, SnapshotNotice, LinkProbe, SubscriberQuery, SubscriberReport,
                  EntryMessage, UpgradeHold, LastBackup, SlotPiece, SlotAck, MemoryOverhead, Waiters,
-                 WaiterCalls, ClientQuery, ClientAnswer, CommitWish, CommitNotice>;
+                 WaiterCalls, ClientQuery, ClientAnswer, CommitWish, CommitNotice, UseQuery,
+                 UseAnswer>;
 
 }  // namespace kvorum::server
