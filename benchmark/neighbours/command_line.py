@@ -52,7 +52,7 @@ def parse() -> argparse.Namespace:
     add("--rows", nargs="+", choices=ROWS, default=ROWS, help="the greedy loads; default: all")
     add("--targets", nargs="+", choices=TARGETS, default=list(TARGETS), help="default: all")
     add("--seconds", type=positive, default=3, help="the measured time of each cell; default: 3")
-    add("--pairs", type=count, default=3, help="turns of the server and the baseline; default: 3")
+    add("--pairs", type=count, default=3, help="starts of the server and the baseline; default: 3")
     add("--round-trip", type=positive, default=40, help="milliseconds between distant nodes; default: 40")
     add("--factors", type=positive, nargs="+", default=[0.5, 1, 2, 5],
         help="the open loop's rates, as multiples of the capacity; default: 0.5 1 2 5")
