@@ -95,8 +95,7 @@ bench-large:    ##bench memory at 10M keys and 10,000 connections: ARGS="--keys 
 	@benchmark/run large $(ARGS)
 
 bench-size:     ##bench mappings, pauses, snapshot and start of a node of 1.5 and 15 GB: ARGS="--gigabytes 1.5"
-	@scripts/build release kvorum-server
-	@python3 benchmark/node_size.py $(ARGS)
+	@benchmark/run node_size $(ARGS)
 
 bench-cache:    ##bench cache misses on recorded traces, compared with Valkey: ARGS="--traces FOLDER"
 	@scripts/install-packages build bench
