@@ -19,8 +19,12 @@ LogCut::LogCut(const Context& member, disk::SnapshotStore& snapshots, DiskRoom& 
     : member_(member),
       disk_room_(disk_room),
       limits_(limits),
-      taker_(member.machine, snapshots, member.seams.background,
-             [this](const raft::SnapshotMeta& meta) { OnSnapshotWritten(meta); }),
+      taker_(
+          member.machine, snapshots, member.seams.background,
+          [this](const raft::SnapshotMeta& meta) { OnSnapshotWritten(meta); },
+          [this](const Status& cause) {
+            member_.seams.clients.Warn("a snapshot has failed: " + cause.message());
+          }),
       snapshot_tried_at_(member.now.boot_us),
       applied_at_(member.now.boot_us) {}
 

@@ -24,11 +24,13 @@ bool KeepsMuchMemory(const store::Machine& machine) {
 
 SnapshotTaker::SnapshotTaker(store::Machine& machine, disk::SnapshotStore& snapshots,
                              Background& background,
-                             std::function<void(const raft::SnapshotMeta&)> written)
+                             std::function<void(const raft::SnapshotMeta&)> written,
+                             std::function<void(const Status&)> failed)
     : machine_(machine),
       snapshots_(snapshots),
       background_(background),
-      written_(std::move(written)) {}
+      written_(std::move(written)),
+      failed_(std::move(failed)) {}
 
 void SnapshotTaker::Begin(const raft::SnapshotMeta& meta) {
   KV_CHECK(!running() && meta.index == machine_.applied());
@@ -123,6 +125,7 @@ void SnapshotTaker::Finish(const std::shared_ptr<Run>& run, Micros now) {
       [this, run, now] {
         if (!run->status.ok()) return End(run);
         run->phase = Phase::kPruning;
+        last_failed_ = false;
         stats_.taken.Add();
         stats_.bytes.Set(static_cast<int64_t>(run->bytes));
         stats_.finished_at.Set(now);
@@ -149,6 +152,7 @@ void SnapshotTaker::Prune(Micros now) {
 }
 
 void SnapshotTaker::End(const std::shared_ptr<Run>& run) {
+  if (!run->status.ok() && !last_failed_) failed_(run->status);
   last_failed_ = !run->status.ok();
   if (last_failed_) stats_.failed.Add();
   if (run_ == run) run_.reset();

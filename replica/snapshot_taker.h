@@ -36,9 +36,11 @@ struct TakerStats {
 
 class SnapshotTaker {
  public:
-  // `written` is called with the meta of a snapshot that is durable.
+  // `written` is called with the meta of a snapshot that is durable. `failed` gets the cause of the
+  // first failure since the last success.
   SnapshotTaker(store::Machine& machine, disk::SnapshotStore& snapshots, Background& background,
-                std::function<void(const raft::SnapshotMeta&)> written);
+                std::function<void(const raft::SnapshotMeta&)> written,
+                std::function<void(const Status&)> failed);
 
   [[nodiscard]] bool running() const { return run_ != nullptr; }
   // Of the snapshot that runs. Null: none does.
@@ -92,6 +94,7 @@ class SnapshotTaker {
   disk::SnapshotStore& snapshots_;
   Background& background_;
   std::function<void(const raft::SnapshotMeta&)> written_;
+  std::function<void(const Status&)> failed_;
   std::shared_ptr<Run> run_;
   bool last_failed_ = false;
   TakerStats stats_;

@@ -88,20 +88,18 @@ void BeginBackup(LocalCall& call) {
     return call.reply.Error("ERR this shard was restored, and has not rejoined its cluster yet");
   call.node.waits().Begin(
       call, 0,
-      [&member, &readers = call.node.snapshot_readers(), wanted = member.applied(), began = false](
-          resp::Reply& reply, bool last) mutable {
+      [&member, &readers = call.node.snapshot_readers(), wanted = member.applied(),
+       earlier_failures = member.taker().stats().failed.Get()](resp::Reply& reply, bool last) {
         const raft::SnapshotMeta& snapshot = member.core().snapshot();
         if (snapshot.index >= wanted) {
           NameSnapshot(snapshot, readers, reply);
           return Wait::Answer::kReplied;
         }
-        const bool running = member.taker().running();
-        if (last || (began && !running && member.taker().last_failed())) {
+        if (last || member.taker().stats().failed.Get() > earlier_failures) {
           reply.Error("ERR the snapshot could not be written: see the log");
           return Wait::Answer::kReplied;
         }
-        began = began || running;
-        if (!running) member.RequestSnapshot();
+        if (!member.taker().running()) member.RequestSnapshot();
         return Wait::Answer::kNotYet;
       });
 }

@@ -25,20 +25,22 @@ bool Running(const LocalCall& call) {
 void Save(LocalCall& call) {
   Session& session = call.session;
   replica::Member& member = call.node.member();
-  const std::optional<Index> goal = session.retries.SaveGoal(call.sequence);
+  const uint64_t failures = member.taker().stats().failed.Get();
+  std::optional<Retries::Save> goal = session.retries.SaveGoal(call.sequence);
   if (!goal) {
     // Redis refuses it during a BGSAVE, but not during an AOF rewrite or after another SAVE.
     if (Running(call) && call.node.save_points().IsBgsavePending())
       return call.reply.Error("ERR Background save already in progress");
     if (!LeavesNoStaleRdb(call.node)) return call.reply.Error(kErrStaleRdb);
-    session.retries.SetSaveGoal(call.sequence, member.applied());
-  } else if (!Running(call) && member.taker().last_failed()) {
-    return call.reply.Error("ERR the snapshot could not be written: see the log");
+    goal = Retries::Save{member.applied(), failures};
+    session.retries.SetSaveGoal(call.sequence, *goal);
   }
-  if (member.core().snapshot().index >= goal.value_or(member.applied())) {
+  if (member.core().snapshot().index >= goal->index) {
     member.ConfirmSnapshot();
     return call.reply.Ok();
   }
+  if (failures > goal->earlier_failures)
+    return call.reply.Error("ERR the snapshot could not be written: see the log");
   if (!Running(call)) member.RequestSnapshot();  // also after BGSAVE CANCEL
   call.next = next::Again{Stall::kSoon};
 }

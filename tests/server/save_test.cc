@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// SAVE while another snapshot is being written.
+// SAVE while another snapshot is being written, and after one has failed.
 #include <gtest/gtest.h>
 
 #include "tests/server/node_fixture.h"
@@ -60,6 +60,17 @@ TEST_F(SaveDuringSnapshot, WaitsForARewriteAndForAnotherClientsSave) {
     Ask({"PING"});
     ASSERT_TRUE(member().taker().running()) << command;
     EXPECT_EQ(one.Send(client, Multibulk({"SAVE"})), "+OK\r\n") << command;
+  }
+}
+
+TEST_F(SaveDuringSnapshot, ReportsOnlyItsOwnFailureAndLogsTheCause) {
+  for (const std::string& request : {Multibulk({"SAVE"}), Multibulk({"RAFT", "BACKUP"})}) {
+    Fill();
+    one.node().files().FailNth(disk::Operation::kRename, 1, disk::FaultKind::kNoSpace);
+    EXPECT_EQ(one.Send(client, request), "-ERR the snapshot could not be written: see the log\r\n");
+    EXPECT_NE(one.node().logged().back().find("a snapshot has failed: "), std::string::npos);
+    EXPECT_NE(one.Send(client, request).at(0), '-');
+    EXPECT_EQ(member().core().snapshot().index, member().applied());
   }
 }
 

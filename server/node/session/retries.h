@@ -43,8 +43,12 @@ class Retries {
   [[nodiscard]] bool AwaitsScript(uint64_t sequence) const { return script_awaited_ == sequence; }
 
   // ---- SAVE waits for a snapshot that has this entry --------------------------------------------
-  void SetSaveGoal(uint64_t sequence, Index goal) { save_goal_.Set(sequence, goal); }
-  [[nodiscard]] std::optional<Index> SaveGoal(uint64_t sequence) const {
+  struct Save {
+    Index index;
+    uint64_t earlier_failures = 0;
+  };
+  void SetSaveGoal(uint64_t sequence, Save goal) { save_goal_.Set(sequence, goal); }
+  [[nodiscard]] std::optional<Save> SaveGoal(uint64_t sequence) const {
     return save_goal_.Of(sequence);
   }
 
@@ -116,7 +120,7 @@ class Retries {
   uint64_t users_asked_ = 0;
   uint64_t users_fresh_ = 0;
   uint64_t script_awaited_ = 0;
-  Fact<Index> save_goal_;
+  Fact<Save> save_goal_;
   Fact<Micros> deadline_;
   Fact<Poll> poll_;
   uint64_t moving_ = 0;
