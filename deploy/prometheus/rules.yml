@@ -509,14 +509,22 @@ groups:
             A virtual machine was paused or a clock was stepped. Reads used a quorum instead of the lease. No
             action is needed.
 
+      - alert: KvorumCertificateExpired
+        expr: max without (problem) (kvorum_problem{problem="certificate_expired"}) == 1
+        labels: {severity: critical}
+        annotations:
+          runbook_url: docs/troubleshooting.md#maintenance-alerts
+          summary: "The TLS certificate of {{ $labels.instance }} has expired"
+          description: "New connections to this node fail. Replace the file, and do not restart the node before that."
+
       - alert: KvorumCertificateExpires
-        expr: kvorum_tls_certificate_expiry_seconds < 7 * 86400 or kvorum_tls_authority_expiry_seconds < 7 * 86400
+        expr: max without (problem) (kvorum_problem{problem="certificate_expires"}) == 1
         labels: {severity: warning}
         annotations:
           runbook_url: docs/troubleshooting.md#maintenance-alerts
-          summary: "A TLS certificate on {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+          summary: "A TLS certificate on {{ $labels.instance }} is due for renewal"
           description: >-
-            TLS clients cannot connect after that. INFO tls shows which certificate. Replace its file; no
+            TLS clients cannot connect once it expires. The server log names the file and the date. No
             restart is needed.
 
       - alert: KvorumCertificateNotTaken

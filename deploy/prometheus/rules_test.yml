@@ -515,7 +515,9 @@ tests:
       - {series: 'kvorum_node_info{job="kvorum",instance="a",shard="0-16383",node_id="1",membership="voter"}', values: '1x90'}
       - {series: 'kvorum_clock_offset_seconds{job="kvorum",instance="a"}', values: '0.002x20 -90x70'}
       - {series: 'kvorum_leases_dropped_total{job="kvorum",instance="a"}', values: '0x50 1x40'}
-      - {series: 'kvorum_tls_certificate_expiry_seconds{job="kvorum",instance="a"}', values: '605100-15x90'}
+      - {series: 'kvorum_tls_certificate_expiry_seconds{job="kvorum",instance="a"}', values: '900-15x90'}
+      - {series: 'kvorum_problem{job="kvorum",instance="a",problem="certificate_expires"}', values: '0x48 1x42'}
+      - {series: 'kvorum_problem{job="kvorum",instance="a",problem="certificate_expired"}', values: '0x60 1x30'}
       - {series: 'kvorum_tls_reload_failures_total{job="kvorum",instance="a"}', values: '0x20 1+1x70'}
     promql_expr_test:
       - expr: 'group by (alertname) (ALERTS{alertstate="firing"})'
@@ -525,6 +527,7 @@ tests:
         exp_samples:
           - {labels: '{alertname="KvorumClockWrong"}', value: 1}
           - {labels: '{alertname="KvorumClocksDisagree"}', value: 1}
+          - {labels: '{alertname="KvorumCertificateExpired"}', value: 1}
           - {labels: '{alertname="KvorumCertificateExpires"}', value: 1}
           - {labels: '{alertname="KvorumCertificateNotTaken"}', value: 1}
 

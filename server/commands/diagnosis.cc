@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/time_text.h"
 #include "server/commands/shards.h"
 #include "server/config/cluster_nodes.h"
 #include "server/node/audit/audit_log.h"
@@ -18,8 +19,6 @@
 
 namespace kvorum::server {
 namespace {
-
-constexpr int64_t kCertificateWarningS = int64_t{7} * 86'400;
 
 using Findings = std::vector<Diagnosis::Finding>;
 
@@ -105,19 +104,31 @@ void CheckOthers(const Node& node, Findings& found) {
   if (node.watch().stats().divergences.Get() != 0) found.push_back({Problem::kDiverged, ""});
 }
 
+void CheckCertificates(const Node& node, Findings& found) {
+  const TlsFacts tls = node.host().TlsInForce();
+  const int64_t now_s = node.now().wall_ms / 1000;
+  const auto has_expired = [now_s](const CertificateFacts& one) {
+    return !one.serial.empty() && one.expires_s < now_s;
+  };
+  // Other peer links accept any certificate.
+  const bool verifies = node.config().peer_tls == PeerTls::kVerify;
+  if ((has_expired(tls.own) && (node.config().UsesTls() || verifies)) ||
+      (has_expired(tls.client) && verifies))
+    found.push_back({Problem::kCertificateExpired, "this node's certificate has expired"});
+  std::string due;
+  for (const RenewalNotice* one : {&tls.own.renewal, &tls.client.renewal, &tls.authority.renewal}) {
+    if (one->due_s > now_s) continue;
+    due += (due.empty() ? "" : ", ") + one->file + " at " + TimeText(one->expires_s * 1000);
+  }
+  if (!due.empty()) found.push_back({Problem::kCertificateExpires, due});
+}
+
 void CheckServices(const Node& node, Findings& found) {
   if (!node.machine().import().trouble.empty()) found.push_back({Problem::kImportFailed, ""});
   if (node.archive() != nullptr && !node.archive()->facts().trouble.empty()) {
     found.push_back({Problem::kArchiveFails, ""});
   }
   if (node.audit().IsFailing()) found.push_back({Problem::kAuditFails, ""});
-  const TlsFacts tls = node.host().TlsInForce();
-  const auto expires = [&node](const CertificateFacts& one) {
-    return !one.serial.empty() && one.expires_s - node.now().wall_ms / 1000 < kCertificateWarningS;
-  };
-  if (expires(tls.own) || expires(tls.client) || expires(tls.authority)) {
-    found.push_back({Problem::kCertificateExpires, ""});
-  }
   if (node.machine().holds_expiry()) found.push_back({Problem::kExpiryHeld, ""});
 }
 
@@ -136,6 +147,7 @@ Diagnosis Diagnose(const Node& node) {
   CheckReadiness(node, found);
   CheckLimits(node, found);
   CheckOthers(node, found);
+  CheckCertificates(node, found);
   CheckServices(node, found);
   std::ranges::stable_sort(found, {}, &Diagnosis::Finding::problem);
   return {std::move(found)};

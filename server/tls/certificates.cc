@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/tls/certificates.h"
 
+#include <ctime>
 #include <utility>
+
+#include "base/time_text.h"
 
 namespace kvorum::server {
 
@@ -46,12 +49,18 @@ Result<Certificates::Files> Certificates::Read(const NodeTls& settings) {
 
 Result<std::shared_ptr<const Certificates::Loaded>> Certificates::Load(const NodeTls& settings,
                                                                        const Files& files,
-                                                                       PeerTls mode) {
+                                                                       PeerTls mode) const {
   Loaded next{settings, files};
   if (settings.has_tls_port) {
     const Result<TlsContext> context = TlsContext::ForServer(settings.server, files.server);
     if (!context.ok()) return context.status();
     next.context = context.value();
+    // A start accepts such a chain, because clients may know another path to their CA.
+    const int64_t until = context.value().facts().own.expires_s;
+    if (const int64_t now = std::time(nullptr); until < now && facts().own.expires_s >= now)
+      return Status(StatusCode::kInvalid, settings.server.cert_file +
+                                              ": an intermediate certificate has expired at " +
+                                              TimeText(until * 1000));
   }
   if (!settings.server.cert_file.empty()) {
     const bool verifies = mode == PeerTls::kVerify;

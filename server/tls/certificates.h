@@ -59,8 +59,8 @@ class Certificates {
 
   [[nodiscard]] std::shared_ptr<const Loaded> InForce() const;
   static Result<Files> Read(const NodeTls& settings);
-  static Result<std::shared_ptr<const Loaded>> Load(const NodeTls& settings, const Files& files,
-                                                    PeerTls mode);
+  Result<std::shared_ptr<const Loaded>> Load(const NodeTls& settings, const Files& files,
+                                             PeerTls mode) const;
   Result<bool> TryRenewal(PeerTls mode);
 
   mutable std::mutex mutex_;  // guards loaded_ only

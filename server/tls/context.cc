@@ -45,6 +45,15 @@ int64_t SecondsOf(const ASN1_TIME* time) {
   return ASN1_TIME_to_tm(time, &parts) == 1 ? ::timegm(&parts) : 0;
 }
 
+// A renewal is due in the last week or the last fifth of the lifetime, whichever is shorter.
+void NoteRenewal(const X509* certificate, const std::string& path, RenewalNotice& first) {
+  constexpr int64_t kWeekS = int64_t{7} * 86'400;
+  const int64_t until = SecondsOf(X509_get0_notAfter(certificate));
+  const int64_t lifetime = until - SecondsOf(X509_get0_notBefore(certificate));
+  const int64_t due = until - std::min(kWeekS, lifetime / 5);
+  if (due < first.due_s) first = {due, until, path};
+}
+
 CertificateFacts FactsOf(const X509* certificate) {
   const Owned<BIGNUM, BN_free> number(
       ASN1_INTEGER_to_BN(X509_get0_serialNumber(certificate), nullptr));
@@ -87,6 +96,7 @@ Status UseChain(SSL_CTX* context, const std::string& path, const std::string& by
   if (SSL_CTX_use_certificate(context, own) != 1) return Wrong(path, TakeOpensslError());
   *facts = FactsOf(own);
   for (const Certificate& link : chain.value()) {
+    NoteRenewal(link.get(), path, facts->renewal);
     if (link.get() == own) continue;
     if (SSL_CTX_add1_chain_cert(context, link.get()) != 1) return Wrong(path, TakeOpensslError());
     facts->expires_s = std::min(facts->expires_s, FactsOf(link.get()).expires_s);
@@ -125,6 +135,7 @@ Status UseAuthorities(SSL_CTX* context, const TlsFiles& files, CertificateFacts*
   constexpr size_t kMostNamed = 20;  // a system's bundle has more than a hundred
   size_t count = 0;
   Status invalid;
+  RenewalNotice renewal;
   for (const auto& [path, bytes] : files.authorities) {
     const auto all = CertificatesIn(path, bytes);
     if (!all.ok()) return all.status();
@@ -139,11 +150,13 @@ Status UseAuthorities(SSL_CTX* context, const TlsFiles& files, CertificateFacts*
       const CertificateFacts facts = FactsOf(one.get());
       if (!why.empty()) {
         invalid = Wrong(path, why);
-      } else if (first->serial.empty() || facts.expires_s < first->expires_s) {
-        *first = facts;
+        continue;
       }
+      if (first->serial.empty() || facts.expires_s < first->expires_s) *first = facts;
+      NoteRenewal(one.get(), path, renewal);
     }
   }
+  first->renewal = renewal;
   if (count > kMostNamed) *trusted += ", and " + std::to_string(count - kMostNamed) + " more";
   return first->serial.empty() ? invalid : Status::Ok();
 }

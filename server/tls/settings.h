@@ -40,9 +40,17 @@ struct NodeTls {
   bool has_tls_port = false;
 };
 
+// Times are in seconds since 1970.
+struct RenewalNotice {
+  int64_t due_s = INT64_MAX;
+  int64_t expires_s = 0;
+  std::string file;
+};
+
 struct CertificateFacts {
-  std::string serial;     // hexadecimal; empty: there is no such certificate
-  int64_t expires_s = 0;  // since 1970
+  std::string serial;       // hexadecimal; empty: there is no such certificate
+  int64_t expires_s = 0;    // since 1970
+  RenewalNotice renewal{};  // of the first certificate of its chain or bundle that is due
 };
 
 struct TlsFacts {
