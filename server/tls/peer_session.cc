@@ -154,10 +154,7 @@ size_t PeerSession::Decrypt(std::string_view& in, std::span<char> data, std::str
 }
 
 void PeerSession::Encrypt(std::string_view data, std::string& out) {
-  // The other end is not asked for an update, because nobody reads on a link for heartbeats.
-  if (++records_sent_ % records_per_key_ == 0 &&
-      SSL_key_update(session_.ssl(), SSL_KEY_UPDATE_NOT_REQUESTED) != 1)
-    return session_.Fail(TakeOpensslError());
+  if (++records_sent_ % records_per_key_ == 0 && !session_.UpdateKey()) return;
   session_.Encrypt(data, out);
 }
 

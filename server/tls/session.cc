@@ -39,7 +39,8 @@ BIO* TlsSession::NewBio() {
   return bio;
 }
 
-TlsSession::TlsSession(const TlsContext& context) : ssl_(SSL_new(context.get())) {
+TlsSession::TlsSession(const TlsContext& context, uint64_t bytes_per_key)
+    : ssl_(SSL_new(context.get())), bytes_per_key_(bytes_per_key) {
   KV_CHECK(ssl_ != nullptr);
   BIO* const bio = NewBio();
   SSL_set_bio(ssl_, bio, bio);
@@ -78,7 +79,18 @@ size_t TlsSession::Decrypt(std::string_view& in, std::span<char> data, std::stri
   return static_cast<size_t>(std::max(got, 0));
 }
 
+bool TlsSession::UpdateKey() {
+  bytes_with_key_ = 0;
+  if (SSL_key_update(ssl_, SSL_KEY_UPDATE_NOT_REQUESTED) != 1) Fail(TakeOpensslError());
+  return fault_.empty();
+}
+
 void TlsSession::Encrypt(std::string_view data, std::string& out) {
+  constexpr size_t kOverheadBytes = 32;  // the cipher blocks for a record's end and its tag
+  if (bytes_with_key_ >= bytes_per_key_ && SSL_version(ssl_) == TLS1_3_VERSION &&
+      SSL_is_init_finished(ssl_) == 1 && !UpdateKey())
+    return;
+  bytes_with_key_ += data.size() + kOverheadBytes;
   std::string_view nothing;
   const int taken = Run(nothing, out, [data](SSL* ssl) {
     return SSL_write(ssl, data.data(), static_cast<int>(data.size()));

@@ -7,6 +7,7 @@
 #include <openssl/types.h>
 
 #include <cstddef>
+#include <cstdint>
 #include <span>
 #include <string>
 #include <string_view>
@@ -19,9 +20,11 @@ namespace kvorum::server {
 class TlsSession {
  public:
   static constexpr size_t kRecordBytes = size_t{16} << 10;  // the most data in one record
+  // Below AES-GCM's limit of 2^24.5 full records (RFC 8446, 5.5). TLS 1.2 cannot update a key.
+  static constexpr uint64_t kBytesPerKey = uint64_t{kRecordBytes} << 22;
 
   // The caller chooses the role through ssl().
-  explicit TlsSession(const TlsContext& context);
+  explicit TlsSession(const TlsContext& context, uint64_t bytes_per_key = kBytesPerKey);
   ~TlsSession();
   TlsSession(const TlsSession&) = delete;
   TlsSession& operator=(const TlsSession&) = delete;
@@ -32,6 +35,9 @@ class TlsSession {
   // `in` is empty, or the session has ended or failed.
   size_t Decrypt(std::string_view& in, std::span<char> data, std::string& out);
   void Encrypt(std::string_view data, std::string& out);
+  // The next record gets a new key. The other end is not asked for an update, because nobody may
+  // read its answer. False: the session has failed.
+  bool UpdateKey();
   void Shutdown(std::string& out);
   void Fail(std::string_view why) { fault_ = why; }
 
@@ -48,6 +54,8 @@ class TlsSession {
   void Stopped(int result);
 
   SSL* const ssl_;
+  const uint64_t bytes_per_key_;
+  uint64_t bytes_with_key_ = 0;
   std::string_view* in_ = nullptr;  // both only during Run
   std::string* out_ = nullptr;
   std::string fault_;
