@@ -55,7 +55,7 @@ Status TlsService::Start() {
   looked_at_ = BootMicros();
   const Status status = certificates_.Use(NodeTlsOf(config_), config_.peer_tls);
   if (!status.ok()) return {status.code(), "TLS: " + status.message()};
-  return config_.UsesTls() ? greeter_.Start() : Status::Ok();
+  return config_.UsesGreeter() ? greeter_.Start() : Status::Ok();
 }
 
 void TlsService::Protect(metrics::HttpEndpoint& endpoint) const {
@@ -90,8 +90,8 @@ void TlsService::AddSeries(metrics::Catalog& catalog) const {
 }
 
 void TlsService::Tend(WorkerThread& worker) {
-  if (config_.tls.cert_file.empty()) return;
   for (const std::string& line : greeter_.TakeComplaints()) spdlog::warn("{}", line);
+  if (config_.tls.cert_file.empty()) return;
   TlsFacts facts = certificates_.facts();
   if (std::exchange(peer_fault_, facts.peer_fault) != facts.peer_fault && !peer_fault_.empty())
     spdlog::warn("peer links fall back to tls-cert-file, or else to a generated certificate: {}",

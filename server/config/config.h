@@ -112,9 +112,10 @@ struct Config {
   std::string cluster_announce_ip;
   uint16_t cluster_announce_port = 0;
   uint16_t announce_proxy_port = 0;
-  uint16_t sentinel_port = 0;   // 0: off
-  std::string unixsocket;       // empty: none
-  uint32_t unixsocketperm = 0;  // its mode; 0: as the umask makes it
+  uint16_t sentinel_port = 0;                    // 0: off
+  std::string unixsocket;                        // empty: none
+  uint32_t unixsocketperm = 0;                   // its mode; 0: as the umask makes it
+  std::vector<std::string> proxy_protocol_from;  // networks
   ProxyRole proxy_role = ProxyRole::kAny;
   std::string sentinel_master_name = "mymaster";
 
@@ -239,6 +240,7 @@ struct Config {
   std::set<std::string_view> changed;    // the directives that CONFIG SET has changed
 
   [[nodiscard]] bool UsesTls() const { return tls_port != 0 || tls_proxy_port != 0 || metrics_tls; }
+  [[nodiscard]] bool UsesGreeter() const { return UsesTls() || !proxy_protocol_from.empty(); }
   // Whatever the feature level is.
   [[nodiscard]] bool PeersMustEncrypt() const { return tls_cluster || tls_replication; }
   [[nodiscard]] const NodeAddress* Find(NodeId id) const {

@@ -107,6 +107,11 @@ std::string GetText(const Config& config) {
   return In(config, Field);
 }
 
+template <auto Field>
+std::string GetWords(const Config& config) {
+  return Joined(std::vector<std::string_view>(In(config, Field).begin(), In(config, Field).end()));
+}
+
 inline constexpr bool kRuntime = true;
 
 template <auto Field, uint64_t kLeast, uint64_t kMost>

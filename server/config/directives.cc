@@ -361,7 +361,7 @@ constexpr Directive kMembership[] = {
     {"cluster-trust",
      "Networks whose peers may connect without cluster-secret, for example 10.1.0.0/16. Separate "
      "several with spaces.",
-     SetClusterTrust, GetClusterTrust, false, true},
+     SetNetworks<&C::cluster_trust>, GetWords<&C::cluster_trust>, false, true},
     {"dir", "Data directory, for the write-ahead log (WAL), snapshots and the node's identity.",
      SetDir, GetText<&C::dir>},
     Text<&C::service_dir>("service-dir",
@@ -379,6 +379,12 @@ constexpr Directive kListeners[] = {
     Number<&C::proxy_port, 0, 65535>(
         "proxy-port",
         "Plaintext port for standalone clients. Followers forward their commands. 0: off."),
+    {.name = "proxy-protocol-from",
+     .doc = "Addresses or networks of load balancers, which must send the PROXY protocol's header "
+            "on the proxy ports. Empty: off.",
+     .set = SetNetworks<&C::proxy_protocol_from>,
+     .get = GetWords<&C::proxy_protocol_from>,
+     .list = true},
     {.name = "peer-port",
      .doc = "Port for peer connections. 0: use this node's peer port from cluster-nodes.",
      .set = SetNumber<&C::raft_port, 0, 65535>,

@@ -60,7 +60,7 @@ std::string GetClusterSecret(const Config& config) {
   return config.cluster_secrets.empty() ? "" : "(hidden)";
 }
 
-std::string SetClusterTrust(Config& config, std::span<const std::string_view> words) {
+std::string ParseNetworks(std::span<const std::string_view> words, std::vector<std::string>& to) {
   std::vector<std::string> networks(words.begin(), words.end());
   std::erase(networks, "");
   for (const std::string& network : networks) {
@@ -69,23 +69,20 @@ std::string SetClusterTrust(Config& config, std::span<const std::string_view> wo
     if (!valid)
       return "'" + network + "' is neither an IP address nor a CIDR range such as 10.1.0.0/16";
   }
-  config.cluster_trust = std::move(networks);
+  to = std::move(networks);
   return {};
 }
 
-std::string GetClusterTrust(const Config& config) {
-  std::string text;
-  for (const std::string& network : config.cluster_trust)
-    text += (text.empty() ? "" : " ") + network;
-  return text;
+bool IsInNetworks(std::span<const std::string> networks, const ip::address& address) {
+  bool ignored = false;
+  return std::ranges::any_of(networks, [&](const std::string& network) {
+    return IsInNetwork(network, Unmapped(address), &ignored);
+  });
 }
 
 std::vector<std::string> SecretsFor(const Config& config, const ip::address& peer) {
   const ip::address address = Unmapped(peer);
-  bool ignored = false;
-  const bool trusted = std::any_of(
-      config.cluster_trust.begin(), config.cluster_trust.end(),
-      [&](const std::string& network) { return IsInNetwork(network, address, &ignored); });
+  const bool trusted = IsInNetworks(config.cluster_trust, address);
   std::vector<std::string> secrets = config.cluster_secrets;
   if (trusted || (secrets.empty() && address.is_loopback())) secrets.emplace_back();
   return secrets;

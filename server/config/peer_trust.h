@@ -15,11 +15,17 @@
 
 namespace kvorum::server {
 
-// The functions of both directives' rows (server/config/directives.h).
+// The functions of the directive's row (server/config/directives.h).
 std::string SetClusterSecret(Config& config, std::span<const std::string_view> words);
 std::string GetClusterSecret(const Config& config);
-std::string SetClusterTrust(Config& config, std::span<const std::string_view> words);
-std::string GetClusterTrust(const Config& config);
+
+// For directives that list addresses and CIDR ranges.
+std::string ParseNetworks(std::span<const std::string_view> words, std::vector<std::string>& to);
+template <auto Field>
+std::string SetNetworks(Config& config, std::span<const std::string_view> words) {
+  return ParseNetworks(words, config.*Field);
+}
+bool IsInNetworks(std::span<const std::string> networks, const boost::asio::ip::address& address);
 
 // The secrets that a peer at this address may prove, and that are proved to it; "" if none is
 // needed. Empty: no peer can be there.

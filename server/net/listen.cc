@@ -15,6 +15,7 @@
 #include <thread>
 #include <utility>
 #include "server/config/cluster_nodes.h"
+#include "server/config/peer_trust.h"
 #include "server/config/supervisor.h"
 
 namespace kvorum::server {
@@ -195,6 +196,23 @@ std::optional<ClientPlace> PlaceOf(int socket) {
   return ClientPlace{.remote = AddressText(from),
                      .local = AddressText(As<tcp::endpoint>(local)),
                      .on_this_machine = from.address().is_loopback()};
+}
+
+std::optional<ClientPlace> PlaceOf(const Arrival& arrival) {
+  std::optional<ClientPlace> place = PlaceOf(arrival.socket);
+  if (!place || !arrival.claimed) return place;
+  place->on_this_machine = false;
+  if (!arrival.claimed->empty()) place->remote = *arrival.claimed;
+  return place;
+}
+
+Preamble PreambleOf(const Config& config, int socket, PortKind kind, bool tls) {
+  ClientSocket::endpoint_type remote;
+  const bool is_from_balancer =
+      kind == PortKind::kProxy && !config.proxy_protocol_from.empty() &&
+      ReadEnd(::getpeername, socket, remote) && remote.protocol().family() != AF_UNIX &&
+      IsInNetworks(config.proxy_protocol_from, As<tcp::endpoint>(remote).address());
+  return {.proxy_header = is_from_balancer, .tls = tls};
 }
 
 }  // namespace kvorum::server

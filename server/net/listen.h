@@ -55,5 +55,9 @@ struct ClientPlace {
 };
 // Nothing if the client has gone.
 std::optional<ClientPlace> PlaceOf(int socket);
+// With the address that a load balancer has claimed. Such a client never counts as local.
+std::optional<ClientPlace> PlaceOf(const Arrival& arrival);
+
+Preamble PreambleOf(const Config& config, int socket, PortKind kind, bool tls);
 
 }  // namespace kvorum::server

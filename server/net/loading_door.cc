@@ -53,7 +53,7 @@ LoadingDoor::~LoadingDoor() {
 Status LoadingDoor::Open(const Config& config) {
   config_ = config;
   open_ = IsAdministrator(config, "default", std::nullopt);
-  if (config.UsesTls())
+  if (config.UsesGreeter())
     desk_.emplace(context_.get_executor(), greeter_,
                   [this](Arrival arrival) { Arrived(std::move(arrival)); });
   const std::tuple<uint16_t, PortKind, bool> ports[] = {
@@ -124,7 +124,8 @@ MovingSockets LoadingDoor::HandOver() {
       continue;
     }
     sockets.clients.push_back({client->socket.release(), client->kind, std::move(client->tls),
-                               client->setup + client->input, client->setup_count});
+                               client->setup + client->input, client->setup_count,
+                               client->claimed});
   }
   clients_.clear();
   doors_.clear();
@@ -146,8 +147,9 @@ void LoadingDoor::Finish() {
 
 void LoadingDoor::Accept(Door& door) {
   door.acceptor.async_accept([this, &door](const error_code& error, ClientSocket socket) {
-    if (!error && door.tls) {
-      desk_->Greet(std::move(socket), door.kind, kMostClients);
+    const Preamble preamble = PreambleOf(config_, socket.native_handle(), door.kind, door.tls);
+    if (!error && !preamble.empty()) {
+      desk_->Greet(std::move(socket), door.kind, preamble, kMostClients);
     } else if (!error) {
       Arrived({socket.release(), door.kind});
     }
@@ -156,9 +158,9 @@ void LoadingDoor::Accept(Door& door) {
 }
 
 void LoadingDoor::Arrived(Arrival arrival) {
+  const std::optional<ClientPlace> place = PlaceOf(arrival);
   const auto client = std::make_shared<Client>(Adopt(context_, arrival.socket), arrival.kind);
-  const std::optional<ClientPlace> place = PlaceOf(client->socket.native_handle());
-  if (!place) return;
+  if (!place || !client->socket.is_open()) return;
   if (clients_.size() == kMostClients) {
     error_code ignored;
     clients_.front()->socket.close(ignored);
@@ -166,6 +168,7 @@ void LoadingDoor::Arrived(Arrival arrival) {
     clients_.erase(clients_.begin());
   }
   client->tls = std::move(arrival.tls);
+  client->claimed = arrival.claimed;
   client->input = std::move(arrival.input);
   client->trusted = open_ && place->on_this_machine;
   clients_.push_back(client);

@@ -71,6 +71,7 @@ class LoadingDoor {
     boost::asio::steady_timer timer;  // runs while the first command of `input` waits
     const PortKind kind;
     std::unique_ptr<TlsChannel> tls;  // null: a plain client
+    std::optional<std::string> claimed;
     resp::Parser parser{resp::ParserLimits{.authenticated = false}};
     std::string input;
     std::string output;  // being sent

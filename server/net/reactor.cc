@@ -268,7 +268,7 @@ void Reactor::CloseOverdue() {
 
 Status Reactor::Listen(MovingSockets sockets) {
   node_->BeginTurn(ReadClocks());
-  if (config_.UsesTls())
+  if (config_.UsesGreeter())
     desk_.emplace(loop_.executor(), greeter_,
                   [this](Arrival arrival) { Arrived(std::move(arrival)); });
   for (Arrival& client : sockets.clients) Arrived(std::move(client));
@@ -292,18 +292,20 @@ bool Reactor::Admit(const Arrival& arrival, const ClientPlace& place) {
 }
 
 void Reactor::Accepted(ClientSocket socket, const MovingAcceptor& listener) {
-  if (!listener.tls) return Arrived({socket.release(), listener.kind});
+  const Preamble preamble =
+      PreambleOf(config_, socket.native_handle(), listener.kind, listener.tls);
+  if (preamble.empty()) return Arrived({socket.release(), listener.kind});
   // Handshakes count as clients, so that they cannot take the descriptors that the log needs.
   const size_t free =
       config_.maxclients - std::min<size_t>(config_.maxclients, connections_.size());
-  if (!desk_->Greet(std::move(socket), listener.kind, free + kSpareClients)) {
+  if (!desk_->Greet(std::move(socket), listener.kind, preamble, free + kSpareClients)) {
     node_->stats().count().connections_rejected.Add();
   }
 }
 
 void Reactor::Arrived(Arrival arrival) {
   const int descriptor = arrival.socket;
-  const std::optional<ClientPlace> place = PlaceOf(descriptor);
+  const std::optional<ClientPlace> place = PlaceOf(arrival);
   if (!place || drain_until_ != 0 || !Admit(arrival, *place)) {
     ::close(descriptor);
     return;

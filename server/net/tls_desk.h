@@ -27,9 +27,9 @@ class TlsDesk {
   TlsDesk& operator=(const TlsDesk&) = delete;
 
   // False: the greeter holds `room` sockets already, so this one was closed.
-  bool Greet(ClientSocket socket, PortKind kind, size_t room) {
+  bool Greet(ClientSocket socket, PortKind kind, Preamble preamble, size_t room) {
     if (greeter_.held() >= room) return false;
-    greeter_.Greet(socket.release(), kind);
+    greeter_.Greet(socket.release(), kind, preamble);
     return true;
   }
   void Stop() { (void)bell_.release(); }

@@ -14,6 +14,7 @@
 #include <utility>
 
 #include "server/net/clocks.h"
+#include "server/net/proxy_header.h"
 
 namespace kvorum::server {
 namespace {
@@ -55,7 +56,7 @@ TlsGreeter::~TlsGreeter() {
     (void)::eventfd_write(wake_, 1);
     thread_.Join();
   }
-  for (const Arrival& arrival : new_) ::close(arrival.socket);
+  for (const Guest& guest : new_) ::close(guest.arrival.socket);
   for (const Arrival& arrival : greeted_) ::close(arrival.socket);
   for (const auto& [number, guest] : guests_) ::close(guest.arrival.socket);
   for (const int descriptor : {set_, wake_, bell_}) {
@@ -72,11 +73,11 @@ Status TlsGreeter::Start() {
   return thread_.Start("kvorum-tls", [this] { Loop(); });
 }
 
-void TlsGreeter::Greet(int socket, PortKind kind) {
+void TlsGreeter::Greet(int socket, PortKind kind, Preamble preamble) {
   ++held_;
   {
     const std::lock_guard lock(mutex_);
-    new_.push_back({socket, kind});
+    new_.push_back({{socket, kind}, preamble});
   }
   (void)::eventfd_write(wake_, 1);
 }
@@ -103,42 +104,79 @@ void TlsGreeter::Loop() {
     if (!ready_.empty()) Step(*ready_.rbegin());
     const Micros late = BootMicros() - kPatienceUs;
     while (!guests_.empty() && guests_.begin()->second.since < late) {
-      Drop(guests_.begin()->first, "the handshake was not finished in time");
+      const auto& [number, guest] = *guests_.begin();
+      Drop(number, guest.awaited.proxy_header ? "its PROXY header did not come in time"
+                                              : "the handshake was not finished in time");
     }
   }
 }
 
 void TlsGreeter::Admit() {
   Silence(wake_);
-  std::vector<Arrival> arrivals;
+  std::vector<Guest> arrivals;
   {
     const std::lock_guard lock(mutex_);
     arrivals.swap(new_);
   }
-  for (Arrival& arrival : arrivals) {
-    const int socket = arrival.socket;
+  for (Guest& guest : arrivals) {
+    const int socket = guest.arrival.socket;
     const int on = 1;
     (void)::setsockopt(socket, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
     const uint64_t number = ++last_number_;
-    guests_[number] = {std::move(arrival), HostOf(socket), BootMicros()};
+    guests_[number] = {std::move(guest.arrival), guest.awaited, HostOf(socket), BootMicros()};
     if (!Watch(set_, socket, EPOLLIN | EPOLLOUT | EPOLLET, number)) Drop(number, "no memory");
   }
 }
 
-void TlsGreeter::Step(uint64_t number) {
+// It peeks, so that the bytes after the header stay in the socket.
+bool TlsGreeter::ReadProxyHeader(uint64_t number) {
+  Guest& guest = guests_.at(number);
+  const int socket = guest.arrival.socket;
+  std::array<char, kMaxProxyHeaderBytes> bytes{};
+  const ssize_t got = ::recv(socket, bytes.data(), bytes.size(), MSG_PEEK | MSG_DONTWAIT);
+  const bool has_left = got == 0 || (got < 0 && errno != EAGAIN);
+  const ProxyHeader header =
+      ParseProxyHeader({bytes.data(), got < 0 ? 0 : static_cast<size_t>(got)});
+  if (!has_left && header.state == ProxyHeader::State::kIncomplete) {
+    ready_.erase(number);
+    return false;
+  }
+  if (header.state != ProxyHeader::State::kComplete ||
+      std::cmp_not_equal(::recv(socket, bytes.data(), header.bytes, MSG_DONTWAIT), header.bytes)) {
+    Drop(number, has_left ? "" : "proxy-protocol-from lists it, but it sent no valid PROXY header");
+    return false;
+  }
+  guest.awaited.proxy_header = false;
+  guest.arrival.claimed = header.client;
+  if (!header.client.empty()) guest.address = header.client.substr(0, header.client.rfind(':'));
+  return true;
+}
+
+bool TlsGreeter::ShakeHands(uint64_t number) {
   Arrival& arrival = guests_.at(number).arrival;
   if (arrival.tls == nullptr)
     arrival.tls = TlsChannel::FromClient(certificates_.context(), arrival.socket);
   TlsChannel& tls = *arrival.tls;
   const ssize_t got = tls.Receive(kReadBytes, arrival.input);
-  if (got <= 0 && got != -EAGAIN) return Drop(number, tls.fault());
+  if (got <= 0 && got != -EAGAIN) {
+    Drop(number, tls.fault());
+    return false;
+  }
   // A client of TLS 1.2 waits for the server's last flight before it sends a request.
   if (!tls.established() || (tls.has_unsent() && arrival.input.empty())) {
     if (tls.last_read() < 0) ready_.erase(number);
-    return;
+    return false;
   }
-  (void)::epoll_ctl(set_, EPOLL_CTL_DEL, arrival.socket, nullptr);
   handshakes_.Add();
+  return true;
+}
+
+void TlsGreeter::Step(uint64_t number) {
+  const Preamble awaited = guests_.at(number).awaited;
+  if (awaited.proxy_header && !ReadProxyHeader(number)) return;
+  if (awaited.tls && !ShakeHands(number)) return;
+  Arrival& arrival = guests_.at(number).arrival;
+  (void)::epoll_ctl(set_, EPOLL_CTL_DEL, arrival.socket, nullptr);
   {
     const std::lock_guard lock(mutex_);
     greeted_.push_back(std::move(arrival));
@@ -152,12 +190,13 @@ void TlsGreeter::Step(uint64_t number) {
 void TlsGreeter::Drop(uint64_t number, const std::string& why) {
   const Guest& guest = guests_.at(number);
   if (!why.empty()) {
-    failures_.Add();
+    if (guest.awaited.tls) failures_.Add();
     const Micros now = BootMicros();
     const auto [last, first] = complained_at_.try_emplace(why, now);
     if (first || now - last->second >= kComplainEveryUs) {
       last->second = now;
-      std::string line = "TLS client at " + guest.address + " refused: " + why;
+      std::string line = (guest.awaited.tls ? "TLS client at " : "client at ") + guest.address +
+                         " refused: " + why;
       const std::lock_guard lock(mutex_);
       if (complaints_.size() < kMostComplaints) complaints_.push_back(std::move(line));
     }

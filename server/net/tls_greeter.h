@@ -2,7 +2,8 @@
 //
 // The thread that shakes hands with TLS clients. A handshake costs as much as a hundred requests,
 // and after a change of leader all clients come at once. So the reactor hands each new socket over,
-// and gets it back when requests can be read.
+// and gets it back when requests can be read. The header of the PROXY protocol comes before TLS,
+// so this thread reads that too, also for clients without TLS.
 //
 // The newest client is served first. In a long queue the oldest have given up already, and serving
 // them would make the others give up, too.
@@ -37,7 +38,7 @@ class TlsGreeter {
 
   Status Start();
   // Takes the socket.
-  void Greet(int socket, PortKind kind);
+  void Greet(int socket, PortKind kind, Preamble preamble);
   // A descriptor that is readable while TakeGreeted has clients.
   [[nodiscard]] int bell() const { return bell_; }
   std::vector<Arrival> TakeGreeted();
@@ -53,6 +54,7 @@ class TlsGreeter {
  private:
   struct Guest {
     Arrival arrival;
+    Preamble awaited;
     std::string address;
     Micros since = 0;
   };
@@ -60,6 +62,9 @@ class TlsGreeter {
   void Loop();
   void Admit();
   void Step(uint64_t number);
+  // False: the guest waits, or was dropped.
+  bool ReadProxyHeader(uint64_t number);
+  bool ShakeHands(uint64_t number);
   void Drop(uint64_t number, const std::string& why);
 
   Certificates& certificates_;
@@ -70,7 +75,7 @@ class TlsGreeter {
   std::atomic<size_t> held_ = 0;
 
   std::mutex mutex_;  // guards these three
-  std::vector<Arrival> new_;
+  std::vector<Guest> new_;
   std::vector<Arrival> greeted_;
   std::vector<std::string> complaints_;
 

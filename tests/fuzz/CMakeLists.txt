@@ -29,6 +29,7 @@ kvorum_library(peer_bytes COLD SOURCES ${peer_sources} LINK kvorum_raft kvorum_s
 kvorum_fuzz(channel SOURCES channel.cc LINK kvorum_peer_bytes)
 kvorum_fuzz(peer SOURCES peer_core.cc peer.cc LINK kvorum_peer_bytes)
 kvorum_fuzz(tls SOURCES tls.cc LINK kvorum_tls)
+kvorum_fuzz(proxy SOURCES proxy.cc ../../server/net/proxy_header.cc LINK kvorum_base)
 kvorum_fuzz(import SOURCES import.cc LINK kvorum_import)
 kvorum_fuzz(entry SOURCES entry.cc LINK kvorum_store)
 kvorum_fuzz(commands SOURCES commands.cc LINK kvorum_side_by_side)

@@ -160,6 +160,19 @@ Inputs Audit() {
       std::string(300, '\xff')};
 }
 
+Inputs Proxy() {
+  const auto binary = [](char command, char protocol, char size) {
+    return std::string("\r\n\r\n\0\r\nQUIT\n", 12) + command + protocol + '\0' + size +
+           std::string(static_cast<size_t>(size), '\7');
+  };
+  return {"PROXY TCP4 192.0.2.7 192.0.2.1 5000 6379\r\nPING\r\n",
+          "PROXY TCP6 ::ffff:192.0.2.7 2001:db8::1 0 65535\r\n",
+          "PROXY UNKNOWN\r\n",
+          binary(0x20, 0, 0),
+          binary(0x21, 0x11, 12),
+          binary(0x21, 0x21, 50)};
+}
+
 Inputs Choices(uint64_t kinds, size_t each, size_t size) {
   Inputs inputs;
   AddRandom(inputs, kinds, each, size);
@@ -192,5 +205,6 @@ int main(int argc, char** argv) {
   kvorum::fuzz::Write(root / "entry", kvorum::fuzz::Entry());
   kvorum::fuzz::Write(root / "commands", kvorum::fuzz::Choices(1, 16, 400));
   kvorum::fuzz::Write(root / "audit", kvorum::fuzz::Audit());
+  kvorum::fuzz::Write(root / "proxy", kvorum::fuzz::Proxy());
   return 0;
 }
