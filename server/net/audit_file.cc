@@ -3,6 +3,8 @@
 
 #include <spdlog/spdlog.h>
 
+#include <fcntl.h>
+#include <unistd.h>
 #include <atomic>
 #include <chrono>
 #include <condition_variable>
@@ -161,6 +163,10 @@ Status AuditFile::Check(const Config& config) {
     if (!other.empty() && (resolved(other) == file || fs::equivalent(other, file, error)))
       return refusal(std::string("it is also the ") + name);
   }
+  const bool exists = fs::exists(file, error);
+  if (::faccessat(AT_FDCWD, (exists ? file : file.parent_path()).c_str(),
+                  W_OK | (exists ? R_OK : X_OK), AT_EACCESS) != 0)
+    return refusal(std::generic_category().message(errno));
   return Status::Ok();
 }
 
