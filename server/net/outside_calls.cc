@@ -62,6 +62,10 @@ Result<Link> Open(const OutsideCall& call, const std::optional<TlsSettings>& tls
   if (status.ok() && tls) {
     const Result<TlsContext> context = TlsContext::ForClient(*tls);
     status = context.ok() ? link->StartTls(context.value(), call.host) : context.status();
+    if (!status.ok())
+      status = {
+          status.code(),
+          status.message() + " (MIGRATE uses TLS, because tls-cluster or tls-replication is on)"};
   }
   if (!status.ok()) return IoError("connecting to", status);
   const OutsideCall::Replies replies = Exchange(*link, call.setup);

@@ -57,8 +57,10 @@ void PeerChannel::CheckTls() {
   const std::string& fault = tls_->fault();
   if (fault.empty()) return;
   plaintext_ = {};
+  // Every node presents a certificate, so a connection without one is a stranger's.
   const bool is_about_certificate =
-      fault.find("certificate") != std::string::npos || fault.ends_with("unknown ca");
+      !fault.ends_with("did not return a certificate") &&
+      (fault.find("certificate") != std::string::npos || fault.ends_with("unknown ca"));
   Fail("TLS: " + fault +
        (is_about_certificate
             ? " (to link without valid certificates, run CONFIG SET peer-tls require on all nodes)"

@@ -84,7 +84,9 @@ TEST(FeatureLevel, ANewerWriteIsRefusedBeforeItIsProposed) {
   TestGroup group(3, Old, families);
   const uint64_t leader = group.ElectLeader();
   group.Advance(kSettled);
-  const std::string unknown = "-ERR unknown command 'newer', with args beginning with: 'k' \r\n";
+  const std::string unknown =
+      "-ERR unknown command 'newer', with args beginning with: 'k' (it needs feature level " +
+      std::to_string(kNewerRows[0].level) + ", and the upgrade is held or unfinished)\r\n";
   const raft::Log& log = group.at(leader).node().member().core().log();
   const Index before = log.last_index();
   EXPECT_EQ(Ask(group, leader, "newer k"), unknown);

@@ -16,6 +16,7 @@
 #include "server/node/dispatch/busy_clients.h"
 #include "server/node/dispatch/router.h"
 #include "server/node/dispatch/slot_gate.h"
+#include "server/node/dispatch/too_new.h"
 #include "server/node/edits/file_edits.h"
 #include "server/node/execute/reads.h"
 #include "server/node/push/notifications.h"
@@ -412,7 +413,7 @@ Verdict Dispatcher::Queue(Session& session, const Request& request, const store:
     } else if (moved.has_value()) {
       reply.Error(*moved);
     } else if (too_new && session.retries.HasFreshUsers(request.sequence)) {
-      store::ReplyUnknownCommand(request.argv, reply);
+      ReplyTooNew(*row, request, reply);
     } else if (transaction.bytes + bytes > kMaxTransactionBytes) {
       reply.Error("ERR the transaction is too large");
     }

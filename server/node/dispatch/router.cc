@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "server/node/dispatch/too_new.h"
 #include "server/node/execute/command_timer.h"
 #include "store/command/timeout.h"
 #include "store/keyspace/slot.h"
@@ -308,7 +309,7 @@ bool Router::IsTooNew(const store::CommandRow& row, const Request& request,
                       resp::Reply& error) const {
   const store::FeatureLevel level = around_.machine().feature_level();
   if (row.level > level) {
-    store::ReplyUnknownCommand(request.argv, error);
+    ReplyTooNew(row, request, error);
     return true;
   }
   return row.check != nullptr && !row.check(request.argv, level, error);
