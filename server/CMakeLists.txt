@@ -14,7 +14,7 @@ add_subdirectory(tool)
 
 kvorum_library(server COLD
   SOURCES archive_service.cc crash_loop_guard.cc crash_report.cc exporter.cc group_metrics.cc health_metrics.cc log_metrics.cc
-    health.cc run.cc start.cc status_page.cc tls_service.cc undo_service.cc
+    health.cc run.cc start.cc startup_log.cc status_page.cc tls_service.cc undo_service.cc
   LINK kvorum_archive kvorum_commands kvorum_net kvorum_metrics)
 
 # The page is a part of the program.

@@ -10,7 +10,6 @@
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
-#include <filesystem>
 #include <memory>
 #include <string>
 #include <vector>
@@ -22,7 +21,6 @@
 #include "server/commands/families.h"
 #include "server/commands/problem_log.h"
 #include "server/config/cluster_id.h"
-#include "server/config/cluster_nodes.h"
 #include "server/config/config_load.h"
 #include "server/config/descriptors.h"
 #include "server/config/machine_memory.h"
@@ -45,11 +43,13 @@
 #include "server/net/source_thread.h"
 #include "server/net/wal_thread.h"
 #include "server/net/worker_thread.h"
+#include "server/node/acl/access.h"
 #include "server/node/audit/audit_log.h"
 #include "server/node/capacity/room.h"
 #include "server/start.h"
 #include "server/startup/auto_id.h"
 #include "server/startup/boot.h"
+#include "server/startup_log.h"
 #include "server/tls_service.h"
 #include "server/undo_service.h"
 #include "store/lua/lua_region.h"
@@ -104,42 +104,6 @@ int Fail(const Status& status) {
   spdlog::default_logger()->flush();
   std::fprintf(stderr, "kvorum-server: %s\n", WithSandboxAdvice(status.message()).c_str());
   return 1;
-}
-
-void Welcome(const Config& config, const Booted& booted) {
-  spdlog::info("Kvorum {} (Redis {} commands), pid {}", VersionWithCommit(), kRedisVersion,
-               getpid());
-  spdlog::info("node {}, data in {}{}", config.node_id.value(),
-               std::filesystem::absolute(config.dir).lexically_normal().string(),
-               booted.fresh ? " (new)" : "");
-  if (!booted.note.empty()) spdlog::warn("recovery: {}", booted.note);
-  if (config.tls_cluster && config.peer_tls == PeerTls::kPrefer)
-    spdlog::info("tls-cluster still accepts older releases without TLS; peer-tls require does not");
-  spdlog::info("state at index {}, log to index {}, term {}", booted.machine->applied().value(),
-               booted.restart.last_index().value(), booted.restart.hard_state.term.value());
-}
-
-// Clients are sent to the address that the other nodes know.
-void InviteClients(const Config& config) {
-  const NodeAddress* self = &config.Self();
-  const uint16_t plain = config.port != 0 ? config.port : config.proxy_port;
-  const uint16_t tls = config.tls_port != 0 ? config.tls_port : config.tls_proxy_port;
-  // Any node of a cluster may reply MOVED.
-  const char* const follow = self->peer_port != 0 ? " -c" : "";
-  if (plain != 0)
-    spdlog::info("ready for clients: redis-cli -h {} -p {}{}", self->host, plain, follow);
-  if (tls != 0)
-    spdlog::info("ready for clients: redis-cli -h {} -p {} --tls{}", self->host, tls, follow);
-  if (plain == 0 && tls == 0) spdlog::info("ready for clients: redis-cli -s {}", config.unixsocket);
-  const auto local = [](std::string_view host) {
-    return IsLoopback(host.substr(host.starts_with('-') ? 1 : 0));
-  };
-  if (std::all_of(config.bind.begin(), config.bind.end(), local) && !IsLoopback(self->host)) {
-    spdlog::warn(
-        "only this machine can connect: bind has only loopback addresses, but clients "
-        "are redirected to {}",
-        self->host);
-  }
 }
 
 // After a failed write or sync nothing on the disk can be trusted. So the process ends at once, and
@@ -251,7 +215,7 @@ int Serve(Config& config, const LogLines& lines, AuditFile& audit, Started& star
     audit.ReportErrors();
   });
   reactor.OnHangup([&tls] { tls.RenewSoon(); });
-  InviteClients(config);
+  InviteClients(config, /*needs_password=*/!node.access().IsOpen());
   TellReady();
   health.Follow(reactor.watch());
   const int code = reactor.Run();
@@ -318,7 +282,7 @@ int RunOnce(const std::vector<std::string>& arguments, store::FeatureLevel level
   }
   if (!loaded.ok()) return Fail(loaded);
   if (line.help) {
-    std::fputs(Usage().c_str(), stdout);
+    std::fputs((arguments.back() == "all" ? Usage() : ShortUsage()).c_str(), stdout);
     return 0;
   }
   if (line.version) {

@@ -145,7 +145,9 @@ metrics::HttpReply Page() {
               kHeaders};
 }
 
-bool IsShown(const Config& config) {
+}  // namespace
+
+bool HasStatusPage(const Config& config) {
   const bool loopback = std::ranges::all_of(config.metrics_bind, [](std::string_view host) {
     if (host.starts_with('-')) host.remove_prefix(1);
     return IsLoopback(host) || host == "[::1]";
@@ -153,10 +155,8 @@ bool IsShown(const Config& config) {
   return config.metrics_port != 0 && config.metrics_page.value_or(loopback);
 }
 
-}  // namespace
-
 StatusPage::StatusPage(const Node& node, const Histogram& sync_us, metrics::HttpEndpoint& http)
-    : node_(node), sync_us_(sync_us), shown_(IsShown(node.config())) {
+    : node_(node), sync_us_(sync_us), shown_(HasStatusPage(node.config())) {
   if (!shown_) {
     http.Handle("/", [] {
       return metrics::HttpReply{404, "this page is off; 'metrics-page yes' turns it on\n"};
@@ -212,6 +212,8 @@ void StatusPage::Publish(const Diagnosis& diagnosis) {
   const NodeCounters& count = node_.stats().count();
   status.Number("reads", count.reads.Get())
       .Number("writes", count.writes.Get())
+      .Number("hits", count.keyspace_hits.Get())
+      .Number("misses", count.keyspace_misses.Get())
       .Number("errors", ErrorsOf(count))
       .Json("read_times", LatenciesOf(node_, store::Route::kRead))
       .Json("write_times", LatenciesOf(node_, store::Route::kWrite));

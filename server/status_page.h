@@ -15,6 +15,8 @@
 
 namespace kvorum::server {
 
+[[nodiscard]] bool HasStatusPage(const Config& config);
+
 class StatusPage {
  public:
   // All are borrowed. `sync_us`: the syncs of the log.

@@ -305,7 +305,7 @@ void Loader::Options(std::span<const std::string> arguments) {
       words.size() == 1 ? Include(std::string(words[0]), where, {}, 0)
                         : Wrong(where, "'include' takes one file");
     } else if (directive == nullptr) {
-      Wrong(where, "unknown option; try --help");
+      Wrong(where, "unknown option; try --help all");
     } else if (whole) {
       ApplyText(*directive, words[0], where);
     } else {

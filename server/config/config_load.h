@@ -39,7 +39,9 @@ struct CommandLine {
 Status LoadConfig(std::span<const std::string> arguments, std::span<const std::string> environment,
                   Config* config, CommandLine* line);
 
-// The help text: every directive with its default and one line about it.
+// For --help. It fits one screen.
+std::string ShortUsage();
+// For --help all: every directive with its default and one line about it.
 std::string Usage();
 
 // One line about the directives that mean something else than in Redis, or "".

@@ -29,30 +29,31 @@ std::string Wrapped(std::string_view text, std::string_view indent) {
 
 }  // namespace
 
-std::string Usage() {
-  std::ostringstream out;
-  out << R"(Usage: kvorum-server [FILE | -] [--directive value ...]
+std::string ShortUsage() {
+  return R"(Usage: kvorum-server [FILE | -] [--directive value ...]
        kvorum-server --check-config [FILE | -] [--directive value ...]
-       kvorum-server --help | --version
+       kvorum-server --help [all] | --version
 
 A replicated cache server that speaks the Redis protocol.
 
 Start a single node on port 6379:
     kvorum-server --dir ./data
 
-Start node 1 of three. The others differ only in --node-id. All need the same
-secret, such as the output of `openssl rand -hex 32`:
-    kvorum-server --node-id 1 --bind 0.0.0.0 --requirepass PASSWORD \
-      --cluster-secret-file secret \
-      --cluster-nodes "1=kv1:6379@16379 2=kv2:6379@16379 3=kv3:6379@16379"
+Write the files of a cluster, and see how to start its nodes:
+    kvorum-tool init prod kv1.example kv2.example kv3.example --tls
 
 See what each line of a redis.conf would do here, without starting:
     kvorum-server --check-config /etc/redis/redis.conf
 
 The command line overrides the environment (KVORUM_PROXY_PORT for proxy-port),
-which overrides the file. Sizes accept kb, mb and gb. The directives follow,
-with their defaults. CONFIG SET can change those marked (*).
+which overrides the file. Sizes accept kb, mb and gb.
+'kvorum-server --help all' lists the directives with their defaults.
 )";
+}
+
+std::string Usage() {
+  std::ostringstream out;
+  out << ShortUsage() << "CONFIG SET can change those marked (*).\n";
   const Config defaults;
   std::string_view topic;
   for (const Directive& directive : Directives()) {

@@ -30,7 +30,7 @@ class ConfigurationTest(unittest.TestCase):
         self.path = os.path.join(SOURCE, "deploy/kvorum.conf")
         with open(self.path) as file:
             self.text = file.read()
-        self.defaults = dict(re.findall(r"^  --(\S+) (.*?)(?: \(\*\))?$", server("--help").stdout,
+        self.defaults = dict(re.findall(r"^  --(\S+) (.*?)(?: \(\*\))?$", server("--help", "all").stdout,
                                         re.M))
 
     def commented(self):

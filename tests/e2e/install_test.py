@@ -73,7 +73,7 @@ class InstallTest(unittest.TestCase):
 
     def test_manual_pages_have_every_directive(self):
         self.install(self.folder)
-        usage = run(self.folder + "/bin/kvorum-server", "--help")
+        usage = run(self.folder + "/bin/kvorum-server", "--help", "all")
         directives = set(re.findall(r"^  --(\S+)", usage, re.M))
         for page in ("man1/kvorum-server.1", "man5/kvorum.conf.5"):
             text = self.read("/share/man/" + page).replace("\\-", "-")

@@ -108,7 +108,7 @@ def provided(item, found):
 
 
 def interface(required):
-    usage = run(SERVER, "--help").stdout
+    usage = run(SERVER, "--help", "all").stdout
     found = set(server_flags(usage))
     tool = SERVER.with_name("kvorum-tool")
     if tool.exists():

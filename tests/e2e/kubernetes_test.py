@@ -109,7 +109,7 @@ class Pods(Containers):
 
 class ManifestTest(unittest.TestCase):
     def test_the_variables_are_directives(self) -> None:
-        usage = subprocess.run([BIN / "kvorum-server", "--help"], capture_output=True,
+        usage = subprocess.run([BIN / "kvorum-server", "--help", "all"], capture_output=True,
                                text=True, timeout=60, check=True).stdout
         directives = {"KVORUM_" + name.upper().replace("-", "_") for name in re.findall(r"^  --(\S+)", usage, re.M)}
         self.assertLessEqual({name for name in variables_of(1) if name.startswith("KVORUM_")}, directives)

@@ -198,7 +198,7 @@ TEST_F(ConfigLoad, Options) {
   EXPECT_EQ(Load({"--requirepass 'a b'"}), "ok");
   EXPECT_EQ(config_.requirepass, "a b");
   EXPECT_EQ(Load({"--requirepass 'a b"}), "--requirepass: unbalanced quotes");
-  EXPECT_EQ(Load({"--foo", "1"}), "--foo: unknown option; try --help");
+  EXPECT_EQ(Load({"--foo", "1"}), "--foo: unknown option; try --help all");
   EXPECT_EQ(Load({"--port"}), "--port: 'port' needs a value");
   EXPECT_EQ(Load({"--port", "1", "2"}), "--port: 'port' takes one value");
   EXPECT_EQ(Load({"-x"}), "-x: an option begins with '--'; try --help");
