@@ -13,6 +13,7 @@
 #include "server/config/cluster_id.h"
 #include "server/config/cluster_nodes.h"
 #include "server/config/limits.h"
+#include "server/config/uniform_settings.h"
 #include "server/node/acl/access.h"
 #include "server/node/backup/backup_time.h"
 #include "server/node/cluster/consistency_watch.h"
@@ -108,6 +109,7 @@ void AddMaintenance(Fields& fields, const Node& node) {
   const store::ImportState& import = node.machine().import();
   fields.Add("import", import.active() ? import.Description() : "none");
   fields.Add("peer_tls", std::string(kPeerTlsNames[static_cast<size_t>(config.peer_tls)]));
+  fields.Add("settings_digest", uint64_t{DigestOfUniformSettings(config)});
 }
 
 void Info(LocalCall& call) {
