@@ -49,6 +49,8 @@ class BlockingClient {
 
   // The address of the other end, in numbers.
   [[nodiscard]] const std::string& there() const { return there_; }
+  // Null without TLS.
+  [[nodiscard]] const TlsChannel* tls() const { return tls_.get(); }
 
  private:
   Status Await(short event) const;

@@ -10,6 +10,7 @@
 #include <cerrno>
 #include <utility>
 
+#include "server/tls/issuer.h"
 #include "server/tls/openssl.h"
 
 namespace kvorum::server {
@@ -149,6 +150,11 @@ void TlsChannel::SayGoodbye() {
   if (!established_ || !fault().empty() || has_unsent()) return;
   session_.Shutdown(outgoing);
   (void)Flush();
+}
+
+std::string TlsChannel::PeerCertificate() const {
+  const X509* const peer = SSL_get0_peer_certificate(session_.ssl());
+  return peer == nullptr ? "" : PemOf(peer);
 }
 
 std::optional<CertificateNames> TlsChannel::PeerNames() const {

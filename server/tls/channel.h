@@ -63,6 +63,8 @@ class TlsChannel {
   [[nodiscard]] const std::string& fault() const { return session_.fault(); }
   // Nothing: the other end has shown no certificate.
   [[nodiscard]] std::optional<CertificateNames> PeerNames() const;
+  // In PEM format, or empty.
+  [[nodiscard]] std::string PeerCertificate() const;
 
  private:
   TlsChannel(const TlsContext& context, int socket) : session_(context), socket_(socket) {}

@@ -3,7 +3,9 @@
 
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
+#include <algorithm>
 #include <map>
+#include <vector>
 
 #include "base/entropy.h"
 #include "server/tls/openssl.h"
@@ -14,6 +16,8 @@ namespace {
 using OwnedX509 = Owned<X509, X509_free>;
 using OwnedKey = Owned<EVP_PKEY, EVP_PKEY_free>;
 using OwnedBio = Owned<BIO, BIO_free>;
+
+constexpr int kCertificateDays = 5 * 365;
 
 struct CertificateOrder {
   std::string common_name;
@@ -29,19 +33,60 @@ std::string ContentOf(const OwnedBio& bio) {
   return {data, size};
 }
 
+OwnedBio PemReader(const std::string& pem) { return OwnedBio(BIO_new_mem_buf(pem.c_str(), -1)); }
+
+std::vector<OwnedX509> ReadBundle(const std::string& pem) {
+  const OwnedBio reader = PemReader(pem);
+  std::vector<OwnedX509> all;
+  while (X509* const one = PEM_read_bio_X509(reader.get(), nullptr, nullptr, nullptr))
+    all.emplace_back(one);
+  ERR_clear_error();
+  return all;
+}
+
+struct Signer {
+  OwnedX509 certificate;
+  OwnedKey key;
+
+  // Follows each certificate that an intermediate CA has signed.
+  [[nodiscard]] std::string Chain() const {
+    return X509_self_signed(certificate.get(), 0) == 1 ? "" : PemOf(certificate.get());
+  }
+};
+
+Result<Signer> SignerOf(const PemPair& ca) {
+  OwnedKey key(PEM_read_bio_PrivateKey(PemReader(ca.key).get(), nullptr, nullptr, nullptr));
+  for (OwnedX509& one : ReadBundle(ca.certificate)) {
+    const bool fits = key != nullptr && X509_check_private_key(one.get(), key.get()) == 1;
+    ERR_clear_error();
+    if (fits && X509_cmp_current_time(X509_get0_notAfter(one.get())) > 0)
+      return Signer{std::move(one), std::move(key)};
+  }
+  return Status(StatusCode::kInvalid, "ca.key is not the key of a valid CA in ca.crt");
+}
+
+bool IsSignedBy(const OwnedX509& certificate, const OwnedX509& ca) {
+  const bool is_signed = X509_verify(certificate.get(), X509_get0_pubkey(ca.get())) == 1;
+  ERR_clear_error();
+  return is_signed;
+}
+
+bool SetNameAndKey(X509* made, const std::string& common_name, EVP_PKEY* key) {
+  const std::string name = common_name.substr(0, ub_common_name);
+  return X509_NAME_add_entry_by_txt(X509_get_subject_name(made), "CN", MBSTRING_UTF8,
+                                    reinterpret_cast<const unsigned char*>(name.c_str()), -1, -1,
+                                    0) == 1 &&
+         X509_set_pubkey(made, key) == 1;
+}
+
 bool FillAndSign(X509* made, EVP_PKEY* key, const CertificateOrder& order) {
   X509* const issuer = order.issuer != nullptr ? order.issuer : made;
-  const std::string name = order.common_name.substr(0, ub_common_name);
   // It is valid since yesterday, because a node's clock may be behind this one.
   bool ok = X509_set_version(made, X509_VERSION_3) == 1 &&
             ASN1_INTEGER_set_uint64(X509_get_serialNumber(made), Entropy() | 1) == 1 &&
             X509_time_adj_ex(X509_getm_notBefore(made), -1, 0, nullptr) != nullptr &&
             X509_time_adj_ex(X509_getm_notAfter(made), order.days, 0, nullptr) != nullptr &&
-            X509_NAME_add_entry_by_txt(X509_get_subject_name(made), "CN", MBSTRING_UTF8,
-                                       reinterpret_cast<const unsigned char*>(name.c_str()), -1, -1,
-                                       0) == 1 &&
-            X509_set_issuer_name(made, X509_get_subject_name(issuer)) == 1 &&
-            X509_set_pubkey(made, key) == 1;
+            X509_set_issuer_name(made, X509_get_subject_name(issuer)) == 1;
   X509V3_CTX context{};
   X509V3_set_ctx(&context, issuer, made, nullptr, nullptr, 0);
   for (const auto& [id, value] : order.extensions) {
@@ -55,17 +100,23 @@ bool FillAndSign(X509* made, EVP_PKEY* key, const CertificateOrder& order) {
 Result<PemPair> CreatePair(const CertificateOrder& order) {
   const OwnedKey key(EVP_PKEY_Q_keygen(nullptr, nullptr, "EC", "P-256"));
   const OwnedX509 made(X509_new());
-  const OwnedBio certificate_pem(BIO_new(BIO_s_mem()));
   const OwnedBio key_pem(BIO_new(BIO_s_mem()));
-  if (key == nullptr || made == nullptr || !FillAndSign(made.get(), key.get(), order) ||
-      PEM_write_bio_X509(certificate_pem.get(), made.get()) != 1 ||
+  if (key == nullptr || made == nullptr ||
+      !SetNameAndKey(made.get(), order.common_name, key.get()) ||
+      !FillAndSign(made.get(), key.get(), order) ||
       PEM_write_bio_PrivateKey(key_pem.get(), key.get(), nullptr, nullptr, 0, nullptr, nullptr) !=
           1)
     return Status(StatusCode::kInvalid, "cannot create a certificate: " + TakeOpensslError());
-  return PemPair{ContentOf(certificate_pem), ContentOf(key_pem)};
+  return PemPair{PemOf(made.get()), ContentOf(key_pem)};
 }
 
 }  // namespace
+
+std::string PemOf(const X509* certificate) {
+  const OwnedBio pem(BIO_new(BIO_s_mem()));
+  KV_CHECK(PEM_write_bio_X509(pem.get(), certificate) == 1);
+  return ContentOf(pem);
+}
 
 Result<PemPair> CreateCa() {
   return CreatePair({.common_name = "kvorum-ca-" + std::to_string(Entropy() % 1'000'000),
@@ -83,29 +134,50 @@ Result<PemPair> CreateSelfSigned(const std::string& common_name) {
 
 Result<PemPair> IssueCertificate(const PemPair& ca, const std::string& common_name,
                                  std::span<const std::string> hosts) {
-  const auto reader = [](const std::string& pem) {
-    return OwnedBio(BIO_new_mem_buf(pem.c_str(), -1));
-  };
-  const OwnedX509 issuer(
-      PEM_read_bio_X509(reader(ca.certificate).get(), nullptr, nullptr, nullptr));
-  const OwnedKey key(PEM_read_bio_PrivateKey(reader(ca.key).get(), nullptr, nullptr, nullptr));
-  if (issuer == nullptr || key == nullptr || X509_check_private_key(issuer.get(), key.get()) != 1)
-    return Status(StatusCode::kInvalid,
-                  "cannot use the CA's certificate and key: " + TakeOpensslError());
+  const Result<Signer> signer = SignerOf(ca);
+  if (!signer.ok()) return signer.status();
   CertificateOrder order{
       .common_name = common_name,
-      .days = 5 * 365,
+      .days = kCertificateDays,
       .extensions = {{NID_basic_constraints, "critical,CA:FALSE"},
                      {NID_authority_key_identifier, "keyid"},
                      {NID_ext_key_usage, hosts.empty() ? "clientAuth" : "serverAuth,clientAuth"}},
-      .issuer = issuer.get(),
-      .issuer_key = key.get()};
+      .issuer = signer.value().certificate.get(),
+      .issuer_key = signer.value().key.get()};
   for (const std::string& host : hosts) {
     const Owned<ASN1_OCTET_STRING, ASN1_OCTET_STRING_free> ip(a2i_IPADDRESS(host.c_str()));
     std::string& names = order.extensions[NID_subject_alt_name];
     names.append(names.empty() ? "" : ",").append(ip != nullptr ? "IP:" : "DNS:").append(host);
   }
-  return CreatePair(order);
+  Result<PemPair> pair = CreatePair(order);
+  if (pair.ok()) pair.value().certificate += signer.value().Chain();
+  return pair;
+}
+
+Result<std::string> RenewCertificate(const PemPair& ca, const std::string& certificate) {
+  const Result<Signer> signer = SignerOf(ca);
+  if (!signer.ok()) return signer.status();
+  const std::vector<OwnedX509> chain = ReadBundle(certificate);
+  if (chain.empty() ||
+      std::ranges::none_of(ReadBundle(ca.certificate),
+                           [&chain](const OwnedX509& one) { return IsSignedBy(chain[0], one); }))
+    return Status(StatusCode::kInvalid, "it is no certificate of a CA in ca.crt");
+  X509* const own = chain[0].get();
+  X509_EXTENSION_free(
+      X509_delete_ext(own, X509_get_ext_by_NID(own, NID_authority_key_identifier, -1)));
+  if (!FillAndSign(own, nullptr,
+                   {.days = kCertificateDays,
+                    .extensions = {{NID_authority_key_identifier, "keyid"}},
+                    .issuer = signer.value().certificate.get(),
+                    .issuer_key = signer.value().key.get()}))
+    return Status(StatusCode::kInvalid, "cannot sign it: " + TakeOpensslError());
+  return PemOf(own) + signer.value().Chain();
+}
+
+bool HasSigned(const PemPair& ca, const std::string& certificate) {
+  const Result<Signer> signer = SignerOf(ca);
+  const std::vector<OwnedX509> chain = ReadBundle(certificate);
+  return signer.ok() && !chain.empty() && IsSignedBy(chain[0], signer.value().certificate);
 }
 
 }  // namespace kvorum::server

@@ -4,6 +4,8 @@
 // node that has none. All keys are P-256.
 #pragma once
 
+#include <openssl/types.h>
+
 #include <span>
 #include <string>
 
@@ -16,10 +18,18 @@ struct PemPair {
   std::string key;
 };
 
+[[nodiscard]] std::string PemOf(const X509* certificate);
+
 Result<PemPair> CreateCa();
 Result<PemPair> CreateSelfSigned(const std::string& common_name);
+
+// `ca` may have a bundle of certificates, as during a rotation. The one that fits its key signs.
 // `hosts` are names or IP addresses. Without any, the certificate is only for a client.
 Result<PemPair> IssueCertificate(const PemPair& ca, const std::string& common_name,
                                  std::span<const std::string> hosts);
+// The same names and key, with a new lifetime. A CA of the bundle must have signed `certificate`.
+Result<std::string> RenewCertificate(const PemPair& ca, const std::string& certificate);
+// Whether the key of `ca` has signed `certificate`, and can sign more.
+[[nodiscard]] bool HasSigned(const PemPair& ca, const std::string& certificate);
 
 }  // namespace kvorum::server
