@@ -44,6 +44,10 @@ class ClusterJob {
   // The error that lists the values for that option.
   Status AskForShard(const std::string& option = "--shard") const;
   Status DemandAllNodes() const;
+  // For a subcommand of RAFT that the job sends after its first change.
+  Status DemandPermission(const ShardStatus& shard, const std::string& subcommand) {
+    return PermissionFrom(TellLeader(shard, PermissionProbe({"RAFT", subcommand})).status());
+  }
   // Writes the present addresses into the file `env` of --files.
   void UpdateEnvFile() const;
 

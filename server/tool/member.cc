@@ -50,6 +50,12 @@ Status PrintRemoval(const ClusterJob::Member& member) {
   return Status::Ok();
 }
 
+Status DemandMayRemove(ClusterJob& job, const ClusterJob::Member& member) {
+  const Status status = job.DemandPermission(member.shard, "REMOVE");
+  const bool leads = &member.node == member.shard.Leader();
+  return status.ok() && leads ? job.DemandPermission(member.shard, "TRANSFER") : status;
+}
+
 // A leader hands over first, or its writes in flight would get INDOUBT.
 Status RemoveNode(ClusterJob& job, const std::string& id) {
   Status status = job.Await([&] {
@@ -104,7 +110,8 @@ Status RemoveMember(const ToolArguments& arguments) {
   if (Status status = job.Begin(); !status.ok()) return status;
   const auto member = job.Find(arguments.words[1]);
   if (!member) return DemandRemoved(job, arguments.words[1]);
-  Status status = PrintRemoval(*member);
+  Status status = DemandMayRemove(job, *member);
+  if (status.ok()) status = PrintRemoval(*member);
   if (status.ok()) status = arguments.Confirm();
   return status.ok() ? RemoveNode(job, std::to_string(member->node.id)) : status;
 }
@@ -137,7 +144,8 @@ Status ReplaceMember(const ToolArguments& arguments) {
   if (status = nodes.Check(shard); !status.ok()) return status;
   // A running voter keeps the shard safe meanwhile. A dead one only raises its quorum.
   const bool adds_first = old->node.Answers() && !is_same_host;
-  if (!adds_first) status = PrintRemoval(*old);
+  status = DemandMayRemove(job, *old);
+  if (status.ok() && !adds_first) status = PrintRemoval(*old);
   if (!status.ok()) return status;
   std::cout << (adds_first
                     ? "Plan: add " + host + " to " + shard.Name() + ". Then remove node " + id

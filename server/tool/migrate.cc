@@ -75,6 +75,9 @@ class Migration {
     from_cluster_ = info.value()["cluster_enabled"] == "1";
     if (Status status = CheckVersion(info.value()["redis_version"]); !status.ok()) return status;
     if (Status status = CheckBothEnds(); !status.ok()) return status;
+    if (Status status = PermissionFrom(source_.Tell(PermissionProbe({"CLIENT", "PAUSE"})));
+        !status.ok())
+      return status;
     WarnOfMissingFeatures(source_.At(source_.servers().front()), target_.any());
 
     std::cout << "2. Replicating; clients keep using Redis" << std::endl;

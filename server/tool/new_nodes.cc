@@ -3,8 +3,10 @@
 
 #include <algorithm>
 #include <iostream>
+#include <utility>
 
 #include "disk/posix_files.h"
+#include "raft/limits.h"
 #include "server/config/cluster_nodes.h"
 
 namespace kvorum::server {
@@ -50,6 +52,13 @@ Status NewNodes::Check(const ShardStatus& shard) {
       return Refusal(host + " has a port of another new node");
     seen.push_back(address.value());
   }
+  const auto joining =
+      std::ranges::count_if(hosts_, [this](const std::string& host) { return !job_.Find(host); });
+  const auto staying = std::ranges::count_if(shard.nodes, [this](const NodeStatus& node) {
+    return node.id != leaving_ || node.Answers();
+  });
+  if (std::cmp_greater(joining + staying, raft::kMaxMembers))
+    return Refusal("a shard has at most " + std::to_string(raft::kMaxMembers) + " members");
   if (!job_.arguments().Has("--files")) return Status::Ok();
   const Result<FileSet> files = ReadClusterFiles(job_.arguments().Option("--files"));
   if (files.ok()) cluster_files_ = files.value();

@@ -43,6 +43,8 @@ class Rebalancing {
     Status status = job_.Begin();
     if (status.ok()) status = FindDrained();
     if (status.ok()) status = job_.Await([this] { return Measure(); });
+    if (status.ok() && arguments_.Has("--retire") && !arguments_.Has("--dry-run"))
+      status = job_.DemandPermission(job_.shards().front(), "RETIRE");
     if (status.ok())
       status = Plan(by == "bytes" ? bytes_ : by == "keys" ? keys_ : SlotWeights(store::kSlots, 1));
     if (!status.ok() || arguments_.Has("--dry-run")) return status;

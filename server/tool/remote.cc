@@ -96,6 +96,16 @@ void RateLimit::WaitFor(uint64_t bytes) const {
                                 std::chrono::duration<double>(static_cast<double>(bytes) / rate_));
 }
 
+Command PermissionProbe(Command command) {
+  command.insert(command.end(), {"permission", "check"});
+  return command;
+}
+
+Status PermissionFrom(const Status& reply_to_probe) {
+  if (reply_to_probe.message().find("NOPERM") == std::string::npos) return Status::Ok();
+  return {StatusCode::kInvalid, reply_to_probe.message() + ". Nothing has changed"};
+}
+
 Result<std::vector<std::string>> Demand(BlockingClient& client, const Command& command) {
   return ValuesOrError(client.Call(command));
 }

@@ -50,6 +50,10 @@ Status ErrorOf(std::string reply);
 [[nodiscard]] inline bool MayPass(const Status& status) {
   return !status.ok() && status.code() != StatusCode::kInvalid;
 }
+// The command with invalid arguments. A server checks the user's permissions before those, so its
+// reply tells whether the real command is allowed.
+Command PermissionProbe(Command command);
+Status PermissionFrom(const Status& reply_to_probe);
 // The values of the reply, or its error.
 Result<std::vector<std::string>> Demand(BlockingClient& client, const Command& command);
 // The same for a reply that has been read.

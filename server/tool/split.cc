@@ -98,7 +98,12 @@ class ShardSplit {
     NewNodes learners(job_, hosts_, /*as_learners=*/true);
     Status status = ChooseRange(shard.value());
     if (status.ok()) status = learners.Check(shard.value());
+    if (status.ok()) status = job_.DemandPermission(shard.value(), "DIVIDE");
     if (!status.ok()) return status;
+    const uint64_t level = arguments_.Has("--empty") ? store::kMigrationLevel : store::kGroupsLevel;
+    if (shard.value().Highest("feature_level") < level)
+      return Refusal("this split needs feature level " + std::to_string(level) +
+                     ": finalize the upgrade first");
     for (const std::string& host : hosts_) {
       const auto member = job_.Find(host);
       if (member && member->node.Votes())
