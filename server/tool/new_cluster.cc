@@ -203,6 +203,7 @@ Status RestoreInto(const std::filesystem::path& draft, const RestoreLayout& layo
   if (!restored.ok()) return restored.status();
   std::cout << "The new cluster " << disk::Hex16(target.cluster_id)
             << " has everything up to index " << restored.value().index.value() << ".\n";
+  std::cerr << "RAFT INFO shows that id in decimal, as " << target.cluster_id << ".\n";
   first.ReportData();
   if (!target.names_cluster) first.ReportShard();
   return Status::Ok();

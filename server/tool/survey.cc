@@ -11,8 +11,6 @@
 namespace kvorum::server {
 namespace {
 
-constexpr std::chrono::seconds kNodeTimeout{3};
-
 uint64_t NumberIn(std::string_view text) {
   uint64_t number = 0;
   std::from_chars(text.data(), text.data() + text.size(), number);
@@ -77,7 +75,7 @@ std::string ProblemIn(ReplyFields& raft, const std::string& info) {
 Status WithTimeout(const Status& status) {
   if (!status.message().ends_with("no reply")) return status;
   return {status.code(),
-          status.message() + " within " + std::to_string(kNodeTimeout.count()) + " seconds"};
+          status.message() + " within " + std::to_string(kSurveyTimeout.count()) + " seconds"};
 }
 
 Status DemandService(BlockingClient& client) {
@@ -103,7 +101,7 @@ class Survey {
       own_members_ = AskForMaps(*client, {"RAFT", "NODES"});
       return rows.status();
     };
-    if (const Status status = cluster_.WithAnyNode(kNodeTimeout, ask, preferred); !status.ok())
+    if (const Status status = cluster_.WithAnyNode(kSurveyTimeout, ask, preferred); !status.ok())
       return WithTimeout(status);
     ClusterStatus shards;
     for (const ShardRow& row : rows.value()) shards.push_back(AskShard(row));
@@ -112,7 +110,7 @@ class Survey {
 
  private:
   Result<std::vector<ReplyFields>> AskMembers(const NamedNode& node) const {
-    const auto client = cluster_.Connect(node, kNodeTimeout);
+    const auto client = cluster_.Connect(node, kSurveyTimeout);
     return client.ok() ? AskForMaps(*client.value(), {"RAFT", "NODES"}) : client.status();
   }
 
@@ -130,16 +128,18 @@ class Survey {
   }
 
   Status AskNode(NodeStatus& node) const {
-    const auto client = cluster_.Connect(node, kNodeTimeout);
+    const auto client = cluster_.Connect(node, kSurveyTimeout);
     if (!client.ok()) return client.status();
     auto maps = AskForMaps(*client.value(), {"RAFT", "INFO"});
-    const auto info = maps.ok() ? Demand(*client.value(), {"INFO"}) : maps.status();
+    const auto info =
+        maps.ok() ? Demand(*client.value(), {"INFO", "default", "tls"}) : maps.status();
     if (!info.ok()) return WithAddress(cluster_.AddressFor(node), info.status());
     if (info.value().empty()) return {StatusCode::kInvalid, "the reply is empty"};
     ReplyFields& raft = maps.value()[0];
     node.role = raft["membership"] == "learner" ? "learner" : raft["role"];
     node.version = InfoField(info.value()[0], "kvorum_version");
     node.raft = raft;
+    node.info = info.value()[0];
     node.problem = ProblemIn(raft, info.value()[0]);
     if (raft.contains("lag_cause") && raft["lag_cause"] != "none")
       node.problem += " (slow " + raft["lag_cause"] + ")";
@@ -183,6 +183,8 @@ uint64_t NodeStatus::Number(const std::string& field) const {
   const auto found = raft.find(field);
   return found == raft.end() ? 0 : NumberIn(found->second);
 }
+
+std::string NodeStatus::Info(const std::string& field) const { return InfoField(info, field); }
 
 const NodeStatus* ShardStatus::Leader() const {
   const auto leader = std::ranges::find(nodes, "leader", &NodeStatus::role);

@@ -15,6 +15,8 @@ namespace kvorum::server {
 
 using ReplyFields = std::map<std::string, std::string>;
 
+inline constexpr std::chrono::seconds kSurveyTimeout{3};
+
 struct NodeStatus : NamedNode {
   std::string membership;  // as in RAFT NODES; empty: not known
   std::string role = "unknown";
@@ -22,11 +24,14 @@ struct NodeStatus : NamedNode {
   ReplyFields raft;             // its RAFT INFO
   std::optional<uint64_t> lag;  // entries behind the leader's commit index
   std::string problem;
+  std::string info;  // its reply to INFO
 
   [[nodiscard]] bool Answers() const { return !version.empty(); }
   [[nodiscard]] bool Votes() const { return membership != "learner"; }
   // A field of `raft`. 0: it is missing.
   [[nodiscard]] uint64_t Number(const std::string& field) const;
+  // A field of `info`. Empty: it is missing.
+  [[nodiscard]] std::string Info(const std::string& field) const;
   [[nodiscard]] std::string Name() const { return "node " + std::to_string(id); }
 };
 
