@@ -129,7 +129,7 @@ class NewCluster {
     return Status::Ok();
   }
 
-  // The level is kept in a file, so that nodes that are added later get it too.
+  // The level is kept in a file, for a later user who may not read the members' settings.
   Status ChooseAuditLevel() {
     if (!arguments_.Has("--audit")) return Status::Ok();
     const std::string level = arguments_.Option("--audit");
@@ -154,9 +154,10 @@ class NewCluster {
 
   Status AddNode(const NodeAddress& node) {
     const std::filesystem::path folder = FolderNameOf(node);
+    NodeSettings settings = SettingsInFiles(files_);
+    settings.insert({{"peer-tls", "require"}, {"proxy-all-events", "yes"}});
     const Result<FileSet> own = MakeNodeFiles(
-        files_, node,
-        "node-id " + std::to_string(node.id.value()) + "\n" + members_ + "peer-tls require\n",
+        files_, settings, node, "node-id " + std::to_string(node.id.value()) + "\n" + members_,
         dir_ / folder);
     if (!own.ok()) return own.status();
     for (const auto& [name, content] : own.value()) files_[folder / name] = content;
@@ -219,10 +220,7 @@ class NewCluster {
   std::vector<NodeAddress> nodes_;
   std::optional<NodeAddress> balancer_;
   std::string members_;  // the lines of cluster-nodes or cluster-shard
-  // A file has these lines, so that a node that joins an older cluster behaves like its members.
-  FileSet files_{{"defaults.conf",
-                  "\n# With several shards, a result covers all of them or is an "
-                  "error.\nproxy-all-events yes\n"}};
+  FileSet files_;
 };
 
 }  // namespace

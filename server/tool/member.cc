@@ -93,6 +93,7 @@ Status AddHost(ClusterJob& job, const std::string& host) {
   if (!shard.ok()) return shard.status();
   NewNodes nodes(job, {host}, job.arguments().Has("--learner"));
   if (Status status = nodes.Check(shard.value()); !status.ok()) return status;
+  if (Status status = nodes.Prepare(shard.value().id); !status.ok()) return status;
   return AddAndReport(job, nodes, shard.value(), host);
 }
 
@@ -152,6 +153,7 @@ Status ReplaceMember(const ToolArguments& arguments) {
                     : "Then add " + host)
             << ".\n";
   status = arguments.Confirm();
+  if (status.ok()) status = nodes.Prepare(shard.id);
   if (status.ok() && !adds_first) status = RemoveNode(job, id);
   if (status.ok()) status = AddAndReport(job, nodes, shard, host);
   return status.ok() && adds_first ? RemoveNode(job, id) : status;

@@ -8,20 +8,21 @@
 #include "disk/posix_files.h"
 #include "raft/limits.h"
 #include "server/config/cluster_nodes.h"
+#include "server/tls/issuer.h"
+#include "server/tool/node_settings.h"
 
 namespace kvorum::server {
 namespace {
 
-// A new node gets the weakest mode of the members that answer. The default needs no line, which an
-// older release would refuse.
-std::string PeerTlsLine(const ShardStatus& shard) {
+// The weakest mode of the members that answer.
+std::string PeerTlsModeOf(const ShardStatus& shard) {
   std::string mode;
   for (const NodeStatus& node : shard.nodes) {
     if (!node.Answers()) continue;
-    if (!node.raft.contains("peer_tls") || node.raft.at("peer_tls") == "prefer") return {};
+    if (!node.raft.contains("peer_tls") || node.raft.at("peer_tls") == "prefer") return "prefer";
     mode = mode != "require" && node.raft.at("peer_tls") == "verify" ? "verify" : "require";
   }
-  return mode.empty() ? "" : "peer-tls " + mode + "\n";
+  return mode.empty() ? "prefer" : mode;
 }
 
 }  // namespace
@@ -61,8 +62,54 @@ Status NewNodes::Check(const ShardStatus& shard) {
     return Refusal("a shard has at most " + std::to_string(raft::kMaxMembers) + " members");
   if (!job_.arguments().Has("--files")) return Status::Ok();
   const Result<FileSet> files = ReadClusterFiles(job_.arguments().Option("--files"));
-  if (files.ok()) cluster_files_ = files.value();
-  return files.status();
+  if (!files.ok()) return files.status();
+  cluster_files_ = files.value();
+  AdoptSettingsOf(shard);
+  return ChooseCa(*leader);
+}
+
+void NewNodes::AdoptSettingsOf(const ShardStatus& shard) {
+  const Result<ReplyFields> usual = UsualSettingsOf(job_.cluster(), shard);
+  settings_ = usual.ok() ? usual.value() : SettingsInFiles(cluster_files_);
+  settings_["peer-tls"] = PeerTlsModeOf(shard);
+  if (usual.ok()) return;
+  if (settings_["peer-tls"] == "prefer") settings_["tls-cluster"] = "yes";
+  std::cerr << "warning: new nodes do not get the members' settings, because CONFIG GET fails: "
+            << usual.status().message() << '\n';
+}
+
+// The directory's CA signs only if it has signed the leader's certificate. Otherwise the node gets
+// the CAs by which this tool has verified the leader.
+Status NewNodes::ChooseCa(const NodeStatus& leader) {
+  if (!cluster_files_.contains("ca.crt")) cluster_files_.erase("ca.key");
+  const Result<Connection> client = job_.cluster().Connect(leader);
+  if (!client.ok() || client.value()->tls() == nullptr) return client.status();
+  if (cluster_files_.contains("ca.key") &&
+      HasSigned({cluster_files_["ca.crt"], cluster_files_["ca.key"]},
+                client.value()->tls()->PeerCertificate()))
+    return Status::Ok();
+  cluster_files_.erase("ca.key");
+  cluster_files_.erase("ca.crt");
+  disk::PosixFiles files("");
+  if (const auto trusted = disk::ReadWhole(files, job_.arguments().Option("--cacert"));
+      trusted.ok())
+    cluster_files_["ca.crt"] = trusted.value();
+  return Status::Ok();
+}
+
+// Empty: the folder is complete.
+std::string NewNodes::AskForCertificate(const NodeAddress& node,
+                                        const std::filesystem::path& folder) const {
+  if (!settings_.contains("tls-cert-file") || settings_.at("tls-cert-file").empty()) return {};
+  std::string missing;
+  for (const char* const name : {"ca.crt", "node.crt", "node.key"}) {
+    if (std::error_code ignored; !std::filesystem::exists(folder / name, ignored))
+      missing += "#   " + (folder / name).string() + "\n";
+  }
+  if (missing.empty()) return {};
+  return "# The tool lacks the key of the members' CA. Get a certificate for server and client "
+         "use,\n# for " +
+         node.host + " and any load balancer, and add these files:\n" + missing;
 }
 
 // It names the same member in a repeated run, even after a failover.
@@ -100,20 +147,22 @@ Status NewNodes::Offer(const ShardStatus& shard, const std::string& host) {
     folder = std::filesystem::path(job_.arguments().Option("--files")) /
              (FolderNameOf(node) + ".node" + std::to_string(highest_id_));
   } while (IsReserved(folder, lines));
-  std::cout << "# " << host << " joins " << shard.Name() << " with these lines:\n" << lines;
+  instructions_ += "# " + host + " joins " + shard.Name() + " with these lines:\n" + lines;
   if (cluster_files_.empty()) {
-    std::cout
-        << "# Append them to a member's configuration, and start it with an empty directory.\n";
+    instructions_ +=
+        "# Append them to a member's configuration, and start it with an empty directory.\n";
     return Status::Ok();
   }
   if (std::error_code ignored; !std::filesystem::exists(folder, ignored)) {
-    const Result<FileSet> files =
-        MakeNodeFiles(cluster_files_, node, lines + PeerTlsLine(shard), folder);
+    const Result<FileSet> files = MakeNodeFiles(cluster_files_, settings_, node, lines, folder);
     if (Status status = files.ok() ? CreateFolder(folder, files.value()) : files.status();
         !status.ok())
       return status;
   }
-  std::cout << "# Its files are ready. Start it:\n" << HowToStart(node, folder);
+  const std::string request = AskForCertificate(node, folder);
+  instructions_ +=
+      request.empty() ? "# Its files are ready. Start it:\n" : request + "# Then start it:\n";
+  instructions_ += HowToStart(node, folder);
   return Status::Ok();
 }
 
@@ -134,8 +183,8 @@ Status NewNodes::Progress(const std::string& shard_id, const std::string& host) 
   return NotYet(node.Name() + " to vote. With 'learner yes', it needs RAFT PROMOTE");
 }
 
-Status NewNodes::AddTo(const std::string& shard_id) {
-  Status status = job_.Await([&] {
+Status NewNodes::Prepare(const std::string& shard_id) {
+  return job_.Await([&] {
     const Result<ShardStatus> shard = job_.FindShard(shard_id);
     if (!shard.ok() || shard.value().Leader() == nullptr ||
         shard.value().Leader()->peer_address.empty())
@@ -144,17 +193,22 @@ Status NewNodes::AddTo(const std::string& shard_id) {
       highest_id_ =
           std::max({highest_id_, member.node.id, member.node.Number("highest_removed_id")});
     for (const std::string& host : hosts_) {
-      if (Status offered = job_.Find(host) ? Status::Ok() : Offer(shard.value(), host);
-          !offered.ok())
-        return offered;
+      if (const auto member = job_.Find(host); member && member->node.id != leaving_) continue;
+      if (Status offered = Offer(shard.value(), host); !offered.ok()) return offered;
     }
     return Status::Ok();
   });
-  std::cout.flush();
+}
+
+Status NewNodes::AddTo(const std::string& shard_id) {
+  std::cout << instructions_ << std::flush;
+  Status status;
   for (const std::string& host : hosts_) {
     if (status.ok()) status = job_.Await([&] { return Progress(shard_id, host); });
   }
-  if (status.ok()) job_.UpdateEnvFile();
+  if (!status.ok()) return status;
+  std::cerr << SettingDifferences::Find(job_.cluster(), job_.shards()).Text();
+  job_.UpdateEnvFile();
   return status;
 }
 

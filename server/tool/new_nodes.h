@@ -20,12 +20,18 @@ class NewNodes {
 
   // Finds bad input before anything changes.
   Status Check(const ShardStatus& shard);
-  // Call Check first.
+  // Chooses the ids and writes the files, which does not change the cluster. Call Check first.
+  Status Prepare(const std::string& shard_id);
+  // Says how to start the nodes, and waits for them. Call Prepare first.
   Status AddTo(const std::string& shard_id);
   // New nodes join through this member only if no other one runs.
   void SetLeaving(uint64_t id) { leaving_ = id; }
 
  private:
+  void AdoptSettingsOf(const ShardStatus& shard);
+  Status ChooseCa(const NodeStatus& leader);
+  [[nodiscard]] std::string AskForCertificate(const NodeAddress& node,
+                                              const std::filesystem::path& folder) const;
   Status Offer(const ShardStatus& shard, const std::string& host);
   [[nodiscard]] std::string MembershipLines(const ShardStatus& shard,
                                             const NodeAddress& node) const;
@@ -37,6 +43,8 @@ class NewNodes {
   std::vector<std::string> hosts_;
   bool as_learners_;
   FileSet cluster_files_;  // empty without --files
+  NodeSettings settings_;
+  std::string instructions_;
   uint64_t leaving_ = 0;
   uint64_t highest_id_ = 0;
 };

@@ -8,6 +8,7 @@
 #include "disk/posix_files.h"
 #include "server/config/cluster_nodes.h"
 #include "server/config/config_change.h"
+#include "server/config/uniform_settings.h"
 #include "server/tls/issuer.h"
 #include "server/tool/plain_text.h"
 
@@ -25,6 +26,10 @@ usual=/var/lib/kvorum
 files="cluster-secret password ca.crt node.crt node.key kvorum.conf"
 differing=
 for file in $files; do
+  if grep -qx "tls-.* /etc/kvorum/$file" kvorum.conf && [ ! -e "$file" ] && [ ! -e "$etc/$file" ]; then
+    echo "Nothing is installed. Put $file into $PWD first." >&2
+    exit 1
+  fi
   [ ! -e "$file" ] || cmp -s "$file" "$etc/$file" || differing="$differing $file"
 done
 refuse() {
@@ -59,19 +64,53 @@ bool HasOnly(std::string_view text, std::string_view punctuation) {
   });
 }
 
-std::string ConfigurationOf(const NodeAddress& node, bool tls, const std::string& audit_level,
+std::string DirectiveLine(const std::string& name, const std::string& value) {
+  return name + " " + (!value.empty() && HasOnly(value, "/.-_") ? value : QuotedValue(value)) +
+         "\n";
+}
+
+bool IsOn(const NodeSettings& settings, const std::string& name) {
+  return settings.contains(name) &&
+         ComparableValue(*FindDirective(name), settings.at(name)) == "on";
+}
+
+// A default needs no line, which an older release might refuse. Files and ports are left out,
+// unless the node can create them.
+std::string LinesOf(NodeSettings settings, const NodeAddress& node,
+                    const std::filesystem::path& folder, const std::string& extra) {
+  if (IsLoopback(node.host) && IsOn(settings, "audit-file") && settings["audit-file"] != "stderr")
+    settings["audit-file"] = folder / "audit.jsonl";
+  const Config defaults;
+  std::string text = "\n";
+  for (const auto& [name, value] : settings) {
+    const Directive& directive = *FindDirective(name);
+    const bool is_copied =
+        name == "audit-file" || name == "archive-dir" || !NamesFileOrPort(directive);
+    const bool is_in_extra = ("\n" + extra).find("\n" + name + " ") != std::string::npos;
+    if (is_copied && !is_in_extra && !HasDerivedDefault(directive) &&
+        value != directive.get(defaults))
+      text += DirectiveLine(name, value);
+  }
+  if (!IsOn(settings, "archive-dir"))
+    text +=
+        "\n# For point-in-time recovery, name a volume that all nodes share.\n# archive-dir "
+        "/archive\n";
+  return text + "\n" + extra;
+}
+
+std::string ConfigurationOf(const NodeAddress& node, const NodeSettings& settings,
                             const std::filesystem::path& folder) {
+  const bool tls = IsOn(settings, "tls-cert-file") && !IsOn(settings, "port");
   const bool is_local = IsLoopback(node.host);
   const std::filesystem::path etc = is_local ? folder : "/etc/kvorum";
   std::string text;
   const auto add = [&text](const std::string& name, const std::string& value) {
     text += name + " " + value + "\n";
   };
-  const auto add_path = [&add](const std::string& name, const std::string& path) {
-    add(name, HasOnly(path, "/.-_") ? path : QuotedValue(path));
+  const auto add_path = [&text](const std::string& name, const std::string& path) {
+    text += DirectiveLine(name, path);
   };
   add_path("cluster-secret-file", etc / "cluster-secret");
-  add("tls-cluster", "yes");
   add_path("dir", is_local ? folder / "data" : "/var/lib/kvorum");
   const std::string bind = is_local ? BoundAddress(node).host : "* -::*";
   const std::string kind = tls ? "tls-" : "";
@@ -79,22 +118,15 @@ std::string ConfigurationOf(const NodeAddress& node, bool tls, const std::string
   if (tls) add("port", "0");
   add(kind + "port", std::to_string(node.port));
   add(kind + "proxy-port", std::to_string(ProxyPortOf(node)));
-  add("proxy-role", "standalone");
   add_path("requirepass-file", etc / "password");
-  if (tls) {
+  if (IsOn(settings, "tls-cert-file")) {
     add_path("tls-cert-file", etc / "node.crt");
     add_path("tls-key-file", etc / "node.key");
     add_path("tls-ca-cert-file", etc / "ca.crt");
   }
   add("\nmetrics-bind", bind);
   add("metrics-port", std::to_string(MetricsPortOf(node)));
-  if (!audit_level.empty()) {
-    add_path("\naudit-file", (is_local ? folder : "/var/log/kvorum") / "audit.jsonl");
-    add("audit-level", audit_level.substr(0, audit_level.find('\n')));
-  }
-  return text +
-         "\n# For point-in-time recovery, name a volume that all nodes share.\n# archive-dir "
-         "/archive\n";
+  return text;
 }
 
 Status WriteFileSet(const std::filesystem::path& root, const FileSet& set) {
@@ -157,17 +189,16 @@ Result<FileSet> ReadClusterFiles(const std::filesystem::path& dir) {
   disk::PosixFiles files("");
   FileSet set;
   for (const std::string_view name : {"cluster-secret", "password", "ca.crt", "ca.key", "balancer",
-                                      "audit-level", "defaults.conf", "extra.conf"}) {
+                                      "audit-level", "extra.conf"}) {
     const Result<std::string> content = disk::ReadWhole(files, dir / name);
-    const bool is_needed = name == "cluster-secret" || name == "password" ||
-                           (name == "ca.key" && set.contains("ca.crt"));
+    const bool is_needed = name == "cluster-secret" || name == "password";
     if (content.ok()) {
       set.emplace(name, content.value());
     } else if (is_needed || content.status().code() != StatusCode::kNotFound) {
       return content.status();
     }
   }
-  for (const char* const name : {"balancer", "audit-level", "defaults.conf", "extra.conf"}) {
+  for (const char* const name : {"balancer", "audit-level", "extra.conf"}) {
     if (!set.contains(name)) continue;
     Result<std::string> text = PlainText(set.at(name), dir / name);
     if (!text.ok()) return text.status();
@@ -176,38 +207,51 @@ Result<FileSet> ReadClusterFiles(const std::filesystem::path& dir) {
   return set;
 }
 
-Result<FileSet> MakeNodeFiles(const FileSet& cluster, const NodeAddress& node,
-                              const std::string& membership, const std::filesystem::path& folder) {
+NodeSettings SettingsInFiles(const FileSet& cluster) {
+  NodeSettings settings{{"proxy-role", "standalone"}};
+  if (cluster.contains("ca.crt"))
+    settings.insert({{"tls-cert-file", "node.crt"}, {"tls-cluster", "yes"}});
+  if (const auto level = cluster.find("audit-level"); level != cluster.end())
+    settings.insert({{"audit-file", "/var/log/kvorum/audit.jsonl"},
+                     {"audit-level", level->second.substr(0, level->second.find('\n'))}});
+  return settings;
+}
+
+Result<FileSet> MakeNodeFiles(const FileSet& cluster, const NodeSettings& settings,
+                              const NodeAddress& node, const std::string& membership,
+                              const std::filesystem::path& folder) {
   const auto optional = [&cluster](const char* name) {
     return cluster.contains(name) ? cluster.at(name) : "";
   };
-  const bool tls = cluster.contains("ca.crt");
-  FileSet files{{"kvorum.conf", membership +
-                                    ConfigurationOf(node, tls, optional("audit-level"),
-                                                    std::filesystem::absolute(folder)) +
-                                    optional("defaults.conf") + "\n" + optional("extra.conf")},
+  const std::filesystem::path place = std::filesystem::absolute(folder);
+  FileSet files{{"kvorum.conf", membership + ConfigurationOf(node, settings, place) +
+                                    LinesOf(settings, node, place, optional("extra.conf"))},
                 {"cluster-secret", cluster.at("cluster-secret")},
                 {"password", cluster.at("password")}};
   if (!IsLoopback(node.host)) files["install.sh"] = kInstallScript;
-  if (!tls) return files;
+  if (!IsOn(settings, "tls-cert-file") || !cluster.contains("ca.crt")) return files;
+  files["ca.crt"] = cluster.at("ca.crt");
+  if (!cluster.contains("ca.key")) return files;
   std::vector<std::string> hosts{node.host};
   if (const std::string balancer = optional("balancer"); !balancer.empty())
     hosts.push_back(balancer.substr(0, balancer.find('\n')));
   const Result<PemPair> pair =
       IssueCertificate({cluster.at("ca.crt"), cluster.at("ca.key")}, node.host, hosts);
   if (!pair.ok()) return pair.status();
-  files.insert({{"ca.crt", cluster.at("ca.crt")},
-                {"node.crt", pair.value().certificate},
-                {"node.key", pair.value().key}});
+  files.insert({{"node.crt", pair.value().certificate}, {"node.key", pair.value().key}});
   return files;
+}
+
+std::string HowToCopy(const NodeAddress& node, const std::filesystem::path& path) {
+  const std::string address = HostAndPort(node, node.port);
+  return "  scp -rp " + ShellQuoted(path) + " " +
+         ShellQuoted(address.substr(0, address.rfind(':') + 1)) + "\n";
 }
 
 std::string HowToStart(const NodeAddress& node, const std::filesystem::path& folder) {
   if (IsLoopback(node.host)) return "  kvorum-server " + ShellQuoted(folder / "kvorum.conf") + "\n";
-  const std::string address = HostAndPort(node, node.port);
-  return "  scp -rp " + ShellQuoted(folder) + " " +
-         ShellQuoted(address.substr(0, address.rfind(':') + 1)) + "\n  ssh -t " + node.host +
-         " sudo sh " + (folder.filename() / "install.sh").string() + "\n";
+  return HowToCopy(node, folder) + "  ssh -t " + node.host + " sudo sh " +
+         (folder.filename() / "install.sh").string() + "\n";
 }
 
 Status CreateFolder(const std::filesystem::path& folder, const FileSet& files) {

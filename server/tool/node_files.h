@@ -30,10 +30,18 @@ Result<NodeAddress> ParseHost(const std::string& text);
 
 // The files at the top of init's directory that the nodes' files are made from.
 Result<FileSet> ReadClusterFiles(const std::filesystem::path& dir);
+// Directives by name, apart from the node's membership, addresses and secrets.
+using NodeSettings = std::map<std::string, std::string>;
+// Those that follow from the directory of init.
+[[nodiscard]] NodeSettings SettingsInFiles(const FileSet& cluster);
+// Without ca.key in `cluster`, the node gets no certificate.
 // `membership` has the lines that give the node its id and its cluster. A node on loopback runs in
 // `folder`; others have the paths of the package.
-Result<FileSet> MakeNodeFiles(const FileSet& cluster, const NodeAddress& node,
-                              const std::string& membership, const std::filesystem::path& folder);
+Result<FileSet> MakeNodeFiles(const FileSet& cluster, const NodeSettings& settings,
+                              const NodeAddress& node, const std::string& membership,
+                              const std::filesystem::path& folder);
+// The command that copies a file or folder into the home directory at the node's host, indented.
+[[nodiscard]] std::string HowToCopy(const NodeAddress& node, const std::filesystem::path& path);
 // The commands that start the node from that folder, indented.
 [[nodiscard]] std::string HowToStart(const NodeAddress& node, const std::filesystem::path& folder);
 

@@ -111,7 +111,8 @@ class ShardSplit {
       if (!member && arguments_.Has("--dry-run"))
         return Refusal("a dry run needs the learners, and " + host + " has not joined");
     }
-    return learners.AddTo(shard_id_);
+    status = learners.Prepare(shard_id_);
+    return status.ok() ? learners.AddTo(shard_id_) : status;
   }
 
   // Older leaders know only the name DIVIDE.
