@@ -5,7 +5,6 @@
 #include <iostream>
 #include <thread>
 
-#include "disk/posix_files.h"
 #include "resp/format.h"
 #include "server/config/cluster_nodes.h"
 #include "server/tool/node_files.h"
@@ -113,27 +112,6 @@ Status ClusterJob::AskForShard(const std::string& option) const {
     text += "\n  " + option + " " + shard.id + "    slots " + shard.Label() + ", " +
             std::to_string(shard.Voters()) + " voters";
   return Refusal(text);
-}
-
-void ClusterJob::UpdateEnvFile() const {
-  constexpr std::string_view kAssignment = "\nexport KVORUMTOOL_CLUSTER=";
-  if (!arguments_.Has("--files")) return;
-  disk::PosixFiles files(arguments_.Option("--files"));
-  Result<std::string> text = disk::ReadWhole(files, "env");
-  // The file may be that of another cluster.
-  if (!text.ok() || text.value().find(kAssignment) == std::string::npos ||
-      std::ranges::none_of(Members(), [&text](const Member& member) {
-        return text.value().find(member.node.address) != std::string::npos;
-      }))
-    return;
-  std::string addresses;
-  for (const auto& [shard, node] : Members())
-    addresses += (addresses.empty() ? "" : ",") + node.address;
-  std::string& env = text.value();
-  const size_t at = env.find(kAssignment) + kAssignment.size();
-  env.replace(at, env.find('\n', at) - at, ShellQuoted(addresses));
-  if (const Status status = disk::ReplaceFile(files, "", "env", env); !status.ok())
-    std::cerr << "warning: " << status.message() << '\n';
 }
 
 Status ClusterJob::DemandAllNodes() const {

@@ -48,8 +48,6 @@ class ClusterJob {
   Status DemandPermission(const ShardStatus& shard, const std::string& subcommand) {
     return PermissionFrom(TellLeader(shard, PermissionProbe({"RAFT", subcommand})).status());
   }
-  // Writes the present addresses into the file `env` of --files.
-  void UpdateEnvFile() const;
 
   [[nodiscard]] const ClusterStatus& shards() const { return shards_; }
   [[nodiscard]] const ToolArguments& arguments() const { return arguments_; }

@@ -66,17 +66,21 @@ Standard error gets the failures that each shard tolerates, and its last backup.
     {.command = "init",
      .forms = {{{.run = InitCluster,
                  .words = 2,
-                 .options = "--tls --shards= --balancer= --audit= ",
+                 .options = "--tls --shards= --balancer= --audit= --proxy-protocol-from= ",
                  .takes_more = true}}},
      .summary = "Write the configurations, secrets and certificates of a new cluster.",
-     .synopsis = "       kvorum-tool init <new directory> <host>... [--tls] [--shards NUMBER]\n"
-                 "                   [--balancer HOST] [--audit LEVEL]\n",
+     .synopsis =
+         "       kvorum-tool init <new directory> <host>... [--tls] [--shards NUMBER]\n"
+         "                   [--balancer HOST] [--audit LEVEL] [--proxy-protocol-from NETWORKS]\n",
      .details = R"(A host uses the ports 6379, 6479 (proxy), 16379 (peers) and 9101 (metrics).
 With host:port, it uses that port and the next three. Nothing is overwritten.
     --tls            require TLS and a client certificate
     --shards NUMBER  divide the hosts, in their order, among so many shards
     --balancer HOST  the load balancer, for the certificates and the clients' URL
     --audit LEVEL    turn the audit log on: admin, write or all
+    --proxy-protocol-from NETWORKS
+                     the load balancers' IP addresses or ranges, with commas;
+                     HAProxy then tells the nodes each client's address
 )"},
     {.command = "reset",
      .forms = {{{ResetNode, kFiles, 1, "--yes "}}},
@@ -87,7 +91,7 @@ With host:port, it uses that port and the next three. Nothing is overwritten.
      .forms = {{{AddMember, kCluster, 2, "--shard= --learner --files= --yes --timeout= ", "add"},
                 {ReplaceMember, kCluster, 3,
                  "--shard= --learner --files= --yes --timeout= ", "replace"},
-                {RemoveMember, kCluster, 2, "--yes --timeout= ", "remove"}}},
+                {RemoveMember, kCluster, 2, "--files= --yes --timeout= ", "remove"}}},
      .summary = "Add, replace or remove a node.",
      .synopsis = R"(       kvorum-tool member add <host> [--shard SHARD] [--learner]
        kvorum-tool member replace <node id> <host> [--yes]
@@ -125,7 +129,8 @@ plan, and asks for confirmation. A learner's id can stand for a host.
     --timeout SECONDS   give up then; a later run goes on
 )"},
     {.command = "rebalance",
-     .forms = {{{Rebalance, kCluster, 1, "--by= --drain= --retire --dry-run --force --timeout= "}}},
+     .forms = {{{Rebalance, kCluster, 1,
+                 "--by= --drain= --retire --dry-run --force --files= --timeout= "}}},
      .summary = "Move slots until the shards are even, or until one of them is empty.",
      .synopsis = R"(       kvorum-tool rebalance [host:port] [--by bytes|keys|slots] [--dry-run]
                    [--drain SHARD [--retire]] [--force]
@@ -136,6 +141,7 @@ plan, and asks for confirmation. A learner's id can stand for a host.
     --retire           then remove that shard from the cluster
     --dry-run          only show the plan
     --force            move although a shard may evict keys, or the shards differ
+    --files DIR        the directory of init, to take retired nodes out of its files
     --timeout SECONDS  give up then; a later run goes on
 )"},
     {.command = "upgrade",

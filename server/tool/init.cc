@@ -6,45 +6,21 @@
 #include <array>
 #include <iostream>
 
-#include "base/json.h"
 #include "disk/files.h"
 #include "raft/limits.h"
 #include "resp/format.h"
 #include "server/config/cluster_nodes.h"
+#include "server/config/peer_trust.h"
 #include "server/tls/issuer.h"
+#include "server/tool/address_files.h"
 #include "server/tool/cluster_job.h"
 #include "server/tool/commands.h"
 #include "server/tool/node_files.h"
 #include "store/keyspace/group_state.h"
+#include "store/users/user.h"
 
 namespace kvorum::server {
 namespace {
-
-// After a reload, the old process keeps its connections, but no longer checks their nodes. Only the
-// servers' keepalives and tcp-ut find a dead machine then. tcp-ut also ends a connection whose node
-// does not read, so it must be longer than long-command-limit. HAProxy 2.6 ignores it in
-// default-server.
-constexpr std::string_view kHaproxyServerOptions = " tcp-ut 40s\n";
-constexpr std::string_view kHaproxyOptions = R"(  mode tcp
-  balance leastconn
-  retries 3
-  option redispatch 1
-  option httpchk GET /readyz
-  timeout connect 1s
-  timeout check 5s
-  # Subscribers and blocked clients are silent for long, so keepalives find the dead ones.
-  timeout client 24d
-  timeout server 24d
-  option tcpka
-  clitcpka-idle 60s
-  clitcpka-intvl 10s
-  clitcpka-cnt 3
-  srvtcpka-idle 10s
-  srvtcpka-intvl 10s
-  srvtcpka-cnt 3
-  # Names are resolved only at the start. Reload HAProxy when a node's IP address changes.
-  default-server check inter 500ms rise 1 fall 4 on-marked-down shutdown-sessions init-addr libc
-)";
 
 bool IsIpv6(const NodeAddress& node) { return node.host.find(':') != std::string::npos; }
 
@@ -68,6 +44,7 @@ class NewCluster {
     Status status = ReadHosts();
     if (status.ok()) status = ChooseShards();
     if (status.ok()) status = ChooseAuditLevel();
+    if (status.ok()) status = ChooseProxySources();
     if (status.ok()) status = AddSecrets();
     for (const NodeAddress& node : nodes_) {
       if (status.ok()) status = AddNode(node);
@@ -139,6 +116,18 @@ class NewCluster {
     return Status::Ok();
   }
 
+  Status ChooseProxySources() {
+    if (!arguments_.Has("--proxy-protocol-from")) return Status::Ok();
+    proxy_sources_ = arguments_.Option("--proxy-protocol-from");
+    std::ranges::replace(proxy_sources_, ',', ' ');
+    std::vector<std::string> networks;
+    const std::string fault = ParseNetworks(store::WordsOf(proxy_sources_), networks);
+    return networks.empty()
+               ? Refusal("--proxy-protocol-from takes the load balancers' IP addresses" +
+                         (fault.empty() ? "" : ": " + fault))
+               : Status::Ok();
+  }
+
   Status AddSecrets() {
     files_.insert({{"cluster-secret", NewSecret()}, {"password", NewSecret()}});
     if (!tls_) return Status::Ok();
@@ -155,7 +144,9 @@ class NewCluster {
   Status AddNode(const NodeAddress& node) {
     const std::filesystem::path folder = FolderNameOf(node);
     NodeSettings settings = SettingsInFiles(files_);
-    settings.insert({{"peer-tls", "require"}, {"proxy-all-events", "yes"}});
+    settings.insert({{"peer-tls", "require"},
+                     {"proxy-all-events", "yes"},
+                     {"proxy-protocol-from", proxy_sources_}});
     const Result<FileSet> own = MakeNodeFiles(
         files_, settings, node, "node-id " + std::to_string(node.id.value()) + "\n" + members_,
         dir_ / folder);
@@ -172,20 +163,11 @@ class NewCluster {
   }
 
   void AddClientFiles() {
-    std::string& haproxy = files_["haproxy.cfg"];
-    haproxy = "listen kvorum\n  bind " + HaproxyBind() + "\n" + std::string(kHaproxyOptions);
+    files_["haproxy.cfg"] = HaproxyFile(HaproxyBind(), nodes_, !proxy_sources_.empty());
+    files_["prometheus-targets.json"] = PrometheusTargetsFile(nodes_);
     std::string addresses;
-    for (const NodeAddress& node : nodes_) {
-      haproxy += "  server " + FolderNameOf(node) + " " +
-                 HostAndPort(BoundAddress(node), ProxyPortOf(node)) + " port " +
-                 std::to_string(MetricsPortOf(node)) + std::string(kHaproxyServerOptions);
+    for (const NodeAddress& node : nodes_)
       addresses += (addresses.empty() ? "" : ",") + HostAndPort(node, node.port);
-    }
-    const auto target = [](const NodeAddress& node) {
-      return '"' + HostAndPort(node, MetricsPortOf(node)) + '"';
-    };
-    files_["prometheus-targets.json"] =
-        "[" + JsonObject().Json("targets", JsonList(nodes_, target)).Finish() + "]\n";
     std::string& env = files_["env"];
     env = "export KVORUMTOOL_FILES=" + ShellQuoted(std::filesystem::absolute(dir_)) +
           "\nexport KVORUMTOOL_CLUSTER=" + ShellQuoted(addresses) +
@@ -212,6 +194,8 @@ class NewCluster {
     if (tls_)
       std::cout << "  with " << path("ca.crt") << ", " << path("client.crt") << " and "
                 << path("client.key") << '\n';
+    if (!IsLoopback(nodes_[0].host))
+      std::cout << "The status page has no login, so it is off. 'metrics-page yes' turns it on.\n";
   }
 
   const ToolArguments& arguments_;
@@ -220,6 +204,7 @@ class NewCluster {
   std::vector<NodeAddress> nodes_;
   std::optional<NodeAddress> balancer_;
   std::string members_;  // the lines of cluster-nodes or cluster-shard
+  std::string proxy_sources_;
   FileSet files_;
 };
 

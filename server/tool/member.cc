@@ -5,6 +5,7 @@
 #include <iostream>
 
 #include "resp/format.h"
+#include "server/tool/address_files.h"
 #include "server/tool/commands.h"
 #include "server/tool/new_nodes.h"
 
@@ -71,7 +72,7 @@ Status RemoveNode(ClusterJob& job, const std::string& id) {
     return is_gone ? NotYet("the removal of node " + id) : removed.status();
   });
   if (!status.ok()) return status;
-  job.UpdateEnvFile();
+  UpdateAddressFiles(job);
   std::cout << "Node " << id << " is removed. Stop it if it still runs.\n";
   return status;
 }
@@ -110,7 +111,11 @@ Status RemoveMember(const ToolArguments& arguments) {
   ClusterJob job(arguments);
   if (Status status = job.Begin(); !status.ok()) return status;
   const auto member = job.Find(arguments.words[1]);
-  if (!member) return DemandRemoved(job, arguments.words[1]);
+  if (!member) {
+    Status removed = DemandRemoved(job, arguments.words[1]);
+    if (removed.ok()) UpdateAddressFiles(job);
+    return removed;
+  }
   Status status = DemandMayRemove(job, *member);
   if (status.ok()) status = PrintRemoval(*member);
   if (status.ok()) status = arguments.Confirm();

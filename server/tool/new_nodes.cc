@@ -9,6 +9,7 @@
 #include "raft/limits.h"
 #include "server/config/cluster_nodes.h"
 #include "server/tls/issuer.h"
+#include "server/tool/address_files.h"
 #include "server/tool/node_settings.h"
 
 namespace kvorum::server {
@@ -208,7 +209,7 @@ Status NewNodes::AddTo(const std::string& shard_id) {
   }
   if (!status.ok()) return status;
   std::cerr << SettingDifferences::Find(job_.cluster(), job_.shards()).Text();
-  job_.UpdateEnvFile();
+  UpdateAddressFiles(job_);
   return status;
 }
 

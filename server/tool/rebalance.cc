@@ -7,6 +7,7 @@
 
 #include "resp/format.h"
 #include "server/config/first_groups.h"
+#include "server/tool/address_files.h"
 #include "server/tool/cluster_job.h"
 #include "server/tool/commands.h"
 #include "server/tool/rebalance_plan.h"
@@ -272,6 +273,7 @@ class Rebalancing {
       return NotYet(shard.Name() + ": " + last.message());
     });
     if (!status.ok()) return status;
+    UpdateAddressFiles(job_, drained_);
     std::cout
         << "Shard " << drained_
         << " is retired. Take its nodes out of the load balancer and Prometheus, and stop them:\n";

@@ -6,6 +6,7 @@
 
 #include "resp/format.h"
 #include "server/config/first_groups.h"
+#include "server/tool/address_files.h"
 #include "server/tool/commands.h"
 #include "server/tool/new_nodes.h"
 #include "store/users/user.h"
@@ -30,6 +31,7 @@ class ShardSplit {
       if (status = arguments_.Confirm(); !status.ok()) return status;
     }
     if (status = job_.Await([this] { return Split(); }); !status.ok()) return status;
+    UpdateAddressFiles(job_);
     std::cout
         << "These nodes form " << job_.Find(hosts_[0])->shard.Name()
         << ".\nAdd them to the load balancer and Prometheus, and back up with --all-shards.\n";
