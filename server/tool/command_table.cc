@@ -82,6 +82,17 @@ With host:port, it uses that port and the next three. Nothing is overwritten.
                      the load balancers' IP addresses or ranges, with commas;
                      HAProxy then tells the nodes each client's address
 )"},
+    {.command = "certs",
+     .forms = {{{RenewCertificates, kRawFiles, 1, "", "renew"},
+                {IssueClientCertificate, kRawFiles, 2, "", "client"}}},
+     .summary = "Renew the certificates of init, or issue one for a client.",
+     .synopsis = R"(       kvorum-tool certs renew <directory of init>
+       kvorum-tool certs client <directory of init> <name>
+)",
+     .details = R"(renew signs the certificates of the nodes and clients again, for five years, and
+prints how to install them. Their names and keys stay.
+client writes a key and a certificate with this common name into NAME.client.
+)"},
     {.command = "reset",
      .forms = {{{ResetNode, kFiles, 1, "--yes "}}},
      .summary = "Let a stopped node give up its own cluster, if it was never used.",

@@ -22,6 +22,9 @@ Status ResetNode(const ToolArguments& arguments);          // reset DIR
 Status CheckWal(const ToolArguments& arguments);           // wal verify DIR
 Status DescribeSnapshots(const ToolArguments& arguments);  // snapshot info PATH
 
+Status RenewCertificates(const ToolArguments& arguments);       // certs renew DIR
+Status IssueClientCertificate(const ToolArguments& arguments);  // certs client DIR NAME
+
 // The first word of these has the cluster's addresses, wherever they came from.
 Status AddMember(const ToolArguments& arguments);      // member add HOST
 Status ReplaceMember(const ToolArguments& arguments);  // member replace ID HOST

@@ -57,13 +57,6 @@ systemctl enable --now kvorum
 echo "The node is started. Delete $PWD, which has copies of its secrets."
 )sh";
 
-bool HasOnly(std::string_view text, std::string_view punctuation) {
-  return std::ranges::all_of(text, [punctuation](char c) {
-    return std::isalnum(static_cast<unsigned char>(c)) != 0 ||
-           punctuation.find(c) != std::string_view::npos;
-  });
-}
-
 std::string DirectiveLine(const std::string& name, const std::string& value) {
   return name + " " + (!value.empty() && HasOnly(value, "/.-_") ? value : QuotedValue(value)) +
          "\n";
@@ -268,6 +261,13 @@ Status CreateFolder(const std::filesystem::path& folder, const FileSet& files) {
   if (status.ok()) return parent.SyncDir(std::filesystem::absolute(folder).parent_path());
   std::filesystem::remove_all(draft, error);
   return status;
+}
+
+bool HasOnly(std::string_view text, std::string_view punctuation) {
+  return std::ranges::all_of(text, [punctuation](char c) {
+    return std::isalnum(static_cast<unsigned char>(c)) != 0 ||
+           punctuation.find(c) != std::string_view::npos;
+  });
 }
 
 std::string ShellQuoted(const std::string& text) {

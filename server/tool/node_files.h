@@ -47,6 +47,8 @@ Result<FileSet> MakeNodeFiles(const FileSet& cluster, const NodeSettings& settin
 
 // Creates the directory whole or not at all, for its owner only. It must be missing or empty.
 Status CreateFolder(const std::filesystem::path& folder, const FileSet& files);
+// Letters, digits and these characters.
+[[nodiscard]] bool HasOnly(std::string_view text, std::string_view punctuation);
 [[nodiscard]] std::string ShellQuoted(const std::string& text);
 
 }  // namespace kvorum::server
