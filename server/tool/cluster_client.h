@@ -59,6 +59,7 @@ class ClusterClient {
   // The node at the address of the last success of WithAnyNode. Behind a load balancer, that may
   // be another node each time.
   [[nodiscard]] NamedNode seed() const { return {.address = seed_.address}; }
+  [[nodiscard]] const std::vector<std::string>& given() const { return given_; }
   // Where the last connection to that node has led, or else its address.
   [[nodiscard]] std::string AddressFor(const NamedNode& node) const;
 

@@ -311,17 +311,18 @@ check, and prints the last index and term.
      .forms = {{{.run = CallNode,
                  .target = kCluster,
                  .words = 2,
-                 .options = "--follow --all-shards ",
+                 .options = "--follow --all-shards --all-nodes ",
                  .takes_more = true}}},
-     .summary = "Send one command to a node.",
-     .synopsis =
-         R"(       kvorum-tool call [--tls] [--cacert FILE] [--cert FILE --key FILE] [--sni NAME]
-                   [--user NAME] [--follow] [--all-shards] <host:port> <command> [argument ...]
+     .summary = "Send one command to a node, to each leader or to all nodes.",
+     .synopsis = R"(       kvorum-tool call [--follow | --all-shards | --all-nodes] [host:port]
+                   <command> [argument ...]
 )",
-     .details = "Prints one value per line. It follows MOVED only with --follow. Without an "
-                "address, it asks\n"
-                "the first node of --cluster that answers. With --all-shards, it asks each shard's "
-                "leader.\n"},
+     .details = R"(Prints one value per line. Without an address, it asks the first node of
+--cluster that answers.
+    --follow      follow MOVED
+    --all-shards  ask each shard's leader
+    --all-nodes   ask every node, and name it at the start of each line
+)"},
     {.command = "alive",
      .forms = {},
      .summary = "Check that the kvorum-server in this container is running.",
