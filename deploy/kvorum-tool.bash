@@ -4,7 +4,7 @@
 _kvorum_tool() {
   local current=${COMP_WORDS[COMP_CWORD]} words=
   if ((COMP_CWORD == 1)); then
-    words=$("$1" --help | sed -nE 's/^(usage:)? +kvorum-tool ([a-z-]+).*/\2/p')
+    words=$("$1" --help all | sed -nE 's/^(usage:)? +kvorum-tool ([a-z-]+).*/\2/p')
   elif [[ $current == -* ]]; then
     words=$("$1" "${COMP_WORDS[1]}" --help 2>/dev/null | grep -oE -- '--[a-z][a-z-]*')
   elif ((COMP_CWORD == 2)); then

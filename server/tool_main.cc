@@ -118,9 +118,15 @@ int RunCommandLine(const std::vector<std::string>& line) {
     return code;
   }
   const std::string command = line.empty() ? "" : line[0];
-  if (AsksForHelp(line)) {
-    std::cout << ToolUsage(command);
+  if (AsksForHelp(line) || command == "-h" || command == "help") {
+    const std::string& topic =
+        command.starts_with('-') || command == "help" ? line.back() : command;
+    std::cout << (topic == "all" ? FullToolUsage() : ToolUsage(topic));
     return 0;
+  }
+  if (const std::string error = line.empty() ? "" : UnknownCommandError(command); !error.empty()) {
+    std::cerr << "kvorum-tool: " << error << '\n';
+    return kUsageError;
   }
   const int code = RunCommand(line);
   if (code == kUsageError) std::cerr << ToolUsage(command);

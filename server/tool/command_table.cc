@@ -3,8 +3,11 @@
 
 #include <algorithm>
 #include <array>
+#include <numeric>
+#include <utility>
 
 #include "server/tool/commands.h"
+#include "store/entry/import.h"
 
 namespace kvorum::server {
 namespace {
@@ -52,8 +55,8 @@ Exit codes: 0 success; 1 error, corrupt data or unhealthy; 2 usage; 4 out of mem
 constexpr ToolCommand kToolCommands[] = {
     {.command = "status",
      .forms = {{{ShowStatus, kCluster, 1, "--json "}}},
-     .summary = "Show the shards and nodes of a cluster, with role, lag and version.",
-     .synopsis = "       kvorum-tool status <host:port> [--json]\n",
+     .summary = "Show a cluster's nodes, with role, lag and version.",
+     .synopsis = "       kvorum-tool status [host:port] [--json]\n",
      .details =
          R"(Asks every node. LAG counts the committed log entries that a node has not applied.
 The exit code is 1 if a shard has no leader, or if its users, functions or settings
@@ -68,7 +71,7 @@ Standard error gets the failures that each shard tolerates, and its last backup.
                  .words = 2,
                  .options = "--tls --shards= --balancer= --audit= --proxy-protocol-from= ",
                  .takes_more = true}}},
-     .summary = "Write the configurations, secrets and certificates of a new cluster.",
+     .summary = "Write the configuration and secrets of a new cluster.",
      .synopsis =
          "       kvorum-tool init <new directory> <host>... [--tls] [--shards NUMBER]\n"
          "                   [--balancer HOST] [--audit LEVEL] [--proxy-protocol-from NETWORKS]\n",
@@ -95,7 +98,7 @@ client writes a key and a certificate with this common name into NAME.client.
 )"},
     {.command = "reset",
      .forms = {{{ResetNode, kFiles, 1, "--yes "}}},
-     .summary = "Let a stopped node give up its own cluster, if it was never used.",
+     .summary = "Let a stopped, unused node give up its own cluster.",
      .synopsis = "       kvorum-tool reset <data directory> [--yes]\n",
      .details = "It fails if a client has ever written to the node, or if it has had a peer.\n"},
     {.command = "member",
@@ -123,7 +126,7 @@ client writes a key and a certificate with this common name into NAME.client.
             .options =
                 "--shard= --keys= --slots= --empty --dry-run --force --files= --yes --timeout= ",
             .takes_more = true}}},
-     .summary = "Move a part of a shard's slots to a new shard on these hosts.",
+     .summary = "Move a part of a shard's slots to a new shard.",
      .synopsis =
          R"(       kvorum-tool split <host>... [--shard SHARD] [--keys PERCENT | --slots FIRST-LAST]
                    [--empty] [--dry-run] [--force] [--yes]
@@ -142,7 +145,7 @@ plan, and asks for confirmation. A learner's id can stand for a host.
     {.command = "rebalance",
      .forms = {{{Rebalance, kCluster, 1,
                  "--by= --drain= --retire --dry-run --force --files= --timeout= "}}},
-     .summary = "Move slots until the shards are even, or until one of them is empty.",
+     .summary = "Move slots until the shards are even, or one is empty.",
      .synopsis = R"(       kvorum-tool rebalance [host:port] [--by bytes|keys|slots] [--dry-run]
                    [--drain SHARD [--retire]] [--force]
 )",
@@ -167,12 +170,12 @@ newer in each shard. finalize needs all nodes on the same release.
 )"},
     {.command = "reload-secrets",
      .forms = {{{ReloadSecrets, kCluster}}},
-     .summary = "Make every node read cluster-secret-file and requirepass-file again.",
+     .summary = "Make every node read its secret and password files again.",
      .synopsis = "       kvorum-tool reload-secrets [host:port]\n",
      .details = "If any file is empty or unreadable, no node changes anything.\n"},
     {.command = "undo-flush",
      .forms = {{{UndoFlush, kCluster, 1, "--since= --dry-run --yes "}}},
-     .summary = "Bring back the keys that the last FLUSHALL or FLUSHDB has deleted.",
+     .summary = "Bring back the keys of the last FLUSHALL or FLUSHDB.",
      .synopsis = "       kvorum-tool undo-flush [host:port] [--since TIME] [--dry-run] [--yes]\n",
      .details = R"(Covers all shards, and keeps keys that exist. It needs a node's memory, and room
 for a snapshot and a log of each flushed shard in TMPDIR.
@@ -182,10 +185,10 @@ for a snapshot and a log of each flushed shard in TMPDIR.
     {.command = "backup",
      .forms = {{{TakeBackup, kCluster, 2,
                  "--rate= --all-shards --all-groups --recent-log --no-report "}}},
-     .summary = "Copy a snapshot of one shard or of all shards, and verify it.",
-     .synopsis = "       kvorum-tool backup <host:port[,host:port...]> <file> [--rate BYTES]\n"
-                 "       kvorum-tool backup <host:port[,host:port...]> <directory> --all-shards\n"
-                 "       kvorum-tool backup <host:port> <directory> --recent-log\n",
+     .summary = "Copy and verify a snapshot of one shard or of all.",
+     .synopsis = "       kvorum-tool backup [host:port,...] <file> [--rate BYTES]\n"
+                 "       kvorum-tool backup [host:port,...] <directory> --all-shards\n"
+                 "       kvorum-tool backup [host:port] <directory> --recent-log\n",
      .details = R"(Prefers a follower of the first node that answers. The file - is standard output.
     --all-shards  back up every shard at one moment, from its leader
     --recent-log  save that node's log since its last snapshot, as an archive
@@ -194,7 +197,7 @@ for a snapshot and a log of each flushed shard in TMPDIR.
 )"},
     {.command = "verify",
      .forms = {{{VerifySource, kFiles, 1, "--history= "}}},
-     .summary = "Check that a backup, or every file of an archive, can be restored.",
+     .summary = "Check that a backup or an archive can be restored.",
      .synopsis = "       kvorum-tool verify <source> [--history NAME]\n",
      .details = R"(The exit code is 1 if a file is damaged, or if an archive has a gap.
     --history NAME  only this cluster or shard of an archive
@@ -216,7 +219,7 @@ for a snapshot and a log of each flushed shard in TMPDIR.
             .options = "--members= --cluster-id= --shard= --group= --slots= --maxmemory= --index= "
                        "--before= --skip= --history= --allow-idle --hold-expiry --reset-users ",
             .check = CheckNewNode}}},
-     .summary = "Create the data directory of a new cluster, or copy keys into a running one.",
+     .summary = "Create a new cluster's data, or copy keys to a running one.",
      .synopsis = R"(       kvorum-tool restore <source> --config FILE [MOMENT] [SKIP] [--yes]
                    [--layout backup|present|config] [--maxmemory BYTES] [--dir DIR]
                    [--new-members] [--allow-idle] [--hold-expiry] [--reset-users]
@@ -251,7 +254,7 @@ The third form writes the source's keys to a running cluster.
      .reads_source = true},
     {.command = "export",
      .forms = {{{ExportRdb, kFiles, 2, "--match= --index= --before= --skip= --history= --for= "}}},
-     .summary = "Write the data of a source as an RDB file for Redis or Valkey.",
+     .summary = "Write an RDB file for Redis or Valkey.",
      .synopsis = R"(       kvorum-tool export <source> <RDB file>
                    [--match PATTERN] [MOMENT] [SKIP] [--for redis|valkey]
 )",
@@ -263,7 +266,7 @@ The third form writes the source's keys to a running cluster.
      .forms = {{{Migrate, kNode, 2,
                  "--yes --force --compare= --from-tls --from-cacert= --from-cert= --from-key= "
                  "--from-sni= --from-tls-verify= --from-user= "}}},
-     .summary = "Move the data of a running Redis or Valkey into an empty cluster.",
+     .summary = "Move a running Redis or Valkey into an empty cluster.",
      .synopsis =
          R"(       kvorum-tool migrate <Redis host:port> <host:port> [--yes] [--compare KEYS]
                    [--from-user NAME] [--from-tls] [--from-cacert FILE] [--from-sni NAME]
@@ -279,7 +282,7 @@ For a Redis Cluster, name any of its nodes.
 )"},
     {.command = "log",
      .forms = {{{ListCommands, kFiles, 1, "--match= --index= --history= "}}},
-     .summary = "List the commands in a Raft log, with their positions and times.",
+     .summary = "List the commands in a Raft log, with positions and times.",
      .synopsis = R"(       kvorum-tool log <archive or data directory>
                    [--match TEXT | --index POSITION] [--history NAME]
 )",
@@ -304,7 +307,7 @@ check, and prints the last index and term.
 )"},
     {.command = "snapshot",
      .forms = {{{DescribeSnapshots, kRawFiles, 1, "", "info"}}},
-     .summary = "Verify snapshot files, and print their index, members and size.",
+     .summary = "Verify and describe snapshot files.",
      .synopsis = "       kvorum-tool snapshot info <file or dir>\n",
      .details = "A backup is such a file, too. Nothing is changed.\n"},
     {.command = "call",
@@ -335,17 +338,28 @@ std::string WithUsagePrefix(std::string text) {
   return text.replace(0, kPrefix.size(), kPrefix);
 }
 
-std::string Overview() {
+std::string CommandList() {
   constexpr size_t kNameColumns = 16;
   std::string text;
-  for (const ToolCommand& help : kToolCommands) text += help.synopsis;
-  text += "       kvorum-tool --version\n\n";
   for (const ToolCommand& help : kToolCommands) {
     text.append("    ").append(help.command).append(kNameColumns - help.command.size(), ' ');
     text.append(help.summary).append("\n");
   }
-  text += "\n'kvorum-tool COMMAND --help' explains the options of a command.\n";
-  return text.append(kSourceHelp).append(kConnectionHelp).append(kExitHelp);
+  return text +
+         "\n'kvorum-tool COMMAND --help' explains a command, and '--help all' has all forms.\n";
+}
+
+size_t EditDistance(std::string_view from, std::string_view to) {
+  std::vector<size_t> row(to.size() + 1);
+  std::iota(row.begin(), row.end(), 0);
+  for (const char letter : from) {
+    size_t diagonal = row[0]++;
+    for (size_t i = 1; i < row.size(); ++i) {
+      const size_t replaced = diagonal + (letter == to[i - 1] ? 0 : 1);
+      diagonal = std::exchange(row[i], std::min({replaced, row[i] + 1, row[i - 1] + 1}));
+    }
+  }
+  return row.back();
 }
 
 }  // namespace
@@ -364,9 +378,28 @@ const CommandForm* FindForm(std::span<const std::string> line) {
   return nullptr;
 }
 
+std::string UnknownCommandError(std::string_view word) {
+  if (std::ranges::count(kToolCommands, word, &ToolCommand::command) > 0) return {};
+  const auto distance = [word](const ToolCommand& one) {
+    return word.size() > 2 && one.command.starts_with(word) ? 1 : EditDistance(word, one.command);
+  };
+  const ToolCommand& nearest = *std::ranges::min_element(kToolCommands, {}, distance);
+  return "unknown command '" + store::PlainLine(word) +
+         (distance(nearest) <= 2 ? "'; did you mean '" + std::string(nearest.command) + "'?"
+                                 : "'; 'kvorum-tool --help' lists the commands");
+}
+
+std::string FullToolUsage() {
+  std::string text;
+  for (const ToolCommand& help : kToolCommands) text += help.synopsis;
+  text += "       kvorum-tool --version\n\n" + CommandList();
+  return WithUsagePrefix(text.append(kSourceHelp).append(kConnectionHelp).append(kExitHelp));
+}
+
 std::string ToolUsage(std::string_view command) {
   const ToolCommand* const help = std::ranges::find(kToolCommands, command, &ToolCommand::command);
-  if (help == std::end(kToolCommands)) return WithUsagePrefix(Overview());
+  if (help == std::end(kToolCommands))
+    return "usage: kvorum-tool COMMAND [arguments] | --help [all] | --version\n" + CommandList();
   std::string text(help->synopsis);
   text.append("\n").append(help->summary).append("\n").append(help->details);
   if (help->reads_source) text += kSourceHelp;

@@ -34,5 +34,9 @@ struct CommandForm {
 const CommandForm* FindForm(std::span<const std::string> line);
 // The help for that command, or the overview if there is no such command.
 std::string ToolUsage(std::string_view command);
+// The forms of all commands, and the options that they share.
+std::string FullToolUsage();
+// One line, with a suggestion. Empty: `word` is a command.
+std::string UnknownCommandError(std::string_view word);
 
 }  // namespace kvorum::server

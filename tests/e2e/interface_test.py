@@ -41,7 +41,7 @@ def server_flags(usage):
 
 def tool_options(tool):
     """What --help lists, corrected by what the parser says about each option. No probe is a complete command."""
-    text = run(tool, "--help").stdout
+    text = run(tool, "--help", "all").stdout
     moment = " ".join(re.findall(r"^MOMENT is .*", text, re.M))
     for usage in re.findall(r"^(?:usage:)? +kvorum-tool (.*(?:\n {10,}.*)*)", text, re.M):
         words = re.match(r"--\w+|[\w-]+( [a-z]+)?", usage)[0].split()

@@ -68,7 +68,7 @@ class ToolPage(unittest.TestCase):
 
     def test_it_has_the_commands_and_options_of_the_help(self) -> None:
         documented = self.documented_options()
-        commands = set(re.findall(r"^(?:usage:)? +kvorum-tool (\S+)", tool("--help"), re.M))
+        commands = set(re.findall(r"^(?:usage:)? +kvorum-tool (\S+)", tool("--help", "all"), re.M))
         self.assertEqual(set(documented), commands)
         for command in commands - {"--version"}:
             with self.subTest(command):
@@ -76,7 +76,7 @@ class ToolPage(unittest.TestCase):
 
     def test_it_has_the_exit_codes_of_the_help(self) -> None:
         documented = [code for code, _ in rows(section(TOOL_PAGE, "kvorum-tool"), "exit code")]
-        self.assertEqual(documented, re.findall(r"\d+", tool("--help").partition("Exit codes:")[2]))
+        self.assertEqual(documented, re.findall(r"\d+", tool("--help", "all").partition("Exit codes:")[2]))
 
 
 class WithANode(unittest.TestCase):

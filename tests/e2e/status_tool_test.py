@@ -107,7 +107,7 @@ class SilentNode(unittest.TestCase):
 
 class Help(unittest.TestCase):
     def test_each_command_has_its_own(self):
-        commands = commands_in(tool("--help").stdout)
+        commands = commands_in(tool("--help", "all").stdout)
         self.assertLessEqual({"status", "backup", "restore", "wal", "alive"}, commands)
         for command in commands:
             with self.subTest(command):
