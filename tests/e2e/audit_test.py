@@ -6,6 +6,7 @@ nothing when its output breaks. The queries are those of docs/audit.md.
 """
 import concurrent.futures
 import contextlib
+import gzip
 import json
 import os
 import resource
@@ -54,6 +55,12 @@ def stop_and_read(cluster):
 
 
 def query(cluster, heading):
+    """Copies the files as if each had been rotated, and every other one compressed."""
+    for number in cluster.nodes:
+        folder, lines = Path(cluster.folder, f"kv{number}"), file_of(cluster, number).read_bytes()
+        folder.mkdir(exist_ok=True)
+        name, content = ("audit.jsonl.2.gz", gzip.compress(lines)) if number % 2 else ("audit.jsonl.1", lines)
+        (folder / name).write_bytes(content)
     return subprocess.check_output(recipe("audit.md", heading)[0], shell=True, cwd=cluster.folder, text=True)
 
 
