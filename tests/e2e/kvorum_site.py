@@ -7,6 +7,7 @@ import signal
 import ssl
 import subprocess
 import tempfile
+from collections.abc import Callable
 from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
@@ -30,6 +31,7 @@ class Site(ExitStack):
         self.running: dict[int, subprocess.Popen[bytes]] = {}
         self.login: tuple[str, str] | None = None  # an ACL user and its password
         self.extra = EXTRA
+        self.before_join: Callable[[Path], None] = lambda _folder: None
         self.callback(lambda: self.kill(*self.running))
 
     def run(self, line: str, code: int = 0, answer: str = "yes") -> str:
@@ -48,6 +50,7 @@ class Site(ExitStack):
                     (machine,) = (number for number, port in self.ports.items() if port == int(found[2]))
                     self.configs[machine] = self.folder / found[1]
                     if found[3]:
+                        self.before_join(self.configs[machine].parent)
                         self.start(machine)
         assert shell.returncode == code, f"{line}: exit code {shell.returncode}\n{output}"
         return output

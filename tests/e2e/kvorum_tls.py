@@ -59,13 +59,14 @@ class Authority:
                      "-enddate", f"{years[1]}0101000000Z", "-in", "request", "-out", pair.cert)
         return pair
 
-    def issue_through_intermediate(self, name: str, expires: float) -> Pair:
+    def issue_through_intermediate(self, name: str, expires: float, starts: float = 1_577_836_800) -> Pair:
         """The certificate is followed by that of a new intermediate CA, which expires at that Unix time."""
         middle = Authority(str(self.folder))
         middle.openssl("req", "-new", "-key", "ca.key", "-subj", f"/CN={middle.folder.name}", "-addext",
                        "basicConstraints=critical,CA:TRUE", "-addext", "keyUsage=keyCertSign", "-out", "request")
         self.openssl("ca", "-batch", "-notext", "-config", "signing.cnf", "-name", "signing",
-                     "-cert", self.cert, "-keyfile", "ca.key", "-startdate", "20200101000000Z",
+                     "-cert", self.cert, "-keyfile", "ca.key",
+                     "-startdate", time.strftime("%Y%m%d%H%M%SZ", time.gmtime(starts)),
                      "-enddate", time.strftime("%Y%m%d%H%M%SZ", time.gmtime(expires)),
                      "-in", str(middle.folder / "request"), "-out", middle.cert)
         pair = middle.issue(name)

@@ -118,6 +118,19 @@ class Help(unittest.TestCase):
                 self.assertEqual(wrong.returncode, 2)
                 self.assertIn(asked.stdout, wrong.stderr)
 
+    def test_both_overviews_fit_a_screen(self):
+        for program in SERVER, TOOL:
+            lines = subprocess.check_output([program, "--help"], text=True).splitlines()
+            self.assertLessEqual(len(lines), 24)
+            self.assertLessEqual(max(map(len, lines)), 80)
+            self.assertIn("--help all", lines[-1])
+
+    def test_a_mistyped_command_gets_one_line(self):
+        for word, advice in (("stauts", "did you mean 'status'?"), ("undo", "did you mean 'undo-flush'?"),
+                             ("nothing-alike", "'kvorum-tool --help' lists the commands")):
+            done = tool(word, "host:1")
+            self.assertEqual((done.returncode, done.stderr), (2, f"kvorum-tool: unknown command '{word}'; {advice}\n"))
+
     def test_a_malformed_address_is_a_usage_error(self):
         for words in (["status", "host"], ["call", "host:x", "PING"], ["backup", "host:99999", "file"],
                       ["restore", "file", "--to", "host:0"]):
