@@ -219,6 +219,13 @@ Parser::Step Parser::ParseInline(std::string_view request) {
   if (lf == std::string_view::npos) return Step::kMore;
   position_ = lf + 1;
   std::string_view line = request.substr(0, lf);
+  // The client would take the replies to this header for its own. Version 2 contains QUIT, after
+  // a line with one zero byte.
+  if (line == std::string_view("\0\r", 2) || line.starts_with("PROXY TCP") ||
+      line.starts_with("PROXY UNKNOWN")) {
+    error_ = "an unexpected PROXY header (see proxy-protocol-from)";
+    return Step::kForeign;
+  }
   if (!line.empty() && line.back() == '\r') line.remove_suffix(1);
   return SplitInline(line);
 }

@@ -76,8 +76,12 @@ class Headers(unittest.TestCase):
             wait_until(lambda text=reason: text in self.cluster.log_tail(1), reason)
 
     def test_only_listed_addresses_on_the_proxy_port_are_believed(self):
-        self.assertIn(" addr=127.0.0.12:", exchange(self.node.proxy_port, TEXT + REQUESTS, source="127.0.0.12"))
-        self.assertIn(f" addr={BALANCER}:", exchange(self.node.port, TEXT + REQUESTS))
+        """A reply to an unexpected header would look like the reply to the client's first write."""
+        for port, source in (self.node.proxy_port, "127.0.0.12"), (self.node.port, BALANCER):
+            self.assertIn(f" addr={source}:", exchange(port, REQUESTS, source=source))
+            for header in TEXT, binary(0x21, 0x11, ends("192.0.2.7")):
+                self.assertEqual(exchange(port, header + REQUESTS, source=source), "")
+        wait_until(lambda: re.search("proxy-protocol-from.*127.0.0.12", self.cluster.log_tail(1)), "the log line")
 
     def test_a_claimed_address_is_not_local(self):
         with self.cluster.client(1) as client:

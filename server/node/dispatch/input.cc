@@ -214,7 +214,8 @@ void Input::ProtocolError(Session& session, const resp::ParseResult& result) {
     around_.host().LogRarely(
         Host::Nuisance::kForeignProtocol,
         "Possible SECURITY ATTACK detected. It looks like somebody is sending " +
-            std::string(result.error) + " to Kvorum. Connection aborted.");
+            std::string(result.error) + " to Kvorum. Connection aborted. It came from " +
+            session.peer_address + ".");
     sessions_.Close(session, Closing::kNow);
     return;
   }
