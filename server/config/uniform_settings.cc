@@ -5,6 +5,7 @@
 #include <initializer_list>
 
 #include "base/crc32c.h"
+#include "resp/format.h"
 
 namespace kvorum::server {
 namespace {
@@ -31,8 +32,9 @@ bool NamesFileOrPort(const Directive& directive) {
          IsAmong(directive, {"port", "aclfile", "unixsocket"});
 }
 
-bool HasDerivedDefault(const Directive& directive) {
-  return IsAmong(directive, {"keep-log-size", "snapshot-log-percentage"});
+bool MayBeDerived(const Directive& directive, const std::string& value) {
+  if (directive.name == "maxclients") return resp::ParseUnsigned(value) < Config().maxclients;
+  return IsAmong(directive, {"maxmemory-clients", "keep-log-size", "snapshot-log-percentage"});
 }
 
 std::string ComparableValue(const Directive& directive, const std::string& value) {
@@ -41,7 +43,8 @@ std::string ComparableValue(const Directive& directive, const std::string& value
 }
 
 uint32_t DigestOfUniformSettings(const Config& config) {
-  const Config defaults;
+  Config defaults;
+  defaults.machine_memory = config.machine_memory;
   uint32_t digest = 0;
   for (const Directive& directive : Directives()) {
     if (!IsUniform(directive)) continue;

@@ -13,8 +13,9 @@ namespace kvorum::server {
 [[nodiscard]] bool IsUniform(const Directive& directive);
 // Such a directive must be on or off everywhere, but its value may differ.
 [[nodiscard]] bool NamesFileOrPort(const Directive& directive);
-// Its default follows other directives, so CONFIG GET does not show whether it was given.
-[[nodiscard]] bool HasDerivedDefault(const Directive& directive);
+// A node may have computed this value from its machine or from other directives. CONFIG GET does
+// not show whether it was given.
+[[nodiscard]] bool MayBeDerived(const Directive& directive, const std::string& value);
 // For a file or port, "on" or "off". Otherwise the value itself.
 [[nodiscard]] std::string ComparableValue(const Directive& directive, const std::string& value);
 

@@ -80,7 +80,7 @@ std::string LinesOf(NodeSettings settings, const NodeAddress& node,
     const bool is_copied =
         name == "audit-file" || name == "archive-dir" || !NamesFileOrPort(directive);
     const bool is_in_extra = ("\n" + extra).find("\n" + name + " ") != std::string::npos;
-    if (is_copied && !is_in_extra && !HasDerivedDefault(directive) &&
+    if (is_copied && !is_in_extra && !MayBeDerived(directive, value) &&
         value != directive.get(defaults))
       text += DirectiveLine(name, value);
   }
