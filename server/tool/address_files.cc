@@ -66,13 +66,6 @@ std::string TargetsText(const std::vector<std::string>& targets) {
   return "[" + JsonObject().Json("targets", JsonList(targets, quoted)).Finish() + "]\n";
 }
 
-// Nodes write an IPv6 address without brackets.
-Result<NodeAddress> ParseNodesAddress(std::string text) {
-  if (std::ranges::count(text, ':') > 1 && !text.starts_with('['))
-    text = "[" + text.insert(text.rfind(':'), "]");
-  return ParseHost(text);
-}
-
 // The ports of a running node may not be the usual ones.
 void AskForPorts(ClusterJob& job, const NodeStatus& node, ListedNode& listed) {
   Result<ReplyFields> settings = ReadSettings(job.cluster(), node);
@@ -100,7 +93,7 @@ class AddressFiles {
     const bool sends_proxy = Read("haproxy.cfg").find(kSendProxy) != std::string::npos;
     for (const auto& [shard, node] : job.Members()) {
       if (shard.id == retired) continue;
-      const Result<NodeAddress> address = ParseNodesAddress(node.address);
+      const Result<NodeAddress> address = ParseHost(WithBrackets(node.address));
       if (!address.ok()) {
         std::cerr << "warning: " << dir_.string() << " is not updated, because the address of "
                   << node.Name() << " is not known\n";
@@ -151,9 +144,9 @@ class AddressFiles {
     std::string servers;
     for (const ListedNode& node : nodes_) servers += node.ServerLine();
     constexpr std::string_view kReleasedBalance = "leastconn";
-    std::string options = head.substr(head.find('\n', kHaproxyHead.size()) + 1);
-    if (const size_t at = options.find(kReleasedBalance); at != std::string::npos)
-      options.replace(at, kReleasedBalance.size(), "roundrobin");
+    if (const size_t at = head.find(kReleasedBalance); at != std::string::npos)
+      head.replace(at, kReleasedBalance.size(), "roundrobin");
+    const std::string options = head.substr(head.find('\n', kHaproxyHead.size()) + 1);
     if (!head.starts_with(kHaproxyHead) || options != kHaproxyOptions)
       return PrintLines("haproxy.cfg", servers);
     Write("haproxy.cfg", head + servers);
@@ -218,7 +211,7 @@ std::vector<NodeAddress> NodesInEnvFile(const std::filesystem::path& dir) {
   std::istringstream addresses(list.substr(0, list.find('\n')));
   std::vector<NodeAddress> nodes;
   for (std::string text; std::getline(addresses, text, ',');) {
-    if (const Result<NodeAddress> node = ParseNodesAddress(text); node.ok())
+    if (const Result<NodeAddress> node = ParseHost(WithBrackets(text)); node.ok())
       nodes.push_back(node.value());
   }
   return nodes;

@@ -120,6 +120,7 @@ class NewCluster {
     if (!arguments_.Has("--proxy-protocol-from")) return Status::Ok();
     proxy_sources_ = arguments_.Option("--proxy-protocol-from");
     std::ranges::replace(proxy_sources_, ',', ' ');
+    files_["first-settings"] += "proxy-protocol-from " + proxy_sources_ + "\n";
     std::vector<std::string> networks;
     const std::string fault = ParseNetworks(store::WordsOf(proxy_sources_), networks);
     return networks.empty()
@@ -144,9 +145,7 @@ class NewCluster {
   Status AddNode(const NodeAddress& node) {
     const std::filesystem::path folder = FolderNameOf(node);
     NodeSettings settings = SettingsInFiles(files_);
-    settings.insert({{"peer-tls", "require"},
-                     {"proxy-all-events", "yes"},
-                     {"proxy-protocol-from", proxy_sources_}});
+    settings["peer-tls"] = "require";
     const Result<FileSet> own = MakeNodeFiles(
         files_, settings, node, "node-id " + std::to_string(node.id.value()) + "\n" + members_,
         dir_ / folder);
@@ -205,7 +204,7 @@ class NewCluster {
   std::optional<NodeAddress> balancer_;
   std::string members_;  // the lines of cluster-nodes or cluster-shard
   std::string proxy_sources_;
-  FileSet files_;
+  FileSet files_{{"first-settings", "proxy-all-events yes\n"}};
 };
 
 }  // namespace

@@ -157,6 +157,8 @@ Status ReplaceMember(const ToolArguments& arguments) {
                     ? "Plan: add " + host + " to " + shard.Name() + ". Then remove node " + id
                     : "Then add " + host)
             << ".\n";
+  if (!old->node.Votes() && !adds_first && !arguments.Has("--learner"))
+    std::cerr << "The new node is a learner. If you repeat this command, add --learner.\n";
   status = arguments.Confirm();
   if (status.ok()) status = nodes.Prepare(shard.id);
   if (status.ok() && !adds_first) status = RemoveNode(job, id);

@@ -78,6 +78,7 @@ class Migration {
     if (Status status = PermissionFrom(source_.Tell(PermissionProbe({"CLIENT", "PAUSE"})));
         !status.ok())
       return status;
+    if (Status status = PermissionFrom(target_.Infos().status()); !status.ok()) return status;
     WarnOfMissingFeatures(source_.At(source_.servers().front()), target_.any());
 
     std::cout << "2. Replicating; clients keep using Redis" << std::endl;

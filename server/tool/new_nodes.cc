@@ -8,22 +8,25 @@
 #include "disk/posix_files.h"
 #include "raft/limits.h"
 #include "server/config/cluster_nodes.h"
-#include "server/tls/issuer.h"
 #include "server/tool/address_files.h"
 #include "server/tool/node_settings.h"
 
 namespace kvorum::server {
 namespace {
 
-// The weakest mode of the members that answer.
-std::string PeerTlsModeOf(const ShardStatus& shard) {
-  std::string mode;
-  for (const NodeStatus& node : shard.nodes) {
-    if (!node.Answers()) continue;
-    if (!node.raft.contains("peer_tls") || node.raft.at("peer_tls") == "prefer") return "prefer";
-    mode = mode != "require" && node.raft.at("peer_tls") == "verify" ? "verify" : "require";
+// Whether a running member listens at the new node's client or peer port.
+Status CheckFreePorts(ClusterJob& job, const NodeAddress& wanted) {
+  for (const auto& [shard, node] : job.Members()) {
+    if (!node.Answers() || HostOf(WithBrackets(node.address)) != wanted.host) continue;
+    const Result<ReplyFields> settings = ReadSettings(job.cluster(), node);
+    for (const auto& [name, value] : settings.ok() ? settings.value() : ReplyFields()) {
+      if (name.ends_with("port") &&
+          (value == std::to_string(wanted.port) || value == std::to_string(wanted.peer_port)))
+        return Refusal(std::string(value).append(" is the ").append(name).append(" of ") +
+                       node.Name());
+    }
   }
-  return mode.empty() ? "prefer" : mode;
+  return Status::Ok();
 }
 
 }  // namespace
@@ -52,6 +55,8 @@ Status NewNodes::Check(const ShardStatus& shard) {
     if (std::ranges::any_of(
             seen, [&](const NodeAddress& other) { return ShareAPort(other, address.value()); }))
       return Refusal(host + " has a port of another new node");
+    if (Status status = member ? Status::Ok() : CheckFreePorts(job_, address.value()); !status.ok())
+      return status;
     seen.push_back(address.value());
   }
   const auto joining =
@@ -62,74 +67,24 @@ Status NewNodes::Check(const ShardStatus& shard) {
   if (std::cmp_greater(joining + staying, raft::kMaxMembers))
     return Refusal("a shard has at most " + std::to_string(raft::kMaxMembers) + " members");
   if (!job_.arguments().Has("--files")) return Status::Ok();
-  const Result<FileSet> files = ReadClusterFiles(job_.arguments().Option("--files"));
-  if (!files.ok()) return files.status();
-  cluster_files_ = files.value();
-  AdoptSettingsOf(shard);
-  return ChooseCa(*leader);
+  return template_.emplace(job_).Load(shard);
 }
 
-void NewNodes::AdoptSettingsOf(const ShardStatus& shard) {
-  const Result<ReplyFields> usual = UsualSettingsOf(job_.cluster(), shard);
-  settings_ = usual.ok() ? usual.value() : SettingsInFiles(cluster_files_);
-  settings_["peer-tls"] = PeerTlsModeOf(shard);
-  if (usual.ok()) return;
-  if (settings_["peer-tls"] == "prefer") settings_["tls-cluster"] = "yes";
-  std::cerr << "warning: new nodes do not get the members' settings, because CONFIG GET fails: "
-            << usual.status().message() << '\n';
-}
-
-// The directory's CA signs only if it has signed the leader's certificate. Otherwise the node gets
-// the CAs by which this tool has verified the leader.
-Status NewNodes::ChooseCa(const NodeStatus& leader) {
-  if (!cluster_files_.contains("ca.crt")) cluster_files_.erase("ca.key");
-  const Result<Connection> client = job_.cluster().Connect(leader);
-  if (!client.ok() || client.value()->tls() == nullptr) return client.status();
-  if (cluster_files_.contains("ca.key") &&
-      HasSigned({cluster_files_["ca.crt"], cluster_files_["ca.key"]},
-                client.value()->tls()->PeerCertificate()))
-    return Status::Ok();
-  cluster_files_.erase("ca.key");
-  cluster_files_.erase("ca.crt");
-  disk::PosixFiles files("");
-  if (const auto trusted = disk::ReadWhole(files, job_.arguments().Option("--cacert"));
-      trusted.ok())
-    cluster_files_["ca.crt"] = trusted.value();
-  return Status::Ok();
-}
-
-// Empty: the folder is complete.
-std::string NewNodes::AskForCertificate(const NodeAddress& node,
-                                        const std::filesystem::path& folder) const {
-  if (!settings_.contains("tls-cert-file") || settings_.at("tls-cert-file").empty()) return {};
-  std::string missing;
-  for (const char* const name : {"ca.crt", "node.crt", "node.key"}) {
-    if (std::error_code ignored; !std::filesystem::exists(folder / name, ignored))
-      missing += "#   " + (folder / name).string() + "\n";
-  }
-  if (missing.empty()) return {};
-  return "# The tool lacks the key of the members' CA. Get a certificate for server and client "
-         "use,\n# for " +
-         node.host + " and any load balancer, and add these files:\n" + missing;
-}
-
-// It names the same member in a repeated run, even after a failover.
-std::string NewNodes::MembershipLines(const ShardStatus& shard, const NodeAddress& node) const {
-  const auto rank = [this](const NodeStatus& one) {
-    return std::pair(!one.Answers(), one.id == leaving_);
-  };
-  std::string join = std::ranges::min_element(shard.nodes, {}, rank)->peer_address;
-  if (std::ranges::count(join, ':') > 1) join = "[" + join.insert(join.rfind(':'), "]");
+std::string NewNodes::MembershipLines(const NodeAddress& node, const NodeStatus& member) const {
   return "node-id " + std::to_string(node.id.value()) + "\ncluster-nodes " + MemberEntry(node) +
-         "\njoin " + join + "\nlearner " + (as_learners_ ? "yes" : "no") + "\n";
+         "\njoin " + WithBrackets(member.peer_address) + "\nlearner " +
+         (as_learners_ ? "yes" : "no") + "\n";
 }
 
 // An earlier run may have given this folder's id to another node, which has not joined yet.
-bool NewNodes::IsReserved(const std::filesystem::path& folder, const std::string& lines) const {
-  if (cluster_files_.empty()) return false;
+bool NewNodes::IsReserved(const std::filesystem::path& folder, const ShardStatus& shard,
+                          const NodeAddress& node) const {
+  if (!template_) return false;
   disk::PosixFiles files("");
   if (const auto text = disk::ReadWhole(files, folder / "kvorum.conf"); text.ok())
-    return !text.value().starts_with(lines);
+    return std::ranges::none_of(shard.nodes, [&](const NodeStatus& member) {
+      return text.value().starts_with(MembershipLines(node, member));
+    });
   std::error_code ignored;
   return std::ranges::any_of(
       std::filesystem::directory_iterator(folder.parent_path(), ignored),
@@ -141,30 +96,25 @@ Status NewNodes::Offer(const ShardStatus& shard, const std::string& host) {
   if (!parsed.ok()) return parsed.status();
   NodeAddress& node = parsed.value();
   std::filesystem::path folder;
-  std::string lines;
   do {
     node.id = NodeId(++highest_id_);
-    lines = MembershipLines(shard, node);
     folder = std::filesystem::path(job_.arguments().Option("--files")) /
              (FolderNameOf(node) + ".node" + std::to_string(highest_id_));
-  } while (IsReserved(folder, lines));
+  } while (IsReserved(folder, shard, node));
+  // It names the same member in a repeated run, even after a failover.
+  const auto rank = [this](const NodeStatus& one) {
+    return std::pair(!one.Answers(), one.id == leaving_);
+  };
+  const std::string lines = MembershipLines(node, *std::ranges::min_element(shard.nodes, {}, rank));
   instructions_ += "# " + host + " joins " + shard.Name() + " with these lines:\n" + lines;
-  if (cluster_files_.empty()) {
+  if (!template_) {
     instructions_ +=
         "# Append them to a member's configuration, and start it with an empty directory.\n";
     return Status::Ok();
   }
-  if (std::error_code ignored; !std::filesystem::exists(folder, ignored)) {
-    const Result<FileSet> files = MakeNodeFiles(cluster_files_, settings_, node, lines, folder);
-    if (Status status = files.ok() ? CreateFolder(folder, files.value()) : files.status();
-        !status.ok())
-      return status;
-  }
-  const std::string request = AskForCertificate(node, folder);
-  instructions_ +=
-      request.empty() ? "# Its files are ready. Start it:\n" : request + "# Then start it:\n";
-  instructions_ += HowToStart(node, folder);
-  return Status::Ok();
+  const Result<std::string> steps = template_->Write(node, lines, folder);
+  if (steps.ok()) instructions_ += steps.value();
+  return steps.status();
 }
 
 Status NewNodes::Progress(const std::string& shard_id, const std::string& host) const {

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "server/tool/cluster_job.h"
-#include "server/tool/node_files.h"
+#include "server/tool/node_template.h"
 
 namespace kvorum::server {
 
@@ -28,22 +28,17 @@ class NewNodes {
   void SetLeaving(uint64_t id) { leaving_ = id; }
 
  private:
-  void AdoptSettingsOf(const ShardStatus& shard);
-  Status ChooseCa(const NodeStatus& leader);
-  [[nodiscard]] std::string AskForCertificate(const NodeAddress& node,
-                                              const std::filesystem::path& folder) const;
   Status Offer(const ShardStatus& shard, const std::string& host);
-  [[nodiscard]] std::string MembershipLines(const ShardStatus& shard,
-                                            const NodeAddress& node) const;
-  [[nodiscard]] bool IsReserved(const std::filesystem::path& folder,
-                                const std::string& lines) const;
+  [[nodiscard]] std::string MembershipLines(const NodeAddress& node,
+                                            const NodeStatus& member) const;
+  [[nodiscard]] bool IsReserved(const std::filesystem::path& folder, const ShardStatus& shard,
+                                const NodeAddress& node) const;
   Status Progress(const std::string& shard_id, const std::string& host) const;
 
   ClusterJob& job_;
   std::vector<std::string> hosts_;
   bool as_learners_;
-  FileSet cluster_files_;  // empty without --files
-  NodeSettings settings_;
+  std::optional<NodeTemplate> template_;  // with --files
   std::string instructions_;
   uint64_t leaving_ = 0;
   uint64_t highest_id_ = 0;

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cctype>
 #include <cstdlib>
+#include <sstream>
 
 #include "disk/posix_files.h"
 #include "server/config/cluster_nodes.h"
@@ -182,7 +183,7 @@ Result<FileSet> ReadClusterFiles(const std::filesystem::path& dir) {
   disk::PosixFiles files("");
   FileSet set;
   for (const std::string_view name : {"cluster-secret", "password", "ca.crt", "ca.key", "balancer",
-                                      "audit-level", "extra.conf"}) {
+                                      "audit-level", "first-settings", "extra.conf"}) {
     const Result<std::string> content = disk::ReadWhole(files, dir / name);
     const bool is_needed = name == "cluster-secret" || name == "password";
     if (content.ok()) {
@@ -191,7 +192,7 @@ Result<FileSet> ReadClusterFiles(const std::filesystem::path& dir) {
       return content.status();
     }
   }
-  for (const char* const name : {"balancer", "audit-level", "extra.conf"}) {
+  for (const char* const name : {"balancer", "audit-level", "first-settings", "extra.conf"}) {
     if (!set.contains(name)) continue;
     Result<std::string> text = PlainText(set.at(name), dir / name);
     if (!text.ok()) return text.status();
@@ -207,6 +208,10 @@ NodeSettings SettingsInFiles(const FileSet& cluster) {
   if (const auto level = cluster.find("audit-level"); level != cluster.end())
     settings.insert({{"audit-file", "/var/log/kvorum/audit.jsonl"},
                      {"audit-level", level->second.substr(0, level->second.find('\n'))}});
+  std::istringstream lines(cluster.contains("first-settings") ? cluster.at("first-settings") : "");
+  for (std::string name, value; lines >> name && std::getline(lines >> std::ws, value);) {
+    if (FindDirective(name) != nullptr) settings[name] = value;
+  }
   return settings;
 }
 

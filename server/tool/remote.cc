@@ -13,13 +13,6 @@
 namespace kvorum::server {
 namespace {
 
-// Nodes write an IPv6 address without brackets, as Redis does.
-std::string WithBrackets(const std::string& address) {
-  const size_t port = address.rfind(':');
-  if (address.starts_with('[') || address.find(':') == port) return address;
-  return "[" + address.substr(0, port) + "]" + address.substr(port);
-}
-
 Status StartTls(BlockingClient& client, const TlsSettings& settings, const std::string& verify,
                 const std::string& name) {
   const Result<TlsContext> context = TlsContext::ForClient(settings);
@@ -70,6 +63,12 @@ Status LogIn(BlockingClient& client, const Credentials& credentials) {
   const bool needs_none =
       status.message().find("without any password configured") != std::string::npos;
   return needs_none ? Status::Ok() : status;
+}
+
+std::string WithBrackets(const std::string& address) {
+  const size_t port = address.rfind(':');
+  if (address.starts_with('[') || address.find(':') == port) return address;
+  return "[" + address.substr(0, port) + "]" + address.substr(port);
 }
 
 std::string HostOf(const std::string& address) {

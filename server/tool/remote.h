@@ -40,6 +40,8 @@ Result<Connection> Open(const Credentials& credentials, const std::string& addre
                         std::chrono::seconds timeout);
 Status LogIn(BlockingClient& client, const Credentials& credentials);
 
+// Nodes write an IPv6 address without brackets, as Redis does.
+std::string WithBrackets(const std::string& address);
 // Of "host:port", without brackets.
 std::string HostOf(const std::string& address);
 // Prefixes the error with `address`, unless it names that already.

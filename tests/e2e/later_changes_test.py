@@ -135,6 +135,7 @@ class Members(WithSite):
         with site.connect(site.ports[4]) as client:
             self.assertEqual(fields_of(client("CONFIG", "GET", "timeout", "audit-file", "audit-exempt-users")),
                              {"timeout": "900", "audit-file": "stderr", "audit-exempt-users": "a,b a b c"})
+        self.assertNotIn("maxmemory-clients", site.configs[4].read_text())
         for name, offset in ("env", 0), ("haproxy.cfg", 1), ("prometheus-targets.json", 3):
             self.assertEqual(self.machines_in(name, offset), [1, 3, 4])
 
@@ -162,9 +163,25 @@ class Members(WithSite):
             self.assertRegex(site.run(f"kvorum-tool {job}", code=1), "NOPERM.*Nothing has changed")
         site.login = None
         site.kill(2)
+        for name, text, error in (("extra.conf", "timeuot 1", "extra.conf:1: unknown directive"),
+                                  ("extra.conf", "timeout soon", "integer"),
+                                  ("cluster-secret", "x" * 32, "is not the secret of node")):
+            self.assertIn(error, site.run(f"rm -rf copy; mkdir copy; cp prod/[cp]* copy; echo {text} >copy/{name}; "
+                                          "kvorum-tool member replace 2 kv4.example --files copy", code=1))
+        self.assertIn("proxy-port of node 1",
+                      site.run(f"kvorum-tool member replace 2 127.0.0.1:{site.ports[1] + 1}@1", code=1))
         self.assertIn("cannot create", site.run(f"kvorum-tool member replace 2 {'x' * 250}", code=1))
         site.start(2)
         self.assertEqual(self.node_ids(), [1, 2, 3])
+
+    def test_a_new_node_gets_tls_and_the_present_password(self):
+        site = self.site
+        site.run(INIT_ONE + f" && sed -i 's/^port 0/port {site.ports[7]}/' prod/*/kvorum.conf")
+        self.start()
+        site.run("kvorum-tool call --all-nodes CONFIG SET requirepass changed")
+        site.login = ("default", "changed")
+        self.assertIn("differs from the leader's password", site.run("kvorum-tool member add kv2.example"))
+        self.assertEqual(site.info(2)["membership"], "voter")
 
     def test_status_shows_the_contents(self):
         site = self.site

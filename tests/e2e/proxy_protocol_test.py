@@ -98,7 +98,11 @@ class BehindHaproxy(unittest.TestCase):
         site.run(init.replace("192.0.2.10", "127.0.0.1,::1") + f" --audit admin --balancer 127.0.0.1:{port}")
         site.start(1, 2, 3)
         site.shards("id")
-        site.run("kvorum-tool member add kv4.example")
+        site.send("ACL", "SETUSER", "limited", "on", ">pw", "+info", "+raft")
+        site.login = ("limited", "pw")
+        site.shards("id")
+        self.assertNotIn("differ", site.run("kvorum-tool member add kv4.example"))
+        site.login = None
         haproxy = self.enterContext(subprocess.Popen([HAPROXY, "-db", "-n", "100", "-f", site.files / "haproxy.cfg"],
                                                      preexec_fn=die_with_parent))
         self.addCleanup(haproxy.kill)
