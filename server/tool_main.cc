@@ -124,7 +124,7 @@ int RunCommandLine(const std::vector<std::string>& line) {
     std::cout << (topic == "all" ? FullToolUsage() : ToolUsage(topic));
     return 0;
   }
-  if (const std::string error = line.empty() ? "" : UnknownCommandError(command); !error.empty()) {
+  if (const std::string error = UnknownCommandError(line); !error.empty()) {
     std::cerr << "kvorum-tool: " << error << '\n';
     return kUsageError;
   }

@@ -87,6 +87,12 @@ Status RenewCertificates(const ToolArguments& arguments) {
                 " sudo install -m 640 -g kvorum node.crt /etc/kvorum/\n";
   }
   if (Status status = RenewFiles(ca.value(), paths); !status.ok()) return status;
+  for (const auto& entry : std::filesystem::directory_iterator(dir, ignored)) {
+    const std::filesystem::path path = entry.path() / "node.crt";
+    if (std::filesystem::exists(path, ignored) && std::ranges::count(paths, path) == 0)
+      std::cerr << "warning: " << path.string()
+                << " is not renewed. If that node is a member, add its address to env\n";
+  }
   if (!commands.empty()) std::cout << "\nInstall the nodes' certificates:\n" << commands;
   std::cout << "\nThe keys are unchanged. A node loads its new certificate within a minute, or at "
                "SIGHUP.\nGive each client its new client.crt.\n";

@@ -378,15 +378,30 @@ const CommandForm* FindForm(std::span<const std::string> line) {
   return nullptr;
 }
 
-std::string UnknownCommandError(std::string_view word) {
-  if (std::ranges::count(kToolCommands, word, &ToolCommand::command) > 0) return {};
-  const auto distance = [word](const ToolCommand& one) {
-    return word.size() > 2 && one.command.starts_with(word) ? 1 : EditDistance(word, one.command);
+std::string UnknownCommandError(std::span<const std::string> line) {
+  if (line.empty() || FindForm(line) != nullptr) return {};
+  const ToolCommand* const command =
+      std::ranges::find(kToolCommands, line[0], &ToolCommand::command);
+  std::string typed = line[0];
+  std::string help = "kvorum-tool";
+  std::vector<std::string> names;
+  if (command == std::end(kToolCommands)) {
+    for (const ToolCommand& one : kToolCommands) names.emplace_back(one.command);
+  } else if (line.size() > 1 && !line[1].starts_with('-')) {
+    typed += " " + line[1];
+    help += " " + line[0];
+    for (const CommandForm& form : command->forms) {
+      if (!form.action.empty()) names.push_back(line[0] + " " + std::string(form.action));
+    }
+  }
+  if (names.empty()) return {};
+  const auto distance = [&typed](const std::string& name) {
+    return typed.size() > 2 && name.starts_with(typed) ? 1 : EditDistance(typed, name);
   };
-  const ToolCommand& nearest = *std::ranges::min_element(kToolCommands, {}, distance);
-  return "unknown command '" + store::PlainLine(word) +
-         (distance(nearest) <= 2 ? "'; did you mean '" + std::string(nearest.command) + "'?"
-                                 : "'; 'kvorum-tool --help' lists the commands");
+  const std::string& nearest = *std::ranges::min_element(names, {}, distance);
+  return "unknown command '" + store::PlainLine(typed) + "'; " +
+         (distance(nearest) <= 2 ? "did you mean '" + nearest + "'?"
+                                 : "'" + help + " --help' lists the commands");
 }
 
 std::string FullToolUsage() {

@@ -36,7 +36,7 @@ const CommandForm* FindForm(std::span<const std::string> line);
 std::string ToolUsage(std::string_view command);
 // The forms of all commands, and the options that they share.
 std::string FullToolUsage();
-// One line, with a suggestion. Empty: `word` is a command.
-std::string UnknownCommandError(std::string_view word);
+// One line, with a suggestion. Empty: no word of the command's name is mistyped.
+std::string UnknownCommandError(std::span<const std::string> line);
 
 }  // namespace kvorum::server

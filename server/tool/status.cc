@@ -135,7 +135,7 @@ void PrintFirstExpiry(const ShardStatus& shard) {
   if (!left) return;
   std::cerr << "  the certificate of " << first->Name()
             << (*left <= 0 ? " has expired"
-                           : " expires first, in " + AgeText(*left) + ", at " +
+                           : " expires in " + AgeText(*left) + ", at " +
                                  TimeText((ReadClocks().wall_ms / 1000 + *left) * 1000))
             << '\n';
 }

@@ -47,12 +47,14 @@ class StatusPageInABrowser(unittest.TestCase):
         leader, other = cluster.settle(2)
         cluster.ask(leader, "CONFIG", "SET", "maxmemory", "64mb")
         self.assertRaises(ReplyError, cluster.ask, leader, "NOSUCH")
+        cluster.ask(leader, "GET", "b")
         color, texts = self.look(leader, "healthy")
         self.assertEqual(color, "good", texts)
         self.assertRegex(texts["shards"],
                          rf"^0-8191 this shard .* 3 of 3 8192-16383 .* up failures tolerated: 1 node {other} 3 of 3$")
         self.assertRegex(texts["limits"], "Memory maxmemory, no eviction .* 64 MiB Free disk .* maxclients")
         self.assertIn("1 since startup", texts["errors"])
+        self.assertIn("hit rate 0.0%", texts["reads"])
 
         cluster.kill(follower := leader % 3 + 1)
         color, texts = self.look(leader, "member-down", "member_down")

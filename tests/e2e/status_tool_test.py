@@ -127,8 +127,9 @@ class Help(unittest.TestCase):
 
     def test_a_mistyped_command_gets_one_line(self):
         for word, advice in (("stauts", "did you mean 'status'?"), ("undo", "did you mean 'undo-flush'?"),
+                             ("member ad", "did you mean 'member add'?"),
                              ("nothing-alike", "'kvorum-tool --help' lists the commands")):
-            done = tool(word, "host:1")
+            done = tool(*word.split(), "host:1")
             self.assertEqual((done.returncode, done.stderr), (2, f"kvorum-tool: unknown command '{word}'; {advice}\n"))
 
     def test_a_malformed_address_is_a_usage_error(self):

@@ -201,8 +201,9 @@ class ToolConnections(unittest.TestCase):
 
     def test_wrong_command_lines_for_files(self):
         for line in ("", "wal", "wal dump", "wal dump log --from", "wal dump log --from x", "wal dump log --sideways 3",
-                     "wal verify log extra", "snapshot dump x", "restore a b 1 --members 1,x --cluster-id 5"):
+                     "wal verify log extra", "restore a b 1 --members 1,x --cluster-id 5"):
             self.assertIn("usage:", self.tool(*line.split(), code=2))
+        self.assertIn("unknown command 'snapshot dump'", self.tool("snapshot", "dump", "x", code=2))
 
 
 if __name__ == "__main__":
