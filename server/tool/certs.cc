@@ -27,14 +27,15 @@ Result<PemPair> ReadCa(const std::filesystem::path& dir) {
   return PemPair{certificate.value(), key.value()};
 }
 
-// A later node at the same address has the folder with the highest id.
+// A later node at the same address has the folder with the highest id. Without a certificate, it
+// has not started.
 std::filesystem::path NewestFolderOf(const std::filesystem::path& dir, const NodeAddress& node) {
   const std::string prefix = FolderNameOf(node) + ".node";
   uint64_t newest = 0;
   std::error_code ignored;
   for (const auto& entry : std::filesystem::directory_iterator(dir, ignored)) {
     const std::string name = entry.path().filename();
-    if (name.starts_with(prefix))
+    if (name.starts_with(prefix) && std::filesystem::exists(entry.path() / "node.crt", ignored))
       newest = std::max(newest, resp::ParseUnsigned(name.substr(prefix.size())).value_or(0));
   }
   return dir / (newest == 0 ? FolderNameOf(node) : prefix + std::to_string(newest));
