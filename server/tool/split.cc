@@ -103,7 +103,7 @@ class ShardSplit {
     if (status.ok()) status = job_.DemandPermission(shard.value(), "DIVIDE");
     if (!status.ok()) return status;
     const uint64_t level = arguments_.Has("--empty") ? store::kMigrationLevel : store::kGroupsLevel;
-    if (shard.value().Highest("feature_level") < level)
+    if (shard.value().IsUpgradeHeld() && shard.value().Highest("feature_level") < level)
       return Refusal("this split needs feature level " + std::to_string(level) +
                      ": finalize the upgrade first");
     for (const std::string& host : hosts_) {

@@ -75,10 +75,6 @@ std::string AgeText(int64_t seconds) {
                          : std::to_string(seconds / 3'600) + " h";
 }
 
-bool IsUpgradeHeld(const ShardStatus& shard) {
-  return shard.Highest("upgrade_hold") != 0 || shard.Highest("feature_level_max") != 0;
-}
-
 // The description of the shard's "slot_migration" or "import". Empty: there is none.
 std::string JobOf(const ShardStatus& shard, const std::string& kind) {
   if (shard.Leader() == nullptr) return {};
@@ -202,7 +198,7 @@ std::string ShardJson(const ShardStatus& shard, const SettingDifferences& differ
       .Text("id", shard.id)
       .Number("failures_tolerated", shard.FailuresTolerated())
       .Json("backup_age_seconds", age ? std::to_string(*age) : "null")
-      .Flag("upgrade_held", IsUpgradeHeld(shard))
+      .Flag("upgrade_held", shard.IsUpgradeHeld())
       .Json("keys", leader != nullptr ? std::to_string(KeysAt(*leader)) : "null")
       .Json("used_memory",
             leader != nullptr ? std::to_string(InfoNumber(*leader, "used_memory")) : "null")

@@ -47,6 +47,9 @@ struct ShardStatus {
   [[nodiscard]] int FailuresTolerated() const;
   // The highest value of a field among the nodes.
   [[nodiscard]] uint64_t Highest(const std::string& field) const;
+  [[nodiscard]] bool IsUpgradeHeld() const {
+    return Highest("upgrade_hold") != 0 || Highest("feature_level_max") != 0;
+  }
   [[nodiscard]] std::string Label() const { return ShardLabel(slots, id); }
   [[nodiscard]] std::string Name() const {
     return "shard " + id + (slots.empty() ? " (no slots)" : " (slots " + slots + ")");
