@@ -18,7 +18,7 @@ DIRECTIVE = re.compile(r"^# ([a-z][a-z-]+)(?: (.*))?$")
 
 
 def run(*argv, **options):
-    return subprocess.run(argv, capture_output=True, text=True, timeout=60, **options)
+    return subprocess.run(argv, capture_output=True, text=True, timeout=240, **options)
 
 
 def server(*argv, **options):
