@@ -16,8 +16,6 @@
 namespace kvorum::server {
 namespace {
 
-constexpr std::chrono::seconds kChoiceTimeout{3};
-
 bool RepliesWithPairs(const Command& command) {
   const auto is = [&command](std::string_view name, std::string_view subcommand) {
     return command.size() > 1 && resp::EqualsIgnoreCase(command[0], name) &&
@@ -34,8 +32,9 @@ Status PrintValues(const Command& command, const Result<std::vector<std::string>
   const bool in_pairs = (!prefix.empty() || ::isatty(STDOUT_FILENO) == 1) &&
                         RepliesWithPairs(command) && values.value().size() % 2 == 0;
   std::stringstream text;
+  std::ostream& out = prefix.empty() ? std::cout : text;
   for (size_t count = 0; const std::string& value : values.value())
-    text << value << (in_pairs && ++count % 2 == 1 ? ' ' : '\n');
+    out << value << (in_pairs && ++count % 2 == 1 ? ' ' : '\n');
   for (std::string line; std::getline(text, line);) std::cout << prefix << line << '\n';
   return Status::Ok();
 }
@@ -81,7 +80,7 @@ Result<NamedConnections> ConnectToAllNodes(const ToolArguments& arguments) {
   return all;
 }
 
-// It logs in everywhere first, because the command may change the password or the certificates.
+// All logins come first, because the command may change the password or the certificates.
 Status CallAllNodes(const ToolArguments& arguments, const Command& command) {
   if (arguments.Has("--all-shards") || arguments.Has("--follow"))
     return Refusal("--all-nodes takes neither --all-shards nor --follow");
@@ -127,7 +126,7 @@ Status CallNode(const ToolArguments& arguments) {
     const auto ping = [](const Connection& client) {
       return client->Call(Command{"PING"}).status();
     };
-    if (Status status = cluster.WithAnyNode(kChoiceTimeout, ping); !status.ok()) return status;
+    if (Status status = cluster.WithAnyNode(kSurveyTimeout, ping); !status.ok()) return status;
   }
   return PrintValues(command, arguments.Has("--follow")
                                   ? RoutedClient(cluster, cluster.seed()).Demand(0, {command})
