@@ -36,7 +36,7 @@ const CommandForm* FindForm(std::span<const std::string> line);
 std::string ToolUsage(std::string_view command);
 // The forms of all commands, and the options that they share.
 std::string FullToolUsage();
-// One line, with a suggestion. Empty: no word of the command's name is mistyped.
+// The error has one line, with a suggestion. Empty: the command's name is not mistyped.
 std::string UnknownCommandError(std::span<const std::string> line);
 
 }  // namespace kvorum::server

@@ -101,7 +101,7 @@ Status NewNodes::Offer(const ShardStatus& shard, const std::string& host) {
     folder = std::filesystem::path(job_.arguments().Option("--files")) /
              (FolderNameOf(node) + ".node" + std::to_string(highest_id_));
   } while (IsReserved(folder, shard, node));
-  // It names the same member in a repeated run, even after a failover.
+  // The join line names the same member in a repeated run, even after a failover.
   const auto rank = [this](const NodeStatus& one) {
     return std::pair(!one.Answers(), one.id == leaving_);
   };

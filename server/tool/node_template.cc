@@ -88,7 +88,7 @@ Status NodeTemplate::CheckExtraLines() const {
   return Status::Ok();
 }
 
-// It asks as a joining node does. A firewall or a tunnel may keep the peer port from this machine.
+// The tool asks as a joining node does. Behind a firewall or a tunnel, the secret stays untested.
 Status NodeTemplate::CheckSecret(const NodeStatus& leader) const {
   const std::string path = dir_ / "cluster-secret";
   const std::string_view word = path;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the files of a shard's new nodes are made from. The running members outrank the directory of
+// The settings and secrets for a shard's new nodes. The running members outrank the directory of
 // init, which describes the cluster's first day.
 #pragma once
 
