@@ -326,7 +326,8 @@ Result<SnapshotStore::Room> SnapshotStore::TendRoom(uint64_t needed, uint64_t wa
     if (!free.ok()) return free.status();
   }
   const uint64_t newest = sizes_.empty() ? 0 : sizes_.front();
-  return Room{free.value(), newest, bytes() - newest, checked_ != nullptr || makes_room_};
+  return Room{free.value(), newest, bytes() - newest, checked_ != nullptr || makes_room_,
+              unfinished_bytes_};
 }
 
 Status SnapshotStore::CheckRoom(uint64_t bytes) {

@@ -22,6 +22,7 @@ SnapshotWriter::SnapshotWriter(SnapshotStore& store, raft::SnapshotMeta meta, st
 SnapshotWriter::~SnapshotWriter() {
   // If it cannot be removed now, the next start removes it.
   if (!finished_) (void)store_.files_.Remove(temporary_);
+  store_.unfinished_bytes_ = 0;
 }
 
 Status SnapshotWriter::Latch(Status status) {
@@ -52,6 +53,7 @@ Status SnapshotWriter::FlushChunk() {
   content_bytes_ += chunk_.size();
   content_crc_ = Crc32c(content_crc_, chunk_);
   offset_ += written.header.size() + written.bytes.size();
+  store_.unfinished_bytes_ = offset_;
   unsynced_bytes_ += written.header.size() + written.bytes.size();
   chunk_.clear();
   if (unsynced_bytes_ < kSnapshotSyncBytes) return Status::Ok();

@@ -6,57 +6,91 @@
 #include <utility>
 
 namespace kvorum::replica {
+namespace {
 
-// Estimates the size of the next snapshot: its share of the memory in use will be as it was last
-// time.
-uint64_t DiskRoom::NextSnapshotBytes() const {
-  const uint64_t memory = machine_.MemoryBytes();
+// The snapshot of a large node takes minutes. An error serves its clients better than that wait.
+constexpr Micros kAwaitCutUs = 5'000'000;
+// So soon after its snapshot, a cut has freed what it can.
+constexpr Micros kCutTakesUs = 500'000;
+
+// The log grows while a snapshot is written, and may use half of min-free-disk.
+uint64_t WantedRoom(uint64_t min_free, uint64_t snapshot) {
+  return min_free == 0 ? 0 : snapshot + snapshot / 16 + min_free + min_free / 2;
+}
+
+}  // namespace
+
+// The old data will compress as it did last time, but what was written since then may not at all.
+uint64_t DiskRoom::NextSnapshotBytes(uint64_t logged) const {
+  const uint64_t memory = std::max<uint64_t>(machine_.MemoryBytes(), running_ ? memory_begun_ : 0);
   if (newest_ == 0 || memory_then_ == 0) return memory;
   const double grown = static_cast<double>(memory) / static_cast<double>(memory_then_);
-  return static_cast<uint64_t>(static_cast<double>(newest_) * std::max(grown, 1.0));
+  const auto scaled = static_cast<uint64_t>(static_cast<double>(newest_) * std::max(grown, 1.0));
+  return std::max(scaled, std::min(memory, newest_ + logged));
+}
+
+// Limits are checked between entries, and a large one grows both the log and the snapshot.
+uint64_t DiskRoom::WithMargin(uint64_t snapshot) const {
+  return snapshot + std::min(3 * largest_write_, snapshot / 2);
 }
 
 void DiskRoom::Look(const Demand& demand, std::function<void()> seen) {
   if (std::exchange(looking_, true)) return;
   wrote_ = 0;
   const uint64_t min_free = demand.min_free;
-  const uint64_t next = NextSnapshotBytes();
-  // The log grows while a snapshot is written, and may use half of min-free-disk.
-  const uint64_t wanted = min_free == 0 ? 0 : next + next / 16 + min_free + min_free / 2;
+  const uint64_t next = WithMargin(NextSnapshotBytes(demand.logged));
   // Until the size of a snapshot is known, the estimate may be much too high.
   const bool log_wants = demand.wanted_budget != 0 && !demand.snapshot_runs && measured_;
   const uint64_t growth = demand.wanted_budget - std::min(demand.wanted_budget, demand.log_bytes);
   const uint64_t ample = log_wants ? 2 * (min_free + next) + growth : 0;
-  auto found = std::make_shared<disk::SnapshotStore::Room>();
-  auto status = std::make_shared<Status>();
+  auto found = std::make_shared<std::optional<disk::SnapshotStore::Room>>();
   background_.Run(
-      [found, status, min_free, wanted, ample, &snapshots = snapshots_] {
+      [found, min_free, next, ample, &snapshots = snapshots_] {
         snapshots.LeaveFree(min_free / 2);
-        Result<disk::SnapshotStore::Room> room = snapshots.TendRoom(wanted, ample);
-        *status = room.status();
+        const auto room = snapshots.TendRoom(WantedRoom(min_free, next), ample);
         if (room.ok()) *found = room.value();
       },
-      [this, found, status, min_free, wanted, next, demand, seen = std::move(seen)] {
+      [this, found, demand, seen = std::move(seen)] {
         looking_ = false;
-        is_growing_ = found->is_growing;
-        if (!status->ok() || is_growing_) return;  // keep what is known
-        min_free_ = min_free;
-        wanted_ = wanted;
-        free_ = found->free;
-        measured_ = true;
-        newest_ = found->newest;
-        // The size of the first snapshot is not known, because it will be compressed.
-        const bool known = newest_ != 0 && min_free != 0;
-        const auto unwritten = static_cast<uint64_t>(demand.left * static_cast<double>(next));
-        owed_ = known ? unwritten : 0;
-        protected_ = min_free == 0 ? 0 : 2 * min_free + unwritten + next / 4;
-        running_ = demand.snapshot_runs;
-        if (!running_) {
-          const uint64_t room = free_ + found->older + demand.log_bytes;
-          log_budget_ = room - std::min(room, 2 * (min_free + NextSnapshotBytes()));
+        unmeasured_ = wrote_ + demand.unsaved;
+        const std::optional<disk::SnapshotStore::Room>& room = *found;
+        is_growing_ = room && room->is_growing;
+        if (room && !is_growing_) {
+          Note(demand, *room);
+        } else if (room && !full()) {
+          // The older snapshots are going, and the next one gets their room.
+          free_ = room->free;
+          owed_ = 0;
+          awaits_cut_ = free_ < reserved();
+          if (!awaits_cut_) had_room_at_ = demand.now;
         }
+        awaits_cut_ &= demand.now - had_room_at_ < kAwaitCutUs;
         seen();
       });
+}
+
+void DiskRoom::Note(const Demand& demand, const disk::SnapshotStore::Room& found) {
+  min_free_ = demand.min_free;
+  if (demand.logged >= min_free_ / 2 || found.free > free_) cut_due_at_ = demand.now;
+  free_ = found.free;
+  newest_ = found.newest;
+  running_ = demand.snapshot_runs;
+  const uint64_t next = WithMargin(NextSnapshotBytes(demand.logged));
+  wanted_ = WantedRoom(min_free_, next);
+  // Data that takes much more memory than log, as after SETRANGE, usually compresses well.
+  const uint64_t likely = newest_ == 0 ? std::min(next, demand.logged) : next;
+  owed_ = min_free_ == 0 ? 0 : likely - std::min(likely, found.unfinished);
+  protected_ =
+      min_free_ == 0 ? 0 : 2 * min_free_ + next - std::min(next, found.unfinished) + next / 4;
+  const uint64_t room = free_ + found.older + demand.log_bytes;
+  if (!running_) log_budget_ = room - std::min(room, 2 * (min_free_ + next));
+  if (!std::exchange(measured_, true) || free_ >= reserved()) had_room_at_ = demand.now;
+  // Right after a snapshot, the files that it replaces are still there.
+  const uint64_t soon = room + (running_ ? newest_ : 0);
+  // A snapshot leaves half of min-free-disk, and the two files that a cut leaves take no more.
+  awaits_cut_ = free_ < reserved() && !demand.snapshot_failed &&
+                demand.now - cut_due_at_ < kCutTakesUs &&
+                soon >= owed_ + std::max(demand.logged, min_free_) + min_free_ / 2;
 }
 
 }  // namespace kvorum::replica

@@ -16,10 +16,14 @@
 // The log never takes the room of the next snapshot. Without that snapshot it could not be cut, and
 // the disk would stay full. So "free" is what is left beside that room.
 //
+// A burst of writes can fill the disk faster than a snapshot frees it. If cutting the log will make
+// room, the disk does not count as full for a few seconds, and writes wait instead.
+//
 // All members have the log on their disks. A follower whose disk is spent takes no entries until it
 // has cut its own log. It still votes and answers.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -43,7 +47,10 @@ class DiskRoom {
   struct Demand {
     uint64_t min_free = 0;
     bool snapshot_runs = false;
-    double left = 1;             // the part of that snapshot that is still to be written
+    bool snapshot_failed = false;  // the last one
+    Micros now = 0;
+    uint64_t logged = 0;         // the payloads of the entries after the newest snapshot
+    uint64_t unsaved = 0;        // the part of them that may not be on the disk yet
     uint64_t log_bytes = 0;      // LogDisk::FileBytes
     uint64_t wanted_budget = 0;  // replica/log_limits.h
   };
@@ -51,16 +58,37 @@ class DiskRoom {
   // the newest snapshot. Calls `seen` when done.
   void Look(const Demand& demand, std::function<void()> seen);
   // So many bytes went to the log. After enough of them the last measurement is too old.
-  void Wrote(size_t bytes) { wrote_ += bytes; }
+  void Wrote(size_t bytes) {
+    largest_write_ = std::max<uint64_t>(largest_write_, bytes);
+    wrote_ += bytes;
+    unmeasured_ += bytes;
+  }
   // Measure again now. True only when room may soon be short.
   [[nodiscard]] bool IsStale() const {
-    return !looking_ && (is_growing_ || (wrote_ > min_free_ / 8 && free_ < 2 * wanted_ + wrote_));
+    return !looking_ && (is_growing_ || (wrote_ > min_free_ / 8 && Left() < 2 * wanted_));
   }
   // A new snapshot begins, of the machine as it is now.
-  void SnapshotBegins() { memory_then_ = machine_.MemoryBytes(); }
+  void SnapshotBegins() { memory_begun_ = machine_.MemoryBytes(); }
+  // That snapshot is now the newest.
+  void SnapshotEnds() {
+    memory_then_ = memory_begun_;
+    largest_write_ /= 2;
+  }
 
-  [[nodiscard]] bool spent() const { return free_ < min_free_ / 4 + (running_ ? owed_ : 0); }
-  [[nodiscard]] bool full() const { return free_ < reserved(); }
+  // A snapshot gives up at half of min-free-disk, so entries must stop above that. One that cannot
+  // fit anyway must not keep deletions out.
+  [[nodiscard]] bool spent() const {
+    const bool may_fit = running_ && free_ + 3 * largest_write_ >= owed_ + min_free_ / 2;
+    return may_fit || !full() ? Left() < reserved() - min_free_ / 4 : free_ < min_free_ / 4;
+  }
+  [[nodiscard]] bool full() const { return free_ < reserved() && !awaits_cut_; }
+  [[nodiscard]] bool awaits_cut() const { return awaits_cut_; }
+  // Whether writes that add data wait for a cut or a measurement. `coming`: bytes of accepted
+  // writes.
+  [[nodiscard]] bool HoldsWrites(uint64_t coming) const {
+    return awaits_cut_ ||
+           (min_free_ != 0 && !full() && Left() < reserved() - min_free_ / 8 + coming);
+  }
   // In bytes. Nothing: not measured yet.
   [[nodiscard]] std::optional<uint64_t> free() const {
     return measured_ ? std::optional(free_) : std::nullopt;
@@ -74,7 +102,10 @@ class DiskRoom {
   [[nodiscard]] uint64_t log_budget() const { return log_budget_; }
 
  private:
-  [[nodiscard]] uint64_t NextSnapshotBytes() const;
+  [[nodiscard]] uint64_t NextSnapshotBytes(uint64_t logged) const;
+  [[nodiscard]] uint64_t WithMargin(uint64_t snapshot) const;
+  [[nodiscard]] uint64_t Left() const { return free_ - std::min(free_, unmeasured_); }
+  void Note(const Demand& demand, const disk::SnapshotStore::Room& found);
 
   const store::Machine& machine_;
   disk::SnapshotStore& snapshots_;
@@ -88,7 +119,13 @@ class DiskRoom {
   uint64_t log_budget_ = UINT64_MAX;
   uint64_t owed_ = 0;  // room that the next snapshot needs, or the rest of the running one
   bool running_ = false;
-  uint64_t wrote_ = 0;  // bytes written to the log since the measurement
+  uint64_t wrote_ = 0;       // bytes that went to the log since the last measurement began
+  uint64_t unmeasured_ = 0;  // bytes of the log that free_ may not show
+  uint64_t memory_begun_ = 0;
+  uint64_t largest_write_ = 0;  // of the recent ones
+  Micros had_room_at_ = 0;
+  Micros cut_due_at_ = 0;  // when the log was last worth a cut, or space was being freed
+  bool awaits_cut_ = false;
   bool looking_ = false;
   bool is_growing_ = false;  // see disk::SnapshotStore::Room
   bool measured_ = false;

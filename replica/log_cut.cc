@@ -49,6 +49,7 @@ bool LogCut::CancelSnapshot() {
 void LogCut::Restored() {
   work_saved_us_ = static_cast<Micros>(member_.stats.apply_us.SumUs());
   disk_room_.SnapshotBegins();
+  disk_room_.SnapshotEnds();
 }
 
 void LogCut::MaybeTakeSnapshot(Index damaged) {
@@ -126,7 +127,7 @@ bool LogCut::WorkIsLarge() const {
 // before the next one.
 bool LogCut::DiskNeedsACut() const {
   if (!disk_room_.is_short()) return false;
-  if (log_bytes_ >= 2 * member_.options.log.keep_bytes) return true;
+  if (log_bytes_ >= 2 * member_.options.log.keep_bytes || disk_room_.awaits_cut()) return true;
   return disk_room_.full() && member_.now.boot_us - snapshot_tried_at_ >= kFullDiskRetryUs;
 }
 
@@ -139,6 +140,7 @@ std::optional<Micros> LogCut::QuietCutAt() const {
 void LogCut::OnSnapshotWritten(const raft::SnapshotMeta& meta) {
   if (meta.index <= member_.core.snapshot().index) return;  // a newer one was installed meanwhile
   work_saved_us_ = work_begun_us_;
+  disk_room_.SnapshotEnds();
   member_.core.SnapshotSaved(meta);
   member_.Tell("snapshot-written", {{"index", meta.index.value()}});
 }

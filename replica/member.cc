@@ -128,15 +128,20 @@ bool Member::Receive(NodeId from, raft::Message message) {
 }
 
 void Member::LookAtDisk(uint64_t min_free, std::function<void()> seen) {
-  disk_room_.Look({.min_free = min_free,
-                   .snapshot_runs = taker().running(),
-                   .left = taker().Left(),
-                   .log_bytes = seams_.disk.FileBytes(),
-                   .wanted_budget = WantedBudget(options_.log, FactsOfLog())},
-                  [this, seen = std::move(seen)] {
-                    tend_at_ = 0;
-                    seen();
-                  });
+  const raft::Log& log = core_.log();
+  disk_room_.Look(
+      {.min_free = min_free,
+       .snapshot_runs = taker().running(),
+       .snapshot_failed = taker().last_failed(),
+       .now = now_.boot_us,
+       .logged = seams_.disk.stored().Size(core_.snapshot().index, log.last_index()).payload,
+       .unsaved = log.BytesAfter(log.durable_index()),
+       .log_bytes = seams_.disk.FileBytes(),
+       .wanted_budget = WantedBudget(options_.log, FactsOfLog())},
+      [this, seen = std::move(seen)] {
+        tend_at_ = 0;
+        seen();
+      });
 }
 
 LogFacts Member::FactsOfLog() const {

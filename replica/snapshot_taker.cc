@@ -74,12 +74,6 @@ void SnapshotTaker::Step(Micros now, size_t parts) {
   for (; parts > 0 && WantsTurn(); --parts) Serialize(now, most_jobs);
 }
 
-double SnapshotTaker::Left() const {
-  const auto before = static_cast<double>(stats_.bytes.Get());
-  if (run_ == nullptr || before == 0) return 1;
-  return std::max(1 - static_cast<double>(run_->bytes) / before, 0.0);
-}
-
 void SnapshotTaker::WaitForAll(Run& run, Micros now) {
   run.waits_since = now;
   run.waits_at = machine_.applied();

@@ -59,9 +59,6 @@ class SnapshotTaker {
   [[nodiscard]] Micros NextWakeup() const;
   // The machine's state was replaced, so this snapshot is of no use.
   void Abort();
-  // The part of the running snapshot that is still to be written, 1 to 0, estimated by the size of
-  // the one before. 1 when none runs.
-  [[nodiscard]] double Left() const;
   // The last attempt failed.
   [[nodiscard]] bool last_failed() const { return last_failed_; }
   [[nodiscard]] const TakerStats& stats() const { return stats_; }

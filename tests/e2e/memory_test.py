@@ -81,14 +81,25 @@ class OnTmpfs(Cluster):
 
 
 class FilesInMemory(unittest.TestCase):
-    def test_a_cache_and_its_files_stay_within_the_memory_together(self):
+    def start(self):
         options = ("--maxmemory", "10%", "--maxmemory-policy", "allkeys-lru")
         cluster = self.enterContext(OnTmpfs(SERVER, nodes=1, options=options, start=False))
         probe = subprocess.run([*cluster.launcher(), "true"], capture_output=True, text=True, check=False)
         if probe.returncode != 0:
             self.skipTest(f"no private mounts: {probe.stderr.strip()}")
         cluster.start(1)
-        client = self.enterContext(cluster.client(cluster.wait_for_leader(), timeout=60))
+        return cluster, self.enterContext(cluster.client(cluster.wait_for_leader(), timeout=60))
+
+    def test_a_burst_that_does_not_compress_waits_for_snapshots(self):
+        _, client = self.start()
+        client.pipeline([("SET", i, bytes(MB)) for i in range(24)])
+        client("SAVE")
+        value = random.Random(1).randbytes(2 * MB)
+        for turn in range(5):
+            self.assertEqual(set(client.pipeline([("SET", f"{turn}:{i}", value) for i in range(50)])), {"OK"})
+
+    def test_a_cache_and_its_files_stay_within_the_memory_together(self):
+        cluster, client = self.start()
         draw = random.Random(1)
         for turn in range(300):
             replies = client.pipeline([("SET", f"{turn}:{i}", draw.randbytes(20_000)) for i in range(50)])

@@ -5,6 +5,7 @@
 
 #include <string>
 
+#include "base/rng.h"
 #include "server/node/capacity/room.h"
 #include "tests/server/three_nodes.h"
 
@@ -85,6 +86,42 @@ TEST_F(FullDisk, ATransferWithoutATargetAvoidsAFullNode) {
   EXPECT_EQ(At(leader).Patiently("RAFT TRANSFER"), "+OK\r\n");
   EXPECT_EQ(LeaderAfter(1), std::max(follower, third));
   EXPECT_EQ(TermNow(), first_term + 1);
+}
+
+TEST(SmallDisk, WritesWaitForASnapshotInsteadOfTakingItsRoom) {
+  constexpr size_t kValueBytes = 100'000;
+  constexpr int kKeys = 40;
+  OneNode one([](Config& config) {
+    config.wal_segment_bytes = 256 << 10;
+    config.min_free_disk_bytes = 1 << 20;
+  });
+  one.group().Advance(100'000);
+  one.node().files().SetCapacity(4 * kKeys * kValueBytes);
+  TestClient& client = one.Connect();
+  const auto send = [&](const std::string& request) {
+    std::string reply = Exchange(one.group(), one.node(), client, request);
+    for (int look = 0; look < 20 && reply.empty(); ++look) {
+      one.node().node().room().LookAtMachine();
+      one.group().Advance(100'000);
+      reply = Exchange(one.group(), one.node(), client, "");
+    }
+    return reply;
+  };
+  std::string value(kValueBytes, 'v');
+  Rng rng(1);
+  for (int i = 0; i < 10 * kKeys; ++i) {
+    // The first snapshot is tiny, and the later data does not compress.
+    if (i == kKeys) {
+      ASSERT_EQ(send("SAVE\r\n"), "+OK\r\n");
+      for (char& byte : value) byte = static_cast<char>(rng.Next());
+    }
+    one.node().node().room().LookAtMachine();
+    ASSERT_EQ(send("*3\r\n$3\r\nSET\r\n$2\r\n" + std::to_string(10 + i % kKeys) + "\r\n$" +
+                   std::to_string(kValueBytes) + "\r\n" + value + "\r\n"),
+              "+OK\r\n")
+        << i;
+  }
+  EXPECT_EQ(one.node().node().member().taker().stats().failed.Get(), 0U);
 }
 
 class FullDiskBesideOlderReleases : public FullDisk {

@@ -275,9 +275,10 @@ bool Room::WantsTurn() const {
   return IsAboveMaxmemory() || !IsCrowded();
 }
 
-// Until entries are applied, or are on the disk.
+// Until entries are applied, or are on the disk, or the log is cut.
 bool Room::MustSlowDown() const {
-  return entries_.GrowthInFlight() > most_in_flight_ || around_.member().LogFillsMemory();
+  return entries_.GrowthInFlight() > most_in_flight_ || around_.member().LogFillsMemory() ||
+         around_.member().disk_room().HoldsWrites(entries_.GrowthInFlight());
 }
 
 // Entries under way count, too.
